@@ -202,6 +202,11 @@ func (n *Node) Failed() <-chan struct{} { return n.node.Failed() }
 // Failure returns why Failed is closed.
 func (n *Node) Failure() error { return n.node.Failure() }
 
+// AddWarnings adds a source of warnings to the status of the cluster. The source returns
+// the problems that exist at that moment, each with its fix. It is called concurrently, and
+// must not block.
+func (n *Node) AddWarnings(source func() []string) { n.node.AddWarnings(source) }
+
 // SetSlowRequest changes [Options.SlowRequest].
 func (n *Node) SetSlowRequest(d time.Duration) { n.node.SetSlowRequest(d) }
 

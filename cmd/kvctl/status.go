@@ -119,6 +119,9 @@ func printTable(w io.Writer, s *client.Status) error {
 	if err := tw.Flush(); err != nil {
 		return err
 	}
+	for _, warning := range s.Warnings {
+		fmt.Fprintf(w, "\nWarning from %s: %s\n", warning.Node, warning.Message)
+	}
 	if s.Leader == "" {
 		_, err := fmt.Fprintf(w, "\nPartitions: %d unknown\n", t.health[client.Unknown])
 		return err

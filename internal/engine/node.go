@@ -83,7 +83,8 @@ type Node struct {
 	// up.
 	released map[uint32]uint64
 
-	damaged damagedCopies
+	warnings warnings
+	damaged  damagedCopies
 	// dropped is signalled when the data of a released partition have been
 	// deleted.
 	dropped chan struct{} // one slot

@@ -7,6 +7,15 @@ const PathPartitionStates = "/v1/partitions"
 // PartitionStates reports for each partition whether it accepts writes.
 type PartitionStates struct {
 	Partitions []PartitionState `json:"partitions"`
+	// Warnings are those of all nodes that answered.
+	Warnings []Warning `json:"warnings,omitempty"`
+}
+
+// Warning is a problem of a node that an operator should fix, such as a full disk.
+type Warning struct {
+	Node string `json:"node"`
+	// Message names the problem and the fix.
+	Message string `json:"message"`
 }
 
 // PartitionState is the state of a partition as its primary reports it.

@@ -30,6 +30,8 @@ type Status struct {
 	Leader     string      `json:"leader"`
 	Nodes      []Node      `json:"nodes"`
 	Partitions []Partition `json:"partitions"`
+	// Warnings are problems of nodes that an operator should fix.
+	Warnings []api.Warning `json:"warnings,omitempty"`
 }
 
 // Node is one member of the cluster.
@@ -120,6 +122,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		Leader:            cluster.Leader,
 		Nodes:             cluster.Nodes,
 		Partitions:        partitions.Partitions,
+		Warnings:          states.Warnings,
 	}, nil
 }
 

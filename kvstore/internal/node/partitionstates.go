@@ -1,9 +1,11 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,9 +16,9 @@ import (
 // statesTimeout is how long to wait for another node's partition states.
 const statesTimeout = time.Second
 
-// PartitionStates reports for each partition whether it accepts writes. If
-// noForward is set, it reports only the partitions that this node leads. The
-// error is of package api.
+// PartitionStates reports for each partition whether it accepts writes, and the
+// warnings of all nodes. If noForward is set, it reports only on this node and the
+// partitions that it leads. The error is of package api.
 func (rt *Router) PartitionStates(ctx context.Context, noForward bool) (api.PartitionStates, error) {
 	m := rt.node.cluster.Map()
 	if m == nil {
@@ -27,30 +29,30 @@ func (rt *Router) PartitionStates(ctx context.Context, noForward bool) (api.Part
 		p := &m.Partitions[i]
 		led[p.Primary] = append(led[p.Primary], p)
 	}
-	own := rt.node.ledStates(led[rt.node.id])
+	own := api.PartitionStates{Partitions: rt.node.ledStates(led[rt.node.id])}
+	for _, message := range rt.node.Warnings() {
+		own.Warnings = append(own.Warnings, api.Warning{Node: rt.node.id, Message: message})
+	}
 	if noForward {
-		return api.PartitionStates{Partitions: own}, nil
+		return own, nil
 	}
-	byID := map[string]api.PartitionState{}
-	for _, s := range own {
-		byID[s.Partition] = s
-	}
-	var mu sync.Mutex
+	others := make([]api.PartitionStates, len(m.Nodes))
 	var wg sync.WaitGroup
-	for id := range led {
-		if n := m.Node(id); n != nil && n.Alive && id != rt.node.id {
-			wg.Go(func() {
-				states := rt.forward.partitionStates(ctx, n.IP)
-				mu.Lock()
-				defer mu.Unlock()
-				for _, s := range states {
-					byID[s.Partition] = s
-				}
-			})
+	for i, n := range m.Nodes {
+		if n.Alive && n.ID != rt.node.id {
+			wg.Go(func() { others[i] = rt.forward.partitionStates(ctx, n.IP) })
 		}
 	}
 	wg.Wait()
 	out := api.PartitionStates{Partitions: make([]api.PartitionState, len(m.Partitions))}
+	byID := map[string]api.PartitionState{}
+	for _, answer := range slices.Insert(others, 0, own) {
+		out.Warnings = append(out.Warnings, answer.Warnings...)
+		for _, s := range answer.Partitions {
+			byID[s.Partition] = s
+		}
+	}
+	slices.SortStableFunc(out.Warnings, func(a, b api.Warning) int { return cmp.Compare(a.Node, b.Node) })
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
 		state, ok := byID[p.ID]
@@ -86,14 +88,14 @@ func (n *Node) ledStates(led []*clusterkit.Partition) []api.PartitionState {
 }
 
 // partitionStates asks another node for the states of the partitions that it
-// leads. It returns none if the node does not answer.
-func (f *forwarder) partitionStates(ctx context.Context, addr string) []api.PartitionState {
+// leads, and for its warnings. It returns none if the node does not answer.
+func (f *forwarder) partitionStates(ctx context.Context, addr string) api.PartitionStates {
 	ctx, cancel := context.WithTimeout(ctx, statesTimeout)
 	defer cancel()
 	var answer api.PartitionStates
 	body, _, err := f.do(ctx, http.MethodGet, addr, api.PathPartitionStates, nil)
 	if err != nil || json.Unmarshal(body, &answer) != nil {
-		return nil
+		return api.PartitionStates{}
 	}
-	return answer.Partitions
+	return answer
 }
