@@ -9,6 +9,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/guard"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/valuelog"
 )
 
@@ -65,19 +66,35 @@ func (s *Store) Apply(batches []Batch) error {
 	}
 	s.writeLock <- struct{}{}
 	defer func() { <-s.writeLock }()
-	p := s.newPacker()
-	defer p.discard()
-	for i := range batches {
-		if err := p.addBatch(&batches[i]); err != nil {
+	for len(batches) > 0 {
+		n, err := s.applySome(batches)
+		if err == nil {
+			batches = batches[n:]
+		} else if !errors.Is(err, ErrOutdated) {
 			return err
 		}
 	}
-	return p.commit()
+	return nil
+}
+
+// applySome commits the first n batches, as many as fit into one transaction.
+func (s *Store) applySome(batches []Batch) (n int, err error) {
+	p := s.newPacker()
+	defer p.discard()
+	for ; n < len(batches); n++ {
+		if added, err := p.addBatch(&batches[n]); err != nil {
+			return 0, err
+		} else if !added {
+			break
+		}
+	}
+	return n, p.commit()
 }
 
 // packer fills transactions with entries. Its user must hold store.writeLock.
 type packer struct {
 	store *Store
+	era   guard.Era
 	txn   *badger.Txn
 	// bytes and count are the size of the transaction. checkpoints are the ones
 	// that it will write.
@@ -92,7 +109,7 @@ type packer struct {
 }
 
 func (s *Store) newPacker() *packer {
-	return &packer{store: s, txn: s.db.NewTransaction(true), checkpoints: make(map[uint32]Checkpoint)}
+	return &packer{store: s, era: s.guard.Era(), txn: s.db.NewTransaction(true), checkpoints: make(map[uint32]Checkpoint)}
 }
 
 // discard drops the uncommitted transaction.
@@ -147,29 +164,25 @@ func (s *Store) checkSize(bytes int64, count int) error {
 // checkpointCost is the size of a checkpoint in a transaction.
 const checkpointCost = 4 + 1 + 4 + checkpointBytes + entryOverhead
 
-// addBatch adds b to the transaction. It commits the transaction first if there is no
-// room.
-func (p *packer) addBatch(b *Batch) error {
+// addBatch adds b to the transaction, if there is room.
+func (p *packer) addBatch(b *Batch) (added bool, err error) {
 	bytes, count := int64(0), len(b.Writes)
 	for i := range b.Writes {
 		bytes += Cost(len(b.Writes[i].Op.Key), len(b.Writes[i].Op.Value))
 	}
 	if err := p.store.checkSize(bytes, count); err != nil {
-		return fmt.Errorf("partition %d: %w", b.Partition, err)
+		return false, fmt.Errorf("partition %d: %w", b.Partition, err)
 	}
 	bytes, count = bytes+checkpointCost, count+1
 	if l := p.store.Limits(); len(p.checkpoints) > 0 && (p.bytes+bytes > l.Bytes || p.count+count > l.Count) {
-		if err := p.commit(); err != nil {
-			return err
-		}
-		*p = *p.store.newPacker()
+		return false, nil
 	}
 	p.bytes, p.count = p.bytes+bytes, p.count+count
 	c := p.checkpoint(b.Partition)
 	g := generation{b.Partition, c.Generation}
 	for i := range b.Writes {
 		if err := p.write(g, &c.Sum, &b.Writes[i]); err != nil {
-			return err
+			return false, err
 		}
 	}
 	c.Position = b.Through
@@ -177,7 +190,7 @@ func (p *packer) addBatch(b *Batch) error {
 	if b.Then != nil {
 		*b.Then = c
 	}
-	return nil
+	return true, nil
 }
 
 // checkpoint returns the partition's checkpoint as the transaction sees it.
@@ -296,8 +309,12 @@ func (p *packer) read(g generation, key []byte) (old current, err error) {
 	return old, err
 }
 
-// commit makes the transaction durable and visible to reads.
+// commit makes the transaction durable and visible to reads. It returns [ErrOutdated] if
+// what the transaction has read may be wrong.
 func (p *packer) commit() error {
+	if err := p.store.guard.Check(p.era); err != nil {
+		return err
+	}
 	for partition, c := range p.checkpoints {
 		if err := p.txn.Set(checkpointKey(partition), c.encode()); err != nil {
 			return p.store.fail("write a checkpoint", err)
@@ -306,7 +323,7 @@ func (p *packer) commit() error {
 	if err := p.store.writer.Flush(); err != nil {
 		return p.store.valueError(err)
 	}
-	if err := p.txn.Commit(); err != nil {
+	if err := p.store.guard.Write(p.txn.Commit); err != nil {
 		p.added = nil // they may be in use
 		return p.store.fail("commit", err)
 	}

@@ -1,15 +1,15 @@
 package storage
 
 import (
-	"context"
+	"errors"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/guard"
 )
 
 // inlineLimit is the largest ValueThreshold that Badger allows. Badger would write
@@ -39,7 +39,7 @@ func badgerOptions(o Options) badger.Options {
 		SyncWrites:        true,
 		NumVersionsToKeep: 1,
 		ReadOnly:          false,
-		Logger:            badgerLogger{o.Logger},
+		Logger:            nil, // Open sets the guard
 		InMemory:          false,
 		// Badger's metrics are global variables of the process.
 		MetricsEnabled: false,
@@ -117,17 +117,18 @@ func prepareDir(o Options) error {
 		if err != nil {
 			return fmt.Errorf("storage: list %s: %w", o.Dir, err)
 		}
-		switch filepath.Ext(f.Name()) {
+		kind := filepath.Ext(f.Name())
+		// Badger leaves an empty file if it is killed while it creates or deletes one,
+		// and then cannot open the directory.
+		if info.Size() == 0 && (kind == ".mem" || kind == ".vlog" || f.Name() == badger.KeyRegistryFileName) {
+			if err := os.Remove(filepath.Join(o.Dir, f.Name())); err != nil {
+				return fmt.Errorf("storage: remove an empty file: %w", err)
+			}
+		}
+		switch kind {
 		case ".sst":
 			need += info.Size()
 		case ".mem":
-			// Badger leaves an empty file if it is killed while it creates or
-			// deletes a memtable, and then cannot open the directory.
-			if info.Size() == 0 {
-				if err := os.Remove(filepath.Join(o.Dir, f.Name())); err != nil {
-					return fmt.Errorf("storage: remove an empty memtable: %w", err)
-				}
-			}
 			need += min(info.Size(), o.MemTableBytes) // the file is sparse
 		}
 	}
@@ -142,17 +143,48 @@ func prepareDir(o Options) error {
 	return nil
 }
 
-// badgerLogger forwards Badger's log messages. Its informational messages describe
-// internals, so they are logged at debug level.
-type badgerLogger struct{ log *slog.Logger }
+// update commits the writes of f. What f reads is not checked, see [guard.Guard.Check].
+func (s *Store) update(f func(*badger.Txn) error) error {
+	return s.guard.Write(func() error { return s.db.Update(f) })
+}
 
-func (l badgerLogger) Errorf(format string, args ...any)   { l.print(slog.LevelError, format, args) }
-func (l badgerLogger) Warningf(format string, args ...any) { l.print(slog.LevelWarn, format, args) }
-func (l badgerLogger) Infof(format string, args ...any)    { l.print(slog.LevelDebug, format, args) }
-func (l badgerLogger) Debugf(string, ...any)               {}
-
-func (l badgerLogger) print(level slog.Level, format string, args []any) {
-	if l.log.Enabled(context.Background(), level) {
-		l.log.Log(context.Background(), level, "badger: "+strings.TrimSpace(fmt.Sprintf(format, args...)))
+// iterate returns a new transaction and an iterator of it, from which no failed compaction
+// hides a key. The caller closes both.
+func (s *Store) iterate(o badger.IteratorOptions) (*badger.Txn, *badger.Iterator, error) {
+	for {
+		era := s.guard.Era()
+		txn := s.db.NewTransaction(false)
+		it := txn.NewIterator(o)
+		err := s.guard.Check(era)
+		if err == nil {
+			return txn, it, nil
+		}
+		it.Close()
+		txn.Discard()
+		if !errors.Is(err, ErrOutdated) {
+			return nil, nil, err
+		}
 	}
+}
+
+// guardCompactions lets Badger compact, with the checks of the guard.
+func (s *Store) guardCompactions() {
+	s.guard.Resume(&guard.Owner{
+		DB:   s.db,
+		Fail: func(err error) error { return s.fail("restore the keys of a compaction", err) },
+		Borrow: func() (*badger.Txn, func()) {
+			v := s.acquire()
+			if v == nil {
+				return nil, nil
+			}
+			return v.txn, v.release
+		},
+	})
+}
+
+// closeFiles closes Badger and the value log, after the running compaction is checked.
+func (s *Store) closeFiles() error {
+	s.guard.Pause()
+	s.guard.Resume(nil)
+	return errors.Join(s.db.Close(), s.writer.Close(), s.values.Close())
 }

@@ -91,7 +91,7 @@ func translate(err error) error {
 // identify checks that the directory belongs to Options.StoreID. It writes the
 // identity to a new directory.
 func (s *Store) identify() error {
-	return s.db.Update(func(txn *badger.Txn) error {
+	return s.update(func(txn *badger.Txn) error {
 		item, err := txn.Get(identityKey())
 		if errors.Is(err, badger.ErrKeyNotFound) {
 			return txn.Set(identityKey(), append([]byte{layoutVersion}, s.opts.StoreID...))

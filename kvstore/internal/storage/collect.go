@@ -60,6 +60,7 @@ func (s *Store) discard(g generation) {
 func (s *Store) collectGarbage(ctx context.Context) {
 	var reclaim <-chan time.Time // fires when it is time to reclaim space
 	fruitless := 0               // unsuccessful attempts in a row
+	shrinkDelay := spaceInterval
 	for {
 		if g, ok := s.nextGarbage(); ok {
 			if err := s.deleteGeneration(ctx, g); err != nil {
@@ -72,6 +73,17 @@ func (s *Store) collectGarbage(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-s.collect:
+		case <-time.After(shrinkDelay):
+			if reclaim != nil {
+				continue // that rewrites the tables, too
+			}
+			inVain, err := s.shrinkTables(ctx)
+			if err != nil {
+				return
+			}
+			if shrinkDelay = min(2*shrinkDelay, spaceInterval<<maxDoublings); !inVain {
+				shrinkDelay = spaceInterval
+			}
 		case <-reclaim:
 			reclaim = nil
 			switch {
@@ -112,7 +124,7 @@ func (s *Store) deleteGeneration(ctx context.Context, g generation) error {
 	s.deleted.Add(uint64(deleted))
 	s.unreclaimed = append(s.unreclaimed, g)
 	s.deletedBytes += size
-	if err := s.db.Update(func(txn *badger.Txn) error { return txn.Delete(g.mark()) }); err != nil {
+	if err := s.update(func(txn *badger.Txn) error { return txn.Delete(g.mark()) }); err != nil {
 		return s.fail("delete garbage", err)
 	}
 	s.gone()
@@ -128,14 +140,14 @@ func (s *Store) deleteGeneration(ctx context.Context, g generation) error {
 func (s *Store) deleteKeys(ctx context.Context, g generation, again bool) (deleted int, size int64, err error) {
 	prefix := g.appendPrefix(nil)
 	for from := prefix; ; {
-		keys, large, takes := s.keysFrom(prefix, from, again)
+		keys, large, takes, err := s.keysFrom(prefix, from, again)
 		if len(keys) == 0 {
-			return deleted, size, nil
+			return deleted, size, err
 		}
 		if err := s.collectLimit.WaitN(ctx, len(keys)); err != nil {
 			return deleted, size, err
 		}
-		err := s.db.Update(func(txn *badger.Txn) error {
+		err = s.update(func(txn *badger.Txn) error {
 			for _, key := range keys {
 				if err := txn.Delete(key); err != nil {
 					return err
@@ -155,10 +167,12 @@ func (s *Store) deleteKeys(ctx context.Context, g generation, again bool) (delet
 // keysFrom returns keys with the prefix for one transaction, starting at from, their
 // large values, and the approximate size of the keys and values in Badger. With all
 // set, it includes deleted keys that still take space, and returns no large values.
-func (s *Store) keysFrom(prefix, from []byte, all bool) (keys [][]byte, large []valuelog.Location, size int64) {
-	txn := s.db.NewTransaction(false)
+func (s *Store) keysFrom(prefix, from []byte, all bool) (keys [][]byte, large []valuelog.Location, size int64, err error) {
+	txn, it, err := s.iterate(badger.IteratorOptions{Prefix: prefix, AllVersions: all})
+	if err != nil {
+		return nil, nil, 0, err
+	}
 	defer txn.Discard()
-	it := txn.NewIterator(badger.IteratorOptions{Prefix: prefix, AllVersions: all})
 	defer it.Close()
 	defer func() {
 		if p := recover(); p != nil {
@@ -183,5 +197,5 @@ func (s *Store) keysFrom(prefix, from []byte, all bool) (keys [][]byte, large []
 			return nil
 		})
 	}
-	return keys, large, size
+	return keys, large, size, nil
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -16,14 +17,16 @@ type damage struct {
 	lost []uint64
 	// marked: the damage is recorded on disk, and OnDamage is called for it.
 	marked bool
+	// incomplete is set, and wraps errIncomplete, if not only single values are damaged.
+	incomplete error
 }
 
 // Damaged returns the reason why the data of a partition must not be trusted, or
 // nil if no damage is known. The error wraps [ErrCorrupt].
 //
-// Undamaged values can still be read, but snapshots are refused. The damage stays
-// recorded across restarts, until a [Loader] replaces the data or [Store.Drop]
-// deletes them.
+// Snapshots are refused. Undamaged values can still be read, unless writes were lost. The
+// damage stays recorded across restarts, until a [Loader] replaces the data or
+// [Store.Drop] deletes them.
 func (s *Store) Damaged(partition uint32) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -50,12 +53,26 @@ func (s *Store) notice(g generation, err error) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if _, known := s.damaged[g.partition]; known || s.checkpoints[g.partition].Generation != g.number {
+	if s.checkpoints[g.partition].Generation != g.number {
 		return err
 	}
-	s.damaged[g.partition] = damage{cause: err}
-	signal(s.noticed)
+	d := s.damaged[g.partition]
+	d.cause = cmp.Or(d.cause, err)
+	if errors.Is(err, errIncomplete) {
+		d.incomplete = err
+	}
+	s.damaged[g.partition] = d
+	if !d.marked {
+		signal(s.noticed)
+	}
 	return err
+}
+
+// incomplete returns an error if the partition may lack keys.
+func (s *Store) incomplete(partition uint32) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.damaged[partition].incomplete
 }
 
 // MarkCorrupt marks a generation of the partition's data as damaged, because they
@@ -93,14 +110,15 @@ func (s *Store) mark(partition uint32) (cause error, err error) {
 	if d.cause == nil || d.marked {
 		return nil, nil
 	}
-	err = s.db.Update(func(txn *badger.Txn) error {
+	err = s.update(func(txn *badger.Txn) error {
 		return txn.Set(damageKey(partition), []byte(d.cause.Error()))
 	})
 	if err != nil {
 		return nil, s.fail("mark damaged data", err)
 	}
-	d.marked = true
 	s.mu.Lock()
+	d = s.damaged[partition]
+	d.marked = true
 	s.damaged[partition] = d
 	s.mu.Unlock()
 	return d.cause, nil

@@ -3,9 +3,8 @@ package storage
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"runtime/debug"
-
-	"github.com/dgraph-io/badger/v4"
 )
 
 // Expiring is a key whose value expires.
@@ -19,6 +18,9 @@ type Expiring struct {
 // whose values expire. next is where to continue, or nil after the last key. It does not
 // read large values.
 func (s *Store) Expiring(partition uint32, from []byte, limit int) (found []Expiring, next []byte, err error) {
+	if err := s.incomplete(partition); errors.Is(err, errLostWrites) {
+		return nil, nil, err // an outdated value may have expired, and the current one not
+	}
 	r, err := s.ReadSnapshot(partition)
 	if err != nil {
 		return nil, nil, err
@@ -28,7 +30,10 @@ func (s *Store) Expiring(partition uint32, from []byte, limit int) (found []Expi
 		return nil, nil, nil
 	}
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	it := r.view.txn.NewIterator(badger.IteratorOptions{Prefix: r.generation.key(nil)})
+	it, err := r.iterator(nil)
+	if err != nil {
+		return nil, nil, err
+	}
 	defer it.Close()
 	for it.Seek(r.generation.key(from)); it.Valid(); it.Next() {
 		key := it.Item().Key()[itemPrefix:]

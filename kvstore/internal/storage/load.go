@@ -91,7 +91,7 @@ func (s *Store) beginLoad(partition uint32, o Origin) (*load, error) {
 	}
 	s.loads[partition] = l
 	s.mu.Unlock()
-	err = s.db.Update(func(txn *badger.Txn) error {
+	err = s.update(func(txn *badger.Txn) error {
 		if err := txn.Set(loadKey(partition), l.encode()); err != nil {
 			return err
 		}
@@ -240,14 +240,18 @@ func (l *Loader) commit() error {
 		return s.fail("load", err)
 	}
 	l.inflight <- struct{}{}
-	txn.CommitWith(func(err error) {
+	committed := func(err error) {
 		if err != nil {
 			err = s.fail("load", err)
 			l.failed.Store(&err)
 		}
 		l.free <- memory[:0]
 		<-l.inflight
-	})
+	}
+	if err := s.guard.Write(func() error { txn.CommitWith(committed); return nil }); err != nil {
+		txn.Discard()
+		committed(err)
+	}
 	if err := l.failed.Load(); err != nil {
 		return *err
 	}

@@ -177,7 +177,7 @@ func (s *Store) discardLoad(partition uint32) error {
 // forgetLoad deletes the record of a load that the caller has claimed. Its items
 // become garbage.
 func (s *Store) forgetLoad(partition uint32, l *load) error {
-	err := s.db.Update(func(txn *badger.Txn) error { return txn.Delete(loadKey(partition)) })
+	err := s.update(func(txn *badger.Txn) error { return txn.Delete(loadKey(partition)) })
 	if err != nil {
 		return s.fail("forget a load", err)
 	}

@@ -2,8 +2,11 @@ package storage
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"runtime/debug"
+	"sync"
 
 	"github.com/dgraph-io/badger/v4"
 )
@@ -17,6 +20,11 @@ type ReadSnapshot struct {
 	view       *view
 	generation generation
 	empty      bool
+
+	// mu guards the progress of CheckKeys: found is the sum of the items below checked.
+	mu      sync.Mutex
+	found   Sum
+	checked []byte
 }
 
 // ReadSnapshot returns a view of the partition after the last applied transaction. It
@@ -26,7 +34,7 @@ func (s *Store) ReadSnapshot(partition uint32) (*ReadSnapshot, error) {
 		return nil, err
 	}
 	r := &ReadSnapshot{store: s}
-	s.opening(r)
+	defer s.opening(r)()
 	r.view = s.acquire() // not nil: the store waits for Done before it closes
 	number, ok := r.view.generations[partition]
 	r.generation, r.empty = generation{partition, number}, !ok
@@ -36,9 +44,10 @@ func (s *Store) ReadSnapshot(partition uint32) (*ReadSnapshot, error) {
 // Items calls f for each item whose key has the prefix and is not below from, in
 // order of the keys, until f returns false. f may keep the items.
 //
-// Items returns [ErrCorrupt] at a damaged item. Like [Store.Get], it does not
-// notice missing items. With keysOnly, the items have no data, and it does not notice
-// damage to those, either.
+// Items returns [ErrCorrupt] at a damaged item. It does not notice missing items. If the
+// partition is known to lack some, it returns ErrCorrupt after the last one, so that the
+// others can be rescued. With keysOnly, the items have no data, and damage to those is not
+// noticed.
 func (r *ReadSnapshot) Items(prefix, from []byte, keysOnly bool, f func(Item) bool) (err error) {
 	if r.empty {
 		return nil
@@ -48,7 +57,10 @@ func (r *ReadSnapshot) Items(prefix, from []byte, keysOnly bool, f func(Item) bo
 	}
 	defer func() { err = r.store.notice(r.generation, err) }()
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	it := r.view.txn.NewIterator(badger.IteratorOptions{Prefix: r.generation.key(prefix)})
+	it, err := r.iterator(prefix)
+	if err != nil {
+		return err
+	}
 	defer it.Close()
 	read := r.store.readItem
 	if keysOnly {
@@ -63,7 +75,49 @@ func (r *ReadSnapshot) Items(prefix, from []byte, keysOnly bool, f func(Item) bo
 			return nil
 		}
 	}
-	return nil
+	return r.store.incomplete(r.generation.partition)
+}
+
+// iterator returns an iterator over the keys with the prefix, or [ErrOutdated].
+func (r *ReadSnapshot) iterator(prefix []byte) (*badger.Iterator, error) {
+	it := r.view.txn.NewIterator(badger.IteratorOptions{Prefix: r.generation.key(prefix)})
+	if err := r.store.checkView(r.view); err != nil {
+		it.Close()
+		return nil, err
+	}
+	return it, nil
+}
+
+// CheckKeys counts the keys below the given one, from where the last call ended. With nil,
+// it counts the remaining keys, and returns [ErrCorrupt] unless the count and the digest
+// are those of the checkpoint. It reads no large values.
+func (r *ReadSnapshot) CheckKeys(ctx context.Context, below []byte) (err error) {
+	if r.empty {
+		return nil
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	defer func() { err = r.store.notice(r.generation, err) }()
+	defer recovered(&err, debug.SetPanicOnFault(true))
+	c, unreadable := readCheckpoint(r.view.txn, r.generation.partition)
+	it, err := r.iterator(nil)
+	if err != nil {
+		return err
+	}
+	defer it.Close()
+	if errors.Is(unreadable, ErrNotFound) {
+		return fmt.Errorf("%w: the checkpoint of partition %d is missing", errIncomplete, r.generation.partition)
+	} else if unreadable != nil {
+		return unreadable
+	}
+	err = r.generation.headers(ctx, it, r.checked, below, func(key []byte, item current) {
+		r.found.add(item.hash)
+		r.checked = append(append(r.checked[:0], key...), 0)
+	})
+	if err != nil || below != nil {
+		return err
+	}
+	return r.store.compare(r.generation, r.found, c.Sum)
 }
 
 // readHeader returns the value of an item without its data, and does not verify it.

@@ -65,8 +65,8 @@ func (s *Store) reclaimDelay(fruitless int) time.Duration {
 func (s *Store) shown() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, opened := range s.readers {
-		if opened <= s.deletedAt {
+	for _, r := range s.readers {
+		if r.opened <= s.deletedAt {
 			return true
 		}
 	}
@@ -80,22 +80,6 @@ func (s *Store) gone() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.deletedAt = s.opened
-}
-
-// opening registers a Snapshot or ReadSnapshot, before it reads anything. hasClosed
-// removes it.
-func (s *Store) opening(reader any) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.opened++
-	s.readers[reader] = s.opened
-}
-
-func (s *Store) hasClosed(reader any) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.readers, reader)
-	signal(s.unused)
 }
 
 // reclaim returns the space of deleted data to the file system. It reports whether
@@ -201,12 +185,12 @@ func (s *Store) writeOut(ctx context.Context) error {
 		if err := s.checkSpace(); err != nil {
 			return err
 		}
-		if err := s.db.Update(func(txn *badger.Txn) error { return txn.Set(key, padding) }); err != nil {
+		if err := s.update(func(txn *badger.Txn) error { return txn.Set(key, padding) }); err != nil {
 			return s.fail("write the memtable out", err)
 		}
 		s.republish() // so that a compaction keeps only the last version
 	}
-	if err := s.db.Update(func(txn *badger.Txn) error { return txn.Delete(key) }); err != nil {
+	if err := s.update(func(txn *badger.Txn) error { return txn.Delete(key) }); err != nil {
 		return s.fail("write the memtable out", err)
 	}
 	s.republish()

@@ -29,7 +29,7 @@ func (s *Store) replace(partition uint32, c *Checkpoint, l *load) error {
 	if !had && !damaged && c == nil {
 		return nil
 	}
-	err := s.db.Update(func(txn *badger.Txn) error {
+	err := s.update(func(txn *badger.Txn) error {
 		for _, g := range garbage {
 			if err := txn.Set(g.mark(), nil); err != nil {
 				return err

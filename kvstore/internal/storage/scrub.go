@@ -1,9 +1,9 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"io"
 	"maps"
 	"slices"
 	"time"
@@ -85,28 +85,62 @@ func (s *Store) Verify(ctx context.Context, partition uint32) (bytes uint64, err
 	return s.verify(ctx, partition, s.verifyLimit)
 }
 
+// verify checks the keys of a partition in one snapshot, and then the values in steps. It
+// holds no snapshot while it waits for the limit, because that would keep overwritten data.
 func (s *Store) verify(ctx context.Context, partition uint32, limit *rate.Limiter) (bytes uint64, err error) {
-	snap, err := s.Snapshot(partition)
-	if err != nil {
-		return 0, err
-	}
-	defer snap.Close()
-	for {
-		n, err := snap.verify(scrubStep)
+	err = s.withSnapshot(partition, func(r *ReadSnapshot) error { return r.CheckKeys(ctx, nil) })
+	err = cmp.Or(s.Damaged(partition), err)
+	for from := []byte{}; from != nil && err == nil; {
+		n := 0
+		err = s.withSnapshot(partition, func(r *ReadSnapshot) error {
+			var next []byte
+			err := r.Items(nil, from, false, func(i Item) bool {
+				if n += readCost(i); n >= scrubStep {
+					next = append(i.Key, 0)
+				}
+				return next == nil
+			})
+			if err == nil {
+				from = next
+			}
+			return err
+		})
 		bytes += uint64(n)
 		s.scrubbed.Add(uint64(n))
-		switch {
-		case errors.Is(err, io.EOF):
-			return bytes, nil
-		case err != nil:
-			return bytes, err
+		for ; n > 0 && err == nil && from != nil; n -= scrubStep {
+			err = limit.WaitN(ctx, min(n, scrubStep))
 		}
-		for n > 0 {
-			part := min(n, scrubStep)
-			if err := limit.WaitN(ctx, part); err != nil {
-				return bytes, err
-			}
-			n -= part
+	}
+	return bytes, err
+}
+
+// leastRead is what a value in the value log at least counts in verify, because it needs
+// a read of its own.
+const leastRead = 1 << 10
+
+// readCost returns about how many bytes were read for an item.
+func readCost(i Item) int {
+	n := len(i.Key) + storedSize(len(i.Data))
+	if len(i.Data) >= largeValue {
+		n += max(len(i.Key)+len(i.Data), leastRead)
+	}
+	return n
+}
+
+// withSnapshot calls f with a new snapshot, and again if that becomes outdated. It returns
+// [ErrNotFound] if the partition has no data.
+func (s *Store) withSnapshot(partition uint32, f func(*ReadSnapshot) error) error {
+	for {
+		r, err := s.ReadSnapshot(partition)
+		if err != nil {
+			return err
+		}
+		if err = ErrNotFound; !r.empty {
+			err = f(r)
+		}
+		r.Close()
+		if !errors.Is(err, ErrOutdated) {
+			return err
 		}
 	}
 }

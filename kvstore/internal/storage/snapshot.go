@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -53,22 +54,32 @@ func (s *Store) Snapshot(partition uint32) (_ *Snapshot, err error) {
 		return nil, err
 	}
 	snap := &Snapshot{store: s}
-	s.opening(snap)
-	snap.txn = s.db.NewTransaction(false)
-	defer func() {
-		if err != nil {
-			snap.txn.Discard()
-			s.hasClosed(snap)
-			s.users.Done()
-		}
-	}()
-	if snap.checkpoint, err = readCheckpoint(snap.txn, partition); err != nil {
+	taken := s.opening(snap)
+	for err = ErrOutdated; errors.Is(err, ErrOutdated); {
+		err = snap.take(partition)
+	}
+	if err != nil {
+		s.hasClosed(snap)
+		s.users.Done()
 		return nil, err
 	}
-	snap.generation = generation{partition, snap.checkpoint.Generation}
-	snap.it = snap.txn.NewIterator(badger.IteratorOptions{Prefix: snap.generation.appendPrefix(nil)})
+	taken()
 	snap.it.Rewind()
 	return snap, nil
+}
+
+// take begins the transaction and the iterator of the snapshot.
+func (s *Snapshot) take(partition uint32) (err error) {
+	era := s.store.guard.Era()
+	s.txn = s.store.db.NewTransaction(false)
+	s.checkpoint, err = readCheckpoint(s.txn, partition)
+	s.generation = generation{partition, s.checkpoint.Generation}
+	s.it = s.txn.NewIterator(badger.IteratorOptions{Prefix: s.generation.appendPrefix(nil)})
+	if err = cmp.Or(s.store.guard.Check(era), err); err != nil {
+		s.it.Close()
+		s.txn.Discard()
+	}
+	return err
 }
 
 // Checkpoint returns the checkpoint of the data in the snapshot.
@@ -161,42 +172,12 @@ func (s *Snapshot) each(f func(key []byte, b stored) (bool, error)) error {
 	return nil
 }
 
-// leastRead is what a value in the value log at least counts in verify, because it needs
-// a read of its own.
-const leastRead = 1 << 10
-
-// verify checks the next items as Next does, but produces no chunk. It returns about how
-// many bytes were read: maxBytes, or less at the end.
-func (s *Snapshot) verify(maxBytes int) (n int, err error) {
-	if s.err != nil {
-		return 0, s.err
-	}
-	defer func() { s.err = s.store.notice(s.generation, err) }()
-	defer recovered(&err, debug.SetPanicOnFault(true))
-	err = s.each(func(key []byte, b stored) (bool, error) {
-		if n >= maxBytes {
-			return false, nil
-		}
-		n += len(key) + len(b)
-		if at := b.location(); at.Length > 0 {
-			n += max(int(at.Length), leastRead)
-		}
-		_, err := s.store.read(s.generation, key, b)
-		return true, err
-	})
-	if err != nil || s.it.Valid() {
-		return n, err
-	}
-	return n, s.end()
-}
-
 // end returns io.EOF if the items read match the checkpoint.
 func (s *Snapshot) end() error {
-	if !s.partial && s.sum != s.checkpoint.Sum {
-		return fmt.Errorf("%w: %d items of partition %d were found and %d were written: its data must be copied again",
-			ErrCorrupt, s.sum.Count, s.generation.partition, s.checkpoint.Sum.Count)
+	if s.partial {
+		return io.EOF
 	}
-	return io.EOF
+	return cmp.Or(s.store.compare(s.generation, s.sum, s.checkpoint.Sum), io.EOF)
 }
 
 // Close releases the snapshot. A second Close has no effect.

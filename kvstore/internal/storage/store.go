@@ -34,6 +34,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"golang.org/x/time/rate"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/guard"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/valuelog"
 
 	"github.com/skshohagmiah/clusterkit/internal/durable"
@@ -60,6 +61,9 @@ var (
 	// ErrTooLarge is returned for an entry or an item that does not fit into one
 	// transaction. Nothing was written.
 	ErrTooLarge = errors.New("storage: too large for one transaction")
+	// ErrOutdated is returned by a [ReadSnapshot] that cannot be read any more, because
+	// Badger's tables were repaired. A new one can.
+	ErrOutdated = guard.ErrOutdated
 	// ErrOtherStore is returned by [Open] if the directory belongs to another
 	// store.
 	ErrOtherStore = errors.New("storage: the directory belongs to another store")
@@ -99,7 +103,7 @@ type Options struct {
 	// the process. Choose less than the free space at which the node refuses
 	// writes. Negative means no reserve. Default 128 MiB.
 	ReserveBytes int64
-	// ValueFileBytes is the size of the files for large values, which are those of 64
+	// ValueFileBytes is the maximum size of the files for large values, which are those of 64
 	// bytes or more. Default 128 MiB.
 	ValueFileBytes int64
 	// Free returns the free space of the file system that contains a directory, in
@@ -114,8 +118,7 @@ type Options struct {
 	ReclaimDelay time.Duration
 	// ScrubBytesPerSecond is the rate at which all data are verified in the
 	// background. Negative disables that, and only [Store.Scrub] verifies data.
-	// Each partition is read in one snapshot, for which Badger keeps overwritten
-	// data. So raise the rate if a partition holds many gigabytes. Default 4 MiB.
+	// Default 4 MiB.
 	ScrubBytesPerSecond int
 	// ScrubEvery is the interval between the starts of two verifications. Default
 	// 24 hours.
@@ -177,9 +180,12 @@ func (o Options) withDefaults() (Options, error) {
 
 // Store is an open store. Its methods may be called concurrently.
 type Store struct {
-	opts Options
-	db   *badger.DB
-	view atomic.Pointer[view]
+	opts  Options
+	db    *badger.DB
+	guard *guard.Guard
+	view  atomic.Pointer[view]
+	// unchecked is set if a compaction before the start may have lost keys.
+	unchecked bool
 
 	// writeLock is a lock for changes to checkpoints, which is held during commits. A
 	// goroutine holds it while its token is in the channel. Reads do not need it.
@@ -195,9 +201,9 @@ type Store struct {
 	damaged        map[uint32]damage
 	// loads are the unfinished loads, by partition.
 	loads map[uint32]*load
-	// readers has each open Snapshot and ReadSnapshot, with the value of opened at
-	// the time. opened counts all that were ever opened.
-	readers map[any]uint64
+	// readers has each open Snapshot and ReadSnapshot. opened counts all that were
+	// ever opened.
+	readers map[any]reader
 	opened  uint64
 	// deletedAt is the value of opened at the last deletion of garbage. collecting
 	// is true while garbage is being deleted.
@@ -216,6 +222,8 @@ type Store struct {
 	collect    chan struct{}
 	noticed    chan struct{}
 	unused     chan struct{}
+	// counted is closed after the census, and broken when the store has failed.
+	counted, broken chan struct{}
 
 	collectLimit      *rate.Limiter
 	paddingLimit      *rate.Limiter
@@ -265,17 +273,22 @@ func Open(opts Options) (_ *Store, err error) {
 	if err := prepareDir(opts); err != nil {
 		return nil, err
 	}
+	compactions := guard.New(opts.Dir, opts.Logger)
+	if err := compactions.CheckManifest(); err != nil {
+		return nil, fmt.Errorf("storage: %w", err)
+	}
 	values, err := valuelog.Open(valuelog.Options{Dir: filepath.Join(opts.Dir, "values"), FileBytes: opts.ValueFileBytes, CacheBytes: pageCache()})
 	if err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
 	}
-	db, err := badger.Open(badgerOptions(opts))
+	db, err := badger.Open(badgerOptions(opts).WithLogger(compactions))
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("storage: open %s: %w", opts.Dir, err), values.Close())
 	}
 	s := &Store{
 		opts:      opts,
 		db:        db,
+		guard:     compactions,
 		values:    values,
 		writer:    values.NewWriter(),
 		writeLock: make(chan struct{}, 1),
@@ -283,7 +296,9 @@ func Open(opts Options) (_ *Store, err error) {
 		damaged:   make(map[uint32]damage),
 		loads:     make(map[uint32]*load),
 
-		readers: make(map[any]uint64),
+		readers: make(map[any]reader),
+		counted: make(chan struct{}),
+		broken:  make(chan struct{}),
 		collect: make(chan struct{}, 1),
 		noticed: make(chan struct{}, 1),
 		unused:  make(chan struct{}, 1),
@@ -300,20 +315,22 @@ func Open(opts Options) (_ *Store, err error) {
 	if opts.ScrubBytesPerSecond > 0 {
 		s.scrubLimit.SetLimit(rate.Limit(opts.ScrubBytesPerSecond))
 	}
+	s.unchecked = s.guard.Pause()
 	if err := s.identify(); err != nil {
-		return nil, errors.Join(err, db.Close(), values.Close())
+		return nil, errors.Join(err, s.closeFiles())
 	}
 	if err := s.survey(); err != nil {
-		return nil, errors.Join(err, db.Close(), values.Close())
+		return nil, errors.Join(err, s.closeFiles())
 	}
-	atStart := db.NewTransaction(false)
 	s.publish(true)
 	ctx, cancel := context.WithCancel(context.Background())
 	s.stop = cancel
+	s.takeCensus(ctx)
+	s.guardCompactions()
 	s.background.Go(func() { s.collectGarbage(ctx) })
 	s.background.Go(func() { s.scrubAgain(ctx) })
 	s.background.Go(func() { s.reportDamage(ctx) })
-	s.background.Go(func() { s.collectValues(ctx, atStart) })
+	s.background.Go(func() { s.collectValues(ctx) })
 	return s, nil
 }
 
@@ -349,7 +366,7 @@ func (s *Store) Close() error {
 	go func() {
 		defer close(s.closed)
 		s.flattening.Wait()
-		err = errors.Join(s.db.Close(), s.writer.Close(), s.values.Close())
+		err = s.closeFiles()
 	}()
 	timeout := time.NewTimer(s.closeTimeout)
 	defer timeout.Stop()
@@ -383,8 +400,20 @@ func (s *Store) fail(doing string, err error) error {
 	if s.failed == nil {
 		s.failed = fmt.Errorf("%w: %s: %w", ErrFailed, doing, err)
 		s.opts.Logger.Error("the store failed; the node must stop and recover it", "dir", s.opts.Dir, "error", s.failed)
+		close(s.broken)
 	}
 	return s.failed
+}
+
+// AwaitFailure returns the error with which the store has failed, also in the background.
+// It returns nil if the context ends first.
+func (s *Store) AwaitFailure(ctx context.Context) error {
+	select {
+	case <-s.broken:
+		return s.failed
+	case <-ctx.Done():
+		return nil
+	}
 }
 
 // Checkpoint returns the checkpoint of a partition. ok is false if there is none.

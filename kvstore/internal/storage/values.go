@@ -5,8 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
+	"maps"
 	"runtime/debug"
+	"slices"
 	"syscall"
 	"time"
 
@@ -21,9 +22,6 @@ const (
 	moveBytes = 512 << 10
 	moveCount = 1000
 )
-
-// scarceBytes is the free disk space below which large values are moved earlier.
-const scarceBytes = 1 << 30
 
 // moveRetry is the delay before a file is tried again, for example after the disk was
 // full.
@@ -57,25 +55,17 @@ func (s *Store) unuse(values []valuelog.Location) {
 // used any more. It removes files without used values. If that is not enough, it first
 // moves the remaining values of a file to another one.
 //
-// Which values are used is only known in memory. So collectValues first counts those
-// that the data contained at the start, as atStart shows them.
-func (s *Store) collectValues(ctx context.Context, atStart *badger.Txn) {
-	err := s.countValues(ctx, atStart)
-	atStart.Discard()
-	if err != nil {
-		if ctx.Err() == nil {
-			s.opts.Logger.Warn("cannot count the large values; their space is not freed before the next start", "error", err)
-		}
-		return
-	}
+// Which values are used is only known in memory, after the census.
+func (s *Store) collectValues(ctx context.Context) {
+	<-s.counted
 	since := map[uint32]uint64{} // the unused files, with the value of opened at that time
 	for {
-		err := s.endWastefulFile()
+		pressure := s.pressure()
+		err := s.endWastefulFile(pressure)
 		if err == nil {
 			err = s.removeUnused(since)
 		}
-		free, _ := s.Free()
-		if file, ok := s.values.Sparse(free < scarceBytes); ok && err == nil {
+		if file, ok := s.values.Sparse(pressure); ok && err == nil {
 			if err = s.moveValues(ctx, file); err == nil {
 				continue
 			}
@@ -86,7 +76,7 @@ func (s *Store) collectValues(ctx context.Context, atStart *badger.Txn) {
 		case err != nil && ctx.Err() == nil:
 			s.opts.Logger.Warn("cannot free the space of large values; retrying later", "error", err)
 		}
-		unused, retry := s.unused, (<-chan time.Time)(nil)
+		unused, retry := s.unused, time.After(spaceInterval)
 		if err != nil {
 			unused, retry = nil, time.After(moveRetry)
 		}
@@ -99,41 +89,9 @@ func (s *Store) collectValues(ctx context.Context, atStart *badger.Txn) {
 	}
 }
 
-func (s *Store) countValues(ctx context.Context, txn *badger.Txn) (err error) {
-	if s.values.Empty() {
-		s.values.Counted()
-		return nil
-	}
-	defer recovered(&err, debug.SetPanicOnFault(true))
-	it := txn.NewIterator(badger.IteratorOptions{})
-	defer it.Close()
-	for it.Rewind(); it.Valid(); it.Next() {
-		if _, ok := parseGeneration(it.Item().Key()); !ok {
-			break
-		}
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		err := it.Item().Value(func(b []byte) error {
-			if !stored(b).intact() {
-				return nil // its value is never released, either
-			}
-			if at := stored(b).location(); at.Length > 0 {
-				s.values.Use(at)
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	s.values.Counted()
-	return nil
-}
-
 // endWastefulFile lets the next large value start a new file if that frees enough space.
-func (s *Store) endWastefulFile() error {
-	if !s.values.Wasteful() {
+func (s *Store) endWastefulFile(pressure valuelog.Pressure) error {
+	if !s.values.Wasteful(pressure) {
 		return nil
 	}
 	s.writeLock <- struct{}{}
@@ -148,16 +106,13 @@ func (s *Store) endWastefulFile() error {
 func (s *Store) removeUnused(since map[uint32]uint64) error {
 	files := s.values.Unused()
 	s.mu.Lock()
-	oldest, opened := uint64(math.MaxUint64), s.opened
-	for _, reader := range s.readers {
-		oldest = min(oldest, reader)
-	}
+	readers, opened := slices.Collect(maps.Values(s.readers)), s.opened
 	s.mu.Unlock()
 	for _, file := range files {
 		if _, known := since[file]; !known {
 			since[file] = opened
 		}
-		if oldest <= since[file] {
+		if slices.ContainsFunc(readers, func(r reader) bool { return r.shows(file, since[file]) }) {
 			continue
 		}
 		if err := s.values.Remove(file); err != nil {
@@ -194,8 +149,9 @@ func (s *Store) moveValues(ctx context.Context, file uint32) error {
 		}
 	})
 	if err == nil || errors.Is(err, valuelog.ErrCorrupt) {
-		_, failed := move()
-		err = errors.Join(err, failed)
+		if _, err := move(); err != nil {
+			return err
+		}
 		s.values.Kept(file)
 	}
 	return err

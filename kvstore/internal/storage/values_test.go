@@ -88,7 +88,7 @@ func TestSpaceComesBackWithoutWrites(t *testing.T) {
 	if err := s.Drop(1); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the file is removed", s.values.Empty)
+	eventually(t, "the file is removed", func() bool { size, _ := s.values.Sizes(); return size == 0 })
 }
 
 // TestSpaceOfMovedValuesComesBack deletes values that were moved to a new file.
@@ -107,5 +107,5 @@ func TestSpaceOfMovedValuesComesBack(t *testing.T) {
 	if err := s.Drop(2); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the files are removed", s.values.Empty)
+	eventually(t, "the files are removed", func() bool { size, _ := s.values.Sizes(); return size == 0 })
 }

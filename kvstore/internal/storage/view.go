@@ -7,6 +7,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/guard"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/valuelog"
 )
 
@@ -14,6 +15,7 @@ import (
 // were current when it began. Sharing it avoids Badger's own bookkeeping, in which
 // a read that starts during a commit waits for the fsync.
 type view struct {
+	era         guard.Era
 	txn         *badger.Txn
 	generations map[uint32]uint64
 	// refs counts the readers, and the store while the view is current.
@@ -45,7 +47,7 @@ func (v *view) release() {
 // partition has a new generation or none any more. The caller holds s.writeLock.
 func (s *Store) publish(switched bool) {
 	old := s.view.Load()
-	v := &view{txn: s.db.NewTransaction(false), gone: make(chan struct{})}
+	v := &view{era: s.guard.Era(), txn: s.db.NewTransaction(false), gone: make(chan struct{})}
 	v.refs.Store(1)
 	if switched {
 		v.generations = s.generations()
@@ -56,6 +58,20 @@ func (s *Store) publish(switched bool) {
 	if old != nil {
 		old.release()
 	}
+}
+
+// checkView returns nil if the reads of v have missed no key so far. After [ErrOutdated],
+// the current view is a newer one.
+func (s *Store) checkView(v *view) error {
+	err := s.guard.Check(v.era)
+	if errors.Is(err, ErrOutdated) && s.view.Load() == v {
+		if err := s.begin(); err != nil {
+			return err
+		}
+		defer s.users.Done()
+		s.republish()
+	}
+	return err
 }
 
 func (s *Store) generations() map[uint32]uint64 {
@@ -70,17 +86,31 @@ func (s *Store) generations() map[uint32]uint64 {
 
 // Get returns the value of key after the last applied transaction. It returns
 // [ErrNotFound] if the key does not exist, and [ErrCorrupt] if its value is
-// damaged. It never waits for a write. The caller owns the data.
+// damaged or may have been lost. It waits for writes only while Badger's tables are
+// repaired. The caller owns the data.
 func (s *Store) Get(partition uint32, key []byte) (Value, error) {
+	incomplete := s.incomplete(partition)
+	if errors.Is(incomplete, errLostWrites) {
+		return Value{}, incomplete
+	}
 	for {
 		v := s.acquire()
 		if v == nil {
 			return Value{}, ErrClosed
 		}
 		value, err := s.get(v, partition, key)
+		invalid := s.checkView(v)
 		v.release()
+		if errors.Is(invalid, ErrOutdated) {
+			continue
+		} else if invalid != nil {
+			return Value{}, invalid
+		}
 		if errors.Is(err, valuelog.ErrRemoved) && s.view.Load() != v {
 			continue // the value was moved, as the current view shows
+		}
+		if incomplete != nil && errors.Is(err, ErrNotFound) {
+			return Value{}, incomplete
 		}
 		return value, s.notice(generation{partition, v.generations[partition]}, err)
 	}

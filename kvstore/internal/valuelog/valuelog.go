@@ -36,8 +36,7 @@ const (
 	// blockBytes is the unit in which a file grows. Writes that bypass the page cache
 	// take ten times as long if they extend a file in the middle of a block.
 	blockBytes = 4 << 10
-	// longRecord is the size from which the log does not remember which records are in
-	// use. Asking the storage costs little for each of their bytes.
+	// longRecord is the size from which a record counts as long.
 	longRecord = 4 << 10
 	// writeBytes is the size of the buffer of a Writer.
 	writeBytes = 512 << 10
@@ -50,8 +49,7 @@ type Location struct{ File, Offset, Length uint32 }
 type Options struct {
 	// Dir contains the files, and must hold nothing else. It is created if absent.
 	Dir string
-	// FileBytes is the size from which a file takes no more records. Default
-	// 128 MiB.
+	// FileBytes is the maximum size of a file. Default 128 MiB.
 	FileBytes int64
 	// CacheBytes is how much of the files the page cache can hold. While they are not larger,
 	// reads of short values also load their neighbors.
@@ -65,6 +63,9 @@ type Log struct {
 	mu    sync.Mutex
 	files map[uint32]*file
 	last  uint32
+	// missing are the files that keys refer to and that do not exist. No new file gets such
+	// a number, or deleting those keys would release its values.
+	missing map[uint32]bool
 	// size is the size of all files.
 	size int64
 	// counting is set until the caller has counted the values that were in use when
@@ -81,9 +82,10 @@ type file struct {
 	written bool
 	// kept is the value of used after the last attempt to move all values.
 	kept int64
-	// starts has a bit for each MinValue bytes of the file. It is set if a short record in
-	// use starts there. No two records start in the same MinValue bytes.
-	starts []uint64
+	// short has a bit for each MinValue bytes of the file, which is set if a short record
+	// in use starts there. long is the same for long records, and each longRecord bytes.
+	// No two records have the same bit.
+	short, long []uint64
 }
 
 // A record has this format:
@@ -114,7 +116,7 @@ func Open(opts Options) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("valuelog: list %s: %w", opts.Dir, err)
 	}
-	l := &Log{opts: opts, files: make(map[uint32]*file), counting: true}
+	l := &Log{opts: opts, files: make(map[uint32]*file), missing: make(map[uint32]bool), counting: true}
 	for _, name := range names {
 		hex, ok := strings.CutSuffix(name, suffix)
 		number, err := strconv.ParseUint(hex, 16, 32)
@@ -220,153 +222,6 @@ func parse(b []byte) (key, value []byte, ok bool) {
 	return b[recordHeader:keyEnd], b[keyEnd:len(b):len(b)], true
 }
 
-// Use records that the value at the location is in use. The log knows that already for
-// values that were added since it was opened.
-func (l *Log) Use(at Location) { l.change(at, int64(at.Length)) }
-
-// Unuse records that the value at the location is not in use any more. Both calls can
-// come in any order, while the values are being counted.
-func (l *Log) Unuse(at Location) { l.change(at, -int64(at.Length)) }
-
-func (l *Log) change(at Location, used int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	f := l.files[at.File]
-	if f == nil {
-		return
-	}
-	f.used += used
-	if at.Length >= longRecord {
-		return
-	}
-	word, bit := at.start()
-	if missing := word + 1 - len(f.starts); missing > 0 {
-		f.starts = append(f.starts, make([]uint64, missing)...)
-	}
-	f.starts[word] ^= bit
-}
-
-// start returns the place in [file.starts] of the record at the location.
-func (at Location) start() (word int, bit uint64) {
-	n := at.Offset / MinValue
-	return int(n / 64), 1 << (n % 64)
-}
-
-// uses reports whether the record at the location is in use. It does not know that about
-// long records, and returns true for them.
-func (l *Log) uses(f *file, at Location) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	word, bit := at.start()
-	return at.Length >= longRecord || word < len(f.starts) && f.starts[word]&bit != 0
-}
-
-// Counted reports that the caller has called Use for all values that were in use when
-// the log was opened.
-func (l *Log) Counted() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.counting = false
-}
-
-// Empty reports whether the log has no files.
-func (l *Log) Empty() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.files) == 0
-}
-
-// Unused returns the files without a value in use. The caller removes them when
-// nothing reads them any more.
-func (l *Log) Unused() []uint32 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var all []uint32
-	for number, f := range l.files {
-		if f.written && !l.counting && f.used <= 0 {
-			all = append(all, number)
-		}
-	}
-	return all
-}
-
-// Remove deletes a file.
-func (l *Log) Remove(number uint32) error {
-	l.mu.Lock()
-	f := l.files[number]
-	if f != nil {
-		l.size -= f.size
-		delete(l.files, number)
-	}
-	l.mu.Unlock()
-	if f == nil {
-		return nil
-	}
-	return errors.Join(durable.OS.Remove(f.name), f.Close())
-}
-
-// Sparse returns a file whose remaining values should be moved to another one: the file
-// with the smallest share of values in use, if that is less than half. A file below a
-// quarter of the usual size counts as that large, so that small files are merged.
-//
-// Unless space is scarce, there is no such file before all files together take more than
-// twice the space of their values, and half a file more. So values that change often
-// become unused before they are moved.
-func (l *Log) Sparse(scarce bool) (number uint32, ok bool) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	var size, used int64
-	least := 0.5
-	for n, f := range l.files {
-		if f.written && f.used <= 0 {
-			continue // it is removed when no snapshot shows its values
-		}
-		nominal := max(f.size, l.opts.FileBytes/4)
-		size, used = size+nominal, used+f.used
-		if share := float64(f.used) / float64(nominal); f.written && share < least && (f.kept == 0 || f.used < f.kept/2) {
-			number, least, ok = n, share, true
-		}
-	}
-	return number, ok && !l.counting && (scarce || size > 2*used+l.opts.FileBytes/2)
-}
-
-// leastUnused is the size of a file without used values that is worth deleting.
-const leastUnused = 1 << 20
-
-// Wasteful reports whether a file that a Writer still adds to consists mostly of unused
-// values. Its space only comes back after [Writer.Close]. Small files do not count,
-// because each new one costs time.
-func (l *Log) Wasteful() bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, f := range l.files {
-		if unused := f.size - f.used; !f.written && (unused > max(f.used, l.opts.FileBytes/4) || f.used <= 0 && unused >= leastUnused) {
-			return true
-		}
-	}
-	return false
-}
-
-// Kept records that the remaining values of a file cannot be moved now. The file counts
-// as sparse again when less than half of them are in use.
-func (l *Log) Kept(number uint32) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if f := l.files[number]; f != nil {
-		f.kept = f.used
-	}
-}
-
-// Sizes returns the size of all files, and of the records in use.
-func (l *Log) Sizes() (size, used int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for _, f := range l.files {
-		used += f.used
-	}
-	return l.size, used
-}
-
 // Record is a value in a file, with its key.
 type Record struct {
 	Key, Value []byte
@@ -374,7 +229,7 @@ type Record struct {
 }
 
 // Records calls f for each record of a file that is in use, in order, until f returns an
-// error. It may also call f for other records of 4 KiB or more.
+// error.
 func (l *Log) Records(number uint32, f func(Record) error) error {
 	l.mu.Lock()
 	file := l.files[number]
@@ -387,6 +242,9 @@ func (l *Log) Records(number uint32, f func(Record) error) error {
 		header, err := r.Peek(recordHeader)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return fmt.Errorf("valuelog: read %s: %w", file.name, err)
+		}
+		if len(header) < recordHeader {
+			return nil // the file ends here
 		}
 		if rest := untilBlock(offset); rest < recordHeader || binary.LittleEndian.Uint32(header[4:]) == 0 {
 			if _, err := r.Discard(int(rest)); err != nil {

@@ -183,21 +183,21 @@ func TestUnusedAndSparseFiles(t *testing.T) {
 		all = append(all, at)
 	}
 	release := func(i int) { l.Unuse(all[i]) }
-	if _, ok := l.Sparse(false); ok || len(l.Unused()) > 0 {
+	if _, ok := l.Sparse(Ample); ok || len(l.Unused()) > 0 {
 		t.Error("a file counts as sparse or unused while all values are used")
 	}
 	release(0)
 	release(1)
-	if n, ok := l.Sparse(false); ok {
+	if n, ok := l.Sparse(Ample); ok {
 		t.Errorf("file %d is sparse, although most values are used", n)
 	}
-	if n, ok := l.Sparse(true); !ok || n != 1 {
+	if n, ok := l.Sparse(Scarce); !ok || n != 1 {
 		t.Errorf("file %d, %t is sparse while space is scarce, want 1", n, ok)
 	}
 	for _, i := range []int{3, 4, 5, 6, 7, 8, 9, 10, 11} {
 		release(i)
 	}
-	if n, ok := l.Sparse(false); !ok || n != 1 {
+	if n, ok := l.Sparse(Ample); !ok || n != 1 {
 		t.Errorf("file %d, %t is sparse, want 1", n, ok)
 	}
 	got := l.Unused()
@@ -205,7 +205,7 @@ func TestUnusedAndSparseFiles(t *testing.T) {
 		t.Errorf("the files %v are unused, want 2 and 3", got)
 	}
 	l.Kept(1)
-	if n, ok := l.Sparse(false); ok {
+	if n, ok := l.Sparse(Ample); ok {
 		t.Errorf("file %d is sparse, although its values cannot be moved", n)
 	}
 	if err := l.Remove(2); err != nil {

@@ -12,6 +12,8 @@ type Writer struct {
 	log    *Log
 	file   *file
 	number uint32
+	// limit is the size from which the file takes no more records.
+	limit int64
 	// buf has the bytes of the file from offset on that are not written yet. Those
 	// before durable are on disk.
 	buf             []byte
@@ -27,7 +29,7 @@ func (l *Log) NewWriter() *Writer { return &Writer{log: l} }
 // after Flush.
 func (w *Writer) Add(key, value []byte) (Location, error) {
 	length := recordHeader + int64(len(key)) + int64(len(value))
-	if w.file != nil && w.position()+length > w.log.opts.FileBytes {
+	if w.file != nil && w.position()+length > w.limit {
 		if err := w.Close(); err != nil {
 			return Location{}, err
 		}
@@ -61,6 +63,10 @@ func (w *Writer) create() error {
 	l := w.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	for l.missing[l.last+1] {
+		l.last++
+	}
+	w.limit = l.fileBytes()
 	f, err := l.open(l.last+1, true)
 	if err == nil {
 		err = durable.OS.SyncDir(l.opts.Dir)

@@ -1,0 +1,227 @@
+// Package guard keeps Badger's compactions from losing data.
+//
+// If Badger 4.9.6 cannot create one table of a compaction, it drops the error, installs the
+// other tables and deletes the inputs. It has no hook for compactions, but it calls its
+// logger from their goroutines. A [Guard] is that logger, and does this:
+//
+//  1. Before a compaction writes a table, the guard creates a marker file and keeps Badger
+//     from deleting the present tables. Other compactions wait.
+//  2. After the compaction, it compares the number of entries in the new tables with the
+//     number that Badger has logged.
+//  3. If they differ, it writes the missing keys again, from the inputs.
+//  4. It removes the marker, and releases the inputs.
+//
+// Readers call [Guard.Check] after they have read, so they never use the state between the
+// loss and its repair. If the process ends in that state, the marker makes the next one
+// verify its keys before it serves them.
+package guard
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/dgraph-io/badger/v4"
+)
+
+// ErrOutdated is returned by [Guard.Check] for a transaction that may lack keys. A new
+// transaction has them.
+var ErrOutdated = errors.New("the transaction began before lost keys were restored")
+
+const (
+	// restoreTimeout limits the wait for lost keys. Their writes never end if Badger needs
+	// another compaction to make room for them.
+	restoreTimeout = time.Minute
+	// markRetry is the delay before the marker is written again.
+	markRetry = 100 * time.Millisecond
+)
+
+// Era counts how often lost keys were restored.
+type Era uint64
+
+// Owner connects a [Guard] to the user of the database.
+type Owner struct {
+	DB *badger.DB
+	// Borrow returns an open read transaction, or nil if the owner is closing. The guard
+	// cannot begin one: that waits for commits, which may wait for the compaction.
+	Borrow func() (txn *badger.Txn, release func())
+	// Fail is called if lost keys cannot be restored. It returns the error for readers.
+	Fail func(error) error
+}
+
+// Guard checks the compactions of one database. It implements [badger.Logger].
+type Guard struct {
+	dir    string
+	log    *slog.Logger
+	marker marker
+
+	mu sync.Mutex
+	// idle is signalled when another compaction may begin.
+	idle   sync.Cond
+	paused bool
+	owner  *Owner
+	// running changes only while mu is held.
+	running atomic.Pointer[compaction]
+
+	era     atomic.Uint64
+	failure atomic.Pointer[error]
+	// writes is locked exclusively while keys are restored.
+	writes sync.RWMutex
+}
+
+// New returns the guard for the database in dir, which must not be open yet.
+func New(dir string, log *slog.Logger) *Guard {
+	g := &Guard{dir: dir, log: log}
+	g.idle.L = &g.mu
+	g.marker.open(dir)
+	return g
+}
+
+// Pause waits for the running compaction, and holds later ones back until [Guard.Resume].
+// It reports whether a compaction was not checked, also one of an earlier process. The
+// caller must then verify its data, and call [Guard.Verified].
+func (g *Guard) Pause() (unchecked bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.paused = true
+	for g.running.Load() != nil {
+		g.idle.Wait()
+	}
+	return g.marker.has(uncheckedCompaction)
+}
+
+// Verified records that the caller knows what unchecked compactions have lost.
+func (g *Guard) Verified() { g.marker.clear(uncheckedCompaction) }
+
+// Resume lets compactions run. Without an owner, as while Badger opens or closes, they are
+// not checked.
+func (g *Guard) Resume(owner *Owner) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.paused, g.owner = false, owner
+	g.idle.Broadcast()
+}
+
+// Era returns the current era. Call it before a transaction begins.
+func (g *Guard) Era() Era { return Era(g.era.Load()) }
+
+// Check returns nil if a transaction that began in the era has missed no key so far. Its
+// open iterators miss none later, either. Check waits while keys are being restored.
+func (g *Guard) Check(era Era) error {
+	if c := g.running.Load(); c != nil && c.installed() {
+		<-c.ended
+	}
+	if err := g.failure.Load(); err != nil {
+		return *err
+	}
+	if era != g.Era() {
+		return ErrOutdated
+	}
+	return nil
+}
+
+// Write calls commit while no keys are being restored. Every commit must go through it, or
+// a restored key could replace a newer one. commit must not call [Guard.Check].
+func (g *Guard) Write(commit func() error) error {
+	g.writes.RLock()
+	defer g.writes.RUnlock()
+	if err := g.failure.Load(); err != nil {
+		return *err
+	}
+	return commit()
+}
+
+// building is called before a compactor writes a table with some entries. A compactor builds
+// several tables concurrently.
+func (g *Guard) building(compactor int, entries uint64) {
+	c := g.turn(compactor)
+	c.begin.Do(func() {
+		g.mark(runningCompaction)
+		c.pin()
+	})
+	c.entries.Add(entries)
+}
+
+// turn waits until the compactor is the only one that works, and returns its compaction.
+func (g *Guard) turn(compactor int) *compaction {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for {
+		switch c := g.running.Load(); {
+		case c != nil && c.compactor == compactor:
+			return c
+		case c == nil && !g.paused:
+			g.running.Store(&compaction{compactor: compactor, owner: g.owner, ended: make(chan struct{})})
+		default:
+			g.idle.Wait()
+		}
+	}
+}
+
+// mark writes the marker, and retries until it succeeds. While the process cannot write
+// this file, it could not write tables either.
+func (g *Guard) mark(why reason) {
+	for first := true; ; first = false {
+		err := g.marker.set(why)
+		if err == nil {
+			return
+		}
+		if first {
+			g.log.Error("compactions wait until files can be written", "error", err)
+		}
+		<-time.After(markRetry)
+	}
+}
+
+// finished is called after a compaction has installed its tables, or has failed.
+func (g *Guard) finished(compactor int) {
+	c := g.running.Load()
+	if c == nil || c.compactor != compactor {
+		return // it built no table
+	}
+	end := sync.OnceFunc(func() { close(c.ended) })
+	if c.before.Load() == nil {
+		g.mark(uncheckedCompaction)
+	} else {
+		defer c.unpin()
+		g.repair(c, end)
+	}
+	end()
+	if g.failure.Load() == nil {
+		g.marker.clear(runningCompaction)
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.running.Store(nil)
+	g.idle.Broadcast()
+}
+
+// repair restores what the compaction has lost. If that fails, end wakes the readers.
+func (g *Guard) repair(c *compaction, end func()) {
+	inputs, outputs, complete := c.result()
+	if complete {
+		return
+	}
+	g.log.Error("a compaction could not write all its tables; restoring their keys. Check the disk and the limit of open files", "dir", g.dir)
+	fail := func(err error) {
+		err = c.owner.Fail(err)
+		g.failure.Store(&err)
+		end()
+	}
+	began := time.Now()
+	timeout := time.AfterFunc(restoreTimeout, func() { fail(fmt.Errorf("not done after %v", restoreTimeout)) })
+	defer timeout.Stop()
+	g.mark(runningCompaction) // waits if the cause persists
+	g.writes.Lock()
+	defer g.writes.Unlock()
+	keys, err := restore(c.owner.DB, inputs, outputs)
+	if err != nil {
+		fail(err)
+		return
+	}
+	g.era.Add(1)
+	g.log.Warn("restored the keys of the compaction; nothing is lost", "keys", keys, "took", time.Since(began))
+}

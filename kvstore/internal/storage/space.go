@@ -1,0 +1,141 @@
+package storage
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"runtime/debug"
+	"time"
+
+	"github.com/dgraph-io/badger/v4"
+	"github.com/dgraph-io/badger/v4/y"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/valuelog"
+)
+
+const (
+	// With less free disk space than scarceBytes, the store frees unused space earlier.
+	// With less than tightBytes, it frees nearly all of it.
+	scarceBytes = 1 << 30
+	tightBytes  = 512 << 20
+	// spaceInterval is how often the store looks for space that it should free.
+	spaceInterval = 5 * time.Second
+	// slackBytes is an amount of space that does not count in a comparison.
+	slackBytes = 64 << 20
+)
+
+// pressure returns how urgently disk space is needed.
+func (s *Store) pressure() valuelog.Pressure {
+	switch free, _ := s.Free(); {
+	case free < tightBytes:
+		return valuelog.Tight
+	case free < scarceBytes:
+		return valuelog.Scarce
+	default:
+		return valuelog.Ample
+	}
+}
+
+// tableSpace estimates how Badger's tables use their bytes.
+type tableSpace struct {
+	// live are the bytes of current items. dead are those of replaced and deleted ones.
+	live, dead int64
+	// levelZero is the size of level zero, and next that of the first level below it that
+	// has tables.
+	levelZero, next int64
+}
+
+func (s *Store) tableSpace() (t tableSpace) {
+	var entries, items uint64
+	var size int64
+	next := 0
+	for _, table := range s.db.Tables() { // sorted by level
+		entries, size = entries+uint64(table.KeyCount), size+int64(table.OnDiskSize)
+		if table.Level == 0 {
+			t.levelZero += int64(table.OnDiskSize)
+		} else if next == 0 || next == table.Level {
+			next, t.next = table.Level, t.next+int64(table.OnDiskSize)
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.checkpoints {
+		items += c.Sum.Count
+	}
+	for _, l := range s.loads {
+		items += l.origin.Sum.Count
+	}
+	if items < entries {
+		t.dead = int64(float64(size) * float64(entries-items) / float64(entries))
+	}
+	t.live = size - t.dead
+	return t
+}
+
+// lasting returns the dead bytes that the next compaction of level zero will not free.
+func (t tableSpace) lasting() int64 { return max(0, t.dead-t.levelZero) }
+
+// worthShrinking reports whether to rewrite all tables, given the free disk space. A
+// compaction needs space for its result before it frees any.
+func (t tableSpace) worthShrinking(free uint64) bool {
+	switch {
+	case free < uint64(min(t.levelZero+t.next, t.live)+slackBytes):
+		return false
+	case free < tightBytes:
+		return aLot(t.dead, t.live+t.dead)
+	default:
+		return t.lasting() > t.live+2*slackBytes
+	}
+}
+
+// SnapshotsAreCostly reports whether more space holds overwritten data, which open
+// snapshots may show, than current data.
+func (s *Store) SnapshotsAreCostly() bool {
+	tables := s.tableSpace()
+	_, used := s.values.Sizes()
+	return s.values.UnusedBytes()+tables.lasting() > used+tables.live+slackBytes
+}
+
+// shrinkTables frees the space of deleted and replaced keys, if that is worth it. Badger
+// does so only when further writes fill its levels, and a full disk allows none. It reports
+// whether it has tried in vain, as when a snapshot still shows those keys.
+func (s *Store) shrinkTables(ctx context.Context) (fruitless bool, err error) {
+	before := s.tableSpace()
+	if free, _ := s.Free(); !before.worthShrinking(free) {
+		return false, nil
+	}
+	for _, table := range s.db.Tables() {
+		if err := s.touch(y.ParseKey(table.Left)); errors.Is(err, ErrFailed) {
+			return false, err
+		}
+	}
+	if err := s.compactAll(ctx); err != nil && !errors.Is(err, ErrNoSpace) {
+		return false, err
+	}
+	return s.tableSpace().dead > before.dead/2, nil
+}
+
+// touch deletes the key that would follow the given one, if it does not exist. That makes
+// compactAll rewrite the table around it, even in the lowest level.
+func (s *Store) touch(key []byte) (err error) {
+	if err := s.checkSpace(); err != nil {
+		return err
+	}
+	s.writeLock <- struct{}{}
+	defer func() { <-s.writeLock }()
+	g, _ := parseGeneration(key)
+	if c, ok := s.Checkpoint(g.partition); !ok || c.Generation != g.number {
+		return nil // writeLock does not cover other keys
+	}
+	defer recovered(&err, debug.SetPanicOnFault(true))
+	p := s.newPacker()
+	defer p.discard()
+	key = append(bytes.Clone(key), 0)
+	if _, err := p.txn.Get(key); !errors.Is(err, badger.ErrKeyNotFound) {
+		return err
+	}
+	if err := p.txn.Delete(key); err != nil {
+		return err
+	}
+	return p.commit()
+}
