@@ -165,6 +165,11 @@ func Open(opts Options) (*Node, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
 	n.wg.Go(func() { n.applier.run(ctx) })
+	n.wg.Go(func() {
+		if err := store.AwaitFailure(ctx); err != nil {
+			n.Fail(err)
+		}
+	})
 	n.wg.Go(func() { n.scans.run(ctx, store) })
 	n.wg.Go(func() { n.deleteExpired(ctx) })
 	n.wg.Go(func() { n.history.Run(ctx, n.cluster.Watch(ctx)) })

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"sort"
@@ -27,6 +29,8 @@ type scan struct {
 	prefix       string // as encoded in the storage
 	snapshot     *storage.ReadSnapshot
 	over         []overItem
+	// whole is set if the scan reads all keys and values of the partition, as a backup does.
+	whole bool
 }
 
 // maxOver limits the memory that a scan uses for writes that are not yet
@@ -92,7 +96,7 @@ func (s *scan) close() { s.snapshot.Close() }
 // page returns up to limit items, starting at from, and the key where the next
 // page starts, or nil at the end. With keysOnly, the items have no values. Expired
 // values are deleted before they are left out. The error is engine.ErrNotServing if that
-// is impossible because the snapshot's epoch has ended.
+// is impossible because the snapshot's epoch has ended, or if the snapshot is outdated.
 func (s *scan) page(ctx context.Context, from []byte, limit int, keysOnly bool) (items []api.ScanItem, next []byte, err error) {
 	items = []api.ScanItem{}
 	var expired []api.ScanItem
@@ -120,10 +124,41 @@ func (s *scan) page(ctx context.Context, from []byte, limit int, keysOnly bool) 
 		}
 		return true
 	})
-	if err == nil && len(expired) > 0 {
+	if err == nil && s.whole {
+		err = s.checkKeys(ctx, next)
+	}
+	if errors.Is(err, storage.ErrCorrupt) && len(items) > 0 && len(expired) == 0 {
+		// The client gets what can be read, and the error with the next page.
+		return items, append(bytes.Clone(items[len(items)-1].Key), 0), nil
+	}
+	if err != nil {
+		return nil, nil, s.readError(err)
+	}
+	if len(expired) > 0 {
 		err = s.expire(ctx, expired)
 	}
 	return items, next, err
+}
+
+// checkKeys counts the stored keys before the next page. After the last page, it returns an
+// error if the storage has lost some.
+func (s *scan) checkKeys(ctx context.Context, next []byte) error {
+	if next != nil {
+		next = command.UserKey(next)
+	}
+	return s.snapshot.CheckKeys(ctx, next)
+}
+
+// readError returns the error to report if a page cannot be read.
+func (s *scan) readError(err error) error {
+	switch {
+	case errors.Is(err, storage.ErrOutdated):
+		return engine.ErrNotServing
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		return api.Errorf(api.CodeUnavailable, "partition-%d: the page was not read in time", s.replica.ID())
+	default:
+		return api.Errorf(api.CodeUnavailable, "partition-%d: %v", s.replica.ID(), err)
+	}
 }
 
 // merge calls f for each item, starting at from, until f returns false.
@@ -149,11 +184,8 @@ func (s *scan) merge(ctx context.Context, from []byte, keysOnly bool, f func(key
 		}
 		return !full && ctx.Err() == nil
 	})
-	if err != nil {
-		return api.Errorf(api.CodeUnavailable, "partition-%d: %v", s.replica.ID(), err)
-	}
-	if err := ctx.Err(); err != nil {
-		return api.Errorf(api.CodeUnavailable, "partition-%d: the page was not read in time", s.replica.ID())
+	if err := cmp.Or(err, ctx.Err()); err != nil {
+		return err
 	}
 	through(nil, true)
 	return nil

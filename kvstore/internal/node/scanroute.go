@@ -54,7 +54,7 @@ func errBadCursor(err error) error { return api.Errorf(api.CodeBadRequest, "curs
 // first page and its answer. Expired values are absent.
 //
 // The snapshot stays on the node that took it. It ends when no new page was read
-// for scanIdle, when it is older than scanAge and the disk is nearly full, or when
+// for scanIdle or costlyIdle, when it is older than scanAge and the disk is nearly full, or when
 // the node stops. The error is then [api.ErrSnapshotGone], unless Newer is set.
 func (rt *Router) Scan(ctx context.Context, req ScanRequest) (answer api.ScanAnswer, err error) {
 	defer func(start time.Time) { rt.node.observe("scan", req.Partition, start, err) }(time.Now())
@@ -147,6 +147,7 @@ func (rt *Router) scanHere(ctx context.Context, r *replica, req ScanRequest, c c
 	if err != nil {
 		return api.ScanAnswer{}, err
 	}
+	s.whole = len(c.from) == 0 && !req.KeysOnly
 	answer, ended, err := rt.pageOf(ctx, s, req, c)
 	if err == nil {
 		err = r.confirmPrimary(ctx, s.epoch)

@@ -21,6 +21,9 @@ const (
 	// scanIdle is how long a snapshot is kept after a page was read for the first
 	// time. A client that only repeats a page does not keep it.
 	scanIdle = 2 * time.Minute
+	// costlyIdle replaces scanIdle while snapshots keep much overwritten data. A backup at
+	// its lowest rate reads a page more often.
+	costlyIdle = 20 * time.Second
 	// While a snapshot is open, overwritten data stay on the disk. So if less than
 	// scanReserve is free, snapshots that are older than scanAge are dropped.
 	scanReserve = 1 << 30
@@ -139,6 +142,18 @@ func (t *scans) expire(now time.Time, free uint64) {
 	}
 }
 
+// shed drops the scans that are idle or can continue with a newer snapshot, to free disk
+// space.
+func (t *scans) shed(now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, k := range t.kept {
+		if k.replaceable || now.Sub(k.asked) > costlyIdle {
+			t.drop(k)
+		}
+	}
+}
+
 // close drops every scan and accepts no more.
 func (t *scans) close() {
 	t.mu.Lock()
@@ -165,6 +180,9 @@ func (t *scans) run(ctx context.Context, store *storage.Store) {
 		case now := <-tick.C:
 			free, _ := store.Free() // 0 if it is unknown
 			t.expire(now, free)
+			if t.size() > 0 && store.SnapshotsAreCostly() {
+				t.shed(now)
+			}
 		case <-ctx.Done():
 			t.close()
 			return
