@@ -124,10 +124,10 @@ var errInterrupted = fmt.Errorf("%w: the primary stopped or changed while the co
 // execute appends a command to the log of this node, which is the primary, and waits
 // for its answer.
 func (s *Store[S]) execute(ctx context.Context, r *engine.Replica, c entry) (answer, error) {
-	switch {
-	case s.node.DiskFull():
-		return answer{}, fmt.Errorf("%w: the disk of the primary is almost full: free some space", ErrUnavailable)
-	case s.machines.Busy():
+	if err := s.node.CheckRoom(r.ID(), engine.ForData); err != nil {
+		return answer{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	if s.machines.Busy() {
 		return answer{}, engine.ErrNotServing
 	}
 	m, _ := r.State().(*machine[S]) // it comes from Attach

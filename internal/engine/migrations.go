@@ -322,7 +322,7 @@ func (c *copying) status() Copy {
 	defer c.mu.Unlock()
 	f := c.facts
 	f.Paused, f.Silent = c.standing().Paused, c.silent()
-	if !f.Needed && c.node.diskFull.Load() {
+	if !f.Needed && c.node.room() >= ForDeletions {
 		f.Unwritten = "this node has too little free disk space to write its log"
 	}
 	phase, waiting := f.Phase()

@@ -92,7 +92,7 @@ type Node struct {
 	// changed is announced when a role or the map changes.
 	changed  Changes
 	inflight inflight
-	diskFull atomic.Bool
+	space    space
 	// forgetful is set when a replica finds that the disk lacks acknowledged
 	// writes.
 	forgetful atomic.Bool
@@ -136,6 +136,7 @@ func Open(opts Options) (*Node, error) {
 		replicas: map[uint32]*Replica{},
 		released: map[uint32]uint64{},
 		damaged:  damagedCopies{lost: map[uint32]partition.State{}, kept: map[uint32]bool{}},
+		space:    space{self: self.ID, dir: opts.Dir, reported: map[string]time.Time{}},
 		dropped:  make(chan struct{}, 1),
 		failed:   make(chan struct{}),
 		ctx:      ctx,
@@ -159,6 +160,8 @@ func Open(opts Options) (*Node, error) {
 		return nil, errors.Join(err, n.commitLog.log.Close())
 	}
 	n.wg.Go(func() { n.commitLog.run(ctx) })
+	n.AddWarnings(n.spaceWarnings)
+	n.AddWarnings(n.damageWarnings)
 	n.wg.Go(func() { n.watchSpace(ctx) })
 	for range proposalWorkers {
 		n.wg.Go(func() { n.proposals.run(ctx) })
@@ -419,6 +422,7 @@ const Path = "/internal/"
 func (n *Node) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("POST "+replication.Path, n.receiver)
+	mux.HandleFunc("POST "+RoomPath, n.serveRoom)
 	mux.HandleFunc(SnapshotPath, n.serveSnapshot)
 	mux.HandleFunc("POST "+CopiesPath, n.serveCopies)
 	return mux

@@ -43,9 +43,7 @@ func (n *Node) take(o *Outbox, e replication.Envelope) error {
 	}
 	if r := n.Replica(e.Partition); r != nil {
 		r.during(o, func(sm *partition.Replica) {
-			// A partition with too few copies takes no new data from clients, and may need
-			// this copy.
-			sm.SetFull(n.DiskFull() && completeCopies(m, &m.Partitions[e.Partition]) >= m.Config.MinInSync)
+			sm.SetFull(n.space.rooms().refuses(m, &m.Partitions[e.Partition], n.self.Node))
 			if e.Message.Epoch < sm.Promise() {
 				n.metrics.stale.Inc()
 			}

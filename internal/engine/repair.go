@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
@@ -35,6 +37,15 @@ type damagedCopies struct {
 func (n *Node) checkpointLost(id uint32) bool {
 	_, ok := n.storage.Checkpoint(id)
 	return !ok && n.storage.Damaged(id) != nil
+}
+
+// damageWarnings names the damaged copies. The causes are only in the log, because they can
+// contain keys.
+func (n *Node) damageWarnings() (warnings []string) {
+	for _, id := range slices.Sorted(maps.Keys(n.storage.DamagedPartitions())) {
+		warnings = append(warnings, fmt.Sprintf("the copy of partition-%d is damaged, and is replaced when another complete copy is up: if there is none, restore a backup", id))
+	}
+	return warnings
 }
 
 // repair starts the next step for each damaged copy.

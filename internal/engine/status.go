@@ -63,6 +63,9 @@ func (n *Node) Blocked(id uint32) (reason string) {
 	if r == nil {
 		return "the new primary is starting"
 	}
+	if err := n.CheckRoom(id, ForData); err != nil {
+		return err.Error()
+	}
 	r.do(func(sm *partition.Replica) { reason = sm.Blocked() })
 	return reason
 }

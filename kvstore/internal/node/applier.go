@@ -132,13 +132,13 @@ func (a *applier) freezeLocked(r *replica, before time.Time) {
 }
 
 // freezeOld queues the tables that are old, and more of them while the active ones take
-// too much memory.
-func (a *applier) freezeOld() {
+// too much memory. On a full disk it queues all, because their deletions free space.
+func (a *applier) freezeOld(diskFull bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for len(a.begun) > 0 {
 		first := a.begun[0]
-		if time.Since(first.since) < a.maxAge && !a.active.exceeds(a.share) {
+		if time.Since(first.since) < a.maxAge && !a.active.exceeds(a.share) && !diskFull {
 			return
 		}
 		a.freezeLocked(first.replica, first.since)
@@ -193,7 +193,7 @@ func (a *applier) run(ctx context.Context) {
 			gathered.Stop()
 		}
 		a.reportExecuted()
-		a.freezeOld()
+		a.freezeOld(a.node.DiskFull())
 		a.mu.Lock()
 		queue := a.queue
 		a.queue = nil

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
@@ -76,7 +75,7 @@ func (r *replica) begin(ctx context.Context, o *engine.Outbox, b api.Batch, by c
 	if epoch = r.Serving(); epoch == 0 {
 		return 0, x, engine.ErrNotServing
 	}
-	if err := r.node.admit(b); err != nil {
+	if err := r.admit(b); err != nil {
 		return 0, x, err
 	}
 	at := loaded{overlay: &r.overlay}
@@ -94,20 +93,6 @@ func (r *replica) begin(ctx context.Context, o *engine.Outbox, b api.Batch, by c
 		err = api.Errorf(api.CodeUnavailable, "partition-%d: the request timed out before it could start, and was not executed", r.ID())
 	}
 	return epoch, x, err
-}
-
-// admit returns an error if the batch writes and this node accepts no writes now.
-func (n *Node) admit(b api.Batch) error {
-	switch {
-	case !slices.ContainsFunc(b.Commands, func(c api.Command) bool { return c.Op != api.OpGet }):
-		return nil
-	case n.DiskFull():
-		return api.Errorf(api.CodeUnavailable, "the disk of the primary is almost full: free some space")
-	case n.applier.overloaded():
-		return engine.ErrNotServing
-	default:
-		return nil
-	}
 }
 
 func (r *replica) await(ctx context.Context, x execution) error {

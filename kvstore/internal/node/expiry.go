@@ -97,7 +97,7 @@ func (r *replica) deleteExpired(ctx context.Context) {
 
 // expire deletes those keys that have expired, and waits for the commit.
 func (r *replica) expire(ctx context.Context, keys [][]byte, at *loaded) bool {
-	if r.node.DiskFull() || r.node.applier.overloaded() {
+	if r.node.CheckRoom(r.ID(), engine.ForDeletions) != nil || r.node.applier.overloaded() {
 		return false
 	}
 	var o engine.Outbox

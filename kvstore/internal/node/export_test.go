@@ -35,3 +35,9 @@ func (n *Node) Replaced(partition uint32) {
 	})
 	<-done
 }
+
+// Scrubbed reports whether the storage has verified all its data once.
+func (n *Node) Scrubbed() bool {
+	_, passes := n.storage.Scrubbed()
+	return passes > 0
+}

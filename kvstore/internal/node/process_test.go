@@ -121,6 +121,8 @@ func (p *process) deafen() {
 func (p *process) routes() http.Handler {
 	r := mux.NewRouter().UseEncodedPath().SkipClean(true)
 	r.Handle(replication.Path, p.node.Handler())
+	r.Handle(engine.RoomPath, p.node.Handler())
+	httpapi.RegisterPartitions(r, p.router)
 	counted := r.NewRoute().Subrouter()
 	counted.Use(func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
