@@ -87,3 +87,25 @@ func TestReplaceableScansAreDroppedFirst(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestOnlyScansInUseKeepCostlySnapshots(t *testing.T) {
+	store, err := storage.Open(storage.Options{Dir: t.TempDir(), StoreID: "s"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer store.Close()
+	var kept scans
+	defer kept.close()
+	const backup, abandoned, replaceable = 0, 1, 2
+	now := time.Now()
+	for id, idle := range []time.Duration{backup: 17 * time.Second, abandoned: time.Minute, replaceable: 0} {
+		snapshot, err := store.ReadSnapshot(0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		kept.keep(&scan{id: uint64(id), snapshot: snapshot}, id == replaceable, now.Add(-idle))
+	}
+	if kept.shed(now); kept.size() != 1 || kept.kept[backup] == nil {
+		t.Errorf("%v are kept, want only the backup", kept.kept)
+	}
+}

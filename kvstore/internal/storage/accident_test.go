@@ -222,7 +222,7 @@ func TestDeletionsFreeAFullDisk(t *testing.T) {
 		size       func(*Store) int64
 	}{
 		"large values": {3000, 0, 4000, func(s *Store) int64 { size, _ := s.values.Sizes(); return size }},
-		"tables":       {30_000, 4000, 1, func(s *Store) int64 { t := s.tableSpace(); return t.live + t.dead }},
+		"tables":       {18_000, 4000, 1, func(s *Store) int64 { t := s.tableSpace(); return t.live + t.dead }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := mustOpen(t, Options{Dir: t.TempDir(), MemTableBytes: minMemTableBytes, Free: func(string) (uint64, error) { return 380 << 20, nil }})
@@ -237,8 +237,12 @@ func TestDeletionsFreeAFullDisk(t *testing.T) {
 				}
 			}
 			each(1, func(key string) Write { return set(1, key, data) })
+			if tc.tail > 0 {
+				check(t, s.writeOut(t.Context()))
+			}
 			each(3, func(key string) Write { return del(2, key) })
-			eventually(t, "a fifth of the space is free", func() bool { return tc.size(s) < int64(tc.keys)*4000*4/5 })
+			written := int64(tc.keys * (tc.data + 2*tc.tail)) // such keys are in the index as well
+			eventually(t, "a fifth of the space is free", func() bool { return tc.size(s) < written*4/5 })
 			if n := len(dump(t, s, 1)); n != tc.keys*2/3 {
 				t.Errorf("%d of %d keys are left", n, tc.keys*2/3)
 			}

@@ -180,7 +180,11 @@ func (l *Log) Read(key []byte, at Location) ([]byte, error) {
 	if around {
 		read = f.ReadAround
 	}
-	if _, err := read(record, int64(at.Offset)); err != nil {
+	_, err := read(record, int64(at.Offset))
+	if err != nil { // one failed read does not prove that the record is damaged
+		_, err = f.ReadAt(record, int64(at.Offset))
+	}
+	if err != nil {
 		if l.removed(at.File) {
 			return nil, fmt.Errorf("%w: file %d", ErrRemoved, at.File)
 		}

@@ -70,6 +70,7 @@ func (w *Writer) create() error {
 	f, err := l.open(l.last+1, true)
 	if err == nil {
 		err = durable.OS.SyncDir(l.opts.Dir)
+		f.written = err != nil // so that it is removed
 	}
 	if err != nil {
 		return fmt.Errorf("valuelog: %w", err)
