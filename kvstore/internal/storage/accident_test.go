@@ -278,3 +278,26 @@ func TestSlowScrubKeepsNoSnapshot(t *testing.T) {
 	mustApply(t, s, batch(1, del(3, "a"), del(4, "b")))
 	eventually(t, "the values are removed", func() bool { size, _ := s.values.Sizes(); return size == 0 })
 }
+
+func TestFullDiskMovesNoValuesThatASnapshotKeeps(t *testing.T) {
+	const file = 64 << 10
+	var asked atomic.Int64
+	s := mustOpen(t, Options{Dir: t.TempDir(), ValueFileBytes: file, Free: func(string) (uint64, error) { asked.Add(1); return 380 << 20, nil }})
+	var sets, deletions []Write
+	for i := range 300 {
+		if sets = append(sets, set(1, fmt.Sprint(i), strings.Repeat("v", 4000))); i%3 == 0 {
+			deletions = append(deletions, del(2, fmt.Sprint(i)))
+		}
+	}
+	mustApply(t, s, batch(1, sets...))
+	before, _ := s.values.Sizes()
+	check(t, s.withSnapshot(1, func(*ReadSnapshot) error {
+		mustApply(t, s, batch(1, deletions...))
+		eventually(t, "the collector has had many turns", func() bool { signal(s.unused); return asked.Load() > 100 })
+		if size, _ := s.values.Sizes(); size > before+file || !s.SnapshotsAreCostly() {
+			t.Errorf("the files have grown from %d to %d bytes, costly is %v", before, size, s.SnapshotsAreCostly())
+		}
+		return nil
+	}))
+	eventually(t, "the space is free", func() bool { size, _ := s.values.Sizes(); return size < before*4/5 })
+}

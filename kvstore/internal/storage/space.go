@@ -89,11 +89,12 @@ func (t tableSpace) worthShrinking(free uint64) bool {
 }
 
 // SnapshotsAreCostly reports whether more space holds overwritten data, which open
-// snapshots may show, than current data.
+// snapshots may show, than current data. On a nearly full disk, any such space counts.
 func (s *Store) SnapshotsAreCostly() bool {
 	tables := s.tableSpace()
 	_, used := s.values.Sizes()
-	return s.values.UnusedBytes()+tables.lasting() > used+tables.live+slackBytes
+	kept := s.values.UnusedBytes() + tables.lasting()
+	return kept > used+tables.live+slackBytes || kept > 0 && s.pressure() == valuelog.Tight
 }
 
 // shrinkTables frees the space of deleted and replaced keys, if that is worth it. Badger

@@ -65,7 +65,7 @@ func (s *Store) collectValues(ctx context.Context) {
 		if err == nil {
 			err = s.removeUnused(since)
 		}
-		if file, ok := s.values.Sparse(pressure); ok && err == nil {
+		if file, ok := s.values.Sparse(pressure); ok && err == nil && (pressure != valuelog.Tight || s.canAfford(file)) {
 			if err = s.moveValues(ctx, file); err == nil {
 				continue
 			}
@@ -87,6 +87,13 @@ func (s *Store) collectValues(ctx context.Context) {
 		case <-retry:
 		}
 	}
+}
+
+// canAfford reports whether a nearly full disk has room to move the values of a file. A move
+// frees nothing while a snapshot keeps the file, so it waits until earlier files are gone.
+func (s *Store) canAfford(file uint32) bool {
+	free, _ := s.Free()
+	return s.values.UnusedBytes() == 0 && int64(free)-s.values.UsedBytes(file) > s.opts.ReserveBytes
 }
 
 // endWastefulFile lets the next large value start a new file if that frees enough space.

@@ -119,6 +119,16 @@ func (l *Log) UnusedBytes() (size int64) {
 	return size
 }
 
+// UsedBytes returns the size of the records in use in a file.
+func (l *Log) UsedBytes(number uint32) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if f := l.files[number]; f != nil {
+		return f.used
+	}
+	return 0
+}
+
 // Pressure says how urgently disk space is needed.
 type Pressure int
 
