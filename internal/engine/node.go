@@ -213,7 +213,7 @@ func (n *Node) recoverReplica(id uint32, p wal.Recovered) error {
 		n.released[id] = state.Promise
 		return n.storage.Drop(id)
 	}
-	if n.checkpointLost(id) {
+	if n.checkpointLost(id) || n.markIfBehindLog(id, p.Base.LSN) {
 		n.damaged.lost[id] = state
 		return nil
 	}

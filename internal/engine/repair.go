@@ -26,7 +26,7 @@ import (
 // their replicas. After the recovery, only the reconcile goroutine uses it.
 type damagedCopies struct {
 	// lost holds copies without a replica, because their checkpoints cannot be
-	// read.
+	// read, or their data end before their logs begin.
 	lost map[uint32]partition.State
 	// kept holds copies that were reported as the last complete ones.
 	kept map[uint32]bool
@@ -37,6 +37,18 @@ type damagedCopies struct {
 func (n *Node) checkpointLost(id uint32) bool {
 	_, ok := n.storage.Checkpoint(id)
 	return !ok && n.storage.Damaged(id) != nil
+}
+
+// markIfBehindLog marks the data as damaged, and returns true, if they lack entries that the
+// log has dropped. Files of the storage were then lost. Such a copy gets no replica, because
+// as the last one it would serve an earlier state.
+func (n *Node) markIfBehindLog(id uint32, base uint64) bool {
+	c, _ := n.storage.Checkpoint(id)
+	if c.LSN >= base {
+		return false
+	}
+	n.storage.MarkCorrupt(id, c.Generation, fmt.Sprintf("files are missing: the data end at entry %d, and the log begins after entry %d", c.LSN, base))
+	return true
 }
 
 // damageWarnings names the damaged copies. The causes are only in the log, because they can

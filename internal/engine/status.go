@@ -60,6 +60,9 @@ func (n *Node) CopyLimits() migration.Settings { return n.throttle.current() }
 // that it leads according to the map, or "" if it does.
 func (n *Node) Blocked(id uint32) (reason string) {
 	r := n.Replica(id)
+	if r == nil && n.storage.Damaged(id) != nil {
+		return "the copy of the primary is damaged"
+	}
 	if r == nil {
 		return "the new primary is starting"
 	}

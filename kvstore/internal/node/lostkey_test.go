@@ -65,3 +65,23 @@ func TestBackupOfALastCopyThatLostAKeyFails(t *testing.T) {
 		t.Errorf("the warnings are %q", warnings)
 	}
 }
+
+func TestLastCopyThatLostItsFilesAnswersWithAnError(t *testing.T) {
+	c, nodes := secondEpoch(t, "a")
+	c.update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+	a := nodes["a"]
+	fill(t, a)
+	a.start()
+	a.set("new", "value")
+	a.kill()
+	if err := os.RemoveAll(filepath.Join(a.dir, "data")); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		a.start()
+		if reason := a.node.Blocked(0); a.node.Replica(0) != nil || !strings.Contains(reason, "damaged") {
+			t.Errorf("the copy may serve, and is blocked because %q", reason)
+		}
+		a.kill()
+	}
+}
