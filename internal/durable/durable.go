@@ -9,12 +9,21 @@ import (
 	"unsafe"
 )
 
-// Sector is the unit in which a disk writes. A crash during a write damages only the
-// sectors that are being written.
-const Sector = 512
+// A sector is the unit in which a disk writes. A crash during a write can damage all of
+// each sector that is being written, also the bytes that the write does not change.
+const (
+	// Sector is the size of the smallest sectors.
+	Sector = 512
+	// LargeSector is the size of the sectors of most newer disks. Some of them accept
+	// writes of 512 bytes, for which they rewrite the whole sector.
+	LargeSector = 4 << 10
+)
 
 // Align rounds n up to a multiple of [Sector].
-func Align(n int64) int64 { return (n + Sector - 1) &^ (Sector - 1) }
+func Align(n int64) int64 { return AlignTo(n, Sector) }
+
+// AlignTo rounds n up to a multiple of sector, which is a power of two.
+func AlignTo(n, sector int64) int64 { return (n + sector - 1) &^ (sector - 1) }
 
 // FS is a file system. Tests replace [OS] to inject faults and crashes. All names are
 // full paths.
@@ -43,12 +52,15 @@ type File interface {
 	// memory. If it has to read the disk, it also loads the surroundings into the page cache.
 	ReadAround(p []byte, off int64) (n int, err error)
 	Size() (int64, error)
+	// SectorSize returns the unit in which writes to this file reach the disk:
+	// [Sector] if that is certain, and otherwise [LargeSector].
+	SectorSize() int64
 	Truncate(size int64) error
 	// Sync makes the content and the size of the file durable. Other metadata may
 	// be lost.
 	Sync() error
 	// WriteSync overwrites the file at off with p and makes that durable. off and
-	// the length of p are multiples of [Sector], and p is at the start of an
+	// the length of p are multiples of SectorSize, and p is at the start of a
 	// [Buffer]. Calls for the same file are never concurrent.
 	WriteSync(p []byte, off int64) error
 	// WriteDirect is like WriteSync, but only the next Sync makes the data durable.
@@ -141,6 +153,14 @@ func (f *osFile) Size() (int64, error) {
 		return 0, err
 	}
 	return info.Size(), nil
+}
+
+func (f *osFile) SectorSize() int64 {
+	// The page cache writes whole blocks to any disk.
+	if f.direct != nil && hasSmallSectors(f.direct) {
+		return Sector
+	}
+	return LargeSector
 }
 
 func (f *osFile) Sync() error { return syncData(f.File) }

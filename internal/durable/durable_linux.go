@@ -2,7 +2,10 @@ package durable
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"strconv"
+	"strings"
 
 	"golang.org/x/sys/unix"
 )
@@ -34,6 +37,23 @@ func openDirect(name string) *os.File {
 		return nil
 	}
 	return f
+}
+
+// hasSmallSectors reports whether the disk of f says that its physical sectors have the
+// size [Sector].
+func hasSmallSectors(f *os.File) bool {
+	var s unix.Stat_t
+	if err := unix.Fstat(int(f.Fd()), &s); err != nil {
+		return false
+	}
+	// A partition has no queue of its own. Its directory is in that of its disk.
+	for _, queue := range []string{"queue", "../queue"} {
+		size, err := os.ReadFile(fmt.Sprintf("/sys/dev/block/%d:%d/%s/physical_block_size", unix.Major(s.Dev), unix.Minor(s.Dev), queue))
+		if err == nil {
+			return strings.TrimSpace(string(size)) == strconv.Itoa(Sector)
+		}
+	}
+	return false
 }
 
 // writeDirect writes p with one system call, durably if sync is set. It returns false

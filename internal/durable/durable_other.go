@@ -9,6 +9,8 @@ import (
 
 func openDirect(string) *os.File { return nil }
 
+func hasSmallSectors(*os.File) bool { return false }
+
 func writeDirect(*os.File, []byte, int64, bool) (bool, error) { return false, nil }
 
 func syncData(f *os.File) error { return f.Sync() }

@@ -10,9 +10,9 @@ import (
 // TestWriteSyncOverwrites overwrites sectors, with and without the page cache.
 // It reads them and their neighbours through the page cache.
 func TestWriteSyncOverwrites(t *testing.T) {
-	for _, size := range []int{Sector, 3 * Sector, 64 << 10, 1<<20 + Sector} {
+	for _, sectors := range []int{1, 3, 128, 2049} {
 		for _, direct := range []bool{true, false} {
-			t.Run(fmt.Sprintf("%d bytes, direct %v", size, direct), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%d sectors, direct %v", sectors, direct), func(t *testing.T) {
 				opened, err := OS.Open(filepath.Join(t.TempDir(), "file"), true)
 				if err != nil {
 					t.Fatal(err)
@@ -28,7 +28,9 @@ func TestWriteSyncOverwrites(t *testing.T) {
 					}
 					f.direct = nil
 				}
-				want := bytes.Repeat([]byte("old "), (size+4*Sector)/4)
+				sector := f.SectorSize()
+				size := sectors * int(sector)
+				want := bytes.Repeat([]byte("old "), (size+4*LargeSector)/4)
 				if _, err := f.WriteAt(want, 0); err != nil {
 					t.Fatal(err)
 				}
@@ -36,7 +38,7 @@ func TestWriteSyncOverwrites(t *testing.T) {
 				if _, err := f.ReadAt(got, 0); err != nil { // this fills the page cache
 					t.Fatal(err)
 				}
-				for _, off := range []int64{Sector, 3 * Sector} {
+				for _, off := range []int64{sector, 3 * sector} {
 					data := append(Buffer(int64(size)), bytes.Repeat([]byte("new"), size)[:size]...)
 					copy(want[off:], data)
 					if err := f.WriteSync(data, off); err != nil {

@@ -108,6 +108,9 @@ type ends struct{ base, last Position }
 // add adds r to the group. It returns an error if r cannot follow the log and the
 // records before it in the batch.
 func (l *Log) add(g *group, r *Record, before []Record) error {
+	if r.Partition == fillerPartition {
+		return fmt.Errorf("%w: partition %d is reserved", ErrOrder, r.Partition)
+	}
 	x := l.partitions[r.Partition]
 	e, known := l.ends[r.Partition]
 	if !known && x != nil {

@@ -4,6 +4,7 @@ import (
 	"crypto/rand"
 	"encoding/binary"
 	"hash/crc32"
+	"math"
 
 	"github.com/skshohagmiah/clusterkit/internal/durable"
 )
@@ -13,10 +14,12 @@ import (
 //
 //	magic (4) | segment (4) | sequence (8) | identity (8) | length of the records (4) | CRC32C (4)
 //
-// A group starts at a multiple of [durable.Sector], so that a write never touches a
-// sector of an acknowledged group. The segment number invalidates groups from an
-// earlier use of the file, which had another number. The sequence numbers of all
-// groups in the log are consecutive.
+// A group starts at the next multiple of 512 after the previous one. A write must never
+// touch a sector of an acknowledged group. So on a disk with larger sectors, a filler
+// record extends the group to the end of its sector. Readers need not know the disk.
+//
+// The segment number invalidates groups from an earlier use of the file, which had
+// another number. The sequence numbers of all groups in the log are consecutive.
 //
 // The identity is a random number that is chosen when the log is created. Reused
 // segments contain old data from clients. Without the identity, a client could
@@ -28,6 +31,10 @@ const (
 	// records.
 	groupIdentity = 4 + 4 + 8 + 8
 )
+
+// fillerPartition is the partition of filler records. A filler resets it to position
+// {0, 0}, which changes nothing, because it has no other records.
+const fillerPartition = math.MaxUint32
 
 type group struct {
 	segment *segment
@@ -44,7 +51,7 @@ type group struct {
 
 // reserve makes room for n bytes.
 func (g *group) reserve(n int64) {
-	if n = durable.Align(n); int64(cap(g.buf)) < n {
+	if n = durable.AlignTo(n, durable.LargeSector); int64(cap(g.buf)) < n {
 		g.buf = durable.Buffer(max(n, 64<<10))
 	}
 }
@@ -64,6 +71,10 @@ func (g *group) end() int64 { return g.offset + int64(len(g.buf)) }
 
 // seal completes the header and pads the group to a multiple of the sector size.
 func (g *group) seal() {
+	size := int64(len(g.buf))
+	if gap := durable.AlignTo(size, g.segment.sector) - size; gap >= durable.Sector {
+		g.buf = appendRecord(g.buf, g.seed, Record{Kind: KindReset, Partition: fillerPartition, Data: zeros[:gap-recordHeader]}, 0)
+	}
 	binary.LittleEndian.PutUint32(g.buf[groupIdentity:], uint32(len(g.buf)-groupHeader))
 	binary.LittleEndian.PutUint32(g.buf[groupHeader-4:], crc32.Checksum(g.buf[:groupHeader-4], castagnoli))
 	g.buf = append(g.buf, zeros[:durable.Align(int64(len(g.buf)))-int64(len(g.buf))]...)

@@ -86,7 +86,7 @@ type Options struct {
 	// created if absent.
 	Dir string
 	// SegmentBytes is the size of a segment file. The minimum is 4 KiB, and the
-	// size is rounded up to a multiple of 512. It may change between two calls of
+	// size is rounded up to a multiple of that. It may change between two calls of
 	// Open. A batch may take at most half of it. Default 16 MiB.
 	SegmentBytes int64
 	// RetainBytes is how much of the log is kept after it has been applied, for
@@ -112,7 +112,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.SegmentBytes < minSegmentBytes || o.SegmentBytes > 1<<31 {
 		return o, fmt.Errorf("wal: Options.SegmentBytes is %d: choose 4 KiB to 2 GiB", o.SegmentBytes)
 	}
-	o.SegmentBytes = durable.Align(o.SegmentBytes)
+	o.SegmentBytes = durable.AlignTo(o.SegmentBytes, durable.LargeSector)
 	if o.RetainBytes < 0 {
 		return o, errors.New("wal: Options.RetainBytes cannot be negative")
 	}

@@ -20,6 +20,7 @@ type memFS struct {
 	names   map[string]*memNode
 	durable map[string]*memNode
 	free    uint64
+	sector  int64
 	// fault is called before every change, with mu locked. It may return an
 	// error.
 	fault func(op, name string) error
@@ -28,7 +29,7 @@ type memFS struct {
 type memNode struct{ data, synced []byte }
 
 func newMemFS() *memFS {
-	return &memFS{names: map[string]*memNode{}, durable: map[string]*memNode{}, free: 1 << 40}
+	return &memFS{names: map[string]*memNode{}, durable: map[string]*memNode{}, free: 1 << 40, sector: durable.Sector}
 }
 
 // crash returns the file system as a crash would leave it. rng decides for each
@@ -247,5 +248,7 @@ func (f *memFile) WriteDirect(p []byte, off int64) error {
 }
 
 func (f *memFile) ReadAround(p []byte, off int64) (int, error) { return f.ReadAt(p, off) }
+
+func (f *memFile) SectorSize() int64 { return f.fs.sector }
 
 func (f *memFile) Close() error { return nil }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/skshohagmiah/clusterkit/internal/durable"
 )
 
 // model is a simple correct log: all records ever appended, in order.
@@ -135,6 +137,7 @@ func TestLogAgainstModel(t *testing.T) {
 		}
 		reopen := func(fs *memFS) *Recovery {
 			_ = l.Close()
+			fs.sector = rapid.SampledFrom([]int64{durable.Sector, durable.LargeSector}).Draw(t, "sector")
 			opts.FS = fs
 			fresh, found, err := Open(opts)
 			if err != nil {

@@ -339,6 +339,10 @@ func (r *recovery) cut(leftovers []*segment) error {
 	}
 	if n := len(r.segments); n > 0 {
 		last := r.segments[n-1]
+		if !r.torn {
+			// A cut within a sector would rewrite it, with its acknowledged groups.
+			r.endOffset = min(durable.AlignTo(r.endOffset, last.file.SectorSize()), last.size)
+		}
 		if err := last.file.Truncate(r.endOffset); err != nil {
 			return err
 		}

@@ -221,6 +221,7 @@ func (l *Log) prepare() (*segment, error) {
 		}
 		s.file = file
 	}
+	s.sector = s.file.SectorSize()
 	if err := s.fill(l.opts.SegmentBytes); err != nil {
 		return nil, l.discard(s, err)
 	}

@@ -18,6 +18,8 @@ type segment struct {
 	name string
 	file durable.File
 	size int64
+	// sector is the unit of writes. Segments that Open has found get no writes, and have none.
+	sector int64
 	// partitions are the partitions that have entries in the segment, or had some.
 	partitions map[uint32]struct{}
 	// readers is the number of reads in progress. The segment is not retired before
@@ -48,6 +50,8 @@ var zeros = durable.Buffer(fillStep)[:fillStep]
 
 // fill extends the file to size with zeros and makes them durable.
 func (s *segment) fill(size int64) error {
+	// A reused file may end within a sector. The rest of that sector reads as zeros.
+	s.size = durable.AlignTo(s.size, s.sector)
 	for s.size < size {
 		n := min(size-s.size, fillStep)
 		if err := s.file.WriteDirect(zeros[:n], s.size); err != nil {
