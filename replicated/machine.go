@@ -67,9 +67,8 @@ type machine[S StateMachine] struct {
 	// command, and must not be saved.
 	begun, failed bool
 	// unsaved is the size of the commands since the last snapshot, which took saved
-	// bytes. The first of them was executed when the node's log had the length since.
+	// bytes.
 	unsaved, saved int
-	since          uint64
 }
 
 // fail stops this node.
@@ -152,10 +151,6 @@ func (m *machine[S]) execute(entries []partition.Entry, callers []chan result, s
 	last := entries[len(entries)-1].LSN
 	m.executed.Announce()
 	m.replica.Executed(last)
-	length := m.all.logged.Add(uint64(size))
-	if m.unsaved == 0 {
-		m.since = length
-	}
 	if m.unsaved += size + 1; m.unsaved >= max(minSaveBytes, m.saved) {
 		m.save()
 	}
@@ -297,7 +292,7 @@ func (m *machine[S]) save() {
 // saveOld writes a snapshot if the node's log has to keep commands of this partition
 // that are older than maxLogBytes. It runs in the queue.
 func (m *machine[S]) saveOld() {
-	if m.all.logged.Load()-m.since > maxLogBytes {
+	if uint64(m.replica.UnstoredLog()) > maxLogBytes {
 		m.save()
 	}
 }

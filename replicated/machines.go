@@ -32,9 +32,7 @@ type machines[S StateMachine] struct {
 	create func() S
 	log    *slog.Logger
 	clock  *engine.Clock
-	// logged is the size of all commands that were executed since the start. backlog
-	// is the size of those that are committed and not executed.
-	logged  atomic.Uint64
+	// backlog is the size of the commands that are committed and not executed.
 	backlog atomic.Int64
 
 	mu sync.Mutex

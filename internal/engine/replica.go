@@ -149,6 +149,10 @@ func (r *Replica) Stored(lsn uint64) {
 	})
 }
 
+// UnstoredLog returns how many bytes of the node's log must be kept because entries of
+// this partition are not stored. That includes other partitions' entries and padding.
+func (r *Replica) UnstoredLog() int64 { return r.node.commitLog.log.Unapplied(r.id) }
+
 // Executed records that nothing needs the entries through lsn in memory any more,
 // except for peers that are slightly behind. It is implied by Stored.
 func (r *Replica) Executed(lsn uint64) {

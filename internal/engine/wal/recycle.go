@@ -43,6 +43,24 @@ func (l *Log) Applied(partition uint32, lsn uint64) {
 	}
 }
 
+// Unapplied returns the length of the log from the oldest entry of partition that is not
+// applied, or 0 if there is none. The log cannot shrink below that. It can be far more
+// than the size of the entries, because each group takes whole sectors.
+func (l *Log) Unapplied(partition uint32) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	x := l.partitions[partition]
+	if x == nil || x.applied >= x.last().LSN {
+		return 0
+	}
+	oldest := x.where[x.applied-x.base.LSN]
+	length := l.end - int64(oldest.offset)
+	for _, s := range l.segments[oldest.segment-l.segments[0].seq : len(l.segments)-1] {
+		length += s.size
+	}
+	return length
+}
+
 // Pin keeps the entries of partition above lsn until release is called. It cannot
 // bring back entries that the log has already dropped: call [Log.FirstLSN]
 // afterwards to find out. release may be called more than once.

@@ -80,3 +80,16 @@ func TestALogMovesToADiskWithLargeSectors(t *testing.T) {
 		t.Errorf("back on small sectors, the log has %+v", found)
 	}
 }
+
+func TestUnappliedCountsWholeSectors(t *testing.T) {
+	l, _ := mustOpen(t, Options{Dir: "log", FS: largeSectors(newMemFS())})
+	for lsn := range uint64(10) {
+		mustAppend(t, l, entry(1, 1, lsn+1, "a"))
+	}
+	for applied := range int64(11) {
+		l.Applied(1, uint64(applied))
+		if got := l.Unapplied(1); durable.Align(got) != (10-applied)*durable.LargeSector {
+			t.Errorf("with %d of 10 entries applied, %d bytes are not", applied, got)
+		}
+	}
+}

@@ -20,6 +20,9 @@ const (
 	// tablesLogged is the size of all log entries in active tables from which the
 	// oldest tables are stored. A restart reads these entries.
 	tablesLogged = 64 << 20
+	// tableLogKept is the length of the log on disk from which a table that needs it is
+	// stored. Small writes reach it first, because each can take a whole sector.
+	tableLogKept = 192 << 20
 	// New writes are held back when all tables together reach maxTables times these
 	// limits, because the storage is behind.
 	maxTables = 2
@@ -132,13 +135,14 @@ func (a *applier) freezeLocked(r *replica, before time.Time) {
 }
 
 // freezeOld queues the tables that are old, and more of them while the active ones take
-// too much memory. On a full disk it queues all, because their deletions free space.
+// too much memory or log. On a full disk it queues all, because their deletions free space.
 func (a *applier) freezeOld(diskFull bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for len(a.begun) > 0 {
 		first := a.begun[0]
-		if time.Since(first.since) < a.maxAge && !a.active.exceeds(a.share) && !diskFull {
+		large := a.active.exceeds(a.share) || float64(first.replica.UnstoredLog()) > a.share*tableLogKept
+		if time.Since(first.since) < a.maxAge && !large && !diskFull {
 			return
 		}
 		a.freezeLocked(first.replica, first.since)
