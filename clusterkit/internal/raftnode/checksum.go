@@ -31,10 +31,10 @@ func (s *checkedStore) verify(snapshots raft.SnapshotStore) error {
 	if err != nil {
 		return err
 	}
-	for _, key := range []string{"CurrentTerm", "LastVoteTerm", "LastVoteCand"} {
+	for _, key := range []string{currentTerm, "LastVoteTerm", "LastVoteCand"} {
 		_, err := s.readValue([]byte(key))
 		switch absent := errors.Is(err, raftboltdb.ErrKeyNotFound); {
-		case absent && key == "CurrentTerm" && first > 0:
+		case absent && key == currentTerm && first > 0:
 			return s.damaged("%s is missing", key)
 		case err != nil && !absent:
 			return err
@@ -93,6 +93,9 @@ func (s *checkedStore) readEntry(index uint64, entry *raft.Log) error {
 	err := s.BoltStore.GetLog(index, entry)
 	if errors.Is(err, raft.ErrLogNotFound) || errors.Is(err, bolterrors.ErrDatabaseNotOpen) {
 		return err
+	}
+	if errors.Is(err, bolterrors.ErrInvalidMapping) {
+		return fault.DataDir("%q cannot be read: %w: %s", s.path, err, checkDisk)
 	}
 	data, intact := unseal(entry.Data, entryHeader(entry))
 	if err != nil || !intact || entry.Index != index {

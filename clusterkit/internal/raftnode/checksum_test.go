@@ -44,7 +44,7 @@ func TestChangedBytesInTheRaftLogAreNoticed(t *testing.T) {
 	defer s.Close()
 	db := boltOf(s)
 	db.NoSync = true
-	checked := s.stable.(watchedStable).StableStore.(*checkedStore)
+	checked := s.stable.(watchedStable).StableStore.(*failStop).database.(*checkedStore)
 	want := raft.Log{Index: 7, Term: 3, Type: raft.LogConfiguration, Data: []byte("data"), Extensions: []byte("extension"), AppendedAt: time.Now()}
 	vote := []byte("LastVoteCand")
 	if err := errors.Join(checked.StoreLog(&want), checked.SetUint64([]byte("LastVoteTerm"), 3), checked.Set(vote, []byte("n1"))); err != nil {

@@ -2,8 +2,11 @@ package raftnode
 
 import (
 	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -45,8 +48,8 @@ type Store struct {
 	writes    *writeWatch
 }
 
-// OpenStore refuses a store with damaged entries. If damage is found later,
-// it calls failed, which must not block.
+// OpenStore refuses a store with damaged entries. If damage is found later, or a write
+// fails with an unknown outcome, it calls failed, which must not block.
 func OpenStore(dir string, failed func(error), log hclog.Logger) (*Store, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fault.DataDir("%q cannot be created: %w: give this user access", dir, err)
@@ -61,7 +64,7 @@ func OpenStore(dir string, failed func(error), log hclog.Logger) (*Store, error)
 		},
 	})
 	if err != nil {
-		return nil, fault.DataDir("Raft log in %q cannot be opened: %w: restore it, or start with an empty directory", dir, err)
+		return nil, fault.DataDir("Raft log in %q cannot be opened: %w: %s", dir, err, advice(err))
 	}
 	snapshots, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, log)
 	if err != nil {
@@ -71,26 +74,71 @@ func OpenStore(dir string, failed func(error), log hclog.Logger) (*Store, error)
 	if err := checked.verify(snapshots); err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
-	writes := &writeWatch{}
-	cache, err := raft.NewLogCache(512, watchedLogs{checked, writes})
+	if err := discardInterrupted(dir, checked, snapshots); err != nil {
+		return nil, errors.Join(fault.DataDir("%q cannot be written: %w: %s", dir, err, checkDisk), bolt.Close())
+	}
+	db, writes := &failStop{database: checked, path: path, failed: failed}, &writeWatch{}
+	cache, err := raft.NewLogCache(512, watchedLogs{db, writes})
 	if err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
-	return &Store{bolt: bolt, logs: cache, stable: watchedStable{checked, writes}, snapshots: snapshots, writes: writes}, nil
+	return &Store{bolt: bolt, logs: cache, stable: watchedStable{db, writes}, snapshots: snapshots, writes: writes}, nil
+}
+
+const checkDisk = "check the disk, its free space, this user's access and the limit of open files, and start the node again"
+
+// advice says what to do about a store that cannot be used. An error of the system is no
+// reason to give up the data.
+func advice(err error) string {
+	if _, system := errors.AsType[syscall.Errno](err); system {
+		return checkDisk
+	}
+	return "if the disk works and another start fails too, restore the directory, or start with an empty directory"
+}
+
+// discardInterrupted removes what a crash or a failed write has left: unfinished
+// snapshots, and the term of a bootstrap without its entry. With that term, Raft would
+// refuse to bootstrap again.
+func discardInterrupted(dir string, db database, snapshots raft.SnapshotStore) error {
+	unfinished, _ := fs.Glob(os.DirFS(dir), "snapshots/*.tmp") // the pattern is valid
+	for _, name := range unfinished {
+		_ = os.RemoveAll(filepath.Join(dir, name)) // Raft ignores those that remain
+	}
+	term, err := db.GetUint64([]byte(currentTerm))
+	if errors.Is(err, raftboltdb.ErrKeyNotFound) {
+		return nil
+	}
+	if err != nil || term != bootstrapTerm {
+		return err
+	}
+	if used, err := raft.HasExistingState(db, raft.NewInmemStore(), snapshots); err != nil || used {
+		return err
+	}
+	return db.SetUint64([]byte(currentTerm), 0)
 }
 
 // Empty reports whether Raft has never run here.
 func (s *Store) Empty() (bool, error) {
 	used, err := raft.HasExistingState(s.logs, s.stable, s.snapshots)
 	if err != nil {
-		return false, fault.DataDir("Raft log cannot be read: %w: restore it, or start with an empty directory", err)
+		return false, fault.DataDir("Raft log cannot be read: %w: %s", err, advice(err))
 	}
 	return !used, nil
 }
 
 // StartRaft starts Raft with this store. Raft sends true to notify when this node becomes
 // the leader, and false when it no longer is. Raft blocks until the value is received.
-func (s *Store) StartRaft(id string, state raft.FSM, transport raft.Transport, notify chan<- bool, log hclog.Logger) (*raft.Raft, error) {
+func (s *Store) StartRaft(id string, state raft.FSM, transport raft.Transport, notify chan<- bool, log hclog.Logger) (_ *raft.Raft, err error) {
+	defer func() {
+		// Raft panics if it cannot write its term. It also panics if it cannot read the newest
+		// snapshot, and the log does not reach back to an older one.
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("its log or its newest snapshot cannot be used: %v", cause)
+		}
+		if err != nil {
+			err = fault.DataDir("Raft cannot start: %w: %s", err, advice(err))
+		}
+	}()
 	return raft.NewRaft(raftConfig(id, notify, log), state, s.logs, s.stable, s.snapshots, transport)
 }
 
