@@ -16,7 +16,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
@@ -276,7 +275,7 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	ck.addressBook.Self, ck.addressBook.Remembered = ck.net.streams.PeerAddr(), ck.addresses.Load()
 	r, err := ck.store.StartRaft(id, ck.state, ck.net.transport(ck, raftnode.NewLogger(ck.log, slog.LevelDebug)), notify, raftLog)
 	if err != nil {
-		return false, fault.DataDir("Raft cannot start: %w: restore the directory, or start with an empty one", err)
+		return false, err
 	}
 	ck.proposer.raft, ck.proposer.client = r, ck.net.client
 	ck.controller.raft = r
@@ -336,6 +335,7 @@ func (ck *ClusterKit) recordProtocol() {
 func (ck *ClusterKit) awaitRole() error {
 	ctx, cancel := context.WithTimeout(ck.starting, bootstrapTimeout)
 	defer cancel()
+	defer context.AfterFunc(ck.inCluster, cancel)()
 	for m := range ck.Watch(ctx) {
 		if !state.IsAssigned(&m.Partitions[len(m.Partitions)-1]) {
 			continue
@@ -348,6 +348,9 @@ func (ck *ClusterKit) awaitRole() error {
 	}
 	if ck.stopping.Load() {
 		return ErrStopped
+	}
+	if err := ck.Err(); err != nil {
+		return err
 	}
 	return fmt.Errorf("bootstrap: the partitions were not assigned within %s", bootstrapTimeout)
 }
