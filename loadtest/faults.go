@@ -189,6 +189,8 @@ func (o *faultsOptions) start(ctx context.Context, dir string, log *slog.Logger)
 		return c, "containers", err
 	}
 	options := driver.Options{Binary: o.binary, Nodes: o.nodes, Dir: dir, Seed: o.seed, Log: log}
+	// The fault failed-table writes so much that the default log would fill the small disks.
+	options.Env = []string{"LOG_RETAIN_BYTES=67108864"}
 	where = "the loopback interface"
 	if o.driver == inNamespaces || o.driver == wherePossible && driver.NamespacesLack(ctx) == "" {
 		options.Namespaces, where = true, "network namespaces"

@@ -213,7 +213,7 @@ func (r *Result) judge(ctx context.Context, o Options, h *recording) error {
 }
 
 // endings are the faults after which a node may stop by itself.
-var endings = []string{"diskfull", "fsync-error", "corrupt"}
+var endings = []string{"diskfull", "fsync-error", "failed-table", "corrupt"}
 
 // mayEnd reports whether one of these faults has hit a node.
 func (r *Result) mayEnd(node string) bool {

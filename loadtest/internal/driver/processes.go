@@ -58,8 +58,8 @@ type Processes struct {
 const usualNodes = 3
 
 // diskBytes is the size of a node's disk. It has room for the node's log, its
-// reserve and the data of a test.
-const diskBytes = 1 << 30
+// reserve, the data of a test and a copy of them.
+const diskBytes = 3 << 29
 
 // Start starts a cluster. If possible, each node has a disk of its own. The
 // caller must Close the cluster.

@@ -2,6 +2,7 @@ package localcluster
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -93,8 +94,7 @@ func (c *Cluster) OverwriteLogEnd(i int, b []byte) (where string, err error) {
 		if err != nil {
 			return "", err
 		}
-		// Segments are preallocated: zeros follow the data.
-		end := len(bytes.TrimRight(content, "\x00"))
+		end := logEnd(filepath.Base(name), content)
 		if end == 0 {
 			continue
 		}
@@ -105,4 +105,16 @@ func (c *Cluster) OverwriteLogEnd(i int, b []byte) (where string, err error) {
 		return where, errors.Join(os.WriteFile(name, content, 0o600), syncFile(name))
 	}
 	return "", ErrNoLog
+}
+
+// logEnd returns where the data of a segment end. Zeros follow them, or groups from an
+// earlier use of the file. Package wal describes the header of a group.
+func logEnd(name string, content []byte) int {
+	const sector, header, segmentAt, lengthAt = 512, 32, 4, 24
+	end := 0
+	for end+header <= len(content) && bytes.HasPrefix(content[end:], []byte("CKW1")) &&
+		fmt.Sprintf("%08x.wal", binary.LittleEndian.Uint32(content[end+segmentAt:])) == name {
+		end += (header + int(binary.LittleEndian.Uint32(content[end+lengthAt:])) + sector - 1) / sector * sector
+	}
+	return len(bytes.TrimRight(content[:min(end, len(content))], "\x00"))
 }

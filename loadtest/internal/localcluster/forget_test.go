@@ -25,8 +25,12 @@ func TestForget(t *testing.T) {
 	if err := os.MkdirAll(logs, 0o755); err != nil {
 		t.Fatal(err)
 	}
-	// The second segment is in use, and the third one is preallocated.
-	written := map[string][]byte{"1.wal": []byte("first\x00"), "2.wal": []byte("the second\x00\x00"), "3.wal": make([]byte, 8)}
+	// The second segment is in use. The third one is prepared, with the data of its last use.
+	segment := func(number byte, data string) []byte {
+		header := [32]byte{'C', 'K', 'W', '1', number, 24: byte(len(data))}
+		return append(header[:], data+"\x00\x00"...)
+	}
+	written := map[string][]byte{"00000001.wal": segment(1, "first"), "00000002.wal": segment(2, "the second"), "00000003.wal": segment(0, "old")}
 	for name, content := range written {
 		if err := os.WriteFile(filepath.Join(logs, name), content, 0o600); err != nil {
 			t.Fatal(err)
@@ -44,9 +48,9 @@ func TestForget(t *testing.T) {
 	if _, err := c.OverwriteLogEnd(0, []byte("damage")); err != nil {
 		t.Fatal(err)
 	}
-	want("1.wal", written["1.wal"])
-	want("2.wal", []byte("the damage\x00\x00"))
-	want("3.wal", written["3.wal"])
+	want("00000001.wal", written["00000001.wal"])
+	want("00000002.wal", segment(2, "the damage"))
+	want("00000003.wal", written["00000003.wal"])
 	if err := c.RestoreData(0); err != nil {
 		t.Fatal(err)
 	}

@@ -34,6 +34,11 @@ var diskFaults = []fault{
 		begin:    breakDisk,
 	},
 	{
+		name: "failed-table", does: "keep the busiest primary from creating one table of a compaction",
+		needs: needs(FailingTables),
+		begin: failTable,
+	},
+	{
 		name: "wipe", does: "kill a node and restart it with an empty disk",
 		variants: []string{primary, replica}, losesDisk: true,
 		needs: needs(Killing, Erasing),
@@ -98,6 +103,14 @@ func breakDisk(ctx context.Context, s *scene) error {
 		return s.driver.(Killer).Start(ctx, node)
 	})
 	return d.Break(ctx, node)
+}
+
+func failTable(ctx context.Context, s *scene) error {
+	node := s.busiest("")
+	s.silence(node)
+	what, err := s.driver.(Tables).FailTable(ctx, node)
+	s.note("%s", what)
+	return err
 }
 
 func wipe(ctx context.Context, s *scene) error {

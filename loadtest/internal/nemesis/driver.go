@@ -47,6 +47,8 @@ const (
 	Filling Means = "filling"
 	// Breaking needs a [Breaker].
 	Breaking Means = "breaking"
+	// FailingTables needs [Tables].
+	FailingTables Means = "failing tables"
 	// Erasing needs [Data].
 	Erasing Means = "erasing"
 	// Damaging needs [Data].
@@ -143,6 +145,14 @@ type Breaker interface {
 	Break(ctx context.Context, node string) error
 	// Repair makes the disk work again, with the data that had been synced.
 	Repair(ctx context.Context, node string) error
+}
+
+// Tables makes compactions fail.
+type Tables interface {
+	// FailTable writes keys until a primary compacts its tables, and keeps it from creating
+	// one of the new ones. It starts the node again if that ends, and describes what
+	// happened. It returns an error if one of the keys is lost.
+	FailTable(ctx context.Context, node string) (what string, err error)
 }
 
 // Data changes the data of nodes. The nodes must not be running, except for

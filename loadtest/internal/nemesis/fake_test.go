@@ -74,6 +74,12 @@ func (f *fake) change(what string, state map[string]bool, to bool, nodes ...stri
 	return nil
 }
 
+func (f *fake) FailTable(_ context.Context, node string) (string, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return "000010.sst", f.act("fail a table of %s", node)
+}
+
 func (f *fake) Nodes() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()

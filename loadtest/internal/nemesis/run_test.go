@@ -50,6 +50,7 @@ func TestEachFault(t *testing.T) {
 		"diskfull:full":                   "fill but 0 a, free a",
 		"fsync-error:primary":             "break a, repair a, start a",
 		"fsync-error:replica":             "break c, repair c, start c",
+		"failed-table":                    "fail a table of a",
 		"wipe:primary":                    "kill a, wipe a, start a",
 		"wipe:replica":                    "kill c, wipe c, start c",
 		"corrupt:log":                     "kill X, damage log of X, start X",
