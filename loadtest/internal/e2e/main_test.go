@@ -9,12 +9,17 @@ import (
 	"testing"
 
 	"go.uber.org/goleak"
+
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/filefault"
 )
 
 // kvnode and kvctl are the paths of the binaries under test.
 var kvnode, kvctl string
 
 func TestMain(m *testing.M) {
+	if err := filefault.Launch(); err != nil {
+		fatal(err)
+	}
 	if os.Getenv(spinVariable) != "" {
 		spin()
 	}

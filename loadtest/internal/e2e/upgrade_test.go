@@ -17,15 +17,18 @@ import (
 )
 
 // nextRelease builds a kvnode that knows one more protocol version.
-func nextRelease(t *testing.T) string {
+func nextRelease(t *testing.T) string { return editedNode(t, mutation.NextRelease) }
+
+// editedNode builds kvnode with edits of its source.
+func editedNode(t *testing.T, edits []mutation.Edit) string {
 	t.Helper()
 	dir := t.TempDir()
-	overlay, err := mutation.OverlayOf(dir, mutation.NextRelease)
+	overlay, err := mutation.OverlayOf(dir, edits)
 	must(t, "overlay", err)
 	binary := filepath.Join(dir, "kvnode")
 	out, err := exec.CommandContext(t.Context(), "go", "build", "-overlay", overlay, "-o", binary, "github.com/skshohagmiah/clusterkit/cmd/kvnode").CombinedOutput()
 	if err != nil {
-		t.Fatalf("build the next release: %v\n%s", err, out)
+		t.Fatalf("build kvnode with edits: %v\n%s", err, out)
 	}
 	return binary
 }
