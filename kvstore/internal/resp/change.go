@@ -23,11 +23,12 @@ const changeTries = 100
 
 var errBusyKeys = refusal("TRYAGAIN other clients keep changing these keys")
 
-// carryOutChange executes a change. The client may block.
-func (c *client) carryOutChange(ch *change) error {
+// carryOutChange executes a change, and returns the results of its writes. The client may
+// block.
+func (c *client) carryOutChange(ch *change) (results []api.Result, err error) {
 	for _, key := range ch.keys[1:] {
 		if slotOf(key) != slotOf(ch.keys[0]) {
-			return errCrossSlot
+			return nil, errCrossSlot
 		}
 	}
 	for range changeTries {
@@ -37,27 +38,27 @@ func (c *client) carryOutChange(ch *change) error {
 		}
 		now, err := c.pipeline.Execute(c.server.ctx, api.Batch{Commands: reads}, !c.topology)
 		if err != nil {
-			return refusal(c.wording(err, slotOf(ch.keys[0])))
+			return nil, refusal(c.wording(err, slotOf(ch.keys[0])))
 		}
 		writes, answer, err := ch.decide(now)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if len(writes) > 0 {
 			for i := range reads {
 				reads[i] = unchanged(reads[i].Key, now[i])
 			}
-			_, err = c.pipeline.Execute(c.server.ctx, api.Batch{Commands: append(reads, writes...)}, !c.topology)
+			results, err = c.pipeline.Execute(c.server.ctx, api.Batch{Commands: append(reads, writes...)}, !c.topology)
 		}
 		switch {
 		case err == nil:
 			c.out = append(c.out, answer...)
-			return nil
+			return results[len(results)-len(writes):], nil
 		case !errors.Is(err, api.ErrConditionFailed):
-			return refusal(c.wording(err, slotOf(ch.keys[0])))
+			return nil, refusal(c.wording(err, slotOf(ch.keys[0])))
 		}
 	}
-	return errBusyKeys
+	return nil, errBusyKeys
 }
 
 // unchanged returns a command that fails if the key was written since the result.
@@ -120,18 +121,26 @@ func changeSetBit(args [][]byte) (*change, error) {
 	}}, nil
 }
 
+// float parses a number. Go allows underscores between its digits, but Redis does not.
+func float(text []byte) (float64, error) {
+	f, err := strconv.ParseFloat(string(text), 64)
+	if err != nil || math.IsNaN(f) || slices.Contains(text, '_') {
+		return 0, refusal("ERR value is not a valid float")
+	}
+	return f, nil
+}
+
 func changeIncrByFloat(args [][]byte) (*change, error) {
-	errFloat := refusal("ERR value is not a valid float")
-	delta, err := strconv.ParseFloat(string(args[2]), 64)
-	if err != nil || math.IsNaN(delta) {
-		return nil, errFloat
+	delta, err := float(args[2])
+	if err != nil {
+		return nil, err
 	}
 	return &change{args[1:2], func(now []api.Result) ([]api.Command, []byte, error) {
 		before := 0.0
 		if now[0].Found {
 			var err error
-			if before, err = strconv.ParseFloat(string(now[0].Value), 64); err != nil {
-				return nil, nil, errFloat
+			if before, err = float(now[0].Value); err != nil {
+				return nil, nil, err
 			}
 		}
 		sum := before + delta
@@ -197,41 +206,14 @@ func changeExpire(unit time.Duration, absolute bool) func(args [][]byte) (*chang
 			return nil, nil
 		}
 		q := request{name: "expire"}
-		ttl, err := q.expiry(args[2], unit, absolute)
-		if err != nil {
+		if err := q.expire(args, unit, absolute); err != nil {
 			return nil, err
 		}
-		var nx, xx, gt, lt bool
-		for _, option := range args[3:] {
-			switch {
-			case is(option, "NX"):
-				nx = true
-			case is(option, "XX"):
-				xx = true
-			case is(option, "GT"):
-				gt = true
-			case is(option, "LT"):
-				lt = true
-			default:
-				return nil, refusal("ERR Unsupported option " + string(option))
-			}
-		}
-		if nx && (xx || gt || lt) {
-			return nil, refusal("ERR NX and XX, GT or LT options at the same time are not compatible")
-		}
-		if gt && lt {
-			return nil, refusal("ERR GT and LT options at the same time are not compatible")
-		}
 		return &change{args[1:2], func(now []api.Result) ([]api.Command, []byte, error) {
-			expires := now[0].TTL != 0
-			if !now[0].Found || nx && expires || xx && !expires || gt && (!expires || ttl <= now[0].TTL) || lt && expires && ttl >= now[0].TTL {
+			if q.only.forbid(now[0], q.commands[0].TTL) {
 				return nil, appendNumber(nil, 0), nil
 			}
-			write := api.Command{Op: api.OpExpire, Key: args[1], TTL: ttl}
-			if ttl <= 0 {
-				write = api.Command{Op: api.OpDelete, Key: args[1]}
-			}
-			return []api.Command{write}, appendNumber(nil, 1), nil
+			return q.commands, appendNumber(nil, 1), nil
 		}}, nil
 	}
 }
@@ -245,8 +227,7 @@ func changeSet(args [][]byte) (*change, error) {
 		return nil, nil
 	}
 	q := request{name: "set"}
-	plain := slices.DeleteFunc(slices.Clone(args), func(arg []byte) bool { return is(arg, "NX") || is(arg, "GET") })
-	if err := askSet(&q, plain); err != nil {
+	if err := askSet(&q, args); err != nil {
 		return nil, err
 	}
 	return &change{args[1:2], func(now []api.Result) ([]api.Command, []byte, error) {

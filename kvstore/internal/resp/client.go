@@ -222,6 +222,8 @@ func (c *client) execute(args [][]byte) need {
 	case err != nil:
 	case c.transaction != nil && !cmd.ends:
 		c.queue(cmd, args)
+	case c.transaction != nil && c.transaction.conditional && !c.mayBlock:
+		return ownGoroutine
 	case cmd.control != nil:
 		if n := c.settle(); n != nothing {
 			return n
@@ -265,7 +267,7 @@ func (c *client) wait(cmd *command, args [][]byte) (n need, err error) {
 	}
 	start := len(c.out)
 	if ch != nil {
-		err = c.carryOutChange(ch)
+		_, err = c.carryOutChange(ch)
 	} else {
 		err = cmd.list(c, args)
 	}

@@ -148,5 +148,7 @@ func commandTable() map[string]*command {
 	return table
 }
 
-// is reports whether arg equals word, ignoring case.
-func is(arg []byte, word string) bool { return strings.EqualFold(string(arg), word) }
+// is reports whether arg equals word, ignoring the case of ASCII letters.
+func is(arg []byte, word string) bool {
+	return len(arg) == len(word) && strings.EqualFold(string(arg), word)
+}

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -65,6 +66,53 @@ func TestCommands(t *testing.T) {
 			PSETEX k 10 v      | +OK
 			PTTL k             | :10
 			SETEX k 0 v        | -ERR invalid expire time in 'setex' command`,
+		"option words as keys and values": `
+			SET method GET NX GET | nil
+			GET method         | "GET"
+			SET NX GET GET NX EX 10 | nil
+			SET NX v NX GET    | "GET"
+			EXISTS EX          | :0
+			SET k v EX NX 10 GET | -ERR value is not an integer or out of range
+			SET k v NX GET XX  | -ERR syntax error
+			EXISTS k           | :0`,
+		"invalid arguments change nothing": `
+			SET k 1_0          | +OK
+			SET k v EXAT 0     | -ERR invalid expire time in 'set' command
+			SET k v PXAT -1    | -ERR invalid expire time in 'set' command
+			GETEX k EXAT 0     | -ERR invalid expire time in 'getex' command
+			EXPIRE k 00        | -ERR value is not an integer or out of range
+			EXPIRE k -0        | -ERR value is not an integer or out of range
+			EXPIRE k +0        | -ERR value is not an integer or out of range
+			INCRBYFLOAT k 1    | -ERR value is not a valid float
+			MULTI              | +OK
+			EXPIRE k 0 FOO     | -ERR Unsupported option FOO
+			DISCARD            | +OK
+			GET k              | "1_0"`,
+		"options of EXPIRE in a transaction": `
+			SET k 1            | +OK
+			MULTI              | +OK
+			EXPIRE k 0 GT      | +QUEUED
+			EXEC               | [:0]
+			MULTI              | +OK
+			GETDEL k           | +QUEUED
+			EXPIRE k 50 NX     | +QUEUED
+			INCR k             | +QUEUED
+			EXPIRE k 60 NX     | +QUEUED
+			EXPIRE k 70 NX     | +QUEUED
+			TTL k              | +QUEUED
+			SET k v            | +QUEUED
+			PEXPIREAT k 1 XX   | +QUEUED
+			EXPIRE k 0 LT      | +QUEUED
+			GET k              | +QUEUED
+			EXEC               | ["1" :0 :1 :1 :0 :60 +OK :0 :1 nil]`,
+		"a stray EXEC keeps the watches": `
+			WATCH k            | +OK
+			SET k v            | +OK
+			EXEC               | -ERR EXEC without MULTI
+			MULTI              | +OK
+			EXPIRE k 0 LT      | +QUEUED
+			EXEC               | nil
+			GET k              | "v"`,
 		"expiry": `
 			TTL k              | :-2
 			PTTL k             | :-2
@@ -425,5 +473,25 @@ func TestSlotsOfPartitions(t *testing.T) {
 		if next != slots {
 			t.Fatalf("%d partitions have %d slots", count, next)
 		}
+	}
+}
+
+// Scripts delete what a pattern matches, so an empty one must not match everything.
+func TestEmptyPatternMatchesNothing(t *testing.T) {
+	_, addr := serve(t, polledConns, newStore(), func(o *Options) {
+		o.Scan = func(context.Context, int, string, int) (Page, error) { return Page{Keys: [][]byte{[]byte("k")}}, nil }
+	})
+	c := dial(t, addr)
+	c.want("DBSIZE", ":4")
+	c.want("KEYS ", "[]")
+}
+
+func TestInlineKeyWithAUnicodeSpace(t *testing.T) {
+	_, addr := serve(t, polledConns, newStore(), nil)
+	c := dial(t, addr)
+	c.want("SET a v", "+OK")
+	fmt.Fprint(c.conn, "DEL a\u00a0b\r\n")
+	if got := c.receive(); got != ":0" {
+		t.Errorf("another key was deleted: %s", got)
 	}
 }

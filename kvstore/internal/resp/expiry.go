@@ -19,10 +19,47 @@ func (q *request) expire(args [][]byte, unit time.Duration, absolute bool) error
 	if err != nil {
 		return err
 	}
+	if q.only, err = parseExpireOptions(args[3:]); err != nil {
+		return err
+	}
 	if ttl <= 0 {
 		return q.one(api.Command{Op: api.OpDelete, Key: args[1], Report: true}, tellFound)
 	}
 	return q.one(api.Command{Op: api.OpExpire, Key: args[1], TTL: ttl}, tellFound)
+}
+
+// expireOptions are the conditions of EXPIRE and its variants.
+type expireOptions struct{ nx, xx, gt, lt bool }
+
+func parseExpireOptions(args [][]byte) (o expireOptions, err error) {
+	for _, option := range args {
+		switch {
+		case is(option, "NX"):
+			o.nx = true
+		case is(option, "XX"):
+			o.xx = true
+		case is(option, "GT"):
+			o.gt = true
+		case is(option, "LT"):
+			o.lt = true
+		default:
+			return o, refusal("ERR Unsupported option " + string(option))
+		}
+	}
+	if o.nx && (o.xx || o.gt || o.lt) {
+		return o, refusal("ERR NX and XX, GT or LT options at the same time are not compatible")
+	}
+	if o.gt && o.lt {
+		return o, refusal("ERR GT and LT options at the same time are not compatible")
+	}
+	return o, nil
+}
+
+// forbid reports whether a key in this state must not get the time to live. A ttl of 0
+// stands for a time that has passed.
+func (o expireOptions) forbid(now api.Result, ttl int64) bool {
+	expires := now.TTL != 0
+	return !now.Found || o.nx && expires || o.xx && !expires || o.gt && (!expires || ttl <= now.TTL) || o.lt && expires && ttl >= now.TTL
 }
 
 // askPersist reads the key before it removes the expiry, because the answer depends
@@ -47,12 +84,10 @@ func askGetEX(q *request, args [][]byte) error {
 	if !ok || len(args) != 4 {
 		return errSyntax
 	}
-	ttl, err := q.expiry(args[3], unit, absolute)
+	ttl, err := q.positiveExpiry(args[3], unit, absolute)
 	switch {
 	case err != nil:
 		return err
-	case ttl <= 0 && !absolute:
-		return errExpire(q.name)
 	case ttl <= 0:
 		q.add(api.Command{Op: api.OpDelete, Key: args[1]})
 	default:

@@ -83,6 +83,11 @@ func (c *client) nextPage(at scanState, limit int) (keys [][]byte, next scanStat
 	if err != nil {
 		return nil, at, true, refusal(c.wording(err, 0))
 	}
+	if c.session != nil { // a user that was deleted meanwhile must not get a partial answer
+		if err := c.session.Check(api.RoleReadOnly); err != nil {
+			return nil, at, true, err
+		}
+	}
 	if at.cursor = page.Cursor; at.cursor == "" {
 		at.partition++
 	}
@@ -94,7 +99,7 @@ func (c *client) visible(key []byte, pattern string) bool {
 	if c.session != nil && c.session.CheckKey(api.RoleReadOnly, key) != nil {
 		return false
 	}
-	return pattern == "" || pattern == "*" || matches(pattern, string(key))
+	return pattern == "*" || matches(pattern, string(key))
 }
 
 // matches implements the patterns of Redis. They differ from those of package path only in
@@ -120,7 +125,7 @@ func (c *client) scan(args [][]byte) error {
 	if err != nil {
 		return refusal("ERR invalid cursor")
 	}
-	pattern, limit, strings := "", scanPage, true
+	pattern, limit, strings := "*", scanPage, true
 	for rest := args[2:]; len(rest) > 0; rest = rest[2:] {
 		if len(rest) < 2 {
 			return errSyntax
@@ -221,9 +226,12 @@ func (c *client) deleteAll(args [][]byte) error {
 		}
 		var b api.Batch
 		for _, key := range keys {
-			if c.visible(key, "") {
+			if c.visible(key, "*") {
 				b.Commands = append(b.Commands, api.Command{Op: api.OpDelete, Key: key})
 			}
+		}
+		if err := c.mayExecute(b); err != nil { // the rights may have changed
+			return err
 		}
 		if len(b.Commands) > 0 {
 			if _, err := c.pipeline.ExecuteEach(c.server.ctx, b); err != nil {
@@ -238,7 +246,7 @@ func (c *client) deleteAll(args [][]byte) error {
 
 func (c *client) dbSize([][]byte) error {
 	n := int64(0)
-	err := c.eachKey("", func([]byte) { n++ })
+	err := c.eachKey("*", func([]byte) { n++ })
 	if err == nil {
 		c.out = appendNumber(c.out, n)
 	}
@@ -258,7 +266,7 @@ func (c *client) randomKey([][]byte) error {
 		if err != nil {
 			return err
 		}
-		keys = slices.DeleteFunc(keys, func(key []byte) bool { return !c.visible(key, "") })
+		keys = slices.DeleteFunc(keys, func(key []byte) bool { return !c.visible(key, "*") })
 		if len(keys) > 0 {
 			c.out = appendBulk(c.out, keys[rand.IntN(len(keys))])
 			return nil

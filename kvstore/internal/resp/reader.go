@@ -186,7 +186,7 @@ func (r *reader) line() (line []byte, ok bool, err error) {
 func (r *reader) inline(line []byte) [][]byte {
 	r.args = r.args[:0]
 	if !bytes.ContainsAny(line, `"'`) {
-		for arg := range bytes.FieldsSeq(line) {
+		for arg := range bytes.FieldsFuncSeq(line, func(c rune) bool { return c == ' ' || c == '\t' || c == '\r' }) {
 			r.args = append(r.args, arg)
 		}
 	}

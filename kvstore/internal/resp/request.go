@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"math"
 	"strconv"
 	"time"
@@ -17,6 +18,9 @@ type request struct {
 	// command's condition is not met, and is nil if there is no condition.
 	answer func(dst []byte, results []api.Result) []byte
 	unmet  func(dst []byte) []byte
+	// only has the options of EXPIRE. The store cannot check them, so the command must be
+	// left out unless they allow it.
+	only expireOptions
 }
 
 // reset empties the request and sets its name.
@@ -58,10 +62,10 @@ func (q *request) sameSlot() error {
 
 func slotOf(key []byte) int { return clusterkit.Slot(string(key)) }
 
-// integer parses a numeric argument.
+// integer parses a numeric argument. Like Redis, it refuses a plus sign and leading zeros.
 func integer(arg []byte) (int64, error) {
 	n, err := strconv.ParseInt(string(arg), 10, 64)
-	if err != nil {
+	if err != nil || arg[0] == '+' || len(arg) > 1 && bytes.TrimPrefix(arg, []byte("-"))[0] == '0' {
 		return 0, errNotInteger
 	}
 	return n, nil
@@ -87,4 +91,13 @@ func (q *request) expiry(arg []byte, unit time.Duration, absolute bool) (ttl int
 		ttl = max(ttl, 0) - now
 	}
 	return min(ttl, api.MaxTTL), nil // a hundred years
+}
+
+// positiveExpiry is like expiry, for SET and GETEX. These refuse an argument that is not
+// positive.
+func (q *request) positiveExpiry(arg []byte, unit time.Duration, absolute bool) (ttl int64, err error) {
+	if n, err := integer(arg); err == nil && n <= 0 {
+		return 0, errExpire(q.name)
+	}
+	return q.expiry(arg, unit, absolute)
 }

@@ -7,7 +7,7 @@ import (
 )
 
 // askSet implements SET key value [NX | XX] [GET] [EX s | PX ms | EXAT s | PXAT ms
-// | KEEPTTL].
+// | KEEPTTL]. With both NX and GET, only [changeSet] gives the right answer.
 func askSet(q *request, args [][]byte) error {
 	c := api.Command{Op: api.OpSet, Key: args[1], Value: args[2]}
 	q.answer = tellOK
@@ -17,12 +17,9 @@ func askSet(q *request, args [][]byte) error {
 			if timed || len(rest) < 2 {
 				return errSyntax
 			}
-			ttl, err := q.expiry(rest[1], unit, absolute)
+			ttl, err := q.positiveExpiry(rest[1], unit, absolute)
 			if err != nil {
 				return err
-			}
-			if ttl <= 0 && !absolute {
-				return errExpire(q.name)
 			}
 			if c.TTL, timed = ttl, true; ttl <= 0 {
 				c.Op, c.Value, c.TTL = api.OpDelete, nil, 0 // the expiry time has passed
@@ -31,11 +28,11 @@ func askSet(q *request, args [][]byte) error {
 			continue
 		}
 		switch {
-		case is(rest[0], "NX") && c.If == api.IfAny && !c.Report:
+		case is(rest[0], "NX") && c.If != api.IfPresent:
 			c.If, q.unmet = api.IfAbsent, appendNil
-		case is(rest[0], "XX") && c.If == api.IfAny:
+		case is(rest[0], "XX") && c.If != api.IfAbsent:
 			c.If, q.unmet = api.IfPresent, appendNil
-		case is(rest[0], "GET") && c.If != api.IfAbsent:
+		case is(rest[0], "GET"):
 			c.Report, q.answer = true, replyValue
 		case is(rest[0], "KEEPTTL") && !timed:
 			c.KeepTTL, timed = true, true
@@ -68,12 +65,9 @@ func askSetEX(q *request, args [][]byte) error { return q.setFor(args, time.Seco
 func askPSetEX(q *request, args [][]byte) error { return q.setFor(args, time.Millisecond) }
 
 func (q *request) setFor(args [][]byte, unit time.Duration) error {
-	ttl, err := q.expiry(args[2], unit, false)
+	ttl, err := q.positiveExpiry(args[2], unit, false)
 	if err != nil {
 		return err
-	}
-	if ttl <= 0 {
-		return errExpire(q.name)
 	}
 	return q.one(api.Command{Op: api.OpSet, Key: args[1], Value: args[3], TTL: ttl}, tellOK)
 }

@@ -16,6 +16,8 @@ type transaction struct {
 	commands, bytes int
 	// broken: a command was refused, so EXEC will fail.
 	broken bool
+	// conditional: an EXPIRE has options, so EXEC has to read its key first.
+	conditional bool
 }
 
 func (c *client) multi([][]byte) {
@@ -91,7 +93,7 @@ func (c *client) enqueue(cmd *command, args [][]byte) error {
 		return refusal(fmt.Sprintf("ERR '%s' is not supported in a transaction", cmd.name))
 	}
 	q := request{name: cmd.name}
-	if err := cmd.ask(&q, clone(args)); err != nil {
+	if err := cmd.ask(&q, args); err != nil {
 		return err
 	}
 	if q.unmet != nil {
@@ -117,7 +119,12 @@ func (c *client) enqueue(cmd *command, args [][]byte) error {
 	if err := c.elsewhere(slotOf(first)); err != nil {
 		return err
 	}
+	for i := range q.commands { // the queue keeps only what it has counted
+		own := &q.commands[i]
+		own.Key, own.Value = slices.Clone(own.Key), slices.Clone(own.Value)
+	}
 	t.requests = append(t.requests, q)
+	t.conditional = t.conditional || q.conditional()
 	return nil
 }
 
@@ -149,13 +156,15 @@ func clone(args [][]byte) [][]byte {
 
 func (c *client) exec([][]byte) {
 	t, watched := c.transaction, c.watched
+	if t == nil {
+		c.out = appendError(c.out, "ERR EXEC without MULTI")
+		return
+	}
 	c.transaction, c.watched = nil, nil
 	switch {
-	case t == nil:
-		c.out = appendError(c.out, "ERR EXEC without MULTI")
 	case t.broken:
 		c.out = appendError(c.out, "EXECABORT Transaction discarded because of previous errors.")
-	case len(t.requests) == 0:
+	case len(t.requests) == 0 && len(watched) == 0:
 		c.out = appendArray(c.out, 0)
 	default:
 		b := t.batch()
@@ -171,6 +180,10 @@ func (c *client) exec([][]byte) {
 		first := b.Commands[len(b.Commands)-1].Key
 		if slices.ContainsFunc(watched, func(w api.Command) bool { return slotOf(w.Key) != slotOf(first) }) {
 			c.refuse(errCrossSlot)
+			return
+		}
+		if t.conditional {
+			c.execConditional(t, watched)
 			return
 		}
 		c.submit(b, answer{unmet: appendNilArray, met: func(dst []byte, results []api.Result) []byte {
