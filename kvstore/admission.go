@@ -51,7 +51,7 @@ func (n *Node) admit(next http.Handler) http.Handler {
 			err = api.Errorf(api.CodeForbidden, "%v: a browser sent this request for a page of another site", foreign)
 		}
 		if role.Includes(api.RoleOperator) {
-			answer := &recorder{ResponseWriter: w, status: http.StatusOK}
+			answer := &recorder{ResponseWriter: w}
 			w = answer
 			defer func() {
 				n.log.Info("administration", "by", sender, "from", r.RemoteAddr, "request", fmt.Sprintf("%s %.200s", r.Method, r.URL.Path), "status", answer.status)
@@ -158,7 +158,7 @@ func mayBeWebsite(host string, nodes []clusterkit.Node) bool {
 		!slices.ContainsFunc(nodes, func(n clusterkit.Node) bool { return hostOf(n.IP) == name })
 }
 
-// recorder records the status of a response.
+// recorder records the status of a response. It is 0 until the response begins.
 type recorder struct {
 	http.ResponseWriter
 	status int
@@ -167,6 +167,11 @@ type recorder struct {
 func (r *recorder) WriteHeader(status int) {
 	r.status = status
 	r.ResponseWriter.WriteHeader(status)
+}
+
+func (r *recorder) Write(b []byte) (int, error) {
+	r.status = cmp.Or(r.status, http.StatusOK)
+	return r.ResponseWriter.Write(b)
 }
 
 // Unwrap is for [http.ResponseController].

@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
 	"time"
@@ -20,6 +21,30 @@ import (
 
 // peerTimeout limits the time in which another node reads an answer.
 const peerTimeout = 30 * time.Second
+
+// recoverPanics answers a request that panics with an error. If the response has begun, it
+// breaks the connection, so that the client does not take a part for the whole.
+func (n *Node) recoverPanics(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		answer := &recorder{ResponseWriter: w}
+		defer func() {
+			value := recover()
+			if value == nil {
+				return
+			}
+			if err, _ := value.(error); errors.Is(err, http.ErrAbortHandler) {
+				panic(value)
+			}
+			err := n.node.Recovered(value)
+			if answer.status != 0 {
+				panic(http.ErrAbortHandler)
+			}
+			clear(w.Header())
+			httpapi.Fail(w, err)
+		}()
+		next.ServeHTTP(answer, r)
+	})
+}
 
 // leaveRoom refuses client requests while most connections of the port are busy.
 // The remaining connections are reserved for other nodes, health checks and

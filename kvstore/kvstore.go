@@ -121,7 +121,7 @@ func Open(ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 	n := &Node{ck: ck, log: cmp.Or(o.Logger, slog.Default()), node: store, router: node.NewRouter(store), users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 2)}
 	conns := connlimit.New(connlimit.PerPort())
 	n.http = &http.Server{
-		Handler:           n.announceEnd(leaveRoom(conns, ck.FromNode, n.admit(n.routes()))),
+		Handler:           n.recoverPanics(n.announceEnd(leaveRoom(conns, ck.FromNode, n.admit(n.routes())))),
 		ConnState:         conns.ConnState,
 		ConnContext:       conns.ConnContext,
 		ReadHeaderTimeout: readHeaderTimeout,
@@ -132,7 +132,7 @@ func Open(ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 	n.http.RegisterOnShutdown(ck.EndPolls)
 	n.http.RegisterOnShutdown(n.router.EndWatches)
 	redis := resp.Options{
-		Node: ck.GetMyNodeID(), Map: ck.Map, Logger: n.log,
+		Node: ck.GetMyNodeID(), Map: ck.Map, Logger: n.log, Recovered: store.Recovered,
 		NewPipelineGroup: func() resp.PipelineGroup { return pipelineGroup{n.router.NewPipelineGroup()} },
 		Scan:             n.scanKeys, AllowFlush: o.AllowFlush,
 	}

@@ -36,6 +36,10 @@ groups:
         expr: max(increase(clusterkit_primary_changes_total{cause="failover"}[1h])) > sum(kvstore_partitions_served)
         labels: {severity: ticket}
         annotations: {summary: "{{ $value }} primaries failed over in an hour"}
+      - alert: RequestsPanic
+        expr: increase(kvstore_request_panics_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations: {summary: "Requests have failed on {{ $labels.instance }} because of a bug"}
       - alert: SlowWrites
         expr: histogram_quantile(0.99, sum by (le) (rate(kvstore_request_duration_seconds_bucket{op="set"}[5m]))) > 0.5
         for: 10m

@@ -147,7 +147,9 @@ func (r *replica) append(o *engine.Outbox, notify func(), evaluate func(clock ui
 		}
 		// The entry stays in memory, so it must not share memory with the caller's
 		// batch.
-		at, err := r.Append(o, op.Own(op.Entry{Clock: clock, Ops: ops}))
+		entry := op.Own(op.Entry{Clock: clock, Ops: ops})
+		defer r.node.stopOnPanic()
+		at, err := r.Append(o, entry)
 		if err != nil {
 			return x, err
 		}

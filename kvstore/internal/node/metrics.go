@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -17,6 +18,9 @@ type metrics struct {
 	duration *prometheus.HistogramVec
 	// succeeded holds the metrics for successful requests, by operation.
 	succeeded map[string]succeeded
+	panics    prometheus.Counter
+	// panicLog limits the stacks in the log, because clients repeat a request that fails.
+	panicLog rate.Sometimes
 }
 
 // succeeded holds metrics that were looked up once, because a lookup by labels
@@ -38,6 +42,11 @@ func newMetrics() *metrics {
 			Help:    "Request latency by operation.",
 			Buckets: prometheus.ExponentialBuckets(100e-6, 2, 18),
 		}, []string{"op"}),
+		panics: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "request_panics_total",
+			Help: "Requests that failed because of a bug in this node. The log has the stack.",
+		}),
+		panicLog: rate.Sometimes{First: 10, Interval: time.Second},
 	}
 	for _, op := range append([]api.Op{"batch", "scan"}, command.Operations...) {
 		m.succeeded[string(op)] = succeeded{m.requests.WithLabelValues(string(op), "ok"), m.duration.WithLabelValues(string(op))}
@@ -56,7 +65,7 @@ func (m *metrics) register(n *Node, to prometheus.Registerer) error {
 	}
 	var errs []error
 	for _, c := range []prometheus.Collector{
-		m.requests, m.duration,
+		m.requests, m.duration, m.panics,
 		gauge("apply_backlog_bytes", "Size of committed writes that are not in the storage yet.", func() float64 { return float64(n.applier.all.memory.Load()) }),
 		gauge("open_scans", "Snapshots that are held for scans in progress.", func() float64 { return float64(n.scans.size()) }),
 		gauge("migration_garbage_copies", "Former copies whose data is not deleted yet.", func() float64 { return float64(n.storage.Garbage().Generations) }),

@@ -57,13 +57,17 @@ func (rt *Router) each(ctx context.Context, req Request, commands []api.Command,
 		failure error // the first error, which cancels the other batches
 		once    sync.Once
 	)
+	fail := func(err error) {
+		once.Do(func() { failure = err })
+		cancel()
+	}
 	for _, of := range byPartition {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()
+			defer rt.node.recoverRequest(fail)
 			if err := rt.executeSome(ctx, req, commands, of, results, &size); err != nil {
-				once.Do(func() { failure = err })
-				cancel()
+				fail(err)
 			}
 		})
 	}

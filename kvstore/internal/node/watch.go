@@ -138,17 +138,24 @@ func (w *watch) locate(ctx context.Context) error {
 // round asks all primaries for changes until a partition has another primary.
 func (w *watch) round(ctx context.Context) {
 	node := w.router.node
+	var wg sync.WaitGroup
+	defer wg.Wait()
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	m := node.cluster.Map()
 	primaries := w.primaries(m)
-	var wg sync.WaitGroup
 	for id := range primaries {
 		primary := m.Node(id)
 		if primary == nil {
 			continue
 		}
 		wg.Go(func() {
+			defer node.recoverRequest(func(err error) {
+				w.mu.Lock()
+				defer w.mu.Unlock()
+				w.err = err
+				end()
+			})
 			for ctx.Err() == nil {
 				if w.ask(ctx, primary, primaries[id]) == nil {
 					continue
@@ -173,8 +180,6 @@ func (w *watch) round(ctx context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	end()
-	wg.Wait()
 }
 
 // primaries returns the indexes of the watched partitions in w.read by primary.

@@ -48,6 +48,10 @@ type client struct {
 	// out are the answers to send. The first sent bytes of them are sent.
 	out  []byte
 	sent int
+	// complete is the length of out before the answer that is being written.
+	complete int
+	// inCommand is set while a command is parsed or started.
+	inCommand bool
 	// answers belong to the batches in the pipeline, in the same order. The first
 	// answered of them are done.
 	answers  []answer
@@ -126,12 +130,23 @@ func newClient(s *Server, conn io.ReadWriter, id int64) *client {
 func (c *client) serve() (n need) {
 	c.spent = 0
 	for n == nothing {
+		n = c.proceed()
+	}
+	return n
+}
+
+// proceed does the work of serve. It returns nothing after a command has panicked.
+func (c *client) proceed() (n need) {
+	defer c.recoverCommand(&n)
+	for n == nothing {
+		c.complete, c.inCommand = len(c.out), false
 		switch {
 		case c.spent >= visit && !c.mayBlock:
 			n = again
 		case len(c.out) >= writeAt:
 			n = c.flush()
 		case len(c.asked.batch.Commands) > 0:
+			c.inCommand = true
 			n = c.carryOut()
 		case c.quit:
 			if n = c.flush(); n == nothing {
@@ -154,6 +169,7 @@ func (c *client) next() (n need) {
 	case h.err != nil:
 		n = c.fail(h.err)
 	case h.args != nil:
+		c.inCommand = true
 		n = c.execute(h.args)
 	default:
 		return c.rest()
@@ -179,7 +195,7 @@ func (c *client) rest() need {
 	return input
 }
 
-// fail answers input that is not a valid command.
+// fail answers input that is not a valid command, or a command that has panicked.
 func (c *client) fail(err error) need {
 	if n := c.settle(); n != nothing {
 		return n
@@ -188,7 +204,7 @@ func (c *client) fail(err error) need {
 		c.out = appendError(c.out, "ERR "+fatal.Error())
 		c.quit = true
 	} else {
-		c.refuse(refusal("ERR the command is too large"))
+		c.refuse(err)
 	}
 	return nothing
 }
@@ -206,7 +222,7 @@ func (c *client) flush() need {
 			return end
 		}
 	}
-	if c.out, c.sent = c.out[:0], 0; cap(c.out) > writeAt {
+	if c.out, c.sent, c.complete = c.out[:0], 0, 0; cap(c.out) > writeAt {
 		c.out = nil
 	}
 	return nothing
@@ -363,12 +379,19 @@ func (c *client) settle() need {
 				return commit
 			}
 		}
-		results, err := c.pipeline.Wait()
-		c.answer(c.answers[c.answered], results, err)
+		c.answerOldest()
+		c.complete = len(c.out)
 	}
 	clear(c.answers)
 	c.answers, c.answered = c.answers[:0], 0
 	return nothing
+}
+
+// answerOldest waits for the oldest command in progress, and answers it.
+func (c *client) answerOldest() {
+	defer c.recoverAnswer()
+	results, err := c.pipeline.Wait()
+	c.answer(c.answers[c.answered], results, err)
 }
 
 // memory returns the memory that the client uses, in bytes.

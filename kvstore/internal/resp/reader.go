@@ -2,7 +2,6 @@ package resp
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 
@@ -30,7 +29,7 @@ const (
 
 // errTooLarge is the error for a command that is too large. The reader has skipped
 // the command.
-var errTooLarge = errors.New("command too large")
+const errTooLarge = refusal("ERR the command is too large")
 
 // protocolError is the error for invalid input. The connection must be closed,
 // because the start of the next command is unknown.

@@ -95,6 +95,9 @@ type Options struct {
 	// WriteTimeout is how long a client may go without reading its answers. Default
 	// 30 s.
 	WriteTimeout time.Duration
+	// Recovered is called with the value of a panic, by the deferred function that has
+	// recovered it. It returns the error for the client. It is required.
+	Recovered func(value any) error
 	// Logger receives the messages of the server. Default slog.Default.
 	Logger *slog.Logger
 }

@@ -63,6 +63,7 @@ func serve(t *testing.T, listen listener, s *store, edit func(*Options)) (*Serve
 	t.Helper()
 	m := testMap()
 	o := Options{Node: "a", Map: func() *clusterkit.Map { return m }, NewPipelineGroup: s.newPipelineGroup, Logger: slog.New(slog.DiscardHandler)}
+	o.Recovered = func(value any) error { panic(value) }
 	if edit != nil {
 		edit(&o)
 	}
