@@ -177,8 +177,15 @@ func (o *Outcome) refuse(err *api.Error) {
 
 func evaluate(commands []api.Command, clock uint64, look Look) (Outcome, error) {
 	e := evaluation{clock: clock, look: look, results: make([]api.Result, len(commands))}
+	appended := 0
 	for i := range commands {
 		err := e.run(i, &commands[i])
+		// Each append copies its value, so the batch is refused before the copies add up.
+		if commands[i].Op == api.OpAppend {
+			if appended += len(e.results[i].Value); appended > maxEntry {
+				err = api.Errorf(api.CodeTooLarge, "commands: the batch would write more than %d bytes: use smaller batches", maxEntry)
+			}
+		}
 		if err == nil {
 			continue
 		}

@@ -1,9 +1,11 @@
 package command
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -93,4 +95,13 @@ func Keys(b api.Batch) [][]byte {
 		}
 	}
 	return keys
+}
+
+// UsesValue reports whether [Evaluate] may need the value of one of the [Keys], and not only
+// its version and expiry.
+func UsesValue(b api.Batch, key []byte) bool {
+	name, ok := ClientKey(key)
+	return !ok || slices.ContainsFunc(b.Commands, func(c api.Command) bool {
+		return (c.Report || c.Op != api.OpSet && c.Op != api.OpDelete) && bytes.Equal(c.Key, name)
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 
+	"github.com/skshohagmiah/clusterkit/internal/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 )
@@ -52,6 +53,9 @@ func readJSON(w http.ResponseWriter, r *http.Request, into json.Unmarshaler, exa
 	b, err := readBody(w, r, api.MaxBatchJSON)
 	if err != nil {
 		return err
+	}
+	if err := body.CheckLists(b, api.MaxBatchCommands); err != nil {
+		return api.Errorf(api.CodeBadRequest, "%v", err)
 	}
 	err = into.UnmarshalJSON(b)
 	if refused := (*api.Error)(nil); err == nil || errors.As(err, &refused) {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/body"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -29,6 +30,8 @@ const (
 	// maxChangesJSON limits the size of an answer. The last entry may exceed
 	// maxChangesBytes, and JSON can double its size.
 	maxChangesJSON = 16 << 20
+	// maxChangesRequest is more than the size of a request for maxWatched partitions.
+	maxChangesRequest = 1 << 20
 )
 
 // changesRequest asks a node for the changes after some positions.
@@ -149,8 +152,8 @@ func (n *Node) Handler() http.Handler {
 
 // serveChanges answers the requests of other nodes for changes.
 func (n *Node) serveChanges(w http.ResponseWriter, r *http.Request) {
-	var req changesRequest
-	if err := json.NewDecoder(io.LimitReader(r.Body, maxChangesJSON)).Decode(&req); err != nil {
+	req, err := readChangesRequest(http.MaxBytesReader(w, r.Body, maxChangesRequest))
+	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
@@ -165,6 +168,18 @@ func (n *Node) serveChanges(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	_, _ = w.Write(encoded) // it fails only if the node has disconnected
+}
+
+func readChangesRequest(r io.Reader) (req changesRequest, err error) {
+	text, err := io.ReadAll(r)
+	if err != nil {
+		return req, err
+	}
+	if err := body.CheckLists(text, maxWatched); err != nil {
+		return req, err
+	}
+	err = json.Unmarshal(text, &req)
+	return req, err
 }
 
 // changes asks another node.

@@ -168,6 +168,8 @@ type loaded struct {
 	overlay *overlay
 	pruned  uint64
 	items   map[string]command.Item
+	// tooLarge is set if items lacks keys because their values exceed maxLoaded.
+	tooLarge bool
 }
 
 // Item returns the state of a key, or command.ErrRetry if the key must be read
@@ -179,12 +181,18 @@ func (l *loaded) Item(key []byte) (command.Item, error) {
 	if item, ok := l.items[string(key)]; ok && l.overlay.pruned() == l.pruned {
 		return item, nil
 	}
+	if _, ofClient := command.ClientKey(key); ofClient && l.tooLarge {
+		return command.Item{}, api.Errorf(api.CodeTooLarge, "commands: the current values of the keys have more than %d bytes in total: use smaller batches", maxLoaded)
+	}
 	return command.Item{}, command.ErrRetry
 }
 
 // maxLoaded limits the total size of the values that are read for one batch.
 // Most batches above [api.MaxAnswerBytes] are refused anyway.
 const maxLoaded = 4 * api.MaxAnswerBytes
+
+// smallValue is the size of values that together take at most half of maxLoaded.
+const smallValue = maxLoaded / 2 / api.MaxBatchCommands
 
 // load reads the state of all keys that the batch may use and the overlay
 // lacks.
@@ -195,6 +203,9 @@ func (r *replica) load(b api.Batch, at *loaded, mayWait bool) error {
 		if _, ok := r.overlay.item(key); ok {
 			continue // Item asks for another load if the overlay drops the key
 		}
+		if _, ok := at.items[string(key)]; ok {
+			continue
+		}
 		item, err := r.stored(key, mayWait)
 		if err != nil {
 			return err
@@ -202,10 +213,14 @@ func (r *replica) load(b api.Batch, at *loaded, mayWait bool) error {
 		if item.Expires != 0 && item.Expires <= clock {
 			item.Data = nil // an expired value counts as absent
 		}
-		// A batch with an ID is not refused here. Its refusal must be
-		// remembered under the ID, and only the evaluation does that.
-		if size += len(item.Data); size > maxLoaded && b.ID == nil {
-			return api.Errorf(api.CodeTooLarge, "commands: the current values of the keys have more than %d bytes in total: use smaller batches", maxLoaded)
+		if len(item.Data) > smallValue && !command.UsesValue(b, key) {
+			item.Data = nil
+		}
+		// The batch is not refused here. If it has an ID, its refusal must be
+		// remembered, and only the evaluation does that.
+		if size += len(item.Data); size > maxLoaded {
+			at.tooLarge = true
+			return nil
 		}
 		at.items[string(key)] = item
 	}

@@ -91,6 +91,9 @@ func (rt *Router) executeSome(ctx context.Context, req Request, commands []api.C
 	}
 	for i, k := range of {
 		into[k] = results[i]
+		if commands[k].Op == api.OpDelete {
+			into[k].Value = nil // callers only count the deleted keys
+		}
 		if commands[k].Op == api.OpGet && size.Add(int64(len(results[i].Value))) > api.MaxAnswerBytes {
 			return api.Errorf(api.CodeTooLarge, "keys: the values have more than %d bytes in total: request fewer keys", api.MaxAnswerBytes)
 		}

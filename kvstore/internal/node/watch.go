@@ -313,7 +313,7 @@ func decodeWatch(text string, scope []byte) (number uint64, read []progress, err
 	}
 	number = next()
 	count := next()
-	if count == 0 || count > uint64(len(b)) {
+	if count == 0 || count > uint64(min(len(b), maxWatched)) {
 		return 0, nil, errCursor
 	}
 	for i := range int(count) {
