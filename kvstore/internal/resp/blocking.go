@@ -27,10 +27,14 @@ type timedConn struct {
 	// expensive, so one is used for many reads or writes.
 	readDeadline, writeDeadline time.Time
 	stopping                    atomic.Bool
+	share                       share
 }
 
 func (c *timedConn) Read(b []byte) (int, error) {
-	if now := time.Now(); now.Sub(c.readDeadline) > c.idleTimeout/8 {
+	now := time.Now()
+	c.share.beginWait(now)
+	defer c.share.endWait()
+	if now.Sub(c.readDeadline) > c.idleTimeout/8 {
 		c.readDeadline = now
 		if err := c.SetReadDeadline(now.Add(c.idleTimeout)); err != nil {
 			return 0, err
@@ -43,7 +47,10 @@ func (c *timedConn) Read(b []byte) (int, error) {
 }
 
 func (c *timedConn) Write(b []byte) (int, error) {
-	if now := time.Now(); now.Sub(c.writeDeadline) > c.writeTimeout/8 {
+	now := time.Now()
+	c.share.beginWait(now)
+	defer c.share.endWait()
+	if now.Sub(c.writeDeadline) > c.writeTimeout/8 {
 		c.writeDeadline = now
 		if err := c.SetWriteDeadline(now.Add(c.writeTimeout)); err != nil {
 			return 0, err

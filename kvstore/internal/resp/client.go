@@ -191,7 +191,9 @@ func (c *client) rest() need {
 		return n
 	}
 	c.in.release()
-	c.request.reset("")
+	if c.request.reset(""); cap(c.request.commands)*commandBytes > keptBuffer {
+		c.request = request{}
+	}
 	return input
 }
 
@@ -392,18 +394,6 @@ func (c *client) answerOldest() {
 	defer c.recoverAnswer()
 	results, err := c.pipeline.Wait()
 	c.answer(c.answers[c.answered], results, err)
-}
-
-// memory returns the memory that the client uses, in bytes.
-func (c *client) memory() int {
-	n := len(c.in.buf) + cap(c.out) + c.pipeline.Bytes()
-	if c.transaction != nil {
-		n += c.transaction.bytes
-	}
-	for i := range c.watched {
-		n += len(c.watched[i].Key)
-	}
-	return n
 }
 
 func (c *client) answer(a answer, results []api.Result, err error) {

@@ -363,7 +363,7 @@ func (l *loop) count(c *client, memory int) {
 // relieve closes clients while all clients together use too much memory. It starts
 // with the client that has made the server wait longest.
 func (l *loop) relieve() {
-	for l.server.memory.Load() > l.server.opts.MaxMemory {
+	for l.server.overLimit() {
 		var slowest *client
 		for _, c := range l.clients {
 			p := &c.polled
@@ -375,7 +375,7 @@ func (l *loop) relieve() {
 		if slowest == nil {
 			return
 		}
-		l.server.opts.Logger.Warn("closing a RESP client to free memory: it does not read its answers, or does not complete a command", "client", slowest.id)
+		slowest.logEviction()
 		l.close(slowest)
 	}
 }

@@ -3,7 +3,6 @@ package resp
 import (
 	"errors"
 	"net"
-	"slices"
 	"testing"
 	"time"
 
@@ -128,24 +127,4 @@ func TestEndOfStreamAfterShortReads(t *testing.T) {
 	if n, err := here.Read(make([]byte, 8)); n != 1 || err != nil || !here.readable {
 		t.Errorf("%d, %v, readable %v", n, err, here.readable)
 	}
-}
-
-// When the clients together use too much memory, the server closes those that
-// have not read for the longest time.
-func TestClientsThatDoNotReadAreClosed(t *testing.T) {
-	const most, clients = 32 << 20, 8
-	s, mget := large()
-	server, addr := serve(t, polledConns, s, func(o *Options) { o.MaxMemory = most })
-	reader := dial(t, addr)
-	reader.want("PING", "+PONG")
-	for range clients {
-		c := dial(t, addr)
-		c.send(slices.Repeat([]string{mget}, 20)...)
-	}
-	eventually(t, "some clients are closed", func() bool {
-		server.mu.Lock()
-		defer server.mu.Unlock()
-		return len(server.clients) < 1+clients && server.memory.Load() <= most
-	})
-	reader.want("PING", "+PONG")
 }

@@ -86,8 +86,7 @@ type Options struct {
 	MaxClients int
 	// MaxMemory is the maximum memory for the commands and answers of all clients,
 	// in bytes. Above it, the server closes clients that do not read their answers
-	// or do not complete a large command. Only clients of the event loops count.
-	// Default 256 MiB.
+	// or do not complete a large command. Default 256 MiB.
 	MaxMemory int64
 	// IdleTimeout is how long a client may stay connected without sending anything.
 	// Default 15 minutes.
@@ -238,6 +237,7 @@ func (s *Server) admit(conn net.Conn) {
 	}
 	timed := &timedConn{Conn: conn, idleTimeout: s.opts.IdleTimeout, writeTimeout: s.opts.WriteTimeout}
 	c := newClient(s, timed, s.nextID)
+	timed.share.client = c
 	if s.opts.Authenticate != nil {
 		timed.idleTimeout, c.in.limit = min(loginTimeout, s.opts.IdleTimeout), readBuffer
 		c.loggedIn = func() {
@@ -251,6 +251,7 @@ func (s *Server) admit(conn net.Conn) {
 	s.clients[c] = struct{}{}
 	s.wg.Go(func() {
 		defer s.forget(c)
+		defer timed.share.release()
 		defer conn.Close()
 		defer c.counted.Remove()
 		c.serveBlocking()

@@ -130,11 +130,11 @@ func (c *client) enqueue(cmd *command, args [][]byte) error {
 
 // add counts commands for the limits of a transaction.
 func (t *transaction) add(commands, bytes int) error {
-	t.commands += commands
-	t.bytes += bytes
-	if t.commands > api.MaxBatchCommands || t.bytes > api.MaxBatchBytes {
+	if t.commands+commands > api.MaxBatchCommands || t.bytes+bytes > api.MaxBatchBytes {
 		return refusal("ERR the transaction is too large")
 	}
+	t.commands += commands
+	t.bytes += bytes
 	return nil
 }
 
