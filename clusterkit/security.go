@@ -52,6 +52,9 @@ func (ck *ClusterKit) SecureHTTP(s *http.Server, l net.Listener) net.Listener {
 		}
 		return identity.Remember(ctx, c)
 	}
+	if s.Handler != nil {
+		s.Handler = ck.identity.Renew(s.Handler)
+	}
 	return ck.identity.Port(l)
 }
 
@@ -67,7 +70,8 @@ func (ck *ClusterKit) Secure(l net.Listener) net.Listener {
 // SetToken replaces the token while the node runs. It takes a list, separated by commas:
 // the node proves its identity with the first token, and accepts nodes with any of them.
 // So a token is replaced without an interruption in three steps, each on all nodes:
-// "old,new", then "new,old", then "new".
+// "old,new", then "new,old", then "new". Connections that were opened with a token are
+// closed when it leaves the list.
 func (ck *ClusterKit) SetToken(tokens string) error {
 	if ck.identity == nil {
 		return fmt.Errorf("%w Token: this node was started without one: set it and restart all nodes", ErrOptions)

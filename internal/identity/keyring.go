@@ -33,6 +33,8 @@ type Keyring struct {
 	tokens      string
 	authorities []*Authority
 	current     *configs
+	// links are the open connections to members.
+	links map[*link]struct{}
 }
 
 // configs are the TLS settings with the current certificates.
@@ -45,7 +47,7 @@ type configs struct {
 // NewKeyring returns the identity of a member. hosts are the names and IP addresses
 // that clients use for it. For tokens see [Keyring.SetTokens].
 func NewKeyring(name string, hosts []string, tokens string) (*Keyring, error) {
-	k := &Keyring{name: name, hosts: hosts}
+	k := &Keyring{name: name, hosts: hosts, links: map[*link]struct{}{}}
 	return k, k.SetTokens(tokens)
 }
 
@@ -61,7 +63,7 @@ func CheckTokens(tokens string) error {
 
 // SetTokens replaces the tokens, which are separated by commas. The first one is for
 // the certificates of this member. Members with a certificate of any of them are
-// accepted. Open connections stay.
+// accepted. Open connections to members with another token are closed.
 func (k *Keyring) SetTokens(tokens string) error {
 	if err := CheckTokens(tokens); err != nil {
 		return err
@@ -79,8 +81,9 @@ func (k *Keyring) SetTokens(tokens string) error {
 		return err
 	}
 	k.mu.Lock()
-	defer k.mu.Unlock()
 	k.tokens, k.authorities, k.current = tokens, authorities, next
+	k.mu.Unlock()
+	k.closeUntrusted()
 	return nil
 }
 
@@ -147,16 +150,16 @@ func (k *Keyring) configs() (*configs, error) {
 	return k.current, nil
 }
 
-// server returns the TLS settings of a port. Only with clients set, it accepts others than
-// members.
-func (k *Keyring) server(clients bool) *tls.Config {
+// server returns the TLS settings of an accepted connection. Only with clients set, it accepts
+// others than members.
+func (k *Keyring) server(l *link, clients bool) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 		c, err := k.configs()
 		switch {
 		case err != nil:
 			return nil, err
 		case hello.ServerName == memberName || !clients:
-			return c.member, nil
+			return l.track(c.member), nil
 		case k.GetCertificate != nil:
 			return &tls.Config{MinVersion: tls.VersionTLS13, GetCertificate: k.GetCertificate}, nil
 		default:
@@ -174,8 +177,10 @@ func (k *Keyring) Connect(ctx context.Context, conn net.Conn) (net.Conn, error) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	secured := tls.Client(conn, c.member)
+	l := &link{Conn: conn, keyring: k}
+	secured := tls.Client(l, l.track(c.member))
 	if err := secured.HandshakeContext(ctx); err != nil {
+		l.forget()
 		return nil, explain(err)
 	}
 	return securedConn{secured}, nil
@@ -202,17 +207,18 @@ func explain(err error) error {
 // Members returns a listener that only accepts members. The handshake takes place when
 // a connection is first used.
 func (k *Keyring) Members(l net.Listener) net.Listener {
-	return &secure{Listener: l, config: k.server(false)}
+	return &secure{Listener: l, keyring: k}
 }
 
 // Clients returns a listener that accepts clients with TLS.
 func (k *Keyring) Clients(l net.Listener) net.Listener {
-	return &secure{Listener: l, config: k.server(true)}
+	return &secure{Listener: l, keyring: k, clients: true}
 }
 
 type secure struct {
 	net.Listener
-	config *tls.Config
+	keyring *Keyring
+	clients bool
 }
 
 func (s *secure) Accept() (net.Conn, error) {
@@ -220,5 +226,6 @@ func (s *secure) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return securedConn{tls.Server(c, s.config)}, nil
+	l := &link{Conn: c, keyring: s.keyring}
+	return securedConn{tls.Server(l, s.keyring.server(l, s.clients))}, nil
 }

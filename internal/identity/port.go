@@ -12,11 +12,11 @@ import (
 // Port returns a listener for an [http.Server] that accepts connections with and
 // without TLS. The handler decides with [PeerOf] what it allows. The server's
 // ConnContext must be [Remember].
-func (k *Keyring) Port(l net.Listener) net.Listener { return &port{l, k.server(true)} }
+func (k *Keyring) Port(l net.Listener) net.Listener { return &port{l, k} }
 
 type port struct {
 	net.Listener
-	config *tls.Config
+	keyring *Keyring
 }
 
 func (p *port) Accept() (net.Conn, error) {
@@ -24,7 +24,7 @@ func (p *port) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &conn{Conn: c, config: p.config}, nil
+	return &conn{link: &link{Conn: c, keyring: p.keyring}}, nil
 }
 
 // conn is an accepted connection. The first byte that it receives shows whether the
@@ -32,8 +32,7 @@ func (p *port) Accept() (net.Conn, error) {
 //
 // Close never blocks, because it does not announce the end to the peer.
 type conn struct {
-	net.Conn
-	config *tls.Config
+	*link
 	// secured is nil until then, and for a connection without TLS.
 	secured atomic.Pointer[tls.Conn]
 	begun   bool
@@ -52,7 +51,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		if b[0] != handshakeRecord {
 			return n, nil
 		}
-		c.secured.Store(tls.Server(&replayed{Conn: c.Conn, first: bytes.NewReader([]byte{handshakeRecord})}, c.config))
+		c.secured.Store(tls.Server(&replayed{Conn: c.Conn, first: bytes.NewReader([]byte{handshakeRecord})}, c.keyring.server(c.link, true)))
 	}
 	if s := c.secured.Load(); s != nil {
 		return s.Read(b)
@@ -74,6 +73,14 @@ func (c *conn) CloseWrite() error {
 	}
 	if tcp, ok := c.Conn.(*net.TCPConn); ok {
 		return tcp.CloseWrite()
+	}
+	return nil
+}
+
+// SetLinger is [net.TCPConn.SetLinger].
+func (c *conn) SetLinger(seconds int) error {
+	if tcp, ok := c.Conn.(*net.TCPConn); ok {
+		return tcp.SetLinger(seconds)
 	}
 	return nil
 }
