@@ -21,10 +21,7 @@ func (r *Replica) Head() partition.Position {
 // After returns committed entries that follow a position, in order. There are none if the
 // position is the last committed one. The error matches [ErrHistoryGone].
 func (r *Replica) After(p partition.Position) ([]partition.Entry, error) {
-	r.mu.Lock()
-	head, holds := r.sm.CommitPosition(), r.sm.Holds(p)
-	entries := r.sm.Recent(p.LSN+1, r.node.config.MaxBatchBytes)
-	r.mu.Unlock()
+	head, holds, entries := r.recent(p)
 	switch {
 	case p == head:
 		return nil, nil
@@ -51,4 +48,11 @@ func (r *Replica) After(p partition.Position) ([]partition.Entry, error) {
 		}
 	}
 	return entries, nil
+}
+
+// recent returns what the replica has in memory about a position, which comes from a client.
+func (r *Replica) recent(p partition.Position) (head partition.Position, holds bool, after []partition.Entry) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.sm.CommitPosition(), r.sm.Holds(p), r.sm.Recent(p.LSN+1, r.node.config.MaxBatchBytes)
 }
