@@ -40,7 +40,10 @@ func (rt *Router) PartitionStates(ctx context.Context, noForward bool) (api.Part
 	var wg sync.WaitGroup
 	for i, n := range m.Nodes {
 		if n.Alive && n.ID != rt.node.id {
-			wg.Go(func() { others[i] = rt.forward.partitionStates(ctx, n.IP) })
+			wg.Go(func() {
+				defer rt.node.recoverRequest(func(error) {}) // it counts as no answer
+				others[i] = rt.forward.partitionStates(ctx, n.IP)
+			})
 		}
 	}
 	wg.Wait()
