@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/internal/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -160,6 +161,9 @@ func (k *kvctl) batchCommand() *cobra.Command {
 			input, err := k.readInput(cmd.Context(), api.MaxBatchJSON)
 			if err != nil {
 				return fmt.Errorf("read the batch from standard input: %w", err)
+			}
+			if err := body.CheckLists(input, api.MaxBatchCommands); err != nil {
+				return usage(err)
 			}
 			var b api.Batch
 			if err := json.Unmarshal(input, &b); err != nil {
