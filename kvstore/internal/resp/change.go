@@ -18,7 +18,7 @@ type change struct {
 	decide func(now []api.Result) (writes []api.Command, answer []byte, err error)
 }
 
-// changeTries is how often a change is tried while others write the same keys.
+// changeTries is how often a change is tried at least while others write the same keys.
 const changeTries = 100
 
 var errBusyKeys = refusal("TRYAGAIN other clients keep changing these keys")
@@ -31,7 +31,8 @@ func (c *client) carryOutChange(ch *change) (results []api.Result, err error) {
 			return nil, errCrossSlot
 		}
 	}
-	for range changeTries {
+	until := time.Now().Add(c.server.opts.Timeout / 2)
+	for try := 0; try < changeTries || time.Now().Before(until); try++ {
 		reads := make([]api.Command, len(ch.keys))
 		for i, key := range ch.keys {
 			reads[i] = api.Command{Op: api.OpGet, Key: key}
