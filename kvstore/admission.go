@@ -61,13 +61,14 @@ func (n *Node) admit(next http.Handler) http.Handler {
 			httpapi.Fail(w, err)
 			return
 		}
-		if session != nil {
-			r = r.WithContext(session.With(r.Context()))
-		}
 		if ours { // later checks do not know the nodes
 			r = r.Clone(r.Context())
 			r.Header.Del("Origin")
 			r.Header.Del("Sec-Fetch-Site")
+		}
+		if session != nil {
+			n.serveUser(w, r, session, next)
+			return
 		}
 		next.ServeHTTP(w, r)
 	})

@@ -151,7 +151,11 @@ func (s *Session) Check(role api.Role) error {
 	if s == nil {
 		return nil
 	}
-	a := s.account()
+	return s.account().allows(role)
+}
+
+// allows returns an error if the account is nil or lacks the role.
+func (a *account) allows(role api.Role) error {
 	switch {
 	case a == nil:
 		return ErrToken
@@ -165,10 +169,13 @@ func (s *Session) Check(role api.Role) error {
 // CheckKey is like Check, for something that is done to a key, or to all keys with a
 // prefix.
 func (s *Session) CheckKey(role api.Role, key []byte) error {
-	if err := s.Check(role); s == nil || err != nil {
+	if s == nil {
+		return nil
+	}
+	a := s.account() // once, because the user may be deleted at any time
+	if err := a.allows(role); err != nil {
 		return err
 	}
-	a := s.User()
 	if len(a.Prefixes) == 0 || slices.ContainsFunc(a.Prefixes, func(p string) bool { return strings.HasPrefix(string(key), p) }) {
 		return nil
 	}
@@ -221,7 +228,8 @@ func (u *Users) Rotate(ctx context.Context, name string) (token string, err erro
 		return "", errNoUser(name)
 	}
 	token = u.newToken()
-	return token, u.store(ctx, account{User: old.User, Digests: []string{digest(token), old.Digests[0]}, stored: old.stored})
+	digests := append([]string{digest(token)}, old.Digests[:min(1, len(old.Digests))]...)
+	return token, u.store(ctx, account{User: old.User, Digests: digests, stored: old.stored})
 }
 
 // Delete removes a user. Its connections lose their rights at once.

@@ -211,6 +211,8 @@ func cutShort(what string, err error) error {
 	switch {
 	case err == nil:
 		return nil
+	case errors.As(err, new(*api.Error)):
+		return err
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return api.Errorf(api.CodeTimeout, "%s: no more of the body arrived for %v; the request was not executed", what, body.Timeout)
 	default:

@@ -71,7 +71,7 @@ func (rt *Router) Watch(ctx context.Context, req WatchRequest, emit func(api.Wat
 		select {
 		case <-time.After(watchRetry):
 		case <-ctx.Done():
-			return ctx.Err()
+			return context.Cause(ctx)
 		}
 	}
 }
