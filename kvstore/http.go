@@ -46,6 +46,24 @@ func (n *Node) recoverPanics(next http.Handler) http.Handler {
 	})
 }
 
+// resetIfCut makes an incomplete scan over HTTP/1.0 end with a reset, even if the process is
+// killed. Such a response ends with its connection, so a part of a scan would look like all
+// of it. nginx uses HTTP/1.0 with a plain proxy_pass.
+func resetIfCut(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ProtoAtLeast(1, 1) || r.URL.Path != api.PathScan {
+			next.ServeHTTP(w, r)
+			return
+		}
+		conn, ok := connlimit.ConnOf(r).(interface{ SetLinger(seconds int) error })
+		resets := ok && conn.SetLinger(0) == nil
+		next.ServeHTTP(w, r)
+		if resets && http.NewResponseController(w).Flush() == nil {
+			_ = conn.SetLinger(-1) // it fails only if the connection is closed
+		}
+	})
+}
+
 // leaveRoom refuses client requests while most connections of the port are busy.
 // The remaining connections are reserved for other nodes, health checks and
 // operators.
@@ -91,5 +109,5 @@ func (n *Node) routes() http.Handler {
 	httpapi.RegisterUnknown(r)
 	console.Register(r)
 	r.PathPrefix("/").Handler(n.ck.Handler())
-	return r
+	return resetIfCut(r)
 }

@@ -4,12 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
+
+// lateWatch is the delay from which on kvctl says when a watch has begun.
+const lateWatch = time.Second
 
 func (k *kvctl) watchCommand() *cobra.Command {
 	var cursor, output string
@@ -30,6 +34,7 @@ func (k *kvctl) watchCommand() *cobra.Command {
 			if len(args) > 0 {
 				prefix = args[0]
 			}
+			start, begun := time.Now(), cursor != ""
 			for event, err := range c.Watch(cmd.Context(), prefix, cursor) {
 				if errors.Is(err, context.Canceled) {
 					return nil // interrupted by the user
@@ -37,6 +42,10 @@ func (k *kvctl) watchCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
+				if waited := time.Since(start); !begun && waited > lateWatch {
+					fmt.Fprintf(k.stderr, "kvctl: the watch has begun after %v: earlier changes may be missing\n", waited.Round(time.Second))
+				}
+				begun = true
 				if output == "json" {
 					if err := k.printEvent(event); err != nil {
 						return err

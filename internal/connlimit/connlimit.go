@@ -126,10 +126,16 @@ func (*Limit) ConnContext(ctx context.Context, conn net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, conn)
 }
 
+// ConnOf returns the connection of a request, or nil without [Limit.ConnContext].
+func ConnOf(r *http.Request) net.Conn {
+	conn, _ := r.Context().Value(connKey{}).(net.Conn)
+	return conn
+}
+
 // Keep protects the connection of a request from being closed to make room. Use
 // it for requests from other nodes.
 func (l *Limit) Keep(r *http.Request) {
-	conn, _ := r.Context().Value(connKey{}).(net.Conn)
+	conn := ConnOf(r)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if c := l.conns[conn]; c != nil {

@@ -3,11 +3,15 @@ package client
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
+	"net"
 	"net/http"
 	"net/url"
 	"time"
@@ -46,25 +50,29 @@ type Change struct {
 // which has no changes. With the cursor of an earlier event, it continues after that event.
 // The iterator ends after an error. The error matches [api.ErrHistoryGone] if the changes
 // after the cursor are no longer known: then read the keys again and start a new watch.
+//
+// The error matches [api.ErrUnavailable] if the first event does not arrive within
+// [Config.Timeout]. After that event, the watch waits for nodes that are down. It ends if the
+// nodes no longer accept the token, with an error that matches [api.ErrUnauthenticated].
 func (c *Client) Watch(ctx context.Context, prefix, cursor string) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
-		w := watcher{client: c, prefix: prefix, cursor: cursor, yield: yield}
-		for !w.done {
+		w := watcher{client: c, prefix: prefix, cursor: cursor, yield: yield, heard: time.Now()}
+		for {
+			before := w.number
 			err := w.connect(ctx)
-			refused := (*api.Error)(nil)
-			switch {
-			case w.done:
-			case ctx.Err() != nil:
-				err = ctx.Err()
-				fallthrough
-			case errors.Is(err, errEvents), errors.As(err, &refused) && refused.Code != api.CodeUnavailable:
+			if w.number != before {
+				w.heard = time.Now()
+			}
+			if w.done {
+				return
+			}
+			if err := cmp.Or(ctx.Err(), w.final(err)); err != nil {
 				yield(Event{}, fmt.Errorf("watch %s: %w", quote(prefix), err))
 				return
-			default:
-				select {
-				case <-ctx.Done():
-				case <-time.After(watchRetry):
-				}
+			}
+			select {
+			case <-ctx.Done():
+			case <-time.After(watchRetry):
 			}
 		}
 	}
@@ -82,15 +90,63 @@ type watcher struct {
 	yield  func(Event, error) bool
 	// done is set when the caller wants no more events.
 	done bool
+	// heard is the time of the start, or when the last connection with events ended.
+	heard time.Time
+	// rejections counts the consecutive attempts that ended with a [rejection].
+	rejections int
+}
+
+// rejection is a failure that another attempt at the same endpoint would repeat.
+type rejection struct{ error }
+
+// final returns the error that ends the watch after a failed attempt, or nil to try again.
+func (w *watcher) final(err error) error {
+	overdue := time.Since(w.heard) >= w.client.timeout
+	if r, ok := errors.AsType[rejection](err); ok {
+		if w.rejections++; overdue || w.rejections >= w.client.endpoints.size() {
+			return r.error
+		}
+		return nil
+	}
+	w.rejections = 0
+	refused := (*api.Error)(nil)
+	switch {
+	case errors.Is(err, errEvents), errors.As(err, &refused) && refused.Code != api.CodeUnavailable:
+		return err
+	case w.number == 0 && overdue:
+		return api.Errorf(api.CodeUnavailable, "it could not begin within %v: %v", w.client.timeout, err)
+	default:
+		return nil
+	}
+}
+
+// patience returns how long an endpoint may take for its first event. Until the watch has
+// begun, the endpoints share the timeout.
+func (w *watcher) patience() time.Duration {
+	if w.number != 0 {
+		return watchSilence
+	}
+	c := w.client
+	return max(watchRetry, min(max(c.timeout/time.Duration(c.endpoints.size()), time.Second), c.timeout-time.Since(w.heard)))
+}
+
+// untrusted reports whether one end of a connection has refused the certificate of the other.
+func untrusted(err error) bool {
+	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
+		return true
+	}
+	return errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(x509.UnknownAuthorityError))
 }
 
 // connect reads events from one node until that fails.
 func (w *watcher) connect(ctx context.Context) error {
 	t := w.client.transport
 	place, addr := t.ring.pick()
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	silence := time.AfterFunc(watchSilence, cancel)
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(w.patience(), func() {
+		cancel(fmt.Errorf("no event arrived from %s: if it is a proxy, turn off its buffering of responses", addr))
+	})
 	defer silence.Stop()
 	query := url.Values{api.QueryPrefix: {w.prefix}}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, t.scheme+"://"+addr+api.PathWatch+"?"+query.Encode(), http.NoBody)
@@ -104,6 +160,9 @@ func (w *watcher) connect(ctx context.Context) error {
 	resp, err := t.http.RoundTrip(req)
 	if err != nil {
 		t.ring.failed(place)
+		if untrusted(err) {
+			return rejection{api.Errorf(api.CodeUnauthenticated, "%s does not accept the token: if it was replaced, use the new one (%v)", addr, err)}
+		}
 		return err
 	}
 	defer resp.Body.Close()
@@ -112,7 +171,12 @@ func (w *watcher) connect(ctx context.Context) error {
 	if resp.StatusCode != http.StatusOK {
 		lines.Scan()
 		t.ring.failed(place)
-		return refusalOf(lines.Bytes(), resp.Status)
+		err := refusalOf(lines.Bytes(), resp.Status)
+		transient := resp.StatusCode >= http.StatusInternalServerError || resp.StatusCode == http.StatusRequestTimeout || resp.StatusCode == http.StatusTooManyRequests
+		if !transient && !errors.As(err, new(*api.Error)) {
+			return rejection{fmt.Errorf("%s answered HTTP %d: use the address of a kvnode, or check the proxy in front of it", addr, resp.StatusCode)}
+		}
+		return err
 	}
 	failed := false
 	for lines.Scan() {
@@ -133,7 +197,7 @@ func (w *watcher) connect(ctx context.Context) error {
 		}
 	}
 	t.ring.failed(place)
-	return errors.Join(lines.Err(), errors.New("the node has ended the watch"))
+	return cmp.Or(lines.Err(), errors.New("the node has ended the watch"))
 }
 
 func refusalOf(body []byte, status string) error {

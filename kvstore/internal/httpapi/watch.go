@@ -24,6 +24,7 @@ func (s server) watch(w http.ResponseWriter, r *http.Request) {
 			begun = true
 			w.Header().Set("Content-Type", "text/event-stream")
 			w.Header().Set("Cache-Control", "no-store")
+			w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
 		}
 		data, err := api.Marshal(e)
 		if err != nil {
