@@ -173,6 +173,17 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 		}
 		return strings.Contains(err.Error(), "current values")
 	})
+	b := api.Batch{ID: &api.RequestID{Client: "c"}, Commands: append(gets, api.Command{Op: api.OpDelete, Key: []byte("k")})}
+	if _, err := nodes["a"].router.Execute(within(t), node.Request{}, b); !strings.Contains(fmt.Sprint(err), "current values") {
+		t.Errorf("with an ID: %v", err)
+	}
+	b.ID.Seq++
+	for i := range gets {
+		b.Commands[i].Op, b.Commands[i].If = api.OpDelete, api.IfPresent
+	}
+	if _, err := nodes["a"].router.Execute(within(t), node.Request{}, b); err != nil {
+		t.Errorf("conditions need no values: %v", err)
+	}
 }
 
 // The effects of a small batch can be larger than the storage accepts in one

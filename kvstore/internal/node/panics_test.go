@@ -33,3 +33,14 @@ func TestPanicInAGoroutineOfARequest(t *testing.T) {
 	}
 	a.set("k", "after")
 }
+
+func TestOnlyAPanicInTheProtocolStopsTheNode(t *testing.T) {
+	a := startAll(t, newControl(1, "a", "b", "c"), "a", "b", "c")["a"]
+	for _, op := range []api.Op{api.OpGet, api.OpSet} {
+		a.set("other", "the replica is not locked")
+		err := a.node.EvaluateFaultily(api.Command{Op: op, Key: []byte("k")})
+		if failure := a.node.Failure(); !errors.Is(err, api.ErrOutcomeUnknown) || (failure != nil) != (op == api.OpSet) {
+			t.Errorf("%s: the request ends with %v, and the node with %v", op, err, failure)
+		}
+	}
+}
