@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
@@ -26,6 +27,8 @@ type announceRequest struct {
 	Log raftnode.LogEnd `json:"log,omitzero"`
 	// Relayed is true if another node forwards the announcement to the leader.
 	Relayed bool `json:"relayed,omitempty"`
+	// Claim names the process that sends the request. Older releases omit and ignore it.
+	Claim claim `json:"claim,omitzero"`
 }
 
 // announceResponse contains the addresses that the other node knows.
@@ -35,6 +38,8 @@ type announceResponse struct {
 	Known   []addresses.Announcement `json:"known,omitempty"`
 	// Log is the end of the Raft log of the node that answers.
 	Log raftnode.LogEnd `json:"log,omitzero"`
+	// Vacant is true if that node knows that no other process holds the claimed session.
+	Vacant bool `json:"vacant,omitempty"`
 }
 
 const (
@@ -50,12 +55,14 @@ const (
 // found the leader and registers.
 func (ck *ClusterKit) announce() {
 	warned := raftnode.NewRecentMessages()
+	var inUse lease.Conflict
 	for delay := minAnnounceDelay; ck.inCluster.Err() == nil; delay = min(2*delay, maxAnnounceDelay) {
 		if ck.HoldsLease() || ck.dir.Identity().ClusterUUID == "" {
-			delay = minAnnounceDelay
+			delay, inUse = minAnnounceDelay, lease.Conflict{}
 			wait.Sleep(ck.inCluster, maxAnnounceDelay)
 			continue
 		}
+		var conflict error
 		for _, err := range ck.announceOnce(ck.inCluster) {
 			switch {
 			case ck.inCluster.Err() != nil:
@@ -63,11 +70,17 @@ func (ck *ClusterKit) announce() {
 			case errors.Is(err, ErrJoinRefused):
 				ck.fail(err)
 				return
+			case errors.Is(err, fault.ErrNodeIDInUse):
+				conflict = err
 			case errors.Is(err, fault.ErrAnotherCluster) && !warned.Seen(err.Error()):
 				ck.log.Warn("JoinAddr points to another cluster", "error", err)
 			case err != nil:
 				ck.log.Debug("cannot announce the address of this node", "error", err)
 			}
+		}
+		if inUse.Outlasts(conflict, ck.leaseDuration()) {
+			ck.fail(fmt.Errorf("%w: %w", ErrJoinRefused, conflict))
+			return
 		}
 		wait.Sleep(ck.inCluster, delay)
 	}
@@ -79,7 +92,7 @@ func (ck *ClusterKit) announce() {
 func (ck *ClusterKit) announceOnce(ctx context.Context) []error {
 	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
-	request := announceRequest{ClusterUUID: ck.dir.Identity().ClusterUUID, From: ck.announcement(), Log: ck.logEnd()}
+	request := announceRequest{ClusterUUID: ck.dir.Identity().ClusterUUID, From: ck.announcement(), Log: ck.logEnd(), Claim: ck.claim()}
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	var errs []error
@@ -139,7 +152,7 @@ func (ck *ClusterKit) logEnd() raftnode.LogEnd {
 
 // handleAnnouncement records the announcement of another node. It forwards it to the
 // leader and answers with the known addresses. The error matches ErrJoinRefused if that
-// node was removed.
+// node was removed, and fault.ErrNodeIDInUse while another process holds its session.
 func (ck *ClusterKit) handleAnnouncement(ctx context.Context, req announceRequest) (announceResponse, error) {
 	own := ck.dir.Identity().ClusterUUID
 	server := raft.ServerID(req.From.Server)
@@ -155,6 +168,9 @@ func (ck *ClusterKit) handleAnnouncement(ctx context.Context, req announceReques
 	}
 	if m := ck.Map(); m != nil && voters.WasRemoved(m, server) && !ck.addressBook.Votes(server) {
 		return announceResponse{}, errRemoved(server)
+	}
+	if err := ck.checkClaim(ctx, req.Claim); err != nil {
+		return announceResponse{}, err
 	}
 	ck.addressBook.Record(req.From)
 	ck.voteGate.RecordLogEnd(server, req.Log)
@@ -175,7 +191,8 @@ func (ck *ClusterKit) handleAnnouncement(ctx context.Context, req announceReques
 			}
 		}
 	}
-	return announceResponse{Known: append(ck.addressBook.Known(), ck.announcement()), Log: ck.logEnd()}, nil
+	vacant := ck.HoldsLease() && req.Claim.holder(ck.Map()) == nil
+	return announceResponse{Known: append(ck.addressBook.Known(), ck.announcement()), Log: ck.logEnd(), Vacant: vacant}, nil
 }
 
 func errRemoved(id raft.ServerID) error {

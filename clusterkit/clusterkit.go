@@ -227,7 +227,8 @@ func (ck *ClusterKit) setAddresses(raftAddr, httpAddr string) {
 // a cluster, Start also waits until the partitions are assigned and
 // [ClusterKit.IsPrimary] can be true. Otherwise the node joins in the background: see
 // [ClusterKit.Ready] and [ClusterKit.Done]. If Start returns an error, the node is
-// stopped.
+// stopped. The error matches [ErrJoinRefused] if the node already runs on another copy of
+// its data directory: see [Fork].
 func (ck *ClusterKit) Start() error {
 	bootstrapped, err := ck.start()
 	if err == nil && bootstrapped {
@@ -273,6 +274,13 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	notify := make(chan bool, 8)
 	id := ck.serverID()
 	ck.addressBook.Self, ck.addressBook.Remembered = ck.net.streams.PeerAddr(), ck.addresses.Load()
+	// Other nodes that look for a cluster or a twin can already ask this node.
+	ck.net.serve(ck)
+	if !empty {
+		if err := ck.refuseTwin(); err != nil {
+			return false, err
+		}
+	}
 	r, err := ck.store.StartRaft(id, ck.state, ck.net.transport(ck, raftnode.NewLogger(ck.log, slog.LevelDebug)), notify, raftLog)
 	if err != nil {
 		return false, err
@@ -283,8 +291,6 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	if err := ck.dir.Update(func(id *datadir.Identity) { id.Starts++ }); err != nil {
 		return false, err
 	}
-	// Other nodes that look for a cluster can already ask this node.
-	ck.net.serve(ck)
 	if empty {
 		if bootstrapped, err = ck.bootstrapOrJoin(); err != nil {
 			return false, err

@@ -93,7 +93,7 @@ func (ck *ClusterKit) processEnded(ctx context.Context, report companion.Report)
 		return companion.Answer{Settled: err == nil}
 	}
 	r := ck.addressBook.Raft.Load()
-	if _, open := state.SessionOf(ck.Map(), proof.Node, process); !open || r.State() != raft.Follower || r.CurrentTerm() != proof.Term || !ck.net.raft.MayStand() {
+	if _, open := state.SessionOf(ck.Map(), proof.Node, process); !open || r == nil || r.State() != raft.Follower || r.CurrentTerm() != proof.Term || !ck.net.raft.MayStand() {
 		return companion.Answer{}
 	}
 	if report.Stand {

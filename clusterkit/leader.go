@@ -117,7 +117,7 @@ func (c *controller) renew(ctx context.Context, req lease.RenewRequest) (lease.R
 }
 
 func (c *controller) applyEncoded(ctx context.Context, encoded []byte) (state.Result, error) {
-	if c.raft.State() != raft.Leader {
+	if r := c.addressBook.Raft.Load(); r == nil || r.State() != raft.Leader {
 		return state.Result{}, fmt.Errorf("%w: this node is not the leader", ErrNoLeader)
 	}
 	return c.proposer.accept(ctx, encoded)
@@ -131,7 +131,7 @@ func (c *controller) applyEncoded(ctx context.Context, encoded []byte) (state.Re
 //
 // A node is not removed while its vote is needed. A removed node stops when it learns
 // about its removal, so the leader tells it only after taking its vote.
-func (c *controller) precheck(proposed state.Command) error {
+func (c *controller) precheck(ctx context.Context, proposed state.Command) error {
 	switch proposed := proposed.(type) {
 	case state.Register:
 		if proposed.DropCopies && !c.knowsOthers(proposed.Node) {
@@ -141,6 +141,7 @@ func (c *controller) precheck(proposed state.Command) error {
 		if m := c.state.Map(); m != nil && voters.WasRemoved(m, id) && c.addressBook.Votes(id) {
 			return fmt.Errorf("%w: %s was removed, but still has a vote in Raft", ErrNoLeader, proposed.Node.ID)
 		}
+		return c.checkRegistration(ctx, proposed.Node)
 	case state.Remove:
 		m := c.state.Map()
 		if n, _ := state.NodeMeant(m, proposed.Node, proposed.RaftID); n != nil {

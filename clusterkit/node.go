@@ -184,7 +184,6 @@ const processTimeout = time.Second
 func (ck *ClusterKit) stillRunning(ctx context.Context, n *Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, processTimeout)
 	defer cancel()
-	var process string
-	err := ck.net.client.Call(ctx, raftnode.PeerAddr(n.RaftID, n.RaftAddr), pathProcess, struct{}{}, &process)
+	process, err := processAt(ctx, ck.net.client, n.RaftID, n.RaftAddr)
 	return err == nil && process == n.Process
 }

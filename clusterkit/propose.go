@@ -20,7 +20,7 @@ type proposer struct {
 	client *raftnode.Client
 	// precheck returns why this node, as the leader, does not propose the command now,
 	// or nil if it does.
-	precheck func(c state.Command) error
+	precheck func(ctx context.Context, c state.Command) error
 	// pending tracks waits for Raft that continue after their caller has given up.
 	pending *raftnode.PendingApplies
 }
@@ -89,7 +89,7 @@ func (p *proposer) accept(ctx context.Context, encoded []byte) (state.Result, er
 	if err != nil {
 		return state.Result{}, fmt.Errorf("%w: %w", fault.ErrBadRequest, err)
 	}
-	if err := p.precheck(c); err != nil {
+	if err := p.precheck(ctx, c); err != nil {
 		return state.Result{}, err
 	}
 	return p.applyEncoded(ctx, encoded)

@@ -20,8 +20,16 @@ import (
 // The URLs begin with http:// in both cases.
 func (ck *ClusterKit) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
 	conn, err := ck.opts.Network.DialContext(ctx, network, address)
-	if err != nil || ck.identity == nil {
-		return conn, err
+	if err != nil {
+		return nil, err
+	}
+	return ck.secure(ctx, conn, address)
+}
+
+// secure adds TLS to a connection to another node, if there is a Token.
+func (ck *ClusterKit) secure(ctx context.Context, conn net.Conn, address string) (net.Conn, error) {
+	if ck.identity == nil {
+		return conn, nil
 	}
 	secured, err := ck.identity.Connect(ctx, conn)
 	if err != nil {

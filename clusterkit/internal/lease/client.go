@@ -121,7 +121,7 @@ func (s *Client) run(ctx context.Context) error {
 		case errors.Is(err, fault.ErrDataDir), errors.Is(err, fault.ErrJoinRefused):
 			return err
 		case inUse.Outlasts(err, s.leaseDuration()):
-			return fmt.Errorf("%w: NodeID: %w: give this node another ID", fault.ErrJoinRefused, err)
+			return fmt.Errorf("%w: NodeID: %w", fault.ErrJoinRefused, err)
 		case err != nil && ctx.Err() == nil:
 			s.Log.Debug("cannot open a session yet, retrying", "error", err)
 			wait.Sleep(ctx, wait.MaxRetry)

@@ -42,6 +42,7 @@ const (
 // Store is Raft's part of the data directory.
 type Store struct {
 	bolt      *raftboltdb.BoltStore
+	checked   *checkedStore
 	logs      raft.LogStore
 	stable    raft.StableStore
 	snapshots raft.SnapshotStore
@@ -82,7 +83,7 @@ func OpenStore(dir string, failed func(error), log hclog.Logger) (*Store, error)
 	if err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
-	return &Store{bolt: bolt, logs: cache, stable: watchedStable{db, writes}, snapshots: snapshots, writes: writes}, nil
+	return &Store{bolt: bolt, checked: checked, logs: cache, stable: watchedStable{db, writes}, snapshots: snapshots, writes: writes}, nil
 }
 
 const checkDisk = "check the disk, its free space, this user's access and the limit of open files, and start the node again"

@@ -83,7 +83,7 @@ func (c Register) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 		case old.Alive && old.Store == c.Node.Store && old.Incarnation == c.Node.Incarnation && old.Process == c.Node.Process:
 			return m, Result{Incarnation: old.Incarnation}
 		case old.Alive && old.RaftID != c.Node.RaftID:
-			return m, refuse(fault.CodeConflict, "node %q is running with the Raft ID %s", old.ID, old.RaftID)
+			return m, refuse(fault.CodeConflict, "node %q is running with the Raft ID %s: give this node another ID", old.ID, old.RaftID)
 		case c.Node.Incarnation <= old.Incarnation:
 			return m, Result{Code: fault.CodeIncarnation, Incarnation: old.Incarnation}
 		case old.Store != c.Node.Store:
