@@ -33,6 +33,14 @@ func NewClusterKit(o Options) (*ClusterKit, error) {
 // RunCompanion makes [Options.Companion] possible. Call it in the first line of main.
 func RunCompanion() { clusterkit.RunCompanion() }
 
+// Fork turns a copy of a node's data directory into a node of a new cluster, which can run
+// beside the original. Call it on the copies of all nodes with the same name, such as
+// "staging". Without it, a copy is refused while its original runs. [clusterkit.Fork] has
+// the details.
+func Fork(dataDir, name string) (clusterUUID string, err error) {
+	return clusterkit.Fork(dataDir, name)
+}
+
 // Start starts the node, and returns when the node's own services run. If the node
 // bootstraps a cluster, every partition then has a primary. A node that joins a cluster
 // continues to do so in the background; [ClusterKit.Ready] waits for it. If Start returns

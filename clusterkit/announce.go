@@ -74,6 +74,8 @@ func (ck *ClusterKit) announce() {
 				conflict = err
 			case errors.Is(err, fault.ErrAnotherCluster) && !warned.Seen(err.Error()):
 				ck.log.Warn("JoinAddr points to another cluster", "error", err)
+			case errors.Is(err, errAddressErased) && delay == maxAnnounceDelay && !warned.Seen(err.Error()):
+				ck.log.Warn("waiting for another node of this fork", "error", err)
 			case err != nil:
 				ck.log.Debug("cannot announce the address of this node", "error", err)
 			}

@@ -132,6 +132,9 @@ func NewClusterKit(o Options) (*ClusterKit, error) {
 // and that the options match it.
 func (ck *ClusterKit) checkPurpose() error {
 	id := ck.dir.Identity()
+	if id.Forking != "" {
+		return errForkInterrupted(ck.dir)
+	}
 	if id.ClusterUUID == "" && !ck.opts.Bootstrap && len(ck.opts.joinAddrs) == 0 {
 		return errNoCluster(ck.opts.DataDir)
 	}

@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
@@ -19,11 +20,19 @@ import (
 //
 // The URLs begin with http:// in both cases.
 func (ck *ClusterKit) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := ck.opts.Network.DialContext(ctx, network, address)
+	conn, err := ck.dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
 	return ck.secure(ctx, conn, address)
+}
+
+// dial connects without TLS. A fork sends nothing to the hosts of its original.
+func (ck *ClusterKit) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if addresses.IsErased(address) {
+		return nil, errAddressErased
+	}
+	return ck.opts.Network.DialContext(ctx, network, address)
 }
 
 // secure adds TLS to a connection to another node, if there is a Token.

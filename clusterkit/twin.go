@@ -179,7 +179,7 @@ type searchDialer struct {
 func (d searchDialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	connecting, cancel := context.WithTimeout(d.search, d.timeout)
 	defer cancel()
-	conn, err := d.ck.opts.Network.DialContext(connecting, network, addr)
+	conn, err := d.ck.dial(connecting, network, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -70,7 +70,7 @@ func (b *Book) Record(a Announcement) {
 	if before, known := b.announced[a.Server]; known && !a.isNewerThan(before) || !known && len(b.announced) >= raftnode.MaxServers {
 		return
 	}
-	if !a.IsUsable() || a.Server == b.ownID() || inMap && n.isNewerThan(a) {
+	if !a.IsUsable() || IsErased(a.RaftAddr) || a.Server == b.ownID() || inMap && n.isNewerThan(a) {
 		return
 	}
 	if b.announced == nil {
@@ -116,7 +116,7 @@ func (b *Book) ServerAddr(id raft.ServerID) (raft.ServerAddress, error) {
 	b.mu.Lock()
 	newest, known := b.announced[string(id)]
 	b.mu.Unlock()
-	if n, ok := b.mapped(string(id)); ok && (!known || n.isNewerThan(newest)) {
+	if n, ok := b.mapped(string(id)); ok && !IsErased(n.RaftAddr) && (!known || n.isNewerThan(newest)) {
 		newest, known = n, true
 	}
 	if known {
@@ -176,5 +176,9 @@ func (b *Book) mapped(id string) (Announcement, bool) {
 }
 
 func addressOf(n *topology.Node) Announcement {
+	if IsErased(n.RaftAddr) {
+		// Every announcement is newer, also that of a directory that was copied earlier.
+		return Announcement{Server: n.RaftID, RaftAddr: n.RaftAddr}
+	}
 	return Announcement{Server: n.RaftID, Incarnation: n.Incarnation, RaftAddr: n.RaftAddr}
 }

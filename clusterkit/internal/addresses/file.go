@@ -31,9 +31,19 @@ type addressFileState struct {
 
 const addressFileFormat = 1
 
+const fileName = "clusterkit-addresses.json"
+
+// RemoveFile removes the file from a data directory, if it is there.
+func RemoveFile(dir string) error {
+	if err := os.Remove(filepath.Join(dir, fileName)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
 // NewFile returns the file in this data directory.
 func NewFile(dir string, log *slog.Logger) File {
-	return File{path: filepath.Join(dir, "clusterkit-addresses.json"), log: log}
+	return File{path: filepath.Join(dir, fileName), log: log}
 }
 
 // Load returns the address of each server by its Raft ID. A damaged file is only

@@ -47,6 +47,8 @@ type Identity struct {
 	// Starts counts the starts of the node, so that other nodes can tell which of its
 	// announcements is the newest.
 	Starts uint64 `json:"starts"`
+	// Forking is the name of a fork that has begun and is not complete.
+	Forking string `json:"forking,omitempty"`
 }
 
 // identityFormat is the version of the encoding. Package protocol says how to change it.
@@ -97,6 +99,17 @@ func Open(path, nodeID string) (*Dir, error) {
 	return d, nil
 }
 
+// OpenExisting is like [Open] for the directory of any node. It creates no directory.
+func OpenExisting(path string) (*Dir, error) {
+	if path == "" || !Exists(path) {
+		return nil, fault.DataDir("%q has no clusterkit.json: name the data directory of one node", path)
+	}
+	return Open(path, anyNode)
+}
+
+// anyNode is a node ID that matches all others.
+const anyNode = ""
+
 // Exists reports whether path may contain the data of a node. It is true if the
 // path cannot be read, so that opening it returns the reason.
 func Exists(path string) bool {
@@ -142,7 +155,7 @@ func (d *Dir) load(nodeID string) error {
 		return fault.DataDir("%q has format %d, but this version supports format %d: use a matching version", name, id.Format, identityFormat)
 	case id.Store == "":
 		return fault.DataDir("%q contains no store ID: restore it, or start with an empty directory", name)
-	case id.NodeID != nodeID:
+	case id.NodeID != nodeID && nodeID != anyNode:
 		return fault.DataDir("%q belongs to node %q, but NodeID is %q: correct one of the two", d.Path, id.NodeID, nodeID)
 	}
 	if err := protocol.Check(id.Protocol, protocol.Oldest, protocol.Latest); err != nil && id.Protocol != 0 {
