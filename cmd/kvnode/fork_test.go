@@ -1,0 +1,38 @@
+package main
+
+import (
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+)
+
+func TestForkCommand(t *testing.T) {
+	dir := t.TempDir()
+	fork := func(code int, text string, args ...string) {
+		t.Helper()
+		var out strings.Builder
+		getenv := func(name string) string { return map[string]string{"DATA_DIR": dir}[name] }
+		if got := run(t.Context(), append([]string{"fork", "--name"}, args...), getenv, &out, &out); got != code || !strings.Contains(out.String(), text) {
+			t.Errorf("fork %q: exit code %d and %q, want %d and %q", args, got, &out, code, text)
+		}
+	}
+	fork(exitUsage, "has no clusterkit.json", "staging", dir)
+	ck, err := clusterkit.NewClusterKit(clusterkit.Options{
+		NodeID: "node-1", HTTPAddr: "127.0.0.1:0", RaftAddr: "127.0.0.1:0", DataDir: dir, Bootstrap: true, Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := ck.Start(); err != nil {
+		t.Fatal(err)
+	}
+	fork(exitUsage, "in use by another process", "staging", dir)
+	if err := ck.Stop(); err != nil {
+		t.Fatal(err)
+	}
+	fork(exitUsage, "needs a name and the copied directories", "staging")
+	fork(exitUsage, "invalid option name", dir, dir)
+	fork(exitOK, "belongs to the fork staging", "staging", dir)
+}
