@@ -103,6 +103,7 @@ func newCommand(args []string, getenv func(string) string, stderr io.Writer) *co
 			return from.print(cmd.OutOrStdout(), root.PersistentFlags())
 		},
 	})
+	root.AddCommand(newForkCommand())
 	return root
 }
 
