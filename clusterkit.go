@@ -61,7 +61,8 @@ func (ck *ClusterKit) Stop() error { return ck.ClusterKit.Stop() }
 //
 // A write must complete within one second of this call. Do not acknowledge a slower one,
 // because it may have missed a copy that was started in the meantime. Reading the body of
-// a request counts too: read it before this call.
+// a request counts too: read it before this call, as the example of [ClusterKit.Forward]
+// does.
 func (ck *ClusterKit) GetPartition(key string) (*Partition, error) {
 	return ck.ClusterKit.GetPartition(key)
 }
@@ -146,6 +147,11 @@ func (ck *ClusterKit) HandleFunc(pattern string, handler func(w http.ResponseWri
 // Forward sends a request to the primary of the partition and copies its response to w.
 // It retries for up to five seconds while the primary changes, but never repeats a
 // request that may have been executed.
+//
+// The body can have up to 16 MiB. A handler of [ClusterKit.HandleFunc] may have read up to
+// 1 MiB of it, and the primary still gets all of it. A handler that has read more, or that
+// belongs to the application's own router, must put the bytes back, as the example shows.
+// Otherwise the client gets status 500, and nothing is sent.
 func (ck *ClusterKit) Forward(w http.ResponseWriter, r *http.Request, partition *Partition) {
 	ck.ClusterKit.Forward(w, r, partition)
 }

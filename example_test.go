@@ -1,6 +1,7 @@
 package clusterkit_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"strings"
 
 	"github.com/skshohagmiah/clusterkit"
 )
@@ -235,22 +237,30 @@ func ExampleClusterKit_WhilePrimary() {
 func ExampleClusterKit_Forward() {
 	ck, end := newNode()
 	defer end()
-	ck.HandleFunc("GET /hello/{name}", func(w http.ResponseWriter, r *http.Request) {
+	ck.HandleFunc("POST /hello/{name}", func(w http.ResponseWriter, r *http.Request) {
+		// Read first, so that a slow client cannot outlast the result of GetPartition.
+		text, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 16<<20))
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
 		partition, err := ck.GetPartition(r.PathValue("name"))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
 		if !ck.IsPrimary(partition) {
+			// With HandleFunc, only bodies of more than 1 MiB need this line.
+			r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(text)), int64(len(text))
 			ck.Forward(w, r, partition)
 			return
 		}
-		fmt.Fprintln(w, "hello from", ck.GetMyNodeID())
+		fmt.Fprintln(w, string(text), "from", ck.GetMyNodeID())
 	})
 	if err := ck.Start(); err != nil {
 		log.Fatal(err)
 	}
-	resp, err := http.Get("http://" + ck.Self().IP + "/hello/ann")
+	resp, err := http.Post("http://"+ck.Self().IP+"/hello/ann", "text/plain", strings.NewReader("hello"))
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replay"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 )
 
@@ -46,9 +47,18 @@ const forwardedHeader = "Clusterkit-Forwarded"
 // works on every node. If the primary changes meanwhile, the request goes to the next
 // one, for up to five seconds; then the answer is 503, and nothing was executed. A
 // request that may have been executed is never repeated: the answer is 502. That is also
-// the answer if the primary does not begin its own within 30 seconds. The body can have
-// up to 16 MiB, and the handler must not have read it, except as a form. Connections that
+// the answer if the primary does not begin its own within 30 seconds. Connections that
 // change the protocol, such as WebSocket, work and end when this node stops.
+//
+// The body can have up to 16 MiB. A handler of [ClusterKit.HandleFunc] may have read up to
+// 1 MiB of it, and the primary still gets all of it. A handler that has read more, or that
+// belongs to the application's own router, puts the bytes back:
+//
+//	r.Body, r.ContentLength = io.NopCloser(bytes.NewReader(body)), int64(len(body))
+//
+// Otherwise the answer is 500, and nothing is sent. A URL-encoded form needs no such step.
+// If the application sets r.Body to a reader of its own type, Forward cannot always tell
+// that a part of it was read.
 func (ck *ClusterKit) Forward(w http.ResponseWriter, r *http.Request, partition *Partition) {
 	if r.Header.Get(forwardedHeader) != "" {
 		refuseForwarded(w)
@@ -105,18 +115,14 @@ func refuseForwarded(w http.ResponseWriter) {
 	http.Error(w, "this node is not the primary", http.StatusMisdirectedRequest)
 }
 
-// bodyOf returns the whole body, also if the handler has read a form from it. After an
-// error, it returns the status of the answer.
+// bodyOf returns the whole body. After an error, it returns the status of the answer.
 func bodyOf(w http.ResponseWriter, r *http.Request) (body []byte, status int, err error) {
-	if len(r.PostForm) > 0 && r.MultipartForm == nil {
-		return []byte(r.PostForm.Encode()), 0, nil
-	}
-	body, err = io.ReadAll(http.MaxBytesReader(w, r.Body, maxForwarded))
+	body, err = replay.Body(w, r, maxForwarded)
 	switch {
 	case errors.As(err, new(*http.MaxBytesError)):
 		return nil, http.StatusRequestEntityTooLarge, fmt.Errorf("the body cannot be forwarded: %w", err)
-	case r.MultipartForm != nil || err == nil && int64(len(body)) < r.ContentLength:
-		return nil, http.StatusInternalServerError, errors.New("the handler has read the body before it forwarded the request: take the key from the URL")
+	case errors.Is(err, replay.ErrConsumed):
+		return nil, http.StatusInternalServerError, err
 	case err != nil:
 		return nil, http.StatusBadRequest, fmt.Errorf("the body ended early: %w", err)
 	default:

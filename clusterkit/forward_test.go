@@ -1,7 +1,6 @@
 package clusterkit_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -291,28 +290,39 @@ func TestForwardGivesClientsNoRightsOfNodes(t *testing.T) {
 	})
 }
 
-// Without this check, the primary would get an empty body.
-func TestForwardRefusesABodyThatWasRead(t *testing.T) {
+// The handler reads the body on both nodes. The primary refuses the first attempt.
+func TestForwardAfterTheBodyWasRead(t *testing.T) {
+	var attempts atomic.Int32
 	config := clustertest.Config{Prepare: func(ck *clusterkit.ClusterKit) {
 		ck.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-			var request struct{ Key string }
-			if err := json.NewDecoder(r.Body).Decode(&request); err != nil {
-				t.Error(err)
-			}
-			if partition, err := ck.GetPartition(request.Key); err != nil || !ck.IsPrimary(partition) {
+			body, _ := io.ReadAll(r.Body)
+			if partition, err := ck.GetPartition("key"); err != nil || !ck.IsPrimary(partition) || attempts.Add(1)%2 == 1 {
 				ck.Forward(w, r, partition)
+				return
 			}
+			_, _ = w.Write(body)
 		})
 	}}
 	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
-		resp, err := c.HTTPClient().Post("http://"+forwarder(t, c).Self().IP, "application/json", strings.NewReader(`{"key": "key"}`))
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		answer, err := io.ReadAll(resp.Body)
-		if err != nil || resp.StatusCode != http.StatusInternalServerError || !strings.Contains(string(answer), "take the key from the URL") {
-			t.Errorf("%s: %s, %v", resp.Status, answer, err)
+		for _, tt := range []struct {
+			sent, answer string
+			status       int
+		}{
+			{"a value", "a value", http.StatusOK},
+			{strings.Repeat("x", 1<<20+1), "put the bytes back", http.StatusInternalServerError},
+		} {
+			withLength, chunked := strings.NewReader(tt.sent), io.MultiReader(strings.NewReader(tt.sent))
+			for _, body := range []io.Reader{withLength, chunked} {
+				resp, err := c.HTTPClient().Post("http://"+forwarder(t, c).Self().IP, "text/plain", body)
+				if err != nil {
+					t.Fatal(err)
+				}
+				answer, err := io.ReadAll(resp.Body)
+				_ = resp.Body.Close()
+				if err != nil || resp.StatusCode != tt.status || !strings.Contains(string(answer), tt.answer) {
+					t.Errorf("%d bytes in a %T: %s: %.200s, %v", len(tt.sent), body, resp.Status, answer, err)
+				}
+			}
 		}
 	})
 }

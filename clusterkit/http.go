@@ -15,6 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/replay"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 )
 
@@ -46,7 +47,7 @@ func (ck *ClusterKit) HandleFunc(pattern string, handler func(w http.ResponseWri
 			refuseForwarded(w) // the handler could only answer with an error
 			return
 		}
-		handler(w, r)
+		handler(w, replay.Record(r))
 	})
 	ck.api.extended.Store(true)
 }
