@@ -10,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
@@ -104,6 +105,10 @@ func controlHandler(api leaderAPI, process string, handleAnnouncement func(conte
 // proposeForPeer proposes a command of another node, if nodes may send it. All other
 // commands come only from the controller.
 func proposeForPeer(ctx context.Context, api leaderAPI, encoded []byte) (state.Result, error) {
+	// The first two bytes are the format and the kind.
+	if err := jsonlimit.Check(encoded[min(2, len(encoded)):]); err != nil {
+		return state.Result{}, fmt.Errorf("%w: the command: %w", fault.ErrBadRequest, err)
+	}
 	c, err := state.Decode(encoded)
 	if err != nil {
 		return state.Result{}, fmt.Errorf("%w: %w", fault.ErrBadRequest, err)

@@ -7,7 +7,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
@@ -232,10 +232,9 @@ func askNode(ctx context.Context, client *http.Client, addr, path string, reques
 		return err
 	}
 	defer resp.Body.Close()
-	decoder := json.NewDecoder(io.LimitReader(resp.Body, raftnode.MaxBody))
 	if resp.StatusCode != http.StatusOK {
 		var refused httpapi.ErrorBody
-		if err := decoder.Decode(&refused); err != nil || refused.Error.Code == "" {
+		if err := jsonlimit.Decode(resp.Body, raftnode.MaxBody, &refused); err != nil || refused.Error.Code == "" {
 			return fmt.Errorf("answered %s: is this the HTTP address of a node?", resp.Status)
 		}
 		switch refused.Error.Code {
@@ -247,7 +246,7 @@ func askNode(ctx context.Context, client *http.Client, addr, path string, reques
 			return fault.FromCode(refused.Error.Code, refused.Error.Message)
 		}
 	}
-	if err := decoder.Decode(answer); err != nil {
+	if err := jsonlimit.Decode(resp.Body, raftnode.MaxBody, answer); err != nil {
 		return fmt.Errorf("decode answer: %w", err)
 	}
 	return nil

@@ -2,10 +2,8 @@ package clusterkit
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -15,6 +13,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
@@ -159,11 +158,8 @@ func (s *twinSearch) askJoinAddr(ctx context.Context, addr string) {
 		return
 	}
 	defer resp.Body.Close()
-	var n struct {
-		RaftID   string `json:"raft_id"`
-		RaftAddr string `json:"raft_addr"`
-	}
-	if json.NewDecoder(io.LimitReader(resp.Body, raftnode.MaxBody)).Decode(&n) == nil && n.RaftID == s.ck.serverID() {
+	var n Node
+	if jsonlimit.Decode(resp.Body, raftnode.MaxBody, &n) == nil && n.RaftID == s.ck.serverID() {
 		s.probe(ctx, n.RaftAddr)
 	}
 }

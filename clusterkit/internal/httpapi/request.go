@@ -15,6 +15,7 @@ import (
 	"github.com/gorilla/mux"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
 	"github.com/skshohagmiah/clusterkit/internal/body"
 )
 
@@ -31,7 +32,9 @@ func ReadJSON(w *Responder, r *http.Request, example string, into any) error {
 	}
 	dec := json.NewDecoder(bytes.NewReader(body))
 	dec.DisallowUnknownFields()
-	err = dec.Decode(into)
+	if err = jsonlimit.Check(body); err == nil {
+		err = dec.Decode(into)
+	}
 	if err == nil && dec.More() {
 		err = errors.New("there is more data after the JSON value")
 	}

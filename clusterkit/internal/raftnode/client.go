@@ -7,13 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
 )
 
 // MaxBody limits a request and a response.
@@ -101,7 +101,7 @@ func (c *Client) Call(ctx context.Context, peer, path string, request, response 
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("%w: %s answered %s", fault.ErrUnknown, peer, resp.Status)
 	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, MaxBody)).Decode(response); err != nil {
+	if err := jsonlimit.Decode(resp.Body, MaxBody, response); err != nil {
 		return fmt.Errorf("%w: decode answer of %s: %w", fault.ErrUnknown, peer, err)
 	}
 	return nil
