@@ -198,7 +198,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 		reReplicationDelay: opts.ReReplicationDelay, serverTimeouts: voters.DefaultTimeouts,
 		bootstrapCommand: func() state.Bootstrap { return bootstrapCommand(dir) },
 	}
-	ck.proposer.precheck = ck.controller.precheck
+	ck.proposer.precheck, ck.proposer.amend = ck.controller.precheck, ck.controller.amendForked
 	ck.setAddresses(opts.RaftAddr, opts.HTTPAddr)
 	ck.founder = newFounder(ck.serverID(), opts.Bootstrap && !ck.returning, len(ck.joinAddrs()) == 0, ck.log)
 	ck.voteGate = raftnode.NewVoteGate(raft.ServerID(ck.serverID()), ck.addressBook.Voters, ck.registered)

@@ -75,6 +75,19 @@ func fork(dir *datadir.Dir, name, cluster string) (err error) {
 	return dir.Update(func(id *datadir.Identity) { id.Forking = "" })
 }
 
+// amendForked keeps the first registration of a node in a fork from counting as a disk that
+// was reset. If directories are copied during a rolling restart, the later ones know
+// sessions that the earlier ones lack. No copy of a partition would stay in sync.
+func (c *controller) amendForked(r state.Register) (state.Register, error) {
+	if c.sessionManager.Load() == nil {
+		return r, fmt.Errorf("%w: the leader has not applied its log yet", ErrNoLeader)
+	}
+	if last := c.state.Map().Node(r.Node.ID); last != nil && addresses.IsErased(last.RaftAddr) {
+		r.Known = append(r.Known, last.Process)
+	}
+	return r, nil
+}
+
 // errAddressErased is returned for a connection to a node that has not run in the fork yet.
 var errAddressErased = errors.New("the node has no address since the cluster was forked: start it with a JoinAddr that names the other copies")
 

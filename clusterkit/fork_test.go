@@ -61,6 +61,11 @@ func TestForkRunsBesideItsOriginal(t *testing.T) {
 		})
 	}, three...)
 	copies.moved()
+	for _, p := range copies.nodes["node-3"].Map().Partitions {
+		if p.Primary == "" {
+			t.Errorf("%s of the fork has no primary: %s", p.ID, p.Reason)
+		}
+	}
 	if got := copies.nodes["node-1"].Map().Metadata["before"]; got != "the fork" {
 		t.Errorf("the fork has the metadata %q", got)
 	}

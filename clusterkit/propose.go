@@ -21,6 +21,8 @@ type proposer struct {
 	// precheck returns why this node, as the leader, does not propose the command now,
 	// or nil if it does.
 	precheck func(ctx context.Context, c state.Command) error
+	// amend returns the registration that the leader proposes in place of a node's own.
+	amend func(state.Register) (state.Register, error)
 	// pending tracks waits for Raft that continue after their caller has given up.
 	pending *raftnode.PendingApplies
 }
@@ -91,6 +93,14 @@ func (p *proposer) accept(ctx context.Context, encoded []byte) (state.Result, er
 	}
 	if err := p.precheck(ctx, c); err != nil {
 		return state.Result{}, err
+	}
+	if registration, ok := c.(state.Register); ok {
+		if c, err = p.amend(registration); err == nil {
+			encoded, err = state.Encode(c)
+		}
+		if err != nil {
+			return state.Result{}, err
+		}
 	}
 	return p.applyEncoded(ctx, encoded)
 }

@@ -16,16 +16,18 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 )
 
 // twinSearch is one search for a twin: another process that runs as this node, on another
 // copy of the data directory. None of its requests changes anything on the other nodes.
 type twinSearch struct {
-	ck      *ClusterKit
-	cluster string
-	control *raftnode.Client
-	http    *http.Client
+	ck         *ClusterKit
+	cluster    string
+	control    *raftnode.Client
+	dialer     searchDialer
+	probedHTTP sync.Once
 	// end ends the search. The cause matches ErrJoinRefused if the twin has answered.
 	end context.CancelCauseFunc
 	// refusal is set if another node has refused the claim of this process.
@@ -89,10 +91,7 @@ func (ck *ClusterKit) searchTwin(joinedAt map[string]string) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	dialer, cluster := searchDialer{ck: ck, search: ctx, timeout: limits.connect}, ck.dir.Identity().ClusterUUID
-	s := twinSearch{
-		ck: ck, cluster: cluster, end: end, control: raftnode.NewGuestClient(dialer, cluster),
-		http: &http.Client{Transport: &http.Transport{DialContext: dialer.DialContext, DisableKeepAlives: true}},
-	}
+	s := twinSearch{ck: ck, cluster: cluster, end: end, dialer: dialer, control: raftnode.NewGuestClient(dialer, cluster)}
 	defer s.control.Close()
 
 	var wg sync.WaitGroup
@@ -120,9 +119,35 @@ func (ck *ClusterKit) searchTwin(joinedAt map[string]string) error {
 
 // probe ends the search if the twin answers at a Raft address.
 func (s *twinSearch) probe(ctx context.Context, addr string) {
-	if process, err := processAt(ctx, s.control, s.ck.serverID(), addr); err == nil && process != s.ck.process {
-		s.end(fmt.Errorf("%w: %w", ErrJoinRefused, errRunsTwice(s.ck.opts.NodeID, addr)))
+	process, err := processAt(ctx, s.control, s.ck.serverID(), addr)
+	failed, _ := errors.AsType[*net.OpError](err)
+	switch closed := failed != nil && failed.Op == "dial" || errors.Is(err, errAddressErased); {
+	case err == nil && process != s.ck.process:
+		s.found(addr)
+	case err != nil && !closed && ctx.Err() == nil:
+		s.probedHTTP.Do(func() { s.probeHTTP(ctx) })
 	}
+}
+
+// probeHTTP asks at this node's last HTTP address, without TLS. That finds a twin with
+// another token: its Raft port refuses this process, but it may accept forwarded requests.
+func (s *twinSearch) probeHTTP(ctx context.Context) {
+	last := state.Machine{Failed: func(error) {}} // Raft reports the same error later
+	if s.ck.store.Replay(&last) != nil || last.Map() == nil {
+		return
+	}
+	var health struct {
+		Node        Node   `json:"node"`
+		ClusterUUID string `json:"cluster_uuid"` // this process has no map, and would answer ""
+	}
+	n := last.Map().Node(s.ck.opts.NodeID)
+	if n != nil && getJSON(ctx, s.dialer.dialPlain, n.IP, "/health/detailed", &health) == nil && health.Node.RaftID == s.ck.serverID() && health.ClusterUUID == s.cluster {
+		s.found(n.IP)
+	}
+}
+
+func (s *twinSearch) found(addr string) {
+	s.end(fmt.Errorf("%w: %w", ErrJoinRefused, errRunsTwice(s.ck.opts.NodeID, addr)))
 }
 
 // askServer asks another node where this one runs, and whether it accepts the claim. The
@@ -149,19 +174,23 @@ func (s *twinSearch) askServer(ctx context.Context, server, addr string) {
 // askJoinAddr asks at an HTTP address where this node runs. That finds a twin whose whole
 // cluster has moved since the directory was copied.
 func (s *twinSearch) askJoinAddr(ctx context.Context, addr string) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/nodes/"+s.ck.opts.NodeID, http.NoBody)
-	if err != nil {
-		return
-	}
-	resp, err := s.http.Do(req)
-	if err != nil {
-		return
-	}
-	defer resp.Body.Close()
 	var n Node
-	if jsonlimit.Decode(resp.Body, raftnode.MaxBody, &n) == nil && n.RaftID == s.ck.serverID() {
+	if getJSON(ctx, s.dialer.DialContext, addr, "/nodes/"+s.ck.opts.NodeID, &n) == nil && n.RaftID == s.ck.serverID() {
 		s.probe(ctx, n.RaftAddr)
 	}
+}
+
+func getJSON(ctx context.Context, dial func(context.Context, string, string) (net.Conn, error), addr, path string, answer any) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, http.NoBody)
+	if err != nil {
+		return err
+	}
+	resp, err := (&http.Transport{DialContext: dial, DisableKeepAlives: true}).RoundTrip(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	return jsonlimit.Decode(resp.Body, raftnode.MaxBody, answer)
 }
 
 // searchDialer makes connections that end with the search.
@@ -173,6 +202,14 @@ type searchDialer struct {
 
 // DialContext is [ClusterKit.DialContext] with a timeout for hosts that are gone.
 func (d searchDialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+	conn, err := d.dialPlain(ctx, network, addr)
+	if err != nil {
+		return nil, err
+	}
+	return d.ck.secure(ctx, conn, addr)
+}
+
+func (d searchDialer) dialPlain(_ context.Context, network, addr string) (net.Conn, error) {
 	connecting, cancel := context.WithTimeout(d.search, d.timeout)
 	defer cancel()
 	conn, err := d.ck.dial(connecting, network, addr)
@@ -180,5 +217,5 @@ func (d searchDialer) DialContext(ctx context.Context, network, addr string) (ne
 		return nil, err
 	}
 	context.AfterFunc(d.search, func() { _ = conn.Close() })
-	return d.ck.secure(ctx, conn, addr)
+	return conn, nil
 }

@@ -92,6 +92,13 @@ func TestCopiesOfRunningNodesAreRefused(t *testing.T) {
 		}
 	}
 
+	t.Log("with another token, or none")
+	for _, token := range []string{"", "another token of more than 16 bytes"} {
+		o := copies.options("node-3")
+		o.Token = token
+		refusedAsTwin(t, o)
+	}
+
 	t.Log("without the saved addresses")
 	if err := os.Remove(filepath.Join(copies.dir, "node-1", "clusterkit-addresses.json")); err != nil {
 		t.Fatal(err)

@@ -22,16 +22,49 @@ func (s *Store) Addresses() (map[string]string, error) {
 	return addrs, nil
 }
 
+// Replay applies the snapshot and the whole log to a state machine, including entries that
+// may not be committed. Raft must not be running.
+func (s *Store) Replay(fsm raft.FSM) error {
+	snapshot, last, err := s.extent()
+	if err != nil {
+		return err
+	}
+	if snapshot.ID != "" {
+		_, source, err := s.snapshots.Open(snapshot.ID)
+		if err != nil {
+			return err
+		}
+		if err := fsm.Restore(source); err != nil {
+			return err
+		}
+	}
+	for i := snapshot.Index + 1; i <= last; i++ {
+		var entry raft.Log
+		if err := s.checked.readEntry(i, &entry); err != nil {
+			return err
+		}
+		if entry.Type == raft.LogCommand {
+			fsm.Apply(&entry)
+		}
+	}
+	return nil
+}
+
+// extent returns the newest snapshot, which is zero if there is none, and the end of the log.
+func (s *Store) extent() (snapshot raft.SnapshotMeta, last uint64, err error) {
+	all, listErr := s.snapshots.List()
+	if len(all) > 0 {
+		snapshot = *all[0]
+	}
+	last, err = s.checked.LastIndex()
+	return snapshot, last, errors.Join(listErr, err)
+}
+
 // configuration returns the newest configuration in the log, or else that of the snapshot.
 func (s *Store) configuration() (raft.Configuration, error) {
-	snapshots, listErr := s.snapshots.List()
-	last, err := s.checked.LastIndex()
-	if err = errors.Join(listErr, err); err != nil {
+	newest, last, err := s.extent()
+	if err != nil {
 		return raft.Configuration{}, err
-	}
-	var newest raft.SnapshotMeta
-	if len(snapshots) > 0 {
-		newest = *snapshots[0]
 	}
 	for i := last; i > newest.Index; i-- {
 		var entry raft.Log
