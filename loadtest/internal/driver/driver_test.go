@@ -96,7 +96,7 @@ func compare(t *testing.T, p *Processes) {
 func TestProcessesOnLoopback(t *testing.T) {
 	short.Skip(t)
 	p := start(t, false)
-	for _, w := range strike(t, p, "kill:primary,pause:leader,wipe:primary,corrupt:log,forget:all,rollback:primary,membership:join,clock:leader,partition:halves,netem:loss") {
+	for _, w := range strike(t, p, "kill:primary,pause:leader,wipe:primary,corrupt:log,forget:all,rollback:primary,clone:all,membership:join,clock:leader,partition:halves,netem:loss") {
 		if lacks := slices.Contains([]string{"partition:halves", "netem:loss"}, w.Fault); lacks != strings.Contains(w.NotRun, "use network namespaces") {
 			t.Errorf("%s: not run, %q", w.Fault, w.NotRun)
 		}
