@@ -307,8 +307,9 @@ func TestSchemasAreTheTypes(t *testing.T) {
 		"Relocation": Relocation{}, "Relocated": Relocated{},
 		"Announcement": addresses.Announcement{}, "AnnounceRequest": announceRequest{},
 		"AnnounceAnswer": struct {
-			Known []addresses.Announcement `json:"known,omitempty"`
-			Log   raftnode.LogEnd          `json:"log,omitzero"`
+			Known  []addresses.Announcement `json:"known,omitempty"`
+			Log    raftnode.LogEnd          `json:"log,omitzero"`
+			Vacant bool                     `json:"vacant,omitempty"`
 		}{},
 		"LogEnd": raftnode.LogEnd{},
 		"JoinAnswer": struct {

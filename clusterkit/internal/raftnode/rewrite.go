@@ -113,7 +113,7 @@ func (s *Store) keepSnapshot(id string) error {
 	if err != nil {
 		return err
 	}
-	defer dir.Close()
+	defer func() { _ = dir.Close() }()
 	names, err := dir.Readdirnames(0)
 	if err != nil {
 		return err
