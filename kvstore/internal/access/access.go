@@ -205,19 +205,39 @@ func (u *Users) List() []api.User {
 }
 
 // Put creates a user or changes its rights. It returns the token of a new user, and ""
-// for one that exists.
+// for one that exists. That one keeps what is not named, as with [Users.Change].
 func (u *Users) Put(ctx context.Context, user api.User) (token string, err error) {
-	if err := check(user); err != nil {
-		return "", err
-	}
-	a := account{User: user}
-	if old := u.find(user.Name); old != nil {
-		a.Digests, a.stored = old.Digests, old.stored
-	} else {
+	old := u.find(user.Name)
+	if old == nil {
 		token = u.newToken()
-		a.Digests = []string{digest(token)}
+		old = &account{User: api.User{Name: user.Name}, Digests: []string{digest(token)}}
 	}
-	return token, u.store(ctx, a)
+	_, err = u.grant(ctx, *old, user)
+	return token, err
+}
+
+// Change changes the rights of an existing user and returns the result. An empty role and
+// nil prefixes stay as they are.
+func (u *Users) Change(ctx context.Context, change api.User) (api.User, error) {
+	old := u.find(change.Name)
+	if old == nil {
+		return api.User{}, errNoUser(change.Name)
+	}
+	return u.grant(ctx, *old, change)
+}
+
+// grant stores the account with the rights that the change names.
+func (u *Users) grant(ctx context.Context, a account, change api.User) (api.User, error) {
+	if change.Role != "" {
+		a.Role = change.Role
+	}
+	if change.Prefixes != nil {
+		a.Prefixes = append([]string(nil), change.Prefixes...) // nil for all keys
+	}
+	if err := check(a.User); err != nil {
+		return api.User{}, err
+	}
+	return a.User, u.store(ctx, a)
 }
 
 // Rotate returns a new token for a user. The previous one stays valid until the next

@@ -84,7 +84,7 @@ func TestRights(t *testing.T) {
 			t.Errorf("%s on %s: %v, want %v", tc.role, tc.key, err, tc.want)
 		}
 	}
-	if token := put(t, u, api.User{Name: "ann", Role: api.RoleReadOnly}); token != "" {
+	if token := put(t, u, api.User{Name: "ann", Role: api.RoleReadOnly, Prefixes: []string{}}); token != "" {
 		t.Error("a user that exists got another token")
 	}
 	if err := s.CheckKey(api.RoleReadWrite, []byte("a/1")); !errors.Is(err, api.ErrForbidden) {
