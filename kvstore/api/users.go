@@ -30,8 +30,8 @@ type User struct {
 	Name string `json:"name"`
 	Role Role   `json:"role"`
 	// Prefixes limit the keys that the user can read and write. Without any, these are all
-	// keys.
-	Prefixes []string `json:"prefixes,omitempty"`
+	// keys. In a request that changes a user, nil keeps them, and an empty list allows all keys.
+	Prefixes []string `json:"prefixes,omitzero"`
 }
 
 // Users is the response to a request for all users.

@@ -16,6 +16,7 @@ const maxUserBytes = 8 << 10
 type Users interface {
 	List() []api.User
 	Put(ctx context.Context, user api.User) (token string, err error)
+	Change(ctx context.Context, change api.User) (api.User, error)
 	Rotate(ctx context.Context, name string) (token string, err error)
 	Delete(ctx context.Context, name string) error
 }
@@ -28,8 +29,9 @@ func RegisterUsers(r *mux.Router, users Users) {
 	sub.Path("/").Methods(http.MethodGet, http.MethodHead).HandlerFunc(checkParameters(u.list))
 	sub.Path("/").Handler(notAllowed("GET, HEAD"))
 	sub.Path("/{name}").Methods(http.MethodPut).HandlerFunc(checkParameters(u.put))
+	sub.Path("/{name}").Methods(http.MethodPatch).HandlerFunc(checkParameters(u.change))
 	sub.Path("/{name}").Methods(http.MethodDelete).HandlerFunc(checkParameters(u.delete))
-	sub.Path("/{name}").Handler(notAllowed("PUT, DELETE"))
+	sub.Path("/{name}").Handler(notAllowed("PUT, PATCH, DELETE"))
 	sub.Path("/{name}/token").Methods(http.MethodPost).HandlerFunc(checkParameters(u.rotate))
 	sub.Path("/{name}/token").Handler(notAllowed("POST"))
 }
@@ -41,24 +43,42 @@ func (u userRoutes) list(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (u userRoutes) put(w http.ResponseWriter, r *http.Request) {
-	body, err := readBody(w, r, maxUserBytes)
+	user, err := readUser(w, r)
 	if err != nil {
 		Fail(w, err)
 		return
 	}
-	var user api.User
-	if err := api.Unmarshal(body, &user); err != nil {
-		Fail(w, api.Errorf(api.CodeBadRequest, `body: %v: send JSON like {"role":"read-write","prefixes":["app/"]}`, err))
+	token, err := u.users.Put(r.Context(), user)
+	answerToken(w, user.Name, token, err)
+}
+
+func (u userRoutes) change(w http.ResponseWriter, r *http.Request) {
+	user, err := readUser(w, r)
+	if err == nil {
+		user, err = u.users.Change(r.Context(), user)
+	}
+	if err != nil {
+		Fail(w, err)
 		return
+	}
+	writeJSON(w, user)
+}
+
+// readUser returns the rights in the body, with the name in the path.
+func readUser(w http.ResponseWriter, r *http.Request) (user api.User, err error) {
+	body, err := readBody(w, r, maxUserBytes)
+	if err != nil {
+		return user, err
+	}
+	if err := api.Unmarshal(body, &user); err != nil {
+		return user, api.Errorf(api.CodeBadRequest, `body: %v: send JSON like {"role":"read-write","prefixes":["app/"]}`, err)
 	}
 	if name := mux.Vars(r)["name"]; user.Name == "" {
 		user.Name = name
 	} else if user.Name != name {
-		Fail(w, api.Errorf(api.CodeBadRequest, "name: it differs from the name in the path: leave it out"))
-		return
+		return user, api.Errorf(api.CodeBadRequest, "name: it differs from the name in the path: leave it out")
 	}
-	token, err := u.users.Put(r.Context(), user)
-	answerToken(w, user.Name, token, err)
+	return user, nil
 }
 
 func (u userRoutes) rotate(w http.ResponseWriter, r *http.Request) {
