@@ -86,7 +86,7 @@ func checkParameters(next http.HandlerFunc, parameters ...string) http.HandlerFu
 			Fail(w, err)
 			return
 		}
-		if r.ContentLength != 0 && r.Method != http.MethodPut && r.Method != http.MethodPost {
+		if r.ContentLength != 0 && r.Method != http.MethodPut && r.Method != http.MethodPatch && r.Method != http.MethodPost {
 			Fail(w, api.Errorf(api.CodeBadRequest, "body: a %s request must not have one", r.Method))
 			return
 		}
