@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -31,6 +32,8 @@ type Lock struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	done   chan struct{}
+
+	expires *atomic.Pointer[time.Time]
 }
 
 // Lock waits until it holds the lock with this name. The lock expires if the client cannot
@@ -69,9 +72,10 @@ func (c *Client) TryLock(ctx context.Context, name string, ttl time.Duration) (*
 	if time.Since(began) >= ttl {
 		return nil, fmt.Errorf("lock %s: %w", quote(name), api.Errorf(api.CodeConditionFailed, "the answer came after the time to live"))
 	}
-	l := &Lock{Name: name, Token: held.Token, client: c, done: make(chan struct{})}
+	l := &Lock{Name: name, Token: held.Token, client: c, done: make(chan struct{}), expires: new(atomic.Pointer[time.Time])}
+	l.expires.Store(new(began.Add(ttl)))
 	l.ctx, l.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	go l.renew(ttl, began.Add(ttl))
+	go l.renew(ttl)
 	return l, nil
 }
 
@@ -86,14 +90,17 @@ func (c *Client) lock(ctx context.Context, method, name string, query url.Values
 }
 
 // renew renews the lock until it is released or lost.
-func (l *Lock) renew(ttl time.Duration, expires time.Time) {
+func (l *Lock) renew(ttl time.Duration) {
 	defer close(l.done)
 	defer l.cancel()
 	for l.ctx.Err() == nil {
+		// A renewal is due when two thirds of the time remain, however long the last one took.
+		expires := l.Expires()
+		remaining := time.Until(expires)
 		select {
 		case <-l.ctx.Done():
 			return
-		case <-time.After(min(ttl/3, time.Until(expires))):
+		case <-time.After(min(max(remaining-2*ttl/3, ttl/20), remaining)):
 		}
 		began := time.Now()
 		if !began.Before(expires) {
@@ -106,7 +113,7 @@ func (l *Lock) renew(ttl time.Duration, expires time.Time) {
 			return
 		}
 		if err == nil {
-			expires = began.Add(ttl)
+			l.expires.Store(new(began.Add(ttl)))
 		}
 	}
 }
@@ -115,6 +122,10 @@ func (l *Lock) token() string { return strconv.FormatUint(l.Token, 10) }
 
 // Context returns a context that ends when the lock is released or lost.
 func (l *Lock) Context() context.Context { return l.ctx }
+
+// Expires returns the earliest time at which the lock can expire. Each renewal moves it.
+// Work that needs time to stop should begin to stop before then.
+func (l *Lock) Expires() time.Time { return *l.expires.Load() }
 
 // Check returns a command that fails if the lock is no longer held. Put it first in a
 // [Client.Batch]: the batch then takes effect only as long as this client holds the lock.
