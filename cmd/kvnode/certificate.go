@@ -5,6 +5,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/cmd/internal/setting"
 )
 
 // certificate is read from files, and again after each change.
@@ -27,7 +29,7 @@ func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	}
 	if err == nil {
 		var next tls.Certificate
-		if next, err = tls.LoadX509KeyPair(c.cert, c.key); err == nil {
+		if next, err = c.load(); err == nil {
 			c.loaded, c.changed = &next, info.ModTime()
 		}
 	}
@@ -35,4 +37,16 @@ func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 		return c.loaded, nil
 	}
 	return nil, err
+}
+
+func (c *certificate) load() (tls.Certificate, error) {
+	cert, err := setting.ReadFile(c.cert)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := setting.ReadFile(c.key)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair([]byte(cert), []byte(key))
 }

@@ -100,6 +100,9 @@ func newCommand(args []string, getenv func(string) string, stderr io.Writer) *co
 		Long:  "Print all settings, and where each comes from.\n\n" + reloadHelp(),
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			for _, warning := range cfg.literals.warnings() {
+				fmt.Fprintln(stderr, "kvnode: warning:", warning)
+			}
 			return from.print(cmd.OutOrStdout(), root.PersistentFlags())
 		},
 	})

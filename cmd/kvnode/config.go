@@ -39,6 +39,10 @@ type config struct {
 	LogRetainBytes                               int64
 	LogLevel                                     slog.Level
 	SlowRequest                                  time.Duration
+
+	literals *literals
+	// ineffective has a warning for each security setting that does less than it seems to.
+	ineffective []string
 }
 
 func defaults() *config {
@@ -134,6 +138,7 @@ func (c *config) validate(set func(flag string) bool) error {
 	for _, host := range listens {
 		exposed = exposed || !loopback(host)
 	}
+	c.ineffective = c.overridden(set)
 	// Without ANONYMOUS=false, clients on loopback need no credentials.
 	if exposed = exposed || set("anonymous") && !c.Anonymous; !exposed || c.Insecure {
 		c.Anonymous = true

@@ -68,6 +68,7 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 		name, old := settingName(f.Name), r.flags.Lookup(f.Name).Value
 		switch from, to := old.String(), f.Value.String(); {
 		case from == to:
+			r.cfg.literals.warn(name, next.literals.warning(name))
 			return
 		case slices.Contains(reloadable, name):
 			log.Info("setting changed", "setting", name, "from", from, "to", to)
@@ -81,6 +82,8 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 	if next.JoinTokenFile == "" && next.JoinToken != r.cfg.JoinToken {
 		log.Warn("setting not changed: the node reads it only when it starts; use JOIN_TOKEN_FILE to change the token of a running node", "setting", tokenSetting)
 		changes++
+	} else if next.JoinTokenFile == "" {
+		r.cfg.literals.warn(tokenSetting, next.literals.warning(tokenSetting))
 	}
 	if changes == 0 {
 		log.Info("no setting has changed; flags and environment variables override the file", "file", r.cfg.ConfigFile)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,8 +38,9 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 	if err := cfg.options(log).Validate(); err != nil {
 		return err
 	}
-	if cfg.Insecure {
-		log.Warn("INSECURE: every machine that reaches this node can read, change and delete everything")
+	logged := logNew(log, nil, cfg.warnings(false))
+	if cfg.Anonymous {
+		log.Info("clients need neither TLS nor a token, and users are not enforced", "to_change", cfg.howToSecure())
 	}
 	// Listen before writing anything, because a used port is the most common
 	// mistake.
@@ -63,6 +65,12 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 	}
 	if err := cfg.createToken(); err != nil {
 		return usageError{fmt.Errorf("JOIN_TOKEN_FILE: %w", err)}
+	}
+	// A new node has its record before its identity, so no crash makes it look like an old one.
+	if cfg.literals.node == nil && (cfg.Bootstrap || cfg.JoinAddr != "") {
+		if err := cfg.literals.record(); err != nil {
+			return usageError{fmt.Errorf("DATA_DIR: %q cannot be written: %w: check free space and access, or name another directory", cfg.DataDir, cmp.Or(errors.Unwrap(err), err))}
+		}
 	}
 	if files := connlimit.Descriptors(); files < enoughFiles {
 		log.Warn("the node may open too few files for much data: set ulimit -n to 65536 or more", "limit", files)
@@ -99,6 +107,11 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 		return err
 	}
 	defer atEnd(func() { err = errors.Join(err, node.Close()) })
+	if err := cfg.literals.record(); err != nil {
+		log.Warn("the node cannot record how it reads its settings: add no comments to them before its next start", "error", err)
+	}
+	warnings := func() []string { return cfg.warnings(node.HasUsers()) }
+	node.AddWarnings(warnings)
 	node.ServeHTTP(listener)
 	if respListener != nil {
 		node.ServeRedis(respListener)
@@ -111,6 +124,7 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 	reading, stop := context.WithCancel(ctx)
 	var following sync.WaitGroup
 	following.Go(func() { r.follow(reading, reloads, node, log) })
+	following.Go(func() { followWarnings(reading, log, logged, warnings) })
 	if cfg.JoinTokenFile != "" {
 		following.Go(func() { cfg.followToken(reading, ck, log) })
 	}

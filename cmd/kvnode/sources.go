@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +13,8 @@ import (
 
 	"github.com/agnivade/levenshtein"
 	"github.com/spf13/pflag"
+
+	"github.com/skshohagmiah/clusterkit/cmd/internal/setting"
 )
 
 // tokenSetting has no flag.
@@ -32,68 +33,121 @@ type sources map[string]string
 func fill(c *config, flags *pflag.FlagSet, getenv func(string) string) (sources, error) {
 	from := sources{}
 	flags.Visit(func(f *pflag.Flag) { from[settingName(f.Name)] = "command line" })
-	c.JoinToken = getenv(tokenSetting)
-	if c.JoinToken != "" {
-		from[tokenSetting] = "environment"
-	}
-	if err := from.set(flags, getenv, "environment"); err != nil || c.ConfigFile == "" {
-		return from, err
+	if file := setting.PathFromEnv(getenv, "CONFIG_FILE"); !flags.Changed("config-file") && file != "" {
+		c.ConfigFile, from["CONFIG_FILE"] = file, "environment"
 	}
 	known := map[string]bool{tokenSetting: true}
 	flags.VisitAll(func(f *pflag.Flag) { known[settingName(f.Name)] = f.Name != "config-file" })
-	file, err := readSettings(c.ConfigFile, known)
-	if err != nil {
-		return from, usageError{fmt.Errorf("CONFIG_FILE: %w", err)}
+	in := inputs{getenv: getenv, fileName: c.ConfigFile}
+	var err error
+	if c.ConfigFile != "" {
+		if in.file, err = readSettings(c.ConfigFile, known); err != nil {
+			return from, usageError{fmt.Errorf("CONFIG_FILE: %w", err)}
+		}
 	}
-	if c.JoinToken == "" && c.JoinTokenFile == "" && file[tokenSetting] != "" {
-		c.JoinToken, from[tokenSetting] = file[tokenSetting], c.ConfigFile
+	dataDir, _, _ := in.read("DATA_DIR")
+	if flags.Changed("data-dir") {
+		dataDir = setting.Reading{Value: c.DataDir}
 	}
-	return from, from.set(flags, func(name string) string { return file[name] }, c.ConfigFile)
-}
-
-// set sets the flags that nothing has set before.
-func (s sources) set(flags *pflag.FlagSet, get func(name string) string, from string) (err error) {
+	c.literals = findLiterals(dataDir)
 	flags.VisitAll(func(f *pflag.Flag) {
-		name := settingName(f.Name)
-		value := get(name)
-		if err != nil || f.Changed || value == "" || f.Name == "help" || f.Name == "version" {
+		if err != nil || f.Changed || f.Name == "help" || f.Name == "version" || f.Name == "config-file" {
+			return
+		}
+		var value string
+		if value, err = from.take(settingName(f.Name), in, c.literals); value == "" {
 			return
 		}
 		if set := flags.Set(f.Name, value); set != nil {
 			err = notValid(f, value, set)
 		}
-		s[name] = from
 	})
-	return err
+	if err != nil {
+		return from, err
+	}
+	if c.JoinTokenFile != "" && from["JOIN_TOKEN_FILE"] != c.ConfigFile {
+		delete(in.file, tokenSetting)
+	}
+	c.JoinToken, err = from.take(tokenSetting, in, c.literals)
+	return from, err
 }
 
-// readSettings reads a file with lines like NODE_ID=node-1. Lines that begin with # are comments.
-func readSettings(file string, known map[string]bool) (map[string]string, error) {
-	text, err := os.ReadFile(file)
+// inputs are the environment and the settings file.
+type inputs struct {
+	getenv   func(string) string
+	fileName string
+	file     map[string]setting.Reading
+}
+
+// read returns a setting, and where its value and its literal come from. The two places
+// differ if the environment has only a comment.
+func (in inputs) read(name string) (r setting.Reading, valueFrom, literalFrom string) {
+	env := setting.FromEnv(in.getenv, name)
+	if env.Value != "" {
+		return env, "environment", "environment"
+	}
+	if r = in.file[name]; env.Literal != "" {
+		r.Literal = env.Literal
+		return r, in.fileName, "environment"
+	}
+	return r, in.fileName, in.fileName
+}
+
+// take returns the value of a setting, or "", and records where it comes from.
+func (s sources) take(name string, in inputs, l *literals) (string, error) {
+	r, valueFrom, literalFrom := in.read(name)
+	value, err := l.use(name, r)
+	switch {
+	case err != nil:
+		return "", usageError{fmt.Errorf("%s: %w", name, err)}
+	case value != r.Value:
+		s[name] = literalFrom
+	case value != "":
+		s[name] = valueFrom
+	}
+	return value, nil
+}
+
+// readSettings reads a file with lines like NODE_ID=node-1.
+func readSettings(file string, known map[string]bool) (map[string]setting.Reading, error) {
+	text, err := setting.ReadFile(file)
 	if err != nil {
 		return nil, err
 	}
-	settings, number := map[string]string{}, 0
-	for line := range strings.Lines(string(text)) {
+	settings, number := map[string]setting.Reading{}, 0
+	for line := range strings.Lines(text) {
 		number++
-		line = strings.TrimSpace(line)
-		if line == "" || strings.HasPrefix(line, "#") {
+		if setting.IsComment(line) {
 			continue
 		}
-		name, value, found := strings.Cut(line, "=")
-		name = strings.TrimSpace(name)
+		name, value, found := strings.Cut(strings.TrimPrefix(setting.Trim(line), "export "), "=")
+		name = setting.Trim(name)
 		_, twice := settings[name]
 		switch {
+		case !known[name] && !mayShow(name, known):
+			return nil, fmt.Errorf("%s:%d: the line is not like NAME=value with the name of a setting: correct it, or begin it with #", file, number)
 		case !found:
-			return nil, fmt.Errorf("%s:%d: %q is not like NAME=value", file, number, line)
+			return nil, fmt.Errorf("%s:%d: %q is not like NAME=value", file, number, name)
 		case !known[name]:
-			return nil, fmt.Errorf("%s:%d: there is no setting %s: did you mean %s?", file, number, name, nearest(name, known))
+			return nil, fmt.Errorf("%s:%d: there is no setting %s: did you mean %s?", file, number, name, nearest(settingName(name), known))
 		case twice:
 			return nil, fmt.Errorf("%s:%d: %s is there twice: keep one of them", file, number, name)
 		}
-		settings[name] = strings.Trim(strings.TrimSpace(value), `"`)
+		r := setting.FromLine(value)
+		if r.Err != nil {
+			r.Err = fmt.Errorf("%s:%d: %w", file, number, r.Err)
+		}
+		settings[name] = r
 	}
 	return settings, nil
+}
+
+// likeName matches words that are too short for a token, and capitals with underscores.
+var likeName = regexp.MustCompile(`^([\w-]{1,15}|[A-Z]{1,15}(_[A-Z]{1,15}){1,5})$`)
+
+// mayShow reports whether an error can repeat a wrong name. Other text may contain a token.
+func mayShow(name string, known map[string]bool) bool {
+	return likeName.MatchString(name) || known[settingName(name)]
 }
 
 func nearest(name string, known map[string]bool) string {

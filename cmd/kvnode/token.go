@@ -8,11 +8,11 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/cmd/internal/setting"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 )
 
@@ -36,7 +36,7 @@ func (c *config) findToken(exposed bool) error {
 		c.JoinTokenFile = ""
 		return nil
 	}
-	token, err := readToken(c.JoinTokenFile)
+	token, err := c.readToken()
 	// If the data directory cannot be used, a later check says so.
 	missing := errors.Is(err, fs.ErrNotExist) || !named && errors.Is(err, syscall.ENOTDIR)
 	switch {
@@ -47,6 +47,8 @@ func (c *config) findToken(exposed bool) error {
 	case missing:
 		c.JoinTokenFile = ""
 		return nil
+	case err == nil && token == "" && exposed:
+		err = fmt.Errorf("%s is empty: write the token of the cluster into it", c.JoinTokenFile)
 	}
 	if err != nil {
 		return fmt.Errorf("JOIN_TOKEN_FILE: %w", err)
@@ -55,9 +57,12 @@ func (c *config) findToken(exposed bool) error {
 	return nil
 }
 
-func readToken(file string) (string, error) {
-	b, err := os.ReadFile(file)
-	return strings.TrimSpace(string(b)), err
+func (c *config) readToken() (string, error) {
+	r, err := setting.FromTokenFile(c.JoinTokenFile)
+	if err != nil {
+		return "", err
+	}
+	return c.literals.use(tokenSetting, r)
 }
 
 // createToken writes the new token to its file. If several nodes with the same file start
@@ -66,44 +71,39 @@ func (c *config) createToken() error {
 	if !c.createsToken {
 		return nil
 	}
-	if err := os.MkdirAll(filepath.Dir(c.JoinTokenFile), 0o700); err != nil {
-		return err
+	err := createFile(c.JoinTokenFile, c.JoinToken+"\n", os.Link)
+	if errors.Is(err, fs.ErrExist) {
+		c.JoinToken, err = c.readToken()
 	}
-	unfinished, err := os.CreateTemp(filepath.Dir(c.JoinTokenFile), tokenFile) // only this user can read it
-	if err != nil {
-		return err
-	}
-	defer func() { _ = os.Remove(unfinished.Name()) }() // what is left does no harm
-	_, err = fmt.Fprintln(unfinished, c.JoinToken)
-	if err = errors.Join(err, unfinished.Sync(), unfinished.Close()); err != nil {
-		return err
-	}
-	if err := os.Link(unfinished.Name(), c.JoinTokenFile); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
-	}
-	c.JoinToken, err = readToken(c.JoinTokenFile)
 	return err
 }
 
 // followToken replaces the token whenever the file changes, until the context ends.
 func (c *config) followToken(ctx context.Context, ck *clusterkit.ClusterKit, log *slog.Logger) {
-	current, failed := c.JoinToken, ""
+	current, seen := c.JoinToken, ""
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(rereadToken):
 		}
-		token, err := readToken(c.JoinTokenFile)
-		if err != nil || token == current || token == failed {
-			continue // a file that is being replaced may be missing
+		r, err := setting.FromTokenFile(c.JoinTokenFile)
+		if err != nil || r.Literal == "" || r.Literal == seen {
+			continue // a file that is being replaced may be missing or empty
 		}
-		if err := ck.SetToken(token); err != nil {
+		seen = r.Literal
+		token, warning, err := c.literals.choose(tokenSetting, r)
+		if err == nil && token != current {
+			err = ck.SetToken(token)
+		}
+		if err != nil {
 			log.Warn("the new token cannot be used", "file", c.JoinTokenFile, "error", err)
-			failed = token
 			continue
 		}
-		log.Info("token replaced", "file", c.JoinTokenFile)
-		current, failed = token, ""
+		c.literals.warn(tokenSetting, warning)
+		if token != current {
+			log.Info("token replaced", "file", c.JoinTokenFile)
+		}
+		current = token
 	}
 }

@@ -1,0 +1,75 @@
+package main
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"time"
+)
+
+// overridden returns warnings about settings that another one overrides. The caller has not
+// yet derived Anonymous and the token.
+func (c *config) overridden(set func(flag string) bool) (warnings []string) {
+	if c.Insecure && set("anonymous") && !c.Anonymous {
+		warnings = append(warnings, "ANONYMOUS=false is ignored, because INSECURE is set: remove one of them")
+	}
+	if c.JoinToken != "" && c.JoinTokenFile != "" {
+		warnings = append(warnings, "JOIN_TOKEN_FILE is ignored, because JOIN_TOKEN is set: remove one of them")
+	}
+	return warnings
+}
+
+// warnings returns the problems of the settings, each with its fix.
+func (c *config) warnings(hasUsers bool) []string {
+	warnings := append(c.literals.warnings(), c.ineffective...)
+	if !c.Anonymous {
+		return warnings
+	}
+	add := func(problem string) { warnings = append(warnings, problem+": "+c.howToSecure()) }
+	if c.Insecure {
+		add("INSECURE: every machine that reaches this node can read, change and delete everything")
+	}
+	if c.TLSCertFile != "" && c.JoinToken == "" {
+		add("TLS_CERT_FILE is ignored, because a node without a token uses no TLS")
+	} else if c.TLSCertFile != "" {
+		add("TLS_CERT_FILE is ignored for Redis clients, and HTTP clients can connect without TLS")
+	}
+	if hasUsers {
+		add("users are not enforced, and clients without a token have all rights")
+	}
+	return warnings
+}
+
+// howToSecure says how an anonymous node gets TLS and users.
+func (c *config) howToSecure() string {
+	switch {
+	case c.Insecure:
+		return "start all nodes without INSECURE, with ANONYMOUS=false and the same JOIN_TOKEN"
+	case c.JoinToken == "":
+		return "on loopback, start all nodes with ANONYMOUS=false and the same JOIN_TOKEN"
+	default:
+		return "start the node with ANONYMOUS=false"
+	}
+}
+
+// logNew logs the current warnings that were not logged before, and returns all current ones.
+func logNew(log *slog.Logger, logged, current []string) []string {
+	for _, warning := range current {
+		if !slices.Contains(logged, warning) {
+			log.Warn(warning)
+		}
+	}
+	return current
+}
+
+// followWarnings logs each warning when it appears, until the context ends.
+func followWarnings(ctx context.Context, log *slog.Logger, logged []string, current func() []string) {
+	for {
+		logged = logNew(log, logged, current())
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Second):
+		}
+	}
+}
