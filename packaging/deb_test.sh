@@ -43,7 +43,7 @@ until_ok run systemctl list-units
 
 docker cp "$package" "$name:/kvnode.deb"
 run dpkg -i /kvnode.deb
-run sh -c 'printf "BOOTSTRAP=true\nREPLICATION_FACTOR=1\n" >>/etc/default/kvnode'
+run sh -c 'printf "BOOTSTRAP=true # the first node\nREPLICATION_FACTOR=\"1\" # and the only one\n" >>/etc/default/kvnode'
 run systemctl enable --now kvnode
 until_ok run kvctl set greeting hello
 [ "$(run stat -c %u "/proc/$(run systemctl show -P MainPID kvnode)")" -ne 0 ] || { say "the service runs as root"; exit 1; }
@@ -51,6 +51,16 @@ run systemctl kill --signal=KILL kvnode
 until_ok run kvctl get greeting
 grep -qx hello "$dir/out"
 say "the service has restarted, and the key is there"
+# SIGQUIT makes the Go runtime end the process, as it does after a panic.
+run systemctl kill --kill-who=main --signal=QUIT kvnode
+until_ok run sh -c 'systemctl show -P NRestarts kvnode | grep -qx 2'
+until_ok run kvctl get greeting
+say "the service has restarted after a crash"
 run systemctl stop kvnode
 run systemctl show -P Result kvnode | grep -qx success
+run sh -c 'echo WEIGHT=heavy >>/etc/default/kvnode'
+run systemctl start kvnode
+until_ok run systemctl is-failed kvnode
+run systemctl show -P ExecMainStatus kvnode | grep -qx 2
+say "a bad setting causes no restart"
 say "passed"

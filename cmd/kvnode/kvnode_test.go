@@ -20,7 +20,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/freeport"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+// TestMain runs the program instead of the tests if the binary is started under its name.
+func TestMain(m *testing.M) {
+	if os.Args[0] == "kvnode" {
+		go crashOnRequest()
+		main()
+	}
+	goleak.VerifyTestMain(m)
+}
 
 // environment is the environment of a node process.
 type environment map[string]string

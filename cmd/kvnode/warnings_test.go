@@ -1,0 +1,54 @@
+package main
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+func TestSettingsWithoutEffectAreNamed(t *testing.T) {
+	for want, c := range map[string]config{
+		"":                                   {TLSCertFile: "a", JoinToken: secret},
+		"TLS_CERT_FILE is ignored, because":  {TLSCertFile: "a", Anonymous: true},
+		"TLS_CERT_FILE is ignored for Redis": {TLSCertFile: "a", Anonymous: true, JoinToken: secret},
+		"INSECURE: every machine":            {Insecure: true, Anonymous: true},
+		"ANONYMOUS=false is ignored":         {Insecure: true},
+		"JOIN_TOKEN_FILE is ignored":         {JoinToken: secret, JoinTokenFile: "a"},
+	} {
+		c.literals, c.ineffective = new(literals), c.overridden(func(string) bool { return true })
+		if got := strings.Join(c.warnings(false), "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
+			t.Errorf("warns %q, want %q", got, want)
+		}
+	}
+}
+
+func TestUsersOnLoopback(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	const warning = "users are not enforced, and"
+	env := valid(t)
+	log, stop := start(t, env)
+	defer stop()
+	if got := status(t, env, ""); strings.Contains(got, warning) {
+		t.Errorf("without users: %s", got)
+	}
+	for _, step := range []struct{ method, body, want string }{
+		{http.MethodPatch, `{"role":"admin"}`, "there is no user"},
+		{http.MethodPut, `{"role":"read-write","prefixes":["a/"]}`, "token"},
+		{http.MethodPut, `{"role":"read-only"}`, ""},
+		{http.MethodPatch, `{"prefixes":null}`, `"role":"read-only","prefixes":["a/"]}`},
+		{http.MethodPatch, `{"prefixes":["b/"]}`, `"role":"read-only","prefixes":["b/"]}`},
+		{http.MethodPatch, `{"prefixes":[]}`, `"role":"read-only"}`},
+	} {
+		if got, err := ask(t, env, "", step.method, api.PathUsers+"app", step.body); err != nil || !strings.Contains(got, step.want) {
+			t.Errorf("%+v: %s, %v", step, got, err)
+		}
+	}
+	awaitLog(t, log, warning, 1)
+	if got := status(t, env, ""); !strings.Contains(got, warning) {
+		t.Errorf("with a user: %s", got)
+	}
+}
