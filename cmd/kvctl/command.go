@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/skshohagmiah/clusterkit/cmd/internal/setting"
 	"github.com/skshohagmiah/clusterkit/internal/version"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -36,6 +37,7 @@ type kvctl struct {
 // run runs the program and returns its exit code. Data goes to stdout, and
 // everything else to stderr.
 func run(ctx context.Context, args []string, getenv func(string) string, stdin io.Reader, stdout, stderr io.Writer) int {
+	stdout, stderr = protect(stdout), protect(stderr)
 	k := &kvctl{getenv: getenv, stdin: stdin, stdout: stdout, stderr: stderr}
 	started := false
 	root := k.rootCommand()
@@ -79,9 +81,9 @@ func (k *kvctl) rootCommand() *cobra.Command {
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpCommand(helpCommand())
 	endpoints := strings.Split(defaultEndpoints, ",")
-	if v := k.getenv(endpointsVar); v != "" {
+	if v := setting.FromEnv(k.getenv, endpointsVar).Value; v != "" {
 		endpoints = strings.Split(v, ",")
-	} else if s := k.remembered(); len(s.Endpoints) > 0 {
+	} else if s, _ := k.remembered(); len(s.Endpoints) > 0 {
 		endpoints = s.Endpoints
 	}
 	f := root.PersistentFlags()

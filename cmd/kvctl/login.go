@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/cmd/internal/setting"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 )
 
@@ -38,29 +40,75 @@ func (k *kvctl) loginFile() string {
 	return filepath.Join(dir, "clusterkit", "login.json")
 }
 
-// remembered returns what kvctl login has saved, or the zero value.
-func (k *kvctl) remembered() (s saved) {
-	if b, err := os.ReadFile(k.loginFile()); err == nil {
-		_ = json.Unmarshal(b, &s) // a damaged file counts as none
+// remembered returns what kvctl login has saved, or the zero value. The error is for a
+// damaged file, which counts as none.
+func (k *kvctl) remembered() (s saved, damage error) {
+	if text, err := setting.ReadFile(k.loginFile()); err == nil {
+		damage = json.Unmarshal([]byte(text), &s)
 	}
-	return s
+	return s, damage
 }
 
 // credentials returns how to log in to the cluster: with the tokens in the environment, or
 // with the one that kvctl login has saved.
 func (k *kvctl) credentials() (identity.Login, error) {
-	l := identity.Login{Token: k.getenv(tokenVar), JoinToken: k.getenv(joinTokenVar)}
-	if file := k.getenv(joinTokenFileVar); file != "" && l == (identity.Login{}) {
-		b, err := os.ReadFile(file)
-		if err != nil {
+	l := identity.Login{Token: setting.FromEnv(k.getenv, tokenVar).Value}
+	env := setting.FromEnv(k.getenv, joinTokenVar)
+	if l.JoinToken = env.Value; k.keepsLiteral(env) {
+		l.JoinToken = env.Literal
+	}
+	if file := setting.PathFromEnv(k.getenv, joinTokenFileVar); file != "" && l == (identity.Login{}) {
+		r, err := setting.FromTokenFile(file)
+		if l.JoinToken = r.Value; k.keepsLiteral(r) {
+			l.JoinToken = r.Literal
+		} else if err = errors.Join(err, r.Err); err != nil {
 			return l, usage(fmt.Errorf("%s: %w", joinTokenFileVar, err))
 		}
-		l.JoinToken = strings.TrimSpace(string(b))
 	}
 	if l == (identity.Login{}) {
-		l.Token = k.remembered().Token
+		s, err := k.remembered()
+		if err != nil {
+			fmt.Fprintf(k.stderr, "kvctl: warning: %s is damaged: %v: use kvctl login or kvctl logout\n", k.loginFile(), err)
+		}
+		l.Token = s.Token
 	}
 	return l, nil
+}
+
+// keepsLiteral reports whether comments or quotes are part of the cluster's token. That is
+// so if an earlier release has created the cluster from the same text.
+func (k *kvctl) keepsLiteral(token setting.Reading) bool {
+	if token.Value == strings.TrimSpace(token.Literal) || identity.CheckTokens(token.Literal) != nil {
+		return false
+	}
+	logins := []identity.Login{{JoinToken: token.Value}, {JoinToken: token.Literal}}
+	if token.Value == "" {
+		logins = logins[1:]
+	}
+	if login, _ := k.accepted(context.Background(), logins...); login.JoinToken != token.Literal {
+		return false
+	}
+	fmt.Fprintln(k.stderr, "kvctl: warning: a comment, quotes or invisible characters are part of the token of this cluster: replace it as docs/upgrade.md describes")
+	return true
+}
+
+// readToken returns the value of the first line that is not a comment.
+func readToken(stdin io.Reader) (string, error) {
+	typed := isDevice(stdin)
+	if !typed {
+		stdin = setting.Decode(stdin)
+	}
+	for lines := bufio.NewScanner(stdin); lines.Scan(); {
+		for line := range strings.Lines(setting.Text(lines.Bytes())) {
+			if r := setting.FromLine(line); !setting.IsComment(line) && (r.Value != "" || r.Err != nil) {
+				return r.Value, r.Err
+			}
+		}
+		if typed {
+			break
+		}
+	}
+	return "", errors.New("there is no token on the standard input")
 }
 
 func (k *kvctl) loginCommand() *cobra.Command {
@@ -71,10 +119,9 @@ func (k *kvctl) loginCommand() *cobra.Command {
 		Args:  named(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			fmt.Fprint(k.stderr, "Token: ")
-			line, _ := bufio.NewReader(k.stdin).ReadString('\n') // the end of the input may replace the newline
-			token := strings.TrimSpace(line)
-			if token == "" {
-				return usage(errors.New("there is no token on the standard input"))
+			token, err := readToken(k.stdin)
+			if err != nil {
+				return usage(err)
 			}
 			login := identity.Login{Token: token}
 			if err := k.inTime(cmd.Context(), func(ctx context.Context) error {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,8 +21,8 @@ func (k *kvctl) migrationWatchCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return k.asAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
 				show := showLines(k.stdout)
-				if terminal(k.stdout) {
-					show = showScreen(k.stdout)
+				if isTerminal(k.stdout) {
+					show = showScreen(unprotected(k.stdout))
 				}
 				return a.watchMigrations(ctx, show)
 			})
@@ -52,16 +51,6 @@ func (a *admin) watchMigrations(ctx context.Context, show func(*migrations) erro
 	}
 }
 
-// terminal reports whether w is a terminal.
-func terminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
-}
-
 // showScreen returns a function that draws the list in place of the previous one.
 func showScreen(w io.Writer) func(*migrations) error {
 	const home, clearLine, clearRest = "\x1b[H", "\x1b[K\n", "\x1b[J"
@@ -73,7 +62,7 @@ func showScreen(w io.Writer) func(*migrations) error {
 			return err
 		}
 		l.warn(&b)
-		screen := bytes.ReplaceAll(b.Bytes(), []byte("\n"), []byte(clearLine))
+		screen := bytes.ReplaceAll(escape(b.Bytes()), []byte("\n"), []byte(clearLine))
 		_, err := fmt.Fprintf(w, "%s%s%s", home, screen, clearRest)
 		return err
 	}

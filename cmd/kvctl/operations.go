@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/cmd/internal/setting"
 	"github.com/skshohagmiah/clusterkit/internal/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -133,7 +134,7 @@ func (k *kvctl) mgetCommand() *cobra.Command {
 func printValues(w io.Writer, keys []string, results []api.Result) error {
 	readable := func(b []byte) string {
 		if text, _ := api.Text(b); text != nil && !strings.Contains(*text, "\n") {
-			return *text
+			return cell(w, *text)
 		}
 		return strconv.Quote(string(b))
 	}
@@ -162,6 +163,7 @@ func (k *kvctl) batchCommand() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("read the batch from standard input: %w", err)
 			}
+			input = []byte(setting.Text(input))
 			if err := body.CheckLists(input, api.MaxBatchCommands); err != nil {
 				return usage(err)
 			}

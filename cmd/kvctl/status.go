@@ -120,7 +120,7 @@ func printTable(w io.Writer, s *client.Status) error {
 		return err
 	}
 	for _, warning := range s.Warnings {
-		fmt.Fprintf(w, "\nWarning from %s: %s\n", warning.Node, warning.Message)
+		fmt.Fprintf(w, "\nWarning from %s: %s\n", warning.Node, cell(w, warning.Message))
 	}
 	if s.Leader == "" {
 		_, err := fmt.Fprintf(w, "\nPartitions: %d unknown\n", t.health[client.Unknown])
