@@ -1,16 +1,20 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -54,26 +58,81 @@ func printUsers(w io.Writer, users []api.User) error {
 		if len(u.Prefixes) > 0 {
 			keys = strings.Join(u.Prefixes, "*, ") + "*"
 		}
-		fmt.Fprintf(tw, "%s\t%s\t%s\n", u.Name, u.Role, keys)
+		fmt.Fprintf(tw, "%s\t%s\t%s\n", u.Name, u.Role, cell(w, keys))
 	}
 	return tw.Flush()
 }
 
 func (k *kvctl) userCreateCommand() *cobra.Command {
-	user := api.User{Role: api.RoleReadWrite}
+	var change api.User
+	var allKeys bool
 	cmd := &cobra.Command{
 		Use:   "create NAME",
 		Short: "Create a user and print its token, or change the rights of a user",
-		Args:  named("NAME"),
+		Long: "Create a user and print its token, or change the rights of a user.\n\n" +
+			"An existing user keeps its token and the rights that no flag names. A new user can read\n" +
+			"and write all keys, unless flags say otherwise. The resulting rights go to standard error.",
+		Args: named("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case cmd.Flags().Changed("role") && change.Role == "":
+				return usage(errors.New("--role is empty: use read-only, read-write, operator or admin"))
+			case allKeys && change.Prefixes != nil:
+				return usage(errors.New("--all-keys, --prefix: use only one of them"))
+			case allKeys:
+				change.Prefixes = []string{}
+			}
+			change.Name = args[0]
 			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
-				return k.printToken(ctx, a, http.MethodPut, userPath(args[0]), user)
+				user, err := k.putUser(ctx, a, change)
+				if err != nil {
+					return err
+				}
+				keys := "all keys"
+				if len(user.Prefixes) > 0 {
+					keys = fmt.Sprintf("keys that begin with %q", user.Prefixes)
+				}
+				fmt.Fprintf(k.stderr, "User %s has the role %s for %s.\n", user.Name, user.Role, keys)
+				k.warnIfAnonymous(ctx)
+				return nil
 			})
 		},
 	}
-	cmd.Flags().StringVar((*string)(&user.Role), "role", string(user.Role), "read-only, read-write, operator (also changes the cluster) or admin (also manages users)")
-	cmd.Flags().StringArrayVar(&user.Prefixes, "prefix", nil, "only allow keys that begin with this; may be repeated")
+	cmd.Flags().StringVar((*string)(&change.Role), "role", "", "read-only, read-write, operator (also changes the cluster) or admin (also manages users)")
+	cmd.Flags().StringArrayVar(&change.Prefixes, "prefix", nil, "only allow keys that begin with this; may be repeated, and replaces the user's prefixes")
+	cmd.Flags().BoolVar(&allKeys, "all-keys", false, "allow all keys: remove the user's prefixes")
 	return cmd
+}
+
+// putUser changes a user, or creates it and prints its token. It returns the resulting rights.
+func (k *kvctl) putUser(ctx context.Context, a *admin, change api.User) (user api.User, err error) {
+	err = a.once(ctx, http.MethodPatch, userPath(change.Name), change, &user)
+	if !errors.Is(err, api.ErrNotFound) && !errors.Is(err, api.ErrBadRequest) {
+		return user, err
+	}
+	// The user is new, or the node is of a release without PATCH. Such a node resets the rights
+	// that PUT leaves out.
+	var list api.Users
+	if _, err := a.call(ctx, http.MethodGet, api.PathUsers, nil, &list); err != nil {
+		return user, err
+	}
+	user = api.User{Name: change.Name, Role: api.RoleReadWrite}
+	if i := slices.IndexFunc(list.Users, func(u api.User) bool { return u.Name == change.Name }); i >= 0 {
+		user = list.Users[i]
+	}
+	user.Role = cmp.Or(change.Role, user.Role)
+	if change.Prefixes != nil {
+		user.Prefixes = change.Prefixes
+	}
+	return user, k.printToken(ctx, a, http.MethodPut, userPath(user.Name), user)
+}
+
+// warnIfAnonymous warns if a node answers a request without credentials.
+func (k *kvctl) warnIfAnonymous(ctx context.Context) {
+	if _, ok := k.accepted(ctx, identity.Login{}); ok {
+		fmt.Fprintln(k.stderr, "kvctl: warning: users are not enforced: clients without a token have all rights, as is the default on loopback. "+
+			"Start all nodes with ANONYMOUS=false and the same JOIN_TOKEN, and without INSECURE. If that token is new, run kvctl user rotate afterwards.")
+	}
 }
 
 func (k *kvctl) userRotateCommand() *cobra.Command {
