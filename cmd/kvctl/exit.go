@@ -55,7 +55,7 @@ func exitCode(ctx context.Context, err error) int {
 		return exitOK
 	case errors.Is(err, errUsage), errors.Is(err, api.ErrBadRequest):
 		return exitUsage
-	case ctx.Err() != nil:
+	case ctx.Err() != nil, errors.Is(err, errSignal):
 		return exitInterrupted
 	case errors.Is(err, api.ErrOutcomeUnknown):
 		return exitOutcomeUnknown

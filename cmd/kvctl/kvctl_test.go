@@ -18,7 +18,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+// TestMain runs the program instead of the tests if the binary is started under its name.
+func TestMain(m *testing.M) {
+	if os.Args[0] == "kvctl" {
+		main()
+	}
+	goleak.VerifyTestMain(m)
+}
 
 // serve returns the address of a node that is live and handles all other
 // requests with h.

@@ -5,18 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/job"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-// killAfter is how long a command may continue after SIGTERM when its lock was lost.
-const killAfter = 5 * time.Second
+// errSignal is returned when a signal to kvctl has ended the job.
+var errSignal = errors.New("the job was stopped by a signal")
 
 // exitStatus is the exit code of a command that kvctl has run.
 type exitStatus int
@@ -30,7 +30,14 @@ func (k *kvctl) lockCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "lock NAME -- COMMAND [ARGUMENT]...",
 		Short: "Run a command while holding a lock",
-		Long:  "Run a command while holding a lock.\n\nThe command finds the token of the lock in LOCK_TOKEN. Each holder of the lock has\na higher token. If the lock is lost, the command gets SIGTERM. The exit code is\nthat of the command.",
+		Long: `Run a command while holding a lock.
+
+The command finds the token of the lock in LOCK_TOKEN. Each holder of the lock has
+a higher token. The exit code is that of the command.
+
+The command and all processes that it starts end before the lock is released. They get
+SIGTERM after a signal, when the lock is lost or about to expire, and a second after the
+command has ended. SIGKILL follows after 5 seconds, or sooner if the lock would expire.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			return named("NAME", "COMMAND")(cmd, args[:min(len(args), 2)])
 		},
@@ -49,8 +56,23 @@ func (k *kvctl) lockCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = k.runLocked(cmd.Context(), lock, args[1:])
-			return errors.Join(err, lock.Unlock(context.WithoutCancel(cmd.Context())))
+			result, err := k.runLocked(cmd.Context(), lock, ttl, args[1:])
+			unlock := lock.Unlock(context.WithoutCancel(cmd.Context()))
+			switch result.Stopped {
+			case job.Expiring:
+				fmt.Fprintln(k.stderr, "kvctl: the job was stopped, because the lock was lost or could not be renewed in time")
+				if unlock == nil {
+					unlock = api.Errorf(api.CodeConditionFailed, "the lock %q was about to expire: use a longer --ttl", lock.Name)
+				}
+			case job.Signaled:
+				err = errSignal
+			case job.LeftBehind:
+				fmt.Fprintln(k.stderr, `kvctl: processes that the command left running were stopped; to let them finish, end the script with "wait"`)
+			}
+			if result.ExitCode > 0 {
+				return exitStatus(result.ExitCode)
+			}
+			return errors.Join(err, unlock)
 		},
 	}
 	cmd.Flags().DurationVar(&ttl, "ttl", 10*time.Second, "time after which the lock expires if this program dies")
@@ -58,19 +80,11 @@ func (k *kvctl) lockCommand() *cobra.Command {
 	return cmd
 }
 
-// runLocked runs the command until it ends or the lock is lost.
-func (k *kvctl) runLocked(ctx context.Context, lock *client.Lock, command []string) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(lock.Context(), cancel)()
-	run := exec.CommandContext(ctx, command[0], command[1:]...)
-	run.Env = append(os.Environ(), "LOCK_TOKEN="+strconv.FormatUint(lock.Token, 10))
-	run.Stdin, run.Stdout, run.Stderr = k.stdin, k.stdout, k.stderr
-	run.Cancel = func() error { return run.Process.Signal(syscall.SIGTERM) }
-	run.WaitDelay = killAfter
-	err := run.Run()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() > 0 {
-		return exitStatus(exit.ExitCode())
-	}
-	return err
+// runLocked runs the command, and returns when all its processes have ended.
+func (k *kvctl) runLocked(ctx context.Context, lock *client.Lock, ttl time.Duration, command []string) (job.Result, error) {
+	return job.Job{
+		Command: command, Env: append(os.Environ(), "LOCK_TOKEN="+strconv.FormatUint(lock.Token, 10)),
+		Stdin: k.stdin, Stdout: unprotected(k.stdout), Stderr: unprotected(k.stderr),
+		Lease: lock, TTL: ttl,
+	}.Run(ctx)
 }
