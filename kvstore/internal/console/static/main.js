@@ -32,6 +32,7 @@ async function update() {
   const { bad, text } = summary(state, history?.events ?? [])
   say('#cluster', `${cluster.cluster_name}, seen through ${source()}`)
   say('#summary', text)
+  say('#warnings', (states.warnings ?? []).map((w) => `Warning from ${w.node}: ${w.message}`).join('\n\n'))
   find('#summary').classList.toggle('bad', bad)
   document.title = `${bad ? '⚠ ' : ''}${cluster.cluster_name}`
   drawNodes(state, act)

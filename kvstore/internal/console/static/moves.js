@@ -36,7 +36,7 @@ export function watchMoves(act) {
   }))
   find('#throttle').addEventListener('click', () => act(async () => {
     const input = element('input', { name: 'rate', type: 'number', min: 0.1, step: 'any' })
-    const text = 'Each node receives copies at most at this rate, and sends them at most at this rate. Leave it empty to use the settings of the nodes.'
+    const text = 'Each node receives copies at most at this rate, and sends them at most at this rate. Leave it empty to use the settings of the nodes, for the rate and for the number of copies at a time.'
     if (!await confirmed('Limit the speed of moves?', text, [element('label', {}, 'Megabytes per second ', input)])) return
     const rate = input.valueAsNumber
     await ask('/v1/migrations/throttle', Number.isNaN(rate) ? { method: 'DELETE' } : { method: 'PUT', body: { bytes_per_second: Math.round(rate * megabyte) } })
