@@ -8,6 +8,8 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/short"
 )
 
 // crashOnRequest crashes the process in the way that its standard input names.
@@ -37,6 +39,8 @@ func process(t *testing.T, program string, env environment) (*exec.Cmd, *output)
 }
 
 func TestCrashDoesNotLookLikeABadSetting(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
 	self, err := os.Executable()
 	must(t, err)
 	for _, how := range []string{"panic", "fatal", "SIGBUS"} {

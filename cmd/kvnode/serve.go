@@ -39,9 +39,6 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 		return err
 	}
 	logged := logNew(log, nil, cfg.warnings(false))
-	if cfg.Anonymous {
-		log.Info("clients need neither TLS nor a token, and users are not enforced", "to_change", cfg.howToSecure())
-	}
 	// Listen before writing anything, because a used port is the most common
 	// mistake.
 	listener, err := listen("HTTP_ADDR", cfg.HTTPAddr)
@@ -119,6 +116,9 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 
 	if err := startUntil(ctx, ck); err != nil || ctx.Err() != nil {
 		return err
+	}
+	if cfg.Anonymous {
+		log.Info("clients need neither TLS nor a token, and have all rights", "to_change", cfg.howToSecure())
 	}
 	log.Info("node is listening", "node", cfg.NodeID, "http", cfg.HTTPAddr, "resp", cfg.RESPAddr, "raft", cfg.RaftAddr, "data", cfg.DataDir)
 	reading, stop := context.WithCancel(ctx)
