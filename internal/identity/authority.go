@@ -26,10 +26,14 @@ const (
 	minToken = 16
 	// derivations makes it slow to guess a weak token from a certificate.
 	derivations = 100_000
-	// lifetime is how long a certificate is valid. It is replaced after half of this time.
-	lifetime = 30 * 24 * time.Hour
-	// clockDifference is how far the clocks of two nodes may differ.
-	clockDifference = 24 * time.Hour
+)
+
+// All certificates are valid at any time, so that a wrong clock locks no node or client out.
+// An expiry would protect little: the key of a certificate exists only in the memory of a
+// process that also has the token. Replacing the token revokes the certificates.
+var (
+	validFrom  = time.Unix(0, 0)
+	validUntil = time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC)
 )
 
 // NewToken returns a random token.
@@ -67,7 +71,7 @@ func newAuthority(token string) (*Authority, error) {
 	id := sha256.Sum256(public)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "clusterkit authority"}, SubjectKeyId: id[:20],
-		NotBefore: time.Unix(0, 0), NotAfter: time.Date(9999, 12, 31, 23, 59, 59, 0, time.UTC),
+		NotBefore: validFrom, NotAfter: validUntil,
 		KeyUsage: x509.KeyUsageCertSign, IsCA: true, BasicConstraintsValid: true,
 	}
 	// Without a source of randomness the signature is deterministic, so that all nodes have the
@@ -98,10 +102,9 @@ func (a *Authority) issue(name string, hosts []string, usage ...x509.ExtKeyUsage
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	now := time.Now()
 	template := &x509.Certificate{
 		SerialNumber: serial, Subject: pkix.Name{CommonName: name},
-		NotBefore: now.Add(-clockDifference), NotAfter: now.Add(lifetime),
+		NotBefore: validFrom, NotAfter: validUntil,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: usage,
 	}
 	for _, host := range hosts {

@@ -2,6 +2,7 @@ package identity
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
@@ -10,7 +11,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -109,21 +109,38 @@ func TestShortTokensAreRefused(t *testing.T) {
 	}
 }
 
-func TestCertificatesAreRenewed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		k := keyring(t, "a", first)
-		for range 5 {
-			c, err := k.configs()
-			if err != nil {
-				t.Fatal(err)
+func TestMembersConnectWhateverTheirClocksShow(t *testing.T) {
+	right := keyring(t, "right", first)
+	for _, now := range []time.Time{time.Unix(1, 0), time.Now().AddDate(0, 0, -2), time.Now().AddDate(50, 0, 0)} {
+		wrong := keyring(t, "wrong", first)
+		wrong.current.member.Time = func() time.Time { return now }
+		for _, pair := range [][2]*Keyring{{right, wrong}, {wrong, right}} {
+			if err := connect(t, pair[0], pair[1]); err != nil {
+				t.Errorf("%s to %s at %v: %v", pair[0].name, pair[1].name, now, err)
 			}
-			leaf, err := x509.ParseCertificate(c.member.Certificates[0].Certificate[0])
-			if err != nil || time.Until(leaf.NotAfter) < lifetime/2 || time.Since(leaf.NotBefore) < clockDifference {
-				t.Errorf("it is %v, and the certificate is valid from %v to %v, %v", time.Now(), leaf.NotBefore, leaf.NotAfter, err)
-			}
-			time.Sleep(lifetime/2 + time.Second)
 		}
-	})
+	}
+}
+
+func TestCertificateFromTheFutureIsBlamedOnTheClocks(t *testing.T) {
+	k := keyring(t, "a", first)
+	chain, a := k.current.member.Certificates[0].Certificate, k.Authority()
+	leaf, err := x509.ParseCertificate(chain[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	leaf.NotBefore = time.Now().Add(time.Hour)
+	if chain[0], err = x509.CreateCertificate(rand.Reader, leaf, a.cert, leaf.PublicKey, a.key); err != nil {
+		t.Fatal(err)
+	}
+	for who, err := range map[string]error{
+		"member": connect(t, keyring(t, "b", first), k),
+		"user":   trust(a.Fingerprint(), "").VerifyConnection(tls.ConnectionState{PeerCertificates: []*x509.Certificate{leaf, a.cert}}),
+	} {
+		if err == nil || !strings.Contains(err.Error(), "the clocks of both machines") {
+			t.Errorf("a %s gets %v", who, err)
+		}
+	}
 }
 
 // TestPort sends requests of members and clients to one port.

@@ -41,7 +41,6 @@ type Keyring struct {
 type configs struct {
 	// member is for connections between members, and public for those of clients.
 	member, public *tls.Config
-	renew          time.Time
 }
 
 // NewKeyring returns the identity of a member. hosts are the names and IP addresses
@@ -131,33 +130,22 @@ func (k *Keyring) issue(authorities []*Authority) (*configs, error) {
 			SessionTicketsDisabled: true,
 		},
 		public: &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{public}},
-		// Round removes the monotonic clock, which does not follow corrections of the time.
-		renew: time.Now().Round(0).Add(lifetime / 2),
 	}, nil
 }
 
-// configs returns the current TLS settings, with new certificates if those are due.
-func (k *Keyring) configs() (*configs, error) {
+// configs returns the current TLS settings.
+func (k *Keyring) configs() *configs {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if time.Now().After(k.current.renew) {
-		next, err := k.issue(k.authorities)
-		if err != nil {
-			return nil, err
-		}
-		k.current = next
-	}
-	return k.current, nil
+	return k.current
 }
 
 // server returns the TLS settings of an accepted connection. Only with clients set, it accepts
 // others than members.
 func (k *Keyring) server(l *link, clients bool) *tls.Config {
 	return &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-		c, err := k.configs()
+		c := k.configs()
 		switch {
-		case err != nil:
-			return nil, err
 		case hello.ServerName == memberName || !clients:
 			return l.track(c.member), nil
 		case k.GetCertificate != nil:
@@ -171,14 +159,10 @@ func (k *Keyring) server(l *link, clients bool) *tls.Config {
 // Connect makes a connection to another member secure. The caller still owns conn if
 // Connect returns an error.
 func (k *Keyring) Connect(ctx context.Context, conn net.Conn) (net.Conn, error) {
-	c, err := k.configs()
-	if err != nil {
-		return nil, err
-	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	l := &link{Conn: conn, keyring: k}
-	secured := tls.Client(l, l.track(c.member))
+	secured := tls.Client(l, l.track(k.configs().member))
 	if err := secured.HandshakeContext(ctx); err != nil {
 		l.forget()
 		return nil, explain(err)
@@ -195,6 +179,8 @@ func (c securedConn) Close() error { return c.NetConn().Close() }
 // explain returns an error that names the probable mistake of an operator.
 func explain(err error) error {
 	switch {
+	case outOfDate(err):
+		return fmt.Errorf("the node's certificate is not valid at this time: check its dates, and the clocks of both machines: %w", err)
 	case errors.As(err, new(tls.RecordHeaderError)):
 		return fmt.Errorf("the node has no token: start it with the token of this cluster: %w", err)
 	case errors.As(err, new(*tls.CertificateVerificationError)):
@@ -202,6 +188,13 @@ func explain(err error) error {
 	default:
 		return err
 	}
+}
+
+// outOfDate reports whether a certificate was refused for its dates. Those of operators and of
+// earlier releases can be.
+func outOfDate(err error) bool {
+	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
+	return ok && invalid.Reason == x509.Expired
 }
 
 // Members returns a listener that only accepts members. The handshake takes place when

@@ -105,7 +105,9 @@ func trust(authority, host string) *tls.Config {
 				}
 				options.Intermediates.AddCert(c)
 			}
-			if _, err := s.PeerCertificates[0].Verify(options); err != nil {
+			if _, err := s.PeerCertificates[0].Verify(options); outOfDate(err) {
+				return explain(err)
+			} else if err != nil {
 				return fmt.Errorf("the node does not belong to the cluster that issued the token: %w", err)
 			}
 			return nil
