@@ -46,6 +46,8 @@ type machine[S StateMachine] struct {
 	replica *engine.Replica
 	all     *machines[S]
 	queue   *queue
+	// clock continues the time of the last command.
+	clock engine.SteadyClock
 
 	// waiting has the callers of Update, by the LSN of their commands. The lock of the
 	// replica guards it.
@@ -178,10 +180,15 @@ func (m *machine[S]) step(e partition.Entry) (a answer) {
 	return a
 }
 
+// now returns the time for a new command. If earlier commands are ahead of the cluster's
+// clock, it continues their time, which would otherwise stand still.
+func (m *machine[S]) now() uint64 { return max(m.all.clock.Now(), m.clock.Now()) }
+
 // apply executes a command, unless it repeats an earlier one.
 func (m *machine[S]) apply(c entry) (a answer, err error) {
-	m.all.clock.Observe(c.clock) // so that this node continues from there as the primary
+	m.all.clock.Observe(c.clock)
 	m.done.clock = max(m.done.clock, c.clock)
+	m.clock.Observe(m.done.clock)
 	m.known.expire(m.done.clock)
 	request := request{c.key, c.id}
 	if known, ok := m.known.get(request); ok && c.id != "" {

@@ -67,7 +67,8 @@ type Command struct {
 	Key  string
 	Data []byte
 	// Time is when the primary received the command, in UTC. It is the same on every
-	// copy, and never goes back.
+	// copy, and never goes back. It comes from a clock that the nodes keep together,
+	// so one machine with a wrong clock does not move it.
 	Time time.Time
 }
 
@@ -169,6 +170,7 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 	}
 	s.node, err = engine.Open(engine.Options{
 		Dir: dir, Cluster: ck, Storage: s.machines, Dial: ck.DialContext, Logger: s.log,
+		Clock: s.machines.clock, ClockTracksDay: true,
 		Registerer: prometheus.WrapRegistererWithPrefix("replicated_", o.Registerer),
 		Migration:  func(*clusterkit.Map) migration.Settings { return limits }, LogRetainBytes: retainLogBytes,
 	})
@@ -203,6 +205,10 @@ func (s *Store[S]) HandleFunc(pattern string, handler http.HandlerFunc) {
 
 // ClusterKit returns the control plane of this node.
 func (s *Store[S]) ClusterKit() *clusterkit.ClusterKit { return s.ck }
+
+// Warnings returns the problems of this node that an operator should fix, such as a wrong
+// clock. Each one is a sentence that includes the fix.
+func (s *Store[S]) Warnings() []string { return s.node.Warnings() }
 
 // Run starts the node and returns when it has stopped. When the context ends, Run hands
 // the partitions over to other nodes, stops the node and returns nil. Run also returns

@@ -240,7 +240,7 @@ func TestTimeOfCommandsNeverGoesBack(t *testing.T) {
 	if want := []int64{int64(ahead), int64(ahead), int64(ahead + 1)}; !slices.Equal(times, want) {
 		t.Errorf("times %d, want %d", times, want)
 	}
-	if now := m.all.clock.Now(); now < ahead {
+	if now := m.now(); now < ahead {
 		t.Errorf("as the primary, this node would continue at %d, and not at %d", now, ahead)
 	}
 }

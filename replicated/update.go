@@ -127,7 +127,7 @@ func (s *Store[S]) execute(ctx context.Context, r *engine.Replica, c entry) (ans
 	if err := s.node.CheckRoom(r.ID(), engine.ForData); err != nil {
 		return answer{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	if s.machines.Busy() {
+	if s.machines.Busy() || r.Serving() == 0 {
 		return answer{}, engine.ErrNotServing
 	}
 	m, _ := r.State().(*machine[S]) // it comes from Attach
@@ -138,7 +138,7 @@ func (s *Store[S]) execute(ctx context.Context, r *engine.Replica, c entry) (ans
 		r.Unlock()
 		return answer{}, fmt.Errorf("%w: the primary stops", ErrUnavailable)
 	}
-	c.clock = s.machines.clock.Now()
+	c.clock = m.now()
 	at, err := r.Append(&o, c.encode())
 	if err == nil {
 		m.waiting[at.LSN] = answered

@@ -3,38 +3,94 @@ package engine
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/clocksync"
 )
 
-// Clock is a clock in milliseconds on which all copies of a partition can agree.
-// It starts at the time of day and then advances steadily, even if the time of
-// day is changed. It is never behind a reading that it has seen in the log.
-type Clock struct{ last atomic.Pointer[clockReading] }
+// maxLogStep is how far the time in an entry may move the cluster's clock. It covers the drift
+// between two comparisons of the clocks.
+const maxLogStep = clocksync.Second
 
-type clockReading struct {
-	ms uint64
-	at time.Time
+// Clock is the cluster's clock on one node. It advances steadily, whatever the wall clocks of
+// the machines do. The [Node] that has it in its options sets it.
+type Clock struct {
+	now, day, logged SteadyClock
+	// used is set when data may depend on the clock. Until then, it follows the wall clocks, so
+	// that the first node of a new cluster does not decide alone.
+	used atomic.Bool
 }
 
-// NewClock returns a clock that shows the time of day.
-func NewClock() *Clock {
-	c := &Clock{}
-	now := time.Now()
-	c.last.Store(&clockReading{uint64(now.UnixMilli()), now})
-	return c
+// NewClock returns a clock that is not set yet.
+func NewClock() *Clock { return &Clock{} }
+
+// Now returns the time in milliseconds. It is 0 until the clock is set, and no replica serves
+// before that. Use it for durations: it can differ from the time of day.
+func (c *Clock) Now() uint64 { return c.now.Now() }
+
+// TimeOfDay returns the time of day of most nodes, or the zero time until the clock is set.
+func (c *Clock) TimeOfDay() time.Time {
+	if !c.day.isSet() {
+		return time.Time{}
+	}
+	return c.day.read(monotonic()).Time()
 }
 
-func (r *clockReading) reads(now time.Time) uint64 {
-	return r.ms + uint64(now.Sub(r.at).Milliseconds())
-}
-
-// Now returns the present reading.
-func (c *Clock) Now() uint64 { return c.last.Load().reads(time.Now()) }
-
-// Observe moves the clock forward to a reading of another node's clock.
+// Observe records the time of a committed entry. The clock moves forward to that time, unless
+// it is too far ahead to be right.
 func (c *Clock) Observe(ms uint64) {
+	t, at := clocksync.Micros(ms)*clocksync.Millisecond, monotonic()
+	c.logged.advance(t, at)
+	if now := c.now.read(at); now != 0 && t-now <= maxLogStep {
+		c.now.advance(t, at)
+	}
+	if !c.used.Load() {
+		c.used.Store(true)
+	}
+}
+
+// apply sets the clock to a decision for the monotonic time at.
+func (c *Clock) apply(d clocksync.Decision, at clocksync.Micros) {
+	c.day.set(d.Day, at)
+	if d.Time.Near(c.now.read(at)) {
+		c.now.advance(d.Time, at)
+	} else {
+		c.now.set(d.Time, at)
+	}
+	if d.Running {
+		c.used.Store(true)
+	}
+}
+
+// SteadyClock continues a time at the rate of the monotonic clock. The zero value shows 0
+// until it observes a time.
+type SteadyClock struct {
+	// origin is what the clock shows at the monotonic time 0.
+	origin atomic.Pointer[clocksync.Micros]
+}
+
+// Now returns the time in milliseconds.
+func (s *SteadyClock) Now() uint64 { return uint64(s.read(monotonic()) / clocksync.Millisecond) }
+
+// Observe moves the clock forward to a time in milliseconds.
+func (s *SteadyClock) Observe(ms uint64) {
+	s.advance(clocksync.Micros(ms)*clocksync.Millisecond, monotonic())
+}
+
+func (s *SteadyClock) isSet() bool { return s.origin.Load() != nil }
+
+func (s *SteadyClock) read(at clocksync.Micros) clocksync.Micros {
+	if origin := s.origin.Load(); origin != nil {
+		return *origin + at
+	}
+	return 0
+}
+
+func (s *SteadyClock) set(t, at clocksync.Micros) { s.origin.Store(new(t - at)) }
+
+func (s *SteadyClock) advance(t, at clocksync.Micros) {
 	for {
-		last, now := c.last.Load(), time.Now()
-		if ms <= last.reads(now) || c.last.CompareAndSwap(last, &clockReading{ms, now}) {
+		origin := s.origin.Load()
+		if origin != nil && t-at <= *origin || s.origin.CompareAndSwap(origin, new(t-at)) {
 			return
 		}
 	}

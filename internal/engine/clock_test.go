@@ -1,0 +1,58 @@
+package engine
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/clocksync"
+)
+
+func TestEntriesMoveTheClockOnlyALittle(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewClock()
+		r := &Replica{node: &Node{clock: c}}
+		r.serving.Store(7)
+		if c.Observe(500); c.Now() != 0 || r.Serving() != 0 {
+			t.Errorf("before the clock is set, it shows %d, and a replica serves epoch %d", c.Now(), r.Serving())
+		}
+		c.apply(clocksync.Decision{Time: 10 * clocksync.Second}, monotonic())
+		for _, step := range [][2]uint64{{9000, 10_000}, {10_020, 10_020}, {15_000, 10_020}} {
+			if c.Observe(step[0]); c.Now() != step[1] || r.Serving() != 7 {
+				t.Errorf("after an entry of %d: time %d, epoch %d", step[0], c.Now(), r.Serving())
+			}
+		}
+	})
+}
+
+func TestDamagedClockFileIsNotUsed(t *testing.T) {
+	name, want := filepath.Join(t.TempDir(), "clock"), clocksync.Record{Time: 1234}
+	if err := clockFile(name).write(want); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := clockFile(name).read(); got != want || err != nil {
+		t.Fatalf("read %v, %v", got, err)
+	}
+	data, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, damaged := range [][]byte{nil, []byte("{}"), bytes.Replace(data, []byte("1234"), []byte("9234"), 1)} {
+		if err := os.WriteFile(name, damaged, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := clockFile(name).read(); got.Time != 0 || err == nil {
+			t.Errorf("%q: read %v, %v", damaged, got, err)
+		}
+	}
+}
+
+func BenchmarkClock(b *testing.B) {
+	c := NewClock()
+	c.apply(clocksync.Decision{Time: clocksync.Second}, monotonic())
+	for b.Loop() {
+		c.Observe(c.Now())
+	}
+}
