@@ -35,6 +35,11 @@ type Options struct {
 	Cluster Cluster
 	// Storage keeps the state of the partitions. The node does not close it.
 	Storage Storage
+	// Clock is the clock that the application reads. The node sets it.
+	Clock *Clock
+	// ClockTracksDay lets Clock jump to the time of day of most nodes, for an
+	// application that uses its readings as dates.
+	ClockTracksDay bool
 	// Dial connects to other nodes. Default: TCP.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// Logger defaults to slog.Default.
@@ -66,6 +71,8 @@ type Node struct {
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
 
 	storage        Storage
+	clock          *Clock
+	timekeeper     *timekeeper
 	commitLog      *commitLog
 	metrics        *metrics
 	peers          *peers
@@ -133,6 +140,7 @@ func Open(opts Options) (*Node, error) {
 		started:  time.Now(),
 		dial:     opts.Dial,
 		storage:  opts.Storage,
+		clock:    opts.Clock,
 		replicas: map[uint32]*Replica{},
 		released: map[uint32]uint64{},
 		damaged:  damagedCopies{lost: map[uint32]partition.State{}, kept: map[uint32]bool{}},
@@ -159,6 +167,8 @@ func Open(opts Options) (*Node, error) {
 		cancel()
 		return nil, errors.Join(err, n.commitLog.log.Close())
 	}
+	n.timekeeper = newTimekeeper(n, opts)
+	n.wg.Go(func() { n.timekeeper.run(ctx) })
 	n.wg.Go(func() { n.commitLog.run(ctx) })
 	n.AddWarnings(n.spaceWarnings)
 	n.AddWarnings(n.damageWarnings)
@@ -425,6 +435,7 @@ func (n *Node) Handler() http.Handler {
 	mux.HandleFunc("POST "+RoomPath, n.serveRoom)
 	mux.HandleFunc(SnapshotPath, n.serveSnapshot)
 	mux.HandleFunc("POST "+CopiesPath, n.serveCopies)
+	mux.Handle("GET "+clockPath, n.timekeeper)
 	return mux
 }
 

@@ -81,6 +81,7 @@ func (n *Node) follow(m *clusterkit.Map) {
 		return
 	}
 	n.peers.follow(m)
+	n.timekeeper.follow(m)
 	for i := range m.Partitions {
 		if err := n.followPartition(m, &m.Partitions[i]); err != nil {
 			n.Fail(err)

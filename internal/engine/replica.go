@@ -83,7 +83,13 @@ func (r *Replica) ID() uint32 { return r.id }
 func (r *Replica) State() State { return r.state }
 
 // Serving returns the epoch in which this replica serves as the primary, or 0.
-func (r *Replica) Serving() uint64 { return r.serving.Load() }
+// No replica serves before the node's [Clock] is set.
+func (r *Replica) Serving() uint64 {
+	if !r.node.clock.now.isSet() {
+		return 0
+	}
+	return r.serving.Load()
+}
 
 // Lock locks the order of the log, the role, and the calls of [State]. The
 // caller must not wait for anything while it holds the lock.

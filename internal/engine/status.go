@@ -70,5 +70,8 @@ func (n *Node) Blocked(id uint32) (reason string) {
 		return err.Error()
 	}
 	r.do(func(sm *partition.Replica) { reason = sm.Blocked() })
+	if reason == "" && !n.clock.now.isSet() {
+		return "the primary waits for the time of the other nodes"
+	}
 	return reason
 }

@@ -152,7 +152,7 @@ func Open(opts Options) (*Node, error) {
 	n.applier, n.expireEvery = newApplier(n, opts.StoreAfter), cmp.Or(opts.ExpireEvery, expireEvery)
 	registerer := prometheus.WrapRegistererWithPrefix("kvstore_", opts.Registerer)
 	n.Node, err = engine.Open(engine.Options{
-		Dir: opts.Dir, Cluster: opts.Cluster, Storage: engineStorage{store, n}, Dial: opts.Dial, Logger: opts.Logger,
+		Dir: opts.Dir, Cluster: opts.Cluster, Storage: engineStorage{store, n}, Clock: n.clock, Dial: opts.Dial, Logger: opts.Logger,
 		Registerer: registerer, Migration: n.limits.of, LogRetainBytes: opts.LogRetainBytes, LogFS: opts.LogFS,
 	})
 	if err != nil {
