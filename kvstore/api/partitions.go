@@ -1,5 +1,7 @@
 package api
 
+import "time"
+
 // PathPartitionStates answers GET with [PartitionStates]. Any node can answer: it
 // collects the states from the primaries.
 const PathPartitionStates = "/v1/partitions"
@@ -9,6 +11,8 @@ type PartitionStates struct {
 	Partitions []PartitionState `json:"partitions"`
 	// Warnings are those of all nodes that answered.
 	Warnings []Warning `json:"warnings,omitempty"`
+	// Time is the time of day of most nodes, or zero if the node does not know it.
+	Time time.Time `json:"time,omitzero"`
 }
 
 // Warning is a problem of a node that an operator should fix, such as a full disk.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -32,6 +33,8 @@ type Status struct {
 	Partitions []Partition `json:"partitions"`
 	// Warnings are problems of nodes that an operator should fix.
 	Warnings []api.Warning `json:"warnings,omitempty"`
+	// Time is the time of day of most nodes, or zero if it is unknown.
+	Time time.Time `json:"time,omitzero"`
 }
 
 // Node is one member of the cluster.
@@ -123,6 +126,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		Nodes:             cluster.Nodes,
 		Partitions:        partitions.Partitions,
 		Warnings:          states.Warnings,
+		Time:              states.Time,
 	}, nil
 }
 

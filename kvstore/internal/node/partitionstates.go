@@ -47,7 +47,7 @@ func (rt *Router) PartitionStates(ctx context.Context, noForward bool) (api.Part
 		}
 	}
 	wg.Wait()
-	out := api.PartitionStates{Partitions: make([]api.PartitionState, len(m.Partitions))}
+	out := api.PartitionStates{Partitions: make([]api.PartitionState, len(m.Partitions)), Time: rt.node.TimeOfDay().UTC()}
 	byID := map[string]api.PartitionState{}
 	for _, answer := range slices.Insert(others, 0, own) {
 		out.Warnings = append(out.Warnings, answer.Warnings...)

@@ -94,6 +94,7 @@ func Create(ctx context.Context, c *client.Client, to Place, bytesPerSecond int6
 	if err != nil {
 		return err
 	}
+	now := clusterClock(status)
 	m, err := readManifest(ctx, to)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -110,7 +111,7 @@ func Create(ctx context.Context, c *client.Client, to Place, bytesPerSecond int6
 		limit = rate.NewLimiter(rate.Limit(bytesPerSecond), int(max(bytesPerSecond, api.MaxKeyBytes+api.MaxValueBytes)))
 	}
 	for len(m.Files) < m.Partitions {
-		f, err := writePartition(ctx, c, to, len(m.Files), limit)
+		f, err := writePartition(ctx, c, to, len(m.Files), limit, now)
 		if err != nil {
 			return err
 		}
@@ -127,10 +128,10 @@ func Create(ctx context.Context, c *client.Client, to Place, bytesPerSecond int6
 	return nil
 }
 
-func writePartition(ctx context.Context, c *client.Client, to Place, partition int, limit *rate.Limiter) (f File, err error) {
+func writePartition(ctx context.Context, c *client.Client, to Place, partition int, limit *rate.Limiter, now func() time.Time) (f File, err error) {
 	for range attempts {
 		// The time in the name keeps two backups apart that run to the same place at once.
-		taken := time.Now().UTC()
+		taken := now().UTC()
 		f = File{Name: fmt.Sprintf("partition-%d-%s.ndjson.zst", partition, taken.Format("20060102T150405.000000000")), Taken: taken}
 		err = to.create(ctx, f.Name, func(w io.Writer) (err error) {
 			sum := sha256.New()

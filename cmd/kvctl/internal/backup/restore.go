@@ -37,6 +37,11 @@ func Restore(ctx context.Context, c *client.Client, from Place, again bool) (don
 			return done, fmt.Errorf("the cluster has keys, such as %q: restore into an empty one; to continue a restore that was interrupted, use --continue, which keeps all keys that exist", item.Key)
 		}
 	}
+	status, err := c.Status(ctx)
+	if err != nil {
+		return done, err
+	}
+	now := clusterClock(status)
 	var written, kept, expired atomic.Int64
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(writers)
@@ -44,7 +49,7 @@ func Restore(ctx context.Context, c *client.Client, from Place, again bool) (don
 		if err = readFile(ctx, from, f, func(r record) error {
 			o := client.SetOptions{If: api.IfAbsent}
 			if r.Expires != nil {
-				if o.TTL = time.Until(*r.Expires).Truncate(time.Millisecond); o.TTL <= 0 {
+				if o.TTL = r.Expires.Sub(now()).Truncate(time.Millisecond); o.TTL <= 0 {
 					expired.Add(1)
 					return nil
 				}
