@@ -55,7 +55,7 @@ func Lacks() string { return "" }
 // milliseconds.
 func Open(pid int) (*Clock, error) {
 	c := &Clock{pid: pid}
-	if err := c.install(); err != nil {
+	if err := c.install(c.whileStopped); err != nil {
 		return nil, fmt.Errorf("clock of process %d: %w", pid, err)
 	}
 	return c, nil
@@ -73,7 +73,8 @@ func (c *Clock) Set(offset time.Duration) error {
 	return nil
 }
 
-func (c *Clock) install() error {
+// install replaces the code. safely calls do while no thread is in a range of addresses.
+func (c *Clock) install(safely func(from, to uint64, do func() error) error) error {
 	from, to, err := c.vdso()
 	if err != nil {
 		return err
@@ -90,7 +91,7 @@ func (c *Clock) install() error {
 		return fmt.Errorf("%s is at %#x and has %d bytes: it cannot be replaced", symbol, at, size)
 	}
 	c.stub = from + at
-	return c.whileStopped(from, to, func() error { return c.write(c.stub, code) })
+	return safely(from, to, func() error { return c.write(c.stub, code) })
 }
 
 // vdso returns the address range of the vDSO in the process.
