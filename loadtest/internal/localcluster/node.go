@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -138,14 +139,16 @@ func (n *Node) commandLine() string {
 
 // Start starts the node's process, and waits until its HTTP server answers. The
 // node may not be ready to serve yet.
-func (n *Node) Start(ctx context.Context) error {
+func (n *Node) Start(ctx context.Context) error { return n.start(ctx, (*exec.Cmd).Start) }
+
+func (n *Node) start(ctx context.Context, launch func(*exec.Cmd) error) error {
 	n.mu.Lock()
 	if n.process.running() {
 		n.mu.Unlock()
 		return fmt.Errorf("%s is running already", n.ID)
 	}
 	n.releasePorts()
-	p, err := startProcess(n.command, n.environment(), n.LogFile)
+	p, err := startProcess(n.command, n.environment(), n.LogFile, launch)
 	n.process, n.wanted, n.started = p, err == nil, true
 	n.mu.Unlock()
 	if err != nil {

@@ -29,7 +29,7 @@ type process struct {
 	done chan struct{}
 }
 
-func startProcess(command, env []string, logFile string) (*process, error) {
+func startProcess(command, env []string, logFile string, launch func(*exec.Cmd) error) (*process, error) {
 	log, err := os.OpenFile(logFile, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
@@ -39,7 +39,7 @@ func startProcess(command, env []string, logFile string) (*process, error) {
 	cmd.Env = append([]string{}, env...)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = procAttr()
-	if err := cmd.Start(); err != nil {
+	if err := launch(cmd); err != nil {
 		return nil, err
 	}
 	p := &process{cmd: cmd, done: make(chan struct{})}

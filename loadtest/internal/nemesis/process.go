@@ -30,6 +30,7 @@ var processFaults = []fault{
 		needs:    needs(SettingClocks),
 		begin:    jump,
 	},
+	clockAtStart,
 }
 
 func kill(ctx context.Context, s *scene) error {
