@@ -1,0 +1,177 @@
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/release"
+	"github.com/skshohagmiah/clusterkit/internal/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/wallclock"
+)
+
+// clockStory is a cluster with TLS whose nodes start with wrong clocks.
+type clockStory struct {
+	*localcluster.Cluster
+	t       *testing.T
+	ctx     context.Context
+	clocks  map[int]*wallclock.Clock
+	written []check.Expiring
+}
+
+// ahead says how far the clock of each node is ahead, by index.
+type ahead map[int]time.Duration
+
+func to1970() time.Duration { return time.Until(time.Unix(60, 0)) }
+
+func newClockStory(t *testing.T, nodes int) *clockStory {
+	t.Helper()
+	short.Skip(t)
+	c := newCluster(t, nodes, "PARTITION_COUNT=6", fmt.Sprint("REPLICATION_FACTOR=", nodes), "JOIN_TOKEN="+identity.NewToken())
+	return &clockStory{Cluster: c, t: t, ctx: within(t, 3*time.Minute), clocks: map[int]*wallclock.Clock{}}
+}
+
+// restart kills the nodes that run, and then starts all of them in order.
+func (s *clockStory) restart(nodes ahead) {
+	s.t.Helper()
+	for i := range nodes {
+		if s.Nodes()[i].Running() {
+			must(s.t, "kill", s.Kill9(s.ctx, i))
+		}
+	}
+	for i, n := range s.Nodes() {
+		if by, ok := nodes[i]; ok {
+			clock, err := n.StartAhead(s.ctx, by)
+			must(s.t, "start", err)
+			s.clocks[i] = clock
+		}
+	}
+	must(s.t, "wait", s.WaitInSync(s.ctx))
+	until(s.t, s.ctx, "each node is a primary", func() bool {
+		primaries := map[string]bool{}
+		if status, err := s.Status(s.ctx); err == nil {
+			for _, p := range status.Partitions {
+				primaries[p.Primary] = true
+			}
+		}
+		return len(primaries) == len(s.Nodes())
+	})
+}
+
+// survives restarts nodes, writes more keys that expire, and checks all such keys.
+func (s *clockStory) survives(nodes ahead) {
+	s.t.Helper()
+	s.restart(nodes)
+	cl := clientOf(s.t, s.Cluster, 0)
+	keys, err := check.WriteExpiring(s.ctx, cl, fmt.Sprint(len(s.written), "-"))
+	must(s.t, "write", err)
+	s.written = append(s.written, keys)
+	for _, keys := range s.written {
+		must(s.t, fmt.Sprint("after a start with ", nodes), keys.Check(s.ctx, cl))
+	}
+}
+
+// warns waits until the status and the log of node i have a warning.
+func (s *clockStory) warns(i int, text string) {
+	s.t.Helper()
+	until(s.t, s.ctx, "status and log say: "+text, func() bool {
+		status, err := s.Status(s.ctx)
+		log, _ := os.ReadFile(s.Nodes()[i].LogFile)
+		return err == nil && strings.Contains(fmt.Sprint(status.Warnings), text) && bytes.Contains(log, []byte(text))
+	})
+}
+
+func TestWrongClockOfOneNodeInThree(t *testing.T) {
+	t.Parallel()
+	s := newClockStory(t, 3)
+	s.survives(ahead{0: to1970(), 1: 0, 2: 0})
+	cl := clientOf(t, s.Cluster, 1)
+	lock, err := cl.TryLock(s.ctx, "job", time.Hour)
+	must(t, "lock", err)
+
+	s.survives(ahead{0: 2 * time.Hour})
+	s.warns(1, "the clock of node-1 is 2h0m0s ahead")
+	must(t, "correct the clock", s.clocks[0].Set(0))
+	until(t, s.ctx, "the warning ends", func() bool {
+		status, err := s.Status(s.ctx)
+		return err == nil && !strings.Contains(fmt.Sprint(status.Warnings), "the clock of")
+	})
+	s.survives(ahead{0: 10 * 365 * 24 * time.Hour, 1: 0, 2: 0})
+	if _, err := cl.TryLock(s.ctx, "job", time.Hour); err == nil {
+		t.Error("the lock was given out again")
+	}
+	must(t, "unlock", lock.Unlock(s.ctx))
+
+	s.restart(ahead{0: 0, 1: 2 * time.Hour, 2: 2 * time.Hour})
+	if _, err := cl.Get(s.ctx, "0-0"); !errors.Is(err, api.ErrNotFound) {
+		t.Errorf("most clocks say that the cluster was down for two hours, and a key has not expired: %v", err)
+	}
+}
+
+func TestWrongClockOfOneNodeInTwo(t *testing.T) {
+	t.Parallel()
+	s := newClockStory(t, 2)
+	s.survives(ahead{0: 0, 1: to1970()})
+	s.survives(ahead{0: 0, 1: 0})
+	s.survives(ahead{0: 2 * time.Hour, 1: 0})
+}
+
+func TestWrongClockOfTheOnlyNode(t *testing.T) {
+	t.Parallel()
+	s := newClockStory(t, 1)
+	s.survives(ahead{0: 0})
+	s.survives(ahead{0: 2 * time.Hour})
+	s.warns(0, "the clock of node-1 is 2h0m0s ahead")
+	s.survives(ahead{0: to1970()})
+	s.survives(ahead{0: 0})
+}
+
+func TestWrongClockDuringAnUpgrade(t *testing.T) {
+	t.Parallel()
+	s := newClockStory(t, 3)
+	old := release.Build(t, release.Protocol1, "cmd/kvnode")
+	for i := range 3 {
+		s.Install(i, old)
+	}
+	s.restart(ahead{0: 2 * time.Hour, 1: 0, 2: 0})
+	_, err := check.WriteExpiring(s.ctx, clientOf(t, s.Cluster, 0), "these move all old nodes ahead-")
+	must(t, "write", err)
+	s.survives(nil)
+	for i, by := range []time.Duration{5 * time.Hour, 0, 0} {
+		s.Install(i, kvnode)
+		s.survives(ahead{i: by})
+	}
+}
+
+func TestWrongClockOfKvctlLosesNothingInABackup(t *testing.T) {
+	t.Parallel()
+	s, dir := newClockStory(t, 1), t.TempDir()
+	s.restart(ahead{0: 0})
+	run := func(by time.Duration, args ...string) {
+		cmd := exec.CommandContext(s.ctx, kvctl, append(args, "--endpoints", s.Endpoints()[0])...)
+		cmd.Stderr = t.Output()
+		_, err := wallclock.Start(cmd, 0, by)
+		must(t, "start kvctl", err)
+		must(t, args[0], cmd.Wait())
+	}
+	cl := clientOf(t, s.Cluster, 0)
+	_, err := cl.SetWith(s.ctx, "key", nil, client.SetOptions{TTL: time.Hour})
+	must(t, "set", err)
+	run(-2*time.Hour, "backup", dir)
+	run(0, "del", "key")
+	run(2*time.Hour, "restore", dir)
+	if v, err := cl.Get(s.ctx, "key"); err != nil || v.TTL.Round(time.Hour) != time.Hour {
+		t.Errorf("the key has %v to live, %v", v.TTL, err)
+	}
+}
