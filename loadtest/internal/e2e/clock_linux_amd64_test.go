@@ -7,11 +7,14 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/release"
 	"github.com/skshohagmiah/clusterkit/internal/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -174,4 +177,44 @@ func TestWrongClockOfKvctlLosesNothingInABackup(t *testing.T) {
 	if v, err := cl.Get(s.ctx, "key"); err != nil || v.TTL.Round(time.Hour) != time.Hour {
 		t.Errorf("the key has %v to live, %v", v.TTL, err)
 	}
+}
+
+func TestWrongClockDoesNotMoveReplicatedCommands(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	dir, began := t.TempDir(), time.Now()
+	out, err := exec.CommandContext(t.Context(), "go", "build", "-o", dir, "./testdata/dated").CombinedOutput()
+	must(t, string(out), err)
+	start := func(id, join string, by time.Duration) string {
+		addr := freeport.Addr(t)
+		cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "dated"), id, addr, freeport.Addr(t), join)
+		cmd.Dir = dir
+		_, err := wallclock.Start(cmd, 0, by)
+		must(t, "start", err)
+		t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
+		return addr
+	}
+	first := start("a", "", 0)
+	executed := func(id int) (at time.Time) {
+		nodehttp.Await(t, "an answer", func() bool {
+			return at.UnmarshalText([]byte(nodehttp.Get(first, fmt.Sprint("/once/", id)))) == nil
+		})
+		return at
+	}
+	start("b", first, 0)
+	var times [32]time.Time
+	for id := range times {
+		times[id] = executed(id)
+	}
+	wrong := start("c", first, 2*time.Hour)
+	nodehttp.AwaitSettled(t, first, 3)
+	for id, want := range times {
+		if at := executed(len(times) + id); at.Before(began) || time.Until(at) > time.Second {
+			t.Fatalf("a command has the time %v", at)
+		}
+		if at := executed(id); !at.Equal(want) {
+			t.Fatalf("the request of %v was executed again at %v", want, at)
+		}
+	}
+	nodehttp.Await(t, "a warning", func() bool { return strings.Contains(nodehttp.Get(wrong, "/warnings"), "the clock of c is") })
 }

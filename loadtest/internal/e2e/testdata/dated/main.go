@@ -1,0 +1,37 @@
+// Command dated is a node of package replicated. GET /once/ID answers with the time at which the
+// request with this ID was executed. The arguments are its ID, its HTTP and Raft addresses, and
+// the address to join.
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log"
+	"net/http"
+	"os"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/replicated"
+)
+
+type dated struct{}
+
+func (dated) Apply(c replicated.Command) ([]byte, error) { return c.Time.MarshalText() }
+func (dated) Snapshot(io.Writer) error                   { return nil }
+func (dated) Restore(io.Reader) error                    { return nil }
+
+func main() {
+	id, join := os.Args[1], os.Args[4]
+	control := clusterkit.Options{NodeID: id, DataDir: id, HTTPAddr: os.Args[2], RaftAddr: os.Args[3], JoinAddr: join, Bootstrap: join == ""}
+	store, err := replicated.Open(control, func() dated { return dated{} }, replicated.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	store.HandleFunc("GET /once/{id}", func(w http.ResponseWriter, r *http.Request) {
+		at, err := store.UpdateOnce(r.Context(), r.PathValue("id"), nil, r.PathValue("id"))
+		replicated.WriteHTTP(w, at, err)
+	})
+	store.HandleFunc("GET /warnings", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, store.Warnings()) })
+	log.Fatal(store.Run(context.Background()))
+}
