@@ -93,7 +93,7 @@ func TestOneWrongClockNeverMovesTheClusterAhead(t *testing.T) {
 		r := roundOf(len(nodes)+random.IntN(3), nodes...)
 		r.TracksDay = random.IntN(2) == 0
 		d, ok := r.Decide()
-		if !ok || d.Time > now || len(nodes) > 2 && !(d.Time.Near(now) && d.Day.Near(now)) {
+		if !ok || d.Time > now || len(nodes) > 2 && (!d.Time.Near(now) || !d.Day.Near(now)) {
 			t.Fatalf("%+v: %+v, %v", r, d, ok)
 		}
 	}
