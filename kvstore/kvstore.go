@@ -132,7 +132,7 @@ func Open(ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 	n.http.RegisterOnShutdown(ck.EndPolls)
 	n.http.RegisterOnShutdown(n.router.EndWatches)
 	redis := resp.Options{
-		Node: ck.GetMyNodeID(), Map: ck.Map, Logger: n.log, Recovered: store.Recovered,
+		Node: ck.GetMyNodeID(), Map: ck.Map, Now: store.TimeOfDay, Logger: n.log, Recovered: store.Recovered,
 		NewPipelineGroup: func() resp.PipelineGroup { return pipelineGroup{n.router.NewPipelineGroup()} },
 		Scan:             n.scanKeys, AllowFlush: o.AllowFlush,
 	}

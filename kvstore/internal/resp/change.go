@@ -82,7 +82,7 @@ func resized(value []byte, n int) []byte {
 	return append(slices.Clone(value), make([]byte, max(0, n-len(value)))...)
 }
 
-func changeSetRange(args [][]byte) (*change, error) {
+func changeSetRange(args [][]byte, _ clock) (*change, error) {
 	offset, err := integer(args[2])
 	switch {
 	case err != nil:
@@ -103,7 +103,7 @@ func changeSetRange(args [][]byte) (*change, error) {
 	}}, nil
 }
 
-func changeSetBit(args [][]byte) (*change, error) {
+func changeSetBit(args [][]byte, _ clock) (*change, error) {
 	offset, err := integer(args[2])
 	if err != nil || offset < 0 || offset/8 >= api.MaxValueBytes {
 		return nil, errBitOffset
@@ -131,7 +131,7 @@ func float(text []byte) (float64, error) {
 	return f, nil
 }
 
-func changeIncrByFloat(args [][]byte) (*change, error) {
+func changeIncrByFloat(args [][]byte, _ clock) (*change, error) {
 	delta, err := float(args[2])
 	if err != nil {
 		return nil, err
@@ -153,11 +153,13 @@ func changeIncrByFloat(args [][]byte) (*change, error) {
 	}}, nil
 }
 
-func changeRename(args [][]byte) (*change, error)   { return move(args[1], args[2], true, true) }
-func changeRenameNX(args [][]byte) (*change, error) { return move(args[1], args[2], true, false) }
+func changeRename(args [][]byte, _ clock) (*change, error) { return move(args[1], args[2], true, true) }
+func changeRenameNX(args [][]byte, _ clock) (*change, error) {
+	return move(args[1], args[2], true, false)
+}
 
 // changeCopy implements COPY source destination [DB 0] [REPLACE].
-func changeCopy(args [][]byte) (*change, error) {
+func changeCopy(args [][]byte, _ clock) (*change, error) {
 	replace := false
 	for rest := args[3:]; len(rest) > 0; rest = rest[1:] {
 		switch {
@@ -201,12 +203,12 @@ func move(from, to []byte, rename, replace bool) (*change, error) {
 
 // changeExpire returns a function for EXPIRE and its variants with the options NX, XX, GT and
 // LT. Without options, the store can execute the command itself.
-func changeExpire(unit time.Duration, absolute bool) func(args [][]byte) (*change, error) {
-	return func(args [][]byte) (*change, error) {
+func changeExpire(unit time.Duration, absolute bool) func(args [][]byte, day clock) (*change, error) {
+	return func(args [][]byte, day clock) (*change, error) {
 		if len(args) == 3 {
 			return nil, nil
 		}
-		q := request{name: "expire"}
+		q := request{name: "expire", clock: day}
 		if err := q.expire(args, unit, absolute); err != nil {
 			return nil, err
 		}
@@ -220,14 +222,14 @@ func changeExpire(unit time.Duration, absolute bool) func(args [][]byte) (*chang
 }
 
 // changeSet implements SET with both NX and GET. The store executes all other forms itself.
-func changeSet(args [][]byte) (*change, error) {
+func changeSet(args [][]byte, day clock) (*change, error) {
 	has := func(option string) bool {
 		return len(args) > 4 && slices.ContainsFunc(args[3:], func(arg []byte) bool { return is(arg, option) })
 	}
 	if !has("NX") || !has("GET") {
 		return nil, nil
 	}
-	q := request{name: "set"}
+	q := request{name: "set", clock: day}
 	if err := askSet(&q, args); err != nil {
 		return nil, err
 	}

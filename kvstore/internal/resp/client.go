@@ -270,7 +270,7 @@ func (c *client) execute(args [][]byte) need {
 func (c *client) wait(cmd *command, args [][]byte) (n need, err error) {
 	var ch *change
 	if cmd.change != nil {
-		if ch, err = cmd.change(args); ch == nil && err == nil {
+		if ch, err = cmd.change(args, c.server.opts.Now); ch == nil && err == nil {
 			return nothing, c.ask(cmd, args)
 		}
 	}
@@ -314,6 +314,7 @@ func (c *client) get(key []byte) bool {
 func (c *client) ask(cmd *command, args [][]byte) error {
 	q := &c.request
 	q.reset(cmd.name)
+	q.clock = c.server.opts.Now
 	if err := cmd.ask(q, args); err != nil {
 		return err
 	}

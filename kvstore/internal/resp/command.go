@@ -23,7 +23,7 @@ type command struct {
 	control func(c *client, args [][]byte)
 	// change and list may wait for other nodes. change returns nil if ask can translate the
 	// command. list reads many keys.
-	change func(args [][]byte) (*change, error)
+	change func(args [][]byte, day clock) (*change, error)
 	list   func(c *client, args [][]byte) error
 	// splits marks commands that need not be atomic, so that their keys can be in different
 	// slots.

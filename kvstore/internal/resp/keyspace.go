@@ -278,7 +278,10 @@ func (c *client) randomKey([][]byte) error {
 
 // now implements TIME.
 func (c *client) now([][]byte) {
-	t := time.Now()
+	t := c.server.opts.Now()
+	if t.IsZero() {
+		t = time.Now()
+	}
 	c.out = appendArray(c.out, 2)
 	c.out = appendBulk(c.out, strconv.FormatInt(t.Unix(), 10))
 	c.out = appendBulk(c.out, strconv.Itoa(t.Nanosecond()/1000))

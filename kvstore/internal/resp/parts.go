@@ -99,11 +99,15 @@ func askExpireTime(q *request, args [][]byte) error  { return q.expireTime(args[
 func askPExpireTime(q *request, args [][]byte) error { return q.expireTime(args[1], time.Millisecond) }
 
 func (q *request) expireTime(key []byte, unit time.Duration) error {
+	now := q.clock
+	if _, err := now.unixMilli(); err != nil {
+		return err
+	}
 	return q.one(api.Command{Op: api.OpGet, Key: key}, func(dst []byte, results []api.Result) []byte {
 		if left := timeLeft(results[0], unit); left < 0 {
 			return appendNumber(dst, left)
 		}
-		at := time.Now().UnixMilli() + results[0].TTL
+		at := now().UnixMilli() + results[0].TTL
 		return appendNumber(dst, (at+unit.Milliseconds()/2)/unit.Milliseconds())
 	})
 }

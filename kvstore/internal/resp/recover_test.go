@@ -18,7 +18,7 @@ func faultyCommands() []command {
 			c.out = appendArray(c.out, 2)
 			panic("bug")
 		}},
-		{name: "decide", change: func(args [][]byte) (*change, error) {
+		{name: "decide", change: func(args [][]byte, _ clock) (*change, error) {
 			return &change{args, func([]api.Result) ([]api.Command, []byte, error) { panic("bug") }}, nil
 		}},
 	}

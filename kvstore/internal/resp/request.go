@@ -13,6 +13,7 @@ import (
 // request is the translation of a Redis command to commands of the store.
 type request struct {
 	name     string
+	clock    clock
 	commands []api.Command
 	// answer formats the results for the client. unmet formats the answer if the
 	// command's condition is not met, and is nil if there is no condition.
@@ -79,7 +80,11 @@ func (q *request) expiry(arg []byte, unit time.Duration, absolute bool) (ttl int
 	if err != nil {
 		return 0, err
 	}
-	perUnit, now := unit.Milliseconds(), time.Now().UnixMilli()
+	now, err := q.clock.unixMilli()
+	if err != nil && absolute {
+		return 0, err
+	}
+	perUnit := unit.Milliseconds()
 	most := math.MaxInt64 / perUnit
 	if !absolute {
 		most = (math.MaxInt64 - now) / perUnit

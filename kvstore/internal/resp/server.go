@@ -71,6 +71,9 @@ type Options struct {
 	NewPipelineGroup func() PipelineGroup
 	// Scan returns a page of the keys of a partition. cursor is that of the previous page.
 	Scan func(ctx context.Context, partition int, cursor string, limit int) (Page, error)
+	// Now returns the time of day of the cluster, or the zero time until it is known.
+	// Default [time.Now].
+	Now func() time.Time
 	// AllowFlush allows FLUSHALL and FLUSHDB.
 	AllowFlush bool
 	// Authenticate returns the session for the token of a user. name may be empty. If it is
@@ -127,6 +130,9 @@ type Server struct {
 
 // New returns a server. Call [Server.Serve] to start it.
 func New(o Options) *Server {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
 	if o.Timeout == 0 {
 		o.Timeout = 2500 * time.Millisecond
 	}

@@ -92,7 +92,7 @@ func (c *client) enqueue(cmd *command, args [][]byte) error {
 	if cmd.ask == nil {
 		return refusal(fmt.Sprintf("ERR '%s' is not supported in a transaction", cmd.name))
 	}
-	q := request{name: cmd.name}
+	q := request{name: cmd.name, clock: c.server.opts.Now}
 	if err := cmd.ask(&q, args); err != nil {
 		return err
 	}
