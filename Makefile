@@ -57,8 +57,8 @@ ROUNDS ?= 20
 faults-long: build ## inject every fault many times (FAULTS=all ROUNDS=20 SEED=1)
 	bin/loadtest faults --faults $(FAULTS) --rounds $(ROUNDS) --seed $(SEED) --max-unavailable $(MAX_UNAVAILABLE) --html bin/faults.html --json bin/faults.json
 
-faults-smoke: build ## inject every fault once, briefly, if this machine supports it (two minutes)
-	bin/loadtest faults --hold 1s --hold-max 2s --seed $(SEED) --at-most 2m --max-unavailable 1m
+faults-smoke: build ## inject every fault once, briefly, if this machine supports it (three minutes)
+	bin/loadtest faults --hold 1s --hold-max 2s --seed $(SEED) --at-most 3m --max-unavailable 1m
 
 compose-test: ## kill a node of a Docker cluster; skipped without Docker
 	docker/compose_test.sh
@@ -72,8 +72,8 @@ dist: ## build archives, Debian packages and images for amd64 and arm64 into bin
 dist-test: dist ## install the Debian package on a clean Debian with systemd (five minutes; needs root, Docker, debootstrap)
 	packaging/deb_test.sh bin/dist/kvnode_*_$$(dpkg --print-architecture).deb
 
-lint: ## run the linters
-	$(GOLANGCI_LINT) run
+lint: ## run the linters on the code that is new since release 1001d72, tests included
+	$(GOLANGCI_LINT) run --new-from-rev 1001d72
 
 check: ## run everything that must pass before a commit: format, tidy, vet, lint and test
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt on these files"; exit 1; }

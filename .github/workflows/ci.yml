@@ -1,0 +1,17 @@
+name: ci
+on:
+  push:
+    branches: ["**"] # release.yml tests the tags
+  pull_request:
+permissions:
+  contents: read
+jobs:
+  ci:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with: {fetch-depth: 0} # the linters and the upgrade tests need the last release
+      - uses: actions/setup-go@v5
+        with: {go-version-file: go.mod}
+      - run: .ci/run
