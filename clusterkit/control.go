@@ -132,7 +132,7 @@ func proposeForPeer(ctx context.Context, api leaderAPI, encoded []byte) (state.R
 }
 
 func readControl(w http.ResponseWriter, r *http.Request, into any) bool {
-	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, raftnode.MaxBody)).Decode(into); err != nil {
+	if err := jsonlimit.Decode(r.Body, raftnode.MaxBody, into); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return false
 	}

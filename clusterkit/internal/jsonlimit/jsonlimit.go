@@ -4,34 +4,17 @@ package jsonlimit
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
+
+	"github.com/skshohagmiah/clusterkit/internal/body"
 )
 
-// MaxElements limits the elements of all lists and objects in one text. It leaves room for
-// the longest valid list, that of all 16,384 partitions.
+// MaxElements limits the elements of a list or an object. It leaves room for the longest
+// valid list, that of all 16,384 partitions.
 const MaxElements = 20_000
 
-// ErrTooMany is returned when a text exceeds [MaxElements].
-var ErrTooMany = fmt.Errorf("its lists and objects have more than %d elements", MaxElements)
-
-// Check returns [ErrTooMany] or nil. It does not allocate, and leaves syntax to the decoder.
-func Check(data []byte) error {
-	elements, quoted := 0, false
-	for i := 0; i < len(data); i++ {
-		switch c := data[i]; {
-		case c == '"':
-			quoted = !quoted
-		case quoted && c == '\\':
-			i++
-		case !quoted && (c == ',' || c == '[' || c == '{'):
-			if elements++; elements > MaxElements {
-				return ErrTooMany
-			}
-		}
-	}
-	return nil
-}
+// Check returns an error if a text exceeds [MaxElements]. It leaves syntax to the decoder.
+func Check(data []byte) error { return body.CheckLists(data, MaxElements) }
 
 // Decode reads at most maxBytes, checks them and decodes them.
 func Decode(r io.Reader, maxBytes int64, into any) error {
