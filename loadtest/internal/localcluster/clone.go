@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -67,7 +68,7 @@ func (n *Node) settleBeside(original *Node) error {
 func runClones(ctx context.Context, clones []*Node) (err error) {
 	for _, clone := range clones {
 		clone.releasePorts()
-		if clone.process, err = startProcess(clone.command, clone.environment(), clone.LogFile); err != nil {
+		if clone.process, err = startProcess(clone.command, clone.environment(), clone.LogFile, (*exec.Cmd).Start); err != nil {
 			return err
 		}
 	}
