@@ -90,6 +90,10 @@ func (c *copying) copySnapshot(ctx context.Context, w wantedSnapshot) {
 // fetch copies the snapshot and installs it as the replica's data.
 func (c *copying) fetch(ctx context.Context, w wantedSnapshot) error {
 	n := c.node
+	// A copy that cannot begin takes no slot, and no snapshot that would fill the source's disk.
+	if err := c.withSpace(ctx, "", func() error { return nil }); err != nil {
+		return err
+	}
 	if err := n.migrations.slots.acquire(ctx, c); err != nil {
 		return err
 	}
@@ -314,7 +318,7 @@ func (c *copying) write(ctx context.Context, l Loader, chunks <-chan received, f
 			if !ok {
 				return nil
 			}
-			if err := c.add(ctx, l, got.chunk); err != nil {
+			if err := c.withSpace(ctx, l.Origin().Node, func() error { return l.Add(got.chunk) }); err != nil {
 				return err
 			}
 			c.loaded(l)
@@ -325,44 +329,6 @@ func (c *copying) write(ctx context.Context, l Loader, chunks <-chan received, f
 			}
 		}
 	}
-}
-
-// add writes a chunk. It retries while the disk is full.
-func (c *copying) add(ctx context.Context, l Loader, chunk Chunk) error {
-	for {
-		err := c.checkSpace()
-		if err == nil {
-			err = l.Add(chunk)
-		}
-		if !errors.Is(err, ErrNoSpace) {
-			c.unwritten("")
-			return err
-		}
-		c.unwritten(err.Error())
-		select {
-		case <-ctx.Done():
-			c.unwritten("")
-			return ctx.Err()
-		case <-time.After(flushEvery):
-		}
-	}
-}
-
-// checkSpace returns an error if the copy would use the disk space that writes
-// need. An urgent copy may use it, because writes wait for that copy.
-func (c *copying) checkSpace() error {
-	if c.standing().Urgent {
-		return nil
-	}
-	free, err := c.node.storage.Free()
-	if err != nil {
-		return err
-	}
-	if free < copyReserve {
-		return fmt.Errorf("%w: %d bytes are free on the disk of %s, and copies must leave %d free: free space, or move the copy elsewhere",
-			ErrNoSpace, free, c.member.Node, copyReserve)
-	}
-	return nil
 }
 
 // install makes the loaded data the data of the partition, at a moment when no

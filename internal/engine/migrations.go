@@ -61,6 +61,8 @@ type copying struct {
 	// when the request was sent. It is in nanoseconds since began, and 0 if no
 	// request is open.
 	silentSince atomic.Int64
+	// outdatedSince belongs to discardOutdated.
+	outdatedSince time.Time
 
 	mu       sync.Mutex
 	facts    migration.Facts

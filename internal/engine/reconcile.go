@@ -56,6 +56,7 @@ func (n *Node) reconcile(ctx context.Context) {
 			if time.Since(balanced) >= balanceEvery {
 				balanced = time.Now()
 				n.balance()
+				n.discardOutdated()
 				n.repair()
 			}
 		}

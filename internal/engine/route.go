@@ -127,6 +127,9 @@ func (r *Route) Next() bool {
 			return true
 		}
 		r.reason = fmt.Errorf("%s: the primary %s is still starting", r.Partition.ID, r.Primary.ID)
+		if r.node.storage.Damaged(uint32(r.part)) != nil {
+			r.reason = fmt.Errorf("%s: the copy on the primary %s is damaged", r.Partition.ID, r.Primary.ID)
+		}
 	}
 	return false
 }

@@ -57,3 +57,21 @@ func TestFullDisksTakeDeletions(t *testing.T) {
 		})
 	}
 }
+
+// Deletions do not reach a copy that has left the in-sync set, so it frees its space itself.
+func TestOutdatedCopyOnAFullDiskIsDeleted(t *testing.T) {
+	short.Skip(t)
+	t.Parallel()
+	c := newControl(1, "a", "b", "c")
+	nodes := startAll(t, c, "a", "b", "c")
+	full := nodes["c"]
+	nodes["a"].set("key", "value")
+	eventually(t, "the key is stored", func() bool { return full.node.Stored(0) > 0 })
+	full.disk.leave(200 << 20)
+	leavesWhenFull(t, c, nodes["a"])
+	eventually(t, "the outdated data are deleted", func() bool { return full.node.Stored(0) == 0 })
+	full.disk.leave(0)
+	c.waitAnew(t, "c")
+	c.elect(t, "c")
+	full.want("key", "value")
+}
