@@ -135,19 +135,24 @@ func (a *applier) freezeLocked(r *replica, before time.Time) {
 }
 
 // freezeOld queues the tables that are old, and more of them while the active ones take
-// too much memory or log. On a full disk it queues all, because their deletions free space.
-func (a *applier) freezeOld(diskFull bool) {
+// too much memory or costsDisk is true for their replica.
+func (a *applier) freezeOld(costsDisk func(*replica) bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for len(a.begun) > 0 {
 		first := a.begun[0]
-		large := a.active.exceeds(a.share) || float64(first.replica.UnstoredLog()) > a.share*tableLogKept
-		if time.Since(first.since) < a.maxAge && !large && !diskFull {
+		if time.Since(first.since) < a.maxAge && !a.active.exceeds(a.share) && !costsDisk(first.replica) {
 			return
 		}
 		a.freezeLocked(first.replica, first.since)
 		a.begun = a.begun[1:]
 	}
+}
+
+// costsDisk reports whether to store the table of r for the sake of disk space: it keeps much
+// of the log, or the disk is full and its deletions free space.
+func (a *applier) costsDisk(r *replica) bool {
+	return a.node.DiskFull() || float64(r.UnstoredLog()) > a.share*tableLogKept
 }
 
 // between runs f after everything that is committed now, and before anything that is
@@ -197,7 +202,7 @@ func (a *applier) run(ctx context.Context) {
 			gathered.Stop()
 		}
 		a.reportExecuted()
-		a.freezeOld(a.node.DiskFull())
+		a.freezeOld(a.costsDisk)
 		a.mu.Lock()
 		queue := a.queue
 		a.queue = nil

@@ -17,7 +17,7 @@ func TestTablesAreStoredWhenTheLogIsLong(t *testing.T) {
 	for lsn := uint64(1); len(a.queue) == 0; lsn++ {
 		grown, begun := r.overlay.add(partition.Position{Epoch: 1, LSN: lsn}, entry, []op.Op{{Kind: op.Set, Key: []byte("k"), Value: make([]byte, entry)}})
 		a.added(r, entry, grown, begun)
-		a.freezeOld(false)
+		a.freezeOld(func(*replica) bool { return false })
 		if logged += entry; logged > tablesLogged+entry {
 			t.Fatalf("%d bytes of log entries are in tables", logged)
 		}
