@@ -103,6 +103,8 @@ type Node struct {
 	// forgetful is set when a replica finds that the disk lacks acknowledged
 	// writes.
 	forgetful atomic.Bool
+	// servesLoss is set when such a replica serves, because no copy is more complete.
+	servesLoss atomic.Bool
 	// session is the incarnation of this process's first session that appeared
 	// in a map. Only the reconcile goroutine uses it.
 	session uint64

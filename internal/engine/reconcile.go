@@ -41,7 +41,8 @@ func (n *Node) reconcile(ctx context.Context) {
 			}
 			began := time.Now()
 			n.follow(m)
-			n.tick() // primaries then remove dead members at once
+			n.tick()   // primaries then remove dead members at once
+			n.repair() // before the new primary hands a partition back to its damaged copy
 			select {
 			case <-ctx.Done():
 				return
@@ -114,7 +115,7 @@ func (n *Node) followPartition(m *clusterkit.Map, p *clusterkit.Partition) error
 	}
 	r.do(func(sm *partition.Replica) { sm.Configure(view) })
 	if assigned {
-		if r.incarnation != self.Incarnation {
+		if r.incarnation != self.Incarnation && r.incarnation != unknownIncarnation {
 			r.lost.Store(false)
 		}
 		r.incarnation = self.Incarnation

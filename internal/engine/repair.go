@@ -51,9 +51,14 @@ func (n *Node) markIfBehindLog(id uint32, base uint64) bool {
 	return true
 }
 
+const lossWarning = "the log was lost or reset, and no other copy was more complete: the last writes may be missing. Check the data or restore a backup; a restart ends this warning"
+
 // damageWarnings names the damaged copies. The causes are only in the log, because they can
 // contain keys.
 func (n *Node) damageWarnings() (warnings []string) {
+	if n.servesLoss.Load() {
+		warnings = append(warnings, lossWarning)
+	}
 	for _, id := range slices.Sorted(maps.Keys(n.storage.DamagedPartitions())) {
 		warnings = append(warnings, fmt.Sprintf("the copy of partition-%d is damaged, and is replaced when another complete copy is up: if there is none, restore a backup", id))
 	}

@@ -318,6 +318,9 @@ func (r *Replica) roleChanged() {
 	role, epoch := r.sm.Role()
 	if role == partition.Serving && r.serving.Swap(epoch) != epoch {
 		r.node.log.Info("serving", "partition", r.id, "epoch", epoch)
+		if r.lost.Load() && !r.node.servesLoss.Swap(true) {
+			r.node.log.Error(lossWarning)
+		}
 	}
 	if role == partition.Follower {
 		r.backlogs = nil

@@ -85,3 +85,18 @@ func TestLastCopyThatLostItsFilesAnswersWithAnError(t *testing.T) {
 		a.kill()
 	}
 }
+
+func TestLastCopyThatLostItsLogWarns(t *testing.T) {
+	c, nodes := secondEpoch(t, "a")
+	c.update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+	a := nodes["a"]
+	fill(t, a)
+	if err := os.RemoveAll(filepath.Join(a.dir, "log")); err != nil {
+		t.Fatal(err)
+	}
+	a.start()
+	a.set("new", "value")
+	if warnings := strings.Join(a.node.Warnings(), "\n"); !strings.Contains(warnings, "writes may be missing") {
+		t.Errorf("the warnings are %q", warnings)
+	}
+}
