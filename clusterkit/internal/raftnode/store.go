@@ -56,6 +56,9 @@ func OpenStore(dir string, failed func(error), log hclog.Logger) (*Store, error)
 		return nil, fault.DataDir("%q cannot be created: %w: give this user access", dir, err)
 	}
 	path := filepath.Join(dir, "raft.db")
+	if isCutOff(path) {
+		return nil, fault.DataDir("%q lacks its end: restore the directory, or start with an empty directory", path)
+	}
 	bolt, err := raftboltdb.New(raftboltdb.Options{
 		Path: path,
 		BoltOptions: &bbolt.Options{
@@ -84,6 +87,25 @@ func OpenStore(dir string, failed func(error), log hclog.Logger) (*Store, error)
 		return nil, errors.Join(err, bolt.Close())
 	}
 	return &Store{bolt: bolt, checked: checked, logs: cache, stable: watchedStable{db, writes}, snapshots: snapshots, writes: writes}, nil
+}
+
+// isCutOff reports whether a database is shorter than its header says. Opening it for writes
+// would crash the process. Other errors are left to that call.
+func isCutOff(path string) (cut bool) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return false
+	}
+	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: boltOpenTimeout})
+	if err != nil {
+		return false
+	}
+	defer func() { _ = db.Close() }() // it was only read
+	err = db.View(func(tx *bbolt.Tx) error {
+		cut = info.Size() < tx.Size()
+		return nil
+	})
+	return err == nil && cut
 }
 
 const checkDisk = "check the disk, its free space, this user's access and the limit of open files, and start the node again"

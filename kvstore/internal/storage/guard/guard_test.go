@@ -189,3 +189,15 @@ func TestManifestIsRepairedAfterAnErrorOfBadger(t *testing.T) {
 		t.Errorf("%d keys are wrong, unchecked is %v", w.wrong(), w.unchecked)
 	}
 }
+
+func TestTableWithoutItsEndIsNamed(t *testing.T) {
+	w := newWorld(t)
+	w.write(rand.New(rand.NewPCG(4, 4)))
+	must(t, w.db.Close())
+	for _, size := range []int64{20_000, 240, 3} {
+		must(t, os.Truncate(table.NewFilename(1, w.dir), size))
+		if err := w.CheckManifest(); err == nil || !strings.Contains(err.Error(), "000001.sst") {
+			t.Errorf("with %d bytes: %v", size, err)
+		}
+	}
+}

@@ -20,7 +20,8 @@ import (
 const putBack = "put the file back, or remove the whole data directory so that the node copies its data from the others"
 
 // CheckManifest compares Badger's list of tables with the files, before Badger opens. It
-// returns an error if a table is missing, or the list: Badger would then delete all tables.
+// returns an error if a table is missing or cut off, or if the list is missing: Badger would
+// then delete all tables.
 //
 // One case is repaired. If Badger cannot sync the list, it deletes the tables that it has
 // just added to it, and writes them again under other numbers. With the marker present,
@@ -51,6 +52,11 @@ func (g *Guard) CheckManifest() (err error) {
 		name := table.NewFilename(id, g.dir)
 		switch info, err := os.Stat(name); {
 		case err == nil && info.Size() > 0:
+			t, err := openTable(name)
+			if err != nil {
+				return fmt.Errorf("%w; if that persists, %s", err, putBack)
+			}
+			_ = t.Close(-1) // it was only read
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return err
 		case !g.marker.has(uncheckedCompaction):

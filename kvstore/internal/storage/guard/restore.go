@@ -21,13 +21,9 @@ const deletionBit = 1
 func restore(db *badger.DB, inputs, outputs []badger.TableInfo) (keys int, err error) {
 	var sources []y.Iterator
 	for _, input := range inputs {
-		file, err := z.OpenMmapFile(table.NewFilename(input.ID, db.Opts().Dir), os.O_RDONLY, 0)
+		t, err := openTable(table.NewFilename(input.ID, db.Opts().Dir))
 		if err != nil {
-			return 0, fmt.Errorf("open table %d: %w", input.ID, err)
-		}
-		t, err := table.OpenTable(file, table.Options{})
-		if err != nil {
-			return 0, fmt.Errorf("open table %d: %w", input.ID, err)
+			return 0, err
 		}
 		defer func() { _ = t.Close(-1) }() // it was only read
 		sources = append(sources, t.NewIterator(table.NOCACHE))
@@ -77,4 +73,22 @@ func restore(db *badger.DB, inputs, outputs []badger.TableInfo) (keys int, err e
 // missing. A table in level zero proves nothing, because it may come from a memtable.
 func within(t badger.TableInfo, key []byte) bool {
 	return t.Level > 0 && bytes.Compare(y.ParseKey(t.Left), key) < 0 && bytes.Compare(key, y.ParseKey(t.Right)) < 0
+}
+
+// openTable opens a table for reading. Badger panics if the end of the file is damaged.
+func openTable(name string) (t *table.Table, err error) {
+	file, err := z.OpenMmapFile(name, os.O_RDONLY, 0)
+	if err != nil {
+		return nil, fmt.Errorf("%s cannot be opened: %w", name, err)
+	}
+	defer func() {
+		if recover() != nil {
+			_ = file.Close(-1) // it was only read
+			err = fmt.Errorf("%s is damaged, or lacks its end", name)
+		}
+	}()
+	if t, err = table.OpenTable(file, table.Options{}); err != nil {
+		return nil, fmt.Errorf("%s cannot be read: %w", name, err)
+	}
+	return t, nil
 }
