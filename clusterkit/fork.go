@@ -56,6 +56,9 @@ func Fork(dataDir, name string) (clusterUUID string, err error) {
 
 // fork rewrites the directory. Each step can be repeated, and Forking is set meanwhile.
 func fork(dir *datadir.Dir, name, cluster string) (err error) {
+	if err := dir.CheckUnshared(); err != nil {
+		return err
+	}
 	store, err := raftnode.OpenStore(dir.RaftDir(), func(error) {}, hclog.NewNullLogger())
 	if err != nil {
 		return err

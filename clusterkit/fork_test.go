@@ -113,3 +113,21 @@ func TestInterruptedForkIsRepeated(t *testing.T) {
 		t.Errorf("the node is in cluster %s, want %s", got, want)
 	}
 }
+
+func TestForkRefusesFilesThatTheOriginalShares(t *testing.T) {
+	t.Parallel()
+	c := newTestCluster(t, Config{})
+	c.start(nil, "node-1")
+	c.stop("node-1")
+	original := filepath.Join(c.dir, "node-1")
+	for name, link := range map[string]func(string, string) error{"raft": os.Symlink, "raft/raft.db": os.Link} {
+		dir := filepath.Join(t.TempDir(), "copy")
+		copyDir(t, dir, original)
+		if err := errors.Join(os.RemoveAll(filepath.Join(dir, name)), link(filepath.Join(original, name), filepath.Join(dir, name))); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Fork(dir, "staging"); !errors.Is(err, ErrDataDir) || !strings.Contains(err.Error(), "is a link") {
+			t.Errorf("with a link as %s: %v", name, err)
+		}
+	}
+}
