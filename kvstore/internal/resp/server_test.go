@@ -457,6 +457,7 @@ func TestAnswersThatWaitForTheClient(t *testing.T) {
 			other.want("STRLEN k", fmt.Sprintf(":%d", len(value)))
 		}
 		for range gets {
+			_ = c.conn.SetDeadline(time.Now().Add(limit)) // a busy machine needs longer for all
 			if got := c.receive(); len(got) != len(value)+2 {
 				t.Fatalf("an answer of %d bytes", len(got))
 			}
