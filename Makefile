@@ -26,11 +26,16 @@ SLOW = short\.Skip|testing\.Short|rapid\.Check
 SLOW_TESTS = $(shell awk '/^func / { split($$2, name, /[^A-Za-z0-9]/) } /$(SLOW)/ { print name[1] }' $$(find . -name '*_test.go') | sort -u | paste -sd '|')
 SLOW_PACKAGES = $(shell grep -rlE '$(SLOW)' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
 # The race detector makes these ten times as slow, and crashed once while they ran.
-WITHOUT_RACE = TestMovesSurviveKillsAtEveryStep|TestAddressesChangeInAnyOrder|TestDeletionsFreeAFullDisk
-test-long: ## run the tests that make test skips or shortens; CI runs both (fifteen minutes)
+WITHOUT_RACE := TestMovesSurviveKillsAtEveryStep|TestAddressesChangeInAnyOrder
+# These move hundreds of megabytes, build a release, or repeat what make test runs with it.
+WITHOUT_RACE := $(WITHOUT_RACE)|TestDeletionsFreeAFullDisk|TestNothingIsReclaimedWithoutSpace|TestStoreAgainstModel|TestUpgradedNodeKeepsItsValues
+# In these it would only slow down the client that fills the nodes, which are other processes.
+E2E_WITHOUT_RACE = TestFullNodeIsDrained|TestFailedTable|TestFileFaults|InTheMiddleOfACopy|TestOldDataLeaveTheDisk|TestTargetDiskFull
+test-long: ## run the tests that make test skips or shortens; CI runs both (twenty minutes)
 	@$(GO) test $(TESTFLAGS) -json -p 4 -run '^($(SLOW_TESTS))$$' -skip '$(WITHOUT_RACE)' $(filter-out ./loadtest/internal/e2e,$(SLOW_PACKAGES)) | $(GO) run ./internal/testreport
-	$(GO) test -shuffle=on -run '$(WITHOUT_RACE)' ./clusterkit ./kvstore/internal/storage
-	@$(GO) test $(TESTFLAGS) -json -parallel 2 -run '^($(SLOW_TESTS))$$' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
+	$(GO) test -shuffle=on -p 3 -run '$(WITHOUT_RACE)' ./clusterkit ./cmd/kvnode ./kvstore/internal/storage
+	@$(GO) test $(TESTFLAGS) -json -parallel 2 -run '^($(SLOW_TESTS))$$' -skip '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
+	@$(GO) test -shuffle=on -json -parallel 2 -run '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
 	$(MAKE) schedules compose-test faults-smoke
 
 schedules: ## simulate a thousand random schedules of the replication protocol
