@@ -27,6 +27,7 @@ func TestAProofEndsOneSession(t *testing.T) {
 	c.edit = longLease
 	c.start(withoutProbation, three...)
 	c.ready(three...)
+	c.electorate(3) // with two voters, the kill would end the majority
 	leader := c.nodes[c.leader()]
 	victim := "node-2"
 	if leader.GetMyNodeID() == victim {
