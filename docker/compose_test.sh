@@ -94,7 +94,7 @@ say "build"
 mkdir -p "$dir/context/image/data" "$dir/context/image/token"
 cp LICENSE "$dir/context/"
 CGO_ENABLED=0 GOOS=linux GOARCH=$(docker version --format '{{.Server.Arch}}') \
-	go build -trimpath -o "$dir/context/image/" ./cmd/kvnode ./cmd/kvctl
+	go build -o "$dir/context/image/" ./cmd/kvnode ./cmd/kvctl
 go build -o bin/kvctl ./cmd/kvctl
 docker build --target host -t "$KVNODE_IMAGE" -f docker/Dockerfile "$dir/context" >"$dir/build" 2>&1 ||
 	{ cat "$dir/build"; exit 1; }
