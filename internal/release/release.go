@@ -9,8 +9,11 @@ import (
 	"testing"
 )
 
-// Protocol1 is the commit of the release with protocol version 1.
-const Protocol1 = "1001d72"
+// The commits of the releases, named after their protocol versions.
+const (
+	Protocol0 = "d6d9e75"
+	Protocol1 = "1001d72"
+)
 
 // Build builds a program of a release, such as "cmd/kvnode", and returns its path. The
 // checkout needs its whole history.
