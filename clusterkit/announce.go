@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/protocol0"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
@@ -69,6 +70,9 @@ func (ck *ClusterKit) announce() {
 				return
 			case errors.Is(err, ErrJoinRefused):
 				ck.fail(err)
+				return
+			case errors.Is(err, raftnode.ErrUnconverted) && protocol0.Pending(ck.dir.Identity()):
+				ck.fail(fmt.Errorf("%w: %w", errOldRelease("another node"), err))
 				return
 			case errors.Is(err, fault.ErrNodeIDInUse):
 				conflict = err

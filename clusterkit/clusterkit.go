@@ -101,7 +101,8 @@ const bootstrapTimeout = 30 * time.Second
 
 // NewClusterKit validates the options and locks the data directory. It does not start
 // or listen yet; [ClusterKit.Start] does. The errors match [ErrOptions], [ErrDataDir]
-// or [ErrNoCluster]. Always stop the returned ClusterKit, even if it was never started.
+// or [ErrNoCluster], and [ErrJoinRefused] while other nodes run release d6d9e75.
+// Always stop the returned ClusterKit, even if it was never started.
 func NewClusterKit(o Options) (*ClusterKit, error) {
 	opts, err := o.resolve()
 	if err != nil {
@@ -120,6 +121,9 @@ func NewClusterKit(o Options) (*ClusterKit, error) {
 	}
 	ck.hooks.Cursor, err = hooks.OpenCursor(opts.DataDir, ck.storeID, ck.log)
 	if err = errors.Join(err, ck.checkPurpose()); err == nil {
+		err = ck.checkConversion()
+	}
+	if err == nil {
 		err = ck.metrics.register()
 	}
 	if err != nil {
@@ -196,6 +200,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 		state: ck.state, addressBook: ck.addressBook, proposer: ck.proposer, clock: ck.clock, log: ck.log, watch: ck.watch,
 		serverID: raft.ServerID(ck.serverID()), managed: opts.ManagedReplication,
 		reReplicationDelay: opts.ReReplicationDelay, serverTimeouts: voters.DefaultTimeouts,
+		converted:        dir.Converted,
 		bootstrapCommand: func() state.Bootstrap { return bootstrapCommand(dir) },
 	}
 	ck.proposer.precheck, ck.proposer.amend = ck.controller.precheck, ck.controller.amendForked
@@ -265,6 +270,9 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	if ck.net, err = listen(ck); err != nil {
 		return false, err
 	}
+	if err := ck.convert(); err != nil {
+		return false, err
+	}
 	raftLog := raftnode.NewLogger(ck.log, slog.LevelWarn)
 	if ck.store, err = raftnode.OpenStore(ck.dir.RaftDir(), ck.fail, raftLog); err != nil {
 		return false, err
@@ -324,20 +332,6 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 		ck.wg.Go(ck.join)
 	}
 	return bootstrapped, nil
-}
-
-// recordProtocol records the protocol version of the cluster in the data directory. An older
-// program then refuses to start there, and does not read data in formats that it may not
-// know.
-func (ck *ClusterKit) recordProtocol() {
-	for m := range ck.Watch(ck.ctx) {
-		if m.Protocol <= ck.dir.Identity().Protocol {
-			continue
-		}
-		if err := ck.dir.Update(func(id *datadir.Identity) { id.Protocol = m.Protocol }); err != nil {
-			ck.log.Warn("cannot record the protocol version of the cluster", "error", err)
-		}
-	}
 }
 
 // awaitRole waits until every partition is assigned and this node holds its lease.

@@ -65,7 +65,7 @@ func (ck *ClusterKit) inform(c *companion.Companion) error {
 }
 
 func (ck *ClusterKit) briefing() companion.Briefing {
-	b := companion.Briefing{Proof: companion.Proof{Node: ck.opts.NodeID, Secret: ck.secret}, Cluster: ck.dir.Identity().ClusterUUID}
+	b := companion.Briefing{Proof: companion.Proof{Node: ck.opts.NodeID, Secret: ck.secret}, Cluster: ck.greetingName()}
 	if ck.identity != nil {
 		b.Tokens = ck.identity.Tokens()
 	}

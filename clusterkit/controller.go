@@ -40,6 +40,7 @@ type controller struct {
 	// bootstrapCommand returns the command that creates the cluster. It is zero unless
 	// this node creates one.
 	bootstrapCommand func() state.Bootstrap
+	converted        func() bool
 
 	// sessionManager is nil while this node is not the leader.
 	sessionManager atomic.Pointer[lease.Manager]

@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/protocol0"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 )
@@ -57,6 +58,9 @@ func Fork(dataDir, name string) (clusterUUID string, err error) {
 // fork rewrites the directory. Each step can be repeated, and Forking is set meanwhile.
 func fork(dir *datadir.Dir, name, cluster string) (err error) {
 	if err := dir.CheckUnshared(); err != nil {
+		return err
+	}
+	if err := protocol0.Convert(dir); err != nil {
 		return err
 	}
 	store, err := raftnode.OpenStore(dir.RaftDir(), func(error) {}, hclog.NewNullLogger())

@@ -45,6 +45,8 @@ type joinRequest struct {
 	ClusterUUID string `json:"cluster_uuid,omitempty"`
 	// Bootstrap is set by a node that may create a cluster if it finds none.
 	Bootstrap bool `json:"bootstrap,omitempty"`
+	// Converts is set by programs that can run in a cluster that is [ClusterKit.Converted].
+	Converts bool `json:"converts,omitempty"`
 }
 
 type joinResponse struct {
@@ -53,6 +55,7 @@ type joinResponse struct {
 	ClusterUUID string     `json:"cluster_uuid,omitempty"`
 	Protocol    int        `json:"protocol,omitempty"`
 	Config      Config     `json:"config,omitzero"`
+	Converted   bool       `json:"converted,omitempty"`
 	// Lease is the LeaseDuration of the cluster. It is set with fault.CodeConflict.
 	Lease time.Duration `json:"lease_ns,omitempty"`
 }
@@ -145,7 +148,11 @@ func (c *controller) admit(ctx context.Context, req joinRequest) (joinResponse, 
 	if err := req.refusal(m); err != nil {
 		return joinResponse{}, err
 	}
-	admitted := joinResponse{ClusterUUID: m.ClusterUUID, Protocol: m.Protocol, Config: m.Config}
+	if c.converted() && !req.Converts {
+		// Not ErrProtocol, whose code release d6d9e75 does not know.
+		return joinResponse{}, fmt.Errorf("%w: the cluster was converted from release d6d9e75: start the newer program that the other nodes run", ErrJoinRefused)
+	}
+	admitted := joinResponse{ClusterUUID: m.ClusterUUID, Protocol: m.Protocol, Config: m.Config, Converted: c.converted()}
 	id := raft.ServerID(raftnode.ServerID(req.NodeID, req.Store))
 	addr := raft.ServerAddress(raftnode.PeerAddr(string(id), req.RaftAddr))
 	if slices.ContainsFunc(c.addressBook.Servers(), func(s raft.Server) bool { return s.ID == id }) {
@@ -213,6 +220,9 @@ func (j *joiner) ask(ctx context.Context, addr string) (joinResponse, error) {
 	if answer.ClusterUUID == "" {
 		return answer, errors.New("the answer names no cluster: is this the HTTP address of a node?")
 	}
+	if answer.Protocol == 0 {
+		return answer, errOldRelease("the node at JoinAddr " + addr)
+	}
 	return answer, nil
 }
 
@@ -258,7 +268,7 @@ func (ck *ClusterKit) joiner(ctx context.Context) *joiner {
 		http:  ck.http,
 		addrs: ck.candidates(ctx),
 		request: joinRequest{
-			Protocol: protocol.Latest, OldestProtocol: protocol.Oldest,
+			Protocol: protocol.Latest, OldestProtocol: protocol.Oldest, Converts: true,
 			NodeID: self.ID, Store: ck.dir.Identity().Store, RaftAddr: self.RaftAddr, HTTPAddr: self.IP,
 			ClusterName: ck.opts.wanted.ClusterName, PartitionCount: ck.opts.wanted.PartitionCount, Hash: ck.opts.wanted.Hash,
 			ClusterUUID: ck.dir.Identity().ClusterUUID, Bootstrap: ck.founder.candidate(),
@@ -310,6 +320,11 @@ func (ck *ClusterKit) registered() bool {
 // adopt records the cluster that has accepted this node.
 func (ck *ClusterKit) adopt(resp joinResponse) error {
 	ck.log.Info("accepted by the cluster", "name", resp.Config.ClusterName, "cluster", resp.ClusterUUID)
+	if resp.Converted {
+		if err := ck.dir.MarkConverted(); err != nil {
+			return err
+		}
+	}
 	return ck.dir.Update(func(id *datadir.Identity) {
 		id.ClusterUUID, id.Protocol, id.Config = resp.ClusterUUID, resp.Protocol, &resp.Config
 	})

@@ -51,11 +51,10 @@ func listen(ck *ClusterKit) (*ports, error) {
 		httpAddr = p.apiListener.Addr().String()
 	}
 	ck.setAddresses(raftListener.Addr().String(), httpAddr)
-	cluster := func() string { return ck.dir.Identity().ClusterUUID }
 	if ck.identity != nil {
 		raftListener = ck.identity.Members(raftListener)
 	}
-	p.streams = raftnode.NewStreams(ck, raftListener, connlimit.New(connlimit.PerPort()), ck.serverID(), ck.self.Load().RaftAddr, cluster, ck.addressBook.Forget)
+	p.streams = raftnode.NewStreams(ck, raftListener, connlimit.New(connlimit.PerPort()), ck.serverID(), ck.self.Load().RaftAddr, ck.greetingName, ck.addressBook.Forget)
 	p.client = raftnode.NewClient(p.streams)
 	return p, nil
 }

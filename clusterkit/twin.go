@@ -91,7 +91,7 @@ func (ck *ClusterKit) searchTwin(joinedAt map[string]string) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
 	dialer, cluster := searchDialer{ck: ck, search: ctx, timeout: limits.connect}, ck.dir.Identity().ClusterUUID
-	s := twinSearch{ck: ck, cluster: cluster, end: end, dialer: dialer, control: raftnode.NewGuestClient(dialer, cluster)}
+	s := twinSearch{ck: ck, cluster: cluster, end: end, dialer: dialer, control: raftnode.NewGuestClient(dialer, ck.greetingName())}
 	defer s.control.Close()
 
 	var wg sync.WaitGroup

@@ -17,12 +17,12 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
 // Identity is the content of clusterkit.json: what a data directory knows about its
 // node.
 type Identity struct {
+	// Format names the format of the whole directory. Update sets it.
 	Format int    `json:"format"`
 	NodeID string `json:"node_id"`
 	// Store is a random ID of the data directory. It is part of the Raft ID, and
@@ -51,9 +51,6 @@ type Identity struct {
 	Forking string `json:"forking,omitempty"`
 }
 
-// identityFormat is the version of the encoding. Package protocol says how to change it.
-const identityFormat = 1
-
 // maxProcesses limits the remembered processes. A node that restarts more often without
 // finding a leader would be treated like one whose disk was reset.
 const maxProcesses = 1000
@@ -78,6 +75,8 @@ type Dir struct {
 	id atomic.Pointer[Identity]
 	// updates serializes the writes.
 	updates sync.Mutex
+
+	converted atomic.Bool
 }
 
 // Open creates or opens the directory for the node and locks it. Its
@@ -85,6 +84,9 @@ type Dir struct {
 func Open(path, nodeID string) (*Dir, error) {
 	if err := os.MkdirAll(path, 0o700); err != nil {
 		return nil, fault.DataDir("%q cannot be created: %w: name another directory or give this user access", path, err)
+	}
+	if _, err := Read(path); err != nil {
+		return nil, err
 	}
 	lock, err := lockFile(filepath.Join(path, "clusterkit.lock"))
 	if err != nil {
@@ -133,36 +135,17 @@ func lockFile(path string) (*os.File, error) {
 }
 
 func (d *Dir) load(nodeID string) error {
-	name := d.identityFile()
-	data, err := os.ReadFile(name)
-	if errors.Is(err, fs.ErrNotExist) {
-		if _, err := os.Stat(d.RaftDir()); err == nil {
-			return fault.DataDir("%q has a Raft log but no clusterkit.json: restore that file, or start with an empty directory", d.Path)
-		}
-		return d.Update(func(id *Identity) {
-			*id = Identity{Format: identityFormat, NodeID: nodeID, Store: uuid.NewString()}
-		})
-	}
-	if err != nil {
-		return fault.DataDir("%q cannot be read: %w: give this user access", name, err)
-	}
-	var id Identity
-	if err := json.Unmarshal(data, &id); err != nil {
-		return fault.DataDir("%q is damaged: %w: restore it, or start with an empty directory", name, err)
-	}
+	id, err := Read(d.Path) // it may have changed before the lock was taken
 	switch {
-	case id.Format != identityFormat:
-		return fault.DataDir("%q has format %d, but this version supports format %d: use a matching version", name, id.Format, identityFormat)
+	case err != nil:
+		return err
 	case id.Store == "":
-		return fault.DataDir("%q contains no store ID: restore it, or start with an empty directory", name)
+		return d.Update(func(id *Identity) { *id = Identity{NodeID: nodeID, Store: uuid.NewString()} })
 	case id.NodeID != nodeID && nodeID != anyNode:
 		return fault.DataDir("%q belongs to node %q, but NodeID is %q: correct one of the two", d.Path, id.NodeID, nodeID)
 	}
-	if err := protocol.Check(id.Protocol, protocol.Oldest, protocol.Latest); err != nil && id.Protocol != 0 {
-		return fault.DataDir("%q: %w", d.Path, err)
-	}
 	d.id.Store(&id)
-	return nil
+	return d.loadConverted()
 }
 
 // Identity returns a copy of the identity on disk. It does not block.
@@ -175,6 +158,7 @@ func (d *Dir) Update(change func(*Identity)) error {
 	defer d.updates.Unlock()
 	next := d.Identity()
 	change(&next)
+	next.Format = max(firstFormat, next.Protocol)
 	data, err := json.MarshalIndent(next, "", "  ")
 	if err != nil {
 		return err

@@ -142,7 +142,7 @@ func (s *checkedStore) readValue(key []byte) ([]byte, error) {
 }
 
 func (s *checkedStore) damaged(format string, args ...any) error {
-	return fault.DataDir("%q is damaged, or of an older version: "+format+": start the node with an empty directory and JoinAddr, and it joins the cluster again", append([]any{s.path}, args...)...)
+	return fault.DataDir("%q is damaged: "+format+": start the node with an empty directory and JoinAddr, and it joins the cluster again", append([]any{s.path}, args...)...)
 }
 
 // entryHeader encodes what an entry has besides its data. AppendedAt is left

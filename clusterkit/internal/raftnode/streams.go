@@ -205,6 +205,8 @@ func (s *Streams) check(g greeting) error {
 		return fmt.Errorf("this is %s, not %s", s.self, g.target)
 	case cluster == "":
 		return fmt.Errorf("%s has not joined a cluster yet", s.self)
+	case g.cluster+ConvertedSuffix == cluster:
+		return errors.New("the cluster was converted from release d6d9e75: start the program that its other nodes run")
 	case g.cluster != cluster:
 		return fmt.Errorf("%s belongs to cluster %s, not %s", s.self, cluster, g.cluster)
 	default:
@@ -254,7 +256,7 @@ func introduce(ctx context.Context, conn net.Conn, g greeting) error {
 		return err
 	}
 	if refusal != "" {
-		return fmt.Errorf("refused: %s", refusal)
+		return g.refused(refusal)
 	}
 	return conn.SetDeadline(time.Time{})
 }

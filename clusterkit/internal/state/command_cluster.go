@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -165,6 +166,8 @@ type SetMetadata struct {
 	Delete bool   `json:"delete,omitempty"`
 	// Before, if set, is the value that the entry must have, or "" if it must not exist.
 	Before *string `json:"before,omitempty"`
+	// MaxEntries replaces maxMetadataEntries in commands that were converted from release d6d9e75.
+	MaxEntries int `json:"max_entries,omitempty"`
 }
 
 func (SetMetadata) kind() commandKind { return kindMetadata }
@@ -185,7 +188,7 @@ func (c SetMetadata) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
 		return m, refuse(fault.CodeStale, "the metadata entry %q has changed in the meantime", c.Key)
 	case c.Delete && !exists, !c.Delete && exists && old == c.Value:
 		return m, Result{}
-	case !c.Delete && !exists && len(m.Metadata) >= maxMetadataEntries:
+	case !c.Delete && !exists && len(m.Metadata) >= cmp.Or(c.MaxEntries, maxMetadataEntries):
 		return m, refuse(fault.CodeRefusedChange, "there are already %d metadata entries, the maximum: delete one first", len(m.Metadata))
 	}
 	metadata := maps.Clone(m.Metadata)
