@@ -23,11 +23,13 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/durable"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/resp"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/protocol0"
 )
 
 // RedisService is the name in [clusterkit.Node.Services] under which nodes publish their
@@ -105,9 +107,21 @@ type Node struct {
 // Open recovers the data of a node whose ClusterKit has not been started. The ClusterKit
 // needs the options ManagedReplication, ExternalHTTP and [clusterkit.HashCRC16Slots].
 func Open(ck *clusterkit.ClusterKit, o Options) (*Node, error) {
+	return OpenContext(context.Background(), ck, o)
+}
+
+// OpenContext is like [Open]. The context can interrupt the conversion of data from release
+// d6d9e75, which takes minutes for a large store. It has no effect on the open node.
+func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 	dir, err := claimDir(o.DataDir, ck.Returning())
 	if err != nil {
 		return nil, err
+	}
+	if ck.Converted() {
+		c := protocol0.Conversion{Dir: dir, StoreID: ck.Self().Store, FS: durable.OS, Logger: cmp.Or(o.Logger, slog.Default())}
+		if err := c.Run(ctx); err != nil {
+			return nil, fmt.Errorf("cannot convert %q from release d6d9e75: %w", dir, err)
+		}
 	}
 	store, err := node.Open(node.Options{
 		Dir: dir, Cluster: ck, Dial: ck.DialContext, ScrubBytesPerSecond: o.ScrubBytesPerSecond,

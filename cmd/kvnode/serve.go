@@ -38,6 +38,9 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 	if err := cfg.options(log).Validate(); err != nil {
 		return err
 	}
+	if err := clusterkit.CheckDataDir(cfg.DataDir); err != nil {
+		return err
+	}
 	logged := logNew(log, nil, cfg.warnings(false))
 	// Listen before writing anything, because a used port is the most common
 	// mistake.
@@ -94,12 +97,16 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 		defer cancel()
 		err = errors.Join(err, ck.Shutdown(stop))
 	})
-	node, err := kvstore.Open(ck, kvstore.Options{
+	node, err := kvstore.OpenContext(ctx, ck, kvstore.Options{
 		DataDir: cfg.DataDir, ScrubBytesPerSecond: cfg.ScrubBytesPerSecond,
 		Anonymous: cfg.Anonymous, AllowFlush: cfg.AllowFlush,
 		Migration: cfg.migration(), CleanupKeysPerSecond: cfg.CleanupKeysPerSecond, LogRetainBytes: cfg.LogRetainBytes,
 		SlowRequest: cfg.SlowRequest, Logger: log, Registerer: registry,
 	})
+	if errors.Is(err, context.Canceled) {
+		log.Info("stopping; the next start converts the old data again")
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -255,7 +255,7 @@ func (p *packer) write(g generation, sum *Sum, w *Write) error {
 
 // encode returns the stored form of v. It adds a large value to the value log.
 func (p *packer) encode(g generation, key []byte, v Value) (stored, error) {
-	b, err := appendValue(make([]byte, 0, storedSize(len(v.Data))), p.store.writer, g, key, v)
+	b, err := appendValue(make([]byte, 0, storedSize(len(v.Data))), p.store.writer, g, key, v, valueCRC(g.partition, key, v))
 	if err != nil {
 		return nil, p.store.valueError(err)
 	}

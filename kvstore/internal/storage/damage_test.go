@@ -84,7 +84,7 @@ func TestValueUnderAnotherKeyIsDetected(t *testing.T) {
 
 // small returns the stored form of a small value in partition 1.
 func small(t testing.TB, key string, v Value) []byte {
-	b, err := appendValue(nil, nil, generation{partition: 1}, []byte(key), v)
+	b, err := appendValue(nil, nil, generation{partition: 1}, []byte(key), v, valueCRC(1, []byte(key), v))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -153,26 +153,35 @@ func (l *Loader) Add(items []Item) error {
 	}
 	for i := range items {
 		item := &items[i]
-		if len(item.Key) == 0 || bytes.Compare(item.Key, l.loaded.Last) <= 0 {
-			return fmt.Errorf("%w: key %q after %q", ErrOrder, item.Key, l.loaded.Last)
+		if err := l.add(item, valueCRC(l.generation.partition, item.Key, item.Value)); err != nil {
+			return err
 		}
-		cost := int64(itemPrefix + 2*len(item.Key) + entryOverhead + storedSize(len(item.Data)))
-		if limit := s.db.MaxBatchSize()*9/10 - loadRecordCost; cost >= limit {
-			return fmt.Errorf("%w: key %q with %d bytes, the limit is %d: raise Options.MemTableBytes",
-				ErrTooLarge, item.Key, cost, limit)
-		}
-		if l.count > 0 && (l.size+cost+loadRecordCost >= s.db.MaxBatchSize()*9/10 || l.count+2 >= s.db.MaxBatchCount()*9/10) {
-			if err := l.commit(); err != nil {
-				return err
-			}
-		}
-		if err := l.set(item); err != nil {
-			return fmt.Errorf("storage: load key %q: %w", item.Key, err)
-		}
-		l.size, l.count = l.size+cost, l.count+1
-		l.loaded.Bytes += uint64(len(item.Key) + len(item.Data))
-		l.loaded.Last = append(l.loaded.Last[:0], item.Key...)
 	}
+	return nil
+}
+
+// add adds one item with the given checksum.
+func (l *Loader) add(item *Item, crc uint32) error {
+	s := l.store
+	if len(item.Key) == 0 || bytes.Compare(item.Key, l.loaded.Last) <= 0 {
+		return fmt.Errorf("%w: key %q after %q", ErrOrder, item.Key, l.loaded.Last)
+	}
+	cost := int64(itemPrefix + 2*len(item.Key) + entryOverhead + storedSize(len(item.Data)))
+	if limit := s.db.MaxBatchSize()*9/10 - loadRecordCost; cost >= limit {
+		return fmt.Errorf("%w: key %q with %d bytes, the limit is %d: raise Options.MemTableBytes",
+			ErrTooLarge, item.Key, cost, limit)
+	}
+	if l.count > 0 && (l.size+cost+loadRecordCost >= s.db.MaxBatchSize()*9/10 || l.count+2 >= s.db.MaxBatchCount()*9/10) {
+		if err := l.commit(); err != nil {
+			return err
+		}
+	}
+	if err := l.set(item, crc); err != nil {
+		return fmt.Errorf("storage: load key %q: %w", item.Key, err)
+	}
+	l.size, l.count = l.size+cost, l.count+1
+	l.loaded.Bytes += uint64(len(item.Key) + len(item.Data))
+	l.loaded.Last = append(l.loaded.Last[:0], item.Key...)
 	return nil
 }
 
@@ -198,7 +207,7 @@ func (l *Loader) check() error {
 
 // set adds the item to the transaction. The keys and values are in a buffer that is
 // reused after the commit.
-func (l *Loader) set(item *Item) error {
+func (l *Loader) set(item *Item, crc uint32) error {
 	if l.txn == nil {
 		l.txn = l.store.db.NewTransaction(true)
 		select {
@@ -208,7 +217,7 @@ func (l *Loader) set(item *Item) error {
 		}
 	}
 	start := len(l.memory)
-	memory, err := appendValue(l.memory, l.writer, l.generation, item.Key, item.Value)
+	memory, err := appendValue(l.memory, l.writer, l.generation, item.Key, item.Value, crc)
 	if err != nil {
 		return l.lose(err)
 	}

@@ -52,7 +52,7 @@ func valueCRC(partition uint32, key []byte, v Value) uint32 {
 
 // appendValue appends the stored form of v to dst. It adds the data of a large value
 // to w.
-func appendValue(dst []byte, w *valuelog.Writer, g generation, key []byte, v Value) ([]byte, error) {
+func appendValue(dst []byte, w *valuelog.Writer, g generation, key []byte, v Value, crc uint32) ([]byte, error) {
 	large := len(v.Data) >= largeValue
 	format := byte(formatSmall)
 	if large {
@@ -62,7 +62,7 @@ func appendValue(dst []byte, w *valuelog.Writer, g generation, key []byte, v Val
 	dst = binary.LittleEndian.AppendUint64(dst, v.Epoch)
 	dst = binary.LittleEndian.AppendUint64(dst, v.LSN)
 	dst = binary.LittleEndian.AppendUint64(dst, v.Expires)
-	dst = binary.LittleEndian.AppendUint32(dst, valueCRC(g.partition, key, v))
+	dst = binary.LittleEndian.AppendUint32(dst, crc)
 	if !large {
 		return append(dst, v.Data...), nil
 	}
