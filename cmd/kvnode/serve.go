@@ -38,7 +38,7 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 	if err := cfg.options(log).Validate(); err != nil {
 		return err
 	}
-	if err := clusterkit.CheckDataDir(cfg.DataDir); err != nil {
+	if err := checkDataDir(cfg.DataDir); err != nil {
 		return err
 	}
 	logged := logNew(log, nil, cfg.warnings(false))
