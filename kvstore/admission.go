@@ -94,7 +94,7 @@ func (n *Node) fromConsole(w http.ResponseWriter, r *http.Request) bool {
 	}
 	h := w.Header()
 	h.Set("Access-Control-Allow-Origin", r.Header.Get("Origin"))
-	h.Set("Access-Control-Allow-Headers", "Authorization")
+	h.Set("Access-Control-Allow-Headers", "Authorization, "+api.HeaderAPIVersion)
 	h.Set("Access-Control-Allow-Methods", "GET, POST, PUT, DELETE")
 	h.Set("Access-Control-Expose-Headers", "Clusterkit-Version, Clusterkit-TTL")
 	h.Add("Vary", "Origin")

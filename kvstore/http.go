@@ -109,5 +109,5 @@ func (n *Node) routes() http.Handler {
 	httpapi.RegisterUnknown(r)
 	console.Register(r)
 	r.PathPrefix("/").Handler(n.ck.Handler())
-	return resetIfCut(r)
+	return resetIfCut(httpapi.ResolveVersion(n.assumeLegacy, r))
 }

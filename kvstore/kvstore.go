@@ -62,6 +62,10 @@ type Options struct {
 	// Registerer receives the metrics, which begin with "kvstore_". Default: a registry of
 	// this node.
 	Registerer prometheus.Registerer
+	// LegacyJSON is the encoding of keys and values in the JSON of clients that send no
+	// [api.HeaderAPIVersion]: base64 as in release d6d9e75 if true, and text if false. With
+	// nil it is text, but a cluster that was converted from d6d9e75 refuses such requests.
+	LegacyJSON *bool
 }
 
 // Migration limits the copies of partitions that a node receives, and those that it
@@ -102,6 +106,8 @@ type Node struct {
 	leaving  atomic.Bool
 	serving  sync.WaitGroup
 	served   chan error
+	// legacyJSON is the current value of [Options.LegacyJSON].
+	legacyJSON atomic.Pointer[bool]
 }
 
 // Open recovers the data of a node whose ClusterKit has not been started. The ClusterKit
@@ -154,6 +160,8 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 		redis.Authenticate = func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) }
 	}
 	n.redis = resp.New(redis)
+	n.SetLegacyJSON(o.LegacyJSON)
+	n.warnIfConverted()
 	return n, nil
 }
 

@@ -119,6 +119,7 @@ func (a *admin) ask(ctx context.Context, addr, method, path string, body []byte,
 		return 0, fmt.Errorf("%w: --endpoints: %w", errUsage, err)
 	}
 	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set(api.HeaderAPIVersion, api.Version)
 	a.login.Authorize(req.Header)
 	resp, err := a.http.Do(req)
 	if e, ok := errors.AsType[*url.Error](err); ok {

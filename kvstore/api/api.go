@@ -3,6 +3,10 @@
 // only, so that a client does not pull in the server.
 package api
 
+// Version is the version of the HTTP API that this package describes. Clients send it as
+// [HeaderAPIVersion].
+const Version = "1"
+
 // Paths of the HTTP API.
 const (
 	// PathKV is followed by the percent-encoded key. Any sequence of 1 to
@@ -61,11 +65,16 @@ const (
 // quoted version or *, and "If-None-Match: *". Responses also carry the quoted
 // version as "ETag".
 const (
+	// HeaderAPIVersion names the API version of a request and its response: [Version], or
+	// "0" for base64 in all JSON fields with keys and values. Without it, the node's
+	// setting LEGACY_JSON decides.
+	HeaderAPIVersion = "Clusterkit-Api-Version"
 	// HeaderVersion is the version of the value as "epoch.lsn", in responses to GET
 	// and PUT.
 	HeaderVersion = "Clusterkit-Version"
 	// HeaderTTL is the remaining time to live in milliseconds, in responses to GET.
-	// A value without it does not expire.
+	// A value without it does not expire. In requests, it is a deprecated form of
+	// [QueryTTL].
 	HeaderTTL = "Clusterkit-TTL"
 	// HeaderClient and HeaderSeq are the [RequestID] of a PUT, POST or DELETE. They
 	// make it safe to retry the request.

@@ -88,6 +88,7 @@ func (t *transport) addressed(req *http.Request, addr string) *http.Request {
 	u.Scheme, u.Host = t.scheme, addr
 	out.URL, out.Host, out.Header = &u, addr, req.Header.Clone()
 	deadline, _ := req.Context().Deadline()
+	out.Header.Set(api.HeaderAPIVersion, api.Version)
 	t.login.Authorize(out.Header)
 	out.Header.Set(api.HeaderTimeout, strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10))
 	return &out

@@ -156,6 +156,7 @@ func (w *watcher) connect(ctx context.Context) error {
 	if w.cursor != "" {
 		req.Header.Set("Last-Event-ID", w.cursor)
 	}
+	req.Header.Set(api.HeaderAPIVersion, api.Version)
 	t.login.Authorize(req.Header)
 	resp, err := t.http.RoundTrip(req)
 	if err != nil {

@@ -17,12 +17,12 @@ func (s server) batch(w http.ResponseWriter, r *http.Request) {
 		Fail(w, err)
 		return
 	}
-	if err := completeBatch(r.Header, &b); err != nil {
+	if err := completeBatch(r, &b); err != nil {
 		Fail(w, err)
 		return
 	}
 	results, err := s.store.Execute(r.Context(), node.Request{NoForward: noForward(r)}, b)
-	respond(w, api.BatchAnswer{Results: results}, err)
+	respond(w, inVersionOf(r, api.BatchAnswer{Results: results}), err)
 }
 
 func (s server) mget(w http.ResponseWriter, r *http.Request) {
@@ -32,12 +32,16 @@ func (s server) mget(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	results, err := s.store.MGet(r.Context(), node.Request{NoForward: noForward(r)}, keys.Keys)
-	respond(w, api.BatchAnswer{Results: results}, err)
+	respond(w, inVersionOf(r, api.BatchAnswer{Results: results}), err)
 }
 
 // completeBatch uses the ID in the headers if the body has none. It refuses
 // conditions in the headers, because it is not clear to which command they apply.
-func completeBatch(h http.Header, b *api.Batch) (err error) {
+func completeBatch(r *http.Request, b *api.Batch) (err error) {
+	if isLegacy(r) {
+		return nil // that version ignores these headers
+	}
+	h := r.Header
 	if h.Get("If-Match") != "" || h.Get("If-None-Match") != "" {
 		return api.Errorf(api.CodeBadRequest, "headers If-Match and If-None-Match: a batch does not support them; set the field if of each command instead")
 	}
@@ -57,7 +61,7 @@ func readJSON(w http.ResponseWriter, r *http.Request, into json.Unmarshaler, exa
 	if err := body.CheckLists(b, api.MaxBatchCommands); err != nil {
 		return api.Errorf(api.CodeBadRequest, "%v", err)
 	}
-	err = into.UnmarshalJSON(b)
+	err = decode(r, b, into)
 	if refused := (*api.Error)(nil); err == nil || errors.As(err, &refused) {
 		return err
 	}

@@ -23,7 +23,7 @@ func (s server) scan(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	answer, err := s.store.Scan(r.Context(), req)
-	respond(w, answer, err)
+	respond(w, inVersionOf(r, answer), err)
 }
 
 // stream sends the items of all pages, one in each line.
@@ -54,7 +54,7 @@ func (s server) stream(w http.ResponseWriter, r *http.Request, req node.ScanRequ
 			return
 		}
 		for _, item := range page.Items {
-			writeLine(w, item)
+			writeLine(w, inVersionOf(r, item))
 		}
 		if page.Cursor == "" {
 			return

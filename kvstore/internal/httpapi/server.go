@@ -82,6 +82,10 @@ func RegisterUnknown(r *mux.Router) {
 // support.
 func checkParameters(next http.HandlerFunc, parameters ...string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
+		if ignoresExtras(r) {
+			next(w, r)
+			return
+		}
 		if err := checkQuery(r.URL.RawQuery, parameters); err != nil {
 			Fail(w, err)
 			return

@@ -34,7 +34,7 @@ func (s server) operate(w http.ResponseWriter, r *http.Request) {
 	}
 	if result, ok := s.execute(w, r, c); ok {
 		setVersion(w, result.Version)
-		writeJSON(w, result)
+		writeJSON(w, inVersionOf(r, result))
 	}
 }
 
@@ -55,7 +55,7 @@ func operation(r *http.Request) (api.Command, error) {
 		return c, api.Errorf(api.CodeBadRequest, "query %s: only %s supports it", api.QueryDelta, api.OpIncrement)
 	case query.Has(api.QueryTTL) && c.Op != api.OpSet && c.Op != api.OpExpire:
 		return c, api.Errorf(api.CodeBadRequest, "query %s: only %s and %s support it", api.QueryTTL, api.OpSet, api.OpExpire)
-	case c.Op == api.OpExpire && !query.Has(api.QueryTTL):
+	case c.Op == api.OpExpire && !query.Has(api.QueryTTL) && r.Header.Get(api.HeaderTTL) == "" && !isLegacy(r):
 		return c, api.Errorf(api.CodeBadRequest, "query %s: it is missing: use %s=30m, or %[1]s=0 for no expiry", api.QueryTTL, api.QueryTTL)
 	}
 	c.Report = c.Op == api.OpSet || c.Op == api.OpDelete
@@ -75,7 +75,7 @@ func operation(r *http.Request) (api.Command, error) {
 // timeToLive returns the time to live in milliseconds, or 0 for no expiry.
 func timeToLive(r *http.Request, op api.Op) (int64, error) {
 	if r.Header.Get(api.HeaderTTL) != "" {
-		return 0, api.Errorf(api.CodeBadRequest, "header %s: only responses have it; use the query, as ?%s=10s", api.HeaderTTL, api.QueryTTL)
+		return headerTTL(r, op)
 	}
 	query := r.URL.Query()
 	value := query.Get(api.QueryTTL)

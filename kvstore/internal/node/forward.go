@@ -92,6 +92,7 @@ func (f *forwarder) do(ctx context.Context, method, addr, path string, request [
 	if err != nil {
 		return nil, nil, &engine.NotExecuted{Cause: err}
 	}
+	req.Header.Set(api.HeaderAPIVersion, api.Version)
 	req.Header.Set(api.HeaderNoForward, "1")
 	deadline, _ := ctx.Deadline()
 	req.Header.Set(api.HeaderTimeout, strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10))

@@ -71,6 +71,7 @@ func (n *Node) Migrations() api.Migrations {
 		Garbage:  api.Garbage{Copies: garbage.Generations, DeletedKeys: garbage.Deleted, Reclaims: garbage.Reclaims},
 		Throttle: api.ThrottleState{BytesPerSecond: limits.BytesPerSecond, Copies: limits.Copies, Override: override},
 	}
+	out.Throttle.Rate = limits.BytesPerSecond //nolint:staticcheck // old clients read it
 	received, sent := n.Copies()
 	for _, c := range received {
 		out.Migrations = append(out.Migrations, api.Migration{
@@ -92,6 +93,12 @@ func partitionName(id uint32) string { return fmt.Sprintf("partition-%d", id) }
 func (n *Node) Throttle(ctx context.Context, change api.Throttle) error {
 	if err := CheckThrottle(change); err != nil {
 		return api.Errorf(api.CodeBadRequest, "%v", err)
+	}
+	if change.P99Multiple != nil { //nolint:staticcheck // old clients send it
+		n.log.Warn("p99_multiple has no effect: limit copies with bytes_per_second")
+		if change.BytesPerSecond == nil && change.Copies == nil {
+			return nil
+		}
 	}
 	m := n.cluster.Map()
 	if m == nil {

@@ -81,6 +81,7 @@ func (f *forwarder) verify(ctx context.Context, addr, id string) (v api.Verifica
 	if err != nil {
 		return v, api.Errorf(api.CodeUnavailable, "%s: %v", id, err)
 	}
+	req.Header.Set(api.HeaderAPIVersion, api.Version)
 	req.Header.Set(api.HeaderNoForward, "1")
 	resp, body, err := f.client.Do(req, maxVerification)
 	if err != nil {

@@ -195,6 +195,7 @@ func (t *httpTarget) sendTo(ctx context.Context, n *httpNode, r httpRequest) (a 
 	if err != nil {
 		return a, false, err
 	}
+	req.Header.Set(api.HeaderAPIVersion, api.Version)
 	maps.Copy(req.Header, r.header)
 	if deadline, ok := ctx.Deadline(); ok {
 		req.Header.Set(api.HeaderTimeout, strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10))

@@ -34,7 +34,7 @@ export async function ask(path, { method = 'GET', body, raw, within = timeout } 
     const sent = token
     let answer
     try {
-      answer = await fetch(node + path, { method, headers: authorization(), body: body && JSON.stringify(body), signal: AbortSignal.timeout(within) })
+      answer = await send(node, path, { method, body: body && JSON.stringify(body), signal: AbortSignal.timeout(within) })
     } catch (error) {
       why = error.message
       continue
@@ -60,11 +60,22 @@ export async function ask(path, { method = 'GET', body, raw, within = timeout } 
 // askAll asks all nodes and returns the answers that have arrived in time.
 export async function askAll(path, within) {
   const answers = await Promise.allSettled(nodes.map(async (node) => {
-    const answer = await fetch(node + path, { headers: authorization(), signal: AbortSignal.timeout(within) })
+    const answer = await send(node, path, { signal: AbortSignal.timeout(within) })
     if (!answer.ok) throw new Refused(await reason(answer))
     return answer.json()
   }))
   return answers.filter((a) => a.status === 'fulfilled').map((a) => a.value)
+}
+
+// send names the API version. Nodes of release 1001d72 do not allow that header in requests from
+// the page of another node, so the browser fails before it sends the request.
+async function send(node, path, options) {
+  try {
+    return await fetch(node + path, { ...options, headers: { ...authorization(), 'Clusterkit-Api-Version': '1' } })
+  } catch (error) {
+    if (node === location.origin || options.signal.aborted) throw error
+    return fetch(node + path, { ...options, headers: authorization() })
+  }
 }
 
 const authorization = () => token ? { Authorization: `Bearer ${token}` } : {}

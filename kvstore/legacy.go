@@ -1,0 +1,91 @@
+package kvstore
+
+import (
+	"context"
+	"net/http"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// legacyChoice explains the setting that a converted cluster needs.
+const legacyChoice = "this cluster was converted from release d6d9e75, so it refuses JSON of clients that name no API version: " +
+	"on every node, set LEGACY_JSON=true if these clients use base64 for keys and values (release d6d9e75), or LEGACY_JSON=false if they use text (release 1001d72)"
+
+// SetLegacyJSON changes [Options.LegacyJSON].
+func (n *Node) SetLegacyJSON(legacy *bool) {
+	if legacy != nil {
+		legacy = new(*legacy)
+	}
+	if n.legacyJSON.Swap(legacy) != nil {
+		n.logLegacyWarnings()
+	}
+}
+
+// assumeLegacy reports whether a request that names no API version has version 0. It returns
+// an error if the node cannot know.
+func (n *Node) assumeLegacy(r *http.Request) (bool, error) {
+	switch setting, m := n.legacyJSON.Load(), n.ck.Map(); {
+	case n.forwardedWithoutVersion(r):
+		return false, nil
+	case setting != nil:
+		return *setting, nil
+	case m == nil:
+		return false, api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
+	case converted(m):
+		// Old clients would take a new error code for an unknown outcome.
+		return false, api.Errorf(api.CodeBadRequest, "nothing was executed: %s. Or upgrade the client, or send the header %s: %s with text", legacyChoice, api.HeaderAPIVersion, api.Version)
+	default:
+		return false, nil
+	}
+}
+
+// forwardedWithoutVersion reports whether a node of release 1001d72 has forwarded the
+// request, which then has text. Clients can set [api.HeaderNoForward] too, and without a
+// token they all count as nodes. So the other headers must match that release as well.
+func (n *Node) forwardedWithoutVersion(r *http.Request) bool {
+	h := r.Header
+	return h.Get(api.HeaderNoForward) == "1" && n.ck.FromNode(r) &&
+		(r.URL.Path == api.PathBatch || r.URL.Path == api.PathScan) &&
+		h.Get(api.HeaderTimeout) != "" && h.Get("Content-Type") == "" && strings.HasPrefix(r.UserAgent(), "Go-http-client/")
+}
+
+func converted(m *clusterkit.Map) bool {
+	if m == nil {
+		return false
+	}
+	_, ok := m.Metadata[protocol.ConvertedKey]
+	return ok
+}
+
+func (n *Node) legacyWarnings() []string {
+	if n.legacyJSON.Load() != nil || !converted(n.ck.Map()) {
+		return nil
+	}
+	return []string{legacyChoice}
+}
+
+func (n *Node) logLegacyWarnings() {
+	for _, warning := range n.legacyWarnings() {
+		n.log.Warn(warning)
+	}
+}
+
+// warnIfConverted reports a missing setting in the status, and in the log as soon as the
+// node has the map of a converted cluster.
+func (n *Node) warnIfConverted() {
+	n.AddWarnings(n.legacyWarnings)
+	ctx, cancel := context.WithCancel(context.Background())
+	n.http.RegisterOnShutdown(cancel)
+	n.serving.Go(func() {
+		defer cancel()
+		for m := range n.ck.Watch(ctx) {
+			if converted(m) {
+				n.logLegacyWarnings()
+				return
+			}
+		}
+	})
+}
