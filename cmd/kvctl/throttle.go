@@ -28,6 +28,7 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&rate, "bytes-per-second", "", "maximum rate at which a node receives copies, and the same for sending, like 33554432 or 32MiB; 0: unlimited")
 	f.IntVar(&copies, "copies", 0, "maximum number of copies a node receives at the same time, and the same for sending")
+	f.Float64("p99-multiple", 0, "deprecated: it has no effect")
 	f.BoolVar(&reset, "reset", false, "remove the limits for all nodes; each node uses its own settings again")
 	cmd.MarkFlagsMutuallyExclusive("reset", "bytes-per-second")
 	cmd.MarkFlagsMutuallyExclusive("reset", "copies")
@@ -42,6 +43,12 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 		}
 		if f.Changed("copies") {
 			change.Copies = &copies
+		}
+		if f.Changed("p99-multiple") {
+			fmt.Fprintln(k.stderr, "kvctl: warning: --p99-multiple has no effect: limit copies with --bytes-per-second")
+			if !reset && change == (api.Throttle{}) {
+				return nil
+			}
 		}
 		return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
 			switch {

@@ -39,9 +39,10 @@ type config struct {
 	LogRetainBytes                               int64
 	LogLevel                                     slog.Level
 	SlowRequest                                  time.Duration
+	LegacyJSON                                   optionalBool
 
 	literals *literals
-	// ineffective has a warning for each security setting that does less than it seems to.
+	// ineffective has a warning for each setting that does less than it seems to.
 	ineffective []string
 }
 
@@ -77,6 +78,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.IntVar(&c.ScrubBytesPerSecond, "scrub-bytes-per-second", c.ScrubBytesPerSecond, "rate of the daily background check of all stored data; negative disables it (default 4194304)")
 	f.Int64Var(&c.MigrationBytesPerSecond, "migration-bytes-per-second", c.MigrationBytesPerSecond, "maximum rate at which this node receives partition copies, and the same for sending; 0: unlimited. kvctl migration throttle changes it for all nodes")
 	f.IntVar(&c.MigrationCopies, "migration-copies", c.MigrationCopies, "maximum number of partition copies this node receives at the same time, and the same for sending")
+	f.Float64("migration-p99-multiple", 0, "deprecated: it has no effect")
 	f.IntVar(&c.CleanupKeysPerSecond, "cleanup-keys-per-second", c.CleanupKeysPerSecond, "rate at which this node deletes partition copies that it no longer needs")
 	f.Int64Var(&c.LogRetainBytes, "log-retain-bytes", c.LogRetainBytes, "how much of the log to keep for replicas that return; a replica that needs older entries copies a snapshot instead")
 	f.StringVar(&c.AdvertiseAddr, "advertise-addr", c.AdvertiseAddr, "host that other nodes use to reach this node (default: the hosts of the listen addresses)")
@@ -86,6 +88,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.BoolVar(&c.Anonymous, "anonymous", c.Anonymous, "let clients in without TLS and credentials; the default on loopback. Only for ports that trusted machines alone can reach")
 	f.BoolVar(&c.Insecure, "insecure", c.Insecure, "experiments only: use neither TLS nor a token, so that every machine on the network can change the cluster")
 	f.BoolVar(&c.AllowFlush, "allow-flush", c.AllowFlush, "let Redis clients delete all keys with FLUSHALL and FLUSHDB")
+	f.VarPF(&c.LegacyJSON, "legacy-json", "", "keys and values in the JSON of clients that name no API version: true is base64 as in release d6d9e75, false is text. Unset is text, but a cluster converted from d6d9e75 refuses such requests").NoOptDefVal = "true"
 	f.BoolVar(&c.Companion, "companion", c.Companion, "run a small second process, which tells the other nodes at once when this one has crashed or was killed; without it, they wait for a second")
 	f.DurationVar(&c.SlowRequest, "slow-request", c.SlowRequest, "log requests that take this long, at most one per second; 0: never")
 	f.TextVar(&c.LogLevel, "log-level", &c.LogLevel, "lowest `level` to log: debug, info, warn or error")

@@ -15,7 +15,7 @@ import (
 
 // reloadable are the settings that can change while the node runs. The limits of copies are not
 // among them, because kvctl migration throttle changes these for all nodes at once.
-var reloadable = []string{"LOG_LEVEL", "SLOW_REQUEST", "CLEANUP_KEYS_PER_SECOND"}
+var reloadable = []string{"LOG_LEVEL", "SLOW_REQUEST", "LEGACY_JSON", "CLEANUP_KEYS_PER_SECOND"}
 
 // reloader applies changes of the file CONFIG_FILE to a running node.
 type reloader struct {
@@ -90,6 +90,7 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 	}
 	r.level.Set(r.cfg.LogLevel)
 	node.SetSlowRequest(r.cfg.SlowRequest)
+	node.SetLegacyJSON(r.cfg.LegacyJSON.value)
 	node.SetCleanupRate(r.cfg.CleanupKeysPerSecond)
 	return nil
 }

@@ -99,7 +99,7 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 	})
 	node, err := kvstore.OpenContext(ctx, ck, kvstore.Options{
 		DataDir: cfg.DataDir, ScrubBytesPerSecond: cfg.ScrubBytesPerSecond,
-		Anonymous: cfg.Anonymous, AllowFlush: cfg.AllowFlush,
+		Anonymous: cfg.Anonymous, AllowFlush: cfg.AllowFlush, LegacyJSON: cfg.LegacyJSON.value,
 		Migration: cfg.migration(), CleanupKeysPerSecond: cfg.CleanupKeysPerSecond, LogRetainBytes: cfg.LogRetainBytes,
 		SlowRequest: cfg.SlowRequest, Logger: log, Registerer: registry,
 	})

@@ -186,6 +186,8 @@ func notValid(f *pflag.Flag, value string, err error) error {
 		use = errors.New("use true or false")
 	case "int", "int64":
 		use = errors.New("use a whole number")
+	case "float64":
+		use = errors.New("use a number")
 	case "duration":
 		use = errors.New("use a duration, like 1s")
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// overridden returns warnings about settings that another one overrides. The caller has not
+// overridden returns warnings about settings that have no effect. The caller has not
 // yet derived Anonymous and the token.
 func (c *config) overridden(set func(flag string) bool) (warnings []string) {
 	if c.Insecure && set("anonymous") && !c.Anonymous {
@@ -15,6 +15,9 @@ func (c *config) overridden(set func(flag string) bool) (warnings []string) {
 	}
 	if c.JoinToken != "" && c.JoinTokenFile != "" {
 		warnings = append(warnings, "JOIN_TOKEN_FILE is ignored, because JOIN_TOKEN is set: remove one of them")
+	}
+	if set("migration-p99-multiple") {
+		warnings = append(warnings, "MIGRATION_P99_MULTIPLE has no effect: remove it, and limit copies with MIGRATION_BYTES_PER_SECOND")
 	}
 	return warnings
 }

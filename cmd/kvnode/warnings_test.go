@@ -18,10 +18,22 @@ func TestSettingsWithoutEffectAreNamed(t *testing.T) {
 		"ANONYMOUS=false is ignored":         {Insecure: true},
 		"JOIN_TOKEN_FILE is ignored":         {JoinToken: secret, JoinTokenFile: "a"},
 	} {
-		c.literals, c.ineffective = new(literals), c.overridden(func(string) bool { return true })
+		c.literals, c.ineffective = new(literals), c.overridden(func(flag string) bool { return flag == "anonymous" })
 		if got := strings.Join(c.warnings(false), "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
 			t.Errorf("warns %q, want %q", got, want)
 		}
+	}
+}
+
+func TestSettingsForOldClients(t *testing.T) {
+	t.Parallel()
+	env := valid(t).with("MIGRATION_P99_MULTIPLE", "2.5", "LEGACY_JSON", "true")
+	wantRefusal(t, env.with("LEGACY_JSON", "base64"), nil, exitUsage, "LEGACY_JSON", "use true or false")
+	log, stop := start(t, env)
+	defer stop()
+	awaitLog(t, log, "MIGRATION_P99_MULTIPLE has no effect", 1)
+	if got, err := ask(t, env, "", http.MethodPost, api.PathMGet, `{"keys":["a"]}`); err != nil || !strings.Contains(got, "not valid base64") {
+		t.Errorf("a key as text: %s, %v", got, err)
 	}
 }
 
