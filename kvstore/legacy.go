@@ -30,6 +30,8 @@ func (n *Node) assumeLegacy(r *http.Request) (bool, error) {
 	switch setting, m := n.legacyJSON.Load(), n.ck.Map(); {
 	case n.forwardedWithoutVersion(r):
 		return false, nil
+	case setting != nil && *setting && startsTextBackup(r):
+		return false, api.Errorf(api.CodeBadRequest, "this client of release 1001d72 expects text, but the node has LEGACY_JSON=true: upgrade the client, or send the header %s", api.HeaderAPIVersion)
 	case setting != nil:
 		return *setting, nil
 	case m == nil:
@@ -49,7 +51,19 @@ func (n *Node) forwardedWithoutVersion(r *http.Request) bool {
 	h := r.Header
 	return h.Get(api.HeaderNoForward) == "1" && n.ck.FromNode(r) &&
 		(r.URL.Path == api.PathBatch || r.URL.Path == api.PathScan) &&
-		h.Get(api.HeaderTimeout) != "" && h.Get("Content-Type") == "" && strings.HasPrefix(r.UserAgent(), "Go-http-client/")
+		h.Get("Content-Type") == "" && likeOurPrograms(r)
+}
+
+// startsTextBackup recognizes the Go client of release 1001d72 when it scans one partition,
+// which that of d6d9e75 cannot do. Its backup would store base64 as the data, without an error.
+func startsTextBackup(r *http.Request) bool {
+	return r.URL.Path == api.PathScan && r.URL.Query().Has(api.QueryPartition) &&
+		r.Header.Get("Accept-Encoding") == "" && likeOurPrograms(r)
+}
+
+// likeOurPrograms reports whether a request has the headers of all released clients and nodes.
+func likeOurPrograms(r *http.Request) bool {
+	return r.Header.Get(api.HeaderTimeout) != "" && strings.HasPrefix(r.UserAgent(), "Go-http-client/")
 }
 
 func converted(m *clusterkit.Map) bool {
