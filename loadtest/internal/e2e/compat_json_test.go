@@ -1,0 +1,94 @@
+//go:build compat
+
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/release"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+)
+
+// TestCompatLegacyJSON runs each kvctl with each value of LEGACY_JSON. The cluster counts as
+// converted, and one of its two nodes runs release 1001d72.
+func TestCompatLegacyJSON(t *testing.T) {
+	t.Parallel()
+	base64Ctl, textCtl := release.Build(t, release.Protocol0, "cmd/kvctl"), release.Build(t, release.Protocol1, "cmd/kvctl")
+	file := filepath.Join(t.TempDir(), "kvnode.conf")
+	must(t, "write", os.WriteFile(file, nil, 0o600))
+	c := newCluster(t, 2, "CONFIG_FILE="+file, "REPLICATION_FACTOR=2", "PARTITION_COUNT=4")
+	c.Install(1, release.Build(t, release.Protocol1, "cmd/kvnode"))
+	ctx := within(t, 2*time.Minute)
+	current, old := c.Nodes()[0], c.Nodes()[1]
+	must(t, "start", current.Start(ctx))
+	must(t, "start", old.Start(ctx))
+	must(t, "wait", c.WaitInSync(ctx))
+
+	run := func(ctl string, n *localcluster.Node, args string, code int, want string) string {
+		t.Helper()
+		cmd := exec.CommandContext(ctx, ctl, strings.Fields("--endpoints "+n.HTTPAddr+" "+args)...)
+		out, err := cmd.CombinedOutput()
+		if cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), want) {
+			t.Fatalf("%s %s on %s: %v: %s\nwant exit code %d and %q", ctl, args, n.ID, err, out, code, want)
+		}
+		return string(out)
+	}
+	written := 0
+	works := func(ctl string, n *localcluster.Node) {
+		t.Helper()
+		printed := "1001"
+		if ctl == base64Ctl {
+			printed = "MTAwMQ=="
+		}
+		for _, tag := range "abcd" { // keys of several partitions, so that the node forwards some
+			written++
+			key := fmt.Sprintf("{%c}%d", tag, written)
+			run(ctl, n, "set --ttl 1h "+key+" 1000", 0, "")
+			run(ctl, n, "incr "+key, 0, "1001")
+			run(ctl, n, "mget "+key, 0, printed)
+			run(ctl, n, "scan", 0, key)
+			run(kvctl, n, "get "+key, 0, "1001")
+		}
+	}
+	run(kvctl, current, "cluster wait --for balanced --timeout 1m", 0, "")
+	works(textCtl, current)
+	if a := request(t, ctx, "PUT", "http://"+current.HTTPAddr+"/metadata/"+protocol.ConvertedKey, strings.NewReader(`{"value":"d6d9e75"}`)); a.status >= 300 {
+		t.Fatalf("mark the cluster as converted: %+v", a)
+	}
+
+	for _, step := range []struct{ setting, ctl string }{{"true", base64Ctl}, {"", ""}, {"false", textCtl}} {
+		must(t, "write", os.WriteFile(file, []byte("LEGACY_JSON="+step.setting), 0o600))
+		must(t, "send SIGHUP", syscall.Kill(current.PID(), syscall.SIGHUP))
+		until(t, ctx, "the status warns only without the setting", func() bool {
+			return strings.Contains(run(kvctl, current, "cluster status", 0, ""), "LEGACY_JSON") == (step.setting == "")
+		})
+		works(kvctl, current)
+		works(kvctl, old)
+		if step.ctl == base64Ctl {
+			run(textCtl, current, "backup "+t.TempDir(), 2, "upgrade the client")
+		}
+		if step.ctl != "" {
+			works(step.ctl, current)
+			continue
+		}
+		for ctl, refused := range map[string]int{base64Ctl: 1, textCtl: 2} {
+			for _, args := range []string{"set --ttl 1h sess abcd", "incr sess", "mget sess", "scan -o json"} {
+				run(ctl, current, args, refused, "LEGACY_JSON=true")
+			}
+			run(ctl, current, "get {a}1", 0, "1001")
+		}
+	}
+	if keys := strings.Fields(run(kvctl, current, "scan", 0, "")); len(keys) != written {
+		t.Errorf("the store has the keys %q, want %d", keys, written)
+	}
+	run(kvctl, old, "migration throttle --p99-multiple 3 --copies 3", 0, "has no effect")
+	run(base64Ctl, current, "migration throttle --p99-multiple 3", 0, "")
+}
