@@ -41,10 +41,10 @@ func isLegacy(r *http.Request) bool { return r.Header.Get(api.HeaderAPIVersion) 
 // existedInLegacy reports whether the request is one for keys that version 0 had. It looks at
 // no body, so that the version of a client does not change with its data.
 func existedInLegacy(r *http.Request) bool {
-	switch path, query := r.URL.Path, r.URL.Query(); {
-	case path == api.PathBatch, path == api.PathMGet:
+	switch path, query := r.URL.Path, r.URL.Query(); path {
+	case api.PathBatch, api.PathMGet:
 		return r.Method == http.MethodPost
-	case path == api.PathScan:
+	case api.PathScan:
 		return r.Method == http.MethodGet && !query.Has(api.QueryStream) && !query.Has(api.QueryValues)
 	default:
 		return strings.HasPrefix(path, api.PathKV) && !query.Has(api.QueryTTL) && api.Op(query.Get(api.QueryOp)) != api.OpCheck
