@@ -30,6 +30,15 @@ func NewClusterKit(o Options) (*ClusterKit, error) {
 	return &ClusterKit{ck}, nil
 }
 
+// Wrap returns the same node as a ClusterKit of this package, or nil if ck is nil. Use it
+// for the nodes that package clustertest returns. The field ClusterKit converts back.
+func Wrap(ck *clusterkit.ClusterKit) *ClusterKit {
+	if ck == nil {
+		return nil
+	}
+	return &ClusterKit{ck}
+}
+
 // RunCompanion makes [Options.Companion] possible. Call it in the first line of main.
 func RunCompanion() { clusterkit.RunCompanion() }
 
@@ -196,6 +205,8 @@ type (
 	InSyncChange = clusterkit.InSyncChange
 	// TransferRequest requests that the primary role moves to another node.
 	TransferRequest = clusterkit.TransferRequest
+	// RebuildReplicaRequest requests that a damaged copy is replaced.
+	RebuildReplicaRequest = clusterkit.RebuildReplicaRequest
 )
 
 // The hash functions that map keys to partitions.

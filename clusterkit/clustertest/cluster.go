@@ -29,7 +29,7 @@ type Config struct {
 	// node, when all required fields are set.
 	Options func(o *clusterkit.Options)
 	// Prepare is called with each new node before it starts. Use it for
-	// [clusterkit.ClusterKit.OnPartitionChange].
+	// [clusterkit.ClusterKit.OnPartitionChange]. With the root package, see [Root].
 	Prepare func(ck *clusterkit.ClusterKit)
 	// Timeout limits each wait, and the time that a node has to stop. Default 30 s.
 	Timeout time.Duration

@@ -13,6 +13,16 @@
 //		})
 //	}
 //
+// # The root package
+//
+// The package github.com/skshohagmiah/clusterkit has its own ClusterKit type. If the
+// application imports it, convert with [Root] and its function Wrap:
+//
+//	c := clustertest.New(t, clustertest.Config{
+//		Prepare: clustertest.Root(func(ck *clusterkit.ClusterKit) { ... }),
+//	})
+//	ck := clusterkit.Wrap(c.Node("node-1"))
+//
 // # Time
 //
 // Inside a bubble of [testing/synctest], as above, time is fake: it jumps forward
