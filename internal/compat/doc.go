@@ -1,0 +1,4 @@
+// Package compat tests that everything a program could use in a release still exists: Go
+// names, flags, settings, routes, Redis commands and metrics. The tests take their lists
+// from the programs and the source of each release. "make compat" runs them.
+package compat
