@@ -35,6 +35,7 @@ var validName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 // Cluster is the part of [clusterkit.ClusterKit] that stores the users.
 type Cluster interface {
 	Map() *clusterkit.Map
+	HoldsLease() bool
 	SwapMetadata(ctx context.Context, key, before, value string) error
 	DeleteMetadata(ctx context.Context, key string) error
 }
@@ -109,10 +110,32 @@ var ErrToken = api.Errorf(api.CodeUnauthenticated, "no user has this token: ask 
 // Authenticate returns the session for a token. name is the expected user, or "".
 func (u *Users) Authenticate(name, token string) (*Session, error) {
 	s := &Session{users: u, digest: digest(token)}
-	if a := s.account(); a == nil || name != "" && name != a.Name {
-		return nil, ErrToken
+	err := s.decide(func(a *account) error {
+		if a == nil || name != "" && name != a.Name {
+			return ErrToken
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	return s, nil
+}
+
+var errOutdated = api.Errorf(api.CodeUnavailable, "this node cannot confirm the token or its rights, because it is not in contact with the cluster's leader: retry, or use another node")
+
+// decide applies a rule to the account, which is nil for an unknown token. Clients do not
+// retry a refusal, so only a node with a lease refuses. Other nodes may have outdated users,
+// or none at all after a restart.
+func (s *Session) decide(rule func(*account) error) error {
+	switch {
+	case rule(s.account()) == nil:
+		return nil
+	case !s.users.cluster.HoldsLease():
+		return errOutdated
+	default:
+		return rule(s.account()) // the lease may have just arrived, with a newer map
+	}
 }
 
 // FromRequest returns the session for the Authorization header of a request, with the
@@ -151,7 +174,7 @@ func (s *Session) Check(role api.Role) error {
 	if s == nil {
 		return nil
 	}
-	return s.account().allows(role)
+	return s.decide(func(a *account) error { return a.allows(role) })
 }
 
 // allows returns an error if the account is nil or lacks the role.
@@ -172,7 +195,10 @@ func (s *Session) CheckKey(role api.Role, key []byte) error {
 	if s == nil {
 		return nil
 	}
-	a := s.account() // once, because the user may be deleted at any time
+	return s.decide(func(a *account) error { return a.allowsKey(role, key) })
+}
+
+func (a *account) allowsKey(role api.Role, key []byte) error {
 	if err := a.allows(role); err != nil {
 		return err
 	}

@@ -16,7 +16,11 @@ import (
 type cluster struct {
 	mu sync.Mutex
 	m  clusterkit.Map
+
+	noLease bool
 }
+
+func (c *cluster) HoldsLease() bool { return !c.noLease }
 
 func (c *cluster) Map() *clusterkit.Map {
 	c.mu.Lock()
@@ -57,6 +61,20 @@ func put(t *testing.T, u *Users, user api.User) string {
 		t.Fatal(err)
 	}
 	return token
+}
+
+func TestNodeWithOutdatedUsersAsksForARetry(t *testing.T) {
+	u := New(&cluster{noLease: true}, func() string { return "authority" })
+	s, err := u.Authenticate("", put(t, u, api.User{Name: "ann", Role: api.RoleReadOnly, Prefixes: []string{"a/"}}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, unknown := u.Authenticate("", "authority.newer")
+	for what, err := range map[string]error{"token": unknown, "role": s.Check(api.RoleAdmin), "prefix": s.CheckKey(api.RoleReadOnly, []byte("b/"))} {
+		if !errors.Is(err, api.ErrUnavailable) {
+			t.Errorf("another %s: %v, want unavailable", what, err)
+		}
+	}
 }
 
 func TestRights(t *testing.T) {

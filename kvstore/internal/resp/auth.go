@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -69,6 +70,9 @@ func (c *client) logIn(name, token string) error {
 		name = ""
 	}
 	session, err := authenticate(name, token)
+	if errors.Is(err, api.ErrUnavailable) {
+		return err
+	}
 	if err != nil {
 		return refusal("WRONGPASS " + err.Error())
 	}

@@ -40,3 +40,18 @@ func TestLoginTimeout(t *testing.T) {
 		server.wg.Wait()
 	})
 }
+
+func TestLoginThatCannotBeCheckedIsNoWrongPassword(t *testing.T) {
+	server := New(Options{
+		NewPipelineGroup: newStore().newPipelineGroup,
+		Authenticate:     func(string, string) (Session, error) { return nil, api.Errorf(api.CodeUnavailable, "later") },
+	})
+	server.loops = []*loop{{}}
+	here, there := net.Pipe()
+	server.admit(there)
+	defer server.wg.Wait()
+	defer here.Close()
+	c := &talker{t, here, bufio.NewReader(here)}
+	c.want("AUTH token", "-CLUSTERDOWN later")
+	c.want("GET key", "-"+string(errNoAuth))
+}
