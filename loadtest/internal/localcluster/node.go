@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -40,6 +42,8 @@ type Node struct {
 	log    *slog.Logger
 	// client sends requests to this node only.
 	client *client.Client
+	// operator sends requests with the join token, if the cluster has one.
+	operator *http.Client
 	// lastIncarnation is the highest session that is known to have ended.
 	lastIncarnation atomic.Uint64
 	// left is true if the node has left the cluster.
@@ -78,6 +82,11 @@ func newNode(i int, o Options) (*Node, error) {
 	if o.JoinToken != "" {
 		n.env = append(slices.Clone(n.env), "JOIN_TOKEN="+o.JoinToken)
 	}
+	transport := &http.Transport{DisableKeepAlives: true}
+	if _, err := (identity.Login{JoinToken: o.JoinToken}).Prepare(transport); err != nil {
+		return nil, err
+	}
+	n.operator = &http.Client{Timeout: probeTimeout, Transport: transport}
 	if err := n.settle(place.Host, i, o); err != nil {
 		n.releasePorts()
 		return nil, err

@@ -100,16 +100,16 @@ var prober = &http.Client{
 }
 
 // probe returns nil if GET path answers 200.
-func probe(ctx context.Context, addr, path string) error { return get(ctx, addr, path, nil) }
+func probe(ctx context.Context, addr, path string) error { return get(ctx, prober, addr, path, nil) }
 
 // get sends a GET request to a node. It decodes the answer into the value that
 // to points to, unless to is nil.
-func get(ctx context.Context, addr, path string, to any) error {
+func get(ctx context.Context, via *http.Client, addr, path string, to any) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
 	if err != nil {
 		return err
 	}
-	resp, err := prober.Do(req)
+	resp, err := via.Do(req)
 	if e, ok := errors.AsType[*url.Error](err); ok && e.Timeout() {
 		return fmt.Errorf("GET %s: no answer in time", req.URL)
 	} else if err != nil {

@@ -109,7 +109,7 @@ func missingVoters(ctx context.Context, n *Node, status *client.Status) error {
 			Voter bool   `json:"voter"`
 		} `json:"servers"`
 	}
-	if err := get(ctx, n.HTTPAddr, "/consensus/stats", &consensus); err != nil {
+	if err := get(ctx, n.operator, n.HTTPAddr, "/consensus/stats", &consensus); err != nil {
 		return err
 	}
 	voters := 0
