@@ -51,7 +51,12 @@ func OverlayOf(dir string, edits []Edit) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("go env GOMOD: %w", err)
 	}
-	files, err := apply(filepath.Dir(strings.TrimSpace(string(mod))), edits)
+	return OverlayFor(filepath.Dir(strings.TrimSpace(string(mod))), dir, edits)
+}
+
+// OverlayFor is like [OverlayOf], for the copy of this module in root.
+func OverlayFor(root, dir string, edits []Edit) (string, error) {
+	files, err := apply(root, edits)
 	if err != nil {
 		return "", err
 	}

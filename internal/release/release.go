@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/mutation"
 )
 
 // The commits of the releases, named after their protocol versions.
@@ -65,6 +67,18 @@ func Build(t *testing.T, commit, program string) string {
 	})
 }
 
+// BuildEdited is like [Build], with edits of the source. It is for data that the released
+// program writes only after a long time.
+func BuildEdited(t *testing.T, commit, program string, edits ...mutation.Edit) string {
+	t.Helper()
+	source, dir := Source(t, commit), t.TempDir()
+	overlay, err := mutation.OverlayFor(source, dir, edits)
+	must(t, err)
+	binary := filepath.Join(dir, filepath.Base(program))
+	build(t, source, binary, "-overlay", overlay, "./"+program)
+	return binary
+}
+
 // BuildAgainst builds the program in one Go file with the packages of a release, and
 // returns its path.
 func BuildAgainst(t *testing.T, commit, file string) string {
@@ -77,9 +91,9 @@ func BuildAgainst(t *testing.T, commit, file string) string {
 }
 
 // build compiles like a plain "go build", so both share the dependencies in Go's build cache.
-func build(t *testing.T, source, binary, target string) {
+func build(t *testing.T, source, binary string, args ...string) {
 	t.Helper()
-	run(t, source, "go", "build", "-race=false", "-buildvcs=false", "-ldflags=-w", "-o", binary, target)
+	run(t, source, append([]string{"go", "build", "-race=false", "-buildvcs=false", "-ldflags=-w", "-o", binary}, args...)...)
 }
 
 // cached returns the path of a file or directory in the cache, and calls create if it is
