@@ -2,7 +2,7 @@ GO ?= go
 GOLANGCI_LINT = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 TESTFLAGS ?= -race -shuffle=on -timeout 15m
 
-.PHONY: help build demo cluster test test-long schedules documented planted convict faults faults-long faults-smoke compose-test redis-suites dist dist-test lint check bench sim soak failover-bench migration-bench fuzz clean
+.PHONY: help build demo cluster test test-long compat schedules documented planted convict faults faults-long faults-smoke compose-test redis-suites dist dist-test lint check bench sim soak failover-bench migration-bench fuzz clean
 
 help: ## list all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -27,8 +27,8 @@ SLOW_TESTS = $(shell awk '/^func / { split($$2, name, /[^A-Za-z0-9]/) } /$(SLOW)
 SLOW_PACKAGES = $(shell grep -rlE '$(SLOW)' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
 # The race detector makes these ten times as slow, and crashed once while they ran.
 WITHOUT_RACE := TestMovesSurviveKillsAtEveryStep|TestAddressesChangeInAnyOrder
-# These move hundreds of megabytes, build a release, or repeat what make test runs with it.
-WITHOUT_RACE := $(WITHOUT_RACE)|TestDeletionsFreeAFullDisk|TestNothingIsReclaimedWithoutSpace|TestStoreAgainstModel|TestUpgradedNodeKeepsItsValues
+# These move hundreds of megabytes, or repeat what make test runs with it.
+WITHOUT_RACE := $(WITHOUT_RACE)|TestDeletionsFreeAFullDisk|TestNothingIsReclaimedWithoutSpace|TestStoreAgainstModel
 # In these it would only slow down the client that fills the nodes, which are other processes.
 E2E_WITHOUT_RACE = TestFullNodeIsDrained|TestFailedTable|TestFileFaults|InTheMiddleOfACopy|TestOldDataLeaveTheDisk|TestTargetDiskFull
 test-long: ## run the tests that make test skips or shortens; CI runs both (twenty minutes)
@@ -37,6 +37,10 @@ test-long: ## run the tests that make test skips or shortens; CI runs both (twen
 	@$(GO) test $(TESTFLAGS) -json -parallel 2 -run '^($(SLOW_TESTS))$$' -skip '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
 	@$(GO) test -shuffle=on -json -parallel 2 -run '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
 	$(MAKE) schedules compose-test faults-smoke
+
+COMPAT_PACKAGES = $(shell grep -rl '^func TestCompat' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
+compat: ## check that the data and programs of every release work with this tree (two minutes; needs the git history)
+	$(GO) test -tags compat -count=1 -shuffle=on -p 4 -parallel 4 -run '^TestCompat' $(COMPAT_PACKAGES)
 
 schedules: ## simulate a thousand random schedules of the replication protocol
 	$(GO) test ./kvstore/internal/sim
@@ -83,7 +87,7 @@ lint: ## run the linters on the code that is new since release 1001d72, tests in
 check: ## run everything that must pass before a commit: format, tidy, vet, lint and test
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt on these files"; exit 1; }
 	$(GO) mod tidy -diff
-	$(GO) vet ./... && $(GO) vet -tags convict ./loadtest/internal/convict
+	$(GO) vet -tags compat ./... && $(GO) vet -tags convict ./loadtest/internal/convict
 	$(MAKE) lint test
 
 bench: ## run the benchmarks

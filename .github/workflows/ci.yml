@@ -11,7 +11,7 @@ jobs:
     timeout-minutes: 45
     steps:
       - uses: actions/checkout@v4
-        with: {fetch-depth: 0} # the linters and the upgrade tests need the last release
+        with: {fetch-depth: 0} # the linters and make compat need the released commits
       - uses: actions/setup-go@v5
         with: {go-version-file: go.mod}
       - run: .ci/run

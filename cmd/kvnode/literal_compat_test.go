@@ -1,0 +1,69 @@
+//go:build compat
+
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/release"
+)
+
+func TestCompatUpgradedNodeKeepsItsValues(t *testing.T) {
+	t.Parallel()
+	old := release.Build(t, release.Protocol1, "cmd/kvnode")
+	create := func(t *testing.T, env environment, token string) {
+		cmd, log := process(t, old, env)
+		must(t, cmd.Start())
+		awaitLog(t, log, "node is listening", 1)
+		status(t, env, token)
+		must(t, cmd.Process.Signal(syscall.SIGTERM))
+		must(t, cmd.Wait())
+	}
+	t.Run("settings", func(t *testing.T) {
+		t.Parallel()
+		dir := filepath.Join(t.TempDir(), "data")
+		env := valid(t).with("DATA_DIR", "", "ZONE", "a # left",
+			"CONFIG_FILE", settingsFile(t, "JOIN_TOKEN= "+placeholder, `DATA_DIR="`+dir+`" # fast`, "CLUSTER_NAME='prod'", `NODE_NAME="one`))
+		create(t, env, placeholder)
+		for _, renamed := range []bool{false, false, true} {
+			if renamed {
+				must(t, os.Rename(dir+`" # fast`, dir))
+			}
+			log, stop := start(t, env.with("BOOTSTRAP", ""))
+			for _, said := range []string{status(t, env, placeholder), log.String()} {
+				for word, want := range map[string]bool{"JOIN_TOKEN or": true, "ZONE:": true, "CLUSTER_NAME:": true, "DATA_DIR:": !renamed, "paste": false} {
+					if strings.Contains(said, word) != want {
+						t.Errorf("mentions %q: %v, want %v: %s", word, !want, want, said)
+					}
+				}
+			}
+			stop()
+		}
+	})
+	t.Run("token file that is then replaced", func(t *testing.T) {
+		t.Parallel()
+		const literal, next = placeholder + "\n" + secret, "the-next-token-of-the-cluster"
+		env := valid(t).with("JOIN_TOKEN_FILE", settingsFile(t, literal))
+		create(t, env, literal)
+		log, stop := start(t, env)
+		defer stop()
+		for i, step := range []struct {
+			file, token string
+			warns       bool
+		}{
+			{literal + "," + next, literal, true},
+			{next + "," + literal, literal + "," + next, true},
+			{placeholder + "\n" + next, next, false},
+		} {
+			must(t, os.Rename(settingsFile(t, step.file), env["JOIN_TOKEN_FILE"]))
+			awaitLog(t, log, "token replaced", i+1)
+			if got := status(t, env, step.token); strings.Contains(got, "JOIN_TOKEN") != step.warns {
+				t.Errorf("step %d: %s", i, got)
+			}
+		}
+	})
+}
