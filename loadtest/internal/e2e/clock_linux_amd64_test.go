@@ -15,7 +15,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/release"
 	"github.com/skshohagmiah/clusterkit/internal/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -140,23 +139,6 @@ func TestWrongClockOfTheOnlyNode(t *testing.T) {
 	s.survives(ahead{0: 0})
 }
 
-func TestWrongClockDuringAnUpgrade(t *testing.T) {
-	t.Parallel()
-	s := newClockStory(t, 3)
-	old := release.Build(t, release.Protocol1, "cmd/kvnode")
-	for i := range 3 {
-		s.Install(i, old)
-	}
-	s.restart(ahead{0: 2 * time.Hour, 1: 0, 2: 0})
-	_, err := check.WriteExpiring(s.ctx, clientOf(t, s.Cluster, 0), "these move all old nodes ahead-")
-	must(t, "write", err)
-	s.survives(nil)
-	for i, by := range []time.Duration{5 * time.Hour, 0, 0} {
-		s.Install(i, kvnode)
-		s.survives(ahead{i: by})
-	}
-}
-
 func TestWrongClockOfKvctlLosesNothingInABackup(t *testing.T) {
 	t.Parallel()
 	s, dir := newClockStory(t, 1), t.TempDir()
@@ -187,7 +169,8 @@ func TestWrongClockDoesNotMoveReplicatedCommands(t *testing.T) {
 	must(t, string(out), err)
 	start := func(id, join string, by time.Duration) string {
 		addr := freeport.Addr(t)
-		cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "dated"), id, addr, freeport.Addr(t), join)
+		cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "dated"))
+		cmd.Env = []string{"NODE_ID=" + id, "HTTP_ADDR=" + addr, "RAFT_ADDR=" + freeport.Addr(t), "JOIN_ADDR=" + join}
 		cmd.Dir = dir
 		_, err := wallclock.Start(cmd, 0, by)
 		must(t, "start", err)

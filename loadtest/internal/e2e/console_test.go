@@ -130,7 +130,7 @@ func count(t *testing.T, page context.Context, selector string) int {
 func TestConsoleNeedsAUser(t *testing.T) {
 	t.Parallel()
 	ctx := within(t, 2*time.Minute)
-	c, token := startSecure(t, ctx)
+	c, token := startSecure(t, ctx, kvnode)
 	user := exec.CommandContext(ctx, kvctl, "user", "create", "ann", "--role", "read-only", "--endpoints", c.Nodes()[0].HTTPAddr)
 	user.Env = []string{"JOIN_TOKEN=" + token}
 	created, err := user.Output()

@@ -24,18 +24,19 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
 )
 
-// cacheNode is a process of examples/cache.
+// cacheNode is a process of examples/cache, or of a program with the same settings.
 type cacheNode struct {
-	t    *testing.T
-	dir  string
-	addr string
-	env  []string
-	cmd  *exec.Cmd
+	t      *testing.T
+	binary string
+	dir    string
+	addr   string
+	env    []string
+	cmd    *exec.Cmd
 }
 
 func (n *cacheNode) start() {
 	n.t.Helper()
-	n.cmd = exec.Command(filepath.Join(filepath.Dir(kvnode), "cache"))
+	n.cmd = exec.Command(n.binary)
 	n.cmd.Dir, n.cmd.Env, n.cmd.Stderr = n.dir, append(os.Environ(), n.env...), n.t.Output()
 	if err := n.cmd.Start(); err != nil {
 		n.t.Fatal(err)
@@ -99,41 +100,66 @@ func (c cacheTarget) Do(ctx context.Context, op target.Op) (target.Result, error
 	}
 }
 
+// addCache starts one more node, which joins the given ones.
+func addCache(t *testing.T, nodes []*cacheNode, binary string) []*cacheNode {
+	t.Helper()
+	n := &cacheNode{t: t, binary: binary, dir: t.TempDir(), addr: freeport.Addr(t)}
+	n.env = []string{fmt.Sprintf("NODE_ID=node-%d", len(nodes)+1), "HTTP_ADDR=" + n.addr, "RAFT_ADDR=" + freeport.Addr(t)}
+	if len(nodes) > 0 {
+		n.env = append(n.env, "JOIN_ADDR="+nodes[0].addr)
+	}
+	n.start()
+	t.Cleanup(func() { n.end(syscall.SIGKILL) })
+	return append(nodes, n)
+}
+
+// startCaches starts three nodes and waits until they have settled.
+func startCaches(t *testing.T, binary string) (nodes []*cacheNode, store cacheTarget) {
+	t.Helper()
+	store.http = &http.Client{Timeout: 20 * time.Second}
+	for i := range 3 {
+		nodes = addCache(t, nodes, binary)
+		store.addrs = append(store.addrs, nodes[i].addr)
+	}
+	nodehttp.AwaitSettled(t, nodes[0].addr, 3)
+	return nodes, store
+}
+
 // TestReplicatedStateMachine runs a program on package replicated as three processes.
 // Clients read and write the same few keys while nodes are killed and restarted, and a
 // fourth node joins. Their history must be linearizable.
 func TestReplicatedStateMachine(t *testing.T) {
 	t.Parallel()
-	build := exec.Command("go", "build", "-o", filepath.Dir(kvnode)+"/", "github.com/skshohagmiah/clusterkit/examples/cache")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	dir, store := t.TempDir(), cacheTarget{http: &http.Client{Timeout: 20 * time.Second}}
-	var nodes []*cacheNode
-	add := func() {
-		n := &cacheNode{t: t, dir: dir, addr: freeport.Addr(t)}
-		n.env = []string{fmt.Sprintf("NODE_ID=node-%d", len(nodes)+1), "HTTP_ADDR=" + n.addr, "RAFT_ADDR=" + freeport.Addr(t)}
-		if len(nodes) > 0 {
-			n.env = append(n.env, "JOIN_ADDR="+nodes[0].addr)
+	cache := goBuild(t, "../../../examples/cache")
+	nodes, store := startCaches(t, cache)
+	staysLinearizable(t, store, 2*time.Millisecond, func(answered func(int)) {
+		answered(500)
+		nodes[0].end(syscall.SIGKILL) // it has created the cluster, and leads it
+		answered(500)
+		nodes[0].start()
+		nodehttp.AwaitSettled(t, nodes[1].addr, 3)
+		nodes = addCache(t, nodes, cache)
+		nodehttp.AwaitSettled(t, nodes[1].addr, 4)
+		for _, n := range nodes {
+			n.end(syscall.SIGTERM)
+			answered(100)
+			n.start()
+			nodehttp.AwaitSettled(t, n.addr, 4)
 		}
-		n.start()
-		t.Cleanup(func() { n.end(syscall.SIGKILL) })
-		nodes = append(nodes, n)
-	}
-	for range 3 {
-		add()
-		store.addrs = append(store.addrs, nodes[len(nodes)-1].addr)
-	}
-	nodehttp.AwaitSettled(t, nodes[0].addr, 3)
+	})
+}
 
-	file, err := os.Create(filepath.Join(dir, "history"))
+// staysLinearizable runs do while clients use the cache, and then checks their history.
+// think is their pause between requests. answered waits for more successful requests.
+func staysLinearizable(t *testing.T, store cacheTarget, think time.Duration, do func(answered func(more int))) {
+	file, err := os.Create(filepath.Join(t.TempDir(), "history"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer file.Close()
 	recorder := history.NewRecorder(file)
 	config := history.Defaults(store, "cache")
-	config.Clients, config.Keys, config.Think = 8, 4, 2*time.Millisecond
+	config.Clients, config.Keys, config.Think = 8, 4, think
 	load, err := history.New(config, store, recorder)
 	if err != nil {
 		t.Fatal(err)
@@ -148,19 +174,7 @@ func TestReplicatedStateMachine(t *testing.T) {
 		before := recorder.Count(target.OK)
 		nodehttp.Await(t, "answers", func() bool { return recorder.Count(target.OK) >= before+more })
 	}
-	answered(500)
-	nodes[0].end(syscall.SIGKILL) // it has created the cluster, and leads it
-	answered(500)
-	nodes[0].start()
-	nodehttp.AwaitSettled(t, nodes[1].addr, 3)
-	add()
-	nodehttp.AwaitSettled(t, nodes[1].addr, 4)
-	for _, n := range nodes {
-		n.end(syscall.SIGTERM)
-		answered(100)
-		n.start()
-		nodehttp.AwaitSettled(t, n.addr, 4)
-	}
+	do(answered)
 	stop()
 	loading.Wait()
 	reading, cancel := context.WithTimeout(t.Context(), time.Minute)

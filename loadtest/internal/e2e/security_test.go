@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -58,10 +57,10 @@ func (c *caller) do(method, path, body string) (status int, answer string) {
 }
 
 // startSecure starts three nodes that let only users in, and returns their token.
-func startSecure(t *testing.T, ctx context.Context) (c *localcluster.Cluster, token string) {
+func startSecure(t *testing.T, ctx context.Context, binary string) (c *localcluster.Cluster, token string) {
 	t.Helper()
 	token = identity.NewToken()
-	c, err := localcluster.New(localcluster.Options{Binary: kvnode, Dir: t.TempDir(), JoinToken: token, Env: []string{"ANONYMOUS=false", "PARTITION_COUNT=4"}})
+	c, err := localcluster.New(localcluster.Options{Binary: binary, Dir: t.TempDir(), JoinToken: token, Env: []string{"ANONYMOUS=false", "PARTITION_COUNT=4"}})
 	must(t, "cluster", err)
 	t.Cleanup(func() {
 		c.Close()
@@ -70,10 +69,7 @@ func startSecure(t *testing.T, ctx context.Context) (c *localcluster.Cluster, to
 	for _, n := range c.Nodes() {
 		must(t, "start", n.Start(ctx))
 	}
-	wait := exec.CommandContext(ctx, kvctl, "cluster", "wait", "--timeout", "1m", "--endpoints", c.Nodes()[0].HTTPAddr)
-	wait.Env = []string{"JOIN_TOKEN=" + token}
-	out, err := wait.CombinedOutput()
-	must(t, "wait: "+string(out), err)
+	must(t, "wait", c.WaitInSync(ctx))
 	return c, token
 }
 
@@ -83,7 +79,7 @@ func TestAttacks(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
 	ctx := within(t, 2*time.Minute)
-	c, token := startSecure(t, ctx)
+	c, token := startSecure(t, ctx, kvnode)
 	target := c.Nodes()[0]
 
 	owner, err := client.New(client.Config{Endpoints: c.Endpoints(), JoinToken: token})

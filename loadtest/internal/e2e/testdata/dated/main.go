@@ -1,6 +1,5 @@
 // Command dated is a node of package replicated. GET /once/ID answers with the time at which the
-// request with this ID was executed. The arguments are its ID, its HTTP and Raft addresses, and
-// the address to join.
+// request with this ID was executed. It has the settings of examples/cache.
 package main
 
 import (
@@ -22,8 +21,8 @@ func (dated) Snapshot(io.Writer) error                   { return nil }
 func (dated) Restore(io.Reader) error                    { return nil }
 
 func main() {
-	id, join := os.Args[1], os.Args[4]
-	control := clusterkit.Options{NodeID: id, DataDir: id, HTTPAddr: os.Args[2], RaftAddr: os.Args[3], JoinAddr: join, Bootstrap: join == ""}
+	id, join := os.Getenv("NODE_ID"), os.Getenv("JOIN_ADDR")
+	control := clusterkit.Options{NodeID: id, DataDir: id, HTTPAddr: os.Getenv("HTTP_ADDR"), RaftAddr: os.Getenv("RAFT_ADDR"), JoinAddr: join, Bootstrap: join == ""}
 	store, err := replicated.Open(control, func() dated { return dated{} }, replicated.Options{})
 	if err != nil {
 		log.Fatal(err)
@@ -32,6 +31,9 @@ func main() {
 		at, err := store.UpdateOnce(r.Context(), r.PathValue("id"), nil, r.PathValue("id"))
 		replicated.WriteHTTP(w, at, err)
 	})
-	store.HandleFunc("GET /warnings", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, store.Warnings()) })
+	// Tests also build this file against release 1001d72, which has no Warnings.
+	if s, ok := any(store).(interface{ Warnings() []string }); ok {
+		store.HandleFunc("GET /warnings", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, s.Warnings()) })
+	}
 	log.Fatal(store.Run(context.Background()))
 }

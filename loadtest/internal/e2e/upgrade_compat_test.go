@@ -1,0 +1,156 @@
+//go:build compat
+
+package e2e
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/mutation"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/release"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+)
+
+// eachRelease runs a parallel subtest for each release since a protocol version.
+func eachRelease(t *testing.T, since int, test func(*testing.T, release.Release)) {
+	t.Parallel()
+	releases := release.Since(since)
+	if len(releases) == 0 {
+		t.Fatalf("no release knows protocol version %d: add the last release to release.All", since)
+	}
+	for _, r := range releases {
+		t.Run(r.Commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
+
+func programsOf(t *testing.T, r release.Release) programs {
+	t.Helper()
+	return programs{release.Build(t, r.Commit, "cmd/kvnode"), release.Build(t, r.Commit, "cmd/kvctl"), r.Protocol}
+}
+
+const countersSource = "testdata/counters/main.go"
+
+func TestCompatRollingUpgrade(t *testing.T) {
+	eachRelease(t, protocol.Oldest, func(t *testing.T, r release.Release) {
+		rollingUpgrade(t, programsOf(t, r), todaysPrograms(), release.BuildAgainst(t, r.Commit, countersSource))
+	})
+}
+
+// eagerRaftSnapshots lets Raft take a snapshot after every change, not after thousands.
+var eagerRaftSnapshots = mutation.Edit{
+	File: "clusterkit/internal/raftnode/store.go",
+	Old:  "c.SnapshotThreshold = snapshotThreshold",
+	New:  "c.SnapshotThreshold, c.SnapshotInterval = 1, 200*time.Millisecond",
+}
+
+// awaitRaftSnapshots waits until every node has a Raft snapshot that includes users.
+func (d *deployment) awaitRaftSnapshots() {
+	d.t.Helper()
+	for _, n := range d.Nodes() {
+		until(d.t, d.ctx, n.ID+" has a Raft snapshot", func() bool {
+			files, err := filepath.Glob(filepath.Join(n.DataDir, "raft", "snapshots", "*[0-9]", "state.bin"))
+			must(d.t, "list the snapshots", err)
+			return slices.ContainsFunc(files, func(file string) bool {
+				state, err := os.ReadFile(file)
+				return err == nil && bytes.Contains(state, []byte("reader"))
+			})
+		})
+	}
+}
+
+// TestCompatFullStop stops all nodes under load, so no old node can repair what today's
+// program fails to read.
+func TestCompatFullStop(t *testing.T) {
+	eachRelease(t, 1, func(t *testing.T, r release.Release) {
+		old, counters := programsOf(t, r), release.BuildAgainst(t, r.Commit, countersSource)
+		eager := old
+		eager.kvnode = release.BuildEdited(t, r.Commit, "cmd/kvnode", eagerRaftSnapshots)
+		for name, stop := range map[string]func(*localcluster.Cluster, context.Context) error{
+			"SIGTERM": (*localcluster.Cluster).StopAll,
+			"SIGKILL": (*localcluster.Cluster).KillAll,
+		} {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				d := startDeployment(t, eager)
+				start := func(binary string) {
+					for i := range d.Nodes() {
+						d.Install(i, binary)
+						must(t, "restart", d.Restart(d.ctx, i))
+					}
+					d.settle()
+				}
+				d.awaitRaftSnapshots()
+				// A clean stop moves the first keys into tables. Later ones may be only in the log.
+				must(t, "stop", d.StopAll(d.ctx))
+				start(old.kvnode)
+				load := d.startCounters(counters, time.Hour)
+				d.data.grow(t, d.ctx, d.owner)
+				must(t, "stop", stop(d.Cluster, d.ctx))
+				start(kvnode)
+				d.awaitProtocol(protocol.Latest)
+				d.check()
+				load.check()
+				load.finish()
+			})
+		}
+	})
+}
+
+// TestCompatPartitionsMoveBetweenReleases moves the only copy of each partition to a node of
+// today that has just joined, and back.
+func TestCompatPartitionsMoveBetweenReleases(t *testing.T) {
+	eachRelease(t, protocol.Oldest, func(t *testing.T, r release.Release) {
+		c, data := newCluster(t, 1, "PARTITION_COUNT=2"), dataset{}
+		c.Install(0, release.Build(t, r.Commit, "cmd/kvnode"))
+		ctx := within(t, 2*time.Minute)
+		must(t, "start", c.Restart(ctx, 0))
+		must(t, "wait", c.WaitInSync(ctx))
+		cl := clientOf(t, c, 0)
+		data.grow(t, ctx, cl)
+		added, err := c.Add()
+		must(t, "add", err)
+		must(t, "start", c.Restart(ctx, added))
+		must(t, "wait", c.WaitInSync(ctx))
+		for _, n := range c.Nodes() {
+			ctl(t, ctx, c, "node", "drain", n.ID)
+			until(t, ctx, n.ID+" is empty", func() bool {
+				s, err := c.Status(ctx)
+				return err == nil && len(copiesOf(s)[n.ID]) == 0
+			})
+			data.grow(t, ctx, cl)
+			data.check(t, ctx, cl)
+			ctl(t, ctx, c, "node", "undrain", n.ID)
+		}
+	})
+}
+
+func TestCompatBackupIsRestored(t *testing.T) {
+	eachRelease(t, 1, func(t *testing.T, r release.Release) {
+		old, dir := startDeployment(t, programsOf(t, r)), t.TempDir()
+		began := time.Now()
+		old.ctl("backup", dir)
+		old.Close()
+		c := startCluster(t, old.ctx, 1, "PARTITION_COUNT=3")
+		ctl(t, old.ctx, c, "backup", "verify", dir)
+		ctl(t, old.ctx, c, "restore", dir)
+		// A backup has no versions, and the latency of its requests moves the expiry.
+		took := time.Since(began)
+		for key, want := range old.data {
+			want.version = ""
+			if !want.latest.IsZero() {
+				want.earliest, want.latest = want.earliest.Add(-took), want.latest.Add(took)
+			}
+			old.data[key] = want
+		}
+		old.data.check(t, old.ctx, clientOf(t, c, 0))
+	})
+}
