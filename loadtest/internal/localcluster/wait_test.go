@@ -31,7 +31,7 @@ func TestMissingVoters(t *testing.T) {
 				fmt.Fprintf(w, `{"servers": [%s]}`, test.servers)
 			}))
 			defer srv.Close()
-			n := &Node{HTTPAddr: strings.TrimPrefix(srv.URL, "http://")}
+			n := &Node{operator: prober, HTTPAddr: strings.TrimPrefix(srv.URL, "http://")}
 			err := missingVoters(t.Context(), n, test.status)
 			if got := fmt.Sprint(err); test.want == "" && err != nil || test.want != "" && got != test.want {
 				t.Errorf("missing is %q, want %q", got, test.want)
