@@ -3,6 +3,7 @@ package e2e
 import (
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -101,7 +102,8 @@ func rollingUpgrade(t *testing.T, from, to programs, counters string) {
 	// The old program can neither return nor join.
 	must(t, "stop", c.Stop(ctx, 0))
 	c.Install(0, old)
-	if err := c.Restart(ctx, 0); err == nil || !strings.Contains(err.Error(), "start the newer program") {
+	refusal := regexp.MustCompile("start the newer program|use a matching version") // the second is that of 1001d72
+	if err := c.Restart(ctx, 0); err == nil || !refusal.MatchString(err.Error()) {
 		t.Errorf("the old program starts with the data of the next version: %v", err)
 	}
 	added, err := c.Add()
