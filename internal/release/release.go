@@ -112,7 +112,7 @@ func cached(t *testing.T, name string, create func(path string)) string {
 		return path
 	}
 	// The name is unique because a command of an interrupted test may still be writing.
-	scratch, err := os.MkdirTemp(filepath.Dir(path), "partial-")
+	scratch, err := os.MkdirTemp(filepath.Dir(path), "partial-") //nolint:usetesting // a rename needs the same file system
 	must(t, err)
 	defer func() { must(t, os.RemoveAll(scratch)) }()
 	partial := filepath.Join(scratch, filepath.Base(path))
