@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -105,7 +106,8 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		return nil, fmt.Errorf("cluster status: %w", err)
 	}
 	var states api.PartitionStates
-	if err := c.getJSON(ctx, api.PathPartitionStates, &states); err != nil {
+	// Release d6d9e75 lacks this route, and its status is needed before an upgrade.
+	if err := c.getJSON(ctx, api.PathPartitionStates, &states); err != nil && !isMissingRoute(err) {
 		return nil, fmt.Errorf("cluster status: %w", err)
 	}
 	for i := range partitions.Partitions {
@@ -209,4 +211,9 @@ func (s *Status) Health(p Partition) Health {
 	default:
 		return Healthy
 	}
+}
+
+func isMissingRoute(err error) bool {
+	e, ok := errors.AsType[*api.Error](err)
+	return ok && (e.Code == api.CodeNotFound || e.Code == api.CodeBadRequest)
 }
