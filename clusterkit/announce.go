@@ -72,7 +72,8 @@ func (ck *ClusterKit) announce() {
 				ck.fail(err)
 				return
 			case errors.Is(err, raftnode.ErrUnconverted) && protocol0.Pending(ck.dir.Identity()):
-				ck.fail(fmt.Errorf("%w: %w", errOldRelease("another node"), err))
+				ck.log.Warn("a node refuses this converted one", "error", err)
+				ck.fail(errOldRelease("another node"))
 				return
 			case errors.Is(err, fault.ErrNodeIDInUse):
 				conflict = err

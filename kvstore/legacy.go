@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -28,7 +26,7 @@ func (n *Node) SetLegacyJSON(legacy *bool) {
 // an error if the node cannot know.
 func (n *Node) assumeLegacy(r *http.Request) (bool, error) {
 	switch setting, m := n.legacyJSON.Load(), n.ck.Map(); {
-	case n.forwardedWithoutVersion(r):
+	case !n.ck.Converted() && n.forwardedWithoutVersion(r): // a converted cluster has no such nodes
 		return false, nil
 	case setting != nil && *setting && startsTextBackup(r):
 		return false, api.Errorf(api.CodeBadRequest, "this client of release 1001d72 expects text, but the node has LEGACY_JSON=true: upgrade the client, or send the header %s", api.HeaderAPIVersion)
@@ -36,7 +34,7 @@ func (n *Node) assumeLegacy(r *http.Request) (bool, error) {
 		return *setting, nil
 	case m == nil:
 		return false, api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
-	case converted(m):
+	case n.ck.Converted():
 		// Old clients would take a new error code for an unknown outcome.
 		return false, api.Errorf(api.CodeBadRequest, "nothing was executed: %s. Or upgrade the client, or send the header %s: %s with text", legacyChoice, api.HeaderAPIVersion, api.Version)
 	default:
@@ -66,16 +64,8 @@ func likeOurPrograms(r *http.Request) bool {
 	return r.Header.Get(api.HeaderTimeout) != "" && strings.HasPrefix(r.UserAgent(), "Go-http-client/")
 }
 
-func converted(m *clusterkit.Map) bool {
-	if m == nil {
-		return false
-	}
-	_, ok := m.Metadata[protocol.ConvertedKey]
-	return ok
-}
-
 func (n *Node) legacyWarnings() []string {
-	if n.legacyJSON.Load() != nil || !converted(n.ck.Map()) {
+	if n.legacyJSON.Load() != nil || !n.ck.Converted() {
 		return nil
 	}
 	return []string{legacyChoice}
@@ -95,11 +85,8 @@ func (n *Node) warnIfConverted() {
 	n.http.RegisterOnShutdown(cancel)
 	n.serving.Go(func() {
 		defer cancel()
-		for m := range n.ck.Watch(ctx) {
-			if converted(m) {
-				n.logLegacyWarnings()
-				return
-			}
+		if m := <-n.ck.Watch(ctx); m != nil {
+			n.logLegacyWarnings()
 		}
 	})
 }

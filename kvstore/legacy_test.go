@@ -4,6 +4,8 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,7 +13,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -29,15 +30,20 @@ func (w *world) setMetadata(key, value string) {
 	nodehttp.Await(w.t, key, func() bool { return w.ck.Map().Metadata[key] == value })
 }
 
+func startConverted(t *testing.T) *world {
+	t.Helper()
+	dir := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(dir, "clusterkit-converted"), nil, 0o600))
+	return startIn(t, dir, "")
+}
+
 func TestWhatDecidesTheAPIVersion(t *testing.T) {
 	t.Parallel()
-	w := start(t, "")
+	w := startConverted(t)
 	w.expect("PUT /v1/kv/YWJj", "text", 204, "")
 	w.expect("PUT /v1/kv/abc", "old", 204, "")
 	const get, text, base64 = `{"commands":[{"op":"get","key":"YWJj"}]}`, `"value":"text"`, `"value":"b2xk"`
-	w.expect("POST /v1/batch", get, 200, text)
 
-	w.setMetadata(protocol.ConvertedKey, "d6d9e75")
 	nodehttp.Await(t, "a warning in the log", func() bool { return strings.Contains(w.logged(), "LEGACY_JSON") })
 	c, err := client.New(client.Config{Endpoints: []string{w.httpAddr}})
 	must(t, err)
@@ -51,7 +57,7 @@ func TestWhatDecidesTheAPIVersion(t *testing.T) {
 		w.expect("POST /v1/batch", get, tt.status, tt.want)
 		w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1")
 		w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000", "User-Agent", "curl")
-		w.expect("POST /v1/batch", get, 200, text, api.HeaderNoForward, "1", api.HeaderTimeout, "9000") // a node of 1001d72
+		w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000") // a node of 1001d72
 		w.expect("POST /v1/batch", get, 200, text, api.HeaderAPIVersion, "1")
 		w.expect("POST /v1/batch", get, 200, base64, api.HeaderAPIVersion, "0")
 		w.expect("GET /cluster", "", 400, "upgrade the node", api.HeaderAPIVersion, "2")
@@ -68,8 +74,7 @@ func TestWhatDecidesTheAPIVersion(t *testing.T) {
 
 func TestConvertedClusterRefusesOnlyAmbiguousRequests(t *testing.T) {
 	t.Parallel()
-	w := start(t, "")
-	w.setMetadata(protocol.ConvertedKey, "d6d9e75")
+	w := startConverted(t)
 	for request, body := range map[string]string{
 		"POST /v1/batch":             `{"commands":[{"op":"set","key":"YWJj","value":"` + strings.Repeat("YWJj", 250_000) + `"}]}`,
 		"POST /v1/mget":              `{"keys":["YWJj"]}`,

@@ -42,6 +42,11 @@ func must(t *testing.T, err error) {
 // start starts a node. It has users if it has a token.
 func start(t *testing.T, token string) *world {
 	t.Helper()
+	return startIn(t, t.TempDir(), token)
+}
+
+func startIn(t *testing.T, dir, token string) *world {
+	t.Helper()
 	web, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	redis, err := net.Listen("tcp", "127.0.0.1:0")
@@ -49,7 +54,7 @@ func start(t *testing.T, token string) *world {
 	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	must(t, err)
 	w := &world{t: t, httpAddr: web.Addr().String(), redisAddr: redis.Addr().String(), registry: prometheus.NewRegistry(), logFile: file.Name()}
-	dir, log := t.TempDir(), slog.New(slog.NewTextHandler(file, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	log := slog.New(slog.NewTextHandler(file, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	ck, err := clusterkit.NewClusterKit(clusterkit.Options{
 		NodeID: "node-1", HTTPAddr: w.httpAddr, RaftAddr: freeport.Addr(t), Bootstrap: true, DataDir: dir,
 		Config: &clusterkit.Config{PartitionCount: 4, ReplicationFactor: 1, MinInSync: 1, Hash: clusterkit.HashCRC16Slots},

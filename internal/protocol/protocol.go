@@ -20,10 +20,6 @@ const (
 	Latest = 1
 )
 
-// ConvertedKey is in the metadata of a cluster that began with release d6d9e75, before
-// protocol 1. Clients of that release may still use it.
-const ConvertedKey = "clusterkit.converted-from"
-
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.
 func Check(cluster, oldest, latest int) error {

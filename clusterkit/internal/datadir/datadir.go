@@ -140,12 +140,13 @@ func (d *Dir) load(nodeID string) error {
 	case err != nil:
 		return err
 	case id.Store == "":
-		return d.Update(func(id *Identity) { *id = Identity{NodeID: nodeID, Store: uuid.NewString()} })
+		err = d.Update(func(id *Identity) { *id = Identity{NodeID: nodeID, Store: uuid.NewString()} })
 	case id.NodeID != nodeID && nodeID != anyNode:
 		return fault.DataDir("%q belongs to node %q, but NodeID is %q: correct one of the two", d.Path, id.NodeID, nodeID)
+	default:
+		d.id.Store(&id)
 	}
-	d.id.Store(&id)
-	return d.loadConverted()
+	return errors.Join(err, d.loadConverted())
 }
 
 // Identity returns a copy of the identity on disk. It does not block.

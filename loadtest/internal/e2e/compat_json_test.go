@@ -12,24 +12,38 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/release"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
-// TestCompatLegacyJSON runs each kvctl with each value of LEGACY_JSON. The cluster counts as
-// converted, and one of its two nodes runs release 1001d72.
 func TestCompatLegacyJSON(t *testing.T) {
+	t.Parallel()
+	t.Run("converted", func(t *testing.T) { legacyJSON(t, true) })
+	t.Run("beside 1001d72", func(t *testing.T) { legacyJSON(t, false) })
+}
+
+// legacyJSON runs each kvctl with each value of LEGACY_JSON, on a node that has joined another.
+func legacyJSON(t *testing.T, converted bool) {
 	t.Parallel()
 	base64Ctl, textCtl := release.Build(t, release.Protocol0, "cmd/kvctl"), release.Build(t, release.Protocol1, "cmd/kvctl")
 	file := filepath.Join(t.TempDir(), "kvnode.conf")
 	must(t, "write", os.WriteFile(file, nil, 0o600))
 	c := newCluster(t, 2, "CONFIG_FILE="+file, "REPLICATION_FACTOR=2", "PARTITION_COUNT=4")
-	c.Install(1, release.Build(t, release.Protocol1, "cmd/kvnode"))
+	first := release.Protocol1
+	if converted {
+		first = release.Protocol0
+	}
+	c.Install(0, release.Build(t, first, "cmd/kvnode"))
 	ctx := within(t, 2*time.Minute)
-	current, old := c.Nodes()[0], c.Nodes()[1]
-	must(t, "start", current.Start(ctx))
+	old, current := c.Nodes()[0], c.Nodes()[1]
 	must(t, "start", old.Start(ctx))
+	if converted {
+		until(t, ctx, "the cluster exists", func() bool { return strings.Contains(old.LogTail(), "node is listening") })
+		must(t, "stop", c.Stop(ctx, 0))
+		c.Install(0, kvnode)
+		must(t, "start", old.Start(ctx))
+	}
+	must(t, "start", current.Start(ctx))
 	must(t, "wait", c.WaitInSync(ctx))
 
 	run := func(ctl string, n *localcluster.Node, args string, code int, want string) string {
@@ -59,16 +73,16 @@ func TestCompatLegacyJSON(t *testing.T) {
 		}
 	}
 	run(kvctl, current, "cluster wait --for balanced --timeout 1m", 0, "")
-	works(textCtl, current)
-	if a := request(t, ctx, "PUT", "http://"+current.HTTPAddr+"/metadata/"+protocol.ConvertedKey, strings.NewReader(`{"value":"d6d9e75"}`)); a.status >= 300 {
-		t.Fatalf("mark the cluster as converted: %+v", a)
+	type step struct{ setting, ctl, answer string }
+	unset := step{"", textCtl, "results"}
+	if converted {
+		unset = step{"", "", "nothing was executed"}
 	}
-
-	for _, step := range []struct{ setting, ctl string }{{"true", base64Ctl}, {"", ""}, {"false", textCtl}} {
+	for _, step := range []step{{"true", base64Ctl, "read as API version 0"}, unset, {"false", textCtl, "results"}} {
 		must(t, "write", os.WriteFile(file, []byte("LEGACY_JSON="+step.setting), 0o600))
 		must(t, "send SIGHUP", syscall.Kill(current.PID(), syscall.SIGHUP))
-		until(t, ctx, "the status warns only without the setting", func() bool {
-			return strings.Contains(run(kvctl, current, "cluster status", 0, ""), "LEGACY_JSON") == (step.setting == "")
+		until(t, ctx, "the setting applies", func() bool {
+			return strings.Contains(request(t, ctx, "POST", "http://"+current.HTTPAddr+"/v1/mget", strings.NewReader(`{"keys":["a:"]}`)).body, step.answer)
 		})
 		works(kvctl, current)
 		works(kvctl, old)
@@ -79,6 +93,7 @@ func TestCompatLegacyJSON(t *testing.T) {
 			works(step.ctl, current)
 			continue
 		}
+		run(kvctl, current, "cluster status", 0, "LEGACY_JSON")
 		for ctl, refused := range map[string]int{base64Ctl: 1, textCtl: 2} {
 			for _, args := range []string{"set --ttl 1h sess abcd", "incr sess", "mget sess", "scan -o json"} {
 				run(ctl, current, args, refused, "LEGACY_JSON=true")

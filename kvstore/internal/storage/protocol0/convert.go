@@ -127,7 +127,8 @@ func (c Conversion) exchange() error {
 			return err
 		}
 	}
-	if err := c.keepDamaged(); err != nil {
+	// The last start may have ended between a rename and its sync.
+	if err := errors.Join(c.keepDamaged(), c.FS.SyncDir(c.Dir)); err != nil {
 		return err
 	}
 	return os.RemoveAll(c.staged(""))
