@@ -57,7 +57,7 @@ func TestWhatDecidesTheAPIVersion(t *testing.T) {
 		w.expect("POST /v1/batch", get, tt.status, tt.want)
 		w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1")
 		w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000", "User-Agent", "curl")
-		w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000") // a node of 1001d72
+		w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000") // an old node that forwards
 		w.expect("POST /v1/batch", get, 200, text, api.HeaderAPIVersion, "1")
 		w.expect("POST /v1/batch", get, 200, base64, api.HeaderAPIVersion, "0")
 		w.expect("GET /cluster", "", 400, "upgrade the node", api.HeaderAPIVersion, "2")

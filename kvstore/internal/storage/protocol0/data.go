@@ -53,12 +53,8 @@ func (c Conversion) convertData(ctx context.Context) (err error) {
 		return err
 	}
 	c.Logger.Info("verifying the converted keys", "keys", shown.done, "partitions", len(ids))
-	return c.withNewStore(ids, func(s *storage.Store, id uint32) error {
-		if partitions[id].damage != nil {
-			return nil
-		}
-		return verify(ctx, s, id)
-	})
+	intact := slices.DeleteFunc(ids, func(id uint32) bool { return partitions[id].damage != nil })
+	return c.withNewStore(intact, func(s *storage.Store, id uint32) error { return verify(ctx, s, id) })
 }
 
 // withNewStore opens the new store, calls f for each partition, and closes the store.
