@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"errors"
@@ -148,6 +149,10 @@ func (s *Store) withoutCheckpoint(partition uint32) error {
 	return s.damaged[partition].cause
 }
 
+// misreadByProtocol0 begins the mark that release d6d9e75 leaves on healthy data of a later
+// format, if it is started on them by mistake. No later release writes it.
+const misreadByProtocol0 = "storage: corrupt: the rest of key "
+
 // surveyDamage reads the marks of damage that earlier processes wrote.
 func (s *Store) surveyDamage(it *badger.Iterator) error {
 	prefix := damagePrefix()
@@ -157,6 +162,9 @@ func (s *Store) surveyDamage(it *badger.Iterator) error {
 			return fmt.Errorf("%w: mark of damage with a key of %d bytes", ErrCorrupt, len(key))
 		}
 		err := it.Item().Value(func(why []byte) error {
+			if bytes.HasPrefix(why, []byte(misreadByProtocol0)) {
+				return nil
+			}
 			s.damaged[binary.BigEndian.Uint32(key)] = damage{cause: fmt.Errorf("%w: found before the start: %s", ErrCorrupt, why), marked: true}
 			return nil
 		})

@@ -200,12 +200,18 @@ func TestCompatProtocol0NeverRunsBesideToday(t *testing.T) {
 	o.check()
 }
 
-// Release 1001d72 marks old partitions with split values as damaged, and then gives up.
-func TestCompatProtocol0AfterAFailedUpgrade(t *testing.T) {
+// Each release marks the large values of the other one as damaged, and then gives up.
+func TestCompatProtocol0AfterTheWrongProgram(t *testing.T) {
 	t.Parallel()
 	o := startOld(t, newCluster(t, 1, "PARTITION_COUNT=2"))
 	o.flush()
 	o.refuses(0, release.Build(t, release.Protocol1, "cmd/kvnode"), "wal: corrupt")
+	o.startAll(kvnode)
+	o.check()
+	must(t, "stop", o.StopAll(o.ctx))
+	for try := 0; try < 10 && o.logged("the rest of key") == 0; try++ { // the mark races with the end
+		o.refuses(0, o.old, "wal: corrupt")
+	}
 	o.startAll(kvnode)
 	o.check()
 }
