@@ -316,6 +316,7 @@ func TestSchemasAreTheTypes(t *testing.T) {
 			ClusterUUID string `json:"cluster_uuid"`
 			Protocol    int    `json:"protocol"`
 			Config      Config `json:"config"`
+			Converted   bool   `json:"converted,omitempty"`
 		}{},
 	}
 	compare := func(name string, schema spec, of reflect.Type) {
