@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -34,6 +35,7 @@ func Read(path string) (Identity, error) {
 	if err != nil {
 		return Identity{}, fault.DataDir("%q cannot be read: %w: name another directory or give this user access", name, err)
 	}
+	data = bytes.TrimPrefix(data, []byte("\ufeff")) // some editors add a byte order mark
 	// The format comes first, because another one may have other fields.
 	var head struct {
 		Format json.RawMessage `json:"format"`
