@@ -123,6 +123,9 @@ func (r *Replica) stepBehind(m Message) {
 		return
 	}
 	if slices.Contains(r.view.InSync, r.self) {
+		if m.Durable >= m.Prev.LSN && !r.lost {
+			r.reportLost() // the primary relies on that entry, and min-in-sync may forbid a removal
+		}
 		return
 	}
 	r.fetching = true

@@ -144,6 +144,19 @@ func TestInSyncMemberKeepsItsLog(t *testing.T) {
 	s.wantLog("C", before...)
 }
 
+// If min-in-sync is the number of copies, only this report takes C out of the in-sync set.
+func TestInSyncMemberThatIsBehindReportsItsLoss(t *testing.T) {
+	s := serving(t, "A", "B", "C")
+	for reports, reliedOn := range []uint64{0, 100} {
+		s.do("C", func(r *Replica) {
+			r.Step(Message{Kind: Behind, From: storyMember("A"), To: storyMember("C"), Epoch: 1, Prev: Position{1, 100}, Durable: reliedOn})
+		})
+		if got := s.node("C").lost; got != reports {
+			t.Errorf("A relies on %d entries, and C has reported %d losses", reliedOn, got)
+		}
+	}
+}
+
 // The primary is wrong: B does have the entry at which the primary's log
 // starts.
 func TestPeerThatIsNotBehindSaysSo(t *testing.T) {
