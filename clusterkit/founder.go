@@ -174,6 +174,9 @@ func (ck *ClusterKit) bootstrap() error {
 		if err != nil {
 			return err
 		}
+		if ck.opts.Grow {
+			config = state.Growing(config)
+		}
 		if err := ck.dir.Update(func(id *datadir.Identity) {
 			id.Founder, id.ClusterUUID, id.Protocol, id.Config = true, uuid.NewString(), protocol.Latest, &config
 		}); err != nil {

@@ -124,6 +124,7 @@ func (a *api) routes() []route {
 		{post, pathAnnounceHTTP, a.announce},
 		{post, "/cluster/leave", a.leave},
 		{put, "/cluster/replication-factor", a.setReplicationFactor},
+		{put, "/cluster/min-in-sync", a.setMinInSync},
 
 		{get, "/nodes", a.view(viewNodes)},
 		{get, "/nodes/{id}", a.viewOf(viewNode)},

@@ -97,6 +97,20 @@ func (a *api) setReplicationFactor(w *httpapi.Responder, r *http.Request) error 
 	return w.Done(a.ck.SetReplicationFactor(r.Context(), *body.ReplicationFactor))
 }
 
+func (a *api) setMinInSync(w *httpapi.Responder, r *http.Request) error {
+	const example = `{"min_in_sync":2}`
+	var body struct {
+		MinInSync *int `json:"min_in_sync"`
+	}
+	if err := httpapi.ReadJSON(w, r, example, &body); err != nil {
+		return err
+	}
+	if body.MinInSync == nil {
+		return httpapi.Missing("min_in_sync", example)
+	}
+	return w.Done(a.ck.SetMinInSync(r.Context(), *body.MinInSync))
+}
+
 // acceptDataLoss requires the node and the epoch, so that the decision is explicit and
 // based on the current state.
 func (a *api) acceptDataLoss(w *httpapi.Responder, r *http.Request) error {

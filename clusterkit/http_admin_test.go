@@ -110,6 +110,7 @@ func TestAdministrationOverHTTP(t *testing.T) {
 	c.stop(gone)
 
 	do("PUT", "/cluster/replication-factor", `{"replication_factor":2}`, 204)
+	do("PUT", "/cluster/min-in-sync", `{"min_in_sync":1}`, 204)
 	c.settled(2)
 	leaving := c.nodes[via]
 	do("POST", "/cluster/leave", "", 204)
@@ -158,6 +159,8 @@ func TestRefusalsOverHTTP(t *testing.T) {
 		{"PUT", "/cluster/replication-factor", `{"replication_factor":4}`, 409, "refused", "there are only 3: add nodes first"},
 		{"PUT", "/cluster/replication-factor", `{"replication_factor":99}`, 400, "bad_request", "use 1 (Config.MinInSync) to 16"},
 		{"PUT", "/cluster/replication-factor", `{"factor":2}`, 400, "bad_request", "factor"},
+		{"PUT", "/cluster/min-in-sync", `{"min_in_sync":4}`, 400, "bad_request", "use 1 to the replication factor"},
+		{"PUT", "/cluster/min-in-sync", `{}`, 400, "bad_request", "missing"},
 		{"PUT", "/cluster/replication-factor", `{}`, 400, "bad_request", "missing"},
 		{"POST", "/partitions/partition-0/accept-data-loss", fmt.Sprintf(`{"node":"node-1","epoch":%d}`, p.Epoch), 409, "refused", "no data needs to be lost"},
 		{"POST", "/partitions/partition-0/accept-data-loss", `{"node":"node-1","epoch":99}`, 409, "stale", "not 99"},
@@ -331,6 +334,7 @@ func FuzzBodies(f *testing.F) {
 	paths := []struct{ method, path string }{
 		{"PUT", "/nodes/node-1/weight"},
 		{"PUT", "/cluster/replication-factor"},
+		{"PUT", "/cluster/min-in-sync"},
 		{"POST", "/partitions/partition-0/accept-data-loss"},
 		{"POST", "/partitions/partition-0/move"},
 		{"POST", "/moves/cancel"},

@@ -123,8 +123,8 @@ func TestHTTPEndpoints(t *testing.T) {
 	t.Run("join through a follower", func(t *testing.T) {
 		follower := three[slices.IndexFunc(three, func(id string) bool { return id != leader })]
 		for body, want := range map[string]string{
-			`{"protocol":1,"node_id":"node-9","store":"s","raft_addr":"127.0.0.1:1","cluster_name":"other"}`: "join_refused",
-			`{"protocol":1,"node_id":"node-2","store":"s","raft_addr":"127.0.0.1:1"}`:                        "node_id_in_use",
+			`{"protocol":2,"node_id":"node-9","store":"s","raft_addr":"127.0.0.1:1","cluster_name":"other"}`: "join_refused",
+			`{"protocol":2,"node_id":"node-2","store":"s","raft_addr":"127.0.0.1:1"}`:                        "node_id_in_use",
 			`{"protocol":0,"node_id":"node-9","store":"s","raft_addr":"127.0.0.1:1"}`:                        "protocol_version",
 			`{"node_id":""}`: "bad_request",
 			`not JSON`:       "bad_request",
@@ -194,7 +194,7 @@ func TestHandlerBeforeTheCluster(t *testing.T) {
 		{"POST", "/nodes/node-1/drain", "", 503, "stopped"},
 		{"POST", "/partitions/partition-0/accept-data-loss", `{"node":"node-1","epoch":1}`, 503, "no_cluster"},
 		{"POST", "/partitions/partition-0/move", `{"primary":"node-1"}`, 503, "no_cluster"},
-		{"POST", "/cluster/join", `{"protocol":1,"node_id":"node-9","store":"s","raft_addr":"127.0.0.1:1"}`, 503, "no_leader"},
+		{"POST", "/cluster/join", `{"protocol":2,"node_id":"node-9","store":"s","raft_addr":"127.0.0.1:1"}`, 503, "no_leader"},
 	} {
 		got := serve(t, ck, httptest.NewRequest(tt.method, tt.path, strings.NewReader(tt.body)))
 		if got.status != tt.status || got.code() != tt.code {

@@ -160,6 +160,22 @@ func (ck *ClusterKit) SetReplicationFactor(ctx context.Context, factor int) erro
 	return ck.change(ctx, "set the replication factor", state.SetReplicationFactor{ReplicationFactor: factor})
 }
 
+// SetMinInSync changes how many in-sync copies a partition needs to accept writes, from 1
+// to the replication factor. With 1, an acknowledged write may be on one disk only. A higher
+// number applies when every partition has that many copies, and is Config.PendingMinInSync
+// until then. The call is refused if the nodes are too few, or one runs release 1001d72.
+func (ck *ClusterKit) SetMinInSync(ctx context.Context, copies int) error {
+	const operation = "set min-in-sync"
+	c := state.SetMinInSync{MinInSync: copies}
+	// The leader checks this too, unless it runs the older program.
+	if m := ck.Map(); m != nil {
+		if err := c.CheckProtocol(m); err != nil {
+			return fmt.Errorf("%s: %w", operation, err)
+		}
+	}
+	return ck.change(ctx, operation, c)
+}
+
 // AcceptDataLoss forces a partition into service when no complete copy is up. The given
 // node becomes the primary with the data that it has, and acknowledged writes may be
 // lost. The call is refused while a node with a complete copy is up. The epoch must be

@@ -65,6 +65,14 @@ type Options struct {
 	// they refuse to start or to join.
 	Config *Config
 
+	// Grow lets a cluster begin with one node. Without data and without a JoinAddr, the node
+	// creates a cluster that accepts writes with one copy. Nodes that join get the other
+	// copies, and Config.MinInSync applies from the moment every partition has enough.
+	//
+	// Give the first node a JoinAddr when others have joined, or it creates a second cluster
+	// if it loses its disk. [ClusterKit.Warnings] names the addresses.
+	Grow bool
+
 	// AdvertiseAddr is the host, without a port, at which other nodes reach this one.
 	// It is required when RaftAddr has a wildcard host such as 0.0.0.0. Names are
 	// resolved at each dial. Default: the hosts of HTTPAddr and RaftAddr. Nodes on
@@ -216,7 +224,7 @@ func (o Options) resolve() (settings, error) {
 		s.joinAddrs = append(s.joinAddrs, addr)
 	}
 	if o.Config != nil {
-		s.wanted = *o.Config
+		s.wanted, s.Config = *o.Config, new(*o.Config)
 	}
 	if s.wanted.MinInSync == 0 && !o.ManagedReplication {
 		s.wanted.MinInSync = 1
@@ -224,6 +232,7 @@ func (o Options) resolve() (settings, error) {
 	if _, err := configWithDefaults(s.wanted); err != nil {
 		return s, err
 	}
+	s.Bootstrap = o.Bootstrap || o.Grow && len(s.joinAddrs) == 0
 	if len(o.Zone) > maxZone {
 		return s, fault.Option("Zone", "it is longer than %d bytes: use a shorter name", maxZone)
 	}

@@ -73,12 +73,34 @@ func (w *simWorld) committed(prev, next *Map, c state.Command) {
 		}
 	}
 	w.orderedFor(prev, next, c)
+	w.keepsMinInSync(prev, next, c)
 	switch c := c.(type) {
 	case state.EndSession:
 		w.result.endings++
 		w.mix(uint64(len(c.Sessions)))
 	case state.Register:
 		w.mix(c.Node.Incarnation)
+	}
+}
+
+// keepsMinInSync checks that only an operator lowers MinInSync, and that neither its rise nor
+// a primary leaves a partition with too few copies.
+func (w *simWorld) keepsMinInSync(prev, next *Map, c state.Command) {
+	was, is := prev.Config.MinInSync, next.Config.MinInSync
+	if _, ordered := c.(state.SetMinInSync); is < was && !ordered || state.CheckConfig(next.Config) != nil {
+		w.violate("%T: the configuration goes from %+v to %+v", c, prev.Config, next.Config)
+	}
+	if is > was {
+		w.result.rises++
+	} else if is < was {
+		w.result.falls++
+	}
+	_, byPrimary := c.(state.ChangeInSync)
+	for i, p := range next.Partitions {
+		shrinks := byPrimary && len(p.InSync) < len(prev.Partitions[i].InSync)
+		if len(p.InSync) < is && (is > was || shrinks) {
+			w.violate("%T: %s is left with %s, and needs %d in sync", c, p.ID, simMembers(p.InSync), is)
+		}
 	}
 }
 

@@ -84,7 +84,8 @@ func (w *simWorld) operate(n *simNode) {
 	orders := []state.Command{
 		state.Drain{Node: n.name, RaftID: meant, Drain: w.chance(0.6)},
 		state.SetWeight{Node: n.name, Weight: 1 + w.rng.IntN(3)},
-		state.SetReplicationFactor{ReplicationFactor: 2 + w.rng.IntN(2)},
+		state.SetReplicationFactor{ReplicationFactor: 1 + w.rng.IntN(4)},
+		state.SetMinInSync{MinInSync: 1 + w.rng.IntN(3)},
 		state.Pause{Paused: w.chance(0.5)},
 		state.CancelMoves{},
 	}

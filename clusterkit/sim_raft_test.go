@@ -81,6 +81,9 @@ func newSimRaft(w *simWorld) *simRaft {
 	if err != nil {
 		panic(err)
 	}
+	if w.opt.grows {
+		config = state.Growing(config)
+	}
 	r.state, _ = state.Apply(state.Bootstrap{ClusterUUID: "cluster", Config: config}, nil, 1)
 	r.log = []simEntry{{1, r.state}}
 	for i, n := range w.nodes[:w.opt.nodes-w.opt.joiners] {

@@ -159,4 +159,6 @@ func (c *simCounts) add(o simCounts) {
 	c.reports += o.reports
 	c.acked += o.acked
 	c.lost += o.lost
+	c.rises += o.rises
+	c.falls += o.falls
 }

@@ -31,6 +31,8 @@ type simOptions struct {
 	rollbacks bool
 	// companions report the ends of processes.
 	companions bool
+	// grows is Options.Grow.
+	grows bool
 	// faults is how long faults occur before all of them end.
 	faults time.Duration
 	// broken is a rule that this run breaks.
@@ -52,6 +54,7 @@ func simOptionsOf(seed uint64) simOptions {
 		removals:   rng.IntN(3) == 0,
 		rollbacks:  seed%4 == 1,
 		companions: seed/4%2 == 0,
+		grows:      seed%3 == 0,
 		faults:     8 * time.Second,
 	}
 	if o.nodes > 3 {
@@ -77,6 +80,8 @@ type simResult struct {
 
 type simCounts struct {
 	elections, epochs, endings, handOvers, copies, crashes, pauses, wipes, rollbacks, goodbyes, cuts, orders, reports, acked, lost int
+	// rises and falls are those of MinInSync.
+	rises, falls int
 }
 
 // simWorld is one cluster.

@@ -80,7 +80,7 @@ func (b *buffer) String() string {
 	return b.b.String()
 }
 
-func newCluster[S StateMachine](t *testing.T, nodes int, config clusterkit.Config, create func() S, o Options) *cluster[S] {
+func newCluster[S StateMachine](t *testing.T, nodes int, config clusterkit.Config, create func() S, o Options, change ...func(*clusterkit.Options)) *cluster[S] {
 	t.Helper()
 	c := &cluster[S]{t: t, dirs: map[string]string{}, stores: map[string]*Store[S]{}}
 	log := slog.New(slog.NewTextHandler(io.MultiWriter(t.Output(), &c.log), &slog.HandlerOptions{Level: slog.LevelError}))
@@ -88,6 +88,9 @@ func newCluster[S StateMachine](t *testing.T, nodes int, config clusterkit.Confi
 		Nodes: nodes, Cluster: config, Timeout: 2 * time.Minute,
 		Options: func(o *clusterkit.Options) {
 			o.ManagedReplication, o.Logger = true, slog.New(slog.DiscardHandler)
+			for _, f := range change {
+				f(o)
+			}
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			c.dirs[o.NodeID] = o.DataDir

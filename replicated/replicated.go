@@ -19,8 +19,9 @@
 // node that has a copy. Keep a partition below about 100 MB: set a higher PartitionCount
 // in [clusterkit.Config] if the state is larger.
 //
-// A cluster accepts updates when it has two nodes. For a single node, set MinInSync
-// in [clusterkit.Config] to 1.
+// A cluster accepts updates when it has two nodes. With Grow in [clusterkit.Options], the
+// first node accepts them alone. The cluster then grows to three copies as nodes join, and
+// requires two as soon as every partition has them.
 package replicated
 
 import (
@@ -180,6 +181,8 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 	}
 	s.client = s.node.NewClient()
 	s.machines.wg.Go(func() { s.compareAll(s.machines.ctx) })
+	s.node.AddWarnings(ck.Warnings)
+	s.machines.wg.Go(func() { s.logWarnings(s.machines.ctx) })
 	ck.HandlePartitionChange(s.node.Migrate)
 	ck.HandleFunc(engine.Path, s.nodesOnly(s.node.Handler().ServeHTTP))
 	ck.HandleFunc("POST "+updatePath, s.nodesOnly(s.serveUpdate))
@@ -209,6 +212,19 @@ func (s *Store[S]) ClusterKit() *clusterkit.ClusterKit { return s.ck }
 // Warnings returns the problems of this node that an operator should fix, such as a wrong
 // clock. Each one is a sentence that includes the fix.
 func (s *Store[S]) Warnings() []string { return s.node.Warnings() }
+
+// logWarnings logs each warning about the options when it appears, until the context ends.
+func (s *Store[S]) logWarnings(ctx context.Context) {
+	logged := map[string]bool{}
+	for range s.ck.Watch(ctx) {
+		for _, warning := range s.ck.Warnings() {
+			if !logged[warning] {
+				logged[warning] = true
+				s.log.Warn(warning)
+			}
+		}
+	}
+}
 
 // Run starts the node and returns when it has stopped. When the context ends, Run hands
 // the partitions over to other nodes, stops the node and returns nil. Run also returns

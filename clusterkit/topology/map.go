@@ -25,6 +25,10 @@ type Config struct {
 	// writes. Default: min(2, ReplicationFactor) with Options.ManagedReplication.
 	// Without it, writes need only the primary, and the default is 1.
 	MinInSync int `json:"min_in_sync"`
+	// PendingMinInSync replaces MinInSync as soon as every partition has that many in-sync
+	// copies up. It is 0 if no rise is pending. Options.Grow and ClusterKit.SetMinInSync
+	// set it.
+	PendingMinInSync int `json:"pending_min_in_sync,omitempty"`
 	// Hash names the function that maps a key to its partition: [HashXX64] (the
 	// default) or [HashCRC16Slots].
 	Hash string `json:"hash"`
@@ -96,8 +100,8 @@ type Partition struct {
 	Index int    `json:"index"`
 	// Epoch rises by one with each new primary.
 	Epoch uint64 `json:"epoch"`
-	// Version rises with each change of Members, InSync and Epoch. Changes are
-	// conditional on Epoch and Version.
+	// Version rises with each change of Members, InSync, Epoch and Config.MinInSync.
+	// Changes are conditional on Epoch and Version.
 	Version uint64 `json:"version"`
 	// Primary is the node ID of the primary. It is "" before the first assignment, and
 	// when no complete copy is available: the primary lost its data, and no other

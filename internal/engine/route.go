@@ -140,11 +140,14 @@ func (r *Route) Again(err error) bool {
 	if !r.Retries.Again(err) {
 		return false
 	}
-	if r.Replica == nil {
+	switch m := r.node.cluster.Map(); {
+	case len(m.Nodes) < m.Config.MinInSync:
+		r.reason = fmt.Errorf("%s: min-in-sync requires %d nodes, and the cluster has %d: let another node join, or lower min-in-sync", r.Partition.ID, m.Config.MinInSync, len(m.Nodes))
+	case r.Replica == nil:
 		r.reason = fmt.Errorf("%s: the primary %s accepts no requests: %w", r.Partition.ID, r.Primary.ID, err)
-	} else {
+	default:
 		r.reason = fmt.Errorf("%s: the primary %s accepts no requests now: it is recovering, handing over or waiting for a replica; %d copies are in sync, at least %d are needed",
-			r.Partition.ID, r.Primary.ID, len(r.Partition.InSync), r.node.cluster.Map().Config.MinInSync)
+			r.Partition.ID, r.Primary.ID, len(r.Partition.InSync), m.Config.MinInSync)
 	}
 	return true
 }

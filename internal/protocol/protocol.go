@@ -17,8 +17,11 @@ import "fmt"
 // The versions that this program knows.
 const (
 	Oldest = 1
-	Latest = 1
+	Latest = 2
 )
+
+// MinInSyncChanges is the first version in which the MinInSync of a cluster can change.
+const MinInSyncChanges = 2
 
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.

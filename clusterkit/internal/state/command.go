@@ -70,6 +70,7 @@ const (
 	kindPrepareStop
 	kindRelocate
 	kindRaiseProtocol
+	kindMinInSync
 )
 
 // commandFormat is the first byte of every encoded command. A node that reads an
@@ -136,6 +137,8 @@ func Decode(data []byte) (Command, error) {
 		return decodeBody[Relocate](data[2:])
 	case kindRaiseProtocol:
 		return decodeBody[RaiseProtocol](data[2:])
+	case kindMinInSync:
+		return decodeBody[SetMinInSync](data[2:])
 	default:
 		return nil, fmt.Errorf("decode command: unknown kind %d: upgrade this node", kind)
 	}

@@ -97,30 +97,6 @@ func (e *edit) cancelMoves(i int) {
 	}
 }
 
-// SetReplicationFactor changes the replication factor.
-type SetReplicationFactor struct {
-	ReplicationFactor int `json:"replication_factor"`
-}
-
-func (SetReplicationFactor) kind() commandKind { return kindReplication }
-
-func (c SetReplicationFactor) apply(m *topology.Map, _ uint64) (*topology.Map, Result) {
-	if m == nil {
-		return m, refuse(fault.CodeNoCluster, "")
-	}
-	config := m.Config
-	config.ReplicationFactor = c.ReplicationFactor
-	if CheckConfig(config) != nil {
-		return m, refuse(fault.CodeBadRequest, "replication factor %d is out of range: use %d (Config.MinInSync) to %d", c.ReplicationFactor, m.Config.MinInSync, maxReplicationFactor)
-	}
-	if nodes := placeableNodes(m, ""); nodes < c.ReplicationFactor && c.ReplicationFactor > m.Config.ReplicationFactor {
-		return m, refuse(fault.CodeRefusedChange, "%d copies of each partition need as many nodes that are up and not drained, but there are only %d: add nodes first", c.ReplicationFactor, nodes)
-	}
-	e := newEdit(m)
-	e.setConfig(config)
-	return e.result(), Result{}
-}
-
 // RaiseProtocol raises the protocol version of the cluster by one. The old program must be
 // able to decode this command, because it stops a node that has returned to that program.
 type RaiseProtocol struct {

@@ -25,6 +25,8 @@ func CheckConfig(c topology.Config) error {
 		return fault.Option("Config.ReplicationFactor", "%d is out of range: use 1 to %d", c.ReplicationFactor, maxReplicationFactor)
 	case c.MinInSync < 1 || c.MinInSync > c.ReplicationFactor:
 		return fault.Option("Config.MinInSync", "%d is out of range: use 1 to the replication factor, %d", c.MinInSync, c.ReplicationFactor)
+	case c.PendingMinInSync != 0 && (c.PendingMinInSync <= c.MinInSync || c.PendingMinInSync > c.ReplicationFactor):
+		return fault.Option("Config.PendingMinInSync", "%d is out of range: leave it out, and set the option Grow", c.PendingMinInSync)
 	case c.Hash != topology.HashXX64 && c.Hash != topology.HashCRC16Slots:
 		return fault.Option("Config.Hash", "%q is not a hash function: use %q or %q", c.Hash, topology.HashXX64, topology.HashCRC16Slots)
 	case c.LeaseDuration < minLeaseDuration || c.LeaseDuration > time.Minute:

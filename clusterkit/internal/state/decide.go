@@ -154,6 +154,9 @@ func NextMoves(m *topology.Map) []Step {
 			if !slices.ContainsFunc(withoutMember(p.InSync, next.Release), m.Present) {
 				continue
 			}
+			if m.Present(next.Release) && p.IsInSync(next.Release) && len(p.InSync) <= m.Config.MinInSync {
+				continue // the plan is older than the configuration
+			}
 		case placement.StepHandOver:
 			continue
 		}

@@ -35,6 +35,7 @@ func (e *edit) result() *topology.Map {
 	next.Version++
 	next.Nodes = e.nodes
 	next.Partitions = e.partitions
+	settleMinInSync(e.base, &next)
 	return &next
 }
 

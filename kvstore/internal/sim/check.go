@@ -18,6 +18,9 @@ import (
 func (w *world) heal() {
 	w.healing = true
 	w.network = network{}
+	for _, n := range w.nodes {
+		w.control.assign(n)
+	}
 	w.stayAway()
 	for _, n := range w.nodes {
 		n.paused = 0
@@ -32,7 +35,7 @@ func (w *world) heal() {
 // that member: another member is in-sync, and enough members remain.
 func (w *world) stayAway() {
 	inSync := w.control.view.InSync
-	if w.opt.MinInSync < 2 || len(w.nodes) <= w.opt.MinInSync || len(inSync) < 2 || !w.disksKnown() || w.lossy() || !w.chance(0.6) {
+	if w.control.view.MinInSync < 2 || len(w.nodes) <= max(w.control.view.MinInSync, w.control.pendingMinInSync) || len(inSync) < 2 || !w.disksKnown() || w.lossy() || !w.chance(0.6) {
 		return
 	}
 	w.away = w.nodes[nodeOf(pick(w, inSync...))]

@@ -29,6 +29,8 @@ type control struct {
 	// elected.
 	elected     uint64
 	incarnation uint64 // the last one that was given to a member
+	// pendingMinInSync replaces that of the view when enough members are in sync.
+	pendingMinInSync int
 }
 
 // session is the control plane's record of a node's session.
@@ -116,6 +118,7 @@ func (c *control) lead(m partition.Member) {
 
 func (c *control) changed() {
 	c.view.Version++
+	c.raiseMinInSync()
 	c.sessionsChanged()
 	c.w.note("view", nodeOf(c.view.Primary), c.view.Epoch, c.view.Version, uint64(len(c.view.InSync)))
 	for _, n := range c.w.nodes {
@@ -140,7 +143,7 @@ func (c *control) register(n *node, store string, incarnation uint64) {
 	}
 	*s = session{incarnation: incarnation, open: true, renewed: c.clock()}
 	c.sessionsChanged()
-	if old := c.view.Members[n.id]; old.Store != store {
+	if old, ok := c.memberOn(n); ok && old.Store != store {
 		c.replace(old, store)
 	}
 	c.elect()
@@ -153,7 +156,7 @@ func (c *control) replace(old partition.Member, store string) {
 	c.incarnation++
 	member := partition.Member{Node: old.Node, Store: store, Incarnation: c.incarnation}
 	c.view.Members = slices.Clone(c.view.Members)
-	c.view.Members[nodeOf(old)] = member
+	c.view.Members[slices.Index(c.view.Members, old)] = member
 	c.view.InSync = slices.Clone(c.view.InSync)
 	if i := slices.Index(c.view.InSync, old); i >= 0 {
 		c.view.InSync = slices.Delete(c.view.InSync, i, i+1)

@@ -61,7 +61,12 @@ func (w *world) rollBack(n *node, d time.Duration) {
 // disk. The guarantees cover the loss of one disk at a time. So there must be
 // another in-sync copy, and every other in-sync copy must be complete.
 func (w *world) mayLose(n *node) bool {
-	if w.opt.MinInSync < 2 || len(w.control.view.InSync) < 2 || !w.disksKnown() || w.lossy() {
+	return w.control.view.MinInSync >= 2 && len(w.control.view.InSync) >= 2 && w.completeExcept(n)
+}
+
+// completeExcept reports whether all in-sync copies are complete, apart from that on n.
+func (w *world) completeExcept(n *node) bool {
+	if !w.disksKnown() || w.lossy() {
 		return false
 	}
 	return !slices.ContainsFunc(w.control.view.InSync, func(m partition.Member) bool {

@@ -44,6 +44,7 @@ func (w *world) commits(n *node, e partition.Entry) *committed {
 		w.violate(Agreement, "%s commits lsn %d, the end is %d", n.name, e.LSN, len(w.ledger))
 	case i == len(w.ledger):
 		w.ledger = append(w.ledger, w.decode(n, e))
+		w.checkCopies(n)
 	case w.ledger[i].Epoch != e.Epoch || !bytes.Equal(w.ledger[i].Data, e.Data):
 		w.violate(Agreement, "%s commits %d.%d %q, where %d.%d %q was committed", n.name, e.Epoch, e.LSN, e.Data, w.ledger[i].Epoch, w.ledger[i].LSN, w.ledger[i].Data)
 	}

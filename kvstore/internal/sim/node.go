@@ -427,7 +427,8 @@ func (n *node) fetch(from partition.Member) {
 	src := n.w.nodes[nodeOf(from)]
 	n.later(n.w.between(5*time.Millisecond, 200*time.Millisecond), func() {
 		n.storeNow()
-		if !src.up || src.disk.store != from.Store || src.disk.storage.at.LSN <= n.disk.storage.at.LSN || n.w.chance(0.1) {
+		released := n.replica.Self() == partition.Member{}
+		if released || !src.up || src.disk.store != from.Store || src.disk.storage.at.LSN <= n.disk.storage.at.LSN || n.w.chance(0.1) {
 			n.replica.SnapshotFailed()
 			return
 		}

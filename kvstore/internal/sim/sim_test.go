@@ -38,6 +38,7 @@ func options(seed uint64) Options {
 	case 3, 7:
 		opt.MinInSync = 1
 	}
+	opt.Operator = seed%8 >= 5
 	return opt
 }
 

@@ -57,6 +57,9 @@ const (
 	remade
 	losses
 	scans
+	rises
+	falls
+	releases
 	numCounts
 )
 
@@ -64,7 +67,7 @@ var countNames = [numCounts]string{
 	"acknowledged writes", "refusals", "unknown outcomes", "reads", "stale reads", "repeated requests", "expirations", "crashes",
 	"epochs", "snapshots", "wiped disks", "forgetful logs", "lost logs", "restored disks", "hand-overs", "confirmed reads", "in-sync changes", "abdications",
 	"equal copies", "damaged copies", "replaced copies", "losses noticed",
-	"scans",
+	"scans", "rises of min-in-sync", "falls of min-in-sync", "released copies",
 }
 
 func (c Counts) String() string {

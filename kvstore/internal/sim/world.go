@@ -13,6 +13,8 @@ type Options struct {
 	// Nodes is the number of nodes. MinInSync is the minimum number of in-sync
 	// members, as in the control plane.
 	Nodes, MinInSync int
+	// Operator lets an operator change MinInSync and the number of copies during the faults.
+	Operator bool
 	// Faults is how long clients run under faults, before the cluster is healed
 	// and checked.
 	Faults  time.Duration
@@ -65,6 +67,8 @@ const (
 	// Agreement: an entry that one replica has committed is committed by all, and
 	// never changes.
 	Agreement Check = "agreement"
+	// Copies: an entry is on at least MinInSync disks when it is committed.
+	Copies Check = "copies"
 	// OnePrimary: no two nodes serve one epoch.
 	OnePrimary Check = "one primary"
 	// Start: a process can always start from what is on its disk.
@@ -129,6 +133,9 @@ func (w *world) run() {
 		w.after(w.between(0, thinking), c.act)
 	}
 	w.after(w.between(0, w.plan.every), w.nemesis)
+	if w.opt.Operator {
+		w.after(w.between(0, time.Second), w.operate)
+	}
 	w.runUntil(w.opt.Faults)
 	w.heal()
 	w.settle()

@@ -1,15 +1,18 @@
 package e2e
 
 import (
+	"net/http"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/internal/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/short"
@@ -85,6 +88,9 @@ func rollingUpgrade(t *testing.T, from, to programs, counters string) {
 		if got := c.status().Protocol; got != from.protocol {
 			t.Fatalf("the cluster uses protocol version %d, although a node runs the old program", got)
 		}
+		if from.protocol < protocol.MinInSyncChanges {
+			c.checkMinInSyncIsFixed()
+		}
 		binary := old
 		if step.upgraded {
 			binary = to.kvnode
@@ -92,6 +98,12 @@ func rollingUpgrade(t *testing.T, from, to programs, counters string) {
 		restart(step.node, step.signal, binary)
 	}
 	c.awaitProtocol(to.protocol)
+	c.kvctl = to.kvctl
+	for _, copies := range []int{3, 2} {
+		c.ctl("cluster", "set", "--yes", "--min-in-sync", strconv.Itoa(copies))
+		until(t, ctx, "min-in-sync has changed", func() bool { return c.status().MinInSync == copies })
+	}
+	c.kvctl = from.kvctl
 	load.check()
 	restart(1, syscall.SIGKILL, to.kvnode)
 	load.finish()
@@ -113,5 +125,16 @@ func rollingUpgrade(t *testing.T, from, to programs, counters string) {
 	must(t, "wait", c.AwaitEnd(ctx, added))
 	if log := c.Nodes()[added].LogTail(); !strings.Contains(log, "start the newer program") {
 		t.Errorf("the old program was not refused:\n%s", log)
+	}
+}
+
+// checkMinInSyncIsFixed checks that no node accepts the command that would stop the old ones.
+func (d *deployment) checkMinInSyncIsFixed() {
+	d.t.Helper()
+	for _, n := range d.Nodes() {
+		got, answer := callerOf(d.t, n, identity.Login{JoinToken: d.tokens.join}).do(http.MethodPut, "/cluster/min-in-sync", `{"min_in_sync":1}`)
+		if got != http.StatusNotFound && (got != http.StatusConflict || !strings.Contains(answer, "upgrade")) {
+			d.t.Fatalf("%s answers %d %s", n.ID, got, answer)
+		}
 	}
 }
