@@ -18,11 +18,11 @@ import (
 func (k *kvctl) clusterCommand() *cobra.Command {
 	cluster := &cobra.Command{
 		Use:   "cluster",
-		Short: "Show the state of the cluster, or wait until it is healthy",
+		Short: "Show the state of the cluster, wait until it is healthy, or set the number of copies",
 		Args:  needsCommand,
 		Run:   func(*cobra.Command, []string) {},
 	}
-	cluster.AddCommand(k.statusCommand(), k.waitCommand())
+	cluster.AddCommand(k.statusCommand(), k.waitCommand(), k.clusterSetCommand())
 	return cluster
 }
 
@@ -126,6 +126,9 @@ func printTable(w io.Writer, s *client.Status) error {
 		_, err := fmt.Fprintf(w, "\nPartitions: %d unknown\n", t.health[client.Unknown])
 		return err
 	}
+	if note := copiesNote(s); note != "" {
+		fmt.Fprintf(w, "\n%s\n", note)
+	}
 	if nodes := notUpgraded(s); len(nodes) > 0 {
 		fmt.Fprintf(w, "\nAn upgrade is not complete: %s must run the new version\n", strings.Join(nodes, ", "))
 	}
@@ -137,6 +140,24 @@ func printTable(w io.Writer, s *client.Status) error {
 		}
 	}
 	return err
+}
+
+// copiesNote explains a cluster that has fewer copies than it is meant to, or returns "".
+func copiesNote(s *client.Status) string {
+	switch nodes := len(s.Nodes); {
+	case nodes < s.MinInSync:
+		return fmt.Sprintf("Writes need %d nodes: let another node join, or run kvctl cluster set --min-in-sync %d", s.MinInSync, max(1, nodes))
+	case nodes == 1 && s.PendingMinInSync > 0:
+		return "The data has one copy, until more nodes join. " + pendingNote(s.PendingMinInSync)
+	case s.PendingMinInSync > 0:
+		return pendingNote(s.PendingMinInSync)
+	default:
+		return ""
+	}
+}
+
+func pendingNote(minInSync int) string {
+	return fmt.Sprintf("Min in sync rises to %d when every partition has that many copies.", minInSync)
 }
 
 // notUpgraded returns the nodes that keep the cluster from using the next protocol version.

@@ -26,6 +26,9 @@ type Status struct {
 	PartitionCount    int `json:"partition_count"`
 	ReplicationFactor int `json:"replication_factor"`
 	MinInSync         int `json:"min_in_sync"`
+	// PendingMinInSync replaces MinInSync as soon as every partition has that many in-sync
+	// copies. It is 0 if no rise is pending.
+	PendingMinInSync int `json:"pending_min_in_sync,omitempty"`
 	// Leader is the ID of the node that leads the control plane. It is "" if no
 	// node that answered knows a leader. The rest of the status is then the last
 	// known state, and may be outdated.
@@ -85,6 +88,7 @@ type clusterAnswer struct {
 		PartitionCount    int `json:"partition_count"`
 		ReplicationFactor int `json:"replication_factor"`
 		MinInSync         int `json:"min_in_sync"`
+		PendingMinInSync  int `json:"pending_min_in_sync"`
 	} `json:"config"`
 	Leader string `json:"leader"`
 	Nodes  []Node `json:"nodes"`
@@ -124,6 +128,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		PartitionCount:    cluster.Config.PartitionCount,
 		ReplicationFactor: cluster.Config.ReplicationFactor,
 		MinInSync:         cluster.Config.MinInSync,
+		PendingMinInSync:  cluster.Config.PendingMinInSync,
 		Leader:            cluster.Leader,
 		Nodes:             cluster.Nodes,
 		Partitions:        partitions.Partitions,
