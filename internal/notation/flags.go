@@ -1,0 +1,108 @@
+package notation
+
+import (
+	"errors"
+	"fmt"
+	"math/big"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// value translates text into the notation of the flag that it wraps.
+type value[T any] struct {
+	pflag.Value
+	kind  string
+	parse func(string) (T, error)
+	// typed is the last text that was accepted.
+	typed string
+}
+
+func (v *value[T]) Type() string { return v.kind }
+
+func (v *value[T]) Set(text string) error {
+	parsed, err := v.parse(text)
+	if err != nil {
+		return err
+	}
+	if v.Value.Set(fmt.Sprint(parsed)) != nil {
+		return errRange
+	}
+	v.typed = text
+	return nil
+}
+
+func wrap[T any](f *pflag.Flag, kind string, parse func(string) (T, error)) {
+	if _, done := f.Value.(*value[T]); !done {
+		f.Value = &value[T]{Value: f.Value, kind: kind, parse: parse}
+	}
+}
+
+// Apply makes the numbers, booleans and durations that a set has now accept the notations of
+// this package. sizes names the integer flags that are numbers of bytes.
+func Apply(flags *pflag.FlagSet, sizes ...string) {
+	for _, name := range sizes {
+		wrap(flags.Lookup(name), "size", size)
+	}
+	flags.VisitAll(func(f *pflag.Flag) {
+		switch kind := f.Value.Type(); kind {
+		case "int", "int32", "int64", "uint", "uint32", "uint64":
+			wrap(f, kind, func(text string) (*big.Int, error) { return whole(text, errWhole) })
+		case "float64":
+			wrap(f, kind, float)
+		case "bool":
+			wrap(f, kind, Bool)
+		case "duration":
+			wrap(f, kind, duration)
+			if f.DefValue == "0s" {
+				f.DefValue = "0" // the help omits only this zero of a type that it does not know
+			}
+		}
+	})
+}
+
+// ApplyAll calls [Apply] for a command and all commands below it.
+func ApplyAll(cmd *cobra.Command) {
+	Apply(cmd.Flags())
+	Apply(cmd.PersistentFlags())
+	for _, sub := range cmd.Commands() {
+		ApplyAll(sub)
+	}
+}
+
+// Octal reports whether a flag was set to a text like 010, which is another number for
+// pflag alone. It returns that number.
+func Octal(f *pflag.Flag) (int64, bool) {
+	v, ok := f.Value.(*value[*big.Int])
+	if !ok {
+		return 0, false
+	}
+	n, err := strconv.ParseInt(v.typed, 0, 64)
+	return n, err == nil && strconv.FormatInt(n, 10) != v.String()
+}
+
+// Bool reads true or false, yes or no, on or off, and 1 or 0, in any letter case.
+func Bool(text string) (bool, error) {
+	switch strings.ToLower(strings.TrimSpace(text)) {
+	case "true", "t", "yes", "y", "on", "1":
+		return true, nil
+	case "false", "f", "no", "n", "off", "0":
+		return false, nil
+	}
+	return false, errors.New("use true or false, yes or no, on or off")
+}
+
+var spacedUnit = regexp.MustCompile(`\pZ*(\pL+)\pZ*`)
+
+// duration reads what Go reads, and allows blanks around the units.
+func duration(text string) (time.Duration, error) {
+	d, err := time.ParseDuration(spacedUnit.ReplaceAllString(strings.TrimSpace(text), "$1"))
+	if err != nil {
+		return 0, errors.New("use a duration, like 1s, 500ms or 2h30m")
+	}
+	return d, nil
+}
