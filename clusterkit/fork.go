@@ -98,8 +98,10 @@ func (c *controller) amendForked(r state.Register) (state.Register, error) {
 // errAddressErased is returned for a connection to a node that has not run in the fork yet.
 var errAddressErased = errors.New("the node has no address since the cluster was forked: start it with a JoinAddr that names the other copies")
 
-func errForkInterrupted(dir *datadir.Dir) error {
-	return fault.DataDir("%q is only partly forked: repeat \"kvnode fork\" or clusterkit.Fork with the name %q", dir.Path, dir.Identity().Forking)
+func errForkInterrupted(dir *datadir.Dir) error { return errPartlyForked(dir.Path, dir.Identity()) }
+
+func errPartlyForked(path string, id datadir.Identity) error {
+	return fault.DataDir("%q is only partly forked: repeat \"kvnode fork\" or clusterkit.Fork with the name %q", path, id.Forking)
 }
 
 // markAt is where the mark begins in the UUID of a fork. The mark is a hash of the name.

@@ -20,6 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 )
 
@@ -40,6 +41,9 @@ type Options struct {
 	// addresses separated by commas. The node retries them until it has joined, so none
 	// needs to be up when it starts. A name with several addresses, such as a headless
 	// service, stands for all of them. Names are resolved again at each attempt.
+	//
+	// An address can be a URL, such as http://kv-1:8080/. Its scheme has no effect: Token
+	// decides whether nodes use TLS.
 	//
 	// A node that restarts announces its address there. If all nodes have moved to new
 	// addresses, they find each other again as long as each can reach all others
@@ -212,10 +216,7 @@ func (o Options) resolve() (settings, error) {
 	if err := s.resolveAddresses(); err != nil {
 		return s, err
 	}
-	for addr := range strings.SplitSeq(o.JoinAddr, ",") {
-		if addr = strings.TrimSpace(addr); addr == "" {
-			continue
-		}
+	for _, addr := range hostport.List(o.JoinAddr) {
 		if host, _, err := splitAddr("JoinAddr", addr); err != nil {
 			return s, err
 		} else if host == "" || raftnode.IsWildcard(host) {
@@ -272,6 +273,7 @@ func (o Options) resolve() (settings, error) {
 }
 
 func (s *settings) resolveAddresses() error {
+	s.RaftAddr, s.HTTPAddr, s.AdvertiseAddr = hostport.Listen(s.RaftAddr), hostport.Listen(s.HTTPAddr), hostport.Host(s.AdvertiseAddr)
 	raftHost, raftPort, err := splitAddr("RaftAddr", s.RaftAddr)
 	if err != nil {
 		return err
@@ -328,7 +330,7 @@ func (s *settings) resolveServices() error {
 		if !raftnode.NodeIDPattern.MatchString(name) {
 			return fault.Option("Services", "%q is not a name: use 1 to 64 letters, digits, dots, dashes or underscores", name)
 		}
-		host, port, err := splitAddr("Services", addr)
+		host, port, err := splitAddr("Services", hostport.Listen(addr))
 		switch {
 		case err != nil:
 			return err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +23,7 @@ func TestAddresses(t *testing.T) {
 		{"no hosts at all", ":8080", ":9001", "", "127.0.0.1:8080", "127.0.0.1:9001", "127.0.0.1:8080", "127.0.0.1:9001"},
 		{"wildcards with a name", "0.0.0.0:8080", "0.0.0.0:9001", "kv-1", "kv-1:8080", "kv-1:9001", "0.0.0.0:8080", "0.0.0.0:9001"},
 		{"wildcard HTTP only", "[::]:8080", "10.0.0.7:9001", "", "10.0.0.7:8080", "10.0.0.7:9001", "[::]:8080", "10.0.0.7:9001"},
+		{"URLs", " http://:8080/", "tcp://[::]:9001", "http://[::1]/", "[::1]:8080", "[::1]:9001", "[::]:8080", "[::]:9001"},
 		{"different hosts", "localhost:8080", "10.0.0.7:9001", "", "localhost:8080", "10.0.0.7:9001", "localhost:8080", "10.0.0.7:9001"},
 	}
 	for _, tt := range tests {
@@ -42,6 +44,15 @@ func TestAddresses(t *testing.T) {
 				t.Errorf("listens on %s and %s, want %s and %s", ck.opts.HTTPAddr, ck.opts.RaftAddr, tt.wantHTTPListen, tt.wantRaftLis)
 			}
 		})
+	}
+}
+
+func TestJoinAddrAsPeoplePasteIt(t *testing.T) {
+	for _, list := range []string{"http://a:1/, HTTPS://[::1]:2", " a:1/ [::1]:2\n", "a : 1;\u00a0[::1]:2,"} {
+		s, err := Options{NodeID: "n1", HTTPAddr: ":8080", RaftAddr: ":9001", DataDir: "data", JoinAddr: list}.resolve()
+		if err != nil || !slices.Equal(s.joinAddrs, []string{"a:1", "[::1]:2"}) {
+			t.Errorf("%q is %q, %v", list, s.joinAddrs, err)
+		}
 	}
 }
 
@@ -66,9 +77,12 @@ func TestOptionsThatCannotBeUsed(t *testing.T) {
 		{"AdvertiseAddr", func(o *Options) { o.AdvertiseAddr = "host:9001" }},
 		{"JoinAddr", func(o *Options) { o.JoinAddr = "localhost:8080,:8081" }},
 		{"JoinAddr", func(o *Options) { o.JoinAddr = "localhost" }},
-		{"JoinAddr", func(o *Options) { o.JoinAddr = "http://localhost:8080" }},
+		{"JoinAddr", func(o *Options) { o.JoinAddr = "http://localhost:8080/join" }},
 		{"JoinAddr", func(o *Options) { o.JoinAddr = "0.0.0.0:8080" }},
-		{"JoinAddr", func(o *Options) { o.JoinAddr = "localhost:8080 localhost:8081" }},
+		{"JoinAddr", func(o *Options) { o.JoinAddr = "http://localhost" }},
+		{"JoinAddr", func(o *Options) { o.JoinAddr = "redis://localhost:6379" }},
+		{"JoinAddr", func(o *Options) { o.JoinAddr = "http://" }},
+		{"HTTPAddr", func(o *Options) { o.HTTPAddr = "https://localhost:8080" }},
 		{"Config.PartitionCount", func(o *Options) { o.Config = &Config{PartitionCount: -1} }},
 		{"Config.PartitionCount", func(o *Options) { o.Config = &Config{PartitionCount: MaxPartitions + 1} }},
 		{"Config.ReplicationFactor", func(o *Options) { o.Config = &Config{ReplicationFactor: -1} }},
@@ -159,6 +173,9 @@ func TestDataDirErrors(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			o := options(t.TempDir())
 			tt.prepare(t, &o)
+			if err := o.Check(); errors.Is(err, tt.want) == (tt.name == "in use") {
+				t.Errorf("Check returns %v", err)
+			}
 			_, err := NewClusterKit(o)
 			if !errors.Is(err, tt.want) || !strings.Contains(err.Error(), tt.mention) {
 				t.Errorf("got %v, want %v with %q", err, tt.want, tt.mention)

@@ -175,15 +175,24 @@ func (n *Node) scanKeys(ctx context.Context, partition int, cursor string, limit
 	return page, err
 }
 
-// claimDir returns the directory of the store, and creates it for a new node. A node that
-// is part of a cluster but has lost the directory is refused, because the other nodes
-// count on the data.
-func claimDir(dataDir string, returning bool) (string, error) {
-	const name = "kv"
-	dir := filepath.Join(dataDir, name)
-	if _, err := os.Stat(dir); returning && errors.Is(err, fs.ErrNotExist) {
-		return "", fmt.Errorf("%w: DataDir: %q belongs to an existing node, but its subdirectory %q is missing: restore it, or remove the whole directory to rejoin with an empty disk", clusterkit.ErrDataDir, dataDir, name)
+// storeDir is the subdirectory of the data directory with the store.
+const storeDir = "kv"
+
+// CheckDataDir refuses a node that is returning to its cluster but has lost its store, because
+// the other nodes count on the data. It writes nothing. [Open] begins with the same check.
+func CheckDataDir(dataDir string, returning bool) error {
+	if _, err := os.Stat(filepath.Join(dataDir, storeDir)); returning && errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("%w: DataDir: %q belongs to an existing node, but its subdirectory %q is missing: restore it, or remove the whole directory to rejoin with an empty disk", clusterkit.ErrDataDir, dataDir, storeDir)
 	}
+	return nil
+}
+
+// claimDir returns the directory of the store, and creates it for a new node.
+func claimDir(dataDir string, returning bool) (string, error) {
+	if err := CheckDataDir(dataDir, returning); err != nil {
+		return "", err
+	}
+	dir := filepath.Join(dataDir, storeDir)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return "", fmt.Errorf("%w: DataDir: %w; use another directory, or give this user write access", clusterkit.ErrDataDir, err)
 	}

@@ -142,7 +142,7 @@ func (d *Dir) load(nodeID string) error {
 	case id.Store == "":
 		err = d.Update(func(id *Identity) { *id = Identity{NodeID: nodeID, Store: uuid.NewString()} })
 	case id.NodeID != nodeID && nodeID != anyNode:
-		return fault.DataDir("%q belongs to node %q, but NodeID is %q: correct one of the two", d.Path, id.NodeID, nodeID)
+		return errOtherNode(d.Path, id.NodeID, nodeID)
 	default:
 		d.id.Store(&id)
 	}
