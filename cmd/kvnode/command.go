@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/notation"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/version"
 )
@@ -70,8 +71,8 @@ func newCommand(args []string, getenv func(string) string, stderr io.Writer) *co
 			return err
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := cfg.validate(cmd.Flags().Changed); err != nil {
-				return usageError{err}
+			if err := cfg.check(cmd.Flags().Changed); err != nil {
+				return err
 			}
 			r := &reloader{args: args, getenv: getenv, cfg: cfg, flags: cmd.Flags()}
 			r.level.Set(cfg.LogLevel)
@@ -96,14 +97,18 @@ func newCommand(args []string, getenv func(string) string, stderr io.Writer) *co
 	})
 	root.AddCommand(&cobra.Command{
 		Use:   "config",
-		Short: "Print all settings, and where each comes from",
-		Long:  "Print all settings, and where each comes from.\n\n" + reloadHelp(),
+		Short: "Print all settings and where each comes from, and check them",
+		Long:  "Print all settings and where each comes from, and refuse what a start would refuse.\nThe command writes nothing, and works while the node runs.\n\n" + reloadHelp(),
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			for _, warning := range cfg.literals.warnings() {
+			if err := from.print(cmd.OutOrStdout(), root.PersistentFlags()); err != nil {
+				return err
+			}
+			err := cfg.check(cmd.Flags().Changed)
+			for _, warning := range cfg.warnings(false) {
 				fmt.Fprintln(stderr, "kvnode: warning:", warning)
 			}
-			return from.print(cmd.OutOrStdout(), root.PersistentFlags())
+			return err
 		},
 	})
 	root.AddCommand(newForkCommand())
@@ -112,6 +117,9 @@ func newCommand(args []string, getenv func(string) string, stderr io.Writer) *co
 
 func noArgs(cmd *cobra.Command, args []string) error {
 	if err := cobra.NoArgs(cmd, args); err != nil {
+		if _, notBool := notation.Bool(args[0]); notBool == nil {
+			err = fmt.Errorf("%w: a boolean flag takes its value after =, as in --bootstrap=%s", err, args[0])
+		}
 		return usageError{err}
 	}
 	return nil

@@ -4,11 +4,14 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/notation"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -69,7 +72,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.StringVar(&c.RaftAddr, "raft-addr", c.RaftAddr, "listen address for Raft traffic between the nodes")
 	f.StringVar(&c.PprofAddr, "pprof-addr", c.PprofAddr, "loopback address that serves Go profiles at /debug/pprof/ (default: disabled)")
 	f.BoolVar(&c.Bootstrap, "bootstrap", c.Bootstrap, "create a new cluster; ignored if the data directory has data")
-	f.StringVar(&c.JoinAddr, "join-addr", c.JoinAddr, "comma-separated HTTP addresses of nodes in the cluster to join; ignored if the data directory has data")
+	f.StringVar(&c.JoinAddr, "join-addr", c.JoinAddr, "comma-separated HTTP addresses of nodes in the cluster to join; a node that has data announces its address there, and finds nodes that have moved")
 	f.StringVar(&c.DataDir, "data-dir", c.DataDir, "directory for all data of this node")
 	f.StringVar(&c.ClusterName, "cluster-name", c.ClusterName, `name of the cluster (default "clusterkit")`)
 	f.IntVar(&c.PartitionCount, "partition-count", c.PartitionCount, "number of partitions; it cannot change after bootstrap (default 16)")
@@ -88,14 +91,24 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.BoolVar(&c.Anonymous, "anonymous", c.Anonymous, "let clients in without TLS and credentials; the default on loopback. Only for ports that trusted machines alone can reach")
 	f.BoolVar(&c.Insecure, "insecure", c.Insecure, "experiments only: use neither TLS nor a token, so that every machine on the network can change the cluster")
 	f.BoolVar(&c.AllowFlush, "allow-flush", c.AllowFlush, "let Redis clients delete all keys with FLUSHALL and FLUSHDB")
-	f.VarPF(&c.LegacyJSON, "legacy-json", "", "keys and values in the JSON of clients that name no API version: true is base64 as in release d6d9e75, false is text. Unset is text, but a cluster converted from d6d9e75 refuses such requests").NoOptDefVal = "true"
 	f.BoolVar(&c.Companion, "companion", c.Companion, "run a small second process, which tells the other nodes at once when this one has crashed or was killed; without it, they wait for a second")
 	f.DurationVar(&c.SlowRequest, "slow-request", c.SlowRequest, "log requests that take this long, at most one per second; 0: never")
 	f.TextVar(&c.LogLevel, "log-level", &c.LogLevel, "lowest `level` to log: debug, info, warn or error")
+	notation.Apply(f, "log-retain-bytes", "migration-bytes-per-second", "scrub-bytes-per-second")
+	// This flag reads its own text, which can be empty.
+	f.VarPF(&c.LegacyJSON, "legacy-json", "", "keys and values in the JSON of clients that name no API version: true is base64 as in release d6d9e75, false is text. Unset is text, but a cluster converted from d6d9e75 refuses such requests").NoOptDefVal = "true"
 }
 
-// validate checks the settings that the library cannot check: explicit zero
-// values, and the listen addresses.
+// cleanAddresses removes the schemes, slashes and blanks that come with pasting.
+func (c *config) cleanAddresses() {
+	for _, l := range c.listenAddrs() {
+		*l.addr = hostport.Listen(*l.addr)
+	}
+	c.AdvertiseAddr = hostport.Host(c.AdvertiseAddr)
+	c.JoinAddr = strings.Join(hostport.List(c.JoinAddr), ",")
+}
+
+// validate checks the values of the settings, and derives those that depend on others.
 func (c *config) validate(set func(flag string) bool) error {
 	if c.NodeID == "" {
 		return fmt.Errorf("NODE_ID is missing: set it, or --node-id, to an ID that no other node has")
@@ -112,6 +125,11 @@ func (c *config) validate(set func(flag string) bool) error {
 	}
 	if err := c.validateMigration(); err != nil {
 		return err
+	}
+	for _, l := range c.listenAddrs() {
+		if strings.Contains(*l.addr, "/") {
+			return fmt.Errorf("%s: %q is not host:port: leave out the scheme and the path; ANONYMOUS=false turns on TLS", l.name, *l.addr)
+		}
 	}
 	raftHost, _, err := net.SplitHostPort(c.RaftAddr)
 	if err != nil {
@@ -141,7 +159,7 @@ func (c *config) validate(set func(flag string) bool) error {
 	for _, host := range listens {
 		exposed = exposed || !loopback(host)
 	}
-	c.ineffective = c.overridden(set)
+	c.ineffective = append(c.ineffective, c.overridden(set)...)
 	// Without ANONYMOUS=false, clients on loopback need no credentials.
 	if exposed = exposed || set("anonymous") && !c.Anonymous; !exposed || c.Insecure {
 		c.Anonymous = true
@@ -154,7 +172,10 @@ func (c *config) validate(set func(flag string) bool) error {
 			return fmt.Errorf("TLS_CERT_FILE and TLS_KEY_FILE: %w", err)
 		}
 	}
-	return c.validatePprof()
+	if err := c.validatePprof(); err != nil {
+		return err
+	}
+	return c.options(nil).Validate()
 }
 
 // validatePprof requires a loopback address even with INSECURE, because profiles

@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -78,7 +79,8 @@ func (o *output) lastLine() string {
 }
 
 // wantRefusal checks that the node does not start. It must exit with the code,
-// and its last line must contain all the words.
+// and its last line must contain all the words. kvnode config must refuse in the
+// same way, unless the reason is a port or a directory in use.
 func wantRefusal(t *testing.T, env environment, args []string, code int, words ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -102,6 +104,14 @@ func wantRefusal(t *testing.T, env environment, args []string, code int, words .
 	}
 	if stdout.String() != "" {
 		t.Errorf("on stdout: %s", stdout.String())
+	}
+	if strings.Contains(line, "in use") {
+		code, words = exitOK, nil
+	}
+	var said output
+	got = run(ctx, append([]string{"config"}, args...), env.getenv, io.Discard, &said)
+	if got != code || slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(said.lastLine(), word) }) {
+		t.Errorf("kvnode config: exit code %d, want %d and %q: %s", got, code, words, &said)
 	}
 }
 
@@ -146,6 +156,11 @@ func TestBadConfiguration(t *testing.T) {
 		{"PPROF_ADDR", []string{"PPROF_ADDR", "6060"}, nil, []string{"PPROF_ADDR", `"6060"`, "host:port"}},
 		{"open PPROF_ADDR", []string{"PPROF_ADDR", "0.0.0.0:6060", "INSECURE", "true"}, nil, []string{"PPROF_ADDR", "must stay on this machine"}},
 		{"wildcard without a name", []string{"RAFT_ADDR", "0.0.0.0:9001", "INSECURE", "true"}, nil, []string{"ADVERTISE_ADDR"}},
+		{"ambiguous number", []string{"WEIGHT", "1,000"}, nil, []string{"WEIGHT", "ambiguous", "1000"}},
+		{"boolean after a blank", nil, []string{"--bootstrap", "no"}, []string{"--bootstrap=no"}},
+		{"scheme that promises TLS", []string{"HTTP_ADDR", "https://127.0.0.1:8080"}, nil, []string{"HTTP_ADDR", "ANONYMOUS=false"}},
+		{"one port twice", []string{"RESP_ADDR", ":6379", "PPROF_ADDR", "localhost:6379"}, nil, []string{"RESP_ADDR", "PPROF_ADDR", "its own port"}},
+		{"port of PPROF_ADDR", []string{"PPROF_ADDR", ":99999"}, nil, []string{"PPROF_ADDR", "65535"}},
 		{"unknown flag", nil, []string{"--frobnicate"}, []string{"frobnicate"}},
 		{"neither BOOTSTRAP nor JOIN_ADDR nor data", []string{"BOOTSTRAP", ""}, nil, []string{"set BOOTSTRAP", "JOIN_ADDR", "DATA_DIR"}},
 	} {
@@ -254,6 +269,8 @@ func TestLifeOfANode(t *testing.T) {
 	if _, err := os.Stat(kv); err == nil {
 		t.Error("the refused node has created a new data directory")
 	}
+	must(t, os.RemoveAll(filepath.Join(env["DATA_DIR"], "raft")))
+	wantRefusal(t, env, nil, exitUsage, "DATA_DIR", "lost its Raft log")
 }
 
 func TestProfiles(t *testing.T) {

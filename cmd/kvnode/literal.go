@@ -13,21 +13,39 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
+
+	"github.com/spf13/pflag"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/cmd/internal/setting"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/notation"
 )
 
 // literalsFile is the file in the data directory with the digests of the literals that the
-// node keeps, one in each line. It is written once, and is empty for most nodes. A node
-// without it has only run with releases that did not understand comments.
+// node keeps, one in each line. Most nodes have none. A node without the file has only run
+// with releases that did not understand comments.
 const literalsFile = "literal-settings"
 
-// literals decides which settings keep their comments and quotes as part of the value. A node
-// that was created with such a value would lose its data or its cluster without it.
+// syntax is a generation of the rules by which programs read settings.
+type syntax int
+
+const (
+	// plainSyntax takes comments and most quotes for part of a value.
+	plainSyntax syntax = iota
+	// commentSyntax understands them, but has no escapes, and also reads 010 as 8.
+	commentSyntax
+	currentSyntax
+)
+
+// currentMark is the line of the literalsFile that shows that the node has run with currentSyntax.
+const currentMark = "syntax-2"
+
+// literals decides which settings keep the value that an earlier syntax gave them. A node
+// that was created with such a value may lose its data or its cluster without it.
 type literals struct {
 	dir string
 	// node is nil if the directory has no node yet.
@@ -36,17 +54,18 @@ type literals struct {
 	unreadable error
 
 	mu sync.Mutex
-	// recorded is set once digests is final.
-	recorded bool
-	digests  []string
+	// ranWith is the latest syntax that the node has used. With currentSyntax, digests is final.
+	ranWith syntax
+	digests []string
 	// kept has a warning for each setting whose literal is in use.
 	kept map[string]string
 }
 
 // storedNode is a part of clusterkit.json.
 type storedNode struct {
-	ID     string            `json:"node_id"`
-	Config clusterkit.Config `json:"config"`
+	ID          string            `json:"node_id"`
+	ClusterUUID string            `json:"cluster_uuid"`
+	Config      clusterkit.Config `json:"config"`
 }
 
 func loadLiterals(dir string) *literals {
@@ -55,10 +74,14 @@ func loadLiterals(dir string) *literals {
 		// The library reports a file that cannot be used.
 		b, _ := os.ReadFile(name)
 		l.node = new(storedNode)
-		_ = json.Unmarshal(b, l.node)
+		_ = json.Unmarshal([]byte(setting.Text(b)), l.node)
 	}
 	b, err := os.ReadFile(filepath.Join(dir, literalsFile))
-	l.recorded, l.digests = err == nil, strings.Fields(string(b))
+	if l.digests = strings.Fields(string(b)); slices.Contains(l.digests, currentMark) {
+		l.ranWith = currentSyntax
+	} else if err == nil {
+		l.ranWith = commentSyntax
+	}
 	if !errors.Is(err, fs.ErrNotExist) {
 		l.unreadable = err
 	}
@@ -70,41 +93,75 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// findLiterals returns the literals of the node in either reading of DATA_DIR.
+// findLiterals returns the literals of the node in any reading of DATA_DIR.
 func findLiterals(dataDir setting.Reading) *literals {
 	meant := loadLiterals(cmp.Or(dataDir.Value, defaults().DataDir))
-	if dataDir.Literal == "" || dataDir.Literal == dataDir.Value {
-		return meant
+	for _, dir := range []string{dataDir.Literal, dataDir.Escaped} {
+		if dir == "" || dir == dataDir.Value {
+			continue
+		}
+		literal := loadLiterals(dir)
+		if literal.node != nil && (meant.node == nil || meant.node.ID != literal.node.ID || meant.ranWith <= literal.ranWith) {
+			return literal
+		}
 	}
-	literal := loadLiterals(dataDir.Literal)
-	if literal.node == nil || !literal.recorded && meant.recorded && meant.node != nil && meant.node.ID == literal.node.ID {
-		return meant
-	}
-	return literal
+	return meant
 }
 
-// choose returns the value of a setting for this node, and a warning if that is the literal.
+// choose returns the value of a setting for this node, and a warning if that is a literal.
 func (l *literals) choose(name string, r setting.Reading) (value, warning string, err error) {
-	parts := l.atStake(name, r)
-	if len(parts) == 0 {
-		return r.Value, "", r.Err
+	keep, err := l.keeps(name, plainSyntax, l.atStake(name, r)...)
+	if err == nil && !keep && r.Escaped != "" {
+		r.Literal = r.Escaped
+		keep, err = l.keeps(name, commentSyntax, l.atStake(name, r)...)
 	}
-	if l.unreadable != nil {
-		return "", "", fmt.Errorf("%w: give this user access", l.unreadable)
-	}
-	keep := name == "DATA_DIR" // the node in that directory is proof enough
-	for _, part := range parts {
-		// A slow hash, because the part may be a weak token.
-		digest, err := pbkdf2.Key(sha256.New, part, []byte("kvnode literal "+name), 100_000, sha256.Size)
-		if err != nil {
-			return "", "", err
-		}
-		keep = l.admit(hex.EncodeToString(digest)) || keep
+	if err != nil {
+		return "", "", err
 	}
 	if !keep {
 		return r.Value, "", r.Err
 	}
 	return r.Literal, literalWarning(name, r), nil
+}
+
+// keeps reports whether the node has run with one of the parts of a literal. last is the
+// latest syntax that gives this literal.
+func (l *literals) keeps(name string, last syntax, parts ...string) (keep bool, err error) {
+	for _, part := range parts {
+		if l.unreadable != nil {
+			return false, fmt.Errorf("%w: give this user access", l.unreadable)
+		}
+		// A slow hash, because the part may be a weak token.
+		digest, err := pbkdf2.Key(sha256.New, part, []byte("kvnode literal "+name), 100_000, sha256.Size)
+		if err != nil {
+			return false, err
+		}
+		// For DATA_DIR, the node in that directory is proof enough.
+		keep = l.admit(hex.EncodeToString(digest), last) || keep || name == "DATA_DIR"
+	}
+	return keep, nil
+}
+
+// keepOctal gives numbers with a leading zero their octal value, if the node has run with it.
+func (l *literals) keepOctal(flags *pflag.FlagSet) (err error) {
+	flags.Visit(func(f *pflag.Flag) {
+		n, differs := notation.Octal(f)
+		if err != nil || !differs || l.node == nil {
+			return
+		}
+		name, octal := settingName(f.Name), strconv.FormatInt(n, 10)
+		var keep bool
+		if stored := l.node.Config.PartitionCount; name == "PARTITION_COUNT" && stored != 0 {
+			keep = int64(stored) == n
+		} else {
+			keep, err = l.keeps(name, commentSyntax, octal)
+		}
+		if keep {
+			l.warn(name, fmt.Sprintf("%[1]s: an earlier release read the leading zero as octal, and this node keeps the value %[2]s. A new node reads %[3]s: set %[1]s=%[2]s", name, octal, f.Value))
+			err = f.Value.Set(octal)
+		}
+	})
+	return err
 }
 
 // use is like choose, and records the warning.
@@ -120,7 +177,7 @@ func (l *literals) atStake(name string, r setting.Reading) []string {
 	if l.node == nil || r.Err == nil && r.Literal == r.Value {
 		return nil
 	}
-	depends := r.Err != nil
+	depends := r.Err != nil || r.Literal == r.Escaped
 	switch name {
 	case tokenSetting:
 		if identity.CheckTokens(r.Literal) != nil {
@@ -150,22 +207,22 @@ func splitTokens(list string) (tokens []string) {
 	return tokens
 }
 
-// admit reports whether the node keeps the literal with this digest. Until the digests are
-// recorded, it keeps all.
-func (l *literals) admit(digest string) bool {
+// admit reports whether the node keeps the literal with this digest. It keeps all until it
+// has run with a later syntax than last.
+func (l *literals) admit(digest string, last syntax) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !l.recorded {
+	if l.ranWith <= last {
 		l.digests = append(l.digests, digest)
 	}
 	return slices.Contains(l.digests, digest)
 }
 
-// record makes sure that no comment that is written from now on becomes part of a value.
+// record makes sure that all text that is written from now on is read with currentSyntax.
 func (l *literals) record() error {
 	l.mu.Lock()
-	done, content := l.recorded, strings.Join(l.digests, "\n")
-	l.recorded = true
+	done, content := l.ranWith == currentSyntax, currentMark+"\n"+strings.Join(l.digests, "\n")
+	l.ranWith = currentSyntax
 	l.mu.Unlock()
 	if done {
 		return nil
@@ -196,7 +253,7 @@ func (l *literals) warnings() []string {
 }
 
 func literalWarning(name string, r setting.Reading) string {
-	const kept = "an earlier release took a comment, quotes or invisible characters for part of the value, and this node keeps"
+	const kept = "an earlier release took a comment, quotes, escapes or invisible characters for part of the value, and this node keeps"
 	if name == tokenSetting {
 		return "JOIN_TOKEN or the content of JOIN_TOKEN_FILE: " + kept + " that token, which may be easy to guess. " +
 			"Deleting only the comment cuts the node off. Replace the token with NEW from kvctl token create: " +

@@ -44,6 +44,21 @@ func TestCompatUpgradedNodeKeepsItsValues(t *testing.T) {
 			stop()
 		}
 	})
+	t.Run("octal numbers and backslashes", func(t *testing.T) {
+		t.Parallel()
+		const token = secret + `\\$x`
+		env := valid(t).with("PARTITION_COUNT", "010", "CONFIG_FILE", settingsFile(t, "CLEANUP_KEYS_PER_SECOND=0100", `JOIN_TOKEN="`+token+`"`))
+		create(t, env, token)
+		for range 2 {
+			_, stop := start(t, env)
+			for _, want := range []string{"PARTITION_COUNT=8", "CLEANUP_KEYS_PER_SECOND=64", "JOIN_TOKEN or"} {
+				if got := status(t, env, token); !strings.Contains(got, want) {
+					t.Errorf("no warning with %q: %s", want, got)
+				}
+			}
+			stop()
+		}
+	})
 	t.Run("token file that is then replaced", func(t *testing.T) {
 		t.Parallel()
 		const literal, next = placeholder + "\n" + secret, "the-next-token-of-the-cluster"

@@ -1,6 +1,10 @@
 package main
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/skshohagmiah/clusterkit/internal/notation"
+)
 
 // optionalBool is a flag that is true, false or unset. The empty text means unset.
 type optionalBool struct{ value *bool }
@@ -19,7 +23,7 @@ func (o *optionalBool) Set(text string) error {
 		o.value = nil
 		return nil
 	}
-	value, err := strconv.ParseBool(text)
+	value, err := notation.Bool(text)
 	if err == nil {
 		o.value = &value
 	}

@@ -58,9 +58,6 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 	if err := next.validate(flags.Changed); err != nil {
 		return err
 	}
-	if err := next.options(log).Validate(); err != nil {
-		return err
-	}
 
 	r.level.Set(min(r.cfg.LogLevel, next.LogLevel)) // one of the two shows the messages below
 	changes := 0
@@ -73,6 +70,7 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 		case slices.Contains(reloadable, name):
 			log.Info("setting changed", "setting", name, "from", from, "to", to)
 			_ = old.Set(to) // it was valid in the other set of flags
+			r.cfg.literals.warn(name, next.literals.warning(name))
 		default:
 			log.Warn("setting not changed: the node reads it only when it starts", "setting", name, "from", from, "to", to)
 		}

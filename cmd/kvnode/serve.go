@@ -35,12 +35,6 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 	reloads := make(chan os.Signal, 1) // a signal during the start waits here
 	signal.Notify(reloads, syscall.SIGHUP)
 	defer signal.Stop(reloads)
-	if err := cfg.options(log).Validate(); err != nil {
-		return err
-	}
-	if err := checkDataDir(cfg.DataDir); err != nil {
-		return err
-	}
 	logged := logNew(log, nil, cfg.warnings(false))
 	// Listen before writing anything, because a used port is the most common
 	// mistake.
@@ -67,7 +61,7 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 		return usageError{fmt.Errorf("JOIN_TOKEN_FILE: %w", err)}
 	}
 	// A new node has its record before its identity, so no crash makes it look like an old one.
-	if cfg.literals.node == nil && (cfg.Bootstrap || cfg.JoinAddr != "") {
+	if cfg.literals.node == nil {
 		if err := cfg.literals.record(); err != nil {
 			return usageError{fmt.Errorf("DATA_DIR: %q cannot be written: %w: check free space and access, or name another directory", cfg.DataDir, cmp.Or(errors.Unwrap(err), err))}
 		}

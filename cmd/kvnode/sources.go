@@ -8,8 +8,10 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
+	"unicode"
 
 	"github.com/agnivade/levenshtein"
 	"github.com/spf13/pflag"
@@ -58,6 +60,7 @@ func fill(c *config, flags *pflag.FlagSet, getenv func(string) string) (sources,
 		if value, err = from.take(settingName(f.Name), in, c.literals); value == "" {
 			return
 		}
+		c.warnOfShellSyntax(settingName(f.Name), value)
 		if set := flags.Set(f.Name, value); set != nil {
 			err = notValid(f, value, set)
 		}
@@ -65,10 +68,15 @@ func fill(c *config, flags *pflag.FlagSet, getenv func(string) string) (sources,
 	if err != nil {
 		return from, err
 	}
+	if err := c.literals.keepOctal(flags); err != nil {
+		return from, usageError{err}
+	}
+	c.cleanAddresses()
 	if c.JoinTokenFile != "" && from["JOIN_TOKEN_FILE"] != c.ConfigFile {
 		delete(in.file, tokenSetting)
 	}
 	c.JoinToken, err = from.take(tokenSetting, in, c.literals)
+	c.warnOfShellSyntax(tokenSetting, c.JoinToken)
 	return from, err
 }
 
@@ -114,30 +122,23 @@ func readSettings(file string, known map[string]bool) (map[string]setting.Readin
 	if err != nil {
 		return nil, err
 	}
-	settings, number := map[string]setting.Reading{}, 0
-	for line := range strings.Lines(text) {
-		number++
-		if setting.IsComment(line) {
-			continue
-		}
-		name, value, found := strings.Cut(strings.TrimPrefix(setting.Trim(line), "export "), "=")
-		name = setting.Trim(name)
-		_, twice := settings[name]
-		switch {
-		case !known[name] && !mayShow(name, known):
-			return nil, fmt.Errorf("%s:%d: the line is not like NAME=value with the name of a setting: correct it, or begin it with #", file, number)
-		case !found:
-			return nil, fmt.Errorf("%s:%d: %q is not like NAME=value", file, number, name)
+	settings := map[string]setting.Reading{}
+	for e := range setting.Entries(text, func(name string) bool { return known[settingName(name)] }) {
+		name := settingName(e.Name)
+		switch before := settings[name]; {
+		case !mayShow(e.Name, known):
+			return nil, fmt.Errorf("%s:%d: the line is not like NAME=value with the name of a setting: correct it, or begin it with #", file, e.Line)
+		case !e.Assigns:
+			return nil, fmt.Errorf("%s:%d: %q is not like NAME=value", file, e.Line, e.Name)
 		case !known[name]:
-			return nil, fmt.Errorf("%s:%d: there is no setting %s: did you mean %s?", file, number, name, nearest(settingName(name), known))
-		case twice:
-			return nil, fmt.Errorf("%s:%d: %s is there twice: keep one of them", file, number, name)
+			return nil, fmt.Errorf("%s:%d: there is no setting %s: did you mean %s?", file, e.Line, e.Name, nearest(name, known))
+		case before.Err != nil || before.Value != "" && before.Value != e.Value:
+			return nil, fmt.Errorf("%s:%d: %s is there twice, with different values: keep one of them", file, e.Line, name)
 		}
-		r := setting.FromLine(value)
-		if r.Err != nil {
-			r.Err = fmt.Errorf("%s:%d: %w", file, number, r.Err)
+		if e.Err != nil {
+			e.Err = fmt.Errorf("%s:%d: %w", file, e.Line, e.Err)
 		}
-		settings[name] = r
+		settings[name] = e.Reading
 	}
 	return settings, nil
 }
@@ -172,6 +173,9 @@ func (s sources) print(w io.Writer, flags *pflag.FlagSet) error {
 			if text := defaultText.FindStringSubmatch(f.Usage); from == "" && text != nil {
 				value = strings.Trim(text[1], `"`)
 			}
+			if strings.ContainsFunc(value, unicode.IsControl) {
+				value = strconv.Quote(value)
+			}
 			fmt.Fprintf(tw, "%s\t%s\t%s\n", settingName(f.Name), value, cmp.Or(from, "default"))
 		}
 	})
@@ -181,16 +185,6 @@ func (s sources) print(w io.Writer, flags *pflag.FlagSet) error {
 // notValid returns the error for a value that a flag does not accept.
 func notValid(f *pflag.Flag, value string, err error) error {
 	use := errors.Unwrap(err)
-	switch f.Value.Type() {
-	case "bool":
-		use = errors.New("use true or false")
-	case "int", "int64":
-		use = errors.New("use a whole number")
-	case "float64":
-		use = errors.New("use a number")
-	case "duration":
-		use = errors.New("use a duration, like 1s")
-	}
 	if f.Name == "log-level" {
 		use = errors.New("use debug, info, warn or error")
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"log/slog"
+	"regexp"
 	"slices"
 	"time"
 )
@@ -20,6 +21,21 @@ func (c *config) overridden(set func(flag string) bool) (warnings []string) {
 		warnings = append(warnings, "MIGRATION_P99_MULTIPLE has no effect: remove it, and limit copies with MIGRATION_BYTES_PER_SECOND")
 	}
 	return warnings
+}
+
+var (
+	shellVariable = regexp.MustCompile(`\$\{[A-Za-z_].*\}|\$\([a-z].*\)|^\$[A-Z][A-Z_]*($|[/:])`)
+	shellCommand  = regexp.MustCompile(`\s[A-Z][A-Z_]+=\S|\s\\$`)
+)
+
+// warnOfShellSyntax adds a warning if a value was probably written for a shell. The warning
+// omits the value, which may be a secret.
+func (c *config) warnOfShellSyntax(name, value string) {
+	if shellVariable.MatchString(value) {
+		c.ineffective = append(c.ineffective, name+" seems to contain a variable, but $ is not expanded: write the value itself")
+	} else if shellCommand.MatchString(value) {
+		c.ineffective = append(c.ineffective, name+" takes the rest of its line as the value: write one setting in each line, without a backslash")
+	}
 }
 
 // warnings returns the problems of the settings, each with its fix.

@@ -111,7 +111,8 @@ func settingsRead(t *testing.T, binary string, env []string) (settings []string)
 	t.Helper()
 	cmd := isolated(t, binary, "config")
 	cmd.Env = append(cmd.Env, env...)
-	for line := range strings.Lines(output(t, cmd)) {
+	table, _ := cmd.Output() // no node could start with these samples, but the table lists them
+	for line := range strings.Lines(string(table)) {
 		if f := strings.Fields(line); len(f) == 3 && f[0] != "SETTING" && f[2] != "default" {
 			settings = append(settings, f[0]+"="+f[1]+" from "+f[2])
 		}

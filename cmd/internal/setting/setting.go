@@ -1,6 +1,6 @@
 // Package setting reads values that people write into files and environment variables. It
-// understands comments and quotes. Unlike parsers of .env files, it has no escapes and no
-// variables, so a secret can contain \ and $.
+// understands comments, quotes and the forms of .env files. It uses no dotenv library, because
+// these expand the $ in a secret, and do not return the text that earlier releases used.
 package setting
 
 import (
@@ -19,6 +19,8 @@ type Reading struct {
 	// Literal is the value for releases that did not understand comments. Clusters that
 	// these releases created may depend on it.
 	Literal string
+	// Escaped is the value with its escapes unresolved, or "" if it has none.
+	Escaped string
 	// Err says why there is no Value. It never contains the text, which may be a secret.
 	Err error
 }
@@ -74,7 +76,7 @@ func IsComment(line string) bool {
 
 // Quote returns a text that is read as the value.
 func Quote(value string) string {
-	if strings.Contains(value, `"`) {
+	if strings.Contains(value, `"`) || doubleEscapes.Replace(value) != value {
 		return "'" + value + "'"
 	}
 	return `"` + value + `"`
@@ -86,6 +88,9 @@ func FromLine(text string) Reading {
 	r.Value, r.Err = parse(text, fileComment)
 	if r.Value == Trim(text) && strings.HasSuffix(r.Value, `"`) && strings.Count(r.Value, `"`) == 1 {
 		r.Value, r.Err = "", errQuote
+	}
+	if value := unescape(Trim(text), r.Value); value != r.Value {
+		r.Value, r.Escaped = value, r.Value
 	}
 	return r
 }

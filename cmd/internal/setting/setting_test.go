@@ -22,6 +22,7 @@ func TestCommentsAndQuotes(t *testing.T) {
 		{`"" # none`, "", ""},
 		{`"old", "new"`, "old,new", "old,new"},
 		{Quote(`/a" # b`), `/a" # b`, `/a" # b`},
+		{Quote(`a\\b`), `a\\b`, `a\\b`},
 		{"Ann's node\r", "Ann's node", "Ann's node"},
 		{"/C# projects", "/C# projects", "/C# projects"},
 		{"Server #1", "Server", "Server #1"},

@@ -189,10 +189,14 @@ func TestKubernetesManifests(t *testing.T) {
 	}
 
 	// kvnode config says for each setting where it comes from.
-	config := exec.CommandContext(ctx, kvnode, "config")
-	config.Env = node.environment(fieldsOf("kvnode-0"))
-	out, err := config.CombinedOutput()
+	config := func(args ...string) ([]byte, error) {
+		cmd := exec.CommandContext(ctx, kvnode, append(args, "config")...)
+		cmd.Env = node.environment(fieldsOf("kvnode-0"))
+		return cmd.CombinedOutput()
+	}
+	out, err := config("--data-dir="+t.TempDir(), "--join-token-file="+t.TempDir()+"/token")
 	must(t, "kvnode config: "+string(out), err)
+	out, _ = config() // it may refuse the volumes of the pod, which this machine lacks
 	settings := map[string]string{}
 	for _, setting := range regexp.MustCompile(`(?m)^(\w+) +(.*?) +environment$`).FindAllStringSubmatch(string(out), -1) {
 		settings[setting[1]] = setting[2]
