@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/backup"
+	"github.com/skshohagmiah/clusterkit/internal/notation"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -25,14 +26,18 @@ names another service.`,
 		Example: "  kvctl backup /backups/monday --rate 20MiB\n  kvctl backup verify /backups/monday\n  kvctl restore /backups/monday",
 		Args:    named("DIRECTORY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			bytesPerSecond, err := parseSize(rate)
+			bytesPerSecond, err := notation.Size[int64](rate)
 			if err != nil {
 				return usage(fmt.Errorf("--rate is %q: %w", rate, err))
 			}
-			if bytesPerSecond > 0 && bytesPerSecond < backup.MinRate {
+			if bytesPerSecond != 0 && bytesPerSecond < backup.MinRate {
 				return usage(fmt.Errorf("--rate is %q: use 64KiB or more, because the nodes do not keep a snapshot for a slower reader", rate))
 			}
-			return k.withBackup(args[0], func(c *client.Client, place backup.Place) error {
+			place, err := backup.PlaceAt(args[0], k.getenv)
+			if err != nil {
+				return usage(err)
+			}
+			return k.withBackup(func(c *client.Client) error {
 				return backup.Create(cmd.Context(), c, place, bytesPerSecond, func(m backup.Manifest) {
 					fmt.Fprintf(k.stdout, "%d of %d partitions, %d keys\n", len(m.Files), m.Partitions, m.Keys())
 				})
@@ -45,7 +50,7 @@ names another service.`,
 		Short: "Check that a backup is complete and not damaged",
 		Args:  named("DIRECTORY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			place, err := backup.PlaceAt(args[0], k.getenv)
+			place, err := k.placeToRead(args[0])
 			if err != nil {
 				return usage(err)
 			}
@@ -67,7 +72,11 @@ func (k *kvctl) restoreCommand() *cobra.Command {
 		Short: "Write the keys of a backup into an empty cluster of any size",
 		Args:  named("DIRECTORY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return k.withBackup(args[0], func(c *client.Client, place backup.Place) error {
+			place, err := k.placeToRead(args[0])
+			if err != nil {
+				return usage(err)
+			}
+			return k.withBackup(func(c *client.Client) error {
 				done, err := backup.Restore(cmd.Context(), c, place, again)
 				if done != (backup.Restored{}) {
 					fmt.Fprintf(k.stdout, "%d keys restored, %d existed already, %d had expired\n", done.Written, done.Kept, done.Expired)
@@ -80,18 +89,23 @@ func (k *kvctl) restoreCommand() *cobra.Command {
 	return cmd
 }
 
-// withBackup calls do with a client and a place for files. --timeout limits each request.
-func (k *kvctl) withBackup(name string, do func(*client.Client, backup.Place) error) error {
-	place, err := backup.PlaceAt(name, k.getenv)
-	if err != nil {
-		return usage(err)
+// placeToRead returns the place of an existing backup.
+func (k *kvctl) placeToRead(name string) (backup.Place, error) {
+	if place, ok := backup.Misplaced(name); ok {
+		fmt.Fprintf(k.stderr, "kvctl: warning: this backup is on this machine, in %q: move it to the place that was meant\n", place)
+		return place, nil
 	}
+	return backup.PlaceAt(name, k.getenv)
+}
+
+// withBackup calls do with a client. --timeout limits each request.
+func (k *kvctl) withBackup(do func(*client.Client) error) error {
 	c, err := k.newClient(k.timeout)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := do(c, place); errors.Is(err, api.ErrForbidden) {
+	if err := do(c); errors.Is(err, api.ErrForbidden) {
 		return fmt.Errorf("a backup needs a user with rights for all keys: %w", err)
 	} else if err != nil {
 		return err

@@ -3,6 +3,7 @@ package backup
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -14,6 +15,8 @@ import (
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/skshohagmiah/clusterkit/internal/notation"
 )
 
 // Place is where the files of a backup are.
@@ -30,10 +33,13 @@ type Place interface {
 func PlaceAt(name string, getenv func(string) string) (Place, error) {
 	rest, isBucket := strings.CutPrefix(name, "s3://")
 	if !isBucket {
-		return directory(name), nil
+		return directoryAt(name)
 	}
 	b := bucket{}
 	b.name, b.prefix, _ = strings.Cut(rest, "/")
+	if b.name == "" {
+		return nil, fmt.Errorf("%q names no bucket: write s3://BUCKET/PREFIX", name)
+	}
 	endpoint := getenv("AWS_ENDPOINT_URL")
 	if endpoint == "" {
 		endpoint = "https://s3.amazonaws.com"
@@ -50,7 +56,27 @@ func PlaceAt(name string, getenv func(string) string) (Place, error) {
 	return b, err
 }
 
+// Misplaced returns the local directory with this name, if it has a backup. Earlier releases
+// wrote to such a directory when the name was one that [PlaceAt] refuses, such as gs://bucket.
+func Misplaced(name string) (Place, bool) {
+	if _, err := os.Stat(filepath.Join(name, manifestName)); err != nil || notation.CheckPath(name) == nil || strings.HasPrefix(name, "s3://") {
+		return nil, false
+	}
+	full, err := filepath.Abs(name)
+	return directory(full), err == nil
+}
+
 type directory string
+
+func directoryAt(name string) (Place, error) {
+	if name == "" {
+		return nil, errors.New("the name of the backup is empty: use a directory or s3://BUCKET/PREFIX")
+	}
+	if err := notation.CheckPath(name); err != nil {
+		return nil, fmt.Errorf("%q: %w. For a bucket, write s3://BUCKET/PREFIX, and set AWS_ENDPOINT_URL if it is not at AWS", name, err)
+	}
+	return directory(name), nil
+}
 
 func (d directory) String() string { return string(d) }
 
