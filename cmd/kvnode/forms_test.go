@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/short"
 )
 
 // shown returns the value that kvnode config prints for a setting, and its warnings.
@@ -80,7 +82,7 @@ func TestFormsOfEnvFiles(t *testing.T) {
 }
 
 func TestShellSyntaxStaysInTheValueWithAWarning(t *testing.T) {
-	for text, warns := range map[string]bool{"${RACK}": true, "$RACK": true, "a WEIGHT=2": true, `a \`: true, "pa$$word$X": false} {
+	for text, warns := range map[string]bool{"${RACK}": true, "$RACK": true, "`rack`": true, "a WEIGHT=2": true, `a \`: true, "pa$$word$X": false} {
 		got, warnings := shown(t, valid(t).with("CONFIG_FILE", settingsFile(t, "ZONE="+text)), "ZONE")
 		if got != text || strings.Contains(warnings, "ZONE") != warns || strings.Contains(warnings, text) {
 			t.Errorf("%q is %q, with the warnings %q", text, got, warnings)
@@ -88,7 +90,15 @@ func TestShellSyntaxStaysInTheValueWithAWarning(t *testing.T) {
 	}
 }
 
+func TestTokenThatReadsAsACommentGetsAWarning(t *testing.T) {
+	_, warnings := shown(t, valid(t).with("CONFIG_FILE", settingsFile(t, "JOIN_TOKEN=#"+secret)), "NODE_ID")
+	if !strings.Contains(warnings, "JOIN_TOKEN is empty") || strings.Contains(warnings, secret) {
+		t.Errorf("the warnings are %q", warnings)
+	}
+}
+
 func TestExistingNodeKeepsOctalNumbersAndBackslashes(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	env := valid(t).with("PARTITION_COUNT", "8")
 	_, stop := start(t, env)

@@ -57,10 +57,12 @@ func fill(c *config, flags *pflag.FlagSet, getenv func(string) string) (sources,
 			return
 		}
 		var value string
-		if value, err = from.take(settingName(f.Name), in, c.literals); value == "" {
+		name := settingName(f.Name)
+		value, err = from.take(name, in, c.literals)
+		c.warnOfShellSyntax(name, value, in.file[name].Literal)
+		if value == "" {
 			return
 		}
-		c.warnOfShellSyntax(settingName(f.Name), value)
 		if set := flags.Set(f.Name, value); set != nil {
 			err = notValid(f, value, set)
 		}
@@ -76,7 +78,7 @@ func fill(c *config, flags *pflag.FlagSet, getenv func(string) string) (sources,
 		delete(in.file, tokenSetting)
 	}
 	c.JoinToken, err = from.take(tokenSetting, in, c.literals)
-	c.warnOfShellSyntax(tokenSetting, c.JoinToken)
+	c.warnOfShellSyntax(tokenSetting, c.JoinToken, in.file[tokenSetting].Literal)
 	return from, err
 }
 

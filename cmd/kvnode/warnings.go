@@ -24,16 +24,20 @@ func (c *config) overridden(set func(flag string) bool) (warnings []string) {
 }
 
 var (
-	shellVariable = regexp.MustCompile(`\$\{[A-Za-z_].*\}|\$\([a-z].*\)|^\$[A-Z][A-Z_]*($|[/:])`)
+	shellVariable = regexp.MustCompile(`\$\{[A-Za-z_].*\}|\$\([a-z].*\)|^\$[A-Z][A-Z_]*($|[/:])|^\x60.*\x60$`)
 	shellCommand  = regexp.MustCompile(`\s[A-Z][A-Z_]+=\S|\s\\$`)
+	hashWord      = regexp.MustCompile(`^#\S+$`)
 )
 
 // warnOfShellSyntax adds a warning if a value was probably written for a shell. The warning
-// omits the value, which may be a secret.
-func (c *config) warnOfShellSyntax(name, value string) {
-	if shellVariable.MatchString(value) {
-		c.ineffective = append(c.ineffective, name+" seems to contain a variable, but $ is not expanded: write the value itself")
-	} else if shellCommand.MatchString(value) {
+// omits the value, which may be a secret. inFile is the text in the settings file.
+func (c *config) warnOfShellSyntax(name, value, inFile string) {
+	switch {
+	case value == "" && hashWord.MatchString(inFile):
+		c.ineffective = append(c.ineffective, name+" is empty, because # begins a comment: put a value in quotes, or a blank after the # of a comment")
+	case shellVariable.MatchString(value):
+		c.ineffective = append(c.ineffective, name+" seems to contain a variable or a command, but $ and backticks are not expanded: write the value itself")
+	case shellCommand.MatchString(value):
 		c.ineffective = append(c.ineffective, name+" takes the rest of its line as the value: write one setting in each line, without a backslash")
 	}
 }
