@@ -50,10 +50,11 @@ func Fork(dataDir, name string) (clusterUUID string, err error) {
 	return clusterkit.Fork(dataDir, name)
 }
 
-// Start starts the node, and returns when the node's own services run. If the node
-// bootstraps a cluster, every partition then has a primary. A node that joins a cluster
-// continues to do so in the background; [ClusterKit.Ready] waits for it. If Start returns
-// an error, the node is stopped.
+// Start starts the node and waits until lookups work, on the first run and on later ones.
+// Nodes may start in any order: if the others are still missing after two seconds, or the
+// cluster is not ready after ten, Start returns nil and the node continues in the
+// background. [ClusterKit.Ready] then waits for it. If Start returns an error, the node is
+// stopped.
 func (ck *ClusterKit) Start() error { return ck.ClusterKit.Start() }
 
 // Ready waits until this node is a working member of the cluster.

@@ -84,7 +84,7 @@ func (c *testCluster) start(prepare func(*ClusterKit), ids ...string) {
 		if prepare != nil {
 			prepare(ck)
 		}
-		if err := ck.Start(); err != nil {
+		if err := ck.StartInBackground(); err != nil {
 			c.t.Fatal(err)
 		}
 		c.nodes[id] = ck

@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -95,9 +94,6 @@ type ClusterKit struct {
 	done     chan struct{}
 	doneOnce sync.Once
 }
-
-// bootstrapTimeout limits the wait for the first assignment in [ClusterKit.Start].
-const bootstrapTimeout = 30 * time.Second
 
 // NewClusterKit validates the options and locks the data directory. It does not start
 // or listen yet; [ClusterKit.Start] does. The errors match [ErrOptions], [ErrDataDir]
@@ -231,13 +227,28 @@ func (ck *ClusterKit) setAddresses(raftAddr, httpAddr string) {
 	})
 }
 
-// Start starts the node and returns when its services are running. If the node creates
-// a cluster, Start also waits until the partitions are assigned and
-// [ClusterKit.IsPrimary] can be true. Otherwise the node joins in the background: see
-// [ClusterKit.Ready] and [ClusterKit.Done]. If Start returns an error, the node is
-// stopped. The error matches [ErrJoinRefused] if the node already runs on another copy of
-// its data directory: see [Fork].
+// Start starts the node and waits until lookups work: the node holds its lease, and every
+// partition has a primary. That is the same whether it creates a cluster, joins one or
+// returns to one.
+//
+// Nodes may start in any order, so Start does not insist. It waits two seconds for nodes
+// that it needs and that do not answer, and up to ten seconds if they answer. It then
+// logs a warning and returns nil, and the node continues in the background: see
+// [ClusterKit.Ready]. If the cluster refuses the node, [ClusterKit.Done] reports it.
+//
+// If Start returns an error, the node is stopped. The error matches [ErrJoinRefused] if
+// the node already runs on another copy of its data directory: see [Fork].
 func (ck *ClusterKit) Start() error {
+	if err := ck.StartInBackground(); err != nil {
+		return err
+	}
+	return ck.awaitCluster()
+}
+
+// StartInBackground is like [ClusterKit.Start], but a node that joins a cluster or returns
+// to one does not wait until lookups work. It is for servers that have work to do
+// meanwhile, and for programs that start several nodes.
+func (ck *ClusterKit) StartInBackground() error {
 	bootstrapped, err := ck.start()
 	if err == nil && bootstrapped {
 		if err = ck.awaitRole(); err != nil {
@@ -332,46 +343,4 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 		ck.wg.Go(ck.join)
 	}
 	return bootstrapped, nil
-}
-
-// awaitRole waits until every partition is assigned and this node holds its lease.
-func (ck *ClusterKit) awaitRole() error {
-	ctx, cancel := context.WithTimeout(ck.starting, bootstrapTimeout)
-	defer cancel()
-	defer context.AfterFunc(ck.inCluster, cancel)()
-	for m := range ck.Watch(ctx) {
-		if !state.IsAssigned(&m.Partitions[len(m.Partitions)-1]) {
-			continue
-		}
-		err := ck.Ready(ctx)
-		if err == nil || ck.Err() != nil {
-			return err
-		}
-		break
-	}
-	if ck.stopping.Load() {
-		return ErrStopped
-	}
-	if err := ck.Err(); err != nil {
-		return err
-	}
-	return fmt.Errorf("bootstrap: the partitions were not assigned within %s", bootstrapTimeout)
-}
-
-// Ready waits until this node has joined the cluster and holds its lease. It returns
-// the error of the context, or that of [ClusterKit.Err] if the node can never be ready.
-func (ck *ClusterKit) Ready(ctx context.Context) error {
-	for {
-		changed := ck.ready.Wait()
-		if ck.HoldsLease() {
-			return nil
-		}
-		select {
-		case <-ck.done:
-			return ck.Err()
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-changed:
-		}
-	}
 }

@@ -70,7 +70,7 @@ func startIn(t *testing.T, dir, token string) *world {
 	})
 	w.ServeHTTP(web)
 	w.ServeRedis(redis)
-	must(t, ck.Start())
+	must(t, ck.StartInBackground())
 	nodehttp.Await(t, "all partitions", func() bool {
 		return w.metric("kvstore_partitions_served") == 4
 	})

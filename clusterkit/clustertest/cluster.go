@@ -118,6 +118,16 @@ func (c *Cluster) Restart(id string) *clusterkit.ClusterKit {
 // start starts a node that is down.
 func (c *Cluster) start(m *member, bootstrap bool) *clusterkit.ClusterKit {
 	c.tb.Helper()
+	kit := c.build(m, bootstrap)
+	if err := kit.StartInBackground(); err != nil {
+		c.tb.Fatalf("clustertest: start %s: %v", m.id, err)
+	}
+	return kit
+}
+
+// build returns the next process of a node that is down, ready to be started.
+func (c *Cluster) build(m *member, bootstrap bool) *clusterkit.ClusterKit {
+	c.tb.Helper()
 	h := c.network.attach(m.id)
 	o := c.options(m, h)
 	o.Bootstrap = bootstrap
@@ -135,9 +145,6 @@ func (c *Cluster) start(m *member, bootstrap bool) *clusterkit.ClusterKit {
 	c.mu.Unlock()
 	if c.config.Prepare != nil {
 		c.config.Prepare(kit)
-	}
-	if err := kit.Start(); err != nil {
-		c.tb.Fatalf("clustertest: start %s: %v", m.id, err)
 	}
 	return kit
 }
