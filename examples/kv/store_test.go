@@ -1,0 +1,115 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+)
+
+func newCluster(t *testing.T) *clustertest.Cluster {
+	t.Helper()
+	t.Cleanup(func() { <-time.After(time.Second) }) // net/http lingers after a body that is too large
+	c := clustertest.New(t, clustertest.Config{
+		Cluster: clusterkit.Config{PartitionCount: 4},
+		Options: func(o *clusterkit.Options) { o.VolatileStore = true },
+		Prepare: clustertest.Root(serveStore),
+	})
+	c.WaitHealthy()
+	return c
+}
+
+// request sends a request to a running node. The status is 0 if there is no answer.
+func request(c *clustertest.Cluster, method, key, value string) (status int, answer string) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+c.Nodes()[0].Self().IP+"/kv/"+key, strings.NewReader(value))
+	if err != nil {
+		return 0, err.Error()
+	}
+	resp, err := c.HTTPClient().Do(req)
+	if err != nil {
+		return 0, err.Error()
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	if err != nil {
+		return 0, err.Error()
+	}
+	return resp.StatusCode, string(body)
+}
+
+// Every process is replaced while a client writes, so only the hook can have kept the values.
+func TestAcknowledgedValuesOutliveAllProcesses(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, acknowledged := newCluster(t), map[string]string{}
+		writing, stop := context.WithCancel(t.Context())
+		var writer sync.WaitGroup
+		writer.Go(func() {
+			for i := 0; writing.Err() == nil; i++ {
+				key, value := fmt.Sprint("key-", i/2), strconv.Itoa(i)
+				if status, _ := request(c, http.MethodPut, key, value); status == http.StatusOK {
+					acknowledged[key] = value
+				} else {
+					delete(acknowledged, key) // it may have either value
+				}
+				<-time.After(50 * time.Millisecond)
+			}
+		})
+		for _, id := range []string{"node-1", "node-2", "node-3"} {
+			c.Kill(id)
+			c.Restart(id)
+			c.WaitReady()
+			c.WaitHealthy()
+		}
+		c.Add("node-4")
+		c.WaitReady()
+		c.WaitHealthy()
+		stop()
+		writer.Wait()
+		if len(acknowledged) < 20 {
+			t.Errorf("only %d keys were written", len(acknowledged))
+		}
+		for key, want := range acknowledged {
+			if status, got := request(c, http.MethodGet, key, ""); got != want {
+				t.Errorf("%s is %q with status %d, want %q", key, got, status, want)
+			}
+		}
+	})
+}
+
+func TestValuesUpToTheLimitAreStoredAsSent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		for i, value := range []string{"", "\x00\xff", strings.Repeat("x", maxValueBytes)} {
+			key := "%ff%2f" + strconv.Itoa(i)
+			request(c, http.MethodPut, key, value)
+			if status, got := request(c, http.MethodGet, key, ""); status != http.StatusOK || got != value {
+				t.Errorf("%.10q came back as %.80q with status %d", value, got, status)
+			}
+		}
+		put, _ := request(c, http.MethodPut, "large", strings.Repeat("x", maxValueBytes+1))
+		if get, _ := request(c, http.MethodGet, "large", ""); put != http.StatusBadRequest || get != http.StatusNotFound {
+			t.Errorf("a value past the limit: PUT %d, GET %d", put, get)
+		}
+	})
+}
+
+func TestLateCopyKeepsTheNewerWrite(t *testing.T) {
+	m := memory{partitions: map[string]entries{}}
+	for _, e := range []entry{{[]byte("old"), 1, 8}, {[]byte("newest"), 2, 2}, {[]byte("late"), 2, 1}, {[]byte("late"), 1, 9}} {
+		m.merge("partition-0", entries{"key": e})
+	}
+	if got, _ := m.value("partition-0", "key"); string(got) != "newest" {
+		t.Errorf("the value is %q", got)
+	}
+}
