@@ -13,7 +13,8 @@
 //		NodeID:    "node-1",
 //		HTTPAddr:  ":8080",
 //		RaftAddr:  "127.0.0.1:9001",
-//		Bootstrap: true,
+//		JoinAddr:  "localhost:8080,localhost:8081,localhost:8082", // all nodes
+//		Bootstrap: true, // on one node; it creates a cluster only if none of them has one
 //		DataDir:   "./data",
 //	})
 //	if err != nil {
@@ -23,6 +24,9 @@
 //		return err
 //	}
 //	defer ck.Stop()
+//	if err := ck.Ready(ctx); err != nil { // the other nodes may start much later
+//		return err
+//	}
 //
 //	partition, err := ck.GetPartition("user:123")
 //	if err == nil && ck.IsPrimary(partition) {

@@ -1,14 +1,18 @@
 // Command cache keeps values in memory on several nodes. Every node takes every
 // request. A value that was stored survives as long as one of its nodes does.
 //
-//	NODE_ID=node-1 HTTP_ADDR=:8080 RAFT_ADDR=:9001 cache
-//	NODE_ID=node-2 HTTP_ADDR=:8081 RAFT_ADDR=:9002 JOIN_ADDR=localhost:8080 cache
-//	NODE_ID=node-3 HTTP_ADDR=:8082 RAFT_ADDR=:9003 JOIN_ADDR=localhost:8080 cache
-//	curl -X PUT -d hello localhost:8080/cache/greeting
-//	curl localhost:8082/cache/greeting
+//	go build ./examples/cache
+//	NODE_ID=node-1 HTTP_ADDR=:8080 RAFT_ADDR=:9001 ./cache &
+//	NODE_ID=node-2 HTTP_ADDR=:8081 RAFT_ADDR=:9002 ./cache &
+//	NODE_ID=node-3 HTTP_ADDR=:8082 RAFT_ADDR=:9003 ./cache &
+//	curl -fs --retry 5 --retry-all-errors -X PUT -d hello localhost:8080/cache/greeting
+//	curl -fs --retry 5 --retry-all-errors localhost:8082/cache/greeting
+//
+// On other addresses, set JOIN_ADDR to the HTTP addresses of all nodes, also on node-1.
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/gob"
 	"io"
@@ -37,9 +41,11 @@ func (v values) Snapshot(w io.Writer) error { return gob.NewEncoder(w).Encode(v)
 func (v values) Restore(r io.Reader) error  { return gob.NewDecoder(r).Decode(&v) }
 
 func main() {
+	id := os.Getenv("NODE_ID")
 	store, err := replicated.Open(clusterkit.Options{
-		NodeID: os.Getenv("NODE_ID"), HTTPAddr: os.Getenv("HTTP_ADDR"), RaftAddr: os.Getenv("RAFT_ADDR"),
-		JoinAddr: os.Getenv("JOIN_ADDR"), Bootstrap: os.Getenv("JOIN_ADDR") == "", DataDir: "data-" + os.Getenv("NODE_ID"),
+		NodeID: id, HTTPAddr: os.Getenv("HTTP_ADDR"), RaftAddr: os.Getenv("RAFT_ADDR"), DataDir: "data-" + id,
+		JoinAddr:  cmp.Or(os.Getenv("JOIN_ADDR"), "localhost:8080,localhost:8081,localhost:8082"),
+		Bootstrap: id == "node-1", // only if no node of JoinAddr has a cluster
 	}, func() values { return values{} }, replicated.Options{})
 	if err != nil {
 		log.Fatal(err)

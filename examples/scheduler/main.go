@@ -1,8 +1,10 @@
 // Command scheduler calls URLs at a fixed interval. It can run on any number of nodes.
 // Exactly one node calls each URL, and another one takes over if that node dies.
 //
-//	scheduler -id node-1 -http :8080 -raft :9001 http://localhost:3000/report http://localhost:3000/cleanup
-//	scheduler -id node-2 -http :8081 -raft :9002 -join localhost:8080 http://localhost:3000/report http://localhost:3000/cleanup
+//	go build ./examples/scheduler
+//	./scheduler -id node-1 -http :8080 -raft :9001 http://localhost:3000/report http://localhost:3000/cleanup &
+//	./scheduler -id node-2 -http :8081 -raft :9002 http://localhost:3000/report http://localhost:3000/cleanup &
+//	./scheduler -id node-3 -http :8082 -raft :9003 http://localhost:3000/report http://localhost:3000/cleanup &
 //
 // Each call has a Fencing-Token header. If the called service rejects tokens lower than
 // the highest one it has seen, it never accepts a late call from a replaced node.
@@ -28,14 +30,14 @@ func main() {
 	id := flag.String("id", "node-1", "this node's ID")
 	httpAddr := flag.String("http", ":8080", "address of the HTTP API")
 	raftAddr := flag.String("raft", ":9001", "address for the other nodes")
-	join := flag.String("join", "", "HTTP address of another node; empty on the first one")
+	join := flag.String("join", "localhost:8080,localhost:8081,localhost:8082", "HTTP addresses of all nodes")
 	every := flag.Duration("every", time.Second, "how often each URL is called")
 	flag.Parse()
 
 	ck, err := clusterkit.NewClusterKit(clusterkit.Options{
-		NodeID: *id, HTTPAddr: *httpAddr, RaftAddr: *raftAddr,
-		JoinAddr: *join, Bootstrap: *join == "", DataDir: "data-" + *id,
-		Companion: true, // another node takes over at once if this process is killed
+		NodeID: *id, HTTPAddr: *httpAddr, RaftAddr: *raftAddr, JoinAddr: *join, DataDir: "data-" + *id,
+		Bootstrap: *id == "node-1", // only if no node of JoinAddr has a cluster
+		Companion: true,            // another node takes over at once if this process is killed
 	})
 	if err != nil {
 		log.Fatal(err)

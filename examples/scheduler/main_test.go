@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -68,15 +69,10 @@ func TestSchedulerSurvivesAKill(t *testing.T) {
 	for _, path := range paths {
 		urls = append(urls, server.URL+path)
 	}
-	dir, first := t.TempDir(), freeport.Addr(t)
+	dir, addrs := t.TempDir(), []string{freeport.Addr(t), freeport.Addr(t), freeport.Addr(t)}
 	processes := map[string]*exec.Cmd{}
-	for _, id := range []string{"node-1", "node-2", "node-3"} {
-		args := []string{"-id", id, "-raft", freeport.Addr(t), "-every", "50ms"}
-		if id == "node-1" {
-			args = append(args, "-http", first)
-		} else {
-			args = append(args, "-http", freeport.Addr(t), "-join", first)
-		}
+	for i, id := range []string{"node-1", "node-2", "node-3"} {
+		args := []string{"-id", id, "-http", addrs[i], "-raft", freeport.Addr(t), "-join", strings.Join(addrs, ","), "-every", "50ms"}
 		cmd := exec.Command(os.Args[0], append(args, urls...)...)
 		cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), "RUN_SCHEDULER=1"), t.Output()
 		if err := cmd.Start(); err != nil {
@@ -88,7 +84,7 @@ func TestSchedulerSurvivesAKill(t *testing.T) {
 		})
 		processes["scheduler on "+id] = cmd
 	}
-	nodehttp.AwaitSettled(t, first, 3)
+	nodehttp.AwaitSettled(t, addrs[0], 3)
 	nodehttp.Await(t, "a call of each URL", func() bool {
 		return s.each(paths, func(path string) bool { return s.calls[path] > 0 })
 	})

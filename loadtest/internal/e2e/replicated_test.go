@@ -19,6 +19,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/release"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/history"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
@@ -37,7 +38,13 @@ type cacheNode struct {
 func (n *cacheNode) start() {
 	n.t.Helper()
 	n.cmd = exec.Command(n.binary)
-	n.cmd.Dir, n.cmd.Env, n.cmd.Stderr = n.dir, append(os.Environ(), n.env...), n.t.Output()
+	// The first node lists only itself, so that it creates the cluster alone. The example of
+	// one release needs an empty list for that. The other nodes have their own in n.env.
+	alone := "JOIN_ADDR=" + n.addr
+	if strings.Contains(n.binary, filepath.Join("releases", release.Protocol1)) {
+		alone = "JOIN_ADDR="
+	}
+	n.cmd.Dir, n.cmd.Env, n.cmd.Stderr = n.dir, append(append(os.Environ(), alone), n.env...), n.t.Output()
 	if err := n.cmd.Start(); err != nil {
 		n.t.Fatal(err)
 	}

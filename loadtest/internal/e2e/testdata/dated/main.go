@@ -22,7 +22,7 @@ func (dated) Restore(io.Reader) error                    { return nil }
 
 func main() {
 	id, join := os.Getenv("NODE_ID"), os.Getenv("JOIN_ADDR")
-	control := clusterkit.Options{NodeID: id, DataDir: id, HTTPAddr: os.Getenv("HTTP_ADDR"), RaftAddr: os.Getenv("RAFT_ADDR"), JoinAddr: join, Bootstrap: join == ""}
+	control := clusterkit.Options{NodeID: id, DataDir: id, HTTPAddr: os.Getenv("HTTP_ADDR"), RaftAddr: os.Getenv("RAFT_ADDR"), JoinAddr: join, Bootstrap: id == "node-1"}
 	store, err := replicated.Open(control, func() dated { return dated{} }, replicated.Options{})
 	if err != nil {
 		log.Fatal(err)
