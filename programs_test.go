@@ -1,0 +1,217 @@
+package clusterkit_test
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/short"
+)
+
+// All nodes name the same owner: at first, while the owner is dead, and after node-1 has
+// lost its disk.
+func TestProgramOfTheREADME(t *testing.T) {
+	t.Parallel()
+	p := newProgram(t)
+	_, text, _ := strings.Cut(p.read("README.md"), "```go\n")
+	source, text, _ := strings.Cut(text, "```")
+	_, text, _ = strings.Cut(text, "```bash\n")
+	commands, _, _ := strings.Cut(text, "```")
+	p.build("hello", map[string]string{"main.go": source})
+	if got := p.paste(commands); !strings.HasPrefix(got, "hello from node-") {
+		t.Fatalf("curl printed %q", got)
+	}
+	owner := strings.TrimSpace(strings.TrimPrefix(p.commonAnswer("/hello/ann"), "hello from "))
+	p.kill(owner)
+	if got := p.commonAnswer("/hello/ann"); strings.Contains(got, owner) {
+		t.Errorf("%s is dead, but the answer is %q", owner, got)
+	}
+	p.start(owner)
+	p.loseFirstDisk()
+	p.commonAnswer("/hello/ann")
+}
+
+// The commands are those in the package comment of each example.
+func TestExamplesSurviveTheLossOfTheFirstDisk(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	examples, err := os.ReadDir("examples")
+	must(t, err)
+	for _, example := range examples {
+		name := example.Name()
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p, sources := newProgram(t), map[string]string{}
+			files, err := filepath.Glob(filepath.Join("examples", name, "*.go"))
+			must(t, err)
+			for _, file := range files {
+				sources[filepath.Base(file)] = p.read(file)
+			}
+			p.build(name, sources)
+			commands := strings.Join(regexp.MustCompile(`(?m)^//\t.*\n`).FindAllString(sources["main.go"], -1), "")
+			before := p.paste(strings.ReplaceAll(commands, "//\t", ""))
+			p.loseFirstDisk()
+			if path := "/" + name + "/greeting"; strings.Contains(commands, path) {
+				if after := p.commonAnswer(path); before != "hello" || after != "hello" {
+					t.Errorf("the greeting was %q, and is now %q", before, after)
+				}
+			}
+		})
+	}
+}
+
+// program runs a documented program as three processes. Only its ports are changed.
+type program struct {
+	t     *testing.T
+	dir   string
+	ports *strings.Replacer
+	// These are by node ID.
+	addrs, commands map[string]string
+	running         map[string]*exec.Cmd
+}
+
+func newProgram(t *testing.T) *program {
+	t.Helper()
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip("the documented commands need curl")
+	}
+	called := httptest.NewServer(http.NotFoundHandler()) // by the scheduler
+	t.Cleanup(called.Close)
+	pairs := []string{"http://localhost:3000", called.URL}
+	for _, port := range []string{":8080", ":8081", ":8082", ":9001", ":9002", ":9003"} {
+		pairs = append(pairs, port, strings.TrimPrefix(freeport.Addr(t), "127.0.0.1"))
+	}
+	p := &program{
+		t: t, dir: t.TempDir(), ports: strings.NewReplacer(pairs...),
+		addrs: map[string]string{}, commands: map[string]string{}, running: map[string]*exec.Cmd{},
+	}
+	t.Cleanup(func() {
+		for id := range p.running {
+			p.kill(id)
+		}
+	})
+	return p
+}
+
+// read returns a file, with free ports in place of the documented ones.
+func (p *program) read(file string) string {
+	text, err := os.ReadFile(file)
+	must(p.t, err)
+	return p.ports.Replace(string(text))
+}
+
+// build compiles the sources, which are by file name, with the packages of this module.
+func (p *program) build(name string, sources map[string]string) {
+	args := []string{"build", "-ldflags=-w", "-o", filepath.Join(p.dir, name)}
+	for file, text := range sources {
+		path := filepath.Join(p.dir, file)
+		must(p.t, os.WriteFile(path, []byte(text), 0o600))
+		args = append(args, path)
+	}
+	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
+		p.t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+var nodeCommand = regexp.MustCompile(`^(.*(node-\d).*?(:\d+).*) &\n`)
+
+// paste runs the lines without a pause between them, except for the one that builds the
+// program. It returns their output when the cluster has settled.
+func (p *program) paste(lines string) string {
+	var output strings.Builder
+	for line := range strings.Lines(lines) {
+		if found := nodeCommand.FindStringSubmatch(line); found != nil {
+			id := found[2]
+			p.commands[id], p.addrs[id] = found[1], "127.0.0.1"+found[3]
+			p.start(id)
+		} else if !strings.HasPrefix(line, "go ") {
+			cmd := exec.Command("sh", "-c", line)
+			cmd.Stdout = &output
+			if err := cmd.Run(); err != nil {
+				p.t.Fatalf("%s%v", line, err)
+			}
+		}
+	}
+	p.settle()
+	return output.String()
+}
+
+func (p *program) start(id string) {
+	log, err := os.CreateTemp(p.dir, "log") // with a pipe, kill would wait for the companion
+	must(p.t, err)
+	p.t.Cleanup(func() {
+		must(p.t, log.Close())
+		text, _ := os.ReadFile(log.Name())
+		p.t.Logf("%s\n%s", p.commands[id], text)
+	})
+	cmd := exec.Command("sh", "-c", "exec env "+p.commands[id])
+	cmd.Dir, cmd.Stderr = p.dir, log
+	must(p.t, cmd.Start())
+	p.running[id] = cmd
+}
+
+func (p *program) kill(id string) {
+	_ = p.running[id].Process.Kill()
+	_ = p.running[id].Wait() // it was killed
+	delete(p.running, id)
+}
+
+func (p *program) settle() {
+	for _, addr := range p.addrs {
+		nodehttp.AwaitSettled(p.t, addr, 3)
+	}
+}
+
+// loseFirstDisk restarts node-1 with the same command and no data. It must join the others.
+func (p *program) loseFirstDisk() {
+	p.settle()
+	p.kill("node-1")
+	dir := filepath.Join(p.dir, "data-node-1")
+	if _, err := os.Stat(dir); err != nil {
+		dir = filepath.Join(p.dir, "data", "node-1")
+	}
+	must(p.t, os.Rename(dir, filepath.Join(p.dir, "lost")))
+	p.start("node-1")
+	if got, want := p.clusterOf("node-1"), p.clusterOf("node-2"); got != want {
+		p.t.Fatalf("node-1 is in the cluster %s, and node-2 in %s", got, want)
+	}
+}
+
+// clusterOf waits until the node is in a cluster, and returns the UUID.
+func (p *program) clusterOf(id string) string {
+	var health struct {
+		UUID string `json:"cluster_uuid"`
+	}
+	nodehttp.Await(p.t, id+" to be in a cluster", func() bool {
+		return json.Unmarshal([]byte(nodehttp.Get(p.addrs[id], "/health/detailed")), &health) == nil && health.UUID != ""
+	})
+	return health.UUID
+}
+
+// commonAnswer waits until all running nodes give the same answer, and returns it.
+func (p *program) commonAnswer(path string) (answer string) {
+	nodehttp.Await(p.t, "all nodes to agree on "+path, func() bool {
+		answers := map[string]bool{}
+		for id := range p.running {
+			answer = nodehttp.Get(p.addrs[id], path)
+			answers[answer] = true
+		}
+		return len(answers) == 1 && answer != ""
+	})
+	return answer
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
