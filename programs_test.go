@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/freeport"
@@ -45,26 +46,29 @@ func TestExamplesSurviveTheLossOfTheFirstDisk(t *testing.T) {
 	short.Skip(t)
 	examples, err := os.ReadDir("examples")
 	must(t, err)
+	var wg sync.WaitGroup // they mostly wait, so t.Parallel's limit would only cost time
 	for _, example := range examples {
-		name := example.Name()
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p, sources := newProgram(t), map[string]string{}
-			files, err := filepath.Glob(filepath.Join("examples", name, "*.go"))
-			must(t, err)
-			for _, file := range files {
-				sources[filepath.Base(file)] = p.read(file)
-			}
-			p.build(name, sources)
-			commands := strings.Join(regexp.MustCompile(`(?m)^//\t.*\n`).FindAllString(sources["main.go"], -1), "")
-			before := p.paste(strings.ReplaceAll(commands, "//\t", ""))
-			p.loseFirstDisk()
-			if path := "/" + name + "/greeting"; strings.Contains(commands, path) {
-				if after := p.commonAnswer(path); before != "hello" || after != "hello" {
-					t.Errorf("the greeting was %q, and is now %q", before, after)
-				}
-			}
-		})
+		wg.Go(func() { t.Run(example.Name(), func(t *testing.T) { runExample(t, example.Name()) }) })
+	}
+	wg.Wait()
+}
+
+func runExample(t *testing.T, name string) {
+	t.Helper()
+	p, sources := newProgram(t), map[string]string{}
+	files, err := filepath.Glob(filepath.Join("examples", name, "*.go"))
+	must(t, err)
+	for _, file := range files {
+		sources[filepath.Base(file)] = p.read(file)
+	}
+	p.build(name, sources)
+	commands := strings.Join(regexp.MustCompile(`(?m)^//\t.*\n`).FindAllString(sources["main.go"], -1), "")
+	before := p.paste(strings.ReplaceAll(commands, "//\t", ""))
+	p.loseFirstDisk()
+	if path := "/" + name + "/greeting"; strings.Contains(commands, path) {
+		if after := p.commonAnswer(path); before != "hello" || after != "hello" {
+			t.Errorf("the greeting was %q, and is now %q", before, after)
+		}
 	}
 }
 
