@@ -101,7 +101,7 @@ func (n *Node) routes() http.Handler {
 	httpapi.Register(r, access.Store{Router: n.router})
 	httpapi.RegisterLocks(r, access.Store{Router: n.router})
 	httpapi.RegisterUsers(r, n.users)
-	httpapi.RegisterMigrations(r, n.node)
+	httpapi.RegisterMigrations(r, n.router, n.node)
 	httpapi.RegisterVerify(r, n.router)
 	httpapi.RegisterPartitions(r, n.router)
 	httpapi.RegisterHistory(r, n.node.History)

@@ -44,7 +44,7 @@ func TestStalledBody(t *testing.T) {
 				store := &fakeStore{asked: make(chan asked, 1)}
 				r := mux.NewRouter().UseEncodedPath().SkipClean(true)
 				httpapi.Register(r, store)
-				httpapi.RegisterMigrations(r, nil)
+				httpapi.RegisterMigrations(r, nil, nil)
 				server, l := &http.Server{Handler: r}, make(pipes, 1)
 				go func() { _ = server.Serve(l) }()
 				defer func() { _ = server.Close() }()

@@ -13,20 +13,23 @@ import (
 // maxThrottleBytes limits the body of a throttle request.
 const maxThrottleBytes = 4 << 10
 
-// Migrations reports the copies that a node receives and sends, and changes the
-// throttle. [node.Node] implements it.
+// Migrations reports the copies that a node receives and sends. [node.Router] implements it.
 type Migrations interface {
-	Migrations() api.Migrations
+	MigrationsOf(ctx context.Context, node string) (api.Migrations, error)
+}
+
+// Throttler changes the throttle. [node.Node] implements it.
+type Throttler interface {
 	Throttle(ctx context.Context, change api.Throttle) error
 	ResetThrottle(ctx context.Context) error
 }
 
 // RegisterMigrations adds the routes of [api.PathMigrations].
-func RegisterMigrations(r *mux.Router, of Migrations) {
-	m := migrations{of}
+func RegisterMigrations(r *mux.Router, of Migrations, limits Throttler) {
+	m := migrations{of, limits}
 	list := r.Path(api.PathMigrations).Subrouter()
 	list.Use(limitTime)
-	list.Methods(http.MethodGet, http.MethodHead).HandlerFunc(checkParameters(m.list))
+	list.Methods(http.MethodGet, http.MethodHead).HandlerFunc(checkParameters(m.list, api.QueryNode))
 	list.NewRoute().HandlerFunc(notAllowed("GET, HEAD"))
 	throttle := r.Path(api.PathThrottle).Subrouter()
 	throttle.Use(limitTime)
@@ -35,11 +38,15 @@ func RegisterMigrations(r *mux.Router, of Migrations) {
 	throttle.NewRoute().HandlerFunc(notAllowed("PUT, DELETE"))
 }
 
-type migrations struct{ of Migrations }
+type migrations struct {
+	of     Migrations
+	limits Throttler
+}
 
-func (m migrations) list(w http.ResponseWriter, _ *http.Request) {
+func (m migrations) list(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
-	writeJSON(w, m.of.Migrations())
+	of, err := m.of.MigrationsOf(r.Context(), r.URL.Query().Get(api.QueryNode))
+	respond(w, of, err)
 }
 
 func (m migrations) throttle(w http.ResponseWriter, r *http.Request) {
@@ -53,11 +60,11 @@ func (m migrations) throttle(w http.ResponseWriter, r *http.Request) {
 		Fail(w, api.Errorf(api.CodeBadRequest, "%v", err))
 		return
 	}
-	answerEmpty(w, m.of.Throttle(r.Context(), change))
+	answerEmpty(w, m.limits.Throttle(r.Context(), change))
 }
 
 func (m migrations) reset(w http.ResponseWriter, r *http.Request) {
-	answerEmpty(w, m.of.ResetThrottle(r.Context()))
+	answerEmpty(w, m.limits.ResetThrottle(r.Context()))
 }
 
 // answerEmpty writes the error, or status 204 if err is nil.

@@ -20,8 +20,8 @@ type fakeMigrations struct {
 	err    error
 }
 
-func (f *fakeMigrations) Migrations() api.Migrations {
-	return api.Migrations{Node: "n1", Migrations: []api.Migration{{Partition: "partition-3", Phase: "waiting"}}, Giving: []api.Giving{}}
+func (f *fakeMigrations) MigrationsOf(_ context.Context, node string) (api.Migrations, error) {
+	return api.Migrations{Node: node, Migrations: []api.Migration{{Partition: "partition-3", Phase: "waiting"}}, Giving: []api.Giving{}}, f.err
 }
 
 func (f *fakeMigrations) Throttle(_ context.Context, change api.Throttle) error {
@@ -42,6 +42,8 @@ func TestMigrations(t *testing.T) {
 		answer             string
 	}{
 		{method: "GET", path: api.PathMigrations, status: 200, answer: `"phase":"waiting"`},
+		{method: "GET", path: api.PathMigrations + "?node=n2", status: 200, answer: `"node":"n2"`},
+		{method: "GET", path: api.PathMigrations + "?node=n2", err: api.ErrUnavailable, status: 503, answer: "unavailable"},
 		{method: "POST", path: api.PathMigrations, status: 405, answer: "use GET"},
 		{method: "PUT", path: api.PathThrottle, body: `{"bytes_per_second":1048576}`, status: 204},
 		{method: "PUT", path: api.PathThrottle, body: `{"bytes_per_second":1}`, status: 400, answer: "bytes_per_second is 1: use 65536"},
@@ -58,7 +60,7 @@ func TestMigrations(t *testing.T) {
 		t.Run(tc.method+" "+tc.path+" "+tc.answer, func(t *testing.T) {
 			of := &fakeMigrations{err: tc.err}
 			r := mux.NewRouter()
-			httpapi.RegisterMigrations(r, of)
+			httpapi.RegisterMigrations(r, of, of)
 			req := httptest.NewRequestWithContext(t.Context(), tc.method, tc.path, strings.NewReader(tc.body))
 			w := httptest.NewRecorder()
 			r.ServeHTTP(w, req)

@@ -30,7 +30,7 @@ func TestDescription(t *testing.T) {
 	httpapi.Register(r, store)
 	httpapi.RegisterLocks(r, store)
 	httpapi.RegisterUsers(r, nil)
-	httpapi.RegisterMigrations(r, nil)
+	httpapi.RegisterMigrations(r, nil, nil)
 	httpapi.RegisterVerify(r, nil)
 	httpapi.RegisterPartitions(r, nil)
 	httpapi.RegisterHistory(r, nil)
