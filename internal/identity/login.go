@@ -43,7 +43,8 @@ func (l Login) Prepare(t *http.Transport) (scheme string, err error) {
 			}
 			secured, err := k.Connect(ctx, conn)
 			if err != nil {
-				return nil, errors.Join(err, conn.Close())
+				_ = conn.Close() // a handshake that timed out has closed it
+				return nil, err
 			}
 			return secured, nil
 		}
@@ -76,9 +77,46 @@ func dialTLS(ctx context.Context, dial func(context.Context, string, string) (ne
 	defer cancel()
 	secured := tls.Client(conn, trust(authority, host))
 	if err := secured.HandshakeContext(ctx); err != nil {
-		return nil, errors.Join(err, conn.Close())
+		_ = conn.Close() // a handshake that timed out has closed it
+		return nil, err
 	}
 	return secured, nil
+}
+
+// DialTLS connects to a node of the cluster that issued the token of the user.
+func (l Login) DialTLS(ctx context.Context, dialer *net.Dialer, addr string) (*tls.Conn, error) {
+	authority, _, _ := strings.Cut(l.Token, ".")
+	return dialTLS(ctx, dialer.DialContext, authority, addr)
+}
+
+// Try sends a request that every user may send, and returns the HTTP status of the answer.
+func (l Login) Try(ctx context.Context, addr string) (status int, err error) {
+	transport := new(http.Transport)
+	defer transport.CloseIdleConnections()
+	scheme, err := l.Prepare(transport)
+	if err != nil {
+		return 0, err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+"://"+addr+"/cluster", http.NoBody)
+	if err != nil {
+		return 0, err
+	}
+	l.Authorize(req.Header)
+	resp, err := transport.RoundTrip(req)
+	if err != nil {
+		return 0, err
+	}
+	return resp.StatusCode, resp.Body.Close()
+}
+
+// IsMismatch reports whether a connection failed because its ends have different tokens, or
+// the node has none.
+func IsMismatch(err error) bool {
+	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
+		return true
+	}
+	return errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(x509.UnknownAuthorityError)) ||
+		errors.As(err, new(x509.HostnameError)) || errors.As(err, new(tls.RecordHeaderError)) || errors.Is(err, http.ErrSchemeMismatch)
 }
 
 // Authorize adds the token of a user to the header of a request.

@@ -75,6 +75,19 @@ type Config struct {
 	RequestIDs RequestIDs
 	// Logger receives a debug message for each retry. Default: no logging.
 	Logger *slog.Logger
+	// ShouldRetry is called before the client repeats a request or reconnects a watch. If it
+	// returns false, the operation fails as if its time were up. It runs on the goroutine of
+	// each operation, and must not block. Default: always retry.
+	ShouldRetry func(Retry) bool
+}
+
+// Retry describes an operation whose attempts have failed so far.
+type Retry struct {
+	// Stalled is the time that the attempts have taken. One that ran for long, such as a
+	// verification, counts as a few seconds.
+	Stalled time.Duration
+	// Cause is the recent failure that says most about the cluster.
+	Cause error
 }
 
 // RequestIDs selects the writes that are sent with a request ID. The cluster
@@ -105,6 +118,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if c.ShouldRetry == nil {
+		c.ShouldRetry = func(Retry) bool { return true }
 	}
 	return c
 }
@@ -145,6 +161,8 @@ type Client struct {
 	reads     retrier
 	writes    retrier
 	ids       identity
+
+	shouldRetry func(Retry) bool
 }
 
 // New returns a client. It does not connect yet, so the first operation reports a
@@ -159,9 +177,9 @@ func New(cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("client config: Token: %w", err)
 	}
-	c := &Client{timeout: cfg.Timeout, endpoints: ring, transport: transport, ids: newIdentity(cfg.RequestIDs)}
-	c.reads = newRetrier(c.transport, cfg.ReadTimeout, c.endpoints, cfg.Logger)
-	c.writes = newRetrier(c.transport, 0, c.endpoints, cfg.Logger)
+	c := &Client{timeout: cfg.Timeout, endpoints: ring, transport: transport, ids: newIdentity(cfg.RequestIDs), shouldRetry: cfg.ShouldRetry}
+	c.reads = newRetrier(c.transport, cfg.ReadTimeout, c.endpoints, cfg)
+	c.writes = newRetrier(c.transport, 0, c.endpoints, cfg)
 	return c, nil
 }
 

@@ -16,6 +16,8 @@ import (
 
 	"github.com/hashicorp/go-retryablehttp"
 
+	secured "github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -54,6 +56,7 @@ type operation struct {
 	// cause is the most informative failure so far, and says is its weight.
 	cause error
 	says  weight
+	stall stall.Stall
 }
 
 // weight orders failures by how much they reveal about the cluster.
@@ -61,7 +64,10 @@ type weight int
 
 const (
 	timeUp weight = iota
+	shortProbe
+	notConnected
 	noAnswer
+	wrongToken
 	answered
 )
 
@@ -77,6 +83,7 @@ func (c *Client) write(ctx context.Context, method, path string, body []byte, op
 }
 
 func (c *Client) do(ctx context.Context, r retrier, method, path string, body []byte, op *operation) (*answer, error) {
+	op.stall = stall.Begin()
 	timeout := c.timeout
 	if op.id != nil {
 		timeout = min(timeout, repeatFor)
@@ -171,17 +178,26 @@ func (op *operation) blame(a attempt, err error) {
 	switch {
 	case a.answer != nil:
 		says = answered
+	case secured.IsMismatch(err):
+		says = wrongToken
 	case isContextError(err):
 		says = timeUp
+	case errors.Is(err, errNoTimeLeft):
+		says = shortProbe
+	case stall.NotConnected(err):
+		says = notConnected
 	}
-	if op.verdict == again && op.cause != nil && says < op.says {
-		return
+	if op.verdict != refused || a.answer.apiErr == nil {
+		err = failureAt(op.addr, err)
 	}
-	op.says = says
-	if op.verdict == refused && a.answer.apiErr != nil {
-		op.cause = err
-		return
+	op.stall.Add(op.addr, err)
+	if op.verdict != again || says >= op.says {
+		op.cause, op.says = err, says
 	}
+}
+
+// failureAt returns the error of an attempt in plain words, with the address of the node.
+func failureAt(addr string, err error) error {
 	if u, ok := errors.AsType[*url.Error](err); ok {
 		err = u.Err
 	}
@@ -191,7 +207,7 @@ func (op *operation) blame(a attempt, err error) {
 	case errors.Is(err, context.DeadlineExceeded):
 		err = because{errors.New("no answer in time"), err}
 	}
-	op.cause = fmt.Errorf("%s: %w", op.addr, err)
+	return fmt.Errorf("%s: %w", addr, err)
 }
 
 // because adds a cause to an error for [errors.Is], without changing its text.

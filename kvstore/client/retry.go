@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"math"
 	"net/http"
 	"time"
@@ -29,7 +28,7 @@ type retrier = *retryablehttp.Client
 
 // newRetrier returns a retrier. perAttempt limits each attempt, and 0 means only
 // the context does.
-func newRetrier(transport http.RoundTripper, perAttempt time.Duration, ring *endpoints, logger *slog.Logger) retrier {
+func newRetrier(transport http.RoundTripper, perAttempt time.Duration, ring *endpoints, cfg Config) retrier {
 	return &retryablehttp.Client{
 		HTTPClient: &http.Client{
 			Transport: transport,
@@ -51,7 +50,7 @@ func newRetrier(transport http.RoundTripper, perAttempt time.Duration, ring *end
 			if op.verdict == again || op.verdict == unknown {
 				ring.failed(op.place)
 			}
-			return op.verdict == again && ctx.Err() == nil, nil
+			return op.verdict == again && ctx.Err() == nil && cfg.ShouldRetry(Retry{op.stall.Duration, op.stall.Cause}), nil
 		},
 		// Only after the backoff is it known whether enough time is left for a write.
 		PrepareRetry: func(req *http.Request) error {
@@ -59,7 +58,7 @@ func newRetrier(transport http.RoundTripper, perAttempt time.Duration, ring *end
 			if deadline, _ := req.Context().Deadline(); op.write && time.Until(deadline) < minWriteTime {
 				return errNoTimeLeft
 			}
-			logger.Debug("retrying", "method", req.Method, "endpoint", op.addr, "cause", op.cause)
+			cfg.Logger.Debug("retrying", "method", req.Method, "endpoint", op.addr, "cause", op.cause)
 			return nil
 		},
 	}

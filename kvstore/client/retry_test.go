@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"io"
-	"log/slog"
 	"net/http"
 	"strings"
 	"testing"
@@ -33,7 +32,7 @@ func TestNoLateAttemptOfWrite(t *testing.T) {
 			body := `{"error":{"code":"unavailable","message":"no"}}`
 			return &http.Response{StatusCode: http.StatusServiceUnavailable, Body: io.NopCloser(strings.NewReader(body))}, nil
 		}
-		c.writes = newRetrier(roundTrip(refuse), 0, c.endpoints, slog.New(slog.DiscardHandler))
+		c.writes = newRetrier(roundTrip(refuse), 0, c.endpoints, Config{}.withDefaults())
 		if err := c.Delete(t.Context(), "k"); !errors.Is(err, api.ErrUnavailable) || requests < 2 {
 			t.Errorf("%v after %d requests", err, requests)
 		}

@@ -111,7 +111,11 @@ func (t *transport) probe(ctx context.Context, addr string) error {
 		_, _ = io.Copy(io.Discard, io.LimitReader(resp.Body, maxErrorBytes))
 		return resp.Body.Close()
 	case ctx.Err() == nil && probing.Err() != nil:
-		return fmt.Errorf("no answer to %s %s within %v", req.Method, pathLive, bound.Round(time.Millisecond))
+		err := fmt.Errorf("no answer to %s %s within %v", req.Method, pathLive, bound.Round(time.Millisecond))
+		if bound < probeTimeout {
+			return because{err, errNoTimeLeft} // it says little about the node
+		}
+		return err
 	default:
 		return err
 	}

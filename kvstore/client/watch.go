@@ -5,17 +5,16 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"iter"
-	"net"
 	"net/http"
 	"net/url"
 	"time"
 
+	secured "github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -56,16 +55,18 @@ type Change struct {
 // nodes no longer accept the token, with an error that matches [api.ErrUnauthenticated].
 func (c *Client) Watch(ctx context.Context, prefix, cursor string) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
-		w := watcher{client: c, prefix: prefix, cursor: cursor, yield: yield, heard: time.Now()}
+		w := watcher{client: c, prefix: prefix, cursor: cursor, yield: yield, heard: time.Now(), stall: stall.Begin()}
 		for {
 			before := w.number
-			err := w.connect(ctx)
+			place, addr := c.endpoints.pick()
+			err := w.connect(ctx, place, addr)
 			if w.number != before {
-				w.heard = time.Now()
+				w.heard, w.stall = time.Now(), stall.Begin()
 			}
 			if w.done {
 				return
 			}
+			w.stall.Add(addr, err)
 			if err := cmp.Or(ctx.Err(), w.final(err)); err != nil {
 				yield(Event{}, fmt.Errorf("watch %s: %w", quote(prefix), err))
 				return
@@ -94,10 +95,13 @@ type watcher struct {
 	heard time.Time
 	// rejections counts the consecutive attempts that ended with a [rejection].
 	rejections int
+	stall      stall.Stall
 }
 
 // rejection is a failure that another attempt at the same endpoint would repeat.
 type rejection struct{ error }
+
+func (r rejection) Unwrap() error { return r.error }
 
 // final returns the error that ends the watch after a failed attempt, or nil to try again.
 func (w *watcher) final(err error) error {
@@ -114,7 +118,9 @@ func (w *watcher) final(err error) error {
 	case errors.Is(err, errEvents), errors.As(err, &refused) && refused.Code != api.CodeUnavailable:
 		return err
 	case w.number == 0 && overdue:
-		return api.Errorf(api.CodeUnavailable, "it could not begin within %v: %v", w.client.timeout, err)
+		return fmt.Errorf("%w: %w", api.Errorf(api.CodeUnavailable, "it could not begin within %v", w.client.timeout), w.stall.Cause)
+	case !w.client.shouldRetry(Retry{w.stall.Duration, w.stall.Cause}):
+		return fmt.Errorf("%w: %w", api.Errorf(api.CodeUnavailable, "no node could serve it"), w.stall.Cause)
 	default:
 		return nil
 	}
@@ -130,18 +136,9 @@ func (w *watcher) patience() time.Duration {
 	return max(watchRetry, min(max(c.timeout/time.Duration(c.endpoints.size()), time.Second), c.timeout-time.Since(w.heard)))
 }
 
-// untrusted reports whether one end of a connection has refused the certificate of the other.
-func untrusted(err error) bool {
-	if alert, ok := errors.AsType[*net.OpError](err); ok && alert.Op == "remote error" {
-		return true
-	}
-	return errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(x509.UnknownAuthorityError))
-}
-
 // connect reads events from one node until that fails.
-func (w *watcher) connect(ctx context.Context) error {
+func (w *watcher) connect(ctx context.Context, place uint64, addr string) error {
 	t := w.client.transport
-	place, addr := t.ring.pick()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silence := time.AfterFunc(w.patience(), func() {
@@ -161,8 +158,8 @@ func (w *watcher) connect(ctx context.Context) error {
 	resp, err := t.http.RoundTrip(req)
 	if err != nil {
 		t.ring.failed(place)
-		if untrusted(err) {
-			return rejection{api.Errorf(api.CodeUnauthenticated, "%s does not accept the token: if it was replaced, use the new one (%v)", addr, err)}
+		if secured.IsMismatch(err) {
+			return rejection{because{api.Errorf(api.CodeUnauthenticated, "%s does not accept the token: if it was replaced, use the new one (%v)", addr, err), err}}
 		}
 		return err
 	}

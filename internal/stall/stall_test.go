@@ -1,0 +1,43 @@
+package stall
+
+import (
+	"errors"
+	"io"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+func TestAnAnswerIsTheCauseUntilItsNodeIsGone(t *testing.T) {
+	refused := &net.OpError{Op: "dial", Err: errors.New("refused")}
+	s := Begin()
+	for i, step := range []struct {
+		endpoint  string
+		err, want error
+	}{
+		{"a", refused, refused},
+		{"b", api.ErrUnavailable, api.ErrUnavailable},
+		{"a", io.EOF, api.ErrUnavailable},
+		{"b", refused, refused},
+	} {
+		if s.Add(step.endpoint, step.err); !errors.Is(s.Cause, step.want) {
+			t.Errorf("step %d: the cause is %v, want %v", i, s.Cause, step.want)
+		}
+	}
+}
+
+func TestLongWorkIsNoStall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := Begin()
+		for _, attempt := range []time.Duration{time.Second, time.Hour} {
+			<-time.After(attempt)
+			s.Add("a", io.EOF)
+		}
+		if want := time.Second + maxAttempt; s.Duration != want {
+			t.Errorf("stalled for %v, want %v", s.Duration, want)
+		}
+	})
+}
