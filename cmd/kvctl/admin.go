@@ -7,17 +7,19 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
+	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 const (
-	// adminRetry is the delay before admin asks the next node.
+	// adminRetry is the delay before admin asks all endpoints again.
 	adminRetry = 100 * time.Millisecond
 	// adminAttempt limits one attempt of a request. Nodes answer most requests
 	// immediately, and a decommission after 5 s.
@@ -26,13 +28,19 @@ const (
 )
 
 // admin sends requests to the cluster API. If a node fails, [admin.call] asks the
-// next one, until the context ends. Requests that are not safe to repeat use
-// [admin.once].
+// next one. Requests that are not safe to repeat use [admin.once].
+//
+// Requests go to the endpoints, which forward them. The addresses that nodes advertise may be
+// names that only their containers know.
 type admin struct {
 	endpoints []string
 	http      *http.Client
 	login     identity.Login
 	scheme    string
+	// shouldRetry is like [client.Config.ShouldRetry].
+	shouldRetry func(client.Retry) bool
+	// failures counts the failed attempts, and so selects the current endpoint.
+	failures atomic.Uint64
 }
 
 // withAdmin is asAdmin with the timeout applied to do.
@@ -57,9 +65,22 @@ func (k *kvctl) withLogin(ctx context.Context, login identity.Login, do func(con
 	defer transport.CloseIdleConnections()
 	scheme, err := login.Prepare(transport)
 	if err != nil {
-		return usage(fmt.Errorf("%s, or the token of kvctl login: %w", tokenVar, err))
+		return usage(err)
 	}
-	return do(ctx, &admin{k.endpoints, &http.Client{Transport: transport}, login, scheme})
+	return do(ctx, &admin{endpoints: k.endpoints, http: &http.Client{Transport: transport}, login: login, scheme: scheme, shouldRetry: k.shouldRetry})
+}
+
+// endpoint returns the current endpoint. After a successful call, it is the one that answered.
+func (a *admin) endpoint() string { return a.endpoints[a.failures.Load()%uint64(len(a.endpoints))] }
+
+// probe returns an error unless the node at addr answers, with any status.
+func (a *admin) probe(ctx context.Context, addr string) error {
+	ctx, cancel := context.WithTimeout(ctx, adminAttempt)
+	defer cancel()
+	if _, err := a.ask(ctx, addr, http.MethodGet, "/livez", nil, nil); errors.Is(err, errAskAgain) {
+		return err
+	}
+	return nil
 }
 
 // once is like call, but does not repeat a request that a node may have executed.
@@ -71,13 +92,16 @@ func (a *admin) once(ctx context.Context, method, path string, body, to any) err
 			return err
 		}
 	}
-	for _, addr := range a.endpoints {
-		_, err = a.ask(ctx, addr, method, path, encoded, to)
-		if dial, ok := errors.AsType[*net.OpError](err); !ok || dial.Op != "dial" {
+	return a.retry(ctx, func(addr string) error {
+		if err := a.probe(ctx, addr); err != nil {
 			return err
 		}
-	}
-	return api.Errorf(api.CodeUnavailable, "%v", err)
+		_, err := a.ask(ctx, addr, method, path, encoded, to)
+		if errors.Is(err, errAskAgain) && !client.IsCertain(err) && !stall.NotConnected(err) {
+			return api.Errorf(api.CodeOutcomeUnknown, "the change may have been made: %v", err)
+		}
+		return err
+	})
 }
 
 // call sends a request with body as JSON and decodes the answer into to. Both may
@@ -90,25 +114,44 @@ func (a *admin) call(ctx context.Context, method, path string, body, to any) (st
 			return 0, err
 		}
 	}
-	var last error
-	for i := 0; ; i++ {
-		addr := a.endpoints[i%len(a.endpoints)]
+	err = a.retry(ctx, func(addr string) (err error) {
 		attempt, cancel := context.WithTimeout(ctx, adminAttempt)
-		status, err := a.ask(attempt, addr, method, path, encoded, to)
-		cancel()
-		if err == nil || !errors.Is(err, errAskAgain) {
-			return status, err
+		defer cancel()
+		status, err = a.ask(attempt, addr, method, path, encoded, to)
+		return err
+	})
+	return status, err
+}
+
+// retry calls try with one endpoint after the other, while it returns [errAskAgain].
+func (a *admin) retry(ctx context.Context, try func(addr string) error) error {
+	failed := stall.Begin()
+	for attempts := 1; ; attempts++ {
+		addr := a.endpoint()
+		err := try(addr)
+		if !errors.Is(err, errAskAgain) {
+			return err
 		}
-		if last == nil || ctx.Err() == nil {
-			last = err
+		a.failures.Add(1)
+		if failed.Cause == nil || ctx.Err() == nil {
+			failed.Add(addr, err)
 		}
-		select {
-		case <-ctx.Done():
-			return 0, api.Errorf(api.CodeUnavailable, "%v", last)
-		case <-time.After(adminRetry):
+		if ctx.Err() != nil || !a.shouldRetry(client.Retry{Stalled: failed.Duration, Cause: failed.Cause}) {
+			return unavailable{failed.Cause}
+		}
+		if attempts%len(a.endpoints) == 0 {
+			select {
+			case <-ctx.Done():
+			case <-time.After(adminRetry):
+			}
 		}
 	}
 }
+
+// unavailable makes an error match [api.ErrUnavailable], without changing its text.
+type unavailable struct{ error }
+
+func (u unavailable) Unwrap() []error { return []error{u.error, api.ErrUnavailable} }
 
 // errAskAgain marks failures after which another attempt may succeed.
 var errAskAgain = errors.New("no node could answer in time")

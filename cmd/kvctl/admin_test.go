@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 // script starts a fake node with fixed responses to requests about the cluster.
@@ -78,16 +79,16 @@ func TestAdministration(t *testing.T) {
 			"GET /nodes": `200 {"nodes":[{"id":"n1","ip":"SELF"}]}`, // n1 is down
 		}, exitOK, []string{"Moves are paused.", "partition-0   copy   n2     n1     -       -          -      -     moves are paused"}, ""},
 		{"migration ls", map[string]string{
-			"GET /moves":         `200 {"version":3,"moves":[{"partition":"partition-0","kind":"copy","node":"n2","from":"n1"}]}`,
-			"GET /nodes":         `200 {"nodes":[{"id":"n2","ip":"SELF","alive":true}]}`,
-			"GET /v1/migrations": `200 {"node":"n2","migrations":[{"partition":"partition-0","node":"n2","phase":"copying snapshot","bytes":1048576,"total":4194304,"rate":2097152,"eta_seconds":1.5},{"partition":"partition-1","node":"n2","source":"n3","phase":"waiting","waiting":"this node makes 2 copies at a time, 2 are before this one","behind":7}]}`,
+			"GET /moves":                 `200 {"version":3,"moves":[{"partition":"partition-0","kind":"copy","node":"n2","from":"n1"}]}`,
+			"GET /nodes":                 `200 {"nodes":[{"id":"n2","ip":"SELF","alive":true}]}`,
+			"GET /v1/migrations?node=n2": `200 {"node":"n2","migrations":[{"partition":"partition-0","node":"n2","phase":"copying snapshot","bytes":1048576,"total":4194304,"rate":2097152,"eta_seconds":1.5},{"partition":"partition-1","node":"n2","source":"n3","phase":"waiting","waiting":"this node makes 2 copies at a time, 2 are before this one","behind":7}]}`,
 		}, exitOK, []string{
 			"partition-0   copy     n2     n1     copying snapshot   [=====>              ]  25% 1.0 MiB/4.0 MiB   2.0 MiB/s   2s    -",
 			"partition-1   return   n2     n3     waiting            7 entries behind                              -           -     this node makes 2 copies",
 		}, ""},
 		{"migration ls", map[string]string{
-			"GET /moves": `200 {"version":3,"moves":[]}`, "GET /nodes": `200 {"nodes":[{"id":"n2","ip":"SELF","alive":true}]}`, "GET /v1/migrations": "404",
-		}, exitOK, []string{"No moves are pending."}, "cannot show the copies on n2"},
+			"GET /moves": `200 {"version":3,"moves":[]}`, "GET /nodes": `200 {"nodes":[{"id":"n2","ip":"SELF","alive":true}]}`, "GET /v1/migrations?node=n2": "404",
+		}, exitUnavailable, []string{"No moves are pending."}, "cannot show the copies on n2"},
 		{"partition move partition-1 --from n1 --to n4 --primary n2", map[string]string{
 			`POST /partitions/partition-1/move {"from":"n1","to":"n4","primary":"n2"}`: `200 {"desired":["n2","n4","n3"],"until_next_plan":true}`,
 		}, exitOK, []string{"partition-1 will be on n2 (the primary), n4, n3", "the next rebalance, when a node joins or leaves, will undo it"}, ""},
@@ -114,8 +115,9 @@ func TestAdministration(t *testing.T) {
 		{"migration pause", map[string]string{"POST /moves/pause": "204"}, exitOK, nil, ""},
 		{"migration watch", map[string]string{"GET /moves": `200 {"version":3,"moves":[]}`, "GET /nodes": `200 {"nodes":[]}`}, exitOK, []string{"map 3: 0 moves pending"}, ""},
 		{"migration throttle", map[string]string{
-			"GET /nodes":         `200 {"nodes":[{"id":"n2","ip":"SELF","alive":true}]}`,
-			"GET /v1/migrations": `200 {"throttle":{"bytes_per_second":33554432,"copies":2,"override":{}}}`,
+			"GET /nodes":                 `200 {"nodes":[{"id":"n2","ip":"SELF","alive":true}]}`,
+			"GET /v1/migrations?node=n2": `200 {"node":"n1"}`, // a release that ignores the parameter
+			"GET /v1/migrations":         `200 {"node":"n2","throttle":{"bytes_per_second":33554432,"copies":2,"override":{}}}`,
 		}, exitOK, []string{"n2     32.0 MiB/s   2        the cluster"}, ""},
 		{"migration throttle --bytes-per-second 8MiB", map[string]string{`PUT /v1/migrations/throttle {"bytes_per_second":8388608}`: "204"}, exitOK, nil, ""},
 		{"migration throttle --bytes-per-second 0 --copies 3", map[string]string{`PUT /v1/migrations/throttle {"bytes_per_second":0,"copies":3}`: "204"}, exitOK, nil, ""},
@@ -190,7 +192,7 @@ func TestAdministrationLeavesHungNodes(t *testing.T) {
 			}
 			return &http.Response{StatusCode: http.StatusNoContent, Body: http.NoBody}, nil
 		})
-		a := &admin{endpoints: []string{"hung:1", "ready:1"}, http: &http.Client{Transport: nodes}, scheme: "http"}
+		a := &admin{endpoints: []string{"hung:1", "ready:1"}, http: &http.Client{Transport: nodes}, scheme: "http", shouldRetry: func(client.Retry) bool { return true }}
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second) // the default of --timeout
 		defer cancel()
 		if _, err := a.call(ctx, http.MethodPost, "/moves/pause", nil, nil); err != nil {

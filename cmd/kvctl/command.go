@@ -11,19 +11,13 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/skshohagmiah/clusterkit/cmd/internal/setting"
+	"github.com/skshohagmiah/clusterkit/cmd/connect"
 	"github.com/skshohagmiah/clusterkit/internal/version"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-const (
-	endpointsVar     = "KVCTL_ENDPOINTS"
-	defaultEndpoints = "127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082"
-)
-
-// noticeDelay is how long kvctl waits before it prints that it is still waiting.
-const noticeDelay = time.Second
+// defaultTimeout is longer than a failover.
+const defaultTimeout = 10 * time.Second
 
 // kvctl is the state that all commands share.
 type kvctl struct {
@@ -32,13 +26,14 @@ type kvctl struct {
 	stdout, stderr io.Writer
 	endpoints      []string
 	timeout        time.Duration
+	notices        *notices
 }
 
 // run runs the program and returns its exit code. Data goes to stdout, and
 // everything else to stderr.
 func run(ctx context.Context, args []string, getenv func(string) string, stdin io.Reader, stdout, stderr io.Writer) int {
 	stdout, stderr = protect(stdout), protect(stderr)
-	k := &kvctl{getenv: getenv, stdin: stdin, stdout: stdout, stderr: stderr}
+	k := &kvctl{getenv: getenv, stdin: stdin, stdout: stdout, stderr: stderr, notices: newNotices(stderr)}
 	started := false
 	root := k.rootCommand()
 	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }
@@ -53,11 +48,8 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdin i
 		return int(status) // the command of kvctl lock has said why
 	}
 	fmt.Fprintln(stderr, "kvctl:", strings.TrimPrefix(err.Error(), errUsage.Error()+": "))
-	if strings.Contains(err.Error(), "malformed HTTP") {
-		fmt.Fprintln(stderr, "This port does not speak HTTP. Use the HTTP port of a node, which is 8080 by default.")
-	}
-	if errors.Is(err, api.ErrUnauthenticated) {
-		fmt.Fprintln(stderr, "Use kvctl login with the token of a user, which kvctl user create prints.")
+	if advice := k.environment().Advice(err, k.endpoints); advice != "" && ctx.Err() == nil {
+		fmt.Fprintln(stderr, advice)
 	}
 	if !started {
 		fmt.Fprintf(stderr, "See %s --help.\n", cmd.CommandPath())
@@ -80,15 +72,9 @@ func (k *kvctl) rootCommand() *cobra.Command {
 	root.SetVersionTemplate("kvctl {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpCommand(helpCommand())
-	endpoints := strings.Split(defaultEndpoints, ",")
-	if v := setting.FromEnv(k.getenv, endpointsVar).Value; v != "" {
-		endpoints = strings.Split(v, ",")
-	} else if s, _ := k.remembered(); len(s.Endpoints) > 0 {
-		endpoints = s.Endpoints
-	}
 	f := root.PersistentFlags()
-	f.StringSliceVar(&k.endpoints, "endpoints", endpoints, "nodes to connect to, as host:port,... (environment: "+endpointsVar+"; default: those of kvctl login)")
-	f.DurationVar(&k.timeout, "timeout", 10*time.Second, "time limit of the command, including retries during a failover")
+	f.StringSliceVar(&k.endpoints, "endpoints", k.environment().Endpoints(), connect.EndpointsHelp)
+	f.DurationVar(&k.timeout, "timeout", defaultTimeout, "time limit of the command, including retries during a failover; for long commands, of each request")
 	addGroup(root, "Keys:", k.setCommand(), k.getCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(), k.scanCommand(), k.watchCommand(), k.lockCommand(), k.batchCommand())
 	addGroup(root, "Cluster:", k.statusCommand(), k.backupCommand(), k.restoreCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand())
 	addGroup(root, "Users and tokens:", k.userCommand(), k.tokenCommand(), k.loginCommand(), k.logoutCommand(), k.authorityCommand())
@@ -182,21 +168,18 @@ func (k *kvctl) inTime(ctx context.Context, do func(context.Context) error) erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, k.timeout)
 	defer cancel()
-	said := make(chan struct{})
-	notice := time.AfterFunc(noticeDelay, func() {
-		defer close(said)
-		fmt.Fprintf(k.stderr, "kvctl: still waiting, for up to %v\n", k.timeout)
-	})
-	defer func() {
-		if !notice.Stop() {
-			<-said
-		}
-	}()
+	defer k.notices.during(ctx, "still waiting, for up to %v", k.timeout)()
 	return do(ctx)
 }
 
-// newClient returns a client for the endpoints.
+// newClient returns a client for the endpoints. timeout limits each operation, and
+// [kvctl.shouldRetry] its retries.
 func (k *kvctl) newClient(timeout time.Duration) (*client.Client, error) {
+	return k.newClientWith(client.Config{Timeout: timeout, ShouldRetry: k.shouldRetry})
+}
+
+// newClientWith adds the endpoints and the credentials to cfg, and returns its client.
+func (k *kvctl) newClientWith(cfg client.Config) (*client.Client, error) {
 	if err := k.check(); err != nil {
 		return nil, err
 	}
@@ -204,17 +187,15 @@ func (k *kvctl) newClient(timeout time.Duration) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := client.New(client.Config{Endpoints: k.endpoints, Timeout: timeout, Token: login.Token, JoinToken: login.JoinToken})
-	if err != nil {
-		return nil, usage(fmt.Errorf("%s, or the token of kvctl login: %w", tokenVar, err))
-	}
-	return c, nil
+	cfg.Endpoints, cfg.Token, cfg.JoinToken = k.endpoints, login.Token, login.JoinToken
+	c, err := client.New(cfg)
+	return c, usage(err)
 }
 
 // check checks the flags that all commands share.
 func (k *kvctl) check() error {
 	if err := (client.Config{Endpoints: k.endpoints}).Validate(); err != nil {
-		return fmt.Errorf("%w: --endpoints or %s: %w", errUsage, endpointsVar, err)
+		return fmt.Errorf("%w: --endpoints or %s: %w", errUsage, connect.EndpointsVar, err)
 	}
 	if k.timeout <= 0 {
 		return fmt.Errorf("%w: --timeout is %v: use a positive duration, like 10s", errUsage, k.timeout)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/skshohagmiah/clusterkit/cmd/connect"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -48,6 +49,9 @@ func usage(err error) error {
 	return fmt.Errorf("%w: %w", errUsage, err)
 }
 
+// denied reports whether the token is missing or wrong, or its user lacks a right.
+func denied(err error) bool { return connect.Unauthenticated(err) || errors.Is(err, api.ErrForbidden) }
+
 // exitCode returns the exit code for the error of a command. Signals cancel ctx.
 func exitCode(ctx context.Context, err error) int {
 	switch {
@@ -61,14 +65,14 @@ func exitCode(ctx context.Context, err error) int {
 		return exitOutcomeUnknown
 	case errors.Is(err, api.ErrNotFound), errors.Is(err, api.ErrConditionFailed):
 		return exitNotFound
+	case denied(err):
+		return exitAuthentication
 	case errors.Is(err, errUnhealthy):
 		return exitUnhealthy
 	case errors.Is(err, api.ErrUnavailable):
 		return exitUnavailable
 	case errors.Is(err, errUnequal):
 		return exitUnequal
-	case errors.Is(err, api.ErrUnauthenticated), errors.Is(err, api.ErrForbidden):
-		return exitAuthentication
 	default:
 		return exitError
 	}

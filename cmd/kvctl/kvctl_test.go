@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -41,8 +42,7 @@ func serve(t *testing.T, h http.HandlerFunc) (addr string) {
 // answering returns a node that always responds with an error.
 func answering(t *testing.T, code api.Code) (addr string) {
 	return serve(t, func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(code.Status())
-		json.NewEncoder(w).Encode(api.ErrorBody{Error: api.Errorf(code, "the node says %s", code)})
+		refuse(w, api.Errorf(code, "the node says %s", code))
 	})
 }
 
@@ -50,6 +50,24 @@ func answering(t *testing.T, code api.Code) (addr string) {
 type result struct {
 	code           int
 	stdout, stderr string
+}
+
+// transcript collects output. Like a file, it is safe for concurrent use.
+type transcript struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (tr *transcript) Write(p []byte) (int, error) {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	return tr.text.Write(p)
+}
+
+func (tr *transcript) String() string {
+	tr.mu.Lock()
+	defer tr.mu.Unlock()
+	return tr.text.String()
 }
 
 func noEnv(string) string { return "" }
@@ -61,7 +79,7 @@ func kvctlRun(t *testing.T, stdin string, args ...string) result {
 
 func kvctlRunWith(t *testing.T, getenv func(string) string, stdin string, args ...string) result {
 	t.Helper()
-	var stdout, stderr strings.Builder
+	var stdout, stderr transcript
 	code := run(t.Context(), args, getenv, strings.NewReader(stdin), &stdout, &stderr)
 	return result{code, stdout.String(), stderr.String()}
 }

@@ -51,7 +51,9 @@ command has ended. SIGKILL follows after 5 seconds, or sooner if the lock would 
 			if wait > 0 {
 				waiting, cancel = context.WithTimeout(cmd.Context(), wait)
 			}
+			stop := k.notices.during(waiting, "waiting until the lock %q is free; --wait limits the time", args[0])
 			lock, err := c.Lock(waiting, args[0], ttl)
+			stop()
 			cancel()
 			if err != nil {
 				return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/cmd/connect"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 )
 
@@ -25,7 +26,7 @@ func TestTokenFileIsReadAsTheClusterReadsIt(t *testing.T) {
 		srv := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 		srv.Listener = keys.Members(srv.Listener)
 		srv.Start()
-		env := map[string]string{joinTokenFileVar: file, endpointsVar: srv.Listener.Addr().String() + " # one node"}
+		env := map[string]string{connect.JoinTokenFileVar: file, connect.EndpointsVar: srv.Listener.Addr().String() + " # one node"}
 		got := kvctlRunWith(t, func(name string) string { return env[name] }, "", "user", "ls", "--timeout", "1m")
 		if got.code != exitOK || strings.Contains(got.stderr, "warning") != (ofCluster == text) {
 			t.Errorf("%q: %+v", ofCluster, got)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -49,8 +50,7 @@ func (k *kvctl) migrationListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			l.warn(k.stderr)
-			return k.print(o, l.moves, func() error { return l.print(k.stdout) })
+			return cmp.Or(k.print(o, l.moves, func() error { return l.print(k.stdout) }), l.incomplete())
 		})
 	}
 	return cmd

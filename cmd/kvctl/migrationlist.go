@@ -3,10 +3,12 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -66,8 +68,7 @@ func (a *admin) withCopies(ctx context.Context, m moves) (*migrations, error) {
 			continue
 		}
 		wg.Go(func() {
-			var of api.Migrations
-			_, err := a.ask(ctx, n.IP, http.MethodGet, api.PathMigrations, nil, &of)
+			of, err := a.copiesOn(ctx, n)
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -81,10 +82,27 @@ func (a *admin) withCopies(ctx context.Context, m moves) (*migrations, error) {
 	return l, nil
 }
 
-func (l *migrations) warn(w io.Writer) {
-	for _, id := range slices.Sorted(maps.Keys(l.silent)) {
-		fmt.Fprintf(w, "kvctl: cannot show the copies on %s: %v\n", id, l.silent[id])
+// copiesOn asks the current endpoint for the copies on a node.
+func (a *admin) copiesOn(ctx context.Context, n node) (api.Migrations, error) {
+	var forwarded, direct api.Migrations
+	_, err := a.ask(ctx, a.endpoint(), http.MethodGet, api.PathMigrations+"?"+url.Values{api.QueryNode: {n.ID}}.Encode(), nil, &forwarded)
+	// Earlier releases ignore or refuse the parameter, and only report on themselves.
+	if earlier := err == nil && forwarded.Node != n.ID || errors.Is(err, api.ErrBadRequest); !earlier {
+		return forwarded, err
 	}
+	if _, err := a.ask(ctx, n.IP, http.MethodGet, api.PathMigrations, nil, &direct); err != nil {
+		return direct, fmt.Errorf("upgrade the node at %s, so that it forwards the request: %w", a.endpoint(), err)
+	}
+	return direct, nil
+}
+
+// incomplete returns an error that names the nodes that did not answer, or nil.
+func (l *migrations) incomplete() error {
+	var errs []error
+	for _, id := range slices.Sorted(maps.Keys(l.silent)) {
+		errs = append(errs, api.Errorf(api.CodeUnavailable, "cannot show the copies on %s: %v", id, l.silent[id]))
+	}
+	return errors.Join(errs...)
 }
 
 // row is one line of the list.

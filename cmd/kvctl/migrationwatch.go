@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 // watchEvery is the interval at which the display is updated.
@@ -23,6 +25,8 @@ func (k *kvctl) migrationWatchCommand() *cobra.Command {
 				show := showLines(k.stdout)
 				if isTerminal(k.stdout) {
 					show = showScreen(unprotected(k.stdout))
+				} else {
+					defer k.notices.during(ctx, "waiting until no move is pending; kvctl migration ls says why moves wait")()
 				}
 				return a.watchMigrations(ctx, show)
 			})
@@ -32,6 +36,7 @@ func (k *kvctl) migrationWatchCommand() *cobra.Command {
 
 // watchMigrations shows the moves periodically until none is pending.
 func (a *admin) watchMigrations(ctx context.Context, show func(*migrations) error) error {
+	lastMove := time.Now()
 	for {
 		l, err := a.migrations(ctx)
 		if err != nil {
@@ -40,8 +45,13 @@ func (a *admin) watchMigrations(ctx context.Context, show func(*migrations) erro
 		if err := show(l); err != nil {
 			return err
 		}
-		if len(l.rows()) == 0 {
+		switch err := l.incomplete(); {
+		case len(l.rows()) > 0:
+			lastMove = time.Now()
+		case err == nil:
 			return nil
+		case !a.shouldRetry(client.Retry{Stalled: time.Since(lastMove), Cause: err}):
+			return err // a node that does not answer may still be copying
 		}
 		select {
 		case <-ctx.Done():
@@ -61,7 +71,9 @@ func showScreen(w io.Writer) func(*migrations) error {
 		if err := l.print(&b); err != nil {
 			return err
 		}
-		l.warn(&b)
+		if err := l.incomplete(); err != nil {
+			fmt.Fprintln(&b, err)
+		}
 		screen := bytes.ReplaceAll(escape(b.Bytes()), []byte("\n"), []byte(clearLine))
 		_, err := fmt.Fprintf(w, "%s%s%s", home, screen, clearRest)
 		return err

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 // node is one entry of GET /nodes.
@@ -219,17 +221,20 @@ func (a *admin) decommission(ctx context.Context, progress io.Writer, id string)
 	case err != nil:
 		return err
 	}
-	told := -1
+	told, toldAt := -1, time.Now()
 	for {
 		var left struct {
 			Copies int `json:"copies"`
 		}
 		status, err := a.call(ctx, http.MethodPost, nodePath(meant.RaftID)+"/decommission?timeout=5s", nil, &left)
+		if err != nil && ctx.Err() != nil && told >= 0 {
+			return api.Errorf(api.CodeUnavailable, "%s still holds %d copies, and its drain continues: repeat the command, or see kvctl migration ls", id, told)
+		}
 		if err != nil || status != http.StatusAccepted {
 			return err
 		}
-		if left.Copies != told {
-			told = left.Copies
+		if left.Copies != told || time.Since(toldAt) >= noticeEvery {
+			told, toldAt = left.Copies, time.Now()
 			fmt.Fprintf(progress, "%s still holds %d copies\n", id, left.Copies)
 		}
 	}

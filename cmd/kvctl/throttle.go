@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -63,8 +64,7 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				l.warn(k.stderr)
-				return printThrottles(k.stdout, l.nodes)
+				return cmp.Or(printThrottles(k.stdout, l.nodes), l.incomplete())
 			}
 		})
 	}

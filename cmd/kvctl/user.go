@@ -129,7 +129,7 @@ func (k *kvctl) putUser(ctx context.Context, a *admin, change api.User) (user ap
 
 // warnIfAnonymous warns if a node answers a request without credentials.
 func (k *kvctl) warnIfAnonymous(ctx context.Context) {
-	if _, ok := k.accepted(ctx, identity.Login{}); ok {
+	if _, ok := k.nodes().Accepted(ctx, identity.Login{}); ok {
 		fmt.Fprintln(k.stderr, "kvctl: warning: users are not enforced: clients without a token have all rights, as is the default on loopback. "+
 			"Start all nodes with ANONYMOUS=false and the same JOIN_TOKEN, and without INSECURE. If that token is new, run kvctl user rotate afterwards.")
 	}

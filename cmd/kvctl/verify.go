@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/internal/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -26,6 +28,7 @@ func (k *kvctl) partitionVerifyCommand() *cobra.Command {
 		Long: `Compare the in-sync copies of partitions with each other and check the data on
 their disks. The partitions stay available. One partition can take as long as
 reading its largest copy at 32 MiB/s; --timeout limits the time for each.
+Without --timeout, the command waits 10 seconds for a node or partition that is down.
 
 A damaged copy is replaced from the others. A copy that differs from the primary
 is replaced too, if most copies agree with the primary. If it is the primary that
@@ -56,18 +59,90 @@ again.`,
 					args = append(args, p.ID)
 				}
 			}
-			return verifyAll(cmd.Context(), k.stdout, c, args)
+			v := verifier{k: k, client: c, down: map[string]bool{}, outages: map[string]error{}}
+			return v.verifyAll(cmd.Context(), k.stdout, args)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "verify all partitions, one after the other")
 	return cmd
 }
 
+// errNodeDown ends a request that may be waiting for a node that hangs.
+var errNodeDown = errors.New("a node went down")
+
+// verifier verifies partitions, and remembers what is down so that it waits only once.
+type verifier struct {
+	k      *kvctl
+	client *client.Client
+	// down has the IDs of the nodes that were seen down.
+	down map[string]bool
+	// outages has the errors of the partitions that were still unavailable after a wait.
+	outages map[string]error
+}
+
+// verify verifies one partition. It starts again when a node goes down, and fails when
+// the cluster stops answering.
+func (v *verifier) verify(ctx context.Context, id string) (api.Verification, error) {
+	if err := v.outages[id]; err != nil {
+		return api.Verification{}, err
+	}
+	attempt, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stop := v.k.monitor(attempt, v.client, func(s *client.Status, err error) {
+		if err != nil {
+			if errors.Is(err, api.ErrUnavailable) {
+				cancel(err)
+			}
+			return
+		}
+		for _, n := range s.Nodes {
+			if !n.Alive && !v.down[n.ID] {
+				v.down[n.ID] = true
+				cancel(errNodeDown)
+			}
+		}
+		if v.k.notices.quiet() {
+			v.k.notices.printf("waiting for the nodes to read their copies of %s", id)
+		}
+	})
+	result, err := v.client.Verify(attempt, id)
+	stop()
+	switch cause := context.Cause(attempt); {
+	case err == nil:
+		return result, nil
+	case errors.Is(cause, errNodeDown):
+		return v.verify(ctx, id)
+	default:
+		return result, cmp.Or(cause, err)
+	}
+}
+
+// canContinue reports whether other partitions may be verified after one has failed. It
+// records which of them are unavailable too.
+func (v *verifier) canContinue(ctx context.Context, id string, err error) bool {
+	if ctx.Err() != nil || errors.Is(err, api.ErrNotFound) || denied(err) || stall.NotConnected(err) {
+		return false
+	}
+	if !errors.Is(err, api.ErrUnavailable) || v.outages[id] != nil {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, adminAttempt)
+	defer cancel()
+	status, err := v.client.Status(ctx)
+	if err != nil {
+		return false
+	}
+	for _, p := range status.Partitions {
+		v.outages[p.ID] = outage(status, p)
+	}
+	return true
+}
+
 const verifyRow = "%-14s  %-12s  %-16s  %-13s  %10v  %-16s  %s\n"
 
 // verifyAll verifies the partitions in turn. It continues after a bad partition
 // or a failure, and returns the first error at the end.
-func verifyAll(ctx context.Context, w io.Writer, c *client.Client, partitions []string) error {
+func (v *verifier) verifyAll(ctx context.Context, w io.Writer, partitions []string) error {
 	heading := sync.OnceFunc(func() {
 		fmt.Fprintf(w, verifyRow, "PARTITION", "POSITION", "NODE", "STATE", "ITEMS", "DIGEST", "")
 	})
@@ -77,17 +152,17 @@ func verifyAll(ctx context.Context, w io.Writer, c *client.Client, partitions []
 	}
 	var first error
 	for _, id := range partitions {
-		v, err := c.Verify(ctx, id)
+		result, err := v.verify(ctx, id)
 		if err != nil {
-			if ctx.Err() != nil || errors.Is(err, api.ErrNotFound) {
+			if !v.canContinue(ctx, id, err) {
 				return err
 			}
 			row(id, "-", "-", "not verified", "-", "-", err)
 		}
-		for _, copied := range v.Copies {
-			row(id, v.Position, copied.Node, copied.State, copied.Items, orDash(copied.Digest), remark(copied))
+		for _, copied := range result.Copies {
+			row(id, result.Position, copied.Node, copied.State, copied.Items, orDash(copied.Digest), remark(copied))
 		}
-		if err == nil && !v.OK {
+		if err == nil && !result.OK {
 			err = fmt.Errorf("%s: %w", id, errUnequal)
 		}
 		if first == nil {

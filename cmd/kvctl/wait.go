@@ -32,13 +32,20 @@ func (k *kvctl) waitCommand() *cobra.Command {
 			return named()(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			start := time.Now()
+			report := func(err error) error {
+				if errors.Is(err, errUnhealthy) && time.Since(start) >= noticeDelay {
+					k.notices.printf("still waiting, for up to %v, because %v", k.timeout, err)
+				}
+				return err
+			}
 			if name == "healthy" {
 				return k.withClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
-					return waitUntil(ctx, 1, func() error { return healthy(ctx, c) })
+					return waitUntil(ctx, 1, func() error { return report(healthy(ctx, c)) })
 				})
 			}
 			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
-				return waitUntil(ctx, balancedLooks, func() error { return a.balanced(ctx) })
+				return waitUntil(ctx, balancedLooks, func() error { return report(a.balanced(ctx)) })
 			})
 		},
 	}
@@ -72,12 +79,15 @@ func (a *admin) balanced(ctx context.Context) error {
 }
 
 // waitUntil calls look until it has returned nil the given number of times in a
-// row. If the context ends first, waitUntil returns the last error.
+// row. If the context ends first, waitUntil returns the last error. It does not wait
+// for a token to become valid.
 func waitUntil(ctx context.Context, times int, look func() error) error {
 	var wrong error
 	for found := 0; ; {
 		err := look()
 		switch {
+		case denied(err):
+			return err
 		case err != nil && (ctx.Err() == nil || wrong == nil):
 			found, wrong = 0, err
 		case err == nil:

@@ -1,9 +1,10 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,25 +26,43 @@ func (k *kvctl) watchCommand() *cobra.Command {
 			if output != "text" && output != "json" {
 				return usage(fmt.Errorf("--output is %q: use text or json", output))
 			}
-			c, err := k.newClient(k.timeout)
+			var interrupted atomic.Bool
+			waitFor := func(cause error) {
+				interrupted.Store(true)
+				k.notices.printf("the watch waits for the cluster at %s: %v", strings.Join(k.endpoints, ", "), cause)
+			}
+			// A watch that has begun outlasts any outage, because its cursor loses no change.
+			c, err := k.newClientWith(client.Config{Timeout: k.timeout, ShouldRetry: func(r client.Retry) bool {
+				if r.Stalled >= noticeDelay {
+					waitFor(r.Cause)
+				}
+				return !wrongToken(r)
+			}})
 			if err != nil {
 				return err
 			}
 			defer c.Close()
+			defer k.monitor(cmd.Context(), c, func(s *client.Status, err error) {
+				if err = firstOutage(s, err); errors.Is(err, api.ErrUnavailable) {
+					waitFor(err)
+				} else if interrupted.Swap(false) {
+					k.notices.printf("the cluster is available again")
+				}
+			})()
 			prefix := ""
 			if len(args) > 0 {
 				prefix = args[0]
 			}
 			start, begun := time.Now(), cursor != ""
 			for event, err := range c.Watch(cmd.Context(), prefix, cursor) {
-				if errors.Is(err, context.Canceled) {
+				if err != nil && cmd.Context().Err() != nil {
 					return nil // interrupted by the user
 				}
 				if err != nil {
 					return err
 				}
 				if waited := time.Since(start); !begun && waited > lateWatch {
-					fmt.Fprintf(k.stderr, "kvctl: the watch has begun after %v: earlier changes may be missing\n", waited.Round(time.Second))
+					k.notices.printf("the watch has begun after %v: earlier changes may be missing", waited.Round(time.Second))
 				}
 				begun = true
 				if output == "json" {
@@ -66,6 +85,14 @@ func (k *kvctl) watchCommand() *cobra.Command {
 	cmd.Flags().StringVar(&cursor, "cursor", "", "continue after the event with this cursor")
 	cmd.Flags().StringVarP(&output, "output", "o", "text", "text, or json for one event with its cursor in each line")
 	return cmd
+}
+
+// firstOutage returns the error of a status, or else that of its first unavailable partition.
+func firstOutage(s *client.Status, err error) error {
+	for i := 0; err == nil && i < len(s.Partitions); i++ {
+		err = outage(s, s.Partitions[i])
+	}
+	return err
 }
 
 func (k *kvctl) printEvent(event client.Event) error {

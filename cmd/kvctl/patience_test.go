@@ -1,0 +1,258 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/cmd/connect"
+	"github.com/skshohagmiah/clusterkit/internal/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// commandLines returns a valid command line for each command that needs a node. A new command
+// is included by itself, and needs an entry here only if it has arguments.
+func commandLines(t *testing.T) (lines [][]string) {
+	saved := t.TempDir()
+	if got := kvctlRun(t, "", "--endpoints", serve(t, containers(t)), "backup", saved); got.code != exitOK {
+		t.Fatalf("%+v", got)
+	}
+	local := []string{"backup verify", "logout", "token create"}
+	arguments := map[string][]string{
+		"set": {"k", "v"}, "get": {"k"}, "del": {"k"}, "incr": {"k"}, "append": {"k", "v"}, "expire": {"k", "1h"}, "mget": {"k"},
+		"lock": {"l", "true"}, "backup": {t.TempDir()}, "restore": {saved},
+		"node describe": {"n2"}, "node drain": {"n2"}, "node undrain": {"n2"}, "node decommission": {"n2"}, "node remove": {"n2"}, "node weight": {"n2", "2"},
+		"partition describe": {"partition-0"}, "partition move": {"partition-0", "--primary", "n2"}, "partition verify": {"--all"},
+		"user create": {"app"}, "user rotate": {"app"}, "user delete": {"app"},
+	}
+	for todo := (&kvctl{getenv: noEnv}).rootCommand().Commands(); len(todo) > 0; todo = append(todo[1:], todo[0].Commands()...) {
+		if name := strings.TrimPrefix(todo[0].CommandPath(), "kvctl "); todo[0].RunE != nil && !slices.Contains(local, name) {
+			lines = append(lines, append(strings.Fields(name), arguments[name]...))
+		}
+	}
+	return lines
+}
+
+// runAll runs all commands at once, and passes each result to check. Without a token, it leaves
+// out the commands that need one.
+func runAll(t *testing.T, token string, flags []string, check func(command string, got result)) {
+	env := map[string]string{connect.TokenVar: token, "HOME": t.TempDir()}
+	stdin := map[string]string{"batch": `{"commands":[{"op":"get","key":"k"}]}`, "login": token}
+	var running sync.WaitGroup
+	for _, line := range commandLines(t) {
+		if token != "" || line[0] != "login" && line[0] != "authority" {
+			running.Go(func() {
+				check(strings.Join(line, " "), kvctlRunWith(t, func(name string) string { return env[name] }, stdin[line[0]], slices.Concat(flags, line)...))
+			})
+		}
+	}
+	running.Wait()
+}
+
+// containers answers like a healthy cluster. The test fails if a client uses the address that
+// the nodes advertise.
+func containers(t *testing.T) http.HandlerFunc {
+	advertised := serve(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("%s went to an advertised address", r.URL) })
+	return func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(api.HeaderVersion, "1.1")
+		switch path := r.URL.Path; {
+		case path == "/cluster", path == "/nodes":
+			fmt.Fprintf(w, `{"leader":"n1","config":{"partition_count":3},"nodes":[{"id":"n1","ip":%q,"alive":true},{"id":"n2","ip":%[1]q,"alive":true}]}`, advertised)
+		case path == "/partitions":
+			fmt.Fprintf(w, `{"partitions":[{"id":"partition-0",%s},{"id":"partition-1",%[1]s},{"id":"partition-2",%[1]s}]}`, `"primary":"n2","in_sync":[{"node":"n2"}]`)
+		case path == api.PathMigrations:
+			fmt.Fprintf(w, `{"node":%q}`, r.URL.Query().Get(api.QueryNode))
+		case path == api.PathBatch, path == api.PathMGet:
+			io.WriteString(w, `{"results":[{"found":true}]}`)
+		case strings.HasSuffix(path, api.Verify):
+			io.WriteString(w, `{"ok":true,"copies":[{"node":"n2","state":"ok"}]}`)
+		case path == api.PathWatch:
+			refuse(w, api.ErrHistoryGone)
+		case strings.HasPrefix(path, api.PathLocks) && r.Method == http.MethodGet:
+			refuse(w, api.ErrNotFound)
+		case r.Method == http.MethodDelete, r.Method == http.MethodPut && !strings.HasPrefix(path, api.PathLocks):
+			w.WriteHeader(http.StatusNoContent)
+		default:
+			io.WriteString(w, `{}`)
+		}
+	}
+}
+
+// containersBut is like containers, but with other handlers for some paths.
+func containersBut(t *testing.T, handlers map[string]http.HandlerFunc) (addr string) {
+	mux := http.NewServeMux()
+	mux.Handle("/", containers(t))
+	for pattern, h := range handlers {
+		mux.Handle(pattern, h)
+	}
+	return serve(t, mux.ServeHTTP)
+}
+
+func refuse(w http.ResponseWriter, e *api.Error) {
+	w.WriteHeader(e.Code.Status())
+	json.NewEncoder(w).Encode(api.ErrorBody{Error: e})
+}
+
+func reply(body string) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, body) }
+}
+
+const twoBlocked = `{"partitions":[{"partition":"partition-0","blocked":"no room"},{"partition":"partition-1","blocked":"no room"}]}`
+
+func TestEveryCommandNeedsOnlyOneEndpoint(t *testing.T) {
+	t.Parallel()
+	endpoints := freeport.Addr(t) + "," + serve(t, containers(t)) + "," + freeport.Addr(t)
+	runAll(t, "", []string{"--endpoints", endpoints, "--timeout", "1m"}, func(command string, got result) {
+		if endedByNode := strings.Contains(got.stderr, api.ErrHistoryGone.Message); got.code != exitOK && !endedByNode {
+			t.Errorf("%s: %+v", command, got)
+		}
+	})
+}
+
+func TestEveryCommandFailsWithTheFix(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	dead, stuck := freeport.Addr(t)+","+freeport.Addr(t), answering(t, api.CodeUnavailable)
+	for _, tc := range []struct {
+		name, endpoints, token, timeout string
+		code                            int
+		fix                             string
+	}{
+		{"no node", dead, "a.b", "1s", exitUnavailable, "No node listens at " + strings.ReplaceAll(dead, ",", ", ")},
+		{"no partition serves", stuck + "," + dead, "", "1s", exitUnavailable, "Check that the nodes at " + stuck},
+		{"no token", answering(t, api.CodeUnauthenticated), "", "1h", exitAuthentication, "Use kvctl login"},
+		{"token of another cluster", stuck + "," + dead, "a.b", "1h", exitAuthentication, "KVCTL_TOKEN is set"},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			runAll(t, tc.token, []string{"--endpoints", tc.endpoints, "--timeout", tc.timeout}, func(command string, got result) {
+				codes := []int{tc.code}
+				if tc.code == exitUnavailable { // cluster wait has its own code, and the timeout may cut a write off
+					codes = append(codes, exitUnhealthy, exitOutcomeUnknown)
+				}
+				if !slices.Contains(codes, got.code) || !strings.Contains(got.stderr, tc.fix) {
+					t.Errorf("%s: %+v", command, got)
+				}
+			})
+		})
+	}
+}
+
+// An operation that may take an hour retries no longer than any other.
+func TestLongOperationsStopRetrying(t *testing.T) {
+	k := &kvctl{getenv: noEnv, endpoints: []string{freeport.Addr(t)}, timeout: 50 * time.Millisecond, notices: newNotices(io.Discard)}
+	c, err := k.newClient(verifyTimeout)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := c.Verify(t.Context(), "partition-0"); !errors.Is(err, api.ErrUnavailable) {
+		t.Error(err)
+	}
+}
+
+func TestLongCommandsFailWhenTheNodesVanish(t *testing.T) {
+	t.Parallel()
+	var running sync.WaitGroup
+	for lastPath, args := range map[string][]string{
+		api.Verify: {"partition", "verify", "--all"}, api.PathScan: {"backup", t.TempDir()},
+		"/decommission": {"node", "decommission", "n2"}, api.PathMigrations: {"migration", "watch"},
+	} {
+		var gone atomic.Bool
+		healthy := containers(t)
+		addr := serve(t, func(w http.ResponseWriter, r *http.Request) {
+			if gone.Load() || strings.HasSuffix(r.URL.Path, lastPath) {
+				gone.Store(true)
+				panic(http.ErrAbortHandler)
+			}
+			healthy(w, r)
+		})
+		running.Go(func() {
+			got := kvctlRun(t, "", append(args, "--endpoints", addr, "--timeout", "300ms")...)
+			if got.code != exitUnavailable || !strings.Contains(got.stderr, "Check that the nodes at "+addr) {
+				t.Errorf("%s: %+v", args, got)
+			}
+		})
+	}
+	running.Wait()
+}
+
+func TestVerifyWaitsOnceForAllUnavailablePartitions(t *testing.T) {
+	t.Parallel()
+	addr := containersBut(t, map[string]http.HandlerFunc{
+		api.PathPartitionStates:             reply(twoBlocked),
+		"/v1/partitions/partition-0/verify": func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrUnavailable) },
+	})
+	got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "1s", "partition", "verify", "--all")
+	if got.code != exitUnavailable || !strings.Contains(got.stdout, "partition-1 is unavailable: no room") || strings.Count(got.stdout, " ok ") != 1 {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestVerifyLeavesANodeThatHangs(t *testing.T) {
+	t.Parallel()
+	var asked atomic.Bool
+	addr := containersBut(t, map[string]http.HandlerFunc{
+		"/cluster": reply(`{"leader":"n1","nodes":[{"id":"n2","alive":false}]}`),
+		"/v1/partitions/partition-0/verify": func(w http.ResponseWriter, r *http.Request) {
+			if !asked.Swap(true) {
+				<-r.Context().Done()
+			}
+			io.WriteString(w, `{"ok":true}`)
+		},
+	})
+	if got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "3s", "partition", "verify", "partition-0"); got.code != exitOK {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestCommandsSayWhatTheyWaitFor(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	var begun atomic.Bool
+	addr := containersBut(t, map[string]http.HandlerFunc{
+		api.PathPartitionStates: reply(twoBlocked),
+		api.PathLocks:           reply(`{}`),
+		"/moves":                reply(`{"moves":[{}]}`),
+		api.PathWatch: func(w http.ResponseWriter, r *http.Request) {
+			lost := r.URL.Query().Get(api.QueryPrefix) == "lost"
+			if lost && begun.Swap(true) {
+				panic(http.ErrAbortHandler)
+			}
+			io.WriteString(w, "data: {\"number\":1}\n\n")
+			if w.(http.Flusher).Flush(); !lost {
+				<-r.Context().Done()
+			}
+		},
+	})
+	ctx, interrupt := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer interrupt()
+	expected := map[string]*transcript{}
+	for line, notice := range map[string]string{
+		"lock l true":               `waiting until the lock "l" is free`,
+		"cluster wait --timeout 1h": "partition-0 accepts no writes: no room",
+		"migration watch":           "waiting until no move is pending",
+		"watch lost":                "the watch waits for the cluster at " + addr + ": EOF",
+		"watch --timeout 4s":        "partition-0 is unavailable: no room",
+	} {
+		stderr := new(transcript)
+		expected[notice] = stderr
+		running.Go(func() { run(ctx, append(strings.Fields(line), "--endpoints", addr), noEnv, nil, io.Discard, stderr) })
+	}
+	for notice, stderr := range expected {
+		nodehttp.Await(t, notice, func() bool { return strings.Contains(stderr.String(), notice) })
+	}
+}
