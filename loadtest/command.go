@@ -18,6 +18,7 @@ const (
 	exitFailed      = 1
 	exitUsage       = 2
 	exitUnavailable = 4
+	exitDenied      = 6
 	exitInterrupted = 130
 )
 
@@ -38,7 +39,7 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdout,
 		Use:   "loadtest",
 		Short: "Put load on a cluster and check that no acknowledged write is lost",
 		Long: "Put load on a cluster and check that no acknowledged write is lost.\n\n" +
-			"Exit codes: 0 all checks passed, 1 a check failed, 2 wrong usage, 4 cluster unavailable, 130 interrupted.",
+			"Exit codes: 0 all checks passed, 1 a check failed, 2 wrong usage, 4 cluster unavailable,\n6 not authenticated or not allowed, 130 interrupted.",
 		Version:          version.String(),
 		Args:             needsCommand,
 		Run:              func(*cobra.Command, []string) {},

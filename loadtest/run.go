@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,21 +14,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/cmd/connect"
 	"github.com/skshohagmiah/clusterkit/internal/version"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/report"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
 )
 
-// The endpoints are the same as those of kvctl, so that both programs use the
-// same cluster.
-const (
-	endpointsVar     = "KVCTL_ENDPOINTS"
-	defaultEndpoints = "127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082"
-)
-
 // loadRun has the settings of loadtest run.
 type loadRun struct {
+	// env has the endpoints and the token of kvctl, so that both programs use the same cluster.
+	env      connect.Environment
 	cfg      load.Config
 	protocol string
 	store    target.Options
@@ -42,18 +38,23 @@ type loadRun struct {
 
 func runCommand(getenv func(string) string, stdout, stderr io.Writer) *cobra.Command {
 	r := loadRun{cfg: load.Defaults()}
+	r.env = connect.Environment{Getenv: getenv, Warn: func(message string) { fmt.Fprintln(stderr, "loadtest: warning:", message) }}
 	cmd := &cobra.Command{
 		Use:   "run",
 		Short: "Put a store under load, then read every acknowledged key back",
-		Args:  cobra.NoArgs,
+		Long: `Put a store under load, then read every acknowledged key back.
+
+If the cluster has users, loadtest logs in as kvctl does: with KVCTL_TOKEN, JOIN_TOKEN,
+JOIN_TOKEN_FILE, or the token of kvctl login. The Redis targets need the token of a user.`,
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return r.run(cmd.Context(), stdout, stderr)
+			return r.explain(r.run(cmd.Context(), stdout, stderr))
 		},
 	}
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVar(&r.protocol, "target", target.Client, "protocol and kind of store: "+strings.Join(target.Protocols, ", "))
-	f.StringSliceVar(&r.store.Endpoints, "endpoints", strings.Split(cmp.Or(getenv(endpointsVar), defaultEndpoints), ","), "nodes to connect to, as host:port,... (environment: "+endpointsVar+")")
+	f.StringSliceVar(&r.store.Endpoints, "endpoints", r.env.Endpoints(), connect.EndpointsHelp)
 	f.StringVar(&r.workload, "workload", load.Custom, "mix of operations: ycsb-a to ycsb-f, or custom")
 	f.StringVar(&r.mix, "mix", "", "shares of the operations in a custom workload: read, update, insert, scan, read-modify-write (default read=50,update=50)")
 	f.StringVar((*string)(&r.cfg.Distribution), "distribution", "", "how operations choose their keys: uniform, zipfian, latest (default: that of the workload)")
@@ -81,10 +82,11 @@ func (r *loadRun) run(ctx context.Context, stdout, stderr io.Writer) error {
 	if err := r.prepare(); err != nil {
 		return &exitError{exitUsage, err}
 	}
-	store, err := target.Open(ctx, r.protocol, r.store)
+	store, err := r.open(ctx)
 	if err != nil {
 		return openError(err)
 	}
+	fmt.Fprintf(stdout, "%-11s %s\n", "endpoints", strings.Join(r.store.Endpoints, ", "))
 	fmt.Fprintf(stdout, "%-11s %s\n", "load", r.cfg.Describe())
 	screen := newScreen(stderr)
 	r.cfg.Progress = screen.show
@@ -102,6 +104,33 @@ func (r *loadRun) run(ctx context.Context, stdout, stderr io.Writer) error {
 		return err
 	}
 	return r.report(result, stdout)
+}
+
+// open connects to the store, and logs in if it has users.
+func (r *loadRun) open(ctx context.Context) (store target.Target, err error) {
+	o := r.store
+	if o.Login, err = r.env.Login(connect.Nodes{Endpoints: o.Endpoints, Timeout: o.Timeout}); err != nil {
+		return nil, err
+	}
+	if o.Login, err = target.ChooseLogin(ctx, r.protocol, o); err != nil {
+		return nil, err
+	}
+	return target.Open(ctx, r.protocol, o)
+}
+
+// explain adds the fix to the error of a store that denies access or is unavailable.
+func (r *loadRun) explain(err error) error {
+	denial := target.Denial(err)
+	switch coded, _ := errors.AsType[*exitError](err); {
+	case errors.Is(denial, api.ErrForbidden):
+		return &exitError{exitDenied, fmt.Errorf("%w\nUse a user who may write keys that begin with loadtest/: kvctl user create NAME --role read-write --prefix loadtest/", denial)}
+	case denial != nil:
+		return &exitError{exitDenied, fmt.Errorf("%w\n%s", denial, r.env.Advice(denial, r.store.Endpoints))}
+	case coded != nil && coded.code == exitUnavailable:
+		return fmt.Errorf("%w\n%s", err, r.env.Advice(errors.Join(err, api.ErrUnavailable), r.store.Endpoints))
+	default:
+		return err
+	}
 }
 
 // prepare validates and completes the settings from the flags.

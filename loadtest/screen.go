@@ -83,6 +83,9 @@ func line(p load.Progress, withBar bool) string {
 	if l.Failed+l.Unknown > 0 {
 		fmt.Fprintf(&b, "  %d failed, %d unknown", l.Failed, l.Unknown)
 	}
+	if p.Failure != nil {
+		fmt.Fprintf(&b, "  stuck: %v", p.Failure)
+	}
 	if p.Violations > 0 {
 		fmt.Fprintf(&b, "  %d CONTRADICTIONS", p.Violations)
 	}

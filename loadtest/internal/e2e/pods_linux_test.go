@@ -459,7 +459,7 @@ func TestKubernetesPods(t *testing.T) {
 	cluster := k.awaitHealthy(ctx)
 
 	// A rolling update under load.
-	store, err := target.Open(ctx, target.Client, target.Options{Endpoints: []string{k.serve()}, JoinToken: k.token})
+	store, err := target.Open(ctx, target.Client, target.Options{Endpoints: []string{k.serve()}, Login: identity.Login{JoinToken: k.token}})
 	must(t, "open", err)
 	defer store.Close()
 	light := load.Defaults()

@@ -30,7 +30,7 @@ type load struct {
 // Run puts a store under load for cfg.Duration, and then reads every key back.
 // If ctx ends before, it reads nothing back. The result then has Interrupted
 // set and the figures so far. Run returns an error if cfg is invalid,
-// [ErrUnsupported] or [ErrUnavailable].
+// [ErrUnsupported], [ErrUnavailable] or a [target.Denial].
 func Run(ctx context.Context, cfg Config, store target.Target) (*Result, error) {
 	return run(ctx, cfg, store, func(ctx context.Context) {
 		select {
@@ -154,8 +154,8 @@ type Progress struct {
 	// Keys is the number of keys that were written or read back so far, out of
 	// AllKeys. Only the phases Filling and Verifying set them.
 	Keys, AllKeys int
-	// Failure explains why Keys has not grown since the last report, nil if it
-	// has.
+	// Failure explains why Keys has not grown since the last report, or why no
+	// operation succeeded in Last. Otherwise it is nil.
 	Failure error
 	// Last is the interval that has just ended.
 	Last Interval
@@ -181,6 +181,9 @@ func (l *load) tell(i Interval) {
 	p := Progress{Phase: Measuring, Done: i.To, Total: l.Ramp + l.Warmup + l.Duration, Last: i}
 	if !i.Measured {
 		p.Phase = Warming
+	}
+	if i.OK == 0 {
+		p.Failure = l.recorder.lastFailed()
 	}
 	if l.Duration == forever {
 		p.Total = 0
@@ -225,10 +228,13 @@ type Fill struct {
 	Elapsed time.Duration `json:"elapsed_ns"`
 }
 
-// fill writes all keys. It retries each write until it may have been executed.
+// fill writes all keys. It retries each write until it may have been executed. It
+// stops if the store denies a write.
 func (l *load) fill(ctx context.Context) (Fill, error) {
 	bounded, cancel := context.WithTimeoutCause(ctx, l.FillTimeout, fmt.Errorf("it took longer than %v", l.FillTimeout))
 	defer cancel()
+	bounded, deny := context.WithCancelCause(bounded)
+	defer deny(nil)
 	l.begin()
 	begun := time.Now()
 	var acknowledged atomic.Int64
@@ -239,6 +245,9 @@ func (l *load) fill(ctx context.Context) (Fill, error) {
 			if err == nil {
 				acknowledged.Add(1)
 				return true
+			}
+			if target.Denial(err) != nil {
+				deny(err)
 			}
 			outcome := target.OutcomeOf(err)
 			if bounded.Err() == nil {
@@ -256,6 +265,8 @@ func (l *load) fill(ctx context.Context) (Fill, error) {
 	switch {
 	case ctx.Err() != nil:
 		return Fill{}, context.Cause(ctx)
+	case target.Denial(context.Cause(bounded)) != nil:
+		return Fill{}, context.Cause(bounded)
 	case done < l.Keys && last == nil:
 		return Fill{}, fmt.Errorf("%w: it accepted %d of %d keys: %w", ErrUnavailable, done, l.Keys, context.Cause(bounded))
 	case done < l.Keys:

@@ -30,7 +30,8 @@ func newClient(o Options) (*goClient, error) {
 		c, err := client.New(client.Config{
 			Endpoints: slices.Concat(o.Endpoints[i%n:], o.Endpoints[:i%n]),
 			Timeout:   o.Timeout,
-			JoinToken: o.JoinToken,
+			Token:     o.Login.Token,
+			JoinToken: o.Login.JoinToken,
 		})
 		if err != nil {
 			return nil, errors.Join(err, t.Close())

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -34,6 +35,8 @@ type httpTarget struct {
 	next      atomic.Uint64
 	timeout   time.Duration
 	transport *http.Transport
+	login     identity.Login
+	scheme    string
 }
 
 type httpNode struct {
@@ -42,10 +45,10 @@ type httpNode struct {
 	back atomic.Int64
 }
 
-func newHTTP(o Options) *httpTarget {
+func newHTTP(o Options) (*httpTarget, error) {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
-	t := &httpTarget{timeout: o.Timeout, transport: &http.Transport{
+	t := &httpTarget{timeout: o.Timeout, login: o.Login, transport: &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
 		Protocols:           protocols,
 		DisableCompression:  true,
@@ -55,7 +58,9 @@ func newHTTP(o Options) *httpTarget {
 	for _, addr := range o.Endpoints {
 		t.nodes = append(t.nodes, &httpNode{addr: addr})
 	}
-	return t
+	var err error
+	t.scheme, err = o.Login.Prepare(t.transport)
+	return t, err
 }
 
 func (t *httpTarget) Supports(k Kind) bool { return k != Scan }
@@ -191,11 +196,12 @@ func (t *httpTarget) sendTo(ctx context.Context, n *httpNode, r httpRequest) (a 
 	if len(r.body) > 0 {
 		body = bytes.NewReader(r.body)
 	}
-	req, err := http.NewRequestWithContext(ctx, r.method, "http://"+n.addr+r.path, body)
+	req, err := http.NewRequestWithContext(ctx, r.method, t.scheme+"://"+n.addr+r.path, body)
 	if err != nil {
 		return a, false, err
 	}
 	req.Header.Set(api.HeaderAPIVersion, api.Version)
+	t.login.Authorize(req.Header)
 	maps.Copy(req.Header, r.header)
 	if deadline, ok := ctx.Deadline(); ok {
 		req.Header.Set(api.HeaderTimeout, strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10))

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -152,6 +153,29 @@ func TestMovedIsFollowed(t *testing.T) {
 	}
 }
 
+// Nodes in containers name only the port.
+func TestMovedWithoutAHost(t *testing.T) {
+	there, _ := redisThat(t, func(int64) string { return ":7\r\n" })
+	here, _ := redisThat(t, func(int64) string { return "-MOVED 1 " + strings.TrimPrefix(there, "127.0.0.1") + "\r\n" })
+	if _, err := open(t, RESPCluster, Options{Endpoints: []string{here}}).Do(t.Context(), Op{Kind: Increment, Key: "k"}); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestStoresWithoutUsersGetNoToken(t *testing.T) {
+	for protocol, reply := range map[string]string{RESP: "+PONG\r\n", HTTP: "HTTP/1.1 204 No Content\r\n\r\n"} {
+		addr := serve(t, func(conn net.Conn, in *bufio.Reader) {
+			if _, err := in.ReadString('\n'); err == nil {
+				fmt.Fprint(conn, reply)
+			}
+		})
+		o := Options{Endpoints: []string{addr}, Login: identity.Login{Token: "a.b"}}
+		if login, err := ChooseLogin(t.Context(), protocol, o); login.Token != "" || err != nil {
+			t.Errorf("%s: %+v, %v", protocol, login, err)
+		}
+	}
+}
+
 // The target for a single server does not follow MOVED. Its error names the
 // target that does.
 func TestMovedFromOneServer(t *testing.T) {
@@ -186,7 +210,9 @@ func TestHTTPLeavesOutDeadNodes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	store = newHTTP(Options{Endpoints: []string{dead}, Timeout: defaultTimeout})
+	if store, err = newHTTP(Options{Endpoints: []string{dead}, Timeout: defaultTimeout}); err != nil {
+		t.Fatal(err)
+	}
 	if _, err := store.Do(t.Context(), Op{Kind: Set, Key: "k"}); OutcomeOf(err) != Failed {
 		t.Errorf("%v: %v", OutcomeOf(err), err)
 	}

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/identity"
 )
 
 // Options configure the access to a store.
@@ -18,9 +20,8 @@ type Options struct {
 	// Connections is the maximum number of connections to all nodes together. Each
 	// operation waits for a connection of its own. 0 means no limit.
 	Connections int
-	// JoinToken is the token of the nodes, for clusters that only let users in. Only
-	// [Client] can use it.
-	JoinToken string
+	// Login is for clusters that only let users in. Their Redis ports need the token of a user.
+	Login identity.Login
 }
 
 // The protocols that [Open] supports.
@@ -63,7 +64,7 @@ func Open(ctx context.Context, protocol string, o Options) (Target, error) {
 			break
 		}
 		if protocol == HTTP {
-			t = newHTTP(o)
+			t, err = newHTTP(o)
 		} else {
 			t, err = newClient(o)
 		}
@@ -72,7 +73,7 @@ func Open(ctx context.Context, protocol string, o Options) (Target, error) {
 	case RESPCluster:
 		t, err = newCluster(ctx, o)
 	default:
-		return nil, fmt.Errorf("unknown target %q, use one of: %s", protocol, strings.Join(Protocols, ", "))
+		return nil, errUnknown(protocol)
 	}
 	if err != nil {
 		return nil, err
@@ -81,6 +82,10 @@ func Open(ctx context.Context, protocol string, o Options) (Target, error) {
 		return t, nil
 	}
 	return &limited{t, make(chan struct{}, o.Connections)}, nil
+}
+
+func errUnknown(protocol string) error {
+	return fmt.Errorf("unknown target %q, use one of: %s", protocol, strings.Join(Protocols, ", "))
 }
 
 func (o Options) validate() error {

@@ -44,9 +44,14 @@ func dialServer(addr string, o Options) *server {
 	}
 	return &server{redis: redis.NewClient(&redis.Options{
 		Addr:       addr,
+		Password:   o.Login.Token,
 		MaxRetries: -1,
-		Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
-			conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, addr)
+		Dialer: func(ctx context.Context, network, addr string) (conn net.Conn, err error) {
+			if dialer := (&net.Dialer{Timeout: dialTimeout}); o.Login.Token != "" {
+				conn, err = o.Login.DialTLS(ctx, dialer, addr)
+			} else {
+				conn, err = dialer.DialContext(ctx, network, addr)
+			}
 			if err != nil {
 				return nil, fmt.Errorf("%w: %w", errNotConnected, err)
 			}

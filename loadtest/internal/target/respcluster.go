@@ -229,6 +229,7 @@ func (c *cluster) follow(ctx context.Context, key string, do func(context.Contex
 			c.suspect()
 			return err
 		}
+		addr = withHost(addr, n.redis.Options().Addr)
 		c.mu.Lock()
 		c.slots[clusterkit.Slot(key)] = addr
 		n = c.at(addr)
@@ -243,7 +244,7 @@ func movedTo(err error) (addr string, ok bool) {
 		return "", false
 	}
 	words := strings.Fields(reply.Error())
-	if len(words) != 3 || words[0] != "MOVED" || strings.HasPrefix(words[2], ":") {
+	if len(words) != 3 || words[0] != "MOVED" {
 		return "", false
 	}
 	return words[2], true
