@@ -2,8 +2,9 @@
 #
 #   docker compose -f docker/compose.secure.yaml up
 #   docker compose -f docker/compose.secure.yaml exec node-1 /kvctl user create me --role admin
-#   kvctl --endpoints 127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082 login
+#   kvctl login
 #   kvctl set greeting hello
+#   loadtest run
 #
 # The second command prints the token that the third one asks for. It works without
 # credentials, because kvctl finds the join token of the nodes in the container.

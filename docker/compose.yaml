@@ -1,13 +1,13 @@
 # Three nodes on one machine:
 #
-#   docker compose -f docker/compose.yaml up
-#   kvctl --endpoints 127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082 set greeting hello
+#   docker compose -f docker/compose.yaml up     # at the root, -f can be left out
+#   kvctl set greeting hello
 #
 # or, on a machine that has only Docker:
 #
 #   docker compose -f docker/compose.yaml exec node-1 /kvctl get greeting
 #
-# or with any Redis client:
+# or with redis-cli:
 #
 #   redis-cli -p 7001 get greeting
 #
@@ -17,8 +17,8 @@
 # has the same ports in its container and on the host.
 #
 # The nodes find each other by names that the host cannot resolve. Clients on
-# the host do not need these names, because every node accepts every key and
-# forwards the request.
+# the host do not need these names, because every node accepts every request and
+# forwards it.
 #
 # The nodes use TLS among themselves. The first one that starts writes a random
 # token to a volume that all three share, and they accept only nodes that know it.
@@ -61,8 +61,8 @@ services:
       BOOTSTRAP: "true"
       JOIN_ADDR: node-2:${NODE_2_PORT:-8081},node-3:${NODE_3_PORT:-8082}
     ports:
-      - 127.0.0.1:${NODE_1_PORT:-8080}:${NODE_1_PORT:-8080}
       - 127.0.0.1:${REDIS_1_PORT:-7001}:${REDIS_1_PORT:-7001}
+      - 127.0.0.1:${NODE_1_PORT:-8080}:${NODE_1_PORT:-8080}
     volumes: ["node-1:/data", "token:/token"]
 
   node-2:
@@ -76,8 +76,8 @@ services:
       ADVERTISE_ADDR: node-2
       JOIN_ADDR: node-1:${NODE_1_PORT:-8080},node-3:${NODE_3_PORT:-8082}
     ports:
-      - 127.0.0.1:${NODE_2_PORT:-8081}:${NODE_2_PORT:-8081}
       - 127.0.0.1:${REDIS_2_PORT:-7002}:${REDIS_2_PORT:-7002}
+      - 127.0.0.1:${NODE_2_PORT:-8081}:${NODE_2_PORT:-8081}
     volumes: ["node-2:/data", "token:/token"]
 
   node-3:
@@ -91,8 +91,8 @@ services:
       ADVERTISE_ADDR: node-3
       JOIN_ADDR: node-1:${NODE_1_PORT:-8080},node-2:${NODE_2_PORT:-8081}
     ports:
-      - 127.0.0.1:${NODE_3_PORT:-8082}:${NODE_3_PORT:-8082}
       - 127.0.0.1:${REDIS_3_PORT:-7003}:${REDIS_3_PORT:-7003}
+      - 127.0.0.1:${NODE_3_PORT:-8082}:${NODE_3_PORT:-8082}
     volumes: ["node-3:/data", "token:/token"]
 
 volumes:

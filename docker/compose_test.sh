@@ -90,6 +90,12 @@ await_in_sync() {
 	done
 }
 
+# operate runs the commands that need other nodes than their endpoint.
+operate() {
+	kvctl --endpoints "$two" migration ls >/dev/null
+	[ "$(kvctl --endpoints "$two" migration throttle | grep -c '^node-[123] ')" -eq 3 ]
+}
+
 say "build"
 mkdir -p "$dir/context/image/data" "$dir/context/image/token"
 cp LICENSE "$dir/context/"
@@ -108,6 +114,13 @@ await_in_sync
 say "write and read from the host"
 for i in {1..20}; do put "key-$i" "first $i"; done
 for i in {1..20}; do expect "key-$i" "first $i"; done
+operate
+
+say "the file at the root finds the same containers, and has nothing to change"
+containers=$($compose ps -q | sort)
+$docker_compose up -d --no-build >"$dir/up" 2>&1 || { cat "$dir/up"; exit 1; }
+[ "$($docker_compose ps -q | sort)" = "$containers" ]
+grep -qx COMPOSE_PROJECT_NAME=docker .env # the same holds without -p
 
 say "write through the Redis port"
 exec 3<>"/dev/tcp/127.0.0.1/$REDIS_1_PORT"
@@ -156,5 +169,6 @@ $compose exec -T node-1 /kvctl user create tester --role admin | kvctl login
 await_in_sync
 put key secret
 expect key secret
+operate
 
 say "passed: nothing was lost"
