@@ -82,16 +82,42 @@ func (a *admin) withCopies(ctx context.Context, m moves) (*migrations, error) {
 	return l, nil
 }
 
-// copiesOn asks the current endpoint for the copies on a node.
+// copiesOn asks the current endpoint for the copies on a node. If that fails, it asks the others
+// at once, because only one link may be cut.
 func (a *admin) copiesOn(ctx context.Context, n node) (api.Migrations, error) {
+	current := a.endpoint()
+	of, failure := a.copiesThrough(ctx, current, n)
+	if failure == nil {
+		return of, nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var first sync.Once
+	var asking sync.WaitGroup
+	for _, addr := range a.endpoints {
+		if addr == current {
+			continue
+		}
+		asking.Go(func() {
+			if answer, err := a.copiesThrough(ctx, addr, n); err == nil {
+				first.Do(func() { of, failure = answer, nil })
+				cancel()
+			}
+		})
+	}
+	asking.Wait()
+	return of, failure
+}
+
+func (a *admin) copiesThrough(ctx context.Context, endpoint string, n node) (api.Migrations, error) {
 	var forwarded, direct api.Migrations
-	_, err := a.ask(ctx, a.endpoint(), http.MethodGet, api.PathMigrations+"?"+url.Values{api.QueryNode: {n.ID}}.Encode(), nil, &forwarded)
+	_, err := a.ask(ctx, endpoint, http.MethodGet, api.PathMigrations+"?"+url.Values{api.QueryNode: {n.ID}}.Encode(), nil, &forwarded)
 	// Earlier releases ignore or refuse the parameter, and only report on themselves.
 	if earlier := err == nil && forwarded.Node != n.ID || errors.Is(err, api.ErrBadRequest); !earlier {
 		return forwarded, err
 	}
 	if _, err := a.ask(ctx, n.IP, http.MethodGet, api.PathMigrations, nil, &direct); err != nil {
-		return direct, fmt.Errorf("upgrade the node at %s, so that it forwards the request: %w", a.endpoint(), err)
+		return direct, fmt.Errorf("upgrade the node at %s, so that it forwards the request: %w", endpoint, err)
 	}
 	return direct, nil
 }

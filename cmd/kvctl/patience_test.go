@@ -105,7 +105,7 @@ func refuse(w http.ResponseWriter, e *api.Error) {
 }
 
 func reply(body string) http.HandlerFunc {
-	return func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, body) }
+	return func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, body) }
 }
 
 const twoBlocked = `{"partitions":[{"partition":"partition-0","blocked":"no room"},{"partition":"partition-1","blocked":"no room"}]}`
@@ -118,6 +118,19 @@ func TestEveryCommandNeedsOnlyOneEndpoint(t *testing.T) {
 			t.Errorf("%s: %+v", command, got)
 		}
 	})
+}
+
+func TestMigrationsAreListedDespiteACutLink(t *testing.T) {
+	cutOff := containersBut(t, map[string]http.HandlerFunc{
+		api.PathMigrations: func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrUnavailable) },
+	})
+	for endpoints, want := range map[string]int{cutOff: exitUnavailable, cutOff + "," + serve(t, containers(t)): exitOK} {
+		for _, command := range []string{"ls", "throttle"} {
+			if got := kvctlRun(t, "", "--endpoints", endpoints, "migration", command); got.code != want {
+				t.Errorf("%s: %+v, want exit code %d", command, got, want)
+			}
+		}
+	}
 }
 
 func TestEveryCommandFailsWithTheFix(t *testing.T) {
