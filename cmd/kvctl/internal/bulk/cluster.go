@@ -1,0 +1,105 @@
+package bulk
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+// Cluster is a client that knows the partitions and the clock of its cluster.
+type Cluster struct {
+	UUID       string
+	Partitions int
+
+	client *client.Client
+	// The cluster's clock showed remote when this machine's clock showed local.
+	remote, local time.Time
+}
+
+// Connect asks the cluster for its partitions and its time.
+func Connect(ctx context.Context, c *client.Client) (*Cluster, error) {
+	status, err := c.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if status.PartitionCount < 1 {
+		return nil, api.Errorf(api.CodeUnavailable, "the node has not joined a cluster yet: see kvctl cluster wait")
+	}
+	now := time.Now()
+	return &Cluster{UUID: status.ClusterUUID, Partitions: status.PartitionCount, client: c, remote: cmp.Or(status.Time, now), local: now}, nil
+}
+
+// Now returns the time of the cluster. If the clock of this machine decided and was wrong, values
+// would be omitted as expired.
+func (c *Cluster) Now() time.Time { return c.remote.Add(time.Since(c.local)).UTC() }
+
+// Snapshot returns the keys of a partition that have the prefix, sorted and as of one moment. It
+// ends with [api.ErrSnapshotGone] if the partition moves in the meantime.
+func (c *Cluster) Snapshot(ctx context.Context, partition int, prefix string) Records {
+	return func(yield func(Record, error) bool) {
+		var taken time.Time
+		for item, err := range c.client.Scan(ctx, prefix, client.ScanOptions{Partition: &partition}) {
+			if taken.IsZero() {
+				taken = c.Now() // not before the request, which may have waited for a failover
+			}
+			if !yield(Record{Key: item.Key, Value: item.Data, Expires: expiry(taken, item.TTL)}, err) {
+				return
+			}
+		}
+	}
+}
+
+// expiry returns the end of a remaining time to live, or the zero time if ttl is 0.
+func expiry(now time.Time, ttl time.Duration) time.Time {
+	if ttl == 0 {
+		return time.Time{}
+	}
+	return now.Add(ttl).Truncate(time.Millisecond)
+}
+
+// SnapshotAttempts is how often a partition is read whose snapshots end too early.
+const SnapshotAttempts = 5
+
+// Scan calls use once for each key with the prefix. If the snapshot of a partition ends too early,
+// the remaining keys come from a newer one.
+func (c *Cluster) Scan(ctx context.Context, prefix string, use func(Record) error) error {
+	for partition := range c.Partitions {
+		// ScanOptions.Newer would hide the moment from which the times to live count.
+		last, err := c.scanAfter(ctx, partition, prefix, "", use)
+		for n := 1; n < SnapshotAttempts && errors.Is(err, api.ErrSnapshotGone); n++ {
+			last, err = c.scanAfter(ctx, partition, prefix, last, use)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// scanAfter calls use for the keys after last, and returns the last key that it has reached.
+func (c *Cluster) scanAfter(ctx context.Context, partition int, prefix, last string, use func(Record) error) (string, error) {
+	for r, err := range c.Snapshot(ctx, partition, prefix) {
+		if err == nil && r.Key > last {
+			last, err = r.Key, use(r)
+		}
+		if err != nil {
+			return last, err
+		}
+	}
+	return last, nil
+}
+
+// CheckRights returns [api.ErrForbidden] if a key is outside the prefixes of the user. It reads the
+// records only if the user is limited to prefixes.
+func (c *Cluster) CheckRights(ctx context.Context, records Records) error {
+	const outsideAllPrefixes = "\xff" // prefixes are UTF-8
+	_, err := c.client.MGet(ctx, outsideAllPrefixes)
+	if errors.Is(err, api.ErrForbidden) {
+		_, err = c.Write(ctx, records, WriteOptions{DryRun: true})
+	}
+	return err
+}

@@ -1,0 +1,247 @@
+package bulk
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// These sizes bound the memory of a write. They count [Record.size].
+const (
+	// windowBytes of records are grouped by partition at a time.
+	windowBytes = 4 << 20
+	// batchBytes keeps a batch within api.MaxBatchCommands. A larger record is sent alone.
+	batchBytes = 128 << 10
+	// inFlightBytes allows 24 batches at a time, or two of the largest values.
+	inFlightBytes = 3 << 20
+)
+
+// Outcome is what a write did with a record.
+type Outcome int
+
+// The outcomes. Only the first two change the cluster.
+const (
+	Created     Outcome = iota // the key did not exist
+	Overwritten                // the key had another value or expiry
+	Unchanged                  // the key has this value and expiry already
+	Kept                       // the key keeps another value or expiry
+	Locked                     // the key is a lock that a client holds
+	Expired                    // the record has expired
+	outcomes
+)
+
+// Counts is the number of records for each [Outcome].
+type Counts [outcomes]int
+
+// WriteOptions are the options of [Cluster.Write].
+type WriteOptions struct {
+	// Overwrite replaces keys that have another value or expiry.
+	Overwrite bool
+	// DryRun finds the outcomes and writes nothing.
+	DryRun bool
+	// Done, if set, receives each outcome once it is durable. Calls are not concurrent.
+	Done func(Record, Outcome)
+}
+
+// Write stores records, whose keys must be distinct. It is safe to repeat after an error. The
+// counts then lack the batches that were in flight.
+func (c *Cluster) Write(ctx context.Context, records Records, o WriteOptions) (Counts, error) {
+	w := writer{Cluster: c, WriteOptions: o}
+	group, ctx := errgroup.WithContext(ctx)
+	inFlight := semaphore.NewWeighted(inFlightBytes)
+	err := inBatches(records, c.Partitions, func(b batch) error {
+		weight := int64(min(max(b.size, batchBytes), inFlightBytes))
+		if err := inFlight.Acquire(ctx, weight); err != nil {
+			return err
+		}
+		group.Go(func() error {
+			defer inFlight.Release(weight)
+			return w.write(ctx, b.records)
+		})
+		return nil
+	})
+	err = cmp.Or(group.Wait(), err)
+	return w.counts, err
+}
+
+// batch is records of one partition.
+type batch struct {
+	records []Record
+	size    int
+}
+
+// inBatches groups the records by partition, because a batch costs the cluster little more than
+// a single write.
+func inBatches(records Records, partitions int, send func(batch) error) error {
+	open, total := map[int]batch{}, 0
+	flush := func(partition int) error {
+		b := open[partition]
+		delete(open, partition)
+		total -= b.size
+		return send(b)
+	}
+	flushAll := func() error {
+		for partition := range open {
+			if err := flush(partition); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	for r, err := range records {
+		if err != nil {
+			return err
+		}
+		p := topology.PartitionOf(topology.HashCRC16Slots, r.Key, partitions)
+		switch {
+		case total >= windowBytes:
+			err = flushAll()
+		case open[p].size > 0 && open[p].size+r.size() > batchBytes:
+			err = flush(p)
+		}
+		if err != nil {
+			return err
+		}
+		open[p] = batch{append(open[p].records, r), open[p].size + r.size()}
+		total += r.size()
+	}
+	return flushAll()
+}
+
+type writer struct {
+	*Cluster
+	WriteOptions
+	// reading admits one read at a time. Its answer may have api.MaxAnswerBytes, however small
+	// the records are.
+	reading sync.Mutex
+	mu      sync.Mutex
+	counts  Counts
+}
+
+// write stores one batch. It first assumes that all keys are new, which saves a read. Whenever the
+// cluster refuses that plan, write reads the keys and makes a new one.
+func (w *writer) write(ctx context.Context, records []Record) (err error) {
+	plan := make([]Outcome, len(records)) // all Created
+	if w.DryRun {
+		err = w.compare(ctx, records, plan)
+	}
+	for err == nil {
+		if err = w.apply(ctx, records, plan); !errors.Is(err, api.ErrConditionFailed) {
+			break
+		}
+		err = w.compare(ctx, records, plan)
+	}
+	// A program that embeds the store may have chosen another hash. The keys of a batch are then
+	// not in one partition.
+	if half := len(records) / 2; half > 0 && errors.Is(err, api.ErrBadRequest) {
+		if err := w.write(ctx, records[:half]); err != nil {
+			return err
+		}
+		return w.write(ctx, records[half:])
+	}
+	if err != nil {
+		return err
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for i, outcome := range plan {
+		w.counts[outcome]++
+		if w.Done != nil {
+			w.Done(records[i], outcome)
+		}
+	}
+	return nil
+}
+
+// apply marks the records that have expired, and executes the rest of the plan atomically. Each
+// command has a condition, so the client sends a request ID and retries across a failover.
+func (w *writer) apply(ctx context.Context, records []Record, plan []Outcome) error {
+	commands, now := make([]api.Command, 0, len(records)), w.Now()
+	for i, r := range records {
+		set := api.Command{Op: api.OpSet, Key: []byte(r.Key), Value: r.Value, TTL: r.TTL.Milliseconds(), If: api.IfAbsent}
+		if !r.Expires.IsZero() {
+			if set.TTL = min(r.Expires.Sub(now).Milliseconds(), api.MaxTTL); set.TTL <= 0 {
+				plan[i] = Expired
+			}
+		}
+		if plan[i] == Overwritten {
+			set.If = api.IfPresent
+		}
+		if plan[i] == Created || plan[i] == Overwritten {
+			commands = append(commands, set)
+		}
+	}
+	if w.DryRun || len(commands) == 0 {
+		return nil
+	}
+	_, err := w.client.Batch(ctx, commands...)
+	return err
+}
+
+// compare reads the keys of the records and fills in the plan. It halves a read that the cluster
+// refuses, until the answer fits or the forbidden key is found.
+func (w *writer) compare(ctx context.Context, records []Record, plan []Outcome) error {
+	keys := make([]string, len(records))
+	for i, r := range records {
+		keys[i] = r.Key
+	}
+	w.reading.Lock()
+	results, err := w.client.MGet(ctx, keys...)
+	w.reading.Unlock()
+	if errors.Is(err, api.ErrTooLarge) || errors.Is(err, api.ErrForbidden) {
+		half := len(records) / 2
+		if half == 0 {
+			return fmt.Errorf("key %v: %w", records[0], err)
+		}
+		if err := w.compare(ctx, records[:half], plan[:half]); err != nil {
+			return err
+		}
+		return w.compare(ctx, records[half:], plan[half:])
+	}
+	for i, stored := range results {
+		plan[i] = decide(records[i], stored, w.Now(), w.Overwrite)
+	}
+	return err
+}
+
+// The API takes and returns times to live, so each request shifts an expiry by its latency. Two
+// expiries count as equal within these bounds.
+const (
+	usualShift = time.Second
+	// failoverShift is for a write that was retried. Its repetition must not report a conflict.
+	failoverShift = time.Minute
+)
+
+// decide returns what to do with a record, given the state of its key.
+func decide(r Record, state api.Result, now time.Time, overwrite bool) Outcome {
+	stored := Record{Key: r.Key, Value: state.Value, Expires: expiry(now, time.Duration(state.TTL)*time.Millisecond)}
+	expires := cmp.Or(r.Expires, expiry(now, r.TTL))
+	alike := bytes.Equal(r.Value, stored.Value) && expires.IsZero() == stored.Expires.IsZero()
+	shift := stored.Expires.Sub(expires)
+	switch {
+	case !state.Found:
+		return Created
+	case alike && shift.Abs() <= usualShift:
+		return Unchanged
+	case stored.IsLock():
+		return Locked
+	case overwrite:
+		return Overwritten
+	case alike && shift.Abs() <= failoverShift:
+		return Unchanged
+	case alike && r.TTL > 0 && shift < 0: // the lifetime began with an earlier import
+		return Unchanged
+	default:
+		return Kept
+	}
+}
