@@ -1,0 +1,163 @@
+package exchange
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+)
+
+// maxTitleLines is the number of lines that may precede the header.
+const maxTitleLines = 100
+
+var (
+	// separatorLine is how a file tells Excel its separator.
+	separatorLine = regexp.MustCompile(`(?i)^"?sep=([\t -~])"?[,;\t]*(\r\n|\r|\n)`)
+	anyLine       = regexp.MustCompile(`^[^\r\n]*(\r\n|\r|\n)?`)
+)
+
+// header describes the columns of CSV.
+type header struct {
+	separator byte
+	names     []string
+	fields    []field
+	// padded is set if there are blanks around the names.
+	padded bool
+	// offset and lines are the size of the text above the table.
+	offset, lines int
+}
+
+// findHeader finds the first line that names a key and a value, with any of the usual separators.
+func (r *reader) findHeader() (header, error) {
+	var h header
+	head, separators := r.text.head, []byte(",;\t|")
+	if m := separatorLine.FindSubmatch(head); m != nil {
+		separators, h.offset, h.lines = m[1], len(m[0]), 1
+	}
+	if r.Separator != 0 {
+		separators = []byte{r.Separator}
+	}
+	if r.NoHeader {
+		return r.numberColumns(h, separators)
+	}
+	title, titleLine := "", 1
+	for ; h.offset < len(head) && h.lines <= maxTitleLines; h.lines++ {
+		for _, h.separator = range separators {
+			if r.nameColumns(&h); !h.complete() {
+				continue
+			}
+			if title != "" {
+				r.note("the header is in line %d; the text above it is not imported: %s", h.lines+1, bulk.Quote(title))
+			}
+			return h, r.checkColumns(h)
+		}
+		line := anyLine.Find(head[h.offset:])
+		if title == "" && len(bytes.Trim(line, ",;|\"\t \r\n")) > 0 {
+			title, titleLine = string(bytes.TrimSpace(line)), h.lines+1
+		}
+		h.offset += len(line)
+	}
+	if bytes.IndexByte(head, 0) >= 0 {
+		return h, errors.New("this is binary data, or text in an unknown encoding: use CSV or JSON Lines, and " + encodingAdvice)
+	}
+	return h, atLine(titleLine, fmt.Errorf("%s is neither a JSON object nor a CSV header with the columns %q and %q: choose the columns with --key-column and --value-column, or use --no-header if this line is data",
+		bulk.Quote(title), cmp.Or(r.KeyColumn, "key"), cmp.Or(r.ValueColumn, "value")))
+}
+
+// preview returns a scanner for the part of the table that is in the head of the file.
+func (r *reader) preview(h header, trim bool) *cellScanner {
+	return &cellScanner{in: bufio.NewReader(bytes.NewReader(r.text.head[h.offset:])), separator: h.separator, trim: trim}
+}
+
+// nameColumns takes the names from the row at the offset of h. A bad row has none.
+func (r *reader) nameColumns(h *header) {
+	cells, _ := r.preview(*h, true).next()
+	h.names, h.fields = nil, nil
+	for _, c := range withoutEmptyEnd(cells) {
+		name, err := new(text).decode(c.text) // a mere candidate must not decide the encoding
+		if err != nil {
+			name = c.text
+		}
+		h.names, h.fields = append(h.names, string(name)), append(h.fields, r.fieldNamed(string(name)))
+	}
+	untrimmed, _ := r.preview(*h, false).next()
+	h.padded = slices.ContainsFunc(untrimmed, cell.padded)
+}
+
+func withoutEmptyEnd(cells []cell) []cell {
+	for len(cells) > 0 && !cells[len(cells)-1].filled() {
+		cells = cells[:len(cells)-1]
+	}
+	return cells
+}
+
+// complete reports whether there are columns for the key and the value.
+func (h header) complete() bool {
+	has := func(f field) bool { return slices.Contains(h.fields, f) }
+	return (has(keyText) || has(keyBase64)) && (has(valueText) || has(valueBase64))
+}
+
+// checkColumns refuses two columns with one meaning, and notes those with none.
+func (r *reader) checkColumns(h header) error {
+	for i, f := range h.fields {
+		if f == ignored {
+			r.note("the column %s is not imported", bulk.Quote(cmp.Or(h.names[i], strconv.Itoa(i+1))))
+		} else if first := slices.Index(h.fields, f); first < i {
+			return atLine(h.lines+1, fmt.Errorf("the columns %s and %s mean the same: rename or remove one", bulk.Quote(h.names[first]), bulk.Quote(h.names[i])))
+		}
+	}
+	return nil
+}
+
+// numberColumns describes a table without a header. Its separator is the one that splits most rows.
+func (r *reader) numberColumns(h header, separators []byte) (header, error) {
+	var best []byte
+	most, width := 0, 0
+	for _, h.separator = range separators {
+		if rows, cells := splitRows(r.preview(h, true)); best == nil || rows > most {
+			best, most, width = []byte{h.separator}, rows, cells
+		} else if rows == most {
+			best = append(best, h.separator)
+		}
+	}
+	if most > 0 && len(best) > 1 {
+		return h, fmt.Errorf("both %q and %q could separate the cells: choose one with --separator", best[0], best[1])
+	}
+	// Unless the user has chosen columns, a third cell is more likely the rest of a value.
+	if r.KeyColumn == "" && r.ValueColumn == "" {
+		width = 2
+	}
+	h.separator = best[0]
+	numbers := Options{KeyColumn: cmp.Or(r.KeyColumn, "1"), ValueColumn: cmp.Or(r.ValueColumn, "2")}
+	for i := range width {
+		name := strconv.Itoa(i + 1)
+		h.names, h.fields = append(h.names, name), append(h.fields, numbers.fieldNamed(name))
+	}
+	if !h.complete() {
+		return h, fmt.Errorf("the first row has %d cells: with --no-header, set --key-column and --value-column to two numbers from 1 to %[1]d", width)
+	}
+	return h, r.checkColumns(h)
+}
+
+// splitRows counts the rows with several cells, and the cells of the first such row.
+func splitRows(s *cellScanner) (rows, width int) {
+	for {
+		cells, err := s.next()
+		n := len(cells)
+		if err != nil {
+			n++ // the head may end within a quoted cell
+		}
+		if n > 1 {
+			rows, width = rows+1, cmp.Or(width, n)
+		}
+		if err != nil {
+			return rows, width
+		}
+	}
+}

@@ -1,0 +1,171 @@
+// Package exchange converts between records and the formats of other programs. It reads JSON Lines,
+// CSV, the output of etcdctl and the strings of a running Redis, and writes the first two.
+package exchange
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"time"
+
+	"golang.org/x/text/encoding"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+const (
+	// maxRowBytes has room for the largest key and value, even if JSON escapes each byte with six.
+	maxRowBytes = 7 << 20
+	// maxBadRows is the number of bad rows after which reading stops.
+	maxBadRows = 10
+)
+
+var errLongRow = fmt.Errorf("the row has more than %d MiB, and a value may have %d bytes: shorten it, or add the closing quote that is missing", maxRowBytes>>20, api.MaxValueBytes)
+
+// Format is the format of a file.
+type Format string
+
+// The formats.
+const (
+	JSONLines Format = "jsonl"
+	CSV       Format = "csv"
+	Etcd      Format = "etcd"
+)
+
+// Blanks says what blanks around the cells of CSV mean.
+type Blanks string
+
+// The meanings of blanks. By default they are kept, but refused as ambiguous if the header has
+// them too.
+const (
+	KeepBlanks Blanks = "keep"
+	TrimBlanks Blanks = "trim"
+)
+
+// Options describe a file. With the zero value, [Read] decides by the content.
+type Options struct {
+	Format Format
+	// Encoding applies to a file without a byte order mark.
+	Encoding encoding.Encoding
+	// KeyColumn and ValueColumn replace the names key and value, in CSV and JSON Lines.
+	KeyColumn, ValueColumn string
+	// NoHeader says that CSV begins with data. Its columns are then named 1, 2 and so on.
+	NoHeader  bool
+	Separator byte
+	Blanks    Blanks
+	// LeaseTTL is the lifetime of etcd's keys with a lease, or 0 for no expiry. If it is nil,
+	// these keys are skipped.
+	LeaseTTL *time.Duration
+}
+
+// Sink receives the content of a source. The texts that it gets are safe for a terminal.
+type Sink interface {
+	// Add receives a record that is within the limits of the cluster. An error ends the reading.
+	Add(bulk.Record) error
+	// Skip receives a key that cannot be imported.
+	Skip(r bulk.Record, reason string)
+	// Note receives a remark on how the source was read.
+	Note(remark string)
+}
+
+// Read passes the records of a file to the sink. Its error names the first bad rows by their
+// lines. The caller must then discard what the sink has received.
+func Read(file io.Reader, o Options, to Sink) error {
+	t, err := openText(file, o.Encoding)
+	if err != nil {
+		return err
+	}
+	r := &reader{Options: o, text: t, sink: to, noted: map[string]bool{}}
+	switch cmp.Or(o.Format, detect(t.head, o)) {
+	case CSV:
+		err = r.readCSV()
+	case Etcd:
+		err = r.readEtcd()
+	default:
+		err = r.readJSON()
+	}
+	return errors.Join(append(r.bad, err)...)
+}
+
+var (
+	etcdStart = regexp.MustCompile(`^\s*\{\s*("count"\s*:\s*\d+\s*,\s*)?("header"\s*:\s*\{\s*"(cluster_id|member_id|revision)"|"kvs"\s*:\s*\[)`)
+	// A brace alone does not mean JSON, because a key may begin with a {tag}.
+	jsonStart = regexp.MustCompile(`^\s*(\[\s*)?(\{\s*(["'}]|$)|\]\s*$)`)
+)
+
+// detect returns the format of a file that begins with head.
+func detect(head []byte, o Options) Format {
+	switch {
+	case o.NoHeader:
+		return CSV
+	case etcdStart.Match(head):
+		return Etcd
+	case jsonStart.Match(head), len(bytes.TrimSpace(head)) == 0:
+		return JSONLines
+	default:
+		return CSV
+	}
+}
+
+// reader is the state that all formats of files share.
+type reader struct {
+	Options
+	text  *text
+	sink  Sink
+	bad   []error
+	noted map[string]bool
+}
+
+// add passes a row to the sink, or rejects it.
+func (r *reader) add(line int, fields *row) error {
+	record, err := fields.record()
+	if err != nil {
+		return r.reject(line, err)
+	}
+	record.Line = line
+	return r.sink.Add(record)
+}
+
+// reject records a bad row. It returns an error when there are too many to continue.
+func (r *reader) reject(line int, err error) error {
+	if len(r.bad) == maxBadRows {
+		return fmt.Errorf("more bad rows follow, from line %d on", line)
+	}
+	r.bad = append(r.bad, atLine(line, err))
+	return nil
+}
+
+func atLine(line int, err error) error { return fmt.Errorf("line %d: %w", line, err) }
+
+// note passes a remark to the sink, unless it is a repetition or there are too many to read.
+func (r *reader) note(format string, args ...any) {
+	const maxNotes = 30
+	if remark := fmt.Sprintf(format, args...); !r.noted[remark] && len(r.noted) < maxNotes {
+		r.noted[remark] = true
+		r.sink.Note(remark)
+	}
+}
+
+// checkLimits returns an error if the cluster would refuse the record.
+func checkLimits(r bulk.Record) error {
+	if e, ok := errors.AsType[*api.Error](cmp.Or(client.CheckKey(r.Key), client.CheckValue(r.Value))); ok {
+		return errors.New(e.Message) // without the code, which would blame the command line
+	}
+	return nil
+}
+
+// addOrSkip skips a key of another store that is beyond the limits. Unlike a row in a file, the
+// user cannot simply correct it.
+func addOrSkip(to Sink, r bulk.Record) error {
+	beyond := checkLimits(r)
+	if beyond == nil {
+		return to.Add(r)
+	}
+	to.Skip(r, beyond.Error())
+	return nil
+}

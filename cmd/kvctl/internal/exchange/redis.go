@@ -1,0 +1,214 @@
+package exchange
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/logging"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+const (
+	// redisScanKeys and redisFetchBytes limit the keys and the values of one round trip.
+	redisScanKeys   = 1000
+	redisFetchBytes = 2 << 20
+)
+
+// Redis is a running Redis server, or a Redis Cluster.
+type Redis struct {
+	scheme  string
+	options redis.Options
+}
+
+// ParseRedis parses a URL like redis://user:password@host:port/db. The argument password applies if
+// the URL has none. The error never quotes the URL, because it may contain a password.
+func ParseRedis(address, password string, timeout time.Duration) (*Redis, error) {
+	scheme, rest, _ := strings.Cut(address, "://")
+	// The last @ ends the password, so that its other characters need no escapes.
+	at := strings.LastIndex(rest, "@")
+	o, err := redis.ParseURL(scheme + "://" + rest[at+1:])
+	if err != nil || o.Network != "tcp" || o.DB < 0 {
+		return nil, errors.New("the URL is not like redis://[[USER]:PASSWORD@]HOST[:PORT][/DB], or rediss:// for TLS; pipe data from other places into kvctl import -")
+	}
+	user, secret, both := strings.Cut(rest[:max(at, 0)], ":")
+	if !both && password == "" {
+		user, secret = "", user // as redis-cli reads it
+	}
+	o.Username, o.Password = unescaped(user), cmp.Or(unescaped(secret), password)
+	o.Protocol, o.DisableIdentity, o.ContextTimeoutEnabled = 2, true, true
+	// After a new connection, the server may have restarted, and the cursor of a scan would miss keys.
+	o.MaxRetries, o.DialerRetries, o.DialTimeout, o.ReadTimeout = -1, 1, timeout, timeout
+	return &Redis{scheme, *o}, nil
+}
+
+func unescaped(text string) string {
+	if plain, err := url.PathUnescape(text); err == nil {
+		return plain
+	}
+	return text
+}
+
+// String returns the URL without user and password.
+func (r *Redis) String() string {
+	return fmt.Sprintf("%s://%s/%d", r.scheme, r.options.Addr, r.options.DB)
+}
+
+// silenceRedis stops the client from logging the errors that it also returns.
+var silenceRedis = sync.OnceFunc(logging.Disable)
+
+// Read passes all strings to the sink, and skips keys of other types. Their expiry counts from now,
+// which is the clock of the destination.
+func (r *Redis) Read(ctx context.Context, now func() time.Time, to Sink) error {
+	silenceRedis()
+	server := redisServer{redis.NewClient(new(r.options)), now, to}
+	defer func() { _ = server.Close() }()
+	clustered, err := server.inCluster(ctx)
+	switch {
+	case err != nil:
+	case clustered:
+		err = r.readCluster(ctx, server)
+	default:
+		err = server.readAlone(ctx)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case redis.IsAuthError(err), strings.Contains(err.Error(), "AUTH"): // the answer may quote the password
+		return errors.New("the server refuses the login: check the user and the password, in redis://USER:PASSWORD@HOST or REDISCLI_AUTH")
+	case isCutOff(err):
+		return fmt.Errorf("the connection ended (%w): check that the server runs, and use rediss:// if and only if it has TLS", err)
+	}
+	return err
+}
+
+func isCutOff(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || os.IsTimeout(err)
+}
+
+// redisServer reads the keys of one server.
+type redisServer struct {
+	*redis.Client
+	now  func() time.Time
+	sink Sink
+}
+
+var keyspaceLine = regexp.MustCompile(`(?m)^db(\d+):keys=(\d+)`)
+
+// readAlone reads a server that is not part of a cluster.
+func (s redisServer) readAlone(ctx context.Context) error {
+	info := s.Info(ctx).Val() // empty if the user may only read keys
+	if strings.Contains(info, "master_link_status:down") {
+		return errors.New("this is a replica without a link to its primary, and may lack keys: import from the primary")
+	}
+	for _, m := range keyspaceLine.FindAllStringSubmatch(info, -1) {
+		if m[1] != strconv.Itoa(s.Options().DB) {
+			s.sink.Note(fmt.Sprintf("database %s is not imported (keys: %s); end the URL with /%[1]s to import it", m[1], m[2]))
+		}
+	}
+	return s.scan(ctx)
+}
+
+func (s redisServer) scan(ctx context.Context) error {
+	for cursor := uint64(0); ; {
+		keys, next, err := s.Scan(ctx, cursor, "", redisScanKeys).Result()
+		if err == nil {
+			err = s.readKeys(ctx, keys)
+		}
+		if cursor = next; err != nil || cursor == 0 {
+			return err
+		}
+	}
+}
+
+// readKeys asks for types and sizes first, because a string of Redis may have 512 MiB.
+func (s redisServer) readKeys(ctx context.Context, keys []string) error {
+	pipe := s.Pipeline()
+	types, sizes := make([]*redis.StatusCmd, len(keys)), make([]*redis.IntCmd, len(keys))
+	for i, key := range keys {
+		types[i], sizes[i] = pipe.Type(ctx, key), pipe.StrLen(ctx, key)
+	}
+	if err := execute(ctx, pipe); err != nil {
+		return err
+	}
+	var wanted []string
+	var total int64
+	for i, key := range keys {
+		switch kind, size := types[i].Val(), sizes[i].Val(); {
+		case kind == "none": // deleted since the scan
+		case kind != "string":
+			s.sink.Skip(bulk.Record{Key: key}, "the type is "+bulk.Quote(kind)+", and only strings are imported")
+		case size > api.MaxValueBytes:
+			s.sink.Skip(bulk.Record{Key: key}, fmt.Sprintf("the value has more than %d bytes", api.MaxValueBytes))
+		default:
+			wanted, total = append(wanted, key), total+size
+		}
+		if total >= redisFetchBytes {
+			if err := s.fetch(ctx, wanted); err != nil {
+				return err
+			}
+			wanted, total = nil, 0
+		}
+	}
+	return s.fetch(ctx, wanted)
+}
+
+func (s redisServer) fetch(ctx context.Context, keys []string) error {
+	const noKey = -2 // an answer of PTTL
+	pipe := s.Pipeline()
+	values, ttls := make([]*redis.StringCmd, len(keys)), make([]*redis.Cmd, len(keys))
+	for i, key := range keys {
+		values[i], ttls[i] = pipe.Get(ctx, key), pipe.Do(ctx, "pttl", key) // PTTL may overflow a Duration
+	}
+	if err := execute(ctx, pipe); err != nil {
+		return err
+	}
+	now := s.now()
+	for i, key := range keys {
+		ttl, err := ttls[i].Int64()
+		if err != nil {
+			return err
+		}
+		if values[i].Err() != nil || ttl == noKey {
+			continue // the string was deleted since the scan
+		}
+		r := bulk.Record{Key: key, Value: []byte(values[i].Val())}
+		if ttl >= 0 {
+			r.Expires = now.Add(time.Duration(min(ttl, api.MaxTTL)) * time.Millisecond)
+		}
+		if err := addOrSkip(s.sink, r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// execute runs a pipeline. A key that is missing or not a string is no error.
+func execute(ctx context.Context, pipe redis.Pipeliner) error {
+	failed := func(err error) bool {
+		return err != nil && !errors.Is(err, redis.Nil) && !redis.HasErrorPrefix(err, "WRONGTYPE")
+	}
+	commands, err := pipe.Exec(ctx)
+	if failed(err) {
+		return err
+	}
+	for _, c := range commands {
+		if failed(c.Err()) {
+			return c.Err()
+		}
+	}
+	return nil
+}

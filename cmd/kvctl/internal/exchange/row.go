@@ -1,0 +1,162 @@
+package exchange
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// field is the meaning of a column of CSV, or of a member of a JSON object.
+type field int
+
+const (
+	ignored field = iota
+	keyText
+	keyBase64
+	valueText
+	valueBase64
+	expires
+	ttlSeconds
+	ttlMillis
+	escaped
+	fieldCount
+)
+
+var fieldsByName = map[string]field{
+	"key": keyText, "keybase64": keyBase64, "value": valueText, "valuebase64": valueBase64,
+	"expires": expires, "expiresat": expires, "expiry": expires, "expiration": expires,
+	"ttl": ttlSeconds, "ttlseconds": ttlSeconds, "ttlms": ttlMillis, "escaped": escaped,
+}
+
+var withoutPunctuation = strings.NewReplacer(" ", "", "-", "", "_", "", "(", "", ")", "", byteOrderMark, "")
+
+// fieldNamed returns the meaning of a name, whatever its letter case and blanks.
+func (o Options) fieldNamed(name string) field {
+	name = strings.TrimSpace(name)
+	chosen := func(column string) bool { return column != "" && strings.EqualFold(name, strings.TrimSpace(column)) }
+	switch f := fieldsByName[withoutPunctuation.Replace(strings.ToLower(name))]; {
+	case chosen(o.KeyColumn):
+		return keyText
+	case chosen(o.ValueColumn):
+		return valueText
+	case o.KeyColumn != "" && (f == keyText || f == keyBase64), o.ValueColumn != "" && (f == valueText || f == valueBase64):
+		return ignored
+	default:
+		return f
+	}
+}
+
+// row has the text of each field. A field that is absent is nil.
+type row [fieldCount][]byte
+
+// record interprets the row. The result shares no memory with it.
+func (r *row) record() (bulk.Record, error) {
+	key, errKey := r.data("key", keyText, keyBase64)
+	value, errValue := r.data("value", valueText, valueBase64)
+	record := bulk.Record{Key: string(key), Value: value}
+	var errExpiry error
+	record.Expires, record.TTL, errExpiry = r.expiry()
+	return record, cmp.Or(errKey, errValue, errExpiry, checkLimits(record))
+}
+
+func (r *row) word(f field) string { return string(bytes.TrimSpace(r[f])) }
+
+// data returns the bytes of the key or the value.
+func (r *row) data(name string, plain, encoded field) ([]byte, error) {
+	switch {
+	case r[plain] == nil && r[encoded] == nil:
+		return nil, fmt.Errorf("the %s is missing or null: add it, or name its field with --%[1]s-column", name)
+	case len(r[plain]) > 0 && len(r[encoded]) > 0:
+		return nil, fmt.Errorf("%s and %[1]s_base64 are both set: use only one of them", name)
+	case len(r[encoded]) > 0:
+		data, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(r.word(encoded), "="))
+		if err != nil {
+			return nil, fmt.Errorf("%s_base64: %w: use the standard alphabet", name, err)
+		}
+		return data, nil
+	case r.word(escaped) == "":
+		return bytes.Clone(r[plain]), nil
+	case !strings.EqualFold(r.word(escaped), percent):
+		return nil, fmt.Errorf("escaped is %s: use %s, or leave it empty", bulk.Quote(r.word(escaped)), percent)
+	}
+	data, err := url.PathUnescape(string(r[plain]))
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w: write %% as %%25 in a row that is escaped", name, err)
+	}
+	return []byte(data), nil
+}
+
+func (r *row) expiry() (time.Time, time.Duration, error) {
+	at, errAt := parseTime(r.word(expires))
+	seconds, errSeconds := parseTTL("ttl", r.word(ttlSeconds), "s")
+	millis, errMillis := parseTTL("ttl_ms", r.word(ttlMillis), "ms")
+	ttl := cmp.Or(seconds, millis)
+	if seconds != 0 && millis != 0 || ttl != 0 && !at.IsZero() {
+		return at, ttl, errors.New("the row has two expiries: use only one of expires, ttl and ttl_ms")
+	}
+	return at, ttl, cmp.Or(errAt, errSeconds, errMillis)
+}
+
+const maxTTL = api.MaxTTL * time.Millisecond
+
+// ValidTTL reports whether the cluster accepts a time to live. 0 means no expiry.
+func ValidTTL(ttl time.Duration) bool { return ttl == 0 || time.Millisecond <= ttl && ttl <= maxTTL }
+
+// parseTTL parses a duration, or a whole number of the unit. It returns 0 for no expiry.
+func parseTTL(name, text, unit string) (time.Duration, error) {
+	// Data frames write whole numbers as 60.0. Other fractions are refused: 3.600 may mean 3600.
+	duration := strings.TrimSuffix(text, ".0")
+	if text == "" || duration == "-1" { // Redis reports -1 for no expiry
+		return 0, nil
+	}
+	if _, err := strconv.ParseInt(duration, 10, 64); err == nil {
+		duration += unit
+	}
+	ttl, err := time.ParseDuration(duration)
+	if err != nil || !ValidTTL(ttl) {
+		return 0, fmt.Errorf("%s is %s: use a whole number (60 means 60%s) or a duration like 1h30m, from 1ms to 100 years, or nothing for no expiry", name, bulk.Quote(text), unit)
+	}
+	return ttl, nil
+}
+
+// parseTime parses the time of an expiry. It returns the zero time for none.
+func parseTime(text string) (time.Time, error) {
+	if text == "" || text == "0" {
+		return time.Time{}, nil
+	}
+	at, ok := unambiguousTime(text)
+	switch {
+	case !ok:
+		return at, fmt.Errorf("expires is %s: use the year first and a time zone, like 2030-01-31T12:00:00Z, or a Unix time; a lifetime belongs in the column ttl", bulk.Quote(text))
+	case time.Until(at) > maxTTL+24*time.Hour: // the clock of the cluster may be ahead
+		return at, fmt.Errorf("expires is %s, which is more than 100 years away: leave it empty for no expiry", bulk.Quote(text))
+	}
+	return at, nil
+}
+
+func unambiguousTime(text string) (time.Time, bool) {
+	if n, err := strconv.ParseUint(text, 10, 63); err == nil {
+		if len(text) == 10 {
+			return time.Unix(int64(n), 0).UTC(), true
+		}
+		return time.UnixMilli(int64(n)).UTC(), len(text) == 13
+	}
+	text = strings.ToUpper(text)
+	for _, clock := range []string{"T15:04:05", " 15:04:05", "T15:04", " 15:04"} {
+		for _, zone := range []string{"Z07:00", "Z0700", "Z07", " Z07:00", " Z0700", " UTC"} {
+			if at, err := time.Parse(time.DateOnly+clock+zone, text); err == nil {
+				return at.UTC(), true
+			}
+		}
+	}
+	return time.Time{}, false
+}
