@@ -84,9 +84,11 @@ func (im *importer) run(ctx context.Context, source string) error {
 	im.connect = sync.OnceValues(func() (*bulk.Cluster, error) { return im.connectBulk(ctx, c) })
 
 	cluster, err := im.prepare(ctx, source)
-	if err != nil {
+	if errors.Is(err, errUsage) {
+		return err
+	} else if err != nil {
 		im.report.finish()
-		return fmt.Errorf("%w\nnothing was written", orInterrupted(ctx, err))
+		return fmt.Errorf("nothing was written: %w", orInterrupted(ctx, err))
 	}
 	counts, err := im.write(ctx, cluster)
 	im.report.finish()
@@ -95,7 +97,7 @@ func (im *importer) run(ctx context.Context, source string) error {
 	case errors.Is(err, api.ErrForbidden):
 		return err
 	case err != nil:
-		return fmt.Errorf("%w\nthe import is incomplete: repeat the command to continue", orInterrupted(ctx, err))
+		return fmt.Errorf("the import is incomplete; repeat the command to continue: %w", orInterrupted(ctx, err))
 	case counts[bulk.Kept] > 0:
 		return api.Errorf(api.CodeConditionFailed, "the cluster has another value or expiry for %s: use --overwrite to replace that", countOf(counts[bulk.Kept], "key"))
 	}

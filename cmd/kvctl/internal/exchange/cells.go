@@ -103,6 +103,8 @@ func (s *cellScanner) readQuoted() error {
 
 func (s *cellScanner) ends(b byte) bool { return b == s.separator || b == '\n' || b == '\r' }
 
+func (s *cellScanner) atLineEnd() bool { return s.previous == '\n' || s.previous == '\r' }
+
 func (s *cellScanner) readPastBlanks() (byte, error) {
 	for {
 		if b, err := s.read(); err != nil || !s.trim || b == s.separator || b != ' ' && b != '\t' {

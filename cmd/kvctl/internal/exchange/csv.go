@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -9,9 +10,6 @@ import (
 )
 
 func (r *reader) readCSV() error {
-	if len(r.text.head) == 0 {
-		return nil
-	}
 	h, err := r.findHeader()
 	if err != nil {
 		return err
@@ -31,6 +29,10 @@ func (r *reader) readCSV() error {
 		cells, err := s.next()
 		if err != nil {
 			return ignoreEOF(atLine(line, err))
+		}
+		// The rows of an export have all their cells, and a line end.
+		if !s.atLineEnd() && len(withoutEmptyEnd(cells)) > 0 && len(cells) <= slices.Index(h.fields, escaped) {
+			return atLine(line, errors.New("the file ends within this row: check whether it was cut short, or end the line"))
 		}
 		if err := r.addCells(h, line, cells); err != nil {
 			return err

@@ -81,6 +81,10 @@ func Read(file io.Reader, o Options, to Sink) error {
 		return err
 	}
 	r := &reader{Options: o, text: t, sink: to, noted: map[string]bool{}}
+	if all, end := t.Peek(headBytes); errors.Is(end, io.EOF) && len(bytes.TrimSpace(all)) == 0 {
+		to.Note("the input is empty; if that is unexpected, check the command that made it")
+		return nil
+	}
 	switch cmp.Or(o.Format, detect(t.head, o)) {
 	case CSV:
 		err = r.readCSV()
@@ -105,7 +109,7 @@ func detect(head []byte, o Options) Format {
 		return CSV
 	case etcdStart.Match(head):
 		return Etcd
-	case jsonStart.Match(head), len(bytes.TrimSpace(head)) == 0:
+	case jsonStart.Match(head):
 		return JSONLines
 	default:
 		return CSV

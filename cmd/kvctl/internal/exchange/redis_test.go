@@ -1,0 +1,90 @@
+package exchange
+
+import (
+	"maps"
+	"net"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/skshohagmiah/clusterkit/internal/freeport"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+const redisPassword = "se/cr#et@%"
+
+// startRedis returns a client for a new server. Its first command waits for the server.
+func startRedis(t *testing.T, db int) *redis.Client {
+	t.Helper()
+	if _, err := exec.LookPath("redis-server"); err != nil {
+		t.Skip("redis-server is not installed")
+	}
+	silenceRedis()
+	addr := freeport.Addr(t)
+	host, port, _ := net.SplitHostPort(addr)
+	server := exec.CommandContext(t.Context(), "redis-server", "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir(), "--requirepass", redisPassword)
+	if err := server.Start(); err != nil {
+		t.Fatal(err)
+	}
+	c := redis.NewClient(&redis.Options{Addr: addr, Password: redisPassword, DB: db, MaxRetries: 50})
+	t.Cleanup(func() { _, _ = c.Close(), server.Wait() })
+	return c
+}
+
+func TestRedisGivesItsStringsAndNamesTheRest(t *testing.T) {
+	c := startRedis(t, 2)
+	for _, command := range [][]any{
+		{"set", "\xff", "\x00\r\n"}, {"set", "empty", ""}, {"set", "session", "1", "ex", 3600}, {"lpush", "queue\x1b", "x"},
+		{"setrange", "huge", api.MaxValueBytes, "x"}, {"set", "", "x"}, {"set", "elsewhere", "x"}, {"move", "elsewhere", 0},
+	} {
+		if err := c.Do(t.Context(), command...).Err(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	readWith := func(password string) (*collector, error) {
+		server, err := ParseRedis("redis://:"+password+"@"+c.Options().Addr+"/2", "", time.Minute)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := new(collector)
+		return got, server.Read(t.Context(), func() time.Time { return now }, got)
+	}
+	got, err := readWith(redisPassword)
+	for i, r := range got.records {
+		got.records[i].Expires = r.Expires.Round(10 * time.Minute)
+	}
+	if want := "empty= session=1@2030-01-01T01:00:00Z \xff=\x00\r\n"; err != nil || got.String() != want {
+		t.Errorf("%q, %v; want %q", got, err, want)
+	}
+	for _, want := range []string{`"queue\x1b": the type is "list"`, `"huge": the value has more`, "key is empty", "database 0 is not imported"} {
+		if !strings.Contains(got.said, want) {
+			t.Errorf("%q lacks %q", got.said, want)
+		}
+	}
+	for _, wrong := range []string{"", "wrong"} {
+		if _, err := readWith(wrong); err == nil || !strings.Contains(err.Error(), "refuses the login") {
+			t.Errorf("password %q: %v", wrong, err)
+		}
+	}
+}
+
+func TestARedisClusterIsReadWholeOrNotAtAll(t *testing.T) {
+	const (
+		first   = "a :7000@17000 myself,master - 0 0 1 connected 0-99 101-16383"
+		second  = "\nb ::1:7001@17001 master - 0 0 2 connected 100"
+		replica = "\nc ::1:7002@17002 slave b 0 0 2 connected\n"
+	)
+	got, err := parsePrimaries(first+second+replica, "self:7000")
+	if want := map[string]string{"self:7000": "0-99 101-16383", "[::1]:7001": "100"}; err != nil || !maps.Equal(got, want) {
+		t.Errorf("%v, %v; want %v", got, err, want)
+	}
+	for nodes, want := range map[string]string{first + replica: "only 16383", first + " [5->-b]" + second: "moving"} {
+		if _, err := parsePrimaries(nodes, "self:7000"); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want %q", nodes, err, want)
+		}
+	}
+}
