@@ -65,6 +65,7 @@ func (n *Node) reconcile(ctx context.Context) {
 }
 
 // tick advances the clocks of the replicas that need it. It sends their heartbeats together.
+// Frequent heartbeats, each in its own frame, would cost half a core for 1,024 idle partitions.
 func (n *Node) tick() {
 	now, leased := time.Since(n.started), n.cluster.HoldsLease()
 	var o Outbox

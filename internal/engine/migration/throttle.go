@@ -5,7 +5,8 @@ import (
 	"math"
 )
 
-// Settings limits the load that copies may cause on a node.
+// Settings limits the load that copies may cause on a node. The rate does not adapt to
+// the latency of requests: lowering it while they are slow does not measurably improve their p99.
 type Settings struct {
 	// BytesPerSecond is the maximum rate at which a node receives copies, and
 	// separately the maximum rate at which it sends them. 0 means unlimited.

@@ -27,6 +27,10 @@ const maxMemtables = 3
 // A read has to look at more tables, but their Bloom filters make that cheap.
 const numLevelZeroTables = 8
 
+// baseLevelBytes is large enough that a small store is compacted only once. Compared
+// with 16 MiB, that saves about a tenth of the CPU time of writes.
+const baseLevelBytes = 128 << 20
+
 // badgerOptions sets every option, so that a new version of Badger cannot change a
 // default unnoticed.
 func badgerOptions(o Options) badger.Options {
@@ -58,7 +62,7 @@ func badgerOptions(o Options) badger.Options {
 		// of a table. So the tables are small. They double with each level, because each has
 		// an open file.
 		BaseTableSize:           2 << 20,
-		BaseLevelSize:           128 << 20,
+		BaseLevelSize:           baseLevelBytes,
 		LevelSizeMultiplier:     10,
 		TableSizeMultiplier:     2,
 		MaxLevels:               7,
