@@ -128,6 +128,7 @@ spec:
             # hook, it gets SIGTERM and hands its partitions over.
             preStop:
               exec: {command: [/kvctl, cluster, wait, --timeout, 1m]}
+          # The memory includes the page cache: see docs/performance.md#memory.
           resources:
             requests: {cpu: "1", memory: 2Gi}
             limits: {memory: 2Gi}

@@ -17,7 +17,6 @@ var notHere = []string{
 	"node-4",                    // needs a fourth node
 	"kvctl restore",             // needs an empty cluster
 	" watch",                    // never ends
-	"/v1/watch",
 }
 
 // commandsIn returns the kvctl and curl commands of a document: the lines of its code blocks,
@@ -55,9 +54,9 @@ func TestCommandsOfTheDocumentation(t *testing.T) {
 		"localhost:8080", c.Nodes()[0].HTTPAddr, "localhost:8081", c.Nodes()[1].HTTPAddr, "localhost:8082", c.Nodes()[2].HTTPAddr)
 	_, noCurl := exec.LookPath("curl")
 	run, dir := 0, t.TempDir()
-	for _, file := range []string{"../../../README.md", "../../../docs/kvnode.md", "../../../docs/backup.md", "../../../docs/alerts.md", "../../../docs/operate.md", "../../../docs/upgrade.md"} {
+	for _, page := range []string{"../README", "kvctl", "http", "locks", "migration", "backup", "alerts", "operate", "upgrade"} {
 	commands:
-		for _, command := range commandsIn(t, file) {
+		for _, command := range commandsIn(t, "../../../docs/"+page+".md") {
 			for _, other := range notHere {
 				if strings.Contains(command, other) {
 					continue commands
