@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -36,12 +38,29 @@ func TestPlanted(t *testing.T) {
 		return
 	}
 	text := "# Broken rules, and what finds them\n\n" +
-		"Written by `make planted`. Each row is the real code with one rule broken, run through the schedules of the seeds 1, 2, 3, ... until a check fails. " +
+		"Written by `make planted`. Each row breaks one rule, and runs the schedules of the seeds 1, 2, 3, ... until a check fails. " +
 		"[rules.go](../../../internal/mutation/rules.go) has the rules, [world.go](world.go) the checks.\n\n" +
-		"| broken rule | found by | after seeds |\n|---|---|---|\n" + rows.String()
+		"The simulator runs the real packages `partition` and `execute`, with a control plane, nodes and clients of its own. " +
+		"An edit of the simulator shows that the checks notice such a fault. It does not show that the real code keeps the rule. " +
+		"An edit of `engine` takes effect only in [real clusters](../../../loadtest/CONVICTED.md).\n\n" +
+		"| broken rule | edits | found by | after seeds |\n|---|---|---|---|\n" + rows.String()
 	if err := os.WriteFile(*table, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// edited says whether the edits of a rule are in real code, in the simulator, or in both.
+func edited(r mutation.Rule) string {
+	var places []string
+	for _, e := range r.Edits {
+		place := "simulator"
+		if dir := path.Dir(e.File); dir != "kvstore/internal/sim" {
+			place = "real code (`" + path.Base(dir) + "`)"
+		}
+		places = append(places, place)
+	}
+	slices.Sort(places)
+	return strings.Join(slices.Compact(places), " and ")
 }
 
 // failure matches the line that TestSchedules prints for the first failed
@@ -63,7 +82,7 @@ func convict(t *testing.T, r mutation.Rule) string {
 	found := failure.FindSubmatch(out)
 	switch {
 	case r.Harmless && err == nil:
-		return fmt.Sprintf("| %s | nothing: argued to be harmless in [DESIGN.md](../../../internal/engine/DESIGN.md) | %d |\n", r.Broken, seeds)
+		return fmt.Sprintf("| %s | %s | nothing: argued to be harmless in [DESIGN.md](../../../internal/engine/DESIGN.md) | %d |\n", r.Broken, edited(r), seeds)
 	case r.Harmless:
 		t.Errorf("argued to be harmless, but:\n%s", out)
 	case err == nil:
@@ -72,7 +91,7 @@ func convict(t *testing.T, r mutation.Rule) string {
 		t.Errorf("%v\n%s", err, out)
 	default:
 		t.Logf("%s", found[0])
-		return fmt.Sprintf("| %s | %s | %s |\n", r.Broken, found[2], found[1])
+		return fmt.Sprintf("| %s | %s | %s | %s |\n", r.Broken, edited(r), found[2], found[1])
 	}
 	return ""
 }
