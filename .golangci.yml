@@ -52,7 +52,7 @@ linters:
           list-mode: strict
           allow: ["$gostd"]
         flags:
-          files: ["$all", "!**/cmd/**", "!**/loadtest/**", "!**/examples/**", "!$test"]
+          files: ["$all", "!**/cmd/**", "!**/internal/notation/**", "!**/loadtest/**", "!**/examples/**", "!$test"]
           deny:
             - pkg: flag
               desc: only programs read flags

@@ -87,7 +87,7 @@ func TestDependencies(t *testing.T) {
 		{
 			tree: module + "/cmd/kvctl",
 			not:  []string{raft, badger, module + "/clusterkit", module + "/kvstore"},
-			but:  []string{module + "/kvstore/client", module + "/kvstore/api"},
+			but:  []string{module + "/kvstore/client", module + "/kvstore/api", module + "/clusterkit/topology", module + "/clusterkit/internal/placement"},
 		},
 		{tree: module + "/kvstore/api", not: []string{module}},
 		{tree: module + "/internal/engine/partition", not: []string{module, "net", "log"}, but: []string{module + "/internal/engine/partition"}},
@@ -154,7 +154,7 @@ func TestImports(t *testing.T) {
 	}{
 		{"badger", []string{badger}, []string{module + "/kvstore/internal/storage"}, true},
 		{"raft", []string{raft, "github.com/hashicorp/raft-boltdb"}, []string{module + "/clusterkit"}, true},
-		{"flags and signals", []string{"flag", cobra, "os/signal"}, programs, false},
+		{"flags and signals", []string{"flag", cobra, "os/signal"}, append(programs, module+"/internal/notation"), false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			users := 0

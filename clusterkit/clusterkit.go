@@ -116,7 +116,7 @@ func NewClusterKit(o Options) (*ClusterKit, error) {
 		return nil, errors.Join(err, dir.Close())
 	}
 	ck.hooks.Cursor, err = hooks.OpenCursor(opts.DataDir, ck.storeID, ck.log)
-	if err = errors.Join(err, ck.checkPurpose()); err == nil {
+	if err = errors.Join(err, opts.checkPurpose(dir.Identity())); err == nil {
 		err = ck.checkConversion()
 	}
 	if err == nil {
@@ -126,24 +126,6 @@ func NewClusterKit(o Options) (*ClusterKit, error) {
 		return nil, errors.Join(err, dir.Close())
 	}
 	return ck, nil
-}
-
-// checkPurpose checks that the node has a cluster to return to, to create or to join,
-// and that the options match it.
-func (ck *ClusterKit) checkPurpose() error {
-	id := ck.dir.Identity()
-	if id.Forking != "" {
-		return errForkInterrupted(ck.dir)
-	}
-	if id.ClusterUUID == "" && !ck.opts.Bootstrap && len(ck.opts.joinAddrs) == 0 {
-		return errNoCluster(ck.opts.DataDir)
-	}
-	if id.Config != nil {
-		if reason := configContradiction(ck.opts.wanted, *id.Config); reason != "" {
-			return fmt.Errorf("%w %s", ErrOptions, reason)
-		}
-	}
-	return nil
 }
 
 func errNoCluster(dir string) error {

@@ -151,7 +151,7 @@ func (ck *ClusterKit) bootstrapOrJoin() (bootstrapped bool, err error) {
 	id := ck.dir.Identity()
 	switch {
 	case id.Incarnation > 0:
-		return false, fault.DataDir("%q has lost its Raft log, which records how this node voted: restore it, or start with an empty directory", ck.opts.DataDir)
+		return false, datadir.LostRaftLog(ck.opts.DataDir)
 	case id.Founder:
 		err = ck.bootstrap()
 		return err == nil, err

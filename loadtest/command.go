@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/skshohagmiah/clusterkit/internal/notation"
 	"github.com/skshohagmiah/clusterkit/internal/version"
 )
 
@@ -48,6 +49,7 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdout,
 		PersistentPreRun: func(*cobra.Command, []string) { started = true },
 	}
 	root.AddCommand(runCommand(getenv, stdout, stderr), clusterCommand(stdout, stderr), demoCommand(stdout), faultsCommand(stdout), checkCommand(stdout))
+	notation.ApplyAll(root)
 	root.SetVersionTemplate("loadtest {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
 	root.SetArgs(args)
@@ -88,8 +90,8 @@ func flagError(_ *cobra.Command, err error) error {
 		switch kind := e.GetFlag().Value.Type(); kind {
 		case "size":
 			return fmt.Errorf("--%s: %w", e.GetFlag().Name, errors.Unwrap(e))
-		case "duration":
-			return fmt.Errorf("--%s is %q: use a duration, like 10s", e.GetFlag().Name, e.GetValue())
+		case "bool", "duration", "float64", "int", "uint64":
+			return fmt.Errorf("--%s is %q: %w", e.GetFlag().Name, e.GetValue(), errors.Unwrap(e))
 		default:
 			return fmt.Errorf("--%s is %q: use a value of type %s", e.GetFlag().Name, e.GetValue(), kind)
 		}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/cmd/connect"
+	"github.com/skshohagmiah/clusterkit/internal/connect"
 	"github.com/skshohagmiah/clusterkit/internal/version"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"

@@ -231,7 +231,7 @@ func (s *Store[S]) logWarnings(ctx context.Context) {
 // when the node cannot continue, for example because its disk has failed, or because it
 // was removed from the cluster. The program should then end.
 func (s *Store[S]) Run(ctx context.Context) error {
-	if err := s.ck.Start(); err != nil {
+	if err := s.ck.StartInBackground(); err != nil {
 		return errors.Join(err, s.Close())
 	}
 	select {

@@ -122,6 +122,8 @@ func TestAdministration(t *testing.T) {
 		{"migration throttle --bytes-per-second 8MiB", map[string]string{`PUT /v1/migrations/throttle {"bytes_per_second":8388608}`: "204"}, exitOK, nil, ""},
 		{"migration throttle --bytes-per-second 0 --copies 3", map[string]string{`PUT /v1/migrations/throttle {"bytes_per_second":0,"copies":3}`: "204"}, exitOK, nil, ""},
 		{"migration throttle --copies 0", map[string]string{`PUT /v1/migrations/throttle {"copies":0}`: `400 {"error":{"code":"bad_request","message":"copies is 0: use 1 to 64"}}`}, exitUsage, nil, "use 1 to 64"},
+		{"migration throttle --bytes-per-second 1.5MB --copies 010", map[string]string{`PUT /v1/migrations/throttle {"bytes_per_second":1500000,"copies":10}`: "204"}, exitOK, nil, ""},
+		{"migration throttle --bytes-per-second -1", nil, exitUsage, nil, "use 0"},
 		{"migration throttle --bytes-per-second fast", nil, exitUsage, nil, "use a whole number of bytes"},
 		{"migration throttle --reset", map[string]string{"DELETE /v1/migrations/throttle": "204"}, exitOK, nil, ""},
 		{"cluster wait --for balanced --timeout 50ms", map[string]string{"GET /partitions/stats": stats}, exitUnhealthy, nil, "1 of 2 partitions still have to move"},

@@ -11,7 +11,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/skshohagmiah/clusterkit/cmd/connect"
+	"github.com/skshohagmiah/clusterkit/internal/connect"
+	"github.com/skshohagmiah/clusterkit/internal/notation"
 	"github.com/skshohagmiah/clusterkit/internal/version"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -62,7 +63,7 @@ func (k *kvctl) rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "kvctl",
 		Short:         "Read and write keys, and manage the cluster",
-		Long:          "Read and write keys, and manage the cluster.\n\n" + exitCodeHelp,
+		Long:          "Read and write keys, and manage the cluster.\nKVCTL_TOKEN holds the token of a user; kvctl login saves one.\n\n" + exitCodeHelp,
 		Version:       version.String(),
 		Args:          needsCommand,
 		Run:           func(*cobra.Command, []string) {},
@@ -75,10 +76,11 @@ func (k *kvctl) rootCommand() *cobra.Command {
 	f := root.PersistentFlags()
 	f.StringSliceVar(&k.endpoints, "endpoints", k.environment().Endpoints(), connect.EndpointsHelp)
 	f.DurationVar(&k.timeout, "timeout", defaultTimeout, "time limit of the command, including retries during a failover; for long commands, of each request")
-	addGroup(root, "Keys:", k.setCommand(), k.getCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(), k.scanCommand(), k.watchCommand(), k.lockCommand(), k.batchCommand())
+	addGroup(root, "Keys:", k.setCommand(), k.getCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(), k.scanCommand(), k.watchCommand(), k.lockCommand(), k.batchCommand(), k.importCommand(), k.exportCommand())
 	addGroup(root, "Cluster:", k.statusCommand(), k.backupCommand(), k.restoreCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand())
 	addGroup(root, "Users and tokens:", k.userCommand(), k.tokenCommand(), k.loginCommand(), k.logoutCommand(), k.authorityCommand())
 	addAliases(root)
+	notation.ApplyAll(root)
 	return root
 }
 
@@ -97,14 +99,7 @@ func flagError(_ *cobra.Command, err error) error {
 		return fmt.Errorf(`%w (put "--" before a key or value that begins with "-")`, err)
 	}
 	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		use := "use a " + e.GetFlag().Value.Type()
-		if e.GetFlag().Value.Type() == "duration" {
-			use += ", like 10s"
-		}
-		if _, ok := e.GetFlag().Value.(*output); ok {
-			use = errors.Unwrap(e).Error()
-		}
-		return fmt.Errorf("--%s is %q: %s", e.GetFlag().Name, e.GetValue(), use)
+		return fmt.Errorf("--%s is %q: %w", e.GetFlag().Name, e.GetValue(), errors.Unwrap(e))
 	}
 	return err
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/cmd/connect"
+	"github.com/skshohagmiah/clusterkit/internal/connect"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 )
 

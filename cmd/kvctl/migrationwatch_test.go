@@ -50,16 +50,6 @@ func TestWatchRedrawsTheScreen(t *testing.T) {
 }
 
 func TestSizes(t *testing.T) {
-	for s, want := range map[string]int64{"0": 0, "1000": 1000, "64KiB": 64 << 10, "2 MiB": 2 << 20, "1GiB": 1 << 30} {
-		if got, err := parseSize(s); err != nil || got != want {
-			t.Errorf("%q: %d, %v, want %d", s, got, err, want)
-		}
-	}
-	for _, s := range []string{"", "-1", "1.5MiB", "1MB", "9999999999999GiB", "MiB"} {
-		if got, err := parseSize(s); err == nil {
-			t.Errorf("%q is %d", s, got)
-		}
-	}
 	for bytes, want := range map[float64]string{0: "0 B", 999: "999 B", 1024: "1.0 KiB", 1 << 20: "1.0 MiB", 5 << 40: "5.0 TiB"} {
 		if got := size(bytes); got != want {
 			t.Errorf("%v is %q, want %q", bytes, got, want)

@@ -8,12 +8,12 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"strconv"
 	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/internal/notation"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -176,13 +176,13 @@ func (k *kvctl) weightCommand() *cobra.Command {
 			if err := named("NODE", "WEIGHT")(cmd, args); err != nil {
 				return err
 			}
-			if _, err := strconv.Atoi(args[1]); err != nil {
-				return fmt.Errorf("WEIGHT is %q: use a whole number", args[1])
+			if _, err := notation.Int[int](args[1]); err != nil {
+				return fmt.Errorf("WEIGHT is %q: %w", args[1], err)
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			weight, _ := strconv.Atoi(args[1])
+			weight, _ := notation.Int[int](args[1])
 			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
 				_, err := a.call(ctx, http.MethodPut, nodePath(args[0])+"/weight", map[string]int{"weight": weight}, nil)
 				return err

@@ -13,8 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/cmd/internal/setting"
 	"github.com/skshohagmiah/clusterkit/internal/body"
+	"github.com/skshohagmiah/clusterkit/internal/notation"
+	"github.com/skshohagmiah/clusterkit/internal/setting"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -37,8 +38,8 @@ func (k *kvctl) incrCommand() *cobra.Command {
 			delta := int64(1)
 			if len(args) == 2 {
 				var err error
-				if delta, err = strconv.ParseInt(args[1], 10, 64); err != nil {
-					return fmt.Errorf("%w: DELTA is %q: use a 64-bit integer", errUsage, args[1])
+				if delta, err = notation.Int[int64](args[1]); err != nil {
+					return fmt.Errorf("%w: DELTA is %q, not a 64-bit integer: %w", errUsage, args[1], err)
 				}
 			}
 			return k.withClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {

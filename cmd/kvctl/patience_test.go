@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/cmd/connect"
+	"github.com/skshohagmiah/clusterkit/internal/connect"
 	"github.com/skshohagmiah/clusterkit/internal/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/short"
@@ -31,7 +31,7 @@ func commandLines(t *testing.T) (lines [][]string) {
 	local := []string{"backup verify", "logout", "token create"}
 	arguments := map[string][]string{
 		"set": {"k", "v"}, "get": {"k"}, "del": {"k"}, "incr": {"k"}, "append": {"k", "v"}, "expire": {"k", "1h"}, "mget": {"k"},
-		"lock": {"l", "true"}, "backup": {t.TempDir()}, "restore": {saved},
+		"lock": {"l", "true"}, "backup": {t.TempDir()}, "restore": {saved}, "import": {"-"}, "cluster set": {"--replication-factor=1", "--min-in-sync=1", "--yes"},
 		"node describe": {"n2"}, "node drain": {"n2"}, "node undrain": {"n2"}, "node decommission": {"n2"}, "node remove": {"n2"}, "node weight": {"n2", "2"},
 		"partition describe": {"partition-0"}, "partition move": {"partition-0", "--primary", "n2"}, "partition verify": {"--all"},
 		"user create": {"app"}, "user rotate": {"app"}, "user delete": {"app"},
@@ -48,7 +48,7 @@ func commandLines(t *testing.T) (lines [][]string) {
 // out the commands that need one.
 func runAll(t *testing.T, token string, flags []string, check func(command string, got result)) {
 	env := map[string]string{connect.TokenVar: token, "HOME": t.TempDir()}
-	stdin := map[string]string{"batch": `{"commands":[{"op":"get","key":"k"}]}`, "login": token}
+	stdin := map[string]string{"batch": `{"commands":[{"op":"get","key":"k"}]}`, "login": token, "import": `{"key":"k","value":"v"}`}
 	var running sync.WaitGroup
 	for _, line := range commandLines(t) {
 		if token != "" || line[0] != "login" && line[0] != "authority" {

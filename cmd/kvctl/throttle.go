@@ -3,17 +3,17 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
-	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/internal/notation"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -36,7 +36,10 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var change api.Throttle
 		if f.Changed("bytes-per-second") {
-			n, err := parseSize(rate)
+			n, err := notation.Size[int64](rate)
+			if n < 0 {
+				err = errors.New("use 0 for no limit")
+			}
 			if err != nil {
 				return usage(fmt.Errorf("--bytes-per-second is %q: %w", rate, err))
 			}
@@ -69,21 +72,6 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 		})
 	}
 	return cmd
-}
-
-// parseSize parses a number of bytes, with or without a unit.
-func parseSize(s string) (int64, error) {
-	number, unit := s, int64(1)
-	for suffix, size := range map[string]int64{"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30} {
-		if rest, ok := strings.CutSuffix(s, suffix); ok {
-			number, unit = strings.TrimSpace(rest), size
-		}
-	}
-	n, err := strconv.ParseInt(number, 10, 64)
-	if err != nil || n < 0 || n > (1<<62)/unit {
-		return 0, fmt.Errorf("use a whole number of bytes, or a number with KiB, MiB or GiB")
-	}
-	return n * unit, nil
 }
 
 func printThrottles(w io.Writer, nodes map[string]api.Migrations) error {

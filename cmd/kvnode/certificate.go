@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/cmd/internal/setting"
+	"github.com/skshohagmiah/clusterkit/internal/setting"
 )
 
 // certificate is read from files, and again after each change.

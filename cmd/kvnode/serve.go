@@ -170,7 +170,7 @@ func startUntil(ctx context.Context, ck *clusterkit.ClusterKit) error {
 		defer cancel()
 		stopped <- ck.Shutdown(stop)
 	})
-	err := ck.Start()
+	err := ck.StartInBackground()
 	if interrupt() {
 		return err
 	}

@@ -1,10 +1,13 @@
 package load
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
 	"strings"
+
+	"github.com/skshohagmiah/clusterkit/internal/notation"
 )
 
 // Size is a distribution of value sizes, in bytes. It is a [pflag.Value]. The
@@ -38,10 +41,13 @@ func ParseSize(s string) (Size, error) {
 		}
 		p := sizes{}
 		var errs [3]error
-		p.min, errs[0] = strconv.Atoi(low)
-		p.max, errs[1] = strconv.Atoi(high)
+		p.min, errs[0] = notation.Size[int](low)
+		p.max, errs[1] = notation.Size[int](high)
 		p.weight, errs[2] = strconv.ParseFloat(weight, 64)
-		if errs != [3]error{} || p.min > p.max || !(p.weight > 0 && p.weight <= maxRate) {
+		if err := cmp.Or(errs[0], errs[1]); err != nil {
+			return Size{}, fmt.Errorf("size %q is not like 256, 96-4KiB or 256:9,64000:1: %w", s, err)
+		}
+		if errs[2] != nil || p.min > p.max || !(p.weight > 0 && p.weight <= maxRate) {
 			return Size{}, fmt.Errorf("size %q: use bytes like 256, 96-4096 or 256:9,64000:1", s)
 		}
 		size.parts = append(size.parts, p)

@@ -21,6 +21,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"golang.org/x/time/rate"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -29,8 +30,6 @@ const (
 	// format is the version of the format that this package writes and reads.
 	format       = 1
 	manifestName = "manifest.json"
-	// attempts is how often a partition is read again that has moved in the meantime.
-	attempts = 5
 	// MinRate is the minimum of bytes per second. With less, the nodes would end a snapshot
 	// before the next page of it is read.
 	MinRate = 64 << 10
@@ -64,44 +63,20 @@ func (m *Manifest) Keys() (n int) {
 	return n
 }
 
-// record is one line of a file.
-type record struct {
-	Key         *string    `json:"key,omitempty"`
-	KeyBase64   []byte     `json:"key_base64,omitempty"`
-	Value       *string    `json:"value,omitempty"`
-	ValueBase64 []byte     `json:"value_base64,omitempty"`
-	Expires     *time.Time `json:"expires,omitempty"`
-}
-
-func (r record) key() string {
-	if r.Key == nil {
-		return string(r.KeyBase64)
-	}
-	return *r.Key
-}
-
-func (r record) value() []byte {
-	if r.Value == nil {
-		return r.ValueBase64
-	}
-	return []byte(*r.Value)
-}
-
 // Create writes a backup, or continues one that was interrupted. It reads at most bytesPerSecond,
 // which is MinRate or more, or 0 for no limit. It calls progress after each partition.
 func Create(ctx context.Context, c *client.Client, to Place, bytesPerSecond int64, progress func(Manifest)) error {
-	status, err := c.Status(ctx)
+	cluster, err := bulk.Connect(ctx, c)
 	if err != nil {
 		return err
 	}
-	now := clusterClock(status)
 	m, err := readManifest(ctx, to)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		m = Manifest{Format: format, Cluster: status.ClusterUUID, Partitions: status.PartitionCount}
+		m = Manifest{Format: format, Cluster: cluster.UUID, Partitions: cluster.Partitions}
 	case err != nil:
 		return err
-	case m.Cluster != status.ClusterUUID:
+	case m.Cluster != cluster.UUID:
 		return fmt.Errorf("%s has a backup of another cluster, %s: choose another place", to, m.Cluster)
 	case len(m.Files) == m.Partitions:
 		return fmt.Errorf("%s has a complete backup: choose another place", to)
@@ -111,7 +86,7 @@ func Create(ctx context.Context, c *client.Client, to Place, bytesPerSecond int6
 		limit = rate.NewLimiter(rate.Limit(bytesPerSecond), int(max(bytesPerSecond, api.MaxKeyBytes+api.MaxValueBytes)))
 	}
 	for len(m.Files) < m.Partitions {
-		f, err := writePartition(ctx, c, to, len(m.Files), limit, now)
+		f, err := writePartition(ctx, cluster, to, len(m.Files), limit)
 		if err != nil {
 			return err
 		}
@@ -128,14 +103,14 @@ func Create(ctx context.Context, c *client.Client, to Place, bytesPerSecond int6
 	return nil
 }
 
-func writePartition(ctx context.Context, c *client.Client, to Place, partition int, limit *rate.Limiter, now func() time.Time) (f File, err error) {
-	for range attempts {
+func writePartition(ctx context.Context, c *bulk.Cluster, to Place, partition int, limit *rate.Limiter) (f File, err error) {
+	for range bulk.SnapshotAttempts {
 		// The time in the name keeps two backups apart that run to the same place at once.
-		taken := now().UTC()
+		taken := c.Now()
 		f = File{Name: fmt.Sprintf("partition-%d-%s.ndjson.zst", partition, taken.Format("20060102T150405.000000000")), Taken: taken}
 		err = to.create(ctx, f.Name, func(w io.Writer) (err error) {
 			sum := sha256.New()
-			f.Keys, err = writeKeys(ctx, c, partition, taken, io.MultiWriter(w, sum), limit)
+			f.Keys, err = writeKeys(ctx, c.Snapshot(ctx, partition, ""), io.MultiWriter(w, sum), limit)
 			f.SHA256 = hex.EncodeToString(sum.Sum(nil))
 			return err
 		})
@@ -143,11 +118,11 @@ func writePartition(ctx context.Context, c *client.Client, to Place, partition i
 			return f, err
 		}
 	}
-	return f, fmt.Errorf("partition %d was read %d times, and each time its snapshot ended too early: nodes restart, partitions move, or a disk is nearly full; repeat the command later, or allow a higher rate: %w", partition, attempts, err)
+	return f, fmt.Errorf("partition %d was read %d times, and each time its snapshot ended too early: nodes restart, partitions move, or a disk is nearly full; repeat the command later, or allow a higher rate: %w", partition, bulk.SnapshotAttempts, err)
 }
 
-// writeKeys writes the keys of a partition. Their times to live count from the snapshot.
-func writeKeys(ctx context.Context, c *client.Client, partition int, taken time.Time, to io.Writer, limit *rate.Limiter) (n int, err error) {
+// writeKeys writes the keys of a partition.
+func writeKeys(ctx context.Context, records bulk.Records, to io.Writer, limit *rate.Limiter) (n int, err error) {
 	z, err := zstd.NewWriter(to)
 	if err != nil {
 		return 0, err
@@ -155,21 +130,14 @@ func writeKeys(ctx context.Context, c *client.Client, partition int, taken time.
 	defer func() { err = cmp.Or(err, z.Close()) }()
 	lines := json.NewEncoder(z)
 	lines.SetEscapeHTML(false)
-	for item, err := range c.Scan(ctx, "", client.ScanOptions{Partition: &partition}) {
+	for r, err := range records {
 		if err != nil {
 			return n, err
 		}
-		if err := limit.WaitN(ctx, len(item.Key)+len(item.Data)); err != nil {
+		if err := limit.WaitN(ctx, len(r.Key)+len(r.Value)); err != nil {
 			return n, err
 		}
-		var r record
-		r.Key, r.KeyBase64 = api.Text([]byte(item.Key))
-		r.Value, r.ValueBase64 = api.Text(item.Data)
-		if item.TTL > 0 {
-			expires := taken.Add(item.TTL)
-			r.Expires = &expires
-		}
-		if err := lines.Encode(r); err != nil {
+		if err := lines.Encode(r.JSON()); err != nil {
 			return n, err
 		}
 		n++
@@ -190,7 +158,7 @@ func Verify(ctx context.Context, from Place) (Manifest, error) {
 		return m, fmt.Errorf("%s has only %d of %d partitions: the backup was interrupted; repeat the command that made it to finish it", from, len(m.Files), m.Partitions)
 	}
 	for _, f := range m.Files {
-		if err := readFile(ctx, from, f, func(record) error { return nil }); err != nil {
+		if err := readFile(ctx, from, f, func(bulk.Record) error { return nil }); err != nil {
 			return m, err
 		}
 	}
@@ -216,7 +184,7 @@ func readManifest(ctx context.Context, from Place) (m Manifest, err error) {
 }
 
 // readFile calls use for each key of a file, and then compares the file with the manifest.
-func readFile(ctx context.Context, from Place, f File, use func(record) error) error {
+func readFile(ctx context.Context, from Place, f File, use func(bulk.Record) error) error {
 	r, err := from.open(ctx, f.Name)
 	if err != nil {
 		return err
@@ -237,7 +205,7 @@ func readFile(ctx context.Context, from Place, f File, use func(record) error) e
 	return nil
 }
 
-func readKeys(file io.Reader, use func(record) error) (n int, err error) {
+func readKeys(file io.Reader, use func(bulk.Record) error) (n int, err error) {
 	z, err := zstd.NewReader(file)
 	if err != nil {
 		return 0, err
@@ -245,13 +213,13 @@ func readKeys(file io.Reader, use func(record) error) (n int, err error) {
 	defer z.Close()
 	lines := json.NewDecoder(z)
 	for {
-		var r record
+		var r bulk.JSON
 		if err := lines.Decode(&r); errors.Is(err, io.EOF) {
 			return n, nil
 		} else if err != nil {
 			return n, fmt.Errorf("it is damaged after %d keys: %w", n, err)
 		}
-		if err := use(r); err != nil {
+		if err := use(r.Record()); err != nil {
 			return n, err
 		}
 		n++

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/atomicfile"
 	"github.com/skshohagmiah/clusterkit/internal/notation"
 )
 
@@ -80,39 +80,11 @@ func directoryAt(name string) (Place, error) {
 
 func (d directory) String() string { return string(d) }
 
-func (d directory) create(_ context.Context, name string, write func(io.Writer) error) (err error) {
+func (d directory) create(_ context.Context, name string, write func(io.Writer) error) error {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
 		return err
 	}
-	f, err := os.CreateTemp(string(d), name+".*.tmp")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		_ = f.Close()
-		if err != nil {
-			_ = os.Remove(f.Name())
-		}
-	}()
-	buffered := bufio.NewWriter(f)
-	if err := write(buffered); err != nil {
-		return err
-	}
-	if err := buffered.Flush(); err != nil {
-		return err
-	}
-	if err := f.Sync(); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), filepath.Join(string(d), name)); err != nil {
-		return err
-	}
-	parent, err := os.Open(string(d))
-	if err != nil {
-		return err
-	}
-	defer func() { _ = parent.Close() }()
-	return parent.Sync()
+	return atomicfile.Write(filepath.Join(string(d), name), write)
 }
 
 func (d directory) open(_ context.Context, name string) (io.ReadCloser, error) {

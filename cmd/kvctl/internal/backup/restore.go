@@ -4,22 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
-	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
-
-// writers is the number of writes that are under way at the same time.
-const writers = 128
 
 // Restored counts the keys of a backup by what has become of them.
 type Restored struct {
 	// Written were stored. Kept existed already, and Expired had expired.
-	Written, Kept, Expired int64
+	Written, Kept, Expired int
 }
 
 // Restore writes the keys of a backup into a cluster. It first verifies the backup. It refuses a
@@ -37,42 +30,31 @@ func Restore(ctx context.Context, c *client.Client, from Place, again bool) (don
 			return done, fmt.Errorf("the cluster has keys, such as %q: restore into an empty one; to continue a restore that was interrupted, use --continue, which keeps all keys that exist", item.Key)
 		}
 	}
-	status, err := c.Status(ctx)
+	cluster, err := bulk.Connect(ctx, c)
 	if err != nil {
 		return done, err
 	}
-	now := clusterClock(status)
-	var written, kept, expired atomic.Int64
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(writers)
-	for _, f := range m.Files {
-		if err = readFile(ctx, from, f, func(r record) error {
-			o := client.SetOptions{If: api.IfAbsent}
-			if r.Expires != nil {
-				if o.TTL = r.Expires.Sub(now()).Truncate(time.Millisecond); o.TTL <= 0 {
-					expired.Add(1)
-					return nil
-				}
-			}
-			group.Go(func() error {
-				_, err := c.SetWith(ctx, r.key(), r.value(), o)
-				switch {
-				case err == nil:
-					written.Add(1)
-				case errors.Is(err, api.ErrConditionFailed):
-					kept.Add(1)
-				default:
-					return err
+	n, err := cluster.Write(ctx, records(ctx, from, m), bulk.WriteOptions{})
+	return Restored{n[bulk.Created], n[bulk.Unchanged] + n[bulk.Kept] + n[bulk.Locked], n[bulk.Expired]}, err
+}
+
+// records returns the keys of all files.
+func records(ctx context.Context, from Place, m Manifest) bulk.Records {
+	return func(yield func(bulk.Record, error) bool) {
+		stopped := errors.New("the caller wants no more records")
+		for _, f := range m.Files {
+			err := readFile(ctx, from, f, func(r bulk.Record) error {
+				if !yield(r, nil) {
+					return stopped
 				}
 				return nil
 			})
-			return ctx.Err()
-		}); err != nil {
-			break
+			if err != nil {
+				if !errors.Is(err, stopped) {
+					yield(bulk.Record{}, err)
+				}
+				return
+			}
 		}
 	}
-	if failed := group.Wait(); failed != nil {
-		err = failed
-	}
-	return Restored{written.Load(), kept.Load(), expired.Load()}, err
 }

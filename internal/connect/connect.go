@@ -1,5 +1,5 @@
 // Package connect finds the endpoints and the token that kvctl and loadtest use, and tells the
-// user what to do when they do not work. It is not meant for other programs.
+// user what to do when they do not work.
 package connect
 
 import (
@@ -9,8 +9,8 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/cmd/internal/setting"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/setting"
 )
 
 // The environment variables.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/skshohagmiah/clusterkit/cmd/internal/setting"
+	"github.com/skshohagmiah/clusterkit/internal/setting"
 )
 
 // saved is what kvctl login remembers.
