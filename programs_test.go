@@ -137,15 +137,38 @@ func (p *program) paste(lines string) string {
 			p.commands[id], p.addrs[id] = found[1], "127.0.0.1"+found[3]
 			p.start(id)
 		} else if !strings.HasPrefix(line, "go ") {
-			cmd := exec.Command("sh", "-c", line)
-			cmd.Stdout = &output
-			if err := cmd.Run(); err != nil {
-				p.t.Fatalf("%s%v", line, err)
-			}
+			output.WriteString(p.shell(line))
 		}
 	}
 	p.settle()
 	return output.String()
+}
+
+// shell runs a command that must succeed, and returns its standard output.
+func (p *program) shell(line string) string {
+	p.t.Helper()
+	cmd := exec.Command("sh", "-c", line)
+	cmd.Dir, cmd.Stderr = p.dir, p.t.Output()
+	cmd.Env = []string{
+		"PATH=" + os.Getenv("PATH"), "GORACE=atexit_sleep_ms=0",
+		p.ports.Replace("KVCTL_ENDPOINTS=127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082"),
+	}
+	out, err := cmd.Output()
+	if err != nil {
+		p.t.Fatalf("%s: %v\n%s", line, err, out)
+	}
+	return string(out)
+}
+
+// awaitOutput waits until the process of a node has printed the pattern, and returns its last group.
+func (p *program) awaitOutput(id, pattern string) string {
+	var found []string
+	nodehttp.Await(p.t, id+" to print "+pattern, func() bool {
+		text, _ := os.ReadFile(p.running[id].Stdout.(*os.File).Name())
+		found = regexp.MustCompile(pattern).FindStringSubmatch(string(text))
+		return found != nil
+	})
+	return found[len(found)-1]
 }
 
 func (p *program) start(id string) {
@@ -157,7 +180,7 @@ func (p *program) start(id string) {
 		p.t.Logf("%s\n%s", p.commands[id], text)
 	})
 	cmd := exec.Command("sh", "-c", "exec env "+p.commands[id])
-	cmd.Dir, cmd.Stderr = p.dir, log
+	cmd.Dir, cmd.Stdout, cmd.Stderr = p.dir, log, log
 	must(p.t, cmd.Start())
 	p.running[id] = cmd
 }

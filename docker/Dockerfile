@@ -15,7 +15,7 @@
 
 FROM scratch AS host
 COPY --chown=65532:65532 LICENSE imag[e] /
-ENV DATA_DIR=/data
+ENV DATA_DIR=/data TMPDIR=/data
 USER 65532:65532
 EXPOSE 8080 9001
 HEALTHCHECK --interval=5s --timeout=3s --start-period=10s --retries=3 CMD ["/kvnode","healthcheck"]

@@ -22,12 +22,16 @@ const balancedLooks = 4
 
 func (k *kvctl) waitCommand() *cobra.Command {
 	var name string
+	var nodes int
 	cmd := &cobra.Command{
 		Use:   "wait",
 		Short: "Wait until the cluster is healthy, or balanced; exit code 5 if that takes longer than --timeout",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if name != "healthy" && name != "balanced" {
 				return fmt.Errorf("--for is %q: use healthy or balanced", name)
+			}
+			if nodes < 0 {
+				return fmt.Errorf("--nodes is %d: use 1 or more", nodes)
 			}
 			return named()(cmd, args)
 		},
@@ -39,18 +43,60 @@ func (k *kvctl) waitCommand() *cobra.Command {
 				}
 				return err
 			}
-			if name == "healthy" {
-				return k.withClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
-					return waitUntil(ctx, 1, func() error { return report(healthy(ctx, c)) })
-				})
-			}
 			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
-				return waitUntil(ctx, balancedLooks, func() error { return report(a.balanced(ctx)) })
+				if nodes > 0 {
+					if err := waitUntil(ctx, 1, func() error { return report(a.joined(ctx, nodes)) }); err != nil {
+						return err
+					}
+				}
+				if name == "balanced" {
+					return waitUntil(ctx, balancedLooks, func() error { return report(a.balanced(ctx)) })
+				}
+				c, err := k.newClient(k.timeout)
+				if err != nil {
+					return err
+				}
+				defer c.Close()
+				return waitUntil(ctx, 1, func() error { return report(healthy(ctx, c)) })
 			})
 		},
 	}
 	cmd.Flags().StringVar(&name, "for", "healthy", "state to wait for: healthy or balanced")
+	cmd.Flags().IntVar(&nodes, "nodes", 0, "first wait until this many nodes have joined")
 	return cmd
+}
+
+// safeVoters is the smallest number of Raft voters that can lose one.
+const safeVoters = 3
+
+// joined returns errUnhealthy until the cluster has that many nodes. If they are enough to
+// survive the loss of one, they must also vote in Raft.
+func (a *admin) joined(ctx context.Context, nodes int) error {
+	var cluster struct {
+		Nodes   []node `json:"nodes"`
+		Servers []struct {
+			Voter bool `json:"voter"`
+		} `json:"servers"`
+	}
+	for _, path := range []string{"/nodes", "/consensus/stats"} {
+		if _, err := a.call(ctx, http.MethodGet, path, nil, &cluster); err != nil {
+			return err
+		}
+	}
+	voters := 0
+	for _, s := range cluster.Servers {
+		if s.Voter {
+			voters++
+		}
+	}
+	switch {
+	case len(cluster.Nodes) < nodes:
+		return fmt.Errorf("%w: %d of %d nodes have joined", errUnhealthy, len(cluster.Nodes), nodes)
+	case nodes >= safeVoters && voters < safeVoters:
+		return fmt.Errorf("%w: only %d of the nodes vote in Raft yet", errUnhealthy, voters)
+	default:
+		return nil
+	}
 }
 
 // healthy returns the same error as [kvctl.statusCommand], or nil if the cluster is

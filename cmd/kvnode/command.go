@@ -41,7 +41,7 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdout,
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintf(stderr, "kvnode: %s\n", inSettingNames(err))
+	fmt.Fprintf(stderr, "kvnode: %s\n", inSettingNames(err.Error()))
 	if errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return exitError // a restart may help, for example when the network is up after a reboot
 	}
@@ -61,7 +61,7 @@ func newCommand(args []string, getenv func(string) string, stderr io.Writer) *co
 	root := &cobra.Command{
 		Use:           "kvnode",
 		Short:         "Run one node of the distributed key-value service",
-		Long:          "Run one node of the distributed key-value service.\n\nEach flag can also be set as an environment variable, or in the file --config-file: --node-id is NODE_ID.\nA flag overrides the environment variable, and that overrides the file.\n" + reloadHelp(),
+		Long:          "Run one node of the distributed key-value service.\nWithout settings, it is a store on loopback with one copy, which grows to three when nodes join.\n\nEach flag can also be set as an environment variable, or in the file --config-file: --node-id is NODE_ID.\nA flag overrides the environment variable, and that overrides the file.\n" + reloadHelp(),
 		Version:       fmt.Sprintf("%s, protocol version %d", version.String(), protocol.Latest),
 		Args:          noArgs,
 		SilenceErrors: true,
@@ -77,7 +77,7 @@ func newCommand(args []string, getenv func(string) string, stderr io.Writer) *co
 			r := &reloader{args: args, getenv: getenv, cfg: cfg, flags: cmd.Flags()}
 			r.level.Set(cfg.LogLevel)
 			log := slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: &r.level}))
-			return serve(cmd.Context(), cfg, r, log)
+			return serve(cmd.Context(), cfg, r, cmd.OutOrStdout(), log)
 		},
 	}
 	cfg.register(root.PersistentFlags())
@@ -125,21 +125,22 @@ func noArgs(cmd *cobra.Command, args []string) error {
 	return nil
 }
 
-// settings maps the fields of the library to the names of the settings.
+// settings maps the fields of the library to the names of the settings, and its methods to commands.
 var settings = map[string]string{
 	"Config.ClusterName": "CLUSTER_NAME", "Config.PartitionCount": "PARTITION_COUNT",
 	"Config.ReplicationFactor": "REPLICATION_FACTOR", "Config.MinInSync": "MIN_IN_SYNC",
 	"NodeID": "NODE_ID", "NodeName": "NODE_NAME", "HTTPAddr": "HTTP_ADDR", "RaftAddr": "RAFT_ADDR",
 	"JoinAddr": "JOIN_ADDR", "DataDir": "DATA_DIR", "AdvertiseAddr": "ADVERTISE_ADDR", "Bootstrap": "BOOTSTRAP", "Services": "RESP_ADDR", "Token": "JOIN_TOKEN", "Zone": "ZONE", "Weight": "WEIGHT",
+	"SetReplicationFactor": "kvctl cluster set --replication-factor", "SetMinInSync": "kvctl cluster set --min-in-sync", "SetWeight": "kvctl node weight",
 }
 
 // fieldOrQuoted matches the name of a field, or a quoted string. Quoted strings are
 // values of the operator and must not be translated.
 var fieldOrQuoted = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\b(?:Config\.)?[A-Z][A-Za-z]+\b`)
 
-// inSettingNames replaces the library's field names in an error by setting names.
-func inSettingNames(err error) string {
-	return fieldOrQuoted.ReplaceAllStringFunc(err.Error(), func(word string) string {
+// inSettingNames replaces the library's field names in a message by setting names.
+func inSettingNames(message string) string {
+	return fieldOrQuoted.ReplaceAllStringFunc(message, func(word string) string {
 		if name, ok := settings[word]; ok {
 			return name
 		}

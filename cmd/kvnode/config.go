@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"net"
@@ -44,6 +45,11 @@ type config struct {
 	SlowRequest                                  time.Duration
 	LegacyJSON                                   optionalBool
 
+	// first is true for a node that was created without cluster settings. For other nodes
+	// without a NODE_ID, needsID says why there is no default.
+	first   bool
+	needsID string
+
 	literals *literals
 	// ineffective has a warning for each setting that does less than it seems to.
 	ineffective []string
@@ -76,8 +82,8 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.StringVar(&c.DataDir, "data-dir", c.DataDir, "directory for all data of this node")
 	f.StringVar(&c.ClusterName, "cluster-name", c.ClusterName, `name of the cluster (default "clusterkit")`)
 	f.IntVar(&c.PartitionCount, "partition-count", c.PartitionCount, "number of partitions; it cannot change after bootstrap (default 16)")
-	f.IntVar(&c.ReplicationFactor, "replication-factor", c.ReplicationFactor, "number of copies of each partition (default 3)")
-	f.IntVar(&c.MinInSync, "min-in-sync", c.MinInSync, "minimum number of in-sync copies; with fewer, a partition accepts no writes (default 2, or 1 if the replication factor is 1)")
+	f.IntVar(&c.ReplicationFactor, "replication-factor", c.ReplicationFactor, "number of copies of each partition in a new cluster; kvctl cluster set changes it (default 3)")
+	f.IntVar(&c.MinInSync, "min-in-sync", c.MinInSync, "minimum number of in-sync copies; with fewer, a partition accepts no writes. It applies to a new cluster; kvctl cluster set changes it (default 2, or 1 if the replication factor is 1)")
 	f.IntVar(&c.ScrubBytesPerSecond, "scrub-bytes-per-second", c.ScrubBytesPerSecond, "rate of the daily background check of all stored data; negative disables it (default 4194304)")
 	f.Int64Var(&c.MigrationBytesPerSecond, "migration-bytes-per-second", c.MigrationBytesPerSecond, "maximum rate at which this node receives partition copies, and the same for sending; 0: unlimited. kvctl migration throttle changes it for all nodes")
 	f.IntVar(&c.MigrationCopies, "migration-copies", c.MigrationCopies, "maximum number of partition copies this node receives at the same time, and the same for sending")
@@ -111,7 +117,7 @@ func (c *config) cleanAddresses() {
 // validate checks the values of the settings, and derives those that depend on others.
 func (c *config) validate(set func(flag string) bool) error {
 	if c.NodeID == "" {
-		return fmt.Errorf("NODE_ID is missing: set it, or --node-id, to an ID that no other node has")
+		return fmt.Errorf("NODE_ID is missing: set it, or --node-id, to an ID that no other node has. Only a node without cluster settings needs none, and %s", cmp.Or(c.needsID, "--node-id is set"))
 	}
 	for flag, value := range map[string]int{
 		"weight": c.Weight, "partition-count": c.PartitionCount, "replication-factor": c.ReplicationFactor, "min-in-sync": c.MinInSync,
@@ -244,7 +250,7 @@ func (c *config) options(log *slog.Logger) clusterkit.Options {
 	o := clusterkit.Options{
 		NodeID: c.NodeID, NodeName: c.NodeName, Zone: c.Zone, Weight: c.Weight,
 		HTTPAddr: c.HTTPAddr, RaftAddr: c.RaftAddr, AdvertiseAddr: c.AdvertiseAddr,
-		JoinAddr: c.JoinAddr, Bootstrap: c.Bootstrap, DataDir: c.DataDir,
+		JoinAddr: c.JoinAddr, Bootstrap: c.Bootstrap, Grow: c.first, DataDir: c.DataDir,
 		Config: &clusterkit.Config{
 			ClusterName: c.ClusterName, PartitionCount: c.PartitionCount,
 			ReplicationFactor: c.ReplicationFactor, MinInSync: c.MinInSync, Hash: clusterkit.HashCRC16Slots,

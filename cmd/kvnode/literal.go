@@ -63,9 +63,11 @@ type literals struct {
 
 // storedNode is a part of clusterkit.json.
 type storedNode struct {
-	ID          string            `json:"node_id"`
-	ClusterUUID string            `json:"cluster_uuid"`
-	Config      clusterkit.Config `json:"config"`
+	ID          string `json:"node_id"`
+	ClusterUUID string `json:"cluster_uuid"`
+	Founder     bool   `json:"founder"`
+	// Config is that of the cluster when the node created or joined it.
+	Config clusterkit.Config `json:"config"`
 }
 
 func loadLiterals(dir string) *literals {

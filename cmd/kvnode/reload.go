@@ -35,7 +35,7 @@ func (r *reloader) follow(ctx context.Context, signals <-chan os.Signal, node *k
 			return
 		case <-signals:
 			if err := r.reload(node, log); err != nil {
-				log.Error("the settings cannot be used, so none has changed", "error", inSettingNames(err))
+				log.Error("the settings cannot be used, so none has changed", "error", inSettingNames(err.Error()))
 			}
 		}
 	}

@@ -31,7 +31,7 @@ const (
 )
 
 // serve runs the node until the context ends or the node fails.
-func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err error) {
+func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log *slog.Logger) (err error) {
 	reloads := make(chan os.Signal, 1) // a signal during the start waits here
 	signal.Notify(reloads, syscall.SIGHUP)
 	defer signal.Stop(reloads)
@@ -108,7 +108,7 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 	if err := cfg.literals.record(); err != nil {
 		log.Warn("the node cannot record how it reads its settings: add no comments to them before its next start", "error", err)
 	}
-	warnings := func() []string { return cfg.warnings(node.HasUsers()) }
+	warnings := func() []string { return append(clusterWarnings(ck), cfg.warnings(node.HasUsers())...) }
 	node.AddWarnings(warnings)
 	node.ServeHTTP(listener)
 	if respListener != nil {
@@ -126,6 +126,9 @@ func serve(ctx context.Context, cfg *config, r *reloader, log *slog.Logger) (err
 	var following sync.WaitGroup
 	following.Go(func() { r.follow(reading, reloads, node, log) })
 	following.Go(func() { followWarnings(reading, log, logged, warnings) })
+	if cfg.first {
+		following.Go(func() { cfg.welcome(reading, stdout, ck) })
+	}
 	if cfg.JoinTokenFile != "" {
 		following.Go(func() { cfg.followToken(reading, ck, log) })
 	}

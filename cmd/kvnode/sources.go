@@ -79,6 +79,7 @@ func fill(c *config, flags *pflag.FlagSet, getenv func(string) string) (sources,
 	}
 	c.JoinToken, err = from.take(tokenSetting, in, c.literals)
 	c.warnOfShellSyntax(tokenSetting, c.JoinToken, in.file[tokenSetting].Literal)
+	c.defaultToFirstNode(from)
 	return from, err
 }
 

@@ -40,7 +40,7 @@ func (c *config) findToken(exposed bool) error {
 	// If the data directory cannot be used, a later check says so.
 	missing := errors.Is(err, fs.ErrNotExist) || !named && errors.Is(err, syscall.ENOTDIR)
 	switch {
-	case missing && (named || exposed && c.Bootstrap):
+	case missing && (named || exposed && (c.Bootstrap || c.first)):
 		c.createsToken, token, err = true, identity.NewToken(), nil
 	case missing && exposed:
 		return fmt.Errorf("JOIN_TOKEN is missing: set it to the token of the cluster, which the first node keeps in the file %s of its data directory", tokenFile)

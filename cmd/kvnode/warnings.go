@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 )
 
 // overridden returns warnings about settings that have no effect. The caller has not
@@ -59,6 +61,15 @@ func (c *config) warnings(hasUsers bool) []string {
 	}
 	if hasUsers {
 		add("users are not enforced, and clients without a token have all rights")
+	}
+	return warnings
+}
+
+// clusterWarnings returns the settings that do not fit the cluster, each with its fix.
+func clusterWarnings(ck *clusterkit.ClusterKit) []string {
+	warnings := ck.Warnings()
+	for i, warning := range warnings {
+		warnings[i] = inSettingNames(warning)
 	}
 	return warnings
 }
