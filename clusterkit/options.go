@@ -59,7 +59,8 @@ type Options struct {
 	// by one, because a name with several addresses may be incomplete at first. The
 	// node whose NodeID sorts first then creates the cluster.
 	//
-	// A node that has data returns to its cluster, and ignores Bootstrap.
+	// A node that has data returns to its cluster, and ignores Bootstrap. Without a
+	// JoinAddr, a node that has lost its disk creates a second cluster.
 	Bootstrap bool
 	// DataDir stores the identity of the node and its Raft log. Only one process can
 	// use it at a time.

@@ -54,7 +54,7 @@ JOIN_TOKEN_FILE, or the token of kvctl login. The Redis targets need the token o
 	f := cmd.Flags()
 	f.SortFlags = false
 	f.StringVar(&r.protocol, "target", target.Client, "protocol and kind of store: "+strings.Join(target.Protocols, ", "))
-	f.StringSliceVar(&r.store.Endpoints, "endpoints", r.env.Endpoints(), connect.EndpointsHelp)
+	f.StringSliceVar(&r.store.Endpoints, "endpoints", r.env.NamedEndpoints(), connect.EndpointsHelp)
 	f.StringVar(&r.workload, "workload", load.Custom, "mix of operations: ycsb-a to ycsb-f, or custom")
 	f.StringVar(&r.mix, "mix", "", "shares of the operations in a custom workload: read, update, insert, scan, read-modify-write (default read=50,update=50)")
 	f.StringVar((*string)(&r.cfg.Distribution), "distribution", "", "how operations choose their keys: uniform, zipfian, latest (default: that of the workload)")

@@ -74,7 +74,7 @@ func (k *kvctl) rootCommand() *cobra.Command {
 	root.SetFlagErrorFunc(flagError)
 	root.SetHelpCommand(helpCommand())
 	f := root.PersistentFlags()
-	f.StringSliceVar(&k.endpoints, "endpoints", k.environment().Endpoints(), connect.EndpointsHelp)
+	f.StringSliceVar(&k.endpoints, "endpoints", k.environment().Endpoints(), connect.EndpointsHelp+"; kvctl login saves them")
 	f.DurationVar(&k.timeout, "timeout", defaultTimeout, "time limit of the command, including retries during a failover; for long commands, of each request")
 	addGroup(root, "Keys:", k.setCommand(), k.getCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(), k.scanCommand(), k.watchCommand(), k.lockCommand(), k.batchCommand(), k.importCommand(), k.exportCommand())
 	addGroup(root, "Cluster:", k.statusCommand(), k.backupCommand(), k.restoreCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand())

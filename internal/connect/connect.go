@@ -22,7 +22,7 @@ const (
 )
 
 // EndpointsHelp describes the flag --endpoints.
-const EndpointsHelp = "nodes to connect to, as host:port,... (environment: " + EndpointsVar + "; default: those of kvctl login)"
+const EndpointsHelp = "nodes to connect to, as host:port,... (environment: " + EndpointsVar + ")"
 
 // Environment is what a program knows about its user.
 type Environment struct {
@@ -34,11 +34,17 @@ type Environment struct {
 // Endpoints returns the endpoints in the environment, or the saved ones, or those of a cluster
 // on this machine.
 func (e Environment) Endpoints() []string {
+	if s, _ := e.load(); len(s.Endpoints) > 0 && setting.FromEnv(e.Getenv, EndpointsVar).Value == "" {
+		return s.Endpoints
+	}
+	return e.NamedEndpoints()
+}
+
+// NamedEndpoints is like Endpoints, but ignores the saved ones. A forgotten login must not
+// send a load test to a cluster in production.
+func (e Environment) NamedEndpoints() []string {
 	if v := setting.FromEnv(e.Getenv, EndpointsVar).Value; v != "" {
 		return strings.Split(v, ",")
-	}
-	if s, _ := e.load(); len(s.Endpoints) > 0 {
-		return s.Endpoints
 	}
 	return []string{"127.0.0.1:8080", "127.0.0.1:8081", "127.0.0.1:8082"}
 }
