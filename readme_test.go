@@ -65,11 +65,17 @@ func TestOneNodeOfTheREADMEGrowsAndIsKilled(t *testing.T) {
 	p.awaitOutput("node-1", `REPLICATION_FACTOR=1 is ignored.*kvctl cluster set --replication-factor`)
 	p.awaitOutput("node-1", `MIN_IN_SYNC=1 is ignored.*kvctl cluster set --min-in-sync`)
 	p.awaitOutput("node-1", `WEIGHT=2 is ignored.*kvctl node weight`)
-	advice := p.awaitOutput("node-1", `lost its disk.* start it with (.*)"`)
+	advice := p.awaitOutput("node-1", `lost its disk: add (.*) to its settings`)
 	p.shell("bin/kvctl cluster wait --timeout 1m")
 
-	p.kill("node-1")
-	must(t, os.Rename(filepath.Join(p.dir, "data"), filepath.Join(p.dir, "lost")))
+	loseDisk := func() {
+		p.kill("node-1")
+		must(t, os.RemoveAll(filepath.Join(p.dir, "data")))
+	}
+	loseDisk()
+	startFirst("")
+	p.awaitOutput("node-1", "another cluster expects this node")
+	loseDisk()
 	startFirst(advice)
 	checkExport(p.shell(p.ports.Replace("bin/kvctl export --timeout 1m --endpoints 127.0.0.1:8080")))
 }

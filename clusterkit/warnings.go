@@ -7,12 +7,19 @@ import (
 )
 
 // Warnings returns the options of this node that do not fit its cluster, each with its fix.
-// It returns none until the node has joined.
+// It also reports signs that the node has created a second cluster. It returns none until
+// the node has joined.
 func (ck *ClusterKit) Warnings() []string {
-	if m := ck.Map(); m != nil && ck.joined(m) {
-		return ck.opts.warnings(m)
+	m := ck.Map()
+	if m == nil || !ck.joined(m) {
+		return nil
 	}
-	return nil
+	warnings := ck.opts.warnings(m)
+	if ck.net.streams.SoughtByAnotherCluster() {
+		warnings = append(warnings, "another cluster expects this node here, so it has probably lost its disk and created a second cluster: "+
+			"save what was written since, then start it with an empty DataDir, its NodeID, and the other nodes in JoinAddr")
+	}
+	return warnings
 }
 
 func (s *settings) warnings(m *Map) (warnings []string) {
@@ -30,7 +37,11 @@ func (s *settings) warnings(m *Map) (warnings []string) {
 		}
 	}
 	if s.Grow && len(s.joinAddrs) == 0 && len(m.Nodes) > 1 {
-		warnings = append(warnings, fmt.Sprintf("this node would create a second cluster if it lost its disk: from now on, start it with NodeID=%s JoinAddr=%s", s.NodeID, joinAddrFor(m, s.NodeID)))
+		warning := fmt.Sprintf("this node would create a second cluster if it lost its disk: add NodeID=%s JoinAddr=%s to its settings", s.NodeID, joinAddrFor(m, s.NodeID))
+		if s.Token != "" {
+			warning += ", and keep the Token there too"
+		}
+		warnings = append(warnings, warning)
 	}
 	return warnings
 }

@@ -216,7 +216,12 @@ func (s *Store[S]) Warnings() []string { return s.node.Warnings() }
 // logWarnings logs each warning about the options when it appears, until the context ends.
 func (s *Store[S]) logWarnings(ctx context.Context) {
 	logged := map[string]bool{}
-	for range s.ck.Watch(ctx) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(time.Second):
+		}
 		for _, warning := range s.ck.Warnings() {
 			if !logged[warning] {
 				logged[warning] = true

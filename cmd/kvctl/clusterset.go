@@ -62,7 +62,7 @@ func (k *kvctl) clusterSetCommand() *cobra.Command {
 				return nil
 			}
 			if change.weakens() && !yes && !k.confirm(cmd.Context()) {
-				return usage(errors.New("nothing was changed: to accept this risk, add --yes"))
+				return orInterrupted(cmd.Context(), usage(errors.New("nothing was changed: to accept this risk, add --yes")))
 			}
 			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
 				if err := change.apply(ctx, a); err != nil {
@@ -137,7 +137,7 @@ func (c *copyChange) weakens() bool {
 // describe says what changes and what that risks.
 func (c *copyChange) describe() string {
 	from, to := c.From, c.to
-	text := fmt.Sprintf("Replication factor: %d -> %d\nMin in sync: %d -> %d\n", from.Factor, to.Factor, from.goal(), to.MinInSync)
+	text := fmt.Sprintf("Replication factor: %d -> %d\nMin in sync: %d -> %d\n", from.Factor, to.Factor, from.MinInSync, to.MinInSync)
 	for _, line := range []struct {
 		applies bool
 		text    string
@@ -150,6 +150,7 @@ func (c *copyChange) describe() string {
 		{to.Factor > 1 && to.MinInSync == to.Factor, "Risk: a partition accepts no writes, and may answer no reads, while any one of its copies is down. That includes restarts and upgrades."},
 		{to.MinInSync > 1 && to.MinInSync < to.Factor, fmt.Sprintf("Risk: a partition accepts no writes while %d of its %d copies are down.", to.Factor-to.MinInSync+1, to.Factor)},
 		{to.MinInSync > from.MinInSync, pendingNote(to.MinInSync)},
+		{to.MinInSync < from.Pending, fmt.Sprintf("The pending rise of min in sync to %d is cancelled.", from.Pending)},
 		{c.Paused && to.Factor != from.Factor, "Moves are paused: no copy is made or deleted until kvctl migration resume."},
 	} {
 		if line.applies {

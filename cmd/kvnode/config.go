@@ -94,7 +94,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.StringVar(&c.JoinTokenFile, "join-token-file", c.JoinTokenFile, "file with the token that all nodes of the cluster share; it is created if missing, and read again when it changes. JOIN_TOKEN can hold the token itself (default: join-token in the data directory)")
 	f.StringVar(&c.TLSCertFile, "tls-cert-file", c.TLSCertFile, "certificate for clients, in PEM format; it is read again when it changes (default: one that kvctl and the Go client trust)")
 	f.StringVar(&c.TLSKeyFile, "tls-key-file", c.TLSKeyFile, "private key of --tls-cert-file, in PEM format")
-	f.BoolVar(&c.Anonymous, "anonymous", c.Anonymous, "let clients in without TLS and credentials; the default on loopback. Only for ports that trusted machines alone can reach")
+	f.BoolVar(&c.Anonymous, "anonymous", c.Anonymous, "let clients in without TLS and credentials. Only for ports that trusted machines alone can reach (default: true on loopback)")
 	f.BoolVar(&c.Insecure, "insecure", c.Insecure, "experiments only: use neither TLS nor a token, so that every machine on the network can change the cluster")
 	f.BoolVar(&c.AllowFlush, "allow-flush", c.AllowFlush, "let Redis clients delete all keys with FLUSHALL and FLUSHDB")
 	f.BoolVar(&c.Companion, "companion", c.Companion, "run a small second process, which tells the other nodes at once when this one has crashed or was killed; without it, they wait for a second")

@@ -71,11 +71,28 @@ func (c *config) welcome(ctx context.Context, w io.Writer, ck *clusterkit.Cluste
 		text += fmt.Sprintf("  Redis clients     %s\n", c.RESPAddr)
 	}
 	text += fmt.Sprintf("  Raft              %s\n  Data              %s\n", self.RaftAddr, c.DataDir)
+	if c.JoinTokenFile != "" {
+		text += fmt.Sprintf("  JOIN_TOKEN        in %s; other nodes and kvctl need it\n", c.JoinTokenFile)
+	}
 	if len(m.Nodes) == 1 {
 		text += "It has one copy of the data, which is lost with this disk.\n"
 		if factor := m.Config.ReplicationFactor; factor > 1 {
-			text += fmt.Sprintf("It grows to %d copies when nodes join, such as:\n  NODE_ID=node-2 HTTP_ADDR=:8081 RAFT_ADDR=:9002 DATA_DIR=data-2 JOIN_ADDR=%s kvnode\n", factor, self.IP)
+			text += fmt.Sprintf("It grows to %d copies when nodes join, such as:\n  %s\n", factor, c.joinCommand(self))
 		}
 	}
 	fmt.Fprintln(w, text)
+}
+
+// joinCommand returns a command that starts a second node on this machine.
+func (c *config) joinCommand(first clusterkit.Node) string {
+	host, _, _ := net.SplitHostPort(first.RaftAddr)
+	command := fmt.Sprintf("NODE_ID=node-2 HTTP_ADDR=:8081 RAFT_ADDR=%s DATA_DIR=data-2 JOIN_ADDR=%s kvnode", net.JoinHostPort(host, "9002"), first.IP)
+	switch {
+	case c.JoinToken != "":
+		return "JOIN_TOKEN=... " + command
+	case c.Insecure:
+		return "INSECURE=true " + command
+	default:
+		return command
+	}
 }

@@ -38,7 +38,7 @@ func (e Environment) tokenAdvice() string {
 	const logIn = "Use kvctl login or " + TokenVar + " with the token of a user, which kvctl user create prints."
 	switch source := e.source(); source {
 	case "":
-		return logIn
+		return logIn + " For the first user, set " + JoinTokenVar + " to the token of the cluster."
 	case savedSource:
 		return logIn + " A token is saved already: for a cluster without users, remove it with kvctl logout."
 	default:

@@ -146,8 +146,8 @@ func (r *Route) Again(err error) bool {
 	case r.Replica == nil:
 		r.reason = fmt.Errorf("%s: the primary %s accepts no requests: %w", r.Partition.ID, r.Primary.ID, err)
 	default:
-		r.reason = fmt.Errorf("%s: the primary %s accepts no requests now: it is recovering, handing over or waiting for a replica; %d copies are in sync, at least %d are needed",
-			r.Partition.ID, r.Primary.ID, len(r.Partition.InSync), m.Config.MinInSync)
+		r.reason = fmt.Errorf("%s: the primary %s accepts no requests now: it is recovering, handing over or waiting for a replica; %d in-sync copies are up, at least %d are needed",
+			r.Partition.ID, r.Primary.ID, completeCopies(m, &m.Partitions[r.part]), m.Config.MinInSync)
 	}
 	return true
 }

@@ -122,6 +122,8 @@ type Streams struct {
 
 	mu    sync.Mutex
 	conns map[*trackedConn]struct{}
+	// sought is when another cluster last asked for a node with this ID.
+	sought time.Time
 }
 
 // NewStreams accepts connections on the listener until [Streams.Close]. self is the Raft ID
@@ -202,6 +204,11 @@ func (s *Streams) greet(conn *trackedConn) {
 func (s *Streams) check(g greeting) error {
 	switch cluster := s.cluster(); {
 	case g.target != s.self:
+		if cluster != "" && g.cluster != "" && g.cluster != cluster && NodeIDOf(g.target) == NodeIDOf(s.self) {
+			s.mu.Lock()
+			s.sought = time.Now()
+			s.mu.Unlock()
+		}
 		return fmt.Errorf("this is %s, not %s", s.self, g.target)
 	case cluster == "":
 		return fmt.Errorf("%s has not joined a cluster yet", s.self)
@@ -212,6 +219,14 @@ func (s *Streams) check(g greeting) error {
 	default:
 		return nil
 	}
+}
+
+// SoughtByAnotherCluster reports whether another cluster has asked for a node with this ID
+// on this port within the last half minute.
+func (s *Streams) SoughtByAnotherCluster() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.sought) < 30*time.Second
 }
 
 // Dial connects to a peer, "serverID@host:port". Names are resolved each time.

@@ -66,7 +66,7 @@ func (r *reader) findHeader() (header, error) {
 	if bytes.IndexByte(head, 0) >= 0 {
 		return h, errors.New("this is binary data, or text in an unknown encoding: use CSV or JSON Lines, and " + encodingAdvice)
 	}
-	return h, atLine(titleLine, fmt.Errorf("%s is neither a JSON object nor a CSV header with the columns %q and %q: choose the columns with --key-column and --value-column, or use --no-header if this line is data",
+	return h, atLine(titleLine, fmt.Errorf("%s is neither a JSON object nor a CSV header with the columns %q and %q: choose the columns with --key-column and --value-column, or use --no-header if this line is data. etcdctl needs -w json",
 		bulk.Quote(title), cmp.Or(r.KeyColumn, "key"), cmp.Or(r.ValueColumn, "value")))
 }
 
