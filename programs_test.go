@@ -149,10 +149,8 @@ func (p *program) shell(line string) string {
 	p.t.Helper()
 	cmd := exec.Command("sh", "-c", line)
 	cmd.Dir, cmd.Stderr = p.dir, p.t.Output()
-	cmd.Env = []string{
-		"PATH=" + os.Getenv("PATH"), "GORACE=atexit_sleep_ms=0",
-		p.ports.Replace("KVCTL_ENDPOINTS=127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082"),
-	}
+	cmd.Env = append(cmd.Environ(), "XDG_CONFIG_HOME="+p.dir, "GORACE=atexit_sleep_ms=0",
+		p.ports.Replace("KVCTL_ENDPOINTS=127.0.0.1:8080,127.0.0.1:8081,127.0.0.1:8082"))
 	out, err := cmd.Output()
 	if err != nil {
 		p.t.Fatalf("%s: %v\n%s", line, err, out)

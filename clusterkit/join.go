@@ -215,13 +215,13 @@ func (j *joiner) ask(ctx context.Context, addr string) (joinResponse, error) {
 	defer cancel()
 	var answer joinResponse
 	if err := askNode(ctx, j.http, addr, pathJoinHTTP, j.request, &answer); err != nil {
+		if strings.Contains(err.Error(), "the node speaks protocol version") { // as only d6d9e75 says
+			err = errOldRelease("the node at JoinAddr " + addr)
+		}
 		return answer, err
 	}
 	if answer.ClusterUUID == "" {
 		return answer, errors.New("the answer names no cluster: is this the HTTP address of a node?")
-	}
-	if answer.Protocol == 0 {
-		return answer, errOldRelease("the node at JoinAddr " + addr)
 	}
 	return answer, nil
 }

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -57,7 +58,7 @@ func (k *kvctl) clusterSetCommand() *cobra.Command {
 			if err := k.withAdmin(cmd.Context(), change.plan); err != nil {
 				return err
 			}
-			fmt.Fprint(k.stdout, change.describe())
+			change.describe(k.stdout)
 			if dryRun {
 				return nil
 			}
@@ -135,9 +136,9 @@ func (c *copyChange) weakens() bool {
 }
 
 // describe says what changes and what that risks.
-func (c *copyChange) describe() string {
+func (c *copyChange) describe(w io.Writer) {
 	from, to := c.From, c.to
-	text := fmt.Sprintf("Replication factor: %d -> %d\nMin in sync: %d -> %d\n", from.Factor, to.Factor, from.MinInSync, to.MinInSync)
+	fmt.Fprintf(w, "Replication factor: %d -> %d\nMin in sync: %d -> %d\n", from.Factor, to.Factor, from.MinInSync, to.MinInSync)
 	for _, line := range []struct {
 		applies bool
 		text    string
@@ -154,10 +155,9 @@ func (c *copyChange) describe() string {
 		{c.Paused && to.Factor != from.Factor, "Moves are paused: no copy is made or deleted until kvctl migration resume."},
 	} {
 		if line.applies {
-			text += line.text + "\n"
+			fmt.Fprintln(w, line.text)
 		}
 	}
-	return text
 }
 
 // apply sets both numbers, in the order that keeps min-in-sync within the factor. It also

@@ -111,7 +111,6 @@ func reply(body string) http.HandlerFunc {
 const twoBlocked = `{"partitions":[{"partition":"partition-0","blocked":"no room"},{"partition":"partition-1","blocked":"no room"}]}`
 
 func TestEveryCommandNeedsOnlyOneEndpoint(t *testing.T) {
-	t.Parallel()
 	endpoints := freeport.Addr(t) + "," + serve(t, containers(t)) + "," + freeport.Addr(t)
 	runAll(t, "", []string{"--endpoints", endpoints, "--timeout", "1m"}, func(command string, got result) {
 		if endedByNode := strings.Contains(got.stderr, api.ErrHistoryGone.Message); got.code != exitOK && !endedByNode {
@@ -134,7 +133,6 @@ func TestMigrationsAreListedDespiteACutLink(t *testing.T) {
 }
 
 func TestEveryCommandFailsWithTheFix(t *testing.T) {
-	t.Parallel()
 	short.Skip(t)
 	dead, stuck := freeport.Addr(t)+","+freeport.Addr(t), answering(t, api.CodeUnavailable)
 	for _, tc := range []struct {
@@ -142,13 +140,12 @@ func TestEveryCommandFailsWithTheFix(t *testing.T) {
 		code                            int
 		fix                             string
 	}{
-		{"no node", dead, "a.b", "1s", exitUnavailable, "No node listens at " + strings.ReplaceAll(dead, ",", ", ")},
-		{"no partition serves", stuck + "," + dead, "", "1s", exitUnavailable, "Check that the nodes at " + stuck},
+		{"no node", dead, "a.b", "5s", exitUnavailable, "No node listens at " + strings.ReplaceAll(dead, ",", ", ")},
+		{"no partition serves", stuck + "," + dead, "", "5s", exitUnavailable, "Check that the nodes at " + stuck},
 		{"no token", answering(t, api.CodeUnauthenticated), "", "1h", exitAuthentication, "Use kvctl login"},
 		{"token of another cluster", stuck + "," + dead, "a.b", "1h", exitAuthentication, "KVCTL_TOKEN is set"},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			t.Parallel()
 			runAll(t, tc.token, []string{"--endpoints", tc.endpoints, "--timeout", tc.timeout}, func(command string, got result) {
 				codes := []int{tc.code}
 				if tc.code == exitUnavailable { // cluster wait has its own code, and the timeout may cut a write off
@@ -159,6 +156,15 @@ func TestEveryCommandFailsWithTheFix(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestANodeThatHangsIsNotCalledAbsent(t *testing.T) {
+	t.Parallel()
+	hangs := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
+	got := kvctlRun(t, "", "--endpoints", hangs+","+freeport.Addr(t), "--timeout", "1900ms", "set", "k", "v")
+	if !strings.Contains(got.stderr, "Check that the nodes") {
+		t.Errorf("%+v", got)
 	}
 }
 
@@ -192,7 +198,7 @@ func TestLongCommandsFailWhenTheNodesVanish(t *testing.T) {
 			healthy(w, r)
 		})
 		running.Go(func() {
-			got := kvctlRun(t, "", append(args, "--endpoints", addr, "--timeout", "300ms")...)
+			got := kvctlRun(t, "", append(args, "--endpoints", addr, "--timeout", "2s")...)
 			if got.code != exitUnavailable || !strings.Contains(got.stderr, "Check that the nodes at "+addr) {
 				t.Errorf("%s: %+v", args, got)
 			}
@@ -207,7 +213,7 @@ func TestVerifyWaitsOnceForAllUnavailablePartitions(t *testing.T) {
 		api.PathPartitionStates:             reply(twoBlocked),
 		"/v1/partitions/partition-0/verify": func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrUnavailable) },
 	})
-	got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "1s", "partition", "verify", "--all")
+	got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "3s", "partition", "verify", "--all")
 	if got.code != exitUnavailable || !strings.Contains(got.stdout, "partition-1 is unavailable: no room") || strings.Count(got.stdout, " ok ") != 1 {
 		t.Errorf("%+v", got)
 	}

@@ -125,7 +125,8 @@ func TestCompatVariablesOfTools(t *testing.T) {
 	forEach(t, release.All, func(t *testing.T, commit string) {
 		for _, tool := range []string{"cmd/kvctl", "loadtest"} {
 			old := variablesIn(t, filepath.Join(release.Source(t, commit), tool))
-			requireKept(t, tool+" variable", old, variablesIn(t, filepath.Join(checkout, tool)), 1)
+			shared := variablesIn(t, filepath.Join(checkout, "internal/connect"))
+			requireKept(t, tool+" variable", old, append(shared, variablesIn(t, filepath.Join(checkout, tool))...), 1)
 		}
 	})
 }

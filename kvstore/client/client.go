@@ -162,7 +162,8 @@ type Client struct {
 	writes    retrier
 	ids       identity
 
-	shouldRetry func(Retry) bool
+	// config is a pointer, so that a Client stays comparable.
+	config *Config
 }
 
 // New returns a client. It does not connect yet, so the first operation reports a
@@ -177,7 +178,7 @@ func New(cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("client config: Token: %w", err)
 	}
-	c := &Client{timeout: cfg.Timeout, endpoints: ring, transport: transport, ids: newIdentity(cfg.RequestIDs), shouldRetry: cfg.ShouldRetry}
+	c := &Client{timeout: cfg.Timeout, endpoints: ring, transport: transport, ids: newIdentity(cfg.RequestIDs), config: &cfg}
 	c.reads = newRetrier(c.transport, cfg.ReadTimeout, c.endpoints, cfg)
 	c.writes = newRetrier(c.transport, 0, c.endpoints, cfg)
 	return c, nil

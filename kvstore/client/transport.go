@@ -6,7 +6,9 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptrace"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	secured "github.com/skshohagmiah/clusterkit/internal/identity"
@@ -101,6 +103,11 @@ func (t *transport) probe(ctx context.Context, addr string) error {
 	bound := min(probeTimeout, time.Until(deadline)/4)
 	probing, cancel := context.WithTimeout(untraced{ctx}, bound)
 	defer cancel()
+	var listens atomic.Bool
+	probing = httptrace.WithClientTrace(probing, &httptrace.ClientTrace{
+		TLSHandshakeStart: func() { listens.Store(true) },
+		GotConn:           func(httptrace.GotConnInfo) { listens.Store(true) },
+	})
 	req, err := http.NewRequestWithContext(probing, http.MethodGet, t.scheme+"://"+addr+pathLive, http.NoBody)
 	if err != nil {
 		return err
@@ -112,7 +119,7 @@ func (t *transport) probe(ctx context.Context, addr string) error {
 		return resp.Body.Close()
 	case ctx.Err() == nil && probing.Err() != nil:
 		err := fmt.Errorf("no answer to %s %s within %v", req.Method, pathLive, bound.Round(time.Millisecond))
-		if bound < probeTimeout {
+		if bound < probeTimeout && !listens.Load() {
 			return because{err, errNoTimeLeft} // it says little about the node
 		}
 		return err

@@ -119,7 +119,7 @@ func (w *watcher) final(err error) error {
 		return err
 	case w.number == 0 && overdue:
 		return fmt.Errorf("%w: %w", api.Errorf(api.CodeUnavailable, "it could not begin within %v", w.client.timeout), w.stall.Cause)
-	case !w.client.shouldRetry(Retry{w.stall.Duration, w.stall.Cause}):
+	case !w.client.config.ShouldRetry(Retry{w.stall.Duration, w.stall.Cause}):
 		return fmt.Errorf("%w: %w", api.Errorf(api.CodeUnavailable, "no node could serve it"), w.stall.Cause)
 	default:
 		return nil

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -209,6 +210,12 @@ func TestCompatProtocol0AfterTheWrongProgram(t *testing.T) {
 	o.startAll(kvnode)
 	o.check()
 	must(t, "stop", o.StopAll(o.ctx))
+	o.refuses(0, o.old, "has format")
+	// In a larger cluster, the format stays 1 until the last node is converted.
+	file := filepath.Join(o.Nodes()[0].DataDir, "clusterkit.json")
+	id, err := os.ReadFile(file)
+	must(t, "read", err)
+	must(t, "write", os.WriteFile(file, regexp.MustCompile(`("format": ?)\d+`).ReplaceAll(id, []byte("${1}1")), 0o600))
 	for try := 0; try < 10 && o.logged("the rest of key") == 0; try++ { // the mark races with the end
 		o.refuses(0, o.old, "wal: corrupt")
 	}
