@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"sync"
@@ -161,8 +162,9 @@ func TestEveryCommandFailsWithTheFix(t *testing.T) {
 
 func TestANodeThatHangsIsNotCalledAbsent(t *testing.T) {
 	t.Parallel()
-	hangs := serve(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
-	got := kvctlRun(t, "", "--endpoints", hangs+","+freeport.Addr(t), "--timeout", "1900ms", "set", "k", "v")
+	hangs := httptest.NewUnstartedServer(nil) // it listens, and accepts nothing
+	defer hangs.Close()
+	got := kvctlRun(t, "", "--endpoints", hangs.Listener.Addr().String()+","+freeport.Addr(t), "--timeout", "1900ms", "set", "k", "v")
 	if !strings.Contains(got.stderr, "Check that the nodes") {
 		t.Errorf("%+v", got)
 	}

@@ -171,13 +171,13 @@ func TestWrongClockDoesNotMoveReplicatedCommands(t *testing.T) {
 		addr := freeport.Addr(t)
 		cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "dated"))
 		cmd.Env = []string{"NODE_ID=" + id, "HTTP_ADDR=" + addr, "RAFT_ADDR=" + freeport.Addr(t), "JOIN_ADDR=" + join}
-		cmd.Dir = dir
+		cmd.Dir, cmd.Stderr = dir, t.Output()
 		_, err := wallclock.Start(cmd, 0, by)
 		must(t, "start", err)
 		t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
 		return addr
 	}
-	first := start("a", "", 0)
+	first := start("node-1", "", 0)
 	executed := func(id int) (at time.Time) {
 		nodehttp.Await(t, "an answer", func() bool {
 			return at.UnmarshalText([]byte(nodehttp.Get(first, fmt.Sprint("/once/", id)))) == nil

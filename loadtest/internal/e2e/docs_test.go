@@ -13,10 +13,9 @@ import (
 
 // notHere are commands of the documentation that this test does not run.
 var notHere = []string{
-	"curl localhost:8080/hello", // needs the program of the README, which has its own test
-	"node-4",                    // needs a fourth node
-	"kvctl restore",             // needs an empty cluster
-	" watch",                    // never ends
+	"node-4",        // needs a fourth node
+	"kvctl restore", // needs an empty cluster
+	" watch",        // never ends
 }
 
 // commandsIn returns the kvctl and curl commands of a document: the lines of its code blocks,
@@ -54,7 +53,7 @@ func TestCommandsOfTheDocumentation(t *testing.T) {
 		"localhost:8080", c.Nodes()[0].HTTPAddr, "localhost:8081", c.Nodes()[1].HTTPAddr, "localhost:8082", c.Nodes()[2].HTTPAddr)
 	_, noCurl := exec.LookPath("curl")
 	run, dir := 0, t.TempDir()
-	for _, page := range []string{"../README", "kvctl", "http", "locks", "migration", "backup", "alerts", "operate", "upgrade"} {
+	for _, page := range []string{"kvctl", "http", "locks", "migration", "backup", "alerts", "operate", "upgrade"} {
 	commands:
 		for _, command := range commandsIn(t, "../../../docs/"+page+".md") {
 			for _, other := range notHere {
