@@ -84,10 +84,13 @@ func (w *simWorld) operate(n *simNode) {
 	orders := []state.Command{
 		state.Drain{Node: n.name, RaftID: meant, Drain: w.chance(0.6)},
 		state.SetWeight{Node: n.name, Weight: 1 + w.rng.IntN(3)},
-		state.SetReplicationFactor{ReplicationFactor: 1 + w.rng.IntN(4)},
-		state.SetMinInSync{MinInSync: 1 + w.rng.IntN(3)},
+		state.SetReplicationFactor{ReplicationFactor: 2 + w.rng.IntN(2)},
 		state.Pause{Paused: w.chance(0.5)},
 		state.CancelMoves{},
+	}
+	if w.opt.grows {
+		w.order(state.SetMinInSync{MinInSync: 1 + w.rng.IntN(3)})
+		orders = append(orders, state.SetReplicationFactor{ReplicationFactor: 1 + w.rng.IntN(4)})
 	}
 	if w.opt.removals {
 		remove := state.Remove{Node: n.name, RaftID: meant}

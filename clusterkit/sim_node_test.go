@@ -111,10 +111,10 @@ func (n *simNode) backUp() {
 }
 
 // restore replaces the disk with the last backup. It does so only if the map
-// can detect it: the current session must have started after the backup.
+// can detect it: the process of the session must have started after the backup.
 func (n *simNode) restore(d time.Duration) {
 	known := n.w.raft.state.Node(n.name)
-	if !n.up || n.backup.store != n.store || known == nil || known.RaftID != n.raftID || known.Incarnation <= n.backup.incarnation {
+	if !n.up || n.backup.store != n.store || known == nil || known.RaftID != n.raftID || slices.Contains(n.backup.known, known.Process) {
 		return
 	}
 	n.w.say("%s has its disk restored to session %d", n.name, n.backup.incarnation)

@@ -31,7 +31,7 @@ type simOptions struct {
 	rollbacks bool
 	// companions report the ends of processes.
 	companions bool
-	// grows is Options.Grow.
+	// grows is Options.Grow. It also lets operators change MinInSync.
 	grows bool
 	// faults is how long faults occur before all of them end.
 	faults time.Duration
@@ -158,8 +158,8 @@ func (w *simWorld) run() {
 	w.runUntil(w.opt.faults, func() bool { return false })
 	w.heal()
 	healed := w.now
-	// Delayed messages may still arrive and cause changes.
-	w.runUntil(healed+simLongestDelay, func() bool { return false })
+	// Delayed messages may still arrive, and the sessions that they held up may expire.
+	w.runUntil(healed+simLongestDelay+lease.SessionTimeout(DefaultLeaseDuration), func() bool { return false })
 	w.runUntil(healed+simLivenessBound, w.settled)
 	w.checkSettled()
 	w.result.healed = w.now - healed
