@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -135,14 +136,16 @@ func TestMigrationsAreListedDespiteACutLink(t *testing.T) {
 
 func TestEveryCommandFailsWithTheFix(t *testing.T) {
 	short.Skip(t)
+	// Which advice applies depends on timeouts, and so many commands at once can exceed those.
+	const unreachable = "(No node listens|Check that the nodes) at "
 	dead, stuck := freeport.Addr(t)+","+freeport.Addr(t), answering(t, api.CodeUnavailable)
 	for _, tc := range []struct {
 		name, endpoints, token, timeout string
 		code                            int
 		fix                             string
 	}{
-		{"no node", dead, "a.b", "5s", exitUnavailable, "No node listens at " + strings.ReplaceAll(dead, ",", ", ")},
-		{"no partition serves", stuck + "," + dead, "", "5s", exitUnavailable, "Check that the nodes at " + stuck},
+		{"no node", dead, "a.b", "5s", exitUnavailable, unreachable + strings.ReplaceAll(dead, ",", ", ")},
+		{"no partition serves", stuck + "," + dead, "", "5s", exitUnavailable, unreachable + stuck},
 		{"no token", answering(t, api.CodeUnauthenticated), "", "1h", exitAuthentication, "Use kvctl login"},
 		{"token of another cluster", stuck + "," + dead, "a.b", "1h", exitAuthentication, "KVCTL_TOKEN is set"},
 	} {
@@ -152,11 +155,20 @@ func TestEveryCommandFailsWithTheFix(t *testing.T) {
 				if tc.code == exitUnavailable { // cluster wait has its own code, and the timeout may cut a write off
 					codes = append(codes, exitUnhealthy, exitOutcomeUnknown)
 				}
-				if !slices.Contains(codes, got.code) || !strings.Contains(got.stderr, tc.fix) {
+				if !slices.Contains(codes, got.code) || !regexp.MustCompile(tc.fix).MatchString(got.stderr) {
 					t.Errorf("%s: %+v", command, got)
 				}
 			})
 		})
+	}
+}
+
+func TestAnAbsentNodeIsNamed(t *testing.T) {
+	t.Parallel()
+	addr := freeport.Addr(t)
+	got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "2s", "set", "k", "v")
+	if !strings.Contains(got.stderr, "No node listens at "+addr) || !strings.Contains(got.stderr, "refused") {
+		t.Errorf("%+v", got)
 	}
 }
 

@@ -64,7 +64,7 @@ type weight int
 
 const (
 	timeUp weight = iota
-	shortProbe
+	slowConnect
 	notConnected
 	noAnswer
 	wrongToken
@@ -183,7 +183,7 @@ func (op *operation) blame(a attempt, err error) {
 	case isContextError(err):
 		says = timeUp
 	case errors.Is(err, errNoTimeLeft):
-		says = shortProbe
+		says = slowConnect
 	case stall.NotConnected(err):
 		says = notConnected
 	}

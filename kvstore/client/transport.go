@@ -119,8 +119,8 @@ func (t *transport) probe(ctx context.Context, addr string) error {
 		return resp.Body.Close()
 	case ctx.Err() == nil && probing.Err() != nil:
 		err := fmt.Errorf("no answer to %s %s within %v", req.Method, pathLive, bound.Round(time.Millisecond))
-		if bound < probeTimeout && !listens.Load() {
-			return because{err, errNoTimeLeft} // it says little about the node
+		if !listens.Load() {
+			return because{err, &net.OpError{Op: "dial", Net: "tcp", Err: errNoTimeLeft}}
 		}
 		return err
 	default:
