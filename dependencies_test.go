@@ -92,7 +92,7 @@ func TestDependencies(t *testing.T) {
 		{tree: module + "/kvstore/api", not: []string{module}},
 		{tree: module + "/internal/engine/partition", not: []string{module, "net", "log"}, but: []string{module + "/internal/engine/partition"}},
 		{tree: module + "/internal/durable", not: []string{module}},
-		{tree: module + "/internal/engine/wal", not: []string{module}, but: []string{module + "/internal/durable"}},
+		{tree: module + "/internal/engine/wal", not: []string{module}, but: []string{module + "/internal/durable", module + "/internal/engine/partition"}},
 		{tree: module + "/kvstore/internal/valuelog", not: []string{module}, but: []string{module + "/internal/durable"}},
 		{tree: module + "/internal/engine/migration", not: []string{module}, but: []string{module + "/internal/engine/migration"}},
 	} {

@@ -161,7 +161,7 @@ func (c *commitLog) write(ctx context.Context, group []logWrite) bool {
 func (w *logWrite) appendTo(records []wal.Record, size int) ([]wal.Record, int) {
 	id := w.partition
 	if w.write.HasReset {
-		records = append(records, wal.ResetRecord(id, wal.Position(w.write.Reset)))
+		records = append(records, wal.ResetRecord(id, w.write.Reset))
 	}
 	if w.write.HasState {
 		records = append(records, wal.StateRecord(id, w.write.State.Encode()))

@@ -240,7 +240,7 @@ func (n *Node) recoverReplica(id uint32, p wal.Recovered) error {
 
 // recovered combines what the log and the storage hold of a partition.
 func (n *Node) recovered(id uint32, p wal.Recovered) (partition.Recovered, error) {
-	rec := partition.Recovered{Base: partition.Position(p.Base), Last: p.Last.LSN, Commit: p.Commit}
+	rec := partition.Recovered{Base: p.Base, Last: p.Last.LSN, Commit: p.Commit}
 	for _, run := range p.Runs {
 		rec.Runs = append(rec.Runs, partition.Position{Epoch: run.Epoch, LSN: run.First})
 	}

@@ -251,7 +251,7 @@ func (n *node) storeNow() {
 	},
 	{
 		Name: "scan-hides-expired", Broken: "a scan leaves out expired values without the replicated delete",
-		Edits: []Edit{onlyLock, {simScan, "s.expire(item.Version.String())", "s.read(command.Item{})"}},
+		Edits: []Edit{onlyLock, {simScan, "s.expire(command.Version(item.Version))", "s.read(command.Item{})"}},
 	},
 	{
 		Name: "retry-unknown", Broken: "a write of unknown outcome is sent again",

@@ -1,6 +1,10 @@
 package wal
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+)
 
 // Append writes the records of batch to the log, in order, with one durable write.
 // Concurrent calls run one after another. Append keeps no reference to the batch.
@@ -103,7 +107,7 @@ func (l *Log) addHeads(g *group) {
 
 // ends describes the log of a partition within a batch: its last position, and the
 // position up to which entries cannot be replaced.
-type ends struct{ base, last Position }
+type ends struct{ base, last partition.Position }
 
 // add adds r to the group. It returns an error if r cannot follow the log and the
 // records before it in the batch.
@@ -114,7 +118,7 @@ func (l *Log) add(g *group, r *Record, before []Record) error {
 	x := l.partitions[r.Partition]
 	e, known := l.ends[r.Partition]
 	if !known && x != nil {
-		e = ends{Position{LSN: max(x.base.LSN, x.applied)}, x.last()}
+		e = ends{partition.Position{LSN: max(x.base.LSN, x.applied)}, x.last()}
 	}
 	if !known && (x == nil || x.blank()) {
 		g.headBytes += recordHeader

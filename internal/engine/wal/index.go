@@ -1,6 +1,10 @@
 package wal
 
-import "sort"
+import (
+	"sort"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+)
 
 // location is the place of an entry's record in the log, and the seed of its CRC.
 type location struct {
@@ -17,7 +21,7 @@ type Run struct{ Epoch, First uint64 }
 type index struct {
 	state []byte
 	// base is the position before the first entry that the log holds.
-	base Position
+	base partition.Position
 	// runs are the epochs of the entries, and where their locations: where[i]
 	// belongs to the entry base.LSN+1+i.
 	runs  []Run
@@ -31,11 +35,11 @@ type index struct {
 
 type pin struct{ lsn uint64 }
 
-func (x *index) last() Position {
+func (x *index) last() partition.Position {
 	if len(x.where) == 0 {
 		return x.base
 	}
-	return Position{x.runs[len(x.runs)-1].Epoch, x.base.LSN + uint64(len(x.where))}
+	return partition.Position{Epoch: x.runs[len(x.runs)-1].Epoch, LSN: x.base.LSN + uint64(len(x.where))}
 }
 
 // epoch returns the epoch of the entry at lsn, which must be base or an entry that
@@ -50,7 +54,7 @@ func (x *index) epoch(lsn uint64) uint64 {
 
 // put makes pos the last entry and drops the entries from pos.LSN on. The LSN must
 // be above the base, and at most one above the last entry.
-func (x *index) put(pos Position, at location) {
+func (x *index) put(pos partition.Position, at location) {
 	x.where = append(x.where[:pos.LSN-x.base.LSN-1], at)
 	for len(x.runs) > 0 && x.runs[len(x.runs)-1].First >= pos.LSN {
 		x.runs = x.runs[:len(x.runs)-1]
@@ -60,7 +64,7 @@ func (x *index) put(pos Position, at location) {
 	}
 }
 
-func (x *index) reset(base Position) {
+func (x *index) reset(base partition.Position) {
 	x.base, x.runs, x.where, x.commit, x.applied = base, nil, nil, 0, base.LSN
 }
 
@@ -77,7 +81,7 @@ func (x *index) forget(n int) {
 		return
 	}
 	lsn := x.base.LSN + uint64(n)
-	x.base = Position{x.epoch(lsn), lsn}
+	x.base = partition.Position{Epoch: x.epoch(lsn), LSN: lsn}
 	x.where = x.where[n:]
 	for len(x.runs) > 1 && x.runs[1].First <= lsn+1 {
 		x.runs = x.runs[1:]
@@ -100,5 +104,5 @@ func (x *index) needed() uint64 {
 
 // blank reports whether the disk need not remember anything of the partition.
 func (x *index) blank() bool {
-	return len(x.state) == 0 && x.base == (Position{}) && len(x.where) == 0
+	return len(x.state) == 0 && x.base == (partition.Position{}) && len(x.where) == 0
 }

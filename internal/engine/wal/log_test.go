@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"go.uber.org/goleak"
 )
 
@@ -93,7 +95,7 @@ func TestEntriesSurviveAReopen(t *testing.T) {
 	wantContents(t, l, 1, "1.1=a", "1.2=b", "3.3=c")
 	wantContents(t, l, 2, "7.1=x", "7.2=y")
 	got := found.Partitions[1]
-	if string(got.State) != "promise 3" || got.Base != (Position{}) || got.Last != (Position{3, 3}) ||
+	if string(got.State) != "promise 3" || got.Base != (partition.Position{}) || got.Last != (partition.Position{Epoch: 3, LSN: 3}) ||
 		fmt.Sprint(got.Runs) != "[{1 1} {3 3}]" {
 		t.Errorf("recovered %+v", got)
 	}
@@ -121,7 +123,7 @@ func TestPhysicalOrderWins(t *testing.T) {
 func TestReset(t *testing.T) {
 	opts := Options{Dir: "log", FS: newMemFS()}
 	l, _ := mustOpen(t, opts)
-	mustAppend(t, l, StateRecord(1, []byte("s")), entry(1, 1, 1, "a"), ResetRecord(1, Position{4, 90}), entry(1, 5, 91, "b"))
+	mustAppend(t, l, StateRecord(1, []byte("s")), entry(1, 1, 1, "a"), ResetRecord(1, partition.Position{Epoch: 4, LSN: 90}), entry(1, 5, 91, "b"))
 	for range 2 {
 		wantContents(t, l, 1, "5.91=b")
 		if _, err := l.Read(1, 90, 1); !errors.Is(err, ErrTruncated) {
@@ -132,11 +134,11 @@ func TestReset(t *testing.T) {
 		}
 		var found *Recovery
 		l, found = mustOpen(t, opts)
-		if got := found.Partitions[1]; string(got.State) != "s" || got.Base != (Position{4, 90}) {
+		if got := found.Partitions[1]; string(got.State) != "s" || got.Base != (partition.Position{Epoch: 4, LSN: 90}) {
 			t.Errorf("recovered %+v", got)
 		}
 	}
-	mustAppend(t, l, StateRecord(1, nil), ResetRecord(1, Position{}))
+	mustAppend(t, l, StateRecord(1, nil), ResetRecord(1, partition.Position{}))
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -147,7 +149,7 @@ func TestReset(t *testing.T) {
 
 func TestAppendRefuses(t *testing.T) {
 	l, _ := mustOpen(t, Options{Dir: "log", FS: newMemFS(), SegmentBytes: 8 << 10})
-	mustAppend(t, l, entry(1, 1, 1, "a"), entry(1, 1, 2, "b"), entry(1, 1, 3, "c"), ResetRecord(2, Position{1, 10}))
+	mustAppend(t, l, entry(1, 1, 1, "a"), entry(1, 1, 2, "b"), entry(1, 1, 3, "c"), ResetRecord(2, partition.Position{Epoch: 1, LSN: 10}))
 	l.Applied(1, 2)
 	for name, test := range map[string]struct {
 		batch []Record
@@ -159,7 +161,7 @@ func TestAppendRefuses(t *testing.T) {
 		"LSN 0":                     {[]Record{entry(3, 1, 0, "")}, ErrOrder},
 		"an applied entry":          {[]Record{entry(1, 2, 2, "")}, ErrOrder},
 		"the base":                  {[]Record{entry(2, 2, 10, "")}, ErrOrder},
-		"below a reset in the same": {[]Record{ResetRecord(1, Position{1, 7}), entry(1, 2, 7, "")}, ErrOrder},
+		"below a reset in the same": {[]Record{ResetRecord(1, partition.Position{Epoch: 1, LSN: 7}), entry(1, 2, 7, "")}, ErrOrder},
 		"an unknown kind":           {[]Record{{Kind: 9}}, ErrOrder},
 		"more than half a segment":  {[]Record{entry(1, 1, 4, string(make([]byte, 4<<10)))}, ErrTooLarge},
 		"states beyond a quarter":   {[]Record{StateRecord(4, make([]byte, 2<<10))}, ErrTooLarge},

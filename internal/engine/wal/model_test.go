@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/internal/durable"
@@ -20,13 +22,13 @@ type model struct {
 // modelPartition is the state of a partition after some of the records.
 type modelPartition struct {
 	state   string
-	base    Position
-	entries []Position
+	base    partition.Position
+	entries []partition.Position
 	data    []string
 	commit  uint64
 }
 
-func (p *modelPartition) last() Position {
+func (p *modelPartition) last() partition.Position {
 	if len(p.entries) == 0 {
 		return p.base
 	}
@@ -87,7 +89,7 @@ func (m *model) differs(l *Log, found *Recovery, records []Record) string {
 			if err != nil || len(entries) == 0 {
 				return fmt.Sprintf("Read(%d, %d) = %v, %v", id, pos.LSN, entries, err)
 			}
-			if e := entries[0]; (Position{e.Epoch, e.LSN}) != pos || string(e.Data) != want.data[i] {
+			if e := entries[0]; (partition.Position{Epoch: e.Epoch, LSN: e.LSN}) != pos || string(e.Data) != want.data[i] {
 				return fmt.Sprintf("partition %d has %+v at %v", id, e, pos)
 			}
 		}
@@ -116,7 +118,7 @@ func TestLogAgainstModel(t *testing.T) {
 			case 0:
 				return StateRecord(id, rapid.SliceOfN(rapid.Byte(), 0, 20).Draw(t, "state"))
 			case 1:
-				return ResetRecord(id, Position{epoch, max(m.applied[id], p.base.LSN) + rapid.Uint64Range(0, 9).Draw(t, "skip")})
+				return ResetRecord(id, partition.Position{Epoch: epoch, LSN: max(m.applied[id], p.base.LSN) + rapid.Uint64Range(0, 9).Draw(t, "skip")})
 			case 2, 3:
 				lowest := max(p.base.LSN, m.applied[id]) + 1
 				lsn := rapid.Uint64Range(lowest, p.last().LSN+1).Draw(t, "truncating lsn")

@@ -1,6 +1,10 @@
 package wal
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+)
 
 // spanWaste is the maximum number of unneeded bytes between two records that Read
 // fetches with one call.
@@ -110,7 +114,7 @@ func (r *reading) fetch(p *piece) error {
 	for i := p.first; i < p.next; i++ {
 		at, e := r.where[i], &r.entries[i]
 		rec, _, rest, err := cutRecord(buf[int64(at.offset)-start:][:at.length], at.seed)
-		if err != nil || len(rest) > 0 || rec.Partition != r.partition || rec.position() != (Position{e.Epoch, e.LSN}) {
+		if err != nil || len(rest) > 0 || rec.Partition != r.partition || rec.position() != (partition.Position{Epoch: e.Epoch, LSN: e.LSN}) {
 			return &CorruptError{p.segment.name, int64(at.offset), fmt.Sprintf("not entry %d of partition %d", e.LSN, r.partition)}
 		}
 		e.Data = rec.Data

@@ -4,10 +4,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
-)
 
-// Position identifies an entry in the log of a partition by its epoch and LSN.
-type Position struct{ Epoch, LSN uint64 }
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+)
 
 // Entry is one entry of a partition's log. LSNs are consecutive and start at 1.
 type Entry struct {
@@ -57,11 +56,11 @@ func StateRecord(partition uint32, state []byte) Record {
 
 // ResetRecord returns a record that drops all entries of partition. The next entry
 // follows base.
-func ResetRecord(partition uint32, base Position) Record {
+func ResetRecord(partition uint32, base partition.Position) Record {
 	return Record{Kind: KindReset, Partition: partition, Epoch: base.Epoch, LSN: base.LSN}
 }
 
-func (r Record) position() Position { return Position{r.Epoch, r.LSN} }
+func (r Record) position() partition.Position { return partition.Position{Epoch: r.Epoch, LSN: r.LSN} }
 
 // A record has this format on disk:
 //

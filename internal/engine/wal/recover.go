@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/skshohagmiah/clusterkit/internal/durable"
 )
 
@@ -27,7 +29,7 @@ type Recovered struct {
 	State []byte
 	// Base is the position before the first entry, and Last the position of the
 	// last one. They are equal if there are no entries.
-	Base, Last Position
+	Base, Last partition.Position
 	// Commit is the [Record.Commit] of the last entry. The entries through this LSN are
 	// committed. It is 0 or below Base if that is not known of any entry.
 	Commit uint64
@@ -321,7 +323,7 @@ func (r *recovery) takeHead(rec *located) {
 // below rec were applied, or their segment would still exist.
 func (r *recovery) lowerBase(rec *located) {
 	if x := r.partitions[rec.Partition]; x != nil && rec.LSN <= x.base.LSN {
-		x.reset(Position{rec.prevEpoch, rec.LSN - 1})
+		x.reset(partition.Position{Epoch: rec.prevEpoch, LSN: rec.LSN - 1})
 	}
 }
 

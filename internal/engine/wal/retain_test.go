@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
 // fillLog appends n entries of 500 bytes to partition 1, starting at lsn. In
@@ -21,7 +23,7 @@ func TestAppliedSegmentsAreWrittenAnew(t *testing.T) {
 	fs := newMemFS()
 	opts := Options{Dir: "log", FS: fs, SegmentBytes: 4 << 10, RetainBytes: 12 << 10}
 	l, _ := mustOpen(t, opts)
-	mustAppend(t, l, StateRecord(7, []byte("old promise")), ResetRecord(8, Position{3, 33}), entry(9, 4, 1, "idle"))
+	mustAppend(t, l, StateRecord(7, []byte("old promise")), ResetRecord(8, partition.Position{Epoch: 3, LSN: 33}), entry(9, 4, 1, "idle"))
 	created := 0
 	fs.setFault(func(op, _ string) error {
 		if op == "create" {
@@ -68,7 +70,7 @@ func TestAppliedSegmentsAreWrittenAnew(t *testing.T) {
 			t.Errorf("partition %d recovered as %s, want %s", p, got, want)
 		}
 	}
-	if r := found.Partitions[1]; r.Last != (Position{1, lsn - 1}) || r.Base.Epoch != 1 || r.Base.LSN+1 > first {
+	if r := found.Partitions[1]; r.Last != (partition.Position{Epoch: 1, LSN: lsn - 1}) || r.Base.Epoch != 1 || r.Base.LSN+1 > first {
 		t.Errorf("partition 1 recovered as %+v, want entries %d to %d", r, first, lsn-1)
 	}
 }
@@ -114,7 +116,7 @@ func TestOneUnappliedPartitionHoldsOnlyItsSegments(t *testing.T) {
 func TestWhatIsReplacedStaysUntilTheReplacementIsDurable(t *testing.T) {
 	for name, replacement := range map[string]Record{
 		"entry": entry(2, 2, 1, "replacement"),
-		"reset": ResetRecord(2, Position{3, 7}),
+		"reset": ResetRecord(2, partition.Position{Epoch: 3, LSN: 7}),
 	} {
 		t.Run(name, func(t *testing.T) {
 			fs := newMemFS()

@@ -11,17 +11,15 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 )
 
-// Position is the log position of the write that set a value. It is also the
-// version of the value.
-type Position struct{ Epoch, LSN uint64 }
-
-// String returns the version in the form that clients see.
-func (p Position) String() string {
-	return strconv.FormatUint(p.Epoch, 10) + "." + strconv.FormatUint(p.LSN, 10)
+// Version returns the position of a write in the form that clients see.
+func Version(at partition.Position) string {
+	return strconv.FormatUint(at.Epoch, 10) + "." + strconv.FormatUint(at.LSN, 10)
 }
 
 // Item is the state of a key.
@@ -29,12 +27,12 @@ type Item struct {
 	Found   bool
 	Data    []byte
 	Expires uint64
-	Version Position
+	Version partition.Position
 }
 
 // ItemOf returns the state of a key after the operation o from the log entry at
 // this position.
-func ItemOf(o op.Op, at Position) Item {
+func ItemOf(o op.Op, at partition.Position) Item {
 	if o.Kind == op.Delete {
 		return Item{}
 	}
@@ -68,8 +66,8 @@ type Outcome struct {
 
 // Written fills in the versions that the batch creates, once the position of
 // its log entry is known.
-func (o *Outcome) Written(at Position) {
-	version := at.String()
+func (o *Outcome) Written(at partition.Position) {
+	version := Version(at)
 	for _, i := range o.written {
 		o.Results[i].Version = version
 	}
@@ -339,7 +337,7 @@ func (e *evaluation) describe(i int, s *state) {
 	case s.own:
 		e.written = append(e.written, i)
 	case s.Found:
-		r.Version = s.Version.String()
+		r.Version = Version(s.Version)
 	}
 	if s.Found && s.Expires != 0 {
 		r.TTL = int64(s.Expires - e.clock)
@@ -382,7 +380,7 @@ func (s *state) version() string {
 	if s.own {
 		return ""
 	}
-	return s.Version.String()
+	return Version(s.Version)
 }
 
 func increment(item Item, delta int64) (int64, error) {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -20,7 +22,7 @@ type keyspace map[string]Item
 
 func (s keyspace) look(key []byte) (Item, error) { return s[string(key)], nil }
 
-func (s keyspace) take(o Outcome, at Position) {
+func (s keyspace) take(o Outcome, at partition.Position) {
 	for _, w := range o.Ops {
 		if w.Kind == op.Delete {
 			delete(s, string(w.Key))
@@ -31,11 +33,11 @@ func (s keyspace) take(o Outcome, at Position) {
 }
 
 // do evaluates commands at this time and applies the effects.
-func (s keyspace) do(clock uint64, at Position, commands ...api.Command) ([]api.Result, error) {
+func (s keyspace) do(clock uint64, at partition.Position, commands ...api.Command) ([]api.Result, error) {
 	return s.batch(clock, at, api.Batch{Commands: commands})
 }
 
-func (s keyspace) batch(clock uint64, at Position, b api.Batch) ([]api.Result, error) {
+func (s keyspace) batch(clock uint64, at partition.Position, b api.Batch) ([]api.Result, error) {
 	if err := Check(b); err != nil {
 		return nil, err
 	}
@@ -57,7 +59,7 @@ func command(o api.Op, value string) api.Command {
 
 func TestOperations(t *testing.T) {
 	s := keyspace{}
-	at := Position{1, 0}
+	at := partition.Position{Epoch: 1, LSN: 0}
 	step := func(want string, c api.Command) {
 		t.Helper()
 		at.LSN++
@@ -106,10 +108,10 @@ func TestExpiredValueIsDeleted(t *testing.T) {
 	s := keyspace{}
 	set := command(api.OpSet, "v")
 	set.TTL = 100
-	if _, err := s.do(1000, Position{1, 1}, set); err != nil {
+	if _, err := s.do(1000, partition.Position{Epoch: 1, LSN: 1}, set); err != nil {
 		t.Fatal(err)
 	}
-	if r, err := s.do(1099, Position{1, 2}, command(api.OpGet, "")); err != nil || !r[0].Found || r[0].TTL != 1 {
+	if r, err := s.do(1099, partition.Position{Epoch: 1, LSN: 2}, command(api.OpGet, "")); err != nil || !r[0].Found || r[0].TTL != 1 {
 		t.Fatalf("before the value expires: %+v, %v", r, err)
 	}
 	o, err := Evaluate(api.Batch{Commands: []api.Command{command(api.OpGet, "")}}, 1100, s.look)
@@ -118,10 +120,10 @@ func TestExpiredValueIsDeleted(t *testing.T) {
 	}
 	absent := command(api.OpSet, "new")
 	absent.If = api.IfAbsent
-	if _, err := s.do(1100, Position{1, 3}, absent); err != nil {
+	if _, err := s.do(1100, partition.Position{Epoch: 1, LSN: 3}, absent); err != nil {
 		t.Fatalf("SET if absent with an expired value: %v", err)
 	}
-	if r, err := s.do(5000, Position{1, 4}, command(api.OpGet, "")); err != nil || string(r[0].Value) != "new" {
+	if r, err := s.do(5000, partition.Position{Epoch: 1, LSN: 4}, command(api.OpGet, "")); err != nil || string(r[0].Value) != "new" {
 		t.Fatalf("%+v, %v", r, err)
 	}
 }
@@ -132,12 +134,12 @@ func TestABatchIsAllOrNothing(t *testing.T) {
 	absent := on("b", command(api.OpSet, "2"))
 	absent.If = api.IfAbsent
 	read := on("a", command(api.OpGet, ""))
-	results, err := s.do(1, Position{1, 1}, on("a", command(api.OpSet, "1")), absent, on("a", command(api.OpAppend, "1")), read)
+	results, err := s.do(1, partition.Position{Epoch: 1, LSN: 1}, on("a", command(api.OpSet, "1")), absent, on("a", command(api.OpAppend, "1")), read)
 	if err != nil || string(results[3].Value) != "11" || results[3].Version != "1.1" {
 		t.Fatalf("commands must see the effects of earlier ones: %+v, %v", results, err)
 	}
 	before := maps.Clone(s)
-	_, err = s.do(1, Position{1, 2}, on("a", command(api.OpSet, "lost")), absent)
+	_, err = s.do(1, partition.Position{Epoch: 1, LSN: 2}, on("a", command(api.OpSet, "lost")), absent)
 	var refused *api.Error
 	if !errors.As(err, &refused) || refused.Code != api.CodeConditionFailed || refused.Details["command"] != "1" {
 		t.Fatalf("%+v", err)
@@ -146,14 +148,14 @@ func TestABatchIsAllOrNothing(t *testing.T) {
 		t.Errorf("a refused batch changed %v to %v", before, s)
 	}
 	big := strings.Repeat("x", api.MaxValueBytes)
-	if _, err := s.do(1, Position{1, 3}, on("big", command(api.OpSet, big))); err != nil {
+	if _, err := s.do(1, partition.Position{Epoch: 1, LSN: 3}, on("big", command(api.OpSet, big))); err != nil {
 		t.Fatal(err)
 	}
 	var grow []api.Command
 	for range 4 {
 		grow = append(grow, on("big", command(api.OpExpire, "")))
 	}
-	if _, err := s.do(1, Position{1, 4}, grow...); !errors.Is(err, api.ErrTooLarge) {
+	if _, err := s.do(1, partition.Position{Epoch: 1, LSN: 4}, grow...); !errors.Is(err, api.ErrTooLarge) {
 		t.Errorf("a batch that writes 4 MiB: %v", err)
 	}
 }
@@ -161,16 +163,16 @@ func TestABatchIsAllOrNothing(t *testing.T) {
 func TestARepetitionIsAnsweredFromMemory(t *testing.T) {
 	s := keyspace{}
 	b := api.Batch{ID: &api.RequestID{Client: "c", Seq: 7}, Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("k"), Delta: 2}}}
-	first, err := s.batch(1000, Position{1, 1}, b)
+	first, err := s.batch(1000, partition.Position{Epoch: 1, LSN: 1}, b)
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := s.batch(1000+api.RememberedFor-1, Position{1, 2}, b)
+	again, err := s.batch(1000+api.RememberedFor-1, partition.Position{Epoch: 1, LSN: 2}, b)
 	if err != nil || again[0].Number != 2 || again[0].Version != "1.1" || first[0].Version != "1.1" {
 		t.Fatalf("first %+v, again %+v, %v", first, again, err)
 	}
 	b.ID = &api.RequestID{Client: "c", Seq: 8}
-	if next, err := s.batch(2000, Position{1, 3}, b); err != nil || next[0].Number != 4 {
+	if next, err := s.batch(2000, partition.Position{Epoch: 1, LSN: 3}, b); err != nil || next[0].Number != 4 {
 		t.Fatalf("the next request after a remembered one: %+v, %v", next, err)
 	}
 }
@@ -186,32 +188,32 @@ func TestAnAnswerWithoutEffectsIsRememberedToo(t *testing.T) {
 	t.Run("refused", func(t *testing.T) {
 		s := keyspace{}
 		b := identified(api.Command{Op: api.OpSet, If: api.IfPresent})
-		if _, err := s.batch(1, Position{1, 1}, b); !errors.Is(err, api.ErrConditionFailed) {
+		if _, err := s.batch(1, partition.Position{Epoch: 1, LSN: 1}, b); !errors.Is(err, api.ErrConditionFailed) {
 			t.Fatal(err)
 		}
-		if _, err := s.do(2, Position{1, 2}, set); err != nil {
+		if _, err := s.do(2, partition.Position{Epoch: 1, LSN: 2}, set); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.batch(3, Position{1, 3}, b); !errors.Is(err, api.ErrConditionFailed) || string(s["\x00k"].Data) != "new" {
+		if _, err := s.batch(3, partition.Position{Epoch: 1, LSN: 3}, b); !errors.Is(err, api.ErrConditionFailed) || string(s["\x00k"].Data) != "new" {
 			t.Errorf("a late attempt: %v, the value is %q", err, s["\x00k"].Data)
 		}
 	})
 	t.Run("nothing to delete", func(t *testing.T) {
 		s := keyspace{}
 		b := identified(api.Command{Op: api.OpDelete, Report: true})
-		if _, err := s.batch(1, Position{1, 1}, b); err != nil {
+		if _, err := s.batch(1, partition.Position{Epoch: 1, LSN: 1}, b); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := s.do(2, Position{1, 2}, set); err != nil {
+		if _, err := s.do(2, partition.Position{Epoch: 1, LSN: 2}, set); err != nil {
 			t.Fatal(err)
 		}
-		if r, err := s.batch(3, Position{1, 3}, b); err != nil || r[0].Found || string(s["\x00k"].Data) != "new" {
+		if r, err := s.batch(3, partition.Position{Epoch: 1, LSN: 3}, b); err != nil || r[0].Found || string(s["\x00k"].Data) != "new" {
 			t.Errorf("a late attempt: %+v, %v, the value is %q", r, err, s["\x00k"].Data)
 		}
 	})
 	t.Run("a read", func(t *testing.T) {
 		s := keyspace{}
-		if _, err := s.batch(1, Position{1, 1}, identified(api.Command{Op: api.OpGet})); err != nil || len(s) != 0 {
+		if _, err := s.batch(1, partition.Position{Epoch: 1, LSN: 1}, identified(api.Command{Op: api.OpGet})); err != nil || len(s) != 0 {
 			t.Errorf("a late attempt has written %v, %v", s, err)
 		}
 	})
@@ -223,13 +225,13 @@ func TestARefusalDeletesWhatItFoundExpired(t *testing.T) {
 	s := keyspace{}
 	set := command(api.OpSet, "v")
 	set.TTL = 100
-	if _, err := s.do(1000, Position{1, 1}, set); err != nil {
+	if _, err := s.do(1000, partition.Position{Epoch: 1, LSN: 1}, set); err != nil {
 		t.Fatal(err)
 	}
 	present := command(api.OpSet, "x")
 	present.If = api.IfPresent
 	other := api.Command{Op: api.OpSet, Key: []byte("other"), Value: []byte("x")}
-	if _, err := s.do(1100, Position{1, 2}, other, present); !errors.Is(err, api.ErrConditionFailed) {
+	if _, err := s.do(1100, partition.Position{Epoch: 1, LSN: 2}, other, present); !errors.Is(err, api.ErrConditionFailed) {
 		t.Fatal(err)
 	}
 	if len(s) != 0 {
@@ -339,7 +341,7 @@ func TestAgainstAModel(t *testing.T) {
 				}
 				want = append(want, answer)
 			}
-			results, err := s.do(clock, Position{1, lsn + 1}, commands...)
+			results, err := s.do(clock, partition.Position{Epoch: 1, LSN: lsn + 1}, commands...)
 			if refused {
 				if !errors.Is(err, api.ErrConditionFailed) {
 					t.Fatalf("%+v: %v, want a failed condition", commands, err)

@@ -19,6 +19,7 @@
 package execute
 
 import (
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
@@ -76,7 +77,7 @@ func (x *Execution) Ops() []op.Op { return x.outcome.Ops }
 
 // Appended records that the effects of x were appended to the log at this
 // position.
-func (p *Pending) Appended(x *Execution, at command.Position) {
+func (p *Pending) Appended(x *Execution, at partition.Position) {
 	x.outcome.Written(at)
 	x.appended, x.After = true, at.LSN
 	p.add(at, x.outcome.Ops)

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
@@ -34,14 +36,14 @@ func (p *primary) execute(b api.Batch) execute.Execution {
 	}
 	if len(x.Ops()) > 0 {
 		p.log = append(p.log, x.Ops())
-		p.pending.Appended(&x, command.Position{Epoch: 1, LSN: uint64(len(p.log))})
+		p.pending.Appended(&x, partition.Position{Epoch: 1, LSN: uint64(len(p.log))})
 	}
 	return x
 }
 
 func (p *primary) commit(lsn uint64) {
 	for _, o := range p.log[lsn-1] {
-		p.committed[string(o.Key)] = command.ItemOf(o, command.Position{Epoch: 1, LSN: lsn})
+		p.committed[string(o.Key)] = command.ItemOf(o, partition.Position{Epoch: 1, LSN: lsn})
 	}
 	p.pending.Committed(lsn)
 }

@@ -1,6 +1,7 @@
 package execute
 
 import (
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 )
@@ -17,7 +18,7 @@ type Pending struct {
 
 type pendingWrite struct {
 	op op.Op
-	at command.Position
+	at partition.Position
 }
 
 // item returns the state of the key after the write.
@@ -28,7 +29,7 @@ type pendingKey struct {
 	key string
 }
 
-func (p *Pending) add(at command.Position, ops []op.Op) {
+func (p *Pending) add(at partition.Position, ops []op.Op) {
 	if p.keys == nil {
 		p.keys = map[string]pendingWrite{}
 	}

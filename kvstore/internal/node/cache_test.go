@@ -163,7 +163,7 @@ func TestReadsThroughTheCache(t *testing.T) {
 			log = append(log, ops)
 			last := map[string]command.Item{} // states in the middle of an entry are never visible
 			for _, w := range ops {
-				last[string(w.Key)] = command.ItemOf(w, command.Position(at))
+				last[string(w.Key)] = command.ItemOf(w, at)
 			}
 			for key, item := range last {
 				history[key] = append(history[key], item)
@@ -173,7 +173,7 @@ func TestReadsThroughTheCache(t *testing.T) {
 		store := func(through int) {
 			for ; applied < through; applied++ {
 				for _, w := range log[applied] {
-					storage[string(w.Key)] = command.ItemOf(w, command.Position{Epoch: 1, LSN: uint64(applied + 1)})
+					storage[string(w.Key)] = command.ItemOf(w, partition.Position{Epoch: 1, LSN: uint64(applied + 1)})
 				}
 			}
 		}
@@ -351,7 +351,7 @@ func TestReadersBesidePrunes(t *testing.T) {
 		defer over.Store(true)
 		for e := range log {
 			for _, w := range e.ops {
-				storage.Store(string(w.Key), command.ItemOf(w, command.Position(e.at)))
+				storage.Store(string(w.Key), command.ItemOf(w, e.at))
 			}
 			if e.table != nil {
 				o.stored(e.table)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -153,7 +155,7 @@ func (r *replica) append(o *engine.Outbox, notify func(), evaluate func(clock ui
 		if err != nil {
 			return x, err
 		}
-		r.pending.Appended(&x.Execution, command.Position(at))
+		r.pending.Appended(&x.Execution, at)
 	}
 	if x.After != 0 {
 		x.done = r.WaitFor(x.After, notify)
@@ -245,7 +247,7 @@ func (r *replica) stored(key []byte, mayWait bool) (command.Item, error) {
 	case err != nil:
 		return command.Item{}, api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.ID(), err)
 	default:
-		item = command.Item{Found: true, Data: v.Data, Expires: v.Expires, Version: command.Position{Epoch: v.Epoch, LSN: v.LSN}}
+		item = command.Item{Found: true, Data: v.Data, Expires: v.Expires, Version: partition.Position{Epoch: v.Epoch, LSN: v.LSN}}
 	}
 	r.overlay.keep(key, item, before)
 	return item, nil

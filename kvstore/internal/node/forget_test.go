@@ -9,6 +9,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
 	"github.com/skshohagmiah/clusterkit/internal/short"
@@ -145,7 +147,7 @@ func TestRestoredDataEndBeforeTheLog(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = log.Append([]wal.Record{
-		wal.ResetRecord(0, wal.Position{Epoch: 1, LSN: stored - 1}),
+		wal.ResetRecord(0, partition.Position{Epoch: 1, LSN: stored - 1}),
 		wal.EntryRecord(0, wal.Entry{Epoch: 1, LSN: stored}),
 	})
 	if err := errors.Join(err, log.Close()); err != nil {

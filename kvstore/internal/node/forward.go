@@ -127,7 +127,7 @@ func answered(method string, resp *http.Response, body []byte) error {
 }
 
 // FormatVersion returns a version in the format of [api.HeaderVersion].
-func FormatVersion(v partition.Position) string { return command.Position(v).String() }
+func FormatVersion(v partition.Position) string { return command.Version(v) }
 
 // parseVersion parses a version. It returns the zero position if the text is
 // not valid.

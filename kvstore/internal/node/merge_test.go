@@ -47,7 +47,7 @@ func TestScanMergesOverlayAndStorage(t *testing.T) {
 			}
 			at := partition.Position{Epoch: 1, LSN: lsn + 1}
 			if lsn < uint64(stored) {
-				if err := store.Apply([]storage.Batch{{Partition: next, Through: storage.Position(at), Writes: []storage.Write{{Op: w, Epoch: 1, LSN: at.LSN}}}}); err != nil {
+				if err := store.Apply([]storage.Batch{{Partition: next, Through: at, Writes: []storage.Write{{Op: w, Epoch: 1, LSN: at.LSN}}}}); err != nil {
 					t.Fatal(err)
 				}
 			} else {

@@ -49,7 +49,7 @@ type table struct {
 // batch returns the table as a batch for the storage. It is sorted by key, so that the
 // storage writes values in the order in which it reads them later.
 func (t *table) batch(partition uint32) storage.Batch {
-	b := storage.Batch{Partition: partition, Through: storage.Position(t.through), Writes: make([]storage.Write, 0, len(t.keys))}
+	b := storage.Batch{Partition: partition, Through: t.through, Writes: make([]storage.Write, 0, len(t.keys))}
 	for key, c := range t.keys {
 		o := op.Op{Kind: c.kind, Key: []byte(key), Value: c.value, Expires: c.expires}
 		b.Writes = append(b.Writes, storage.Write{Op: o, Epoch: c.at.Epoch, LSN: c.at.LSN})
@@ -67,7 +67,7 @@ type change struct {
 }
 
 func (c change) item() command.Item {
-	return command.ItemOf(op.Op{Kind: c.kind, Value: c.value, Expires: c.expires}, command.Position(c.at))
+	return command.ItemOf(op.Op{Kind: c.kind, Value: c.value, Expires: c.expires}, c.at)
 }
 
 const (

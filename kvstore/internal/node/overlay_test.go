@@ -7,7 +7,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
@@ -86,7 +85,7 @@ func TestOverlayHoldsWhatTheStorageLacks(t *testing.T) {
 					want, there := newest[key]
 					got, ok := o.item([]byte(key))
 					set := want.op.Kind == op.Set
-					if ok != there || ok && (got.Found != set || string(got.Data) != string(want.op.Value) || set && got.Version != command.Position(want.at)) {
+					if ok != there || ok && (got.Found != set || string(got.Data) != string(want.op.Value) || set && got.Version != want.at) {
 						t.Fatalf("get(%s) = %+v, %v, want %+v, %v", key, got, ok, want, there)
 					}
 				}

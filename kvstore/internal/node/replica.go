@@ -128,7 +128,7 @@ func (r *replica) read(ctx context.Context, key []byte) (Value, error) {
 	if !item.Found {
 		return Value{}, api.ErrNotFound
 	}
-	return Value{Data: item.Data, Version: partition.Position(item.Version), TTL: ttl}, nil
+	return Value{Data: item.Data, Version: item.Version, TTL: ttl}, nil
 }
 
 // readExpired answers a read that found an expired value. It deletes the value

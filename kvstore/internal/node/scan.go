@@ -8,6 +8,8 @@ import (
 	"sort"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -111,7 +113,7 @@ func (s *scan) page(ctx context.Context, from []byte, limit int, keysOnly bool) 
 			next = key
 			return false
 		}
-		i := api.ScanItem{Key: key, Value: item.Data, Version: item.Version.String()}
+		i := api.ScanItem{Key: key, Value: item.Data, Version: command.Version(item.Version)}
 		switch {
 		case item.Expires == 0:
 			items = append(items, i)
@@ -180,7 +182,7 @@ func (s *scan) merge(ctx context.Context, from []byte, keysOnly bool, f func(key
 	}
 	err := s.snapshot.Items([]byte(s.prefix), from, keysOnly, func(i storage.Item) bool {
 		if !through(i.Key, false) && !full {
-			full = !f(i.Key, command.Item{Found: true, Data: i.Data, Expires: i.Expires, Version: command.Position{Epoch: i.Epoch, LSN: i.LSN}})
+			full = !f(i.Key, command.Item{Found: true, Data: i.Data, Expires: i.Expires, Version: partition.Position{Epoch: i.Epoch, LSN: i.LSN}})
 		}
 		return !full && ctx.Err() == nil
 	})

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
@@ -40,7 +39,7 @@ func forEngine(err error) error {
 }
 
 func checkpointOf(c storage.Checkpoint) engine.Checkpoint {
-	return engine.Checkpoint{Generation: c.Generation, Position: partition.Position(c.Position), Sum: engine.Sum(c.Sum)}
+	return engine.Checkpoint{Generation: c.Generation, Position: c.Position, Sum: engine.Sum(c.Sum)}
 }
 
 func (s engineStorage) Attach(r *engine.Replica) engine.State { return newReplica(s.node, r) }
@@ -84,7 +83,7 @@ func (s engineStorage) DecodeChunk(b []byte) (engine.Chunk, error) {
 func (s engineStorage) Load(partition uint32, o engine.Origin) (engine.Loader, error) {
 	l, err := s.Store.Load(partition, storage.Origin{
 		Incarnation: o.Incarnation, Node: o.Node, Store: o.Store, Pin: o.Pin,
-		Base: storage.Position(o.Base), Sum: storage.Sum(o.Sum),
+		Base: o.Base, Sum: storage.Sum(o.Sum),
 	})
 	if err != nil {
 		return nil, forEngine(err)
@@ -133,7 +132,7 @@ func (l loader) Origin() engine.Origin {
 	o := l.Loader.Origin()
 	return engine.Origin{
 		Incarnation: o.Incarnation, Node: o.Node, Store: o.Store, Pin: o.Pin,
-		Base: partition.Position(o.Base), Sum: engine.Sum(o.Sum),
+		Base: o.Base, Sum: engine.Sum(o.Sum),
 	}
 }
 

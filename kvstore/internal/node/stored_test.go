@@ -58,7 +58,7 @@ func fillWith(t testing.TB, p *process, n int, value func(i int) []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	batch := storage.Batch{Through: storage.Position{Epoch: 1, LSN: uint64(n)}}
+	batch := storage.Batch{Through: partition.Position{Epoch: 1, LSN: uint64(n)}}
 	for i := range n {
 		set := op.Op{Kind: op.Set, Key: command.UserKey(fmt.Append(nil, "old ", i)), Value: value(i)}
 		batch.Writes = append(batch.Writes, storage.Write{Op: set, Epoch: 1, LSN: uint64(i) + 1})
@@ -74,7 +74,7 @@ func fillWith(t testing.TB, p *process, n int, value func(i int) []byte) {
 		t.Fatal(err)
 	}
 	err = log.Append([]wal.Record{
-		wal.ResetRecord(0, wal.Position{Epoch: 1, LSN: uint64(n)}),
+		wal.ResetRecord(0, partition.Position{Epoch: 1, LSN: uint64(n)}),
 		wal.StateRecord(0, partition.State{Promise: 1, Incarnation: 1}.Encode()),
 	})
 	if err != nil {

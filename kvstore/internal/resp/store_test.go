@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	evaluation "github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -105,7 +107,7 @@ func (s *store) execute(b api.Batch) ([]api.Result, error) {
 		return nil, err
 	}
 	s.lsn++
-	at := evaluation.Position{Epoch: 1, LSN: s.lsn}
+	at := partition.Position{Epoch: 1, LSN: s.lsn}
 	op.Own(op.Entry{Clock: s.clock, Ops: o.Ops})
 	for _, w := range o.Ops {
 		if w.Kind == op.Delete {

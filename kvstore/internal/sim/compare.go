@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 func (i items) digest() (sum uint64) {
 	for key, item := range i {
 		h := fnv.New64a()
-		_, _ = h.Write([]byte(key + "\x00" + item.Version.String() + "\x00" + strconv.FormatUint(item.Expires, 10) + "\x00"))
+		_, _ = h.Write([]byte(key + "\x00" + command.Version(item.Version) + "\x00" + strconv.FormatUint(item.Expires, 10) + "\x00"))
 		_, _ = h.Write(item.Data)
 		sum += h.Sum64()
 	}

@@ -58,7 +58,7 @@ func (w *world) decode(n *node, e partition.Entry) committed {
 	}
 	c := committed{Entry: e, clock: decoded.Clock, effects: make([]effect, len(decoded.Ops))}
 	for i, o := range decoded.Ops {
-		c.effects[i] = effect{string(o.Key), command.ItemOf(o, command.Position(e.Position()))}
+		c.effects[i] = effect{string(o.Key), command.ItemOf(o, e.Position())}
 	}
 	return c
 }

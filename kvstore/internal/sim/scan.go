@@ -60,7 +60,7 @@ func (s *scan) page() {
 		return
 	}
 	n.w.count(expirations)
-	s.expire(item.Version.String())
+	s.expire(command.Version(item.Version))
 }
 
 // expire deletes an expired value. The value was certainly absent from the

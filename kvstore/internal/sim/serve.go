@@ -90,7 +90,7 @@ func (req *request) evaluate() {
 			req.answer(nil, errNotServing)
 			return
 		}
-		n.pending.Appended(&x, command.Position(pos))
+		n.pending.Appended(&x, pos)
 		req.op.appended = append(req.op.appended, pos)
 	}
 	if req.x = x; x.After != 0 {
@@ -195,7 +195,7 @@ func (n *node) stale(key []byte) []api.Result { return value(n.items[string(comm
 func value(item command.Item) []api.Result {
 	r := api.Result{Found: item.Found, Value: item.Data}
 	if item.Found {
-		r.Version = item.Version.String()
+		r.Version = command.Version(item.Version)
 	}
 	return []api.Result{r}
 }

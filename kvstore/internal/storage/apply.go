@@ -6,6 +6,8 @@ import (
 	"maps"
 	"runtime/debug"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
@@ -23,7 +25,7 @@ type Write struct {
 type Batch struct {
 	Partition uint32
 	// Through is the position of the last entry, which may contain no write.
-	Through Position
+	Through partition.Position
 	// Writes are the operations of all entries. Those on the same key are in log order,
 	// and may be missing if later ones replace them.
 	Writes []Write

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/skshohagmiah/clusterkit/internal/measure"
@@ -27,7 +29,7 @@ func BenchmarkApply(b *testing.B) {
 					batch := &batches[i%16]
 					key := fmt.Appendf(nil, "key %06d", lsn*7919%100_000)
 					batch.Partition = uint32(i % 16)
-					batch.Through = Position{1, lsn}
+					batch.Through = partition.Position{Epoch: 1, LSN: lsn}
 					batch.Writes = append(batch.Writes, Write{op.Op{Kind: op.Set, Key: key, Value: value}, 1, lsn})
 				}
 				return s.Apply(batches)

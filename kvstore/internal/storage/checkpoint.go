@@ -8,12 +8,10 @@ import (
 	"math"
 	"runtime/debug"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/dgraph-io/badger/v4"
 )
-
-// Position identifies an entry in the log of a partition. It has the same fields as
-// wal.Position.
-type Position struct{ Epoch, LSN uint64 }
 
 // Sum summarizes a set of items, independently of their order. Replicas that have
 // applied the same entries have equal sums.
@@ -33,7 +31,7 @@ type Checkpoint struct {
 	// Generation identifies the data within this store.
 	Generation uint64
 	// Position is the position of the last applied entry.
-	Position
+	partition.Position
 	// Sum is the sum of all items.
 	Sum Sum
 }
@@ -63,7 +61,7 @@ func decodeCheckpoint(b []byte) (Checkpoint, error) {
 		return Checkpoint{}, fmt.Errorf("storage: checkpoint of version %d, this program knows version %d", b[0], layoutVersion)
 	}
 	n := func(i int) uint64 { return binary.LittleEndian.Uint64(b[1+8*i:]) }
-	return Checkpoint{Generation: n(0), Position: Position{n(1), n(2)}, Sum: Sum{n(3), n(4)}}, nil
+	return Checkpoint{Generation: n(0), Position: partition.Position{Epoch: n(1), LSN: n(2)}, Sum: Sum{n(3), n(4)}}, nil
 }
 
 // readCheckpoint returns the partition's checkpoint as txn sees it, or ErrNotFound.

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 )
 
@@ -20,7 +22,7 @@ func TestCloseWithoutDirectory(t *testing.T) {
 	}
 	s.closeTimeout = 100 * time.Millisecond
 	write := Write{Op: op.Op{Kind: op.Set, Key: []byte("k"), Value: []byte("v")}, Epoch: 1, LSN: 1}
-	if err := s.Apply([]Batch{{Partition: 1, Through: Position{Epoch: 1, LSN: 1}, Writes: []Write{write}}}); err != nil {
+	if err := s.Apply([]Batch{{Partition: 1, Through: partition.Position{Epoch: 1, LSN: 1}, Writes: []Write{write}}}); err != nil {
 		t.Fatal(err)
 	}
 	away := dir + ".away"

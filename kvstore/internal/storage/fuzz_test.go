@@ -7,11 +7,13 @@ import (
 	"hash/crc32"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/valuelog"
 )
 
 func FuzzDecodeCheckpoint(f *testing.F) {
-	f.Add(Checkpoint{Generation: 1, Position: Position{2, 3}, Sum: Sum{4, 5}}.encode())
+	f.Add(Checkpoint{Generation: 1, Position: partition.Position{Epoch: 2, LSN: 3}, Sum: Sum{4, 5}}.encode())
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if n := len(b) - 4; n >= 0 {
@@ -75,7 +77,7 @@ func FuzzParseGeneration(f *testing.F) {
 }
 
 func FuzzDecodeLoadRecord(f *testing.F) {
-	r := loadRecord{9, Origin{1, "node", "store", "pin", Position{2, 3}, Sum{4, 5}}, Loaded{Sum{6, 7}, 8, []byte("key")}}
+	r := loadRecord{9, Origin{1, "node", "store", "pin", partition.Position{Epoch: 2, LSN: 3}, Sum{4, 5}}, Loaded{Sum{6, 7}, 8, []byte("key")}}
 	f.Add(r.encode())
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -6,6 +6,8 @@ import (
 	"io"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/skshohagmiah/clusterkit/internal/short"
@@ -93,7 +95,7 @@ func TestLoadReplacesAPartition(t *testing.T) {
 			t.Error("the copies differ")
 		}
 		from, _ := source.Checkpoint(1)
-		if c, _ := s.Checkpoint(1); c.Position != (Position{1, 3001}) || c.Sum != from.Sum {
+		if c, _ := s.Checkpoint(1); c.Position != (partition.Position{Epoch: 1, LSN: 3001}) || c.Sum != from.Sum {
 			t.Errorf("the checkpoint is %+v, want that of the source, %+v", c, from)
 		}
 		eventually(t, "the old generation is deleted", func() bool { return rawKeys(s, 1) == 3001 })

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"hash/crc32"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/dgraph-io/badger/v4"
 )
 
@@ -18,7 +20,7 @@ type Origin struct {
 	// source keeps for this load. Each is shorter than 64 KiB.
 	Node, Store, Pin string
 	// Base and Sum are the position and the sum of the snapshot.
-	Base Position
+	Base partition.Position
 	Sum  Sum
 }
 

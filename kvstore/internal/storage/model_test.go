@@ -10,13 +10,15 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 )
 
 type modelPartition struct {
-	position Position
+	position partition.Position
 	values   map[string]Value
 }
 
@@ -77,7 +79,7 @@ func TestStoreAgainstModel(t *testing.T) {
 		}
 
 		model := map[uint32]*modelPartition{}
-		partition := rapid.Uint32Range(1, 3)
+		anyPartition := rapid.Uint32Range(1, 3)
 		key := rapid.SampledFrom([]string{"a", "b", "ba", "c", "\xff"})
 		get := func(id uint32) *modelPartition {
 			if model[id] == nil {
@@ -89,7 +91,7 @@ func TestStoreAgainstModel(t *testing.T) {
 			"apply": func(t *rapid.T) {
 				var batches []Batch
 				for range rapid.IntRange(1, 3).Draw(t, "batches") {
-					b := Batch{Partition: partition.Draw(t, "partition")}
+					b := Batch{Partition: anyPartition.Draw(t, "partition")}
 					p := get(b.Partition)
 					for range rapid.IntRange(0, 5).Draw(t, "writes") {
 						w := Write{Op: op.Op{Kind: op.Delete, Key: []byte(key.Draw(t, "key"))}, Epoch: 1, LSN: p.position.LSN + 1}
@@ -103,11 +105,11 @@ func TestStoreAgainstModel(t *testing.T) {
 							p.values[string(w.Op.Key)] = Value{Data: w.Op.Value, Epoch: 1, LSN: w.LSN, Expires: w.Op.Expires}
 						}
 						if rapid.Bool().Draw(t, "ends the entry") {
-							p.position = Position{1, w.LSN}
+							p.position = partition.Position{Epoch: 1, LSN: w.LSN}
 						}
 						b.Writes = append(b.Writes, w)
 					}
-					p.position = Position{2, p.position.LSN + 1}
+					p.position = partition.Position{Epoch: 2, LSN: p.position.LSN + 1}
 					b.Through = p.position
 					batches = append(batches, b)
 				}
@@ -116,8 +118,8 @@ func TestStoreAgainstModel(t *testing.T) {
 				}
 			},
 			"load": func(t *rapid.T) {
-				id := partition.Draw(t, "partition")
-				l, err := s.Load(id, Origin{Base: Position{3, rapid.Uint64Range(1, 100).Draw(t, "base")}})
+				id := anyPartition.Draw(t, "partition")
+				l, err := s.Load(id, Origin{Base: partition.Position{Epoch: 3, LSN: rapid.Uint64Range(1, 100).Draw(t, "base")}})
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -147,7 +149,7 @@ func TestStoreAgainstModel(t *testing.T) {
 				model[id] = &modelPartition{l.Origin().Base, values}
 			},
 			"drop": func(t *rapid.T) {
-				id := partition.Draw(t, "partition")
+				id := anyPartition.Draw(t, "partition")
 				if err := s.Drop(id); err != nil {
 					t.Fatal(err)
 				}

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/skshohagmiah/clusterkit/internal/short"
 )
 
@@ -208,7 +210,7 @@ func TestOneLoadPerPartition(t *testing.T) {
 func TestCopiesWithAWrongDigestAreRefused(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir()})
 	mustApply(t, s, batch(1, set(1, "a", "kept")))
-	l, err := s.Load(1, Origin{Base: Position{1, 9}, Sum: Sum{Count: 1, Digest: 1}})
+	l, err := s.Load(1, Origin{Base: partition.Position{Epoch: 1, LSN: 9}, Sum: Sum{Count: 1, Digest: 1}})
 	if err != nil {
 		t.Fatal(err)
 	}

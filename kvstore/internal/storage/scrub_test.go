@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"github.com/dgraph-io/badger/v4"
 )
 
@@ -89,7 +91,7 @@ func TestScrubFindsDamageInUnreadData(t *testing.T) {
 	if err := transfer(t, s, s, 0).Commit(); err != nil {
 		t.Fatal(err)
 	}
-	l, err := s.Load(1, Origin{Base: Position{1, 3}})
+	l, err := s.Load(1, Origin{Base: partition.Position{Epoch: 1, LSN: 3}})
 	if err != nil {
 		t.Fatal(err)
 	}

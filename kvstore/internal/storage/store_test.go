@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+
 	"go.uber.org/goleak"
 
 	"github.com/skshohagmiah/clusterkit/internal/short"
@@ -51,9 +53,9 @@ func del(lsn uint64, key string) Write {
 
 // batch returns a batch of writes to a partition. It ends at the LSN of the
 // last write.
-func batch(partition uint32, writes ...Write) Batch {
+func batch(id uint32, writes ...Write) Batch {
 	last := writes[len(writes)-1]
-	return Batch{Partition: partition, Through: Position{last.Epoch, last.LSN}, Writes: writes}
+	return Batch{Partition: id, Through: partition.Position{Epoch: last.Epoch, LSN: last.LSN}, Writes: writes}
 }
 
 func mustApply(t testing.TB, s *Store, batches ...Batch) {
@@ -145,8 +147,8 @@ func TestAppliedDataSurviveAReopen(t *testing.T) {
 	mustApply(t, s,
 		batch(1, set(1, "a", "1"), set(2, "b", "2"), set(3, "a", "3"), del(4, "b"), set(4, "c", "4")),
 		batch(2, set(7, "a", "other partition")),
-		Batch{Partition: 3, Through: Position{2, 9}})
-	mustApply(t, s, Batch{Partition: 2, Through: Position{3, 8}})
+		Batch{Partition: 3, Through: partition.Position{Epoch: 2, LSN: 9}})
+	mustApply(t, s, Batch{Partition: 2, Through: partition.Position{Epoch: 3, LSN: 8}})
 	for range 2 {
 		wantValue(t, s, 1, "a", "3")
 		wantValue(t, s, 1, "b", "")
@@ -418,7 +420,7 @@ func TestCommitErrorIsFailStop(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 {
-		if err := s.Apply([]Batch{{Partition: 1, Through: Position{1, 2}}}); !errors.Is(err, ErrFailed) {
+		if err := s.Apply([]Batch{{Partition: 1, Through: partition.Position{Epoch: 1, LSN: 2}}}); !errors.Is(err, ErrFailed) {
 			t.Fatalf("Apply = %v, want ErrFailed", err)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/options"
 
+	replica "github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/guard"
 )
@@ -159,7 +160,7 @@ func decodeCheckpoint(b []byte) *partition {
 	}
 	return &partition{hasCheckpoint: true, checkpoint: storage.Checkpoint{
 		Generation: le.Uint64(b[1:]),
-		Position:   storage.Position{Epoch: le.Uint64(b[9:]), LSN: le.Uint64(b[17:])},
+		Position:   replica.Position{Epoch: le.Uint64(b[9:]), LSN: le.Uint64(b[17:])},
 		Sum:        storage.Sum{Count: le.Uint64(b[25:]), Digest: le.Uint64(b[33:])},
 	}}
 }
