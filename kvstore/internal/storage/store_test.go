@@ -77,6 +77,22 @@ func wantValue(t testing.TB, s *Store, partition uint32, key, want string) {
 	}
 }
 
+func TestHeadReadsNoLargeValue(t *testing.T) {
+	s := mustOpen(t, Options{Dir: t.TempDir()})
+	for i, size := range []int{0, largeValue - 1, largeValue, 100_000} {
+		w := set(uint64(i+1), "key", strings.Repeat("v", size))
+		w.Op.Expires = 7
+		mustApply(t, s, batch(0, w))
+		v, got, err := s.Head(0, []byte("key"))
+		if err != nil || got != size || v.LSN != w.LSN || v.Expires != 7 || (v.Data == nil) != (size >= largeValue) || v.Data != nil && !bytes.Equal(v.Data, w.Op.Value) {
+			t.Errorf("a value of %d bytes: %+v, %d, %v", size, v, got, err)
+		}
+	}
+	if _, _, err := s.Head(0, []byte("absent")); !errors.Is(err, ErrNotFound) {
+		t.Errorf("an absent key: %v", err)
+	}
+}
+
 // dump returns all items of a new snapshot.
 func dump(t testing.TB, s *Store, partition uint32) []Item {
 	t.Helper()

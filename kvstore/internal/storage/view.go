@@ -89,43 +89,66 @@ func (s *Store) generations() map[uint32]uint64 {
 // damaged or may have been lost. It waits for writes only while Badger's tables are
 // repaired. The caller owns the data.
 func (s *Store) Get(partition uint32, key []byte) (Value, error) {
+	v, _, err := s.lookUp(partition, key, true)
+	return v, err
+}
+
+// Head is like [Store.Get], but does not read a large value from the value log. It also
+// returns the size of the data. For a large value, v.Data is nil and nothing is verified,
+// because the checksum covers the data.
+func (s *Store) Head(partition uint32, key []byte) (v Value, size int, err error) {
+	return s.lookUp(partition, key, false)
+}
+
+func (s *Store) lookUp(partition uint32, key []byte, readLarge bool) (Value, int, error) {
 	incomplete := s.incomplete(partition)
 	if errors.Is(incomplete, errLostWrites) {
-		return Value{}, incomplete
+		return Value{}, 0, incomplete
 	}
 	for {
 		v := s.acquire()
 		if v == nil {
-			return Value{}, ErrClosed
+			return Value{}, 0, ErrClosed
 		}
-		value, err := s.get(v, partition, key)
+		value, size, err := s.get(v, partition, key, readLarge)
 		invalid := s.checkView(v)
 		v.release()
 		if errors.Is(invalid, ErrOutdated) {
 			continue
 		} else if invalid != nil {
-			return Value{}, invalid
+			return Value{}, 0, invalid
 		}
 		if errors.Is(err, valuelog.ErrRemoved) && s.view.Load() != v {
 			continue // the value was moved, as the current view shows
 		}
 		if incomplete != nil && errors.Is(err, ErrNotFound) {
-			return Value{}, incomplete
+			return Value{}, 0, incomplete
 		}
-		return value, s.notice(generation{partition, v.generations[partition]}, err)
+		return value, size, s.notice(generation{partition, v.generations[partition]}, err)
 	}
 }
 
-func (s *Store) get(v *view, partition uint32, key []byte) (_ Value, err error) {
+func (s *Store) get(v *view, partition uint32, key []byte, readLarge bool) (_ Value, size int, err error) {
 	number, ok := v.generations[partition]
 	if !ok {
-		return Value{}, ErrNotFound
+		return Value{}, 0, ErrNotFound
 	}
 	g := generation{partition, number}
 	defer recovered(&err, debug.SetPanicOnFault(true))
 	item, err := v.txn.Get(g.key(key))
 	if err != nil {
-		return Value{}, translate(err)
+		return Value{}, 0, translate(err)
 	}
-	return s.readItem(item, g)
+	b, err := item.ValueCopy(nil)
+	if err != nil {
+		return Value{}, 0, err
+	}
+	if !readLarge && stored(b).intact() {
+		// Only a large value has a location. If its size is impossible, read reports the damage.
+		if size = stored(b).location().ValueBytes(len(item.Key())); size >= largeValue {
+			return stored(b).withoutData(), size, nil
+		}
+	}
+	value, err := s.read(g, item.Key()[itemPrefix:], b)
+	return value, len(value.Data), err
 }

@@ -45,6 +45,9 @@ const (
 // Location is the place of a record.
 type Location struct{ File, Offset, Length uint32 }
 
+// ValueBytes returns the size of the record's value, given the size of its key.
+func (at Location) ValueBytes(keyBytes int) int { return int(at.Length) - recordHeader - keyBytes }
+
 // Options configure a [Log].
 type Options struct {
 	// Dir contains the files, and must hold nothing else. It is created if absent.
