@@ -29,6 +29,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/resp"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/protocol0"
 )
 
@@ -167,7 +168,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 
 // scanKeys returns a page of the keys of a partition, for Redis clients.
 func (n *Node) scanKeys(ctx context.Context, partition int, cursor string, limit int) (resp.Page, error) {
-	answer, err := n.router.Scan(ctx, node.ScanRequest{Partition: partition, Cursor: cursor, Limit: limit, Newer: true, KeysOnly: true})
+	answer, err := n.router.Scan(ctx, scan.Request{Partition: partition, Cursor: cursor, Limit: limit, Newer: true, KeysOnly: true})
 	page := resp.Page{Cursor: answer.Cursor}
 	for i := range answer.Items {
 		page.Keys = append(page.Keys, answer.Items[i].Key)

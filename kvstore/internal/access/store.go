@@ -5,6 +5,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/watch"
 )
 
 // Store executes the requests of sessions. It refuses those for which a session has no
@@ -48,7 +50,7 @@ func (s Store) Execute(ctx context.Context, req node.Request, b api.Batch) ([]ap
 }
 
 // Scan returns an error unless the user may read all keys with the prefix.
-func (s Store) Scan(ctx context.Context, req node.ScanRequest) (api.ScanAnswer, error) {
+func (s Store) Scan(ctx context.Context, req scan.Request) (api.ScanAnswer, error) {
 	prefix, err := req.KeyPrefix()
 	if err == nil {
 		err = From(ctx).CheckKey(api.RoleReadOnly, prefix)
@@ -60,7 +62,7 @@ func (s Store) Scan(ctx context.Context, req node.ScanRequest) (api.ScanAnswer, 
 }
 
 // Watch checks the prefix, like Scan.
-func (s Store) Watch(ctx context.Context, req node.WatchRequest, emit func(api.WatchEvent) error) error {
+func (s Store) Watch(ctx context.Context, req watch.Request, emit func(api.WatchEvent) error) error {
 	session := From(ctx)
 	if err := session.CheckKey(api.RoleReadOnly, req.Prefix); err != nil {
 		return err

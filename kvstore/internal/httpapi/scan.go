@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
 )
 
 func (s server) scan(w http.ResponseWriter, r *http.Request) {
@@ -27,7 +27,7 @@ func (s server) scan(w http.ResponseWriter, r *http.Request) {
 }
 
 // stream sends the items of all pages, one in each line.
-func (s server) stream(w http.ResponseWriter, r *http.Request, req node.ScanRequest) {
+func (s server) stream(w http.ResponseWriter, r *http.Request, req scan.Request) {
 	if req.Limit == 0 {
 		req.Limit = api.MaxScanItems
 	}
@@ -69,7 +69,7 @@ func writeLine(w http.ResponseWriter, v any) {
 }
 
 // scanRequest reads the query of a scan.
-func scanRequest(query url.Values) (req node.ScanRequest, err error) {
+func scanRequest(query url.Values) (req scan.Request, err error) {
 	req.Partition = -1
 	for name, values := range query {
 		value := values[0]

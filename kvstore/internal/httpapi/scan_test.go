@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
 )
 
 func TestScan(t *testing.T) {
 	base, store := start(t, nil)
-	for query, want := range map[string]node.ScanRequest{
+	for query, want := range map[string]scan.Request{
 		"":                                {Partition: -1},
 		"?prefix=a%2Fb%00%FF%26&limit=12": {Prefix: []byte("a/b\x00\xff&"), Partition: -1, Limit: 12},
 		"?partition=0":                    {},

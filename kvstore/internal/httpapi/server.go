@@ -18,6 +18,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/watch"
 )
 
 const (
@@ -37,8 +39,8 @@ type Store interface {
 	Get(ctx context.Context, req node.Request) (node.Value, error)
 	MGet(ctx context.Context, req node.Request, keys [][]byte) ([]api.Result, error)
 	Execute(ctx context.Context, req node.Request, b api.Batch) ([]api.Result, error)
-	Scan(ctx context.Context, req node.ScanRequest) (api.ScanAnswer, error)
-	Watch(ctx context.Context, req node.WatchRequest, emit func(api.WatchEvent) error) error
+	Scan(ctx context.Context, req scan.Request) (api.ScanAnswer, error)
+	Watch(ctx context.Context, req watch.Request, emit func(api.WatchEvent) error) error
 }
 
 // Register adds the routes for keys. The router must have UseEncodedPath and

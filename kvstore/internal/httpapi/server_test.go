@@ -24,6 +24,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/watch"
 )
 
 // fakeStore responds to every request with err, or with value and version. It
@@ -44,7 +46,7 @@ type asked struct {
 	value  []byte
 	batch  api.Batch
 	keys   [][]byte
-	scan   node.ScanRequest
+	scan   scan.Request
 }
 
 func (f *fakeStore) Get(_ context.Context, req node.Request) (node.Value, error) {
@@ -62,7 +64,7 @@ func (f *fakeStore) Execute(_ context.Context, req node.Request, b api.Batch) ([
 	return []api.Result{{Found: true, Value: f.value, Version: node.FormatVersion(f.version)}}, f.err
 }
 
-func (f *fakeStore) Scan(_ context.Context, req node.ScanRequest) (api.ScanAnswer, error) {
+func (f *fakeStore) Scan(_ context.Context, req scan.Request) (api.ScanAnswer, error) {
 	f.asked <- asked{method: "scan", scan: req}
 	item := api.ScanItem{Key: []byte("key\xff"), Value: f.value, Version: node.FormatVersion(f.version), TTL: f.ttl}
 	answer := api.ScanAnswer{Items: []api.ScanItem{item}, Cursor: "next", Partition: 3, Snapshot: "s"}
@@ -484,7 +486,7 @@ func TestHeadersOfABatch(t *testing.T) {
 	}
 }
 
-func (f *fakeStore) Watch(_ context.Context, _ node.WatchRequest, emit func(api.WatchEvent) error) error {
+func (f *fakeStore) Watch(_ context.Context, _ watch.Request, emit func(api.WatchEvent) error) error {
 	if f.err != nil {
 		return f.err
 	}

@@ -8,13 +8,13 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/watch"
 )
 
 // watch sends the changes of keys as server-sent events until the client disconnects.
 func (s server) watch(w http.ResponseWriter, r *http.Request) {
 	query, out := r.URL.Query(), http.NewResponseController(w)
-	req := node.WatchRequest{
+	req := watch.Request{
 		Prefix: []byte(query.Get(api.QueryPrefix)),
 		Cursor: cmp.Or(r.Header.Get("Last-Event-ID"), query.Get(api.QueryCursor)),
 	}

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
 )
@@ -79,12 +81,13 @@ func (r *replica) deleteExpired(ctx context.Context) {
 				keys = append(keys, e.Key)
 			}
 		}
-		for len(keys) > 0 {
-			n := min(len(keys), expireBatch)
-			if !r.expire(ctx, keys[:n], &at) {
+		for some := range slices.Chunk(keys, expireBatch) {
+			if r.node.CheckRoom(r.ID(), engine.ForDeletions) != nil || r.node.applier.overloaded() {
+				break
+			}
+			if err := r.expire(ctx, some, &at); err != nil && !errors.Is(err, command.ErrRetry) {
 				break // the next search finds them again
 			}
-			keys = keys[n:]
 		}
 		from = next
 		select {
@@ -95,23 +98,40 @@ func (r *replica) deleteExpired(ctx context.Context) {
 	}
 }
 
-// expire deletes those keys that have expired, and waits for the commit.
-func (r *replica) expire(ctx context.Context, keys [][]byte, at *loaded) bool {
-	if r.node.CheckRoom(r.ID(), engine.ForDeletions) != nil || r.node.applier.overloaded() {
-		return false
+// DeleteExpired implements [scan.Replica].
+func (r *replica) DeleteExpired(ctx context.Context, keys [][]byte) error {
+	for len(keys) > 0 {
+		if ctx.Err() != nil {
+			return api.Errorf(api.CodeUnavailable, "partition-%d: expired keys were not deleted in time", r.ID())
+		}
+		some := keys[:min(len(keys), expireBatch)]
+		at := loaded{overlay: &r.overlay, pruned: r.overlay.pruned(), items: make(map[string]command.Item)}
+		for _, key := range some {
+			item, err := r.committed(key, true)
+			if err != nil {
+				return err
+			}
+			at.items[string(key)] = command.Item{Found: item.Found, Expires: item.Expires}
+		}
+		if err := r.expire(ctx, some, &at); err == nil {
+			keys = keys[len(some):]
+		} else if !errors.Is(err, command.ErrRetry) {
+			return err
+		}
 	}
+	return nil
+}
+
+// expire deletes those keys that have expired, and waits for the commit. The error matches
+// command.ErrRetry if at is outdated.
+func (r *replica) expire(ctx context.Context, keys [][]byte, at *loaded) error {
 	var o engine.Outbox
 	x, err := r.append(&o, nil, func(clock uint64) (execute.Execution, error) { return r.pending.Expire(keys, clock, at) })
 	r.node.Flush(&o)
 	if err != nil || x.done == nil {
-		return err == nil || errors.Is(err, command.ErrRetry)
+		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout) // other partitions wait for this search
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout) // other partitions wait for a search
 	defer cancel()
-	select {
-	case err := <-x.done:
-		return err == nil
-	case <-ctx.Done():
-		return false
-	}
+	return r.await(ctx, x)
 }

@@ -13,7 +13,7 @@ func (n *Node) Stored(partition uint32) uint64 {
 func (n *Node) SlowStorage() { n.readLatency.average.Store(int64(slowestRead)) }
 
 // OpenScans returns the number of snapshots that the node keeps open for scans.
-func (n *Node) OpenScans() int { return n.scans.size() }
+func (n *Node) OpenScans() int { return n.scans.Len() }
 
 // DeleteExpired searches a partition for expired values, as the node does every minute. It
 // returns false if the node sees no reason to search.

@@ -65,24 +65,6 @@ func (f *forwarder) execute(ctx context.Context, addr string, b api.Batch) ([]ap
 	return answer.Results, nil
 }
 
-// scan requests one page of a scan, starting at the cursor.
-func (f *forwarder) scan(ctx context.Context, addr string, req ScanRequest, c cursor) (answer api.ScanAnswer, err error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	query := url.Values{api.QueryCursor: {c.encode()}, api.QueryLimit: {strconv.Itoa(req.Limit)}, api.QueryNewer: {strconv.FormatBool(req.Newer)}}
-	if req.KeysOnly {
-		query.Set(api.QueryValues, "false")
-	}
-	body, _, err := f.do(ctx, http.MethodGet, addr, api.PathScan+"?"+query.Encode(), nil)
-	if err != nil {
-		return answer, err
-	}
-	if err := answer.UnmarshalJSON(body); err != nil { // json.Unmarshal would parse everything twice
-		return api.ScanAnswer{}, &engine.NotExecuted{Cause: fmt.Errorf("unexpected answer of %s: %w", addr, err)}
-	}
-	return answer, nil
-}
-
 // do sends one request, once. If a write may have reached the primary but got
 // no answer, its outcome is unknown.
 func (f *forwarder) do(ctx context.Context, method, addr, path string, request []byte) (body []byte, header http.Header, err error) {

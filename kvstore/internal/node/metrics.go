@@ -67,7 +67,7 @@ func (m *metrics) register(n *Node, to prometheus.Registerer) error {
 	for _, c := range []prometheus.Collector{
 		m.requests, m.duration, m.panics,
 		gauge("apply_backlog_bytes", "Size of committed writes that are not in the storage yet.", func() float64 { return float64(n.applier.all.memory.Load()) }),
-		gauge("open_scans", "Snapshots that are held for scans in progress.", func() float64 { return float64(n.scans.size()) }),
+		gauge("open_scans", "Snapshots that are held for scans in progress.", func() float64 { return float64(n.scans.Len()) }),
 		gauge("migration_garbage_copies", "Former copies whose data is not deleted yet.", func() float64 { return float64(n.storage.Garbage().Generations) }),
 		counter("migration_garbage_deleted_keys_total", "Keys of former copies deleted since the start.", func() uint64 { return n.storage.Garbage().Deleted }),
 		counter("migration_garbage_reclaims_total", "Reclaims of the disk space of deleted data since the start.", func() uint64 { return n.storage.Garbage().Reclaims }),

@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/history"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
 
@@ -98,7 +99,7 @@ type Node struct {
 	stored engine.Changes
 	// committed is announced after each commit of a replica.
 	committed   engine.Changes
-	scans       scans
+	scans       scan.Table
 	readLatency readLatency
 	clock       *engine.Clock
 	cache       *cache
@@ -170,7 +171,7 @@ func Open(opts Options) (*Node, error) {
 			n.Fail(err)
 		}
 	})
-	n.wg.Go(func() { n.scans.run(ctx, store) })
+	n.wg.Go(func() { n.scans.Run(ctx, store) })
 	n.wg.Go(func() { n.deleteExpired(ctx) })
 	n.wg.Go(func() { n.history.Run(ctx, n.cluster.Watch(ctx)) })
 	return n, nil

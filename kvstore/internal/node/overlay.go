@@ -49,13 +49,17 @@ type table struct {
 // batch returns the table as a batch for the storage. It is sorted by key, so that the
 // storage writes values in the order in which it reads them later.
 func (t *table) batch(partition uint32) storage.Batch {
-	b := storage.Batch{Partition: partition, Through: t.through, Writes: make([]storage.Write, 0, len(t.keys))}
-	for key, c := range t.keys {
+	return storage.Batch{Partition: partition, Through: t.through, Writes: sortedWrites(t.keys)}
+}
+
+func sortedWrites(keys map[string]change) []storage.Write {
+	writes := make([]storage.Write, 0, len(keys))
+	for key, c := range keys {
 		o := op.Op{Kind: c.kind, Key: []byte(key), Value: c.value, Expires: c.expires}
-		b.Writes = append(b.Writes, storage.Write{Op: o, Epoch: c.at.Epoch, LSN: c.at.LSN})
+		writes = append(writes, storage.Write{Op: o, Epoch: c.at.Epoch, LSN: c.at.LSN})
 	}
-	slices.SortFunc(b.Writes, func(a, b storage.Write) int { return bytes.Compare(a.Op.Key, b.Op.Key) })
-	return b
+	slices.SortFunc(writes, func(a, b storage.Write) int { return bytes.Compare(a.Op.Key, b.Op.Key) })
+	return writes
 }
 
 // change is the state of a key after its last write.
@@ -168,15 +172,10 @@ func (o *overlay) item(key []byte) (command.Item, bool) {
 
 // over is the part of an overlay whose keys have a certain prefix.
 type over struct {
-	items []overItem // sorted by key
-	bytes int
+	writes []storage.Write // sorted by key
+	bytes  int
 	// pruned is the result of [overlay.pruned] at the time.
 	pruned uint64
-}
-
-type overItem struct {
-	key  string
-	item command.Item
 }
 
 // under returns the part of the overlay whose keys have the prefix.
@@ -193,10 +192,9 @@ func (o *overlay) under(prefix string) over {
 	}
 	o.mu.RUnlock()
 	for key, c := range newest {
-		all.items = append(all.items, overItem{key, c.item()})
 		all.bytes += len(key) + len(c.value)
 	}
-	slices.SortFunc(all.items, func(a, b overItem) int { return strings.Compare(a.key, b.key) })
+	all.writes = sortedWrites(newest)
 	return all
 }
 

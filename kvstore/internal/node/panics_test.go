@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/watch"
 )
 
 // faultyContext panics when a replica derives its timeout from it.
@@ -21,7 +22,7 @@ func TestPanicInAGoroutineOfARequest(t *testing.T) {
 	if _, err := a.router.MGet(faultyContext{within(t)}, node.Request{}, [][]byte{[]byte("k")}); !errors.Is(err, api.ErrOutcomeUnknown) {
 		t.Errorf("mget: %v", err)
 	}
-	err := a.router.Watch(within(t), node.WatchRequest{}, func(e api.WatchEvent) error {
+	err := a.router.Watch(within(t), watch.Request{}, func(e api.WatchEvent) error {
 		if e.Number > 1 {
 			panic("bug")
 		}

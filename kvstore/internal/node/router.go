@@ -10,6 +10,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/watch"
 )
 
 // Request holds the key and the routing options of one client request.
@@ -29,30 +31,21 @@ type Router struct {
 	forward forwarder
 	// verifying has one slot, because a verification reads all data of a partition.
 	verifying chan struct{}
-	// watches ends all watches when the node stops.
-	watches context.Context
-	// watching asks for changes. Its requests wait, so they must not take the connections of
-	// forward.
-	watching   forwarder
-	endWatches context.CancelFunc
+	scanner   scan.Scanner
+	watcher   *watch.Watcher
 }
 
 // NewRouter returns the router of a node.
 func NewRouter(n *Node) *Router {
-	rt := &Router{node: n, forward: forwarder{n.NewClient()}, watching: forwarder{n.NewClient()}, verifying: make(chan struct{}, 1)}
-	rt.watches, rt.endWatches = context.WithCancel(context.Background())
+	rt := &Router{node: n, forward: forwarder{n.NewClient()}, watcher: watch.New(n), verifying: make(chan struct{}, 1)}
+	rt.scanner = scan.Scanner{Node: n, Kept: &n.scans, Ask: rt.Ask}
 	return rt
 }
-
-// EndWatches ends all calls of [Router.Watch], now and in the future. Clients continue them
-// on other nodes.
-func (rt *Router) EndWatches() { rt.endWatches() }
 
 // Close closes idle connections to other nodes. All requests must have ended.
 func (rt *Router) Close() {
 	rt.EndWatches()
 	rt.forward.client.Close()
-	rt.watching.client.Close()
 }
 
 // Get returns the value of a key. The read is linearizable.

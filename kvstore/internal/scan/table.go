@@ -1,4 +1,4 @@
-package node
+package scan
 
 import (
 	"bytes"
@@ -31,8 +31,9 @@ const (
 	scanTick    = 5 * time.Second
 )
 
-// scans holds the snapshots that this node keeps for the next pages of scans.
-type scans struct {
+// Table holds the snapshots that this node keeps for the next pages of scans. The zero value
+// is an empty table.
+type Table struct {
 	mu     sync.Mutex
 	kept   map[uint64]*keptScan
 	closed bool
@@ -42,7 +43,7 @@ type keptScan struct {
 	*scan
 	taken time.Time
 	// replaceable is set if the scan can continue with a newer snapshot
-	// ([ScanRequest.Newer]). Many such scans are never continued, for example those
+	// ([Request.Newer]). Many such scans are never continued, for example those
 	// for RANDOMKEY.
 	replaceable bool
 	// from is where the last new page began, and asked is when it was read.
@@ -74,7 +75,7 @@ func (k *keptScan) over(now time.Time, free uint64) bool {
 }
 
 // keep stores a scan for its next pages and becomes responsible for closing it.
-func (t *scans) keep(s *scan, replaceable bool, now time.Time) {
+func (t *Table) keep(s *scan, replaceable bool, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.closed {
@@ -100,7 +101,7 @@ func (t *scans) keep(s *scan, replaceable bool, now time.Time) {
 // use returns a kept scan to read the page that begins at from, or nil if there is
 // none. The caller calls done after reading, and reports whether it has read the
 // last page.
-func (t *scans) use(id uint64, from []byte, now time.Time) (s *scan, done func(ended bool)) {
+func (t *Table) use(id uint64, from []byte, now time.Time) (s *scan, done func(ended bool)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	k := t.kept[id]
@@ -124,7 +125,7 @@ func (t *scans) use(id uint64, from []byte, now time.Time) (s *scan, done func(e
 
 // drop removes a scan, and closes it if no page is being read. The caller holds
 // t.mu.
-func (t *scans) drop(k *keptScan) {
+func (t *Table) drop(k *keptScan) {
 	delete(t.kept, k.id)
 	if k.gone = true; k.users == 0 {
 		k.close()
@@ -132,7 +133,7 @@ func (t *scans) drop(k *keptScan) {
 }
 
 // expire drops the scans that have expired.
-func (t *scans) expire(now time.Time, free uint64) {
+func (t *Table) expire(now time.Time, free uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, k := range t.kept {
@@ -144,7 +145,7 @@ func (t *scans) expire(now time.Time, free uint64) {
 
 // shed drops the scans that are idle or can continue with a newer snapshot, to free disk
 // space.
-func (t *scans) shed(now time.Time) {
+func (t *Table) shed(now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, k := range t.kept {
@@ -155,7 +156,7 @@ func (t *scans) shed(now time.Time) {
 }
 
 // close drops every scan and accepts no more.
-func (t *scans) close() {
+func (t *Table) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.closed = true
@@ -164,15 +165,15 @@ func (t *scans) close() {
 	}
 }
 
-// size returns the number of kept scans.
-func (t *scans) size() int {
+// Len returns the number of kept scans.
+func (t *Table) Len() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return len(t.kept)
 }
 
-// run drops expired scans until the context ends, and then drops all of them.
-func (t *scans) run(ctx context.Context, store *storage.Store) {
+// Run drops expired scans until the context ends, and then drops all of them.
+func (t *Table) Run(ctx context.Context, store *storage.Store) {
 	tick := time.NewTicker(scanTick)
 	defer tick.Stop()
 	for {
@@ -180,7 +181,7 @@ func (t *scans) run(ctx context.Context, store *storage.Store) {
 		case now := <-tick.C:
 			free, _ := store.Free() // 0 if it is unknown
 			t.expire(now, free)
-			if t.size() > 0 && store.SnapshotsAreCostly() {
+			if t.Len() > 0 && store.SnapshotsAreCostly() {
 				t.shed(now)
 			}
 		case <-ctx.Done():

@@ -1,4 +1,4 @@
-package node
+package watch
 
 import (
 	"bytes"
@@ -18,15 +18,19 @@ import (
 )
 
 const (
-	// changesPath is where other nodes ask for changes.
-	changesPath = engine.Path + "changes"
+	// Path is where other nodes ask for changes.
+	Path = engine.Path + "changes"
 	// changesWait is how long a node waits for changes before it answers without any.
 	changesWait = time.Second
+	// answerTimeout is how long a node may take beyond changesWait.
+	answerTimeout = time.Second
 	// changesPause is how long a node collects changes after a commit. Without it, each commit
 	// would wake every watch.
 	changesPause = 2 * time.Millisecond
 	// maxChangesBytes is the size at which a node stops adding changes to an answer.
 	maxChangesBytes = 1 << 20
+	// changeOverhead is about the size of a change in an answer, beyond key and value.
+	changeOverhead = 128
 	// maxChangesJSON limits the size of an answer. The last entry may exceed
 	// maxChangesBytes, and JSON can double its size.
 	maxChangesJSON = 16 << 20
@@ -58,7 +62,7 @@ type changesAnswer struct {
 
 // changes returns the changes after some positions in the partitions that this node has. If
 // there are none, it waits for some. A position of zero asks for the current one.
-func (n *Node) changes(ctx context.Context, req changesRequest) ([]changesAnswer, error) {
+func changes(ctx context.Context, n Node, req changesRequest) ([]changesAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, changesWait)
 	defer cancel()
 	key := command.UserKey(req.Prefix)
@@ -68,10 +72,10 @@ func (n *Node) changes(ctx context.Context, req changesRequest) ([]changesAnswer
 		at[i] = from[i].At
 	}
 	for {
-		committed := n.committed.Next()
+		committed := n.NextCommit()
 		answers, size, urgent, more := []changesAnswer{}, 0, false, false
 		for i, f := range from {
-			r := n.replica(uint32(f.Partition))
+			r := n.Replica(uint32(f.Partition))
 			if r == nil {
 				return nil, engine.ErrNotServing
 			}
@@ -133,7 +137,7 @@ func changesOf(e partition.Entry, prefix []byte) (changes []api.Change, err erro
 		if !ok || !bytes.HasPrefix(o.Key, prefix) {
 			continue
 		}
-		c := api.Change{Key: key, Value: o.Value, Deleted: o.Kind == op.Delete, Version: FormatVersion(e.Position())}
+		c := api.Change{Key: key, Value: o.Value, Deleted: o.Kind == op.Delete, Version: command.Version(e.Position())}
 		if o.Expires != 0 {
 			c.TTL = int64(max(1, o.Expires-min(o.Expires, decoded.Clock)))
 		}
@@ -142,22 +146,14 @@ func changesOf(e partition.Entry, prefix []byte) (changes []api.Change, err erro
 	return changes, nil
 }
 
-// Handler serves the other nodes below [engine.Path].
-func (n *Node) Handler() http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc("POST "+changesPath, n.serveChanges)
-	mux.Handle(engine.Path, n.Node.Handler())
-	return mux
-}
-
-// serveChanges answers the requests of other nodes for changes.
-func (n *Node) serveChanges(w http.ResponseWriter, r *http.Request) {
+// ServeChanges answers a POST request of another node to [Path].
+func ServeChanges(n Node, w http.ResponseWriter, r *http.Request) {
 	req, err := readChangesRequest(http.MaxBytesReader(w, r.Body, maxChangesRequest))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	answers, err := n.changes(r.Context(), req)
+	answers, err := changes(r.Context(), n, req)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
@@ -182,19 +178,19 @@ func readChangesRequest(r io.Reader) (req changesRequest, err error) {
 	return req, err
 }
 
-// changes asks another node.
-func (f *forwarder) changes(ctx context.Context, addr string, req changesRequest) (answers []changesAnswer, err error) {
+// remoteChanges asks another node.
+func (wr *Watcher) remoteChanges(ctx context.Context, addr string, req changesRequest) (answers []changesAnswer, err error) {
 	request, err := api.Marshal(req)
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, changesWait+readTimeout)
+	ctx, cancel := context.WithTimeout(ctx, changesWait+answerTimeout)
 	defer cancel()
-	post, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+changesPath, bytes.NewReader(request))
+	post, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+Path, bytes.NewReader(request))
 	if err != nil {
 		return nil, err
 	}
-	resp, body, err := f.client.Do(post, maxChangesJSON)
+	resp, body, err := wr.client.Do(post, maxChangesJSON)
 	if err != nil {
 		return nil, err
 	}

@@ -1,20 +1,47 @@
-package node
+// Package scan reads the keys with a prefix in pages, from snapshots on the primaries of their
+// partitions. Any node can continue a scan, because the cursor names the snapshot and its node.
+package scan
 
 import (
 	"bytes"
 	"context"
 	"errors"
-	"math/rand/v2"
-	"strings"
+	"fmt"
+	"net/url"
+	"strconv"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
-// ScanRequest asks for one page of a scan.
-type ScanRequest struct {
+// forwardTimeout is how long a page waits for one node. After that it is retried, perhaps
+// with another primary.
+const forwardTimeout = time.Second
+
+// Node is the node on which a [Scanner] runs.
+type Node interface {
+	ID() string
+	Map() *clusterkit.Map
+	// PartitionOfPrefix returns the partition of all keys with the prefix, or -1 if they may be
+	// in any. It returns an error if the node has no map.
+	PartitionOfPrefix(prefix []byte) (int, error)
+	Route(ctx context.Context, part int) engine.Route
+	Retries(ctx context.Context) engine.Retries
+}
+
+// Scanner serves the scans of one node. Its errors are those of package api.
+type Scanner struct {
+	Node Node
+	Kept *Table
+	// Ask sends a GET request to another node, and returns the body of the answer.
+	Ask func(ctx context.Context, addr, path string) ([]byte, error)
+}
+
+// Request asks for one page of a scan.
+type Request struct {
 	// Prefix selects the keys. Partition is the only partition to scan. If it
 	// is -1, all partitions that may have such keys are scanned one after
 	// another.
@@ -36,7 +63,7 @@ type ScanRequest struct {
 }
 
 // KeyPrefix returns the prefix of all keys that the scan can return.
-func (req ScanRequest) KeyPrefix() ([]byte, error) {
+func (req Request) KeyPrefix() ([]byte, error) {
 	if req.Cursor == "" {
 		return req.Prefix, nil
 	}
@@ -56,8 +83,7 @@ func errBadCursor(err error) error { return api.Errorf(api.CodeBadRequest, "curs
 // The snapshot stays on the node that took it. It ends when no new page was read
 // for scanIdle or costlyIdle, when it is older than scanAge and the disk is nearly full, or when
 // the node stops. The error is then [api.ErrSnapshotGone], unless Newer is set.
-func (rt *Router) Scan(ctx context.Context, req ScanRequest) (answer api.ScanAnswer, err error) {
-	defer func(start time.Time) { rt.node.observe("scan", req.Partition, start, err) }(time.Now())
+func (sc *Scanner) Scan(ctx context.Context, req Request) (answer api.ScanAnswer, err error) {
 	if req.Limit == 0 {
 		req.Limit = api.DefaultScanItems
 	}
@@ -66,9 +92,9 @@ func (rt *Router) Scan(ctx context.Context, req ScanRequest) (answer api.ScanAns
 	}
 	ctx, cancel := context.WithTimeout(ctx, engine.RouteTimeout)
 	defer cancel()
-	c, err := rt.beginScan(req)
+	c, err := sc.beginScan(req)
 	for err == nil {
-		if answer, err = rt.scanOnce(ctx, req, c); err != nil {
+		if answer, err = sc.scanOnce(ctx, req, c); err != nil {
 			return api.ScanAnswer{}, err
 		}
 		if answer.Cursor == "" || len(answer.Items) > 0 || req.NoForward || ctx.Err() != nil {
@@ -80,15 +106,14 @@ func (rt *Router) Scan(ctx context.Context, req ScanRequest) (answer api.ScanAns
 }
 
 // beginScan returns the cursor at which the request starts or continues.
-func (rt *Router) beginScan(req ScanRequest) (cursor, error) {
-	m := rt.node.cluster.Map()
-	if m == nil {
-		_, err := rt.partition(nil)
+func (sc *Scanner) beginScan(req Request) (cursor, error) {
+	tagged, err := sc.Node.PartitionOfPrefix(req.Prefix)
+	if err != nil {
 		return cursor{}, err
 	}
+	m := sc.Node.Map()
 	c := cursor{only: req.Partition >= 0, partition: uint32(max(0, req.Partition)), prefix: req.Prefix, from: req.Prefix}
 	if req.Cursor != "" {
-		var err error
 		if c, err = decodeCursor(req.Cursor); err != nil {
 			return c, errBadCursor(err)
 		}
@@ -101,93 +126,84 @@ func (rt *Router) beginScan(req ScanRequest) (cursor, error) {
 		return c, api.Errorf(api.CodeTooLarge, "prefix: %d bytes, at most %d are allowed", len(c.prefix), api.MaxKeyBytes)
 	case int(c.partition) >= len(m.Partitions):
 		return c, api.Errorf(api.CodeBadRequest, "partition: %d is out of range, there are %d partitions", c.partition, len(m.Partitions))
-	case req.Cursor == "" && req.Partition < 0 && m.Config.Hash == clusterkit.HashCRC16Slots && hasTag(req.Prefix):
-		part, err := rt.partition(req.Prefix)
-		c.only, c.partition = true, uint32(part)
-		return c, err
+	case req.Cursor == "" && req.Partition < 0 && tagged >= 0:
+		c.only, c.partition = true, uint32(tagged)
 	}
 	return c, nil
 }
 
-// hasTag reports whether all keys with the prefix share one {tag}.
-func hasTag(prefix []byte) bool {
-	_, tag, _ := strings.Cut(string(prefix), "{")
-	return strings.IndexByte(tag, '}') > 0
-}
-
 // scanOnce reads one page from the cursor's partition.
-func (rt *Router) scanOnce(ctx context.Context, req ScanRequest, c cursor) (answer api.ScanAnswer, err error) {
+func (sc *Scanner) scanOnce(ctx context.Context, req Request, c cursor) (answer api.ScanAnswer, err error) {
 	if c.scan != 0 {
-		answer, err = rt.scanOn(ctx, req, c)
+		answer, err = sc.scanOn(ctx, req, c)
 		if !errors.Is(err, api.ErrSnapshotGone) || !req.Newer {
 			return answer, err
 		}
 		c.scan, c.node = 0, ""
 	}
-	route := rt.node.Route(ctx, int(c.partition))
+	route := sc.Node.Route(ctx, int(c.partition))
 	for route.Next() {
 		switch {
 		case route.Replica != nil:
-			answer, err = rt.scanHere(ctx, own(route.Replica), req, c)
+			answer, err = sc.scanHere(ctx, route.Replica.State().(Replica), req, c)
 		case req.NoForward:
 			err = notPrimary(route.Primary)
 		default:
-			answer, err = rt.forward.scan(ctx, route.Primary.IP, req, c)
+			answer, err = sc.forward(ctx, route.Primary.IP, req, c)
 		}
 		if !route.Again(err) {
 			return answer, err
 		}
 	}
-	return answer, unavailable(route.Err())
+	return answer, api.Errorf(api.CodeUnavailable, "%v", route.Err())
 }
 
 // scanHere takes a snapshot and reads its first page.
-func (rt *Router) scanHere(ctx context.Context, r *replica, req ScanRequest, c cursor) (api.ScanAnswer, error) {
-	s, err := r.scan(ctx, 1+rand.Uint64N(1<<63), c.prefix)
+func (sc *Scanner) scanHere(ctx context.Context, r Replica, req Request, c cursor) (api.ScanAnswer, error) {
+	s, err := begin(ctx, r, c.prefix)
 	if err != nil {
 		return api.ScanAnswer{}, err
 	}
 	s.whole = len(c.from) == 0 && !req.KeysOnly
-	answer, ended, err := rt.pageOf(ctx, s, req, c)
+	answer, ended, err := sc.pageOf(ctx, s, req, c)
 	if err == nil {
-		err = r.confirmPrimary(ctx, s.epoch)
+		err = r.ConfirmPrimary(ctx, s.epoch)
 	}
 	if err != nil || ended {
 		s.close()
 		return answer, err
 	}
-	rt.node.scans.keep(s, req.Newer, time.Now())
+	sc.Kept.keep(s, req.Newer, time.Now())
 	return answer, nil
 }
 
 // scanOn reads a page from an existing snapshot.
-func (rt *Router) scanOn(ctx context.Context, req ScanRequest, c cursor) (answer api.ScanAnswer, err error) {
-	self := rt.node.id
-	if c.node == self {
-		s, done := rt.node.scans.use(c.scan, c.from, time.Now())
+func (sc *Scanner) scanOn(ctx context.Context, req Request, c cursor) (answer api.ScanAnswer, err error) {
+	if c.node == sc.Node.ID() {
+		s, done := sc.Kept.use(c.scan, c.from, time.Now())
 		if s == nil || s.replica.ID() != c.partition {
 			if s != nil {
 				done(false)
 			}
 			return answer, api.ErrSnapshotGone
 		}
-		answer, ended, err := rt.pageOf(ctx, s, req, c)
+		answer, ended, err := sc.pageOf(ctx, s, req, c)
 		done(ended && err == nil)
 		if errors.Is(err, engine.ErrNotServing) {
 			err = api.ErrSnapshotGone
 		}
 		return answer, err
 	}
-	retries := rt.node.Retries(ctx)
+	retries := sc.Node.Retries(ctx)
 	for retries.Next() {
-		n := rt.node.cluster.Map().Node(c.node)
+		n := sc.Node.Map().Node(c.node)
 		switch {
 		case n == nil || !n.Alive:
 			return answer, api.ErrSnapshotGone
 		case req.NoForward:
 			return answer, notPrimary(n)
 		}
-		if answer, err = rt.forward.scan(ctx, n.IP, req, c); !retries.Again(err) {
+		if answer, err = sc.forward(ctx, n.IP, req, c); !retries.Again(err) {
 			return answer, err
 		}
 	}
@@ -196,22 +212,44 @@ func (rt *Router) scanOn(ctx context.Context, req ScanRequest, c cursor) (answer
 
 // pageOf reads a page and sets the cursor of the next one. ended is true if it
 // was the last page of this snapshot.
-func (rt *Router) pageOf(ctx context.Context, s *scan, req ScanRequest, c cursor) (answer api.ScanAnswer, ended bool, err error) {
-	if !s.has(c.prefix) {
+func (sc *Scanner) pageOf(ctx context.Context, s *scan, req Request, c cursor) (answer api.ScanAnswer, ended bool, err error) {
+	if !bytes.Equal(s.prefix, command.UserKey(c.prefix)) {
 		return answer, false, api.Errorf(api.CodeBadRequest, "cursor: its snapshot belongs to another prefix")
 	}
 	items, next, err := s.page(ctx, c.from, req.Limit, req.KeysOnly)
 	if err != nil {
 		return answer, false, err
 	}
-	answer = api.ScanAnswer{Items: items, Partition: int(c.partition), Snapshot: s.name()}
+	answer = api.ScanAnswer{Items: items, Partition: int(c.partition), Snapshot: strconv.FormatUint(s.id, 36)}
 	switch {
 	case next != nil:
-		c.node, c.scan, c.from = rt.node.id, s.id, next
+		c.node, c.scan, c.from = sc.Node.ID(), s.id, next
 		answer.Cursor = c.encode()
-	case !c.only && int(c.partition)+1 < len(rt.node.cluster.Map().Partitions):
+	case !c.only && int(c.partition)+1 < len(sc.Node.Map().Partitions):
 		c = cursor{partition: c.partition + 1, prefix: c.prefix, from: c.prefix}
 		answer.Cursor = c.encode()
 	}
 	return answer, next == nil, nil
+}
+
+// forward requests the page at the cursor from another node.
+func (sc *Scanner) forward(ctx context.Context, addr string, req Request, c cursor) (answer api.ScanAnswer, err error) {
+	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
+	defer cancel()
+	query := url.Values{api.QueryCursor: {c.encode()}, api.QueryLimit: {strconv.Itoa(req.Limit)}, api.QueryNewer: {strconv.FormatBool(req.Newer)}}
+	if req.KeysOnly {
+		query.Set(api.QueryValues, "false")
+	}
+	body, err := sc.Ask(ctx, addr, api.PathScan+"?"+query.Encode())
+	if err != nil {
+		return answer, err
+	}
+	if err := answer.UnmarshalJSON(body); err != nil { // json.Unmarshal would parse everything twice
+		return api.ScanAnswer{}, &engine.NotExecuted{Cause: fmt.Errorf("unexpected answer of %s: %w", addr, err)}
+	}
+	return answer, nil
+}
+
+func notPrimary(n *clusterkit.Node) error {
+	return api.ErrNotPrimary.With("primary", n.ID).With("address", n.IP)
 }

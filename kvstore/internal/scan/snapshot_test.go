@@ -1,4 +1,4 @@
-package node
+package scan
 
 import (
 	"bytes"
@@ -10,7 +10,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -34,7 +33,7 @@ func TestScanMergesOverlayAndStorage(t *testing.T) {
 	keys := rapid.SampledFrom([]string{"a", "aa", "ab", "ab\x00", "b", "ba", "\xff", "\xff\xff"})
 	rapid.Check(t, func(t *rapid.T) {
 		next++
-		var o overlay
+		over := map[string]storage.Write{}
 		model := map[string]string{}
 		stored := rapid.IntRange(0, 10).Draw(t, "stored")
 		for lsn := range uint64(stored + rapid.IntRange(0, 10).Draw(t, "not stored")) {
@@ -51,7 +50,7 @@ func TestScanMergesOverlayAndStorage(t *testing.T) {
 					t.Fatal(err)
 				}
 			} else {
-				o.add(at, 1, []op.Op{w})
+				over[key] = storage.Write{Op: w, Epoch: 1, LSN: at.LSN}
 			}
 		}
 		prefix := rapid.SampledFrom([]string{"", "a", "ab", "b", "\xff", "c"}).Draw(t, "prefix")
@@ -61,8 +60,12 @@ func TestScanMergesOverlayAndStorage(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer snapshot.Close()
-		s := &scan{replica: &replica{Replica: &engine.Replica{}}, prefix: string(command.UserKey([]byte(prefix)))}
-		s.snapshot, s.over = snapshot, o.under(s.prefix).items
+		s := &scan{snapshot: snapshot, prefix: command.UserKey([]byte(prefix))}
+		for _, key := range slices.Sorted(maps.Keys(over)) {
+			if strings.HasPrefix(key, prefix) {
+				s.over = append(s.over, over[key])
+			}
+		}
 		limit, from := rapid.IntRange(1, 4).Draw(t, "limit"), []byte(prefix)
 		keysOnly := rapid.Bool().Draw(t, "keys only")
 		var got []string
@@ -83,45 +86,4 @@ func TestScanMergesOverlayAndStorage(t *testing.T) {
 			t.Fatalf("%q, want %q", got, want)
 		}
 	})
-}
-
-func FuzzDecodeCursor(f *testing.F) {
-	for _, c := range []cursor{
-		{prefix: []byte{}, from: []byte{}},
-		{only: true, partition: 3, prefix: []byte("ab"), from: []byte("abc")},
-		{partition: 1<<32 - 1, node: "node-1", scan: 1 << 63, prefix: []byte{}, from: bytes.Repeat([]byte("k"), api.MaxKeyBytes)},
-	} {
-		f.Add(c.encode())
-	}
-	f.Add("")
-	f.Fuzz(func(t *testing.T, text string) {
-		c, err := decodeCursor(text)
-		if err != nil {
-			return
-		}
-		if !bytes.HasPrefix(c.from, c.prefix) || len(c.from) > api.MaxKeyBytes || (c.scan == 0) != (c.node == "") {
-			t.Fatalf("%+v", c)
-		}
-		if again := c.encode(); again != text {
-			t.Fatalf("%q is taken and encoded as %q", text, again)
-		}
-	})
-}
-
-// These cursors are well-formed, but no node can have returned them.
-func TestMadeUpCursors(t *testing.T) {
-	sound := cursor{partition: 2, node: "n", scan: 7, prefix: []byte("a"), from: []byte("ab")}
-	if c, err := decodeCursor(sound.encode()); err != nil || !bytes.Equal(c.from, sound.from) || c.node != "n" || c.scan != 7 || c.only || c.partition != 2 {
-		t.Errorf("a sound one: %+v, %v", c, err)
-	}
-	for name, c := range map[string]cursor{
-		"a prefix longer than the key": {prefix: []byte("abc"), from: []byte("ab")},
-		"a long key":                   {prefix: []byte{}, from: make([]byte, api.MaxKeyBytes+1)},
-		"a snapshot of nobody":         {scan: 7, prefix: []byte{}, from: []byte{}},
-		"a node without a snapshot":    {node: "n", prefix: []byte{}, from: []byte{}},
-	} {
-		if got, err := decodeCursor(c.encode()); err == nil {
-			t.Errorf("%s is taken: %+v", name, got)
-		}
-	}
 }

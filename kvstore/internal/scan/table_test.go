@@ -1,4 +1,4 @@
-package node
+package scan
 
 import (
 	"math"
@@ -16,7 +16,7 @@ func TestScansEndWithoutProgress(t *testing.T) {
 		t.Fatal(err)
 	}
 	begin := time.Now()
-	var kept scans
+	var kept Table
 	const slow, stuck, forgotten = 1, 2, 3
 	for id := uint64(slow); id <= forgotten; id++ {
 		snapshot, err := store.ReadSnapshot(0)
@@ -40,11 +40,11 @@ func TestScansEndWithoutProgress(t *testing.T) {
 		read(stuck, 1, now) // always the same page
 		kept.expire(now, math.MaxUint64)
 	}
-	if kept.size() != 1 {
-		t.Errorf("%d snapshots are kept, want that of the slow client", kept.size())
+	if kept.Len() != 1 {
+		t.Errorf("%d snapshots are kept, want that of the slow client", kept.Len())
 	}
 	kept.expire(now, scanReserve-1)
-	if kept.size() != 0 {
+	if kept.Len() != 0 {
 		t.Error("an old snapshot keeps data on a disk that is nearly full")
 	}
 	if err := store.Close(); err != nil {
@@ -59,7 +59,7 @@ func TestReplaceableScansAreDroppedFirst(t *testing.T) {
 		t.Fatal(err)
 	}
 	now, last := time.Now(), uint64(0)
-	var kept scans
+	var kept Table
 	begin := func(scans int, replaceable bool) (first uint64) {
 		for range scans {
 			snapshot, err := store.ReadSnapshot(0)
@@ -79,8 +79,8 @@ func TestReplaceableScansAreDroppedFirst(t *testing.T) {
 	if kept.kept[first] == nil {
 		t.Error("replaceable scans have pushed out one that is not")
 	}
-	if kept.size() != maxScans {
-		t.Errorf("%d scans are kept, want %d", kept.size(), maxScans)
+	if kept.Len() != maxScans {
+		t.Errorf("%d scans are kept, want %d", kept.Len(), maxScans)
 	}
 	kept.close()
 	if err := store.Close(); err != nil {
@@ -94,7 +94,7 @@ func TestOnlyScansInUseKeepCostlySnapshots(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer store.Close()
-	var kept scans
+	var kept Table
 	defer kept.close()
 	const backup, abandoned, replaceable = 0, 1, 2
 	now := time.Now()
@@ -105,7 +105,7 @@ func TestOnlyScansInUseKeepCostlySnapshots(t *testing.T) {
 		}
 		kept.keep(&scan{id: uint64(id), snapshot: snapshot}, id == replaceable, now.Add(-idle))
 	}
-	if kept.shed(now); kept.size() != 1 || kept.kept[backup] == nil {
+	if kept.shed(now); kept.Len() != 1 || kept.kept[backup] == nil {
 		t.Errorf("%v are kept, want only the backup", kept.kept)
 	}
 }

@@ -1,4 +1,4 @@
-package node
+package scan
 
 import (
 	"encoding/base64"

@@ -1,11 +1,10 @@
-package node
+// Package watch reports the changes of the keys with a prefix. It reads them from the logs of
+// the primaries, so any node can continue a watch from its cursor.
+package watch
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/binary"
-	"errors"
-	"hash/crc32"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -26,8 +25,48 @@ const (
 	maxWatched = 2048
 )
 
-// WatchRequest selects the keys of a watch.
-type WatchRequest struct {
+// Node is the node on which a [Watcher] runs.
+type Node interface {
+	ID() string
+	Map() *clusterkit.Map
+	// PartitionOfPrefix returns the partition of all keys with the prefix, or -1 if they may be
+	// in any. It returns an error if the node has no map.
+	PartitionOfPrefix(prefix []byte) (int, error)
+	Replica(id uint32) *engine.Replica
+	Retries(ctx context.Context) engine.Retries
+	NewClient() *engine.Client
+	// Changed returns a channel that is closed when a role or the map changes.
+	Changed() <-chan struct{}
+	// NextCommit returns a channel that is closed when a replica commits.
+	NextCommit() <-chan struct{}
+	// Recovered reports the value of a panic, and returns the error for the client.
+	Recovered(value any) error
+}
+
+// Watcher serves the watches of one node.
+type Watcher struct {
+	node Node
+	// client is not shared, because requests for changes keep their connections while they wait.
+	client *engine.Client
+	open   context.Context
+	end    context.CancelFunc
+}
+
+// New returns the watcher of a node.
+func New(n Node) *Watcher {
+	open, end := context.WithCancel(context.Background())
+	return &Watcher{node: n, client: n.NewClient(), open: open, end: end}
+}
+
+// Close ends all watches, now and in the future, and closes idle connections. It may be
+// called again.
+func (wr *Watcher) Close() {
+	wr.end()
+	wr.client.Close()
+}
+
+// Request selects the keys of a watch.
+type Request struct {
 	Prefix []byte
 	// Cursor continues an earlier watch. Without it, the watch starts with the next change.
 	Cursor string
@@ -37,7 +76,7 @@ type WatchRequest struct {
 // position, and its changes count only if they continue from there. So every change is
 // reported once, whichever node it was read from.
 type watch struct {
-	router *Router
+	*Watcher
 	prefix []byte
 	emit   func(api.WatchEvent) error
 	// scope is what cursors are valid for: the cluster and the prefix.
@@ -53,11 +92,11 @@ type watch struct {
 // Watch calls emit for each event until the context ends or emit returns an error. The
 // first event has no changes: everything that is written after it is reported. The error
 // matches [api.ErrHistoryGone] if the changes after the cursor are no longer known.
-func (rt *Router) Watch(ctx context.Context, req WatchRequest, emit func(api.WatchEvent) error) error {
+func (wr *Watcher) Watch(ctx context.Context, req Request, emit func(api.WatchEvent) error) error {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
-	defer context.AfterFunc(rt.watches, end)()
-	w := &watch{router: rt, prefix: req.Prefix, emit: emit}
+	defer context.AfterFunc(wr.open, end)()
+	w := &watch{Watcher: wr, prefix: req.Prefix, emit: emit}
 	if err := w.start(ctx, req.Cursor); err != nil {
 		return err
 	}
@@ -78,25 +117,20 @@ func (rt *Router) Watch(ctx context.Context, req WatchRequest, emit func(api.Wat
 
 // start sets the positions at which the watch begins.
 func (w *watch) start(ctx context.Context, cursor string) error {
-	m := w.router.node.cluster.Map()
-	if m == nil {
-		_, err := w.router.partition(nil)
+	tagged, err := w.node.PartitionOfPrefix(w.prefix)
+	if err != nil {
 		return err
 	}
+	m := w.node.Map()
 	w.scope = append([]byte(m.ClusterUUID), w.prefix...)
 	if cursor != "" {
-		var err error
 		if w.number, w.read, err = decodeWatch(cursor, w.scope); err != nil || w.read[len(w.read)-1].Partition >= len(m.Partitions) {
-			return errBadCursor(errors.New("it is not from a watch of this cluster with this prefix"))
+			return errCursor
 		}
 		return nil
 	}
-	if m.Config.Hash == clusterkit.HashCRC16Slots && hasTag(w.prefix) {
-		part, err := w.router.partition(w.prefix)
-		if err != nil {
-			return err
-		}
-		w.read = []progress{{Partition: part}}
+	if tagged >= 0 {
+		w.read = []progress{{Partition: tagged}}
 	} else if len(m.Partitions) > maxWatched {
 		return api.Errorf(api.CodeBadRequest, "prefix: the cluster has more than %d partitions, so use a prefix with a complete {tag}", maxWatched)
 	} else {
@@ -104,7 +138,7 @@ func (w *watch) start(ctx context.Context, cursor string) error {
 			w.read = append(w.read, progress{Partition: i})
 		}
 	}
-	for retries := w.router.node.Retries(ctx); retries.Next(); {
+	for retries := w.node.Retries(ctx); retries.Next(); {
 		err := w.locate(ctx)
 		if !retries.Again(err) {
 			return err
@@ -115,7 +149,7 @@ func (w *watch) start(ctx context.Context, cursor string) error {
 
 // locate asks for the current positions of the partitions that have none yet.
 func (w *watch) locate(ctx context.Context) error {
-	m := w.router.node.cluster.Map()
+	m := w.node.Map()
 	for id, of := range w.primaries(m) {
 		of = slices.DeleteFunc(of, func(i int) bool { return w.read[i].At != partition.Position{} })
 		if len(of) == 0 {
@@ -137,12 +171,11 @@ func (w *watch) locate(ctx context.Context) error {
 
 // round asks all primaries for changes until a partition has another primary.
 func (w *watch) round(ctx context.Context) {
-	node := w.router.node
 	var wg sync.WaitGroup
 	defer wg.Wait()
 	ctx, end := context.WithCancel(ctx)
 	defer end()
-	m := node.cluster.Map()
+	m := w.node.Map()
 	primaries := w.primaries(m)
 	for id := range primaries {
 		primary := m.Node(id)
@@ -150,12 +183,14 @@ func (w *watch) round(ctx context.Context) {
 			continue
 		}
 		wg.Go(func() {
-			defer node.recoverRequest(func(err error) {
-				w.mu.Lock()
-				defer w.mu.Unlock()
-				w.err = err
-				end()
-			})
+			defer func() {
+				if value := recover(); value != nil {
+					w.mu.Lock()
+					defer w.mu.Unlock()
+					w.err = w.node.Recovered(value)
+					end()
+				}
+			}()
 			for ctx.Err() == nil {
 				if w.ask(ctx, primary, primaries[id]) == nil {
 					continue
@@ -171,8 +206,8 @@ func (w *watch) round(ctx context.Context) {
 		})
 	}
 	for ctx.Err() == nil {
-		changed := node.Changed()
-		if !sameGroups(primaries, w.primaries(node.cluster.Map())) {
+		changed := w.node.Changed()
+		if !maps.EqualFunc(primaries, w.primaries(w.node.Map()), slices.Equal) {
 			break
 		}
 		select {
@@ -190,18 +225,6 @@ func (w *watch) primaries(m *clusterkit.Map) map[string][]int {
 		groups[id] = append(groups[id], i)
 	}
 	return groups
-}
-
-func sameGroups(a, b map[string][]int) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for id := range a {
-		if !slices.Equal(a[id], b[id]) {
-			return false
-		}
-	}
-	return true
 }
 
 func (w *watch) ended() bool {
@@ -240,10 +263,10 @@ func (w *watch) fetch(ctx context.Context, from *clusterkit.Node, of []int) ([]c
 		req.After = append(req.After, w.read[i])
 	}
 	w.mu.Unlock()
-	if from.ID == w.router.node.id {
-		return w.router.node.changes(ctx, req)
+	if from.ID == w.node.ID() {
+		return changes(ctx, w.node, req)
 	}
-	return w.router.watching.changes(ctx, from.IP, req)
+	return w.remoteChanges(ctx, from.IP, req)
 }
 
 // report sends the changes of an answer, if it continues from the position of its partition.
@@ -271,57 +294,4 @@ func (w *watch) send(changes []api.Change) error {
 	w.number++
 	w.reported = time.Now()
 	return w.emit(api.WatchEvent{Number: w.number, Changes: changes, Cursor: encodeWatch(w.number, w.read, w.scope)})
-}
-
-// The cursor of a watch is encoded in unpadded base64 for URLs, with numbers as unsigned
-// varints:
-//
-//	format (1) | number of the event | count | partition, epoch, LSN ... | CRC32C (4)
-//
-// The CRC also covers the UUID of the cluster and the prefix.
-const watchFormat = 2
-
-func encodeWatch(number uint64, read []progress, scope []byte) string {
-	b := append(make([]byte, 0, 16+8*len(read)), watchFormat)
-	b = binary.AppendUvarint(binary.AppendUvarint(b, number), uint64(len(read)))
-	for _, p := range read {
-		b = binary.AppendUvarint(b, uint64(p.Partition))
-		b = binary.AppendUvarint(binary.AppendUvarint(b, p.At.Epoch), p.At.LSN)
-	}
-	b = binary.LittleEndian.AppendUint32(b, watchChecksum(b, scope))
-	return base64.RawURLEncoding.EncodeToString(b)
-}
-
-func watchChecksum(b, scope []byte) uint32 {
-	return crc32.Update(crc32.Checksum(b, castagnoli), castagnoli, scope)
-}
-
-func decodeWatch(text string, scope []byte) (number uint64, read []progress, err error) {
-	b, err := base64.RawURLEncoding.DecodeString(text)
-	if err != nil || len(b) < 5 || b[0] != watchFormat || watchChecksum(b[:len(b)-4], scope) != binary.LittleEndian.Uint32(b[len(b)-4:]) {
-		return 0, nil, errCursor
-	}
-	b = b[1 : len(b)-4]
-	next := func() uint64 {
-		n, size := binary.Uvarint(b)
-		if size <= 0 {
-			err = errors.Join(err, errCursor)
-			return 0
-		}
-		b = b[size:]
-		return n
-	}
-	number = next()
-	count := next()
-	if count == 0 || count > uint64(min(len(b), maxWatched)) {
-		return 0, nil, errCursor
-	}
-	for i := range int(count) {
-		p := progress{Partition: int(next()), At: partition.Position{Epoch: next(), LSN: next()}}
-		if i > 0 && p.Partition <= read[i-1].Partition || p.Partition < 0 || p.At.Epoch == 0 {
-			err = errCursor
-		}
-		read = append(read, p)
-	}
-	return number, read, err
 }

@@ -1,0 +1,67 @@
+package node
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/watch"
+)
+
+// This file connects the node with the packages that read many keys.
+
+// ID returns the ID of this node.
+func (n *Node) ID() string { return n.id }
+
+// Map returns the cluster map, or nil if the node has none yet.
+func (n *Node) Map() *clusterkit.Map { return n.cluster.Map() }
+
+// NextCommit implements [watch.Node].
+func (n *Node) NextCommit() <-chan struct{} { return n.committed.Next() }
+
+// PartitionOfPrefix implements [scan.Node]. Keys share a partition if the prefix has a {tag}.
+func (n *Node) PartitionOfPrefix(prefix []byte) (int, error) {
+	part, err := n.cluster.PartitionIndex(prefix)
+	if err != nil {
+		return 0, api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: it has not joined, or most nodes are down")
+	}
+	if _, tag, _ := strings.Cut(string(prefix), "{"); strings.IndexByte(tag, '}') <= 0 || n.Map().Config.Hash != clusterkit.HashCRC16Slots {
+		return -1, nil
+	}
+	return part, nil
+}
+
+// Handler serves the other nodes below [engine.Path].
+func (n *Node) Handler() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST "+watch.Path, func(w http.ResponseWriter, r *http.Request) { watch.ServeChanges(n, w, r) })
+	mux.Handle(engine.Path, n.Node.Handler())
+	return mux
+}
+
+// Ask sends a GET request to another node, once, and returns the body of the answer. The error
+// is an [engine.NotExecuted] if the request should be retried.
+func (rt *Router) Ask(ctx context.Context, addr, path string) ([]byte, error) {
+	body, _, err := rt.forward.do(ctx, http.MethodGet, addr, path, nil)
+	return body, err
+}
+
+// Scan is [scan.Scanner.Scan], and counts the request.
+func (rt *Router) Scan(ctx context.Context, req scan.Request) (_ api.ScanAnswer, err error) {
+	defer func(start time.Time) { rt.node.observe("scan", req.Partition, start, err) }(time.Now())
+	return rt.scanner.Scan(ctx, req)
+}
+
+// Watch is [watch.Watcher.Watch].
+func (rt *Router) Watch(ctx context.Context, req watch.Request, emit func(api.WatchEvent) error) error {
+	return rt.watcher.Watch(ctx, req, emit)
+}
+
+// EndWatches ends all calls of [Router.Watch], now and in the future. Clients continue them
+// on other nodes.
+func (rt *Router) EndWatches() { rt.watcher.Close() }

@@ -1,0 +1,181 @@
+package scan
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"sort"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
+)
+
+// Replica is this node's copy of a partition. The [engine.State] of each replica implements
+// it. Keys are encoded as in the storage.
+type Replica interface {
+	ID() uint32
+	Serving() uint64
+	// Settle reads the clock, and waits until all entries that were appended before are
+	// committed. It returns [engine.ErrNotServing] unless the replica serves.
+	Settle(ctx context.Context) (clock, epoch uint64, err error)
+	// ReadSnapshot returns a snapshot of the storage, and the committed writes with the prefix
+	// that it may lack, sorted by key. The caller closes the snapshot.
+	ReadSnapshot(ctx context.Context, prefix []byte) (*storage.ReadSnapshot, []storage.Write, error)
+	// DeleteExpired deletes those of the keys that have expired. It waits until everything
+	// that it has appended or seen is committed.
+	DeleteExpired(ctx context.Context, keys [][]byte) error
+	// ConfirmPrimary returns nil if the replica was the only primary, in the given epoch, at
+	// some instant after the call.
+	ConfirmPrimary(ctx context.Context, epoch uint64) error
+}
+
+// scan is a snapshot of the committed keys of one partition under a prefix. It
+// consists of a snapshot of the storage and of the writes that were committed
+// but not yet stored. The primary must confirm its role after taking it. Later
+// pages then need no lease, because the snapshot never changes.
+type scan struct {
+	id      uint64
+	replica Replica
+	// epoch is the epoch in which the snapshot was taken. clock is the node's
+	// clock from before the snapshot. Values that had expired by then are
+	// absent. All writes that the snapshot lacks were evaluated at that clock or
+	// later.
+	epoch, clock uint64
+	prefix       []byte // as encoded in the storage
+	snapshot     *storage.ReadSnapshot
+	over         []storage.Write
+	// whole is set if the scan reads all keys and values of the partition, as a backup does.
+	whole bool
+}
+
+// begin takes a snapshot of the keys with the prefix, as clients write it. The snapshot is
+// valid only if [Replica.ConfirmPrimary] returns nil afterwards. The caller must close it.
+func begin(ctx context.Context, r Replica, prefix []byte) (s *scan, err error) {
+	s = &scan{id: 1 + rand.Uint64N(1<<63), replica: r, prefix: command.UserKey(prefix)}
+	// An uncommitted entry may have extended the life of a value that has expired since, and
+	// the snapshot has to show that.
+	if s.clock, s.epoch, err = r.Settle(ctx); err == nil {
+		s.snapshot, s.over, err = r.ReadSnapshot(ctx, s.prefix)
+	}
+	return s, err
+}
+
+func (s *scan) close() { s.snapshot.Close() }
+
+// page returns up to limit items, starting at from, and the key where the next
+// page starts, or nil at the end. With keysOnly, the items have no values. Expired
+// values are deleted before they are left out. The error is engine.ErrNotServing if that
+// is impossible because the snapshot's epoch has ended, or if the snapshot is outdated.
+func (s *scan) page(ctx context.Context, from []byte, limit int, keysOnly bool) (items []api.ScanItem, next []byte, err error) {
+	items = []api.ScanItem{}
+	var expired [][]byte
+	size := 0
+	err = s.merge(ctx, command.UserKey(from), keysOnly, func(item storage.Item) bool {
+		key, _ := command.ClientKey(item.Key)
+		if keysOnly {
+			item.Data = nil
+		}
+		count := len(items) + len(expired)
+		if size += len(key) + len(item.Data); count == limit || count > 0 && size > api.MaxScanBytes {
+			next = key
+			return false
+		}
+		i := api.ScanItem{Key: key, Value: item.Data, Version: command.Version(partition.Position{Epoch: item.Epoch, LSN: item.LSN})}
+		switch {
+		case item.Expires == 0:
+			items = append(items, i)
+		case item.Expires > s.clock:
+			i.TTL = int64(item.Expires - s.clock)
+			items = append(items, i)
+		default:
+			expired = append(expired, item.Key)
+		}
+		return true
+	})
+	if err == nil && s.whole {
+		err = s.checkKeys(ctx, next)
+	}
+	if errors.Is(err, storage.ErrCorrupt) && len(items) > 0 && len(expired) == 0 {
+		// The client gets what can be read, and the error with the next page.
+		return items, append(bytes.Clone(items[len(items)-1].Key), 0), nil
+	}
+	if err != nil {
+		return nil, nil, s.readError(err)
+	}
+	if len(expired) > 0 {
+		err = s.expire(ctx, expired)
+	}
+	return items, next, err
+}
+
+// checkKeys counts the stored keys before the next page. After the last page, it returns an
+// error if the storage has lost some.
+func (s *scan) checkKeys(ctx context.Context, next []byte) error {
+	if next != nil {
+		next = command.UserKey(next)
+	}
+	return s.snapshot.CheckKeys(ctx, next)
+}
+
+// readError returns the error to report if a page cannot be read.
+func (s *scan) readError(err error) error {
+	switch {
+	case errors.Is(err, storage.ErrOutdated):
+		return engine.ErrNotServing
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		return api.Errorf(api.CodeUnavailable, "partition-%d: the page was not read in time", s.replica.ID())
+	default:
+		return api.Errorf(api.CodeUnavailable, "partition-%d: %v", s.replica.ID(), err)
+	}
+}
+
+// merge calls f for each item, starting at from, until f returns false.
+func (s *scan) merge(ctx context.Context, from []byte, keysOnly bool, f func(storage.Item) bool) error {
+	over := s.over[sort.Search(len(s.over), func(i int) bool { return bytes.Compare(s.over[i].Op.Key, from) >= 0 }):]
+	full := false
+	// through calls f for the items in memory up to and including the key. It
+	// reports whether one of them has this key, because that item replaces the
+	// stored one.
+	through := func(key []byte, all bool) (there bool) {
+		for !full && !there && len(over) > 0 && (all || bytes.Compare(over[0].Op.Key, key) <= 0) {
+			w := &over[0]
+			there = bytes.Equal(w.Op.Key, key) && !all
+			if w.Op.Kind == op.Set {
+				full = !f(storage.Item{Key: w.Op.Key, Value: storage.Value{Data: w.Op.Value, Epoch: w.Epoch, LSN: w.LSN, Expires: w.Op.Expires}})
+			}
+			over = over[1:]
+		}
+		return there
+	}
+	err := s.snapshot.Items(s.prefix, from, keysOnly, func(i storage.Item) bool {
+		if !through(i.Key, false) && !full {
+			full = !f(i)
+		}
+		return !full && ctx.Err() == nil
+	})
+	if err := cmp.Or(err, ctx.Err()); err != nil {
+		return err
+	}
+	through(nil, true)
+	return nil
+}
+
+// expire deletes values that had expired when the snapshot was taken, unless
+// they were overwritten since. Then it is correct that the snapshot omits them.
+// While the epoch lasts, every write that the snapshot lacks was evaluated at a
+// clock at which these values had already expired.
+func (s *scan) expire(ctx context.Context, keys [][]byte) error {
+	if err := s.replica.DeleteExpired(ctx, keys); err != nil {
+		return err
+	}
+	if s.replica.Serving() != s.epoch {
+		return engine.ErrNotServing
+	}
+	return nil
+}
