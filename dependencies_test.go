@@ -95,6 +95,11 @@ func TestDependencies(t *testing.T) {
 		{tree: module + "/internal/engine/wal", not: []string{module}, but: []string{module + "/internal/durable", module + "/internal/engine/partition"}},
 		{tree: module + "/kvstore/internal/valuelog", not: []string{module}, but: []string{module + "/internal/durable"}},
 		{tree: module + "/internal/engine/migration", not: []string{module}, but: []string{module + "/internal/engine/migration"}},
+		{
+			tree: module + "/internal/engine/copies",
+			not:  []string{module + "/internal/engine"},
+			but:  []string{module + "/internal/engine/migration", module + "/internal/engine/partition", module + "/internal/engine/replication"},
+		},
 	} {
 		t.Run(strings.TrimPrefix(tc.tree, module+"/"), func(t *testing.T) {
 			found := false

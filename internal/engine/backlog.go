@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
@@ -37,7 +37,7 @@ func (r *Replica) catchesUp(to partition.Member) bool {
 // is used up.
 func (r *Replica) nextAtRate(to partition.Member) (partition.Message, bool) {
 	n := r.node
-	wait := n.throttle.debt()
+	wait := n.copies.Debt()
 	if wait > 0 && r.lacksCopies() {
 		wait = 0
 	}
@@ -58,8 +58,7 @@ func (r *Replica) nextAtRate(to partition.Member) (partition.Message, bool) {
 	for i := range m.Entries {
 		size += len(m.Entries[i].Data)
 	}
-	n.throttle.owe(size)
-	n.metrics.out.Add(float64(size))
+	n.copies.Sent(size)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if end, known := r.backlogs[to]; known && m.Entries[len(m.Entries)-1].LSN >= end {
@@ -72,16 +71,5 @@ func (r *Replica) nextAtRate(to partition.Member) (partition.Message, bool) {
 // is in sync.
 func (r *Replica) lacksCopies() bool {
 	m := r.node.cluster.Map()
-	return completeCopies(m, &m.Partitions[r.id]) < m.Config.MinInSync
-}
-
-// completeCopies returns the number of copies that are in sync and present.
-func completeCopies(m *clusterkit.Map, p *clusterkit.Partition) int {
-	n := 0
-	for _, c := range p.InSync {
-		if m.Present(c) {
-			n++
-		}
-	}
-	return n
+	return copies.Complete(m, &m.Partitions[r.id]) < m.Config.MinInSync
 }

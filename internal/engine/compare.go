@@ -229,7 +229,7 @@ func (n *Node) serveDigest(w http.ResponseWriter, req *http.Request) {
 		http.Error(w, "there is no such copy here", http.StatusNotFound)
 		return
 	}
-	n.migrations.compared(q.Partition)
+	n.copies.Compared(q.Partition)
 	a, err := n.digest(req.Context(), r, q)
 	switch {
 	case errors.Is(err, ErrCorrupt):

@@ -12,13 +12,8 @@
 //  4. When all of them have it on disk, replica.go passes it to the application,
 //     which implements the interfaces in storage.go.
 //
-// A partition is copied to another node in these steps:
-//
-//  1. The control plane calls [Node.Migrate] in migrations.go.
-//  2. copy.go, on the target, fetches a snapshot through snapshot_client.go and
-//     writes it to the storage. throttle.go limits the rate.
-//  3. snapshot_server.go, on the source, serves the snapshot, which
-//     snapshot_leases.go keeps open.
+// Package copies copies a partition to another node, starting from [Node.Migrate].
+// copies.go connects that package to the node.
 //
 // After a failover, reconcile.go passes the new map to package partition, which
 // recovers the partition. replica.go then publishes that this node serves it.

@@ -1,20 +1,18 @@
 package engine
 
 import (
-	"errors"
-	"fmt"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 )
 
 func TestMetrics(t *testing.T) {
 	n := &Node{metrics: newMetrics(), replicas: map[uint32]*Replica{}, storage: fakeStorage{}}
-	n.throttle = newThrottle(always(migration.Settings{BytesPerSecond: 1 << 20}))
-	n.migrations, n.snapshotLeases = newMigrations(n), newSnapshotLeases(n)
+	n.copies = newCopies(n, func(*clusterkit.Map) migration.Settings { return migration.Settings{BytesPerSecond: 1 << 20} })
 	served := &Replica{id: 1}
 	served.serving.Store(4)
 	n.replicas[1], n.replicas[2] = served, &Replica{id: 2}
@@ -23,9 +21,6 @@ func TestMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.metrics.reject(replication.BadChecksum)
-	n.metrics.failed(fmt.Errorf("wrapped: %w", errSnapshotGone))
-	n.metrics.failed(errors.New("disk on fire"))
-	n.metrics.in.Add(5)
 
 	got := map[string]float64{}
 	families, err := registry.Gather()
@@ -46,13 +41,6 @@ func TestMetrics(t *testing.T) {
 		"partitions_served":  1,
 		"damaged_partitions": 0,
 
-		"migration_bytes_total in":            5,
-		"migration_bytes_total out":           0,
-		"migration_active copying snapshot":   0,
-		"migration_failures_total gone":       1,
-		"migration_failures_total other":      1,
-		"migration_failures_total spoilt":     0,
-		"migration_snapshots_given":           0,
 		"migration_throttle_bytes_per_second": 1 << 20,
 
 		"replication_rejected_frames_total checksum": 1,

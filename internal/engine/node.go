@@ -20,6 +20,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/durable"
+	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
@@ -70,16 +71,14 @@ type Node struct {
 	started time.Time
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
 
-	storage        Storage
-	clock          *Clock
-	timekeeper     *timekeeper
-	commitLog      *commitLog
-	metrics        *metrics
-	peers          *peers
-	proposals      *proposals
-	throttle       *throttle
-	migrations     *migrations
-	snapshotLeases *snapshotLeases
+	storage    Storage
+	clock      *Clock
+	timekeeper *timekeeper
+	commitLog  *commitLog
+	metrics    *metrics
+	peers      *peers
+	proposals  *proposals
+	copies     *copies.Manager
 	// comparisons compares the copies of learners with the copies of this node.
 	comparisons *comparisons
 	receiver    *replication.Receiver
@@ -157,9 +156,7 @@ func Open(opts Options) (*Node, error) {
 	n.peers = newPeers(n)
 	n.proposals = newProposals(n)
 	n.comparisons = newComparisons(ctx, n)
-	n.throttle = newThrottle(opts.Migration)
-	n.migrations = newMigrations(n)
-	n.snapshotLeases = newSnapshotLeases(n)
+	n.copies = newCopies(n, opts.Migration)
 	n.receiver = replication.NewReceiver(n.clusterUUID, n.self, n.deliver, n.metrics.reject, n.log)
 	if err := n.recover(opts); err != nil {
 		cancel()
@@ -302,6 +299,18 @@ func (n *Node) newReplica(id uint32, rec partition.Recovered) (*Replica, error) 
 	return r, nil
 }
 
+// settle waits until the application has processed everything that was committed before.
+func (r *Replica) settle(ctx context.Context) error {
+	settled := make(chan struct{})
+	r.state.AfterApplied(func() { close(settled) })
+	select {
+	case <-settled:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // release removes a partition that is no longer assigned to this node, and
 // deletes its data. The promised epoch is kept, because it still binds this
 // node if the partition comes back.
@@ -420,8 +429,7 @@ func (n *Node) Close() error {
 	n.wg.Wait()
 	n.receiver.Close()
 	n.peers.close()
-	n.migrations.close()
-	n.snapshotLeases.shut()
+	n.copies.Close()
 	n.comparisons.close()
 	return n.commitLog.log.Close()
 }
@@ -430,12 +438,15 @@ func (n *Node) Close() error {
 // [Node.Handler] there.
 const Path = "/internal/"
 
+// clusterHeader names the cluster of the requesting node.
+const clusterHeader = copies.ClusterHeader
+
 // Handler serves the other nodes.
 func (n *Node) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("POST "+replication.Path, n.receiver)
 	mux.HandleFunc("POST "+RoomPath, n.serveRoom)
-	mux.HandleFunc(SnapshotPath, n.serveSnapshot)
+	mux.Handle(SnapshotPath, n.copies)
 	mux.HandleFunc("POST "+CopiesPath, n.serveCopies)
 	mux.Handle("GET "+clockPath, n.timekeeper)
 	return mux

@@ -57,7 +57,7 @@ func (n *Node) reconcile(ctx context.Context) {
 			if time.Since(balanced) >= balanceEvery {
 				balanced = time.Now()
 				n.balance()
-				n.discardOutdated()
+				n.copies.DiscardOutdated()
 				n.repair()
 			}
 		}
@@ -79,7 +79,7 @@ func (n *Node) tick() {
 // this node and releases those that are no longer assigned to it.
 func (n *Node) follow(m *clusterkit.Map) {
 	n.inflight.follow(m)
-	n.throttle.follow(m)
+	n.copies.Follow(m)
 	if !n.present(m) {
 		return
 	}

@@ -256,7 +256,7 @@ func (r *Replica) carryOut(o *Outbox, out partition.Output) {
 		n.comparisons.refuse(r.id, m)
 	}
 	if out.Snapshot != nil {
-		n.migrations.want(r, *out.Snapshot)
+		n.copies.Want(r.id, copyReplica{r}, *out.Snapshot)
 	}
 	if out.RoleChanged {
 		r.roleChanged()

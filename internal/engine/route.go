@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
 )
 
 const (
@@ -147,7 +148,7 @@ func (r *Route) Again(err error) bool {
 		r.reason = fmt.Errorf("%s: the primary %s accepts no requests: %w", r.Partition.ID, r.Primary.ID, err)
 	default:
 		r.reason = fmt.Errorf("%s: the primary %s accepts no requests now: it is recovering, handing over or waiting for a replica; %d in-sync copies are up, at least %d are needed",
-			r.Partition.ID, r.Primary.ID, completeCopies(m, &m.Partitions[r.part]), m.Config.MinInSync)
+			r.Partition.ID, r.Primary.ID, copies.Complete(m, &m.Partitions[r.part]), m.Config.MinInSync)
 	}
 	return true
 }

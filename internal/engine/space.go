@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
 )
 
 // The less disk space is free, the less a node accepts. It always accepts entries without
@@ -70,7 +71,7 @@ func (r rooms) obstacles(m *clusterkit.Map, p *clusterkit.Partition, need Room) 
 			full = append(full, c.Node)
 		}
 	}
-	if completeCopies(m, p)-len(full) >= m.Config.MinInSync {
+	if copies.Complete(m, p)-len(full) >= m.Config.MinInSync {
 		return nil
 	}
 	return full
@@ -81,7 +82,7 @@ func (r rooms) refuses(m *clusterkit.Map, p *clusterkit.Partition, node string) 
 	switch {
 	case r[node] < ForDeletions:
 		return false
-	case completeCopies(m, p) < m.Config.MinInSync:
+	case copies.Complete(m, p) < m.Config.MinInSync:
 		return false // the partition takes nothing from clients, and may need this copy
 	case r[node] == noRoom:
 		return true

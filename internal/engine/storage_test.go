@@ -2,21 +2,17 @@ package engine
 
 import (
 	"errors"
-	"io"
-	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
-// fakeStorage has the same ten items in every partition. Its other methods
+// fakeStorage has the same checkpoint for every partition. Its other methods
 // panic.
 type fakeStorage struct{ Storage }
 
 var fakeCheckpoint = Checkpoint{Position: partition.Position{Epoch: 1, LSN: 10}, Sum: Sum{Count: 10}}
 
 func (fakeStorage) Checkpoint(uint32) (Checkpoint, bool) { return fakeCheckpoint, true }
-
-func (fakeStorage) Snapshot(uint32) (Snapshot, error) { return &fakeSnapshot{}, nil }
 
 var errInvalid = errors.New("not an entry")
 
@@ -33,25 +29,3 @@ func (fakeStorage) Check(entry []byte) error {
 }
 
 func (fakeStorage) DamagedPartitions() map[uint32]error { return nil }
-
-// fakeSnapshot returns the numbers 0 to 9, one in each chunk. The cursor is the
-// last number.
-type fakeSnapshot struct{ next int }
-
-func (*fakeSnapshot) Checkpoint() Checkpoint { return fakeCheckpoint }
-func (*fakeSnapshot) Close()                 {}
-
-func (s *fakeSnapshot) After(cursor []byte) {
-	s.next = 0
-	if n, err := strconv.Atoi(string(cursor)); err == nil {
-		s.next = n + 1
-	}
-}
-
-func (s *fakeSnapshot) Next(dst []byte, _ int) ([]byte, error) {
-	if s.next == int(fakeCheckpoint.Sum.Count) {
-		return dst, io.EOF
-	}
-	s.next++
-	return strconv.AppendInt(dst, int64(s.next-1), 10), nil
-}

@@ -1,4 +1,4 @@
-package engine
+package copies
 
 import (
 	"context"
@@ -22,8 +22,7 @@ const askTimeout = 10 * time.Second
 
 // source is a client for the snapshot of one partition on another node.
 type source struct {
-	node      *Node
-	http      *http.Client
+	manager   *Manager
 	peer      replication.Peer
 	partition uint32
 	// heard is called whenever part of a chunk has arrived.
@@ -41,7 +40,7 @@ var (
 // ask sends a request. The caller closes the response. The errors wrap
 // errUnreachable, errSnapshotGone, errBusy or errDamagedSource.
 func (s *source) ask(ctx context.Context, method string, query url.Values) (*http.Response, error) {
-	m := s.node.cluster.Map()
+	m := s.manager.node.Map()
 	n := m.Node(s.peer.Node)
 	if n == nil || n.Store != s.peer.Store {
 		return nil, fmt.Errorf("%w: %s has left the cluster, or has another disk", errSnapshotGone, s.peer.Node)
@@ -50,8 +49,8 @@ func (s *source) ask(ctx context.Context, method string, query url.Values) (*htt
 	if err != nil {
 		return nil, err
 	}
-	req.Header.Set(clusterHeader, m.ClusterUUID)
-	resp, err := s.http.Do(req)
+	req.Header.Set(ClusterHeader, m.ClusterUUID)
+	resp, err := s.manager.http.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
 	}
@@ -75,7 +74,7 @@ func (s *source) ask(ctx context.Context, method string, query url.Values) (*htt
 
 // present reports whether the source is alive according to the map.
 func (s *source) present() bool {
-	n := s.node.cluster.Map().Node(s.peer.Node)
+	n := s.manager.node.Map().Node(s.peer.Node)
 	return n != nil && n.Alive && n.Store == s.peer.Store
 }
 
@@ -85,7 +84,7 @@ func (s *source) hold(ctx context.Context, urgent bool) (Origin, error) {
 	defer cancel()
 	query := url.Values{
 		"partition": {strconv.FormatUint(uint64(s.partition), 10)},
-		"node":      {s.node.self.Node}, "store": {s.node.self.Store},
+		"node":      {s.manager.self.Node}, "store": {s.manager.self.Store},
 	}
 	if urgent {
 		query.Set("urgent", "true")
@@ -141,7 +140,7 @@ func (s *source) chunk(ctx context.Context, pin string, after, buf []byte) (Chun
 	defer stalled.Stop()
 	resp, err := s.ask(ctx, http.MethodGet, url.Values{
 		"pin": {pin}, "after": {base64.RawURLEncoding.EncodeToString(after)},
-		"bytes": {strconv.Itoa(s.node.throttle.chunkBytes())},
+		"bytes": {strconv.Itoa(s.manager.throttle.chunkBytes())},
 	})
 	if err != nil {
 		return nil, buf, err
@@ -154,7 +153,7 @@ func (s *source) chunk(ctx context.Context, pin string, after, buf []byte) (Chun
 	if err != nil {
 		return nil, buf, fmt.Errorf("%w: a chunk was cut short: %w", errUnreachable, err)
 	}
-	chunk, err := s.node.storage.DecodeChunk(buf)
+	chunk, err := s.manager.storage.DecodeChunk(buf)
 	if err != nil {
 		return nil, buf, fmt.Errorf("%w: %w", errSpoilt, err)
 	}
@@ -164,7 +163,7 @@ func (s *source) chunk(ctx context.Context, pin string, after, buf []byte) (Chun
 // read reads the response body at the throttled rate for copies. It allocates
 // memory as the data arrive, not by the announced length.
 func (s *source) read(ctx context.Context, resp *http.Response, buf []byte, stalled *time.Timer) ([]byte, error) {
-	throttle := s.node.throttle
+	throttle := s.manager.throttle
 	if resp.ContentLength > maxChunkBytes {
 		return buf, fmt.Errorf("%d bytes, at most %d are allowed", resp.ContentLength, maxChunkBytes)
 	}
@@ -176,7 +175,7 @@ func (s *source) read(ctx context.Context, resp *http.Response, buf []byte, stal
 		}
 		n, err := io.ReadAtLeast(resp.Body, buf[len(buf):len(buf)+part], 1)
 		buf = buf[:len(buf)+n]
-		s.node.metrics.in.Add(float64(n))
+		s.manager.metrics.in.Add(float64(n))
 		s.heard()
 		if taken := take(ctx, throttle.in, n); taken != nil {
 			return buf, taken

@@ -1,4 +1,4 @@
-package engine
+package copies
 
 import (
 	"crypto/rand"
@@ -32,7 +32,7 @@ var (
 // lease also keeps the log above its snapshot, so that the new copy can catch
 // up from it.
 type snapshotLeases struct {
-	node *Node
+	manager *Manager
 
 	mu     sync.Mutex
 	held   map[string]*snapshotLease
@@ -64,8 +64,8 @@ type snapshotLease struct {
 	snap Snapshot // nil when only the log is still needed
 }
 
-func newSnapshotLeases(n *Node) *snapshotLeases {
-	return &snapshotLeases{node: n, held: map[string]*snapshotLease{}}
+func newSnapshotLeases(m *Manager) *snapshotLeases {
+	return &snapshotLeases{manager: m, held: map[string]*snapshotLease{}}
 }
 
 // open takes a snapshot for a peer. It drops earlier snapshots of the partition
@@ -81,16 +81,16 @@ func (l *snapshotLeases) open(part uint32, to replication.Peer, urgent bool) (*s
 			giving++
 		}
 	}
-	full := !urgent && giving >= l.node.throttle.copies() || len(l.held) >= maxSnapshotLeases || l.closed
+	full := !urgent && giving >= l.manager.throttle.copies() || len(l.held) >= maxSnapshotLeases || l.closed
 	l.mu.Unlock()
 	if full {
 		return nil, Checkpoint{}, errBusy
 	}
 	// Pin the log first. The snapshot can then only be newer, so no entry above
 	// it is missing.
-	have, _ := l.node.storage.Checkpoint(part)
-	release := l.node.commitLog.log.Pin(part, have.LSN)
-	snap, err := l.node.storage.Snapshot(part)
+	have, _ := l.manager.storage.Checkpoint(part)
+	release := l.manager.node.PinLog(part, have.LSN)
+	snap, err := l.manager.storage.Snapshot(part)
 	if err != nil {
 		release()
 		return nil, Checkpoint{}, err
@@ -140,7 +140,7 @@ func (l *snapshotLeases) expire(held *snapshotLease) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if held.users == 0 && !held.gone {
-		l.node.log.Info("released a snapshot that was not used in time", "partition", held.partition, "for", held.to.Node)
+		l.manager.log.Info("released a snapshot that was not used in time", "partition", held.partition, "for", held.to.Node)
 		l.drop(held)
 	}
 }
@@ -169,7 +169,7 @@ func (l *snapshotLeases) drop(held *snapshotLease) {
 // holds the lock.
 func (l *snapshotLeases) close(held *snapshotLease) {
 	held.release()
-	go func() { // Badger may take long to close the snapshot
+	go func() { // the storage may take long to close the snapshot
 		defer l.closing.Done()
 		held.endSnapshot()
 	}()

@@ -1,8 +1,7 @@
-package engine
+package copies
 
 import (
 	"context"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,39 +15,16 @@ import (
 // it, is still in use.
 const keepEvery = snapshotIdle / 4
 
-// migrations tracks the copies that this node is receiving. Each exists during
-// one call of [Node.Migrate].
-type migrations struct {
-	node  *Node
-	http  *http.Client
-	slots slots
-
-	mu   sync.Mutex
-	open map[uint32]*copying
-	// wanted holds the snapshots that replicas need, by partition.
-	wanted map[uint32]wantedSnapshot
-	closed bool
-	wg     sync.WaitGroup
-}
-
 // wantedSnapshot is a snapshot that a replica needs, and the member to fetch it
 // from.
 type wantedSnapshot struct {
-	replica *Replica
+	replica Replica
 	from    partition.Member
-}
-
-func newMigrations(n *Node) *migrations {
-	t := n.transport()
-	t.ResponseHeaderTimeout, t.IdleConnTimeout = partTimeout, snapshotIdle
-	// All copies from one source share a few connections.
-	t.MaxIdleConnsPerHost, t.ReadBufferSize = migration.DefaultCopies, 64<<10
-	return &migrations{node: n, open: map[uint32]*copying{}, wanted: map[uint32]wantedSnapshot{}, http: &http.Client{Transport: t}}
 }
 
 // copying is a copy that this node is receiving.
 type copying struct {
-	node      *Node
+	manager   *Manager
 	partition uint32
 	member    partition.Member
 	reason    string
@@ -61,7 +37,7 @@ type copying struct {
 	// when the request was sent. It is in nanoseconds since began, and 0 if no
 	// request is open.
 	silentSince atomic.Int64
-	// outdatedSince belongs to discardOutdated.
+	// outdatedSince belongs to [Manager.DiscardOutdated].
 	outdatedSince time.Time
 
 	mu       sync.Mutex
@@ -77,18 +53,13 @@ type copying struct {
 	taken bool
 }
 
-// Migrate creates the copy that a change assigns to this node. Changes for
-// other nodes are ignored. Pass it to
-// [clusterkit.ClusterKit.HandlePartitionChange]. Migrate returns when the
-// primary has added the copy to the in-sync set, or with the context's error.
-//
-// Snapshots are fetched only during a call of Migrate. Without it, a new copy
-// gets only what the primary's log still holds.
-func (n *Node) Migrate(ctx context.Context, change clusterkit.PartitionChange) error {
-	if change.Member.Node != n.self.Node || change.Member.Store != n.self.Store || change.CopyFrom == nil {
+// Migrate creates the copy that a change assigns to this node, and ignores changes for
+// other nodes. It returns when the copy is in sync, or with the context's error.
+func (m *Manager) Migrate(ctx context.Context, change clusterkit.PartitionChange) error {
+	if change.Member.Node != m.self.Node || change.Member.Store != m.self.Store || change.CopyFrom == nil {
 		return nil
 	}
-	if n.migrate(ctx, change) {
+	if m.migrate(ctx, change) {
 		return nil
 	}
 	// The node is closing. The cluster may wait for this call and will end the
@@ -98,25 +69,25 @@ func (n *Node) Migrate(ctx context.Context, change clusterkit.PartitionChange) e
 }
 
 // migrate reports whether the copy became in-sync.
-func (n *Node) migrate(ctx context.Context, change clusterkit.PartitionChange) bool {
-	c := n.migrations.begin(change)
+func (m *Manager) migrate(ctx context.Context, change clusterkit.PartitionChange) bool {
+	c := m.begin(change)
 	if c == nil {
 		return false
 	}
-	defer n.migrations.end(c)
+	defer m.end(c)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(n.ctx, cancel)()
+	defer context.AfterFunc(m.ctx, cancel)()
 	var keeper sync.WaitGroup
 	keeper.Go(func() { c.keep(ctx) })
 	defer keeper.Wait()
 	defer cancel()
 	for ctx.Err() == nil {
-		changed := n.changed.Next()
+		changed := m.node.Changed()
 		if c.look() {
 			return true
 		}
-		if w, ok := n.migrations.take(c); ok {
+		if w, ok := m.take(c); ok {
 			c.copySnapshot(ctx, w)
 			continue
 		}
@@ -130,9 +101,9 @@ func (n *Node) migrate(ctx context.Context, change clusterkit.PartitionChange) b
 }
 
 // begin registers a copy. It returns nil if the node is closing.
-func (m *migrations) begin(change clusterkit.PartitionChange) *copying {
+func (m *Manager) begin(change clusterkit.PartitionChange) *copying {
 	c := &copying{
-		node: m.node, partition: uint32(change.Index), member: partition.Member(change.Member),
+		manager: m, partition: uint32(change.Index), member: partition.Member(change.Member),
 		reason: change.Reason, began: time.Now(), wake: make(chan struct{}, 1),
 	}
 	m.mu.Lock()
@@ -148,36 +119,40 @@ func (m *migrations) begin(change clusterkit.PartitionChange) *copying {
 // end unregisters a copy and releases its snapshot on the source. It deletes a
 // partial copy, which is no longer needed. If the node is stopping, the partial
 // copy is kept and resumed after the restart.
-func (m *migrations) end(c *copying) {
+func (m *Manager) end(c *copying) {
 	defer m.wg.Done()
 	m.mu.Lock()
 	if m.open[c.partition] == c {
 		delete(m.open, c.partition)
 	}
 	m.mu.Unlock()
-	if m.node.ctx.Err() != nil {
+	if m.ctx.Err() != nil {
 		return
 	}
-	if err := m.node.storage.DiscardLoad(c.partition); err != nil {
+	if err := m.storage.DiscardLoad(c.partition); err != nil {
 		m.node.Fail(err)
 	}
 	c.releaseSnapshot()
 }
 
-// want records that a replica needs a snapshot. The caller holds the replica's
+// Want records that a replica needs a snapshot. The caller holds the replica's
 // lock.
-func (m *migrations) want(r *Replica, from partition.Member) {
+func (m *Manager) Want(part uint32, r Replica, from partition.Member) {
 	m.mu.Lock()
-	m.wanted[r.id] = wantedSnapshot{r, from}
-	c := m.open[r.id]
+	m.wanted[part] = wantedSnapshot{r, from}
+	c := m.open[part]
 	m.mu.Unlock()
-	if c != nil {
-		signal(c.wake)
+	if c == nil {
+		return
+	}
+	select {
+	case c.wake <- struct{}{}:
+	default:
 	}
 }
 
 // take returns the snapshot that the replica of the copy needs, if any.
-func (m *migrations) take(c *copying) (wantedSnapshot, bool) {
+func (m *Manager) take(c *copying) (wantedSnapshot, bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	w, ok := m.wanted[c.partition]
@@ -185,8 +160,8 @@ func (m *migrations) take(c *copying) (wantedSnapshot, bool) {
 	return w, ok && m.node.Replica(c.partition) == w.replica
 }
 
-// compared records that the primary is comparing this copy with its own.
-func (m *migrations) compared(part uint32) {
+// Compared records that the primary is comparing this copy with its own.
+func (m *Manager) Compared(part uint32) {
 	m.mu.Lock()
 	c := m.open[part]
 	m.mu.Unlock()
@@ -196,7 +171,7 @@ func (m *migrations) compared(part uint32) {
 }
 
 // all returns all copies that this node is receiving.
-func (m *migrations) all() []*copying {
+func (m *Manager) all() []*copying {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	all := make([]*copying, 0, len(m.open))
@@ -206,19 +181,9 @@ func (m *migrations) all() []*copying {
 	return all
 }
 
-// close waits until all copies have ended. The node's context must have ended
-// before.
-func (m *migrations) close() {
-	m.mu.Lock()
-	m.closed = true
-	m.mu.Unlock()
-	m.wg.Wait()
-	m.http.CloseIdleConnections()
-}
-
 // look updates the copy from the map and reports whether it is in sync.
 func (c *copying) look() bool {
-	m := c.node.cluster.Map()
+	m := c.manager.node.Map()
 	p := &m.Partitions[c.partition]
 	inSync := p.IsInSync(clusterkit.Member(c.member))
 	c.note(func(f *migration.Facts) { f.InSync, f.Primary = inSync, p.Primary })
@@ -229,9 +194,9 @@ func (c *copying) look() bool {
 // whether it is urgent. It is urgent if the partition accepts no writes without
 // it.
 func (c *copying) standing() migration.Request {
-	m := c.node.cluster.Map()
+	m := c.manager.node.Map()
 	p := &m.Partitions[c.partition]
-	urgent := completeCopies(m, p) < m.Config.MinInSync
+	urgent := Complete(m, p) < m.Config.MinInSync
 	return migration.Request{Urgent: urgent, Paused: m.Paused && !urgent}
 }
 
@@ -304,7 +269,7 @@ func (c *copying) releaseSnapshot() {
 	c.pin = ""
 	c.mu.Unlock()
 	if pin != "" {
-		from.release(c.node.ctx, pin)
+		from.release(c.manager.ctx, pin)
 	}
 }
 
@@ -317,41 +282,13 @@ func (c *copying) loaded(l Loader) {
 	c.meter = c.meter.Observe(time.Since(c.began), have.Bytes)
 }
 
-// state returns the status of the copy for operators.
-func (c *copying) status() Copy {
-	behind := c.behind()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	f := c.facts
-	f.Paused, f.Silent = c.standing().Paused, c.silent()
-	if !f.Needed && c.node.room() >= ForDeletions {
-		f.Unwritten = "this node has too little free disk space to write its log"
-	}
-	phase, waiting := f.Phase()
-	c.meter = c.meter.Observe(time.Since(c.began), c.progress.Bytes)
-	s := Copy{
-		Partition: c.partition, Node: c.member.Node, Source: f.Source,
-		Phase: phase, Waiting: waiting,
-		Bytes: c.progress.Bytes, Total: c.progress.Total(), Resumed: c.resumed, Behind: behind,
-		Reason: c.reason, Age: time.Since(c.began), Failures: c.failures,
-	}
-	if s.Source == "" {
-		s.Source = f.Primary
-	}
-	if phase == migration.Copying {
-		s.Rate = c.meter.Rate()
-		if eta, ok := c.progress.ETA(s.Rate); ok {
-			s.ETA = eta
+// Complete returns the number of copies that are in sync and present.
+func Complete(m *clusterkit.Map, p *clusterkit.Partition) int {
+	n := 0
+	for _, c := range p.InSync {
+		if m.Present(c) {
+			n++
 		}
-	}
-	return s
-}
-
-// behind returns how many entries the primary has committed that this copy
-// lacks.
-func (c *copying) behind() (n uint64) {
-	if r := c.node.Replica(c.partition); r != nil {
-		r.do(func(sm *partition.Replica) { n = sm.Behind() })
 	}
 	return n
 }

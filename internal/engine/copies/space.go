@@ -1,4 +1,4 @@
-package engine
+package copies
 
 import (
 	"context"
@@ -18,7 +18,7 @@ func (c *copying) withSpace(ctx context.Context, holder string, write func() err
 		if err == nil {
 			err = write()
 		}
-		if !errors.Is(err, ErrNoSpace) || c.node.space.rooms()[holder] > ForData {
+		if !errors.Is(err, ErrNoSpace) || c.manager.node.DiskFull(holder) {
 			return err
 		}
 		c.unwritten(err.Error())
@@ -36,13 +36,13 @@ func (c *copying) checkSpace() error {
 	if c.standing().Urgent {
 		return nil
 	}
-	free, err := c.node.storage.Free()
+	free, err := c.manager.storage.Free()
 	if err != nil {
 		return err
 	}
-	if free < copyReserve {
+	if free < c.manager.reserve {
 		return fmt.Errorf("%w: %d bytes are free on the disk of %s, and copies must leave %d free: free space, or move the copy elsewhere",
-			ErrNoSpace, free, c.member.Node, copyReserve)
+			ErrNoSpace, free, c.member.Node, c.manager.reserve)
 	}
 	return nil
 }
@@ -50,24 +50,24 @@ func (c *copying) checkSpace() error {
 // outdatedAfter is how long a copy may wait for disk space before its old data are deleted.
 const outdatedAfter = 20 * time.Second
 
-// discardOutdated deletes the data of copies that have no disk space to catch up, if at
+// DiscardOutdated deletes the data of copies that have no disk space to catch up, if at
 // least two others are complete. Deletions do not reach such a copy, so nothing else would
-// free its space. Only the reconcile goroutine calls it.
-func (n *Node) discardOutdated() {
-	m := n.cluster.Map()
-	for _, c := range n.migrations.all() {
-		p := &m.Partitions[c.partition]
+// free its space. The node calls it regularly, always from the same goroutine.
+func (m *Manager) DiscardOutdated() {
+	cluster := m.node.Map()
+	for _, c := range m.all() {
+		p := &cluster.Partitions[c.partition]
 		c.mu.Lock()
 		// Without any room, the storage cannot even record the deletion.
-		waits := n.room() == ForDeletions || n.room() < noRoom && c.facts.Unwritten != ""
+		waits := m.node.CanDelete() && (m.node.RefusesEntries() || c.facts.Unwritten != "")
 		c.mu.Unlock()
-		switch old, _ := n.storage.Checkpoint(c.partition); {
-		case !waits || old.Sum.Count == 0 || p.IsInSync(clusterkit.Member(c.member)) || completeCopies(m, p) < max(2, m.Config.MinInSync):
+		switch old, _ := m.storage.Checkpoint(c.partition); {
+		case !waits || old.Sum.Count == 0 || p.IsInSync(clusterkit.Member(c.member)) || Complete(cluster, p) < max(2, cluster.Config.MinInSync):
 			c.outdatedSince = time.Time{}
 		case c.outdatedSince.IsZero():
 			c.outdatedSince = time.Now()
 		case time.Since(c.outdatedSince) > outdatedAfter:
-			n.storage.MarkCorrupt(c.partition, old.Generation, "the copy is outdated, and the disk has no space to bring it up to date")
+			m.storage.MarkCorrupt(c.partition, old.Generation, "the copy is outdated, and the disk has no space to bring it up to date")
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package engine
+package copies
 
 import (
 	"math"
@@ -6,14 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 )
-
-// always returns the same limits for every map.
-func always(s migration.Settings) func(*clusterkit.Map) migration.Settings {
-	return func(*clusterkit.Map) migration.Settings { return s }
-}
 
 // The rate is accurate within a few per cent over ten seconds, whatever it was
 // before, and for several copies at the same time.

@@ -1,4 +1,4 @@
-package engine
+package copies
 
 import (
 	"bytes"
@@ -19,9 +19,7 @@ func FuzzReadChunk(f *testing.F) {
 	f.Add(chunk, int64(len(chunk)))
 	f.Add(chunk, int64(maxChunkBytes))
 	f.Add(chunk, int64(-1))
-	n := &Node{metrics: newMetrics()}
-	n.throttle = newThrottle(always(migration.Settings{}))
-	s := &source{node: n, heard: func() {}}
+	s := &source{manager: newManager(f, migration.Settings{}), heard: func() {}}
 	stalled := time.NewTimer(time.Hour)
 	f.Fuzz(func(t *testing.T, b []byte, length int64) {
 		var before, after runtime.MemStats

@@ -1,4 +1,4 @@
-package engine
+package copies
 
 import (
 	"context"
@@ -28,8 +28,8 @@ import (
 const SnapshotPath = "/internal/snapshot"
 
 const (
-	// clusterHeader names the cluster of the requesting node.
-	clusterHeader = "Clusterkit-Cluster"
+	// ClusterHeader names the cluster of the requesting node.
+	ClusterHeader = "Clusterkit-Cluster"
 
 	maxChunkBytes = 8 << 20
 	// partTimeout is how long a part of a chunk may take, in addition to the
@@ -53,11 +53,10 @@ type heldSnapshot struct {
 // chunkBuffers holds buffers for encoding chunks.
 var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// serveSnapshot serves snapshots to other nodes at the throttled rate for
+// ServeHTTP serves snapshots to other nodes at the throttled rate for
 // copies.
-func (n *Node) serveSnapshot(w http.ResponseWriter, req *http.Request) {
-	m := n.cluster.Map()
-	if m == nil || req.Header.Get(clusterHeader) != m.ClusterUUID {
+func (m *Manager) ServeHTTP(w http.ResponseWriter, req *http.Request) {
+	if cluster := m.node.Map(); cluster == nil || req.Header.Get(ClusterHeader) != cluster.ClusterUUID {
 		http.Error(w, "this node is of another cluster, or has not joined one", http.StatusForbidden)
 		return
 	}
@@ -65,11 +64,11 @@ func (n *Node) serveSnapshot(w http.ResponseWriter, req *http.Request) {
 	switch q := req.URL.Query(); req.Method {
 	case http.MethodPost:
 		part, parsed := strconv.ParseUint(q.Get("partition"), 10, 32)
-		if parsed != nil || n.Replica(uint32(part)) == nil {
+		if parsed != nil || m.node.Replica(uint32(part)) == nil {
 			http.Error(w, "partition: no such partition here", http.StatusNotFound)
 			return
 		}
-		err = n.holdSnapshot(w, uint32(part), replication.Peer{Node: q.Get("node"), Store: q.Get("store")}, q.Has("urgent"))
+		err = m.holdSnapshot(w, uint32(part), replication.Peer{Node: q.Get("node"), Store: q.Get("store")}, q.Has("urgent"))
 	case http.MethodGet:
 		after, parsed := base64.RawURLEncoding.DecodeString(q.Get("after"))
 		size, parsed2 := strconv.Atoi(q.Get("bytes"))
@@ -77,24 +76,24 @@ func (n *Node) serveSnapshot(w http.ResponseWriter, req *http.Request) {
 			http.Error(w, "after is not base64, or bytes is not 1 to 8388608", http.StatusBadRequest)
 			return
 		}
-		err = n.sendChunk(w, req, q.Get("pin"), after, size)
+		err = m.sendChunk(w, req, q.Get("pin"), after, size)
 	case http.MethodPut:
-		held, done, gone := n.snapshotLeases.use(q.Get("pin"))
+		held, done, gone := m.leases.use(q.Get("pin"))
 		if err = gone; err == nil {
 			if q.Has("taken") {
-				n.snapshotLeases.taken(held)
+				m.leases.taken(held)
 			}
 			done()
 		}
 	case http.MethodDelete:
-		n.snapshotLeases.release(q.Get("pin"))
+		m.leases.release(q.Get("pin"))
 	default:
 		w.Header().Set("Allow", "POST, GET, PUT, DELETE")
 		http.Error(w, "use POST, GET, PUT or DELETE", http.StatusMethodNotAllowed)
 		return
 	}
 	if err != nil {
-		n.log.Info("snapshot request refused", "remote", req.RemoteAddr, "err", err)
+		m.log.Info("snapshot request refused", "remote", req.RemoteAddr, "err", err)
 		http.Error(w, err.Error(), snapshotStatus(err))
 	}
 }
@@ -110,22 +109,21 @@ func snapshotStatus(err error) int {
 	}
 }
 
-func (n *Node) holdSnapshot(w http.ResponseWriter, part uint32, to replication.Peer, urgent bool) error {
-	held, c, err := n.snapshotLeases.open(part, to, urgent)
+func (m *Manager) holdSnapshot(w http.ResponseWriter, part uint32, to replication.Peer, urgent bool) error {
+	held, c, err := m.leases.open(part, to, urgent)
 	if err != nil {
 		return err
 	}
 	w.Header().Set("Content-Type", "application/json")
 	if err := json.NewEncoder(w).Encode(heldSnapshot{held.id, c.Epoch, c.LSN, c.Sum.Count, c.Sum.Digest}); err != nil {
-		n.snapshotLeases.release(held.id) // the other node did not get the ID
+		m.leases.release(held.id) // the other node did not get the ID
 	}
 	return nil
 }
 
-// sendChunk writes one chunk as the response. If the response is cut short, the
-// receiver notices it by the Content-Length.
-func (n *Node) sendChunk(w http.ResponseWriter, req *http.Request, id string, after []byte, size int) error {
-	held, done, err := n.snapshotLeases.use(id)
+// sendChunk reads one chunk of a snapshot, and writes it as the response.
+func (m *Manager) sendChunk(w http.ResponseWriter, req *http.Request, id string, after []byte, size int) error {
+	held, done, err := m.leases.use(id)
 	if err != nil {
 		return err
 	}
@@ -140,29 +138,35 @@ func (n *Node) sendChunk(w http.ResponseWriter, req *http.Request, id string, af
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithCancel(req.Context())
+	m.writeChunk(req.Context(), w, held, *buf)
+	return nil
+}
+
+// writeChunk writes a chunk at the throttled rate. If the response is cut short, the
+// receiver notices it by the Content-Length.
+func (m *Manager) writeChunk(ctx context.Context, w http.ResponseWriter, held *snapshotLease, chunk []byte) {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(n.ctx, cancel)()
+	defer context.AfterFunc(m.ctx, cancel)()
 	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.Itoa(len(*buf)))
+	w.Header().Set("Content-Length", strconv.Itoa(len(chunk)))
 	rc := http.NewResponseController(w)
-	for rest := *buf; len(rest) > 0; {
-		part := rest[:min(len(rest), n.throttle.part())]
-		if take(ctx, n.throttle.out, len(part)) != nil {
-			return nil // the receiver notices the missing bytes
+	for rest := chunk; len(rest) > 0; {
+		part := rest[:min(len(rest), m.throttle.part())]
+		if take(ctx, m.throttle.out, len(part)) != nil {
+			return
 		}
 		if err := rc.SetWriteDeadline(time.Now().Add(partTimeout)); err != nil && !errors.Is(err, http.ErrNotSupported) {
-			return nil
+			return
 		}
 		if _, err := w.Write(part); err != nil {
-			return nil
+			return
 		}
-		if n.throttle.bounded() {
+		if m.throttle.bounded() {
 			_ = rc.Flush() // do not buffer: the next part may be delayed by the throttle
 		}
-		n.metrics.out.Add(float64(len(part)))
+		m.metrics.out.Add(float64(len(part)))
 		held.count(len(part))
 		rest = rest[len(part):]
 	}
-	return nil
 }

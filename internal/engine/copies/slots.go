@@ -1,4 +1,4 @@
-package engine
+package copies
 
 import (
 	"context"
@@ -31,8 +31,8 @@ func (s *slots) acquire(ctx context.Context, c *copying) error {
 	s.queue = append(s.queue, req)
 	s.mu.Unlock()
 	for {
-		changed := c.node.changed.Next()
-		s.grant(c.node)
+		changed := c.manager.node.Changed()
+		s.grant(c.manager.throttle)
 		select {
 		case <-req.granted:
 			c.hasSlot = true
@@ -48,7 +48,7 @@ func (s *slots) acquire(ctx context.Context, c *copying) error {
 			default:
 			}
 			s.mu.Unlock()
-			s.grant(c.node)
+			s.grant(c.manager.throttle)
 			return ctx.Err()
 		}
 	}
@@ -64,15 +64,15 @@ func (s *slots) release(c *copying) {
 	s.mu.Lock()
 	s.taken--
 	s.mu.Unlock()
-	s.grant(c.node)
+	s.grant(c.manager.throttle)
 }
 
 // grant gives free slots to the next requests. It tells the other copies how
 // many are ahead of them.
-func (s *slots) grant(n *Node) {
+func (s *slots) grant(t *throttle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	limit := n.throttle.copies()
+	limit := t.copies()
 	requests := make([]migration.Request, len(s.queue))
 	for i, req := range s.queue {
 		requests[i] = req.copying.standing()

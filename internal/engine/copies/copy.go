@@ -1,4 +1,4 @@
-package engine
+package copies
 
 import (
 	"bytes"
@@ -55,7 +55,7 @@ func failureReason(err error) string {
 // copySnapshot tries once to copy a snapshot for the replica and reports the
 // result to it. After a failure it waits before it returns.
 func (c *copying) copySnapshot(ctx context.Context, w wantedSnapshot) {
-	n := c.node
+	m := c.manager
 	c.note(func(f *migration.Facts) { f.Needed, f.Comparing, f.Source = true, false, w.from.Node })
 	err := c.fetch(ctx, w)
 	if err == nil {
@@ -71,34 +71,36 @@ func (c *copying) copySnapshot(ctx context.Context, w wantedSnapshot) {
 	case errors.Is(err, errBusy):
 		c.note(func(f *migration.Facts) { f.Busy = true })
 	default:
-		n.metrics.failed(err)
+		m.metrics.failed(err)
 		c.mu.Lock()
 		delay = min(minCopyDelay<<min(c.failures, 10), maxCopyDelay)
 		c.failures++
 		c.facts.Stalled = fmt.Sprintf("%v; the next attempt starts within %v", err, delay)
 		c.mu.Unlock()
-		n.log.Warn("cannot copy a snapshot", "partition", c.partition, "from", w.from.Node, "err", err)
+		m.log.Warn("cannot copy a snapshot", "partition", c.partition, "from", w.from.Node, "err", err)
 	}
 	select {
 	case <-ctx.Done():
 	case <-time.After(delay):
 	}
 	c.note(func(f *migration.Facts) { f.Needed, f.Busy, f.Stalled = false, false, "" })
-	w.replica.do(func(sm *partition.Replica) { sm.SnapshotFailed() })
+	w.replica.SnapshotFailed()
 }
 
 // fetch copies the snapshot and installs it as the replica's data.
 func (c *copying) fetch(ctx context.Context, w wantedSnapshot) error {
-	n := c.node
+	m := c.manager
 	// A copy that cannot begin takes no slot, and no snapshot that would fill the source's disk.
 	if err := c.withSpace(ctx, "", func() error { return nil }); err != nil {
 		return err
 	}
-	if err := n.migrations.slots.acquire(ctx, c); err != nil {
+	if err := m.slots.acquire(ctx, c); err != nil {
 		return err
 	}
-	defer n.migrations.slots.release(c)
-	if err := w.replica.settle(ctx); err != nil {
+	defer m.slots.release(c)
+	// If the partition has returned to this node, the deletion of its earlier data would also
+	// delete a partial copy.
+	if err := w.replica.Settle(ctx); err != nil {
 		return err
 	}
 	from, l, err := c.begin(ctx, w.from)
@@ -122,28 +124,15 @@ func (c *copying) fetch(ctx context.Context, w wantedSnapshot) error {
 		_ = from.keep(ctx, l.Origin().Pin, true) // if this fails, the next periodic keep repeats it
 		return nil
 	case errors.Is(err, ErrFailed):
-		n.Fail(err)
+		m.node.Fail(err)
 		l.Abort()
 		return err
-	case n.ctx.Err() != nil, ctx.Err() == nil && (errors.Is(err, errUnreachable) || errors.Is(err, errSpoilt)):
+	case m.ctx.Err() != nil, ctx.Err() == nil && (errors.Is(err, errUnreachable) || errors.Is(err, errSpoilt)):
 		return errors.Join(err, l.Suspend())
 	default:
 		l.Abort()
 		c.releaseSnapshot()
 		return err
-	}
-}
-
-// settle waits until the data of an earlier replica are deleted, if the partition has
-// returned to this node. The deletion would also delete a partial copy.
-func (r *Replica) settle(ctx context.Context) error {
-	settled := make(chan struct{})
-	r.state.AfterApplied(func() { close(settled) })
-	select {
-	case <-settled:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 
@@ -160,7 +149,7 @@ func (c *copying) begin(ctx context.Context, from partition.Member) (*source, Lo
 		return nil, nil, err
 	}
 	o.Incarnation = c.member.Incarnation
-	if l, err = c.node.storage.Load(c.partition, o); err != nil {
+	if l, err = c.manager.storage.Load(c.partition, o); err != nil {
 		s.release(ctx, o.Pin)
 		return nil, nil, err
 	}
@@ -171,14 +160,14 @@ func (c *copying) begin(ctx context.Context, from partition.Member) (*source, Lo
 }
 
 func (c *copying) source(p replication.Peer) *source {
-	return &source{node: c.node, http: c.node.migrations.http, peer: p, partition: c.partition, heard: c.heard}
+	return &source{manager: c.manager, peer: p, partition: c.partition, heard: c.heard}
 }
 
 // resume returns no loader if there is no partial copy to resume. If the source
 // does not answer, the partial copy is kept only if present is the same source.
 // The error is then returned, so that the caller retries.
 func (c *copying) resume(ctx context.Context, present *source) (*source, Loader, error) {
-	l, err := c.node.storage.Resume(c.partition)
+	l, err := c.manager.storage.Resume(c.partition)
 	if errors.Is(err, ErrNotFound) {
 		return nil, nil, nil
 	}
@@ -197,7 +186,7 @@ func (c *copying) resume(ctx context.Context, present *source) (*source, Loader,
 		c.resumed = l.Loaded().Bytes
 		c.facts.Source = o.Node
 		c.mu.Unlock()
-		c.node.metrics.resumed.Add(float64(l.Loaded().Bytes))
+		c.manager.metrics.resumed.Add(float64(l.Loaded().Bytes))
 		return s, l, nil
 	case ctx.Err() != nil, errors.Is(err, errUnreachable) && s.peer == present.peer:
 		return nil, nil, errors.Join(err, l.Suspend())
@@ -288,7 +277,7 @@ func (c *copying) read(ctx context.Context, from *source, pin string, after []by
 		case !errors.Is(err, errUnreachable) && !errors.Is(err, errBusy), asked.Sub(heard) > sourceTimeout, !from.present():
 			return err
 		}
-		c.node.metrics.repeated.Inc()
+		c.manager.metrics.repeated.Inc()
 		c.stall(err.Error())
 		select {
 		case <-ctx.Done():
@@ -304,8 +293,8 @@ func (c *copying) yield(ctx context.Context) (paused bool, err error) {
 	if !c.standing().Paused {
 		return false, nil
 	}
-	c.node.migrations.slots.release(c)
-	return true, c.node.migrations.slots.acquire(ctx, c)
+	c.manager.slots.release(c)
+	return true, c.manager.slots.acquire(ctx, c)
 }
 
 // write adds the chunks to the loaded data.
@@ -333,12 +322,12 @@ func (c *copying) write(ctx context.Context, l Loader, chunks <-chan received, f
 
 // install makes the loaded data the data of the partition, at a moment when no
 // entry from before the snapshot can be applied over it.
-func (c *copying) install(ctx context.Context, r *Replica, l Loader) error {
+func (c *copying) install(ctx context.Context, r Replica, l Loader) error {
 	var taken atomic.Bool
 	done := make(chan error, 1)
-	r.state.AfterApplied(func() {
+	r.AfterApplied(func() {
 		if !taken.Swap(true) {
-			done <- c.node.install(r, l)
+			done <- c.commit(r, l)
 		}
 	})
 	select {
@@ -352,10 +341,10 @@ func (c *copying) install(ctx context.Context, r *Replica, l Loader) error {
 	}
 }
 
-func (n *Node) install(r *Replica, l Loader) error {
-	at, committed := l.Origin().Base, uint64(0)
-	r.do(func(sm *partition.Replica) { committed = sm.Commit() })
-	if at.LSN <= committed || n.Replica(r.id) != r {
+// commit replaces the data of the partition, unless the replica no longer needs the snapshot.
+func (c *copying) commit(r Replica, l Loader) error {
+	at := l.Origin().Base
+	if at.LSN <= r.Committed() || c.manager.node.Replica(c.partition) != r {
 		return errSuperseded
 	}
 	if err := l.Commit(); err != nil {
@@ -364,8 +353,7 @@ func (n *Node) install(r *Replica, l Loader) error {
 		}
 		return err
 	}
-	r.state.Replaced()
-	r.do(func(sm *partition.Replica) { sm.SnapshotLoaded(at) })
-	n.log.Info("snapshot loaded", "partition", r.id, "lsn", at.LSN)
+	r.SnapshotLoaded(at)
+	c.manager.log.Info("snapshot loaded", "partition", c.partition, "lsn", at.LSN)
 	return nil
 }

@@ -1,0 +1,100 @@
+package copies
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
+	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
+)
+
+// Options configures a [Manager]. All fields are required.
+type Options struct {
+	Node    Node
+	Storage Storage
+	// Self identifies this node and its disk.
+	Self replication.Peer
+	// Transport connects to other nodes. The manager owns it, and sets its timeouts.
+	Transport *http.Transport
+	// Limits returns the limits for copies, given the latest map or nil.
+	Limits func(*clusterkit.Map) migration.Settings
+	// ReserveBytes is the disk space that copies leave free, unless they are urgent.
+	ReserveBytes uint64
+	Logger       *slog.Logger
+}
+
+// Manager runs the copies that one node receives, and serves the snapshots that it sends.
+type Manager struct {
+	node    Node
+	storage Storage
+	self    replication.Peer
+	reserve uint64
+	log     *slog.Logger
+	// ctx ends when the node stops.
+	ctx context.Context
+
+	http     *http.Client
+	metrics  *metrics
+	throttle *throttle
+	slots    slots
+	leases   *snapshotLeases
+
+	mu sync.Mutex
+	// open holds the copies that this node is receiving, by partition. Each exists during
+	// one call of [Manager.Migrate].
+	open map[uint32]*copying
+	// wanted holds the snapshots that replicas need, by partition.
+	wanted map[uint32]wantedSnapshot
+	closed bool
+	wg     sync.WaitGroup
+}
+
+// New returns a manager whose copies stop when the context ends.
+func New(ctx context.Context, opts Options) *Manager {
+	t := opts.Transport
+	t.ResponseHeaderTimeout, t.IdleConnTimeout = partTimeout, snapshotIdle
+	// All copies from one source share a few connections.
+	t.MaxIdleConnsPerHost, t.ReadBufferSize = migration.DefaultCopies, 64<<10
+	m := &Manager{
+		node:     opts.Node,
+		storage:  opts.Storage,
+		self:     opts.Self,
+		reserve:  opts.ReserveBytes,
+		log:      opts.Logger,
+		ctx:      ctx,
+		http:     &http.Client{Transport: t},
+		metrics:  newMetrics(),
+		throttle: newThrottle(opts.Limits),
+		open:     map[uint32]*copying{},
+		wanted:   map[uint32]wantedSnapshot{},
+	}
+	m.leases = newSnapshotLeases(m)
+	return m
+}
+
+// Follow applies the limits of a new map.
+func (m *Manager) Follow(cluster *clusterkit.Map) { m.throttle.follow(cluster) }
+
+// Sent charges the throttle for n bytes of log entries that were sent to a new copy.
+func (m *Manager) Sent(n int) {
+	m.throttle.owe(n)
+	m.metrics.out.Add(float64(n))
+}
+
+// Debt returns how long to wait before more entries are sent to a new copy.
+func (m *Manager) Debt() time.Duration { return m.throttle.debt() }
+
+// Close waits until all copies have ended, and closes the snapshots that other nodes
+// read. The context of [New] must have ended before.
+func (m *Manager) Close() {
+	m.mu.Lock()
+	m.closed = true
+	m.mu.Unlock()
+	m.wg.Wait()
+	m.http.CloseIdleConnections()
+	m.leases.shut()
+}

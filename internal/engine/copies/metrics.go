@@ -1,0 +1,84 @@
+package copies
+
+import (
+	"errors"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
+)
+
+// metrics holds the counters of copies. Other nodes cannot cause new label values.
+type metrics struct {
+	// in and out count the bytes of copies.
+	in, out  prometheus.Counter
+	bytes    *prometheus.CounterVec
+	resumed  prometheus.Counter
+	repeated prometheus.Counter
+	failures *prometheus.CounterVec
+}
+
+func newMetrics() *metrics {
+	m := &metrics{
+		bytes: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "migration_bytes_total",
+			Help: "Bytes of snapshots received from other nodes (in) and sent to them (out). Sent bytes include the log entries that new copies start with.",
+		}, []string{"direction"}),
+		resumed: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "migration_resumed_bytes_total",
+			Help: "Bytes that resumed copies did not have to copy again.",
+		}),
+		repeated: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "migration_repeated_chunks_total",
+			Help: "Snapshot chunks that were requested again because they were lost or damaged in transit.",
+		}),
+		failures: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "migration_failures_total",
+			Help: "Failed attempts to copy a snapshot, by reason.",
+		}, []string{"reason"}),
+	}
+	m.in, m.out = m.bytes.WithLabelValues("in"), m.bytes.WithLabelValues("out")
+	for _, reason := range failureReasons {
+		m.failures.WithLabelValues(reason)
+	}
+	return m
+}
+
+// failed counts a failed attempt to copy a snapshot.
+func (m *metrics) failed(err error) { m.failures.WithLabelValues(failureReason(err)).Inc() }
+
+// Register registers the metrics of copies. The gauges read their values when they are
+// collected.
+func (m *Manager) Register(to prometheus.Registerer) error {
+	gauge := func(name, help string, value func() float64) prometheus.Collector {
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value)
+	}
+	var errs []error
+	for _, c := range []prometheus.Collector{
+		m.metrics.bytes, m.metrics.resumed, m.metrics.repeated, m.metrics.failures, copiesByPhase{m},
+		gauge("migration_snapshots_given", "Snapshots that are held for other nodes.",
+			func() float64 { return float64(m.leases.count()) }),
+		gauge("migration_throttle_bytes_per_second", "Current rate limit for copies in each direction.", m.throttle.rate),
+	} {
+		errs = append(errs, to.Register(c))
+	}
+	return errors.Join(errs...)
+}
+
+// copiesByPhase collects the number of copies that this node is receiving, by
+// phase.
+type copiesByPhase struct{ manager *Manager }
+
+var copiesDesc = prometheus.NewDesc("migration_active", "Copies that this node is receiving, by phase.", []string{"phase"}, nil)
+
+func (copiesByPhase) Describe(ch chan<- *prometheus.Desc) { ch <- copiesDesc }
+
+func (m copiesByPhase) Collect(ch chan<- prometheus.Metric) {
+	counts := map[migration.Phase]int{}
+	for _, c := range m.manager.all() {
+		counts[c.status().Phase]++
+	}
+	for _, phase := range migration.Phases {
+		ch <- prometheus.MustNewConstMetric(copiesDesc, prometheus.GaugeValue, float64(counts[phase]), string(phase))
+	}
+}
