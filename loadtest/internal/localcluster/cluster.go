@@ -1,5 +1,6 @@
 // Package localcluster runs a cluster of real kvnode processes on this machine.
-// The end-to-end tests, the demo and the cluster command use it.
+// The end-to-end tests, the demo and the cluster command use it. For comparisons,
+// it also runs a Valkey cluster.
 //
 // It ends only processes that it started. On Linux, these also end when the
 // process that uses this package dies.
@@ -38,6 +39,9 @@ type Options struct {
 	Env []string
 	// JoinToken, if set, is the token that the nodes share.
 	JoinToken string
+	// Pprof gives each node a free loopback port for profiles. It cannot be used with
+	// nodes in network namespaces.
+	Pprof bool
 	// Place, if not nil, returns where a node runs. By default, nodes run on the
 	// loopback interface and keep their data in Dir.
 	Place func(id string) (Place, error)

@@ -27,7 +27,9 @@ type Node struct {
 	HTTPAddr string
 	RESPAddr string
 	RaftAddr string
-	DataDir  string
+	// PprofAddr is "" without [Options].Pprof.
+	PprofAddr string
+	DataDir   string
 	// LogFile receives the output of all its processes.
 	LogFile string
 
@@ -118,6 +120,14 @@ func (n *Node) settle(host string, i int, o Options) error {
 		n.held = append(n.held, l)
 		*port.addr = l.Addr().String()
 	}
+	if o.Pprof {
+		l, err := holdPort(0, i)
+		if err != nil {
+			return err
+		}
+		n.held = append(n.held, l)
+		n.PprofAddr = l.Addr().String()
+	}
 	return nil
 }
 
@@ -132,6 +142,9 @@ func (n *Node) environment() []string {
 		"RESP_ADDR=" + n.RESPAddr,
 		"RAFT_ADDR=" + n.RaftAddr,
 		"DATA_DIR=" + n.DataDir,
+	}
+	if n.PprofAddr != "" {
+		env = append(env, "PPROF_ADDR="+n.PprofAddr)
 	}
 	if others := n.others(); n.founder && (!n.started || len(others) == 0) {
 		env = append(env, "BOOTSTRAP=true")

@@ -22,7 +22,7 @@ const (
 	probeTimeout = time.Second
 )
 
-// process is one run of the kvnode binary. A nil *process has never run.
+// process is one run of a server program. A nil *process has never run.
 type process struct {
 	cmd *exec.Cmd
 	// done is closed when the process has ended and was waited for.

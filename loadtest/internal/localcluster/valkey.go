@@ -1,0 +1,197 @@
+package localcluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+const (
+	// ValkeyReplicas is the number of replicas of each primary of a [Valkey].
+	ValkeyReplicas  = 2
+	valkeyPrimaries = 3
+	slotCount       = 16384
+)
+
+// Valkey is a Valkey cluster of three primaries with two replicas each. Every
+// server syncs its log before it responds.
+type Valkey struct {
+	// servers begins with the primaries.
+	servers []*valkeyServer
+}
+
+type valkeyServer struct {
+	port, busPort string
+	logFile       string
+	process       *process
+	admin         *redis.Client
+}
+
+// StartValkey starts the servers with their data in dir, and waits until all
+// replicas are in sync. The caller must Close the cluster.
+func StartValkey(ctx context.Context, binary, dir string) (*Valkey, error) {
+	v := &Valkey{}
+	if err := v.start(ctx, binary, dir); err != nil {
+		v.Close()
+		return nil, fmt.Errorf("start Valkey: %w", err)
+	}
+	return v, nil
+}
+
+func (v *Valkey) start(ctx context.Context, binary, dir string) error {
+	for i := range valkeyPrimaries * (1 + ValkeyReplicas) {
+		s, err := startValkeyServer(binary, filepath.Join(dir, fmt.Sprintf("valkey-%d", i+1)))
+		if err != nil {
+			return err
+		}
+		v.servers = append(v.servers, s)
+	}
+	for _, step := range []func(ctx context.Context, i int) error{v.listens, v.meet, v.takeRole, v.inSync} {
+		for i, s := range v.servers {
+			if err := s.retry(ctx, func() error { return step(ctx, i) }); err != nil {
+				return err
+			}
+		}
+	}
+	if err := v.servers[0].admin.Do(ctx, "WAITAOF", 0, 0, 1).Err(); err != nil {
+		return fmt.Errorf("%s cannot wait for the disks of replicas, use Valkey or Redis 7.2 or later: %w", binary, err)
+	}
+	return nil
+}
+
+func startValkeyServer(binary, dir string) (*valkeyServer, error) {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return nil, err
+	}
+	s := &valkeyServer{logFile: dir + ".log"}
+	for _, port := range []*string{&s.port, &s.busPort} {
+		l, err := holdPort(0, 0)
+		if err != nil {
+			return nil, err
+		}
+		_, *port, _ = net.SplitHostPort(l.Addr().String())
+		l.Close()
+	}
+	var err error
+	s.process, err = startProcess([]string{
+		binary, "--bind", "127.0.0.1", "--port", s.port, "--dir", dir,
+		"--cluster-enabled", "yes", "--cluster-port", s.busPort,
+		"--appendonly", "yes", "--appendfsync", "always", "--save", "",
+		"--repl-diskless-sync-delay", "0", // only shortens the start
+	}, nil, s.logFile, (*exec.Cmd).Start)
+	if err != nil {
+		return nil, err
+	}
+	s.admin = redis.NewClient(&redis.Options{Addr: s.addr(), Protocol: 2, DisableIdentity: true, MaxRetries: -1})
+	return s, nil
+}
+
+func (s *valkeyServer) addr() string { return net.JoinHostPort("127.0.0.1", s.port) }
+
+// retry calls try until it succeeds, the server ends, or ctx ends.
+func (s *valkeyServer) retry(ctx context.Context, try func() error) error {
+	for {
+		err := try()
+		if err == nil {
+			return nil
+		}
+		select {
+		case <-s.process.done:
+			return fmt.Errorf("a server ended by itself; the end of %s:\n%s", s.logFile, tail(s.logFile))
+		case <-ctx.Done():
+			return fmt.Errorf("%s: %w (%w)", s.addr(), err, context.Cause(ctx))
+		case <-time.After(pollInterval):
+		}
+	}
+}
+
+// listens returns nil if server i accepts connections.
+func (v *Valkey) listens(ctx context.Context, i int) error {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", v.servers[i].addr())
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+// meet introduces server i to all servers before it, which is faster than gossip.
+func (v *Valkey) meet(ctx context.Context, i int) error {
+	for _, other := range v.servers[:i] {
+		if err := v.servers[i].admin.Do(ctx, "CLUSTER", "MEET", "127.0.0.1", other.port, other.busPort).Err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// takeRole gives server i its share of the slots, or makes it a replica.
+func (v *Valkey) takeRole(ctx context.Context, i int) error {
+	admin := v.servers[i].admin
+	if i < valkeyPrimaries {
+		return admin.ClusterAddSlotsRange(ctx, i*slotCount/valkeyPrimaries, (i+1)*slotCount/valkeyPrimaries-1).Err()
+	}
+	primary, err := v.servers[i%valkeyPrimaries].admin.ClusterMyID(ctx).Result()
+	if err != nil {
+		return err
+	}
+	return admin.ClusterReplicate(ctx, primary).Err()
+}
+
+// inSync returns nil if server i knows the primaries of all slots, and its
+// replication works.
+func (v *Valkey) inSync(ctx context.Context, i int) error {
+	admin := v.servers[i].admin
+	cluster, clusterErr := admin.ClusterInfo(ctx).Result()
+	info, infoErr := admin.Info(ctx, "replication", "persistence").Result()
+	switch {
+	case clusterErr != nil || infoErr != nil:
+		return errors.Join(clusterErr, infoErr)
+	case !strings.Contains(cluster, "cluster_state:ok"):
+		return errors.New("not every slot has a primary")
+	case i < valkeyPrimaries && strings.Count(info, "state=online") < ValkeyReplicas:
+		return errors.New("a replica is not online")
+	case i >= valkeyPrimaries && !strings.Contains(info, "master_link_status:up"):
+		return errors.New("the replica is not connected")
+	case !strings.Contains(info, "aof_rewrite_in_progress:0"):
+		return errors.New("the server is rewriting its log")
+	}
+	return nil
+}
+
+// Addr returns the address of a primary.
+func (v *Valkey) Addr() string { return v.servers[0].addr() }
+
+// PIDs returns the process IDs of all servers.
+func (v *Valkey) PIDs() []int {
+	var pids []int
+	for _, s := range v.servers {
+		pids = append(pids, s.process.pid())
+	}
+	return pids
+}
+
+// Close kills the servers and waits until they have ended. Data and logs are kept.
+func (v *Valkey) Close() {
+	for _, s := range v.servers {
+		_ = s.admin.Close()
+		if s.process.running() {
+			// The process group includes a child that rewrites the log.
+			_ = syscall.Kill(-s.process.pid(), syscall.SIGKILL)
+		}
+	}
+	for _, s := range v.servers {
+		select {
+		case <-s.process.done:
+		case <-time.After(endsWithin):
+		}
+	}
+}
