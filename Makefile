@@ -2,7 +2,7 @@ GO ?= go
 GOLANGCI_LINT = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 TESTFLAGS ?= -race -shuffle=on -timeout 15m
 
-.PHONY: help build demo cluster test test-long compat schedules documented planted convict faults faults-long faults-smoke compose-test redis-suites dist dist-test lint check bench sim soak failover-bench migration-bench fuzz clean
+.PHONY: help build demo cluster test test-long compat schedules documented planted convict faults faults-long faults-smoke compose-test redis-suites dist dist-test lint check bench compare sim soak failover-bench migration-bench fuzz clean
 
 help: ## list all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -92,6 +92,9 @@ check: ## run everything that must pass before a commit: format, tidy, vet, lint
 
 bench: ## run the benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
+
+compare: build ## compare the speed of clients, TLS and Valkey (ten minutes, VALKEY=path of valkey-server, FLAGS=more flags)
+	bin/loadtest compare $(if $(VALKEY),--valkey "$(VALKEY)") $(FLAGS)
 
 SEEDS ?= 100000
 SEED ?= 1

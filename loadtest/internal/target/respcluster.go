@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,6 +69,18 @@ func newCluster(ctx context.Context, o Options) (*cluster, error) {
 		return nil, errors.Join(fmt.Errorf("%w: %w", ErrUnreachable, err), c.Close())
 	}
 	return c, nil
+}
+
+// Primaries returns the address of the primary of each slot of a Redis cluster. The
+// address is "" for a slot without a primary.
+func Primaries(ctx context.Context, o Options) ([]string, error) {
+	o.Timeout = cmp.Or(o.Timeout, defaultTimeout)
+	c, err := newCluster(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	err = c.Close()
+	return c.slots, err
 }
 
 func (c *cluster) Close() error {

@@ -1,0 +1,151 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/internal/notation"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare"
+)
+
+// mostKeys limits --keys, because the generator keeps all keys in memory.
+const mostKeys = 100_000_000
+
+// compareOptions are the flags of loadtest compare.
+type compareOptions struct {
+	compare.Options
+	keys []string
+	// keyCounts has the numbers of keys, after check.
+	keyCounts []int
+}
+
+func compareCommand(stdout, stderr io.Writer) *cobra.Command {
+	o := compareOptions{Options: compare.Options{Progress: stderr}}
+	cmd := &cobra.Command{
+		Use:   "compare",
+		Short: "Compare the speed of local clusters through different clients, with TLS, and with Valkey",
+		Args:  cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := o.check(); err != nil {
+				return &exitError{exitUsage, err}
+			}
+			var failed bool
+			err := inDir(cmd.Context(), o.Dir, func(dir string) (err error) {
+				failed, err = o.run(cmd.Context(), dir, stdout)
+				return err
+			})
+			if err == nil && failed {
+				return errors.New("operations failed: see the lines with FAILED")
+			}
+			return err
+		},
+	}
+	f := cmd.Flags()
+	f.StringSliceVar(&o.Groups, "rows", compare.Groups(), "comma-separated groups of rows to measure")
+	f.StringSliceVar(&o.keys, "keys", []string{"100000", "1000000"}, "comma-separated numbers of keys; each gets new clusters and its own table")
+	f.IntVar(&o.Rounds, "rounds", 3, "number of turns of each load")
+	f.DurationVar(&o.Duration, "duration", 2500*time.Millisecond, "measured time of one turn")
+	f.StringVar(&o.Valkey, "valkey", "", "path of valkey-server, or of its directory (default: the rows with Valkey are not run)")
+	f.StringVar(&o.Binary, binaryFlag, besideThis("kvnode"), "path of the kvnode program")
+	f.StringArrayVar(&o.Env, "env", nil, "setting of the kvnodes, as NAME=value; can be repeated")
+	f.StringVar(&o.Profiles, "profiles", "", "run each load once more, and write CPU profiles of the nodes and of loadtest to this directory")
+	f.StringVar(&o.Dir, "dir", "", "directory for data and logs, on the disk to measure (default: a temporary directory)")
+	return cmd
+}
+
+// check validates the flags, and finds the programs that they name.
+func (o *compareOptions) check() error {
+	groups := strings.Join(compare.Groups(), ", ")
+	switch {
+	case len(o.Groups) == 0:
+		return fmt.Errorf("--rows is empty: use some of: %s", groups)
+	case len(o.keys) == 0:
+		return errors.New("--keys is empty: use numbers, like 100000,1000000")
+	case o.Rounds < 1:
+		return fmt.Errorf("--rounds is %d: use at least 1", o.Rounds)
+	case o.Duration <= 0:
+		return fmt.Errorf("--duration is %v: use more than 0", o.Duration)
+	}
+	for _, group := range o.Groups {
+		if !slices.Contains(compare.Groups(), group) {
+			return fmt.Errorf("--rows has %q: use some of: %s", group, groups)
+		}
+	}
+	for _, text := range o.keys {
+		count, err := notation.Int[int](text)
+		if err != nil || count < 1 || count > mostKeys {
+			return fmt.Errorf("--keys has %q: use whole numbers from 1 to %d, like 100000,1000000", text, mostKeys)
+		}
+		o.keyCounts = append(o.keyCounts, count)
+	}
+	for _, setting := range o.Env {
+		if name, _, ok := strings.Cut(setting, "="); !ok || name == "" {
+			return fmt.Errorf("--env is %q: use NAME=value, like GOGC=200", setting)
+		}
+	}
+	var err error
+	if o.Valkey, err = findValkey(o.Valkey); err != nil {
+		return err
+	}
+	if o.Binary, err = findBinary(o.Binary); err != nil {
+		return err
+	}
+	return errors.Join(makeDir("dir", o.Dir), makeDir("profiles", o.Profiles))
+}
+
+// findValkey returns the path of the program that --valkey names, "" if it names none.
+func findValkey(name string) (string, error) {
+	if name == "" {
+		return "", nil
+	}
+	program := name
+	if info, err := os.Stat(name); err == nil && info.IsDir() {
+		program = name + string(filepath.Separator) + "valkey-server"
+	}
+	path, err := exec.LookPath(program)
+	if err != nil {
+		return "", fmt.Errorf("--valkey is %q: use the path of valkey-server, or of its directory: %w", name, err)
+	}
+	return path, nil
+}
+
+// makeDir creates the directory that a flag names, if it names one.
+func makeDir(flag, dir string) error {
+	if dir == "" {
+		return nil
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return fmt.Errorf("--%s is %q: use a directory that you can write to: %w", flag, dir, err)
+	}
+	return nil
+}
+
+// run prints a table for each number of keys. It reports whether any operation failed.
+func (o *compareOptions) run(ctx context.Context, dir string, stdout io.Writer) (failed bool, err error) {
+	options := o.Options
+	options.Dir = dir
+	for _, keys := range o.keyCounts {
+		result, err := compare.Run(ctx, options, keys)
+		if ctx.Err() != nil {
+			return failed, &exitError{exitInterrupted, errors.New("interrupted")}
+		}
+		if err != nil {
+			return failed, err
+		}
+		if err := result.WriteText(stdout); err != nil {
+			return failed, err
+		}
+		failed = failed || result.Failed()
+	}
+	return failed, nil
+}

@@ -1,0 +1,31 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+func TestCompareUsage(t *testing.T) {
+	for _, tc := range []struct {
+		args   []string
+		stderr string
+	}{
+		{[]string{"--rows", "go,fast"}, `--rows has "fast": use some of: go, plain, pipeline`},
+		{[]string{"--rows", ""}, "--rows is empty"},
+		{[]string{"--keys", "10,many"}, `--keys has "many": use whole numbers`},
+		{[]string{"--keys", "0"}, `--keys has "0"`},
+		{[]string{"--rounds", "0"}, "--rounds is 0: use at least 1"},
+		{[]string{"--duration", "0s"}, "--duration is 0s: use more than 0"},
+		{[]string{"--env", "GOGC"}, `--env is "GOGC": use NAME=value`},
+		{[]string{"--valkey", t.TempDir()}, "use the path of valkey-server"},
+		{[]string{"--kvnode", "/nowhere/kvnode"}, "--kvnode is"},
+		{[]string{"--kvnode", os.Args[0], "--profiles", os.Args[0]}, "use a directory"},
+	} {
+		var stdout, stderr strings.Builder
+		got := run(t.Context(), append([]string{"compare"}, tc.args...), noEnv, &stdout, &stderr)
+		if got != exitUsage || !strings.Contains(stderr.String(), tc.stderr) {
+			t.Errorf("%v: exit code %d: %s", tc.args, got, &stderr)
+		}
+	}
+}

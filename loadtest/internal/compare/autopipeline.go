@@ -1,0 +1,105 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+)
+
+// autoPipeliner reaches Valkey through the automatic pipelining of go-redis, which
+// sends the commands of concurrent callers in batches.
+type autoPipeliner struct {
+	routes routes
+	// primaries has a pipeliner for each address of the routes.
+	primaries []*redis.AutoPipeliner
+}
+
+// newAutoPipeliner returns a client for a command. It closes when ctx ends.
+func newAutoPipeliner(ctx context.Context, r routes, cmd command) (*autoPipeliner, error) {
+	p := &autoPipeliner{routes: r}
+	for _, addr := range r.addrs {
+		c := redis.NewClient(&redis.Options{
+			Addr: addr, Protocol: 2, DisableIdentity: true, MaxRetries: -1,
+			ReadTimeout: waitAOFMillis*time.Millisecond + time.Second,
+		})
+		context.AfterFunc(ctx, func() { _ = c.Close() })
+		if cmd == set {
+			c.AddHook(waitHook{c})
+		}
+		pipeliner, err := c.AutoPipeline()
+		if err != nil {
+			return nil, err
+		}
+		p.primaries = append(p.primaries, pipeliner)
+	}
+	return p, nil
+}
+
+func (p *autoPipeliner) caller(ctx context.Context, cmd command, keys keySpace) caller {
+	if cmd == set {
+		values := newValueBuffer()
+		return func() (int, error) {
+			key := keys.random()
+			return 1, p.primaries[p.routes.of(key)].Set(ctx, key, values.of(key), 0).Err()
+		}
+	}
+	return func() (int, error) {
+		key := keys.random()
+		value, err := p.primaries[p.routes.of(key)].Get(ctx, key).Result()
+		switch {
+		case err == nil:
+			return 1, checkValue(key, value)
+		case errors.Is(err, redis.Nil):
+			return 1, errMissing
+		default:
+			return 1, err
+		}
+	}
+}
+
+// waitHook ends each batch of SETs with one WAITAOF, which covers all earlier writes
+// of its connection. The SETs return only after it.
+//
+// The callers cannot send WAITAOF themselves. go-redis would move it to another
+// connection, where it does not cover the SET. And it blocks its connection, so one
+// WAITAOF for each SET would make Valkey sync each of them separately.
+//
+// A WAIT precedes the WAITAOF. A replica that receives writes together with the request
+// for its position responds before it syncs them, and reports again only once a second.
+// After the WAIT, the WAITAOF asks again and gets the synced position at once.
+type waitHook struct{ client *redis.Client }
+
+func (waitHook) DialHook(next redis.DialHook) redis.DialHook { return next }
+
+// ProcessHook turns a SET that is alone into a batch.
+func (h waitHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
+	return func(ctx context.Context, cmd redis.Cmder) error {
+		if cmd.Name() != "set" {
+			return next(ctx, cmd)
+		}
+		_, err := h.client.Pipelined(ctx, func(p redis.Pipeliner) error { return p.Process(ctx, cmd) })
+		return err
+	}
+}
+
+func (waitHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.ProcessPipelineHook {
+	return func(ctx context.Context, cmds []redis.Cmder) error {
+		if len(cmds) == 0 || cmds[0].Name() != "set" {
+			return next(ctx, cmds)
+		}
+		received := redis.NewIntCmd(ctx, "wait", localcluster.ValkeyReplicas, waitAOFMillis)
+		wait := redis.NewIntSliceCmd(ctx, "waitaof", 1, localcluster.ValkeyReplicas, waitAOFMillis)
+		if err := next(ctx, append(slices.Clip(cmds), received, wait)); err != nil {
+			return err
+		}
+		if synced := wait.Val(); len(synced) != 2 || synced[0] < 1 || synced[1] < localcluster.ValkeyReplicas {
+			return errNotOnDisks
+		}
+		return nil
+	}
+}

@@ -1,0 +1,175 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+// caller executes one request of a load, and checks the reply. It returns the number
+// of operations in the request, even if they failed.
+type caller func() (operations int, err error)
+
+// connect returns the callers of a load. Their connections close when ctx ends.
+func connect(ctx context.Context, l load, s *servers, keys keySpace) ([]caller, error) {
+	newCaller, err := callerFactory(ctx, l, s, keys)
+	if err != nil {
+		return nil, err
+	}
+	callers := make([]caller, l.callers())
+	for i := range callers {
+		if callers[i], err = newCaller(); err != nil {
+			return nil, err
+		}
+	}
+	return callers, nil
+}
+
+// callerFactory creates what the callers of a load share, and returns a function that
+// creates one caller.
+func callerFactory(ctx context.Context, l load, s *servers, keys keySpace) (func() (caller, error), error) {
+	// The libraries have their own timeouts. A context that can end would make all
+	// callers contend for its lock.
+	endless := context.WithoutCancel(ctx)
+	if l.access == goClient {
+		c, err := client.New(client.Config{Endpoints: s.endpoints, Token: s.login.Token})
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, c.Close)
+		return func() (caller, error) { return goCaller(endless, c, l.command, keys), nil }, nil
+	}
+	r := s.firstNode()
+	if l.access == clusterClient || l.access == autoPipelined {
+		var err error
+		if r, err = s.primaries(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if l.access == autoPipelined {
+		p, err := newAutoPipeliner(ctx, r, l.command)
+		return func() (caller, error) { return p.caller(endless, l.command, keys), nil }, err
+	}
+	return func() (caller, error) {
+		conns, err := s.dialAll(ctx, r)
+		if err != nil {
+			return nil, err
+		}
+		return redisCaller(l, keys, func(key string) *conn { return conns[r.of(key)] })
+	}, nil
+}
+
+// dialAll returns a connection to each address of r.
+func (s *servers) dialAll(ctx context.Context, r routes) ([]*conn, error) {
+	conns := make([]*conn, len(r.addrs))
+	for i, addr := range r.addrs {
+		var err error
+		if conns[i], err = s.dial(ctx, addr); err != nil {
+			return nil, err
+		}
+	}
+	return conns, nil
+}
+
+func goCaller(ctx context.Context, c *client.Client, cmd command, keys keySpace) caller {
+	if cmd == set {
+		values := newValueBuffer()
+		return func() (int, error) {
+			key := keys.random()
+			_, err := c.Set(ctx, key, values.of(key))
+			return 1, err
+		}
+	}
+	return func() (int, error) {
+		key := keys.random()
+		value, err := c.Get(ctx, key)
+		switch {
+		case err == nil:
+			return 1, checkValue(key, value.Data)
+		case errors.Is(err, api.ErrNotFound):
+			return 1, errMissing
+		default:
+			return 1, err
+		}
+	}
+}
+
+// redisCaller returns a caller that sends each command over the connection for its key.
+func redisCaller(l load, keys keySpace, connOf func(key string) *conn) (caller, error) {
+	switch l.command {
+	case set:
+		depth := 1
+		if l.access == pipelined {
+			depth = pipelineDepth
+		}
+		return setCaller(keys, depth, connOf), nil
+	case get:
+		return getCaller(keys, connOf), nil
+	}
+	// An earlier turn may have left the counter. INCR would fail on its fraction, and
+	// DBSIZE would count it.
+	c := connOf(counterKey)
+	if _, err := c.do("DEL", counterKey); err != nil {
+		return nil, err
+	}
+	switch l.command {
+	case incr:
+		return repeat(c, string(incr), counterKey), nil
+	case incrByFloat:
+		return repeat(c, string(incrByFloat), counterKey, "0.5"), nil
+	default:
+		return dbSizeCaller(c, keys), nil
+	}
+}
+
+// setCaller sends depth SETs at once. If depth is more than 1, all keys must have the
+// same connection.
+func setCaller(keys keySpace, depth int, connOf func(key string) *conn) caller {
+	values := newValueBuffer()
+	return func() (int, error) {
+		var c *conn
+		for range depth {
+			key := keys.random()
+			c = connOf(key)
+			c.queueSet(key, values.of(key))
+		}
+		return depth, c.commit()
+	}
+}
+
+func getCaller(keys keySpace, connOf func(key string) *conn) caller {
+	return func() (int, error) {
+		key := keys.random()
+		value, err := connOf(key).do(string(get), key)
+		switch {
+		case err != nil:
+			return 1, err
+		case value == nil:
+			return 1, errMissing
+		default:
+			return 1, checkValue(key, value)
+		}
+	}
+}
+
+func repeat(c *conn, words ...string) caller {
+	return func() (int, error) {
+		_, err := c.do(words...)
+		return 1, err
+	}
+}
+
+func dbSizeCaller(c *conn, keys keySpace) caller {
+	want := strconv.Itoa(keys.count())
+	return func() (int, error) {
+		reply, err := c.do(string(dbSize))
+		if err == nil && string(reply) != want {
+			err = fmt.Errorf("DBSIZE is %s for %s keys", reply, want)
+		}
+		return 1, err
+	}
+}

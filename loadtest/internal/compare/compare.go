@@ -1,0 +1,156 @@
+// Package compare measures the speed of the store through different clients,
+// with and without TLS, and beside Valkey.
+//
+// A [row] of the result compares two loads. The loads take turns for several
+// rounds, so that a machine whose speed varies affects all of them alike.
+//
+// The generator shares the processors with the servers. So it has its own small
+// Redis client and records no latencies, unlike packages target and load.
+package compare
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+)
+
+// Options configure a comparison.
+type Options struct {
+	// Binary is the path of kvnode.
+	Binary string
+	// Valkey is the path of valkey-server. If it is "", the rows with Valkey are not run.
+	Valkey string
+	// Env is added to the environment of every kvnode, as NAME=value.
+	Env []string
+	// Dir receives the data and logs of the servers.
+	Dir string
+	// Groups selects the rows, by names from [Groups].
+	Groups []string
+	// Rounds is the number of turns of each load.
+	Rounds int
+	// Duration is the measured time of a turn. A warm-up of a fifth of it comes first.
+	Duration time.Duration
+	// Profiles, if not "", is an existing directory for CPU profiles of each load on kvnodes.
+	Profiles string
+	// Progress receives the addresses of the nodes, and a line for each turn.
+	Progress io.Writer
+}
+
+// comparison is the state of one [Run].
+type comparison struct {
+	Options
+	keys    keySpace
+	servers map[system]*servers
+	result  *Result
+}
+
+// Run starts new clusters, fills them with keys, and measures the selected rows.
+// Operations that fail during a turn are part of the result, and cause no error.
+func Run(ctx context.Context, o Options, keys int) (*Result, error) {
+	dir, err := os.MkdirTemp(o.Dir, fmt.Sprintf("%d-keys-", keys))
+	if err != nil {
+		return nil, err
+	}
+	c := &comparison{Options: o, keys: newKeySpace(keys), servers: map[system]*servers{}, result: newResult(o, keys)}
+	err = c.run(ctx, dir)
+	for _, s := range c.servers {
+		s.close()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return c.result, os.RemoveAll(dir)
+}
+
+func (c *comparison) run(ctx context.Context, dir string) error {
+	loads := c.loads()
+	for _, sys := range c.systems(loads) {
+		if err := c.prepare(ctx, sys, filepath.Join(dir, string(sys))); err != nil {
+			return fmt.Errorf("%s: %w", sys, err)
+		}
+	}
+	for round := range c.Rounds {
+		if err := c.round(ctx, round, loads); err != nil {
+			return err
+		}
+		slices.Reverse(loads) // no load always follows the same one
+	}
+	if c.Profiles == "" {
+		return nil
+	}
+	return c.profileAll(ctx, loads)
+}
+
+// loads returns each load of the selected rows once. Loads with the same command
+// are adjacent, so that the two sides of a row run close in time.
+func (c *comparison) loads() []load {
+	var loads []load
+	for _, r := range c.result.rows {
+		for _, l := range r.loads() {
+			if c.result.runs(r) && !slices.Contains(loads, l) {
+				loads = append(loads, l)
+			}
+		}
+	}
+	slices.SortStableFunc(loads, func(a, b load) int { return cmp.Compare(b.command, a.command) })
+	return loads
+}
+
+// systems returns the systems that have to run.
+func (c *comparison) systems(loads []load) []system {
+	var systems []system
+	for _, l := range loads {
+		systems = append(systems, l.system)
+	}
+	if c.result.showMemory {
+		systems = append(systems, kvstore)
+		if c.Valkey != "" {
+			systems = append(systems, valkey)
+		}
+	}
+	slices.Sort(systems)
+	return slices.Compact(systems)
+}
+
+// prepare starts the servers of a system and writes all keys.
+func (c *comparison) prepare(ctx context.Context, sys system, dir string) error {
+	s, err := start(ctx, sys, c.Options, dir)
+	if err != nil {
+		return err
+	}
+	c.servers[sys] = s
+	for _, n := range s.nodes {
+		fmt.Fprintf(c.Progress, "%s %s: pid %d, http %s, redis %s, profiles at http://%s/debug/pprof/\n", sys, n.ID, n.PID(), n.HTTPAddr, n.RESPAddr, n.PprofAddr)
+	}
+	began := time.Now()
+	if err := fill(ctx, s, c.keys); err != nil {
+		return fmt.Errorf("write the keys: %w", err)
+	}
+	fmt.Fprintf(c.Progress, "%s: wrote %d keys in %.1f s\n", sys, c.keys.count(), time.Since(began).Seconds())
+	return nil
+}
+
+// round gives each load one turn, and then records the memory of the servers.
+func (c *comparison) round(ctx context.Context, round int, loads []load) error {
+	for _, l := range loads {
+		t, err := c.turn(ctx, l, c.Duration, nil)
+		if err != nil {
+			return fmt.Errorf("%s: %w", l, err)
+		}
+		c.result.turns[l] = append(c.result.turns[l], t)
+		fmt.Fprintf(c.Progress, "round %d of %d  %-34s %s\n", round+1, c.Rounds, l, t)
+	}
+	for sys, s := range c.servers {
+		u, err := usageOf(s.pids...)
+		if err != nil {
+			return fmt.Errorf("%s: %w", sys, err)
+		}
+		c.result.memory[sys] = append(c.result.memory[sys], float64(u.residentBytes))
+	}
+	return nil
+}

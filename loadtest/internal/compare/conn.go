@@ -1,0 +1,169 @@
+package compare
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+)
+
+// waitAOFMillis is how long WAITAOF waits for the disks of Valkey.
+const waitAOFMillis = 20_000
+
+var (
+	// errBroken marks errors after which a connection cannot be used.
+	errBroken     = errors.New("the connection is broken")
+	errNotOnDisks = errors.New("WAITAOF reports that a write is not on three disks")
+)
+
+// conn is a connection with the Redis protocol, for one goroutine. It allocates
+// nothing for a command that succeeds.
+type conn struct {
+	socket net.Conn
+	in     *bufio.Reader
+	// out has the commands that have not been sent yet.
+	out []byte
+	// sets is the number of SETs whose replies have not been read.
+	sets      int
+	needsWait bool
+}
+
+// dial connects to a server and logs in. The connection closes when ctx ends, so
+// its commands need no deadlines.
+func (s *servers) dial(ctx context.Context, addr string) (*conn, error) {
+	c := &conn{needsWait: s.needsWait}
+	var err error
+	if s.login.Token != "" {
+		c.socket, err = s.login.DialTLS(ctx, new(net.Dialer), addr)
+	} else {
+		c.socket, err = new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	if err != nil {
+		return nil, err
+	}
+	context.AfterFunc(ctx, func() { c.socket.Close() })
+	c.in = bufio.NewReader(c.socket)
+	if s.login.Token != "" {
+		_, err = c.do("AUTH", s.login.Token)
+	}
+	return c, err
+}
+
+// do executes a command whose reply is no array. The reply is valid until the next
+// call, and nil for a null reply.
+func (c *conn) do(words ...string) ([]byte, error) {
+	c.queue(words...)
+	if err := c.send(); err != nil {
+		return nil, err
+	}
+	return c.reply()
+}
+
+// queueSet adds a SET to those that [conn.commit] executes.
+func (c *conn) queueSet(key string, value []byte) {
+	c.out = appendWord(appendWord(append(c.out, "*3\r\n$3\r\nSET\r\n"...), key), value)
+	c.sets++
+}
+
+var waitAOF = []string{"WAITAOF", "1", strconv.Itoa(localcluster.ValkeyReplicas), strconv.Itoa(waitAOFMillis)}
+
+// commit sends the queued SETs at once. It returns nil if all are on three disks.
+func (c *conn) commit() error {
+	if c.needsWait {
+		c.queue(waitAOF...)
+	}
+	failure := c.send()
+	for ; c.sets > 0 && !errors.Is(failure, errBroken); c.sets-- {
+		if reply, err := c.reply(); err != nil {
+			failure = err
+		} else if string(reply) != "OK" {
+			failure = fmt.Errorf("the reply to SET is %.40q", reply)
+		}
+	}
+	if c.needsWait && !errors.Is(failure, errBroken) {
+		if err := c.readWaitAOF(); err != nil {
+			return err
+		}
+	}
+	return failure
+}
+
+// readWaitAOF reads the numbers of primaries and of replicas that have synced.
+func (c *conn) readWaitAOF() error {
+	if _, err := c.reply(); err != nil { // the length of the array
+		return err
+	}
+	var failure error
+	for _, want := range [...]int{1, localcluster.ValkeyReplicas} {
+		reply, err := c.reply()
+		if err != nil {
+			return err
+		}
+		if synced, _ := strconv.Atoi(string(reply)); synced < want {
+			failure = errNotOnDisks
+		}
+	}
+	return failure
+}
+
+func (c *conn) queue(words ...string) {
+	c.out = appendLength(c.out, '*', len(words))
+	for _, w := range words {
+		c.out = appendWord(c.out, w)
+	}
+}
+
+func appendLength(b []byte, kind byte, n int) []byte {
+	return append(strconv.AppendInt(append(b, kind), int64(n), 10), "\r\n"...)
+}
+
+func appendWord[W string | []byte](b []byte, word W) []byte {
+	return append(append(appendLength(b, '$', len(word)), word...), "\r\n"...)
+}
+
+func (c *conn) send() error {
+	_, err := c.socket.Write(c.out)
+	c.out = c.out[:0]
+	return broken(err)
+}
+
+// reply reads a string, a number, or the length of an array.
+func (c *conn) reply() ([]byte, error) {
+	line, err := c.in.ReadSlice('\n')
+	if err != nil {
+		return nil, broken(err)
+	}
+	text := bytes.TrimSuffix(line[1:], []byte("\r\n"))
+	switch line[0] {
+	case '+', ':', '*':
+		return text, nil
+	case '-':
+		return nil, errors.New(string(text))
+	case '$':
+		size, err := strconv.Atoi(string(text))
+		if err != nil || size < 0 {
+			return nil, broken(err)
+		}
+		data, err := c.in.Peek(size + len("\r\n"))
+		if err != nil {
+			return nil, broken(err)
+		}
+		_, _ = c.in.Discard(len(data)) // the bytes are in the buffer
+		return data[:size], nil
+	default:
+		return nil, fmt.Errorf("%w: the reply %.40q is invalid", errBroken, line)
+	}
+}
+
+// broken marks an error with errBroken. It returns nil for nil.
+func broken(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", errBroken, err)
+}

@@ -1,0 +1,59 @@
+package compare
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	fillWriters = 32
+	// A fill fails if it takes longer than answerWithin plus fillPerKey for each key.
+	fillPerKey = time.Millisecond
+)
+
+// fill writes every key once, with pipelines to the primaries.
+func fill(ctx context.Context, s *servers, keys keySpace) error {
+	limit := answerWithin + time.Duration(keys.count())*fillPerKey
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %v", limit))
+	defer cancel()
+	r, err := s.primaries(ctx)
+	if err != nil {
+		return err
+	}
+	writers, writing := errgroup.WithContext(ctx)
+	for w := range fillWriters {
+		writers.Go(func() error {
+			return fillRange(writing, s, r, keys, w*keys.count()/fillWriters, (w+1)*keys.count()/fillWriters)
+		})
+	}
+	return errors.Join(writers.Wait(), context.Cause(ctx))
+}
+
+// fillRange writes the keys from first up to, but not including, end.
+func fillRange(ctx context.Context, s *servers, r routes, keys keySpace, first, end int) error {
+	conns, err := s.dialAll(ctx, r)
+	if err != nil {
+		return err
+	}
+	values := newValueBuffer()
+	for i := first; i < end; i++ {
+		key := keys.at(i)
+		c := conns[r.of(key)]
+		if c.queueSet(key, values.of(key)); c.sets < pipelineDepth {
+			continue
+		}
+		if err := c.commit(); err != nil {
+			return err
+		}
+	}
+	for _, c := range conns {
+		if err := c.commit(); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,123 @@
+package compare
+
+import (
+	"fmt"
+	"slices"
+)
+
+// system is a cluster under test.
+type system string
+
+const (
+	kvstore system = "kvstore"
+	// secured is kvstore with TLS and users, for clients and between the nodes.
+	secured system = "kvstore-tls"
+	valkey  system = "valkey"
+)
+
+// access is how the callers of a load reach the servers.
+type access string
+
+const (
+	// goClient is one client.Client that all callers share.
+	goClient access = "go"
+	// clusterClient gives each caller a connection to each primary.
+	clusterClient access = "cluster"
+	// plainClient gives each caller a connection to the first node.
+	plainClient access = "plain"
+	// oneConnection is a single caller with a connection to the first node.
+	oneConnection access = "single"
+	// pipelined is like oneConnection, but sends pipelineDepth commands at once.
+	pipelined access = "pipeline"
+	// autoPipelined is one [autoPipeliner] that all callers share.
+	autoPipelined access = "go-redis"
+)
+
+// command is what the callers of a load execute, by its name in Redis.
+type command string
+
+const (
+	set         command = "SET"
+	get         command = "GET"
+	incr        command = "INCR"
+	incrByFloat command = "INCRBYFLOAT"
+	dbSize      command = "DBSIZE"
+)
+
+const (
+	usualCallers   = 64
+	counterCallers = 50
+	pipelineDepth  = 100
+)
+
+// load is a number of callers that each repeat a command, and wait for its reply
+// before they send the next.
+type load struct {
+	system  system
+	access  access
+	command command
+}
+
+func (l load) String() string { return fmt.Sprintf("%s-%s-%s", l.system, l.access, l.command) }
+
+func (l load) callers() int {
+	switch {
+	case l.access == oneConnection || l.access == pipelined:
+		return 1
+	case l.command == incr || l.command == incrByFloat:
+		return counterCallers
+	default:
+		return usualCallers
+	}
+}
+
+// row compares a load with a baseline. A row without a baseline shows the time of
+// one operation.
+type row struct {
+	group, title   string
+	load, baseline load
+}
+
+func (r row) loads() []load {
+	if r.baseline == (load{}) {
+		return []load{r.load}
+	}
+	return []load{r.load, r.baseline}
+}
+
+var rows = []row{
+	{"go", "SET: Go client to cluster client", load{kvstore, goClient, set}, load{kvstore, clusterClient, set}},
+	{"go", "GET: Go client to cluster client", load{kvstore, goClient, get}, load{kvstore, clusterClient, get}},
+	{"plain", "SET: plain client to cluster client", load{kvstore, plainClient, set}, load{kvstore, clusterClient, set}},
+	{"plain", "GET: plain client to cluster client", load{kvstore, plainClient, get}, load{kvstore, clusterClient, get}},
+	{"pipeline", "SET: pipelines of 100 to no pipeline", load{kvstore, pipelined, set}, load{kvstore, oneConnection, set}},
+	{"valkey", "SET: cluster client to the same on Valkey", load{kvstore, clusterClient, set}, load{valkey, clusterClient, set}},
+	{"valkey", "GET: cluster client to the same on Valkey", load{kvstore, clusterClient, get}, load{valkey, clusterClient, get}},
+	{"go-valkey", "SET: Go client to go-redis on Valkey", load{kvstore, goClient, set}, load{valkey, autoPipelined, set}},
+	{"go-valkey", "GET: Go client to go-redis on Valkey", load{kvstore, goClient, get}, load{valkey, autoPipelined, get}},
+	withTLS("Go client", goClient, set),
+	withTLS("Go client", goClient, get),
+	withTLS("cluster client", clusterClient, set),
+	withTLS("cluster client", clusterClient, get),
+	withTLS("plain client", plainClient, set),
+	withTLS("plain client", plainClient, get),
+	withTLS("pipelines of 100", pipelined, set),
+	{"counter", "one key: INCRBYFLOAT to INCR", load{kvstore, clusterClient, incrByFloat}, load{kvstore, clusterClient, incr}},
+	{"dbsize", "DBSIZE", load{kvstore, oneConnection, dbSize}, load{}},
+}
+
+func withTLS(name string, a access, c command) row {
+	return row{"tls", fmt.Sprintf("%s: %s, TLS to none", c, name), load{secured, a, c}, load{kvstore, a, c}}
+}
+
+// memoryGroup has no loads. It shows the memory of the servers under the other loads.
+const memoryGroup = "memory"
+
+// Groups returns the names of the groups of rows.
+func Groups() []string {
+	var names []string
+	for _, r := range rows {
+		names = append(names, r.group)
+	}
+	return append(slices.Compact(names), memoryGroup)
+}

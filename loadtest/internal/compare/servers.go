@@ -1,0 +1,134 @@
+package compare
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
+)
+
+const (
+	startWithin  = time.Minute
+	pollInterval = 50 * time.Millisecond
+)
+
+// servers are the running processes of a system.
+type servers struct {
+	// nodes is empty for Valkey.
+	nodes []*localcluster.Node
+	// endpoints are the addresses for the Go client.
+	endpoints []string
+	// redisAddr is the Redis port of the first node.
+	redisAddr string
+	login     identity.Login
+	// needsWait is true if a write is on three disks only after WAITAOF.
+	needsWait bool
+	pids      []int
+	close     func()
+}
+
+// start starts the servers of a system, and waits until they are ready.
+func start(ctx context.Context, sys system, o Options, dir string) (*servers, error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, startWithin, fmt.Errorf("the start took longer than %v", startWithin))
+	defer cancel()
+	if sys == valkey {
+		v, err := localcluster.StartValkey(ctx, o.Valkey, dir)
+		if err != nil {
+			return nil, err
+		}
+		return &servers{redisAddr: v.Addr(), needsWait: true, pids: v.PIDs(), close: v.Close}, nil
+	}
+	options := localcluster.Options{Binary: o.Binary, Dir: dir, Env: o.Env, Pprof: true}
+	if sys == secured {
+		options.JoinToken, options.Env = identity.NewToken(), slices.Concat(o.Env, []string{"ANONYMOUS=false"})
+	}
+	c, err := localcluster.Start(ctx, options)
+	if err != nil {
+		return nil, err
+	}
+	s := &servers{nodes: c.Nodes(), endpoints: c.Endpoints(), redisAddr: c.Nodes()[0].RESPAddr, close: c.Close}
+	for _, n := range s.nodes {
+		s.pids = append(s.pids, n.PID())
+	}
+	if err = waitBalanced(ctx, c); err == nil && sys == secured {
+		s.login, err = c.CreateUser(ctx, "compare")
+	}
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// waitBalanced waits until all copies are in sync, and no node is the primary of
+// more than its share of the partitions. After that, no primary moves.
+func waitBalanced(ctx context.Context, c *localcluster.Cluster) error {
+	for {
+		if err := c.WaitInSync(ctx); err != nil {
+			return err
+		}
+		status, err := c.Status(ctx)
+		if err != nil {
+			return err
+		}
+		_, led, err := c.Busiest(status)
+		if nodes := len(c.Nodes()); err != nil || led <= (len(status.Partitions)+nodes-1)/nodes {
+			return err
+		}
+		if err := pause(ctx, pollInterval); err != nil {
+			return fmt.Errorf("one node is still the primary of %d partitions: %w", led, err)
+		}
+	}
+}
+
+// routes says which server receives the commands for a key.
+type routes struct {
+	addrs []string
+	// bySlot has an index of addrs for each slot. It is nil if there is one address.
+	bySlot []uint8
+}
+
+// firstNode returns the routes of a plain client.
+func (s *servers) firstNode() routes { return routes{addrs: []string{s.redisAddr}} }
+
+// primaries returns the routes of a cluster client.
+func (s *servers) primaries(ctx context.Context) (routes, error) {
+	primaries, err := target.Primaries(ctx, target.Options{Endpoints: []string{s.redisAddr}, Login: s.login})
+	if err != nil {
+		return routes{}, err
+	}
+	var r routes
+	for slot, addr := range primaries {
+		if addr == "" {
+			return routes{}, fmt.Errorf("slot %d has no primary", slot)
+		}
+		if !slices.Contains(r.addrs, addr) {
+			r.addrs = append(r.addrs, addr)
+		}
+		r.bySlot = append(r.bySlot, uint8(slices.Index(r.addrs, addr)))
+	}
+	return r, nil
+}
+
+// of returns the index of the address for a key.
+func (r routes) of(key string) int {
+	if r.bySlot == nil {
+		return 0
+	}
+	return int(r.bySlot[clusterkit.Slot(key)])
+}
+
+// pause waits for d, and returns an error if ctx ends first.
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(d):
+		return nil
+	}
+}
