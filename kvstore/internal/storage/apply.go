@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -104,6 +105,8 @@ type packer struct {
 	count       int
 	checkpoints map[uint32]Checkpoint
 	uncommitted bool
+	// counted is the change in the number of counted keys, by partition.
+	counted map[uint32]int64
 	// added are the large values that the transaction uses, and replaced the ones
 	// that it no longer uses.
 	added, replaced []valuelog.Location
@@ -111,7 +114,7 @@ type packer struct {
 }
 
 func (s *Store) newPacker() *packer {
-	return &packer{store: s, era: s.guard.Era(), txn: s.db.NewTransaction(true), checkpoints: make(map[uint32]Checkpoint)}
+	return &packer{store: s, era: s.guard.Era(), txn: s.db.NewTransaction(true), checkpoints: make(map[uint32]Checkpoint), counted: make(map[uint32]int64)}
 }
 
 // discard drops the uncommitted transaction.
@@ -251,6 +254,13 @@ func (p *packer) write(g generation, sum *Sum, w *Write) error {
 	if old.at.Length > 0 {
 		p.replaced = append(p.replaced, old.at)
 	}
+	if left.found != old.found && bytes.Compare(w.Op.Key, p.store.opts.CountBelow) < 0 {
+		if left.found {
+			p.counted[g.partition]++
+		} else {
+			p.counted[g.partition]--
+		}
+	}
 	p.store.recent.put(id, left)
 	return nil
 }
@@ -336,6 +346,10 @@ func (p *packer) commit() error {
 	maps.Copy(s.checkpoints, p.checkpoints)
 	begun := len(s.checkpoints) > before
 	s.mu.Unlock()
+	for partition, n := range s.added {
+		p.counted[partition] += n
+	}
+	s.added = p.counted
 	s.publish(begun)
 	s.unuse(p.replaced)
 	return nil

@@ -123,6 +123,8 @@ type Options struct {
 	// ScrubEvery is the interval between the starts of two verifications. Default
 	// 24 hours.
 	ScrubEvery time.Duration
+	// CountBelow selects the keys that [Store.Count] counts: those that sort below it.
+	CountBelow []byte
 	// OnDamage is called when the data of a partition are found to be damaged, once
 	// until the data are replaced. It is not called for damage that was recorded
 	// before Open: see [Store.DamagedPartitions]. All calls come from one
@@ -184,6 +186,11 @@ type Store struct {
 	db    *badger.DB
 	guard *guard.Guard
 	view  atomic.Pointer[view]
+	// added is, by partition, how many counted keys Apply has added since the start, less those
+	// that it has deleted. Views share the map, so it is replaced, under writeLock.
+	added map[uint32]int64
+	// bases maps each partition that was counted to its [countBase].
+	bases sync.Map
 	// unchecked is set if a compaction before the start may have lost keys.
 	unchecked bool
 
