@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/console"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
 )
 
 // peerTimeout limits the time in which another node reads an answer.
@@ -97,6 +98,7 @@ func (n *Node) routes() http.Handler {
 			next.ServeHTTP(w, body.KeepMoving(w, r, peerTimeout))
 		})
 	})
+	peers.PathPrefix(keyspace.Path).Handler(n.keys.Handler())
 	peers.PathPrefix(engine.Path).Handler(n.node.Handler())
 	httpapi.Register(r, access.Store{Router: n.router})
 	httpapi.RegisterLocks(r, access.Store{Router: n.router})

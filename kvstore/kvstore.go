@@ -27,9 +27,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/resp"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/protocol0"
 )
 
@@ -97,6 +97,7 @@ type Node struct {
 	log    *slog.Logger
 	node   *node.Node
 	router *node.Router
+	keys   *keyspace.Keyspace
 	users  *access.Users
 	// anonymous lets clients in without credentials.
 	anonymous bool
@@ -140,6 +141,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	}
 	ck.HandlePartitionChange(store.Migrate)
 	n := &Node{ck: ck, log: cmp.Or(o.Logger, slog.Default()), node: store, router: node.NewRouter(store), users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 2)}
+	n.keys = keyspace.New(store, n.router)
 	conns := connlimit.New(connlimit.PerPort())
 	n.http = &http.Server{
 		Handler:           n.recoverPanics(n.announceEnd(leaveRoom(conns, ck.FromNode, n.admit(n.routes())))),
@@ -155,7 +157,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	redis := resp.Options{
 		Node: ck.GetMyNodeID(), Map: ck.Map, Now: store.TimeOfDay, Logger: n.log, Recovered: store.Recovered,
 		NewPipelineGroup: func() resp.PipelineGroup { return pipelineGroup{n.router.NewPipelineGroup()} },
-		Scan:             n.scanKeys, AllowFlush: o.AllowFlush,
+		Keyspace:         n.keys, AllowFlush: o.AllowFlush,
 	}
 	if !n.anonymous {
 		redis.Authenticate = func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) }
@@ -164,16 +166,6 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	n.SetLegacyJSON(o.LegacyJSON)
 	n.warnIfConverted()
 	return n, nil
-}
-
-// scanKeys returns a page of the keys of a partition, for Redis clients.
-func (n *Node) scanKeys(ctx context.Context, partition int, cursor string, limit int) (resp.Page, error) {
-	answer, err := n.router.Scan(ctx, scan.Request{Partition: partition, Cursor: cursor, Limit: limit, Newer: true, KeysOnly: true})
-	page := resp.Page{Cursor: answer.Cursor}
-	for i := range answer.Items {
-		page.Keys = append(page.Keys, answer.Items[i].Key)
-	}
-	return page, err
 }
 
 // storeDir is the subdirectory of the data directory with the store.
@@ -255,6 +247,7 @@ func (n *Node) Close() error {
 		err = n.http.Close()
 	}
 	n.serving.Wait()
+	n.keys.Close()
 	n.router.Close()
 	return errors.Join(err, n.node.Close())
 }

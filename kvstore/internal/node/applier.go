@@ -167,13 +167,18 @@ func (a *applier) between(r *replica, f func()) {
 
 // catchUp waits until everything that is committed now is in the storage.
 func (a *applier) catchUp(ctx context.Context, r *replica) error {
-	done := make(chan struct{})
-	a.between(r, func() { close(done) })
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return api.Errorf(api.CodeUnavailable, "partition-%d: committed writes did not reach the storage in time", r.ID())
+	newest := r.overlay.newest()
+	a.freeze(r)
+	for {
+		stored := a.node.stored.Next()
+		if !r.overlay.has(newest) {
+			return nil
+		}
+		select {
+		case <-stored:
+		case <-ctx.Done():
+			return api.Errorf(api.CodeUnavailable, "partition-%d: committed writes did not reach the storage in time", r.ID())
+		}
 	}
 }
 
@@ -268,7 +273,7 @@ func (a *applier) apply(ctx context.Context, jobs []applyJob) bool {
 	for _, j := range jobs {
 		for _, c := range j.table.keys {
 			if c.expires != 0 {
-				j.replica.expiresAt(c.expires)
+				j.replica.nextExpiry.lower(c.expires)
 			}
 		}
 		a.all.add(-j.table.memory, -j.table.logged)

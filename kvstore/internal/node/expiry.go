@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
@@ -46,36 +47,53 @@ func (n *Node) deleteExpired(ctx context.Context) {
 }
 
 // mayHaveExpired reports whether the storage may contain an expired value.
-func (r *replica) mayHaveExpired() bool { return r.nextExpiry.Load() <= r.node.clock.Now() }
+func (r *replica) mayHaveExpired() bool {
+	r.nextExpiry.mu.Lock()
+	defer r.nextExpiry.mu.Unlock()
+	return r.nextExpiry.at <= r.node.clock.Now()
+}
 
-// expiresAt records that the storage contains a value with this expiry, or with an unknown
-// one if it is 0. The value must be stored before the call, because a search first resets
-// nextExpiry and then reads the storage.
-func (r *replica) expiresAt(expires uint64) {
-	for {
-		next := r.nextExpiry.Load()
-		if next <= expires || r.nextExpiry.CompareAndSwap(next, expires) {
-			return
-		}
+// nextExpiry is a time before which no value in the storage expires. It is 0 if that is
+// unknown, as after a start.
+type nextExpiry struct {
+	mu sync.Mutex
+	// at is valid at all times. seen is the earliest expiry since the last search began.
+	at, seen uint64
+}
+
+// lower records that the storage contains a value with this expiry, or with an unknown one
+// if it is 0. The value must be stored before the call, so that a later search finds it.
+func (e *nextExpiry) lower(expires uint64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.at, e.seen = min(e.at, expires), min(e.seen, expires)
+}
+
+// search begins a search of all values. The caller calls complete after the last one.
+func (e *nextExpiry) search() (complete func()) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.seen = math.MaxUint64
+	return func() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		e.at = e.seen
 	}
 }
 
 // deleteExpired searches the partition once.
 func (r *replica) deleteExpired(ctx context.Context) {
-	// The search lowers this again for each expiry that it finds, and the applier for each
-	// value that it stores in the meantime.
-	r.nextExpiry.Store(math.MaxUint64)
+	complete := r.nextExpiry.search()
 	for from := []byte{}; from != nil; {
 		at := loaded{overlay: &r.overlay, pruned: r.overlay.pruned(), items: make(map[string]command.Item)}
 		found, next, err := r.node.storage.Expiring(r.ID(), from, expireStep)
 		if err != nil {
-			r.expiresAt(0)
 			return
 		}
 		var keys [][]byte
 		clock := r.node.clock.Now()
 		for _, e := range found {
-			r.expiresAt(e.Expires) // also if it has expired, because the deletion may fail
+			r.nextExpiry.lower(e.Expires) // also if it has expired, because the deletion may fail
 			if e.Expires <= clock {
 				at.items[string(e.Key)] = command.Item{Found: true, Expires: e.Expires}
 				keys = append(keys, e.Key)
@@ -96,6 +114,7 @@ func (r *replica) deleteExpired(ctx context.Context) {
 		case <-time.After(expirePause):
 		}
 	}
+	complete()
 }
 
 // DeleteExpired implements [scan.Replica].

@@ -20,6 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/history"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
@@ -141,6 +142,7 @@ func Open(opts Options) (*Node, error) {
 		Dir: filepath.Join(opts.Dir, "data"), StoreID: self.Store,
 		ScrubBytesPerSecond: opts.ScrubBytesPerSecond, ScrubEvery: opts.ScrubEvery,
 		CollectPerSecond: opts.CollectPerSecond, Free: opts.LogFS.Free, Logger: opts.Logger,
+		CountBelow: []byte{command.UserKey(nil)[0] + 1}, // the keys of clients come first
 	})
 	if err != nil {
 		return nil, err

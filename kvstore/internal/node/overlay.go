@@ -147,6 +147,16 @@ func (o *overlay) has(t *table) bool {
 	return slices.Contains(o.tables, t)
 }
 
+// newest returns the newest table, or nil if the overlay is empty.
+func (o *overlay) newest() *table {
+	o.mu.RLock()
+	defer o.mu.RUnlock()
+	if len(o.tables) == 0 {
+		return nil
+	}
+	return o.tables[len(o.tables)-1]
+}
+
 // last returns the position of the last entry in the overlay.
 func (o *overlay) last() partition.Position {
 	o.mu.RLock()

@@ -24,6 +24,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 )
 
@@ -43,7 +44,10 @@ type process struct {
 	// registry contains the metrics of the node.
 	registry *prometheus.Registry
 	router   *node.Router
+	keys     *keyspace.Keyspace
 	disk     *disk
+	// released makes the node lack the routes that release 1001d72 lacks.
+	released bool
 	// expireEvery is the time between two searches for expired values.
 	expireEvery time.Duration
 	// storeAfter is how long a write may stay in memory.
@@ -87,6 +91,7 @@ func (p *process) start() {
 		p.t.Fatalf("%s does not open: %v", p.id, err)
 	}
 	p.router = node.NewRouter(p.node)
+	p.keys = keyspace.New(p.node, p.router)
 	p.addr = l.Addr().String()
 	p.server = &http.Server{Handler: p.routes(), ReadHeaderTimeout: testTimeout, ErrorLog: slog.NewLogLogger(quiet().Handler(), slog.LevelInfo)}
 	p.server.ConnState = p.track
@@ -141,6 +146,9 @@ func (p *process) routes() http.Handler {
 		copies = p.spoilCopies(copies)
 	}
 	counted.PathPrefix(engine.CopiesPath).Handler(copies)
+	if !p.released {
+		counted.PathPrefix(keyspace.Path).Handler(p.keys.Handler())
+	}
 	counted.PathPrefix(engine.Path).Handler(p.node.Handler())
 	httpapi.Register(counted, p.router)
 	httpapi.RegisterVerify(counted, p.router)

@@ -31,10 +31,8 @@ type replica struct {
 	overlay overlay
 	digests digests
 	// gathered is set while the applier knows that the replica has committed entries.
-	gathered atomic.Bool
-	// nextExpiry is a time before which no value in the storage expires. It is 0 if that is
-	// unknown, as after a start.
-	nextExpiry atomic.Uint64
+	gathered   atomic.Bool
+	nextExpiry nextExpiry
 	// pending is guarded by the lock of the engine's replica.
 	pending execute.Pending
 }
@@ -99,7 +97,7 @@ func (r *replica) AfterApplied(f func()) { r.node.applier.between(r, f) }
 // Replaced implements [engine.State].
 func (r *replica) Replaced() {
 	r.node.applier.clear(r)
-	r.expiresAt(0)
+	r.nextExpiry.lower(0)
 	r.node.stored.Announce()
 }
 

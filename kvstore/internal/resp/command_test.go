@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -474,16 +473,6 @@ func TestSlotsOfPartitions(t *testing.T) {
 			t.Fatalf("%d partitions have %d slots", count, next)
 		}
 	}
-}
-
-// Scripts delete what a pattern matches, so an empty one must not match everything.
-func TestEmptyPatternMatchesNothing(t *testing.T) {
-	_, addr := serve(t, polledConns, newStore(), func(o *Options) {
-		o.Scan = func(context.Context, int, string, int) (Page, error) { return Page{Keys: [][]byte{[]byte("k")}}, nil }
-	})
-	c := dial(t, addr)
-	c.want("DBSIZE", ":4")
-	c.want("KEYS ", "[]")
 }
 
 func TestInlineKeyWithAUnicodeSpace(t *testing.T) {

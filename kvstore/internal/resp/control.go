@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
 )
 
 // version is the version of Redis that this server reports. Clients use it to
@@ -194,7 +195,7 @@ func (c *client) config(args [][]byte) {
 		{"databases", "1"}, {"maxmemory", "0"}, {"maxmemory-policy", "noeviction"}, {"appendonly", "yes"}, {"save", ""},
 		{"maxclients", fmt.Sprint(c.server.opts.MaxClients)}, {"cluster-enabled", "yes"}, {"notify-keyspace-events", ""},
 	} {
-		if slices.ContainsFunc(args[2:], func(pattern []byte) bool { return matches(strings.ToLower(string(pattern)), p[0]) }) {
+		if slices.ContainsFunc(args[2:], func(pattern []byte) bool { return keyspace.Match(bytes.ToLower(pattern), []byte(p[0])) }) {
 			found = append(found, p[0], p[1])
 		}
 	}

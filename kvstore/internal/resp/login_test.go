@@ -14,6 +14,7 @@ import (
 type everything struct{}
 
 func (everything) Check(api.Role) error            { return nil }
+func (everything) User() api.User                  { return api.User{} }
 func (everything) CheckKey(api.Role, []byte) error { return nil }
 
 // A client must authenticate within loginTimeout. Afterwards, only the idle timeout applies.

@@ -27,6 +27,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
 )
 
 // Service is the key in [clusterkit.Node.Services] for the address of a node's
@@ -58,6 +59,7 @@ type PipelineGroup interface {
 type Session interface {
 	Check(role api.Role) error
 	CheckKey(role api.Role, key []byte) error
+	User() api.User
 }
 
 // Options configure a [Server].
@@ -69,8 +71,8 @@ type Options struct {
 	Map func() *clusterkit.Map
 	// NewPipelineGroup returns a new group for a goroutine that serves clients.
 	NewPipelineGroup func() PipelineGroup
-	// Scan returns a page of the keys of a partition. cursor is that of the previous page.
-	Scan func(ctx context.Context, partition int, cursor string, limit int) (Page, error)
+	// Keyspace lists and counts keys.
+	Keyspace *keyspace.Keyspace
 	// Now returns the time of day of the cluster, or the zero time until it is known.
 	// Default [time.Now].
 	Now func() time.Time
@@ -111,7 +113,6 @@ type Server struct {
 	// description is the answer to COMMAND.
 	description []byte
 	conns       *connlimit.Limit
-	scans       scans
 	// memory is the memory that clients use, in bytes.
 	memory atomic.Int64
 

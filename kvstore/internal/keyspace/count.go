@@ -1,0 +1,94 @@
+package keyspace
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// Count returns the number of keys. It includes every write that was acknowledged before the
+// call. In large partitions, expired keys count until their primary deletes them.
+//
+// The primaries know their counts. Count reads keys only for a view with prefixes, and where
+// a primary cannot count.
+func (k *Keyspace) Count(ctx context.Context, v View) (total int64, err error) {
+	w, err := k.walk(v, everything)
+	if err != nil {
+		return 0, err
+	}
+	var parts []int
+	for part := range w.partitions {
+		if w.selects(part) {
+			parts = append(parts, part)
+		}
+	}
+	if w.prefixes != nil && w.prefixes[0].text == "" {
+		if total, parts, err = k.askPrimaries(ctx, v, parts); err != nil {
+			return 0, err
+		}
+	}
+	for _, part := range parts {
+		for w.only(part); w.more(); {
+			if _, err := w.page(ctx, api.MaxScanItems); err != nil {
+				return 0, err
+			}
+		}
+	}
+	return total + int64(w.keys), nil
+}
+
+// askPrimaries returns the sum of the counts of some partitions, and the partitions that must
+// be scanned instead. During a failover, it waits for the new primaries.
+func (k *Keyspace) askPrimaries(ctx context.Context, v View, parts []int) (total int64, uncounted []int, err error) {
+	ctx, cancel := v.limit(ctx)
+	defer cancel()
+	retries := k.node.Retries(ctx)
+	for retries.Next() {
+		m, led := k.node.Map(), map[string][]int{}
+		for _, part := range parts {
+			led[m.Partitions[part].Primary] = append(led[m.Partitions[part].Primary], part)
+		}
+		parts = nil
+		var mu sync.Mutex
+		var wg sync.WaitGroup
+		for id, of := range led {
+			wg.Go(func() {
+				counts, err := k.countsOf(ctx, m.Node(id))
+				mu.Lock()
+				defer mu.Unlock()
+				for _, part := range of {
+					switch n, ok := counts[part]; {
+					case n < 0 || errors.Is(err, errNotFound):
+						uncounted = append(uncounted, part)
+					case ok:
+						total += n
+					default:
+						parts = append(parts, part)
+					}
+				}
+			})
+		}
+		if wg.Wait(); len(parts) == 0 {
+			return total, uncounted, nil
+		}
+		retries.Again(fmt.Errorf("partition-%d has no primary that answers: retry", parts[0]))
+	}
+	return 0, nil, api.Errorf(api.CodeUnavailable, "%v", retries.Err())
+}
+
+// countsOf returns the result of [Node.CountKeys] on a node, which may be nil.
+func (k *Keyspace) countsOf(ctx context.Context, n *clusterkit.Node) (counts map[int]int64, err error) {
+	switch {
+	case n == nil:
+		return nil, engine.ErrNotServing
+	case n.ID == k.node.ID():
+		return k.node.CountKeys(ctx), nil
+	}
+	err = k.ask(ctx, n.IP, countsPath, &counts)
+	return counts, err
+}

@@ -1,0 +1,123 @@
+package keyspace
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+)
+
+// A cursor is id*partitions + partition. The id 0 stands for the start of the partition. Any
+// other is random, and the node that chose it remembers the position.
+const (
+	// cursorLimit keeps cursors exact for clients that read them as floating-point numbers.
+	cursorLimit = 1 << 53
+	// maxFresh and maxUsed limit the remembered cursors that no client has sent yet, and the
+	// others. A client sends a cursor again only if it retries, so those must not displace
+	// the cursors of slow scans.
+	maxFresh, maxUsed = 4096, 1024
+	// lookupTimeout is how long the other nodes have to find a cursor.
+	lookupTimeout = time.Second
+)
+
+// bookmark is a position, and a digest of the prefixes that it is valid for.
+type bookmark struct {
+	position
+	Scope string `json:"scope"`
+}
+
+func (w *walk) scope() string {
+	h := sha256.New()
+	for _, p := range w.prefixes {
+		fmt.Fprintf(h, "%q", p.text)
+	}
+	return fmt.Sprintf("%.16x", h.Sum(nil))
+}
+
+// suspend returns the cursor at which a walk continues.
+func (k *Keyspace) suspend(w *walk) uint64 {
+	partitions, id := uint64(len(w.partitions)), uint64(0)
+	if w.begun() {
+		id = 1 + rand.Uint64N(cursorLimit/partitions-1)
+		k.cursors.add(id, bookmark{w.at, w.scope()})
+	}
+	return id*partitions + uint64(w.at.Partition)
+}
+
+// resume moves a walk to a cursor, or to the start of its partition if the cursor is unknown
+// or was made for other prefixes.
+func (k *Keyspace) resume(ctx context.Context, w *walk, cursor uint64) {
+	partitions := uint64(len(w.partitions))
+	id := cursor / partitions
+	if w.at.Partition = int(cursor % partitions); id == 0 {
+		return
+	}
+	b, ok := k.cursors.use(id)
+	if !ok {
+		b = k.lookUp(ctx, id)
+	}
+	if b.Scope == w.scope() && b.Partition == w.at.Partition {
+		w.at = b.position
+	}
+}
+
+// lookUp asks all other nodes for a cursor. It returns the zero bookmark if none has it.
+func (k *Keyspace) lookUp(ctx context.Context, id uint64) (found bookmark) {
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	var first sync.Once
+	var wg sync.WaitGroup
+	for _, n := range k.node.Map().Nodes {
+		if n.Alive && n.ID != k.node.ID() {
+			wg.Go(func() {
+				var b bookmark
+				if k.ask(ctx, n.IP, cursorPath+strconv.FormatUint(id, 10), &b) == nil {
+					first.Do(func() { found = b })
+					cancel()
+				}
+			})
+		}
+	}
+	wg.Wait()
+	return found
+}
+
+// cursors remembers the latest cursors of this node.
+type cursors struct {
+	mu          sync.Mutex
+	byID        map[uint64]bookmark
+	fresh, used []uint64 // oldest first
+}
+
+func (c *cursors) add(id uint64, b bookmark) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byID == nil {
+		c.byID = map[uint64]bookmark{}
+	}
+	c.byID[id] = b
+	c.fresh = c.push(c.fresh, id, maxFresh)
+}
+
+func (c *cursors) use(id uint64) (bookmark, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := slices.Index(c.fresh, id); i >= 0 {
+		c.fresh, c.used = slices.Delete(c.fresh, i, i+1), c.push(c.used, id, maxUsed)
+	}
+	b, ok := c.byID[id]
+	return b, ok
+}
+
+// push appends an id to a queue, and forgets the oldest cursor if the queue is full.
+func (c *cursors) push(queue []uint64, id uint64, limit int) []uint64 {
+	if len(queue) == limit {
+		delete(c.byID, queue[0])
+		queue = queue[1:]
+	}
+	return append(queue, id)
+}

@@ -1,0 +1,91 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"sync"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+)
+
+// maxExactCount is the number of keys up to which a partition deletes its expired values
+// before it is counted. In larger partitions, they count until the next search.
+const maxExactCount = 4096
+
+// CountKeys returns the number of client keys in each partition that this node serves as the
+// primary. A count includes every write that was acknowledged before the call. It is -1 if
+// the storage cannot give it, for example on a full disk.
+func (n *Node) CountKeys(ctx context.Context) map[int]int64 {
+	counts := map[int]int64{}
+	m := n.Map()
+	if m == nil {
+		return counts
+	}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for i := range m.Partitions {
+		r := n.replica(uint32(i))
+		if r == nil || r.Serving() == 0 {
+			continue
+		}
+		wg.Go(func() { // so that the applier stores the tables of all partitions together
+			defer n.recoverRequest(func(error) {}) // the partition gets no count
+			keys, err := r.countKeys(ctx)
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil {
+				counts[i] = keys
+			} else if !errors.Is(err, engine.ErrNotServing) {
+				counts[i] = -1
+			}
+		})
+	}
+	wg.Wait()
+	return counts
+}
+
+func (r *replica) countKeys(ctx context.Context) (int64, error) {
+	clock, epoch, err := r.Settle(ctx)
+	if err != nil {
+		return 0, err
+	}
+	keys, err := r.countCommitted(ctx)
+	if err == nil && keys > 0 && keys <= maxExactCount && r.mayHaveExpired() {
+		keys, err = r.countUnexpired(ctx, keys, clock)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return keys, r.ConfirmPrimary(ctx, epoch)
+}
+
+// countCommitted moves the committed writes to the storage, and counts the keys there.
+func (r *replica) countCommitted(ctx context.Context) (int64, error) {
+	if r.node.DiskFull() && r.overlay.newest() != nil {
+		return 0, engine.ErrNoSpace
+	}
+	if err := r.node.applier.catchUp(ctx, r); err != nil {
+		return 0, err
+	}
+	return r.node.storage.Count(ctx, r.ID())
+}
+
+// countUnexpired deletes the expired ones among the stored keys, and counts the rest.
+func (r *replica) countUnexpired(ctx context.Context, stored int64, clock uint64) (int64, error) {
+	// The keys of clients come first. The limit leaves room for keys that were stored since.
+	found, _, err := r.node.storage.Expiring(r.ID(), nil, 2*int(stored))
+	var expired [][]byte
+	for _, e := range found {
+		if _, ofClient := command.ClientKey(e.Key); ofClient && e.Expires <= clock {
+			expired = append(expired, e.Key)
+		}
+	}
+	if err == nil {
+		err = r.DeleteExpired(ctx, expired)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return r.countCommitted(ctx)
+}
