@@ -43,10 +43,9 @@ func (k *Keyspace) Count(ctx context.Context, v View) (total int64, err error) {
 }
 
 // askPrimaries returns the sum of the counts of some partitions, and the partitions that must
-// be scanned instead. During a failover, it waits for the new primaries.
+// be scanned instead. It retries during a failover, and after a timeout, because a primary
+// continues to store its recent writes meanwhile.
 func (k *Keyspace) askPrimaries(ctx context.Context, v View, parts []int) (total int64, uncounted []int, err error) {
-	ctx, cancel := v.limit(ctx)
-	defer cancel()
 	retries := k.node.Retries(ctx)
 	for retries.Next() {
 		m, led := k.node.Map(), map[string][]int{}
@@ -58,6 +57,8 @@ func (k *Keyspace) askPrimaries(ctx context.Context, v View, parts []int) (total
 		var wg sync.WaitGroup
 		for id, of := range led {
 			wg.Go(func() {
+				ctx, cancel := v.limit(ctx)
+				defer cancel()
 				counts, err := k.countsOf(ctx, m.Node(id))
 				mu.Lock()
 				defer mu.Unlock()
@@ -76,7 +77,7 @@ func (k *Keyspace) askPrimaries(ctx context.Context, v View, parts []int) (total
 		if wg.Wait(); len(parts) == 0 {
 			return total, uncounted, nil
 		}
-		retries.Again(fmt.Errorf("partition-%d has no primary that answers: retry", parts[0]))
+		retries.Again(fmt.Errorf("no primary has counted partition-%d in time: retry", parts[0]))
 	}
 	return 0, nil, api.Errorf(api.CodeUnavailable, "%v", retries.Err())
 }

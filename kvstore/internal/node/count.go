@@ -15,7 +15,8 @@ const maxExactCount = 4096
 
 // CountKeys returns the number of client keys in each partition that this node serves as the
 // primary. A count includes every write that was acknowledged before the call. It is -1 if
-// the storage cannot give it, for example on a full disk.
+// the storage cannot give it, for example on a full disk. Partitions that were not counted in
+// time are absent.
 func (n *Node) CountKeys(ctx context.Context) map[int]int64 {
 	counts := map[int]int64{}
 	m := n.Map()
@@ -36,7 +37,7 @@ func (n *Node) CountKeys(ctx context.Context) map[int]int64 {
 			defer mu.Unlock()
 			if err == nil {
 				counts[i] = keys
-			} else if !errors.Is(err, engine.ErrNotServing) {
+			} else if !errors.Is(err, engine.ErrNotServing) && ctx.Err() == nil {
 				counts[i] = -1
 			}
 		})

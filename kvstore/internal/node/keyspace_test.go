@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -197,7 +198,9 @@ func TestKeyspaceCountOfAnUnconfirmedPrimary(t *testing.T) {
 	a.cluster.expired.Store(true)
 	nodes["b"].deafen()
 	nodes["c"].deafen()
-	if n, err := a.keys.Count(within(t), keyspace.View{Timeout: 100 * time.Millisecond}); !errors.Is(err, api.ErrUnavailable) {
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	if n, err := a.keys.Count(ctx, keyspace.View{}); !errors.Is(err, api.ErrUnavailable) {
 		t.Errorf("%d, %v", n, err)
 	}
 }
