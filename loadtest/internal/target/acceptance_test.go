@@ -37,7 +37,7 @@ func TestCluster(t *testing.T) {
 	for _, n := range c.Nodes() {
 		redisAddrs = append(redisAddrs, n.RESPAddr)
 	}
-	for protocol, endpoints := range map[string][]string{HTTP: c.Endpoints(), Client: c.Endpoints(), RESPCluster: redisAddrs} {
+	for protocol, endpoints := range map[string][]string{HTTP: c.Endpoints(), Client: c.Endpoints(), RESP: redisAddrs, RESPCluster: redisAddrs} {
 		for _, connections := range []int{0, 2} {
 			t.Run(fmt.Sprintf("%s with %d connections", protocol, connections), func(t *testing.T) {
 				accept(t, open(t, protocol, Options{Endpoints: endpoints, Connections: connections}))

@@ -3,62 +3,39 @@ package target
 import (
 	"context"
 	"errors"
-	"slices"
-	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-// connectionsOfClient is the number of idle connections per node that a Go
-// client keeps. With more operations in flight, it would open new connections
-// all the time.
-const connectionsOfClient = 64
-
-// goClient uses the store through its Go client.
-type goClient struct {
-	// clients begin with different nodes, so that the load reaches all of them.
-	clients []*client.Client
-	next    atomic.Uint64
-}
+// goClient uses the store through one Go client, which all callers share.
+type goClient struct{ client *client.Client }
 
 func newClient(o Options) (*goClient, error) {
-	t := &goClient{}
-	n := len(o.Endpoints)
-	count := (max(n, o.Connections/connectionsOfClient+1) + n - 1) / n * n
-	for i := range count {
-		c, err := client.New(client.Config{
-			Endpoints: slices.Concat(o.Endpoints[i%n:], o.Endpoints[:i%n]),
-			Timeout:   o.Timeout,
-			Token:     o.Login.Token,
-			JoinToken: o.Login.JoinToken,
-		})
-		if err != nil {
-			return nil, errors.Join(err, t.Close())
-		}
-		t.clients = append(t.clients, c)
+	c, err := client.New(client.Config{Endpoints: o.Endpoints, Timeout: o.Timeout, Token: o.Login.Token, JoinToken: o.Login.JoinToken})
+	if err != nil {
+		return nil, err
 	}
-	return t, nil
+	return &goClient{c}, nil
 }
 
 func (t *goClient) Supports(k Kind) bool { return k != Scan }
 
 func (t *goClient) Close() error {
-	for _, c := range t.clients {
-		c.Close()
-	}
+	t.client.Close()
 	return nil
 }
 
 func (t *goClient) Do(ctx context.Context, op Op) (Result, error) {
-	r, err := t.do(ctx, t.clients[t.next.Add(1)%uint64(len(t.clients))], op)
+	r, err := t.do(ctx, op)
 	if err != nil && (op.Kind.IsRead() || client.IsCertain(err)) {
 		err = failed(err)
 	}
 	return r, err
 }
 
-func (t *goClient) do(ctx context.Context, c *client.Client, op Op) (Result, error) {
+func (t *goClient) do(ctx context.Context, op Op) (Result, error) {
+	c := t.client
 	switch op.Kind {
 	case Get:
 		v, err := c.Get(ctx, op.Key)

@@ -12,7 +12,6 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
@@ -21,9 +20,7 @@ import (
 )
 
 const (
-	dialTimeout = time.Second
-	// shunned is how long a node is skipped after a request to it has failed.
-	shunned       = 500 * time.Millisecond
+	dialTimeout   = time.Second
 	maxAnswer     = 8 << 20
 	idleFor       = 15 * time.Second
 	idleUnlimited = 1 << 16
@@ -31,33 +28,24 @@ const (
 
 // httpTarget uses the store through its HTTP API.
 type httpTarget struct {
-	nodes     []*httpNode
-	next      atomic.Uint64
+	nodes     []string
+	rotation  *rotation
 	timeout   time.Duration
 	transport *http.Transport
 	login     identity.Login
 	scheme    string
 }
 
-type httpNode struct {
-	addr string
-	// back is when the node may be used again, in nanoseconds of Unix time.
-	back atomic.Int64
-}
-
 func newHTTP(o Options) (*httpTarget, error) {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
-	t := &httpTarget{timeout: o.Timeout, login: o.Login, transport: &http.Transport{
+	t := &httpTarget{nodes: o.Endpoints, rotation: newRotation(len(o.Endpoints)), timeout: o.Timeout, login: o.Login, transport: &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
 		Protocols:           protocols,
 		DisableCompression:  true,
 		MaxIdleConnsPerHost: idleUnlimited,
 		IdleConnTimeout:     idleFor,
 	}}
-	for _, addr := range o.Endpoints {
-		t.nodes = append(t.nodes, &httpNode{addr: addr})
-	}
 	var err error
 	t.scheme, err = o.Login.Prepare(t.transport)
 	return t, err
@@ -153,16 +141,16 @@ type httpAnswer struct {
 func (t *httpTarget) send(ctx context.Context, r httpRequest) (httpAnswer, error) {
 	var err error
 	for range t.nodes {
-		n := t.node()
+		n := t.rotation.next()
 		var (
 			answer httpAnswer
 			sent   bool
 		)
-		answer, sent, err = t.sendTo(ctx, n, r)
+		answer, sent, err = t.sendTo(ctx, t.nodes[n], r)
 		if err == nil {
 			return answer, nil
 		}
-		n.back.Store(time.Now().Add(shunned).UnixNano())
+		t.rotation.shun(n)
 		if sent {
 			return answer, err
 		}
@@ -174,29 +162,15 @@ func (t *httpTarget) send(ctx context.Context, r httpRequest) (httpAnswer, error
 	return httpAnswer{}, err
 }
 
-// node returns the next node that has not failed recently. If all have failed,
-// it returns the next one.
-func (t *httpTarget) node() *httpNode {
-	first := t.next.Add(1)
-	now := time.Now().UnixNano()
-	for i := range t.nodes {
-		n := t.nodes[(first+uint64(i))%uint64(len(t.nodes))]
-		if n.back.Load() <= now {
-			return n
-		}
-	}
-	return t.nodes[first%uint64(len(t.nodes))]
-}
-
 // sendTo sends a request to a node. sent reports whether the request may have
 // left this machine. The transport retries only reads.
-func (t *httpTarget) sendTo(ctx context.Context, n *httpNode, r httpRequest) (a httpAnswer, sent bool, err error) {
+func (t *httpTarget) sendTo(ctx context.Context, addr string, r httpRequest) (a httpAnswer, sent bool, err error) {
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { sent = true }})
 	var body io.Reader = http.NoBody
 	if len(r.body) > 0 {
 		body = bytes.NewReader(r.body)
 	}
-	req, err := http.NewRequestWithContext(ctx, r.method, t.scheme+"://"+n.addr+r.path, body)
+	req, err := http.NewRequestWithContext(ctx, r.method, t.scheme+"://"+addr+r.path, body)
 	if err != nil {
 		return a, false, err
 	}
@@ -208,7 +182,7 @@ func (t *httpTarget) sendTo(ctx context.Context, n *httpNode, r httpRequest) (a 
 	}
 	resp, err := t.transport.RoundTrip(req)
 	if err != nil {
-		return a, sent, fmt.Errorf("%s: %w", n.addr, err)
+		return a, sent, fmt.Errorf("%s: %w", addr, err)
 	}
 	defer resp.Body.Close()
 	a = httpAnswer{status: resp.StatusCode, version: resp.Header.Get(api.HeaderVersion)}
@@ -216,7 +190,7 @@ func (t *httpTarget) sendTo(ctx context.Context, n *httpNode, r httpRequest) (a 
 		err = fmt.Errorf("the answer is longer than %d bytes", maxAnswer)
 	}
 	if err != nil {
-		return a, true, fmt.Errorf("%s: read the answer: %w", n.addr, err)
+		return a, true, fmt.Errorf("%s: read the answer: %w", addr, err)
 	}
 	return a, true, nil
 }

@@ -130,6 +130,28 @@ func TestNothingIsRepeated(t *testing.T) {
 	})
 }
 
+// A plain Redis client skips a server that refuses connections. It does not repeat a
+// write on another server after a connection broke.
+func TestPlainRedisClientChangesServers(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dead := l.Addr().String()
+	l.Close()
+	breaking, lost := redisThat(t, func(int64) string { return "" })
+	working, executed := redisThat(t, func(int64) string { return ":1\r\n" })
+	store := open(t, RESP, Options{Endpoints: []string{dead, breaking, working}})
+	outcomes := map[Outcome]int64{}
+	for range 20 {
+		_, err := store.Do(t.Context(), Op{Kind: Increment, Key: "k", Delta: 1})
+		outcomes[OutcomeOf(err)]++
+	}
+	if outcomes[Failed] != 0 || outcomes[Unknown] != lost.Load() || outcomes[OK] != executed.Load() || lost.Load() == 0 || executed.Load() <= lost.Load() {
+		t.Errorf("outcomes %v after %d lost and %d executed commands", outcomes, lost.Load(), executed.Load())
+	}
+}
+
 func TestMovedIsFollowed(t *testing.T) {
 	there, executed := redisThat(t, func(int64) string { return ":7\r\n" })
 	here, asked := redisThat(t, func(int64) string { return fmt.Sprintf("-MOVED 1 %s\r\n", there) })
@@ -263,7 +285,7 @@ func TestOpenRefuses(t *testing.T) {
 		{HTTP, Options{Endpoints: []string{"nonsense"}}, "host:port"},
 		{HTTP, Options{Endpoints: []string{"127.0.0.1:1"}, Timeout: -1}, "timeout"},
 		{HTTP, Options{Endpoints: []string{"127.0.0.1:1"}, Connections: -1}, "connections"},
-		{RESP, Options{Endpoints: []string{"127.0.0.1:1", "127.0.0.1:2"}}, "resp-cluster"},
+		{RESP, Options{Endpoints: []string{"127.0.0.1:1", "127.0.0.1:2"}}, "127.0.0.1:2: connect: connection refused"},
 		{HTTP, Options{Endpoints: []string{"127.0.0.1:1", "127.0.0.1:2"}}, "127.0.0.1:2: connect: connection refused"},
 		{Client, Options{Endpoints: []string{"127.0.0.1:1"}}, "does not answer"},
 	} {

@@ -32,9 +32,10 @@ const (
 	// Client uses the Go client, which retries operations that were certainly not
 	// executed.
 	Client = "client"
-	// RESP uses a single server with the Redis protocol.
+	// RESP is a plain Redis client of one server, or of several that each accept every
+	// key. It sends each operation once, and chooses the server as HTTP does.
 	RESP = "resp"
-	// RESPCluster uses a cluster of such servers. It follows redirections and
+	// RESPCluster uses a Redis cluster. It follows redirections and
 	// retries nothing else.
 	RESPCluster = "resp-cluster"
 )
@@ -69,7 +70,7 @@ func Open(ctx context.Context, protocol string, o Options) (Target, error) {
 			t, err = newClient(o)
 		}
 	case RESP:
-		t, err = newServer(ctx, o)
+		t, err = newAnyServer(ctx, o)
 	case RESPCluster:
 		t, err = newCluster(ctx, o)
 	default:

@@ -18,19 +18,6 @@ type server struct {
 	ifEqual bool
 }
 
-// newServer returns the server at the only endpoint.
-func newServer(ctx context.Context, o Options) (*server, error) {
-	if len(o.Endpoints) > 1 {
-		return nil, fmt.Errorf("target %s is one server, not %d: use one endpoint, or target %s", RESP, len(o.Endpoints), RESPCluster)
-	}
-	s := dialServer(o.Endpoints[0], o)
-	var err error
-	if s.ifEqual, err = hasIfEqual(ctx, s.command); err != nil {
-		return nil, errors.Join(fmt.Errorf("%w: %w", ErrUnreachable, err), s.Close())
-	}
-	return s, nil
-}
-
 // errNotConnected marks the error of an operation that got no connection.
 var errNotConnected = errors.New("no connection")
 
