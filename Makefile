@@ -58,16 +58,20 @@ convict: ## test stores that are known to be wrong, and record which check finds
 
 FAULTS ?= all
 MAX_UNAVAILABLE ?= 5s
-faults: build ## inject every fault three times under load, with all checks (ten minutes, FAULTS=all)
+TARGET ?= client
+# The documentation shows the table of the default target.
+FAULTS_TABLE = $(if $(filter client,$(TARGET)),docs/faults.md,bin/faults-$(TARGET).md)
+faults: build ## inject every fault three times under load, with all checks (ten minutes, FAULTS=all TARGET=client)
 	mkdir -p docs
-	bin/loadtest faults --faults $(FAULTS) --rounds 3 --seed $(SEED) --max-unavailable $(MAX_UNAVAILABLE) --html bin/faults.html --json bin/faults.json --table docs/faults.md
+	bin/loadtest faults --target $(TARGET) --faults $(FAULTS) --rounds 3 --seed $(SEED) --max-unavailable $(MAX_UNAVAILABLE) --html bin/faults.html --json bin/faults.json --table $(FAULTS_TABLE)
 
 ROUNDS ?= 20
-faults-long: build ## inject every fault many times (FAULTS=all ROUNDS=20 SEED=1)
-	bin/loadtest faults --faults $(FAULTS) --rounds $(ROUNDS) --seed $(SEED) --max-unavailable $(MAX_UNAVAILABLE) --html bin/faults.html --json bin/faults.json
+faults-long: build ## inject every fault many times (FAULTS=all ROUNDS=20 SEED=1 TARGET=client)
+	bin/loadtest faults --target $(TARGET) --faults $(FAULTS) --rounds $(ROUNDS) --seed $(SEED) --max-unavailable $(MAX_UNAVAILABLE) --html bin/faults.html --json bin/faults.json
 
 faults-smoke: build ## inject every fault once, briefly, if this machine supports it (three minutes)
 	bin/loadtest faults --hold 1s --hold-max 2s --seed $(SEED) --at-most 3m --max-unavailable 1m
+	bin/loadtest faults --target resp --faults kill:primary,pause:primary --hold 2s --hold-max 2s --seed $(SEED) --max-unavailable 1m
 
 compose-test: ## kill a node of a Docker cluster; skipped without Docker
 	docker/compose_test.sh

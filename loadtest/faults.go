@@ -19,6 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/driver"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/nemesis"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
 )
 
 // The values of --driver.
@@ -73,6 +74,7 @@ func faultsCommand(stdout io.Writer) *cobra.Command {
 	f.StringVar(&o.faults, "faults", nemesis.All, "comma-separated faults to inject")
 	f.BoolVar(&o.list, "list", false, "list the faults and exit")
 	f.StringVar(&o.driver, "driver", wherePossible, "where the nodes run: "+strings.Join(drivers(), ", ")+"; auto is netns if possible, otherwise process")
+	f.StringVar(&o.campaign.Target, "target", target.Client, "client of the load and of the recorded history: "+strings.Join(target.Protocols, ", "))
 	f.IntVar(&o.campaign.Rounds, "rounds", o.campaign.Rounds, "minimum number of times to inject each fault")
 	f.DurationVar(&o.campaign.Duration, "duration", 0, "minimum time in which faults are injected")
 	f.DurationVar(&o.campaign.AtMost, "at-most", 0, "maximum time in which faults are injected; the remaining ones are reported as NOT RUN; 0: no limit")
@@ -123,6 +125,9 @@ func (o *faultsOptions) check() error {
 	}
 	if !slices.Contains(drivers(), o.driver) {
 		return fmt.Errorf("--driver is %q: use one of: %s", o.driver, strings.Join(drivers(), ", "))
+	}
+	if !slices.Contains(target.Protocols, o.campaign.Target) {
+		return fmt.Errorf("--target is %q: use one of: %s", o.campaign.Target, strings.Join(target.Protocols, ", "))
 	}
 	if err := checkFiles(map[string]string{"html": o.html, "json": o.json, "table": o.table}); err != nil {
 		return err
@@ -236,6 +241,10 @@ func (o *faultsOptions) report(r *campaign.Result, where string, stdout io.Write
 
 // command returns the command line that repeats the campaign.
 func (o *faultsOptions) command() string {
-	return fmt.Sprintf("loadtest faults --faults %s --rounds %d --duration %v --seed %d --max-unavailable %v",
+	line := fmt.Sprintf("loadtest faults --faults %s --rounds %d --duration %v --seed %d --max-unavailable %v",
 		o.faults, o.campaign.Rounds, o.campaign.Duration, o.seed, o.campaign.MaxUnavailable)
+	if o.campaign.Target != target.Client {
+		line += " --target " + o.campaign.Target
+	}
+	return line
 }

@@ -19,6 +19,7 @@ func TestFaultsUsage(t *testing.T) {
 		{[]string{"--faults", "explode"}, `unknown fault "explode", use one of: kill, pause`},
 		{[]string{"--faults", "kill:none"}, "use one of: primary, replica, leader, both, all"},
 		{[]string{"--driver", "cloud"}, `--driver is "cloud": use one of: auto, process, netns, compose`},
+		{[]string{"--target", "memcached"}, `--target is "memcached": use one of: http, client, resp, resp-cluster`},
 		{[]string{"--nodes", "2"}, "--nodes is 2"},
 		{[]string{"--rate", "0"}, "--rate and --recover-within"},
 		{[]string{"--hold", "-1s"}, "hold is -1s"},

@@ -32,6 +32,8 @@ type Cluster interface {
 	nemesis.Driver
 	// Endpoints returns the HTTP addresses of the nodes.
 	Endpoints() []string
+	// RedisEndpoints returns their addresses for Redis clients.
+	RedisEndpoints() []string
 	// Logs returns the log file of each node, by node ID.
 	Logs(ctx context.Context) (map[string]string, error)
 }
@@ -40,6 +42,8 @@ type Cluster interface {
 type Options struct {
 	Cluster Cluster
 	Plan    nemesis.Plan
+	// Target is the protocol of both loads, one of [target.Protocols].
+	Target string
 	// Rounds is the minimum number of times that each fault is injected. Duration
 	// is the minimum time in which faults are started.
 	Rounds   int
@@ -64,6 +68,7 @@ type Result struct {
 	Began   time.Time     `json:"began"`
 	Elapsed time.Duration `json:"elapsed_ns"`
 	Seed    uint64        `json:"seed"`
+	Target  string        `json:"target"`
 	Windows []Window      `json:"windows"`
 	// Budget is how long a fault may make writes unavailable, 0 for no limit.
 	Budget time.Duration `json:"budget_ns"`
@@ -102,7 +107,7 @@ const (
 // Run runs a campaign. The result describes all failures of the cluster, even
 // if Run also returns an error.
 func Run(ctx context.Context, o Options) (*Result, error) {
-	r := &Result{Began: time.Now(), Seed: o.Plan.Seed, Budget: o.MaxUnavailable}
+	r := &Result{Began: time.Now(), Seed: o.Plan.Seed, Target: o.Target, Budget: o.MaxUnavailable}
 	err := r.run(ctx, o)
 	r.Elapsed = time.Since(r.Began)
 	r.Interrupted = ctx.Err() != nil
@@ -113,12 +118,12 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 }
 
 func (r *Result) run(ctx context.Context, o Options) error {
-	background, err := target.Open(ctx, target.Client, target.Options{Endpoints: o.Cluster.Endpoints(), Timeout: operationWithin})
+	background, err := open(ctx, o.Cluster, o.Target)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = background.Close() }()
-	recorded, err := target.Open(ctx, target.HTTP, target.Options{Endpoints: o.Cluster.Endpoints(), Timeout: operationWithin})
+	recorded, err := openRecorded(ctx, o.Cluster, o.Target)
 	if err != nil {
 		return err
 	}

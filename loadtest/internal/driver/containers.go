@@ -42,7 +42,7 @@ type Containers struct {
 	ended map[string]uint64
 }
 
-type container struct{ name, id, addr string }
+type container struct{ name, id, addr, redisAddr string }
 
 const (
 	containerNodes = 3
@@ -83,7 +83,7 @@ func (c *Containers) findCompose(ctx context.Context) error {
 }
 
 func (c *Containers) start(ctx context.Context) error {
-	var endpoints []string
+	var endpoints, redisAddrs []string
 	for i := range containerNodes {
 		port, err := freePort()
 		if err != nil {
@@ -95,6 +95,7 @@ func (c *Containers) start(ctx context.Context) error {
 		}
 		c.options.Environ = append(c.options.Environ, fmt.Sprintf("NODE_%d_PORT=%s", i+1, port), fmt.Sprintf("REDIS_%d_PORT=%s", i+1, redis))
 		endpoints = append(endpoints, net.JoinHostPort("127.0.0.1", port))
+		redisAddrs = append(redisAddrs, net.JoinHostPort("127.0.0.1", redis))
 	}
 	if _, err := c.run(ctx, append(c.compose, "up", "-d")...); err != nil {
 		return err
@@ -105,7 +106,7 @@ func (c *Containers) start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		c.nodes = append(c.nodes, container{name, id, addr})
+		c.nodes = append(c.nodes, container{name, id, addr, redisAddrs[i]})
 	}
 	var err error
 	if c.client, err = client.New(client.Config{Endpoints: endpoints, Timeout: 2 * time.Second}); err != nil {
@@ -168,6 +169,15 @@ func (c *Containers) Endpoints() []string {
 	var addrs []string
 	for _, n := range c.nodes {
 		addrs = append(addrs, n.addr)
+	}
+	return addrs
+}
+
+// RedisEndpoints returns the addresses of the nodes for Redis clients.
+func (c *Containers) RedisEndpoints() []string {
+	var addrs []string
+	for _, n := range c.nodes {
+		addrs = append(addrs, n.redisAddr)
 	}
 	return addrs
 }

@@ -157,6 +157,17 @@ func (p *Processes) Cluster() *localcluster.Cluster { return p.cluster }
 // Endpoints returns the HTTP addresses of the nodes.
 func (p *Processes) Endpoints() []string { return p.cluster.Endpoints() }
 
+// RedisEndpoints returns the addresses of the nodes for Redis clients.
+func (p *Processes) RedisEndpoints() []string {
+	var addrs []string
+	for _, n := range p.cluster.Nodes() {
+		if !n.HasLeft() {
+			addrs = append(addrs, n.RESPAddr)
+		}
+	}
+	return addrs
+}
+
 // Logs returns the log file of each node, by node ID. It includes nodes that
 // have left.
 func (p *Processes) Logs(context.Context) (map[string]string, error) {
