@@ -1,0 +1,215 @@
+package message
+
+import (
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// Numbers are varints. Bytes and lists begin with their length.
+//
+//	request = 0 | commands   or   1 | client | seq | commands
+//	command = list of bytes
+//	answer  = 0 | replies    or   1 | api.Error in JSON
+//	reply   = kind | the fields that the kind uses
+
+// MaxItems limits the commands and arguments of a request together, and the replies in an
+// answer. So a decoded message takes little more memory than its bytes.
+const MaxItems = 1 << 15
+
+// ErrInvalid is returned for bytes that are no message.
+var ErrInvalid = errors.New("the message is damaged or has too many items")
+
+func appendBytes[T ~string | ~[]byte](dst []byte, b T) []byte {
+	return append(appendCount(dst, len(b)), b...)
+}
+
+func appendCount(dst []byte, n int) []byte { return binary.AppendUvarint(dst, uint64(n)) }
+
+// AppendRequest appends the encoding of a request.
+func AppendRequest(dst []byte, r Request) []byte {
+	if r.ID == nil {
+		dst = append(dst, 0)
+	} else {
+		dst = binary.AppendUvarint(appendBytes(append(dst, 1), r.ID.Client), r.ID.Seq)
+	}
+	dst = appendCount(dst, len(r.Commands))
+	for _, args := range r.Commands {
+		dst = appendCount(dst, len(args))
+		for _, arg := range args {
+			dst = appendBytes(dst, arg)
+		}
+	}
+	return dst
+}
+
+// RequestBytes returns at least the size of the encoding of a request.
+func RequestBytes(r Request) int {
+	n := 16
+	if r.ID != nil {
+		n += len(r.ID.Client) + 16
+	}
+	for _, args := range r.Commands {
+		for _, arg := range args {
+			n += len(arg) + 6
+		}
+	}
+	return n
+}
+
+// DecodeRequest decodes a request, which shares memory with b.
+func DecodeRequest(b []byte) (r Request, err error) {
+	d := decoder{rest: b}
+	if d.byte() != 0 {
+		r.ID = &api.RequestID{Client: string(d.bytes()), Seq: d.unsigned()}
+	}
+	r.Commands = make([]Args, d.count())
+	for i := range r.Commands {
+		r.Commands[i] = make(Args, d.count())
+		for k := range r.Commands[i] {
+			r.Commands[i][k] = d.bytes()
+		}
+	}
+	return r, d.end()
+}
+
+// AppendAnswer appends the encoding of the replies, or of the error if there is one. An error
+// that is not of package api leaves the outcome unknown.
+func AppendAnswer(dst []byte, replies []Reply, err error) []byte {
+	if err == nil {
+		return appendReplies(append(dst, 0), replies)
+	}
+	e, ok := errors.AsType[*api.Error](err)
+	if !ok {
+		e = api.Errorf(api.CodeOutcomeUnknown, "internal error: %v", err)
+	}
+	text, _ := json.Marshal(e) // plain data can always be encoded
+	return append(append(dst, 1), text...)
+}
+
+func appendReplies(dst []byte, replies []Reply) []byte {
+	dst = appendCount(dst, len(replies))
+	for i := range replies {
+		r := &replies[i]
+		switch dst = append(dst, byte(r.Kind)); r.Kind {
+		case Status, Bulk:
+			dst = appendBytes(dst, r.Bytes)
+		case Integer:
+			dst = binary.AppendVarint(dst, r.Int)
+		case Array:
+			dst = appendReplies(dst, r.Items)
+		case Result:
+			dst = append(dst, byte(Flag(r.Result.Found).Int))
+			dst = binary.AppendVarint(binary.AppendVarint(dst, r.Result.Number), r.Result.TTL)
+			dst = appendBytes(appendBytes(dst, r.Result.Version), r.Result.Value)
+		}
+	}
+	return dst
+}
+
+// DecodeAnswer decodes replies, which share memory with b. The error is the [*api.Error] in the
+// answer, or [ErrInvalid].
+func DecodeAnswer(b []byte) ([]Reply, error) {
+	d := decoder{rest: b}
+	if d.byte() == 0 {
+		replies := d.replies(maxDepth)
+		return replies, d.end()
+	}
+	e := new(api.Error)
+	if json.Unmarshal(d.rest, e) != nil || e.Code == "" {
+		return nil, ErrInvalid
+	}
+	return nil, e
+}
+
+// maxDepth limits how lists of replies are nested.
+const maxDepth = 16
+
+// decoder reads the fields of a message. After a failure it returns zero values.
+type decoder struct {
+	rest   []byte
+	items  int
+	failed bool
+}
+
+func (d *decoder) fail() { d.rest, d.failed = nil, true }
+
+func (d *decoder) end() error {
+	if d.failed || len(d.rest) > 0 {
+		return ErrInvalid
+	}
+	return nil
+}
+
+func (d *decoder) take(n uint64) []byte {
+	if n > uint64(len(d.rest)) {
+		d.fail()
+	}
+	if n == 0 || d.failed {
+		return nil
+	}
+	b := d.rest[:n:n]
+	d.rest = d.rest[n:]
+	return b
+}
+
+func (d *decoder) byte() byte {
+	if b := d.take(1); b != nil {
+		return b[0]
+	}
+	return 0
+}
+
+func (d *decoder) bytes() []byte { return d.take(d.unsigned()) }
+
+func (d *decoder) unsigned() uint64 {
+	n, size := binary.Uvarint(d.rest)
+	if size <= 0 {
+		d.fail()
+		return 0
+	}
+	d.rest = d.rest[size:]
+	return n
+}
+
+func (d *decoder) signed() int64 {
+	n := d.unsigned()
+	return int64(n>>1) ^ -int64(n&1)
+}
+
+// count reads the length of a list. Each item takes at least one byte.
+func (d *decoder) count() int {
+	n := d.unsigned()
+	if n > uint64(min(len(d.rest), MaxItems-d.items)) {
+		d.fail()
+		return 0
+	}
+	d.items += int(n)
+	return int(n)
+}
+
+func (d *decoder) replies(depth int) []Reply {
+	if depth == 0 {
+		d.fail()
+	}
+	replies := make([]Reply, d.count())
+	for i := range replies {
+		r := &replies[i]
+		switch r.Kind = Kind(d.byte()); r.Kind {
+		case Nil:
+		case Status, Bulk:
+			r.Bytes = d.bytes()
+		case Integer:
+			r.Int = d.signed()
+		case Array:
+			r.Items = d.replies(depth - 1)
+		case Result:
+			r.Result = &api.Result{Found: d.byte() != 0, Number: d.signed(), TTL: d.signed(), Version: string(d.bytes()), Value: d.bytes()}
+		default:
+			d.fail()
+		}
+	}
+	return replies
+}

@@ -1,0 +1,93 @@
+// Package message has the form in which every request reaches the store, whichever way it
+// came in, and the form of the replies. It also encodes both for package stream.
+package message
+
+import (
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// Args are the name of a command and its arguments.
+type Args = [][]byte
+
+// Request is a list of commands that the primary of one partition executes atomically.
+type Request struct {
+	// ID, if set, makes the primary remember its answer. Only operations can have one.
+	ID       *api.RequestID
+	Commands []Args
+}
+
+// Kind is the type of a [Reply].
+type Kind uint8
+
+// The kinds. Their numbers are part of the encoding. Package resp alone uses those after Result.
+const (
+	// Nil is an absent value.
+	Nil Kind = iota
+	// Status is a word in Bytes.
+	Status
+	// Integer is the number Int.
+	Integer
+	// Bulk is the value Bytes.
+	Bulk
+	// Array is the list Items.
+	Array
+	// Result is the result of an operation.
+	Result
+	// NilArray is an absent list.
+	NilArray
+	// Map has keys and values in turn in Items.
+	Map
+	// Set has Items without an order.
+	Set
+	// Text is a report for people in Bytes.
+	Text
+	// Error is the failure in Bytes of one item of a list.
+	Error
+)
+
+// Reply is what a command returns. It may share memory with the request and with the store,
+// so its receiver must not change it.
+type Reply struct {
+	Kind   Kind
+	Int    int64
+	Bytes  []byte
+	Items  []Reply
+	Result *api.Result
+}
+
+// OK is the reply of a command that has nothing to report.
+var OK = Word("OK")
+
+// Word returns a [Status].
+func Word(word string) Reply { return Reply{Kind: Status, Bytes: []byte(word)} }
+
+// Number returns an [Integer].
+func Number[N int | int64](n N) Reply { return Reply{Kind: Integer, Int: int64(n)} }
+
+// Flag returns the integer 1 or 0.
+func Flag(set bool) Reply {
+	if set {
+		return Number(1)
+	}
+	return Number(0)
+}
+
+// Value returns a [Bulk].
+func Value[T string | []byte](value T) Reply { return Reply{Kind: Bulk, Bytes: []byte(value)} }
+
+// List returns an [Array].
+func List(items ...Reply) Reply { return Reply{Kind: Array, Items: items} }
+
+// replyBytes is the memory of a reply without its value.
+const replyBytes = 72
+
+// Size returns about how much memory replies hold.
+func Size(replies ...Reply) (n int) {
+	for i := range replies {
+		r := &replies[i]
+		if n += replyBytes + len(r.Bytes) + Size(r.Items...); r.Result != nil {
+			n += len(r.Result.Value)
+		}
+	}
+	return n
+}

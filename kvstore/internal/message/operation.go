@@ -1,0 +1,72 @@
+package message
+
+import (
+	"encoding/binary"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// An operation is a command of package api. Its arguments are the key, the value, and the other
+// fields in binary form.
+const (
+	// OperationPrefix begins the names of operations. Redis clients cannot send a name with a dot.
+	OperationPrefix = "op."
+	// OperationArgs is the number of arguments of an operation, with its name.
+	OperationArgs = 4
+)
+
+const (
+	flagKeepTTL = 1 << iota
+	flagReport
+)
+
+// FromBatch translates a batch. The request shares the memory of its keys and values.
+func FromBatch(b api.Batch) Request {
+	r := Request{ID: b.ID, Commands: make([]Args, len(b.Commands))}
+	for i := range b.Commands {
+		c := &b.Commands[i]
+		buf := append(append(make([]byte, 0, 32), OperationPrefix...), c.Op...)
+		name, flags := len(buf), byte(0)
+		if c.KeepTTL {
+			flags |= flagKeepTTL
+		}
+		if c.Report {
+			flags |= flagReport
+		}
+		buf = binary.AppendVarint(binary.AppendVarint(append(buf, flags), c.Delta), c.TTL)
+		buf = appendBytes(appendBytes(buf, c.If), c.Version)
+		r.Commands[i] = Args{buf[:name], c.Key, c.Value, buf[name:]}
+	}
+	return r
+}
+
+// Operation returns the command that [FromBatch] has translated to args, but without its Op.
+func Operation(args Args) (api.Command, error) {
+	d := decoder{rest: args[3]}
+	flags := d.byte()
+	c := api.Command{
+		Key: args[1], Value: args[2], KeepTTL: flags&flagKeepTTL != 0, Report: flags&flagReport != 0,
+		Delta: d.signed(), TTL: d.signed(), If: api.Condition(d.bytes()), Version: string(d.bytes()),
+	}
+	return c, d.end()
+}
+
+// Results returns the results in the replies to operations.
+func Results(replies []Reply) []api.Result {
+	results := make([]api.Result, len(replies))
+	for i := range replies {
+		if r := replies[i].Result; r != nil {
+			results[i] = *r
+		}
+	}
+	return results
+}
+
+// FromResults is the inverse of [Results].
+func FromResults(results []api.Result) []Reply {
+	replies := make([]Reply, len(results))
+	for i := range results {
+		replies[i] = Reply{Kind: Result, Result: &results[i]}
+	}
+	return replies
+}

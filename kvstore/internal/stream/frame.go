@@ -1,0 +1,201 @@
+// Package stream carries the requests of many callers on one connection, from node to node and
+// from the Go client to the nodes. A connection begins as an HTTP request for [Path], so it has the
+// port, the TLS and the login of the HTTP API.
+//
+// Messages that are ready together share a system call, and answers come in any order. A large
+// message is sent in parts, between which the small ones pass. A frame is
+//
+//	kind (1) | ID of the request (8) | length (4) | at most 32 KiB
+package stream
+
+import (
+	"bufio"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// kind is the type of a frame. Package protocol says how to add one.
+type kind byte
+
+const (
+	// kindRequest has flags (1), the timeout in milliseconds (4), and a request of package message.
+	kindRequest kind = iota + 1
+	// kindAnswer has an answer of package message.
+	kindAnswer
+	// kindPlaced says that a request of a pipeline has its place in the log. It has the size of the
+	// answer (4).
+	kindPlaced
+	// kindFlush says that a pipeline has ended.
+	kindFlush
+	// kindPing has the version of the client's [Routes] as its ID. kindPong has newer ones in JSON,
+	// or nothing.
+	kindPing
+	kindPong
+	// kindGoodbye asks the client to send no more requests, and to close the connection after the
+	// last answer.
+	kindGoodbye
+
+	// inParts is added to the kind of all frames of a large message, and unfinished to all but its
+	// last. The parts of two messages never alternate.
+	inParts    kind = 0x80
+	unfinished kind = 0x40
+)
+
+const (
+	headerBytes = 1 + 8 + 4
+	frameBytes  = 32 << 10
+	// The limits of messages are above those of requests and replies, which give better errors.
+	maxRequestBytes = 4 << 20
+	maxAnswerBytes  = 20 << 20
+	writeTimeout    = 30 * time.Second
+)
+
+var le = binary.LittleEndian
+
+// reader splits a connection into messages. It allocates memory only for data that have arrived.
+type reader struct {
+	*bufio.Reader
+	limit int
+	large []byte
+}
+
+// next reads a frame. The kind is 0 if that does not complete a message. The caller owns the body.
+func (r *reader) next() (k kind, id uint64, body []byte, err error) {
+	header, err := r.Peek(headerBytes)
+	if err != nil {
+		return 0, 0, nil, err
+	}
+	k, id = kind(header[0]), le.Uint64(header[1:])
+	size := int(le.Uint32(header[9:]))
+	if k&inParts != 0 {
+		body, r.large = r.large, nil
+	}
+	if size > frameBytes || len(body)+size > r.limit {
+		return 0, 0, nil, fmt.Errorf("a message of %d bytes is too large", len(body)+size)
+	}
+	_, _ = r.Discard(headerBytes) // they are buffered
+	if len(body)+size > cap(body) {
+		body = append(make([]byte, 0, 2*len(body)+size), body...)
+	}
+	body = body[:len(body)+size]
+	if _, err := io.ReadFull(r, body[len(body)-size:]); err != nil {
+		return 0, 0, nil, err
+	}
+	if k&unfinished != 0 {
+		r.large = body
+		return 0, 0, nil, nil
+	}
+	return k &^ inParts, id, body, nil
+}
+
+// complete reports whether next returns without waiting.
+func (r *reader) complete() bool {
+	header, _ := r.Peek(min(headerBytes, r.Buffered()))
+	return len(header) == headerBytes && r.Buffered()-headerBytes >= int(le.Uint32(header[9:]))
+}
+
+// writer collects messages and writes them together. It is safe for concurrent use. After an error
+// it closes the connection, which the reader notices.
+type writer struct {
+	conn net.Conn
+	// unsent counts the bytes of large messages. total, if set, does so for several writers.
+	unsent atomic.Int64
+	total  *atomic.Int64
+
+	mu           sync.Mutex
+	small, spare []byte
+	large        []largeMessage
+	// writing is set while a goroutine writes. It ends only when nothing is left.
+	writing bool
+}
+
+type largeMessage struct {
+	kind kind
+	id   uint64
+	rest []byte
+}
+
+var scratch = sync.Pool{New: func() any { return new([]byte) }}
+
+func appendFrame(dst []byte, k kind, id uint64, body []byte) []byte {
+	return append(le.AppendUint32(le.AppendUint64(append(dst, byte(k)), id), uint32(len(body))), body...)
+}
+
+// add queues a message, whose body encode appends to its argument, and returns its size.
+func (w *writer) add(k kind, id uint64, encode func([]byte) []byte) int {
+	buf, _ := scratch.Get().(*[]byte)
+	defer scratch.Put(buf)
+	body := (*buf)[:0]
+	if encode != nil {
+		body = encode(body)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(body) > frameBytes {
+		w.large, *buf = append(w.large, largeMessage{k, id, body}), nil
+		w.count(len(body))
+	} else {
+		w.small, *buf = appendFrame(w.small, k, id, body), body
+	}
+	return headerBytes + len(body)
+}
+
+func (w *writer) count(bytes int) {
+	if w.unsent.Add(int64(bytes)); w.total != nil {
+		w.total.Add(int64(bytes))
+	}
+}
+
+// claim reports whether there is something to write that no goroutine writes yet. The caller then
+// calls drain. small is false if that includes large messages.
+func (w *writer) claim() (claimed, small bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	claimed = !w.writing && len(w.small)+len(w.large) > 0
+	w.writing = w.writing || claimed
+	return claimed, len(w.large) == 0
+}
+
+// partsAtOnce is how many frames of large messages a small one may have to wait for.
+const partsAtOnce = 4
+
+// write writes the small messages and some parts. It reports whether more is left, which the caller
+// must write too.
+func (w *writer) write() (more bool) {
+	w.mu.Lock()
+	out := w.small
+	w.small = w.spare[:0]
+	for i := 0; i < partsAtOnce && len(w.large) > 0; i++ {
+		m := &w.large[0]
+		k, part := m.kind|inParts, m.rest[:min(frameBytes, len(m.rest))]
+		if m.rest = m.rest[len(part):]; len(m.rest) > 0 {
+			k |= unfinished
+		}
+		out = appendFrame(out, k, m.id, part)
+		if w.count(-len(part)); len(m.rest) == 0 {
+			w.large[0], w.large = largeMessage{}, w.large[1:]
+		}
+	}
+	w.mu.Unlock()
+	_ = w.conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // if it fails, so does Write
+	if _, err := w.conn.Write(out); err != nil {
+		w.conn.Close()
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.writing = len(w.small)+len(w.large) > 0
+	if w.spare = out; !w.writing && cap(out) > 2*frameBytes {
+		w.spare = nil
+	}
+	return w.writing
+}
+
+func (w *writer) drain() {
+	for w.write() {
+	}
+}
