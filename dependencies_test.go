@@ -65,6 +65,10 @@ func imported(paths []string, trees ...string) []string {
 // This checks direct and indirect dependencies.
 func TestDependencies(t *testing.T) {
 	packages := builds(t)
+	client := []string{
+		module + "/kvstore/client", module + "/kvstore/api", module + "/clusterkit/topology", module + "/clusterkit/internal/placement",
+		module + "/kvstore/internal/stream", module + "/kvstore/internal/message", module + "/kvstore/internal/task",
+	}
 	for _, tc := range []struct {
 		tree string
 		// not are the forbidden dependencies, and but the exceptions.
@@ -82,13 +86,14 @@ func TestDependencies(t *testing.T) {
 		{
 			tree: module + "/kvstore/client",
 			not:  []string{raft, badger, module + "/clusterkit", module + "/kvstore"},
-			but:  []string{module + "/kvstore/client", module + "/kvstore/api"},
+			but:  client,
 		},
 		{
 			tree: module + "/cmd/kvctl",
 			not:  []string{raft, badger, module + "/clusterkit", module + "/kvstore"},
-			but:  []string{module + "/kvstore/client", module + "/kvstore/api", module + "/clusterkit/topology", module + "/clusterkit/internal/placement"},
+			but:  client,
 		},
+		{tree: module + "/kvstore/internal/command", not: []string{module + "/kvstore/internal/task", module + "/kvstore/internal/loop", module + "/kvstore/internal/resp"}},
 		{tree: module + "/kvstore/api", not: []string{module}},
 		{tree: module + "/internal/engine/partition", not: []string{module, "net", "log"}, but: []string{module + "/internal/engine/partition"}},
 		{tree: module + "/internal/durable", not: []string{module}},

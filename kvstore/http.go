@@ -18,6 +18,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/console"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/stream"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/streamapi"
 )
 
 // peerTimeout limits the time in which another node reads an answer.
@@ -100,6 +102,7 @@ func (n *Node) routes() http.Handler {
 	})
 	peers.PathPrefix(keyspace.Path).Handler(n.keys.Handler())
 	peers.PathPrefix(engine.Path).Handler(n.node.Handler())
+	r.Handle(stream.Path, n.streams)
 	httpapi.Register(r, access.Store{Router: n.router})
 	httpapi.RegisterLocks(r, access.Store{Router: n.router})
 	httpapi.RegisterUsers(r, n.users)
@@ -111,5 +114,5 @@ func (n *Node) routes() http.Handler {
 	httpapi.RegisterUnknown(r)
 	console.Register(r)
 	r.PathPrefix("/").Handler(n.ck.Handler())
-	return resetIfCut(httpapi.ResolveVersion(n.assumeLegacy, r))
+	return streamapi.Offer(resetIfCut(httpapi.ResolveVersion(n.assumeLegacy, r)))
 }

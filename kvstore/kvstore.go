@@ -31,11 +31,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/resp"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/protocol0"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/streamapi"
 )
 
 // RedisService is the name in [clusterkit.Node.Services] under which nodes publish their
 // address for Redis clients.
 const RedisService = resp.Service
+
+// RedisClusterService is the name for the address of [Node.ServeRedisCluster].
+const RedisClusterService = resp.ClusterService
 
 // Options configure a [Node]. Only DataDir is required. Zero fields have defaults.
 type Options struct {
@@ -104,6 +108,7 @@ type Node struct {
 	// loopback is set if only programs on this machine can connect.
 	loopback bool
 	http     *http.Server
+	streams  *streamapi.Server
 	redis    *resp.Server
 	leaving  atomic.Bool
 	serving  sync.WaitGroup
@@ -140,9 +145,10 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 		return nil, err
 	}
 	ck.HandlePartitionChange(store.Migrate)
-	n := &Node{ck: ck, log: cmp.Or(o.Logger, slog.Default()), node: store, router: node.NewRouter(store), users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 2)}
+	n := &Node{ck: ck, log: cmp.Or(o.Logger, slog.Default()), node: store, router: node.NewRouter(store), users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 3)}
 	n.keys = keyspace.New(store, n.router)
 	conns := connlimit.New(connlimit.PerPort())
+	n.streams = streamapi.New(store, n.router, conns, ck.FromNode)
 	n.http = &http.Server{
 		Handler:           n.recoverPanics(n.announceEnd(leaveRoom(conns, ck.FromNode, n.admit(n.routes())))),
 		ConnState:         conns.ConnState,
@@ -156,8 +162,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	n.http.RegisterOnShutdown(n.router.EndWatches)
 	redis := resp.Options{
 		Node: ck.GetMyNodeID(), Map: ck.Map, Now: store.TimeOfDay, Logger: n.log, Recovered: store.Recovered,
-		NewPipelineGroup: func() resp.PipelineGroup { return pipelineGroup{n.router.NewPipelineGroup()} },
-		Keyspace:         n.keys, AllowFlush: o.AllowFlush,
+		Store: n.router, Keyspace: n.keys, AllowFlush: o.AllowFlush,
 	}
 	if !n.anonymous {
 		redis.Authenticate = func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) }
@@ -192,13 +197,6 @@ func claimDir(dataDir string, returning bool) (string, error) {
 	return dir, nil
 }
 
-// pipelineGroup adapts an [node.PipelineGroup] to the interface of the Redis server.
-type pipelineGroup struct{ *node.PipelineGroup }
-
-func (g pipelineGroup) NewPipeline(timeout time.Duration, notify func()) resp.Pipeline {
-	return g.PipelineGroup.NewPipeline(timeout, notify)
-}
-
 // ServeHTTP serves HTTP clients and other nodes on l until [Node.Close].
 func (n *Node) ServeHTTP(l net.Listener) {
 	addr, ok := l.Addr().(*net.TCPAddr)
@@ -209,12 +207,30 @@ func (n *Node) ServeHTTP(l net.Listener) {
 
 // ServeRedis serves Redis clients on l until [Node.Close]. Unless the node is anonymous,
 // clients need TLS.
-func (n *Node) ServeRedis(l net.Listener) {
+func (n *Node) ServeRedis(l net.Listener) { n.serveRedis(resp.Port{Listener: l}) }
+
+// ServeRedisCluster is like [Node.ServeRedis], for a second port whose address the node publishes as
+// [RedisClusterService]. The cluster sends Redis Cluster clients there. They ask each node for its
+// keys, and other clients ask one node for all keys, so only the port tells them apart for certain.
+func (n *Node) ServeRedisCluster(l net.Listener) { n.serveRedis(resp.Port{Listener: l, Cluster: true}) }
+
+func (n *Node) serveRedis(port resp.Port) {
 	if !n.anonymous {
-		l = n.ck.Secure(l)
+		port.Secure = func(conn net.Conn) net.Conn {
+			secured, _ := n.ck.Secure(accepted{port.Listener, conn}).Accept() // it cannot fail
+			return secured
+		}
 	}
-	n.serving.Go(func() { n.served <- n.redis.Serve(l) })
+	n.serving.Go(func() { n.served <- n.redis.Serve(port) })
 }
+
+// accepted is a listener that has a connection ready.
+type accepted struct {
+	net.Listener
+	conn net.Conn
+}
+
+func (a accepted) Accept() (net.Conn, error) { return a.conn, nil }
 
 // Served returns a channel that receives an error when a server has ended.
 func (n *Node) Served() <-chan error { return n.served }
@@ -242,6 +258,7 @@ func (n *Node) Close() error {
 	drain, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
 	n.serving.Go(func() { _ = n.redis.Shutdown(drain) }) // it ends either way
+	n.serving.Go(func() { n.streams.Shutdown(drain) })
 	var err error
 	if n.http.Shutdown(drain) != nil {
 		err = n.http.Close()

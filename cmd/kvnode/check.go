@@ -80,7 +80,7 @@ type listenAddr struct {
 }
 
 func (c *config) listenAddrs() []listenAddr {
-	return []listenAddr{{"RAFT_ADDR", &c.RaftAddr}, {"HTTP_ADDR", &c.HTTPAddr}, {"RESP_ADDR", &c.RESPAddr}, {"PPROF_ADDR", &c.PprofAddr}}
+	return []listenAddr{{"RAFT_ADDR", &c.RaftAddr}, {"HTTP_ADDR", &c.HTTPAddr}, {"RESP_ADDR", &c.RESPAddr}, {"RESP_CLUSTER_ADDR", &c.RESPClusterAddr}, {"PPROF_ADDR", &c.PprofAddr}}
 }
 
 // checkListeners checks that the listen addresses belong to this machine, and differ.

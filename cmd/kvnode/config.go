@@ -26,6 +26,7 @@ type config struct {
 	ConfigFile                                 string
 	NodeID, NodeName, Zone                     string
 	Weight                                     int
+	RESPClusterAddr                            string
 	HTTPAddr, RESPAddr, RaftAddr, PprofAddr    string
 	JoinAddr, AdvertiseAddr                    string
 	Bootstrap, Insecure, Anonymous, AllowFlush bool
@@ -75,6 +76,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.StringVar(&c.ConfigFile, "config-file", c.ConfigFile, "file with settings, in lines like NODE_ID=node-1")
 	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "listen address of the HTTP API; without a host, the host of --raft-addr is used")
 	f.StringVar(&c.RESPAddr, "resp-addr", c.RESPAddr, "listen address for Redis clients, such as :6379; without a host, the host of --raft-addr is used (default: disabled)")
+	f.StringVar(&c.RESPClusterAddr, "resp-cluster-addr", c.RESPClusterAddr, "second listen address, to which the nodes send Redis Cluster clients, so that these list each key once (default: disabled)")
 	f.StringVar(&c.RaftAddr, "raft-addr", c.RaftAddr, "listen address for Raft traffic between the nodes")
 	f.StringVar(&c.PprofAddr, "pprof-addr", c.PprofAddr, "loopback address that serves Go profiles at /debug/pprof/ (default: disabled)")
 	f.BoolVar(&c.Bootstrap, "bootstrap", c.Bootstrap, "create a new cluster; ignored if the data directory has data")
@@ -142,7 +144,7 @@ func (c *config) validate(set func(flag string) bool) error {
 		return fmt.Errorf("RAFT_ADDR: %q is not host:port", c.RaftAddr)
 	}
 	listens := map[string]string{"RAFT_ADDR": raftHost}
-	for name, addr := range map[string]*string{"HTTP_ADDR": &c.HTTPAddr, "RESP_ADDR": &c.RESPAddr} {
+	for name, addr := range map[string]*string{"HTTP_ADDR": &c.HTTPAddr, "RESP_ADDR": &c.RESPAddr, "RESP_CLUSTER_ADDR": &c.RESPClusterAddr} {
 		if *addr == "" && name != "HTTP_ADDR" {
 			continue
 		}
@@ -150,7 +152,7 @@ func (c *config) validate(set func(flag string) bool) error {
 		if err != nil {
 			return fmt.Errorf("%s: %q is not host:port", name, *addr)
 		}
-		if name == "RESP_ADDR" && port == "0" {
+		if name != "HTTP_ADDR" && port == "0" {
 			return fmt.Errorf("%s: %q needs a fixed port, because other nodes and clients are given this address", name, *addr)
 		}
 		if host == "" {
@@ -234,15 +236,21 @@ func loopback(host string) bool {
 
 // services returns the addresses that the cluster map publishes for clients.
 func (c *config) services() map[string]string {
-	if c.RESPAddr == "" {
-		return nil
+	var services map[string]string
+	for name, addr := range map[string]string{kvstore.RedisService: c.RESPAddr, kvstore.RedisClusterService: c.RESPClusterAddr} {
+		if addr == "" {
+			continue
+		}
+		host, port, _ := net.SplitHostPort(addr)
+		if ip := net.ParseIP(host); c.AdvertiseAddr != "" || ip != nil && ip.IsUnspecified() {
+			addr = net.JoinHostPort("", port) // without a host, the map uses the advertised one
+		}
+		if services == nil {
+			services = map[string]string{}
+		}
+		services[name] = addr
 	}
-	addr := c.RESPAddr
-	host, port, _ := net.SplitHostPort(addr)
-	if ip := net.ParseIP(host); c.AdvertiseAddr != "" || ip != nil && ip.IsUnspecified() {
-		addr = net.JoinHostPort("", port) // without a host, the map uses the advertised one
-	}
-	return map[string]string{kvstore.RedisService: addr}
+	return services
 }
 
 // options returns the settings of the control plane.

@@ -43,12 +43,18 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 		return err
 	}
 	defer listener.Close()
-	var respListener net.Listener
+	var respListener, clusterListener net.Listener
 	if cfg.RESPAddr != "" {
 		if respListener, err = listen("RESP_ADDR", cfg.RESPAddr); err != nil {
 			return err
 		}
 		defer respListener.Close()
+	}
+	if cfg.RESPClusterAddr != "" {
+		if clusterListener, err = listen("RESP_CLUSTER_ADDR", cfg.RESPClusterAddr); err != nil {
+			return err
+		}
+		defer clusterListener.Close()
 	}
 	if cfg.PprofAddr != "" {
 		profiles, err := serveProfiles(cfg.PprofAddr)
@@ -113,6 +119,9 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	node.ServeHTTP(listener)
 	if respListener != nil {
 		node.ServeRedis(respListener)
+	}
+	if clusterListener != nil {
+		node.ServeRedisCluster(clusterListener)
 	}
 
 	if err := startUntil(ctx, ck); err != nil || ctx.Err() != nil {

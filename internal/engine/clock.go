@@ -18,6 +18,8 @@ type Clock struct {
 	// used is set when data may depend on the clock. Until then, it follows the wall clocks, so
 	// that the first node of a new cluster does not decide alone.
 	used atomic.Bool
+	// dayOffset is the result of DayOffset.
+	dayOffset atomic.Int64
 }
 
 // NewClock returns a clock that is not set yet.
@@ -34,6 +36,13 @@ func (c *Clock) TimeOfDay() time.Time {
 	}
 	return c.day.read(monotonic()).Time()
 }
+
+// dayTolerance is how far, in milliseconds, DayOffset may be from the measured difference.
+const dayTolerance = 25
+
+// DayOffset returns what to add to Now to get the time of day in milliseconds. It ignores small
+// changes, and is normally 0 on all nodes. So a date that is converted and back stays the same.
+func (c *Clock) DayOffset() int64 { return c.dayOffset.Load() }
 
 // Observe records the time of a committed entry. The clock moves forward to that time, unless
 // it is too far ahead to be right.
@@ -55,6 +64,9 @@ func (c *Clock) apply(d clocksync.Decision, at clocksync.Micros) {
 		c.now.advance(d.Time, at)
 	} else {
 		c.now.set(d.Time, at)
+	}
+	if offset := int64((d.Day - c.now.read(at)) / clocksync.Millisecond); max(offset-c.DayOffset(), c.DayOffset()-offset) > dayTolerance {
+		c.dayOffset.Store(offset)
 	}
 	if d.Running {
 		c.used.Store(true)

@@ -8,10 +8,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 )
 
-// deposedGrace is how long a forwarded write waits for its answer after the
+// DeposedGrace is how long a forwarded write waits for its answer after the
 // next epoch has begun. A primary that handed over answers within milliseconds.
 // One that was deposed may never answer.
-const deposedGrace = time.Second
+const DeposedGrace = time.Second
 
 // inflight tracks the writes that were forwarded to other nodes and have no
 // answer yet.
@@ -26,7 +26,7 @@ type forwarded struct {
 	cancel    context.CancelFunc
 }
 
-// begin registers a write. The returned context ends deposedGrace after the
+// begin registers a write. The returned context ends DeposedGrace after the
 // partition has entered a later epoch. The caller calls done when the write has
 // been answered.
 func (i *inflight) begin(ctx context.Context, partition int, epoch uint64) (_ context.Context, done func()) {
@@ -46,14 +46,14 @@ func (i *inflight) begin(ctx context.Context, partition int, epoch uint64) (_ co
 	}
 }
 
-// follow cancels, after deposedGrace, the writes to primaries that the map has
+// follow cancels, after DeposedGrace, the writes to primaries that the map has
 // replaced.
 func (i *inflight) follow(m *clusterkit.Map) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	for f := range i.writes {
 		if m.Partitions[f.partition].Epoch > f.epoch {
-			time.AfterFunc(deposedGrace, f.cancel)
+			time.AfterFunc(DeposedGrace, f.cancel)
 			delete(i.writes, f)
 		}
 	}

@@ -21,7 +21,7 @@ func TestInflight(t *testing.T) {
 
 		u.follow(&clusterkit.Map{Partitions: []clusterkit.Partition{{Epoch: 3}, {Epoch: 3}}})
 		u.follow(&clusterkit.Map{Partitions: []clusterkit.Partition{{Epoch: 4}, {Epoch: 3}}})
-		time.Sleep(deposedGrace - 1)
+		time.Sleep(DeposedGrace - 1)
 		synctest.Wait()
 		if deposed.Err() != nil {
 			t.Error("a write was given up before the grace was over")

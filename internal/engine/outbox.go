@@ -35,6 +35,13 @@ func (o *Outbox) Join(other *Outbox) {
 	*other = Outbox{}
 }
 
+// JoinSame is like Join, if both count as the work of one client, such as a pipeline.
+func (o *Outbox) JoinSame(other *Outbox) {
+	clients := max(o.clients, other.clients)
+	o.Join(other)
+	o.clients = clients
+}
+
 // gather records what kind of output a replica has queued.
 func (o *Outbox) gather(out *partition.Output, role partition.Role) {
 	if len(out.Writes) > 0 {

@@ -51,6 +51,13 @@ type Retries struct {
 	delay   time.Duration
 	until   time.Time
 	reason  error
+	// Deadline, if set, ends the attempts like the context.
+	Deadline time.Time
+	// Task, if set, is a caller that may only block between Leave and Return.
+	Task interface {
+		Leave()
+		Return()
+	}
 }
 
 // Retries returns the attempts of one request.
@@ -70,10 +77,17 @@ func (r *Retries) wait() bool {
 	if r.until.IsZero() {
 		r.until, r.delay = time.Now().Add(RouteTimeout), minRetryDelay
 	}
+	if !r.Deadline.IsZero() && r.Deadline.Before(r.until) {
+		r.until = r.Deadline
+	}
+	if r.Task != nil {
+		r.Task.Leave()
+		defer r.Task.Return()
+	}
 	select {
 	case <-r.changed:
 		r.delay = minRetryDelay
-	case <-time.After(r.delay):
+	case <-time.After(min(r.delay, time.Until(r.until))):
 		r.delay = min(2*r.delay, maxRetryDelay)
 	case <-r.ctx.Done():
 		return false

@@ -89,11 +89,17 @@ func (k *Keyring) closeUntrusted() {
 // two requests, and the removal of the old one interrupts none.
 func (k *Keyring) Renew(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if c, ok := r.Context().Value(connKey{}).(*conn); ok && k.outdated(c.link) && r.Header.Get("Upgrade") == "" {
+		if Outdated(r) && r.Header.Get("Upgrade") == "" {
 			w.Header().Set("Connection", "close")
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// Outdated reports whether the connection of a request should be renewed, see [Keyring.Renew].
+func Outdated(r *http.Request) bool {
+	c, ok := r.Context().Value(connKey{}).(*conn)
+	return ok && c.keyring.outdated(c.link)
 }
 
 func (k *Keyring) outdated(l *link) bool {

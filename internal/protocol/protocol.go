@@ -23,6 +23,10 @@ const (
 // MinInSyncChanges is the first version in which the MinInSync of a cluster can change.
 const MinInSyncChanges = 2
 
+// Streams is the first version whose programs accept requests on a multiplexed connection. Nothing
+// of that is stored, so a node uses it as soon as the program of the other node knows this version.
+const Streams = 2
+
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.
 func Check(cluster, oldest, latest int) error {

@@ -27,7 +27,10 @@ type Stall struct {
 }
 
 // Begin returns an empty stall. Call it before the first attempt.
-func Begin() Stall { return Stall{updated: time.Now()} }
+func Begin() Stall { return BeginAt(time.Now()) }
+
+// BeginAt is like [Begin], if the first attempt has begun earlier.
+func BeginAt(t time.Time) Stall { return Stall{updated: t} }
 
 // Add records a failed attempt.
 func (s *Stall) Add(endpoint string, err error) {

@@ -4,6 +4,10 @@
 // forwards the request to the primary, so one working node is enough. The client
 // uses one node until that fails, and then switches to the next.
 //
+// After its first answer, the client also connects to each primary that it can reach. All
+// goroutines share these connections and their system calls, so share one Client. Behind an HTTP
+// proxy, and with nodes of older releases, it keeps using HTTP.
+//
 // The client retries failures with jittered backoff until the deadline of the
 // operation. It retries a write only if the error proves that the write was not
 // executed. A write therefore has three possible outcomes:
@@ -161,6 +165,7 @@ type Client struct {
 	reads     retrier
 	writes    retrier
 	ids       identity
+	streams   *streams
 
 	// config is a pointer, so that a Client stays comparable.
 	config *Config
@@ -179,13 +184,18 @@ func New(cfg Config) (*Client, error) {
 		return nil, fmt.Errorf("client config: Token: %w", err)
 	}
 	c := &Client{timeout: cfg.Timeout, endpoints: ring, transport: transport, ids: newIdentity(cfg.RequestIDs), config: &cfg}
+	c.streams = newStreams(transport)
 	c.reads = newRetrier(c.transport, cfg.ReadTimeout, c.endpoints, cfg)
 	c.writes = newRetrier(c.transport, 0, c.endpoints, cfg)
 	return c, nil
 }
 
 // Close closes idle connections. Operations in flight continue.
-func (c *Client) Close() { c.transport.CloseIdleConnections() }
+func (c *Client) Close() {
+	c.streams.offered.Store(false)
+	c.streams.pool.Close()
+	c.transport.CloseIdleConnections()
+}
 
 // Value is what is stored under a key.
 type Value struct {
@@ -203,11 +213,37 @@ func (c *Client) Get(ctx context.Context, key string) (Value, error) {
 	if err := CheckKey(key); err != nil {
 		return Value{}, fmt.Errorf("get: %w", err)
 	}
-	a, err := c.read(ctx, keyPath(key), api.MaxValueBytes)
+	op := &operation{want: wantVersion, maxAnswer: api.MaxValueBytes}
+	a, err := c.one(ctx, op, http.MethodGet, key, api.Command{Op: api.OpGet})
 	if err != nil {
 		return Value{}, fmt.Errorf("get %s: %w", quote(key), err)
 	}
 	return Value{Data: a.body, Version: a.version, TTL: a.ttl}, nil
+}
+
+// one executes a command for which the HTTP API has a method.
+func (c *Client) one(ctx context.Context, op *operation, method, key string, command api.Command) (answer, error) {
+	command.Key, op.write = []byte(key), writes(command)
+	results, done, err := c.overStream(ctx, op, key, command)
+	switch {
+	case !done && op.write:
+		_, err = c.write(ctx, method, keyPath(key), command.Value, op)
+	case !done:
+		_, err = c.do(ctx, c.reads, method, keyPath(key), nil, op)
+	case err != nil:
+	case !op.write && !results[0].Found:
+		err = api.ErrNotFound
+	default:
+		r := &results[0]
+		if r.Value == nil {
+			r.Value = []byte{}
+		}
+		return answer{body: r.Value, version: r.Version, ttl: time.Duration(r.TTL) * time.Millisecond}, nil
+	}
+	if err != nil {
+		return answer{}, err
+	}
+	return *op.answer, nil
 }
 
 // Set stores value under key and returns its version. If the error is nil, the
@@ -216,7 +252,7 @@ func (c *Client) Set(ctx context.Context, key string, value []byte) (version str
 	if err := errors.Join(CheckKey(key), CheckValue(value)); err != nil {
 		return "", fmt.Errorf("set: %w", err)
 	}
-	a, err := c.write(ctx, http.MethodPut, keyPath(key), value, &operation{want: wantVersion, id: c.ids.plain()})
+	a, err := c.one(ctx, &operation{want: wantVersion, id: c.ids.plain()}, http.MethodPut, key, api.Command{Op: api.OpSet, Value: value})
 	if err != nil {
 		return "", fmt.Errorf("set %s: %w", quote(key), err)
 	}
@@ -229,7 +265,7 @@ func (c *Client) Delete(ctx context.Context, key string) error {
 	if err := CheckKey(key); err != nil {
 		return fmt.Errorf("delete: %w", err)
 	}
-	if _, err := c.write(ctx, http.MethodDelete, keyPath(key), nil, &operation{id: c.ids.plain()}); err != nil {
+	if _, err := c.one(ctx, &operation{id: c.ids.plain()}, http.MethodDelete, key, api.Command{Op: api.OpDelete}); err != nil {
 		return fmt.Errorf("delete %s: %w", quote(key), err)
 	}
 	return nil

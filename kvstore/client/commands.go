@@ -34,13 +34,18 @@ func (c *Client) batch(ctx context.Context, commands []api.Command) ([]api.Resul
 		}
 	}
 	b := api.Batch{ID: c.ids.of(commands), Commands: commands}
+	op, results := wantResults(len(commands))
+	op.id, op.write = b.ID, slices.ContainsFunc(commands, writes)
+	if len(commands) > 0 {
+		if results, done, err := c.overStream(ctx, op, string(commands[0].Key), commands...); done {
+			return results, err
+		}
+	}
 	body, err := api.Marshal(b)
 	if err != nil {
 		return nil, err
 	}
-	op, results := wantResults(len(commands))
-	op.id = b.ID
-	if slices.ContainsFunc(commands, writes) {
+	if op.write {
 		_, err = c.write(ctx, http.MethodPost, api.PathBatch, body, op)
 	} else {
 		_, err = c.do(ctx, c.reads, http.MethodPost, api.PathBatch, body, op)
@@ -143,11 +148,14 @@ func (c *Client) MGet(ctx context.Context, keys ...string) ([]api.Result, error)
 		}
 		request.Keys[i] = []byte(key)
 	}
+	op, results := wantResults(len(keys))
+	if results := c.mgetOverStreams(ctx, op, keys); results != nil {
+		return results, nil
+	}
 	body, err := api.Marshal(request)
 	if err != nil {
 		return nil, err
 	}
-	op, results := wantResults(len(keys))
 	if _, err := c.do(ctx, c.reads, http.MethodPost, api.PathMGet, body, op); err != nil {
 		return nil, fmt.Errorf("mget: %w", err)
 	}

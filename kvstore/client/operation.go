@@ -57,6 +57,8 @@ type operation struct {
 	cause error
 	says  weight
 	stall stall.Stall
+	// began is the start of the first attempt.
+	began time.Time
 }
 
 // weight orders failures by how much they reveal about the cluster.
@@ -73,22 +75,16 @@ const (
 
 type operationKey struct{}
 
-func (c *Client) read(ctx context.Context, path string, maxAnswer int) (*answer, error) {
-	return c.do(ctx, c.reads, http.MethodGet, path, nil, &operation{want: wantVersion, maxAnswer: maxAnswer})
-}
-
 func (c *Client) write(ctx context.Context, method, path string, body []byte, op *operation) (*answer, error) {
 	op.write, op.probe = true, true
 	return c.do(ctx, c.writes, method, path, body, op)
 }
 
 func (c *Client) do(ctx context.Context, r retrier, method, path string, body []byte, op *operation) (*answer, error) {
-	op.stall = stall.Begin()
-	timeout := c.timeout
-	if op.id != nil {
-		timeout = min(timeout, repeatFor)
+	if op.began.IsZero() {
+		op.began, op.stall = time.Now(), stall.Begin()
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithDeadline(ctx, op.began.Add(op.timeout(c.timeout)))
 	defer cancel()
 	ctx = context.WithValue(op.trace(ctx), operationKey{}, op)
 
@@ -106,6 +102,14 @@ func (c *Client) do(ctx context.Context, r retrier, method, path string, body []
 	}
 	_, _ = r.Do(req) // the outcome is in op
 	return op.result(ctx)
+}
+
+// timeout returns the time for all attempts, given that of the client.
+func (op *operation) timeout(configured time.Duration) time.Duration {
+	if op.id != nil {
+		return min(configured, repeatFor)
+	}
+	return configured
 }
 
 // result returns the answer, or the error that follows from the last verdict.
@@ -158,6 +162,12 @@ func (op *operation) settle(resp *http.Response, err error) {
 		a.answer, err = op.receive(resp)
 	}
 	a.sent, a.err = op.sent.Load(), err
+	op.conclude(a)
+}
+
+// conclude records the verdict on an attempt, over HTTP or on a stream.
+func (op *operation) conclude(a attempt) {
+	var err error
 	op.answer = a.answer
 	op.verdict, err = a.judge()
 	switch {

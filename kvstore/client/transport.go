@@ -13,6 +13,7 @@ import (
 
 	secured "github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/stream"
 )
 
 const (
@@ -31,6 +32,8 @@ type transport struct {
 	ring   *endpoints
 	login  secured.Login
 	scheme string
+	// offered is set when a response says that the node has streams.
+	offered *atomic.Bool
 }
 
 // newTransport returns the transport. Writes depend on its details: its
@@ -40,7 +43,7 @@ type transport struct {
 func newTransport(dialTimeout time.Duration, ring *endpoints, login secured.Login) (*transport, error) {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
-	t := &transport{ring: ring, login: login, http: &http.Transport{
+	t := &transport{ring: ring, login: login, offered: new(atomic.Bool), http: &http.Transport{
 		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
 		Protocols:           protocols,
 		DisableCompression:  true,
@@ -76,6 +79,9 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	t.ring.answered(op.place)
+	if resp.Header.Get(stream.HeaderOffer) == stream.Protocol {
+		t.offered.Store(true)
+	}
 	if resp.Close && t.ring.size() > 1 {
 		// A node that is about to stop closes its connections.
 		t.ring.failed(op.place)
@@ -91,6 +97,7 @@ func (t *transport) addressed(req *http.Request, addr string) *http.Request {
 	out.URL, out.Host, out.Header = &u, addr, req.Header.Clone()
 	deadline, _ := req.Context().Deadline()
 	out.Header.Set(api.HeaderAPIVersion, api.Version)
+	out.Header.Set(stream.HeaderOffer, stream.Protocol)
 	t.login.Authorize(out.Header)
 	out.Header.Set(api.HeaderTimeout, strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10))
 	return &out

@@ -208,6 +208,18 @@ func (a *account) allowsKey(role api.Role, key []byte) error {
 	return api.Errorf(api.CodeForbidden, "user %s may only use keys that begin with %q", a.Name, a.Prefixes)
 }
 
+// Scope returns the ID under which the answer to a request of this user is remembered. It is not
+// for other users.
+func (s *Session) Scope(id *api.RequestID) *api.RequestID {
+	if s == nil || id == nil {
+		return id
+	}
+	return &api.RequestID{Client: digest(s.User().Name + "\x00" + id.Client), Seq: id.Seq}
+}
+
+// Prefixes returns the prefixes of the keys that the user may use, or nil for all keys.
+func (s *Session) Prefixes() []string { return s.User().Prefixes }
+
 type sessionKey struct{}
 
 // With returns a context for the requests of the session.

@@ -14,38 +14,20 @@ import (
 type Store struct{ *node.Router }
 
 // Get implements httpapi.Store, like the following methods.
-func (s Store) Get(ctx context.Context, req node.Request) (node.Value, error) {
-	if err := From(ctx).CheckKey(api.RoleReadOnly, req.Key); err != nil {
-		return node.Value{}, err
-	}
+func (s Store) Get(ctx context.Context, req node.Request) (api.Result, error) {
+	req.Rights = From(ctx)
 	return s.Router.Get(ctx, req)
 }
 
 // MGet checks each key.
 func (s Store) MGet(ctx context.Context, req node.Request, keys [][]byte) ([]api.Result, error) {
-	for _, key := range keys {
-		if err := From(ctx).CheckKey(api.RoleReadOnly, key); err != nil {
-			return nil, err
-		}
-	}
+	req.Rights = From(ctx)
 	return s.Router.MGet(ctx, req, keys)
 }
 
 // Execute checks each command.
 func (s Store) Execute(ctx context.Context, req node.Request, b api.Batch) ([]api.Result, error) {
-	for i := range b.Commands {
-		role := api.RoleReadWrite
-		if b.Commands[i].Op == api.OpGet {
-			role = api.RoleReadOnly
-		}
-		if err := From(ctx).CheckKey(role, b.Commands[i].Key); err != nil {
-			return nil, err
-		}
-	}
-	if session := From(ctx); session != nil && b.ID != nil {
-		// The answers that are remembered under the IDs of one user are not for others.
-		b.ID = &api.RequestID{Client: digest(session.User().Name + "\x00" + b.ID.Client), Seq: b.ID.Seq}
-	}
+	req.Rights, b.ID = From(ctx), From(ctx).Scope(b.ID)
 	return s.Router.Execute(ctx, req, b)
 }
 

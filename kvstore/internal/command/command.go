@@ -1,398 +1,192 @@
-// Package command evaluates batches of client commands. From the commands and
-// the state of their keys it computes the answer for the client and the effects
-// for the log. It uses no clock and no I/O. Only the primary evaluates
-// commands; the other replicas apply the effects.
+// Package command has the commands of the store. Each is one function over a transaction, and
+// one row of the table in this file. Routing, rights, the need for disk space, metrics and the
+// answer to COMMAND follow from that row.
+//
+// From a request and the state of its keys, the package computes the replies for the client and
+// the effects for the log. It uses no clock and no I/O. Only the primary runs commands; the other
+// replicas apply the effects.
 package command
 
 import (
 	"bytes"
-	"errors"
-	"math"
-	"slices"
-	"strconv"
-
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"iter"
+	"maps"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
-// Version returns the position of a write in the form that clients see.
-func Version(at partition.Position) string {
-	return strconv.FormatUint(at.Epoch, 10) + "." + strconv.FormatUint(at.LSN, 10)
+// Spec describes a command.
+type Spec struct {
+	Name string
+	// Arity is the number of arguments, with the name. If it is negative, its absolute value is
+	// the minimum.
+	Arity int
+	// Op is the operation that the command counts as: for rights, disk space and metrics.
+	Op   api.Op
+	Keys Keys
+	// Run executes the command. It may only use its keys. An error undoes the whole request.
+	Run func(tx *Tx, args message.Args) (message.Reply, error)
 }
 
-// Item is the state of a key.
-type Item struct {
-	Found   bool
-	Data    []byte
-	Expires uint64
-	Version partition.Position
+// Keys are the positions of the keys among the arguments. A negative Last counts from the end.
+type Keys struct {
+	First, Last, Step int
+	// Apart is set if the command does the same for each key, and replies with a list or a sum.
+	// It can then be divided among partitions.
+	Apart bool
 }
 
-// ItemOf returns the state of a key after the operation o from the log entry at
-// this position.
-func ItemOf(o op.Op, at partition.Position) Item {
-	if o.Kind == op.Delete {
-		return Item{}
-	}
-	return Item{Found: true, Data: o.Value, Expires: o.Expires, Version: at}
-}
+// The arguments of most commands.
+var (
+	oneKey   = Keys{First: 1, Last: 1, Step: 1}
+	twoKeys  = Keys{First: 1, Last: 2, Step: 1}
+	eachKey  = Keys{First: 1, Last: -1, Step: 1, Apart: true}
+	keyPairs = Keys{First: 1, Last: -1, Step: 2}
+)
 
-func (i Item) expired(clock uint64) bool { return i.Found && i.Expires != 0 && i.Expires <= clock }
-
-// Look returns the state of a key that is encoded for the log. An error ends
-// the evaluation.
-type Look func(key []byte) (Item, error)
-
-// Outcome is the result of evaluating a batch.
-type Outcome struct {
-	// Ops are the effects of the batch, and empty if it only reads. A refused
-	// batch still deletes the expired items that it found and remembers its
-	// answer, because its refusal depends on them.
-	Ops []op.Op
-	// Refused is the reason why the batch is not executed, or nil if it is.
-	Refused *api.Error
-	// Changes reports whether Ops include any change that the client asked for.
-	Changes bool
-	// Results has one result per command. Versions that the batch itself creates
-	// are missing until [Outcome.Written] fills them in.
-	Results []api.Result
-	// expired are the Ops that delete expired items.
-	expired []op.Op
-	// written are the indexes of the results that need the version of the entry.
-	written []int
-}
-
-// Written fills in the versions that the batch creates, once the position of
-// its log entry is known.
-func (o *Outcome) Written(at partition.Position) {
-	version := Version(at)
-	for _, i := range o.written {
-		o.Results[i].Version = version
-	}
-}
-
-// ErrRetry is returned by a [Look] that does not have the state of a key yet.
-// The caller must evaluate the batch again later.
-var ErrRetry = errors.New("the state of a key is not at hand")
-
-// Evaluate computes what the batch does at this time on the partition's clock,
-// in milliseconds. It looks up each key at most once, and only if the result
-// depends on it. An expired value counts as absent. Its deletion becomes an
-// effect of the batch, so that a later primary with a slower clock does not see
-// the value again. Errors are those of look, and an error if a remembered
-// answer cannot be decoded. The batch must have passed [Check].
-func Evaluate(b api.Batch, clock uint64, look Look) (Outcome, error) {
-	if b.ID == nil || onlyReads(b.Commands) {
-		return evaluate(b.Commands, clock, look)
-	}
-	key := rememberedKey(*b.ID)
-	before, err := look(key)
-	if err != nil {
-		return Outcome{}, err
-	}
-	if before.Found && !before.expired(clock) {
-		return recall(before)
-	}
-	o, err := evaluate(b.Commands, clock, look)
-	if err != nil {
-		return Outcome{}, err
-	}
-	// remember outcomes without effects too. An earlier attempt of this request
-	// may still be in flight, and it must get the same answer.
-	remember := op.Op{Kind: op.Set, Key: key, Value: o.memory(), Expires: clock + api.RememberedFor}
-	if err := bounded(&o, remember); err != nil {
-		o.refuse(err)
-		remember.Value = o.memory()
-	}
-	o.Ops = append(o.Ops, remember)
-	return o, nil
-}
-
-// Expire returns the deletions of those keys that have expired. The keys are encoded for the
-// log.
-func Expire(keys [][]byte, clock uint64, look Look) (o Outcome, err error) {
-	for _, key := range keys {
-		item, err := look(key)
-		if err != nil {
-			return Outcome{}, err
-		}
-		if item.expired(clock) {
-			o.Ops = append(o.Ops, op.Op{Kind: op.Delete, Key: key})
-		}
-	}
-	return o, nil
-}
-
-func onlyReads(commands []api.Command) bool {
-	for i := range commands {
-		if commands[i].Op != api.OpGet {
-			return false
-		}
-	}
-	return true
-}
-
-// maxEntry limits the size of a log entry, which the storage must be able to
-// write in one transaction. cost counts more than the storage does. maxAnswer
-// limits the size of an answer.
+// The commands behind WATCH. Stamp replies with a word for the state of each key. Unchanged takes
+// pairs of a key and its word, and fails with [api.ErrConditionFailed] if a key was written since.
 const (
-	maxEntry  = 2 << 20
-	maxAnswer = api.MaxAnswerBytes
+	Stamp     = "watch.stamp"
+	Unchanged = "watch.unchanged"
 )
 
-func cost(ops []op.Op) int {
-	const overhead = 96
-	total := 0
-	for _, o := range ops {
-		total += 2*len(o.Key) + len(o.Value) + overhead
+var table = index([]Spec{
+	operation(api.OpGet, opGet),
+	operation(api.OpSet, opSet),
+	operation(api.OpDelete, opDelete),
+	operation(api.OpIncrement, opIncrement),
+	operation(api.OpAppend, opAppend),
+	operation(api.OpExpire, opExpire),
+	operation(api.OpCheck, opCheck),
+	{Stamp, -2, api.OpGet, eachKey, stamp},
+	{Unchanged, -3, api.OpGet, keyPairs, unchanged},
+
+	{"get", 2, api.OpGet, oneKey, get},
+	{"mget", -2, api.OpGet, eachKey, mget},
+	{"getex", -2, api.OpExpire, oneKey, getEx},
+	{"getdel", 2, api.OpDelete, oneKey, getDel},
+	{"getset", 3, api.OpSet, oneKey, getSet},
+	{"set", -3, api.OpSet, oneKey, set},
+	{"setnx", 3, api.OpSet, oneKey, msetNX},
+	{"setex", 4, api.OpSet, oneKey, setEx(inSeconds)},
+	{"psetex", 4, api.OpSet, oneKey, setEx(inMillis)},
+	{"mset", -3, api.OpSet, keyPairs, mset},
+	{"msetnx", -3, api.OpSet, keyPairs, msetNX},
+
+	{"strlen", 2, api.OpGet, oneKey, strlen},
+	{"append", 3, api.OpAppend, oneKey, appendValue},
+	{"getrange", 4, api.OpGet, oneKey, getRange},
+	{"substr", 4, api.OpGet, oneKey, getRange},
+	{"setrange", 4, api.OpSet, oneKey, setRange},
+	{"getbit", 3, api.OpGet, oneKey, getBit},
+	{"setbit", 4, api.OpSet, oneKey, setBit},
+	{"bitcount", -2, api.OpGet, oneKey, bitCount},
+
+	{"incr", 2, api.OpIncrement, oneKey, incrBy(1)},
+	{"decr", 2, api.OpIncrement, oneKey, incrBy(-1)},
+	{"incrby", 3, api.OpIncrement, oneKey, incrBy(1)},
+	{"decrby", 3, api.OpIncrement, oneKey, incrBy(-1)},
+	{"incrbyfloat", 3, api.OpIncrement, oneKey, incrByFloat},
+
+	{"ttl", 2, api.OpGet, oneKey, tellExpiry(inSeconds)},
+	{"pttl", 2, api.OpGet, oneKey, tellExpiry(inMillis)},
+	{"expiretime", 2, api.OpGet, oneKey, tellExpiry(atSeconds)},
+	{"pexpiretime", 2, api.OpGet, oneKey, tellExpiry(atMillis)},
+	{"expire", -3, api.OpExpire, oneKey, expire(inSeconds)},
+	{"pexpire", -3, api.OpExpire, oneKey, expire(inMillis)},
+	{"expireat", -3, api.OpExpire, oneKey, expire(atSeconds)},
+	{"pexpireat", -3, api.OpExpire, oneKey, expire(atMillis)},
+	{"persist", 2, api.OpExpire, oneKey, persist},
+
+	{"exists", -2, api.OpGet, eachKey, exists},
+	{"touch", -2, api.OpGet, eachKey, exists},
+	{"type", 2, api.OpGet, oneKey, typeOf},
+	{"del", -2, api.OpDelete, eachKey, del},
+	{"unlink", -2, api.OpDelete, eachKey, del},
+	{"rename", 3, api.OpSet, twoKeys, rename},
+	{"renamenx", 3, api.OpSet, twoKeys, renameNX},
+	{"copy", -3, api.OpSet, twoKeys, copyKey},
+})
+
+func index(rows []Spec) map[string]*Spec {
+	byName := make(map[string]*Spec, len(rows))
+	for i := range rows {
+		byName[rows[i].Name] = &rows[i]
 	}
-	return total
+	return byName
 }
 
-// bounded returns an error if the effects, together with more, or the results
-// are too large. [Check] cannot find that, because stored values contribute to
-// the size.
-func bounded(o *Outcome, more ...op.Op) *api.Error {
-	if size := cost(o.Ops) + cost(more); size > maxEntry {
-		return api.Errorf(api.CodeTooLarge, "commands: the batch would write %d bytes, at most %d are allowed: use smaller batches", size, maxEntry)
+// All returns all commands, in any order.
+func All() iter.Seq[*Spec] { return maps.Values(table) }
+
+// Lookup returns the command with this name in any case, or nil.
+func Lookup(name []byte) *Spec { return Find(table, name) }
+
+// Find looks a name up in a table whose names are in lower case.
+func Find[T any](table map[string]*T, name []byte) *T {
+	var lower [16]byte
+	if len(name) > len(lower) {
+		return nil
 	}
-	answer := 0
-	for i := range o.Results {
-		answer += len(o.Results[i].Value)
+	for i, b := range name {
+		if 'A' <= b && b <= 'Z' {
+			b += 'a' - 'A'
+		}
+		lower[i] = b
 	}
-	if answer > maxAnswer {
-		return api.Errorf(api.CodeTooLarge, "commands: the answer would have %d bytes, at most %d are allowed: use smaller batches", answer, maxAnswer)
-	}
-	return nil
+	return table[string(lower[:len(name)])]
 }
 
-// refuse replaces the outcome with a refusal, which only deletes expired items.
-func (o *Outcome) refuse(err *api.Error) {
-	*o = Outcome{Ops: o.expired, Refused: err, expired: o.expired}
+// Is reports whether an argument is a word of ASCII letters, in any case.
+func Is(arg []byte, word string) bool {
+	return len(arg) == len(word) && bytes.EqualFold(arg, []byte(word))
 }
 
-func evaluate(commands []api.Command, clock uint64, look Look) (Outcome, error) {
-	e := evaluation{clock: clock, look: look, results: make([]api.Result, len(commands))}
-	appended := 0
-	for i := range commands {
-		err := e.run(i, &commands[i])
-		// Each append copies its value, so the batch is refused before the copies add up.
-		if commands[i].Op == api.OpAppend {
-			if appended += len(e.results[i].Value); appended > maxEntry {
-				err = api.Errorf(api.CodeTooLarge, "commands: the batch would write more than %d bytes: use smaller batches", maxEntry)
+// Takes reports whether the command can have this number of arguments.
+func (s *Spec) Takes(args int) bool { return args == s.Arity || s.Arity < 0 && args >= -s.Arity }
+
+// Writes reports whether the command may change a key.
+func (s *Spec) Writes() bool { return s.Op != api.OpGet && s.Op != "" }
+
+// KeysOf returns the keys among the arguments, whose number the command must take.
+func (s *Spec) KeysOf(args message.Args) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		last := s.Keys.Last
+		if last < 0 {
+			last += len(args)
+		}
+		for i := s.Keys.First; i > 0 && i <= last; i += s.Keys.Step {
+			if !yield(args[i]) {
+				return
 			}
 		}
-		if err == nil {
-			continue
-		}
-		refused := (*api.Error)(nil)
-		if !errors.As(err, &refused) {
-			return Outcome{}, err
-		}
-		if len(commands) > 1 {
-			refused = refused.With("command", strconv.Itoa(i))
-		}
-		return Outcome{Ops: e.expired, Refused: refused, expired: e.expired}, nil
 	}
-	o := Outcome{Ops: e.ops, Results: e.results, Changes: e.changes, expired: e.expired, written: e.written}
-	if len(commands) > 1 {
-		if err := bounded(&o); err != nil {
-			o.refuse(err)
-		}
-	}
-	return o, nil
 }
 
-type evaluation struct {
-	clock uint64
-	look  Look
-	// seen has the state of each key after the commands so far. It stays nil for
-	// a batch of one command.
-	seen    map[string]*state
-	ops     []op.Op
-	expired []op.Op
-	changes bool
-	results []api.Result
-	written []int
+// Rights are what a client may do. The errors are of package api.
+type Rights interface {
+	Check(role api.Role) error
+	CheckKey(role api.Role, key []byte) error
 }
 
-// state is an item. own is true if this batch wrote it.
-type state struct {
-	Item
-	own bool
-}
-
-// at returns the state of a key. If the item has expired, at adds its deletion
-// to the effects.
-func (e *evaluation) at(key []byte) (*state, error) {
-	if s := e.seen[string(key)]; s != nil {
-		return s, nil
+// Allow returns an error unless the rights cover the command. nil stands for all rights.
+func (s *Spec) Allow(rights Rights, args message.Args) error {
+	role := api.RoleReadOnly
+	if s.Writes() {
+		role = api.RoleReadWrite
 	}
-	item, err := e.look(key)
-	if err != nil {
-		return nil, err
-	}
-	if item.expired(e.clock) {
-		item = Item{}
-		e.expired = append(e.expired, op.Op{Kind: op.Delete, Key: key})
-		e.ops = append(e.ops, op.Op{Kind: op.Delete, Key: key})
-	}
-	return e.remember(key, state{Item: item}), nil
-}
-
-func (e *evaluation) remember(key []byte, s state) *state {
-	if len(e.results) > 1 {
-		if e.seen == nil {
-			e.seen = make(map[string]*state, len(e.results))
-		}
-		e.seen[string(key)] = &s
-	}
-	return &s
-}
-
-func (e *evaluation) run(i int, c *api.Command) error {
-	r, key := &e.results[i], UserKey(c.Key)
-	if blind(c) {
-		if c.Op == api.OpSet {
-			e.set(i, key, c.Value, e.expiry(c.TTL))
-		} else {
-			e.delete(key)
-		}
+	switch {
+	case rights == nil:
 		return nil
+	case s.Keys.First == 0:
+		return rights.Check(role)
 	}
-	s, err := e.at(key)
-	if err != nil {
-		return err
-	}
-	if err := met(c, s); err != nil {
-		return err
-	}
-	r.Found = s.Found
-	switch c.Op {
-	case api.OpGet:
-		r.Value = s.Data
-		e.describe(i, s)
-	case api.OpSet:
-		if c.Report {
-			r.Value = s.Data
-		}
-		expires := e.expiry(c.TTL)
-		if c.KeepTTL {
-			expires = s.Expires
-		}
-		e.set(i, key, c.Value, expires)
-	case api.OpDelete:
-		if c.Report {
-			r.Value = s.Data
-		}
-		if s.Found {
-			e.delete(key)
-		}
-	case api.OpIncrement:
-		number, err := increment(s.Item, c.Delta)
-		if err != nil {
+	for key := range s.KeysOf(args) {
+		if err := rights.CheckKey(role, key); err != nil {
 			return err
 		}
-		r.Number, r.Value = number, strconv.AppendInt(nil, number, 10)
-		e.set(i, key, r.Value, s.Expires)
-	case api.OpAppend:
-		if len(s.Data)+len(c.Value) > api.MaxValueBytes {
-			return api.Errorf(api.CodeTooLarge, "value: it would have %d bytes, at most %d are allowed", len(s.Data)+len(c.Value), api.MaxValueBytes)
-		}
-		r.Value = append(slices.Clip(s.Data), c.Value...)
-		e.set(i, key, r.Value, s.Expires)
-	case api.OpCheck:
-		if !s.Found || !bytes.Equal(s.Data, c.Value) {
-			return api.Errorf(api.CodeConditionFailed, "the key %q has another value", c.Key)
-		}
-		e.describe(i, s)
-	case api.OpExpire:
-		if s.Found {
-			e.set(i, key, s.Data, e.expiry(c.TTL))
-		}
 	}
 	return nil
-}
-
-// blind reports whether the command has the same effect whatever the state of
-// its key.
-func blind(c *api.Command) bool {
-	return c.If == api.IfAny && !c.Report && !c.KeepTTL && (c.Op == api.OpSet || c.Op == api.OpDelete)
-}
-
-func (e *evaluation) expiry(ttl int64) uint64 {
-	if ttl == 0 {
-		return 0
-	}
-	return e.clock + uint64(ttl)
-}
-
-// describe adds the version and the remaining lifetime of a value to the result
-// of a get.
-func (e *evaluation) describe(i int, s *state) {
-	r := &e.results[i]
-	switch {
-	case s.own:
-		e.written = append(e.written, i)
-	case s.Found:
-		r.Version = Version(s.Version)
-	}
-	if s.Found && s.Expires != 0 {
-		r.TTL = int64(s.Expires - e.clock)
-	}
-}
-
-func (e *evaluation) set(i int, key, value []byte, expires uint64) {
-	e.changes = true
-	e.ops = append(e.ops, op.Op{Kind: op.Set, Key: key, Value: value, Expires: expires})
-	e.written = append(e.written, i)
-	e.remember(key, state{Item{Found: true, Data: value, Expires: expires}, true})
-}
-
-func (e *evaluation) delete(key []byte) {
-	e.changes = true
-	e.ops = append(e.ops, op.Op{Kind: op.Delete, Key: key})
-	e.remember(key, state{})
-}
-
-// met returns an error if the condition of the command is not met.
-func met(c *api.Command, s *state) error {
-	switch {
-	case c.If == api.IfAbsent && s.Found:
-		return api.Errorf(api.CodeConditionFailed, "the key has a value").With("version", s.version())
-	case c.If == api.IfPresent && !s.Found:
-		return api.Errorf(api.CodeConditionFailed, "the key has no value")
-	case c.If != api.IfVersion:
-		return nil
-	case !s.Found:
-		return api.Errorf(api.CodeConditionFailed, "the key has no value")
-	case s.version() != c.Version:
-		return api.Errorf(api.CodeConditionFailed, "the value has another version").With("version", s.version())
-	}
-	return nil
-}
-
-// version returns the version of the value, or "" if this batch wrote it,
-// because its version is not known yet.
-func (s *state) version() string {
-	if s.own {
-		return ""
-	}
-	return Version(s.Version)
-}
-
-func increment(item Item, delta int64) (int64, error) {
-	before := int64(0)
-	if item.Found {
-		var err error
-		if before, err = strconv.ParseInt(string(item.Data), 10, 64); err != nil {
-			return 0, api.Errorf(api.CodeBadRequest, "value: the stored value is not a 64-bit integer, so it cannot be incremented").With("reason", api.ReasonNotANumber)
-		}
-	}
-	if delta > 0 && before > math.MaxInt64-delta || delta < 0 && before < math.MinInt64-delta {
-		return 0, api.Errorf(api.CodeBadRequest, "delta: the sum of %d and %d does not fit into a 64-bit integer", before, delta).With("reason", api.ReasonOverflow)
-	}
-	return before + delta, nil
 }

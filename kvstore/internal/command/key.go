@@ -1,13 +1,12 @@
 package command
 
 import (
-	"bytes"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
 // The first byte of a key in the log and the storage separates the data of
@@ -19,10 +18,9 @@ const (
 
 // UserKey returns the key under which the log and the storage hold a client's
 // key.
-func UserKey(key []byte) []byte { return AppendUserKey(make([]byte, 0, 1+len(key)), key) }
-
-// AppendUserKey appends the result of [UserKey] to dst.
-func AppendUserKey(dst, key []byte) []byte { return append(append(dst, userSpace), key...) }
+func UserKey(key []byte) []byte {
+	return append(append(make([]byte, 0, 1+len(key)), userSpace), key...)
+}
 
 // ClientKey is the inverse of [UserKey]. It returns false if the key does not
 // belong to a client.
@@ -51,9 +49,12 @@ type memory struct {
 type storedResult api.Result
 
 func (o *Outcome) memory() []byte {
-	m := memory{Written: o.written, Refused: o.Refused}
-	for _, r := range o.Results {
-		m.Results = append(m.Results, storedResult(r))
+	m := memory{Refused: o.Refused}
+	for i, r := range o.Replies {
+		m.Results = append(m.Results, storedResult(*r.Result))
+		if len(m.Written) < len(o.unversioned) && o.unversioned[len(m.Written)] == r.Result {
+			m.Written = append(m.Written, i)
+		}
 	}
 	b, err := json.Marshal(m)
 	if err != nil {
@@ -73,35 +74,11 @@ func recall(item Item) (Outcome, error) {
 		if i < 0 || i >= len(m.Results) {
 			return Outcome{}, fmt.Errorf("recall the answer to an earlier request: result %d is missing", i)
 		}
+		m.Results[i].Version = Version(item.Version)
 	}
-	o := Outcome{Refused: m.Refused, written: m.Written}
-	for _, r := range m.Results {
-		o.Results = append(o.Results, api.Result(r))
+	o := Outcome{Refused: m.Refused}
+	for i := range m.Results {
+		o.Replies = append(o.Replies, message.Reply{Kind: message.Result, Result: (*api.Result)(&m.Results[i])})
 	}
-	o.Written(item.Version)
-	o.written = nil
 	return o, nil
-}
-
-// Keys returns the keys that [Evaluate] may look up.
-func Keys(b api.Batch) [][]byte {
-	var keys [][]byte
-	if b.ID != nil && !onlyReads(b.Commands) {
-		keys = append(keys, rememberedKey(*b.ID))
-	}
-	for i := range b.Commands {
-		if c := &b.Commands[i]; !blind(c) {
-			keys = append(keys, UserKey(c.Key))
-		}
-	}
-	return keys
-}
-
-// UsesValue reports whether [Evaluate] may need the value of one of the [Keys], and not only
-// its version and expiry.
-func UsesValue(b api.Batch, key []byte) bool {
-	name, ok := ClientKey(key)
-	return !ok || slices.ContainsFunc(b.Commands, func(c api.Command) bool {
-		return (c.Report || c.Op != api.OpSet && c.Op != api.OpDelete) && bytes.Equal(c.Key, name)
-	})
 }

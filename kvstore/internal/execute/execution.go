@@ -1,13 +1,17 @@
 // Package execute has the rules by which a primary executes batches of client
 // commands: which state a batch sees, what must happen before the primary
 // answers, and what the answer is if the primary role ends first. It uses no
-// clock, lock or I/O, so the simulator runs the same code as the server.
+// clock or I/O, so the simulator runs the same code as the server.
 //
 // A batch sees all entries that this primary has appended, including
 // uncommitted ones. If the batch has effects, the primary appends them and
 // answers when they are committed. A refused batch can have effects too: it
 // deletes the expired items that it found, and its refusal may have to be
 // remembered for a repetition.
+//
+// A read of one key need not see uncommitted entries, because their clients have
+// no answers yet. So it does not wait for them, unless a pipeline has gone on after
+// one of them: see [Pending.Placed].
 //
 // A batch without effects is a read. The primary waits until everything that
 // the batch saw is committed. Then its lease must still cover the epoch, or
@@ -20,18 +24,10 @@ package execute
 
 import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 )
-
-// Committed is the committed state of a partition.
-type Committed interface {
-	// Item returns the state of a key, which must be encoded by [command.UserKey]
-	// or be from [command.Keys]. An error ends the evaluation. [command.ErrRetry]
-	// asks the caller to evaluate the batch again.
-	Item(key []byte) (command.Item, error)
-}
 
 // Execution is an evaluated batch whose answer may have to wait.
 type Execution struct {
@@ -44,36 +40,47 @@ type Execution struct {
 	appended bool
 }
 
-// Evaluate evaluates a batch against the pending writes and the committed
-// state. clock is the partition's clock in milliseconds. If the execution has
-// Ops, the caller must append them, and call [Pending.Appended], before it
-// evaluates another batch. Errors are those of committed, and an error if a
-// remembered answer cannot be decoded.
-func (p *Pending) Evaluate(b api.Batch, clock uint64, committed Committed) (Execution, error) {
-	return p.evaluate(committed, func(look command.Look) (command.Outcome, error) { return command.Evaluate(b, clock, look) })
+// Evaluator evaluates one batch at a time. The zero value is ready to use. It can be used again
+// when the effects of its last batch have been copied.
+type Evaluator struct {
+	tx      command.Tx
+	pending *Pending
+	// Source is the committed state.
+	command.Source
+	clock, saw uint64
 }
 
-// Expire is like Evaluate, for the deletion of those keys that have expired. The keys are
-// encoded for the log.
-func (p *Pending) Expire(keys [][]byte, clock uint64, committed Committed) (Execution, error) {
-	return p.evaluate(committed, func(look command.Look) (command.Outcome, error) { return command.Expire(keys, clock, look) })
+// Evaluate evaluates a batch against the pending writes and the committed state, and appends its
+// replies to dst. If the execution has Ops, the caller must append them, and call
+// [Pending.Appended], before another batch with one of its keys is evaluated. Errors are those of
+// committed, and an error if a remembered answer cannot be decoded.
+func (e *Evaluator) Evaluate(b *command.Request, now command.Time, p *Pending, committed command.Source, dst []message.Reply) (Execution, error) {
+	e.pending, e.Source, e.clock, e.saw = p, committed, now.Clock, 0
+	outcome, err := e.tx.Evaluate(b, now, e, dst)
+	return Execution{After: e.saw, outcome: outcome}, err
 }
 
-func (p *Pending) evaluate(committed Committed, evaluate func(command.Look) (command.Outcome, error)) (Execution, error) {
-	var saw uint64
-	outcome, err := evaluate(func(key []byte) (command.Item, error) {
-		if w, ok := p.keys[string(key)]; ok {
-			saw = max(saw, w.at.LSN)
-			return w.item(), nil
+// Item implements [command.Source]. It looks at the pending writes first, because a commit moves a
+// write from there to the committed state.
+func (e *Evaluator) Item(key []byte, want command.Want) (command.Item, error) {
+	w, pending, placed := e.pending.last(key)
+	if !pending || !want.Latest && !placed {
+		// The deletion of an expired value would undo the pending write.
+		if item, err := e.Source.Item(key, want); err != nil || !pending || !item.Expired(e.clock) {
+			return item, err
 		}
-		return committed.Item(key)
-	})
-	return Execution{After: saw, outcome: outcome}, err
+	}
+	e.saw = max(e.saw, w.at.LSN)
+	return command.ItemOf(w.op, w.at), nil
 }
 
 // Ops returns the effects of the batch, which form one log entry. It is empty
 // if the batch has no effects.
 func (x *Execution) Ops() []op.Op { return x.outcome.Ops }
+
+// Outdated reports whether a value that the batch saw has expired by this time. The caller then
+// evaluates the batch again and appends nothing, because a scan may have found the value absent.
+func (x *Execution) Outdated(clock uint64) bool { return clock >= x.outcome.ValidUntil }
 
 // Appended records that the effects of x were appended to the log at this
 // position.
@@ -94,10 +101,10 @@ func (x *Execution) IsRead() bool { return !x.appended }
 // says so. If it returns false, the batch is certainly not executed.
 func (x *Execution) OutcomeUnknown() bool { return x.appended && x.outcome.Changes }
 
-// Answer returns the results of the batch, or the reason why it was refused.
-func (x *Execution) Answer() ([]api.Result, error) {
+// Answer returns the replies to the batch, or the reason why it was refused.
+func (x *Execution) Answer() ([]message.Reply, error) {
 	if x.outcome.Refused != nil {
 		return nil, x.outcome.Refused
 	}
-	return x.outcome.Results, nil
+	return x.outcome.Replies, nil
 }

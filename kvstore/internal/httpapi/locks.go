@@ -150,7 +150,7 @@ func (l locks) execute(ctx context.Context, id *api.RequestID, commands ...api.C
 
 func (l locks) get(r *http.Request, name string) (*api.Lock, error) {
 	v, err := l.store.Get(r.Context(), node.Request{Key: []byte(api.LockKey(name))})
-	token, notToken := strconv.ParseUint(string(v.Data), 10, 64)
+	token, notToken := strconv.ParseUint(string(v.Value), 10, 64)
 	if errors.Is(err, api.ErrNotFound) || err == nil && notToken != nil {
 		return nil, api.Errorf(api.CodeNotFound, "the lock %q is free", name)
 	}

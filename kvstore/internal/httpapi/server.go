@@ -36,7 +36,7 @@ const (
 
 // Store executes requests. [node.Router] implements it.
 type Store interface {
-	Get(ctx context.Context, req node.Request) (node.Value, error)
+	Get(ctx context.Context, req node.Request) (api.Result, error)
 	MGet(ctx context.Context, req node.Request, keys [][]byte) ([]api.Result, error)
 	Execute(ctx context.Context, req node.Request, b api.Batch) ([]api.Result, error)
 	Scan(ctx context.Context, req scan.Request) (api.ScanAnswer, error)
@@ -170,13 +170,13 @@ func (s server) get(w http.ResponseWriter, r *http.Request) {
 		Fail(w, err)
 		return
 	}
-	setVersion(w, node.FormatVersion(v.Version))
+	setVersion(w, v.Version)
 	if v.TTL != 0 {
 		w.Header().Set(api.HeaderTTL, strconv.FormatInt(v.TTL, 10))
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.Itoa(len(v.Data)))
-	_, _ = w.Write(v.Data) // it fails only if the client has disconnected
+	w.Header().Set("Content-Length", strconv.Itoa(len(v.Value)))
+	_, _ = w.Write(v.Value) // it fails only if the client has disconnected
 }
 
 // request returns the store request for the key in the path.

@@ -37,7 +37,7 @@ func (r *replica) Settle(ctx context.Context) (clock, epoch uint64, err error) {
 		}
 		return clock, epoch, nil
 	case <-ctx.Done():
-		return 0, 0, api.Errorf(api.CodeUnavailable, "partition-%d: a write that this request depends on was not acknowledged by every in-sync replica in time", r.ID())
+		return 0, 0, errUnacknowledged(r.ID())
 	}
 }
 
@@ -62,9 +62,4 @@ func (r *replica) ReadSnapshot(ctx context.Context, prefix []byte) (*storage.Rea
 			}
 		}
 	}
-}
-
-// ConfirmPrimary implements [scan.Replica].
-func (r *replica) ConfirmPrimary(ctx context.Context, epoch uint64) error {
-	return r.confirmPrimary(ctx, epoch)
 }

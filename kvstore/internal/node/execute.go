@@ -3,252 +3,229 @@ package node
 import (
 	"context"
 	"errors"
+	"strconv"
+	"sync"
 	"time"
-
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 )
 
-// errNotInMemory is returned when a key must be read from the storage and the
-// caller must not wait for that.
-var errNotInMemory = errors.New("the state of a key is not in memory")
+const (
+	// commitTimeout is how long an appended write waits for the in-sync replicas before
+	// its outcome is reported as unknown.
+	commitTimeout = 10 * time.Second
+	// manyKeys is the number of keys above which a request runs on a goroutine of its own, so that
+	// other clients do not wait for it.
+	manyKeys = 32
+)
 
-// commitTimeout is how long an appended write waits for the in-sync replicas before
-// its outcome is reported as unknown.
-const commitTimeout = 10 * time.Second
-
-// promptTries is how often the keys of a batch are loaded for a caller that
-// must not wait.
-const promptTries = 2
-
-// execution is one evaluation of a batch.
+// execution is an attempt to execute a request on this node. Its errors are
+// engine.ErrNotServing if nothing was executed and the caller should retry, or of package api.
 type execution struct {
 	execute.Execution
+	// replica is set while the attempt is under way.
+	replica  *replica
+	epoch    uint64
+	deadline time.Time
 	// done receives the result when everything that the answer depends on is
 	// committed, or when this node's role ends. It is nil if there is nothing
 	// to wait for.
 	done chan error
+	// leased is set if the lease has covered a read.
+	leased bool
 }
 
-// caller describes the goroutine that wants a batch evaluated.
-type caller struct {
-	// mayWait allows reads from the storage that may be slow.
-	mayWait bool
-	// notify, if set, is called after the execution's done has received its
-	// result. The replica's lock is held during the call.
-	notify func()
-}
+// errOutdated is returned if a value has expired while its request was evaluated.
+var errOutdated = errors.New("the evaluation is outdated")
 
-// execute executes a batch. The result is linearizable. The error is
-// engine.ErrNotServing if nothing was executed and the caller should retry. Otherwise
-// it is an error of package api.
-func (r *replica) execute(ctx context.Context, b api.Batch) ([]api.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
-	defer cancel()
-	var o engine.Outbox
-	epoch, x, err := r.begin(ctx, &o, b, caller{mayWait: true})
-	r.node.Flush(&o)
-	if err != nil {
-		return nil, err
+// begin evaluates a request and appends its effects. It holds the latches of the keys for that, and
+// the lock of the replica only to append. The latches are free before the commit, so writes of one
+// key share an fsync.
+func (x *execution) begin(r *replica, by *Caller, req *command.Request, deadline time.Time, pipelined bool, replies []message.Reply) error {
+	if x.epoch = r.Serving(); x.epoch == 0 {
+		return engine.ErrNotServing
 	}
-	if x.done != nil {
-		if err := r.await(ctx, x); err != nil {
-			return nil, err
+	if err := r.admit(req); err != nil {
+		return err
+	}
+	if len(req.Keys) > manyKeys {
+		by.Task.Leave()
+		defer by.Task.Return()
+	}
+	var few [2]uint64
+	held, ok := r.latches.acquire(by, deadline, req.Touched(), few[:0])
+	defer r.latches.release(held)
+	if !ok {
+		return errLate(int(r.ID()))
+	}
+	e, _ := evaluators.Get().(*evaluator)
+	defer evaluators.Put(e)
+	e.committed = committed{r, by.Task, x.epoch}
+	var o engine.Outbox
+	err := errOutdated
+	for err == errOutdated { //nolint:errorlint // it is never wrapped
+		now := command.Time{Clock: r.node.clock.Now(), DayOffset: r.node.clock.DayOffset()}
+		if x.Execution, err = e.Evaluate(req, now, &r.pending, &e.committed, replies); err == nil && (x.After != 0 || len(x.Ops()) > 0) {
+			err = x.append(r, &o, by.Task)
 		}
 	}
-	if x.IsRead() {
-		if err := r.confirmPrimary(ctx, epoch); err != nil {
+	if err != nil {
+		return err
+	}
+	if x.done != nil {
+		r.node.outbox.add(by.Task, &o, pipelined)
+		if limit := time.Now().Add(commitTimeout); limit.Before(deadline) {
+			deadline = limit
+		}
+	}
+	x.replica, x.deadline, x.leased = r, deadline, x.IsRead() && r.Leased(x.epoch)
+	return nil
+}
+
+// append appends the effects, if there are any, and asks for news of the entry that the answer
+// depends on.
+func (x *execution) append(r *replica, o *engine.Outbox, t *task.Task) error {
+	ops := x.Ops()
+	// Effects can be larger than the request, as when it appends to many
+	// values. The storage must be able to take every entry in the log.
+	if err := r.node.storage.CheckEntry(ops); err != nil {
+		return api.Errorf(api.CodeTooLarge, "commands: the batch writes too much: %v", err)
+	}
+	// The entry stays in memory, so it must not share memory with the request.
+	entry := op.Own(op.Entry{Clock: r.node.clock.Now(), Ops: ops})
+	r.Lock()
+	defer r.Unlock()
+	if _, _, err := r.Last(x.epoch); err != nil {
+		return err // the keys may have changed under another primary
+	}
+	if len(ops) > 0 {
+		if x.Outdated(r.node.clock.Now()) {
+			return errOutdated
+		}
+		defer r.node.stopOnPanic()
+		at, err := r.Append(o, entry)
+		if err != nil {
+			return err
+		}
+		r.pending.Appended(&x.Execution, at)
+		r.node.absences.end(ops)
+	}
+	if x.After > r.Committed() {
+		x.done = r.WaitFor(x.After, t.Wake)
+	}
+	return nil
+}
+
+// finish waits until the request may be answered.
+func (x *execution) finish(by *Caller) ([]message.Reply, error) {
+	for x.done != nil && len(x.done) == 0 {
+		switch {
+		case by.sleep(x.deadline):
+		case x.OutcomeUnknown():
+			return nil, api.Errorf(api.CodeOutcomeUnknown, "the write was not acknowledged by every in-sync replica in time; it may still be executed")
+		default:
+			return nil, errUnacknowledged(x.replica.ID())
+		}
+	}
+	switch {
+	case x.done == nil || <-x.done == nil:
+	case x.OutcomeUnknown():
+		return nil, api.Errorf(api.CodeOutcomeUnknown, "the primary of partition-%d changed while the write was being replicated; it may or may not have been executed", x.replica.ID())
+	default:
+		return nil, engine.ErrNotServing
+	}
+	if x.IsRead() && !x.leased {
+		by.Task.Leave()
+		defer by.Task.Return()
+		ctx, cancel := context.WithDeadline(by.Context, x.deadline)
+		defer cancel()
+		if err := x.replica.ConfirmPrimary(ctx, x.epoch); err != nil {
 			return nil, err
 		}
 	}
 	return x.Answer()
 }
 
-// begin evaluates a batch in the epoch in which the replica serves. It does not
-// wait for the commit, and waits for the storage only if the caller may wait.
-// Writes are queued until the caller flushes the outbox.
-func (r *replica) begin(ctx context.Context, o *engine.Outbox, b api.Batch, by caller) (epoch uint64, x execution, err error) {
-	if epoch = r.Serving(); epoch == 0 {
-		return 0, x, engine.ErrNotServing
-	}
-	if err := r.admit(b); err != nil {
-		return 0, x, err
-	}
-	at := loaded{overlay: &r.overlay}
-	x, err = r.evaluate(o, b, &at, by.notify)
-	for tries := 0; errors.Is(err, command.ErrRetry) && ctx.Err() == nil; tries++ {
-		if tries == promptTries && !by.mayWait {
-			return 0, x, errNotInMemory
-		}
-		if err := r.load(b, &at, by.mayWait); err != nil {
-			return 0, x, err
-		}
-		x, err = r.evaluate(o, b, &at, by.notify)
-	}
-	if errors.Is(err, command.ErrRetry) {
-		err = api.Errorf(api.CodeUnavailable, "partition-%d: the request timed out before it could start, and was not executed", r.ID())
-	}
-	return epoch, x, err
+func errUnacknowledged(part uint32) error {
+	return api.Errorf(api.CodeUnavailable, "partition-%d: a write that this request depends on was not acknowledged by every in-sync replica in time", part)
 }
 
-func (r *replica) await(ctx context.Context, x execution) error {
-	select {
-	case err := <-x.done:
-		return x.answered(r.ID(), err)
-	case <-ctx.Done():
-		return x.overdue(r.ID())
-	}
-}
-
-// answered converts a result received from done into the error for the client.
-func (x *execution) answered(part uint32, err error) error {
+// admit returns an error if the request writes and the partition accepts no such write now.
+func (r *replica) admit(req *command.Request) error {
+	need := engine.ForDeletions
 	switch {
-	case err == nil:
+	case !req.Writes:
 		return nil
-	case !x.OutcomeUnknown():
+	case req.Adds:
+		need = engine.ForData
+	case req.Rewrites:
+		need = engine.ForRewrites
+	}
+	if err := r.node.CheckRoom(r.ID(), need); err != nil {
+		return unavailable(err)
+	}
+	if r.node.applier.overloaded() {
 		return engine.ErrNotServing
-	default:
-		return api.Errorf(api.CodeOutcomeUnknown, "the primary of partition-%d changed while the write was being replicated; it may or may not have been executed", part)
-	}
-}
-
-// overdue returns the error for the client when done received no result in
-// time.
-func (x *execution) overdue(part uint32) error {
-	if !x.OutcomeUnknown() {
-		return api.Errorf(api.CodeUnavailable, "partition-%d: a write that this request depends on was not acknowledged by every in-sync replica in time", part)
-	}
-	return api.Errorf(api.CodeOutcomeUnknown, "the write was not acknowledged by every in-sync replica in time; it may still be executed")
-}
-
-// evaluate evaluates the batch and appends its effects to the log. The error
-// matches command.ErrRetry if the state of a key must be loaded first.
-func (r *replica) evaluate(o *engine.Outbox, b api.Batch, at *loaded, notify func()) (x execution, err error) {
-	return r.append(o, notify, func(clock uint64) (execute.Execution, error) { return r.pending.Evaluate(b, clock, at) })
-}
-
-// append evaluates something with the replica locked, and appends its effects.
-func (r *replica) append(o *engine.Outbox, notify func(), evaluate func(clock uint64) (execute.Execution, error)) (x execution, err error) {
-	r.Lock()
-	defer r.Unlock()
-	clock := r.node.clock.Now()
-	if x.Execution, err = evaluate(clock); err != nil {
-		return x, err
-	}
-	if ops := x.Ops(); len(ops) > 0 {
-		// Effects can be larger than the batch, as when a batch appends to many
-		// values. The storage must be able to take every entry in the log.
-		if err := r.node.storage.CheckEntry(ops); err != nil {
-			return x, api.Errorf(api.CodeTooLarge, "commands: the batch writes too much: %v", err)
-		}
-		// The entry stays in memory, so it must not share memory with the caller's
-		// batch.
-		entry := op.Own(op.Entry{Clock: clock, Ops: ops})
-		defer r.node.stopOnPanic()
-		at, err := r.Append(o, entry)
-		if err != nil {
-			return x, err
-		}
-		r.pending.Appended(&x.Execution, at)
-	}
-	if x.After != 0 {
-		x.done = r.WaitFor(x.After, notify)
-	}
-	return x, nil
-}
-
-// loaded is the committed state of the keys of one batch. It combines the
-// overlay with values that were read from the storage before. A stored value is
-// current if the overlay lacks the key and has not been pruned since the read.
-type loaded struct {
-	overlay *overlay
-	pruned  uint64
-	items   map[string]command.Item
-	// tooLarge is set if items lacks keys because their values exceed maxLoaded.
-	tooLarge bool
-}
-
-// Item returns the state of a key, or command.ErrRetry if the key must be read
-// from the storage.
-func (l *loaded) Item(key []byte) (command.Item, error) {
-	if item, ok := l.overlay.item(key); ok {
-		return item, nil
-	}
-	if item, ok := l.items[string(key)]; ok && l.overlay.pruned() == l.pruned {
-		return item, nil
-	}
-	if _, ofClient := command.ClientKey(key); ofClient && l.tooLarge {
-		return command.Item{}, api.Errorf(api.CodeTooLarge, "commands: the current values of the keys have more than %d bytes in total: use smaller batches", maxLoaded)
-	}
-	return command.Item{}, command.ErrRetry
-}
-
-// maxLoaded limits the total size of the values that are read for one batch.
-// Most batches above [api.MaxAnswerBytes] are refused anyway.
-const maxLoaded = 4 * api.MaxAnswerBytes
-
-// smallValue is the size of values that together take at most half of maxLoaded.
-const smallValue = maxLoaded / 2 / api.MaxBatchCommands
-
-// load reads the state of all keys that the batch may use and the overlay
-// lacks.
-func (r *replica) load(b api.Batch, at *loaded, mayWait bool) error {
-	size, clock := 0, r.node.clock.Now()
-	at.pruned, at.items = r.overlay.pruned(), make(map[string]command.Item, len(b.Commands))
-	for _, key := range command.Keys(b) {
-		if _, ok := r.overlay.item(key); ok {
-			continue // Item asks for another load if the overlay drops the key
-		}
-		if _, ok := at.items[string(key)]; ok {
-			continue
-		}
-		item, err := r.stored(key, mayWait)
-		if err != nil {
-			return err
-		}
-		if item.Expires != 0 && item.Expires <= clock {
-			item.Data = nil // an expired value counts as absent
-		}
-		if len(item.Data) > smallValue && !command.UsesValue(b, key) {
-			item.Data = nil
-		}
-		// The batch is not refused here. If it has an ID, its refusal must be
-		// remembered, and only the evaluation does that.
-		if size += len(item.Data); size > maxLoaded {
-			at.tooLarge = true
-			return nil
-		}
-		at.items[string(key)] = item
 	}
 	return nil
 }
 
-// stored returns the state of a key in the storage. If the state is not cached,
-// reads are slow at present, and mayWait is false, it returns errNotInMemory.
-func (r *replica) stored(key []byte, mayWait bool) (command.Item, error) {
-	item, ok, before := r.overlay.cached(key)
+// evaluator is the memory for one evaluation.
+type evaluator struct {
+	execute.Evaluator
+	committed committed
+}
+
+var evaluators = sync.Pool{New: func() any { return new(evaluator) }}
+
+// committed is the committed state of a partition, as a task reads it. It implements
+// [command.Source].
+type committed struct {
+	*replica
+	task  *task.Task
+	epoch uint64
+}
+
+// Item looks at the overlay first, because writes move from there to the storage.
+func (c *committed) Item(key []byte, want command.Want) (command.Item, error) {
+	if item, ok := c.overlay.item(key); ok {
+		return item, nil
+	}
+	item, ok, before := c.overlay.cached(key)
 	if ok {
 		return item, nil
 	}
-	if !mayWait && !r.node.readLatency.quick() {
-		return item, errNotInMemory
+	if !c.node.readLatency.quick() {
+		c.task.Leave()
+		defer c.task.Return()
 	}
-	start := time.Now()
-	v, err := r.node.storage.Get(r.ID(), key)
-	r.node.readLatency.took(time.Since(start))
-	switch {
-	case errors.Is(err, storage.ErrNotFound):
-	case err != nil:
-		return command.Item{}, api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.ID(), err)
-	default:
-		item = command.Item{Found: true, Data: v.Data, Expires: v.Expires, Version: partition.Position{Epoch: v.Epoch, LSN: v.LSN}}
+	var v storage.Value
+	var err error
+	start, size := time.Now(), 0
+	if want.Value {
+		v, err = c.node.storage.Get(c.ID(), key)
+	} else {
+		v, size, err = c.node.storage.Head(c.ID(), key)
 	}
-	r.overlay.keep(key, item, before)
+	c.node.readLatency.took(time.Since(start))
+	if err != nil && !errors.Is(err, storage.ErrNotFound) {
+		return item, api.Errorf(api.CodeUnavailable, "partition-%d: %v", c.ID(), err)
+	}
+	item = command.Item{Found: err == nil, Data: v.Data, Unread: max(0, size-len(v.Data)), Expires: v.Expires}
+	if item.Version.Epoch, item.Version.LSN = v.Epoch, v.LSN; item.Unread == 0 {
+		c.overlay.keep(key, item, before)
+	}
 	return item, nil
+}
+
+// Absence has the epoch, because this node does not know what other primaries have written.
+func (c *committed) Absence(key []byte) string {
+	return strconv.FormatUint(c.epoch, 10) + "-" + strconv.FormatUint(c.node.absences.of(key), 10)
 }

@@ -2,16 +2,12 @@ package node
 
 import (
 	"context"
-	"errors"
 	"math"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
 )
 
 // A value that has expired counts as absent, but it takes space until it is deleted. Reading
@@ -85,7 +81,6 @@ func (e *nextExpiry) search() (complete func()) {
 func (r *replica) deleteExpired(ctx context.Context) {
 	complete := r.nextExpiry.search()
 	for from := []byte{}; from != nil; {
-		at := loaded{overlay: &r.overlay, pruned: r.overlay.pruned(), items: make(map[string]command.Item)}
 		found, next, err := r.node.storage.Expiring(r.ID(), from, expireStep)
 		if err != nil {
 			return
@@ -95,17 +90,11 @@ func (r *replica) deleteExpired(ctx context.Context) {
 		for _, e := range found {
 			r.nextExpiry.lower(e.Expires) // also if it has expired, because the deletion may fail
 			if e.Expires <= clock {
-				at.items[string(e.Key)] = command.Item{Found: true, Expires: e.Expires}
 				keys = append(keys, e.Key)
 			}
 		}
-		for some := range slices.Chunk(keys, expireBatch) {
-			if r.node.CheckRoom(r.ID(), engine.ForDeletions) != nil || r.node.applier.overloaded() {
-				break
-			}
-			if err := r.expire(ctx, some, &at); err != nil && !errors.Is(err, command.ErrRetry) {
-				break // the next search finds them again
-			}
+		if r.admit(&command.Request{Writes: true}) == nil {
+			_ = r.DeleteExpired(ctx, keys) // after an error, the next search finds them again
 		}
 		from = next
 		select {
@@ -119,38 +108,17 @@ func (r *replica) deleteExpired(ctx context.Context) {
 
 // DeleteExpired implements [scan.Replica].
 func (r *replica) DeleteExpired(ctx context.Context, keys [][]byte) error {
-	for len(keys) > 0 {
-		if ctx.Err() != nil {
-			return api.Errorf(api.CodeUnavailable, "partition-%d: expired keys were not deleted in time", r.ID())
+	by := Request{}.caller(ctx)
+	defer by.Task.Close()
+	for some := range slices.Chunk(keys, expireBatch) {
+		var x execution
+		sweep := command.Sweep(some)
+		if err := x.begin(r, by, &sweep, time.Now().Add(commitTimeout), false, nil); err != nil {
+			return err
 		}
-		some := keys[:min(len(keys), expireBatch)]
-		at := loaded{overlay: &r.overlay, pruned: r.overlay.pruned(), items: make(map[string]command.Item)}
-		for _, key := range some {
-			item, err := r.committed(key, true)
-			if err != nil {
-				return err
-			}
-			at.items[string(key)] = command.Item{Found: item.Found, Expires: item.Expires}
-		}
-		if err := r.expire(ctx, some, &at); err == nil {
-			keys = keys[len(some):]
-		} else if !errors.Is(err, command.ErrRetry) {
+		if _, err := x.finish(by); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// expire deletes those keys that have expired, and waits for the commit. The error matches
-// command.ErrRetry if at is outdated.
-func (r *replica) expire(ctx context.Context, keys [][]byte, at *loaded) error {
-	var o engine.Outbox
-	x, err := r.append(&o, nil, func(clock uint64) (execute.Execution, error) { return r.pending.Expire(keys, clock, at) })
-	r.node.Flush(&o)
-	if err != nil || x.done == nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, commitTimeout) // other partitions wait for a search
-	defer cancel()
-	return r.await(ctx, x)
 }

@@ -1,22 +1,15 @@
 package node
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/stream"
 )
 
 const (
@@ -25,100 +18,89 @@ const (
 	// readTimeout is how long a read waits for one node. After that it is
 	// retried, perhaps with another primary.
 	readTimeout = time.Second
-	// maxForwarded limits the size of an answer.
-	maxForwarded = api.MaxAnswerJSON
 )
 
-// forwarder sends requests to primaries on other nodes.
-type forwarder struct{ client *engine.Client }
-
-func (f *forwarder) get(ctx context.Context, addr string, key []byte) (Value, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	body, header, err := f.do(ctx, http.MethodGet, addr, api.PathKV+url.PathEscape(string(key)), nil)
-	ttl, _ := strconv.ParseInt(header.Get(api.HeaderTTL), 10, 64) // if the header is missing, the value does not expire
-	return Value{Data: body, Version: parseVersion(header.Get(api.HeaderVersion)), TTL: ttl}, err
+// forwarded is an attempt to execute a request on another node.
+type forwarded struct {
+	// call is set while the attempt is under way.
+	call     *stream.Call
+	deadline time.Time
+	// commands is the number of replies, and size their memory once the request is placed.
+	commands, size int
 }
 
-func (f *forwarder) execute(ctx context.Context, addr string, b api.Batch) ([]api.Result, error) {
-	request, err := api.Marshal(b)
-	if err != nil {
-		return nil, &engine.NotExecuted{Cause: err}
+// forward sends the request to the primary at the end of the round.
+func (c *call) forward() error {
+	by, there := c.by, forwarded{call: new(stream.Call), deadline: c.deadline, commands: len(c.request.Commands)}
+	now := time.Now()
+	if limit := now.Add(readTimeout); !c.request.Writes && len(c.request.Keys) <= manyKeys && limit.Before(there.deadline) {
+		there.deadline = limit
 	}
-	reads := !slices.ContainsFunc(b.Commands, func(c api.Command) bool { return c.Op != api.OpGet })
-	if reads {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, readTimeout)
-		defer cancel()
-	}
-	body, _, err := f.do(ctx, http.MethodPost, addr, api.PathBatch, request)
-	if reads && errors.Is(err, api.ErrOutcomeUnknown) {
-		return nil, &engine.NotExecuted{Cause: fmt.Errorf("the primary at %s did not answer", addr)}
+	conn, err := c.router.streams.Get(c.route.Primary.IP)
+	if err == nil {
+		err = conn.Send(there.call, c.request.Request, stream.Options{Timeout: there.deadline.Sub(now), NoForward: true, Pipelined: c.pipelined}, by.Task)
 	}
 	if err != nil {
-		return nil, err
+		return &engine.NotExecuted{Cause: err}
 	}
-	var answer api.BatchAnswer
-	if err := json.Unmarshal(body, &answer); err != nil || len(answer.Results) != len(b.Commands) {
-		return nil, api.Errorf(api.CodeOutcomeUnknown, "the primary at %s sent an answer that cannot be decoded", addr)
+	if c.there = there; c.pipelined && !slices.Contains(by.streams, conn) {
+		by.streams = append(by.streams, conn)
 	}
-	return answer.Results, nil
+	by.Task.Defer(conn)
+	return nil
 }
 
-// do sends one request, once. If a write may have reached the primary but got
-// no answer, its outcome is unknown.
-func (f *forwarder) do(ctx context.Context, method, addr, path string, request []byte) (body []byte, header http.Header, err error) {
-	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, bytes.NewReader(request))
-	if err != nil {
-		return nil, nil, &engine.NotExecuted{Cause: err}
+// sleep waits for news of a forwarded request. It returns false if the time is up. A deposed primary
+// may never answer, so the time ends soon after the next epoch has begun.
+func (c *call) sleep() bool {
+	if c.router.node.Map().Partitions[c.part].Epoch > c.route.Partition.Epoch && time.Until(c.there.deadline) > engine.DeposedGrace {
+		c.there.deadline = time.Now().Add(engine.DeposedGrace)
 	}
-	req.Header.Set(api.HeaderAPIVersion, api.Version)
-	req.Header.Set(api.HeaderNoForward, "1")
-	deadline, _ := ctx.Deadline()
-	req.Header.Set(api.HeaderTimeout, strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10))
-	resp, body, err := f.client.Do(req, maxForwarded)
-	switch {
-	case errors.Is(err, engine.ErrOutcomeUnknown):
-		return nil, nil, api.Errorf(api.CodeOutcomeUnknown, "the primary at %s did not answer; the write may or may not have been executed", addr)
-	case err != nil:
-		return nil, nil, err
-	case resp.StatusCode < 300:
-		return body, resp.Header, nil
-	default:
-		return nil, nil, answered(method, resp, body)
-	}
+	return c.by.sleep(c.there.deadline)
 }
 
-// answered converts an error response into an error.
-func answered(method string, resp *http.Response, body []byte) error {
-	var e api.ErrorBody
-	if err := json.Unmarshal(body, &e); err != nil || e.Error == nil {
-		if method == http.MethodGet {
-			return &engine.NotExecuted{Cause: fmt.Errorf("unexpected answer of the primary: %s", resp.Status)}
+// awaitPlace reports whether the primary has placed the request without answering it yet.
+func (c *call) awaitPlace() (placed bool) {
+	for !c.there.call.Done() {
+		if c.there.size, placed = c.there.call.Placed(); placed || !c.sleep() {
+			break
 		}
-		e.Error = api.Errorf(api.CodeOutcomeUnknown, "unexpected answer of the primary: %s", resp.Status)
 	}
-	switch e.Error.Code {
-	case api.CodeNotPrimary, api.CodeUnavailable:
-		return &engine.NotExecuted{Cause: e.Error}
+	return placed
+}
+
+// receive waits for the answer of the primary.
+func (c *call) receive() (replies []message.Reply, err error) {
+	for !c.there.call.Done() && c.sleep() {
+	}
+	if c.there.call.Done() {
+		replies, err = c.there.call.Answer(c.there.commands)
+	} else {
+		c.there.call.Abandon()
+		err = stream.ErrLost
+	}
+	switch {
+	case err == nil:
+		return replies, nil
+	case errors.Is(err, stream.ErrLost):
+		return nil, errNoAnswer(c.route.Primary.IP, c.request.Writes)
 	default:
-		return e.Error
+		return nil, refusal(err)
 	}
 }
 
-// FormatVersion returns a version in the format of [api.HeaderVersion].
-func FormatVersion(v partition.Position) string { return command.Version(v) }
-
-// parseVersion parses a version. It returns the zero position if the text is
-// not valid.
-func parseVersion(version string) partition.Position {
-	epoch, lsn, _ := strings.Cut(version, ".")
-	e, errEpoch := strconv.ParseUint(epoch, 10, 64)
-	l, errLSN := strconv.ParseUint(lsn, 10, 64)
-	if errEpoch != nil || errLSN != nil {
-		return partition.Position{}
+// errNoAnswer returns the error for a request that may have reached the primary.
+func errNoAnswer(addr string, writes bool) error {
+	if writes {
+		return api.Errorf(api.CodeOutcomeUnknown, "the primary at %s did not answer; the write may or may not have been executed", addr)
 	}
-	return partition.Position{Epoch: e, LSN: l}
+	return &engine.NotExecuted{Cause: fmt.Errorf("the primary at %s did not answer", addr)}
+}
+
+// refusal marks the errors of another node after which a request should be repeated.
+func refusal(err error) error {
+	if errors.Is(err, api.ErrNotPrimary) || errors.Is(err, api.ErrUnavailable) {
+		return &engine.NotExecuted{Cause: err}
+	}
+	return err
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"net/http"
 	"strings"
 	"time"
@@ -17,6 +18,9 @@ import (
 
 // ID returns the ID of this node.
 func (n *Node) ID() string { return n.id }
+
+// Logger returns the logger of the node.
+func (n *Node) Logger() *slog.Logger { return n.log }
 
 // Map returns the cluster map, or nil if the node has none yet.
 func (n *Node) Map() *clusterkit.Map { return n.cluster.Map() }

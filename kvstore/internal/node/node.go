@@ -104,6 +104,9 @@ type Node struct {
 	readLatency readLatency
 	clock       *engine.Clock
 	cache       *cache
+	outbox      outbox
+	absences    absences
+	dial        func(ctx context.Context, network, address string) (net.Conn, error)
 
 	history     history.Recorder
 	slowRequest atomic.Int64 // a time.Duration
@@ -127,6 +130,9 @@ func Open(opts Options) (*Node, error) {
 	}
 	if opts.StoreAfter == 0 {
 		opts.StoreAfter = defaultStoreAfter
+	}
+	if opts.Dial == nil {
+		opts.Dial = (&net.Dialer{KeepAlive: 5 * time.Second}).DialContext
 	}
 	if opts.LogFS == nil {
 		opts.LogFS = durable.OS
@@ -152,6 +158,7 @@ func Open(opts Options) (*Node, error) {
 		storage: store, metrics: newMetrics(), clock: engine.NewClock(), cache: newCache(opts.CacheBytes),
 	}
 	n.SetSlowRequest(opts.SlowRequest)
+	n.outbox.node, n.dial = n, opts.Dial
 	n.applier, n.expireEvery = newApplier(n, opts.StoreAfter), cmp.Or(opts.ExpireEvery, expireEvery)
 	registerer := prometheus.WrapRegistererWithPrefix("kvstore_", opts.Registerer)
 	n.Node, err = engine.Open(engine.Options{
@@ -192,5 +199,6 @@ func (n *Node) SetCollectRate(keysPerSecond int) { n.storage.SetCollectRate(keys
 func (n *Node) Close() error {
 	n.cancel()
 	n.wg.Wait()
+	n.outbox.Flush() // its timer must not fire later
 	return errors.Join(n.Node.Close(), n.storage.Close())
 }

@@ -2,15 +2,17 @@ package node
 
 import (
 	"context"
-	"slices"
+	"net/http"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/stream"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/watch"
 )
 
@@ -20,6 +22,8 @@ type Request struct {
 	// NoForward returns an error instead of forwarding the request to another
 	// node.
 	NoForward bool
+	// Rights are nil if the client may do everything.
+	Rights command.Rights
 }
 
 // Router executes a request for any key, on any node. If this node is not the
@@ -27,7 +31,9 @@ type Request struct {
 // failover it waits for the new primary, up to a timeout. All methods may be
 // called concurrently. Their errors are those of package api.
 type Router struct {
-	node    *Node
+	node *Node
+	// streams carry requests to other primaries, and forward everything else.
+	streams stream.Pool
 	forward forwarder
 	// verifying has one slot, because a verification reads all data of a partition.
 	verifying chan struct{}
@@ -39,132 +45,59 @@ type Router struct {
 func NewRouter(n *Node) *Router {
 	rt := &Router{node: n, forward: forwarder{n.NewClient()}, watcher: watch.New(n), verifying: make(chan struct{}, 1)}
 	rt.scanner = scan.Scanner{Node: n, Kept: &n.scans, Ask: rt.Ask}
+	rt.streams.Dial, rt.streams.Header = n.dial, http.Header{api.HeaderNoForward: {"1"}}
+	rt.streams.MinPause, rt.streams.MaxPause = 10*time.Millisecond, 50*time.Millisecond
 	return rt
 }
 
 // Close closes idle connections to other nodes. All requests must have ended.
 func (rt *Router) Close() {
 	rt.EndWatches()
+	rt.streams.Close()
 	rt.forward.client.Close()
 }
 
-// Get returns the value of a key. The read is linearizable.
-func (rt *Router) Get(ctx context.Context, req Request) (v Value, err error) {
-	part := -1
-	defer func(start time.Time) { rt.node.observe("get", part, start, err) }(time.Now())
+// Get returns the value of a key, or [api.ErrNotFound]. The read is linearizable.
+func (rt *Router) Get(ctx context.Context, req Request) (api.Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, engine.RouteTimeout)
 	defer cancel()
-	if err := checkKey(req.Key); err != nil {
-		return v, err
-	}
-	if part, err = rt.partition(req.Key); err != nil {
-		return v, err
-	}
-	route := rt.node.Route(ctx, part)
-	for route.Next() {
-		switch {
-		case route.Replica != nil:
-			v, err = own(route.Replica).read(ctx, req.Key)
-		case req.NoForward:
-			err = notPrimary(route.Primary)
-		default:
-			v, err = rt.forward.get(ctx, route.Primary.IP, req.Key)
-		}
-		if !route.Again(err) {
-			return v, err
-		}
-	}
-	return v, unavailable(route.Err())
-}
-
-// Set writes the value of a key and returns the position of the write.
-func (rt *Router) Set(ctx context.Context, req Request, value []byte) (partition.Position, error) {
-	results, err := rt.Execute(ctx, req, api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: req.Key, Value: value}}})
+	results, err := rt.Execute(ctx, req, api.Batch{Commands: []api.Command{{Op: api.OpGet, Key: req.Key}}})
 	if err != nil {
-		return partition.Position{}, err
+		return api.Result{}, err
 	}
-	return parseVersion(results[0].Version), nil
+	if !results[0].Found {
+		return api.Result{}, api.ErrNotFound
+	}
+	return results[0], nil
 }
 
-// Delete removes a key. Deleting an absent key is not an error.
-func (rt *Router) Delete(ctx context.Context, req Request) error {
-	_, err := rt.Execute(ctx, req, api.Batch{Commands: []api.Command{{Op: api.OpDelete, Key: req.Key}}})
-	return err
-}
-
-// Execute executes a batch atomically. All its keys must be in the same
-// partition. req.Key is ignored.
-func (rt *Router) Execute(ctx context.Context, req Request, b api.Batch) (results []api.Result, err error) {
-	part := -1
-	defer func(start time.Time) { rt.node.observe(operation(b), part, start, err) }(time.Now())
-	if err := command.Check(b); err != nil {
-		return nil, err
-	}
-	if part, err = rt.partitionOf(b.Commands); err != nil {
-		return nil, err
-	}
-	route := rt.node.Route(ctx, part)
-	for route.Next() {
-		switch {
-		case route.Replica != nil:
-			results, err = own(route.Replica).execute(ctx, b)
-		case req.NoForward:
-			err = notPrimary(route.Primary)
-		default:
-			results, err = rt.executeThere(ctx, &route, b)
-		}
-		if !route.Again(err) {
-			return results, err
-		}
-	}
-	return nil, unavailable(route.Err())
-}
-
-// executeThere forwards a batch to the primary on another node.
-func (rt *Router) executeThere(ctx context.Context, to *engine.Route, b api.Batch) ([]api.Result, error) {
-	ctx, done, err := rt.node.Forwarding(ctx, to.Partition)
+// Execute is [Router.Do] for a batch. req.Key is ignored.
+func (rt *Router) Execute(ctx context.Context, req Request, b api.Batch) ([]api.Result, error) {
+	by := req.caller(ctx)
+	defer by.Task.Close()
+	replies, err := rt.Do(by, message.FromBatch(b))
 	if err != nil {
 		return nil, err
 	}
-	defer done()
-	return rt.forward.execute(ctx, to.Primary.IP, b)
+	return message.Results(replies), nil
 }
 
-// partitionOf returns the partition of all keys. It returns an error if they are
-// in several, because one primary has to execute the commands.
-func (rt *Router) partitionOf(commands []api.Command) (int, error) {
-	first := -1
-	for i := range commands {
-		part, err := rt.partition(commands[i].Key)
-		if err != nil {
-			return 0, err
-		}
-		if first < 0 {
-			first = part
-		} else if part != first {
-			return 0, api.Errorf(api.CodeBadRequest, "commands: the keys %q and %q are in different partitions; use the same {tag} in all keys of a batch", commands[0].Key, commands[i].Key)
-		}
+// caller returns the caller for a request that has a goroutine of its own.
+func (req Request) caller(ctx context.Context) *Caller {
+	by := &Caller{Context: ctx, Task: task.New(), Rights: req.Rights}
+	if req.NoForward {
+		by.Elsewhere = Refuse
 	}
-	return first, nil
+	return by
 }
 
-func (rt *Router) partition(key []byte) (int, error) {
+// Partition returns the partition of a key.
+func (rt *Router) Partition(key []byte) (int, error) {
 	part, err := rt.node.cluster.PartitionIndex(key)
 	if err != nil {
 		return 0, api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: it has not joined, or most nodes are down")
 	}
 	return part, nil
-}
-
-// operation returns the label of the batch in the metrics.
-func operation(b api.Batch) string {
-	if len(b.Commands) != 1 {
-		return "batch"
-	}
-	if o := b.Commands[0].Op; slices.Contains(command.Operations, o) {
-		return string(o)
-	}
-	return "unknown"
 }
 
 // notPrimary returns the error of a request that must not be forwarded.
@@ -174,14 +107,3 @@ func notPrimary(primary *clusterkit.Node) error {
 
 // unavailable converts the error of a request that found no node in time.
 func unavailable(err error) error { return api.Errorf(api.CodeUnavailable, "%v", err) }
-
-func checkKey(key []byte) error {
-	switch {
-	case len(key) == 0:
-		return api.Errorf(api.CodeBadRequest, "key: must not be empty")
-	case len(key) > api.MaxKeyBytes:
-		return api.Errorf(api.CodeTooLarge, "key: %d bytes, at most %d are allowed", len(key), api.MaxKeyBytes)
-	default:
-		return nil
-	}
-}

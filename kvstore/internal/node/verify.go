@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
 // copyStates are the names of the states in the API.
@@ -58,7 +59,7 @@ func (rt *Router) verifyHere(ctx context.Context, id string, part uint32) (api.V
 	if err != nil {
 		return api.Verification{}, api.Errorf(api.CodeUnavailable, "%s: %v", id, err)
 	}
-	v := api.Verification{Partition: id, Position: FormatVersion(found.Position), OK: found.OK}
+	v := api.Verification{Partition: id, Position: command.Version(found.Position), OK: found.OK}
 	for _, c := range found.Copies {
 		copied := api.VerifiedCopy{
 			Node: c.Node, Primary: c.Primary, State: copyStates[c.State], Items: c.Sum.Count, Bytes: c.Bytes, Remade: c.Replaced, Detail: c.Detail,

@@ -3,8 +3,11 @@ package resp
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
 const errNoAuth = refusal("NOAUTH Authentication required: send AUTH with the token of a user")
@@ -14,51 +17,36 @@ const errNoAuth = refusal("NOAUTH Authentication required: send AUTH with the to
 var http = []string{"post", "put", "delete", "options", "host:"}
 
 // check returns an error if the command is invalid or the client may not execute it.
-func (c *client) check(cmd *command, args [][]byte) error {
+func (c *client) check(cmd *row, a args) error {
 	switch {
-	case cmd == nil && slices.ContainsFunc(http, func(word string) bool { return is(args[0], word) }):
+	case cmd == nil && slices.ContainsFunc(http, func(word string) bool { return command.Is(a[0], word) }):
 		c.quit = true
 		return refusal("ERR this port does not speak HTTP")
 	case cmd == nil:
-		return errUnknown(args[0])
-	case !cmd.takes(len(args)):
-		return errArity(cmd.name)
-	case c.server.opts.Authenticate == nil || cmd.open:
+		return errUnknown(a)
+	case !cmd.Takes(len(a)):
+		return command.ErrArity(cmd.Name)
+	case c.server.opts.Authenticate == nil || cmd.traits&open != 0:
 		return nil
 	case c.session == nil:
 		return errNoAuth
+	case cmd.run == nil && c.transaction == nil:
+		return nil // the store checks the rights
+	default:
+		return cmd.Allow(c.session, a)
 	}
-	role := api.RoleReadOnly
-	if cmd.flags[0] == writes[0] {
-		role = api.RoleReadWrite
-	}
-	last := cmd.last
-	if last < 0 {
-		last += len(args)
-	}
-	for i := cmd.first; i > 0 && i <= last; i += cmd.step {
-		if err := c.session.CheckKey(role, args[i]); err != nil {
-			return err
-		}
-	}
-	return c.session.Check(role)
 }
 
 // auth implements AUTH with a token, or with the name of a user and its token.
-func (c *client) auth(args [][]byte) {
-	if len(args) > 3 {
-		c.refuse(errSyntax)
-		return
+func (c *client) auth(a args) (reply, error) {
+	if len(a) > 3 {
+		return reply{}, command.ErrSyntax
 	}
 	name := ""
-	if len(args) == 3 {
-		name = string(args[1])
+	if len(a) == 3 {
+		name = string(a[1])
 	}
-	if err := c.logIn(name, string(args[len(args)-1])); err != nil {
-		c.refuse(err)
-		return
-	}
-	c.out = appendOK(c.out)
+	return message.OK, c.logIn(name, string(a[len(a)-1]))
 }
 
 func (c *client) logIn(name, token string) error {
@@ -76,25 +64,8 @@ func (c *client) logIn(name, token string) error {
 	if err != nil {
 		return refusal("WRONGPASS " + err.Error())
 	}
-	if c.session = session; c.loggedIn != nil {
-		c.loggedIn()
-	}
-	return nil
-}
-
-// mayExecute returns an error if the client may not execute a batch.
-func (c *client) mayExecute(b api.Batch) error {
-	if c.session == nil {
-		return nil
-	}
-	for i := range b.Commands {
-		role := api.RoleReadWrite
-		if b.Commands[i].Op == api.OpGet {
-			role = api.RoleReadOnly
-		}
-		if err := c.session.CheckKey(role, b.Commands[i].Key); err != nil {
-			return err
-		}
-	}
+	c.session, c.caller.Rights, c.in.limit = session, session, maxCommand
+	// The next read replaces the deadline for the login.
+	c.conn.idleTimeout, c.conn.readDeadline = c.server.opts.IdleTimeout, time.Time{}
 	return nil
 }

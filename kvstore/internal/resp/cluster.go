@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
@@ -10,6 +11,9 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 )
 
 // slots is the number of slots.
@@ -47,13 +51,13 @@ func ranges(m *clusterkit.Map) (all []slotRange) {
 // * count / 16384.
 func firstSlot(partition, count int) int { return (partition*slots + count - 1) / count }
 
-// endpoint returns the host and the port at which a node accepts Redis clients, or 0 if
+// endpoint returns the host and the port at which a node accepts cluster clients, or 0 if
 // it does not. An empty host stands for the one that the client has connected to.
 func (c *client) endpoint(n *clusterkit.Node) (host string, port int) {
 	if n == nil {
 		return "", 0
 	}
-	host, portText, _ := net.SplitHostPort(n.Services[Service])
+	host, portText, _ := net.SplitHostPort(cmp.Or(n.Services[ClusterService], n.Services[Service]))
 	port, _ = strconv.Atoi(portText)
 	if c.translated {
 		host = ""
@@ -68,84 +72,76 @@ func idOf(node string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// elsewhere returns an error if the client has to send commands for the slot to another
+// knowsSlots reports whether the client goes to the primaries itself. For others, this node forwards
+// the commands.
+func (c *client) knowsSlots() bool { return c.caller.Elsewhere == node.Redirect }
+
+// elsewhere returns an error if the client has to send commands for the key to another
 // node.
-func (c *client) elsewhere(slot int) error {
+func (c *client) elsewhere(key []byte) error {
 	m := c.server.opts.Map()
-	if m == nil || !c.topology {
+	if m == nil || !c.knowsSlots() {
 		return nil
 	}
-	primary := m.Partitions[slot*len(m.Partitions)/slots].Primary
+	primary := m.Partitions[slotOf(key)*len(m.Partitions)/slots].Primary
 	if primary == "" || primary == c.server.opts.Node {
 		return nil
 	}
-	return refusal(c.wording(api.ErrNotPrimary.With("primary", primary), slot))
+	return refusal(c.wording(api.ErrNotPrimary.With("primary", primary), key))
 }
 
 // cluster implements CLUSTER.
-func (c *client) cluster(args [][]byte) {
+func (c *client) cluster(a args) (reply, error) {
 	m := c.server.opts.Map()
-	c.topology = c.topology || is(args[1], "SLOTS") || is(args[1], "SHARDS") || is(args[1], "NODES")
-	switch sub := args[1]; {
-	case is(sub, "KEYSLOT") && len(args) == 3:
-		c.out = appendNumber(c.out, int64(slotOf(args[2])))
-	case is(sub, "MYID") && len(args) == 2:
-		c.out = appendBulk(c.out, idOf(c.server.opts.Node))
-	case is(sub, "SLOTS") && len(args) == 2:
-		c.appendSlots(m)
-	case is(sub, "SHARDS") && len(args) == 2:
-		c.appendShards(m)
-	case is(sub, "NODES") && len(args) == 2:
-		c.out = appendBulk(c.out, c.nodeLines(m))
-	case is(sub, "INFO") && len(args) == 2:
-		c.out = appendBulk(c.out, clusterState(m))
+	is := func(sub string, args int) bool { return command.Is(a[1], sub) && len(a) == args }
+	if is("SLOTS", 2) || is("SHARDS", 2) || is("NODES", 2) {
+		c.caller.Elsewhere = node.Redirect
+	}
+	switch {
+	case is("KEYSLOT", 3):
+		return message.Number(slotOf(a[2])), nil
+	case is("MYID", 2):
+		return message.Value(idOf(c.server.opts.Node)), nil
+	case is("SLOTS", 2):
+		return c.slots(m), nil
+	case is("SHARDS", 2):
+		return c.shards(m), nil
+	case is("NODES", 2):
+		return text(c.nodeLines(m)), nil
+	case is("INFO", 2):
+		return text(clusterState(m)), nil
 	default:
-		c.refuse(errSubcommand("cluster", sub))
+		return reply{}, errSubcommand(a)
 	}
 }
 
-// appendSlots lists only primaries, because other replicas do not serve clients.
-func (c *client) appendSlots(m *clusterkit.Map) {
-	all := ranges(m)
-	dst := appendArray(c.out, len(all))
-	for _, r := range all {
+// slots lists only primaries, because other replicas do not serve clients.
+func (c *client) slots(m *clusterkit.Map) reply {
+	all := message.List()
+	for _, r := range ranges(m) {
 		host, port := c.endpoint(r.primary)
-		dst = appendNumber(appendNumber(appendArray(dst, 3), int64(r.first)), int64(r.last))
-		dst = appendNumber(appendBulk(appendArray(dst, 3), host), int64(port))
-		dst = appendBulk(dst, idOf(r.primary.ID))
+		all.Items = append(all.Items, replyOf(r.first, r.last, replyOf(host, port, idOf(r.primary.ID))))
 	}
-	c.out = dst
+	return all
 }
 
-func (c *client) appendShards(m *clusterkit.Map) {
-	if m == nil {
-		c.out = appendArray(c.out, 0)
-		return
-	}
-	all := ranges(m)
-	dst := appendArray(c.out, len(m.Nodes))
-	for i := range m.Nodes {
+func (c *client) shards(m *clusterkit.Map) reply {
+	shards, all := message.List(), ranges(m)
+	for i := 0; m != nil && i < len(m.Nodes); i++ {
 		n := &m.Nodes[i]
-		own := rangesOf(all, n)
-		dst = appendArray(appendBulk(appendArray(dst, 4), "slots"), 2*len(own))
-		for _, r := range own {
-			dst = appendNumber(appendNumber(dst, int64(r.first)), int64(r.last))
+		var own []any
+		for _, r := range rangesOf(all, n) {
+			own = append(own, r.first, r.last)
 		}
 		host, port := c.endpoint(n)
 		health := "online"
 		if !n.Alive {
 			health = "failed"
 		}
-		dst = appendArray(appendArray(appendBulk(dst, "nodes"), 1), 14)
-		dst = appendBulk(appendBulk(dst, "id"), idOf(n.ID))
-		dst = appendNumber(appendBulk(dst, "port"), int64(port))
-		dst = appendBulk(appendBulk(dst, "ip"), host)
-		dst = appendBulk(appendBulk(dst, "endpoint"), host)
-		dst = appendBulk(appendBulk(dst, "role"), "master")
-		dst = appendNumber(appendBulk(dst, "replication-offset"), 0)
-		dst = appendBulk(appendBulk(dst, "health"), health)
+		shards.Items = append(shards.Items, mapOf("slots", replyOf(own...), "nodes", replyOf(
+			mapOf("id", idOf(n.ID), "port", port, "ip", host, "endpoint", host, "role", "master", "replication-offset", 0, "health", health))))
 	}
-	c.out = dst
+	return shards
 }
 
 func rangesOf(all []slotRange, n *clusterkit.Node) (own []slotRange) {

@@ -5,202 +5,167 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 )
 
 // version is the version of Redis that this server reports. Clients use it to
 // decide which commands to send.
 const version = "7.0.0"
 
-func (c *client) ping(args [][]byte) {
-	switch len(args) {
+func (c *client) ping(a args) (reply, error) {
+	switch len(a) {
 	case 1:
-		c.out = appendStatus(c.out, "PONG")
+		return message.Word("PONG"), nil
 	case 2:
-		c.out = appendBulk(c.out, args[1])
+		return c.echo(a)
 	default:
-		c.refuse(errArity("ping"))
+		return reply{}, command.ErrArity("ping")
 	}
 }
 
-func queuedPing(args [][]byte) []byte {
-	if len(args) == 1 {
-		return appendStatus(nil, "PONG")
-	}
-	return appendBulk(nil, args[1])
-}
+func (*client) echo(a args) (reply, error) { return message.Value(a[1]), nil }
 
-func (c *client) echo(args [][]byte) { c.out = appendBulk(c.out, args[1]) }
-
-func (c *client) bye([][]byte) {
-	c.out = appendOK(c.out)
+func (c *client) bye(args) (reply, error) {
 	c.quit = true
+	return message.OK, nil
 }
 
-// hello implements HELLO. Versions 2 and 3 of the protocol only differ in the answer to
-// HELLO, and in how they say that a value is absent.
-func (c *client) hello(args [][]byte) {
-	rest := args[1:]
-	version3 := c.version3
+// now implements TIME.
+func (c *client) now(args) (reply, error) {
+	t := c.server.opts.Now()
+	if t.IsZero() {
+		t = time.Now()
+	}
+	return replyOf(strconv.FormatInt(t.Unix(), 10), strconv.Itoa(t.Nanosecond()/1000)), nil
+}
+
+// hello implements HELLO [version [AUTH user token] [SETNAME name]].
+func (c *client) hello(a args) (_ reply, err error) {
+	rest, proto := a[1:], int64(2)
 	if len(rest) > 0 {
-		version3 = string(rest[0]) == "3"
-		if !version3 && string(rest[0]) != "2" {
-			c.refuse(refusal("NOPROTO unsupported protocol version"))
-			return
+		if proto, err = command.Integer(rest[0]); err != nil {
+			return reply{}, refusal("ERR Protocol version is not an integer or out of range")
+		} else if proto != 2 && proto != 3 {
+			return reply{}, refusal("NOPROTO unsupported protocol version")
 		}
 		rest = rest[1:]
+	} else if c.version3 {
+		proto = 3
 	}
-	for len(rest) > 0 {
+	for len(rest) > 0 && err == nil {
 		switch {
-		case is(rest[0], "SETNAME") && len(rest) >= 2:
-			c.name = string(rest[1])
-			rest = rest[2:]
-		case is(rest[0], "AUTH") && len(rest) >= 3:
-			if err := c.logIn(string(rest[1]), string(rest[2])); err != nil {
-				c.refuse(err)
-				return
-			}
-			rest = rest[3:]
+		case command.Is(rest[0], "SETNAME") && len(rest) >= 2:
+			c.name, rest = string(rest[1]), rest[2:]
+		case command.Is(rest[0], "AUTH") && len(rest) >= 3:
+			err, rest = c.logIn(string(rest[1]), string(rest[2])), rest[3:]
 		default:
-			c.refuse(errSyntax)
-			return
+			err = refusal(fmt.Sprintf("ERR Syntax error in HELLO option '%.128s'", rest[0]))
 		}
 	}
-	if c.server.opts.Authenticate != nil && c.session == nil {
-		c.refuse(errNoAuth)
-		return
+	if err == nil && c.server.opts.Authenticate != nil && c.session == nil {
+		err = errNoAuth
 	}
-	proto := int64(2)
-	if c.version3 = version3; version3 {
-		proto = 3
-		c.out = appendHeader(c.out, '%', 7)
-	} else {
-		c.out = appendArray(c.out, 14)
+	if err == nil {
+		c.version3 = proto == 3
 	}
-	for _, field := range [...]string{"server", "redis", "version", version} {
-		c.out = appendBulk(c.out, field)
-	}
-	c.out = appendNumber(appendBulk(c.out, "proto"), proto)
-	c.out = appendNumber(appendBulk(c.out, "id"), c.id)
-	for _, field := range [...]string{"mode", "cluster", "role", "master"} {
-		c.out = appendBulk(c.out, field)
-	}
-	c.out = appendArray(appendBulk(c.out, "modules"), 0)
+	return mapOf("server", "redis", "version", version, "proto", int(proto), "id", int(c.id), "mode", "cluster", "role", "master", "modules", message.List()), err
 }
 
 // self implements the subcommands of CLIENT that client libraries send when they
 // connect.
-func (c *client) self(args [][]byte) {
-	switch sub := args[1]; {
-	case is(sub, "SETINFO") && len(args) == 4:
-		c.out = appendOK(c.out)
-	case is(sub, "SETNAME") && len(args) == 3:
-		if bytes.ContainsFunc(args[2], func(r rune) bool { return r <= ' ' || r > '~' }) {
-			c.refuse(refusal("ERR Client names cannot contain spaces, newlines or special characters."))
-			return
+func (c *client) self(a args) (reply, error) {
+	switch sub := a[1]; {
+	case command.Is(sub, "SETINFO") && len(a) == 4:
+		return message.OK, nil
+	case command.Is(sub, "SETNAME") && len(a) == 3:
+		if bytes.ContainsFunc(a[2], func(r rune) bool { return r <= ' ' || r > '~' }) {
+			return reply{}, refusal("ERR Client names cannot contain spaces, newlines or special characters.")
 		}
-		c.name = string(args[2])
-		c.out = appendOK(c.out)
-	case is(sub, "GETNAME") && len(args) == 2:
-		c.out = appendBulk(c.out, c.name)
-	case is(sub, "ID") && len(args) == 2:
-		c.out = appendNumber(c.out, c.id)
+		c.name = string(a[2])
+		return message.OK, nil
+	case command.Is(sub, "GETNAME") && len(a) == 2 && c.name == "":
+		return reply{}, nil
+	case command.Is(sub, "GETNAME") && len(a) == 2:
+		return message.Value(c.name), nil
+	case command.Is(sub, "ID") && len(a) == 2:
+		return message.Number(c.id), nil
 	default:
-		c.refuse(errSubcommand("client", sub))
+		return reply{}, errSubcommand(a)
 	}
 }
 
 // selectDB implements SELECT. In cluster mode there is only database 0.
-func (c *client) selectDB(args [][]byte) {
-	if string(args[1]) != "0" {
-		c.refuse(refusal("ERR SELECT is not allowed in cluster mode"))
-		return
+func (*client) selectDB(a args) (reply, error) {
+	db, err := command.Integer(a[1])
+	if db != 0 {
+		err = refusal("ERR SELECT is not allowed in cluster mode")
 	}
-	c.out = appendOK(c.out)
+	return message.OK, err
 }
 
 // readMode implements READONLY and READWRITE. They have no effect, because only
 // primaries answer, always with committed data.
-func (c *client) readMode([][]byte) {
-	c.topology = true // only clients that know the slots send these commands
-	c.out = appendOK(c.out)
+func (c *client) readMode(args) (reply, error) {
+	c.caller.Elsewhere = node.Redirect // only clients that know the slots send these commands
+	return message.OK, nil
 }
 
 // describe implements COMMAND. Clients use it to find the keys of a command.
-func (c *client) describe(args [][]byte) {
+func (c *client) describe(a args) (reply, error) {
+	commands, all := c.server.commands, message.List()
 	switch {
-	case len(args) == 1:
-		c.out = append(c.out, c.server.description...)
-	case is(args[1], "COUNT") && len(args) == 2:
-		c.out = appendNumber(c.out, int64(len(c.server.commands)))
-	case is(args[1], "INFO"):
-		c.out = appendArray(c.out, len(args)-2)
-		for _, name := range args[2:] {
-			if cmd := c.server.lookup(name); cmd != nil {
-				c.out = cmd.describe(c.out)
-			} else {
-				c.out = append(c.out, "*-1\r\n"...)
+	case len(a) == 1, len(a) == 2 && command.Is(a[1], "INFO"):
+		for _, name := range slices.Sorted(maps.Keys(commands)) {
+			all.Items = append(all.Items, commands[name].describe())
+		}
+	case command.Is(a[1], "COUNT") && len(a) == 2:
+		all = message.Number(len(commands))
+	case command.Is(a[1], "INFO") && len(a) <= maxAnswers:
+		all.Items = make([]reply, len(a)-2)
+		for i, name := range a[2:] {
+			if cmd := command.Find(commands, name); cmd != nil {
+				all.Items[i] = cmd.describe()
 			}
 		}
-	case is(args[1], "DOCS"):
-		c.out = appendArray(c.out, 0)
+	case command.Is(a[1], "DOCS"):
+		all = mapOf()
 	default:
-		c.refuse(errSubcommand("command", args[1]))
+		return all, errSubcommand(a)
 	}
-}
-
-// describeAll returns the answer to COMMAND.
-func describeAll(commands map[string]*command) []byte {
-	all := appendArray(nil, len(commands))
-	for _, name := range slices.Sorted(maps.Keys(commands)) {
-		all = commands[name].describe(all)
-	}
-	return all
-}
-
-func (cmd *command) describe(dst []byte) []byte {
-	dst = appendBulk(appendArray(dst, 6), cmd.name)
-	dst = appendNumber(dst, int64(cmd.arity))
-	dst = appendArray(dst, len(cmd.flags))
-	for _, flag := range cmd.flags {
-		dst = appendStatus(dst, flag)
-	}
-	for _, n := range [...]int{cmd.first, cmd.last, cmd.step} {
-		dst = appendNumber(dst, int64(n))
-	}
-	return dst
+	return all, nil
 }
 
 // info implements INFO. It ignores the section, and returns the fields that clients
 // use to decide how to connect.
-func (c *client) info([][]byte) {
+func (c *client) info(args) (reply, error) {
 	c.server.mu.Lock()
 	clients := len(c.server.clients)
 	c.server.mu.Unlock()
-	c.out = appendBulk(c.out, fmt.Sprintf("# Server\r\nredis_version:%s\r\nredis_mode:cluster\r\n"+
+	return text(fmt.Sprintf("# Server\r\nredis_version:%s\r\nredis_mode:cluster\r\n"+
 		"# Clients\r\nconnected_clients:%d\r\nmaxclients:%d\r\n"+
 		"# Replication\r\nrole:master\r\n# Cluster\r\ncluster_enabled:1\r\n",
-		version, clients, c.server.opts.MaxClients))
+		version, clients, c.server.opts.MaxClients)), nil
 }
 
 // config implements CONFIG GET for the parameters that client libraries ask for.
-func (c *client) config(args [][]byte) {
-	if !is(args[1], "GET") || len(args) < 3 {
-		c.refuse(errSubcommand("config", args[1]))
-		return
+func (c *client) config(a args) (reply, error) {
+	if !command.Is(a[1], "GET") || len(a) < 3 {
+		return reply{}, errSubcommand(a)
 	}
-	var found []string
+	var found []any
 	for _, p := range [...][2]string{
 		{"databases", "1"}, {"maxmemory", "0"}, {"maxmemory-policy", "noeviction"}, {"appendonly", "yes"}, {"save", ""},
 		{"maxclients", fmt.Sprint(c.server.opts.MaxClients)}, {"cluster-enabled", "yes"}, {"notify-keyspace-events", ""},
 	} {
-		if slices.ContainsFunc(args[2:], func(pattern []byte) bool { return keyspace.Match(bytes.ToLower(pattern), []byte(p[0])) }) {
+		if slices.ContainsFunc(a[2:], func(pattern []byte) bool { return keyspace.Match(bytes.ToLower(pattern), []byte(p[0])) }) {
 			found = append(found, p[0], p[1])
 		}
 	}
-	c.out = appendArray(c.out, len(found))
-	for _, text := range found {
-		c.out = appendBulk(c.out, text)
-	}
+	return mapOf(found...), nil
 }

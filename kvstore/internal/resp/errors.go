@@ -1,12 +1,15 @@
 package resp
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"net"
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
 // refusal is an error for a command in the words of Redis. Its first word is the
@@ -15,33 +18,31 @@ type refusal string
 
 func (r refusal) Error() string { return string(r) }
 
-const (
-	errSyntax     = refusal("ERR syntax error")
-	errNotInteger = refusal("ERR value is not an integer or out of range")
-	errOverflow   = refusal("ERR increment or decrement would overflow")
-	errCrossSlot  = refusal("CROSSSLOT Keys in request don't hash to the same slot")
-)
+const errCrossSlot = refusal("CROSSSLOT Keys in request don't hash to the same slot")
 
-func errArity(name string) refusal {
-	return refusal(fmt.Sprintf("ERR wrong number of arguments for '%s' command", name))
+func errUnknown(a args) refusal {
+	var begin []byte
+	for _, arg := range a[1:] {
+		if len(begin) < 128 {
+			begin = fmt.Appendf(begin, "'%s' ", arg[:min(len(arg), 128-len(begin))])
+		}
+	}
+	return refusal(fmt.Sprintf("ERR unknown command '%.128s', with args beginning with: %s", a[0], begin))
 }
 
-func errUnknown(name []byte) refusal {
-	return refusal(fmt.Sprintf("ERR unknown command %.64q", name))
+func errSubcommand(a args) refusal {
+	return refusal(fmt.Sprintf("ERR unknown subcommand %.64q of '%s'", a[1], bytes.ToLower(a[0])))
 }
 
-func errSubcommand(command string, sub []byte) refusal {
-	return refusal(fmt.Sprintf("ERR unknown subcommand %.64q of '%s'", sub, command))
-}
-
-func errExpire(name string) refusal {
-	return refusal(fmt.Sprintf("ERR invalid expire time in '%s' command", name))
+// failure returns the reply for an error of a request for a key.
+func (c *client) failure(err error, key []byte) reply {
+	return reply{Kind: message.Error, Bytes: []byte(c.wording(err, key))}
 }
 
 // wording converts an error to a Redis error message. Clients retry MOVED and
 // CLUSTERDOWN automatically, so these codes are only used if nothing was executed.
 // If a write may have been executed, the code is UNKNOWN, which no client retries.
-func (c *client) wording(err error, slot int) string {
+func (c *client) wording(err error, key []byte) string {
 	if r := refusal(""); errors.As(err, &r) {
 		return string(r)
 	}
@@ -51,9 +52,9 @@ func (c *client) wording(err error, slot int) string {
 	}
 	switch e.Details["reason"] {
 	case api.ReasonNotANumber:
-		return string(errNotInteger)
+		return "ERR " + command.ErrNotInteger.Message
 	case api.ReasonOverflow:
-		return string(errOverflow)
+		return "ERR increment or decrement would overflow"
 	}
 	switch e.Code {
 	case api.CodeOutcomeUnknown:
@@ -63,7 +64,7 @@ func (c *client) wording(err error, slot int) string {
 	case api.CodeNotPrimary:
 		id := e.Details["primary"]
 		if host, port := c.endpoint(c.server.opts.Map().Node(id)); port != 0 {
-			return fmt.Sprintf("MOVED %d %s", slot, net.JoinHostPort(host, strconv.Itoa(port)))
+			return fmt.Sprintf("MOVED %d %s", slotOf(key), net.JoinHostPort(host, strconv.Itoa(port)))
 		}
 		return fmt.Sprintf("CLUSTERDOWN the primary %s does not speak this protocol: set RESP_ADDR on all nodes", id)
 	case api.CodeUnauthenticated:

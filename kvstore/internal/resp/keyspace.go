@@ -3,165 +3,133 @@ package resp
 import (
 	"context"
 	"strconv"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
-const (
-	// maxListed limits the answer to KEYS.
-	maxListed = 1 << 20
-	// scanPage is the default number of keys that SCAN reads. Redis reads ten, but here each
-	// page costs a request to the store.
-	scanPage = 100
-)
+// Keyspace lists keys. [keyspace.Keyspace] implements it, and describes the methods.
+type Keyspace interface {
+	Scan(ctx context.Context, v keyspace.View, cursor uint64, pattern []byte, count int) (keys [][]byte, next uint64, err error)
+	Each(ctx context.Context, v keyspace.View, pattern []byte, f func(page [][]byte) error) error
+	Count(ctx context.Context, v keyspace.View) (int64, error)
+	Random(ctx context.Context, v keyspace.View) ([]byte, error)
+}
 
-// withView calls f with the keys that the client sees. A client that knows the slots asks
-// every node, so it only gets the keys of this node's partitions.
-func (c *client) withView(f func(context.Context, *keyspace.Keyspace, keyspace.View) error) error {
-	v := keyspace.View{Local: c.topology, Timeout: c.server.opts.Timeout}
+// scanPage is the default number of keys that SCAN reads. Redis reads ten, but here each
+// page costs a request to the store.
+const scanPage = 100
+
+var everything = []byte("*")
+
+// list calls f with the keys that the client sees. A cluster client asks every node, so it only
+// gets the keys of this node's partitions.
+func (c *client) list(f func(context.Context, Keyspace, keyspace.View) error) error {
+	c.caller.Task.Leave()
+	defer c.caller.Task.Return()
+	view := keyspace.View{Local: c.knowsSlots(), Timeout: c.caller.Timeout}
 	if c.session != nil {
-		v.Prefixes = c.session.User().Prefixes
+		view.Prefixes = c.session.Prefixes()
 	}
-	if err := f(c.server.ctx, c.server.opts.Keyspace, v); err != nil {
-		return refusal(c.wording(err, 0))
+	err := f(c.caller.Context, c.server.opts.Keyspace, view)
+	if err == nil && c.session != nil {
+		err = c.session.Check(api.RoleReadOnly) // the user may have been deleted meanwhile
 	}
-	if c.session != nil { // a user that was deleted meanwhile has no prefixes
-		return c.session.Check(api.RoleReadOnly)
+	return err
+}
+
+func valuesOf(keys [][]byte) (values []reply) {
+	for _, key := range keys {
+		values = append(values, message.Value(key))
 	}
-	return nil
+	return values
 }
 
 // scan implements SCAN cursor [MATCH pattern] [COUNT count] [TYPE type].
-func (c *client) scan(args [][]byte) error {
-	id, err := strconv.ParseUint(string(args[1]), 10, 64)
+func (c *client) scan(a args) (reply, error) {
+	cursor, err := strconv.ParseUint(string(a[1]), 10, 64)
 	if err != nil {
-		return refusal("ERR invalid cursor")
+		return reply{}, refusal("ERR invalid cursor")
 	}
-	pattern, limit, strings := []byte("*"), scanPage, true
-	for rest := args[2:]; len(rest) > 0; rest = rest[2:] {
-		if len(rest) < 2 {
-			return errSyntax
-		}
+	pattern, count, strings := everything, int64(scanPage), true
+	for rest := a[2:]; len(rest) > 0; rest = rest[2:] {
 		switch {
-		case is(rest[0], "MATCH"):
+		case len(rest) < 2:
+			return reply{}, command.ErrSyntax
+		case command.Is(rest[0], "MATCH"):
 			pattern = rest[1]
-		case is(rest[0], "COUNT"):
-			n, err := integer(rest[1])
-			if err != nil {
-				return err
+		case command.Is(rest[0], "COUNT"):
+			if count, err = command.Integer(rest[1]); err != nil {
+				return reply{}, err
+			} else if count < 1 {
+				return reply{}, command.ErrSyntax
 			}
-			if n < 1 {
-				return errSyntax
-			}
-			limit = int(min(n, maxListed))
-		case is(rest[0], "TYPE"):
-			strings = is(rest[1], "string")
+		case command.Is(rest[0], "TYPE"):
+			strings = command.Is(rest[1], "string")
 		default:
-			return errSyntax
+			return reply{}, command.ErrSyntax
 		}
-	}
-	var keys [][]byte
-	err = c.withView(func(ctx context.Context, k *keyspace.Keyspace, v keyspace.View) (err error) {
-		keys, id, err = k.Scan(ctx, v, id, pattern, limit)
-		return err
-	})
-	if err != nil {
-		return err
 	}
 	if !strings {
-		keys = nil
+		return replyOf("0", message.List()), nil
 	}
-	c.out = appendBulk(appendArray(c.out, 2), strconv.FormatUint(id, 10))
-	c.appendKeys(keys)
-	return nil
+	var keys [][]byte
+	err = c.list(func(ctx context.Context, k Keyspace, v keyspace.View) (err error) {
+		keys, cursor, err = k.Scan(ctx, v, cursor, pattern, int(min(count, 1<<30)))
+		return err
+	})
+	return replyOf(strconv.FormatUint(cursor, 10), message.List(valuesOf(keys)...)), err
 }
 
-func (c *client) appendKeys(keys [][]byte) {
-	c.out = appendArray(c.out, len(keys))
-	for _, key := range keys {
-		c.out = appendBulk(c.out, key)
-	}
-}
-
-func (c *client) keys(args [][]byte) error {
-	var all [][]byte
-	err := c.withView(func(ctx context.Context, k *keyspace.Keyspace, v keyspace.View) error {
-		return k.Each(ctx, v, args[1], func(page [][]byte) error {
-			if all = append(all, page...); len(all) > maxListed {
-				return refusal("ERR there are more than " + strconv.Itoa(maxListed) + " keys: use SCAN")
-			}
-			return nil
+func (c *client) keys(a args) (reply, error) {
+	all := message.List()
+	err := c.list(func(ctx context.Context, k Keyspace, v keyspace.View) error {
+		return k.Each(ctx, v, a[1], func(page [][]byte) error {
+			values := valuesOf(page)
+			all.Items = append(all.Items, values...)
+			return c.hold(message.Size(values...))
 		})
 	})
-	if err == nil {
-		c.appendKeys(all)
-	}
-	return err
+	return all, err
 }
 
 // deleteAll implements FLUSHALL and FLUSHDB. It scans the keys and deletes them page by page,
 // so it is not atomic, and may leave keys that other clients write meanwhile.
-func (c *client) deleteAll(args [][]byte) error {
+func (c *client) deleteAll(a args) (reply, error) {
 	switch {
-	case len(args) > 2 || len(args) == 2 && !is(args[1], "SYNC") && !is(args[1], "ASYNC"):
-		return errSyntax
+	case len(a) > 2 || len(a) == 2 && !command.Is(a[1], "SYNC") && !command.Is(a[1], "ASYNC"):
+		return reply{}, command.ErrSyntax
 	case !c.server.opts.AllowFlush:
-		return refusal("ERR FLUSHALL is disabled: start the nodes with ALLOW_FLUSH=true")
+		return reply{}, refusal("ERR FLUSHALL is disabled: start the nodes with ALLOW_FLUSH=true")
 	}
-	err := c.withView(func(ctx context.Context, k *keyspace.Keyspace, v keyspace.View) error {
-		return k.Each(ctx, v, []byte("*"), func(page [][]byte) error {
-			var b api.Batch
-			for _, key := range page {
-				b.Commands = append(b.Commands, api.Command{Op: api.OpDelete, Key: key})
+	return message.OK, c.list(func(ctx context.Context, k Keyspace, v keyspace.View) error {
+		return k.Each(ctx, v, everything, func(page [][]byte) (err error) {
+			if len(page) > 0 {
+				_, err = c.server.opts.Store.Spread(&c.caller, append(args{[]byte("del")}, page...), c.hold)
 			}
-			if err := c.mayExecute(b); err != nil { // the rights may have changed
-				return err
-			}
-			_, err := c.pipeline.ExecuteEach(ctx, b)
 			return err
 		})
 	})
-	if err == nil {
-		c.out = appendOK(c.out)
-	}
-	return err
 }
 
-func (c *client) dbSize([][]byte) error {
-	var n int64
-	err := c.withView(func(ctx context.Context, k *keyspace.Keyspace, v keyspace.View) (err error) {
-		n, err = k.Count(ctx, v)
+func (c *client) dbSize(args) (reply, error) {
+	var count int64
+	err := c.list(func(ctx context.Context, k Keyspace, v keyspace.View) (err error) {
+		count, err = k.Count(ctx, v)
 		return err
 	})
-	if err == nil {
-		c.out = appendNumber(c.out, n)
-	}
-	return err
+	return message.Number(count), err
 }
 
-func (c *client) randomKey([][]byte) error {
-	var key []byte
-	err := c.withView(func(ctx context.Context, k *keyspace.Keyspace, v keyspace.View) (err error) {
-		key, err = k.Random(ctx, v)
+func (c *client) randomKey(args) (r reply, err error) {
+	err = c.list(func(ctx context.Context, k Keyspace, v keyspace.View) error {
+		key, err := k.Random(ctx, v)
+		if key != nil {
+			r = message.Value(key)
+		}
 		return err
 	})
-	if err == nil && key == nil {
-		c.null()
-	} else if err == nil {
-		c.out = appendBulk(c.out, key)
-	}
-	return err
-}
-
-// now implements TIME.
-func (c *client) now([][]byte) {
-	t := c.server.opts.Now()
-	if t.IsZero() {
-		t = time.Now()
-	}
-	c.out = appendArray(c.out, 2)
-	c.out = appendBulk(c.out, strconv.FormatInt(t.Unix(), 10))
-	c.out = appendBulk(c.out, strconv.Itoa(t.Nanosecond()/1000))
+	return r, err
 }

@@ -13,14 +13,11 @@ const (
 	// keeps a larger one only up to keptBuffer.
 	readBuffer = 16 << 10
 	keptBuffer = 64 << 10
-	// maxCommand limits the memory for one command: the largest batch and the
-	// headers of its arguments.
-	maxCommand = api.MaxBatchBytes + maxArgs*16
-	// maxArgs is the number of arguments of the largest batch of sets.
-	maxArgs = 1 + 2*api.MaxBatchCommands
-	// Redis accepts commands up to these limits. If such a command is too large for
-	// this server, it is read and discarded, so that the client gets an error and
-	// can continue.
+	// maxCommand limits the memory for one command, and maxArg that for one argument. A larger
+	// command is read and discarded, so that the client gets an error and can continue.
+	maxCommand = 16 << 20
+	maxArg     = api.MaxBatchBytes
+	// Beyond these limits of Redis, the connection ends.
 	maxRedisArgs = 1 << 20
 	maxRedisBulk = 512 << 20
 	// maxLine limits the length of a header and of an inline command.
@@ -65,8 +62,8 @@ type reader struct {
 	args [][]byte
 }
 
-func newReader(src io.Reader) *reader {
-	return &reader{src: src, buf: make([]byte, readBuffer), limit: maxCommand, bulk: -1}
+func newReader(src io.Reader, limit int) *reader {
+	return &reader{src: src, buf: make([]byte, readBuffer), limit: limit, bulk: -1}
 }
 
 // next returns the next command that has arrived completely, or nil if more data
@@ -95,7 +92,7 @@ func (r *reader) next() (args [][]byte, err error) {
 				r.take()
 				continue
 			}
-			r.missing, r.dropping = int(n), n > maxArgs
+			r.missing = int(n)
 		}
 		if ok, err := r.arguments(); !ok || err != nil {
 			return nil, err
@@ -112,6 +109,9 @@ func (r *reader) next() (args [][]byte, err error) {
 		return r.args, nil
 	}
 }
+
+// more reports whether anything has arrived after the last command.
+func (r *reader) more() bool { return r.start < r.end }
 
 // take moves start behind the current command.
 func (r *reader) take() {
@@ -135,7 +135,7 @@ func (r *reader) arguments() (ok bool, err error) {
 				return false, protocolError("invalid bulk length")
 			}
 			r.bulk = int(n)
-			r.dropping = r.dropping || r.pos+r.bulk > r.limit
+			r.dropping = r.dropping || r.bulk > maxArg || r.pos+r.bulk > r.limit
 		}
 		if r.dropping {
 			r.drop()
@@ -217,9 +217,8 @@ func number(b []byte) (n int64, ok bool) {
 // release frees an unusually large buffer if it is empty. All arguments become
 // invalid.
 func (r *reader) release() {
-	if r.start == r.end && len(r.buf) > keptBuffer {
-		r.buf, r.start, r.end = make([]byte, readBuffer), 0, 0
-		clear(r.args[:cap(r.args)])
+	if r.start == r.end && r.missing == 0 && len(r.buf)+cap(r.marks)*argBytes/2 > keptBuffer {
+		*r = *newReader(r.src, r.limit)
 	}
 }
 

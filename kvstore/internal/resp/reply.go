@@ -1,77 +1,76 @@
 package resp
 
 import (
-	"bytes"
 	"strconv"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
-// These functions append answers in version 2 of the protocol. In version 3, only null is
-// different.
-
-func appendOK(dst []byte) []byte { return append(dst, "+OK\r\n"...) }
-
-func appendStatus(dst []byte, status string) []byte {
-	return append(append(append(dst, '+'), status...), '\r', '\n')
-}
-
-func appendNumber(dst []byte, n int64) []byte { return appendHeader(dst, ':', n) }
-
-func appendNil(dst []byte) []byte { return append(dst, "$-1\r\n"...) }
-
-func appendBulk[T ~string | ~[]byte](dst []byte, value T) []byte {
-	dst = appendHeader(dst, '$', int64(len(value)))
-	return append(append(dst, value...), '\r', '\n')
-}
-
-func appendArray(dst []byte, n int) []byte { return appendHeader(dst, '*', int64(n)) }
-
-func appendHeader(dst []byte, kind byte, n int64) []byte {
-	dst = strconv.AppendInt(append(dst, kind), n, 10)
-	return append(dst, '\r', '\n')
-}
-
-// appendError appends an error. Its first word is the code that clients check.
-// Control characters are replaced by spaces, because an error must be a single
-// line.
-func appendError(dst []byte, message string) []byte {
-	dst = append(dst, '-')
-	for i := range len(message) {
-		if c := message[i]; c < ' ' || c == 0x7f {
-			dst = append(dst, ' ')
-		} else {
-			dst = append(dst, c)
+// encode appends a reply in the client's version of the protocol. It sends a large one in parts.
+func (c *client) encode(r *reply) {
+	switch k := r.Kind; {
+	case k == message.Status:
+		c.out = append(append(append(c.out, '+'), r.Bytes...), '\r', '\n')
+	case k == message.Error:
+		c.out = append(c.out, '-')
+		for _, b := range r.Bytes { // an error is a single line
+			if b < ' ' || b == 0x7f {
+				b = ' '
+			}
+			c.out = append(c.out, b)
 		}
-	}
-	return append(dst, '\r', '\n')
-}
-
-// null appends null in the client's version of the protocol.
-func (c *client) null() {
-	if c.version3 {
+		c.out = append(c.out, '\r', '\n')
+	case k == message.Integer:
+		c.header(':', r.Int)
+	case k == message.Text && c.version3:
+		c.header('=', int64(len("txt:")+len(r.Bytes)))
+		c.out = append(append(append(c.out, "txt:"...), r.Bytes...), '\r', '\n')
+	case k == message.Bulk, k == message.Text:
+		c.header('$', int64(len(r.Bytes)))
+		c.out = append(append(c.out, r.Bytes...), '\r', '\n')
+	case (k == message.Nil || k == message.NilArray) && c.version3:
 		c.out = append(c.out, "_\r\n"...)
-	} else {
-		c.out = appendNil(c.out)
+	case k == message.Nil:
+		c.header('$', -1)
+	case k == message.NilArray:
+		c.header('*', -1)
+	case k == message.Map && c.version3:
+		c.header('%', int64(len(r.Items)/2))
+	case k == message.Set && c.version3:
+		c.header('~', int64(len(r.Items)))
+	default:
+		c.header('*', int64(len(r.Items)))
+	}
+	if len(c.out) >= writeAt {
+		c.flush()
+		c.caller.Task.Yield()
+	}
+	for i := range r.Items {
+		c.encode(&r.Items[i])
 	}
 }
 
-// replaceNulls converts the nulls in b[start:], which has answers of version 2, to
-// version 3.
-func replaceNulls(b []byte, start int) []byte {
-	if !bytes.Contains(b[start:], []byte("-1\r\n")) {
-		return b
-	}
-	answers := bytes.Clone(b[start:])
-	b = b[:start]
-	for len(answers) > 0 {
-		end := bytes.IndexByte(answers, '\n') + 1
-		answer := answers[:end]
-		if length, _ := number(answer[1 : end-2]); answer[0] == '$' && length >= 0 {
-			end += int(length) + 2
-			answer = answers[:end]
-		} else if length < 0 && (answer[0] == '$' || answer[0] == '*') {
-			answer = []byte("_\r\n")
-		}
-		b, answers = append(b, answer...), answers[end:]
-	}
-	return b
+func (c *client) header(kind byte, n int64) {
+	c.out = append(strconv.AppendInt(append(c.out, kind), n, 10), '\r', '\n')
 }
+
+// replyOf returns a list of strings, integers and replies.
+func replyOf(items ...any) reply {
+	list := message.List()
+	for _, item := range items {
+		switch item := item.(type) {
+		case string:
+			list.Items = append(list.Items, message.Value(item))
+		case int:
+			list.Items = append(list.Items, message.Number(item))
+		case reply:
+			list.Items = append(list.Items, item)
+		}
+	}
+	return list
+}
+
+// mapOf is like replyOf, for names and values in turn.
+func mapOf(items ...any) reply { return reply{Kind: message.Map, Items: replyOf(items...).Items} }
+
+func text(report string) reply { return reply{Kind: message.Text, Bytes: []byte(report)} }

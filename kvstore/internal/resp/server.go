@@ -16,50 +16,51 @@ package resp
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"net"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/loop"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 )
 
-// Service is the key in [clusterkit.Node.Services] for the address of a node's
-// Redis server.
-const Service = "resp"
+// The keys in [clusterkit.Node.Services] for the addresses of a node's Redis ports.
+const (
+	Service = "resp"
+	// ClusterService is the port that cluster clients are told, if the node has one for them.
+	ClusterService = "resp-cluster"
+)
 
-// Pipeline executes the commands of one client. It is implemented by
-// [node.Pipeline], which describes the methods.
-type Pipeline interface {
-	Get(key []byte, mayWait bool) (value []byte, found, ok bool)
-	Begin(b api.Batch, mayWait bool) bool
-	Len() int
-	Bytes() int
-	Ready() (ready, slow bool)
-	Wait() ([]api.Result, error)
-	End()
-	Execute(ctx context.Context, b api.Batch, forward bool) ([]api.Result, error)
-	ExecuteEach(ctx context.Context, b api.Batch) ([]api.Result, error)
+// Store executes commands. [node.Router] implements it, and describes the methods.
+type Store interface {
+	Do(by *node.Caller, r message.Request) ([]message.Reply, error)
+	Place(by *node.Caller, r message.Request) node.Placed
+	EndPipeline(by *node.Caller)
+	Spread(by *node.Caller, args message.Args, hold func(bytes int) error) (message.Reply, error)
 }
 
-// PipelineGroup creates the pipelines for the clients of one goroutine. It is
-// implemented by [node.PipelineGroup], which describes the methods.
-type PipelineGroup interface {
-	NewPipeline(timeout time.Duration, notify func()) Pipeline
-	Flush()
-}
-
-// Session has the rights of a client. The errors are of package api.
+// Session has the rights of a client.
 type Session interface {
-	Check(role api.Role) error
-	CheckKey(role api.Role, key []byte) error
-	User() api.User
+	command.Rights
+	// Prefixes returns the prefixes of the keys that the client may use, or nil for all keys.
+	Prefixes() []string
+}
+
+// Port is a port for clients.
+type Port struct {
+	net.Listener
+	// Secure, if set, adds TLS to a connection.
+	Secure func(net.Conn) net.Conn
+	// Cluster is set if all clients of the port know the slots. On other ports, a client does after
+	// it has asked for them.
+	Cluster bool
 }
 
 // Options configure a [Server].
@@ -68,11 +69,9 @@ type Options struct {
 	Node string
 	// Map returns the latest cluster map, or nil if there is none yet. Its hash
 	// must be [clusterkit.HashCRC16Slots].
-	Map func() *clusterkit.Map
-	// NewPipelineGroup returns a new group for a goroutine that serves clients.
-	NewPipelineGroup func() PipelineGroup
-	// Keyspace lists and counts keys.
-	Keyspace *keyspace.Keyspace
+	Map      func() *clusterkit.Map
+	Store    Store
+	Keyspace Keyspace
 	// Now returns the time of day of the cluster, or the zero time until it is known.
 	// Default [time.Now].
 	Now func() time.Time
@@ -109,10 +108,8 @@ type Options struct {
 // Server serves Redis clients.
 type Server struct {
 	opts     Options
-	commands map[string]*command
-	// description is the answer to COMMAND.
-	description []byte
-	conns       *connlimit.Limit
+	commands map[string]*row
+	conns    *connlimit.Limit
 	// memory is the memory that clients use, in bytes.
 	memory atomic.Int64
 
@@ -120,13 +117,13 @@ type Server struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	mu       sync.Mutex
-	listener net.Listener
-	clients  map[*client]struct{}
-	loops    []*loop
-	nextID   int64
-	closing  bool
-	wg       sync.WaitGroup
+	mu      sync.Mutex
+	ports   []Port
+	clients map[*client]struct{}
+	loops   loop.Loops
+	nextID  int64
+	closing bool
+	wg      sync.WaitGroup
 }
 
 // New returns a server. Call [Server.Serve] to start it.
@@ -153,7 +150,6 @@ func New(o Options) *Server {
 		o.Logger = slog.Default()
 	}
 	s := &Server{opts: o, commands: commandTable(), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
-	s.description = describeAll(s.commands)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -166,19 +162,19 @@ const loginTimeout = 10 * time.Second
 const acceptAgain = 100 * time.Millisecond
 
 // Serve accepts clients until the listener fails or [Server.Shutdown] is called. It
-// returns nil after Shutdown. It closes the listener. It must be called at most
-// once.
-func (s *Server) Serve(l net.Listener) error {
+// returns nil after Shutdown. It closes the listener.
+func (s *Server) Serve(l Port) error {
 	s.mu.Lock()
 	if s.closing {
 		s.mu.Unlock()
 		return l.Close()
 	}
-	if err := s.startLoops(); err != nil {
-		s.mu.Unlock()
-		return errors.Join(err, l.Close())
+	if len(s.ports) == 0 {
+		if err := s.loops.Start(); err != nil {
+			s.opts.Logger.Warn("cannot start an event loop: RESP clients get goroutines, which is slower", "err", err)
+		}
 	}
-	s.listener = l
+	s.ports = append(s.ports, l)
 	s.wg.Add(1)
 	s.mu.Unlock()
 	defer s.wg.Done()
@@ -186,7 +182,7 @@ func (s *Server) Serve(l net.Listener) error {
 	for {
 		conn, err := l.Accept()
 		if err == nil {
-			s.admit(conn)
+			s.admit(conn, l)
 			continue
 		}
 		if errors.Is(err, net.ErrClosed) {
@@ -206,66 +202,53 @@ func (s *Server) Serve(l net.Listener) error {
 	}
 }
 
-// startLoops starts one loop for every two processors. The other processors execute
-// what the clients ask for.
-func (s *Server) startLoops() error {
-	for range max(1, runtime.GOMAXPROCS(0)/2) {
-		l, err := newLoop(s)
-		if err != nil {
-			return fmt.Errorf("start the event loop for RESP clients: %w", err)
-		}
-		s.loops = append(s.loops, l)
-		s.wg.Go(l.run)
-	}
-	return nil
-}
-
 // admit starts to serve a new connection, or refuses it if there are too many.
-func (s *Server) admit(conn net.Conn) {
+func (s *Server) admit(conn net.Conn, port Port) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closing {
 		conn.Close()
 		return
 	}
-	if !s.conns.MakeRoom() {
-		s.wg.Go(func() { // with TLS, this waits for the client
-			_ = conn.SetDeadline(time.Now().Add(time.Second))
-			_, _ = conn.Write([]byte("-ERR max number of clients reached\r\n"))
-			conn.Close()
-		})
-		return
-	}
 	s.nextID++
-	l := s.loops[s.nextID%int64(len(s.loops))]
-	if c := l.take(conn, s.nextID); c != nil {
-		s.clients[c] = struct{}{}
-		return
+	c := &client{server: s, id: s.nextID, translated: throughGateway(conn)}
+	raw, start := s.loops.Take(conn)
+	c.conn = &socket{Conn: raw, raw: raw, client: c, idleTimeout: s.opts.IdleTimeout}
+	c.in = newReader(c.conn, maxCommand)
+	c.caller = node.Caller{Context: s.ctx, Timeout: s.opts.Timeout}
+	if port.Secure != nil {
+		c.conn.Conn = port.Secure(raw)
 	}
-	timed := &timedConn{Conn: conn, idleTimeout: s.opts.IdleTimeout, writeTimeout: s.opts.WriteTimeout}
-	c := newClient(s, timed, s.nextID)
-	timed.share.client = c
+	if port.Cluster {
+		c.caller.Elsewhere = node.Redirect
+	}
 	if s.opts.Authenticate != nil {
-		timed.idleTimeout, c.in.limit = min(loginTimeout, s.opts.IdleTimeout), readBuffer
-		c.loggedIn = func() {
-			timed.idleTimeout, c.in.limit = s.opts.IdleTimeout, maxCommand
-			timed.readDeadline = time.Time{} // the next read replaces the deadline for the login
-		}
+		c.conn.idleTimeout, c.in.limit = min(loginTimeout, s.opts.IdleTimeout), readBuffer
 	}
-	c.translated = throughGateway(conn)
-	c.pipeline = s.opts.NewPipelineGroup().NewPipeline(s.opts.Timeout, func() {})
-	c.counted = s.conns.Add(conn)
-	s.clients[c] = struct{}{}
-	s.wg.Go(func() {
+	if s.conns.MakeRoom() {
+		c.counted = s.conns.Add(raw)
+		s.clients[c] = struct{}{}
+	}
+	start(func(t *task.Task) {
+		defer c.conn.Close()
+		if c.caller.Task = t; c.counted == nil {
+			_ = raw.SetDeadline(time.Now().Add(time.Second)) // with TLS, the write waits for the client
+			_, _ = c.conn.Conn.Write([]byte("-ERR max number of clients reached\r\n"))
+			return
+		}
 		defer s.forget(c)
-		defer timed.share.release()
-		defer conn.Close()
-		defer c.counted.Remove()
-		c.serveBlocking()
+		if port.Secure != nil { // a read of nothing completes the handshake, which computes for long
+			t.Leave()
+			_, _ = c.conn.Read(nil) // the next read returns the same error
+			t.Return()
+		}
+		c.serve()
 	})
 }
 
 func (s *Server) forget(c *client) {
+	c.counted.Remove()
+	c.conn.release()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.clients, c)
@@ -277,40 +260,25 @@ func (s *Server) forget(c *client) {
 func (s *Server) Shutdown(ctx context.Context) error {
 	s.mu.Lock()
 	s.closing = true
-	if s.listener != nil {
-		s.listener.Close()
+	for _, port := range s.ports {
+		_ = port.Close() // Serve may have closed it
 	}
 	for c := range s.clients {
-		if conn, ok := c.conn.(*timedConn); ok {
-			conn.stop()
-		}
-	}
-	for _, l := range s.loops {
-		l.stop()
+		c.conn.stop()
 	}
 	s.mu.Unlock()
 	defer s.cancel()
-	done := make(chan struct{})
-	go func() {
-		s.wg.Wait()
-		close(done)
-	}()
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-	}
-	s.cancel()
-	s.mu.Lock()
-	for c := range s.clients {
-		if conn, ok := c.conn.(*timedConn); ok {
-			conn.Close()
+	inTime := context.AfterFunc(ctx, func() {
+		s.cancel()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for c := range s.clients {
+			c.conn.raw.Close()
 		}
+	})
+	s.wg.Wait()
+	if s.loops.Wait(); !inTime() {
+		return ctx.Err()
 	}
-	for _, l := range s.loops {
-		l.kill()
-	}
-	s.mu.Unlock()
-	<-done
-	return ctx.Err()
+	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 )
 
@@ -65,7 +66,21 @@ func (n *node) leased(epoch uint64) bool {
 }
 
 // Item returns the committed state of a key.
-func (n *node) Item(key []byte) (command.Item, error) { return n.items[string(key)], nil }
+func (n *node) Item(key []byte, _ command.Want) (command.Item, error) {
+	return n.items[string(key)], nil
+}
+
+// Absence is only needed for WATCH, which the clients do not use.
+func (*node) Absence([]byte) string { return "" }
+
+// results returns the answer of an execution.
+func (req *request) results() ([]api.Result, error) {
+	replies, err := req.x.Answer()
+	if err != nil {
+		return nil, err
+	}
+	return message.Results(replies), nil
+}
 
 // execute executes a batch.
 func (n *node) execute(op *operation, answer func([]api.Result, error)) {
@@ -80,7 +95,12 @@ func (n *node) execute(op *operation, answer func([]api.Result, error)) {
 func (req *request) evaluate() {
 	n := req.node
 	clock := n.expiryNow()
-	x, err := n.pending.Evaluate(req.op.batch, clock, n)
+	var b command.Request
+	var x execute.Execution
+	err := b.Parse(message.FromBatch(req.op.batch), nil)
+	if err == nil {
+		x, err = new(execute.Evaluator).Evaluate(&b, command.Time{Clock: clock}, &n.pending, n, nil)
+	}
 	if err != nil {
 		n.w.violate(Start, "%s cannot evaluate %+v: %v", n.name, req.op.batch, err)
 	}
@@ -119,7 +139,7 @@ func (n *node) answerThrough(lsn uint64) {
 		} else if req.x.IsRead() {
 			n.soon(req.cover)
 		} else {
-			req.answer(req.x.Answer())
+			req.answer(req.results())
 		}
 	}
 }
@@ -129,7 +149,7 @@ func (n *node) answerThrough(lsn uint64) {
 func (req *request) cover() {
 	n := req.node
 	if n.leased(req.epoch) {
-		req.answer(req.x.Answer())
+		req.answer(req.results())
 		return
 	}
 	number, err := n.replica.Confirm(req.epoch)
@@ -150,7 +170,7 @@ func (n *node) confirmed(c partition.Confirmed) {
 			continue
 		}
 		n.w.count(confirmed)
-		req.answer(req.x.Answer())
+		req.answer(req.results())
 	}
 }
 

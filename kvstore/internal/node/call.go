@@ -1,0 +1,202 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/stream"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
+)
+
+// Elsewhere says what happens to a request whose primary is another node.
+type Elsewhere int
+
+// The choices. The last two return [api.ErrNotPrimary].
+const (
+	// Forward sends the request to the primary.
+	Forward Elsewhere = iota
+	// Refuse names the primary.
+	Refuse
+	// Redirect is like Refuse, but waits until that primary is alive.
+	Redirect
+)
+
+// Caller is the sender of requests. Only its task uses it, and may change the exported fields
+// between requests.
+type Caller struct {
+	Context context.Context
+	Task    *task.Task
+	// Timeout limits each request. 0 leaves that to the context and to the limits of the node.
+	Timeout   time.Duration
+	Elsewhere Elsewhere
+	// Rights are nil if the caller may do everything.
+	Rights command.Rights
+
+	// call is the memory for [Router.Do].
+	call call
+	// streams have pipelined requests since the last [Router.EndPipeline]. placedHere are the
+	// pipelined writes on this node that may not be committed.
+	streams    []*stream.Conn
+	placedHere []*call
+}
+
+// lookAround is how often a waiting request looks at its context and at the map.
+const lookAround = 100 * time.Millisecond
+
+// sleep waits for the next event. It returns false at once if the time is up.
+func (by *Caller) sleep(deadline time.Time) bool {
+	left := time.Until(deadline)
+	if left <= 0 || by.Context.Err() != nil {
+		return false
+	}
+	by.Task.Sleep(deadline.Add(min(0, lookAround-left)))
+	return true
+}
+
+// call is a request on its way to a primary, on this node or another one.
+type call struct {
+	router  *Router
+	by      *Caller
+	request command.Request
+	// pipelined is set if the caller goes on when the request has its place in the log.
+	pipelined       bool
+	elsewhere       Elsewhere
+	start, deadline time.Time
+	part            int
+	route           engine.Route
+
+	// The current attempt is here or there. If it is neither, it has ended with replies or err.
+	here    execution
+	there   forwarded
+	replies []message.Reply
+	err     error
+
+	// Most requests have one key and one reply.
+	key   [1][]byte
+	reply [1]message.Reply
+}
+
+// Do executes a request atomically on the primary of its keys, and waits for a failover if
+// necessary. The result is linearizable. The error is of package api. The replies are valid until the
+// caller's next request.
+func (rt *Router) Do(by *Caller, r message.Request) ([]message.Reply, error) {
+	c := &by.call
+	defer func() { c.request, c.key, c.here, c.there.call = command.Request{}, [1][]byte{}, execution{}, nil }()
+	c.open(rt, by, r, by.Elsewhere)
+	c.begin()
+	return c.finish()
+}
+
+// open checks a request and finds its partition.
+func (c *call) open(rt *Router, by *Caller, r message.Request, elsewhere Elsewhere) {
+	*c = call{router: rt, by: by, elsewhere: elsewhere, start: time.Now(), part: -1}
+	c.deadline = c.start.Add(cmp.Or(by.Timeout, forwardTimeout))
+	if deadline, ok := by.Context.Deadline(); ok && deadline.Before(c.deadline) {
+		c.deadline = deadline
+	}
+	c.request.Keys = c.key[:0]
+	if c.err = c.request.Parse(r, by.Rights); c.err == nil {
+		c.part, c.err = rt.partitionOf(c.request.Keys)
+	}
+	if c.err == nil && by.Context.Err() != nil {
+		c.err = errLate(c.part)
+	}
+	c.route = rt.node.Route(by.Context, c.part)
+	c.route.Deadline, c.route.Task = c.deadline, by.Task
+}
+
+func errLate(part int) error {
+	return api.Errorf(api.CodeUnavailable, "partition-%d: the request timed out before it could start, and was not executed", part)
+}
+
+// begin makes attempts until one is under way, or the request has ended.
+func (c *call) begin() {
+	for route := &c.route; c.err == nil; c.again() {
+		switch {
+		case !route.Next():
+			c.err = unavailable(route.Err())
+			return
+		case route.Replica != nil:
+			c.err = c.here.begin(own(route.Replica), c.by, &c.request, c.deadline, c.pipelined, c.reply[:0])
+		case c.elsewhere == Redirect && !route.Primary.Alive:
+			c.err = &engine.NotExecuted{Cause: fmt.Errorf("%s is down, and no other node has taken over", route.Primary.ID)}
+		case c.elsewhere != Forward:
+			c.err = notPrimary(route.Primary)
+		case route.Primary.Protocol < protocol.Streams:
+			c.awaitPlacedHere()
+			c.replies, c.err = c.forwardToOld()
+		default:
+			c.awaitPlacedHere()
+			c.err = c.forward()
+		}
+		if c.err == nil {
+			return
+		}
+	}
+}
+
+// again reports whether the attempt has failed so that another one can follow, and forgets it if so.
+func (c *call) again() bool {
+	if c.err == nil || !c.route.Again(c.err) {
+		return false
+	}
+	c.err = nil
+	return true
+}
+
+// await waits for the end of the current attempt, if there is one.
+func (c *call) await() {
+	switch {
+	case c.here.replica != nil:
+		c.replies, c.err = c.here.finish(c.by)
+	case c.there.call != nil:
+		c.replies, c.err = c.receive()
+	}
+	c.here, c.there = execution{}, forwarded{}
+}
+
+// finish waits for the answer, and repeats the request while it was certainly not executed.
+func (c *call) finish() ([]message.Reply, error) {
+	for c.await(); c.again(); c.await() {
+		c.begin()
+	}
+	return c.end()
+}
+
+// end counts the request, and returns its answer.
+func (c *call) end() ([]message.Reply, error) {
+	if c.err != nil && (errors.Is(c.err, engine.ErrNotServing) || errors.As(c.err, new(*engine.NotExecuted))) {
+		c.err = api.Errorf(api.CodeUnavailable, "the primary changed or did not answer, and the request was not executed: %v", c.err)
+	}
+	counted := c.err
+	if counted == nil && c.request.Operations && c.request.Label == string(api.OpGet) && !c.replies[0].Result.Found {
+		counted = api.ErrNotFound
+	}
+	c.router.node.observe(c.request.Label, c.part, c.start, counted)
+	return c.replies, c.err
+}
+
+// partitionOf returns the partition of all keys. It returns an error if they are
+// in several, because one primary has to execute the commands.
+func (rt *Router) partitionOf(keys [][]byte) (first int, err error) {
+	for i, key := range keys {
+		part, err := rt.Partition(key)
+		if err != nil {
+			return -1, err
+		}
+		if i == 0 {
+			first = part
+		} else if part != first {
+			return -1, api.Errorf(api.CodeBadRequest, "commands: the keys %q and %q are in different partitions; use the same {tag} in all keys of a batch", keys[0], key)
+		}
+	}
+	return first, nil
+}

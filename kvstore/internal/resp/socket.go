@@ -1,0 +1,63 @@
+package resp
+
+import (
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// socket is the connection of a client, with or without TLS. It sets the timeouts, and records what
+// the client holds while the server waits for it.
+type socket struct {
+	net.Conn
+	client *client
+	// raw is the connection below TLS. Other goroutines close that, because it never blocks.
+	raw         net.Conn
+	idleTimeout time.Duration
+	// The times at which the deadlines were last set. One is used for many reads or writes.
+	readDeadline, writeDeadline time.Time
+	stopping                    atomic.Bool
+
+	mu sync.Mutex
+	// bytes is the client's share of Server.memory.
+	bytes int
+	// since is when the server began to wait for the client, and zero while it does not wait.
+	since    time.Time
+	released bool
+}
+
+func (s *socket) Read(b []byte) (int, error) {
+	now := time.Now()
+	s.account(now)
+	defer s.endWait()
+	if now.Sub(s.readDeadline) > s.idleTimeout/8 {
+		s.readDeadline = now
+		if err := s.raw.SetReadDeadline(now.Add(s.idleTimeout)); err != nil {
+			return 0, err
+		}
+	}
+	if s.stopping.Load() {
+		return 0, net.ErrClosed
+	}
+	return s.Conn.Read(b)
+}
+
+func (s *socket) Write(b []byte) (int, error) {
+	now, timeout := time.Now(), s.client.server.opts.WriteTimeout
+	s.account(now)
+	defer s.endWait()
+	if now.Sub(s.writeDeadline) > timeout/8 {
+		s.writeDeadline = now
+		if err := s.raw.SetWriteDeadline(now.Add(timeout)); err != nil {
+			return 0, err
+		}
+	}
+	return s.Conn.Write(b)
+}
+
+// stop ends the connection after all commands that have arrived are answered.
+func (s *socket) stop() {
+	s.stopping.Store(true)
+	_ = s.raw.SetReadDeadline(time.Unix(1, 0)) // it fails only if the connection is closed
+}
