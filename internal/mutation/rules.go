@@ -31,7 +31,7 @@ var onlyLock = Edit{simWorkload, "return kinds[:2]", `for _, u := range kinds {
 
 // onceEvaluated changes the execution x of each batch b before the primary answers.
 func onceEvaluated(change string) Edit {
-	const evaluate = "Evaluate(b api.Batch, clock uint64, committed Committed) "
+	const evaluate = "committed command.Source, dst []message.Reply) "
 	return Edit{execution, evaluate + "(Execution, error) {", evaluate + "(x Execution, err error) {\n\tdefer func() { " + change + " }()"}
 }
 
@@ -185,11 +185,6 @@ var Rules = []Rule{
 			{simServe, "type request struct {", "type request struct {\n\tcovered bool"},
 			{simServe, "n.soon(req.evaluate)", "req.covered = n.leased(req.epoch)\n\tn.soon(req.evaluate)"},
 			{simServe, "if n.leased(req.epoch) {", "if req.covered || n.leased(req.epoch) {"},
-			{simServe, "item := n.items[string(command.UserKey(key))]", `if n.leased(epoch) {
-		n.execute(op, answer)
-		return
-	}
-	item := n.items[string(command.UserKey(key))]`},
 		},
 	},
 	{

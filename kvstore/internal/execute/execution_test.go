@@ -2,6 +2,7 @@ package execute_test
 
 import (
 	"errors"
+	"slices"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
@@ -9,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 )
 
@@ -25,12 +27,23 @@ func newPrimary(t *testing.T) *primary {
 	return &primary{t: t, clock: 1000, committed: map[string]command.Item{}}
 }
 
-// Item implements execute.Committed.
-func (p *primary) Item(key []byte) (command.Item, error) { return p.committed[string(key)], nil }
+func (p *primary) Item(key []byte, _ command.Want) (command.Item, error) {
+	return p.committed[string(key)], nil
+}
+
+func (*primary) Absence([]byte) string { return "" }
+
+func evaluate(p *execute.Pending, b api.Batch, clock uint64, committed command.Source) (execute.Execution, error) {
+	var r command.Request
+	if err := r.Parse(message.FromBatch(b), nil); err != nil {
+		return execute.Execution{}, err
+	}
+	return new(execute.Evaluator).Evaluate(&r, command.Time{Clock: clock}, p, committed, nil)
+}
 
 func (p *primary) execute(b api.Batch) execute.Execution {
 	p.t.Helper()
-	x, err := p.pending.Evaluate(b, p.clock, p)
+	x, err := evaluate(&p.pending, b, p.clock, p)
 	if err != nil {
 		p.t.Fatal(err)
 	}
@@ -62,13 +75,16 @@ func TestAnswersWaitForCommits(t *testing.T) {
 	for name, tt := range map[string]struct {
 		first, then api.Batch
 		committed   bool
+		placed      bool
 		after       uint64
 		read        bool
 		err         error
 	}{
 		"a write waits for its own entry":                            {first: get, then: set, after: 1},
 		"a write that saw a pending one waits for its own":           {first: set, then: batch(api.Command{Op: api.OpAppend, Value: []byte("+")}), after: 2},
-		"a read of a pending value waits for it":                     {first: set, then: get, after: 1, read: true},
+		"a read of one key comes before a pending write":             {first: set, then: get, read: true},
+		"a read waits for a write that a pipeline has passed":        {first: set, placed: true, then: get, after: 1, read: true},
+		"a read of several keys waits for a pending write":           {first: set, then: api.Batch{Commands: slices.Repeat(get.Commands, 2)}, after: 1, read: true},
 		"a read of a committed value waits for nothing":              {first: set, committed: true, then: get, read: true},
 		"a failed condition waits for the pending value that it saw": {first: set, then: setIfAbsent, after: 1, read: true, err: api.ErrConditionFailed},
 		"a failed condition on a committed value is a read":          {first: set, committed: true, then: setIfAbsent, read: true, err: api.ErrConditionFailed},
@@ -80,6 +96,9 @@ func TestAnswersWaitForCommits(t *testing.T) {
 			p.execute(tt.first)
 			if tt.committed {
 				p.commit(1)
+			}
+			if tt.placed {
+				p.pending.Placed(1)
 			}
 			x := p.execute(tt.then)
 			if x.After != tt.after || x.IsRead() != tt.read || x.OutcomeUnknown() == tt.read {
@@ -124,6 +143,26 @@ func TestCertainOutcomes(t *testing.T) {
 	}
 }
 
+func TestReadOfAnExpiredValueKeepsAPendingWrite(t *testing.T) {
+	p := newPrimary(t)
+	p.execute(batch(api.Command{Op: api.OpSet, Value: []byte("old"), TTL: 1}))
+	p.commit(1)
+	p.execute(batch(api.Command{Op: api.OpSet, Value: []byte("new")}))
+	p.clock += 2
+	x := p.execute(batch(api.Command{Op: api.OpGet}))
+	if r, _ := x.Answer(); !x.IsRead() || x.After != 2 || string(r[0].Result.Value) != "new" {
+		t.Errorf("read %t, after %d: %+v", x.IsRead(), x.After, r[0].Result)
+	}
+}
+
+func TestEvaluationIsOutdatedWhenItsValueExpires(t *testing.T) {
+	p := newPrimary(t)
+	p.execute(batch(api.Command{Op: api.OpSet, Value: []byte("v"), TTL: 5}))
+	if x := p.execute(batch(api.Command{Op: api.OpExpire, TTL: 100})); x.Outdated(p.clock+4) || !x.Outdated(p.clock+5) {
+		t.Error("the expiry of the value that was seen does not decide")
+	}
+}
+
 func TestPendingWritesAreRemoved(t *testing.T) {
 	p := newPrimary(t)
 	get := batch(api.Command{Op: api.OpGet})
@@ -132,25 +171,26 @@ func TestPendingWritesAreRemoved(t *testing.T) {
 	}
 	p.commit(1)
 	p.commit(2)
+	p.pending.Placed(3)
 	if x := p.execute(get); x.After != 3 {
 		t.Errorf("with one write pending a read waits for %d", x.After)
 	}
 	p.pending.Clear()
 	x := p.execute(get)
-	if r, err := x.Answer(); err != nil || string(r[0].Value) != "2" || x.After != 0 {
+	if r, err := x.Answer(); err != nil || string(r[0].Result.Value) != "2" || x.After != 0 {
 		t.Errorf("after the role ended: %+v, %v, after %d", r, err, x.After)
 	}
 }
 
 var errTest = errors.New("cannot be read")
 
-type unreadable struct{}
+type unreadable struct{ command.Source }
 
-func (unreadable) Item([]byte) (command.Item, error) { return command.Item{}, errTest }
+func (unreadable) Item([]byte, command.Want) (command.Item, error) { return command.Item{}, errTest }
 
 func TestUnreadableStateFailsTheBatch(t *testing.T) {
 	var p execute.Pending
-	if _, err := p.Evaluate(batch(api.Command{Op: api.OpGet}), 1, unreadable{}); !errors.Is(err, errTest) {
+	if _, err := evaluate(&p, batch(api.Command{Op: api.OpGet}), 1, unreadable{}); !errors.Is(err, errTest) {
 		t.Errorf("%v", err)
 	}
 }

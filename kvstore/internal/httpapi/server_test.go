@@ -22,6 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
@@ -49,9 +50,9 @@ type asked struct {
 	scan   scan.Request
 }
 
-func (f *fakeStore) Get(_ context.Context, req node.Request) (node.Value, error) {
+func (f *fakeStore) Get(_ context.Context, req node.Request) (api.Result, error) {
 	f.asked <- asked{method: "get", req: req}
-	return node.Value{Data: f.value, Version: f.version, TTL: f.ttl}, f.err
+	return api.Result{Found: true, Value: f.value, Version: command.Version(f.version), TTL: f.ttl}, f.err
 }
 
 func (f *fakeStore) MGet(_ context.Context, req node.Request, keys [][]byte) ([]api.Result, error) {
@@ -61,12 +62,12 @@ func (f *fakeStore) MGet(_ context.Context, req node.Request, keys [][]byte) ([]
 
 func (f *fakeStore) Execute(_ context.Context, req node.Request, b api.Batch) ([]api.Result, error) {
 	f.asked <- asked{method: string(b.Commands[0].Op), req: req, value: b.Commands[0].Value, batch: b}
-	return []api.Result{{Found: true, Value: f.value, Version: node.FormatVersion(f.version)}}, f.err
+	return []api.Result{{Found: true, Value: f.value, Version: command.Version(f.version)}}, f.err
 }
 
 func (f *fakeStore) Scan(_ context.Context, req scan.Request) (api.ScanAnswer, error) {
 	f.asked <- asked{method: "scan", scan: req}
-	item := api.ScanItem{Key: []byte("key\xff"), Value: f.value, Version: node.FormatVersion(f.version), TTL: f.ttl}
+	item := api.ScanItem{Key: []byte("key\xff"), Value: f.value, Version: command.Version(f.version), TTL: f.ttl}
 	answer := api.ScanAnswer{Items: []api.ScanItem{item}, Cursor: "next", Partition: 3, Snapshot: "s"}
 	if f.pages--; f.pages == 0 {
 		answer.Cursor = ""

@@ -200,19 +200,12 @@ func TestReadsThroughTheCache(t *testing.T) {
 			}
 		}
 		finish := func(r *read) {
-			if r.loads {
-				l := loaded{overlay: &o, pruned: r.pruned, items: map[string]command.Item{r.key: r.item}}
-				if got, err := l.Item([]byte(r.key)); err == nil && !same(got, newest(r.key)) {
-					t.Fatalf("%s was loaded as %+v, is %+v", r.key, got, newest(r.key))
-				}
-				return
-			}
 			if states := history[r.key][r.since:]; !slices.ContainsFunc(states, func(i command.Item) bool { return same(i, r.item) }) {
 				t.Fatalf("%s was read as %+v, has been %+v since", r.key, r.item, states)
 			}
 		}
-		begin := func(key string, loads bool) *read {
-			return &read{key: key, loads: loads, pruned: o.pruned(), since: len(history[key]) - 1}
+		begin := func(key string) *read {
+			return &read{key: key, since: len(history[key]) - 1}
 		}
 		// step executes the next step of a read, and reports whether the read
 		// has ended.
@@ -220,9 +213,7 @@ func TestReadsThroughTheCache(t *testing.T) {
 			ok := false
 			switch r.next++; r.next {
 			case 1:
-				if !r.loads {
-					r.item, ok = o.item([]byte(r.key))
-				}
+				r.item, ok = o.item([]byte(r.key))
 			case 2:
 				r.item, ok, r.before = o.cached([]byte(r.key))
 			case 3:
@@ -267,11 +258,11 @@ func TestReadsThroughTheCache(t *testing.T) {
 				}
 			},
 			"read": func(t *rapid.T) {
-				for r := begin(key(t), rapid.Bool().Draw(t, "loads")); !step(r); {
+				for r := begin(key(t)); !step(r); {
 				}
 			},
 			"begin a read": func(t *rapid.T) {
-				reads = append(reads, begin(key(t), rapid.Bool().Draw(t, "loads")))
+				reads = append(reads, begin(key(t)))
 			},
 			"go on with a read": func(t *rapid.T) {
 				if len(reads) == 0 {

@@ -1,6 +1,10 @@
 package node
 
-import "context"
+import (
+	"context"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
 
 // Stored returns the number of items that the node's storage has for a
 // partition.
@@ -40,4 +44,19 @@ func (n *Node) Replaced(partition uint32) {
 func (n *Node) Scrubbed() bool {
 	_, passes := n.storage.Scrubbed()
 	return passes > 0
+}
+
+// Set writes the value of a key and returns its version.
+func (rt *Router) Set(ctx context.Context, req Request, value []byte) (string, error) {
+	results, err := rt.Execute(ctx, req, api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: req.Key, Value: value}}})
+	if err != nil {
+		return "", err
+	}
+	return results[0].Version, nil
+}
+
+// Delete removes a key.
+func (rt *Router) Delete(ctx context.Context, req Request) error {
+	_, err := rt.Execute(ctx, req, api.Batch{Commands: []api.Command{{Op: api.OpDelete, Key: req.Key}}})
+	return err
 }

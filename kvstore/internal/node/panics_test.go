@@ -1,27 +1,16 @@
 package node_test
 
 import (
-	"context"
 	"errors"
 	"testing"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/watch"
 )
-
-// faultyContext panics when a replica derives its timeout from it.
-type faultyContext struct{ context.Context }
-
-func (faultyContext) Deadline() (time.Time, bool) { panic("bug") }
 
 func TestPanicInAGoroutineOfARequest(t *testing.T) {
 	a := startAll(t, newControl(1, "a", "b", "c"), "a", "b", "c")["a"]
 	a.set("k", "v")
-	if _, err := a.router.MGet(faultyContext{within(t)}, node.Request{}, [][]byte{[]byte("k")}); !errors.Is(err, api.ErrOutcomeUnknown) {
-		t.Errorf("mget: %v", err)
-	}
 	err := a.router.Watch(within(t), watch.Request{}, func(e api.WatchEvent) error {
 		if e.Number > 1 {
 			panic("bug")

@@ -3,425 +3,257 @@ package node_test
 import (
 	"errors"
 	"fmt"
-	"strconv"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 )
 
-// begin begins one command as soon as the node accepts it.
-func begin(t *testing.T, p *node.Pipeline, c api.Command) {
-	t.Helper()
-	for deadline := time.After(testTimeout); !p.Begin(api.Batch{Commands: []api.Command{c}}, true); {
-		select {
-		case <-deadline:
-			t.Fatalf("%s of %s is not begun", c.Op, c.Key)
-		case <-time.After(time.Millisecond):
+// redis is a client of one node that sends the commands of Redis.
+type redis struct {
+	node.Caller
+	p *process
+}
+
+func (p *process) redis() *redis {
+	r := &redis{node.Caller{Context: within(p.t), Task: task.New()}, p}
+	p.t.Cleanup(r.Task.Close)
+	return r
+}
+
+func requestOf(commands ...string) (r message.Request) {
+	for _, c := range commands {
+		var args message.Args
+		for word := range strings.FieldsSeq(c) {
+			args = append(args, []byte(word))
+		}
+		r.Commands = append(r.Commands, args)
+	}
+	return r
+}
+
+// show returns the replies as words, or the code of the error.
+func show(replies []message.Reply, err error) string {
+	if e, ok := errors.AsType[*api.Error](err); ok {
+		return string(e.Code)
+	}
+	var words []string
+	for _, r := range replies {
+		words = append(words, map[message.Kind]string{
+			message.Nil: "nil", message.Integer: fmt.Sprint(r.Int), message.Bulk: string(r.Bytes), message.Status: string(r.Bytes), message.Array: show(r.Items, nil),
+		}[r.Kind])
+	}
+	return strings.Join(words, " ")
+}
+
+func (r *redis) do(commands ...string) string {
+	return show(r.p.router.Do(&r.Caller, requestOf(commands...)))
+}
+
+func (r *redis) want(answer string, commands ...string) {
+	r.p.t.Helper()
+	if got := r.do(commands...); got != answer {
+		r.p.t.Errorf("%q on %s: got %s, want %s", commands, r.p.id, got, answer)
+	}
+}
+
+func (r *redis) place(c string) node.Placed { return r.p.router.Place(&r.Caller, requestOf(c)) }
+
+// keyOn returns a key whose primary is the node.
+func keyOn(p *process, primary string) string {
+	for i := 0; ; i++ {
+		key := fmt.Sprint("key", i)
+		if part, _ := p.cluster.PartitionIndex([]byte(key)); p.cluster.Map().Partitions[part].Primary == primary {
+			p.set(key, "0")
+			return key
 		}
 	}
 }
 
-// The bytes of a request count until its result was fetched.
-func TestPipelineCountsBytes(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	p := nodes["a"].router.NewPipelineGroup().NewPipeline(testTimeout, func() {})
-	key, value := []byte("k"), make([]byte, 1000)
-	for _, tt := range []struct {
-		command api.Command
-		bytes   int
-	}{
-		{api.Command{Op: api.OpSet, Key: key, Value: value}, 1001},
-		{api.Command{Op: api.OpGet, Key: key}, 2002},
-	} {
-		begin(t, p, tt.command)
-		if got := p.Bytes(); got != tt.bytes {
-			t.Errorf("with the %s: %d bytes, want %d", tt.command.Op, got, tt.bytes)
-		}
-	}
-	for _, left := range []int{1001, 0} {
-		if _, err := p.Wait(); err != nil {
-			t.Fatal(err)
-		}
-		if got := p.Bytes(); got != left {
-			t.Errorf("%d bytes are left, want %d", got, left)
-		}
-	}
-}
-
-// A client's reads see its earlier writes, and its results arrive in the order
-// of its requests.
 func TestPipelineKeepsTheOrder(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	p := nodes["a"].router.NewPipelineGroup().NewPipeline(testTimeout, func() {})
-	const rounds = 100
-	key, value := []byte("k"), []byte("x")
-	for range rounds {
-		begin(t, p, api.Command{Op: api.OpAppend, Key: key, Value: value})
-		begin(t, p, api.Command{Op: api.OpGet, Key: key})
-		begin(t, p, api.Command{Op: api.OpSet, Key: []byte("other"), Value: value})
-	}
-	copy(key, "?") // the pipeline keeps no reference to the batch
-	copy(value, "?")
-	if p.Len() != 3*rounds {
-		t.Errorf("%d are under way, want %d", p.Len(), 3*rounds)
-	}
-	for i := range rounds {
-		for _, what := range []string{"append", "get"} {
-			results, err := p.Wait()
-			if err != nil || len(results[0].Value) != i+1 {
-				t.Fatalf("%s %d: %+v, %v", what, i, results, err)
-			}
-		}
-		if _, err := p.Wait(); err != nil {
-			t.Fatalf("set %d: %v", i, err)
-		}
-	}
-	if got, found, ok := p.Get([]byte("other"), true); string(got) != "x" || !found || !ok {
-		t.Errorf("get: %q, %v, %v", got, found, ok)
-	}
-	if _, found, ok := p.Get([]byte("absent"), true); found || !ok {
-		t.Errorf("get of an absent key: %v, %v", found, ok)
-	}
-	if _, _, ok := p.Get(nil, true); ok {
-		t.Error("it takes an empty key")
-	}
-}
-
-func TestPipelineOnAnotherNode(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["a"].set("k", "v")
-	p := nodes["b"].router.NewPipelineGroup().NewPipeline(testTimeout, func() {})
-	get := api.Batch{Commands: []api.Command{{Op: api.OpGet, Key: []byte("k")}}}
-	if _, _, ok := p.Get([]byte("k"), true); ok || p.Begin(get, true) {
-		t.Error("a node that is not the primary answers")
-	}
-	moved := (*api.Error)(nil)
-	if _, err := p.Execute(within(t), get, false); !errors.As(err, &moved) || moved.Code != api.CodeNotPrimary || moved.Details["primary"] != "a" {
-		t.Errorf("execute: %v", err)
-	}
-
-	if results, err := p.Execute(within(t), get, true); err != nil || string(results[0].Value) != "v" {
-		t.Errorf("forwarded: %+v, %v", results, err)
-	}
-
-	// The primary dies. The client is not redirected to the dead node.
-	nodes["a"].kill()
-	c.update(func(m *clusterkit.Map) { m.Node("a").Alive = false })
-	done := make(chan error, 1)
-	go func() {
-		results, err := p.Execute(within(t), get, false)
-		if err == nil && string(results[0].Value) != "v" {
-			err = fmt.Errorf("got %q", results[0].Value)
-		}
-		done <- err
-	}()
-	select {
-	case err := <-done:
-		t.Fatalf("it did not wait: %v", err)
-	case <-time.After(20 * time.Millisecond):
-	}
-	c.updatePartitions(func(p *clusterkit.Partition) bool {
-		p.Primary, p.Epoch = "b", p.Epoch+1
-		return true
-	})
-	if err := <-done; err != nil {
-		t.Error(err)
-	}
-}
-
-func TestPipelineRefusesWhatCannotBeExecuted(t *testing.T) {
-	c := newControl(4, "a")
-	a := newProcess(t, c, "a")
-	a.start()
-	a.set("k", "text")
-	p := a.router.NewPipelineGroup().NewPipeline(testTimeout, func() {})
-	var apart []api.Command
-	for i := range 40 {
-		apart = append(apart, api.Command{Op: api.OpSet, Key: fmt.Append(nil, i)})
-	}
-	for _, b := range []api.Batch{{}, {Commands: apart}, {Commands: []api.Command{{Op: api.OpSet}}}} {
-		if p.Begin(b, true) {
-			t.Errorf("begun: %d commands", len(b.Commands))
-		}
-		if _, err := p.Execute(within(t), b, false); !errors.Is(err, api.ErrBadRequest) {
-			t.Errorf("%d commands: %v", len(b.Commands), err)
-		}
-	}
-	begin(t, p, api.Command{Op: api.OpIncrement, Key: []byte("k"), Delta: 1})
-	if _, err := p.Wait(); !errors.Is(err, api.ErrBadRequest) {
-		t.Errorf("increment of a text: %v", err)
-	}
-}
-
-// When the role ends, the outcome of pending writes is unknown. Reads that
-// depend on them were not answered.
-func TestPipelineWhoseRoleEnds(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["a"].set("k", "old")
-	p := nodes["a"].router.NewPipelineGroup().NewPipeline(testTimeout, func() {})
-	nodes["b"].kill() // from now on nothing is committed
-	begin(t, p, api.Command{Op: api.OpSet, Key: []byte("k"), Value: []byte("new")})
-	begin(t, p, api.Command{Op: api.OpGet, Key: []byte("k")})
-	c.elect(t, "c")
-	if _, err := p.Wait(); !errors.Is(err, api.ErrOutcomeUnknown) {
-		t.Errorf("set: %v", err)
-	}
-	if _, err := p.Wait(); !errors.Is(err, api.ErrUnavailable) {
-		t.Errorf("get: %v", err)
-	}
-}
-
-// Without its lease, the primary asks its peers to confirm the reads of a
-// pipeline.
-func TestPipelineWithoutALease(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["a"].set("k", "v")
-	nodes["a"].cluster.expired.Store(true)
-	p := nodes["a"].router.NewPipelineGroup().NewPipeline(testTimeout, func() {})
-	if _, _, ok := p.Get([]byte("k"), true); ok {
-		t.Error("it answers at once")
-	}
-	begin(t, p, api.Command{Op: api.OpGet, Key: []byte("k")})
-	if results, err := p.Wait(); err != nil || string(results[0].Value) != "v" {
-		t.Errorf("%+v, %v", results, err)
-	}
-}
-
-func TestPipelineFindsExpiredValues(t *testing.T) {
-	c := newControl(1, "a")
-	a := newProcess(t, c, "a")
-	a.start()
-	p := a.router.NewPipelineGroup().NewPipeline(testTimeout, func() {})
-	begin(t, p, api.Command{Op: api.OpSet, Key: []byte("k"), Value: []byte("v"), TTL: 1})
-	if _, err := p.Wait(); err != nil {
-		t.Fatal(err)
-	}
-	for deadline := time.Now().Add(testTimeout); time.Now().Before(deadline); {
-		if value, found, ok := p.Get([]byte("k"), true); ok && !found {
-			t.Fatalf("an expired value is called absent before its deletion: %q", value)
-		} else if !ok {
-			break
-		}
-	}
-	begin(t, p, api.Command{Op: api.OpGet, Key: []byte("k")})
-	if results, err := p.Wait(); err != nil || results[0].Found {
-		t.Errorf("%+v, %v", results, err)
-	}
-	if _, found, ok := p.Get([]byte("k"), true); found || !ok {
-		t.Errorf("after its deletion: %v, %v", found, ok)
-	}
-}
-
-// told returns a pipeline of the group, and a channel that gets a value with
-// each notification.
-func told(group *node.PipelineGroup, timeout time.Duration) (*node.Pipeline, <-chan struct{}) {
-	ch := make(chan struct{}, 1)
-	return group.NewPipeline(timeout, func() {
-		select {
-		case ch <- struct{}{}:
-		default:
-		}
-	}), ch
-}
-
-// ready waits until the pipeline reports that its first batch is complete.
-func ready(t *testing.T, p *node.Pipeline, told <-chan struct{}) {
-	t.Helper()
-	for deadline := time.After(testTimeout); ; {
-		if ok, slow := p.Ready(); ok {
-			return
-		} else if slow {
-			t.Fatal("it is slow")
-		}
-		select {
-		case <-told:
-		case <-deadline:
-			t.Fatal("it tells nothing")
-		}
-	}
-}
-
-func one(c api.Command) api.Batch { return api.Batch{Commands: []api.Command{c}} }
-
-// One goroutine serves several clients. Their commands are sent together by the
-// Flush of the group, and each client is notified.
-func TestPipelinesOfATurn(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	group := nodes["a"].router.NewPipelineGroup()
-	p, pTold := told(group, testTimeout)
-	q, qTold := told(group, testTimeout)
-	nodes["a"].set("k", "v")
-	set, get := one(api.Command{Op: api.OpSet, Key: []byte("k"), Value: []byte("w")}), one(api.Command{Op: api.OpGet, Key: []byte("k")})
-	for round := range 50 {
-		if !p.Begin(set, false) || !q.Begin(get, false) {
-			t.Fatalf("round %d: not begun", round)
-		}
-		if ok, slow := p.Ready(); ok || slow {
-			t.Fatalf("round %d: ready before the flush of the group", round)
-		}
-		group.Flush()
-		ready(t, p, pTold)
-		ready(t, q, qTold)
-		if _, err := p.Wait(); err != nil {
-			t.Fatal(err)
-		}
-		if results, err := q.Wait(); err != nil || string(results[0].Value) != "w" {
-			t.Fatalf("%+v, %v", results, err)
-		}
-	}
-}
-
-// A caller that must not block does not wait for the storage.
-func TestPipelineOfWhatIsNotInMemory(t *testing.T) {
-	c := newControl(1, "a")
-	a := newProcess(t, c, "a")
-	a.start()
-	a.set("k", "v")
-	a.waitApplied()
-	a.kill()
-	a.start()
-	c.elect(t, "a")
-	group := a.router.NewPipelineGroup()
-	p, pTold := told(group, testTimeout)
-	get := one(api.Command{Op: api.OpGet, Key: []byte("k")})
-	for deadline := time.After(testTimeout); ; {
-		if _, _, ok := p.Get([]byte("another"), true); ok {
-			break
-		}
-		select {
-		case <-deadline:
-			t.Fatal("it does not serve")
-		case <-time.After(time.Millisecond):
-		}
-	}
-	a.node.SlowStorage()
-	if _, _, ok := p.Get([]byte("k"), false); ok || p.Begin(get, false) {
-		t.Fatal("it has read the storage")
-	}
-	if value, found, ok := p.Get([]byte("k"), true); string(value) != "v" || !found || !ok {
-		t.Errorf("get: %q, %v, %v", value, found, ok)
-	}
-	a.node.SlowStorage()
-	if value, found, ok := p.Get([]byte("k"), false); string(value) != "v" || !found || !ok {
-		t.Errorf("get of what has been read before: %q, %v, %v", value, found, ok)
-	}
-	if !p.Begin(get, false) {
-		t.Fatal("not begun")
-	}
-	group.Flush()
-	ready(t, p, pTold)
-	if results, err := p.Wait(); err != nil || string(results[0].Value) != "v" {
-		t.Errorf("%+v, %v", results, err)
-	}
-}
-
-// A pipeline notifies its client when the role ends, but not when the timeout
-// expires.
-func TestPipelineThatIsNotAnswered(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["a"].set("k", "old")
-	group := nodes["a"].router.NewPipelineGroup()
-	p, pTold := told(group, testTimeout)
-	q, _ := told(group, time.Millisecond)
-	nodes["b"].kill() // from now on nothing is committed
-	set := one(api.Command{Op: api.OpSet, Key: []byte("k"), Value: []byte("new")})
-	if !p.Begin(set, false) || !q.Begin(set, false) {
-		t.Fatal("not begun")
-	}
-	group.Flush()
-	for deadline := time.Now().Add(testTimeout); ; {
-		if ok, _ := q.Ready(); ok {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("its timeout does not end")
-		}
-	}
-	if _, err := q.Wait(); !errors.Is(err, api.ErrOutcomeUnknown) {
-		t.Errorf("after the timeout: %v", err)
-	}
-	c.elect(t, "c")
-	ready(t, p, pTold)
-	if _, err := p.Wait(); !errors.Is(err, api.ErrOutcomeUnknown) {
-		t.Errorf("after the role: %v", err)
-	}
-}
-
-// Without a lease, Ready reports that the result is slow.
-func TestPipelineThatIsSlow(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["a"].set("k", "v")
-	group := nodes["a"].router.NewPipelineGroup()
-	p, _ := told(group, testTimeout)
-	get := one(api.Command{Op: api.OpGet, Key: []byte("k")})
-	for _, expired := range []bool{true, false} {
-		nodes["a"].cluster.expired.Store(expired)
-		if !p.Begin(get, false) {
-			t.Fatal("not begun")
-		}
-		group.Flush()
-		if ok, slow := p.Ready(); ok == expired || slow != expired {
-			t.Errorf("lease expired %v: ready %v, slow %v", expired, ok, slow)
-		}
-		nodes["a"].cluster.expired.Store(true) // a result that was ready stays ready
-		if results, err := p.Wait(); err != nil || string(results[0].Value) != "v" {
-			t.Errorf("%+v, %v", results, err)
-		}
-	}
-}
-
-func BenchmarkPipeline(b *testing.B) {
-	for _, depth := range []int{1, 16} {
-		b.Run("set/"+strconv.Itoa(depth), func(b *testing.B) {
-			c := newControl(1, "a")
-			a := newProcess(b, c, "a")
-			a.start()
-			p := a.router.NewPipelineGroup().NewPipeline(testTimeout, func() {})
-			set := api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte("k"), Value: make([]byte, 256)}}}
-			if _, err := p.Execute(b.Context(), set, false); err != nil {
-				b.Fatal(err)
-			}
-			b.ReportAllocs()
-			for b.Loop() {
-				for range depth {
-					if !p.Begin(set, true) {
-						b.Fatal("it is not begun")
-					}
+	nodes := startAll(t, newControl(3, "a", "b", "c"), "a", "b", "c")
+	r := nodes["a"].redis()
+	keys := []string{keyOn(r.p, "a"), keyOn(r.p, "b"), keyOn(r.p, "c")}
+	const rounds = 30
+	done := make(chan struct{})
+	var readers sync.WaitGroup
+	for _, p := range nodes {
+		reader := p.redis()
+		readers.Go(func() { // the keys are written in order, so they are read in reverse
+			for {
+				last, second, first := len(reader.do("GET "+keys[2])), len(reader.do("GET "+keys[1])), len(reader.do("GET "+keys[0]))
+				if first < second || second < last {
+					t.Errorf("%s reads the writes %d, %d and %d", p.id, first, second, last)
 				}
-				for range depth {
-					if _, err := p.Wait(); err != nil {
-						b.Fatal(err)
-					}
+				select {
+				case <-done:
+					return
+				default:
 				}
 			}
 		})
 	}
-	b.Run("get", func(b *testing.B) {
-		c := newControl(1, "a")
-		a := newProcess(b, c, "a")
-		a.start()
-		p := a.router.NewPipelineGroup().NewPipeline(testTimeout, func() {})
-		set := api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte("k"), Value: make([]byte, 256)}}}
-		if _, err := p.Execute(b.Context(), set, false); err != nil {
-			b.Fatal(err)
+	var placed []node.Placed
+	for range rounds {
+		for _, key := range keys {
+			placed = append(placed, r.place("APPEND "+key+" x"), r.place("STRLEN "+key))
 		}
-		key := []byte("k")
-		b.ReportAllocs()
-		for b.Loop() {
-			if _, _, ok := p.Get(key, true); !ok {
-				b.Fatal("it is not answered")
+	}
+	r.p.router.EndPipeline(&r.Caller)
+	for i, p := range placed {
+		if got, want := show(p.Wait()), fmt.Sprint(2+i/6); got != want {
+			t.Errorf("command %d: got %s, want %s", i, got, want)
+		}
+	}
+	close(done)
+	readers.Wait()
+}
+
+// stall makes the writes of all partitions wait until another primary is elected.
+func stall(nodes map[string]*process) { nodes["c"].deafen() }
+
+// A client that has seen a later command of a pipeline must not miss an earlier one.
+func TestReadsWaitForPlacedWritesOnly(t *testing.T) {
+	for _, entry := range []string{"a", "b"} {
+		c := newControl(1, "a", "b", "c")
+		c.keeps.Store(true)
+		nodes := startAll(t, c, "a", "b", "c")
+		nodes["b"].set("k", "old")
+		stall(nodes)
+		writer, reader := nodes[entry].redis(), nodes["a"].redis()
+		reader.Timeout = 50 * time.Millisecond
+		reader.want("outcome_unknown", "SET k alone")
+		reader.want("old", "GET k")
+
+		set, get := writer.place("SET k placed"), writer.place("GET k")
+		if set.Done() || get.Done() || get.Size() < len("placed") {
+			t.Errorf("through %s: done %v and %v, with %d bytes", entry, set.Done(), get.Done(), get.Size())
+		}
+		reader.want("unavailable", "GET k")
+		reader.want("nil", "GET other")
+
+		// When the role ends, nothing is repeated: it would overtake later commands.
+		c.elect(t, "b")
+		if got := show(set.Wait()) + " " + show(get.Wait()); got != "outcome_unknown unavailable" {
+			t.Errorf("through %s: %s", entry, got)
+		}
+	}
+}
+
+// If the client's node crashed, it would lose an uncommitted write without an error.
+func TestWriteLeavesTheNodeAfterEarlierOnesThere(t *testing.T) {
+	nodes := startAll(t, newControl(3, "a", "b", "c"), "a", "b", "c")
+	r := nodes["a"].redis()
+	here, there := keyOn(r.p, "a"), keyOn(r.p, "b")
+	data := r.place("SET " + here + " data")
+	if r.place("GET " + there).Wait(); data.Done() { //nolint:errcheck // only the order counts
+		t.Error("a read has waited for the commit")
+	}
+	ready := r.place("SET " + there + " ready")
+	if !data.Done() {
+		t.Error("the second write was sent before the first was committed")
+	}
+	// Without EndPipeline, the primary writes its log a little later.
+	if got := show(data.Wait()) + show(ready.Wait()); got != "OKOK" {
+		t.Error(got)
+	}
+}
+
+func TestCallersThatAreRedirected(t *testing.T) {
+	c := newControl(1, "a", "b", "c")
+	nodes := startAll(t, c, "a", "b", "c")
+	nodes["a"].set("k", "v")
+	r := nodes["b"].redis()
+	r.want("v", "GET k")
+	r.Elsewhere = node.Redirect
+	r.want("not_primary", "GET k")
+
+	// The client is not sent to a node that is down.
+	nodes["a"].kill()
+	c.update(func(m *clusterkit.Map) { m.Node("a").Alive = false })
+	r.Timeout = 20 * time.Millisecond
+	r.want("unavailable", "GET k")
+	r.Timeout = 0
+	var elected sync.WaitGroup
+	elected.Go(func() { c.elect(t, "b") })
+	r.want("v", "GET k")
+	elected.Wait()
+}
+
+func TestPipelineWithoutALease(t *testing.T) {
+	nodes := startAll(t, newControl(1, "a", "b", "c"), "a", "b", "c")
+	nodes["a"].set("k", "v")
+	nodes["a"].cluster.expired.Store(true)
+	for _, p := range nodes {
+		get := p.redis().place("GET k")
+		if done, got := get.Done(), show(get.Wait()); !done || got != "v" {
+			t.Errorf("through %s: done %v, %s", p.id, done, got)
+		}
+	}
+}
+
+func TestWatchSeesAKeyThatCameAndWent(t *testing.T) {
+	c := newControl(1, "a", "b", "c")
+	nodes := startAll(t, c, "a", "b", "c")
+	nodes["b"].set("other", "v")
+	r := nodes["b"].redis()
+	for _, tc := range []struct {
+		between func()
+		want    string
+	}{
+		{func() { r.do("SET other w", "DEL k", "DEL other") }, "OK"},
+		{func() { r.do("SET k v"); r.do("DEL k") }, "condition_failed"},
+		{func() { r.do("SET k v", "DEL k") }, "condition_failed"},
+		{func() { c.elect(t, "c"); r.do("SET k v", "DEL k"); c.elect(t, "a") }, "condition_failed"},
+	} {
+		stamp := r.do(command.Stamp + " k")
+		tc.between()
+		r.want(tc.want, command.Unchanged+" k "+stamp)
+	}
+}
+
+// During an upgrade, a new node runs the commands for a primary that only knows batches.
+func TestCommandsOnAnOldPrimary(t *testing.T) {
+	c := newControl(1, "a", "b")
+	a, b := newProcess(t, c, "a"), newProcess(t, c, "b")
+	a.released = true
+	a.start()
+	b.start()
+	b.set("k", "1")
+	r := b.redis()
+	for _, step := range [][2]string{
+		{"INCRBY k 4", "5"}, {"DECR k", "4"}, {"APPEND k 2", "2"}, {"INCRBYFLOAT k 0.5", "42.5"}, {"INCR k", "bad_request"},
+		{"EXPIRE k 100", "1"}, {"SET k v XX KEEPTTL GET", "42.5"}, {"RENAME k l", "OK"}, {"TTL l", "100"}, {"MGET k l", "nil v"},
+		{"SETNX l w", "0"}, {"COPY l k", "1"}, {"DEL k l m", "2"},
+	} {
+		r.want(step[1], step[0])
+	}
+	var clients sync.WaitGroup
+	for range 4 {
+		r := b.redis()
+		clients.Go(func() {
+			for range 5 {
+				r.do("INCRBYFLOAT n 1", "EXPIRE n 100")
 			}
-		}
-	})
+		})
+	}
+	clients.Wait()
+	r.want("20", "GET n")
+}
+
+func TestHeadOfAStoredValue(t *testing.T) {
+	c := newControl(1, "a")
+	a := newProcess(t, c, "a")
+	a.start()
+	a.set("k", strings.Repeat("v", 1000))
+	a.waitApplied()
+	a.node.SlowStorage()
+	a.redis().want("1000 1 1001", "STRLEN k", "EXISTS k", "APPEND k w")
 }

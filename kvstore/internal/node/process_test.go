@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -19,13 +20,17 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/durable"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/stream"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/streamapi"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -44,6 +49,7 @@ type process struct {
 	// registry contains the metrics of the node.
 	registry *prometheus.Registry
 	router   *node.Router
+	streams  *streamapi.Server
 	keys     *keyspace.Keyspace
 	disk     *disk
 	// released makes the node lack the routes that release 1001d72 lacks.
@@ -92,23 +98,31 @@ func (p *process) start() {
 	}
 	p.router = node.NewRouter(p.node)
 	p.keys = keyspace.New(p.node, p.router)
+	p.streams = streamapi.New(p.node, p.router, connlimit.New(100), func(*http.Request) bool { return true })
 	p.addr = l.Addr().String()
 	p.server = &http.Server{Handler: p.routes(), ReadHeaderTimeout: testTimeout, ErrorLog: slog.NewLogLogger(quiet().Handler(), slog.LevelInfo)}
-	p.server.ConnState = p.track
+	p.server.ConnContext = connlimit.New(1).ConnContext
 	server := p.server
 	p.serving.Go(func() { _ = server.Serve(l) })
+	p.cluster.update(func(m *clusterkit.Map) {
+		m.Nodes = slices.Clone(m.Nodes)
+		if m.Node(p.id).Protocol = protocol.Latest; p.released {
+			m.Node(p.id).Protocol = protocol.Oldest
+		}
+	})
 	p.cluster.open(p.id, p.addr, session)
 	p.cluster.hooks.run(p.cluster, p.node.Migrate)
 }
 
-func (p *process) track(conn net.Conn, state http.ConnState) {
-	if state == http.StateHijacked {
+// replicate serves a connection on which another node replicates to this one.
+func (p *process) replicate(next http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
 		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.hijacked = append(p.hijacked, conn)
-		if p.deaf {
-			conn.Close()
+		if p.hijacked = append(p.hijacked, connlimit.ConnOf(r)); p.deaf {
+			connlimit.ConnOf(r).Close()
 		}
+		p.mu.Unlock()
+		next.ServeHTTP(w, r)
 	}
 }
 
@@ -125,7 +139,7 @@ func (p *process) deafen() {
 
 func (p *process) routes() http.Handler {
 	r := mux.NewRouter().UseEncodedPath().SkipClean(true)
-	r.Handle(replication.Path, p.node.Handler())
+	r.Handle(replication.Path, p.replicate(p.node.Handler()))
 	r.Handle(engine.RoomPath, p.node.Handler())
 	httpapi.RegisterPartitions(r, p.router)
 	counted := r.NewRoute().Subrouter()
@@ -150,6 +164,7 @@ func (p *process) routes() http.Handler {
 		counted.PathPrefix(keyspace.Path).Handler(p.keys.Handler())
 	}
 	counted.PathPrefix(engine.Path).Handler(p.node.Handler())
+	counted.Handle(stream.Path, p.streams)
 	httpapi.Register(counted, p.router)
 	httpapi.RegisterVerify(counted, p.router)
 	httpapi.RegisterPartitions(counted, p.router)
@@ -164,7 +179,11 @@ func (p *process) kill() {
 	defer p.cluster.hooks.stop()
 	_ = p.server.Close()
 	p.serving.Wait()
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	p.streams.Shutdown(ended)
 	p.requests.Wait()
+	p.router.Close()
 	if err := p.node.Close(); err != nil && !errors.Is(err, p.disk.broken()) {
 		p.t.Errorf("%s: close: %v", p.id, err)
 	}

@@ -9,20 +9,18 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 )
 
-// primary is a fake node whose answers the test determines.
+// primary is a fake node of release 1001d72, whose answers the test determines.
 type primary struct {
 	*httptest.Server
 	// executed counts the requests that were read completely.
@@ -56,6 +54,11 @@ func accept(w http.ResponseWriter, version string) {
 	_ = json.NewEncoder(w).Encode(api.BatchAnswer{Results: []api.Result{{Version: version}}})
 }
 
+// found responds to a get.
+func found(w http.ResponseWriter, value []byte) {
+	_ = json.NewEncoder(w).Encode(api.BatchAnswer{Results: []api.Result{{Found: true, Value: value, Version: "4.17"}}})
+}
+
 // refuse responds with an error of the API.
 func refuse(w http.ResponseWriter, code api.Code) {
 	w.WriteHeader(code.Status())
@@ -87,20 +90,16 @@ func TestForwardedRequest(t *testing.T) {
 		if r.Header.Get(api.HeaderNoForward) == "" {
 			t.Error("a forwarded request may be forwarded again")
 		}
-		if r.Method == http.MethodGet {
-			if want := api.PathKV + "a%2F..%2Fb%3Fc%23%252F%00"; r.URL.EscapedPath() != want {
-				t.Errorf("asked for %s, want %s", r.URL.EscapedPath(), want)
-			}
-			w.Header().Set(api.HeaderVersion, "4.17")
-			_, _ = io.WriteString(w, "stored")
-			return true
-		}
 		var b api.Batch
 		if err := json.Unmarshal([]byte(body), &b); err != nil || len(b.Commands) != 1 {
 			t.Errorf("%s with the body %q: %v", r.Method, body, err)
 			return false
 		}
 		c := b.Commands[0]
+		if c.Op == api.OpGet && string(c.Key) == name {
+			found(w, []byte("stored"))
+			return true
+		}
 		if set := c.Op == api.OpSet && string(c.Value) == "value"; string(c.Key) != name || !set && c.Op != api.OpDelete {
 			t.Errorf("the command is %+v", c)
 		}
@@ -108,11 +107,11 @@ func TestForwardedRequest(t *testing.T) {
 		return true
 	})
 	router, _ := routerTo(t, p.Listener.Addr().String())
-	want := partition.Position{Epoch: 4, LSN: 17}
+	want := "4.17"
 	if v, err := router.Set(within(t), key(name), []byte("value")); err != nil || v != want {
 		t.Errorf("set: %v, %v", v, err)
 	}
-	if v, err := router.Get(within(t), key(name)); err != nil || string(v.Data) != "stored" || v.Version != want {
+	if v, err := router.Get(within(t), key(name)); err != nil || string(v.Value) != "stored" || v.Version != want {
 		t.Errorf("get: %+v, %v", v, err)
 	}
 	if err := router.Delete(within(t), key(name)); err != nil {
@@ -207,7 +206,7 @@ func TestAnswersThatAreFinal(t *testing.T) {
 	})
 	t.Run("absent", func(t *testing.T) {
 		p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ string) bool {
-			refuse(w, api.CodeNotFound)
+			accept(w, "")
 			return true
 		})
 		router, _ := routerTo(t, p.Listener.Addr().String())
@@ -256,12 +255,12 @@ func TestReadsAreTriedAgain(t *testing.T) {
 				if n < 3 {
 					return spoil(w)
 				}
-				_, _ = io.WriteString(w, "value")
+				found(w, []byte("value"))
 				return true
 			})
 			router, _ := routerTo(t, p.Listener.Addr().String())
-			if v, err := router.Get(within(t), key("k")); err != nil || string(v.Data) != "value" {
-				t.Errorf("%q, %v", v.Data, err)
+			if v, err := router.Get(within(t), key("k")); err != nil || string(v.Value) != "value" {
+				t.Errorf("%q, %v", v.Value, err)
 			}
 		})
 	}
@@ -348,16 +347,15 @@ func TestRequestsThatCannotBeServed(t *testing.T) {
 
 // A value of the maximum size is forwarded completely.
 func TestLargestValueIsForwarded(t *testing.T) {
-	p := newPrimary(t, func(_ int, w http.ResponseWriter, r *http.Request, body string) bool {
-		if r.Method == http.MethodPost {
+	p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, body string) bool {
+		if strings.Contains(body, `"set"`) {
 			var b api.Batch
 			if err := json.Unmarshal([]byte(body), &b); err != nil || len(b.Commands[0].Value) != api.MaxValueBytes {
 				t.Errorf("%d bytes arrived", len(body))
 			}
 			accept(w, "1.1")
 		} else {
-			w.Header().Set("Content-Length", strconv.Itoa(api.MaxValueBytes))
-			_, _ = w.Write(make([]byte, api.MaxValueBytes))
+			found(w, make([]byte, api.MaxValueBytes))
 		}
 		return true
 	})
@@ -365,7 +363,7 @@ func TestLargestValueIsForwarded(t *testing.T) {
 	if _, err := router.Set(within(t), key("k"), make([]byte, api.MaxValueBytes)); err != nil {
 		t.Error(err)
 	}
-	if v, err := router.Get(within(t), key("k")); err != nil || len(v.Data) != api.MaxValueBytes {
-		t.Errorf("%d bytes, %v", len(v.Data), err)
+	if v, err := router.Get(within(t), key("k")); err != nil || len(v.Value) != api.MaxValueBytes {
+		t.Errorf("%d bytes, %v", len(v.Value), err)
 	}
 }

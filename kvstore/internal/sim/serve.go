@@ -189,23 +189,13 @@ func (n *node) roleEnded() {
 	}
 }
 
-// get reads one committed value, and checks the lease afterwards.
+// get reads one value.
 func (n *node) get(op *operation, answer func([]api.Result, error)) {
-	key := op.steps[0].Key
-	epoch := n.servingEpoch()
-	if epoch == 0 {
-		answer(nil, errNotServing)
-		return
-	}
-	item := n.items[string(command.UserKey(key))]
-	if item.Expires != 0 && item.Expires <= n.expiryNow() {
+	if n.servingEpoch() != 0 && n.items[string(command.UserKey(op.steps[0].Key))].Expired(n.expiryNow()) {
 		n.w.count(expirations)
 		n.w.ambush(expiring, n)
-		n.execute(op, answer)
-		return
 	}
-	req := &request{node: n, epoch: epoch, answer: func(_ []api.Result, err error) { answer(value(item), err) }}
-	n.soon(req.cover)
+	n.execute(op, answer)
 }
 
 // stale returns the node's committed value, even if another node is the
