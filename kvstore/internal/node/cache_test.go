@@ -112,18 +112,13 @@ type frozenTable struct {
 
 // Entries are committed, stored and pruned while reads pass through overlay,
 // cache and storage. Each read must return a state that was the newest one at
-// some time since it began. If the overlay accepts the loaded items of a batch,
-// they must be the newest. A write does not add a key to the cache or remove
+// some time since it began. A write does not add a key to the cache or remove
 // it.
 func TestReadsThroughTheCache(t *testing.T) {
 	keys := []string{"a", "b"}
 	rapid.Check(t, func(t *rapid.T) {
-		// read is either a read of a value, or the load of an item for a batch.
-		// A load does not look into the overlay first.
 		type read struct {
 			key    string
-			loads  bool
-			pruned uint64
 			since  int // index in the history of the newest state when it began
 			before uint64
 			item   command.Item

@@ -166,17 +166,16 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 		}
 		gets = append(gets, api.Command{Op: api.OpGet, Key: key})
 	}
-	eventually(t, "it is refused while the values are read", func() bool { // the values are read only once they are in the storage
-		_, err := nodes["a"].router.Execute(within(t), node.Request{}, api.Batch{Commands: gets})
-		if !errors.Is(err, api.ErrTooLarge) {
-			t.Fatalf("%d large values: %v", len(gets), err)
+	refusedEarly := func(b api.Batch) {
+		t.Helper()
+		_, err := nodes["a"].router.Execute(within(t), node.Request{}, b)
+		if !errors.Is(err, api.ErrTooLarge) || !strings.Contains(err.Error(), fmt.Sprint("at least ", 5*len(big))) {
+			t.Errorf("%d large values, ID %v: %v", len(gets), b.ID, err)
 		}
-		return strings.Contains(err.Error(), "current values")
-	})
-	b := api.Batch{ID: &api.RequestID{Client: "c"}, Commands: append(gets, api.Command{Op: api.OpDelete, Key: []byte("k")})}
-	if _, err := nodes["a"].router.Execute(within(t), node.Request{}, b); !strings.Contains(fmt.Sprint(err), "current values") {
-		t.Errorf("with an ID: %v", err)
 	}
+	refusedEarly(api.Batch{Commands: gets})
+	b := api.Batch{ID: &api.RequestID{Client: "c"}, Commands: append(gets, api.Command{Op: api.OpDelete, Key: []byte("k")})}
+	refusedEarly(b)
 	b.ID.Seq++
 	for i := range gets {
 		b.Commands[i].Op, b.Commands[i].If = api.OpDelete, api.IfPresent

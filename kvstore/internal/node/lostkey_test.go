@@ -100,3 +100,5 @@ func TestLastCopyThatLostItsLogWarns(t *testing.T) {
 		t.Errorf("the warnings are %q", warnings)
 	}
 }
+
+func one(c api.Command) api.Batch { return api.Batch{Commands: []api.Command{c}} }
