@@ -14,7 +14,8 @@
 # or with a browser at http://localhost:8080.
 #
 # Redis clients and the page in the browser get the ports of the other nodes, so each node
-# has the same ports in its container and on the host.
+# has the same ports in its container and on the host. Redis Cluster clients are sent to
+# the ports 7101 to 7103.
 #
 # The nodes find each other by names that the host cannot resolve. Clients on
 # the host do not need these names, because every node accepts every request and
@@ -56,12 +57,14 @@ services:
       NODE_ID: node-1
       HTTP_ADDR: 0.0.0.0:${NODE_1_PORT:-8080}
       RESP_ADDR: 0.0.0.0:${REDIS_1_PORT:-7001}
+      RESP_CLUSTER_ADDR: 0.0.0.0:${REDIS_CLUSTER_1_PORT:-7101}
       NODE_NAME: Server-1
       ADVERTISE_ADDR: node-1
       BOOTSTRAP: "true"
       JOIN_ADDR: node-2:${NODE_2_PORT:-8081},node-3:${NODE_3_PORT:-8082}
     ports:
       - 127.0.0.1:${REDIS_1_PORT:-7001}:${REDIS_1_PORT:-7001}
+      - 127.0.0.1:${REDIS_CLUSTER_1_PORT:-7101}:${REDIS_CLUSTER_1_PORT:-7101}
       - 127.0.0.1:${NODE_1_PORT:-8080}:${NODE_1_PORT:-8080}
     volumes: ["node-1:/data", "token:/token"]
 
@@ -72,11 +75,13 @@ services:
       NODE_ID: node-2
       HTTP_ADDR: 0.0.0.0:${NODE_2_PORT:-8081}
       RESP_ADDR: 0.0.0.0:${REDIS_2_PORT:-7002}
+      RESP_CLUSTER_ADDR: 0.0.0.0:${REDIS_CLUSTER_2_PORT:-7102}
       NODE_NAME: Server-2
       ADVERTISE_ADDR: node-2
       JOIN_ADDR: node-1:${NODE_1_PORT:-8080},node-3:${NODE_3_PORT:-8082}
     ports:
       - 127.0.0.1:${REDIS_2_PORT:-7002}:${REDIS_2_PORT:-7002}
+      - 127.0.0.1:${REDIS_CLUSTER_2_PORT:-7102}:${REDIS_CLUSTER_2_PORT:-7102}
       - 127.0.0.1:${NODE_2_PORT:-8081}:${NODE_2_PORT:-8081}
     volumes: ["node-2:/data", "token:/token"]
 
@@ -87,11 +92,13 @@ services:
       NODE_ID: node-3
       HTTP_ADDR: 0.0.0.0:${NODE_3_PORT:-8082}
       RESP_ADDR: 0.0.0.0:${REDIS_3_PORT:-7003}
+      RESP_CLUSTER_ADDR: 0.0.0.0:${REDIS_CLUSTER_3_PORT:-7103}
       NODE_NAME: Server-3
       ADVERTISE_ADDR: node-3
       JOIN_ADDR: node-1:${NODE_1_PORT:-8080},node-2:${NODE_2_PORT:-8081}
     ports:
       - 127.0.0.1:${REDIS_3_PORT:-7003}:${REDIS_3_PORT:-7003}
+      - 127.0.0.1:${REDIS_CLUSTER_3_PORT:-7103}:${REDIS_CLUSTER_3_PORT:-7103}
       - 127.0.0.1:${NODE_3_PORT:-8082}:${NODE_3_PORT:-8082}
     volumes: ["node-3:/data", "token:/token"]
 

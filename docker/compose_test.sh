@@ -8,6 +8,7 @@
 #   PROJECT                    name of containers, volumes and image
 #   NODE_1_PORT, _2_, _3_      ports on the loopback interface, by default 18080 to 18082
 #   REDIS_1_PORT, _2_, _3_     ports for Redis clients, by default 17001 to 17003
+#   REDIS_CLUSTER_1_PORT, ...  ports for Redis Cluster clients, by default 17101 to 17103
 #   WAIT                       seconds to wait for any one thing, default 60
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -30,6 +31,7 @@ wait=${WAIT:-60}
 export KVNODE_IMAGE=$project PARTITION_COUNT=16 REPLICATION_FACTOR=3 MIN_IN_SYNC=2
 export NODE_1_PORT=${NODE_1_PORT:-18080} NODE_2_PORT=${NODE_2_PORT:-18081} NODE_3_PORT=${NODE_3_PORT:-18082}
 export REDIS_1_PORT=${REDIS_1_PORT:-17001} REDIS_2_PORT=${REDIS_2_PORT:-17002} REDIS_3_PORT=${REDIS_3_PORT:-17003}
+export REDIS_CLUSTER_1_PORT=${REDIS_CLUSTER_1_PORT:-17101} REDIS_CLUSTER_2_PORT=${REDIS_CLUSTER_2_PORT:-17102} REDIS_CLUSTER_3_PORT=${REDIS_CLUSTER_3_PORT:-17103}
 docker_compose="$compose -p $project"
 compose="$docker_compose -f docker/compose.yaml"
 dir=$(mktemp -d)
@@ -128,7 +130,7 @@ printf 'SET redis value\r\nCLUSTER SLOTS\r\n' >&3
 answers=$(timeout 2 cat <&3 || true)
 exec 3>&-
 # Clients on the host cannot use the names of the nodes, so they only get the ports.
-if [ "${answers:0:3}" != +OK ] || grep -q node- <<<"$answers" || ! grep -q ":$REDIS_2_PORT" <<<"$answers"; then
+if [ "${answers:0:3}" != +OK ] || grep -q node- <<<"$answers" || ! grep -q ":$REDIS_CLUSTER_2_PORT" <<<"$answers"; then
 	say "the answers are $answers"
 	exit 1
 fi

@@ -15,6 +15,7 @@ spec:
   ports:
     - {name: http, port: 8080}
     - {name: redis, port: 6379}
+    - {name: redis-cluster, port: 6380}
     - {name: raft, port: 9001}
 ---
 # Clients connect to kvnode:8080, or to kvnode:6379 with the protocol of Redis.
@@ -95,6 +96,7 @@ spec:
             - {name: JOIN_TOKEN_FILE, value: /token/join-token}
             - {name: HTTP_ADDR, value: ":8080"}
             - {name: RESP_ADDR, value: ":6379"}
+            - {name: RESP_CLUSTER_ADDR, value: ":6380"}
             - {name: RAFT_ADDR, value: "0.0.0.0:9001"}
             # The IP address of a pod changes when it restarts, but its name stays the same.
             - {name: ADVERTISE_ADDR, value: $(NODE_ID).kvnode-nodes.$(NAMESPACE).svc}
@@ -109,6 +111,7 @@ spec:
           ports:
             - {name: http, containerPort: 8080}
             - {name: redis, containerPort: 6379}
+            - {name: redis-cluster, containerPort: 6380}
             - {name: raft, containerPort: 9001}
           # A node that reads a long log after a crash gets ten minutes.
           startupProbe:

@@ -93,7 +93,12 @@ func (c *Containers) start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		c.options.Environ = append(c.options.Environ, fmt.Sprintf("NODE_%d_PORT=%s", i+1, port), fmt.Sprintf("REDIS_%d_PORT=%s", i+1, redis))
+		redisCluster, err := freePort()
+		if err != nil {
+			return err
+		}
+		c.options.Environ = append(c.options.Environ, fmt.Sprintf("NODE_%d_PORT=%s", i+1, port), fmt.Sprintf("REDIS_%d_PORT=%s", i+1, redis),
+			fmt.Sprintf("REDIS_CLUSTER_%d_PORT=%s", i+1, redisCluster))
 		endpoints = append(endpoints, net.JoinHostPort("127.0.0.1", port))
 		redisAddrs = append(redisAddrs, net.JoinHostPort("127.0.0.1", redis))
 	}

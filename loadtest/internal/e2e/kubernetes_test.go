@@ -220,7 +220,7 @@ func TestKubernetesManifests(t *testing.T) {
 	for _, p := range node.Ports {
 		ports[p.Name] = p.ContainerPort
 	}
-	for name, setting := range map[string]string{"http": "HTTP_ADDR", "redis": "RESP_ADDR", "raft": "RAFT_ADDR"} {
+	for name, setting := range map[string]string{"http": "HTTP_ADDR", "redis": "RESP_ADDR", "redis-cluster": "RESP_CLUSTER_ADDR", "raft": "RAFT_ADDR"} {
 		if !strings.HasSuffix(settings[setting], fmt.Sprintf(":%d", ports[name])) {
 			t.Errorf("port %s is %d, but %s is %s", name, ports[name], setting, settings[setting])
 		}

@@ -83,6 +83,7 @@ func rollingUpgrade(t *testing.T, from, to programs, counters string) {
 		c.settle()
 		load.check()
 		c.check()
+		c.checkRedis()
 	}
 	for _, step := range upgradeSteps {
 		if got := c.status().Protocol; got != from.protocol {

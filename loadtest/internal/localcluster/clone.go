@@ -57,7 +57,7 @@ func (c *Cluster) Clone(ctx context.Context, ids ...string) (err error) {
 func (n *Node) settleBeside(original *Node) error {
 	err := n.settle("", 0, Options{})
 	host, _, _ := net.SplitHostPort(original.HTTPAddr)
-	for _, addr := range []*string{&n.HTTPAddr, &n.RESPAddr, &n.RaftAddr} {
+	for _, addr := range []*string{&n.HTTPAddr, &n.RESPAddr, &n.RESPClusterAddr, &n.RaftAddr} {
 		_, port, _ := net.SplitHostPort(*addr)
 		*addr = net.JoinHostPort(host, port)
 	}

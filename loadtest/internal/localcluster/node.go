@@ -27,6 +27,8 @@ type Node struct {
 	HTTPAddr string
 	RESPAddr string
 	RaftAddr string
+	// RESPClusterAddr is where the node sends Redis Cluster clients.
+	RESPClusterAddr string
 	// PprofAddr is "" without [Options].Pprof.
 	PprofAddr string
 	DataDir   string
@@ -108,7 +110,7 @@ func (n *Node) settle(host string, i int, o Options) error {
 		addr  *string
 		first int
 		usual string
-	}{{&n.HTTPAddr, o.HTTPPort, "8080"}, {&n.RESPAddr, o.RESPPort, "6379"}, {&n.RaftAddr, o.RaftPort, "9001"}} {
+	}{{&n.HTTPAddr, o.HTTPPort, "8080"}, {&n.RESPAddr, o.RESPPort, "6379"}, {&n.RaftAddr, o.RaftPort, "9001"}, {&n.RESPClusterAddr, 0, "6380"}} {
 		if host != "" {
 			*port.addr = net.JoinHostPort(host, port.usual)
 			continue
@@ -140,6 +142,7 @@ func (n *Node) environment() []string {
 		"NODE_NAME=" + n.name,
 		"HTTP_ADDR=" + n.HTTPAddr,
 		"RESP_ADDR=" + n.RESPAddr,
+		"RESP_CLUSTER_ADDR=" + n.RESPClusterAddr,
 		"RAFT_ADDR=" + n.RaftAddr,
 		"DATA_DIR=" + n.DataDir,
 	}

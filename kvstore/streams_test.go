@@ -1,0 +1,170 @@
+package kvstore
+
+import (
+	"bytes"
+	"errors"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/stream"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
+)
+
+// streamAs opens a stream, or returns why the node refuses it.
+func (w *world) streamAs(login identity.Login) (conn *stream.Conn, err error) {
+	transport := &http.Transport{DialContext: new(net.Dialer).DialContext}
+	_, err = login.Prepare(transport)
+	must(w.t, err)
+	pool := &stream.Pool{Dial: transport.DialContext, Header: http.Header{}}
+	if login.Authorize(pool.Header); transport.DialTLSContext != nil {
+		pool.Dial = transport.DialTLSContext
+	}
+	w.t.Cleanup(pool.Close)
+	_, connecting := pool.Get(w.httpAddr)
+	nodehttp.Await(w.t, "the handshake", func() bool {
+		conn, err = pool.Get(w.httpAddr)
+		return !errors.Is(err, connecting)
+	})
+	return conn, err
+}
+
+func ask(conn *stream.Conn, r message.Request) ([]message.Reply, error) {
+	var call stream.Call
+	caller := task.New()
+	if err := conn.Send(&call, r, stream.Options{Timeout: time.Minute}, caller); err != nil {
+		return nil, err
+	}
+	for conn.Flush(); !call.Done(); {
+		caller.Sleep(time.Time{})
+	}
+	return call.Answer(len(r.Commands))
+}
+
+func words(line string) message.Request {
+	return message.Request{Commands: []message.Args{bytes.Fields([]byte(line))}}
+}
+
+func TestStreamHasTheRightsOfItsUser(t *testing.T) {
+	w, ctx := start(t, identity.NewToken()), t.Context()
+	open := func(u api.User) *stream.Conn {
+		token, err := w.users.Put(ctx, u)
+		must(t, err)
+		conn, err := w.streamAs(identity.Login{Token: token})
+		must(t, err)
+		return conn
+	}
+	if _, err := w.streamAs(identity.Login{}); err == nil {
+		t.Error("a stream opens without a login")
+	}
+	writer := open(api.User{Name: "writer", Role: api.RoleReadWrite, Prefixes: []string{"app/"}})
+	reader := open(api.User{Name: "reader", Role: api.RoleReadOnly})
+	for _, tc := range []struct {
+		conn    *stream.Conn
+		request message.Request
+		want    error
+	}{
+		{writer, words("set app/{a} 1"), nil},
+		{reader, words("get app/{a}"), nil},
+		{reader, words("set app/{a} 1"), api.ErrForbidden},
+		{reader, message.FromBatch(api.Batch{Commands: []api.Command{{Op: api.OpDelete, Key: []byte("app/{a}")}}}), api.ErrForbidden},
+		{writer, words("get other"), api.ErrForbidden},
+		{writer, words("rename app/{a} other{a}"), api.ErrForbidden},
+		{writer, words("flushall"), api.ErrBadRequest},
+		{writer, words("get"), api.ErrBadRequest},
+		{writer, words(""), api.ErrBadRequest},
+		{writer, words("op.set app/a 1 2"), api.ErrBadRequest},
+		{writer, message.Request{}, api.ErrBadRequest},
+	} {
+		if _, err := ask(tc.conn, tc.request); !errors.Is(err, tc.want) {
+			t.Errorf("%q: %v, want %v", tc.request.Commands, err, tc.want)
+		}
+	}
+
+	increment := message.FromBatch(api.Batch{ID: &api.RequestID{Client: "c", Seq: 1}, Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("app/n"), Delta: 1}}})
+	for i, conn := range []*stream.Conn{writer, writer, open(api.User{Name: "other", Role: api.RoleReadWrite})} {
+		if replies, err := ask(conn, increment); err != nil || replies[0].Result.Number != int64(1+i/2) {
+			t.Errorf("request %d with the same ID: %+v, %v", i, message.Results(replies), err)
+		}
+	}
+
+	must(t, w.users.Delete(ctx, "reader"))
+	if _, err := ask(reader, words("get app/{a}")); !errors.Is(err, api.ErrUnauthenticated) && !errors.Is(err, stream.ErrNotSent) {
+		t.Errorf("a deleted user: %v", err)
+	}
+	nodehttp.Await(t, "the end of its stream", func() bool { return !reader.Usable() })
+}
+
+func TestStreamEndsWithTheTokenOfTheCluster(t *testing.T) {
+	old := identity.NewToken()
+	w := start(t, old)
+	conn, err := w.streamAs(identity.Login{JoinToken: old})
+	must(t, err)
+	_, err = ask(conn, words("set k v"))
+	must(t, err)
+	must(t, w.ck.SetToken(identity.NewToken()))
+	if _, err := ask(conn, words("get k")); !errors.Is(err, api.ErrUnauthenticated) && !errors.Is(err, stream.ErrNotSent) {
+		t.Errorf("got %v", err)
+	}
+}
+
+// proxied returns a client that reaches the node through a proxy, and a function that makes a round of
+// operations and reports whether none of them was an HTTP request.
+func (w *world) proxied(passesStreams bool) (cl *client.Client, round func() (streamed bool)) {
+	var requests atomic.Int64
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: w.httpAddr})
+	server := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != stream.Path {
+			requests.Add(1)
+		} else if !passesStreams {
+			r.Header.Del("Upgrade")
+		}
+		proxy.ServeHTTP(rw, r)
+	}))
+	w.t.Cleanup(server.Close)
+	cl, err := client.New(client.Config{Endpoints: []string{server.Listener.Addr().String()}})
+	must(w.t, err)
+	w.t.Cleanup(cl.Close)
+	return cl, func() bool {
+		t, ctx, before := w.t, w.t.Context(), requests.Load()
+		value := bytes.Repeat([]byte("v"), 100_000)
+		version, err := cl.Set(ctx, "k", value)
+		must(t, err)
+		got, err := cl.Get(ctx, "k")
+		if must(t, err); !bytes.Equal(got.Data, value) || got.Version != version {
+			t.Errorf("%d bytes of version %s, want %d of %s", len(got.Data), got.Version, len(value), version)
+		}
+		_, err = cl.MGet(ctx, "k", "a", "b")
+		must(t, err)
+		must(t, cl.Delete(ctx, "k"))
+		if _, err := cl.Get(ctx, "k"); !errors.Is(err, api.ErrNotFound) {
+			t.Errorf("a deleted key: %v", err)
+		}
+		return requests.Load() == before
+	}
+}
+
+func TestClientUsesAStreamWhereItCan(t *testing.T) {
+	w := start(t, "")
+	cl, round := w.proxied(true)
+	for range 2 { // a client can be used after Close
+		nodehttp.Await(t, "a round without HTTP", round)
+		cl.Close()
+	}
+	_, round = w.proxied(false)
+	for i := range 5 {
+		if round() {
+			t.Errorf("round %d has passed the proxy by", i)
+		}
+	}
+}
