@@ -1,6 +1,5 @@
 // Package loop serves connections as tasks. On Linux, an event loop runs the tasks of many
-// connections in rounds. With a goroutine for each, 64 clients get a quarter fewer writes and a
-// sixth fewer reads. Code above the socket sees a [net.Conn] either way.
+// connections in rounds. Code above the socket sees a [net.Conn] on every system.
 package loop
 
 import (
