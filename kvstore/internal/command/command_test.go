@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,6 +15,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 )
 
@@ -20,7 +23,24 @@ import (
 // replica.
 type keyspace map[string]Item
 
-func (s keyspace) look(key []byte) (Item, error) { return s[string(key)], nil }
+// Item leaves out a value that is not wanted, as the storage does.
+func (s keyspace) Item(key []byte, want Want) (Item, error) {
+	item := s[string(key)]
+	if !want.Value {
+		item.Data, item.Unread = nil, len(item.Data)
+	}
+	return item, nil
+}
+
+func (keyspace) Absence([]byte) string { return "absent" }
+
+func (s keyspace) evaluate(clock uint64, m message.Request) (Outcome, error) {
+	var r Request
+	if err := r.Parse(m, nil); err != nil {
+		return Outcome{}, err
+	}
+	return new(Tx).Evaluate(&r, Time{Clock: clock}, s, nil)
+}
 
 func (s keyspace) take(o Outcome, at partition.Position) {
 	for _, w := range o.Ops {
@@ -38,10 +58,7 @@ func (s keyspace) do(clock uint64, at partition.Position, commands ...api.Comman
 }
 
 func (s keyspace) batch(clock uint64, at partition.Position, b api.Batch) ([]api.Result, error) {
-	if err := Check(b); err != nil {
-		return nil, err
-	}
-	o, err := Evaluate(b, clock, s.look)
+	o, err := s.evaluate(clock, message.FromBatch(b))
 	if err != nil {
 		return nil, err
 	}
@@ -50,7 +67,7 @@ func (s keyspace) batch(clock uint64, at partition.Position, b api.Batch) ([]api
 	if o.Refused != nil {
 		return nil, o.Refused
 	}
-	return o.Results, nil
+	return message.Results(o.Replies), nil
 }
 
 func command(o api.Op, value string) api.Command {
@@ -114,8 +131,8 @@ func TestExpiredValueIsDeleted(t *testing.T) {
 	if r, err := s.do(1099, partition.Position{Epoch: 1, LSN: 2}, command(api.OpGet, "")); err != nil || !r[0].Found || r[0].TTL != 1 {
 		t.Fatalf("before the value expires: %+v, %v", r, err)
 	}
-	o, err := Evaluate(api.Batch{Commands: []api.Command{command(api.OpGet, "")}}, 1100, s.look)
-	if err != nil || o.Results[0].Found || len(o.Ops) != 1 || o.Ops[0].Kind != op.Delete {
+	o, err := s.evaluate(1100, message.FromBatch(api.Batch{Commands: []api.Command{command(api.OpGet, "")}}))
+	if err != nil || o.Replies[0].Result.Found || len(o.Ops) != 1 || o.Ops[0].Kind != op.Delete {
 		t.Fatalf("when the value expires: %+v, %v", o, err)
 	}
 	absent := command(api.OpSet, "new")
@@ -174,6 +191,42 @@ func TestARepetitionIsAnsweredFromMemory(t *testing.T) {
 	b.ID = &api.RequestID{Client: "c", Seq: 8}
 	if next, err := s.batch(2000, partition.Position{Epoch: 1, LSN: 3}, b); err != nil || next[0].Number != 4 {
 		t.Fatalf("the next request after a remembered one: %+v, %v", next, err)
+	}
+}
+
+// A client may repeat a request across an upgrade. Release 1001d72 wrote these bytes.
+func TestAnswersRememberedByRelease1001d72(t *testing.T) {
+	const key = "\x01c\x00\x00\x00\x00\x00\x00\x00\x07"
+	old, n := []byte("old"), []byte("n")
+	for _, tc := range []struct {
+		commands []api.Command
+		stored   string
+		results  []api.Result
+		err      error
+	}{{
+		commands: []api.Command{{Op: api.OpGet, Key: old}, {Op: api.OpIncrement, Key: n, Delta: 2}, {Op: api.OpGet, Key: n}},
+		stored:   `{"results":[{"found":true,"value":"/3Y=","version":"1.4","ttl_ms":500},{"value":"Mg==","number":2},{"found":true,"value":"Mg=="}],"written":[1,2]}`,
+		results: []api.Result{
+			{Found: true, Value: []byte("\xffv"), Version: "1.4", TTL: 500},
+			{Value: []byte("2"), Number: 2, Version: "1.5"},
+			{Found: true, Value: []byte("2"), Version: "1.5"},
+		},
+	}, {
+		commands: []api.Command{{Op: api.OpGet, Key: n}, {Op: api.OpSet, Key: old, If: api.IfAbsent}},
+		stored:   `{"refused":{"code":"condition_failed","message":"the key has a value","details":{"command":"1","version":"1.4"}}}`,
+		err:      api.Errorf(api.CodeConditionFailed, "the key has a value").With("command", "1").With("version", "1.4"),
+	}} {
+		b, at := api.Batch{ID: &api.RequestID{Client: "c", Seq: 7}, Commands: tc.commands}, partition.Position{Epoch: 1, LSN: 5}
+		s := keyspace{key: {Found: true, Data: []byte(tc.stored), Version: at}}
+		results, err := s.batch(1000, partition.Position{Epoch: 2, LSN: 9}, b)
+		if !reflect.DeepEqual(results, tc.results) || !reflect.DeepEqual(err, tc.err) || len(s) != 1 {
+			t.Errorf("%s is recalled as %+v, %#v", tc.stored, results, err)
+		}
+		// A node of that release may become the primary, so this one writes the same bytes.
+		s = keyspace{"\x00old": {Found: true, Data: []byte("\xffv"), Expires: 1500, Version: partition.Position{Epoch: 1, LSN: 4}}}
+		if _, err := s.batch(1000, at, b); string(s[key].Data) != tc.stored {
+			t.Errorf("remembered %s, want %s; %v", s[key].Data, tc.stored, err)
+		}
 	}
 }
 
@@ -246,7 +299,7 @@ func TestChecks(t *testing.T) {
 		want  string
 	}{
 		"no commands":     {api.Batch{}, "commands: there are 0"},
-		"too many":        {api.Batch{Commands: make([]api.Command, api.MaxBatchCommands+1)}, "commands: there are 1025"},
+		"too many":        {api.Batch{Commands: slices.Repeat([]api.Command{command(api.OpGet, "")}, api.MaxBatchCommands+1)}, "commands: there are 1025"},
 		"unknown op":      {api.Batch{Commands: []api.Command{{Op: "sett", Key: long(1)}}}, `op: unknown operation "sett"`},
 		"no key":          {api.Batch{Commands: []api.Command{{Op: api.OpGet}}}, "key: must not be empty"},
 		"long key":        {api.Batch{Commands: []api.Command{{Op: api.OpGet, Key: long(api.MaxKeyBytes + 1)}}}, "key: 4097 bytes"},
@@ -265,7 +318,7 @@ func TestChecks(t *testing.T) {
 		"too large":       {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), Value: long(600 << 10)}, {Op: api.OpSet, Key: long(1), Value: long(600 << 10)}}}, "commands: the keys and values"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if err := Check(tt.batch); err == nil || !strings.HasPrefix(err.Error(), tt.want) {
+			if err := new(Request).Parse(message.FromBatch(tt.batch), nil); err == nil || !strings.HasPrefix(err.Error(), tt.want) {
 				t.Errorf("got %v, want %s...", err, tt.want)
 			}
 		})
