@@ -12,6 +12,8 @@ import (
 const (
 	// maxAnswers is the maximum number of commands of one client that are in progress.
 	maxAnswers = 1024
+	// keptAnswers is how many of them an idle client keeps room for.
+	keptAnswers = 256
 	// maxHeld limits the memory of their answers. The last one may exceed it.
 	maxHeld = 8 << 20
 	// writeAt is the size at which collected answers are sent. A larger buffer is not kept.
@@ -73,7 +75,9 @@ func (c *client) serve() {
 		if c.flush(); c.quit || c.broken {
 			return
 		}
-		c.single[0] = nil
+		if c.single[0] = nil; cap(c.answers) > keptAnswers {
+			c.answers = nil
+		}
 		c.in.release()
 		c.counted.SetIdle(time.Now())
 		if c.in.fill() != nil {
@@ -168,8 +172,10 @@ func (c *client) complete(a answer, replies []reply, err error) answer {
 // flush sends the encoded answers.
 func (c *client) flush() {
 	if len(c.out) > 0 && !c.broken {
-		_, err := c.conn.Write(c.out)
-		c.broken = err != nil
+		if _, err := c.conn.Write(c.out); err != nil {
+			c.broken = true
+			c.conn.raw.Close() // TLS would wait to send its last message
+		}
 	}
 	if c.out = c.out[:0]; cap(c.out) > writeAt {
 		c.out = nil

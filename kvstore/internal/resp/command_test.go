@@ -71,7 +71,8 @@ func TestCommands(t *testing.T) {
 			SET NX GET GET NX EX 10 | nil
 			SET NX v NX GET    | "GET"
 			EXISTS EX          | :0
-			SET k v EX NX 10 GET | -ERR value is not an integer or out of range
+			SET k v EX NX 10 GET | -ERR syntax error
+			SET k v EX NX GET  | -ERR value is not an integer or out of range
 			SET k v NX GET XX  | -ERR syntax error
 			EXISTS k           | :0`,
 		"invalid arguments change nothing": `
@@ -84,8 +85,9 @@ func TestCommands(t *testing.T) {
 			EXPIRE k +0        | -ERR value is not an integer or out of range
 			INCRBYFLOAT k 1    | -ERR value is not a valid float
 			MULTI              | +OK
-			EXPIRE k 0 FOO     | -ERR Unsupported option FOO
-			DISCARD            | +OK
+			DEL k              | +QUEUED
+			EXPIRE k 0 FOO     | +QUEUED
+			EXEC               | -ERR Unsupported option FOO
 			GET k              | "1_0"`,
 		"options of EXPIRE in a transaction": `
 			SET k 1            | +OK
@@ -163,10 +165,10 @@ func TestCommands(t *testing.T) {
 			GETRANGE k 2 100   | "cd"
 			GETRANGE k 2 9223372036854775807 | "cd"
 			GETRANGE k -100 0  | "a"
-			GETRANGE k -100 -90 | ""
+			GETRANGE k -100 -90 | "a"
 			SUBSTR k 0 0       | "a"
 			SETRANGE k -1 x    | -ERR offset is out of range
-			SETRANGE k 1048575 x | -ERR string exceeds maximum allowed size (1048575 bytes)
+			SETRANGE k 1048575 x | -ERR value: it would have 1048576 bytes, at most 1048575 are allowed
 			SETBIT b 1 1       | :0
 			SETBIT b 7 1       | :0
 			GET b              | "A"
@@ -234,7 +236,7 @@ func TestCommands(t *testing.T) {
 			DISCARD            | -ERR DISCARD without MULTI
 			MULTI              | +OK
 			MULTI              | -ERR MULTI calls can not be nested
-			EXEC               | -EXECABORT Transaction discarded because of previous errors.
+			EXEC               | []
 			MULTI              | +OK
 			PING               | +QUEUED
 			EXEC               | [+PONG]
@@ -264,12 +266,12 @@ func TestCommands(t *testing.T) {
 			SET {c}n 1         | -CROSSSLOT Keys in request don't hash to the same slot
 			EXEC               | -EXECABORT Transaction discarded because of previous errors.
 			MULTI              | +OK
-			NONSENSE           | -ERR unknown command "NONSENSE"
+			NONSENSE           | -ERR unknown command 'NONSENSE', with args beginning with:
 			EXEC               | -EXECABORT Transaction discarded because of previous errors.
 			MULTI              | +OK
-			SET {a}n 1 NX      | -ERR conditions are not supported in a transaction: an unmet condition would undo the whole transaction
+			SET {a}n 1 NX      | +QUEUED
 			SET                | -ERR wrong number of arguments for 'set' command
-			TIME               | -ERR 'time' is not supported in a transaction
+			DBSIZE             | -ERR 'dbsize' is not supported in a transaction
 			WATCH {a}n         | -ERR WATCH inside MULTI is not allowed
 			EXEC               | -EXECABORT Transaction discarded because of previous errors.
 			WATCH {a}n {a}new  | +OK
@@ -310,10 +312,10 @@ func TestCommands(t *testing.T) {
 			COMMAND INFO get mset none | [["get" :2 [+readonly +fast] :1 :1 :1] ["mset" :-3 [+write +denyoom +fast] :1 :-1 :2] nil]
 			COMMAND DOCS       | []
 			COMMAND GETKEYS    | -ERR unknown subcommand "GETKEYS" of 'command'
-			SORT k             | -ERR unknown command "SORT"
+			SORT k             | -ERR unknown command 'SORT', with args beginning with: 'k'
 			CONFIG GET max*y   | ["maxmemory" "0" "maxmemory-policy" "noeviction"]
 			CONFIG SET a b     | -ERR unknown subcommand "SET" of 'config'
-			LONGERTHANANYCOMMANDIS | -ERR unknown command "LONGERTHANANYCOMMANDIS"
+			LONGERTHANANYCOMMANDIS | -ERR unknown command 'LONGERTHANANYCOMMANDIS', with args beginning with:
 			GET                | -ERR wrong number of arguments for 'get' command`,
 		"cluster": `
 			CLUSTER KEYSLOT {a}x | :15495
@@ -322,14 +324,27 @@ func TestCommands(t *testing.T) {
 			CLUSTER FAILOVER   | -ERR unknown subcommand "FAILOVER" of 'cluster'`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			for _, s := range []*store{newStore(), slowStore(), coldStore(), unconfirmedStore()} {
-				_, addr := serve(t, polledConns, s, nil)
-				c := dial(t, addr)
-				for line := range strings.Lines(strings.TrimSpace(script)) {
-					command, answer, _ := strings.Cut(line, "|")
-					c.want(strings.TrimSpace(command), strings.TrimSpace(answer))
-				}
+			var commands, answers []string
+			for line := range strings.Lines(strings.TrimSpace(script)) {
+				command, answer, _ := strings.Cut(line, "|")
+				commands, answers = append(commands, strings.TrimSpace(command)), append(answers, strings.TrimSpace(answer))
 			}
+			each(t, func(t *testing.T, listen listener) {
+				for _, together := range []int{1, len(commands)} {
+					s := newStore()
+					defer s.commitAll()()
+					_, addr := serve(t, listen, s, nil)
+					c := dial(t, addr)
+					for i, command := range commands {
+						if i%together == 0 {
+							c.send(commands[i : i+together]...)
+						}
+						if got := strings.TrimSpace(c.receive()); got != answers[i] {
+							t.Errorf("%s, in a pipeline of %d: got %s, want %s", command, together, got, answers[i])
+						}
+					}
+				}
+			})
 		})
 	}
 }
@@ -337,7 +352,7 @@ func TestCommands(t *testing.T) {
 func TestExpiryAtATime(t *testing.T) {
 	_, addr := serve(t, polledConns, newStore(), nil)
 	c := dial(t, addr)
-	in := time.Now().Add(time.Hour)
+	in := time.UnixMilli(today).Add(time.Hour)
 	for _, command := range []string{
 		fmt.Sprintf("SET k v EXAT %d", in.Unix()),
 		fmt.Sprintf("SET k v PXAT %d", in.UnixMilli()),
@@ -345,9 +360,10 @@ func TestExpiryAtATime(t *testing.T) {
 		fmt.Sprintf("EXPIREAT k %d", in.Unix()),
 		fmt.Sprintf("PEXPIREAT k %d", in.UnixMilli()),
 	} {
+		c.want("SET k v", "+OK")
 		c.send(command, "TTL k")
 		c.receive()
-		if got := c.receive(); got != ":3600" && got != ":3599" {
+		if got := c.receive(); got != ":3600" {
 			t.Errorf("%s: %s seconds are left", command, got)
 		}
 	}
@@ -482,5 +498,53 @@ func TestInlineKeyWithAUnicodeSpace(t *testing.T) {
 	fmt.Fprint(c.conn, "DEL a\u00a0b\r\n")
 	if got := c.receive(); got != ":0" {
 		t.Errorf("another key was deleted: %s", got)
+	}
+}
+
+func TestFlushAll(t *testing.T) {
+	_, addr := serve(t, polledConns, newStore(), nil)
+	c := dial(t, addr)
+	c.want("SET k v", "+OK")
+	c.want("FLUSHALL", "-ERR FLUSHALL is disabled: start the nodes with ALLOW_FLUSH=true")
+	c.want("KEYS *", `["k"]`)
+
+	each(t, func(t *testing.T, listen listener) {
+		_, addr := serve(t, listen, newStore(), func(o *Options) { o.AllowFlush = true })
+		c := dial(t, addr)
+		for _, flush := range []string{"FLUSHALL", "FLUSHALL sync", "FLUSHDB ASYNC"} {
+			c.want("MSET {a}1 v {a}2 v {a}3 v", "+OK")
+			c.want("FLUSHALL NOW", "-ERR syntax error")
+			c.want("KEYS *", `["{a}1" "{a}2" "{a}3"]`)
+			c.want(flush, "+OK")
+			c.want("KEYS *", "[]")
+		}
+		// A cluster client sends the command to every node.
+		c.want("SET local v", "+OK")
+		c.want("SET other v", "+OK")
+		c.want("READONLY", "+OK")
+		c.want("FLUSHALL", "+OK")
+		dial(t, addr).want("KEYS *", `["other"]`)
+	})
+}
+
+// On the port for cluster clients, a connection that never asked for the slots is treated as if it had.
+func TestPortForClusterClients(t *testing.T) {
+	s, m := newStore(), testMap()
+	s.put("local", nil)
+	s.put("other", nil)
+	m.Nodes[1].Services[ClusterService] = "10.0.0.2:8002"
+	server, plainAddr := serve(t, polledConns, s, func(o *Options) { o.Map = func() *clusterkit.Map { return m } })
+	port := polledConns(t)
+	port.Cluster = true
+	go func() { _ = server.Serve(port) }() // Shutdown waits for it
+	plain, cluster := dial(t, plainAddr), dial(t, port.Addr().String())
+
+	plain.want("KEYS *", `["local" "other"]`)
+	cluster.want("KEYS *", `["local"]`)
+	cluster.want("MULTI", "+OK")
+	cluster.want("GET 1", fmt.Sprintf("-MOVED %d 10.0.0.2:8002", clusterkit.Slot("1")))
+	plain.send("CLUSTER SLOTS")
+	if got := plain.receive(); !strings.Contains(got, `"10.0.0.1" :7001`) || !strings.Contains(got, `"10.0.0.2" :8002`) {
+		t.Errorf("the slots must name the second port of each node that has one: %s", got)
 	}
 }

@@ -34,8 +34,8 @@ func TestRetriesOfGoRedis(t *testing.T) {
 		known.Store(m)
 		cl := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{addr}})
 		err := errors.Join(cl.Incr(t.Context(), "0").Err(), cl.Close())
-		if err == nil || s.requests.Load() != tc.tries {
-			t.Errorf("%v: %d tries, want %d; %v", tc.err, s.requests.Load(), tc.tries, err)
+		if err == nil || s.begun.Load() != tc.tries {
+			t.Errorf("%v: %d tries, want %d; %v", tc.err, s.begun.Load(), tc.tries, err)
 		}
 		if unknown := errors.Is(tc.err, api.ErrOutcomeUnknown); strings.HasPrefix(err.Error(), "UNKNOWN ") != unknown {
 			t.Errorf("%v reads %v", tc.err, err)

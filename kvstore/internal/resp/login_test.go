@@ -3,6 +3,7 @@ package resp
 import (
 	"bufio"
 	"net"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,24 +11,22 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// everything is a session with all rights.
-type everything struct{}
+// admin is a session with all rights.
+type admin struct{}
 
-func (everything) Check(api.Role) error            { return nil }
-func (everything) User() api.User                  { return api.User{} }
-func (everything) CheckKey(api.Role, []byte) error { return nil }
+func (admin) Check(api.Role) error            { return nil }
+func (admin) CheckKey(api.Role, []byte) error { return nil }
+func (admin) Prefixes() []string              { return nil }
+
+func admitAll(string, string) (Session, error) { return admin{}, nil }
 
 // A client must authenticate within loginTimeout. Afterwards, only the idle timeout applies.
 func TestLoginTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := New(Options{
-			NewPipelineGroup: newStore().newPipelineGroup,
-			Authenticate:     func(string, string) (Session, error) { return everything{}, nil },
-		})
-		server.loops = []*loop{{}}
+		server := New(Options{Store: newStore(), Authenticate: admitAll})
 		connect := func() *talker {
 			here, there := net.Pipe()
-			server.admit(there)
+			server.admit(there, Port{})
 			return &talker{t, here, bufio.NewReader(here)}
 		}
 
@@ -38,21 +37,39 @@ func TestLoginTimeout(t *testing.T) {
 		c.want("PING", "+PONG")
 		time.Sleep(server.opts.IdleTimeout + time.Second)
 		c.closed()
-		server.wg.Wait()
+		server.loops.Wait()
 	})
 }
 
 func TestLoginThatCannotBeCheckedIsNoWrongPassword(t *testing.T) {
 	server := New(Options{
-		NewPipelineGroup: newStore().newPipelineGroup,
-		Authenticate:     func(string, string) (Session, error) { return nil, api.Errorf(api.CodeUnavailable, "later") },
+		Store:        newStore(),
+		Authenticate: func(string, string) (Session, error) { return nil, api.Errorf(api.CodeUnavailable, "later") },
 	})
-	server.loops = []*loop{{}}
 	here, there := net.Pipe()
-	server.admit(there)
-	defer server.wg.Wait()
+	server.admit(there, Port{})
+	defer server.loops.Wait()
 	defer here.Close()
 	c := &talker{t, here, bufio.NewReader(here)}
 	c.want("AUTH token", "-CLUSTERDOWN later")
 	c.want("GET key", "-"+string(errNoAuth))
+}
+
+// Before AUTH, a client can make the server hold only a small command.
+func TestLimitsBeforeLogin(t *testing.T) {
+	each(t, func(t *testing.T, listen listener) {
+		server, addr := serve(t, listen, newStore(), func(o *Options) { o.Authenticate = admitAll })
+		c, set := dial(t, addr), "SET k "+strings.Repeat("v", 500_000)
+		c.want(set, "-"+string(errTooLarge))
+		c.want("AUTH"+strings.Repeat(" ", 50_000), "-"+string(errTooLarge))
+		c.want("MULTI", "-"+string(errNoAuth))
+		c.want("HELLO 3", "-"+string(errNoAuth))
+		if used := server.memory.Load(); used > 4*keptBuffer {
+			t.Errorf("the client uses %d bytes", used)
+		}
+		c.send("AUTH token", set)
+		if got := c.receive() + c.receive(); got != "+OK+OK" {
+			t.Errorf("a large command right after AUTH: %s", got)
+		}
+	})
 }

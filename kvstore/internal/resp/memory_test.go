@@ -2,6 +2,7 @@ package resp
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 )
@@ -15,10 +16,11 @@ func TestClientsThatHoldMemoryAreClosed(t *testing.T) {
 	for name, input := range map[string]string{
 		"unread answers":     strings.Repeat(encode(mget), 20),
 		"incomplete command": set[:len(set)-1],
+		"many arguments":     "*1000000\r\n" + strings.Repeat(bulk(""), 10_000),
 		"open transaction":   encode("MULTI") + set,
 	} {
 		t.Run(name, func(t *testing.T) {
-			each(t, func(t *testing.T, listen listener) {
+			eachWithTLS(t, func(t *testing.T, listen listener, dial dialer) {
 				server, addr := serve(t, listen, s, func(o *Options) { o.MaxMemory = most })
 				var all []*talker
 				for i := range 1 + clients {
@@ -41,4 +43,65 @@ func TestClientsThatHoldMemoryAreClosed(t *testing.T) {
 			})
 		})
 	}
+}
+
+// An answer that grows beyond the memory for all clients becomes an error, and the client can continue.
+func TestAnswersThatDoNotFit(t *testing.T) {
+	s := newStore()
+	s.put("a", make([]byte, 1<<20-1))
+	for i := range 3000 {
+		s.put(fmt.Sprintf("%04000d", i), nil)
+	}
+	each(t, func(t *testing.T, listen listener) {
+		server, addr := serve(t, listen, s, func(o *Options) { o.MaxMemory = maxHeld + 1<<20 })
+		c := dial(t, addr)
+		c.want("MGET b"+strings.Repeat(" a", 20), "-"+string(errNoMemory))
+		c.want("KEYS *", "-"+string(errNoMemory))
+		c.want("MGET b c", "[nil nil]")
+		eventually(t, "the answers no longer count", func() bool { return server.memory.Load() <= keptBuffer })
+	})
+}
+
+// The store limits its own answers to a transaction. The connection limits the others.
+func TestTransactionOfLargeAnswersThatNeedNoStore(t *testing.T) {
+	_, addr := serve(t, polledConns, newStore(), nil)
+	c := dial(t, addr)
+	c.want("CLIENT SETNAME "+strings.Repeat("n", 100_000), "+OK")
+	c.want("MULTI", "+OK")
+	for range 200 {
+		c.want("CLIENT GETNAME", "+QUEUED")
+	}
+	c.send("EXEC", "QUIT")
+	if sent, _ := io.Copy(io.Discard, c.in); sent < maxHeld || sent > 2*maxHeld {
+		t.Errorf("the answer has %d bytes", sent)
+	}
+}
+
+func TestIdleClientKeepsLittle(t *testing.T) {
+	each(t, func(t *testing.T, listen listener) {
+		s := newStore()
+		defer s.commitAll()()
+		server, addr := serve(t, listen, s, nil)
+		c := dial(t, addr)
+		c.want("SET k "+strings.Repeat("v", 200_000), "+OK")
+		c.send("MGET k k other", "GET k")
+		c.receive()
+		c.receive()
+		c.want("DEL"+strings.Repeat(" ", 100_000), "-ERR key: must not be empty")
+		fmt.Fprint(c.conn, strings.Repeat("TTL k\r\n", maxAnswers))
+		for range maxAnswers {
+			c.receive()
+		}
+		var idle *client
+		server.mu.Lock()
+		for idle = range server.clients {
+		}
+		server.mu.Unlock()
+		eventually(t, "little memory is counted", func() bool { return server.memory.Load() <= keptBuffer })
+		c.conn.Close()
+		eventually(t, "the client is gone", server.empty)
+		if cap(idle.answers) > keptAnswers || idle.held != 0 || idle.single[0] != nil {
+			t.Errorf("the client keeps room for %d answers, %d bytes of them, and the command %.20q", cap(idle.answers), idle.held, idle.single)
+		}
+	})
 }

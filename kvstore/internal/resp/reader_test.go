@@ -14,7 +14,7 @@ import (
 // all reads every command from src. It returns the arguments of each, or the
 // error.
 func all(src io.Reader) (commands []string) {
-	r := newReader(src)
+	r := newReader(src, maxCommand)
 	for {
 		args, err := r.next()
 		switch {
@@ -35,7 +35,7 @@ func all(src io.Reader) (commands []string) {
 func bulk(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
 
 func TestReader(t *testing.T) {
-	big, huge := strings.Repeat("x", 100<<10), strings.Repeat("y", maxCommand+1)
+	big, huge := strings.Repeat("x", 100<<10), strings.Repeat("y", maxArg+1)
 	for _, tc := range []struct {
 		name, sent string
 		want       []string
@@ -47,8 +47,8 @@ func TestReader(t *testing.T) {
 		{"nothing", "*0\r\n*-1\r\n*1\r\n$1\r\na\r\n", []string{`["a"]`}},
 		{"longer than the buffer", "*2\r\n" + bulk("SET") + bulk(big) + "*1\r\n$1\r\na\r\n", []string{fmt.Sprintf("%q", []string{"SET", big}), `["a"]`}},
 		{"too long a value", "*3\r\n" + bulk("SET") + bulk(huge) + bulk("k") + "*1\r\n$1\r\na\r\n", []string{"too large", `["a"]`}},
-		{"values too long together", "*3\r\n" + bulk(huge[:maxCommand/2]) + bulk(huge[:maxCommand/2]) + bulk("k") + "*1\r\n$1\r\na\r\n", []string{"too large", `["a"]`}},
-		{"too many arguments", fmt.Sprintf("*%d\r\n", maxArgs+1) + strings.Repeat(bulk("k"), maxArgs+1) + "*1\r\n$1\r\na\r\n", []string{"too large", `["a"]`}},
+		{"values too long together", "*17\r\n" + strings.Repeat(bulk(huge[:maxCommand/16]), 16) + bulk("k") + "*1\r\n$1\r\na\r\n", []string{"too large", `["a"]`}},
+		{"many arguments", "*20000\r\n" + strings.Repeat(bulk("k"), 20000), []string{fmt.Sprintf("%q", slices.Repeat([]string{"k"}, 20000))}},
 
 		{"quotes", "SET k \"a b\"\r\n", []string{"Protocol error: quotes are only understood in commands of the form *N"}},
 		{"number of arguments", "*x\r\n", []string{"Protocol error: invalid multibulk length"}},
@@ -77,7 +77,7 @@ func TestReader(t *testing.T) {
 // A header does not make the reader allocate memory before the announced data
 // arrive.
 func TestReaderAllocatesWhatHasArrived(t *testing.T) {
-	r := newReader(strings.NewReader(fmt.Sprintf("*%d\r\n$%d\r\nabc", maxRedisArgs, maxRedisBulk)))
+	r := newReader(strings.NewReader(fmt.Sprintf("*%d\r\n$%d\r\nabc", maxRedisArgs, maxRedisBulk)), maxCommand)
 	for {
 		if args, err := r.next(); args != nil || err != nil {
 			t.Fatalf("%q, %v", args, err)
@@ -92,7 +92,7 @@ func TestReaderAllocatesWhatHasArrived(t *testing.T) {
 }
 
 func TestReaderReturnsLargeBuffers(t *testing.T) {
-	r := newReader(strings.NewReader("*1\r\n" + bulk(strings.Repeat("x", maxCommand/2)) + "*1\r\n$1\r\na\r\n"))
+	r := newReader(strings.NewReader("*1\r\n"+bulk(strings.Repeat("x", maxArg))+"*1\r\n$1\r\na\r\n"), maxCommand)
 	for n := 0; n < 2; {
 		if args, _ := r.next(); args != nil {
 			n++

@@ -3,52 +3,60 @@ package resp
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 )
 
-// faultyCommands panic, each at another stage.
-func faultyCommands() []command {
-	return []command{
-		{name: "parse", ask: func(*request, [][]byte) error { panic("bug") }},
-		{name: "answer", ask: func(q *request, _ [][]byte) error {
-			return q.one(api.Command{Op: api.OpGet, Key: []byte("n")}, func([]byte, []api.Result) []byte { panic("bug") })
-		}},
-		{name: "control", control: func(c *client, _ [][]byte) {
-			c.out = appendArray(c.out, 2)
-			panic("bug")
-		}},
-		{name: "decide", change: func(args [][]byte, _ clock) (*change, error) {
-			return &change{args, func([]api.Result) ([]api.Command, []byte, error) { panic("bug") }}, nil
-		}},
+// faultyStore panics when a request for the key "start" starts, and when one for "wait" is awaited.
+type faultyStore struct{ *store }
+
+type faultyAnswer struct{ node.Placed }
+
+func (faultyAnswer) Wait() ([]reply, error) { panic("bug") }
+
+func (s faultyStore) Place(by *node.Caller, m message.Request) node.Placed {
+	switch string(m.Commands[0][1]) {
+	case "start":
+		panic("bug")
+	case "wait":
+		return faultyAnswer{s.store.Place(by, m)}
 	}
+	return s.store.Place(by, m)
+}
+
+func (s faultyStore) Do(by *node.Caller, m message.Request) ([]reply, error) {
+	return s.Place(by, m).Wait()
 }
 
 func TestPanicFailsOnlyItsCommand(t *testing.T) {
 	each(t, func(t *testing.T, listen listener) {
-		for _, s := range []*store{newStore(), slowStore(), coldStore()} {
-			server, addr := serve(t, listen, s, func(o *Options) {
-				o.Recovered = func(value any) error { return api.Errorf(api.CodeOutcomeUnknown, "%v", value) }
+		waiting := newStore()
+		defer waiting.commitAll()()
+		for _, s := range []*store{newStore(), waiting} {
+			_, addr := serve(t, listen, s, func(o *Options) {
+				o.Store, o.Keyspace = faultyStore{s}, nil
+				o.Now = func() time.Time { panic("bug") }
+				o.Recovered = func(any) error { return api.Errorf(api.CodeOutcomeUnknown, "bug") }
 			})
-			server.mu.Lock()
-			for _, cmd := range faultyCommands() {
-				cmd.arity = 1
-				server.commands[cmd.name] = &cmd
-			}
-			server.mu.Unlock()
 			c := dial(t, addr)
-			for _, cmd := range faultyCommands() {
-				c.send("SET n 1", "INCR n", cmd.name, "INCR n")
+			for _, faulty := range []string{"GET start", "GET wait", "TIME", "DBSIZE"} {
+				c.want(faulty, "-UNKNOWN bug")
+				c.send("SET n 1", "INCR n", faulty, "INCR n")
 				got := strings.Join([]string{c.receive(), c.receive(), c.receive(), c.receive()}, ", ")
 				if got != "+OK, :2, -UNKNOWN bug, :3" {
-					t.Errorf("%s: %s", cmd.name, got)
+					t.Errorf("%s: %s", faulty, got)
 				}
 			}
-			c.want("MULTI", "+OK")
-			c.want("DEL n", "+QUEUED")
-			c.want("parse", "-UNKNOWN bug")
-			c.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
-			c.want("GET n", `"3"`)
+			for _, faulty := range []string{"GET start", "GET wait", "TIME"} {
+				c.send("MULTI", faulty, "GET "+strings.TrimPrefix(faulty, "GET "), "EXEC", "GET n")
+				got := strings.Join([]string{c.receive(), c.receive(), c.receive(), c.receive(), c.receive()}, ", ")
+				if got != `+OK, +QUEUED, +QUEUED, -UNKNOWN bug, "3"` {
+					t.Errorf("%s in a transaction: %s", faulty, got)
+				}
+			}
 		}
 	})
 }

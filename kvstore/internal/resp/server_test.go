@@ -20,7 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	evaluation "github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -28,16 +28,16 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // limit is how long a test waits for something that must happen.
 const limit = 20 * time.Second
 
-// listener returns the listener of a server.
-type listener func(t *testing.T) net.Listener
+// listener returns the port of a server.
+type listener func(t *testing.T) Port
 
-func polledConns(t *testing.T) net.Listener {
+func polledConns(t *testing.T) Port {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return l
+	return Port{Listener: l}
 }
 
 // plainListener accepts connections that the event loop cannot serve.
@@ -54,7 +54,7 @@ func each(t *testing.T, test func(t *testing.T, listen listener)) {
 	t.Helper()
 	t.Run("loop", func(t *testing.T) { test(t, polledConns) })
 	t.Run("goroutines", func(t *testing.T) {
-		test(t, func(t *testing.T) net.Listener { return plainListener{polledConns(t)} })
+		test(t, func(t *testing.T) Port { return Port{Listener: plainListener{polledConns(t)}} })
 	})
 }
 
@@ -62,7 +62,7 @@ func each(t *testing.T, test func(t *testing.T, listen listener)) {
 func serve(t *testing.T, listen listener, s *store, edit func(*Options)) (*Server, string) {
 	t.Helper()
 	m := testMap()
-	o := Options{Node: "a", Map: func() *clusterkit.Map { return m }, NewPipelineGroup: s.newPipelineGroup, Logger: slog.New(slog.DiscardHandler)}
+	o := Options{Node: "a", Map: func() *clusterkit.Map { return m }, Store: s, Keyspace: s, Logger: slog.New(slog.DiscardHandler)}
 	o.Recovered = func(value any) error { panic(value) }
 	if edit != nil {
 		edit(&o)
@@ -137,7 +137,7 @@ func (c *talker) receive() string {
 	line = strings.TrimSuffix(line, "\r\n")
 	n, _ := number([]byte(line[1:]))
 	switch {
-	case line[0] == '$' && n >= 0:
+	case (line[0] == '$' || line[0] == '=') && n >= 0:
 		b := make([]byte, n+2)
 		if _, err := io.ReadFull(c.in, b); err != nil {
 			c.t.Fatal(err)
@@ -183,7 +183,7 @@ func TestPipelinedCommandsRunConcurrently(t *testing.T) {
 			sent = append(sent, fmt.Sprintf("INCRBY k %d", i), "GET k")
 		}
 		c.send(append(sent, "PING", "GET k")...)
-		for s.begun.Load() < 100 {
+		for s.begun.Load() < 200 {
 			select {
 			case s.commit <- struct{}{}: // the packets may arrive one at a time
 			case <-time.After(time.Millisecond):
@@ -290,7 +290,7 @@ func large() (s *store, mget string) {
 	s, mget = newStore(), "MGET"
 	for i := range 4 {
 		key := fmt.Sprintf("{k}%d", i)
-		s.items[string(evaluation.UserKey([]byte(key)))] = evaluation.Item{Found: true, Data: make([]byte, 1<<20-1)}
+		s.put(key, make([]byte, 1<<20-1))
 		mget += " " + key
 	}
 	return s, mget
@@ -421,7 +421,7 @@ func TestShutdownWithoutTime(t *testing.T) {
 // A client that waits for a write does not delay other clients.
 func TestOneClientWaitsAlone(t *testing.T) {
 	each(t, func(t *testing.T, listen listener) {
-		s := slowStore()
+		s := newStore()
 		s.hold = make(chan struct{})
 		_, addr := serve(t, listen, s, nil)
 		held, other := dial(t, addr), dial(t, addr)
@@ -458,8 +458,9 @@ func TestAnswersThatWaitForTheClient(t *testing.T) {
 		}
 		for range gets {
 			_ = c.conn.SetDeadline(time.Now().Add(limit)) // a busy machine needs longer for all
-			if got := c.receive(); len(got) != len(value)+2 {
-				t.Fatalf("an answer of %d bytes", len(got))
+			got := make([]byte, len(bulk(value)))
+			if _, err := io.ReadFull(c.in, got); err != nil || string(got) != bulk(value) {
+				t.Fatalf("the answer %.20q, %v", got, err)
 			}
 		}
 		if err := <-sent; err != nil {
@@ -523,7 +524,7 @@ func TestClientsComeAndGo(t *testing.T) {
 
 func TestShutdownWithWaitingClients(t *testing.T) {
 	each(t, func(t *testing.T, listen listener) {
-		s := slowStore()
+		s := newStore()
 		s.hold = make(chan struct{})
 		server, addr := serve(t, listen, s, nil)
 		c := dial(t, addr)
@@ -581,55 +582,46 @@ func TestClientsThatDoNotReadTheirAnswers(t *testing.T) {
 	})
 }
 
-// The event loop serves a client with many requests in several visits, so that
-// others get their turn. A client with its own goroutine is served in one
-// visit.
+// The event loop serves a client with many commands or large answers in several rounds, so that
+// others get their turn.
 func TestVisits(t *testing.T) {
-	const pings = 3*visit + 1
+	s := newStore()
+	s.put("k", make([]byte, writeAt))
 	for _, tc := range []struct {
-		mayBlock bool
-		visits   int
-	}{{false, 4}, {true, 1}} {
-		var conn bytes.Buffer
-		conn.WriteString(strings.Repeat(encode("PING"), pings))
-		c := newClient(New(Options{Map: func() *clusterkit.Map { return nil }}), &conn, 1)
-		c.pipeline = newStore().newPipelineGroup().NewPipeline(0, func() {})
-		c.mayBlock = tc.mayBlock
-		if err := c.in.fill(); err != nil {
-			t.Fatal(err)
+		command, answer string
+		count, rounds   int
+	}{
+		{"PING", "+PONG\r\n", 3*visit + 1, 4},
+		{"GET k", bulk(string(make([]byte, writeAt))), 10, 11},
+	} {
+		conn := &recording{in: strings.NewReader(strings.Repeat(encode(tc.command), tc.count))}
+		c := &client{server: New(Options{Store: s})}
+		c.conn = &socket{Conn: conn, raw: conn, client: c}
+		c.in, c.counted = newReader(c.conn, maxCommand), c.server.conns.Add(conn)
+		group, rounds := task.NewGroup(func() {}), 0
+		group.Go(func(t *task.Task) {
+			c.caller.Task = t
+			c.serve()
+		})
+		for live := 1; live > 0; live, _ = group.Len() {
+			group.Run(new(task.Round))
+			rounds++
 		}
-		visits := 1
-		for c.serve() == again {
-			visits++
-		}
-		if got := strings.Count(conn.String(), "+PONG"); visits != tc.visits || got != pings {
-			t.Errorf("may block %v: %d visits, want %d; %d answers, want %d", tc.mayBlock, visits, tc.visits, got, pings)
+		group.Close()
+		if rounds != tc.rounds || conn.out.String() != strings.Repeat(tc.answer, tc.count) {
+			t.Errorf("%s: %d bytes in %d rounds, want %d rounds", tc.command, conn.out.Len(), rounds, tc.rounds)
 		}
 	}
 }
 
-// Large answers that are ready at the same time are also sent in several
-// visits.
-func TestVisitsOfLargeAnswers(t *testing.T) {
-	const gets = 100
-	value := strings.Repeat("v", 4*visitBytes)
-	s := newStore()
-	var conn bytes.Buffer
-	c := newClient(New(Options{Map: func() *clusterkit.Map { return nil }}), &conn, 1)
-	c.pipeline = s.newPipelineGroup().NewPipeline(0, func() {})
-	if _, err := s.execute(api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte("k"), Value: []byte(value)}}}); err != nil {
-		t.Fatal(err)
-	}
-	conn.WriteString(encode("SET other v") + strings.Repeat(encode("GET k"), gets))
-	if err := c.in.fill(); err != nil {
-		t.Fatal(err)
-	}
-	visits, most, sent := 0, 0, 0
-	for n := again; n == again; visits++ {
-		n = c.serve()
-		most, sent = max(most, conn.Len()-sent), conn.Len()
-	}
-	if want := len("+OK\r\n") + gets*len(bulk(value)); sent != want || visits < 4 || most > 2*visit*visitBytes {
-		t.Errorf("%d bytes in %d visits, at most %d in one, want %d bytes", sent, visits, most, want)
-	}
+// recording is a connection that never blocks.
+type recording struct {
+	net.Conn
+	in  io.Reader
+	out bytes.Buffer
 }
+
+func (r *recording) Read(b []byte) (int, error)     { return r.in.Read(b) }
+func (r *recording) Write(b []byte) (int, error)    { return r.out.Write(b) }
+func (*recording) SetReadDeadline(time.Time) error  { return nil }
+func (*recording) SetWriteDeadline(time.Time) error { return nil }

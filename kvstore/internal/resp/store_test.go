@@ -2,64 +2,53 @@ package resp
 
 import (
 	"context"
+	"maps"
+	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	evaluation "github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 )
+
+// today is the date in a store, in milliseconds. Its clock stands still.
+const today = 1_800_000_000_000
 
 // store keeps the values of one node in memory. Its fields control how requests
 // behave.
 type store struct {
+	// Keyspace is nil. The store only implements Each.
+	Keyspace
+
 	mu    sync.Mutex
-	items map[string]evaluation.Item
+	items map[string]command.Item
 	lsn   uint64
-	clock uint64
 	// failure, if set, is the error of every request.
 	failure error
-	// slow requests cannot start immediately. Cold requests have to wait before
-	// they start, and unconfirmed ones before their results are ready.
-	slow, cold, unconfirmed bool
-	// If commit is set, each value that it receives commits one batch.
+	// If commit is set, each value that it receives commits one request.
 	commit chan struct{}
-	// If mute is set, the pipeline does not notify its client of commits.
-	mute bool
-	// If hold is set, slow requests wait until it is closed.
+	// If hold is set, writes do not start until it is closed.
 	hold chan struct{}
-	// begun counts the requests that have started. most is the largest number
+	// begun counts the requests that have arrived. most is the largest number
 	// that were in flight at the same time.
-	begun, most atomic.Int64
-	// requests counts all requests.
-	requests atomic.Int64
+	begun, inFlight, most atomic.Int64
 }
 
-func newStore() *store { return &store{items: map[string]evaluation.Item{}, clock: 1000} }
+func newStore() *store { return &store{items: map[string]command.Item{}} }
 
-func slowStore() *store {
-	s := newStore()
-	s.slow = true
-	return s
+func (s *store) put(key string, value []byte) {
+	s.items[string(command.UserKey([]byte(key)))] = command.Item{Found: true, Data: value}
 }
 
-func coldStore() *store {
-	s := newStore()
-	s.cold = true
-	return s
-}
-
-func unconfirmedStore() *store {
-	s := newStore()
-	s.unconfirmed = true
-	return s
-}
-
-// commitAll commits every batch shortly after it has started, until stop is
+// commitAll commits every request shortly after it has started, until stop is
 // called.
 func (s *store) commitAll() (stop func()) {
 	s.commit = make(chan struct{})
@@ -81,141 +70,123 @@ func (s *store) commitAll() (stop func()) {
 	}
 }
 
-// pipelineGroup is a pipeline group of the node. It has nothing to flush.
-type pipelineGroup struct{ store *store }
-
-func (s *store) newPipelineGroup() PipelineGroup { return pipelineGroup{s} }
-
-func (g pipelineGroup) NewPipeline(_ time.Duration, notify func()) Pipeline {
-	return &pipeline{store: g.store, notify: notify, commits: make(chan struct{}, maxBegun)}
+func (s *store) Item(key []byte, _ command.Want) (command.Item, error) {
+	return s.items[string(key)], nil
 }
 
-func (pipelineGroup) Flush() {}
+// Absence returns the position of the last deletion.
+func (s *store) Absence(key []byte) string {
+	return strconv.FormatUint(s.items[string(key)].Version.LSN, 10)
+}
 
-func (s *store) execute(b api.Batch) ([]api.Result, error) {
-	s.requests.Add(1)
+func (s *store) execute(by *node.Caller, m message.Request) ([]reply, error) {
+	s.begun.Add(1)
+	var r command.Request
+	if err := r.Parse(m, by.Rights); err != nil {
+		return nil, err
+	}
+	if s.hold != nil && r.Writes {
+		by.Task.Leave()
+		defer by.Task.Return()
+		select {
+		case <-s.hold:
+		case <-by.Context.Done():
+			return nil, api.ErrUnavailable
+		}
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.failure != nil {
 		return nil, s.failure
 	}
-	if err := evaluation.Check(b); err != nil {
-		return nil, err
-	}
-	o, err := evaluation.Evaluate(b, s.clock, func(key []byte) (evaluation.Item, error) { return s.items[string(key)], nil })
+	o, err := new(command.Tx).Evaluate(&r, command.Time{Clock: 1000, DayOffset: today - 1000}, s, nil)
 	if err != nil {
 		return nil, err
 	}
 	s.lsn++
-	at := partition.Position{Epoch: 1, LSN: s.lsn}
-	op.Own(op.Entry{Clock: s.clock, Ops: o.Ops})
+	op.Own(op.Entry{Ops: o.Ops})
 	for _, w := range o.Ops {
-		if w.Kind == op.Delete {
-			delete(s.items, string(w.Key))
-		} else {
-			s.items[string(w.Key)] = evaluation.Item{Found: true, Data: w.Value, Expires: w.Expires, Version: at}
-		}
+		s.items[string(w.Key)] = command.Item{Found: w.Kind == op.Set, Data: w.Value, Expires: w.Expires, Version: partition.Position{Epoch: 1, LSN: s.lsn}}
 	}
 	if o.Refused != nil {
 		return nil, o.Refused
 	}
-	o.Written(at)
-	return o.Results, nil
+	return o.Replies, nil
 }
 
-// pipeline executes batches immediately and returns the results in order.
-type pipeline struct {
-	store   *store
-	notify  func()
-	answers []executed
-	// commits receives a value for each committed batch, in order.
-	commits   chan struct{}
-	committed bool // whether the first batch is committed
+// placed is a request that was executed, and may wait for its commit.
+type placed struct {
+	store     *store
+	by        *node.Caller
+	replies   []reply
+	err       error
+	committed atomic.Bool
 }
 
-type executed struct {
-	results []api.Result
-	err     error
-}
-
-func (p *pipeline) Get(key []byte, mayWait bool) (value []byte, found, ok bool) {
-	p.store.mu.Lock()
-	defer p.store.mu.Unlock()
-	item := p.store.items[string(evaluation.UserKey(key))]
-	if p.store.failure != nil || p.store.cold && !mayWait || item.Expires != 0 && item.Expires <= p.store.clock {
-		return nil, false, false
-	}
-	return item.Data, item.Found, true
-}
-
-func (p *pipeline) Begin(b api.Batch, mayWait bool) bool {
-	if p.store.slow || p.store.cold && !mayWait || p.store.failure != nil {
-		return false
-	}
-	results, err := p.store.execute(b)
-	p.answers = append(p.answers, executed{results, err})
-	p.store.begun.Add(1)
-	p.store.most.Store(max(p.store.most.Load(), int64(len(p.answers))))
-	if p.store.commit == nil {
-		p.commits <- struct{}{}
-	} else {
+func (s *store) Place(by *node.Caller, m message.Request) node.Placed {
+	p := &placed{store: s, by: by}
+	p.replies, p.err = s.execute(by, m)
+	s.most.Store(max(s.most.Load(), s.inFlight.Add(1)))
+	if p.committed.Store(s.commit == nil); s.commit != nil {
 		go func() {
-			<-p.store.commit
-			p.commits <- struct{}{}
-			if !p.store.mute {
-				p.notify()
-			}
+			<-s.commit
+			p.committed.Store(true)
+			by.Task.Wake()
 		}()
 	}
-	return true
+	return p
 }
 
-func (p *pipeline) Ready() (ready, slow bool) {
-	if !p.committed {
-		select {
-		case <-p.commits:
-			p.committed = true
-		default:
-			return false, false
+// Done is false even after the commit, so that the client queues the answer.
+func (p *placed) Done() bool { return p.store.commit == nil }
+
+func (p *placed) Size() int { return message.Size(p.replies...) }
+
+func (p *placed) Wait() ([]reply, error) {
+	for !p.committed.Load() {
+		p.by.Task.Sleep(time.Time{})
+	}
+	p.store.inFlight.Add(-1)
+	return p.replies, p.err
+}
+
+func (s *store) Do(by *node.Caller, m message.Request) ([]reply, error) {
+	return s.Place(by, m).Wait()
+}
+
+func (*store) EndPipeline(*node.Caller) {}
+
+// Spread makes a request for each key.
+func (s *store) Spread(by *node.Caller, a args, hold func(int) error) (all reply, err error) {
+	for _, key := range a[1:] {
+		replies, err := s.Do(by, message.Request{Commands: []args{{a[0], key}}})
+		if err == nil {
+			err = hold(message.Size(replies...))
+		}
+		if err != nil {
+			return all, err
+		}
+		all = reply{Kind: replies[0].Kind, Int: all.Int + replies[0].Int, Items: append(all.Items, replies[0].Items...)}
+	}
+	return all, nil
+}
+
+// Each passes pages of two keys. The keys of this node are those that begin with "local".
+func (s *store) Each(_ context.Context, v keyspace.View, pattern []byte, f func([][]byte) error) error {
+	var keys [][]byte
+	s.mu.Lock()
+	for _, stored := range slices.Sorted(maps.Keys(s.items)) {
+		if key := []byte(stored[1:]); s.items[stored].Found && keyspace.Match(pattern, key) && (!v.Local || keyspace.Match([]byte("local*"), key)) {
+			keys = append(keys, key)
 		}
 	}
-	slow = p.store.unconfirmed
-	return !slow, slow
-}
-
-func (p *pipeline) Len() int { return len(p.answers) }
-
-func (p *pipeline) Bytes() (n int) {
-	for _, a := range p.answers {
-		for i := range a.results {
-			n += len(a.results[i].Value)
+	s.mu.Unlock()
+	for page := range slices.Chunk(keys, 2) {
+		if err := f(page); err != nil {
+			return err
 		}
 	}
-	return n
-}
-
-func (p *pipeline) Wait() ([]api.Result, error) {
-	if !p.committed {
-		<-p.commits
-	}
-	p.committed = false
-	a := p.answers[0]
-	p.answers = p.answers[1:]
-	return a.results, a.err
-}
-
-func (p *pipeline) End() {}
-
-func (p *pipeline) Execute(ctx context.Context, b api.Batch, _ bool) ([]api.Result, error) {
-	if p.store.hold != nil {
-		p.store.begun.Add(1)
-		select {
-		case <-p.store.hold:
-		case <-ctx.Done():
-			return nil, api.ErrUnavailable
-		}
-	}
-	return p.store.execute(b)
+	return nil
 }
 
 // testMap has four partitions, the last without a primary.
@@ -234,8 +205,4 @@ func testMap() *clusterkit.Map {
 		m.Partitions = append(m.Partitions, clusterkit.Partition{Index: i, Primary: primary})
 	}
 	return m
-}
-
-func (p *pipeline) ExecuteEach(ctx context.Context, b api.Batch) ([]api.Result, error) {
-	return p.Execute(ctx, b, true)
 }

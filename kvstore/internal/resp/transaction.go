@@ -10,6 +10,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
+const errTransactionSize = refusal("ERR the transaction is too large")
+
 var queued = message.Word("QUEUED")
 
 // transaction holds the commands that a client has queued between MULTI and EXEC. Those on keys
@@ -71,7 +73,7 @@ func (c *client) enqueue(cmd *row, a args) error {
 	case cmd.lists():
 		return refusal(fmt.Sprintf("ERR '%s' is not supported in a transaction", cmd.Name))
 	case len(t.commands) == api.MaxBatchCommands || t.bytes+sizeOf(a[1:]) > api.MaxBatchBytes || t.args+len(a) > message.MaxItems:
-		return refusal("ERR the transaction is too large")
+		return errTransactionSize
 	}
 	if a = clone(a); cmd.run == nil {
 		if t.key == nil {
@@ -152,11 +154,15 @@ func (c *client) executed(t *transaction, replies []reply, err error) (reply, er
 			all[i], replies = replies[len(replies)-1], replies[:len(replies)-1]
 		}
 	}
+	size := 0
 	for i, a := range t.commands {
-		if cmd := c.isOwn(a); cmd != nil {
+		if cmd := c.isOwn(a); cmd != nil && size > maxHeld {
+			all[i] = c.failure(errTransactionSize, nil)
+		} else if cmd != nil {
 			if all[i], err = cmd.run(c, a); err != nil {
 				all[i] = c.failure(err, nil)
 			}
+			size += message.Size(all[i])
 		}
 	}
 	return message.List(all...), nil
