@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"math"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
@@ -76,10 +77,8 @@ func copyKey(tx *Tx, a args) (reply, error) {
 			replace = true
 		case Is(rest[0], "DB") && len(rest) > 1:
 			rest = rest[1:]
-			if db, err := Integer(rest[0]); err != nil {
+			if err := CheckDatabase(rest[0], "DB index is out of range"); err != nil {
 				return reply{}, err
-			} else if db != 0 {
-				return reply{}, refuse("DB index is out of range")
 			}
 		default:
 			return reply{}, ErrSyntax
@@ -89,6 +88,17 @@ func copyKey(tx *Tx, a args) (reply, error) {
 		return reply{}, refuse("source and destination objects are the same")
 	}
 	return message.Flag(tx.duplicate(a[1], a[2], replace)), nil
+}
+
+// CheckDatabase returns an error unless the argument is 0. other is the message for another database.
+func CheckDatabase(arg []byte, other string) error {
+	db, err := Integer(arg)
+	if db != int64(int32(db)) {
+		return refuse("value is out of range, value must between %d and %d", math.MinInt32, math.MaxInt32)
+	} else if db != 0 {
+		return refuse("%s", other)
+	}
+	return err
 }
 
 // stamp returns a word that changes with each write of the key.

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"errors"
 	"math"
 	"math/big"
 	"strconv"
@@ -94,6 +95,9 @@ func parseFloat(text []byte) (*big.Float, error) {
 		return nil, errNotFloat
 	}
 	f, _, err := big.ParseFloat(string(text), base, floatBits, big.ToNearestEven)
+	if errors.Is(err, strconv.ErrRange) { // zero may have any exponent
+		f, _, err = big.ParseFloat(string(bytes.TrimRight(text, "0123456789"))+"99999", base, floatBits, big.ToNearestEven)
+	}
 	if err != nil || f.IsInf() || f.MantExp(nil) > maxExponent || f.MantExp(nil) < minExponent {
 		return nil, errNotFloat
 	}

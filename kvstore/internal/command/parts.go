@@ -55,15 +55,15 @@ func setRange(tx *Tx, a args) (reply, error) {
 }
 
 // span parses a range with inclusive ends, in which negative numbers count from the end. It
-// returns indexes.
+// returns indexes. to is -1 after an error, or if both ends are negative and in the wrong order.
 func span(start, end []byte, length int) (from, to int64, err error) {
 	first, err := Integer(start)
 	if err != nil {
-		return 0, 0, err
+		return 0, -1, err
 	}
 	last, err := Integer(end)
-	if err != nil || first < 0 && last < 0 && first > last {
-		return 0, 0, err
+	if err != nil || last < first && first < 0 {
+		return 0, -1, err
 	}
 	n := int64(length)
 	if first < 0 {
@@ -79,7 +79,7 @@ func span(start, end []byte, length int) (from, to int64, err error) {
 func getRange(tx *Tx, a args) (reply, error) {
 	value := tx.Get(a[1]).Data
 	from, to, err := span(a[2], a[3], len(value))
-	return message.Value(value[from:to]), err
+	return message.Value(value[from:max(0, to)]), err
 }
 
 // bitAt returns the position of a bit in a value, and the byte that has it.
@@ -125,7 +125,7 @@ func bitCount(tx *Tx, a args) (_ reply, err error) {
 		from, to, err = span(a[2], a[3], 8*len(item.Data))
 	case len(a) == 4, len(a) == 5:
 		from, to, err = span(a[2], a[3], len(item.Data))
-		if from, to = 8*from, 8*to; err == nil && len(a) == 5 && !Is(a[4], "BYTE") {
+		if from, to = 8*from, 8*to; to >= 0 && len(a) == 5 && !Is(a[4], "BYTE") {
 			err = ErrSyntax
 		}
 	default:
