@@ -24,10 +24,10 @@ func (c *client) check(cmd *row, a args) error {
 		return refusal("ERR this port does not speak HTTP")
 	case cmd == nil:
 		return errUnknown(a)
-	case !cmd.Takes(len(a)):
-		return command.ErrArity(cmd.Name)
-	case c.server.opts.Authenticate == nil || cmd.traits&open != 0:
-		return nil
+	}
+	switch err := cmd.checkArgs(a); {
+	case err != nil || c.server.opts.Authenticate == nil || cmd.traits&open != 0:
+		return err
 	case c.session == nil:
 		return errNoAuth
 	case cmd.run == nil && c.transaction == nil:

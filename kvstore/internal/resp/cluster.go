@@ -93,25 +93,21 @@ func (c *client) elsewhere(key []byte) error {
 // cluster implements CLUSTER.
 func (c *client) cluster(a args) (reply, error) {
 	m := c.server.opts.Map()
-	is := func(sub string, args int) bool { return command.Is(a[1], sub) && len(a) == args }
-	if is("SLOTS", 2) || is("SHARDS", 2) || is("NODES", 2) {
-		c.caller.Elsewhere = node.Redirect
-	}
-	switch {
-	case is("KEYSLOT", 3):
+	switch strings.ToLower(string(a[1])) {
+	case "keyslot":
 		return message.Number(slotOf(a[2])), nil
-	case is("MYID", 2):
+	case "myid":
 		return message.Value(idOf(c.server.opts.Node)), nil
-	case is("SLOTS", 2):
-		return c.slots(m), nil
-	case is("SHARDS", 2):
-		return c.shards(m), nil
-	case is("NODES", 2):
-		return text(c.nodeLines(m)), nil
-	case is("INFO", 2):
+	case "info":
 		return text(clusterState(m)), nil
+	}
+	switch c.caller.Elsewhere = node.Redirect; {
+	case command.Is(a[1], "SLOTS"):
+		return c.slots(m), nil
+	case command.Is(a[1], "SHARDS"):
+		return c.shards(m), nil
 	default:
-		return reply{}, errSubcommand(a)
+		return text(c.nodeLines(m)), nil
 	}
 }
 

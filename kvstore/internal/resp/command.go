@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -77,6 +78,30 @@ func commandTable() map[string]*row {
 		table[rows[i].Name] = &rows[i]
 	}
 	return table
+}
+
+// subcommands has the arity of each subcommand, by command.
+var subcommands = map[string]map[string]*int{
+	"client":  {"setinfo": new(4), "setname": new(3), "getname": new(2), "id": new(2)},
+	"cluster": {"keyslot": new(3), "myid": new(2), "slots": new(2), "shards": new(2), "nodes": new(2), "info": new(2)},
+	"command": {"count": new(2), "info": new(-2), "docs": new(-2)},
+	"config":  {"get": new(-3)},
+}
+
+// checkArgs returns an error for an unknown subcommand, or a wrong number of arguments.
+func (r *row) checkArgs(a args) error {
+	spec := &r.Spec
+	if r.run != nil && len(a) > 1 && subcommands[r.Name] != nil {
+		arity := command.Find(subcommands[r.Name], a[1])
+		if arity == nil {
+			return refusal(fmt.Sprintf("ERR unknown subcommand '%s'. Try %s HELP.", excerpt(a[1], 128), strings.ToUpper(r.Name)))
+		}
+		spec = &command.Spec{Name: r.Name + "|" + strings.ToLower(string(a[1])), Arity: *arity}
+	}
+	if !spec.Takes(len(a)) {
+		return command.ErrArity(spec.Name)
+	}
+	return nil
 }
 
 // lists reports whether the command works on all keys.

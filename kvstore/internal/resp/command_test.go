@@ -304,24 +304,24 @@ func TestCommands(t *testing.T) {
 			CLIENT SETNAME me  | +OK
 			CLIENT GETNAME     | "me"
 			CLIENT ID          | :1
-			CLIENT KILL        | -ERR unknown subcommand "KILL" of 'client'
+			CLIENT KILL        | -ERR unknown subcommand 'KILL'. Try CLIENT HELP.
 			HELLO 4            | -NOPROTO unsupported protocol version
 			HELLO 2 AUTH a b   | -ERR AUTH is not needed: this node lets clients in without credentials
 			HELLO 2 SETNAME you | ["server" "redis" "version" "7.0.0" "proto" :2 "id" :1 "mode" "cluster" "role" "master" "modules" []]
 			CLIENT GETNAME     | "you"
 			COMMAND INFO get mset none | [["get" :2 [+readonly +fast] :1 :1 :1] ["mset" :-3 [+write +denyoom +fast] :1 :-1 :2] nil]
 			COMMAND DOCS       | []
-			COMMAND GETKEYS    | -ERR unknown subcommand "GETKEYS" of 'command'
+			COMMAND GETKEYS    | -ERR unknown subcommand 'GETKEYS'. Try COMMAND HELP.
 			SORT k             | -ERR unknown command 'SORT', with args beginning with: 'k'
 			CONFIG GET max*y   | ["maxmemory" "0" "maxmemory-policy" "noeviction"]
-			CONFIG SET a b     | -ERR unknown subcommand "SET" of 'config'
+			CONFIG SET a b     | -ERR unknown subcommand 'SET'. Try CONFIG HELP.
 			LONGERTHANANYCOMMANDIS | -ERR unknown command 'LONGERTHANANYCOMMANDIS', with args beginning with:
 			GET                | -ERR wrong number of arguments for 'get' command`,
 		"cluster": `
 			CLUSTER KEYSLOT {a}x | :15495
 			CLUSTER MYID       | "86f7e437faa5a7fce15d1ddcb9eaeaea377667b8"
 			CLUSTER SLOTS      | [[:0 :8191 ["10.0.0.1" :7001 "86f7e437faa5a7fce15d1ddcb9eaeaea377667b8"]] [:8192 :12287 ["10.0.0.2" :7002 "e9d71f5ee7c92d6dc9e92ffdad17b8bd49418f98"]]]
-			CLUSTER FAILOVER   | -ERR unknown subcommand "FAILOVER" of 'cluster'`,
+			CLUSTER FAILOVER   | -ERR unknown subcommand 'FAILOVER'. Try CLUSTER HELP.`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			var commands, answers []string

@@ -61,11 +61,11 @@ func (c *client) hello(a args) (_ reply, err error) {
 	for len(rest) > 0 && err == nil {
 		switch {
 		case command.Is(rest[0], "SETNAME") && len(rest) >= 2:
-			c.name, rest = string(rest[1]), rest[2:]
+			err, rest = c.setName(rest[1]), rest[2:]
 		case command.Is(rest[0], "AUTH") && len(rest) >= 3:
 			err, rest = c.logIn(string(rest[1]), string(rest[2])), rest[3:]
 		default:
-			err = refusal(fmt.Sprintf("ERR Syntax error in HELLO option '%.128s'", rest[0]))
+			err = refusal(fmt.Sprintf("ERR Syntax error in HELLO option '%s'", excerpt(rest[0], maxLine)))
 		}
 	}
 	if err == nil && c.server.opts.Authenticate != nil && c.session == nil {
@@ -81,32 +81,30 @@ func (c *client) hello(a args) (_ reply, err error) {
 // connect.
 func (c *client) self(a args) (reply, error) {
 	switch sub := a[1]; {
-	case command.Is(sub, "SETINFO") && len(a) == 4:
+	case command.Is(sub, "SETINFO"):
 		return message.OK, nil
-	case command.Is(sub, "SETNAME") && len(a) == 3:
-		if bytes.ContainsFunc(a[2], func(r rune) bool { return r <= ' ' || r > '~' }) {
-			return reply{}, refusal("ERR Client names cannot contain spaces, newlines or special characters.")
-		}
-		c.name = string(a[2])
-		return message.OK, nil
-	case command.Is(sub, "GETNAME") && len(a) == 2 && c.name == "":
-		return reply{}, nil
-	case command.Is(sub, "GETNAME") && len(a) == 2:
-		return message.Value(c.name), nil
-	case command.Is(sub, "ID") && len(a) == 2:
+	case command.Is(sub, "SETNAME"):
+		return message.OK, c.setName(a[2])
+	case command.Is(sub, "ID"):
 		return message.Number(c.id), nil
+	case c.name == "":
+		return reply{}, nil
 	default:
-		return reply{}, errSubcommand(a)
+		return message.Value(c.name), nil
 	}
+}
+
+func (c *client) setName(name []byte) error {
+	if bytes.ContainsFunc(name, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return refusal("ERR Client names cannot contain spaces, newlines or special characters.")
+	}
+	c.name = string(name)
+	return nil
 }
 
 // selectDB implements SELECT. In cluster mode there is only database 0.
 func (*client) selectDB(a args) (reply, error) {
-	db, err := command.Integer(a[1])
-	if db != 0 {
-		err = refusal("ERR SELECT is not allowed in cluster mode")
-	}
-	return message.OK, err
+	return message.OK, command.CheckDatabase(a[1], "SELECT is not allowed in cluster mode")
 }
 
 // readMode implements READONLY and READWRITE. They have no effect, because only
@@ -124,19 +122,19 @@ func (c *client) describe(a args) (reply, error) {
 		for _, name := range slices.Sorted(maps.Keys(commands)) {
 			all.Items = append(all.Items, commands[name].describe())
 		}
-	case command.Is(a[1], "COUNT") && len(a) == 2:
+	case command.Is(a[1], "COUNT"):
 		all = message.Number(len(commands))
-	case command.Is(a[1], "INFO") && len(a) <= maxAnswers:
+	case command.Is(a[1], "DOCS"):
+		all = mapOf()
+	case len(a) > maxAnswers:
+		return all, errTooLarge
+	default:
 		all.Items = make([]reply, len(a)-2)
 		for i, name := range a[2:] {
 			if cmd := command.Find(commands, name); cmd != nil {
 				all.Items[i] = cmd.describe()
 			}
 		}
-	case command.Is(a[1], "DOCS"):
-		all = mapOf()
-	default:
-		return all, errSubcommand(a)
 	}
 	return all, nil
 }
@@ -155,9 +153,6 @@ func (c *client) info(args) (reply, error) {
 
 // config implements CONFIG GET for the parameters that client libraries ask for.
 func (c *client) config(a args) (reply, error) {
-	if !command.Is(a[1], "GET") || len(a) < 3 {
-		return reply{}, errSubcommand(a)
-	}
 	var found []any
 	for _, p := range [...][2]string{
 		{"databases", "1"}, {"maxmemory", "0"}, {"maxmemory-policy", "noeviction"}, {"appendonly", "yes"}, {"save", ""},

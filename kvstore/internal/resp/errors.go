@@ -24,14 +24,16 @@ func errUnknown(a args) refusal {
 	var begin []byte
 	for _, arg := range a[1:] {
 		if len(begin) < 128 {
-			begin = fmt.Appendf(begin, "'%s' ", arg[:min(len(arg), 128-len(begin))])
+			begin = fmt.Appendf(begin, "'%s' ", excerpt(arg, 128-len(begin)))
 		}
 	}
-	return refusal(fmt.Sprintf("ERR unknown command '%.128s', with args beginning with: %s", a[0], begin))
+	return refusal(fmt.Sprintf("ERR unknown command '%s', with args beginning with: %s", excerpt(a[0], 128), begin))
 }
 
-func errSubcommand(a args) refusal {
-	return refusal(fmt.Sprintf("ERR unknown subcommand %.64q of '%s'", a[1], bytes.ToLower(a[0])))
+// excerpt returns the part of an argument that Redis quotes in an error.
+func excerpt(arg []byte, limit int) []byte {
+	arg, _, _ = bytes.Cut(arg[:min(len(arg), limit)], []byte{0})
+	return arg
 }
 
 // failure returns the reply for an error of a request for a key.

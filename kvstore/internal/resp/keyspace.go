@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 
@@ -49,7 +50,11 @@ func valuesOf(keys [][]byte) (values []reply) {
 
 // scan implements SCAN cursor [MATCH pattern] [COUNT count] [TYPE type].
 func (c *client) scan(a args) (reply, error) {
-	cursor, err := strconv.ParseUint(string(a[1]), 10, 64)
+	digits := cmp.Or(string(a[1]), "0") // Redis accepts an empty cursor, and a sign
+	if digits[0] == '+' || digits[0] == '-' {
+		digits = digits[1:]
+	}
+	cursor, err := strconv.ParseUint(digits, 10, 64)
 	if err != nil {
 		return reply{}, refusal("ERR invalid cursor")
 	}

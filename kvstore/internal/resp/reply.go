@@ -14,7 +14,7 @@ func (c *client) encode(r *reply) {
 	case k == message.Error:
 		c.out = append(c.out, '-')
 		for _, b := range r.Bytes { // an error is a single line
-			if b < ' ' || b == 0x7f {
+			if b == '\r' || b == '\n' {
 				b = ' '
 			}
 			c.out = append(c.out, b)
