@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -18,7 +17,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -157,63 +155,6 @@ func TestRandomRedisCommands(t *testing.T) {
 		if got := play(t, clients[round%2], append(script, []any{"EXEC"}, []any{"ECHO", mark})).Val(); got != mark {
 			t.Fatalf("%q: the answers do not match the commands: the last one is %v", script, got)
 		}
-	}
-}
-
-// stateOf returns the values of all keys, and which of them expire.
-func stateOf(t *testing.T, c *redis.Client) string {
-	p := c.Pipeline()
-	for _, tag := range vocabulary["key"] {
-		for _, key := range []string{tag, "{" + tag + "}"} {
-			p.Get(t.Context(), key)
-			p.TTL(t.Context(), key)
-		}
-	}
-	answers, _ := p.Exec(t.Context()) // each answer has its error
-	for _, a := range answers {
-		if ttl, ok := a.(*redis.DurationCmd); ok {
-			ttl.SetVal(min(0, ttl.Val()))
-		}
-	}
-	return fmt.Sprintf("%q", answers)
-}
-
-// The node may refuse more than Redis, and then changes nothing. Everything else leaves the
-// same data as in Redis.
-func TestRandomWritesAgainstRedis(t *testing.T) {
-	short.Skip(t)
-	addr := freeport.Addr(t)
-	host, port, _ := net.SplitHostPort(addr)
-	runServer(t, addr, "redis-server", "--bind", host, "--port", port, "--save", "")
-	w, g := start(t, ""), newGenerator(t)
-	w.forbidPanics()
-	ours, theirs := dialRedis(t, w.redisAddr, 2), dialRedis(t, addr, 2)
-	if err := theirs.ExpireNX(t.Context(), "k", time.Hour).Err(); err != nil {
-		t.Skipf("this Redis is older than version 7: %v", err)
-	}
-	executed := 0
-	for range *fuzzRounds {
-		key := g.word("key")
-		script := g.script(key)
-		got := play(t, ours, script)
-		if redis.HasErrorPrefix(got.Err(), "UNKNOWN") { // a timeout: begin again with equal data
-			must(t, errors.Join(ours.Del(t.Context(), key, "{"+key+"}").Err(), theirs.Del(t.Context(), key, "{"+key+"}").Err()))
-			continue
-		}
-		if got.Err() == nil || errors.Is(got.Err(), redis.Nil) {
-			executed++
-			// Whether a time is greater or less than the same one before depends on the moment.
-			timed := strings.Contains(fmt.Sprint(script), "EXPIRE ") && strings.Contains(fmt.Sprint(script), "90000000")
-			if want := play(t, theirs, script); got.String() != want.String() && !timed {
-				t.Errorf("%q: the answer is %q, and in Redis %q", script, got, want)
-			}
-		}
-		if got, want := stateOf(t, ours), stateOf(t, theirs); got != want {
-			t.Fatalf("%q leaves %s, and in Redis %s", script, got, want)
-		}
-	}
-	if executed < *fuzzRounds/4 {
-		t.Errorf("only %d scripts were executed", executed)
 	}
 }
 

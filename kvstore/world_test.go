@@ -23,7 +23,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-// world is a cluster of one node in this process.
+// world is a node in this process.
 type world struct {
 	*Node
 	t                   *testing.T
@@ -47,6 +47,45 @@ func start(t *testing.T, token string) *world {
 
 func startIn(t *testing.T, dir, token string) *world {
 	t.Helper()
+	w := launch(t, clusterkit.Options{
+		NodeID: "node-1", Bootstrap: true, DataDir: dir, Token: token,
+		Config: &clusterkit.Config{PartitionCount: 4, ReplicationFactor: 1, MinInSync: 1, Hash: clusterkit.HashCRC16Slots},
+	})
+	nodehttp.Await(t, "all partitions", func() bool {
+		return w.metric("kvstore_partitions_served") == 4
+	})
+	return w
+}
+
+// startThree starts a cluster of three nodes. Each is the primary of two partitions, and has a
+// second port for Redis Cluster clients.
+func startThree(t *testing.T) (nodes []*world) {
+	t.Helper()
+	for _, id := range []string{"node-1", "node-2", "node-3"} {
+		second, err := net.Listen("tcp", "127.0.0.1:0")
+		must(t, err)
+		o := clusterkit.Options{
+			NodeID: id, Bootstrap: nodes == nil, DataDir: t.TempDir(), Services: map[string]string{RedisClusterService: second.Addr().String()},
+			Config: &clusterkit.Config{PartitionCount: 6, ReplicationFactor: 3, MinInSync: 2, Hash: clusterkit.HashCRC16Slots},
+		}
+		if nodes != nil {
+			o.JoinAddr = nodes[0].httpAddr
+		}
+		w := launch(t, o)
+		w.ServeRedisCluster(second)
+		w.forbidPanics()
+		nodes = append(nodes, w)
+	}
+	for _, w := range nodes {
+		nodehttp.AwaitSettled(t, w.httpAddr, len(nodes))
+		nodehttp.Await(t, "two partitions on each node", func() bool { return w.metric("kvstore_partitions_served") == 2 })
+	}
+	return nodes
+}
+
+// launch completes the options, and starts a node without waiting for its cluster.
+func launch(t *testing.T, o clusterkit.Options) *world {
+	t.Helper()
 	web, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	redis, err := net.Listen("tcp", "127.0.0.1:0")
@@ -55,13 +94,11 @@ func startIn(t *testing.T, dir, token string) *world {
 	must(t, err)
 	w := &world{t: t, httpAddr: web.Addr().String(), redisAddr: redis.Addr().String(), registry: prometheus.NewRegistry(), logFile: file.Name()}
 	log := slog.New(slog.NewTextHandler(file, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	ck, err := clusterkit.NewClusterKit(clusterkit.Options{
-		NodeID: "node-1", HTTPAddr: w.httpAddr, RaftAddr: freeport.Addr(t), Bootstrap: true, DataDir: dir,
-		Config: &clusterkit.Config{PartitionCount: 4, ReplicationFactor: 1, MinInSync: 1, Hash: clusterkit.HashCRC16Slots},
-		Token:  token, ExternalHTTP: true, ManagedReplication: true, Logger: log, Registerer: w.registry,
-	})
+	o.HTTPAddr, o.RaftAddr, o.Logger, o.Registerer = w.httpAddr, freeport.Addr(t), log, w.registry
+	o.ExternalHTTP, o.ManagedReplication = true, true
+	ck, err := clusterkit.NewClusterKit(o)
 	must(t, err)
-	w.Node, err = Open(ck, Options{DataDir: dir, Anonymous: token == "", AllowFlush: true, Logger: log, Registerer: w.registry})
+	w.Node, err = Open(ck, Options{DataDir: o.DataDir, Anonymous: o.Token == "", AllowFlush: true, Logger: log, Registerer: w.registry})
 	must(t, err)
 	t.Cleanup(func() {
 		must(t, w.Close())
@@ -71,9 +108,6 @@ func startIn(t *testing.T, dir, token string) *world {
 	w.ServeHTTP(web)
 	w.ServeRedis(redis)
 	must(t, ck.StartInBackground())
-	nodehttp.Await(t, "all partitions", func() bool {
-		return w.metric("kvstore_partitions_served") == 4
-	})
 	return w
 }
 

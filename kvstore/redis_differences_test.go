@@ -1,0 +1,201 @@
+package kvstore
+
+import (
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+)
+
+// exchange is a command with the replies of the store and of Redis.
+type exchange struct {
+	step
+	ours, theirs value
+	// script has all commands that may have had an effect on the replies.
+	script []step
+	// queued is set for a command of a transaction.
+	queued bool
+}
+
+func (x exchange) is(names ...string) bool { return slices.Contains(names, x.name()) }
+
+func (x exchange) refused(prefix string) bool { return strings.HasPrefix(x.ours.raw, "-"+prefix) }
+
+// uses reports whether any argument in the script fulfils a condition.
+func (x exchange) uses(f func(arg string) bool) bool {
+	return slices.ContainsFunc(x.script, func(s step) bool { return slices.ContainsFunc(s.args, f) })
+}
+
+func (x exchange) usesNumberAbove(limit int64) bool {
+	return x.uses(func(arg string) bool {
+		n, err := strconv.ParseInt(arg, 10, 64)
+		return err == nil && n > limit
+	})
+}
+
+// slots returns the number of slots that the keys of the script are in.
+func (x exchange) slots() int {
+	slots := map[int]bool{}
+	for _, s := range x.script {
+		var args [][]byte
+		for _, arg := range s.args {
+			args = append(args, []byte(arg))
+		}
+		spec := command.Lookup(args[0])
+		if s.name() == "watch" {
+			spec = command.Lookup([]byte("mget"))
+		}
+		if spec != nil && spec.Takes(len(args)) {
+			for key := range spec.KeysOf(args) {
+				slots[clusterkit.Slot(string(key))] = true
+			}
+		}
+	}
+	return len(slots)
+}
+
+// difference is a way in which the store is meant to differ from Redis.
+type difference struct {
+	// doc is the item in docs/redis.md.
+	doc string
+	// example is a script that shows the difference.
+	example string
+	excuses func(x exchange) bool
+	effect  effect
+}
+
+// effect is what a difference means for the data.
+type effect int
+
+const (
+	// sameData: only this reply differs.
+	sameData effect = iota
+	// otherData: later replies may differ too.
+	otherData
+	// undone is like otherData, and the script has not changed the store.
+	undone
+)
+
+const noCluster = "ERR This instance has cluster support disabled"
+
+var differences = []difference{{
+	doc:     "**Rollback.** If a command on keys fails in `EXEC`, the whole transaction is undone, and `EXEC` returns that error.",
+	example: "MULTI;SET {a}k x;INCR {a}k;EXEC",
+	effect:  undone,
+	excuses: func(x exchange) bool {
+		return x.is("exec") && x.refused("ERR") && slices.ContainsFunc(x.theirs.items, func(v value) bool { return v.raw == x.ours.raw })
+	},
+}, {
+	doc:     "**Slots.** `MSET`, `MSETNX`, `RENAME`, `RENAMENX`, `COPY` and a transaction with its watched keys need keys of one slot, even on a single node. Otherwise they fail with `CROSSSLOT`. Give the keys the same `{tag}`.",
+	example: "MSET {a}k 1 {b}k 2",
+	effect:  otherData,
+	excuses: func(x exchange) bool {
+		return x.refused("CROSSSLOT") && x.slots() > 1 && (x.queued || x.is("mset", "msetnx", "rename", "renamenx", "copy", "exec"))
+	},
+}, {
+	doc:     "**All keys in a transaction.** `MULTI` refuses `KEYS`, `SCAN`, `DBSIZE`, `RANDOMKEY`, `FLUSHALL` and `FLUSHDB`.",
+	example: "MULTI;SET {a}k x;DBSIZE;EXEC",
+	effect:  undone,
+	excuses: func(x exchange) bool {
+		return x.queued && x.is("keys", "scan", "dbsize", "randomkey", "flushall", "flushdb") && x.refused("ERR '"+x.name()+"' is not supported in a transaction")
+	},
+}, {
+	doc:     "**`HELLO` in a transaction** sets the protocol for the whole reply of `EXEC`.",
+	example: "HELLO 2;MULTI;GET {a}none;HELLO 3;EXEC",
+	excuses: func(x exchange) bool {
+		return x.queued && x.ours.raw[0] != '-' && x.theirs.raw[0] != '-' && x.uses(func(arg string) bool { return arg == "HELLO" }) &&
+			(x.is("hello", "config", "command", "info") || x.ours.plain() == x.theirs.plain())
+	},
+}, {
+	doc:     "**`WATCH`** ignores a `SET` of an absent key with an expiry in the past, which stores nothing.",
+	example: "DEL {a}k;WATCH {a}k;2:SET {a}k x PXAT 1;MULTI;EXEC",
+	effect:  otherData,
+	excuses: func(x exchange) bool {
+		aborted := x.theirs.raw == "*-1\r\n" || x.theirs.raw == "_\r\n"
+		return x.is("exec") && aborted && slices.ContainsFunc(x.script, func(s step) bool {
+			return s.name() == "set" && strings.Contains(strings.Join(s.args, " ")+" ", "XAT 1 ")
+		})
+	},
+}, {
+	doc:     "**The empty key** is refused.",
+	example: "SET  x",
+	effect:  otherData,
+	excuses: func(x exchange) bool {
+		return x.refused("ERR key: must not be empty") && x.uses(func(arg string) bool { return arg == "" })
+	},
+}, {
+	doc:     "**Sizes.** Keys, values, commands and transactions have lower [limits](limits.md).",
+	example: "SETRANGE {a}k 1048575 x",
+	effect:  otherData,
+	excuses: func(x exchange) bool { return x.refused("ERR value: it would have") && x.usesNumberAbove(1_000_000) },
+}, {
+	doc:     "**Expiry** beyond 100 years is shortened to 100 years.",
+	example: "SET {a}k x EX 99999999999999;TTL {a}k",
+	effect:  otherData,
+	excuses: func(x exchange) bool {
+		return (x.is("ttl", "pttl") || strings.Contains(x.name(), "expire")) && x.ours.raw[0] == ':' && x.theirs.raw[0] == ':' && x.usesNumberAbove(1e13)
+	},
+}, {
+	doc:     "**`SCAN`** has other cursors and other pages. Its default `COUNT` is 100.",
+	example: "MSET {a}k 1 {a}a-b 2;SCAN 0 COUNT 1",
+	excuses: func(x exchange) bool {
+		return x.is("scan") && len(x.ours.items) == 2 && len(x.theirs.items) == 2 &&
+			(x.args[1] != "0" || x.ours.items[0].text != "0" || x.theirs.items[0].text != "0")
+	},
+}, {
+	doc:     "**Cluster mode** is always on. `SELECT` accepts only 0, and `CLUSTER` works on a single node too.",
+	example: "SELECT 1;CLUSTER MYID",
+	excuses: func(x exchange) bool {
+		return x.refused("ERR SELECT is not allowed in cluster mode") && x.theirs.text == "ERR DB index is out of range" ||
+			x.is("cluster") && x.ours.raw[0] != '-' && x.theirs.text == noCluster
+	},
+}, {
+	doc:     "**`READONLY`** and `READWRITE` only mark the connection as that of a [cluster client](#plain-clients-and-cluster-clients). Primaries answer all reads.",
+	example: "READONLY",
+	effect:  otherData,
+	excuses: func(x exchange) bool {
+		return x.is("readonly", "readwrite") && x.ours.text == "OK" && x.theirs.text == noCluster
+	},
+}, {
+	doc:     "**`AUTH`** fails with its own message on a node that needs no credentials, also for the user `default`.",
+	example: "AUTH default x",
+	excuses: func(x exchange) bool { return x.is("auth") && x.refused("ERR AUTH is not needed") },
+}, {
+	doc:     "**Reports.** `HELLO`, `INFO`, `TIME`, `COMMAND`, `CONFIG GET` and `CLIENT ID` describe this server. Their replies have the type that Redis uses, and most have fewer fields.",
+	example: "HELLO;CONFIG GET max*",
+	excuses: func(x exchange) bool {
+		sameType := func(a, b value) bool { return a.raw[0] == b.raw[0] && a.raw[0] != '-' }
+		if x.is("hello", "time") {
+			return sameType(x.ours, x.theirs) && slices.EqualFunc(x.ours.items, x.theirs.items, sameType)
+		}
+		return sameType(x.ours, x.theirs) && (x.is("info", "command", "config") || x.is("client") && x.args[1] == "ID")
+	},
+}, {
+	doc:     "**Other commands** and subcommands than those above are unknown. There are no other data types, scripts, publish/subscribe or `CLIENT TRACKING`.",
+	example: "LLEN {a}none",
+	effect:  otherData,
+	excuses: func(x exchange) bool { return x.is("llen") && x.refused("ERR unknown command") },
+}}
+
+func TestDocsListTheDifferencesFromRedis(t *testing.T) {
+	page, err := os.ReadFile("../docs/redis.md")
+	must(t, err)
+	_, section, _ := strings.Cut(string(page), "\n## Differences from Redis\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	var listed, want string
+	for line := range strings.Lines(section) {
+		if strings.HasPrefix(line, "- ") {
+			listed += line
+		}
+	}
+	for _, d := range differences {
+		want += "- " + d.doc + "\n"
+	}
+	if listed != want {
+		t.Errorf("the section \"Differences from Redis\" of docs/redis.md must list:\n%s", want)
+	}
+}
