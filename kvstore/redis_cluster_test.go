@@ -1,0 +1,193 @@
+package kvstore
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/skshohagmiah/clusterkit/internal/short"
+)
+
+func TestRedisClientsOnThreeNodes(t *testing.T) {
+	short.Skip(t)
+	nodes := startThree(t)
+	var plain []*redis.Client
+	for _, w := range nodes {
+		plain = append(plain, dialRedis(t, w.redisAddr, 3))
+	}
+	for name, test := range map[string]func(*testing.T, []*redis.Client){
+		"many keys of one tag":      func(t *testing.T, plain []*redis.Client) { testManyKeys(t, plain[0], "{tag}") },
+		"many keys of all slots":    func(t *testing.T, plain []*redis.Client) { testManyKeys(t, plain[0], "") },
+		"large values":              testLargeValues,
+		"floats on a contended key": testContendedFloat,
+		"cursors on other nodes":    testCursorsOnOtherNodes,
+		"each key once":             testEachKeyOnce,
+	} {
+		t.Run(name, func(t *testing.T) {
+			must(t, plain[0].FlushAll(t.Context()).Err())
+			test(t, plain)
+		})
+	}
+}
+
+// numbered returns n keys in sorted order.
+func numbered(prefix string, n int) (keys []string) {
+	for i := range n {
+		keys = append(keys, fmt.Sprintf("%s%05d", prefix, i))
+	}
+	return keys
+}
+
+// setAll gives each key its name as the value.
+func setAll(t *testing.T, c *redis.Client, keys []string) {
+	t.Helper()
+	p := c.Pipeline()
+	for _, key := range keys {
+		p.Set(t.Context(), key, key, 0)
+	}
+	_, err := p.Exec(t.Context())
+	must(t, err)
+}
+
+func wantNumber(t *testing.T, cmd *redis.IntCmd, want int) {
+	t.Helper()
+	if got, err := cmd.Result(); err != nil || got != int64(want) {
+		t.Errorf("%s returns %d, want %d; %v", cmd.Name(), got, want, err)
+	}
+}
+
+func testManyKeys(t *testing.T, c *redis.Client, prefix string) {
+	const every = 67
+	ctx, keys := t.Context(), numbered(prefix, 20_000)
+	var present []string
+	for some := range slices.Chunk(keys, every) {
+		present = append(present, some[0])
+	}
+	setAll(t, c, present)
+	values, err := c.MGet(ctx, keys...).Result()
+	must(t, err)
+	for i, key := range keys {
+		if value, found := values[i].(string); found != (i%every == 0) || found && value != key {
+			t.Fatalf("MGET returns %v for %s", values[i], key)
+		}
+	}
+	wantNumber(t, c.Exists(ctx, keys...), len(present))
+	wantNumber(t, c.Del(ctx, keys...), len(present))
+	wantNumber(t, c.Exists(ctx, present...), 0)
+}
+
+func testLargeValues(t *testing.T, plain []*redis.Client) {
+	ctx, keys := t.Context(), numbered("{tag}", 50)
+	valueOf := func(key string) string { return strings.Repeat(key, 100_000/len(key)) }
+	for _, key := range keys {
+		must(t, plain[0].Set(ctx, key, valueOf(key), time.Hour).Err())
+	}
+	for _, c := range plain { // one of them is the primary
+		wantNumber(t, c.Exists(ctx, keys...), len(keys))
+		values, err := c.MGet(ctx, keys...).Result()
+		must(t, err)
+		p := c.TxPipeline()
+		var ttls []*redis.DurationCmd
+		var lengths []*redis.IntCmd
+		for _, key := range keys {
+			ttls, lengths = append(ttls, p.TTL(ctx, key)), append(lengths, p.StrLen(ctx, key))
+		}
+		_, err = p.Exec(ctx)
+		must(t, err)
+		for i, key := range keys {
+			wantNumber(t, lengths[i], 100_000)
+			if ttl := ttls[i].Val(); values[i] != valueOf(key) || ttl < time.Hour/2 || ttl > time.Hour+time.Minute {
+				t.Fatalf("%s has the value %.20q for %s", key, values[i], ttl)
+			}
+		}
+	}
+}
+
+func testContendedFloat(t *testing.T, plain []*redis.Client) {
+	const clients, each = 50, 20
+	var wg sync.WaitGroup
+	for i := range clients {
+		c := dialRedis(t, plain[i%len(plain)].Options().Addr, 2)
+		wg.Go(func() {
+			for range each {
+				if err := c.IncrByFloat(t.Context(), "sum", 0.25).Err(); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	wg.Wait()
+	if got, err := plain[0].Get(t.Context(), "sum").Result(); got != strconv.Itoa(clients*each/4) {
+		t.Errorf("the sum is %s; %v", got, err)
+	}
+}
+
+func wantKeys(t *testing.T, what string, got, want []string) {
+	t.Helper()
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("%s returns %d keys, want each of %d once", what, len(got), len(want))
+	}
+}
+
+func testCursorsOnOtherNodes(t *testing.T, plain []*redis.Client) {
+	keys := numbered("key", 200)
+	setAll(t, plain[0], keys)
+	var seen []string
+	pages := 0
+	for cursor := uint64(0); (pages == 0 || cursor != 0) && pages < len(keys); pages++ {
+		page, next, err := plain[pages%len(plain)].Scan(t.Context(), cursor, "*", 7).Result()
+		must(t, err)
+		if seen, cursor = append(seen, page...), next; cursor >= 1<<53 {
+			t.Errorf("a floating-point number cannot hold the cursor %d", cursor)
+		}
+	}
+	if wantKeys(t, "SCAN", seen, keys); pages < len(keys)/7 {
+		t.Errorf("the scan had only %d pages", pages)
+	}
+}
+
+// A cluster client asks every primary for its keys, on connections that never asked for the slots.
+func testEachKeyOnce(t *testing.T, plain []*redis.Client) {
+	ctx, keys := t.Context(), numbered("key", 100)
+	setAll(t, plain[0], keys)
+	cluster := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{plain[0].Options().Addr}, ReadTimeout: time.Minute})
+	defer cluster.Close()
+	// The connections of the first round stay busy, so the pools open new ones for the second.
+	for range 2 {
+		var mu sync.Mutex
+		var listed, scanned []string
+		var busy []*redis.Conn
+		must(t, cluster.ForEachMaster(ctx, func(ctx context.Context, c *redis.Client) error {
+			mu.Lock()
+			defer mu.Unlock()
+			listed = append(listed, c.Keys(ctx, "*").Val()...)
+			scan := c.Scan(ctx, 0, "*", 10).Iterator()
+			for scan.Next(ctx) {
+				scanned = append(scanned, scan.Val())
+			}
+			busy = append(busy, c.Conn())
+			if err := busy[len(busy)-1].Ping(ctx).Err(); err != nil {
+				return err
+			}
+			return scan.Err()
+		}))
+		for _, conn := range busy {
+			defer conn.Close()
+		}
+		wantKeys(t, "KEYS on all primaries", listed, keys)
+		wantKeys(t, "SCAN on all primaries", scanned, keys)
+		wantNumber(t, cluster.DBSize(ctx), len(keys))
+	}
+	for _, c := range plain {
+		wantKeys(t, "KEYS of a plain client", c.Keys(ctx, "*").Val(), keys)
+		wantNumber(t, c.DBSize(ctx), len(keys))
+	}
+}
