@@ -56,3 +56,15 @@ func BenchmarkClock(b *testing.B) {
 		c.Observe(c.Now())
 	}
 }
+
+func TestDayOffsetIgnoresSmallChanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewClock()
+		for _, step := range [][2]int64{{0, 0}, {20, 0}, {-20, 0}, {5000, 5000}, {5010, 5000}, {-60, -60}} {
+			const now = 100 * clocksync.Second
+			if c.apply(clocksync.Decision{Time: now, Day: now + clocksync.Micros(step[0])*clocksync.Millisecond}, monotonic()); c.DayOffset() != step[1] {
+				t.Errorf("with a difference of %d ms, the offset is %d, want %d", step[0], c.DayOffset(), step[1])
+			}
+		}
+	})
+}

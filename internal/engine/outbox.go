@@ -20,6 +20,8 @@ type Outbox struct {
 	// wrote is set when there is something for the log, and said when there is
 	// something to send that does not wait for the log.
 	wrote, said bool
+	// received is set when there is a receipt to send. No entries go with it.
+	received bool
 	// clients is how many clients have appended entries. committed is set when
 	// entries of clients were committed.
 	clients   int
@@ -30,6 +32,7 @@ type Outbox struct {
 func (o *Outbox) Join(other *Outbox) {
 	o.wrote = o.wrote || other.wrote
 	o.said = o.said || other.said
+	o.received = o.received || other.received
 	o.clients += other.clients
 	o.committed = o.committed || other.committed
 	*other = Outbox{}
@@ -67,9 +70,9 @@ func (n *Node) Flush(o *Outbox) {
 	if o.wrote {
 		n.commitLog.begin(o.clients)
 	}
-	if o.said {
+	if o.said || o.received {
 		// This does not begin a batch, because the log is not woken to write it.
-		n.peers.flush(!n.commitLog.batches.early(time.Now()))
+		n.peers.flush(o.said && !n.commitLog.batches.early(time.Now()))
 	}
 	*o = Outbox{}
 }

@@ -42,13 +42,20 @@ func (n *Node) take(o *Outbox, e replication.Envelope) error {
 		return nil // the primary sends them again
 	}
 	if r := n.Replica(e.Partition); r != nil {
-		r.during(o, func(sm *partition.Replica) {
+		var own Outbox
+		var hurry bool
+		r.during(&own, func(sm *partition.Replica) {
 			sm.SetFull(n.space.rooms().refuses(m, &m.Partitions[e.Partition], n.self.Node))
 			if e.Message.Epoch < sm.Promise() {
 				n.metrics.stale.Inc()
 			}
 			sm.Step(e.Message)
+			hurry, r.unhurried = r.unhurried, e.Message.AsksReceipt()
 		})
+		if own.wrote = own.wrote || hurry; e.Message.AsksReceipt() {
+			own = Outbox{received: true}
+		}
+		o.Join(&own)
 	}
 	return nil
 }

@@ -60,6 +60,9 @@ type Replica struct {
 	nextTick time.Duration
 	writes   []writeWaiter // sorted by LSN
 	reads    map[uint64]chan bool
+	// receipts wait for [Replica.Received]. unhurried is set on a follower that has not woken the log.
+	receipts  []writeWaiter
+	unhurried bool
 	// backlogs holds, for each learner, the LSN up to which entries are sent at
 	// the throttled rate for copies.
 	backlogs map[partition.Member]uint64
@@ -236,6 +239,9 @@ func (r *Replica) carryOut(o *Outbox, out partition.Output) {
 	if len(out.Committed) > 0 {
 		r.state.Commit(out.Committed)
 		r.answerWrites(out.Committed[len(out.Committed)-1].LSN, nil)
+	}
+	if len(r.receipts) > 0 {
+		r.answerReceipts()
 	}
 	for _, c := range out.Confirmed {
 		if ch := r.reads[c.Ticket]; ch != nil {

@@ -79,6 +79,9 @@ func (r *Replica) stepAppend(m Message) {
 	if m.Commit <= r.matched && r.log.epochAt(m.Commit) == m.Epoch {
 		r.proven = true // the primary serves, so it has every entry committed before
 	}
+	if m.AsksReceipt() {
+		r.send(Message{Kind: AppendReply, Status: Received, From: m.To, To: m.From, Epoch: m.Epoch, Durable: through})
+	}
 	// The answer covers this request only, not the whole log: entries above matched
 	// may come from another primary.
 	r.reply(m, Message{Status: OK})

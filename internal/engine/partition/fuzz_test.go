@@ -52,7 +52,7 @@ func anyMessage(b []byte) (to string, m Message) {
 		from, to = "A", "B"
 	}
 	m = Message{
-		Kind: Append + Kind(b[1])%Behind, Status: Status(b[2]) % (NotMember + 1),
+		Kind: Append + Kind(b[1])%Behind, Status: Status(b[2]) % (Received + 1),
 		From: storyMember(from), To: storyMember(to),
 		Epoch: number(3), Prev: Position{number(4), number(5)},
 		Commit: number(6), Durable: number(7), Hint: Position{number(8), number(9)}, Round: number(10),

@@ -99,6 +99,10 @@ func (r *Replica) stepReply(m Message) {
 		r.stepDown()
 		return
 	}
+	if m.Status == Received {
+		r.stepReceipt(m)
+		return
+	}
 	p := r.peer(m.From)
 	if p != nil {
 		p.reached = r.now

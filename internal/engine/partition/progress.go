@@ -27,6 +27,9 @@ type progress struct {
 	state  stage
 	// match is the LSN through which the peer's log is on disk and equals this one.
 	match uint64
+	// received is the LSN of the peer's last receipt. unhurried: it may not be writing these entries.
+	received  uint64
+	unhurried bool
 	// next is the LSN of the next entry to send.
 	next uint64
 	// inflight are the messages with entries that the peer has not acknowledged,
@@ -142,6 +145,7 @@ func (r *Replica) NextAppend(to Member) (m Message, load, ok bool) {
 	}
 	m.Entries = entries
 	p.sent(entries)
+	r.askReceipt(p, &m)
 	return m, false, true
 }
 

@@ -111,6 +111,8 @@ type Replica struct {
 	handover   handover
 	tickets    uint64 // the last ticket issued for a comparison
 
+	// wantsReceipts is the argument of WantReceipts.
+	wantsReceipts uint64
 	// proven: the log is known to contain every committed entry. See survey.go.
 	proven                 bool
 	surveyEnd, surveyAsked time.Duration
@@ -279,6 +281,7 @@ func (r *Replica) activate() {
 	r.setRole(Activating, r.view.Epoch)
 	r.matched, r.leaderCommit = 0, 0
 	r.noop = 0
+	r.wantsReceipts = 0
 	r.peers, r.proposal, r.handover = nil, nil, handover{}
 	r.writeState(State{Promise: r.epoch, Incarnation: r.self.Incarnation})
 	if r.proven {
@@ -387,6 +390,7 @@ func (r *Replica) Synced(seq uint64) {
 		}
 		fallthrough
 	case r.role != Follower:
+		r.hurry()
 		r.tryCommit()
 		r.completeJoins()
 		r.relinquish()

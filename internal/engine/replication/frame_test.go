@@ -91,7 +91,7 @@ func TestFramesCarryMessagesUnchanged(t *testing.T) {
 	envelope := rapid.Custom(func(t *rapid.T) Envelope {
 		m := partition.Message{
 			Kind:    partition.Kind(rapid.IntRange(int(partition.Append), int(partition.Behind)).Draw(t, "kind")),
-			Status:  partition.Status(rapid.IntRange(int(partition.OK), int(partition.NotMember)).Draw(t, "status")),
+			Status:  partition.Status(rapid.IntRange(int(partition.OK), int(partition.Received)).Draw(t, "status")),
 			From:    member(alpha, rapid.Uint64().Draw(t, "from")),
 			To:      member(beta, rapid.Uint64().Draw(t, "to")),
 			Epoch:   rapid.Uint64Max(maxNumber).Draw(t, "epoch"),

@@ -9,7 +9,7 @@ import (
 )
 
 // pipelineDelay is the longest time that an entry of a pipeline waits for the rest of the pipeline.
-const pipelineDelay = 10 * time.Millisecond
+const pipelineDelay = 25 * time.Millisecond
 
 // outbox collects what requests have appended, so that all of a round shares one write of the log
 // and one frame to each peer.

@@ -62,17 +62,32 @@ func (c *call) Wait() ([]message.Reply, error) {
 	return c.end()
 }
 
-// awaitPlacedHere waits for the commit of the caller's pipelined writes on this node, before a
-// later write leaves the node. If the node crashed, it would otherwise lose the earlier writes and
-// not the later one, and the client would get no error for them.
+// awaitPlacedHere waits until the caller's pipelined writes on this node survive its crash, before a
+// later write leaves the node. The node could otherwise lose the earlier writes and not the later one,
+// and the client would get no error for them.
 func (c *call) awaitPlacedHere() {
-	if by := c.by; c.request.Writes && len(by.placedHere) > 0 {
-		c.router.node.outbox.hurry(by.Task)
-		for _, earlier := range by.placedHere {
-			earlier.await()
+	by := c.by
+	for c.request.Writes {
+		if by.placedHere = slices.DeleteFunc(by.placedHere, (*call).received); len(by.placedHere) == 0 {
+			return
 		}
-		by.placedHere = slices.Delete(by.placedHere, 0, len(by.placedHere))
+		first := by.placedHere[0]
+		c.router.node.SendEntries()
+		if len(first.route.Partition.InSync) < 2 {
+			c.router.node.outbox.hurry(by.Task)
+		}
+		if !by.sleep(first.here.deadline) {
+			for _, earlier := range by.placedHere {
+				earlier.await()
+			}
+		}
 	}
+}
+
+// received reports whether a write on this node has ended, or survives a crash of the node.
+func (c *call) received() bool {
+	x := &c.here
+	return x.done == nil || len(x.done) > 0 || x.replica.Received(x.epoch, x.After, c.by.Task.Wake)
 }
 
 // EndPipeline tells the primaries that no more requests follow for now, so that they write their logs.

@@ -110,7 +110,9 @@ func (req *request) evaluate() {
 			req.answer(nil, errNotServing)
 			return
 		}
-		n.pending.Appended(&x, pos)
+		if n.pending.Appended(&x, pos); pos.LSN%8 == 0 {
+			n.replica.WantReceipts(pos.LSN)
+		}
 		req.op.appended = append(req.op.appended, pos)
 	}
 	if req.x = x; x.After != 0 {

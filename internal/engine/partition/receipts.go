@@ -1,0 +1,52 @@
+package partition
+
+// A follower that has an entry only in memory sends a receipt for it, if the primary asks. An entry
+// with the receipts of all other in-sync members is not committed, but it survives a crash of the
+// primary. Each possible successor has it, and the survey prefers their logs to that of the
+// restarted primary. A receipt costs no write to a disk, because the followers do not hurry to write
+// such entries. They do so with the primary's next ordinary message.
+
+// AsksReceipt reports whether the message is an Append whose entries need not be written yet.
+// Release 1001d72 treats it like any other.
+func (m *Message) AsksReceipt() bool { return m.Kind == Append && m.Round != 0 }
+
+// WantReceipts asks for receipts for the entries through lsn that were not sent yet.
+func (r *Replica) WantReceipts(lsn uint64) { r.wantsReceipts = max(r.wantsReceipts, lsn) }
+
+// Received returns the LSN through which the entries of a primary survive its crash.
+func (r *Replica) Received() uint64 {
+	if len(r.view.InSync) < 2 {
+		return r.commit
+	}
+	through := r.log.last
+	r.ackSet(func(m Member) {
+		if p := r.peer(m); p != nil {
+			through = min(through, max(p.match, p.received))
+		} else if m != r.self {
+			through = 0
+		}
+	})
+	return max(through, r.commit)
+}
+
+// askReceipt marks a message with entries if receipts are wanted for all. Once they are on this disk,
+// only the followers delay their commit, and should not wait.
+func (r *Replica) askReceipt(p *progress, m *Message) {
+	if last := p.next - 1; r.synced < last && last <= r.wantsReceipts {
+		m.Round, p.unhurried = 1, true
+	}
+}
+
+// hurry makes the followers write the entries that they have only received.
+func (r *Replica) hurry() {
+	for _, p := range r.peers {
+		p.heartbeat, p.unhurried = p.heartbeat || p.unhurried, false
+	}
+}
+
+// stepReceipt records a receipt. It does not show that the peer's disk works.
+func (r *Replica) stepReceipt(m Message) {
+	if p := r.peer(m.From); p != nil && m.Epoch == r.epoch && m.Durable <= r.log.last {
+		p.received = max(p.received, m.Durable)
+	}
+}

@@ -1,0 +1,41 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+)
+
+// Received reports whether the entry at lsn, which this primary has appended in an epoch, survives a
+// crash of this node. That is so long before its commit, when the other in-sync replicas have it in
+// memory. If not, the caller calls [Node.SendEntries], and asks again after notify was called.
+func (r *Replica) Received(epoch, lsn uint64, notify func()) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, _, err := r.Last(epoch); err != nil {
+		return false // the entry's WaitFor has ended, or will
+	}
+	if r.sm.Received() >= lsn {
+		return true
+	}
+	r.sm.WantReceipts(lsn)
+	r.receipts = append(r.receipts, writeWaiter{lsn: lsn, notify: notify})
+	return false
+}
+
+// SendEntries sends new entries to the peers before the log writes them. The caller must not hold
+// the lock of a replica.
+func (n *Node) SendEntries() { n.peers.flush(true) }
+
+// answerReceipts notifies those whose entries were received. The caller holds the lock.
+func (r *Replica) answerReceipts() {
+	role, _ := r.sm.Role()
+	through := r.sm.Received()
+	r.receipts = slices.DeleteFunc(r.receipts, func(w writeWaiter) bool {
+		over := w.lsn <= through || role != partition.Serving
+		if over {
+			w.notify()
+		}
+		return over
+	})
+}
