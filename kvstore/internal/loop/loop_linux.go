@@ -101,10 +101,15 @@ func (l *loop) run() {
 		round  task.Round
 		woken  []*conn
 	)
-	for {
-		n, _ := unix.EpollWait(l.epoll, events[:], 0) // with valid arguments, it can only be interrupted
-		if _, ready := l.tasks.Len(); n <= 0 && ready == 0 {
-			runtime.Gosched() // the goroutine that commits may need this processor
+	for flushed := false; ; flushed = l.tasks.Run(&round) {
+		n := 0
+		if flushed {
+			n, _ = unix.EpollWait(l.epoll, events[:], 0) // with valid arguments, it can only be interrupted
+			if _, ready := l.tasks.Len(); n <= 0 && ready == 0 {
+				runtime.Gosched() // the goroutine that commits may need this processor
+			}
+		}
+		if n <= 0 {
 			timeout, ended := l.sleep()
 			if ended {
 				l.tasks.Close()
@@ -127,7 +132,6 @@ func (l *loop) run() {
 		}
 		clear(woken)
 		woken = woken[:0]
-		l.tasks.Run(&round)
 	}
 }
 

@@ -72,8 +72,9 @@ type Round struct {
 	flushers []Flusher
 }
 
-// Run runs each task that is ready until it pauses. Then it flushes what they have deferred.
-func (g *Group) Run(r *Round) {
+// Run runs each task that is ready until it pauses. Then it flushes what they have deferred, and
+// reports whether there was anything.
+func (g *Group) Run(r *Round) (flushed bool) {
 	g.mu.Lock()
 	r.tasks, g.ready = g.ready, r.tasks[:0]
 	g.mu.Unlock()
@@ -93,7 +94,8 @@ func (g *Group) Run(r *Round) {
 	}
 	clear(r.tasks)
 	clear(r.flushers)
-	r.flushers = r.flushers[:0]
+	flushed, r.flushers = len(r.flushers) > 0, r.flushers[:0]
+	return flushed
 }
 
 func (g *Group) paused(t *Task, why pause) {
