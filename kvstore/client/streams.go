@@ -168,7 +168,7 @@ func (c *Client) attemptEnd(ctx context.Context, op *operation) time.Time {
 func (c *Client) overStream(ctx context.Context, op *operation, key string, commands ...api.Command) (_ []api.Result, done bool, err error) {
 	conn, _ := c.streams.to(key)
 	if conn == nil || ctx.Err() != nil || !fitsStream(commands) {
-		return nil, false, nil
+		return nil, false, nil //nolint:nilerr // HTTP reports the error
 	}
 	x := exchange{conn: conn, batch: api.Batch{ID: op.id, Commands: commands}}
 	end := c.attemptEnd(ctx, op)

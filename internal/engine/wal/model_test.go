@@ -6,11 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/internal/durable"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
 // model is a simple correct log: all records ever appended, in order.

@@ -9,9 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/skshohagmiah/clusterkit/internal/durable"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
 // Recovery is the contents of the log that [Open] has found.

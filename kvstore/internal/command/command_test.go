@@ -10,10 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"pgregory.net/rapid"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"

@@ -22,12 +22,12 @@ type forwarder struct{ client *engine.Client }
 
 // do sends one request, once. If a write may have reached the primary but got
 // no answer, its outcome is unknown.
-func (f *forwarder) do(ctx context.Context, method, addr, path string, request []byte) (body []byte, header http.Header, err error) {
+func (f *forwarder) do(ctx context.Context, method, addr, path string, request []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+addr+path, bytes.NewReader(request))
 	if err != nil {
-		return nil, nil, &engine.NotExecuted{Cause: err}
+		return nil, &engine.NotExecuted{Cause: err}
 	}
 	req.Header.Set(api.HeaderAPIVersion, api.Version)
 	req.Header.Set(api.HeaderNoForward, "1")
@@ -36,13 +36,13 @@ func (f *forwarder) do(ctx context.Context, method, addr, path string, request [
 	resp, body, err := f.client.Do(req, maxForwarded)
 	switch {
 	case errors.Is(err, engine.ErrOutcomeUnknown):
-		return nil, nil, errNoAnswer(addr, true)
+		return nil, errNoAnswer(addr, true)
 	case err != nil:
-		return nil, nil, err
+		return nil, err
 	case resp.StatusCode < 300:
-		return body, resp.Header, nil
+		return body, nil
 	default:
-		return nil, nil, answered(method, resp, body)
+		return nil, answered(method, resp, body)
 	}
 }
 

@@ -9,9 +9,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
 	"github.com/skshohagmiah/clusterkit/internal/short"
 )

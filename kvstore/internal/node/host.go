@@ -51,7 +51,7 @@ func (n *Node) Handler() http.Handler {
 // Ask sends a GET request to another node, once, and returns the body of the answer. The error
 // is an [engine.NotExecuted] if the request should be retried.
 func (rt *Router) Ask(ctx context.Context, addr, path string) ([]byte, error) {
-	body, _, err := rt.forward.do(ctx, http.MethodGet, addr, path, nil)
+	body, err := rt.forward.do(ctx, http.MethodGet, addr, path, nil)
 	return body, err
 }
 

@@ -28,7 +28,7 @@ func (rt *Router) MigrationsOf(ctx context.Context, id string) (of api.Migration
 	}
 	ctx, cancel := context.WithTimeout(ctx, migrationsTimeout)
 	defer cancel()
-	body, _, err := rt.forward.do(ctx, http.MethodGet, n.IP, api.PathMigrations, nil)
+	body, err := rt.forward.do(ctx, http.MethodGet, n.IP, api.PathMigrations, nil)
 	if err != nil || json.Unmarshal(body, &of) != nil {
 		return api.Migrations{}, api.Errorf(api.CodeUnavailable, "%s gets no answer from %s at %s", rt.node.id, id, n.IP)
 	}

@@ -77,7 +77,7 @@ func (o *oldPrimary) batch(b api.Batch) ([]api.Result, error) {
 		defer cancel()
 	}
 	var answer api.BatchAnswer
-	body, _, err := o.ask.do(ctx, http.MethodPost, o.addr, api.PathBatch, request)
+	body, err := o.ask.do(ctx, http.MethodPost, o.addr, api.PathBatch, request)
 	if err == nil && (json.Unmarshal(body, &answer) != nil || len(answer.Results) != len(b.Commands)) || !writes && errors.Is(err, api.ErrOutcomeUnknown) {
 		return nil, errNoAnswer(o.addr, writes)
 	}

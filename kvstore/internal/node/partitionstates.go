@@ -96,7 +96,7 @@ func (f *forwarder) partitionStates(ctx context.Context, addr string) api.Partit
 	ctx, cancel := context.WithTimeout(ctx, statesTimeout)
 	defer cancel()
 	var answer api.PartitionStates
-	body, _, err := f.do(ctx, http.MethodGet, addr, api.PathPartitionStates, nil)
+	body, err := f.do(ctx, http.MethodGet, addr, api.PathPartitionStates, nil)
 	if err != nil || json.Unmarshal(body, &answer) != nil {
 		return api.PartitionStates{}
 	}

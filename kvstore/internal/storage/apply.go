@@ -7,10 +7,9 @@ import (
 	"maps"
 	"runtime/debug"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/guard"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/valuelog"

@@ -5,10 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/measure"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 )

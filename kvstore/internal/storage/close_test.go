@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 )
 

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/valuelog"
 )
 

@@ -6,10 +6,9 @@ import (
 	"io"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/short"
 )
 

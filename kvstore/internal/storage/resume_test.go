@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/skshohagmiah/clusterkit/internal/short"
 )
 

@@ -34,10 +34,9 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"golang.org/x/time/rate"
 
+	"github.com/skshohagmiah/clusterkit/internal/durable"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/guard"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/valuelog"
-
-	"github.com/skshohagmiah/clusterkit/internal/durable"
 )
 
 var (

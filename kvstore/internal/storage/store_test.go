@@ -13,10 +13,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"go.uber.org/goleak"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 )

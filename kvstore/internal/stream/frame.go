@@ -126,8 +126,8 @@ func appendFrame(dst []byte, k kind, id uint64, body []byte) []byte {
 	return append(le.AppendUint32(le.AppendUint64(append(dst, byte(k)), id), uint32(len(body))), body...)
 }
 
-// add queues a message, whose body encode appends to its argument, and returns its size.
-func (w *writer) add(k kind, id uint64, encode func([]byte) []byte) int {
+// add queues a message, whose body encode appends to its argument.
+func (w *writer) add(k kind, id uint64, encode func([]byte) []byte) {
 	buf, _ := scratch.Get().(*[]byte)
 	defer scratch.Put(buf)
 	body := (*buf)[:0]
@@ -142,7 +142,6 @@ func (w *writer) add(k kind, id uint64, encode func([]byte) []byte) int {
 	} else {
 		w.small, *buf = appendFrame(w.small, k, id, body), body
 	}
-	return headerBytes + len(body)
 }
 
 func (w *writer) count(bytes int) {
