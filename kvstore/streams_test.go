@@ -2,12 +2,15 @@ package kvstore
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -161,6 +164,9 @@ func TestClientUsesAStreamWhereItCan(t *testing.T) {
 		nodehttp.Await(t, "a round without HTTP", round)
 		cl.Close()
 	}
+	if _, err := cl.MGet(t.Context()); !errors.Is(err, api.ErrBadRequest) || !strings.Contains(err.Error(), "use 1 to 1024") {
+		t.Errorf("no keys: %v", err)
+	}
 	_, round = w.proxied(false)
 	for i := range 5 {
 		if round() {
@@ -168,3 +174,52 @@ func TestClientUsesAStreamWhereItCan(t *testing.T) {
 		}
 	}
 }
+
+// The first endpoint is a relay that stops passing bytes, like a node that hangs.
+func TestClientLeavesAnEndpointThatHangs(t *testing.T) {
+	t.Parallel()
+	w := start(t, "")
+	relay, err := net.Listen("tcp", "127.0.0.1:0")
+	must(t, err)
+	var hangs, streamed atomic.Bool
+	var relaying sync.WaitGroup
+	t.Cleanup(relaying.Wait)
+	defer relay.Close()
+	pass := func(to, from net.Conn) {
+		defer to.Close()
+		defer context.AfterFunc(t.Context(), func() { from.Close() })()
+		for buf := make([]byte, 4096); ; {
+			n, err := from.Read(buf)
+			if err != nil {
+				return
+			}
+			if !hangs.Load() {
+				streamed.CompareAndSwap(false, bytes.Contains(buf[:n], []byte("op.get")))
+				_, _ = to.Write(buf[:n])
+			}
+		}
+	}
+	relaying.Go(func() {
+		for near, err := relay.Accept(); err == nil; near, err = relay.Accept() {
+			if far, err := net.Dial("tcp", w.httpAddr); err == nil {
+				relaying.Go(func() { pass(near, far) })
+				relaying.Go(func() { pass(far, near) })
+			}
+		}
+	})
+	cl, err := client.New(client.Config{Endpoints: []string{relay.Addr().String(), w.httpAddr}, Timeout: time.Minute, ReadTimeout: time.Hour})
+	must(t, err)
+	defer cl.Close()
+	nodehttp.Await(t, "a stream", func() bool {
+		_, err := cl.Get(t.Context(), "n")
+		return errors.Is(err, api.ErrNotFound) && streamed.Load()
+	})
+	hangs.Store(true)
+	errs := make(chan error, 3)
+	go func() { errs <- second(cl.Increment(t.Context(), "n", 1)) }()
+	go func() { errs <- second(cl.MGet(t.Context(), "a", "b")) }()
+	go func() { errs <- second(cl.Batch(t.Context(), api.Command{Op: api.OpGet, Key: []byte("a")})) }()
+	must(t, errors.Join(<-errs, <-errs, <-errs))
+}
+
+func second[T any](_ T, err error) error { return err }

@@ -114,7 +114,7 @@ func (e *inUse) Error() string {
 func announce(stdout io.Writer, c *localcluster.Cluster, dir string) {
 	fmt.Fprintf(stdout, "A cluster of %d nodes is ready; Ctrl-C stops it. Data and logs: %s\n\n", len(c.Nodes()), dir)
 	for _, n := range c.Nodes() {
-		fmt.Fprintf(stdout, "  %s  http %s  redis %s  pid %d\n", n.ID, n.HTTPAddr, n.RESPAddr, n.PID())
+		fmt.Fprintf(stdout, "  %s  http %s  redis %s  pid %d  (cluster clients go to %s)\n", n.ID, n.HTTPAddr, n.RESPAddr, n.PID(), n.RESPClusterAddr)
 	}
 	kvctl := besideThis("kvctl")
 	fmt.Fprintf(stdout, "\n  See the cluster in a browser: http://%s\n", c.Nodes()[0].HTTPAddr)

@@ -141,6 +141,9 @@ func (c *Client) GetAndSet(ctx context.Context, key string, value []byte) (befor
 // their results in the same order. Found is false for a key that does not exist.
 // Each read is linearizable, but together they are not a consistent snapshot.
 func (c *Client) MGet(ctx context.Context, keys ...string) ([]api.Result, error) {
+	if len(keys) == 0 {
+		return nil, fmt.Errorf("mget: %w", api.Errorf(api.CodeBadRequest, "keys: there are 0, use 1 to %d", api.MaxBatchCommands))
+	}
 	request := api.Keys{Keys: make([][]byte, len(keys))}
 	for i, key := range keys {
 		if err := CheckKey(key); err != nil {
@@ -152,6 +155,7 @@ func (c *Client) MGet(ctx context.Context, keys ...string) ([]api.Result, error)
 	if results := c.mgetOverStreams(ctx, op, keys); results != nil {
 		return results, nil
 	}
+	c.streams.fallBack(op)
 	body, err := api.Marshal(request)
 	if err != nil {
 		return nil, err

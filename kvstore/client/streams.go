@@ -58,6 +58,15 @@ func (s *streams) to(key string) (conn *stream.Conn, partition int) {
 	return conn, partition
 }
 
+// fallBack prepares an operation for HTTP. Streams leave the endpoints unused, so the current one
+// may have hung unnoticed.
+func (s *streams) fallBack(op *operation) {
+	if place, addr := s.ring.pick(); s.offered.Load() && s.pool.Hangs(addr) {
+		s.ring.silent(place)
+		op.probe = true
+	}
+}
+
 // toNode prefers an endpoint to the address that the node has in its cluster. That address may be
 // out of reach from here, or lead to something else.
 func (s *streams) toNode(cluster string, n stream.Node) *stream.Conn {
@@ -110,8 +119,9 @@ type exchange struct {
 	err error
 }
 
-// run sends the batches, and waits for their answers. A read gives up when its node is silent.
-func run(ctx context.Context, deadline time.Time, write bool, all ...*exchange) {
+// run sends the batches, and waits for their answers. If they may be repeated, it gives up when
+// their node is silent.
+func run(ctx context.Context, deadline time.Time, repeatable bool, all ...*exchange) {
 	w, _ := waiters.Get().(*waiter)
 	defer waiters.Put(w)
 	defer w.timer.Stop()
@@ -130,7 +140,7 @@ func run(ctx context.Context, deadline time.Time, write bool, all ...*exchange) 
 				x.err = ctx.Err()
 			case <-w.timer.C:
 				left = time.Until(deadline)
-				if w.timer.Reset(min(left, lookAround)); left <= 0 || !write && x.conn.Silent() {
+				if w.timer.Reset(min(left, lookAround)); left <= 0 || repeatable && x.conn.Silent() {
 					x.err = context.DeadlineExceeded
 				}
 			}
@@ -168,11 +178,12 @@ func (c *Client) attemptEnd(ctx context.Context, op *operation) time.Time {
 func (c *Client) overStream(ctx context.Context, op *operation, key string, commands ...api.Command) (_ []api.Result, done bool, err error) {
 	conn, _ := c.streams.to(key)
 	if conn == nil || ctx.Err() != nil || !fitsStream(commands) {
+		c.streams.fallBack(op)
 		return nil, false, nil //nolint:nilerr // HTTP reports the error
 	}
 	x := exchange{conn: conn, batch: api.Batch{ID: op.id, Commands: commands}}
 	end := c.attemptEnd(ctx, op)
-	if run(ctx, end, op.write, &x); x.err == nil {
+	if run(ctx, end, !op.write || op.id != nil, &x); x.err == nil {
 		return x.results, true, nil
 	}
 	op.addr, op.stall = conn.Addr, stall.BeginAt(op.began)
@@ -183,6 +194,7 @@ func (c *Client) overStream(ctx context.Context, op *operation, key string, comm
 	op.conclude(failed)
 	if op.verdict == again && ctx.Err() == nil && (!op.write || time.Until(end) >= minWriteTime) && c.config.ShouldRetry(Retry{op.stall.Duration, op.stall.Cause}) {
 		c.config.Logger.Debug("retrying", "endpoint", op.addr, "cause", op.cause)
+		c.streams.fallBack(op)
 		return nil, false, nil
 	}
 	_, err = op.result(ctx)
@@ -218,7 +230,7 @@ func (c *Client) mgetOverStreams(ctx context.Context, op *operation, keys []stri
 	if len(all) == 0 || slices.ContainsFunc(all, func(x *exchange) bool { return !fitsStream(x.batch.Commands) }) {
 		return nil
 	}
-	run(ctx, c.attemptEnd(ctx, op), false, all...)
+	run(ctx, c.attemptEnd(ctx, op), true, all...)
 	op.stall = stall.BeginAt(op.began)
 	results, size := make([]api.Result, len(keys)), 0
 	for i, x := range of {

@@ -37,8 +37,10 @@ type peer struct {
 	cancel  context.CancelFunc
 	dialled chan struct{}
 	err     error
-	pause   time.Duration
-	next    time.Time
+	// hangs is set from the silence of a stream until the next one opens.
+	hangs bool
+	pause time.Duration
+	next  time.Time
 }
 
 // Get returns a usable stream. If there is none, it begins to open one, and returns why.
@@ -64,6 +66,7 @@ func (p *Pool) Get(addr string) (*Conn, error) {
 	}
 	if at.cancel == nil && time.Now().After(at.next) {
 		if at.conn != nil {
+			at.hangs = at.conn.Silent()
 			at.conn.retired.Store(true)
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
@@ -71,6 +74,14 @@ func (p *Pool) Get(addr string) (*Conn, error) {
 		go p.connect(ctx, addr, at)
 	}
 	return nil, at.err
+}
+
+// Hangs reports whether the node at an address has stopped answering on its stream.
+func (p *Pool) Hangs(addr string) bool {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	at := p.peers[addr]
+	return at != nil && (at.hangs || at.conn != nil && at.conn.Silent())
 }
 
 // connect opens a stream and serves it.
@@ -88,7 +99,7 @@ func (p *Pool) connect(ctx context.Context, addr string, at *peer) {
 	}
 	p.mu.Lock()
 	if at.cancel(); err == nil {
-		at.err, at.pause = ErrNotSent, p.MinPause
+		at.err, at.pause, at.hangs = ErrNotSent, p.MinPause, false
 	} else {
 		at.err, at.pause = err, min(max(2*at.pause, p.MinPause), p.MaxPause)
 	}
