@@ -147,22 +147,27 @@ func TestReadsWaitForPlacedWritesOnly(t *testing.T) {
 	}
 }
 
-// If the client's node crashed, it would lose an uncommitted write without an error.
+// If the client's node crashed, it would lose a write that the other replicas lack, without an error.
 func TestWriteLeavesTheNodeAfterEarlierOnesThere(t *testing.T) {
-	nodes := startAll(t, newControl(3, "a", "b", "c"), "a", "b", "c")
+	c := newControl(3, "a", "b", "c")
+	c.keeps.Store(true)
+	nodes := startAll(t, c, "a", "b", "c")
 	r := nodes["a"].redis()
 	here, there := keyOn(r.p, "a"), keyOn(r.p, "b")
-	data := r.place("SET " + here + " data")
-	if r.place("GET " + there).Wait(); data.Done() { //nolint:errcheck // only the order counts
-		t.Error("a read has waited for the commit")
-	}
-	ready := r.place("SET " + there + " ready")
-	if !data.Done() {
-		t.Error("the second write was sent before the first was committed")
-	}
-	// Without EndPipeline, the primary writes its log a little later.
+	// Without EndPipeline, the primaries write their logs a little later.
+	data, ready := r.place("SET "+here+" data"), r.place("SET "+there+" ready")
 	if got := show(data.Wait()) + show(ready.Wait()); got != "OKOK" {
 		t.Error(got)
+	}
+
+	stall(nodes)
+	r.Timeout = 200 * time.Millisecond
+	data = r.place("SET " + here + " again")
+	if r.place("GET " + there).Wait(); data.Done() { //nolint:errcheck // only the order counts
+		t.Error("a read has waited for the earlier write")
+	}
+	if r.place("SET " + there + " again"); !data.Done() {
+		t.Error("the second write was sent while a replica lacked the first")
 	}
 }
 
