@@ -253,22 +253,24 @@ func TestTooManyClients(t *testing.T) {
 		s := newStore()
 		s.commit = make(chan struct{})
 		server, addr := serve(t, listen, s, func(o *Options) { o.MaxClients = most })
+		commit := sync.OnceFunc(func() { close(s.commit) })
+		defer commit()
 		idle := dial(t, addr)
-		idle.want("PING", "+PONG")
 		var busy []*talker
-		for range most {
+		for i := range most {
 			c := dial(t, addr)
 			c.send("SET k v")
+			eventually(t, "the client is busy", func() bool { return int(s.inFlight.Load()) > i })
 			busy = append(busy, c)
 		}
-		idle.closed() // it was idle longest
+		idle.closed()
 		eventually(t, "all clients wait for a commit", server.conns.Crowded)
 		refused := dial(t, addr)
 		if got := refused.receive(); got != "-ERR max number of clients reached" {
 			t.Errorf("with %d busy clients: %s", most, got)
 		}
 		refused.closed()
-		close(s.commit)
+		commit()
 		for _, c := range busy {
 			if got := c.receive(); got != "+OK" {
 				t.Errorf("a busy client got %s", got)
