@@ -49,7 +49,7 @@ const (
 	flagPipelined
 )
 
-// Waker is told of the progress of a call. Wake must not block.
+// Waker waits for a call. The stream calls Wake when the call makes progress. Wake must not block.
 type Waker interface{ Wake() }
 
 // Conn is the client's end of a stream. It is safe for concurrent use.
