@@ -68,6 +68,9 @@ type Config struct {
 	Timeout time.Duration
 	// DialTimeout limits the time to open a connection. Default 1 s.
 	DialTimeout time.Duration
+	// Dial opens the connections to the nodes, like [net.Dialer.DialContext]. Its context ends
+	// after DialTimeout. Default: TCP.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// ReadTimeout limits one attempt of a read, so that a node that hangs does
 	// not use up Timeout. It does not apply to writes, because giving up on a
 	// write that was sent makes its outcome unknown. Instead, the client checks
@@ -129,6 +132,16 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
+// dial opens a connection within DialTimeout.
+func (c Config) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if c.Dial == nil {
+		return (&net.Dialer{Timeout: c.DialTimeout}).DialContext(ctx, network, address)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.DialTimeout)
+	defer cancel()
+	return c.Dial(ctx, network, address)
+}
+
 // Validate returns an error that names the first field that cannot be used.
 func (c Config) Validate() error {
 	if len(c.Endpoints) == 0 {
@@ -179,7 +192,7 @@ func New(cfg Config) (*Client, error) {
 		return nil, fmt.Errorf("client config: %w", err)
 	}
 	ring := newEndpoints(cfg.Endpoints)
-	transport, err := newTransport(cfg.DialTimeout, ring, secured.Login{Token: cfg.Token, JoinToken: cfg.JoinToken})
+	transport, err := newTransport(cfg.dial, ring, secured.Login{Token: cfg.Token, JoinToken: cfg.JoinToken})
 	if err != nil {
 		return nil, fmt.Errorf("client config: Token: %w", err)
 	}

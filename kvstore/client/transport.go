@@ -40,11 +40,11 @@ type transport struct {
 // connection hooks prove that a request was not sent, and HTTP/1 without a proxy
 // sends a request only once. This is why [Config] has no field for an
 // http.Client.
-func newTransport(dialTimeout time.Duration, ring *endpoints, login secured.Login) (*transport, error) {
+func newTransport(dial func(ctx context.Context, network, address string) (net.Conn, error), ring *endpoints, login secured.Login) (*transport, error) {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	t := &transport{ring: ring, login: login, offered: new(atomic.Bool), http: &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
+		DialContext:         dial,
 		Protocols:           protocols,
 		DisableCompression:  true,
 		MaxIdleConnsPerHost: idleConns,
