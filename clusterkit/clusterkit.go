@@ -84,7 +84,7 @@ type ClusterKit struct {
 
 	// lifecycle is a lock with one slot for starting or stopping this node.
 	lifecycle chan struct{}
-	started   bool
+	started   atomic.Bool
 	net       *ports
 	store     *raftnode.Store
 
@@ -246,10 +246,10 @@ func (ck *ClusterKit) start() (bootstrapped bool, err error) {
 	switch {
 	case ck.stopping.Load():
 		return false, ErrStopped
-	case ck.started:
+	case ck.started.Load():
 		return false, errors.New("clusterkit is already started")
 	}
-	ck.started = true
+	ck.started.Store(true)
 	ck.hooks.Seal()
 	ck.events.start(ck.ctx)
 	if bootstrapped, err = ck.run(); err != nil {

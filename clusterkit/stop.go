@@ -51,7 +51,7 @@ func (ck *ClusterKit) Stop() error {
 // its primaries over before the call.
 func (ck *ClusterKit) Shutdown(ctx context.Context) error {
 	err := ck.halt(ctx, func() error {
-		if ck.started && ck.ctx.Err() == nil {
+		if ck.started.Load() && ck.ctx.Err() == nil {
 			ck.tasks.stop(ctx)
 			ck.endSession(ctx)
 			if ck.api.extended.Load() {
