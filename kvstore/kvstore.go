@@ -1,5 +1,14 @@
 // Package kvstore runs a node of the distributed key-value store inside a Go program.
-// Command kvnode is such a program. To use a cluster, import
+// Command kvnode is such a program, and [Start] makes any program one:
+//
+//	store, err := kvstore.Start(ctx, clusterkit.Options{DataDir: "data"}, kvstore.Options{})
+//	if err != nil {
+//		return err
+//	}
+//	defer store.Close()
+//	_, err = store.Client().Set(ctx, "greeting", []byte("hello"))
+//
+// To use a cluster from outside, import
 // [github.com/skshohagmiah/clusterkit/kvstore/client]. To keep the state of your own
 // application on several nodes, import [github.com/skshohagmiah/clusterkit/replicated].
 package kvstore
@@ -41,12 +50,19 @@ const RedisService = resp.Service
 // RedisClusterService is the name for the address of [Node.ServeRedisCluster].
 const RedisClusterService = resp.ClusterService
 
-// Options configure a [Node]. Only DataDir is required. Zero fields have defaults.
+// Options configure a [Store] or a [Node]. Zero fields have defaults.
 type Options struct {
-	// DataDir is the data directory of the ClusterKit. The store uses its subdirectory kv.
+	// DataDir is the data directory of the ClusterKit, which is also the default. The store
+	// uses its subdirectory kv.
 	DataDir string
+	// RedisAddr is the host:port on which a [Store] serves Redis clients. Without a host, it
+	// uses that of RaftAddr. Default: none. After [Open], call [Node.ServeRedis] instead.
+	RedisAddr string
+	// RedisClusterAddr is like RedisAddr, for the port of [Node.ServeRedisCluster].
+	RedisClusterAddr string
 	// Anonymous lets clients in without credentials. It has no effect on requests of other
-	// nodes: with a [clusterkit.Options.Token], these always need a certificate.
+	// nodes: with a [clusterkit.Options.Token], these always need a certificate. A [Store]
+	// without a Token is always anonymous.
 	Anonymous bool
 	// AllowFlush allows Redis clients to delete all keys with FLUSHALL.
 	AllowFlush bool
@@ -62,10 +78,10 @@ type Options struct {
 	SlowRequest time.Duration
 	// LogRetainBytes is how much log is kept for replicas that return.
 	LogRetainBytes int64
-	// Logger defaults to slog.Default.
+	// Logger defaults to slog.Default, and for a [Store] to the logger of its ClusterKit.
 	Logger *slog.Logger
 	// Registerer receives the metrics, which begin with "kvstore_". Default: a registry of
-	// this node.
+	// this node, and for a [Store] that of its ClusterKit, so that GET /metrics returns them.
 	Registerer prometheus.Registerer
 	// LegacyJSON is the encoding of keys and values in the JSON of clients that send no
 	// [api.HeaderAPIVersion]: base64 as in release d6d9e75 if true, and text if false. With
@@ -113,12 +129,18 @@ type Node struct {
 	leaving  atomic.Bool
 	serving  sync.WaitGroup
 	served   chan error
+	// application has routes only in a [Store].
+	application application
 	// legacyJSON is the current value of [Options.LegacyJSON].
 	legacyJSON atomic.Pointer[bool]
 }
 
 // Open recovers the data of a node whose ClusterKit has not been started. The ClusterKit
-// needs the options ManagedReplication, ExternalHTTP and [clusterkit.HashCRC16Slots].
+// needs the options ManagedReplication, ExternalHTTP and [clusterkit.HashCRC16Slots], and a
+// Token unless the node is anonymous. [New] sets all this up.
+//
+// If the node cannot work, the error matches [clusterkit.ErrOptions] and names each option to
+// fix. Options that only limit the node, for example to a cluster of one, cause warnings.
 func Open(ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 	return OpenContext(context.Background(), ck, o)
 }
@@ -126,6 +148,11 @@ func Open(ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 // OpenContext is like [Open]. The context can interrupt the conversion of data from release
 // d6d9e75, which takes minutes for a large store. It has no effect on the open node.
 func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, error) {
+	o = o.withDefaults(ck)
+	warnings, err := checkSetup(ck, o)
+	if err != nil {
+		return nil, err
+	}
 	dir, err := claimDir(o.DataDir, ck.Returning())
 	if err != nil {
 		return nil, err
@@ -150,7 +177,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	conns := connlimit.New(connlimit.PerPort())
 	n.streams = streamapi.New(store, n.router, conns, ck.FromNode)
 	n.http = &http.Server{
-		Handler:           n.recoverPanics(n.announceEnd(leaveRoom(conns, ck.FromNode, n.admit(n.routes())))),
+		Handler:           n.recoverPanics(n.announceEnd(leaveRoom(conns, ck.FromNode, n.application.before(n.admit(n.routes()))))),
 		ConnState:         conns.ConnState,
 		ConnContext:       conns.ConnContext,
 		ReadHeaderTimeout: readHeaderTimeout,
@@ -170,6 +197,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	n.redis = resp.New(redis)
 	n.SetLegacyJSON(o.LegacyJSON)
 	n.warnIfConverted()
+	n.warnOfSetup(warnings)
 	return n, nil
 }
 

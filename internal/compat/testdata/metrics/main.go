@@ -15,8 +15,10 @@ import (
 
 func main() {
 	store, application := prometheus.NewRegistry(), prometheus.NewRegistry()
-	ck := must(clusterkit.NewClusterKit(options("store", store)))
-	must(kvstore.Open(ck, kvstore.Options{DataDir: "store", Registerer: store}))
+	control := options("store", store)
+	control.HTTPAddr, control.ExternalHTTP = "127.0.0.1:8080", true // nothing listens there
+	ck := must(clusterkit.NewClusterKit(control))
+	must(kvstore.Open(ck, kvstore.Options{DataDir: "store", Anonymous: true, Registerer: store}))
 	must(replicated.Open(options("application", application), func() replicated.StateMachine { return nil }, replicated.Options{}))
 
 	descs := make(chan *prometheus.Desc)

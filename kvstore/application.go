@@ -1,0 +1,89 @@
+package kvstore
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
+)
+
+// ownPaths are the first elements of all paths of the store and its ClusterKit.
+var ownPaths = []string{
+	"v1", "internal", "console", "cluster", "nodes", "partitions", "moves", "metadata", "consensus",
+	"health", "livez", "readyz", "metrics", "openapi.json",
+}
+
+func isOwnPath(path string) bool {
+	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
+	return slices.Contains(ownPaths, first)
+}
+
+// application has the routes of [Store.HandleFunc]. They need no credentials of the store. So
+// they have a router of their own, through which no request can reach a route of the store.
+type application struct {
+	routes http.ServeMux
+	// used is set if there is a route.
+	used atomic.Bool
+
+	mu       sync.Mutex
+	stopping bool
+	running  sync.WaitGroup
+}
+
+func (a *application) handle(pattern string, handler http.HandlerFunc) {
+	switch path := pattern[max(0, strings.Index(pattern, "/")):]; {
+	case handler == nil:
+		panic("kvstore: HandleFunc: the handler of " + pattern + " is nil")
+	case isOwnPath(path), path == "/{$}":
+		panic("kvstore: HandleFunc: " + pattern + " is among the paths of the store: choose a path that is not / and begins with none of /" + strings.Join(ownPaths, ", /"))
+	}
+	a.routes.Handle(pattern, http.NewCrossOriginProtection().Handler(handler))
+	a.used.Store(true)
+}
+
+// before returns a handler that serves the routes of the application, and passes all other
+// requests to the store.
+func (a *application) before(store http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case !a.used.Load(), r.URL.Path == "/", isOwnPath(r.URL.Path):
+			store.ServeHTTP(w, r)
+		case a.enter():
+			defer a.running.Done()
+			a.routes.ServeHTTP(w, r)
+		default:
+			httpapi.Fail(w, api.Errorf(api.CodeUnavailable, "this node is stopping, the request was not executed: use another node"))
+		}
+	})
+}
+
+func (a *application) enter() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if !a.stopping {
+		a.running.Add(1)
+	}
+	return !a.stopping
+}
+
+// stop refuses further requests, and waits for the running ones until the context ends. They
+// may still need the store.
+func (a *application) stop(ctx context.Context) {
+	a.mu.Lock()
+	a.stopping = true
+	a.mu.Unlock()
+	ended := make(chan struct{})
+	go func() {
+		a.running.Wait()
+		close(ended)
+	}()
+	select {
+	case <-ended:
+	case <-ctx.Done():
+	}
+}
