@@ -17,10 +17,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// reReplicationDelay is the time for which a dead node keeps its copies. A node
-// that restarts in this time catches up instead of being replaced.
-const reReplicationDelay = 5 * time.Minute
-
 // config are the settings of a node.
 type config struct {
 	ConfigFile                                 string
@@ -234,23 +230,13 @@ func loopback(host string) bool {
 	return host == "" || host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// services returns the addresses that the cluster map publishes for clients.
-func (c *config) services() map[string]string {
-	var services map[string]string
-	for name, addr := range map[string]string{kvstore.RedisService: c.RESPAddr, kvstore.RedisClusterService: c.RESPClusterAddr} {
-		if addr == "" {
-			continue
-		}
-		host, port, _ := net.SplitHostPort(addr)
-		if ip := net.ParseIP(host); c.AdvertiseAddr != "" || ip != nil && ip.IsUnspecified() {
-			addr = net.JoinHostPort("", port) // without a host, the map uses the advertised one
-		}
-		if services == nil {
-			services = map[string]string{}
-		}
-		services[name] = addr
+// storeOptions returns the settings of the store.
+func (c *config) storeOptions() kvstore.Options {
+	return kvstore.Options{
+		RedisAddr: c.RESPAddr, RedisClusterAddr: c.RESPClusterAddr, ScrubBytesPerSecond: c.ScrubBytesPerSecond,
+		Anonymous: c.Anonymous, AllowFlush: c.AllowFlush, LegacyJSON: c.LegacyJSON.value, SlowRequest: c.SlowRequest,
+		Migration: c.migration(), CleanupKeysPerSecond: c.CleanupKeysPerSecond, LogRetainBytes: c.LogRetainBytes,
 	}
-	return services
 }
 
 // options returns the settings of the control plane.
@@ -261,15 +247,12 @@ func (c *config) options(log *slog.Logger) clusterkit.Options {
 		JoinAddr: c.JoinAddr, Bootstrap: c.Bootstrap, Grow: c.first, DataDir: c.DataDir,
 		Config: &clusterkit.Config{
 			ClusterName: c.ClusterName, PartitionCount: c.PartitionCount,
-			ReplicationFactor: c.ReplicationFactor, MinInSync: c.MinInSync, Hash: clusterkit.HashCRC16Slots,
+			ReplicationFactor: c.ReplicationFactor, MinInSync: c.MinInSync,
 		},
-		Services: c.services(),
-		Token:    c.JoinToken, ExternalHTTP: true, ManagedReplication: true, ReReplicationDelay: reReplicationDelay, Insecure: c.Insecure,
-		Companion: c.Companion,
-		Logger:    log,
+		Token: c.JoinToken, Insecure: c.Insecure, Companion: c.Companion, Logger: log,
 	}
 	if c.TLSCertFile != "" {
 		o.GetCertificate = (&certificate{cert: c.TLSCertFile, key: c.TLSKeyFile}).get
 	}
-	return o
+	return kvstore.ControlOptions(o, c.storeOptions())
 }

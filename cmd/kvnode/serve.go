@@ -15,23 +15,19 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
-
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
 const (
-	stopTimeout   = 10 * time.Second
 	healthTimeout = 3 * time.Second
 	// enoughFiles are the file descriptors that 100 GiB of data and some clients need.
 	enoughFiles = 16384
 )
 
 // serve runs the node until the context ends or the node fails.
-func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log *slog.Logger) (err error) {
+func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log *slog.Logger) error {
 	reloads := make(chan os.Signal, 1) // a signal during the start waits here
 	signal.Notify(reloads, syscall.SIGHUP)
 	defer signal.Stop(reloads)
@@ -75,57 +71,26 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	if files := connlimit.Descriptors(); files < enoughFiles {
 		log.Warn("the node may open too few files for much data: set ulimit -n to 65536 or more", "limit", files)
 	}
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	options := cfg.options(log)
-	options.Registerer = registry
-	ck, err := clusterkit.NewClusterKit(options)
+	ck, err := clusterkit.NewClusterKit(cfg.options(log))
 	if err != nil {
 		return err
 	}
-	// A node whose disk failed skips the orderly shutdown. A shutdown writes to
-	// the disk, and it takes time in which the session stays alive and prevents a
-	// failover.
-	broken := false
-	atEnd := func(do func()) {
-		if !broken {
-			do()
-		}
-	}
-	defer atEnd(func() {
-		stop, cancel := context.WithTimeout(context.Background(), stopTimeout)
-		defer cancel()
-		err = errors.Join(err, ck.Shutdown(stop))
-	})
-	node, err := kvstore.OpenContext(ctx, ck, kvstore.Options{
-		DataDir: cfg.DataDir, ScrubBytesPerSecond: cfg.ScrubBytesPerSecond,
-		Anonymous: cfg.Anonymous, AllowFlush: cfg.AllowFlush, LegacyJSON: cfg.LegacyJSON.value,
-		Migration: cfg.migration(), CleanupKeysPerSecond: cfg.CleanupKeysPerSecond, LogRetainBytes: cfg.LogRetainBytes,
-		SlowRequest: cfg.SlowRequest, Logger: log, Registerer: registry,
-	})
+	store, err := kvstore.Attach(ctx, ck, cfg.storeOptions())
 	if errors.Is(err, context.Canceled) {
 		log.Info("stopping; the next start converts the old data again")
-		return nil
+		return ck.Stop()
 	}
 	if err != nil {
-		return err
+		return errors.Join(err, ck.Stop())
 	}
-	defer atEnd(func() { err = errors.Join(err, node.Close()) })
+	node := store.Node()
 	if err := cfg.literals.record(); err != nil {
 		log.Warn("the node cannot record how it reads its settings: add no comments to them before its next start", "error", err)
 	}
 	warnings := func() []string { return append(clusterWarnings(ck), cfg.warnings(node.HasUsers())...) }
 	node.AddWarnings(warnings)
-	node.ServeHTTP(listener)
-	if respListener != nil {
-		node.ServeRedis(respListener)
-	}
-	if clusterListener != nil {
-		node.ServeRedisCluster(clusterListener)
-	}
-
-	if err := startUntil(ctx, ck); err != nil || ctx.Err() != nil {
-		return err
+	if err := store.Serve(ctx, kvstore.Listeners{HTTP: listener, Redis: respListener, RedisCluster: clusterListener}); err != nil {
+		return outcome(err, store, log)
 	}
 	if cfg.Anonymous {
 		log.Info("clients need neither TLS nor a token, and have all rights", "to_change", cfg.howToSecure())
@@ -143,21 +108,26 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	}
 	defer following.Wait()
 	defer stop()
-	select {
-	case <-ctx.Done():
-		log.Info("stopping")
-		node.Drain()
-		return nil
-	case <-node.Failed():
-		broken = true
-		return node.Failure()
-	case <-ck.Done():
-		if errors.Is(ck.Err(), clusterkit.ErrLeft) {
-			log.Info("this node has left the cluster, stopping")
-			return nil
+	following.Go(func() {
+		if <-reading.Done(); ctx.Err() != nil {
+			log.Info("stopping")
 		}
-		return ck.Err()
-	case err := <-node.Served():
+	})
+	// After a disk failure, Wait skips the orderly shutdown. A shutdown writes to the disk, and
+	// it takes time in which the session stays alive and prevents a failover.
+	return outcome(store.Wait(ctx), store, log)
+}
+
+// outcome returns the result of the program for the error that has ended the store. A signal
+// during the start and a removal from the cluster are normal stops.
+func outcome(err error, store *kvstore.Store, log *slog.Logger) error {
+	switch {
+	case errors.Is(err, clusterkit.ErrLeft):
+		log.Info("this node has left the cluster, stopping")
+		return store.Close()
+	case errors.Is(err, context.Canceled):
+		return store.Close()
+	default:
 		return err
 	}
 }
@@ -171,25 +141,6 @@ func listen(setting, addr string) (net.Listener, error) {
 		return nil, usageError{fmt.Errorf("%s: %w; choose another port, or stop the program that uses it", setting, err)}
 	}
 	return l, nil
-}
-
-// startUntil starts the control plane. If the context ends first, it shuts the
-// control plane down and returns nil, because this is a normal stop.
-func startUntil(ctx context.Context, ck *clusterkit.ClusterKit) error {
-	stopped := make(chan error, 1)
-	interrupt := context.AfterFunc(ctx, func() {
-		stop, cancel := context.WithTimeout(context.Background(), stopTimeout)
-		defer cancel()
-		stopped <- ck.Shutdown(stop)
-	})
-	err := ck.StartInBackground()
-	if interrupt() {
-		return err
-	}
-	if stop := <-stopped; stop != nil || errors.Is(err, clusterkit.ErrStopped) {
-		return stop
-	}
-	return err
 }
 
 // healthcheck returns an error unless the node at addr is alive.
