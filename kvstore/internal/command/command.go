@@ -62,6 +62,8 @@ var table = index([]Spec{
 	operation(api.OpCheck, opCheck),
 	{Stamp, -2, api.OpGet, eachKey, stamp},
 	{Unchanged, -3, api.OpGet, keyPairs, unchanged},
+	{Call, 6, OpCall, oneKey, call},
+	{Deliver, 4, OpCall, twoKeys, deliver},
 
 	{"get", 2, api.OpGet, oneKey, get},
 	{"mget", -2, api.OpGet, eachKey, mget},
@@ -180,6 +182,8 @@ func (s *Spec) Allow(rights Rights, args message.Args) error {
 	switch {
 	case rights == nil:
 		return nil
+	case s.Op == OpCall: // a method can reach any object through a timer
+		return rights.Check(api.RoleAdmin)
 	case s.Keys.First == 0:
 		return rights.Check(role)
 	}

@@ -14,6 +14,7 @@ import (
 const (
 	userSpace       = 0
 	rememberedSpace = 1
+	callerSpace     = 2
 )
 
 // UserKey returns the key under which the log and the storage hold a client's

@@ -27,9 +27,14 @@ type Request struct {
 	// Adds is set if a command may store more data. Rewrites is set if one may store the same
 	// data again.
 	Adds, Rewrites bool
+	// Calls is set for a command that runs a method. The primary then sets Methods, if it has any.
+	Calls   bool
+	Methods Methods
 	// memory is the key of the remembered answer, if there is one. sweep has the keys of [Sweep].
 	memory []byte
 	sweep  [][]byte
+	// caller is the key of the last answer to the caller of [Call].
+	caller []byte
 }
 
 // Parse makes r the checked form of m, or returns the first error. It reuses the memory of r.
@@ -99,6 +104,11 @@ func (r *Request) add(args message.Args, rights Rights) error {
 	} else {
 		r.Operations = false
 	}
+	if spec.Op == OpCall {
+		if err := r.addCall(args); err != nil {
+			return err
+		}
+	}
 	for key := range spec.KeysOf(args) {
 		if err := CheckKey(key); err != nil {
 			return err
@@ -107,7 +117,7 @@ func (r *Request) add(args message.Args, rights Rights) error {
 	}
 	r.Writes = r.Writes || spec.Writes()
 	r.Rewrites = r.Rewrites || spec.Op == api.OpExpire
-	r.Adds = r.Adds || spec.Op == api.OpSet || spec.Op == api.OpIncrement || spec.Op == api.OpAppend
+	r.Adds = r.Adds || r.Calls || spec.Op == api.OpSet || spec.Op == api.OpIncrement || spec.Op == api.OpAppend
 	return nil
 }
 
@@ -121,10 +131,14 @@ func blame(err error, command, commands int) error {
 
 // Touched returns the keys that no other request may use while this one runs.
 func (r *Request) Touched() [][]byte {
-	if r.memory == nil {
+	switch {
+	case r.memory != nil:
+		return append(slices.Clip(r.Keys), r.memory[1:])
+	case r.caller != nil:
+		return append(slices.Clip(r.Keys), r.caller[1:])
+	default:
 		return r.Keys
 	}
-	return append(slices.Clip(r.Keys), r.memory[1:])
 }
 
 // Sweep returns a request that deletes those keys that have expired. The keys are encoded for the

@@ -76,9 +76,10 @@ const maxLoaded = 4 * api.MaxAnswerBytes
 // failure in place of the reply. The zero value is ready to use, and can be used again when its
 // last effects are no longer needed.
 type Tx struct {
-	source Source
-	now    Time
-	latest bool
+	source  Source
+	methods Methods
+	now     Time
+	latest  bool
 
 	// first and others are the keys that were used. Most requests need no map.
 	first  entry

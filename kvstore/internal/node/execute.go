@@ -68,6 +68,10 @@ func (x *execution) begin(r *replica, by *Caller, req *command.Request, deadline
 	e, _ := evaluators.Get().(*evaluator)
 	defer evaluators.Put(e)
 	e.committed = committed{r, by.Task, x.epoch}
+	if req.Calls {
+		req.Methods = r.node.methods(by, deadline)
+		defer func() { req.Methods = nil }() // the next attempt may go to another node
+	}
 	var o engine.Outbox
 	err := errOutdated
 	for err == errOutdated { //nolint:errorlint // it is never wrapped

@@ -106,6 +106,8 @@ type Node struct {
 	cache       *cache
 	outbox      outbox
 	absences    absences
+	program     atomic.Pointer[Program]
+	registerer  prometheus.Registerer
 	dial        func(ctx context.Context, network, address string) (net.Conn, error)
 
 	history     history.Recorder
@@ -161,6 +163,7 @@ func Open(opts Options) (*Node, error) {
 	n.outbox.node, n.dial = n, opts.Dial
 	n.applier, n.expireEvery = newApplier(n, opts.StoreAfter), cmp.Or(opts.ExpireEvery, expireEvery)
 	registerer := prometheus.WrapRegistererWithPrefix("kvstore_", opts.Registerer)
+	n.registerer = registerer
 	n.Node, err = engine.Open(engine.Options{
 		Dir: opts.Dir, Cluster: opts.Cluster, Storage: engineStorage{store, n}, Clock: n.clock, Dial: opts.Dial, Logger: opts.Logger,
 		Registerer: registerer, Migration: n.limits.of, LogRetainBytes: opts.LogRetainBytes, LogFS: opts.LogFS,

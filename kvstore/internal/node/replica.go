@@ -60,6 +60,7 @@ func (r *replica) Commit(entries []partition.Entry) {
 		if decoded.Clock != 0 {
 			r.node.clock.Observe(decoded.Clock)
 		}
+		r.node.reportWrites(r.ID(), decoded.Ops)
 		size := int64(0)
 		for i := range decoded.Ops {
 			size += storage.Cost(len(decoded.Ops[i].Key), len(decoded.Ops[i].Value))

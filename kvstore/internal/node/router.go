@@ -39,12 +39,14 @@ type Router struct {
 	verifying chan struct{}
 	scanner   scan.Scanner
 	watcher   *watch.Watcher
+	host      Host
 }
 
 // NewRouter returns the router of a node.
 func NewRouter(n *Node) *Router {
 	rt := &Router{node: n, forward: forwarder{n.NewClient()}, watcher: watch.New(n), verifying: make(chan struct{}, 1)}
 	rt.scanner = scan.Scanner{Node: n, Kept: &n.scans, Ask: rt.Ask}
+	rt.host.open(rt)
 	rt.streams.Dial, rt.streams.Header = n.dial, http.Header{api.HeaderNoForward: {"1"}}
 	rt.streams.MinPause, rt.streams.MaxPause = 10*time.Millisecond, 50*time.Millisecond
 	return rt
@@ -53,6 +55,7 @@ func NewRouter(n *Node) *Router {
 // Close closes idle connections to other nodes. All requests must have ended.
 func (rt *Router) Close() {
 	rt.EndWatches()
+	rt.host.close()
 	rt.streams.Close()
 	rt.forward.client.Close()
 }

@@ -66,6 +66,28 @@ func begin(ctx context.Context, r Replica, prefix []byte) (s *scan, err error) {
 	return s, err
 }
 
+// Each calls f for the committed keys with a prefix, in order, until f returns false. It leaves
+// no snapshot behind. It does not confirm the primary, so another node may have later writes.
+func Each(ctx context.Context, r Replica, prefix []byte, f func(api.ScanItem) bool) error {
+	s, err := begin(ctx, r, prefix)
+	if err != nil {
+		return err
+	}
+	defer s.close()
+	for from, limit := prefix, 8; from != nil; limit = min(4*limit, api.MaxScanItems) {
+		var items []api.ScanItem
+		if items, from, err = s.page(ctx, from, limit, false); err != nil {
+			return err
+		}
+		for _, item := range items {
+			if !f(item) {
+				return nil
+			}
+		}
+	}
+	return nil
+}
+
 func (s *scan) close() { s.snapshot.Close() }
 
 // page returns up to limit items, starting at from, and the key where the next
