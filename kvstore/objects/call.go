@@ -1,0 +1,87 @@
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime/debug"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+)
+
+// Call is one run of a method. It is valid until the method returns, and not safe for concurrent use.
+type Call struct {
+	rt      *runtime
+	ctx     context.Context
+	key, id string
+	// due is the time of the timer that makes this call, if there is one.
+	now, due time.Time
+
+	exists, created, deleted bool
+	writes                   []command.Write
+	// invalid is the first mistake in a scheduled call.
+	invalid error
+}
+
+// ID returns the ID of the object.
+func (c *Call) ID() string { return c.id }
+
+// Exists reports whether the object existed before this call. An object begins to exist when a
+// method changes its zero value, or calls [Call.Create].
+func (c *Call) Exists() bool { return c.exists }
+
+// Create stores the object even if its value is still zero.
+func (c *Call) Create() { c.created, c.deleted = true, false }
+
+// Delete deletes the object when the method returns.
+func (c *Call) Delete() { c.deleted = true }
+
+// Now returns the time of day of most nodes, in UTC. It stays the same during a call. A call that
+// was scheduled with a delay sees a time that is later by at least that delay.
+func (c *Call) Now() time.Time {
+	if c.now.IsZero() {
+		if c.now = c.rt.host.TimeOfDay(); c.now.Before(c.due) { // the clock of the sender is slightly ahead
+			c.now = c.due
+		}
+	}
+	return c.now.UTC()
+}
+
+// Context returns a context that ends when the caller's time is up, or when the node stops. The
+// changes of the method are then dropped, and the next call of the object can begin.
+func (c *Call) Context() context.Context { return context.WithValue(c.ctx, inMethod{}, true) }
+
+type inMethod struct{}
+
+func checkOutsideMethod(ctx context.Context) error {
+	if ctx.Value(inMethod{}) != nil {
+		return api.Errorf(api.CodeBadRequest, "a method cannot change other objects directly, because that would outlast its own failure: use Func.Schedule")
+	}
+	return nil
+}
+
+// store sets the value of the object, or deletes it with nil.
+func (c *Call) store(value []byte) {
+	c.writes = append(c.writes, command.Write{Key: c.key, Value: value})
+}
+
+func (c *Call) schedule(due time.Time, t timer) {
+	c.writes = append(c.writes, command.Write{Key: timerKey(due, c.key), Value: t.encode()})
+}
+
+// run runs a method and counts it. A panic becomes a refusal.
+func (c *Call) run(m method, typ string, in command.Invocation) (result []byte, err error) {
+	outcome := "ok"
+	defer func() {
+		if value := recover(); value != nil {
+			c.rt.log.Error("a method has panicked, so its call has no effect", "object", in.Key, "method", in.Method, "panic", value, "stack", string(debug.Stack()))
+			outcome, err = "panic", refuse(errors.New(fmt.Sprint("the method has panicked: ", value)))
+		} else if err != nil {
+			outcome = "refused"
+		}
+		c.rt.calls.WithLabelValues(typ, in.Method, outcome).Inc()
+	}()
+	return m(c, in.Value, in.Arg)
+}

@@ -1,0 +1,93 @@
+package objects
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+	"unicode/utf8"
+
+	"github.com/google/uuid"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// The keys in the store:
+//
+//	object/TYPE/ID                     the value
+//	object.timer/DUE-UUID{TAG}         a scheduled call, in the slot of the object that has scheduled it
+//	object.receipt/{TAG}DUE-UUID{TAG}  its outcome, in the slot of the object that has received it
+//
+// DUE has a fixed width, and the UUIDs of a process ascend. So a partition lists its timers in the
+// order in which they are due.
+
+// MaxIDBytes is the maximum length of the ID of an object.
+const MaxIDBytes = 4000
+
+func typePrefix(typ string) string { return api.ObjectPrefix + typ + "/" }
+
+func objectKey(typ, id string) (string, error) {
+	switch {
+	case len(id) > MaxIDBytes:
+		return "", api.Errorf(api.CodeTooLarge, "id: %d bytes, at most %d are allowed", len(id), MaxIDBytes)
+	case id == "":
+		return "", api.Errorf(api.CodeBadRequest, "id: must not be empty")
+	case !utf8.ValidString(id):
+		return "", api.Errorf(api.CodeBadRequest, "id: %.64q is not UTF-8: encode binary IDs, for example in hex", id)
+	default:
+		return typePrefix(typ) + id, nil
+	}
+}
+
+func splitObjectKey(key string) (typ, id string) {
+	if rest, ok := strings.CutPrefix(key, api.ObjectPrefix); ok {
+		typ, id, _ = strings.Cut(rest, "/")
+	}
+	return typ, id
+}
+
+// dueDigits is the width of a time in milliseconds since 1970.
+const dueDigits = 14
+
+// timerKey returns a new key in the slot of another key.
+func timerKey(due time.Time, beside string) string {
+	millis := due.Add(time.Millisecond - 1).UnixMilli()
+	return fmt.Sprintf("%s%0*d-%s%s", api.TimerPrefix, dueDigits, millis, uuid.Must(uuid.NewV7()), tagOf(beside))
+}
+
+// dueOf returns when a timer is due. ok is false for other keys.
+func dueOf(key []byte) (due time.Time, ok bool) {
+	const start, end = len(api.TimerPrefix), len(api.TimerPrefix) + dueDigits
+	if len(key) < end || string(key[:start]) != api.TimerPrefix {
+		return due, false
+	}
+	millis, err := strconv.ParseInt(string(key[start:end]), 10, 64)
+	return time.UnixMilli(millis), err == nil
+}
+
+func receiptKey(timer, receiver string) string {
+	return api.ReceiptPrefix + tagOf(receiver) + strings.TrimPrefix(timer, api.TimerPrefix)
+}
+
+// timerOf returns the key of the timer that a receipt is for.
+func timerOf(receipt string) string {
+	_, name, _ := strings.Cut(receipt, "}")
+	return api.TimerPrefix + name
+}
+
+// tagOf returns a {tag} that puts a key into the slot of another key.
+func tagOf(key string) string { return "{" + strconv.Itoa(int(tags()[topology.Slot(key)])) + "}" }
+
+// tags has a number for each slot.
+var tags = sync.OnceValue(func() *[topology.MaxPartitions]int32 {
+	var bySlot [topology.MaxPartitions]int32
+	for n, missing := 1, len(bySlot); missing > 0; n++ {
+		if slot := topology.Slot(strconv.Itoa(n)); bySlot[slot] == 0 {
+			bySlot[slot] = int32(n)
+			missing--
+		}
+	}
+	return &bySlot
+})

@@ -1,0 +1,145 @@
+package objects
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/codec"
+)
+
+// None is the argument or the result of a method that has none.
+type None = struct{}
+
+// Func is a method with an argument A and a result R. It works on every node, and may be called
+// concurrently.
+type Func[A, R any] struct {
+	app       *App
+	typ, name string
+}
+
+// Method adds a method to a type. Timers store the name, so it must stay the same in later releases.
+//
+// f gets a copy of the value, which is zero if the object does not exist. Its maps are not nil. If f
+// returns no error, the changes of the value and the scheduled calls are stored together. After an
+// error or a panic, nothing is. The methods of one object run one after the other.
+//
+// If the primary changes before the commit, f runs again on the next one, and only one run counts.
+// So whatever f does outside of its object must be safe to repeat.
+func Method[T, A, R any](t *Type[T], name string, f func(c *Call, value *T, arg A) (R, error)) *Func[A, R] {
+	t.app.define(fmt.Sprintf("method %q of type %q", name, t.name), name, func() bool {
+		methods := t.app.methods[t.name]
+		_, taken := methods[name]
+		if methods != nil { // else the name of the type was refused
+			methods[name] = untyped(f)
+		}
+		return !taken
+	}, codec.Check[A](), codec.Check[R]())
+	return &Func[A, R]{t.app, t.name, name}
+}
+
+// untyped returns f between the decoding of its inputs and the encoding of its outputs.
+func untyped[T, A, R any](f func(*Call, *T, A) (R, error)) method {
+	return func(c *Call, stored, encodedArg []byte) ([]byte, error) {
+		object, err := codec.Open[T](stored)
+		if err != nil {
+			return nil, errUnreadable(c.key, err)
+		}
+		arg, err := codec.Open[A](encodedArg)
+		if err == nil {
+			err = arg.Whole()
+		}
+		if err != nil {
+			return nil, incompatible("the argument does not fit the method on %s: %v; %s", c.rt.host.ID(), err, fixVersions)
+		}
+		result, err := f(c, &object.Value, arg.Value)
+		if err != nil {
+			return nil, refuse(err)
+		}
+		value, changed, err := object.Save()
+		switch {
+		case c.invalid != nil:
+			return nil, c.invalid
+		case c.deleted:
+			c.store(nil)
+		case errors.Is(err, codec.ErrUnknownField):
+			return nil, incompatible("%s on %s: %v; %s", c.key, c.rt.host.ID(), err, fixVersions)
+		case err != nil:
+			return nil, errUnencodable("the value of "+c.key, err)
+		case changed || c.created && !c.exists:
+			c.store(value)
+		}
+		return encode("the result", &result)
+	}
+}
+
+// MaxBytes limits the JSON of an argument and of a result.
+const MaxBytes = 1_000_000
+
+func encode[T any](what string, v *T) ([]byte, error) {
+	data, err := codec.Encode(v)
+	switch {
+	case err != nil:
+		return nil, errUnencodable(what, err)
+	case len(data) > MaxBytes:
+		return nil, api.Errorf(api.CodeTooLarge, "%s has %d bytes as JSON, at most %d are allowed", what, len(data), MaxBytes)
+	default:
+		return data, nil
+	}
+}
+
+// Call runs the method on an object, and returns when its changes are on the disks of all in-sync
+// copies. It repeats the request through a failover, and the call takes effect once. It ends with the
+// context, or after a minute.
+//
+// An error of the method matches [ErrRefused], and for [errors.Is] also the errors that the method
+// has returned or wrapped. Only after [ErrOutcomeUnknown] may the call have taken effect.
+func (f *Func[A, R]) Call(ctx context.Context, id string, arg A) (R, error) {
+	return f.call(ctx, id, arg, "")
+}
+
+// CallOnce is [Func.Call] for a request that the application may repeat, also on another node. For ten
+// minutes, further calls of this method with the same id and requestID return the first result or
+// refusal, and run nothing.
+func (f *Func[A, R]) CallOnce(ctx context.Context, id string, arg A, requestID string) (result R, err error) {
+	if requestID == "" {
+		return result, api.Errorf(api.CodeBadRequest, "requestID: must not be empty")
+	}
+	return f.call(ctx, id, arg, requestID)
+}
+
+func (f *Func[A, R]) call(ctx context.Context, id string, arg A, requestID string) (result R, err error) {
+	rt, key, err := f.app.reach(f.typ, id)
+	encoded, invalid := encode("the argument", &arg)
+	if err := cmp.Or(err, invalid, checkOutsideMethod(ctx)); err != nil {
+		return result, err
+	}
+	answer, err := rt.send(ctx, key, f.name, encoded, requestID)
+	if err != nil {
+		return result, err
+	}
+	if encoded, err = readAnswer(answer); err != nil {
+		return result, err
+	}
+	if result, err = codec.Decode[R](encoded); err != nil {
+		// The caller must not take this for a call without effect.
+		err = api.Errorf(api.CodeOutcomeUnknown, "the call has taken effect, but its result does not fit this version of the program: %v", err)
+	}
+	return result, err
+}
+
+// Schedule calls the method on an object when a delay has passed, which may be 0. It is for use in
+// another method or in this one, whose changes are stored in the same commit as the timer.
+//
+// The scheduled call takes effect once, through crashes, failovers and moves. While it returns an
+// error, it is repeated with pauses of up to a minute. Its result is dropped.
+func (f *Func[A, R]) Schedule(c *Call, delay time.Duration, id string, arg A) {
+	key, err := objectKey(f.typ, id)
+	encoded, invalid := encode("the argument of a scheduled call", &arg)
+	if c.invalid = cmp.Or(c.invalid, err, invalid); c.invalid == nil {
+		c.schedule(c.Now().Add(max(0, delay)), timer{Object: key, Method: f.name, Arg: encoded})
+	}
+}

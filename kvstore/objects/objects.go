@@ -1,0 +1,172 @@
+// Package objects keeps the values of an application on several nodes, and runs its methods where
+// the values are. Import it when no acknowledged change may be lost, and the program will change.
+//
+//	app := objects.NewApp()
+//	accounts := objects.Define[Account](app, "account")
+//	withdraw := objects.Method(accounts, "withdraw", func(c *objects.Call, a *Account, amount int) (int, error) {
+//		if amount > a.Balance {
+//			return 0, ErrFunds
+//		}
+//		a.Balance -= amount
+//		return a.Balance, nil
+//	})
+//	store, err := app.Open(clusterkit.Options{DataDir: "data"}, kvstore.Options{})
+//	err = store.Start(ctx)
+//	balance, err := withdraw.Call(ctx, "ann", 800) // on any node; errors.Is(err, ErrFunds) works
+//
+// A method runs on the primary of its object, on a copy of the value. The nodes replicate the
+// resulting value, and never run the method again to get it. So a method may read the clock, use
+// random numbers, fail, panic, and change between releases.
+//
+// Each object is one key of [kvstore], with JSON as its value. So objects are on disk, and backups,
+// kvctl and the console show them.
+package objects
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"regexp"
+	"sync"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+)
+
+// App has the types and methods of an application. Define all of them, and then call [App.Open].
+// A test that runs several nodes in one process makes an App for each.
+type App struct {
+	mu sync.Mutex
+	// methods has the methods by the name of their type, and then by their own.
+	methods  map[string]map[string]method
+	problems []error
+	// running is set by Open. The fields above do not change afterwards.
+	running atomic.Pointer[runtime]
+}
+
+// method is a method without its Go types. It gets the JSON of the argument.
+type method func(c *Call, value, arg []byte) (result []byte, err error)
+
+// NewApp returns an application without types.
+func NewApp() *App { return &App{methods: map[string]map[string]method{}} }
+
+var validName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
+
+// define adds a type or a method with add, which reports whether the name was free. [App.Open]
+// returns the problems.
+func (a *App) define(what, name string, add func() bool, problems ...error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch {
+	case a.running.Load() != nil:
+		panic(fmt.Sprintf("objects: %s is defined after App.Open: define it before", what))
+	case !validName.MatchString(name):
+		problems = append(problems, errors.New("the name is invalid: use 1 to 64 ASCII letters, digits, '.', '_' and '-'"))
+	case !add():
+		problems = append(problems, errors.New("it is defined twice: use another name"))
+	}
+	for _, err := range problems {
+		if err != nil {
+			a.problems = append(a.problems, api.Errorf(api.CodeBadRequest, "%s: %v", what, err))
+		}
+	}
+}
+
+// Open opens the data of this node, like [kvstore.New]. Calls work from [kvstore.Store.Start] until
+// [kvstore.Store.Close]. All nodes of the cluster run the application.
+//
+// The error is [ErrInvalid] if a definition is wrong, for example if a type would not survive
+// encoding. Open then writes nothing. An App can be opened again after its store is closed.
+func (a *App) Open(control clusterkit.Options, o kvstore.Options) (*kvstore.Store, error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if rt := a.running.Load(); rt != nil && !rt.host.Stopped() {
+		return nil, api.Errorf(api.CodeBadRequest, "the App is open already: close its store, or make an App for each node")
+	}
+	if err := errors.Join(a.problems...); err != nil {
+		return nil, err
+	}
+	if c := control.Config; c != nil && c.Hash != "" && c.Hash != clusterkit.HashCRC16Slots {
+		return nil, fmt.Errorf("%w Config.Hash: with %q, a timer is not in the partition of its object: leave it empty", clusterkit.ErrOptions, c.Hash)
+	}
+	store, err := kvstore.New(control, o)
+	if err != nil {
+		return nil, err
+	}
+	host := node.HostOf(store.Node())
+	rt := &runtime{app: a, host: host, client: store.Client(), log: host.Logger(), calls: prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "object_calls_total",
+		Help: "Methods that this node has run, by type, method and outcome: ok, refused or panic.",
+	}, []string{"type", "method", "outcome"})}
+	timers := newTimers(rt)
+	if err := errors.Join(host.Registerer().Register(rt.calls), host.Registerer().Register(timers.outcomes)); err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
+	host.Install(node.Program{Run: rt.run, Written: timers.written})
+	host.AddWarnings(timers.warnings)
+	store.ClusterKit().WhilePrimary(timers.serve)
+	a.running.Store(rt)
+	return store, nil
+}
+
+// runtime is an App on an open node.
+type runtime struct {
+	app     *App
+	host    *node.Host
+	client  *client.Client
+	log     *slog.Logger
+	calls   *prometheus.CounterVec
+	callers callers
+}
+
+// reach returns the runtime and the key for a request to an object.
+func (a *App) reach(typ, id string) (*runtime, string, error) {
+	rt := a.running.Load()
+	if rt == nil {
+		return nil, "", api.Errorf(api.CodeUnavailable, "the App is not open: call App.Open and Store.Start first")
+	}
+	key, err := objectKey(typ, id)
+	return rt, key, err
+}
+
+// run runs a method on this node, which is the primary. It implements [node.Program].
+func (rt *runtime) run(ctx context.Context, in command.Invocation) (command.Effects, error) {
+	if in.Timer != "" {
+		// The receipt was absent, and it outlasts the timer. So if the timer still exists now, this
+		// call has not arrived before, however late this attempt is.
+		t, err := rt.readTimer(ctx, in.Timer)
+		if errors.Is(err, api.ErrNotFound) {
+			return command.Effects{}, nil
+		} else if err != nil {
+			return command.Effects{}, err
+		}
+		in.Method, in.Arg = t.Method, t.Arg
+	}
+	typ, id := splitObjectKey(in.Key)
+	m := rt.app.methods[typ][in.Method]
+	if m == nil {
+		return command.Effects{}, incompatible("the program on %s has no method %q for the type %q: call it when all nodes run a version that has it", rt.host.ID(), in.Method, typ)
+	}
+	c := &Call{rt: rt, ctx: ctx, key: in.Key, id: id, exists: in.Value != nil}
+	c.due, _ = dueOf([]byte(in.Timer))
+	result, err := c.run(m, typ, in)
+	effects := command.Effects{Answer: append([]byte{answerResult}, result...), Writes: c.writes}
+	switch refused, ok := errors.AsType[*refusal](err); {
+	case ok && in.Timer == "":
+		return command.Effects{Answer: refused.answer()}, nil
+	case ok: // the node must not take an error of the method for one of its own
+		return command.Effects{}, errors.New(refused.Text)
+	case err != nil:
+		return command.Effects{}, err
+	default:
+		return effects, effects.Check()
+	}
+}
