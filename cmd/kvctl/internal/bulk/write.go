@@ -56,6 +56,18 @@ type WriteOptions struct {
 // Write stores records, whose keys must be distinct. It is safe to repeat after an error. The
 // counts then lack the batches that were in flight.
 func (c *Cluster) Write(ctx context.Context, records Records, o WriteOptions) (Counts, error) {
+	if o.DryRun {
+		return c.write(ctx, records, o)
+	}
+	pause := timerPause{client: c.client}
+	counts, err := c.write(ctx, pause.before(ctx, records), o)
+	if err == nil {
+		err = pause.end(ctx)
+	}
+	return counts, err
+}
+
+func (c *Cluster) write(ctx context.Context, records Records, o WriteOptions) (Counts, error) {
 	w := writer{Cluster: c, WriteOptions: o}
 	group, ctx := errgroup.WithContext(ctx)
 	inFlight := semaphore.NewWeighted(inFlightBytes)
