@@ -1,0 +1,79 @@
+// Command objectload is a node that writes values of 256 bytes itself, as objects or as keys.
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"log/slog"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/kvstore/objects"
+)
+
+// profile has 256 bytes as JSON, with one digit for Visits.
+type profile struct {
+	Visits     int
+	Name, Text string
+}
+
+func main() {
+	app := objects.NewApp()
+	visit := objects.Method(objects.Define[profile](app, "profile"), "visit", func(c *objects.Call, p *profile, n int) (int, error) {
+		if p.Visits += n; !c.Exists() {
+			p.Name, p.Text = c.ID(), strings.Repeat("x", 216)
+		}
+		return p.Visits, nil
+	})
+	store, err := app.Open(clusterkit.Options{
+		NodeID: os.Getenv("NODE_ID"), HTTPAddr: os.Getenv("HTTP_ADDR"), RaftAddr: os.Getenv("RAFT_ADDR"), DataDir: "data",
+		JoinAddr: os.Getenv("JOIN_ADDR"), Bootstrap: os.Getenv("NODE_ID") == "node-1",
+		Logger: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})),
+	}, kvstore.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
+	value := make([]byte, 256)
+	// With a duration, it writes random IDs of the range. Without, it writes each once.
+	store.HandleFunc("GET /write/{kind}", func(w http.ResponseWriter, r *http.Request) {
+		number := func(name string) int64 { n, _ := strconv.ParseInt(r.FormValue(name), 10, 64); return n }
+		from, count, duration := number("from"), number("count"), time.Duration(number("duration"))
+		var written atomic.Int64
+		var callers errgroup.Group
+		end, calls := time.Now().Add(duration), r.PathValue("kind") == "objects"
+		for range number("callers") {
+			callers.Go(func() (err error) {
+				for err == nil && (duration == 0 || time.Now().Before(end)) {
+					i := written.Add(1) - 1
+					if duration > 0 {
+						i = rand.N(count)
+					} else if i >= count {
+						break
+					}
+					if id := fmt.Sprintf("%08d", from+i); calls {
+						_, err = visit.Call(context.Background(), id, 1)
+					} else {
+						_, err = store.Client().Set(context.Background(), "simple/profile/"+id, value)
+					}
+				}
+				return err
+			})
+		}
+		err := callers.Wait()
+		objects.WriteHTTP(w, written.Load(), err)
+	})
+	if err = store.Start(context.Background()); err == nil {
+		err = store.Wait(context.Background())
+	}
+	log.Fatal(err)
+}
