@@ -38,6 +38,9 @@ names another service.`,
 				return usage(err)
 			}
 			return k.withBackup(func(c *client.Client) error {
+				if backup.TimersRun(cmd.Context(), c) {
+					fmt.Fprintf(k.stderr, "warning: the cluster has objects, and the backup may lack or repeat the calls between them that arrive meanwhile: to prevent that, set the key %s two seconds before, and delete it afterwards\n", api.TimersPausedKey)
+				}
 				return backup.Create(cmd.Context(), c, place, bytesPerSecond, func(m backup.Manifest) {
 					fmt.Fprintf(k.stdout, "%d of %d partitions, %d keys\n", len(m.Files), m.Partitions, m.Keys())
 				})

@@ -65,9 +65,25 @@ func (rt *runtime) readTimer(ctx context.Context, key string) (timer, error) {
 	}
 }
 
+// errPaused is returned while [api.TimersPausedKey] exists.
+var errPaused = api.Errorf(api.CodeUnavailable, "the timers of objects are paused: complete the restore or import, or delete the key %s", api.TimersPausedKey)
+
+// checkPause returns nil if timers may be delivered. The caller has read its keys before, so it never
+// acts on those of a restore that is incomplete.
+func (rt *runtime) checkPause(ctx context.Context) error {
+	switch _, err := rt.client.Get(ctx, api.TimersPausedKey); {
+	case errors.Is(err, api.ErrNotFound):
+		return nil
+	case err != nil:
+		return api.Errorf(api.CodeUnavailable, "the key %s cannot be read: %v", api.TimersPausedKey, err)
+	default:
+		return errPaused
+	}
+}
+
 // deliver is step 1. It returns the receipt, which is empty unless the call has failed.
 func (rt *runtime) deliver(ctx context.Context, key, receiver string) (failure string, err error) {
-	receipt, _, err := rt.repeat(ctx, []byte(command.Deliver), []byte(receiver), []byte(receiptKey(key, receiver)), []byte(key))
+	receipt, err := rt.host.Do(ctx, callTimeout, []byte(command.Deliver), []byte(receiver), []byte(receiptKey(key, receiver)), []byte(key))
 	return string(receipt), err
 }
 

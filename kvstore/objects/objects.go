@@ -23,6 +23,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -145,7 +146,8 @@ func (rt *runtime) run(ctx context.Context, in command.Invocation) (command.Effe
 		t, err := rt.readTimer(ctx, in.Timer)
 		if errors.Is(err, api.ErrNotFound) {
 			return command.Effects{}, nil
-		} else if err != nil {
+		}
+		if err := cmp.Or(err, rt.checkPause(ctx)); err != nil {
 			return command.Effects{}, err
 		}
 		in.Method, in.Arg = t.Method, t.Arg

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -40,15 +40,18 @@ type timers struct {
 	senders sync.Map
 
 	mu sync.Mutex
-	// problem is the last reason why a due call has not taken effect. It is a warning until expires.
-	problem string
-	expires time.Time
+	// problems are the reasons why due calls have not taken effect, by their texts.
+	problems map[string]*problem
+}
+
+type problem struct {
+	until   time.Time
 	logging rate.Sometimes
 }
 
 func newTimers(rt *runtime) *timers {
 	return &timers{
-		runtime: rt, delivering: make(chan struct{}, maxDelivering), logging: rate.Sometimes{First: 10, Interval: 10 * time.Second},
+		runtime: rt, delivering: make(chan struct{}, maxDelivering), problems: map[string]*problem{},
 		outcomes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "object_timers_total",
 			Help: "Scheduled calls that this node has delivered, by outcome: ok, or failed and scheduled again.",
@@ -72,20 +75,28 @@ func (t *timers) written(partition int, key []byte) {
 
 // report logs a problem, and makes it a warning for some time. Warnings are public, so only the log
 // has the details.
-func (t *timers) report(problem string, lasts time.Duration, details ...any) {
-	t.logging.Do(func() { t.log.Warn(problem, details...) })
+func (t *timers) report(text string, lasts time.Duration, details ...any) {
 	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.problem, t.expires = problem, time.Now().Add(lasts)
+	p := t.problems[text]
+	if p == nil {
+		p = &problem{logging: rate.Sometimes{Interval: 5 * time.Second}}
+		t.problems[text] = p
+	}
+	p.until = time.Now().Add(lasts)
+	t.mu.Unlock()
+	p.logging.Do(func() { t.log.Warn(text, details...) })
 }
 
-func (t *timers) warnings() []string {
+func (t *timers) warnings() (all []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if time.Now().After(t.expires) {
-		return nil
+	for text, p := range t.problems {
+		if time.Now().Before(p.until) {
+			all = append(all, text)
+		}
 	}
-	return []string{t.problem}
+	slices.Sort(all)
+	return all
 }
 
 // sender delivers the timers of one partition, while this node is its primary.
@@ -182,26 +193,12 @@ func (s *sender) search(ctx context.Context) (failure error) {
 			s.report("a key among the timers is no timer: see the log, and delete it", time.Minute, "err", err)
 			return true
 		}
-		if failure = checkPause(); failure != nil {
-			return false
+		if failure = checkPause(); failure == errPaused { //nolint:errorlint // errors.Is compares only the code
+			s.report(failure.Error(), 8*searchAgain)
 		}
-		return full[t.Object] || s.take(ctx, key, t.Object, full)
+		return failure == nil && (full[t.Object] || s.take(ctx, key, t.Object, full))
 	})
 	return errors.Join(err, failure)
-}
-
-// checkPause returns an error while the timers are paused. The caller has read its keys before, so
-// it never acts on those of a restore that is incomplete.
-func (s *sender) checkPause(ctx context.Context) error {
-	_, err := s.client.Get(ctx, api.TimersPausedKey)
-	if errors.Is(err, api.ErrNotFound) {
-		return nil
-	}
-	if err == nil {
-		err = fmt.Errorf("the timers of objects are paused: complete the restore or import, or delete the key %s", api.TimersPausedKey)
-		s.report(err.Error(), 8*searchAgain)
-	}
-	return err
 }
 
 // take queues a timer, or adds its receiver to full. It reports whether other timers may still fit.

@@ -101,16 +101,17 @@ func TestEveryStepOfADeliveryCanBeRepeated(t *testing.T) {
 	t.Parallel()
 	b := newBank(t).start()
 	rt, ctx, bob := b.app.running.Load(), t.Context(), "object/account/bob"
-	must(t, b.run("ann", func(b *bank, c *Call, _ *account) error { b.add.Schedule(c, time.Hour, "bob", -5); return nil }))
+	schedule := func() string {
+		must(t, b.run("ann", func(b *bank, c *Call, _ *account) error { b.add.Schedule(c, time.Hour, "bob", -5); return nil }))
+		return b.keys(api.TimerPrefix)[0]
+	}
 	deliver := func(key string) string {
 		t.Helper()
 		failure, err := rt.deliver(ctx, key, bob)
 		must(t, err)
 		return failure
 	}
-	b.set(api.TimersPausedKey, "")
-
-	first := b.keys(api.TimerPrefix)[0]
+	first := schedule()
 	failure := deliver(first)
 	must(t, errorOf(b.add.Call(ctx, "bob", 100)))
 	if again := deliver(first); again != failure || !strings.Contains(failure, "insufficient") {
@@ -118,24 +119,18 @@ func TestEveryStepOfADeliveryCanBeRepeated(t *testing.T) {
 	}
 	must(t, errors.Join(rt.settle(ctx, first, bob, failure), rt.settle(ctx, first, bob, failure)))
 	deliver(first)
-	b.expect("bob", 100)
+	b.awaitDelivery() // of the one timer that has replaced the first
+	b.expect("bob", 95)
 
-	timers := b.keys(api.TimerPrefix)
-	if len(timers) != 1 || timers[0] == first {
-		t.Fatalf("%s was replaced by %q", first, timers)
-	}
-	second := timers[0]
+	second := schedule()
+	b.set(api.TimersPausedKey, "")
+	expectError(t, errorOf(rt.deliver(ctx, second, bob)), ErrUnavailable, "paused")
+	must(t, b.store.Client().Delete(ctx, api.TimersPausedKey))
 	deliver(second)
 	must(t, rt.discard(ctx, receiptKey(second, bob)))
 	deliver(second)
 	must(t, rt.settle(ctx, second, bob, ""))
-	deliver(second)
-	b.expect("bob", 95)
-
-	if receipts := b.keys(api.ReceiptPrefix); len(receipts) != 2 {
-		t.Errorf("the late attempts have left %q", receipts)
-	}
-	must(t, b.store.Client().Delete(ctx, api.TimersPausedKey))
+	deliver(second) // which leaves a receipt without a timer
 	b.awaitDelivery()
-	b.expect("bob", 95)
+	b.expect("bob", 90)
 }
