@@ -82,7 +82,10 @@ func TestDependencies(t *testing.T) {
 			not:  []string{raft, module},
 			but:  []string{module + "/clusterkit/topology", module + "/clusterkit/internal/placement"},
 		},
-		{tree: module + "/examples", not: []string{badger, module + "/kvstore", module + "/cmd", module + "/loadtest"}},
+		{tree: module + "/examples", not: []string{module + "/cmd", module + "/loadtest"}},
+		{tree: module + "/examples/cache", not: []string{badger, module + "/kvstore"}},
+		{tree: module + "/examples/kv", not: []string{badger, module + "/kvstore"}},
+		{tree: module + "/examples/scheduler", not: []string{badger, module + "/kvstore"}},
 		{
 			tree: module + "/kvstore/client",
 			not:  []string{raft, badger, module + "/clusterkit", module + "/kvstore"},

@@ -22,12 +22,7 @@ import (
 func TestProgramOfTheREADME(t *testing.T) {
 	t.Parallel()
 	p := newProgram(t)
-	_, text, _ := strings.Cut(p.read("README.md"), "```go\n")
-	source, text, _ := strings.Cut(text, "```")
-	_, text, _ = strings.Cut(text, "```bash\n")
-	commands, _, _ := strings.Cut(text, "```")
-	p.build("hello", map[string]string{"main.go": source})
-	if got := p.paste(commands); !strings.HasPrefix(got, "hello from node-") {
+	if got := p.pasteREADME("## Import the library", "hello"); !strings.HasPrefix(got, "hello from node-") {
 		t.Fatalf("curl printed %q", got)
 	}
 	owner := strings.TrimSpace(strings.TrimPrefix(p.commonAnswer("/hello/ann"), "hello from "))
@@ -38,6 +33,25 @@ func TestProgramOfTheREADME(t *testing.T) {
 	p.start(owner)
 	p.loseFirstDisk()
 	p.commonAnswer("/hello/ann")
+}
+
+func TestApplicationOfTheREADME(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	if got := newProgram(t).pasteREADME("## Write an application", "bank"); got != "1000\n200\n" {
+		t.Errorf("curl printed %q", got)
+	}
+}
+
+// pasteREADME builds the program below a heading, and returns the output of its commands.
+func (p *program) pasteREADME(heading, name string) string {
+	_, text, _ := strings.Cut(p.read("README.md"), heading)
+	_, text, _ = strings.Cut(text, "```go\n")
+	source, text, _ := strings.Cut(text, "```")
+	_, text, _ = strings.Cut(text, "```bash\n")
+	commands, _, _ := strings.Cut(text, "```")
+	p.build(name, map[string]string{"main.go": source})
+	return p.paste(commands)
 }
 
 // The commands are those in the package comment of each example.
