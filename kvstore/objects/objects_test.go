@@ -21,7 +21,7 @@ import (
 )
 
 func TestOpenNamesEveryWrongDefinitionAndWritesNothing(t *testing.T) {
-	type hidden struct{ balance int }
+	type hidden struct{ balance int } //nolint:unused // Open finds it
 	b := newBank(t)
 	Define[hidden](b.app, "hidden")
 	Define[account](b.app, "account")

@@ -150,7 +150,7 @@ func (b *bank) keys(prefix string) (keys []string) {
 // awaitDelivery waits until no timer and no receipt is left.
 func (b *bank) awaitDelivery() {
 	b.t.Helper()
-	nodehttp.Await(b.t, "all timers", func() bool { return len(b.keys("object.")) == 0 && len(b.keys("object.")) == 0 })
+	nodehttp.Await(b.t, "all timers", func() bool { return len(b.keys("object.")) == 0 })
 }
 
 func (b *bank) set(key, value string) {

@@ -142,7 +142,7 @@ func lost(before, after reflect.Value, path string) error {
 		if err := lost(field, back, at); err != nil {
 			return err
 		}
-		if back.IsZero() && !field.IsZero() && !(field.Kind() == reflect.Pointer && field.Elem().IsZero()) {
+		if back.IsZero() && !field.IsZero() && !reflect.Indirect(field).IsZero() {
 			return fmt.Errorf("%s would be lost, because an embedded field takes its name or encodes the whole struct: give the embedded field a name", at)
 		}
 	}

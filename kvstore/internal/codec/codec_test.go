@@ -24,7 +24,7 @@ type (
 	base    struct{ ID string }
 	Other   struct{ ID string }
 	oneWay  struct{ N int }
-	private struct{ n int }
+	private struct{ n int } //nolint:unused // Check finds it
 )
 
 func (oneWay) MarshalText() ([]byte, error) { return nil, nil }

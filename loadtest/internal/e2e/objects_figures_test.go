@@ -31,7 +31,7 @@ func writeInNodes(t *testing.T, nodes []*cacheNode, kind string, count int, dura
 		}
 		all.Go(func() error {
 			a := request(t, t.Context(), http.MethodGet, fmt.Sprintf("http://%s/write/%s?from=%d&count=%d&callers=%d&duration=%d", n.addr, kind, from, share, objectCallers/3, duration), nil)
-			number, err := strconv.ParseInt(strings.TrimSpace(string(a.body)), 10, 64)
+			number, err := strconv.ParseInt(strings.TrimSpace(a.body), 10, 64)
 			written.Add(number)
 			return err
 		})
