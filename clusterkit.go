@@ -137,6 +137,17 @@ func (ck *ClusterKit) OnPartitionChange(hook func(partitionID string, copyFrom *
 	ck.ClusterKit.OnPartitionChange(hook)
 }
 
+// HandlePartitionRelease adds a hook that deletes this node's data of a partition. Call it before
+// [ClusterKit.Start]. The hook is called when the partition has left this node and is safe on the
+// others, and again after an error. It never overlaps with a copy hook of the same partition.
+//
+// After each start, it is also called for every partition that this node does not hold, so it
+// must succeed if there are no data. It must finish its work before it returns, and should return
+// when the context ends. [clusterkit.ClusterKit.HandlePartitionRelease] has the details.
+func (ck *ClusterKit) HandlePartitionRelease(hook func(ctx context.Context, partitionID string) error) {
+	ck.ClusterKit.HandlePartitionRelease(hook)
+}
+
 // WhilePrimary calls f in a new goroutine for each partition of which this node becomes
 // the primary. The context ends when the node is no longer the primary, and f must return
 // then. partition.Epoch is a fencing token. Call WhilePrimary before [ClusterKit.Start].

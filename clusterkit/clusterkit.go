@@ -43,6 +43,7 @@ type ClusterKit struct {
 	state       *state.Machine
 	watch       *state.Watchers
 	hooks       *hooks.Runner
+	fence       hooks.Fence
 	events      *eventFeeds
 	handover    *handover
 	tasks       *primaryTasks
@@ -166,12 +167,17 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	if !opts.ManagedReplication {
 		ck.hooks.MinMapVersion, ck.hooks.StillRunning = ck.minMapVersion, ck.stillRunning
 	}
+	ck.hooks.Fence = &ck.fence
+	ck.hooks.Node = hooks.Node{Map: ck.Map, HoldsLease: ck.HoldsLease, HasLeft: ck.hasLeft, Confirmed: ck.minMapVersion, FenceChanged: ck.ready.Notify}
+	if opts.ManagedReplication {
+		ck.hooks.Node.Rebuild = ck.rebuild
+	}
 	ck.events = &eventFeeds{joined: ck.joined, log: ck.log}
 	ck.handover = &handover{nodeID: opts.NodeID, transfer: ck.Transfer, log: ck.log}
 	ck.tasks = &primaryTasks{log: ck.log, last: make(map[int]*primaryTask)}
 	ck.session = &lease.Client{
 		Self: func() Node { return *ck.self.Load() }, Dir: dir, State: ck.state, Clock: ck.clock, Log: ck.log,
-		Propose: ck.proposer.propose, Renew: ck.renewAnywhere, Applied: ck.appliedIndex,
+		Propose: ck.proposer.propose, Renew: ck.renewAnywhere, Applied: ck.appliedIndex, Confirm: ck.hooks.ConfirmedVersion,
 		AwaitMap: ck.awaitMap, Changed: ck.ready.Notify, DropCopies: !opts.ManagedReplication,
 	}
 	ck.controller = &controller{

@@ -1,6 +1,6 @@
 // Package clusterkit coordinates the nodes of a cluster. It tells the application which
-// node owns a key, which node is the primary, and when data has to be copied. The
-// application stores and replicates the data itself.
+// node owns a key, which node is the primary, and when data has to be copied or may be
+// deleted. The application stores and replicates the data itself.
 //
 // A cluster has a fixed number of partitions, and a hash function maps each key to one
 // of them. Each partition has a primary, replicas and an in-sync set. The in-sync set

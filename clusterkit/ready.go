@@ -54,7 +54,7 @@ func (ck *ClusterKit) awaitLookups(timeout time.Duration) bool {
 	defer cancel()
 	return ck.await(ctx, func() bool {
 		m := ck.Map()
-		return ck.mayAct(m) && !slices.ContainsFunc(m.Partitions, func(p Partition) bool { return p.Primary == "" })
+		return ck.mayAct(m) && !slices.ContainsFunc(m.Partitions, func(p Partition) bool { return p.Primary == "" || p.Primary == ck.opts.NodeID && ck.fence.Blocks(&p) })
 	}) == nil
 }
 

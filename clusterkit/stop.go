@@ -50,6 +50,7 @@ func (ck *ClusterKit) Stop() error {
 // WhilePrimary and disk writes. An application with Options.ManagedReplication hands
 // its primaries over before the call.
 func (ck *ClusterKit) Shutdown(ctx context.Context) error {
+	ck.awaitLastReleases(ctx)
 	err := ck.halt(ctx, func() error {
 		if ck.started.Load() && ck.ctx.Err() == nil {
 			ck.tasks.stop(ctx)

@@ -19,8 +19,21 @@ const (
 	maxHookRetryDelay = 30 * time.Second
 )
 
-// work calls the hooks for the copies of one partition, one after the other.
+func nextDelay(last time.Duration) time.Duration {
+	return min(max(minHookRetryDelay, 2*last), maxHookRetryDelay)
+}
+
+// startWork starts the goroutine of the partition, unless it runs. The lock is held.
+func (h *Runner) startWork(partition int) {
+	if !h.busy[partition] {
+		h.busy[partition] = true
+		h.wg.Go(func() { h.work(partition) })
+	}
+}
+
+// work calls the hooks for the release and the copies of one partition, one after the other.
 func (h *Runner) work(partition int) {
+	h.releaseIfDue(partition)
 	for j := h.next(partition); j != nil; j = h.next(partition) {
 		if h.complete(j) {
 			h.completed(j)
@@ -49,7 +62,7 @@ func (h *Runner) complete(j *copyJob) bool {
 		return false
 	}
 	var source *topology.Node
-	for delay := time.Duration(0); ; delay = min(max(minHookRetryDelay, 2*delay), maxHookRetryDelay) {
+	for delay := time.Duration(0); ; delay = nextDelay(delay) {
 		change, ok := h.nextCall(j, delay, source)
 		if !ok {
 			return false
@@ -167,23 +180,18 @@ func (h *Runner) callHooks(j *copyJob, hooks []Hook, change Change) ([]Hook, err
 	var wg sync.WaitGroup
 	for i, hook := range hooks {
 		wg.Go(func() {
-			errs[i] = errors.New("hook ended its goroutine instead of returning")
-			defer func() {
-				if r := recover(); r != nil {
-					errs[i] = fmt.Errorf("hook panicked: %v\n%s", r, debug.Stack())
-				}
-			}()
 			own := change
 			if change.CopyFrom != nil {
 				source := *change.CopyFrom
 				own.CopyFrom = &source
 			}
 			if !acknowledges {
-				errs[i] = hook(j.ctx, own)
+				protect(&errs[i], func() error { return hook(j.ctx, own) })
 				return
 			}
 			call := fmt.Sprintf("%s/%d/%d/%d", change.PartitionID, change.Member.Incarnation, change.Attempt, i)
-			h.goroutines.labelled(j.ctx, call, func(ctx context.Context) { errs[i] = hook(ctx, own) }, func(function string) {
+			defer h.noteIfAbandoned(j, call)
+			h.goroutines.labelled(j.ctx, call, func(ctx context.Context) { protect(&errs[i], func() error { return hook(ctx, own) }) }, func(function string) {
 				h.log.Warn("a partition hook has returned, but goroutines that it started are still running: the copy is complete when they end; if they belong to a connection pool, or to decide this yourself, set ExplicitAcknowledge and call Acknowledge", "partition", change.PartitionID, "goroutine", function)
 			})
 		})
@@ -196,6 +204,27 @@ func (h *Runner) callHooks(j *copyJob, hooks []Hook, change Change) ([]Hook, err
 		}
 	}
 	return failed, errors.Join(errs...)
+}
+
+// protect calls a hook and stores its error. A panic and the end of the goroutine are errors too.
+func protect(err *error, hook func() error) {
+	*err = errors.New("hook ended its goroutine instead of returning")
+	defer func() {
+		if r := recover(); r != nil {
+			*err = fmt.Errorf("hook panicked: %v\n%s", r, debug.Stack())
+		}
+	}()
+	*err = hook()
+}
+
+// noteIfAbandoned records the label of a call whose goroutines may still run, because the copy
+// was cancelled before they ended.
+func (h *Runner) noteIfAbandoned(j *copyJob, call string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if j.ctx.Err() != nil && len(h.releaseHooks) > 0 {
+		h.abandoned[j.partition] = append(h.abandoned[j.partition], call)
+	}
 }
 
 // returned records the outcome of a call. It returns false if the copy is no longer

@@ -1,6 +1,6 @@
 // Package hooks calls the functions of the application that copy partitions. It finds the
 // copies that have to be made, repeats calls that fail, and notices when a copy is
-// complete.
+// complete. It also calls the functions that delete the partitions that have left the node.
 package hooks
 
 import (
@@ -36,19 +36,33 @@ type Runner struct {
 	// It is nil with ManagedReplication.
 	StillRunning func(ctx context.Context, n *topology.Node) bool
 	Cursor       *Cursor
-	log          *slog.Logger
-	goroutines   goroutineProfile
+	// Node and Fence are needed only with release hooks.
+	Node       Node
+	Fence      *Fence
+	log        *slog.Logger
+	goroutines goroutineProfile
 	// changed is notified when there is a newer map.
 	changed *wait.Broadcast
 
-	mu     sync.Mutex
-	hooks  []Hook
-	sealed bool
+	mu           sync.Mutex
+	hooks        []Hook
+	releaseHooks []ReleaseHook
+	sealed       bool
 	// newest is nil until this node has joined.
 	newest *topology.Map
 	// jobs contains the copies to make, by partition and in order. It includes copies
 	// whose hooks have returned but that are not in sync yet.
 	jobs map[int][]*copyJob
+	// releases contains the partitions to release, and releasing those whose hooks run.
+	releases  map[int]*release
+	releasing map[int]*releaseCall
+	// abandoned contains the labels of cancelled calls of the copy hooks, by partition.
+	abandoned map[int][]string
+	// emptyStarts contains, for each partition that started empty and is still fenced, the
+	// version of a map that shows the start.
+	emptyStarts map[int]uint64
+	// polling is set while a goroutine checks what releases and emptyStarts wait for.
+	polling bool
 	// busy contains the partitions with a running goroutine.
 	busy    map[int]bool
 	stopped bool
@@ -65,6 +79,7 @@ func NewRunner(node, store string, joined func(*topology.Map) bool, log *slog.Lo
 	h := &Runner{
 		node: node, store: store, joined: joined, log: log,
 		changed: wait.NewBroadcast(), jobs: make(map[int][]*copyJob), busy: make(map[int]bool),
+		releases: make(map[int]*release), releasing: make(map[int]*releaseCall), abandoned: make(map[int][]string), emptyStarts: make(map[int]uint64),
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	return h
@@ -74,10 +89,14 @@ func NewRunner(node, store string, joined func(*topology.Map) bool, log *slog.Lo
 func (h *Runner) Add(hook Hook) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.refuseIfSealed()
+	h.hooks = append(h.hooks, hook)
+}
+
+func (h *Runner) refuseIfSealed() {
 	if h.sealed {
 		panic("clusterkit: a partition hook is added after Start: add it before Start")
 	}
-	h.hooks = append(h.hooks, hook)
 }
 
 // Seal is called when the node starts.
@@ -95,7 +114,9 @@ func (h *Runner) Observe(prev, next *topology.Map) {
 	if h.stopped || first && !h.joined(next) {
 		return
 	}
+	last := h.newest
 	h.newest = next
+	h.findReleases(last)
 	all := first || prev == nil || !state.SameNodes(prev, next)
 	for i := range next.Partitions {
 		p := &next.Partitions[i]
@@ -148,10 +169,7 @@ func (h *Runner) enqueue(p *topology.Partition, c topology.Member, initial bool)
 	j := &copyJob{partition: p.Index, member: c, initial: initial, reason: p.Reason, version: h.newest.Version, phase: PhaseQueued, since: time.Now()}
 	j.ctx, j.end = context.WithCancel(h.ctx)
 	h.jobs[p.Index] = append(h.jobs[p.Index], j)
-	if !h.busy[p.Index] {
-		h.busy[p.Index] = true
-		h.wg.Go(func() { h.work(p.Index) })
-	}
+	h.startWork(p.Index)
 }
 
 // Stop starts no more hooks and ends the contexts of running ones. After it returns,

@@ -31,6 +31,9 @@ type Client struct {
 	Propose func(ctx context.Context, c state.Command) (state.Result, error)
 	Renew   func(ctx context.Context, req RenewRequest) (RenewResponse, error)
 	Applied func() uint64
+	// Confirm returns the map version to report to the leader, given that of the newest map.
+	// If it is nil, the node reports that one.
+	Confirm func(version uint64) uint64
 	// AwaitMap waits until there is a map, or the context has ended.
 	AwaitMap func(ctx context.Context)
 	// Changed is called when the lease may have become valid or invalid.
@@ -195,7 +198,11 @@ func (s *Client) keep(ctx context.Context, t *LocalSession) {
 func (s *Client) renewOnce(ctx context.Context, ref state.Session, timeout time.Duration) (RenewResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	resp, err := s.Renew(ctx, RenewRequest{Session: ref, Applied: s.Applied(), Version: s.State.Map().Version})
+	req := RenewRequest{Session: ref, Applied: s.Applied(), Version: s.State.Map().Version}
+	if s.Confirm != nil {
+		req.Version = s.Confirm(req.Version)
+	}
+	resp, err := s.Renew(ctx, req)
 	if err == nil {
 		err = fault.FromCode(resp.Code, resp.Message)
 	}
