@@ -42,6 +42,22 @@ func (m *memory) value(partitionID, key string) (value []byte, found bool) {
 	return e.Value, found
 }
 
+func (m *memory) drop(partitionID string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.partitions, partitionID)
+}
+
+func (m *memory) counts() map[string]int {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	counts := map[string]int{}
+	for partitionID, held := range m.partitions {
+		counts[partitionID] = len(held)
+	}
+	return counts
+}
+
 func (m *memory) snapshot(partitionID string) entries {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

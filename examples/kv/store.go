@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"io"
 	"log"
@@ -38,7 +39,12 @@ func serveStore(ck *clusterkit.ClusterKit) {
 	ck.HandleFunc("GET /kv/{key}", orUnavailable(s.get))
 	ck.HandleFunc("POST /copies/{partition}", s.nodesOnly(orUnavailable(s.receiveWrite)))
 	ck.HandleFunc("GET /copies/{partition}", s.nodesOnly(orUnavailable(s.sendPartition)))
+	ck.HandleFunc("GET /stored", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(s.local.counts()) })
 	ck.OnPartitionChange(s.copyPartition)
+	ck.HandlePartitionRelease(func(_ context.Context, partitionID string) error {
+		s.local.drop(partitionID)
+		return nil
+	})
 }
 
 // set acknowledges a value when the primary and all replicas have it.
@@ -90,7 +96,7 @@ func (s *store) get(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// copyPartition is the hook. The copy counts as complete when the hook returns, so it retries
+// copyPartition is the copy hook. The copy counts as complete when the hook returns, so it retries
 // for as long as this node needs the data.
 func (s *store) copyPartition(partitionID string, copyFrom, copyTo *clusterkit.Node) {
 	if copyTo.ID != s.ck.GetMyNodeID() || copyFrom == nil {

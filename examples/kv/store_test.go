@@ -2,8 +2,10 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"strconv"
 	"strings"
@@ -85,6 +87,47 @@ func TestAcknowledgedValuesOutliveAllProcesses(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAfterAJoinEachNodeKeepsOnlyItsPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const keys = 40
+		c, perPartition := newCluster(t), map[string]int{}
+		for i := range keys {
+			key := strconv.Itoa(i)
+			if status, answer := request(c, http.MethodPut, key, key); status != http.StatusOK {
+				t.Fatal(answer)
+			}
+			partition, _ := c.Nodes()[0].GetPartition(key)
+			perPartition[partition.ID]++
+		}
+		c.Add("node-4")
+		c.WaitReady()
+		c.WaitHealthy()
+		for _, ck := range c.Nodes() {
+			want := map[string]int{}
+			for _, p := range c.Map().Partitions {
+				if _, member := p.MemberOf(ck.GetMyNodeID()); member {
+					want[p.ID] = perPartition[p.ID]
+				}
+			}
+			c.Eventually(fmt.Sprint(ck.GetMyNodeID(), " to store ", want), func() bool { return len(want) == 3 && maps.Equal(stored(c, ck.Self().IP), want) })
+		}
+		for i := range keys {
+			if status, got := request(c, http.MethodGet, strconv.Itoa(i), ""); got != strconv.Itoa(i) {
+				t.Errorf("%d is %q with status %d", i, got, status)
+			}
+		}
+	})
+}
+
+// stored returns how many keys the node at an address has, by partition.
+func stored(c *clustertest.Cluster, addr string) (counts map[string]int) {
+	if resp, err := c.HTTPClient().Get("http://" + addr + "/stored"); err == nil {
+		defer resp.Body.Close()
+		_ = json.NewDecoder(resp.Body).Decode(&counts) // nil matches no expectation
+	}
+	return counts
 }
 
 func TestValuesUpToTheLimitAreStoredAsSent(t *testing.T) {
