@@ -43,7 +43,7 @@ func TestOpenRefusesWhatCannotWorkAndWarnsOfTheRest(t *testing.T) {
 			tc.change(&c, &o)
 			ck, err := clusterkit.NewClusterKit(c)
 			must(t, err)
-			defer ck.Stop()
+			defer func() { must(t, ck.Stop()) }()
 			warnings, err := checkSetup(ck, o.withDefaults(ck))
 			said := strings.Join(warnings, "\n")
 			if err != nil {
@@ -73,7 +73,7 @@ func TestOpenRefusesAStartedClusterKitAndWritesNothing(t *testing.T) {
 	c := founder(t)
 	ck, err := clusterkit.NewClusterKit(c)
 	must(t, err)
-	defer ck.Stop()
+	defer func() { must(t, ck.Stop()) }()
 	must(t, ck.Start())
 	if _, err := Open(ck, Options{Anonymous: true}); !errors.Is(err, clusterkit.ErrOptions) || !strings.Contains(err.Error(), "already started") {
 		t.Errorf("Open returns %v", err)
