@@ -130,7 +130,7 @@ type Node struct {
 	serving  sync.WaitGroup
 	served   chan error
 	// application has routes only in a [Store].
-	application application
+	application *application
 	// legacyJSON is the current value of [Options.LegacyJSON].
 	legacyJSON atomic.Pointer[bool]
 }
@@ -173,6 +173,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	}
 	ck.HandlePartitionChange(store.Migrate)
 	n := &Node{ck: ck, log: cmp.Or(o.Logger, slog.Default()), node: store, router: node.NewRouter(store), users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 3)}
+	n.application = new(application)
 	n.keys = keyspace.New(store, n.router)
 	conns := connlimit.New(connlimit.PerPort())
 	n.streams = streamapi.New(store, n.router, conns, ck.FromNode)
