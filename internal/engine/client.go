@@ -29,6 +29,9 @@ func (n *Node) NewClient() *Client {
 // Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
+// Stream sends a request whose answer may be large. The caller closes the body.
+func (c *Client) Stream(req *http.Request) (*http.Response, error) { return c.http.Do(req) }
+
 // Do sends a request, once, and reads at most maxBytes of the answer. The error is
 // [NotExecuted] if the request changes nothing (GET) or has not been sent. Otherwise
 // it wraps [ErrOutcomeUnknown].

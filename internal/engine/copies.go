@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
@@ -31,6 +32,13 @@ func (n *Node) Copies() (received []Copy, sent []copies.Giving) { return n.copie
 
 // CopyLimits returns the limits for copies that this node applies now.
 func (n *Node) CopyLimits() migration.Settings { return n.copies.Limits() }
+
+// ChargeCopy counts bytes that the application has sent to another node towards the rate of
+// copies. It returns how long to wait before the next ones.
+func (n *Node) ChargeCopy(bytes int) time.Duration {
+	n.copies.Sent(bytes)
+	return n.copies.Debt()
+}
 
 func newCopies(n *Node, limits func(*clusterkit.Map) migration.Settings) *copies.Manager {
 	return copies.New(n.ctx, copies.Options{

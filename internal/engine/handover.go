@@ -32,6 +32,11 @@ func (n *Node) HandOver(ctx context.Context) error {
 	}
 }
 
+// HandOverTo starts to hand a partition that this node leads over to an in-sync copy.
+func (n *Node) HandOverTo(part uint32, to clusterkit.Member) {
+	n.handOverPartition(part, partition.Member(to))
+}
+
 // handOverAll starts every hand-over that is possible, each to the node that
 // leads the fewest partitions. It returns how many are not complete.
 func (n *Node) handOverAll(m *clusterkit.Map) (left int) {
@@ -47,6 +52,10 @@ func (n *Node) handOverAll(m *clusterkit.Map) (left int) {
 		others := slices.DeleteFunc(slices.Clone(p.InSync), func(c clusterkit.Member) bool { return c.Node == n.self.Node || !staysPresent(m, c) })
 		if len(others) == 0 {
 			continue
+		}
+		unfit := func(c clusterkit.Member) bool { return !n.mayLead(uint32(i), c.Node) }
+		if fit := slices.DeleteFunc(slices.Clone(others), unfit); len(fit) > 0 {
+			others = fit
 		}
 		to := slices.MinFunc(others, func(a, b clusterkit.Member) int { return cmp.Compare(leads[a.Node], leads[b.Node]) })
 		leads[to.Node]++

@@ -54,6 +54,9 @@ type Options struct {
 	// LogRetainBytes is how much of the log is kept so that replicas can catch
 	// up from it. See [wal.Options].
 	LogRetainBytes int64
+	// MayLead reports whether the copy of a partition on another node could serve. The node
+	// prefers such copies when it hands a partition over. It must not block. Default: all could.
+	MayLead func(partition uint32, node string) bool
 	// LogFS is the file system of the log. Default [durable.OS].
 	LogFS durable.FS
 }
@@ -71,6 +74,7 @@ type Node struct {
 	started time.Time
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
 
+	mayLead    func(partition uint32, node string) bool
 	storage    Storage
 	clock      *Clock
 	timekeeper *timekeeper
@@ -115,6 +119,7 @@ type Node struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
+	halt   sync.Once
 }
 
 // Open recovers the log in opts.Dir and starts the node. The node serves
@@ -132,6 +137,9 @@ func Open(opts Options) (*Node, error) {
 	if opts.Migration == nil {
 		opts.Migration = func(*clusterkit.Map) migration.Settings { return migration.Defaults() }
 	}
+	if opts.MayLead == nil {
+		opts.MayLead = func(uint32, string) bool { return true }
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	self := opts.Cluster.Self()
 	n := &Node{
@@ -140,6 +148,7 @@ func Open(opts Options) (*Node, error) {
 		self:     replication.Peer{Node: self.ID, Store: self.Store},
 		started:  time.Now(),
 		dial:     opts.Dial,
+		mayLead:  opts.MayLead,
 		storage:  opts.Storage,
 		clock:    opts.Clock,
 		replicas: map[uint32]*Replica{},
@@ -260,6 +269,9 @@ func (n *Node) logged(id uint32, after, through uint64) iter.Seq2[[]partition.En
 	return func(yield func([]partition.Entry, error) bool) {
 		for after < through {
 			read, err := n.commitLog.log.Read(id, after+1, n.config.MaxBatchBytes)
+			if err == nil && len(read) == 0 {
+				err = fmt.Errorf("the log ends before entry %d", after+1)
+			}
 			read = read[:min(uint64(len(read)), through-after)]
 			entries := make([]partition.Entry, len(read))
 			for i, e := range read {
@@ -425,13 +437,26 @@ func (n *Node) standDown(ctx context.Context) {
 // Close stops the node. All requests must have ended. The application closes
 // the storage afterwards.
 func (n *Node) Close() error {
+	n.halt.Do(n.endGoroutines)
+	return n.commitLog.log.Close()
+}
+
+// Halt is an optional step before Close. It stops the node and writes the entries that are
+// still queued. The logs of the replicas are then final, and can be read until Close.
+func (n *Node) Halt() {
+	n.halt.Do(func() {
+		n.endGoroutines()
+		n.commitLog.finish(n.ctx)
+	})
+}
+
+func (n *Node) endGoroutines() {
 	n.cancel()
 	n.wg.Wait()
 	n.receiver.Close()
 	n.peers.close()
 	n.copies.Close()
 	n.comparisons.close()
-	return n.commitLog.log.Close()
 }
 
 // Path is the prefix of the HTTP paths that other nodes use. Applications mount

@@ -153,7 +153,7 @@ func (n *Node) balance() {
 		if len(p.Desired) == 0 || p.Desired[0] == n.self.Node || p.Primary != n.self.Node {
 			continue
 		}
-		if to, ok := m.CurrentMember(p, p.Desired[0]); ok && staysPresent(m, to) {
+		if to, ok := m.CurrentMember(p, p.Desired[0]); ok && staysPresent(m, to) && n.mayLead(uint32(i), to.Node) {
 			n.handOverPartition(uint32(i), partition.Member(to))
 		}
 	}

@@ -41,6 +41,9 @@ func (r *Replica) HandOver(to Member, timeout time.Duration) bool {
 // and on the target's disk. The step is final: only a higher epoch ends the
 // Relinquished role.
 func (r *Replica) relinquish() {
+	if r.reserved {
+		return
+	}
 	if !r.handover.draining || r.role != Serving || r.proposal != nil || r.commit != r.log.last {
 		return
 	}

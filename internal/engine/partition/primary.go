@@ -11,12 +11,20 @@ var ErrNotServing = errors.New("partition: not serving")
 // [Output.Committed] contains an entry with the returned position. If the role ends
 // before that, the outcome of the write is unknown.
 func (r *Replica) Propose(data []byte) (Position, error) {
-	if !r.Writable() {
+	if !r.reserved && !r.Writable() {
 		return Position{}, ErrNotServing
 	}
+	r.reserved = false
 	e := Entry{Epoch: r.epoch, LSN: r.log.last + 1, Data: data}
 	r.appendLocal([]Entry{e})
 	return e.Position(), nil
+}
+
+// Reserve reports whether the replica accepts a write in this epoch. If so, the caller must
+// call Propose next, which then fails only if the role has ended. A hand-over waits for it.
+func (r *Replica) Reserve(epoch uint64) bool {
+	r.reserved = r.epoch == epoch && r.Writable()
+	return r.reserved
 }
 
 // Writable reports whether Propose accepts writes. It does not while a member that

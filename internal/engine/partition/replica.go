@@ -111,6 +111,8 @@ type Replica struct {
 	handover   handover
 	tickets    uint64 // the last ticket issued for a comparison
 
+	// reserved is set between Reserve and Propose.
+	reserved bool
 	// wantsReceipts is the argument of WantReceipts.
 	wantsReceipts uint64
 	// proven: the log is known to contain every committed entry. See survey.go.
@@ -361,7 +363,7 @@ func (r *Replica) stepDown() {
 }
 
 func (r *Replica) setRole(role Role, epoch uint64) {
-	r.role, r.epoch = role, epoch
+	r.role, r.epoch, r.reserved = role, epoch, false
 	r.out.RoleChanged = true
 }
 
