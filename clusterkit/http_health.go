@@ -78,12 +78,14 @@ type healthAnswer struct {
 	Partitions  *partitionStats `json:"partitions,omitempty"`
 	// Copies are those on this node that hooks are called for.
 	Copies []copyStats `json:"copies"`
+	// Warnings are the problems that an operator should fix. They do not change the status.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 func (a *api) healthDetailed(w *httpapi.Responder, _ *http.Request) error {
 	health := healthAnswer{Status: "ok", Node: a.ck.Self(), HoldsLease: a.ck.HoldsLease(), Copies: a.ck.ownCopies()}
 	health.Leader, _ = a.ck.leaderNode()
-	health.Ready = health.HoldsLease
+	health.Ready, health.Warnings = health.HoldsLease, a.warnings()
 	if m := a.ck.Map(); m != nil {
 		stats := summarize(m)
 		health.MapVersion, health.ClusterUUID, health.Partitions = m.Version, m.ClusterUUID, &stats
