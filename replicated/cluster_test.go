@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/gob"
+	"errors"
 	"io"
 	"log/slog"
 	"path/filepath"
@@ -54,7 +55,8 @@ func (l *ledger) Restore(r io.Reader) error  { return gob.NewDecoder(r).Decode(l
 // cluster runs a Store on each node of a test cluster.
 type cluster[S StateMachine] struct {
 	*clustertest.Cluster
-	t *testing.T
+	t       testing.TB
+	options *Options
 
 	mu     sync.Mutex
 	dirs   map[string]string
@@ -80,9 +82,15 @@ func (b *buffer) String() string {
 	return b.b.String()
 }
 
-func newCluster[S StateMachine](t *testing.T, nodes int, config clusterkit.Config, create func() S, o Options, change ...func(*clusterkit.Options)) *cluster[S] {
+func newCluster[S StateMachine](t testing.TB, nodes int, config clusterkit.Config, create func() S, o Options, change ...func(*clusterkit.Options)) *cluster[S] {
 	t.Helper()
-	c := &cluster[S]{t: t, dirs: map[string]string{}, stores: map[string]*Store[S]{}}
+	return newClusterOf(t, nodes, config, func() func() S { return create }, &o, change...)
+}
+
+// newClusterOf calls version at each start of a node, to get the program that it runs.
+func newClusterOf[S StateMachine](t testing.TB, nodes int, config clusterkit.Config, version func() func() S, o *Options, change ...func(*clusterkit.Options)) *cluster[S] {
+	t.Helper()
+	c := &cluster[S]{t: t, options: o, dirs: map[string]string{}, stores: map[string]*Store[S]{}}
 	log := slog.New(slog.NewTextHandler(io.MultiWriter(t.Output(), &c.log), &slog.HandlerOptions{Level: slog.LevelError}))
 	c.Cluster = clustertest.New(t, clustertest.Config{
 		Nodes: nodes, Cluster: config, Timeout: 2 * time.Minute,
@@ -99,9 +107,9 @@ func newCluster[S StateMachine](t *testing.T, nodes int, config clusterkit.Confi
 			id := ck.GetMyNodeID()
 			c.mu.Lock()
 			defer c.mu.Unlock()
-			o := o
+			o := *o
 			o.Logger = log.With("node", id)
-			s, err := Attach(ck, c.dirs[id], create, o)
+			s, err := Attach(ck, c.dirs[id], version(), o)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -129,6 +137,7 @@ func (c *cluster[S]) store(id string) *Store[S] {
 func (c *cluster[S]) kill(id string) {
 	c.t.Helper()
 	c.Kill(id)
+	c.store(id).node.Fail(errors.New("killed by the test")) // so that Close writes nothing
 	_ = c.store(id).Close()
 }
 
@@ -154,4 +163,16 @@ func (c *cluster[S]) snapshot(id string) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return filepath.Join(c.dirs[id], "replicated", "state", "partition-0.snapshot")
+}
+
+// holds reports whether the copy of partition-0 on a node, which need not be the primary,
+// runs and fulfils the condition.
+func holds[S StateMachine](s *Store[S], condition func(S) bool) bool {
+	m := s.machines.get(0)
+	if m == nil {
+		return false
+	}
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.state.stopped == nil && condition(m.state.app)
 }

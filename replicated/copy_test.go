@@ -55,15 +55,7 @@ func fill(c *cluster[values]) values {
 // has reports whether the copy of partition-0 on a node, which need not be the primary,
 // has these values.
 func has(s *Store[values], want values) bool {
-	s.machines.mu.Lock()
-	m := s.machines.active[0]
-	s.machines.mu.Unlock()
-	if m == nil {
-		return false
-	}
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return maps.EqualFunc(m.state, want, bytes.Equal)
+	return holds(s, func(v values) bool { return maps.EqualFunc(v, want, bytes.Equal) })
 }
 
 // received returns the state of the copy that a node receives.
@@ -147,7 +139,7 @@ func TestCopiesThatDifferAreReported(t *testing.T) {
 		if _, err := c.store("node-1").Update(context.Background(), "key", nil); err != nil {
 			t.Fatal(err)
 		}
-		c.Eventually("a report", func() bool { return strings.Contains(c.log.String(), "Apply must depend only on") })
+		c.Eventually("a report", func() bool { return strings.Contains(c.log.String(), "make Apply depend only on") })
 	})
 }
 
@@ -242,8 +234,8 @@ func TestNewReplicaStartsEmpty(t *testing.T) {
 		executed := make(chan struct{})
 		m.AfterApplied(func() { close(executed) })
 		<-executed
-		if len(m.state) > 0 || m.done.at.LSN != 1 || s.machines.active[0] != m {
-			t.Errorf("the new replica has %d keys at %v", len(m.state), m.done.at)
+		if len(m.state.app) > 0 || m.done.LSN != 1 || s.machines.active[0] != m {
+			t.Errorf("the new replica has %d keys at %v", len(m.state.app), m.done)
 		}
 	})
 }

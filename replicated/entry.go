@@ -6,11 +6,13 @@ import (
 	"fmt"
 )
 
-// entry is a command as the log has it:
+// entry is a command as the log has it, in one of two versions:
 //
-//	version (1) | time | length of key | key | length of ID | ID | data
+//	1 | time | key | ID | data
+//	2 | time | key | ID | verdict (1) | digest (8) | answer | result | data
 //
-// with numbers as unsigned varints.
+// The time is an unsigned varint. Key, ID, answer and result begin with their length as one.
+// Nodes forward commands in version 1.
 type entry struct {
 	// clock is the time of the command in milliseconds.
 	clock uint64
@@ -18,36 +20,95 @@ type entry struct {
 	// id identifies a request that may be repeated, "" for none.
 	id   string
 	data []byte
+	outcome
 }
 
-// entryVersion is the version of the encoding. Package protocol says how to change it.
-const entryVersion = 1
+// outcome is what happened when the primary executed a command.
+type outcome struct {
+	verdict verdict
+	// digest is the digest of the answer.
+	digest uint64
+	// answer is the answer to remember for the ID, if the copies do not get it from Apply.
+	answer []byte
+	// result, if not empty, is the shape of the state machine and its snapshot after the command.
+	result []byte
+}
+
+// shapeBytes is the size of the shape at the start of a result.
+const shapeBytes = 8
+
+// verdict tells the copies what to do with a command.
+type verdict uint8
+
+const (
+	// undecided is an entry of version 1. Each copy executes it and has its own outcome.
+	undecided verdict = iota
+	// applied: each copy executes the command, and must get the same answer.
+	applied
+	// refused: no copy executes the command. The entry has no data.
+	refused
+	// repeated: the command has repeated an earlier request. The entry has no ID and no data.
+	repeated
+)
+
+// The versions of the encoding. Package protocol says how to change them.
+const (
+	entryVersion   = 1
+	outcomeVersion = 2
+)
+
+// maxEntryBytes is more than any entry takes.
+const maxEntryBytes = MaxDataBytes + 3*MaxKeyBytes + 2*maxCarriedBytes
 
 var errEntry = errors.New("not a command of this version")
 
 func (e entry) encode() []byte {
-	b := make([]byte, 0, 1+3*binary.MaxVarintLen64+len(e.key)+len(e.id)+len(e.data))
+	b := make([]byte, 0, 10+5*binary.MaxVarintLen32+len(e.key)+len(e.id)+len(e.answer)+len(e.result)+len(e.data))
 	b = binary.AppendUvarint(append(b, entryVersion), e.clock)
-	b = append(binary.AppendUvarint(b, uint64(len(e.key))), e.key...)
-	b = append(binary.AppendUvarint(b, uint64(len(e.id))), e.id...)
+	b = appendPart(appendPart(b, e.key), e.id)
+	if e.verdict != undecided {
+		b[0] = outcomeVersion
+		b = binary.LittleEndian.AppendUint64(append(b, byte(e.verdict)), e.digest)
+		b = appendPart(appendPart(b, e.answer), e.result)
+	}
 	return append(b, e.data...)
 }
 
-// decodeEntry returns an entry whose data point into b.
+func appendPart[T string | []byte](b []byte, part T) []byte {
+	return append(binary.AppendUvarint(b, uint64(len(part))), part...)
+}
+
+// decodeEntry returns an entry whose bytes point into b.
 func decodeEntry(b []byte) (e entry, err error) {
-	if len(b) == 0 || b[0] != entryVersion {
+	if len(b) == 0 || b[0] != entryVersion && b[0] != outcomeVersion {
 		return e, errEntry
 	}
 	clock, n := binary.Uvarint(b[1:])
 	if n <= 0 {
 		return e, errEntry
 	}
-	key, b, ok := cut(b[1+n:])
-	id, b, ok2 := cut(b)
+	key, rest, ok := cut(b[1+n:])
+	id, rest, ok2 := cut(rest)
 	if !ok || !ok2 {
 		return e, errEntry
 	}
-	return entry{clock, string(key), string(id), b}, nil
+	e = entry{clock: clock, key: string(key), id: string(id), data: rest}
+	if b[0] == outcomeVersion {
+		e.outcome, e.data, err = decodeOutcome(rest)
+	}
+	return e, err
+}
+
+func decodeOutcome(b []byte) (o outcome, rest []byte, err error) {
+	if len(b) < 1+8 || verdict(b[0]) == undecided || verdict(b[0]) > repeated {
+		return o, nil, errEntry
+	}
+	answer, rest, ok := cut(b[1+8:])
+	result, rest, ok2 := cut(rest)
+	if !ok || !ok2 {
+		return o, nil, errEntry
+	}
+	return outcome{verdict(b[0]), binary.LittleEndian.Uint64(b[1:]), answer, result}, rest, nil
 }
 
 // cut returns a part that begins with its length, and the rest.

@@ -3,6 +3,7 @@ package replicated
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -28,6 +29,10 @@ const (
 	headerSize = 4 + 6*8 + 4 + 4
 	// newSuffix is the end of the name of a snapshot that is being written.
 	newSuffix = ".new"
+	// pendingSuffix is that of a [pending] snapshot, and fetchedSuffix that of one that is being
+	// received from another copy.
+	pendingSuffix = ".pending"
+	fetchedSuffix = ".fetched"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -87,31 +92,40 @@ func (c *checksum) Write(p []byte) (int, error) {
 	return c.crc.Write(p)
 }
 
-// writeSnapshot writes a file and makes it durable. body writes the body. The result
-// is h with the size and checksum.
-func writeSnapshot(name string, h header, body func(io.Writer) error) (_ header, err error) {
+// write writes the state to a file, restores it from there, and compares the two. Only then does
+// the file get its name. The error is a [lossError] if the application is at fault.
+func (s *state[S]) write(name string) (h header, err error) {
 	f, err := os.OpenFile(name+newSuffix, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return h, err
 	}
 	defer func() {
 		if err != nil {
-			err = errors.Join(err, f.Close(), os.Remove(f.Name()))
+			_, _ = f.Close(), os.Remove(f.Name()) // the next snapshot truncates it
 		}
 	}()
+	h = s.header
 	sum := newChecksum()
 	w := bufio.NewWriterSize(f, 64<<10)
-	if _, err = w.Write(make([]byte, headerSize)); err != nil {
-		return h, err
-	}
-	if err = body(io.MultiWriter(w, sum)); err != nil {
-		return h, err
-	}
-	if err = w.Flush(); err != nil {
+	_, _ = w.Write(make([]byte, headerSize)) // Flush returns the error
+	failed := writeBody(io.MultiWriter(w, sum), s.app, &s.known)
+	if err = cmp.Or(w.Flush(), failed); err != nil {
 		return h, err
 	}
 	h.size, h.crc = sum.size, sum.crc.Sum32()
 	if _, err = f.WriteAt(h.encode(), 0); err != nil {
+		return h, err
+	}
+	r, _, err := sections(f, h)
+	if err != nil {
+		return h, err
+	}
+	s.appBytes = int(r.Size())
+	restored, err := s.restore(buffered(r))
+	if err == nil {
+		err = complete(s.app, restored)
+	}
+	if err != nil {
 		return h, err
 	}
 	return h, install(f, name)
@@ -125,10 +139,15 @@ func install(f *os.File, name string) error {
 	if err := f.Close(); err != nil {
 		return err
 	}
-	if err := os.Rename(f.Name(), name); err != nil {
+	return rename(f.Name(), name)
+}
+
+// rename durably gives a file another name.
+func rename(from, to string) error {
+	if err := os.Rename(from, to); err != nil {
 		return err
 	}
-	return durable.OS.SyncDir(filepath.Dir(name))
+	return durable.OS.SyncDir(filepath.Dir(to))
 }
 
 // verifySnapshot reads a whole file and compares it with its checksums.
@@ -147,36 +166,56 @@ func verifySnapshot(f *os.File) (header, error) {
 	return h, nil
 }
 
-// restore reads a snapshot file into a new state machine. Without a file, the state is
-// empty.
-func restore[S StateMachine](name string, create func() S) (state S, known answers, h header, err error) {
+func verifyFile(name string) (header, error) {
 	f, err := os.Open(name)
-	if errors.Is(err, os.ErrNotExist) {
-		return create(), known, h, nil
-	} else if err != nil {
-		return state, known, h, err
+	if err != nil {
+		return header{}, err
 	}
 	defer func() { _ = f.Close() }() // it was only read
-	if h, err = verifySnapshot(f); err != nil {
-		return state, known, h, err
+	return verifySnapshot(f)
+}
+
+// read reads a snapshot file into a new state. Without a file, the state is empty.
+func (p program[S]) read(name string) (*state[S], error) {
+	f, err := os.Open(name)
+	if errors.Is(err, os.ErrNotExist) {
+		return p.empty(), nil
+	} else if err != nil {
+		return nil, err
 	}
-	r := bufio.NewReaderSize(io.NewSectionReader(f, headerSize, int64(h.size)), 64<<10)
-	size, err := binary.ReadUvarint(r)
+	defer func() { _ = f.Close() }() // it was only read
+	s := &state[S]{program: p}
+	if s.header, err = verifySnapshot(f); err != nil {
+		return nil, err
+	}
+	app, known, err := sections(f, s.header)
 	if err != nil {
-		return state, known, h, err
+		return nil, err
 	}
-	section := io.LimitReader(r, int64(size))
-	if known, err = readAnswers(section); err != nil {
-		return state, known, h, err
+	if s.known, err = readAnswers(known); err != nil {
+		return nil, err
 	}
-	if _, err := io.Copy(io.Discard, section); err != nil {
-		return state, known, h, err
+	s.appBytes = int(app.Size())
+	s.app, err = p.restore(buffered(app))
+	return s, err
+}
+
+// sections returns readers of what StateMachine.Snapshot has written, and of the answers.
+func sections(f *os.File, h header) (app, known *io.SectionReader, err error) {
+	b := make([]byte, min(binary.MaxVarintLen64, h.size))
+	if _, err := f.ReadAt(b, headerSize); err != nil {
+		return nil, nil, err
 	}
-	state = create()
-	if err = state.Restore(r); err != nil {
-		err = fmt.Errorf("StateMachine.Restore: %w", err)
+	size, n := binary.Uvarint(b)
+	if n <= 0 || size > h.size-uint64(n) {
+		return nil, nil, fmt.Errorf("%w: the length of the answers in the snapshot", engine.ErrCorrupt)
 	}
-	return state, known, h, err
+	answers, rest := headerSize+int64(n), int64(h.size-size)-int64(n)
+	return io.NewSectionReader(f, answers+int64(size), rest), io.NewSectionReader(f, answers, int64(size)), nil
+}
+
+func buffered(r *io.SectionReader) io.Reader {
+	return bufio.NewReaderSize(r, int(min(r.Size(), 64<<10)))
 }
 
 // writeBody writes the body of a snapshot.
@@ -191,8 +230,5 @@ func writeBody(w io.Writer, state StateMachine, known *answers) error {
 	if _, err := w.Write(section.Bytes()); err != nil {
 		return err
 	}
-	if err := state.Snapshot(w); err != nil {
-		return fmt.Errorf("StateMachine.Snapshot: %w", err)
-	}
-	return nil
+	return snapshot(state, w)
 }

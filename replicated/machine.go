@@ -1,251 +1,244 @@
 package replicated
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
-	"syscall"
 	"time"
-
-	"github.com/cespare/xxhash/v2"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
-// Tests change these before they start a node.
-var (
-	// maxLogBytes is how much of the node's log is kept for a partition that has only
-	// a few commands in it.
-	maxLogBytes uint64 = 64 << 20
-	// A snapshot is written when the commands since the last one take as much as that
-	// snapshot did, and at least minSaveBytes.
-	minSaveBytes = 4 << 20
-	// retainLogBytes is how much of the log is kept for replicas that are behind.
-	retainLogBytes int64 = 256 << 20
+const (
+	// keptMarks is how many marks a copy keeps the digest of.
+	keptMarks = 16
+	// adoptionGrace is how long a comparison waits for a snapshot that may change the digest.
+	adoptionGrace = 2 * time.Second
 )
 
-// keptMarks is how many marks a copy keeps the digest of.
-const keptMarks = 16
-
-// result is the outcome of a command for the caller of Update.
-type result struct {
-	answer answer
-	// err is ErrOutcomeUnknown, or nil if there is an answer.
-	err error
-}
-
-// machine is this node's copy of one partition: the user's state machine, and what the
-// package adds to it. It implements [engine.State]. The goroutine of the partition's
-// queue executes the commands; it alone changes the state.
+// machine is this node's copy of one partition. It implements [engine.State]. The goroutine of
+// the partition's queue alone changes it, and runs all methods that do not say otherwise.
+//
+// The primary executes a command first, and logs it with its outcome (lead.go). The other
+// copies execute committed entries, and check their answers (state.go).
+//
+// Invariant: state has the effects of the entries through done, and of those in ahead.
 type machine[S StateMachine] struct {
 	replica *engine.Replica
 	all     *machines[S]
 	queue   *queue
 	// clock continues the time of the last command.
 	clock engine.SteadyClock
+	// changed is announced when the fields under mu may have changed.
+	changed engine.Changes
 
-	// waiting has the callers of Update, by the LSN of their commands. The lock of the
-	// replica guards it.
-	waiting map[uint64]chan result
-
-	// executed is announced after each group of commands.
-	executed engine.Changes
-
+	// mu guards the next fields against readers outside of the queue.
 	mu    sync.RWMutex
-	state S
-	known answers
-	// done describes the state: the last entry, the number of commands and their
-	// digest, and the time of the last one.
-	done  header
+	state *state[S]
+	// done describes the last committed entry that was processed.
+	done  engine.Checkpoint
 	marks []engine.Checkpoint
+	// ahead has the commands that this node has executed as the primary, and that are not
+	// committed yet.
+	ahead []executed
+	// settled is the last epoch for which the copy needs no state of another copy.
+	settled uint64
 
-	// Only the goroutine of the queue uses the rest. begun is set when the state was
-	// read from the disk. failed is set when this node must stop: the state then lacks a
-	// command, and must not be saved.
-	begun, failed bool
-	// unsaved is the size of the commands since the last snapshot, which took saved
-	// bytes.
-	unsaved, saved int
+	// begun is set when the state was read from the disk.
+	begun bool
+	// warned has the present warnings about this copy.
+	warned [problemKinds]string
+	leading
+	saving
+	adopting
 }
 
-// fail stops this node.
-func (m *machine[S]) fail(err error) {
-	m.failed = true
-	m.replica.Fail(fmt.Errorf("partition-%d: %w", m.replica.ID(), err))
+// executed is an entry that the primary has appended, with the digest after it.
+type executed struct {
+	partition.Entry
+	sum engine.Sum
+}
+
+// change calls f with the lock, and then lets everything continue that waited for a change.
+func (m *machine[S]) change(f func()) {
+	m.mu.Lock()
+	f()
+	m.resolvePending()
+	m.review()
+	m.mu.Unlock()
+	m.changed.Announce()
+	m.serve()
 }
 
 // begin reads the state from the disk before the first command.
 func (m *machine[S]) begin() {
-	if !m.begun && !m.failed {
-		m.restore()
-	}
-}
-
-func (m *machine[S]) restore() {
-	state, known, h, err := restore(m.all.file(m.replica.ID()), m.all.create)
-	if err != nil {
-		m.fail(err)
+	if m.begun {
 		return
 	}
-	m.mu.Lock()
-	m.state, m.known, m.done, m.marks = state, known, h, nil
-	m.mu.Unlock()
-	m.begun = true
-	m.all.activate(m)
-	m.unsaved, m.saved = 0, int(h.size)
-	m.executed.Announce()
-}
-
-// Commit implements [engine.State].
-func (m *machine[S]) Commit(entries []partition.Entry) {
-	callers := make([]chan result, len(entries))
-	size := 0
-	for i, e := range entries {
-		callers[i] = m.waiting[e.LSN]
-		delete(m.waiting, e.LSN)
-		size += len(e.Data)
-	}
-	m.all.backlog.Add(int64(size))
-	m.queue.add(func() {
-		defer m.all.backlog.Add(-int64(size))
-		m.execute(entries, callers, size)
+	m.change(func() {
+		m.load()
+		m.findPending()
+		m.doubt = fromDisk
 	})
 }
 
-// Deposed implements [engine.State].
-func (m *machine[S]) Deposed() {
-	for _, caller := range m.waiting {
-		caller <- result{err: errInterrupted}
-	}
-	clear(m.waiting)
+// load starts the copy from the snapshot on the disk.
+func (m *machine[S]) load() {
+	stored, _ := m.all.Checkpoint(m.replica.ID())
+	m.done, m.marks, m.ahead, m.begun = stored, nil, nil, true
+	m.state = m.rebuilt()
+	m.observe(m.state.clock)
+	m.saving = saving{saved: int(m.state.size)}
+	m.all.activate(m)
+}
+
+// Replaced implements [engine.State].
+func (m *machine[S]) Replaced() {
+	m.change(func() {
+		m.discardPending()
+		m.load()
+		m.doubt = none
+	})
 }
 
 // AfterApplied implements [engine.State].
 func (m *machine[S]) AfterApplied(f func()) { m.queue.add(f) }
 
-// Replaced implements [engine.State].
-func (m *machine[S]) Replaced() { m.restore() }
+// Deposed implements [engine.State]. The next commits show what becomes of ahead.
+func (m *machine[S]) Deposed() {}
 
-// execute executes committed commands and answers their callers.
-func (m *machine[S]) execute(entries []partition.Entry, callers []chan result, size int) {
-	m.begin()
-	for i, e := range entries {
-		var r result
-		if !m.failed {
-			r.answer = m.step(e)
-		}
-		if m.failed {
-			r.err = errInterrupted
-		}
-		if callers[i] != nil {
-			r.answer = r.answer.clone()
-			callers[i] <- r
-		}
+// Commit implements [engine.State].
+func (m *machine[S]) Commit(entries []partition.Entry) {
+	size := 0
+	for _, e := range entries {
+		size += len(e.Data)
 	}
-	if m.failed {
-		return
-	}
-	last := entries[len(entries)-1].LSN
-	m.executed.Announce()
-	m.replica.Executed(last)
-	if m.unsaved += size + 1; m.unsaved >= max(minSaveBytes, m.saved) {
-		m.save()
-	}
+	m.all.backlog.Add(int64(size))
+	m.queue.add(func() {
+		defer m.all.backlog.Add(-int64(size))
+		m.begin()
+		m.change(func() {
+			for _, e := range entries {
+				m.step(e)
+			}
+		})
+		m.replica.Executed(m.done.LSN)
+		m.committed(size)
+	})
 }
 
-// step executes one entry.
-func (m *machine[S]) step(e partition.Entry) (a answer) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if len(e.Data) > 0 {
-		c, err := decodeEntry(e.Data)
-		if err == nil {
-			a, err = m.apply(c)
-		}
-		if err != nil {
-			m.fail(fmt.Errorf("entry %d: %w", e.LSN, err))
-			return a
-		}
+// step processes one committed entry.
+func (m *machine[S]) step(e partition.Entry) {
+	if len(m.ahead) > 0 && m.ahead[0].Epoch != e.Epoch { // another primary has replaced them
+		m.ahead = nil
+		m.rebuild()
 	}
-	m.done.at = e.Position()
+	switch {
+	case len(m.ahead) == 0:
+		m.follow(e)
+		m.done = m.state.checkpoint()
+	case m.ahead[0].LSN == e.LSN:
+		m.done = engine.Checkpoint{Position: e.Position(), Sum: m.ahead[0].sum}
+		m.ahead[0] = executed{}
+		m.ahead = m.ahead[1:]
+	default: // a mark between commands
+		m.done.Position = e.Position()
+	}
+	if len(e.Data) > 0 && e.Data[0] == entryVersion {
+		m.lastUndecided = e.LSN
+	}
 	if len(e.Data) == 0 {
-		m.marks = append(m.marks, m.checkpoint())
+		m.marks = append(m.marks, m.done)
 		m.marks = m.marks[max(0, len(m.marks)-keptMarks):]
 	}
-	return a
 }
 
-// now returns the time for a new command. If earlier commands are ahead of the cluster's
-// clock, it continues their time, which would otherwise stand still.
-func (m *machine[S]) now() uint64 { return max(m.all.clock.Now(), m.clock.Now()) }
-
-// apply executes a command, unless it repeats an earlier one.
-func (m *machine[S]) apply(c entry) (a answer, err error) {
-	m.all.clock.Observe(c.clock)
-	m.done.clock = max(m.done.clock, c.clock)
-	m.clock.Observe(m.done.clock)
-	m.known.expire(m.done.clock)
-	request := request{c.key, c.id}
-	if known, ok := m.known.get(request); ok && c.id != "" {
-		return known, nil
+// follow executes an entry that this process has not executed as the primary.
+func (m *machine[S]) follow(e partition.Entry) {
+	running := m.state.stopped == nil
+	if p := m.state.follow(e); p != nil && running {
+		m.logPanic(p)
 	}
-	data, err := call(m.state, Command{Key: c.key, Data: bytes.Clone(c.data), Time: time.UnixMilli(int64(m.done.clock)).UTC()})
-	switch {
-	case errors.Is(err, ErrUnknownCommand):
-		return a, err
-	case err != nil:
-		a = answer{Refused: true, Refusal: err.Error()}
-	default:
-		a = answer{Data: data}
+	if len(e.Data) > 0 {
+		m.observe(m.state.clock)
 	}
-	if c.id != "" {
-		m.known.add(request, a.clone(), m.done.clock)
+	if m.state.lastCommand == e.LSN {
+		m.doubt = inferred
+		m.postponeRepair()
 	}
-	m.done.sum.Count++
-	m.done.sum.Digest = digest(m.done.sum.Digest, a)
-	return a, nil
 }
 
-// call calls Apply. A panic counts as a refusal: otherwise one command would stop all
-// nodes, and again at each restart.
-func call(state StateMachine, c Command) (data []byte, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			data, err = nil, fmt.Errorf("StateMachine.Apply panicked: %v", p)
+func (m *machine[S]) logPanic(p *panicked) {
+	m.all.log.Error(p.Error(), "partition", m.replica.ID(), "stack", string(p.stack))
+}
+
+// observe records the time of a command.
+func (m *machine[S]) observe(clock uint64) {
+	if clock > 0 {
+		m.all.clock.Observe(clock)
+		m.clock.Observe(clock)
+	}
+}
+
+// rebuild replaces a state that has effects which the log will not have. The caller holds the lock.
+func (m *machine[S]) rebuild() {
+	m.state = m.rebuilt()
+	m.pending.live = false
+}
+
+// rebuilt builds the state again from the snapshot, the log and ahead. If that is impossible,
+// the result has stopped.
+func (m *machine[S]) rebuilt() *state[S] {
+	s, err := m.all.read(m.all.file(m.replica.ID()))
+	if err != nil {
+		// The log may still begin at the first entry. A version that has changed the format of
+		// its snapshots recovers that way.
+		m.all.log.Warn("cannot restore a snapshot; trying the log alone", "partition", m.replica.ID(), "err", err)
+		s = m.all.empty()
+	}
+	if failed := m.replay(s); failed != nil {
+		if err == nil {
+			err = failed
 		}
-	}()
-	return state.Apply(c)
-}
-
-// digest adds an answer to the digest of all answers. The text of a refusal does not
-// count, because that of a panic can differ between nodes.
-func digest(before uint64, a answer) uint64 {
-	b := binary.LittleEndian.AppendUint64(make([]byte, 0, 9+len(a.Data)), before)
-	if a.Refused {
-		b = append(b, 1)
+		s.at, s.sum, s.unchecked = m.done.Position, m.done.Sum, true
+		s.halt(fmt.Errorf("cannot build the state from the disk: start a version that reads this snapshot: %w", err))
 	}
-	return xxhash.Sum64(append(b, a.Data...))
+	for _, e := range m.ahead {
+		_ = s.follow(e.Entry)
+	}
+	return s
 }
 
-// checkpoint describes the present state. The caller holds m.mu.
-func (m *machine[S]) checkpoint() engine.Checkpoint {
-	return engine.Checkpoint{Position: m.done.at, Sum: m.done.sum}
+// replay executes the committed entries that a restored state lacks.
+func (m *machine[S]) replay(s *state[S]) error {
+	for entries, err := range m.replica.Logged(s.at.LSN, m.done.LSN) {
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			_ = s.follow(e)
+		}
+	}
+	return nil
 }
 
-// DigestAt implements [engine.State].
+// DigestAt implements [engine.State]. It runs outside of the queue.
 func (m *machine[S]) DigestAt(ctx context.Context, lsn uint64) (engine.Checkpoint, error) {
-	if err := m.reach(ctx, lsn); err != nil {
+	if err := m.await(ctx, func() bool { return m.done.LSN >= lsn }); err != nil {
 		return engine.Checkpoint{}, err
 	}
+	grace, cancel := context.WithTimeout(ctx, adoptionGrace)
+	defer cancel()
+	_ = m.await(grace, func() bool { return !m.state.unchecked || m.settled > 0 && !m.pending.foreign() }) // or compare without it
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	if m.done.at.LSN == lsn {
-		return m.checkpoint(), nil
+	if m.state.stopped != nil && m.state.unchecked {
+		return engine.Checkpoint{}, m.state.stopped.cause
+	}
+	if m.done.LSN == lsn {
+		return m.done, nil
 	}
 	for _, mark := range m.marks {
 		if mark.LSN == lsn {
@@ -255,51 +248,32 @@ func (m *machine[S]) DigestAt(ctx context.Context, lsn uint64) (engine.Checkpoin
 	return engine.Checkpoint{}, engine.ErrForgotten
 }
 
-// reach waits until the entry at lsn is executed.
-func (m *machine[S]) reach(ctx context.Context, lsn uint64) error {
+var errStops = errors.New("this node stops")
+
+// await waits until the state is loaded and a condition holds. It runs outside of the queue.
+func (m *machine[S]) await(ctx context.Context, condition func() bool) error {
 	for {
-		changed := m.executed.Next()
+		changed := m.changed.Next()
 		m.mu.RLock()
-		reached := m.done.at.LSN >= lsn
+		holds := m.state != nil && condition()
 		m.mu.RUnlock()
-		if reached {
+		if holds {
 			return nil
 		}
 		select {
 		case <-changed:
 		case <-m.all.ctx.Done():
-			return errors.New("this node stops")
+			return errStops
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 	}
 }
 
-// save writes a snapshot. It runs in the queue.
-func (m *machine[S]) save() {
-	id := m.replica.ID()
-	if m.unsaved == 0 || m.failed || !m.all.isActive(m) {
-		return
+// tick does the work that depends on time.
+func (m *machine[S]) tick() {
+	if len(m.readers) > 0 || m.settled != m.done.Epoch || m.state.stopped != nil {
+		m.change(m.rewindForReaders)
 	}
-	h, err := writeSnapshot(m.all.file(id), m.done, func(w io.Writer) error { return writeBody(w, m.state, &m.known) })
-	switch {
-	case errors.Is(err, syscall.ENOSPC):
-		m.all.log.Error("a snapshot waits for disk space", "partition", id, "err", err)
-		m.unsaved = 1 // do not try again after each command
-		return
-	case err != nil:
-		m.fail(fmt.Errorf("cannot write a snapshot: %w", err))
-		return
-	}
-	m.unsaved, m.saved = 0, int(h.size)
-	m.all.stored(id, h)
-	m.replica.Stored(h.at.LSN)
-}
-
-// saveOld writes a snapshot if the node's log has to keep commands of this partition
-// that are older than maxLogBytes. It runs in the queue.
-func (m *machine[S]) saveOld() {
-	if uint64(m.replica.UnstoredLog()) > maxLogBytes {
-		m.save()
-	}
+	m.saveOld()
 }

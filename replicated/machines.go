@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/durable"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 )
@@ -21,17 +22,29 @@ const (
 	// maxBacklog is how many bytes of committed commands may wait for their execution
 	// before this node takes no new ones.
 	maxBacklog = 32 << 20
-	// saveEvery is how often partitions with few commands are checked.
-	saveEvery = time.Second
+	// tickEvery is how often each copy does the work that depends on time.
+	tickEvery = time.Second
+	// refreshTimeout is how long a copy for another node waits for a new snapshot.
+	refreshTimeout = 3 * time.Second
+	// stopWorkers is how many snapshots are written at a time when the node stops.
+	stopWorkers = 8
 )
 
 // machines has the state machines of all partitions on this node, and their snapshots
 // on disk. It implements [engine.Storage].
 type machines[S StateMachine] struct {
-	dir    string
-	create func() S
-	log    *slog.Logger
-	clock  *engine.Clock
+	program[S]
+	dir   string
+	log   *slog.Logger
+	clock *engine.Clock
+	ck    *clusterkit.ClusterKit
+	// node and client are set before the ClusterKit starts.
+	node   *engine.Node
+	client *engine.Client
+
+	problems problems
+	unfit    unfit
+	checks   allowance
 	// backlog is the size of the commands that are committed and not executed.
 	backlog atomic.Int64
 
@@ -48,6 +61,8 @@ type machines[S StateMachine] struct {
 	ctx context.Context
 	end context.CancelFunc
 	wg  sync.WaitGroup
+	// adoptions counts the goroutines that the queues have started.
+	adoptions sync.WaitGroup
 }
 
 const (
@@ -57,9 +72,10 @@ const (
 )
 
 // openMachines reads and verifies the snapshots in dir.
-func openMachines[S StateMachine](dir string, create func() S, log *slog.Logger) (*machines[S], error) {
+func openMachines[S StateMachine](dir string, p program[S], ck *clusterkit.ClusterKit, log *slog.Logger) (*machines[S], error) {
 	a := &machines[S]{
-		dir: dir, create: create, log: log, clock: engine.NewClock(),
+		program: p, dir: dir, ck: ck, log: log, clock: engine.NewClock(),
+		problems: problems{byPartition: map[uint32][problemKinds]string{}, logged: map[string]bool{}}, unfit: unfit{since: map[copyOn]time.Time{}},
 		onDisk: map[uint32]engine.Checkpoint{}, damaged: map[uint32]error{}, queues: map[uint32]*queue{}, active: map[uint32]*machine[S]{},
 	}
 	a.ctx, a.end = context.WithCancel(context.Background())
@@ -78,34 +94,30 @@ func openMachines[S StateMachine](dir string, create func() S, log *slog.Logger)
 		if _, known := a.onDisk[id]; known || a.damaged[id] != nil {
 			continue // this is another file of the same partition
 		}
-		if err := a.read(id); err != nil {
+		if err := a.discover(id); err != nil {
 			return nil, err
 		}
 	}
-	a.wg.Go(a.saveOld)
+	a.wg.Go(a.tick)
 	return a, nil
 }
 
-// read verifies the snapshot of a partition.
-func (a *machines[S]) read(id uint32) error {
+// discover verifies the snapshot of a partition.
+func (a *machines[S]) discover(id uint32) error {
 	if why, err := os.ReadFile(a.file(id) + damageSuffix); err == nil {
 		a.damaged[id] = fmt.Errorf("%w: %s", engine.ErrCorrupt, why)
 		a.onDisk[id] = engine.Checkpoint{} // for a copy whose commands are all in the log
 	}
-	f, err := os.Open(a.file(id))
-	if errors.Is(err, os.ErrNotExist) {
+	h, err := verifyFile(a.file(id))
+	switch {
+	case errors.Is(err, os.ErrNotExist):
 		return nil
-	} else if err != nil {
-		return err
-	}
-	defer func() { _ = f.Close() }() // it was only read
-	h, err := verifySnapshot(f)
-	if errors.Is(err, engine.ErrCorrupt) {
+	case errors.Is(err, engine.ErrCorrupt):
 		delete(a.onDisk, id)
 		a.damaged[id] = err
 		return nil
-	} else if err != nil {
-		return fmt.Errorf("%s: %w", f.Name(), err)
+	case err != nil:
+		return fmt.Errorf("%s: %w", a.file(id), err)
 	}
 	a.stored(id, h)
 	return nil
@@ -125,7 +137,7 @@ func (a *machines[S]) Attach(r *engine.Replica) engine.State {
 		a.queues[r.ID()] = q
 		a.wg.Go(q.run)
 	}
-	m := &machine[S]{replica: r, all: a, queue: q, waiting: map[uint64]chan result{}}
+	m := &machine[S]{replica: r, all: a, queue: q}
 	if !returned {
 		q.add(m.begin)
 	} // else the data of the earlier replica are deleted before the first command
@@ -139,11 +151,14 @@ func (a *machines[S]) activate(m *machine[S]) {
 	a.active[m.replica.ID()] = m
 }
 
-func (a *machines[S]) isActive(m *machine[S]) bool {
+// get returns the machine that the data of a partition belong to, or nil.
+func (a *machines[S]) get(id uint32) *machine[S] {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.active[m.replica.ID()] == m
+	return a.active[id]
 }
+
+func (a *machines[S]) isActive(m *machine[S]) bool { return a.get(m.replica.ID()) == m }
 
 // ids returns the partitions that have a state here.
 func (a *machines[S]) ids() []uint32 {
@@ -152,10 +167,9 @@ func (a *machines[S]) ids() []uint32 {
 	return slices.Collect(maps.Keys(a.active))
 }
 
-// saveOld lets partitions with few commands write a snapshot now and then, so that
-// the log can be trimmed.
-func (a *machines[S]) saveOld() {
-	ticker := time.NewTicker(saveEvery)
+// tick lets each copy do the work that depends on time, until the node stops.
+func (a *machines[S]) tick() {
+	ticker := time.NewTicker(tickEvery)
 	defer ticker.Stop()
 	for {
 		select {
@@ -165,7 +179,7 @@ func (a *machines[S]) saveOld() {
 		}
 		a.mu.Lock()
 		for _, m := range a.active {
-			m.queue.add(m.saveOld)
+			m.queue.add(m.tick)
 		}
 		a.mu.Unlock()
 	}
@@ -223,7 +237,8 @@ func (a *machines[S]) MarkCorrupt(id uint32, _ uint64, why string) {
 // Drop implements [engine.Storage].
 func (a *machines[S]) Drop(id uint32) error {
 	name := a.file(id)
-	err := errors.Join(discardLoad(name), remove(name), remove(name+newSuffix), remove(name+damageSuffix))
+	err := errors.Join(discardLoad(name), remove(name), remove(name+newSuffix), remove(name+pendingSuffix), remove(name+pendingSuffix+newSuffix), remove(name+fetchedSuffix), remove(name+damageSuffix))
+	a.problems.forget(id)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	delete(a.active, id)
@@ -261,19 +276,20 @@ func (a *machines[S]) open(id uint32) (*os.File, header, error) {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		if m := a.active[id]; m != nil {
-			m.queue.add(func() {
-				m.unsaved++
-				m.save()
-			})
+			m.queue.add(m.saveSoon)
 		}
 	}
 	return nil, h, errors.Join(err, f.Close())
 }
 
-// Snapshot implements [engine.Storage].
+// Snapshot implements [engine.Storage]. It saves the present state first, because the new copy
+// may have other rules than the commands in the log were executed with.
 func (a *machines[S]) Snapshot(id uint32) (engine.Snapshot, error) {
 	if err := a.Damaged(id); err != nil {
 		return nil, err
+	}
+	if m := a.get(id); m != nil {
+		m.refresh()
 	}
 	f, h, err := a.open(id)
 	if err != nil {
@@ -330,17 +346,27 @@ func (a *machines[S]) Busy() bool { return a.backlog.Load() > maxBacklog }
 // Free implements [engine.Storage].
 func (a *machines[S]) Free() (uint64, error) { return durable.OS.Free(a.dir) }
 
-// close executes what is committed, answers all callers, and ends all goroutines. It is
-// called when the engine has stopped.
+// close executes what is committed, and ends all goroutines. It is called when the engine has
+// halted.
 func (a *machines[S]) close() {
 	a.end()
 	for _, q := range a.queues {
 		q.close()
 	}
 	a.wg.Wait()
-	for _, m := range a.active {
-		m.replica.Lock()
-		m.Deposed()
-		m.replica.Unlock()
+	a.adoptions.Wait()
+}
+
+// saveAll saves the state of all partitions, after close.
+func (a *machines[S]) saveAll() {
+	var saving sync.WaitGroup
+	slots := make(chan struct{}, stopWorkers)
+	for _, id := range a.ids() {
+		slots <- struct{}{}
+		saving.Go(func() {
+			a.get(id).saveAtStop()
+			<-slots
+		})
 	}
+	saving.Wait()
 }

@@ -1,6 +1,10 @@
 package replicated
 
-import "sync"
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+)
 
 // queue runs functions one after another, in the order in which they were added.
 type queue struct {
@@ -16,8 +20,10 @@ func newQueue() *queue { return &queue{wake: make(chan struct{}, 1)} }
 func (q *queue) add(f func()) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.next = append(q.next, f)
-	q.signal()
+	if !q.closed {
+		q.next = append(q.next, f)
+		q.signal()
+	}
 }
 
 func (q *queue) signal() {
@@ -49,4 +55,41 @@ func (q *queue) close() {
 	defer q.mu.Unlock()
 	q.closed = true
 	q.signal()
+}
+
+// job is a function for a queue that its caller can withdraw until it runs.
+type job struct {
+	f     func()
+	taken atomic.Bool
+	done  chan struct{}
+}
+
+func newJob(f func()) *job { return &job{f: f, done: make(chan struct{})} }
+
+func (j *job) run() {
+	if !j.taken.Swap(true) {
+		j.f()
+		close(j.done)
+	}
+}
+
+// over reports whether the job has begun or was withdrawn.
+func (j *job) over() bool { return j.taken.Load() }
+
+// wait returns nil when the job has run. If one of the contexts ends before the job begins, wait
+// withdraws it and returns an error.
+func (j *job) wait(request, node context.Context) (err error) {
+	select {
+	case <-j.done:
+		return nil
+	case <-request.Done():
+		err = request.Err()
+	case <-node.Done():
+		err = errStops
+	}
+	if j.taken.Swap(true) {
+		<-j.done
+		return nil
+	}
+	return err
 }

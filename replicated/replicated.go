@@ -33,6 +33,7 @@ import (
 	"log/slog"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -47,17 +48,21 @@ import (
 // of that partition. Apply and Restore are never called concurrently with any other
 // method, nor with a function of [Store.View].
 type StateMachine interface {
-	// Apply executes a command. Every copy executes the same commands in the same
-	// order, and must get the same state and the same answers. So Apply must not read a
-	// clock, use a random number, or depend on the order of a map. The answers of the
-	// copies are compared every hour, and a difference is logged as an error.
+	// Apply executes a command. The primary executes it first. If it is accepted, every copy
+	// repeats it in the same order, and must get the same state and the same answer. So Apply
+	// must not read a clock, use a random number, depend on the order of a map, or have effects
+	// outside of the state. A copy that answers differently stops until the primary repairs it.
 	//
-	// The caller of [Store.Update] gets the answer or the error. An error means that
-	// the command was refused; Apply must then leave the state as it was. A panic
-	// counts as an error. After [ErrUnknownCommand] this node stops.
+	// The caller of [Store.Update] gets the answer or the error. An error means that the command
+	// was refused; Apply must then leave the state as it was. No later version of the program
+	// executes that command. A panic is a refusal too, and its changes are undone.
 	Apply(c Command) (answer []byte, err error)
 	// Snapshot writes the whole state. It is called from time to time, so that the log
 	// of commands stays short. Updates of this partition wait until it returns.
+	//
+	// Each snapshot is restored and compared with the state, including unexported fields. If
+	// they differ, the log is kept and [Store.Warnings] names the field. Give the tag
+	// `replicated:"-"` to a field that is no part of the state, such as a cache.
 	Snapshot(w io.Writer) error
 	// Restore reads what Snapshot has written into a new, empty state machine.
 	Restore(r io.Reader) error
@@ -87,10 +92,10 @@ var (
 	// ErrInvalid means that the key or the id is empty, or that an argument is too
 	// long. HTTP status 400.
 	ErrInvalid = errors.New("invalid")
-	// ErrUnknownCommand is what [StateMachine].Apply returns for a command that only a
-	// newer version of the application knows. This node then stops, and the others
-	// continue. Start it again with the newer version.
-	ErrUnknownCommand = errors.New("command of a newer version")
+	// ErrUnknownCommand is what [StateMachine].Apply returns for a command that it does not know.
+	// On the primary, that refuses the command. If a newer primary has accepted it, this copy
+	// stops until the node has the newer version. The node continues.
+	ErrUnknownCommand = errors.New("unknown command")
 )
 
 // Options configure a [Store]. The zero value uses the defaults.
@@ -98,6 +103,10 @@ type Options struct {
 	// CopyBytesPerSecond limits the rate at which this node receives copies of
 	// partitions, and the rate at which it sends them. Default 32 MiB.
 	CopyBytesPerSecond int64
+	// AcceptChangedAnswers lets a copy continue although Apply answers a logged command differently
+	// than the primary did. That changes the past. Set it for one start, if all copies of a
+	// partition have stopped and no version of the program can repeat their commands.
+	AcceptChangedAnswers bool
 	// Logger receives the log messages. Default: the logger of the ClusterKit with
 	// [Open], and [slog.Default] with [Attach].
 	Logger *slog.Logger
@@ -113,7 +122,6 @@ type Store[S StateMachine] struct {
 	ck       *clusterkit.ClusterKit
 	log      *slog.Logger
 	node     *engine.Node
-	client   *engine.Client
 	machines *machines[S]
 
 	closing sync.Once
@@ -166,12 +174,12 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 	s := &Store[S]{ck: ck, log: cmp.Or(o.Logger, slog.Default()), closed: make(chan struct{})}
 	dir := filepath.Join(dataDir, "replicated")
 	var err error
-	if s.machines, err = openMachines(filepath.Join(dir, "state"), create, s.log); err != nil {
+	if s.machines, err = openMachines(filepath.Join(dir, "state"), program[S]{create, o.AcceptChangedAnswers}, ck, s.log); err != nil {
 		return nil, err
 	}
 	s.node, err = engine.Open(engine.Options{
 		Dir: dir, Cluster: ck, Storage: s.machines, Dial: ck.DialContext, Logger: s.log,
-		Clock: s.machines.clock, ClockTracksDay: true,
+		Clock: s.machines.clock, ClockTracksDay: true, MayLead: s.machines.unfit.mayLead,
 		Registerer: prometheus.WrapRegistererWithPrefix("replicated_", o.Registerer),
 		Migration:  func(*clusterkit.Map) migration.Settings { return limits }, LogRetainBytes: retainLogBytes,
 	})
@@ -179,14 +187,29 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 		s.machines.close()
 		return nil, err
 	}
-	s.client = s.node.NewClient()
+	s.machines.node, s.machines.client = s.node, s.node.NewClient()
 	s.machines.wg.Go(func() { s.compareAll(s.machines.ctx) })
 	s.node.AddWarnings(ck.Warnings)
+	s.node.AddWarnings(s.machines.problems.warnings)
+	ck.HandleWarnings(s.Warnings)
 	s.machines.wg.Go(func() { s.logWarnings(s.machines.ctx) })
 	ck.HandlePartitionChange(s.node.Migrate)
 	ck.HandleFunc(engine.Path, s.nodesOnly(s.node.Handler().ServeHTTP))
-	ck.HandleFunc("POST "+updatePath, s.nodesOnly(s.serveUpdate))
+	ck.HandleFunc("POST "+updatePath, s.ownCluster(s.serveUpdate))
+	ck.HandleFunc("POST "+statePath, s.ownCluster(s.machines.serveState))
+	ck.HandleFunc("POST "+settledPath, s.ownCluster(s.machines.serveSettled))
 	return s, nil
+}
+
+// ownCluster refuses requests of clients, and those that name another cluster.
+func (s *Store[S]) ownCluster(h http.HandlerFunc) http.HandlerFunc {
+	return s.nodesOnly(func(w http.ResponseWriter, r *http.Request) {
+		if m := s.ck.Map(); m == nil || r.URL.Query().Get("cluster") != m.ClusterUUID {
+			http.Error(w, "this node is of another cluster, or has not joined one", http.StatusServiceUnavailable)
+			return
+		}
+		h(w, r)
+	})
 }
 
 // nodesOnly refuses requests of clients.
@@ -210,7 +233,8 @@ func (s *Store[S]) HandleFunc(pattern string, handler http.HandlerFunc) {
 func (s *Store[S]) ClusterKit() *clusterkit.ClusterKit { return s.ck }
 
 // Warnings returns the problems of this node that an operator should fix, such as a wrong
-// clock. Each one is a sentence that includes the fix.
+// clock, a copy that has stopped, or a snapshot that loses state. Each one includes the fix.
+// GET /health/detailed shows them too.
 func (s *Store[S]) Warnings() []string { return s.node.Warnings() }
 
 // logWarnings logs each warning about the options when it appears, until the context ends.
@@ -252,11 +276,15 @@ func (s *Store[S]) Run(ctx context.Context) error {
 	}
 }
 
-// handOverTimeout limits the time for handing over partitions when a node stops.
-const handOverTimeout = 2 * time.Second
+const (
+	// handOverTimeout limits the time for handing over partitions when a node stops.
+	handOverTimeout = 2 * time.Second
+	// successorTimeout limits the time in which the new primaries can then get their state.
+	successorTimeout = 3 * time.Second
+)
 
-// Close hands the partitions over to other nodes, and stops the node and its
-// ClusterKit. It may be called again.
+// Close hands the partitions over to other nodes, saves their state, and stops the node and its
+// ClusterKit. The next version of the program then executes no past command. It may be called again.
 func (s *Store[S]) Close() error {
 	s.closing.Do(func() {
 		go func() {
@@ -271,6 +299,7 @@ func (s *Store[S]) Close() error {
 func (s *Store[S]) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), handOverTimeout)
 	defer cancel()
+	led := s.led()
 	err := s.ck.PrepareStop(ctx)
 	if err == nil {
 		err = s.node.HandOver(ctx)
@@ -278,9 +307,25 @@ func (s *Store[S]) stop() error {
 	if err != nil {
 		s.log.Info("the node stops before its hand-over is complete", "error", err)
 	}
+	if err == nil {
+		ctx, cancel := context.WithTimeout(context.Background(), successorTimeout)
+		defer cancel()
+		s.machines.awaitSuccessors(ctx, led)
+	}
 	s.machines.end()
-	err = s.node.Close()
+	s.node.Halt()
 	s.machines.close()
-	s.client.Close()
-	return errors.Join(err, s.ck.Stop()) // last, because it unlocks the directory
+	if s.node.Failure() == nil {
+		s.machines.saveAll()
+	}
+	s.machines.client.Close()
+	return errors.Join(s.node.Close(), s.ck.Stop()) // last, because it unlocks the directory
+}
+
+// led returns the partitions that this node serves with a copy that runs.
+func (s *Store[S]) led() []uint32 {
+	return slices.DeleteFunc(s.machines.ids(), func(id uint32) bool {
+		r := s.node.Replica(id)
+		return r == nil || r.Serving() == 0 || s.machines.problems.has(id, stopProblem)
+	})
 }

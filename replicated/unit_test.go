@@ -1,7 +1,10 @@
 package replicated
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
+	"encoding/gob"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -18,10 +21,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/replicated/internal/statediff"
 )
 
 func FuzzDecodeEntry(f *testing.F) {
 	f.Add(entry{clock: 1 << 40, key: "key", id: "id", data: []byte("data")}.encode())
+	f.Add(entry{key: "key", data: []byte("data"), outcome: outcome{applied, 7, []byte("answer"), []byte("result")}}.encode())
 	f.Add(entry{}.encode())
 	f.Add([]byte{entryVersion, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 1})
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -30,7 +35,7 @@ func FuzzDecodeEntry(f *testing.F) {
 			return
 		}
 		again, err := decodeEntry(e.encode())
-		if err != nil || again.clock != e.clock || again.key != e.key || again.id != e.id || string(again.data) != string(e.data) {
+		if err != nil || !reflect.DeepEqual(again, e) {
 			t.Errorf("%x: %+v became %+v, %v", b, e, again, err)
 		}
 	})
@@ -79,21 +84,25 @@ func someState() (*ledger, *answers) {
 	return l, known
 }
 
+var ledgers = program[*ledger]{create: newLedger}
+
 func writeSome(t *testing.T) (name string) {
 	t.Helper()
 	name = filepath.Join(t.TempDir(), "partition-0.snapshot")
 	l, known := someState()
-	if _, err := writeSnapshot(name, someHeader, func(w io.Writer) error { return writeBody(w, l, known) }); err != nil {
+	s := &state[*ledger]{program: ledgers, app: l, known: *known, header: someHeader}
+	if _, err := s.write(name); err != nil {
 		t.Fatal(err)
 	}
 	return name
 }
 
 func TestSnapshotIsRestored(t *testing.T) {
-	state, known, h, err := restore(writeSome(t), newLedger)
+	s, err := ledgers.read(writeSome(t))
 	if err != nil {
 		t.Fatal(err)
 	}
+	state, known, h := s.app, s.known, s.header
 	h.size, h.crc = 0, 0
 	if wantState, wantKnown := someState(); h != someHeader || !reflect.DeepEqual(state, wantState) || !reflect.DeepEqual(known, *wantKnown) {
 		t.Errorf("%+v with %+v and %+v", h, state, known)
@@ -150,7 +159,7 @@ func TestSnapshotOfALaterVersion(t *testing.T) {
 	if err := os.WriteFile(name, b, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, err = openMachines(filepath.Dir(name), newLedger, slog.New(slog.DiscardHandler))
+	_, err = openMachines(filepath.Dir(name), ledgers, nil, slog.New(slog.DiscardHandler))
 	if err == nil || !strings.Contains(err.Error(), `"CKS2"`) {
 		t.Errorf("%v", err)
 	}
@@ -158,8 +167,11 @@ func TestSnapshotOfALaterVersion(t *testing.T) {
 
 // applying returns a machine that can only apply commands.
 func applying(f func(Command) ([]byte, error)) *machine[function] {
-	return &machine[function]{all: &machines[function]{clock: engine.NewClock()}, state: f}
+	p := program[function]{create: func() function { return f }}
+	return &machine[function]{all: &machines[function]{clock: engine.NewClock()}, state: p.empty()}
 }
+
+func logged(c entry) partition.Entry { return partition.Entry{Epoch: 1, LSN: 1, Data: c.encode()} }
 
 // function is a state machine without a state.
 type function func(Command) ([]byte, error)
@@ -168,33 +180,57 @@ func (f function) Apply(c Command) ([]byte, error) { return f(c) }
 func (function) Snapshot(io.Writer) error          { return nil }
 func (function) Restore(io.Reader) error           { return nil }
 
-func TestWhatApplyReturns(t *testing.T) {
+func TestWhatStopsACopy(t *testing.T) {
+	accepted := outcome{verdict: applied, digest: digest(0, answer{Data: []byte("yes")})}
+	answers := func(text string, err error) function {
+		return func(Command) ([]byte, error) { return []byte(text), err }
+	}
+	panics := func(Command) ([]byte, error) { panic("oops") }
+	unknown := answers("", fmt.Errorf("v2: %w", ErrUnknownCommand))
 	for name, tt := range map[string]struct {
-		apply   func(Command) ([]byte, error)
-		refusal string
-		stops   bool
+		logged outcome
+		apply  function
+		want   error
 	}{
-		"answer":          {apply: func(Command) ([]byte, error) { return []byte("answer"), nil }},
-		"error":           {apply: func(Command) ([]byte, error) { return nil, errors.New("sold out") }, refusal: "sold out"},
-		"panic":           {apply: func(Command) ([]byte, error) { panic("oops") }, refusal: "StateMachine.Apply panicked: oops"},
-		"unknown command": {apply: func(Command) ([]byte, error) { return nil, fmt.Errorf("v2: %w", ErrUnknownCommand) }, stops: true},
+		"same answer":             {accepted, answers("yes", nil), nil},
+		"other answer":            {accepted, answers("no", nil), errDiffers},
+		"refusal":                 {accepted, answers("yes", errors.New("sold out")), errDiffers},
+		"panic":                   {accepted, panics, errDiffers},
+		"unknown command":         {accepted, unknown, errOutdated},
+		"refused by the primary":  {outcome{verdict: refused}, unknown, nil},
+		"repetition":              {outcome{verdict: repeated}, unknown, nil},
+		"no outcome, panic":       {outcome{}, panics, nil},
+		"no outcome, and unknown": {outcome{}, unknown, errOutdated},
 	} {
-		t.Run(name, func(t *testing.T) {
-			calls := 0
-			m := applying(func(c Command) ([]byte, error) {
-				calls++
-				return tt.apply(c)
-			})
-			for range 2 {
-				a, err := m.apply(entry{key: "key", id: "id"})
-				if errors.Is(err, ErrUnknownCommand) != tt.stops || a.Refusal != tt.refusal || a.Refused != (tt.refusal != "") {
-					t.Errorf("%+v, %v", a, err)
-				}
-			}
-			if want := map[bool]int{false: 1, true: 2}[tt.stops]; calls != want {
-				t.Errorf("Apply was called %d times, want %d", calls, want)
-			}
-		})
+		s := applying(tt.apply).state
+		_ = s.follow(logged(entry{key: "key", outcome: tt.logged}))
+		if got := cmp.Or(s.stopped, &stop{}).cause; !errors.Is(got, tt.want) {
+			t.Errorf("%s: %v, want %v", name, got, tt.want)
+		}
+	}
+}
+
+func TestSnapshotOfANewerVersionIsNotAdopted(t *testing.T) {
+	type newer struct {
+		Keys   map[string]*cell
+		Frozen []string
+	}
+	l, _ := someState()
+	for name, tt := range map[string]struct {
+		written any
+		want    bool
+	}{"same version": {l, true}, "one field less": {struct {
+		Keys map[string]*struct{ Last string }
+	}{map[string]*struct{ Last string }{"key": {"tag"}}}, true}, "one more field": {newer{l.Keys, []string{"ann"}}, false}} {
+		var b bytes.Buffer
+		if err := gob.NewEncoder(&b).Encode(tt.written); err != nil {
+			t.Fatal(err)
+		}
+		size := b.Len()
+		restored, err := ledgers.restore(&b)
+		if err = cmp.Or(err, ledgers.understands(restored, size, statediff.Shape(reflect.TypeOf(tt.written)))); (err == nil) != tt.want {
+			t.Errorf("%s: %v", name, err)
+		}
 	}
 }
 
@@ -211,9 +247,7 @@ func TestAnswersExpire(t *testing.T) {
 			return nil, nil
 		})
 		for _, c := range []entry{{clock: minute, key: "key", id: "id"}, {clock: minute + tt.after, key: "other"}, {key: "key", id: "id"}, {key: "other", id: "id"}} {
-			if _, err := m.apply(c); err != nil {
-				t.Fatal(err)
-			}
+			m.follow(logged(c))
 		}
 		if want := map[bool]int{true: 3, false: 4}[tt.repeated]; calls != want {
 			t.Errorf("after %d ms: %d calls, want %d", tt.after, calls, want)
@@ -233,14 +267,12 @@ func TestTimeOfCommandsNeverGoesBack(t *testing.T) {
 	})
 	ahead := uint64(time.Now().Add(time.Hour).UnixMilli())
 	for _, clock := range []uint64{ahead, ahead - 5, ahead + 1} {
-		if _, err := m.apply(entry{clock: clock, key: "key"}); err != nil {
-			t.Fatal(err)
-		}
+		m.follow(logged(entry{clock: clock, key: "key"}))
 	}
 	if want := []int64{int64(ahead), int64(ahead), int64(ahead + 1)}; !slices.Equal(times, want) {
 		t.Errorf("times %d, want %d", times, want)
 	}
-	if now := m.now(); now < ahead {
+	if now := m.clock.Now(); now < ahead {
 		t.Errorf("as the primary, this node would continue at %d, and not at %d", now, ahead)
 	}
 }

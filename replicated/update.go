@@ -98,7 +98,7 @@ func (s *Store[S]) executeAt(ctx context.Context, c entry, forward func(context.
 			return a, err
 		}
 	}
-	return a, fmt.Errorf("%w: %w", ErrUnavailable, route.Err())
+	return answer{}, unavailable(&route, err)
 }
 
 var errNoMap = errors.New("this node has no cluster map yet: it has not joined, or most nodes are down")
@@ -117,97 +117,26 @@ func (s *Store[S]) route(ctx context.Context, key string) (engine.Route, error) 
 	return engine.Route{}, fmt.Errorf("%w: %w", ErrUnavailable, errNoMap)
 }
 
-// errInterrupted is the error of a command that was appended by a primary that did not
-// execute it.
-var errInterrupted = fmt.Errorf("%w: the primary stopped or changed while the command was being replicated", ErrOutcomeUnknown)
-
-// execute appends a command to the log of this node, which is the primary, and waits
-// for its answer.
-func (s *Store[S]) execute(ctx context.Context, r *engine.Replica, c entry) (answer, error) {
-	if err := s.node.CheckRoom(r.ID(), engine.ForData); err != nil {
-		return answer{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
-	}
-	if s.machines.Busy() || r.Serving() == 0 {
-		return answer{}, engine.ErrNotServing
-	}
-	m, _ := r.State().(*machine[S]) // it comes from Attach
-	answered := make(chan result, 1)
-	var o engine.Outbox
-	r.Lock()
-	if s.machines.ctx.Err() != nil {
-		r.Unlock()
-		return answer{}, fmt.Errorf("%w: the primary stops", ErrUnavailable)
-	}
-	c.clock = m.now()
-	at, err := r.Append(&o, c.encode())
-	if err == nil {
-		m.waiting[at.LSN] = answered
-	}
-	r.Unlock()
-	s.node.Flush(&o)
-	if err != nil {
-		return answer{}, err
-	}
-	select {
-	case result := <-answered:
-		return result.answer, result.err
-	case <-ctx.Done():
-		return answer{}, fmt.Errorf("%w: the command was not acknowledged by all in-sync copies in time; it may still be executed", ErrOutcomeUnknown)
-	}
-}
-
-// View calls f with the state of the key's partition. The state contains every update
-// that was acknowledged before the call. f may run concurrently with other functions of
-// View. It must not change the state, keep a part of it that later updates change, or
-// call a method of the Store. Updates wait until f returns. View returns the error of f.
-//
-// View works only on the primary of the key. On other nodes, the error is
-// [ErrUnavailable]. Use [Store.AtPrimary] to send HTTP requests to the primary.
-func (s *Store[S]) View(ctx context.Context, key string, f func(state S) error) error {
-	if err := (entry{key: key}).check(); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
-	defer cancel()
-	route, err := s.route(ctx, key)
-	if err != nil {
-		return err
-	}
-	for route.Next() {
-		if route.Replica == nil {
-			return fmt.Errorf("%w: %s is the primary of this key: use AtPrimary, so that requests are answered there", ErrUnavailable, route.Primary.ID)
-		}
-		m, _ := route.Replica.State().(*machine[S]) // it comes from Attach
-		if err := m.view(ctx, f); !route.Again(err) {
-			return err
-		}
+// unavailable returns the error of a request whose attempts have ended. last is the error of the
+// last attempt.
+func unavailable(route *engine.Route, last error) error {
+	if stopped, ok := errors.AsType[*stoppedError](last); ok {
+		return fmt.Errorf("%w: %w", ErrUnavailable, stopped)
 	}
 	return fmt.Errorf("%w: %w", ErrUnavailable, route.Err())
 }
 
-// view calls f when everything that is committed now is executed. The lease shows that
-// no other node has committed anything later.
-func (m *machine[S]) view(ctx context.Context, f func(S) error) error {
-	epoch := m.replica.Serving()
-	if epoch == 0 {
-		return engine.ErrNotServing
+// execute executes a command on this node, which is the primary.
+func (s *Store[S]) execute(ctx context.Context, r *engine.Replica, c entry) (answer, error) {
+	if err := s.node.CheckRoom(r.ID(), engine.ForData); err != nil {
+		return answer{}, fmt.Errorf("%w: %w", ErrUnavailable, err)
 	}
-	if !m.replica.Leased(epoch) {
-		if err := m.replica.Confirm(ctx, epoch); errors.Is(err, engine.ErrUnconfirmed) {
-			return fmt.Errorf("%w: %w", ErrUnavailable, err)
-		} else if err != nil {
-			return err
-		}
+	epoch := r.Serving()
+	if s.machines.Busy() || epoch == 0 {
+		return answer{}, engine.ErrNotServing
 	}
-	m.replica.Lock()
-	committed := m.replica.Committed()
-	m.replica.Unlock()
-	if err := m.reach(ctx, committed); err != nil {
-		return fmt.Errorf("%w: earlier commands are still being executed: %w", ErrUnavailable, err)
-	}
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	return f(m.state)
+	m, _ := r.State().(*machine[S]) // it comes from Attach
+	return m.execute(ctx, epoch, c)
 }
 
 // forward sends a command to the primary on another node.
@@ -222,7 +151,7 @@ func (s *Store[S]) forward(ctx context.Context, to *engine.Route, c entry) (answ
 	if err != nil {
 		return answer{}, &engine.NotExecuted{Cause: err}
 	}
-	resp, body, err := s.client.Do(req, maxAnswerBytes+1)
+	resp, body, err := s.machines.client.Do(req, maxAnswerBytes+1)
 	switch {
 	case errors.Is(err, engine.ErrOutcomeUnknown):
 		return answer{}, fmt.Errorf("%w: the primary at %s did not answer", ErrOutcomeUnknown, to.Primary.IP)
@@ -243,17 +172,13 @@ func (s *Store[S]) forward(ctx context.Context, to *engine.Route, c entry) (answ
 
 // serveUpdate executes a command that another node has forwarded.
 func (s *Store[S]) serveUpdate(w http.ResponseWriter, r *http.Request) {
-	if m := s.ck.Map(); m == nil || r.URL.Query().Get("cluster") != m.ClusterUUID {
-		http.Error(w, "this node is of another cluster, or has not joined one", http.StatusServiceUnavailable)
-		return
-	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxDataBytes+3*MaxKeyBytes))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
 	c, err := decodeEntry(body)
-	if err == nil {
+	if c.outcome = (outcome{}); err == nil {
 		err = c.check()
 	}
 	if err != nil {

@@ -27,6 +27,9 @@ const MinInSyncChanges = 2
 // of that is stored, so a node uses it as soon as the program of the other node knows this version.
 const Streams = 2
 
+// Outcomes is the first version in which package replicated logs each command with its outcome.
+const Outcomes = 2
+
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.
 func Check(cluster, oldest, latest int) error {

@@ -1,0 +1,89 @@
+package replicated
+
+import (
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/replicated/internal/statediff"
+)
+
+// Two mistakes of Apply show in no answer: it changes the state and then refuses the command, or
+// it leaves another state each time. To find them, a copy must build its state again. So it checks
+// only small states, and only for a share of its time.
+const (
+	// maxCheckedBytes limits the snapshot and the commands after it.
+	maxCheckedBytes = 256 << 10
+	// A node spends at most one part in checkShare of its time on checks, after checkBurst.
+	checkShare = 50
+	checkBurst = 500 * time.Millisecond
+)
+
+// undoRefusal removes what Apply has changed before it refused a command. It returns false if
+// there may be such a trace and it stays. The other copies then have to execute the command too.
+func (m *machine[S]) undoRefusal(c entry) bool {
+	if !m.leavesTraces && m.saved+m.unsaved > maxCheckedBytes || !m.all.checks.available() {
+		return !m.leavesTraces
+	}
+	defer m.all.checks.spend(time.Now())
+	clean := m.rebuilt()
+	if clean.stopped != nil {
+		return !m.leavesTraces
+	}
+	if statediff.Find(m.state.app, clean.app) == "" {
+		return true
+	}
+	// The difference can have other causes, such as a cache that views fill.
+	probe := m.rebuilt()
+	if statediff.Find(probe.app, clean.app) != "" {
+		return !m.leavesTraces
+	}
+	_, _ = probe.apply(c) // only its effect matters
+	if field := statediff.Find(probe.app, clean.app); field != "" {
+		m.state, m.leavesTraces = clean, true
+		m.report(traceProblem, fmt.Sprintf("Apply changes %s and then refuses the command, which cannot always be undone: check a command before you change the state", field))
+	}
+	return true
+}
+
+// checkDeterminism warns if the same commands lead to different states. The primary then logs its
+// state with the commands, and the other copies adopt it. The caller holds the lock.
+func (m *machine[S]) checkDeterminism() {
+	if m.saved+m.unsaved > maxCheckedBytes || !m.all.checks.available() {
+		return
+	}
+	defer m.all.checks.spend(time.Now())
+	again := m.rebuilt()
+	if again.stopped != nil || statediff.Find(m.state.app, again.app) == "" {
+		return // the other copies notice different answers themselves
+	}
+	third := m.rebuilt()
+	if field := statediff.Find(third.app, again.app); field != "" && third.stopped == nil {
+		m.report(determinismProblem, fmt.Sprintf("the same commands leave different values in %s: %s", field, fixDeterminism))
+		if m.carryState(); m.doubt == inferred {
+			m.settled = 0
+		}
+	}
+}
+
+// allowance limits the time that a node spends on these checks.
+type allowance struct {
+	mu sync.Mutex
+	// repaid is when the time that was spent no longer counts.
+	repaid time.Time
+}
+
+func (a *allowance) available() bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return time.Until(a.repaid) < checkShare*checkBurst
+}
+
+func (a *allowance) spend(began time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.repaid.Before(began) {
+		a.repaid = began
+	}
+	a.repaid = a.repaid.Add(checkShare * time.Since(began))
+}

@@ -1,0 +1,226 @@
+package replicated
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/short"
+)
+
+var generous = rules{overdraft: 1 << 30}
+
+func TestLooserRuleAcceptsNoPastRefusal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBanks(t, 2, rules{})
+		b.do("deposit 1000")
+		b.refuse("pay 3000", "insufficient funds")
+		b.deploy(generous, b.kill, b.ids()...)
+		b.expect(1000)
+		if _, err := b.store("node-1").UpdateOnce(t.Context(), "key", []byte("pay 3000"), "pay 3000"); !errors.Is(err, ErrRefused) {
+			t.Errorf("the repetition of a refused request: %v", err)
+		}
+		b.do("pay 3000")
+		b.expect(-2000)
+	})
+}
+
+func TestStricterRuleUndoesNoPayment(t *testing.T) {
+	strict := rules{fee: 1}
+	for name, deploy := range map[string]func(*banks){
+		"all stop": func(b *banks) { b.deploy(strict, b.stop, b.ids()...) },
+		"rolling":  func(b *banks) { b.roll(strict) },
+		"one dies": func(b *banks) { b.deploy(strict, b.kill, b.WaitPrimary("key")) },
+	} {
+		for nodes := 1; nodes <= 3; nodes++ {
+			if nodes == 1 && name != "all stop" || nodes == 3 && name != "one dies" { // TestDeployUnderLoad has three
+				continue
+			}
+			t.Run(fmt.Sprint(name, "/", nodes), func(t *testing.T) {
+				if nodes > 1 {
+					short.Skip(t)
+				}
+				synctest.Test(t, func(t *testing.T) {
+					b := newBanks(t, nodes, generous)
+					b.do("pay 3000")
+					deploy(b)
+					b.expect(-3000)
+				})
+			})
+		}
+	}
+}
+
+// No answer shows the fee, so only a snapshot gives a new copy the right balance.
+func TestNodeOfANewVersionJoins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBanks(t, 1, generous)
+		b.do("pay 3000")
+		b.next.Store(&rules{overdraft: generous.overdraft, fee: 1})
+		b.Add("node-2")
+		b.WaitHealthy()
+		b.expect(-3000)
+	})
+}
+
+func TestReplayThatAnswersDifferentlyStopsAndKeepsItsData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBanks(t, 2, generous)
+		b.do("pay 3000")
+		b.deploy(rules{}, b.kill, b.ids()...)
+		for _, id := range b.ids() {
+			b.warns(id, "start the version that accepted")
+		}
+		_, err := b.try("deposit 1")
+		errView := b.store(b.WaitPrimary("key")).View(t.Context(), "key", func(*bank) error { return nil })
+		for _, err := range []error{err, errView} {
+			if !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "start the version that accepted") {
+				t.Errorf("a stopped copy answers %v", err)
+			}
+		}
+		b.deploy(generous, b.stop, b.ids()...)
+		b.expect(-3000)
+		b.deploy(rules{}, b.stop, b.ids()...)
+		b.expect(-3000)
+	})
+}
+
+func TestOperatorAcceptsChangedAnswers(t *testing.T) {
+	short.Skip(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := newBanks(t, 1, generous)
+		b.do("deposit 1000")
+		b.do("pay 3000")
+		b.options.AcceptChangedAnswers = true
+		b.deploy(rules{}, b.kill, "node-1")
+		b.expect(1000)
+	})
+}
+
+// payWhile lets clients pay 1 again and again while f runs. Each payment is repeated until
+// its outcome is known. It returns how many were accepted.
+func (b *banks) payWhile(f func()) int {
+	var paid atomic.Int64
+	var clients sync.WaitGroup
+	ctx, cancel := context.WithCancel(b.t.Context())
+	defer cancel()
+	ids := b.ids()
+	for client := range 4 {
+		clients.Go(func() {
+			for request, attempt := 0, client; b.t.Context().Err() == nil; attempt++ {
+				_, err := b.store(ids[attempt%len(ids)]).UpdateOnce(b.t.Context(), "key", []byte("pay 1"), fmt.Sprint(client, "-", request))
+				if err == nil {
+					paid.Add(1)
+				}
+				if err == nil || errors.Is(err, ErrRefused) {
+					if request++; ctx.Err() != nil {
+						return
+					}
+				}
+				<-time.After(40 * time.Millisecond)
+			}
+		})
+	}
+	b.Eventually("payments", func() bool { return paid.Load() > 10 })
+	f()
+	cancel()
+	clients.Wait()
+	return int(paid.Load())
+}
+
+func TestDeployUnderLoad(t *testing.T) {
+	short.Skip(t)
+	for name, deploy := range map[string]func(*banks){
+		"rolling":  func(b *banks) { b.roll(rules{}); b.roll(generous) },
+		"all stop": func(b *banks) { b.deploy(rules{}, b.stop, b.ids()...) },
+	} {
+		for _, archive := range []int{0, 2 * maxCarriedBytes} {
+			t.Run(fmt.Sprint(name, "/", archive), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					b := newBanks(t, 3, generous)
+					b.do(fmt.Sprint("archive ", archive))
+					b.expect(-b.payWhile(func() { deploy(b) }))
+					for _, id := range b.ids() {
+						b.Eventually("no warnings on "+id, func() bool { return len(b.store(id).Warnings()) == 0 })
+					}
+					if strings.Contains(b.log.String(), "is replaced") {
+						t.Error("a copy was deleted")
+					}
+				})
+			})
+		}
+	}
+}
+
+// A payment is on the disk of the primary alone when all nodes stop. It is committed after
+// the deploy, with the outcome that the old rules gave it.
+func TestUncommittedCommandSurvivesADeploy(t *testing.T) {
+	short.Skip(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := newBanks(t, 2, generous)
+		b.do("pay 1")
+		primary, follower := b.WaitPrimary("key"), b.follower()
+		b.Isolate(follower)
+		paid := make(chan error)
+		go func() {
+			_, err := b.store(primary).Update(t.Context(), "key", []byte("pay 10"))
+			paid <- err
+		}()
+		synctest.Wait()
+		err := b.store(primary).View(t.Context(), "key", func(s *bank) error {
+			if s.Balance != -1 {
+				t.Errorf("a view shows the balance %d, which is not committed", s.Balance)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Error(err)
+		}
+		b.stop(primary)
+		if err := <-paid; !errors.Is(err, ErrOutcomeUnknown) {
+			t.Error(err)
+		}
+		b.stop(follower)
+		b.Heal()
+		b.deploy(rules{}, func(string) {}, b.ids()...)
+		b.expect(-11)
+	})
+}
+
+// The old copy stays stopped, because a snapshot of the new version could have fields that
+// it would drop. If it is elected, it hands the partition over.
+func TestCopyOfAnOldVersionStopsAndItsNodeContinues(t *testing.T) {
+	short.Skip(t)
+	synctest.Test(t, func(t *testing.T) {
+		newer := rules{knowsBonus: true}
+		b := newBanks(t, 3, newer)
+		old := b.WaitPrimary("key") // the plan prefers it
+		b.next.Store(&rules{})
+		b.kill(old)
+		b.do("bonus 5")
+		b.Restart(old)
+		b.warns(old, "start the newer version")
+		b.next.Store(&newer)
+		for _, id := range b.ids() {
+			b.WaitFor("three copies", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 3 })
+			if id != old {
+				b.kill(id)
+				b.do("deposit 1")
+				b.Restart(id)
+				b.WaitReady()
+			}
+		}
+		if err := b.store(old).node.Failure(); err != nil {
+			t.Error(err)
+		}
+		b.deploy(newer, b.stop, old)
+		b.expect(7)
+	})
+}
