@@ -54,6 +54,8 @@ const (
 // adopting is what a machine needs to get the state of another copy.
 type adopting struct {
 	doubt doubt
+	// lastPrimary is the last other node that has led the partition. It may no longer have a copy.
+	lastPrimary string
 	// epoch is the epoch of the last attempt, and cancel ends that attempt while it runs.
 	epoch  uint64
 	cancel context.CancelFunc
@@ -94,6 +96,9 @@ func (m *machine[S]) review() {
 		m.epoch, m.repairs, m.failures, m.notBefore, m.unreadable = p.Epoch, 0, 0, time.Time{}, false
 	}
 	leads := p.Primary == self.Node
+	if !leads && p.Primary != "" {
+		m.lastPrimary = p.Primary
+	}
 	switch {
 	case m.cancel != nil, m.pending.foreign():
 	case !stopped && (epoch != p.Epoch || m.doubt != inferred && !p.IsInSync(self)): // it is still catching up
@@ -117,7 +122,7 @@ func (m *machine[S]) place() (p *clusterkit.Partition, self clusterkit.Member, o
 }
 
 func (m *machine[S]) wantsPrecaution(leads bool) bool {
-	small := m.saved <= smallBytes
+	small := m.size() <= smallBytes
 	return m.doubt == inferred && (small || m.settled == 0) || m.doubt == fromDisk && small && !leads && m.state.sum.Count > 0
 }
 
@@ -155,8 +160,9 @@ func (m *machine[S]) adopt(p *clusterkit.Partition, leads bool) {
 		q.Stopped, q.After, q.Unknown, covers = true, stop.lsn, stop.unknown.Data, stop.unknown.LSN
 	}
 	m.cancel = cancel
+	sources := m.sources(p, leads)
 	m.all.adoptions.Go(func() {
-		got, err := m.fetch(ctx, p, q)
+		got, err := m.fetch(ctx, p, sources, q)
 		got.covers = covers
 		m.queue.add(func() {
 			cancel()
@@ -225,33 +231,45 @@ func (m *machine[S]) mayAdopt(restored *state[S]) error {
 
 func (m *machine[S]) fetchedFile() string { return m.all.file(m.replica.ID()) + fetchedSuffix }
 
-// fetch gets a snapshot from the primary or, for the primary, from any other copy. It runs
-// outside of the queue.
-func (m *machine[S]) fetch(ctx context.Context, p *clusterkit.Partition, q stateRequest) (got pending, err error) {
-	if !q.Leads {
-		return m.fetchFrom(ctx, p.Primary, q)
+// sources returns the nodes to ask for their state, in order.
+func (m *machine[S]) sources(p *clusterkit.Partition, leads bool) []string {
+	if !leads {
+		return []string{p.Primary}
 	}
-	if !q.Stopped {
+	nodes := []string{m.lastPrimary}
+	for _, c := range p.Members {
+		if c.Node != p.Primary && c.Node != m.lastPrimary {
+			nodes = append(nodes, c.Node)
+		}
+	}
+	return nodes
+}
+
+// fetch gets a snapshot from the first source that gives one. A stopped primary then also takes
+// one that is not exact. If it gets none, it hands over to a copy that runs. fetch runs outside of
+// the queue.
+func (m *machine[S]) fetch(ctx context.Context, p *clusterkit.Partition, sources []string, q stateRequest) (got pending, err error) {
+	rounds := []bool{true}
+	if q.Leads && q.Stopped {
+		rounds = append(rounds, false)
+	} else if q.Leads {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, precautionTimeout)
 		defer cancel()
 	}
-	err = errNotYet
-	var running []clusterkit.Member // copies that run, and cannot give their state
-	for _, q.Exact = range slices.Compact([]bool{true, !q.Stopped}) {
-		for _, c := range p.Members {
-			if c.Node == q.Node {
-				continue
-			}
-			if got, err = m.fetchFrom(ctx, c.Node, q); err == nil {
+	var running []string
+	for _, q.Exact = range rounds {
+		for _, node := range sources {
+			if got, err = m.fetchFrom(ctx, node, q); err == nil {
 				return got, nil
-			} else if errors.Is(err, errWithheld) && p.IsInSync(c) {
-				running = append(running, c)
+			} else if errors.Is(err, errWithheld) {
+				running = append(running, node)
 			}
 		}
 	}
-	if q.Stopped && len(running) > 0 {
-		m.all.node.HandOverTo(q.Partition, running[0])
+	to := slices.IndexFunc(p.InSync, func(c clusterkit.Member) bool { return slices.Contains(running, c.Node) })
+	if q.Leads && q.Stopped && to >= 0 {
+		m.all.node.HandOverTo(q.Partition, p.InSync[to])
 	}
 	return got, err
 }

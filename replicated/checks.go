@@ -1,6 +1,7 @@
 package replicated
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -8,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/replicated/internal/statediff"
 )
 
-// Two mistakes of Apply show in no answer: it changes the state and then refuses the command, or
+// Two mistakes of Apply may show in no answer of another copy: it changes the state and then refuses the command, or
 // it leaves another state each time. To find them, a copy must build its state again. So it checks
 // only small states, and only for a share of its time.
 const (
@@ -22,7 +23,7 @@ const (
 // undoRefusal removes what Apply has changed before it refused a command. It returns false if
 // there may be such a trace and it stays. The other copies then have to execute the command too.
 func (m *machine[S]) undoRefusal(c entry) bool {
-	if !m.leavesTraces && m.saved+m.unsaved > maxCheckedBytes || !m.all.checks.available() {
+	if !m.leavesTraces && m.size()+m.unsaved > maxCheckedBytes || !m.all.checks.available() {
 		return !m.leavesTraces
 	}
 	defer m.all.checks.spend(time.Now())
@@ -49,21 +50,37 @@ func (m *machine[S]) undoRefusal(c entry) bool {
 // checkDeterminism warns if the same commands lead to different states. The primary then logs its
 // state with the commands, and the other copies adopt it. The caller holds the lock.
 func (m *machine[S]) checkDeterminism() {
-	if m.saved+m.unsaved > maxCheckedBytes || !m.all.checks.available() {
+	if m.size()+m.unsaved > maxCheckedBytes || !m.all.checks.available() {
 		return
 	}
 	defer m.all.checks.spend(time.Now())
+	symptom := m.repeatsDifferently()
+	if symptom == "" {
+		return
+	}
+	m.report(determinismProblem, "the same commands "+symptom+": "+fixDeterminism)
+	if m.carryState(); m.doubt == inferred {
+		m.settled = 0
+	}
+	if m.pending.at.LSN == 0 {
+		_ = m.save() // no replay could bring this state back; save reports its errors
+	}
+}
+
+// repeatsDifferently executes the commands since the snapshot again, and says what differs.
+func (m *machine[S]) repeatsDifferently() string {
 	again := m.rebuilt()
-	if again.stopped != nil || statediff.Find(m.state.app, again.app) == "" {
-		return // the other copies notice different answers themselves
+	switch {
+	case again.stopped != nil && errors.Is(again.stopped.cause, errDiffers):
+		return "get different answers"
+	case again.stopped != nil, statediff.Find(m.state.app, again.app) == "":
+		return ""
 	}
-	third := m.rebuilt()
+	third := m.rebuilt() // the live state can also differ by a cache that views fill
 	if field := statediff.Find(third.app, again.app); field != "" && third.stopped == nil {
-		m.report(determinismProblem, fmt.Sprintf("the same commands leave different values in %s: %s", field, fixDeterminism))
-		if m.carryState(); m.doubt == inferred {
-			m.settled = 0
-		}
+		return "leave different values in " + field
 	}
+	return ""
 }
 
 // allowance limits the time that a node spends on these checks.

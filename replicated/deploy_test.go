@@ -159,6 +159,39 @@ func TestDeployUnderLoad(t *testing.T) {
 	}
 }
 
+// The only copy moves to a node of a stricter version, where it stops.
+func TestPartitionMovesToANewVersion(t *testing.T) {
+	short.Skip(t)
+	synctest.Test(t, func(t *testing.T) {
+		b := newBanks(t, 2, generous)
+		if err := errors.Join(b.Node("node-1").SetMinInSync(t.Context(), 1), b.Node("node-1").SetReplicationFactor(t.Context(), 1)); err != nil {
+			t.Fatal(err)
+		}
+		b.WaitHealthy()
+		b.deploy(rules{}, b.stop, "node-2")
+		moveTo := func(to string) {
+			if from := b.Map().Partitions[0].Primary; from != to {
+				if _, err := b.Node(from).Relocate(t.Context(), 0, clusterkit.Relocation{From: from, To: to}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			b.WaitFor("one copy on "+to, func(m *clusterkit.Map) bool {
+				return len(m.Partitions[0].Members) == 1 && m.Partitions[0].Primary == to
+			})
+			b.do("deposit 0")
+		}
+		b.WaitFor("one copy", func(m *clusterkit.Map) bool { return len(m.Partitions[0].Members) == 1 })
+		moveTo("node-1")
+		b.do(fmt.Sprint("archive ", 2*maxCarriedBytes))
+		paid := b.payWhile(func() { moveTo("node-2") })
+		b.view("key", func(s *bank) {
+			if s.Balance != -paid {
+				t.Errorf("the balance is %d, want %d", s.Balance, -paid)
+			}
+		})
+	})
+}
+
 // A payment is on the disk of the primary alone when all nodes stop. It is committed after
 // the deploy, with the outcome that the old rules gave it.
 func TestUncommittedCommandSurvivesADeploy(t *testing.T) {

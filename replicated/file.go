@@ -33,6 +33,8 @@ const (
 	// received from another copy.
 	pendingSuffix = ".pending"
 	fetchedSuffix = ".fetched"
+	// retiredSuffix is that of a snapshot that is written only to be sent.
+	retiredSuffix = ".retired"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

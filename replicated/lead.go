@@ -207,7 +207,9 @@ func (m *machine[S]) addResult(c *entry, a answer) {
 		m.carry = 0
 		return
 	}
-	m.carry--
+	if m.warned[determinismProblem] == "" {
+		m.carry--
+	}
 	c.result = append(binary.LittleEndian.AppendUint64(nil, shapeOf(m.state.app)), result.Bytes()...)
 	if c.id != "" {
 		c.answer = a.Data

@@ -1,6 +1,7 @@
 package replicated
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,8 @@ const (
 	tickEvery = time.Second
 	// refreshTimeout is how long a copy for another node waits for a new snapshot.
 	refreshTimeout = 3 * time.Second
+	// retiredFor is how long a state stays in memory after its partition has moved away.
+	retiredFor = 10 * time.Second
 	// stopWorkers is how many snapshots are written at a time when the node stops.
 	stopWorkers = 8
 )
@@ -56,6 +59,8 @@ type machines[S StateMachine] struct {
 	queues  map[uint32]*queue
 	// active has the machine that each partition's data belong to.
 	active map[uint32]*machine[S]
+	// retired has the machines of primaries whose partitions have just moved away.
+	retired map[uint32]*machine[S]
 
 	// ctx ends when the node stops. It then accepts no more commands.
 	ctx context.Context
@@ -76,7 +81,8 @@ func openMachines[S StateMachine](dir string, p program[S], ck *clusterkit.Clust
 	a := &machines[S]{
 		program: p, dir: dir, ck: ck, log: log, clock: engine.NewClock(),
 		problems: problems{byPartition: map[uint32][problemKinds]string{}, logged: map[string]bool{}}, unfit: unfit{since: map[copyOn]time.Time{}},
-		onDisk: map[uint32]engine.Checkpoint{}, damaged: map[uint32]error{}, queues: map[uint32]*queue{}, active: map[uint32]*machine[S]{},
+		onDisk: map[uint32]engine.Checkpoint{}, damaged: map[uint32]error{}, queues: map[uint32]*queue{},
+		active: map[uint32]*machine[S]{}, retired: map[uint32]*machine[S]{},
 	}
 	a.ctx, a.end = context.WithCancel(context.Background())
 	if err := durable.OS.MkdirAll(dir); err != nil {
@@ -241,10 +247,36 @@ func (a *machines[S]) Drop(id uint32) error {
 	a.problems.forget(id)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	delete(a.active, id)
+	a.retire(id)
 	delete(a.onDisk, id)
 	delete(a.damaged, id)
 	return err
+}
+
+// retire takes the machine of a partition out of use. If it has the state of a primary, that stays
+// in memory for some time, because the next primary may need it. The caller holds the lock, and
+// runs in the queue of the partition.
+func (a *machines[S]) retire(id uint32) {
+	m := a.active[id]
+	delete(a.active, id)
+	if m == nil || m.doubt != none || a.damaged[id] != nil {
+		return
+	}
+	a.retired[id] = m
+	time.AfterFunc(retiredFor, func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if a.retired[id] == m {
+			delete(a.retired, id)
+		}
+	})
+}
+
+// source returns the machine that can give the state of a partition to another node, or nil.
+func (a *machines[S]) source(id uint32) *machine[S] {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return cmp.Or(a.active[id], a.retired[id])
 }
 
 // Verify implements [engine.Storage].

@@ -52,6 +52,27 @@ func TestLossySnapshotKeepsTheLog(t *testing.T) {
 	})
 }
 
+func TestOnlyNodeNoticesTheOrderOfAMap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBanks(t, 1, rules{})
+		for job := range 20 {
+			b.do(fmt.Sprint("push ", job))
+		}
+		popped := map[string]bool{}
+		for i := range 20 {
+			switch popped[b.do("pop")] = true; i {
+			case 10:
+				b.warns("node-1", "get different answers")
+			case 15:
+				b.deploy(rules{}, b.kill, "node-1")
+			}
+		}
+		if len(popped) != 20 || popped[""] {
+			t.Errorf("%d of 20 jobs were handed out", len(popped))
+		}
+	})
+}
+
 // No answer shows which job is dropped.
 func TestStateInMapOrderIsNoticed(t *testing.T) {
 	short.Skip(t)

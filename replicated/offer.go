@@ -65,7 +65,7 @@ func (q stateRequest) encode() []byte {
 func (a *machines[S]) requested(w http.ResponseWriter, r *http.Request) (q stateRequest, m *machine[S]) {
 	if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, 2*maxEntryBytes)).Decode(&q); err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
-	} else if m = a.get(q.Partition); m == nil {
+	} else if m = a.source(q.Partition); m == nil {
 		http.Error(w, "there is no such copy here", http.StatusServiceUnavailable)
 	}
 	return q, m

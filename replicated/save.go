@@ -100,16 +100,21 @@ func (m *machine[S]) saveSoon() {
 	}
 }
 
+// size returns the size of the last snapshot that was saved or tried.
+func (m *machine[S]) size() int { return max(m.saved, m.state.appBytes) }
+
 func (m *machine[S]) justFailed() bool { return m.failed && time.Now().Before(m.nextTrial) }
 
 // trial checks a snapshot in memory. A large state is checked only when it is saved.
 func (m *machine[S]) trial() {
-	if m.state.stopped != nil || m.saved > smallBytes {
+	if m.state.stopped != nil || m.size() > smallBytes {
 		return
 	}
 	m.change(func() { // with the lock, because views may fill caches
+		var b bytes.Buffer
 		began := time.Now()
-		if m.judge(began, m.all.try(m.state.app, new(bytes.Buffer))); !m.failed {
+		m.judge(began, m.all.try(m.state.app, &b))
+		if m.state.appBytes = b.Len(); !m.failed {
 			m.checkDeterminism()
 		}
 	})
@@ -218,6 +223,14 @@ func (m *machine[S]) continueFromPending() bool {
 
 // open returns a file with the present state, for another copy. The caller holds the lock.
 func (m *machine[S]) open() (*os.File, error) {
+	if !m.all.isActive(m) {
+		name := m.all.file(m.replica.ID()) + retiredSuffix
+		if _, err := m.state.write(name); err != nil {
+			return nil, err
+		}
+		defer func() { _ = remove(name) }() // the open file can still be read
+		return os.Open(name)
+	}
 	if stored, ok := m.all.Checkpoint(m.replica.ID()); ok && stored.Position == m.state.at {
 		if f, _, err := m.all.open(m.replica.ID()); err == nil {
 			return f, nil
