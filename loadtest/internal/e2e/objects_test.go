@@ -136,7 +136,7 @@ func (a *application) values(prefix string) (all map[string][]byte) {
 }
 
 func (a *application) awaitTimers() {
-	nodehttp.Await(a.t, "all timers", func() bool { return len(a.values("object.")) == 0 })
+	nodehttp.Await(a.t, "all timers", func() bool { return len(a.values(api.TimerPrefix))+len(a.values(api.ReceiptPrefix)) == 0 })
 }
 
 func (a *application) kvctl(args ...string) {
@@ -191,12 +191,18 @@ func TestBankKeepsItsSum(t *testing.T) {
 	for range 100 {
 		transfer(random)
 	}
+	for key := range a.values(api.TimerPrefix) { // as if this cluster had been restored itself
+		_, err := a.store.Set(t.Context(), "object.imported/"+api.TimerPrefix+key, []byte("1"))
+		must(t, "set", err)
+	}
 	a.kvctl("backup", backup)
 	for _, n := range a.nodes {
 		n.end(syscall.SIGKILL)
 	}
 	a.start(a.next)
 	a.kvctl("restore", backup)
+	check()
+	a.kvctl("restore", backup, "--continue")
 	check()
 }
 

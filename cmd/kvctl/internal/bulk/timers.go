@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -13,45 +16,78 @@ import (
 // pausedForWrite is the value of [api.TimersPausedKey], unless an operator has set that key.
 const pausedForWrite = "a restore or import is incomplete"
 
-// timerPause holds back the timers of objects until all records are written. A timer would otherwise
-// call an object that is still missing, and so create it with another value.
-type timerPause struct {
+// writtenPrefix begins a key that shows that some records were all written. The key of their first
+// timer follows, which is unique. Its value is a sum over the keys of all their timers.
+const writtenPrefix = "object.imported/"
+
+// timerGuard makes the timers of objects among some records take effect once. It pauses them until all
+// records are written, because a timer would create an object that is still missing. When the same
+// records are written again, it leaves the timers out, because they may have arrived since.
+type timerGuard struct {
 	client *client.Client
-	begun  bool
+	dryRun bool
+	// written is the key with writtenPrefix, from the first timer on. earlier is its value, if any.
+	written, earlier string
+	sum              uint64
+	skipped          int
 }
 
-// before returns the records, and begins the pause before the first one that belongs to a timer.
-func (p *timerPause) before(ctx context.Context, records Records) Records {
+// filter returns the records that must be written.
+func (g *timerGuard) filter(ctx context.Context, records Records) Records {
 	return func(yield func(Record, error) bool) {
 		for r, err := range records {
-			if err == nil && r.Key == api.TimersPausedKey {
-				continue // the old cluster was paused for its backup
+			ofTimer := strings.HasPrefix(r.Key, api.TimerPrefix) || strings.HasPrefix(r.Key, api.ReceiptPrefix)
+			if err == nil && ofTimer && g.written == "" {
+				err = g.begin(ctx, r.Key)
 			}
-			if err == nil && !p.begun && (strings.HasPrefix(r.Key, api.TimerPrefix) || strings.HasPrefix(r.Key, api.ReceiptPrefix)) {
-				p.begun = true
-				_, err = p.client.Do(ctx, api.Command{Op: api.OpSet, Key: []byte(api.TimersPausedKey), Value: []byte(pausedForWrite), If: api.IfAbsent})
-				if errors.Is(err, api.ErrConditionFailed) {
-					err = nil
-				}
+			if ofTimer {
+				g.sum += xxhash.Sum64String(r.Key)
 			}
-			if !yield(r, err) {
+			ofOldCluster := r.Key == api.TimersPausedKey || strings.HasPrefix(r.Key, writtenPrefix)
+			if err == nil && (ofTimer && g.earlier != "" || ofOldCluster) {
+				g.skipped++
+			} else if !yield(r, err) {
 				return
 			}
 		}
 	}
 }
 
-// end ends the pause, also that of an earlier attempt.
-func (p *timerPause) end(ctx context.Context) error {
-	if !p.begun {
+func (g *timerGuard) begin(ctx context.Context, first string) error {
+	g.written = writtenPrefix + first
+	earlier, err := g.client.Get(ctx, g.written)
+	if g.earlier = string(earlier.Data); !errors.Is(err, api.ErrNotFound) {
+		return err
+	}
+	if g.dryRun {
 		return nil
 	}
-	v, err := p.client.Get(ctx, api.TimersPausedKey)
-	if err == nil && string(v.Data) == pausedForWrite {
-		err = p.client.Delete(ctx, api.TimersPausedKey)
+	_, err = g.client.SetWith(ctx, api.TimersPausedKey, []byte(pausedForWrite), client.SetOptions{If: api.IfAbsent})
+	if errors.Is(err, api.ErrConditionFailed) {
+		return nil
+	}
+	return err
+}
+
+// end records that all is written, and then ends the pause, also that of an earlier attempt.
+func (g *timerGuard) end(ctx context.Context) error {
+	sum := strconv.FormatUint(g.sum, 16)
+	if g.earlier != "" && g.earlier != sum {
+		return fmt.Errorf("the timers of objects were left out, because an earlier import has written some of them: to write all, although some may arrive twice, delete the key %s and repeat the command", g.written)
+	}
+	if g.written == "" || g.dryRun {
+		return nil
+	}
+	_, err := g.client.Set(ctx, g.written, []byte(sum))
+	var pause client.Value
+	if err == nil {
+		pause, err = g.client.Get(ctx, api.TimersPausedKey)
+	}
+	if err == nil && string(pause.Data) == pausedForWrite {
+		err = g.client.Delete(ctx, api.TimersPausedKey)
 	}
 	if err != nil && !errors.Is(err, api.ErrNotFound) {
-		return fmt.Errorf("all keys are written, but the timers of objects may still be paused: delete the key %s: %w", api.TimersPausedKey, err)
+		return fmt.Errorf("all keys are written, but the timers of objects may still be paused: repeat the command: %w", err)
 	}
 	return nil
 }

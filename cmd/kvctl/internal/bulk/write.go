@@ -56,13 +56,10 @@ type WriteOptions struct {
 // Write stores records, whose keys must be distinct. It is safe to repeat after an error. The
 // counts then lack the batches that were in flight.
 func (c *Cluster) Write(ctx context.Context, records Records, o WriteOptions) (Counts, error) {
-	if o.DryRun {
-		return c.write(ctx, records, o)
-	}
-	pause := timerPause{client: c.client}
-	counts, err := c.write(ctx, pause.before(ctx, records), o)
-	if err == nil {
-		err = pause.end(ctx)
+	timers := timerGuard{client: c.client, dryRun: o.DryRun}
+	counts, err := c.write(ctx, timers.filter(ctx, records), o)
+	if counts[Unchanged] += timers.skipped; err == nil {
+		err = timers.end(ctx)
 	}
 	return counts, err
 }
