@@ -58,7 +58,7 @@ func sample(t reflect.Type, path string, outer []reflect.Type) (v reflect.Value,
 		err = json.Unmarshal(data, back.Interface(), options)
 	}
 	if err != nil {
-		return v, fmt.Errorf("%s does not survive encoding: %w", path, err)
+		return v, fmt.Errorf("%s does not survive encoding: %w; use another type, or give it the methods MarshalText and UnmarshalText", path, err)
 	}
 	return v, lost(v, back.Elem(), path)
 }
@@ -96,7 +96,7 @@ func fillStruct(v reflect.Value, path string, outer []reflect.Type) error {
 		case f.Anonymous && f.Type.Kind() == reflect.Struct && !encodesItself(f.Type):
 			err = fillStruct(field, at, outer)
 		default:
-			err = fmt.Errorf("%s is not exported, so it would be lost: begin its name with a capital letter, or give it the tag `json:\"-\"` if it need not be stored", at)
+			err = fmt.Errorf("%s is not exported, so it would be lost: begin its name with a capital letter, give it the tag `json:\"-\"` if it need not be stored, or use another type", at)
 		}
 		if err != nil {
 			return err

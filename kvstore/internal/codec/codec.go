@@ -10,9 +10,12 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
-// Unlike encoding/json, this library refuses invalid UTF-8 and does not confuse names that differ in
-// case. Its own omitempty would turn a pointer to an empty string into nil.
-var options = json.JoinOptions(json.Deterministic(true), jsonv1.FormatDurationAsNano(true), jsonv1.OmitEmptyWithLegacySemantics(true))
+// Unlike encoding/json, this library refuses invalid UTF-8. Its own omitempty would turn a pointer to
+// an empty string into nil. Names match without case, '_' and '-', so that a field can get a tag later.
+var options = json.JoinOptions(
+	json.Deterministic(true), json.MatchCaseInsensitiveNames(true),
+	jsonv1.FormatDurationAsNano(true), jsonv1.OmitEmptyWithLegacySemantics(true),
+)
 
 // Encode returns the JSON of a value. Equal values have equal JSON.
 func Encode[T any](v *T) ([]byte, error) { return json.Marshal(v, options) }

@@ -103,7 +103,7 @@ func second(_ []byte, err error) error { return err }
 
 type (
 	job struct {
-		ID    string
+		Key   string
 		Tries int
 	}
 	queue struct {
@@ -125,7 +125,7 @@ func edit[T any](t *testing.T, stored string, f func(*T)) (string, error) {
 }
 
 func TestUnknownFieldsStayWithTheirStructs(t *testing.T) {
-	const a, b, c = `{"ID":"a","New":1,"Tries":0}`, `{"ID":"b","New":18446744073709551615,"Tries":0}`, `{"ID":"c","New":{"x":[3]},"Tries":0}`
+	const a, b, c = `{"Key":"a","New":1,"Tries":0}`, `{"Key":"b","New":18446744073709551615,"Tries":0}`, `{"Key":"c","New":{"x":[3]},"Tries":0}`
 	doc := func(current, ready, taken string) string {
 		return `{"Current":` + current + `,"Paused":true,"Ready":[` + ready + `],"Taken":{` + taken + `}}`
 	}
@@ -136,20 +136,23 @@ func TestUnknownFieldsStayWithTheirStructs(t *testing.T) {
 		edit   func(*queue)
 		want   string // or "" for an error
 	}{
-		"nothing":          {stored, func(*queue) {}, stored},
-		"push":             {stored, func(q *queue) { q.Ready = append(q.Ready, job{ID: "d"}) }, doc("null", a+","+b+`,{"ID":"d","Tries":0}`, `"t":`+c)},
-		"pop":              {stored, func(q *queue) { q.Ready = q.Ready[1:] }, doc("null", b, `"t":`+c)},
-		"reverse":          {stored, func(q *queue) { slices.Reverse(q.Ready) }, doc("null", b+","+a, `"t":`+c)},
-		"delete":           {stored, func(q *queue) { delete(q.Taken, "t") }, doc("null", a+","+b, "")},
-		"change item":      {stored, func(q *queue) { q.Ready[1].Tries++ }, doc("null", a+","+tried(b), `"t":`+c)},
-		"change entry":     {stored, func(q *queue) { q.Taken["t"] = job{"c", 1} }, doc("null", a+","+b, `"t":`+tried(c))},
-		"move":             {stored, func(q *queue) { q.Taken["u"], q.Ready = q.Ready[0], q.Ready[1:] }, doc("null", b, `"t":`+c+`,"u":`+a)},
-		"move over":        {doc(c, a, ""), func(q *queue) { q.Current, q.Ready = &q.Ready[0], nil }, doc(a, "", "")},
-		"move and change":  {stored, func(q *queue) { q.Taken["u"], q.Ready = job{"a", 1}, q.Ready[1:] }, ""},
-		"pop and change":   {stored, func(q *queue) { q.Ready = []job{{"b", 1}} }, ""},
-		"swap or change":   {doc(a, "", `"t":`+c), func(q *queue) { *q.Current, q.Taken["t"] = q.Taken["t"], *q.Current }, ""},
-		"pop one of twins": {doc("null", a+`,{"ID":"a","New":2,"Tries":0}`, ""), func(q *queue) { q.Ready = q.Ready[1:] }, ""},
-		"zero is no loss":  {doc("null", `{"ID":"a","New":0,"Tries":0}`, ""), func(q *queue) { q.Current, q.Ready = &job{"a", 1}, nil }, doc(`{"ID":"a","Tries":1}`, "", "")},
+		"nothing":           {stored, func(*queue) {}, stored},
+		"push":              {stored, func(q *queue) { q.Ready = append(q.Ready, job{Key: "d"}) }, doc("null", a+","+b+`,{"Key":"d","Tries":0}`, `"t":`+c)},
+		"pop":               {stored, func(q *queue) { q.Ready = q.Ready[1:] }, doc("null", b, `"t":`+c)},
+		"reverse":           {stored, func(q *queue) { slices.Reverse(q.Ready) }, doc("null", b+","+a, `"t":`+c)},
+		"delete":            {stored, func(q *queue) { delete(q.Taken, "t") }, doc("null", a+","+b, "")},
+		"change item":       {stored, func(q *queue) { q.Ready[1].Tries++ }, doc("null", a+","+tried(b), `"t":`+c)},
+		"change entry":      {stored, func(q *queue) { q.Taken["t"] = job{"c", 1} }, doc("null", a+","+b, `"t":`+tried(c))},
+		"move":              {stored, func(q *queue) { q.Taken["u"], q.Ready = q.Ready[0], q.Ready[1:] }, doc("null", b, `"t":`+c+`,"u":`+a)},
+		"move over":         {doc(c, a, ""), func(q *queue) { q.Current, q.Ready = &q.Ready[0], nil }, doc(a, "", "")},
+		"move and change":   {stored, func(q *queue) { q.Taken["u"], q.Ready = job{"a", 1}, q.Ready[1:] }, ""},
+		"pop and change":    {stored, func(q *queue) { q.Ready = []job{{"b", 1}} }, ""},
+		"swap or change":    {doc(a, "", `"t":`+c), func(q *queue) { *q.Current, q.Taken["t"] = q.Taken["t"], *q.Current }, ""},
+		"pop one of twins":  {doc("null", a+`,{"Key":"a","New":2,"Tries":0}`, ""), func(q *queue) { q.Ready = q.Ready[1:] }, ""},
+		"move over, change": {doc(c, a, ""), func(q *queue) { q.Current, q.Ready = &job{"a", 1}, nil }, ""},
+		"swap and change":   {stored, func(q *queue) { q.Ready = []job{{"b", 1}, {"a", 1}} }, ""},
+		"replace":           {doc("null", a, ""), func(q *queue) { q.Ready = []job{{"d", 0}} }, ""},
+		"zero is no loss":   {doc("null", `{"Key":"a","New":0,"Tries":0}`, ""), func(q *queue) { q.Current, q.Ready = &job{"a", 1}, nil }, doc(`{"Key":"a","Tries":1}`, "", "")},
 	} {
 		got, err := edit(t, tc.stored, tc.edit)
 		if got != tc.want || errors.Is(err, ErrUnknownField) != (tc.want == "") {
@@ -158,11 +161,11 @@ func TestUnknownFieldsStayWithTheirStructs(t *testing.T) {
 	}
 }
 
-// The newer type derives New from ID, so it shows a field that was dropped or given to another job.
+// The newer type derives New from Key, so it shows a field that was dropped or given to another job.
 func TestOlderTypeNeverDropsOrMisplacesAField(t *testing.T) {
 	type newJob struct {
-		ID, New string
-		Tries   int
+		Key, New string
+		Tries    int
 	}
 	type newQueue struct {
 		Ready   []newJob
@@ -172,15 +175,21 @@ func TestOlderTypeNeverDropsOrMisplacesAField(t *testing.T) {
 	refused := 0
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 0))
-		start := newQueue{Taken: map[string]newJob{"t": {ID: "t", New: "t"}}}
+		start := newQueue{Taken: map[string]newJob{"t": {Key: "t", New: "t"}}}
 		for i := range 1 + random.IntN(4) {
-			start.Ready = append(start.Ready, newJob{ID: strconv.Itoa(i), New: strconv.Itoa(i)})
+			start.Ready = append(start.Ready, newJob{Key: strconv.Itoa(i), New: strconv.Itoa(i)})
 		}
 		stored, _ := Encode(&start)
 		got, err := edit(t, string(stored), func(q *queue) {
-			switch i := random.IntN(len(q.Ready)); random.IntN(3) {
+			switch i := random.IntN(len(q.Ready)); random.IntN(6) {
 			case 0:
 				q.Ready[i].Tries++
+			case 2:
+				for i := range q.Ready {
+					q.Ready[i].Tries++
+				}
+			case 3:
+				q.Ready[i], q.Taken["t"] = job{"t", 1}, job{q.Ready[i].Key, 1}
 			case 1:
 				q.Taken["t"] = job{"t", 1}
 			}
@@ -206,12 +215,39 @@ func TestOlderTypeNeverDropsOrMisplacesAField(t *testing.T) {
 		if q.Current != nil {
 			jobs = append(jobs, *q.Current)
 		}
-		if err != nil || slices.ContainsFunc(jobs, func(j newJob) bool { return j.New != j.ID }) {
+		if err != nil || slices.ContainsFunc(jobs, func(j newJob) bool { return j.New != j.Key }) {
 			t.Fatalf("seed %d: %s became %s: %v", seed, stored, got, err)
 		}
 	}
-	if refused == 0 || refused > 200 {
+	if refused == 0 || refused > 300 {
 		t.Errorf("%d of 500 edits were refused", refused)
+	}
+}
+
+func TestUnknownFieldsFollowAnID(t *testing.T) {
+	type order struct {
+		Kind string
+		ID   int
+		Item job
+	}
+	const one, two = `{"ID":1,"Item":{"Key":"x","New":1,"Tries":0},"Kind":"a","Paid":true}`, `{"ID":2,"Item":{"Key":"x","New":2,"Tries":0},"Kind":"a"}`
+	got, err := edit(t, "["+one+","+two+"]", func(all *[]order) {
+		*all = []order{{"new", 3, job{}}, (*all)[1], {"b", 1, job{"x", 1}}}
+	})
+	if want := `[{"ID":3,"Item":{"Key":"","Tries":0},"Kind":"new"},` + two + "," + strings.NewReplacer(`"a"`, `"b"`, ":0", ":1").Replace(one) + "]"; got != want {
+		t.Errorf("got %s, %v\nwant %s", got, err, want)
+	}
+	if got, err := edit(t, "["+one+"]", func(all *[]order) { (*all)[0] = order{"a", 2, job{"x", 0}} }); !errors.Is(err, ErrUnknownField) {
+		t.Errorf("another order has got %s", got)
+	}
+}
+
+func TestFieldKeepsItsValueWithANewTag(t *testing.T) {
+	type tagged struct {
+		UserID int `json:"user_id"`
+	}
+	if got, err := edit(t, `{"UserId":700,"New":1}`, func(v *tagged) { v.UserID++ }); got != `{"New":1,"user_id":701}` {
+		t.Errorf("got %s, %v", got, err)
 	}
 }
 
@@ -225,7 +261,7 @@ func TestMapsAreReadyAndAbsenceIsNoChange(t *testing.T) {
 }
 
 func TestWholeNamesAFieldThatWouldBeLost(t *testing.T) {
-	for stored, lost := range map[string]bool{`[{"ID":"a"}]`: false, `[{"New":{"a":""}}]`: false, `[{"ID":"a","New":5}]`: true} {
+	for stored, lost := range map[string]bool{`[{"Key":"a"}]`: false, `[{"New":{"a":""}}]`: false, `[{"Key":"a","New":5}]`: true} {
 		d, _ := Open[[]job]([]byte(stored))
 		if err := d.Whole(); (err != nil && strings.Contains(err.Error(), `"New"`)) != lost {
 			t.Errorf("%s: %v", stored, err)

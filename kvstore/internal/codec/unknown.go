@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -14,129 +16,35 @@ import (
 // ErrUnknownField is returned if a field that the type does not have would be lost.
 var ErrUnknownField = errors.New("this version of the program does not know a field")
 
-// node is a JSON value. Only objects have fields, and only arrays have items.
-type node struct {
-	text   jsontext.Value
-	fields map[string]*node
-	items  []*node
-	// path is the place in the document. It has the length of each array on the way, because an index
-	// says nothing about an item once items were added or removed.
-	path string
-	// inArray is set below an array.
-	inArray bool
-
-	// unknown are the stored fields that decoding has dropped. matched is set when the node has its
-	// counterpart on the other side of an edit.
-	unknown map[string]jsontext.Value
-	matched bool
-}
-
-// parse returns the tree of valid JSON, and appends its objects to all, the outer ones first.
-func parse(text jsontext.Value, path string, inArray bool, all *[]*node) *node {
-	n := &node{text: text, path: path, inArray: inArray}
-	switch text.Kind() {
-	case '{':
-		*all, n.fields = append(*all, n), map[string]*node{}
-		fields, _ := Decode[map[string]jsontext.Value](text)
-		for _, name := range slices.Sorted(maps.Keys(fields)) {
-			n.fields[name] = parse(fields[name], fmt.Sprintf("%s%q", path, name), inArray, all)
-		}
-	case '[':
-		items, _ := Decode[[]jsontext.Value](text)
-		for i, item := range items {
-			n.items = append(n.items, parse(item, fmt.Sprintf("%s[%d of %d]", path, i, len(items)), true, all))
-		}
-	}
-	return n
-}
-
-// objectsOf returns the objects in known, each with the fields that it has only in stored.
-func objectsOf(stored, known []byte) (all []*node) {
-	together(parse(stored, "", false, new([]*node)), parse(known, "", false, &all), func(stored, known *node) {
-		known.unknown = map[string]jsontext.Value{}
-		for name, field := range stored.fields {
-			if known.fields[name] == nil {
-				known.unknown[name] = field.text
-			}
-		}
-	})
-	return all
-}
-
-// together calls f for the objects that have the same place below a and b.
-func together(a, b *node, f func(a, b *node)) {
-	if a.fields != nil && b.fields != nil {
-		f(a, b)
-	}
-	for name, field := range a.fields {
-		if other := b.fields[name]; other != nil {
-			together(field, other, f)
-		}
-	}
-	for i := range min(len(a.items), len(b.items)) {
-		together(a.items[i], b.items[i], f)
-	}
-}
-
-// valuable returns an unknown field that a newer version could tell from an absent one.
-func (n *node) valuable() (name string, ok bool) {
-	for name, text := range n.unknown {
-		if !empty(parse(text, "", false, new([]*node))) {
-			return name, true
-		}
-	}
-	return "", false
-}
-
-func empty(n *node) bool {
-	for _, field := range n.fields {
-		if !empty(field) {
-			return false
-		}
-	}
-	return n.fields != nil || slices.Contains([]string{`null`, `false`, `0`, `""`, `[]`, `"0001-01-01T00:00:00Z"`}, string(n.text))
-}
-
 // keepUnknown returns edited with the fields that only stored has. known is stored without them.
 //
-// A field follows an object that was moved unchanged, as in a queue. It stays in an object that was
-// changed in its place, and it ends with an object that was removed. If an edit can be read in two of
-// these ways, keepUnknown returns an error and does not guess.
+// A field follows an object that was moved unchanged, or that has an ID. It stays in an object that
+// was changed in its place, and it ends with an object that was removed. If there is a sign that the
+// edit was another one of these, keepUnknown returns an error.
 func keepUnknown(stored, known, edited []byte) ([]byte, error) {
 	before := objectsOf(stored, known)
 	if !slices.ContainsFunc(before, func(n *node) bool { return len(n.unknown) > 0 }) {
 		return edited, nil
 	}
-	var after []*node
-	root := parse(edited, "", false, &after)
+	root, after := parse(edited)
+	placeByID(before, after)
 	byPath := map[string]*node{}
 	for _, n := range after {
 		byPath[n.path] = n
 	}
-	for _, old := range before {
-		if n := byPath[old.path]; n != nil && !old.matched && bytes.Equal(n.text, old.text) {
+	for _, old := range unmatched(before) {
+		if n := byPath[old.path]; n != nil && !old.matched && !n.matched && bytes.Equal(n.text, old.text) {
 			together(old, n, match)
 		}
 	}
 	if err := matchMoved(unmatched(before), unmatched(after), byPath); err != nil {
 		return nil, err
 	}
-	for _, old := range unmatched(before) {
-		if n := byPath[old.path]; n != nil && !n.matched {
-			match(old, n)
-		}
+	if err := matchInPlace(unmatched(before), byPath); err != nil {
+		return nil, err
 	}
-	added := map[string]bool{} // the fields of objects that seem to be new
-	for _, n := range unmatched(after) {
-		for name := range n.fields {
-			added[name] = true
-		}
-	}
-	for _, old := range unmatched(before) {
-		resembled := slices.ContainsFunc(slices.Collect(maps.Keys(old.fields)), func(name string) bool { return added[name] })
-		if name, ok := old.valuable(); ok && resembled {
-			return nil, errUncertain(name)
-		}
+	if err := checkRemoved(unmatched(before), unmatched(after)); err != nil {
+		return nil, err
 	}
 	return json.Marshal(root.value(), options)
 }
@@ -149,6 +57,35 @@ func match(old, n *node) {
 
 func unmatched(all []*node) []*node {
 	return slices.DeleteFunc(slices.Clone(all), func(n *node) bool { return n.matched })
+}
+
+// id returns the field ID with the names of all fields, which stand for the type. It is "" if the
+// object has no ID, or is the root.
+func (n *node) id() string {
+	if f := n.field("id"); f != nil && f.fields == nil && !f.empty() && n.path != "" {
+		return fmt.Sprintf("%q %s", n.names, f.text)
+	}
+	return ""
+}
+
+// placeByID gives an object the same place before the edit and after it, if its ID appears once in each.
+func placeByID(before, after []*node) {
+	old, edited := map[string][]*node{}, map[string][]*node{}
+	for _, n := range before {
+		old[n.id()] = append(old[n.id()], n)
+	}
+	for _, n := range after {
+		edited[n.id()] = append(edited[n.id()], n)
+	}
+	for _, n := range before {
+		if id := n.id(); id != "" && len(old[id]) == 1 && len(edited[id]) == 1 {
+			n.place(id, false)
+			edited[id][0].place(id, false)
+			if !bytes.Equal(n.text, edited[id][0].text) { // else all its parts are matched later
+				match(n, edited[id][0])
+			}
+		}
+	}
 }
 
 // matchMoved matches the objects that are equal in another place, in their order.
@@ -184,6 +121,71 @@ func matchMoved(before, after []*node, byPath map[string]*node) error {
 	return nil
 }
 
+// matchInPlace matches the changed objects that have the same place, unless one seems to be replaced.
+func matchInPlace(before []*node, byPath map[string]*node) error {
+	had := map[[2]string]bool{} // the names and values of the fields of changed and removed objects
+	for _, old := range before {
+		for name, field := range old.fields {
+			had[[2]string{name, string(field.text)}] = !field.empty()
+		}
+	}
+	for _, old := range before {
+		n := byPath[old.path]
+		if n == nil || n.matched {
+			continue
+		}
+		replaced, label := false, old.label()
+		for name, field := range old.fields {
+			if now := n.fields[name]; now == nil || !bytes.Equal(now.text, field.text) {
+				replaced = replaced || name == label && !field.empty() || now != nil && had[[2]string{name, string(now.text)}]
+			}
+		}
+		if !replaced || old.path == "" {
+			match(old, n)
+		} else if err := differ(old, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// label returns the field that is most likely to name an object: its ID, or else the first one with
+// a text other than a time, or with a number and a name like UserID.
+func (n *node) label() string {
+	if i := slices.IndexFunc(n.names, func(name string) bool { return strings.EqualFold(name, "id") }); i >= 0 && n.id() != "" {
+		return n.names[i]
+	}
+	for _, name := range n.names {
+		switch text := n.fields[name].text; text.Kind() {
+		case '"':
+			if new(time.Time).UnmarshalJSON(text) != nil {
+				return name
+			}
+		case '0':
+			if strings.HasSuffix(name, "ID") || strings.HasSuffix(name, "_id") {
+				return name
+			}
+		}
+	}
+	return ""
+}
+
+// checkRemoved returns an error if an object that seems to be removed may be one that seems to be new.
+func checkRemoved(removed, added []*node) error {
+	names := map[string]bool{}
+	for _, n := range added {
+		for _, name := range n.names {
+			names[name] = true
+		}
+	}
+	for _, old := range removed {
+		if name, ok := old.valuable(); ok && slices.ContainsFunc(old.names, func(name string) bool { return names[name] }) {
+			return errUncertain(name)
+		}
+	}
+	return nil
+}
+
 // differ returns an error if the unknown fields below a are not those below b, or not none if b is nil.
 func differ(a, b *node) (err error) {
 	other := b
@@ -204,27 +206,5 @@ func differ(a, b *node) (err error) {
 }
 
 func errUncertain(name string) error {
-	return fmt.Errorf("%w: %q, and the method has rearranged the structs that have it", ErrUnknownField, name)
-}
-
-// value returns the tree with its unknown fields, in a form that can be encoded.
-func (n *node) value() any {
-	if n.items != nil {
-		items := make([]any, len(n.items))
-		for i, item := range n.items {
-			items[i] = item.value()
-		}
-		return items
-	}
-	if n.fields == nil {
-		return n.text
-	}
-	fields := map[string]any{}
-	for name, text := range n.unknown {
-		fields[name] = text
-	}
-	for name, field := range n.fields {
-		fields[name] = field.value()
-	}
-	return fields
+	return fmt.Errorf("%w: %q, and the method has replaced the struct that has it, or both moved and changed it", ErrUnknownField, name)
 }
