@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
+	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -22,7 +23,8 @@ type Call struct {
 	exists, created, deleted bool
 	writes                   []command.Write
 	// invalid is the first mistake in a scheduled call.
-	invalid error
+	invalid  error
+	returned atomic.Bool
 }
 
 // ID returns the ID of the object.
@@ -68,6 +70,10 @@ func (c *Call) store(value []byte) {
 }
 
 func (c *Call) schedule(due time.Time, t timer) {
+	if c.returned.Load() {
+		c.rt.log.Error("a call was scheduled after its method had returned, and is dropped: call Schedule in the method", "object", c.key, "method", t.Method)
+		return
+	}
 	c.writes = append(c.writes, command.Write{Key: timerKey(due, c.key), Value: t.encode()})
 }
 
@@ -75,6 +81,7 @@ func (c *Call) schedule(due time.Time, t timer) {
 func (c *Call) run(m method, typ string, in command.Invocation) (result []byte, err error) {
 	outcome := "ok"
 	defer func() {
+		c.returned.Store(true)
 		if value := recover(); value != nil {
 			c.rt.log.Error("a method has panicked, so its call has no effect", "object", in.Key, "method", in.Method, "panic", value, "stack", string(debug.Stack()))
 			outcome, err = "panic", refuse(errors.New(fmt.Sprint("the method has panicked: ", value)))

@@ -1,8 +1,10 @@
 package objects
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
 	"slices"
 	"strings"
@@ -24,7 +26,7 @@ var (
 	// ErrTooLarge is returned for an ID, a value, an argument or a result that is too long.
 	ErrTooLarge error = api.ErrTooLarge
 	// ErrIncompatible is returned if the program on the primary lacks the method, or would lose a part
-	// of the argument or of the object. During a deploy, the call succeeds when that node is upgraded.
+	// of the argument or of the object. That happens during a deploy, and after a field was removed.
 	ErrIncompatible error = &api.Error{Code: api.CodeConflict, Message: "the version of the program does not fit"}
 	// ErrUnavailable is returned if the call could not be completed in time. A later one may succeed.
 	ErrUnavailable error = api.ErrUnavailable
@@ -33,7 +35,7 @@ var (
 	ErrOutcomeUnknown error = api.ErrOutcomeUnknown
 )
 
-const fixVersions = "upgrade that node or, if the field was removed on purpose, keep it in the type until no value has it"
+const fixVersions = "upgrade that node or, if the field was removed on purpose, keep it in the type until no object or timer has it"
 
 func incompatible(format string, args ...any) error {
 	return api.Errorf(api.CodeConflict, format, args...)
@@ -44,7 +46,7 @@ func errUnreadable(key string, cause error) error {
 }
 
 func errUnencodable(what string, cause error) error {
-	return api.Errorf(api.CodeBadRequest, "%s cannot be stored: %v; use []byte for binary data, finite numbers, and no cycles", what, cause)
+	return api.Errorf(api.CodeBadRequest, "%s cannot be stored: %v; JSON needs text in UTF-8, finite numbers, years up to 9999 and no cycles", what, cause)
 }
 
 // refusal is the error of a method, in a form that reaches other nodes. It knows the errors that
@@ -56,12 +58,17 @@ type refusal struct {
 
 const (
 	maxRefusalText = 4 << 10
-	maxMarks       = 64
+	maxMarks       = 1024
 )
 
 func refuse(err error) *refusal {
 	text := err.Error()
 	r := &refusal{Text: strings.ToValidUTF8(text[:min(len(text), maxRefusalText)], "\uFFFD")}
+	for _, common := range []error{fs.ErrNotExist, fs.ErrExist, fs.ErrPermission, context.Canceled, context.DeadlineExceeded, ErrNotFound} {
+		if errors.Is(err, common) { // often through a method Is, which cannot reach the caller
+			r.Marks = append(r.Marks, mark(common))
+		}
+	}
 	r.add(err)
 	return r
 }
@@ -86,7 +93,9 @@ func mark(err error) uint64 { return xxhash.Sum64String(fmt.Sprintf("%T %v", err
 func (r *refusal) Error() string { return r.Text }
 
 func (r *refusal) Is(target error) bool {
-	return target == ErrRefused || slices.Contains(r.Marks, mark(target))
+	// These would say something about the call that is not true.
+	ofTheCall := slices.Contains([]error{ErrUnavailable, ErrOutcomeUnknown, ErrIncompatible}, target)
+	return target == ErrRefused || !ofTheCall && slices.Contains(r.Marks, mark(target))
 }
 
 // An answer is one of these bytes, and then JSON.

@@ -93,7 +93,8 @@ func encode[T any](what string, v *T) ([]byte, error) {
 
 // Call runs the method on an object, and returns when its changes are on the disks of all in-sync
 // copies. It repeats the request through a failover, and the call takes effect once. It ends with the
-// context, or after a minute.
+// context, or after a minute. Only the deadline of the context reaches a primary on another node, so a
+// call that is cancelled may still take effect.
 //
 // An error of the method matches [ErrRefused], and for [errors.Is] also the errors that the method
 // has returned or wrapped. Only after [ErrOutcomeUnknown] may the call have taken effect.

@@ -52,6 +52,7 @@ func TestFailedMethodsLeaveNoTrace(t *testing.T) {
 		then script
 	}{
 		{errFunds, "insufficient", func(*bank, *Call, *account) error { return errors.Join(os.ErrClosed, errFunds) }},
+		{os.ErrNotExist, "no such file", func(*bank, *Call, *account) error { return errorOf(os.Open("missing")) }},
 		{ErrRefused, "\uFFFD", func(*bank, *Call, *account) error { return errors.New(strings.Repeat("\xff.", 1<<20)) }},
 		{ErrRefused, "panicked: between debit and credit", func(*bank, *Call, *account) error { panic("between debit and credit") }},
 		{ErrInvalid, "goroutine", func(*bank, *Call, *account) error { goruntime.Goexit(); return nil }},
@@ -64,6 +65,9 @@ func TestFailedMethodsLeaveNoTrace(t *testing.T) {
 			b.add.Schedule(c, time.Hour, "bob", 300)
 			return tc.then(b, c, a)
 		}), tc.want, tc.text)
+	}
+	if err := b.run("ann", func(*bank, *Call, *account) error { return ErrOutcomeUnknown }); errors.Is(err, ErrOutcomeUnknown) {
+		t.Error("a refusal looks like an unknown outcome")
 	}
 	b.expect("ann", 1000)
 	if keys := b.keys(""); len(keys) != 1 || !b.hasLogged("objects_test.go") {

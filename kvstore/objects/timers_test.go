@@ -87,7 +87,7 @@ func TestFailingAndSlowReceiversDelayNoOtherTimer(t *testing.T) {
 	}))
 	nodehttp.Await(t, "the quick calls", func() bool { return len(b.keys("object/account/quick")) == 50 })
 	must(t, b.store.Client().Delete(t.Context(), api.TimerPrefix+"0{a}"))
-	nodehttp.Await(t, "the warning", func() bool { return b.warns("a scheduled call fails") })
+	nodehttp.Await(t, "the warning", func() bool { return b.warns("a scheduled call has failed") })
 	b.expect("{a}failing", -1)
 	corrected.Store(true)
 	close(released)
