@@ -68,6 +68,8 @@ type ClusterKit struct {
 	stopping atomic.Bool
 	// departing is true while this node decommissions itself.
 	departing atomic.Bool
+	// warningSource is the argument of HandleWarnings.
+	warningSource atomic.Pointer[func() []string]
 
 	// ctx ends when the node stops. wg counts its goroutines, except for those that
 	// wait for Raft.

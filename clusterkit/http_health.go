@@ -85,7 +85,7 @@ type healthAnswer struct {
 func (a *api) healthDetailed(w *httpapi.Responder, _ *http.Request) error {
 	health := healthAnswer{Status: "ok", Node: a.ck.Self(), HoldsLease: a.ck.HoldsLease(), Copies: a.ck.ownCopies()}
 	health.Leader, _ = a.ck.leaderNode()
-	health.Ready, health.Warnings = health.HoldsLease, a.warnings()
+	health.Ready, health.Warnings = health.HoldsLease, a.ck.healthWarnings()
 	if m := a.ck.Map(); m != nil {
 		stats := summarize(m)
 		health.MapVersion, health.ClusterUUID, health.Partitions = m.Version, m.ClusterUUID, &stats

@@ -3,8 +3,6 @@ package clusterkit
 import (
 	"cmp"
 	"fmt"
-	"net/http"
-	"net/url"
 	"strings"
 )
 
@@ -24,28 +22,16 @@ func (ck *ClusterKit) Warnings() []string {
 	return warnings
 }
 
-// The routes of the application hold the source of [ClusterKit.HandleWarnings] under this method
-// and path. The path belongs to ClusterKit, so no request gets there.
-const warningsMethod, warningsPath = "WARNINGS", "/health/detailed"
-
-type warningSource struct {
-	http.Handler
-	warnings func() []string
-}
-
 // HandleWarnings sets the source of the warnings in GET /health/detailed. The default is
-// [ClusterKit.Warnings]. The source is called concurrently, and must not block. A second call of
-// HandleWarnings panics. Package replicated calls it for its applications.
-func (ck *ClusterKit) HandleWarnings(source func() []string) {
-	ck.api.application.Handle(warningsMethod+" "+warningsPath, warningSource{http.NotFoundHandler(), source})
-}
+// [ClusterKit.Warnings]. The source is called concurrently, and must not block. Package replicated
+// calls HandleWarnings for its applications.
+func (ck *ClusterKit) HandleWarnings(source func() []string) { ck.warningSource.Store(&source) }
 
-func (a *api) warnings() []string {
-	h, _ := a.application.Handler(&http.Request{Method: warningsMethod, URL: &url.URL{Path: warningsPath}})
-	if source, ok := h.(warningSource); ok {
-		return source.warnings()
+func (ck *ClusterKit) healthWarnings() []string {
+	if source := ck.warningSource.Load(); source != nil && *source != nil {
+		return (*source)()
 	}
-	return a.ck.Warnings()
+	return ck.Warnings()
 }
 
 func (s *settings) warnings(m *Map) (warnings []string) {
