@@ -181,10 +181,10 @@ func TestKeyspaceCountScansWhereAPrimaryCannotCount(t *testing.T) {
 	a, b := nodes[0], nodes[1]
 	keys := a.fill("k", 20)
 	a.wantCount(keyspace.View{}, 20)
-	b.disk.leave(100 << 20) // too little for the storage
 	for _, key := range keys[:10] {
 		a.delete(key)
 	}
+	b.disk.leave(100 << 20) // too little to store these deletions, or to accept more
 	eventually(t, "the node notices its full disk", b.node.DiskFull)
 	a.wantCount(keyspace.View{}, 10)
 }
