@@ -224,7 +224,7 @@ func (m *machine[S]) mayAdopt(restored *state[S]) error {
 			return err
 		}
 	} else if loss := m.warned[snapshotProblem]; loss != "" {
-		return &lossError{loss}
+		return &lossError{reason: loss}
 	}
 	return m.all.understands(restored.app, restored.appBytes, m.pending.shape)
 }

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/gob"
 	"io"
+
+	"github.com/skshohagmiah/clusterkit/replicated/internal/statediff"
 )
 
 // rememberFor is how long the answer of a request with an ID is remembered.
@@ -62,29 +64,31 @@ func (a *answers) expire(clock uint64) {
 	a.order = a.order[n:]
 }
 
-// answersFile is the form in which a snapshot contains the answers.
+// answersFile is the part of a snapshot that the application does not write.
 type answersFile struct {
 	Order   []remembered
 	Answers []answer // in the same order
+	// Layout is zero in the files of release 1001d72, which ignores it.
+	Layout statediff.Layout
 }
 
-func (a *answers) write(w io.Writer) error {
-	f := answersFile{Order: a.order}
+func (a *answers) write(w io.Writer, layout statediff.Layout) error {
+	f := answersFile{Order: a.order, Layout: layout}
 	for _, r := range a.order {
 		f.Answers = append(f.Answers, a.byRequest[r.Request])
 	}
 	return gob.NewEncoder(w).Encode(f)
 }
 
-func readAnswers(r io.Reader) (a answers, err error) {
+func readAnswers(r io.Reader) (a answers, layout statediff.Layout, err error) {
 	var f answersFile
 	if err := gob.NewDecoder(r).Decode(&f); err != nil {
-		return a, err
+		return a, layout, err
 	}
 	for i, known := range f.Order {
 		if i < len(f.Answers) {
 			a.add(known.Request, f.Answers[i], known.Until-rememberFor)
 		}
 	}
-	return a, nil
+	return a, f.Layout, nil
 }

@@ -24,12 +24,12 @@ const (
 // there may be such a trace and it stays. The other copies then have to execute the command too.
 func (m *machine[S]) undoRefusal(c entry) bool {
 	if !m.leavesTraces && m.size()+m.unsaved > maxCheckedBytes || !m.all.checks.available() {
-		return !m.leavesTraces
+		return false
 	}
 	defer m.all.checks.spend(time.Now())
 	clean := m.rebuilt()
 	if clean.stopped != nil {
-		return !m.leavesTraces
+		return false
 	}
 	if statediff.Find(m.state.app, clean.app) == "" {
 		return true
@@ -37,7 +37,7 @@ func (m *machine[S]) undoRefusal(c entry) bool {
 	// The difference can have other causes, such as a cache that views fill.
 	probe := m.rebuilt()
 	if statediff.Find(probe.app, clean.app) != "" {
-		return !m.leavesTraces
+		return false
 	}
 	_, _ = probe.apply(c) // only its effect matters
 	if field := statediff.Find(probe.app, clean.app); field != "" {

@@ -2,8 +2,10 @@ package replicated
 
 import (
 	"context"
+	"encoding/gob"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -255,5 +257,74 @@ func TestCopyOfAnOldVersionStopsAndItsNodeContinues(t *testing.T) {
 		}
 		b.deploy(newer, b.stop, old)
 		b.expect(7)
+	})
+}
+
+// No answer shows the fee, so the follower of the old version has another balance when it restarts.
+func TestRestartedCopyTakesTheStateOfThePrimary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBanks(t, 3, generous)
+		next := rules{overdraft: generous.overdraft, fee: 1}
+		b.do("pay 1")
+		primary := b.WaitPrimary("key")
+		b.deploy(next, b.stop, primary)
+		b.WaitFor("the first primary", func(m *clusterkit.Map) bool { return m.Partitions[0].Primary == primary })
+		b.do("pay 1")
+		for _, id := range b.ids() {
+			if id != primary {
+				b.deploy(next, b.stop, id)
+				<-time.After(2 * tickEvery) // a command would make the copy doubt its state anyway
+				b.do("pay 1")
+			}
+		}
+		b.kill(primary)
+		b.WaitPrimary("key")
+		b.expect(-7)
+	})
+}
+
+// renamed is a bank whose Balance has another name.
+type renamed struct {
+	Funds   int
+	Jobs    map[int]bool
+	Archive []byte
+}
+
+func (r *renamed) Apply(Command) ([]byte, error) { r.Funds++; return nil, nil }
+func (r *renamed) Snapshot(w io.Writer) error    { return gob.NewEncoder(w).Encode(r) }
+func (r *renamed) Restore(from io.Reader) error  { return gob.NewDecoder(from).Decode(r) }
+
+func TestVersionThatRenamesAFieldStopsAndKeepsTheData(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first := func() StateMachine { return &bank{Jobs: map[int]bool{}} }
+		version := first
+		c := newClusterOf(t, 2, onePartition, func() func() StateMachine { return version }, &Options{}, func(*clusterkit.Options) {})
+		deploy := func(create func() StateMachine) error {
+			<-time.After(time.Second) // until both copies know what is committed
+			c.stop("node-1")
+			c.stop("node-2")
+			version = create
+			c.Restart("node-1")
+			c.Restart("node-2")
+			c.WaitReady()
+			c.WaitPrimary("key")
+			_, err := c.store("node-1").Update(t.Context(), "key", []byte("deposit 500"))
+			return err
+		}
+		c.WaitHealthy()
+		if err := deploy(first); err != nil {
+			t.Fatal(err)
+		}
+		if err := deploy(func() StateMachine { return new(renamed) }); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "renamed.Balance") {
+			t.Errorf("the version with the new name answers %v", err)
+		}
+		if err := deploy(first); err != nil {
+			t.Fatal(err)
+		}
+		c.view("key", func(s StateMachine) {
+			if got := s.(*bank).Balance; got != 1000 {
+				t.Errorf("the balance is %d", got)
+			}
+		})
 	})
 }

@@ -49,6 +49,9 @@ const (
 	refused
 	// repeated: the command has repeated an earlier request. The entry has no ID and no data.
 	repeated
+	// refusedUnchecked: the primary may have kept changes that Apply made before it refused the
+	// command. Each copy executes it too, and drops the effects if its rules accept it.
+	refusedUnchecked
 )
 
 // The versions of the encoding. Package protocol says how to change them.
@@ -100,7 +103,7 @@ func decodeEntry(b []byte) (e entry, err error) {
 }
 
 func decodeOutcome(b []byte) (o outcome, rest []byte, err error) {
-	if len(b) < 1+8 || verdict(b[0]) == undecided || verdict(b[0]) > repeated {
+	if len(b) < 1+8 || verdict(b[0]) == undecided || verdict(b[0]) > refusedUnchecked {
 		return o, nil, errEntry
 	}
 	answer, rest, ok := cut(b[1+8:])

@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/durable"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/replicated/internal/statediff"
 )
 
 // A snapshot file has the state of one partition after a log entry:
@@ -177,6 +178,9 @@ func verifyFile(name string) (header, error) {
 	return verifySnapshot(f)
 }
 
+const fixDropped = ", which the snapshot has: keep the name of that field, or let Restore move its data. " +
+	"To delete the data, remove the field in a version that adds no other"
+
 // read reads a snapshot file into a new state. Without a file, the state is empty.
 func (p program[S]) read(name string) (*state[S], error) {
 	f, err := os.Open(name)
@@ -194,12 +198,18 @@ func (p program[S]) read(name string) (*state[S], error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.known, err = readAnswers(known); err != nil {
+	var layout statediff.Layout
+	if s.known, layout, err = readAnswers(known); err != nil {
 		return nil, err
 	}
 	s.appBytes = int(app.Size())
-	s.app, err = p.restore(buffered(app))
-	return s, err
+	if s.app, err = p.restore(buffered(app)); err != nil {
+		return nil, err
+	}
+	if field := layout.Dropped(s.app); field != "" && !p.lenient {
+		return nil, &lossError{reason: "StateMachine.Restore drops the data of " + field + fixDropped, dropped: true}
+	}
+	return s, nil
 }
 
 // sections returns readers of what StateMachine.Snapshot has written, and of the answers.
@@ -223,7 +233,7 @@ func buffered(r *io.SectionReader) io.Reader {
 // writeBody writes the body of a snapshot.
 func writeBody(w io.Writer, state StateMachine, known *answers) error {
 	var section bytes.Buffer
-	if err := known.write(&section); err != nil {
+	if err := known.write(&section, statediff.LayoutOf(state)); err != nil {
 		return err
 	}
 	if _, err := w.Write(binary.AppendUvarint(nil, uint64(section.Len()))); err != nil {

@@ -166,12 +166,14 @@ func (m *machine[S]) decide(c *entry) (a answer, logged bool) {
 		repeat = !outcomes && c.id != "" || !m.undoRefusal(*c)
 	}
 	switch {
-	case outcomes && repeat:
+	case outcomes && err == nil:
 		c.outcome = outcome{verdict: applied, digest: digest(0, a)}
 		m.addResult(c, a)
 		m.state.lastCommand = m.state.at.LSN + 1
 	case outcomes:
-		c.data, c.outcome = nil, outcome{verdict: refused, digest: digest(0, a)}
+		if c.outcome = (outcome{verdict: refusedUnchecked, digest: digest(0, a)}); !repeat {
+			c.data, c.verdict = nil, refused
+		}
 		if c.id != "" {
 			c.answer = []byte(a.Refusal)
 		}
@@ -199,7 +201,7 @@ func (m *machine[S]) carryState() {
 
 // addResult adds the state after an accepted command to its entry, if copies need it.
 func (m *machine[S]) addResult(c *entry, a answer) {
-	if m.carry == 0 || a.Refused || len(a.Data) > maxCarriedBytes {
+	if m.carry == 0 || len(a.Data) > maxCarriedBytes {
 		return
 	}
 	var result bytes.Buffer

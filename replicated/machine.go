@@ -1,6 +1,7 @@
 package replicated
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,6 +49,8 @@ type machine[S StateMachine] struct {
 
 	// begun is set when the state was read from the disk.
 	begun bool
+	// skipsRefusals is that field for each state that is built again.
+	skipsRefusals uint64
 	// warned has the present warnings about this copy.
 	warned [problemKinds]string
 	leading
@@ -138,7 +141,10 @@ func (m *machine[S]) step(e partition.Entry) {
 	switch {
 	case len(m.ahead) == 0:
 		m.follow(e)
-		m.done = m.state.checkpoint()
+		if m.done = m.state.checkpoint(); m.state.tainted {
+			m.skipsRefusals = m.state.skipsRefusals
+			m.rebuild()
+		}
 	case m.ahead[0].LSN == e.LSN:
 		m.done = engine.Checkpoint{Position: e.Position(), Sum: m.ahead[0].sum}
 		m.ahead[0] = executed{}
@@ -191,37 +197,53 @@ func (m *machine[S]) rebuild() {
 // rebuilt builds the state again from the snapshot, the log and ahead. If that is impossible,
 // the result has stopped.
 func (m *machine[S]) rebuilt() *state[S] {
-	s, err := m.all.read(m.all.file(m.replica.ID()))
-	if err != nil {
+	var unreadable error
+	s, err := m.replay(m.ahead, func() (*state[S], error) {
+		s, err := m.all.read(m.all.file(m.replica.ID()))
+		if loss, _ := errors.AsType[*lossError](err); err == nil || loss != nil && loss.dropped {
+			return s, err
+		}
 		// The log may still begin at the first entry. A version that has changed the format of
 		// its snapshots recovers that way.
 		m.all.log.Warn("cannot restore a snapshot; trying the log alone", "partition", m.replica.ID(), "err", err)
+		unreadable = err
+		return m.all.empty(), nil
+	})
+	if err != nil {
 		s = m.all.empty()
-	}
-	if failed := m.replay(s); failed != nil {
-		if err == nil {
-			err = failed
-		}
 		s.at, s.sum, s.unchecked = m.done.Position, m.done.Sum, true
-		s.halt(fmt.Errorf("cannot build the state from the disk: start a version that reads this snapshot: %w", err))
-	}
-	for _, e := range m.ahead {
-		_ = s.follow(e.Entry)
+		s.halt(fmt.Errorf("cannot build the state from the disk: start a version that reads this snapshot: %w", cmp.Or(unreadable, err)))
+		for _, e := range m.ahead {
+			_ = s.follow(e.Entry)
+		}
 	}
 	return s
 }
 
-// replay executes the committed entries that a restored state lacks.
-func (m *machine[S]) replay(s *state[S]) error {
-	for entries, err := range m.replica.Logged(s.at.LSN, m.done.LSN) {
+// replay returns the state from start, after the committed entries that it lacks and after ahead.
+func (m *machine[S]) replay(ahead []executed, start func() (*state[S], error)) (*state[S], error) {
+	for {
+		s, err := start()
 		if err != nil {
-			return err
+			return nil, err
 		}
-		for _, e := range entries {
-			_ = s.follow(e)
+		s.skipsRefusals = m.skipsRefusals
+		for entries, err := range m.replica.Logged(s.at.LSN, m.done.LSN) {
+			if err != nil {
+				return nil, err
+			}
+			for _, e := range entries {
+				_ = s.follow(e)
+			}
 		}
+		for _, e := range ahead {
+			_ = s.follow(e.Entry)
+		}
+		if !s.tainted {
+			return s, nil
+		}
+		m.skipsRefusals = s.skipsRefusals
 	}
-	return nil
 }
 
 // DigestAt implements [engine.State]. It runs outside of the queue.

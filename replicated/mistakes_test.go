@@ -1,6 +1,7 @@
 package replicated
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"strings"
@@ -24,6 +25,30 @@ func TestRefusedCommandsLeaveNoTrace(t *testing.T) {
 		b.warns(b.WaitPrimary("key"), "bank.Balance")
 		b.deploy(rules{}, b.kill, b.ids()...)
 		b.expect(1000)
+	})
+}
+
+// The state is too large for a check, so the debit stays. It must stay on all copies, and other rules
+// must still accept no past refusal.
+func TestUncheckedRefusalsKeepTheCopiesEqual(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBanks(t, 2, rules{})
+		b.do(fmt.Sprint("archive ", 2*maxCheckedBytes))
+		b.deploy(rules{}, b.stop, b.ids()...)
+		b.do("deposit 1000")
+		if _, err := b.try("debit-and-refuse 200"); !errors.Is(err, ErrRefused) {
+			t.Fatal(err)
+		}
+		b.expect(800)
+		b.deploy(rules{}, b.kill, b.ids()...)
+		b.expect(800)
+
+		b.deploy(generous, b.stop, b.follower())
+		b.refuse("pay 3000", "insufficient funds")
+		b.do("deposit 1")
+		b.expect(801)
+		b.deploy(generous, b.kill, b.ids()...)
+		b.expect(801)
 	})
 }
 

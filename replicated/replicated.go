@@ -104,7 +104,8 @@ type Options struct {
 	// partitions, and the rate at which it sends them. Default 32 MiB.
 	CopyBytesPerSecond int64
 	// AcceptChangedAnswers lets a copy continue although Apply answers a logged command differently
-	// than the primary did. That changes the past. Set it for one start, if all copies of a
+	// than the primary did. That changes the past. The copy also drops the commands that Apply does not
+	// know, and the fields that Restore leaves out. Set it for one start, if all copies of a
 	// partition have stopped and no version of the program can repeat their commands.
 	AcceptChangedAnswers bool
 	// Logger receives the log messages. Default: the logger of the ClusterKit with

@@ -196,13 +196,14 @@ func (m *machine[S]) resolvePending() {
 
 // continueFromPending replaces the state with the pending snapshot and the commands after it.
 func (m *machine[S]) continueFromPending() bool {
-	s, err := m.all.read(m.pendingFile())
-	if err == nil && m.pending.fetched {
-		err = m.mayAdopt(s)
-	}
-	if _, m.unreadable = errors.AsType[*lossError](err); err == nil {
-		err = m.replay(s)
-	}
+	s, err := m.replay(nil, func() (*state[S], error) {
+		s, err := m.all.read(m.pendingFile())
+		if err == nil && m.pending.fetched {
+			err = m.mayAdopt(s)
+		}
+		return s, err
+	})
+	_, m.unreadable = errors.AsType[*lossError](err)
 	if err != nil {
 		m.all.log.Warn("cannot continue from a snapshot", "partition", m.replica.ID(), "err", err)
 		return false
@@ -217,6 +218,8 @@ func (m *machine[S]) continueFromPending() bool {
 	m.done, m.doubt = s.checkpoint(), none
 	if m.observe(s.clock); s.lastCommand > 0 {
 		m.doubt = inferred
+	} else if !m.pending.fetched {
+		m.doubt = fromDisk
 	}
 	return true
 }
@@ -281,7 +284,7 @@ func (m *machine[S]) saveAtStop() {
 			_ = m.state.follow(e)
 		}
 	}
-	if stored.Sum != m.state.sum {
+	if stored.Sum != m.state.sum && !m.state.tainted {
 		_ = m.save() // save reports its errors
 	}
 	m.state.halt(errStops) // it is no longer the committed state

@@ -10,14 +10,18 @@ import (
 )
 
 // lossError says that a snapshot does not bring the state back, and how to fix that.
-type lossError struct{ reason string }
+type lossError struct {
+	reason string
+	// dropped is set if Restore has succeeded, but has left out a field of another version.
+	dropped bool
+}
 
 func (e *lossError) Error() string { return e.reason }
 
 func snapshot(app StateMachine, w io.Writer) (err error) {
 	defer func() {
 		if err != nil {
-			err = &lossError{fmt.Sprintf("StateMachine.Snapshot fails: %v: fix it", err)}
+			err = &lossError{reason: fmt.Sprintf("StateMachine.Snapshot fails: %v: fix it", err)}
 		}
 	}()
 	defer recovered("Snapshot", &err)
@@ -28,7 +32,7 @@ func snapshot(app StateMachine, w io.Writer) (err error) {
 func (p program[S]) restore(r io.Reader) (app S, err error) {
 	defer func() {
 		if err != nil {
-			err = &lossError{fmt.Sprintf("StateMachine.Restore fails: %v: make it read what Snapshot writes", err)}
+			err = &lossError{reason: fmt.Sprintf("StateMachine.Restore fails: %v: make it read what Snapshot writes", err)}
 		}
 	}()
 	defer recovered("Restore", &err)
@@ -39,7 +43,7 @@ func (p program[S]) restore(r io.Reader) (app S, err error) {
 // complete returns an error if a restored state machine differs from the live one.
 func complete(live, restored StateMachine) error {
 	if err := statediff.Restored(live, restored); err != nil {
-		return &lossError{err.Error()}
+		return &lossError{reason: err.Error()}
 	}
 	return nil
 }
@@ -63,7 +67,7 @@ func (p program[S]) understands(restored S, size int, shape uint64) error {
 	if n := int(again.size); n == size || n >= size-sizeNoise && statediff.Find(restored, p.create()) != "" {
 		return nil
 	}
-	return &lossError{"StateMachine.Restore drops parts of the snapshot of another node: run the same version on all nodes"}
+	return &lossError{reason: "StateMachine.Restore drops parts of the snapshot of another node: run the same version on all nodes"}
 }
 
 // try writes a snapshot to an empty buffer, and returns an error unless it restores the state.

@@ -43,6 +43,11 @@ type state[S StateMachine] struct {
 	// unchecked is set when the digest depends on commands that were logged without their
 	// outcomes. The digest of a stopped state is then unknown.
 	unchecked bool
+	// tainted is set when Apply has accepted a command that the primary refused. The state must then
+	// be built again. skipsRefusals is the last epoch in which that happened. The refusals through
+	// that epoch come from other rules, and are not executed.
+	tainted       bool
+	skipsRefusals uint64
 }
 
 // stop is the reason why a copy has stopped.
@@ -57,7 +62,8 @@ type stop struct {
 
 const (
 	fixDifference = "If the rules have changed, finish the deploy; if no copy is left that runs, start the version that accepted the command, stop it cleanly, and deploy again. " +
-		"Otherwise " + fixDeterminism
+		"If that version warns of its snapshots, first deploy that fix alone. " +
+		"If the rules are the same, " + fixDeterminism + "; if no version can repeat the commands, see Options.AcceptChangedAnswers"
 	fixDeterminism = "make Apply depend only on the state and the command, not on a clock, a random number or the order of a map"
 	fixUnknown     = "start the newer version on this node; if no version knows the command, let Apply refuse it with another error"
 )
@@ -148,7 +154,10 @@ func (s *state[S]) follow(e partition.Entry) (p *panicked) {
 	if _, known := s.known.get(request{c.key, c.id}); c.verdict == repeated || known && c.verdict == undecided {
 		return nil
 	}
-	if c.verdict == refused {
+	if c.verdict == refused || c.verdict == refusedUnchecked {
+		if c.verdict == refusedUnchecked && e.Epoch > s.skipsRefusals && s.stopped == nil {
+			s.repeatRefusal(c, e)
+		}
 		s.record(c, answer{Refused: true, Refusal: string(c.answer)})
 		return nil
 	}
@@ -163,6 +172,14 @@ func (s *state[S]) follow(e partition.Entry) (p *panicked) {
 	s.record(c, a)
 	p, _ = errors.AsType[*panicked](err)
 	return p
+}
+
+// repeatRefusal executes a refused command, because Apply may change the state before it refuses.
+func (s *state[S]) repeatRefusal(c entry, e partition.Entry) {
+	_, err := s.apply(c)
+	if _, panics := errors.AsType[*panicked](err); err == nil || panics {
+		s.tainted, s.skipsRefusals = true, e.Epoch
+	}
 }
 
 // check compares an answer with the primary's, and returns the one to remember. If the entry

@@ -8,8 +8,11 @@ package statediff
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"math"
+	"math/big"
+	"net"
 	"reflect"
 	"regexp"
 	"slices"
@@ -30,7 +33,7 @@ func Find(a, b any) (field string) {
 // the one that the snapshot was taken of.
 func Restored(live, restored any) error {
 	if field := Find(live, restored); field != "" {
-		return fmt.Errorf("%s is different after Snapshot and Restore: save it (gob and JSON skip unexported fields), "+
+		return fmt.Errorf("%s is different after Snapshot and Restore: save it (gob and JSON skip unexported fields, and gob skips zero values, even over a default), "+
 			"or give it the tag `replicated:\"-\"` if it is no part of the state", field)
 	}
 	return nil
@@ -123,6 +126,12 @@ func (c *comparison) references(p pair) string {
 }
 
 func (c *comparison) lists(p pair) string {
+	switch p.a.Type() { // these have two forms for some values
+	case reflect.TypeFor[net.IP]():
+		return p.unless(net.IP(p.a.Bytes()).Equal(p.b.Bytes()))
+	case reflect.TypeFor[json.RawMessage]():
+		return p.unless(bytes.Equal(normalJSON(p.a.Bytes()), normalJSON(p.b.Bytes())))
+	}
 	if p.a.Len() != p.b.Len() {
 		return p.field
 	}
@@ -142,6 +151,17 @@ func (c *comparison) lists(p pair) string {
 		}
 	}
 	return ""
+}
+
+// normalJSON returns JSON as package json writes it.
+func normalJSON(raw json.RawMessage) []byte {
+	if len(raw) == 0 {
+		return []byte("null")
+	}
+	if normal, err := json.Marshal(raw); err == nil {
+		return normal
+	}
+	return raw
 }
 
 func (c *comparison) maps(p pair) string {
@@ -215,6 +235,10 @@ func contents(a, b reflect.Value) (x, y any, ok bool) {
 			return s.String()
 		case *time.Location:
 			return s.String()
+		case *big.Rat:
+			return s.String()
+		case *big.Float:
+			return s.Text('g', -1)
 		}
 		if t := reflect.TypeFor[time.Time](); v.Type().Size() == t.Size() && v.CanConvert(t) {
 			at, _ := reflect.TypeAssert[time.Time](v.Convert(t))
@@ -264,6 +288,8 @@ func ignored(t reflect.Type) bool {
 	switch path := t.PkgPath(); path {
 	case "sync":
 		return t.Name() != "Map"
+	case "strings":
+		return t.Name() == "Replacer"
 	case "time":
 		return t.Name() == "Timer" || t.Name() == "Ticker"
 	case "net":
