@@ -104,7 +104,7 @@ func TestObjectsAreCreatedListedAndDeleted(t *testing.T) {
 	if all, some := list(""), list("a"); !maps.Equal(all, want) || len(some) != 2 {
 		t.Errorf("the lists are %v and %v", all, some)
 	}
-	must(t, b.accounts.Delete(t.Context(), "ann"))
+	must(t, errors.Join(b.accounts.Delete(t.Context(), "ann"), b.accounts.Delete(t.Context(), "absent")))
 	must(t, b.run("a/b", func(_ *bank, c *Call, _ *account) error {
 		if c.Delete(); !c.Exists() || c.ID() != "a/b" {
 			return errors.New("the call is for another object")

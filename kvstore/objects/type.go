@@ -2,6 +2,7 @@ package objects
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 
@@ -88,8 +89,11 @@ func (t *Type[T]) Delete(ctx context.Context, id string) error {
 	if err == nil {
 		err = checkOutsideMethod(ctx)
 	}
-	if err == nil { // with Report, the client sends a request ID, so a retry cannot delete a newer object
-		_, err = rt.client.Do(ctx, api.Command{Op: api.OpDelete, Key: []byte(key), Report: true})
+	if err == nil { // with a condition, the client sends a request ID, so a retry cannot delete a newer object
+		_, err = rt.client.Do(ctx, api.Command{Op: api.OpDelete, Key: []byte(key), If: api.IfPresent})
+	}
+	if errors.Is(err, api.ErrConditionFailed) {
+		return nil
 	}
 	return err
 }
