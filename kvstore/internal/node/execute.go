@@ -223,7 +223,9 @@ func (c *committed) Item(key []byte, want command.Want) (command.Item, error) {
 		return item, api.Errorf(api.CodeUnavailable, "partition-%d: %v", c.ID(), err)
 	}
 	item = command.Item{Found: err == nil, Data: v.Data, Unread: max(0, size-len(v.Data)), Expires: v.Expires}
-	if item.Version.Epoch, item.Version.LSN = v.Epoch, v.LSN; item.Unread == 0 {
+	// A write that finds no value is about to create one. Caching those would let new keys displace
+	// the ones that are read.
+	if item.Version.Epoch, item.Version.LSN = v.Epoch, v.LSN; item.Unread == 0 && (item.Found || !want.Latest) {
 		c.overlay.keep(key, item, before)
 	}
 	return item, nil
