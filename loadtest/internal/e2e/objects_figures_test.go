@@ -5,8 +5,6 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"slices"
-	"strconv"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -24,14 +22,20 @@ const objectCallers = 63 // a third of them in each node
 func writeInNodes(t *testing.T, nodes []*cacheNode, kind string, count int, duration time.Duration) int64 {
 	var written atomic.Int64
 	var all errgroup.Group
+	patient := http.Client{Timeout: 10 * time.Minute, Transport: &http.Transport{DisableKeepAlives: true}}
 	for i, n := range nodes {
 		from, share := 0, count
 		if duration == 0 {
 			from, share = i*count/3, (i+1)*count/3-i*count/3
 		}
 		all.Go(func() error {
-			a := request(t, t.Context(), http.MethodGet, fmt.Sprintf("http://%s/write/%s?from=%d&count=%d&callers=%d&duration=%d", n.addr, kind, from, share, objectCallers/3, duration), nil)
-			number, err := strconv.ParseInt(strings.TrimSpace(a.body), 10, 64)
+			resp, err := patient.Get(fmt.Sprintf("http://%s/write/%s?from=%d&count=%d&callers=%d&duration=%d", n.addr, kind, from, share, objectCallers/3, duration))
+			if err != nil {
+				return err
+			}
+			defer resp.Body.Close()
+			var number int64
+			_, err = fmt.Fscan(resp.Body, &number)
 			written.Add(number)
 			return err
 		})
