@@ -125,6 +125,7 @@ func (a *api) routes() []route {
 		{post, "/cluster/leave", a.leave},
 		{put, "/cluster/replication-factor", a.setReplicationFactor},
 		{put, "/cluster/min-in-sync", a.setMinInSync},
+		{put, "/cluster/min-epoch", a.raiseEpochs},
 
 		{get, "/nodes", a.view(viewNodes)},
 		{get, "/nodes/{id}", a.viewOf(viewNode)},

@@ -111,6 +111,20 @@ func (a *api) setMinInSync(w *httpapi.Responder, r *http.Request) error {
 	return w.Done(a.ck.SetMinInSync(r.Context(), *body.MinInSync))
 }
 
+func (a *api) raiseEpochs(w *httpapi.Responder, r *http.Request) error {
+	const example = `{"min_epoch":1007}`
+	var body struct {
+		MinEpoch *uint64 `json:"min_epoch"`
+	}
+	if err := httpapi.ReadJSON(w, r, example, &body); err != nil {
+		return err
+	}
+	if body.MinEpoch == nil {
+		return httpapi.Missing("min_epoch", example)
+	}
+	return w.Done(a.ck.RaiseEpochs(r.Context(), *body.MinEpoch))
+}
+
 // acceptDataLoss requires the node and the epoch, so that the decision is explicit and
 // based on the current state.
 func (a *api) acceptDataLoss(w *httpapi.Responder, r *http.Request) error {

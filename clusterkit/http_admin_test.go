@@ -111,6 +111,10 @@ func TestAdministrationOverHTTP(t *testing.T) {
 
 	do("PUT", "/cluster/replication-factor", `{"replication_factor":2}`, 204)
 	do("PUT", "/cluster/min-in-sync", `{"min_in_sync":1}`, 204)
+	do("PUT", "/cluster/min-epoch", `{"min_epoch":1007}`, 204)
+	if epoch := c.nodes[via].Map().Partitions[0].Epoch; epoch < 1007 {
+		t.Errorf("the epoch is %d after it was raised", epoch)
+	}
 	c.settled(2)
 	leaving := c.nodes[via]
 	do("POST", "/cluster/leave", "", 204)
@@ -161,6 +165,8 @@ func TestRefusalsOverHTTP(t *testing.T) {
 		{"PUT", "/cluster/replication-factor", `{"factor":2}`, 400, "bad_request", "factor"},
 		{"PUT", "/cluster/min-in-sync", `{"min_in_sync":4}`, 400, "bad_request", "use 1 to the replication factor"},
 		{"PUT", "/cluster/min-in-sync", `{}`, 400, "bad_request", "missing"},
+		{"PUT", "/cluster/min-epoch", `{"min_epoch":4194305}`, 400, "bad_request", "use at most 4194304"},
+		{"PUT", "/cluster/min-epoch", `{}`, 400, "bad_request", "missing"},
 		{"PUT", "/cluster/replication-factor", `{}`, 400, "bad_request", "missing"},
 		{"POST", "/partitions/partition-0/accept-data-loss", fmt.Sprintf(`{"node":"node-1","epoch":%d}`, p.Epoch), 409, "refused", "no data needs to be lost"},
 		{"POST", "/partitions/partition-0/accept-data-loss", `{"node":"node-1","epoch":99}`, 409, "stale", "not 99"},
@@ -335,6 +341,7 @@ func FuzzBodies(f *testing.F) {
 		{"PUT", "/nodes/node-1/weight"},
 		{"PUT", "/cluster/replication-factor"},
 		{"PUT", "/cluster/min-in-sync"},
+		{"PUT", "/cluster/min-epoch"},
 		{"POST", "/partitions/partition-0/accept-data-loss"},
 		{"POST", "/partitions/partition-0/move"},
 		{"POST", "/moves/cancel"},

@@ -142,7 +142,7 @@ func (c *controller) precheck(ctx context.Context, proposed state.Command) error
 			return fmt.Errorf("%w: %s was removed, but still has a vote in Raft", ErrNoLeader, proposed.Node.ID)
 		}
 		return c.checkRegistration(ctx, proposed.Node)
-	case state.SetMinInSync:
+	case state.Versioned:
 		return proposed.CheckProtocol(c.state.Map())
 	case state.Remove:
 		m := c.state.Map()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
@@ -165,15 +166,30 @@ func (ck *ClusterKit) SetReplicationFactor(ctx context.Context, factor int) erro
 // number applies when every partition has that many copies, and is Config.PendingMinInSync
 // until then. The call is refused if the nodes are too few, or one runs release 1001d72.
 func (ck *ClusterKit) SetMinInSync(ctx context.Context, copies int) error {
-	const operation = "set min-in-sync"
-	c := state.SetMinInSync{MinInSync: copies}
-	// The leader checks this too, unless it runs the older program.
-	if m := ck.Map(); m != nil {
-		if err := c.CheckProtocol(m); err != nil {
-			return fmt.Errorf("%s: %w", operation, err)
-		}
+	return ck.change(ctx, "set min-in-sync", state.SetMinInSync{MinInSync: copies})
+}
+
+// RaiseEpochs raises the epoch of every partition to at least the given one, and returns when
+// all nodes with a session know that. Call it after you have filled a new cluster with the data
+// of an old one, so that fencing tokens continue above the old ones. The primaries stay, but
+// their running work ends as in a hand-over. The call may be repeated. It is refused above
+// [topology.MaxRaisedEpoch].
+func (ck *ClusterKit) RaiseEpochs(ctx context.Context, epoch uint64) error {
+	ctx, cancel := bounded(ctx)
+	defer cancel()
+	if err := ck.change(ctx, "raise epochs", state.RaiseEpochs{Min: epoch}); err != nil {
+		return err
 	}
-	return ck.change(ctx, operation, c)
+	var raised uint64 // the version of the first map here that shows it
+	if err := ck.await(ctx, func() bool {
+		if m := ck.Map(); raised == 0 && m != nil && !slices.ContainsFunc(m.Partitions, func(p Partition) bool { return p.Epoch < epoch }) {
+			raised = m.Version
+		}
+		return raised != 0 && ck.minMapVersion() >= raised
+	}); err != nil {
+		return fmt.Errorf("raise epochs: %w: not all nodes have confirmed it: %w", ErrUnknown, err)
+	}
+	return nil
 }
 
 // AcceptDataLoss forces a partition into service when no complete copy is up. The given
@@ -187,6 +203,12 @@ func (ck *ClusterKit) AcceptDataLoss(ctx context.Context, partition int, epoch u
 }
 
 func (ck *ClusterKit) change(ctx context.Context, operation string, c state.Command) error {
+	// The leader checks this too, unless it runs the older program.
+	if c, versioned := c.(state.Versioned); versioned && ck.Map() != nil {
+		if err := c.CheckProtocol(ck.Map()); err != nil {
+			return fmt.Errorf("%s: %w", operation, err)
+		}
+	}
 	if err := ck.propose(ctx, c); err != nil {
 		return fmt.Errorf("%s: %w", operation, err)
 	}

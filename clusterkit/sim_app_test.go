@@ -64,6 +64,8 @@ type simWrites struct {
 	// checked is the last epoch whose primary was checked to have all acked
 	// writes.
 	checked uint64
+	// elected is the epoch of the last election. Raised epochs above it have the same primary.
+	elected uint64
 	acked   simSet
 }
 

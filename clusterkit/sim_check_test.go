@@ -19,8 +19,8 @@ const (
 )
 
 // check checks all nodes at this instant of true time. If IsPrimary returns
-// true on a node, that node must be the primary in the committed map, in the
-// same epoch. It must also have every acknowledged write.
+// true on a node, that node must be the primary in the committed map, by the
+// same election. It must also have every acknowledged write.
 func (w *simWorld) check() {
 	for _, n := range w.nodes {
 		if !n.mayAct() {
@@ -38,7 +38,7 @@ func (w *simWorld) check() {
 // map has only one primary, so no second node can pass.
 func (w *simWorld) checkPrimary(n *simNode, i int) {
 	p, committed, writes := &n.m.Partitions[i], &w.raft.state.Partitions[i], &w.writes[i]
-	if committed.Primary != n.name || committed.Epoch != p.Epoch {
+	if committed.Primary != n.name || p.Epoch < writes.elected {
 		w.violate("%s is the primary of %s in epoch %d, but that is %s, in epoch %d", n.name, p.ID, p.Epoch, committed.Primary, committed.Epoch)
 	}
 	if writes.checked < p.Epoch {
@@ -65,6 +65,12 @@ func (w *simWorld) committed(prev, next *Map, c state.Command) {
 		}
 		if !w.opt.managed && w.opt.broken == "" {
 			w.complete(is, next)
+		}
+		if _, raised := c.(state.RaiseEpochs); raised && is.Primary == was.Primary {
+			continue
+		}
+		if is.Epoch != was.Epoch {
+			w.writes[i].elected = is.Epoch
 		}
 		if is.Began != was.Began {
 			w.beginsEmpty(was, is)

@@ -90,7 +90,7 @@ func (w *simWorld) operate(n *simNode) {
 	}
 	if w.opt.grows {
 		w.order(state.SetMinInSync{MinInSync: 1 + w.rng.IntN(3)})
-		orders = append(orders, state.SetReplicationFactor{ReplicationFactor: 1 + w.rng.IntN(4)})
+		orders = append(orders, state.SetReplicationFactor{ReplicationFactor: 1 + w.rng.IntN(4)}, state.RaiseEpochs{Min: uint64(10 * w.result.orders)})
 	}
 	if w.opt.removals {
 		remove := state.Remove{Node: n.name, RaftID: meant}

@@ -98,7 +98,7 @@ type Partition struct {
 	// ID is a name such as "partition-5".
 	ID    string `json:"id"`
 	Index int    `json:"index"`
-	// Epoch rises by one with each new primary.
+	// Epoch rises with each new primary, and never falls.
 	Epoch uint64 `json:"epoch"`
 	// Version rises with each change of Members, InSync, Epoch and Config.MinInSync.
 	// Changes are conditional on Epoch and Version.

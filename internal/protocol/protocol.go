@@ -23,6 +23,9 @@ const (
 // MinInSyncChanges is the first version in which the MinInSync of a cluster can change.
 const MinInSyncChanges = 2
 
+// EpochRaises is the first version in which an operator can raise the epochs of all partitions.
+const EpochRaises = 2
+
 // Streams is the first version whose programs accept requests on a multiplexed connection. Nothing
 // of that is stored, so a node uses it as soon as the program of the other node knows this version.
 const Streams = 2

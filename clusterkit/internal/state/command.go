@@ -23,6 +23,12 @@ type Command interface {
 // exists, and term is the Raft term of the entry.
 func Apply(c Command, m *topology.Map, term uint64) (*topology.Map, Result) { return c.apply(m, term) }
 
+// Versioned is a command that not all protocol versions have.
+type Versioned interface {
+	Command
+	CheckProtocol(m *topology.Map) error
+}
+
 // Result is the outcome of a command.
 type Result struct {
 	Code    fault.Code `json:"code,omitempty"`
@@ -71,6 +77,7 @@ const (
 	kindRelocate
 	kindRaiseProtocol
 	kindMinInSync
+	kindRaiseEpochs
 )
 
 // commandFormat is the first byte of every encoded command. A node that reads an
@@ -139,6 +146,8 @@ func Decode(data []byte) (Command, error) {
 		return decodeBody[RaiseProtocol](data[2:])
 	case kindMinInSync:
 		return decodeBody[SetMinInSync](data[2:])
+	case kindRaiseEpochs:
+		return decodeBody[RaiseEpochs](data[2:])
 	default:
 		return nil, fmt.Errorf("decode command: unknown kind %d: upgrade this node", kind)
 	}

@@ -47,11 +47,15 @@ func (SetMinInSync) kind() commandKind { return kindMinInSync }
 // CheckProtocol returns an error while the command must stay out of the Raft log, because
 // it would stop a node with an older program.
 func (SetMinInSync) CheckProtocol(m *topology.Map) error {
+	return needProtocol(m, protocol.MinInSyncChanges, "min-in-sync cannot change")
+}
+
+func needProtocol(m *topology.Map, version int, otherwise string) error {
 	switch {
 	case m == nil:
 		return fmt.Errorf("%w: this node has no map yet", fault.ErrNoLeader)
-	case m.Protocol < protocol.MinInSyncChanges:
-		return fmt.Errorf("%w: the cluster uses protocol version %d, in which min-in-sync cannot change: upgrade and start all nodes first", fault.ErrRefused, m.Protocol)
+	case m.Protocol < version:
+		return fmt.Errorf("%w: the cluster uses protocol version %d, in which %s: upgrade and start all nodes first", fault.ErrRefused, m.Protocol, otherwise)
 	default:
 		return nil
 	}
