@@ -47,6 +47,9 @@ func (n *Node) admit(next http.Handler) http.Handler {
 		if err == nil {
 			err = session.Check(role)
 		}
+		if err == nil && r.URL.Path == api.PathMinEpoch {
+			err = session.CheckKey(role, nil) // all keys
+		}
 		if foreign := browsers.Check(r); err == nil && foreign != nil && !ours {
 			err = api.Errorf(api.CodeForbidden, "%v: a browser sent this request for a page of another site", foreign)
 		}
@@ -133,6 +136,8 @@ func neededRole(r *http.Request) api.Role {
 		return api.RoleAdmin
 	case r.Method == http.MethodGet, r.Method == http.MethodHead:
 		return api.RoleReadOnly
+	case path == api.PathMinEpoch: // it is part of a restore
+		return api.RoleReadWrite
 	case strings.HasSuffix(path, "/accept-data-loss"):
 		return api.RoleAdmin
 	default:

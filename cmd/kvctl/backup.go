@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -9,11 +10,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/backup"
 	"github.com/skshohagmiah/clusterkit/internal/notation"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 func (k *kvctl) backupCommand() *cobra.Command {
 	var rate string
+	var users bool
 	cmd := &cobra.Command{
 		Use:   "backup DIRECTORY|s3://BUCKET/PREFIX",
 		Short: "Copy all keys to a directory or a bucket; repeat the command to continue after an interruption",
@@ -22,7 +23,7 @@ Each partition is copied as of one moment. Repeat the command to continue after 
 
 Buckets of all services with the interface of S3 work. The credentials and the region are those of
 AWS's tools, such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION. AWS_ENDPOINT_URL
-names another service.`,
+or AWS_ENDPOINT_URL_S3 names another service.`,
 		Example: "  kvctl backup /backups/monday --rate 20MiB\n  kvctl backup verify /backups/monday\n  kvctl restore /backups/monday",
 		Args:    named("DIRECTORY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -37,17 +38,18 @@ names another service.`,
 			if err != nil {
 				return usage(err)
 			}
-			return k.withBackup(func(c *client.Client) error {
-				if backup.TimersRun(cmd.Context(), c) {
+			return k.withBackup(cmd.Context(), func(c backup.Cluster) error {
+				if backup.TimersRun(cmd.Context(), c.Client) {
 					fmt.Fprintf(k.stderr, "warning: the cluster has objects, and the backup may lack or repeat the calls between them that arrive meanwhile: to prevent that, set the key %s two seconds before, and delete it afterwards\n", api.TimersPausedKey)
 				}
-				return backup.Create(cmd.Context(), c, place, bytesPerSecond, func(m backup.Manifest) {
+				return backup.Create(cmd.Context(), c, place, backup.Options{BytesPerSecond: bytesPerSecond, Users: users, Progress: func(m backup.Manifest) {
 					fmt.Fprintf(k.stdout, "%d of %d partitions, %d keys\n", len(m.Files), m.Partitions, m.Keys())
-				})
+				}})
 			})
 		},
 	}
 	cmd.Flags().StringVar(&rate, "rate", "0", "maximum number of bytes to read per second, like 20MiB, at least 64KiB; 0: unlimited")
+	cmd.Flags().BoolVar(&users, "users", false, "also copy the users, with their rights and the hashes of their tokens; needs the role admin")
 	cmd.AddCommand(&cobra.Command{
 		Use:   "verify DIRECTORY|s3://BUCKET/PREFIX",
 		Short: "Check that a backup is complete and not damaged",
@@ -62,6 +64,12 @@ names another service.`,
 				return err
 			}
 			fmt.Fprintf(k.stdout, "The backup is complete. It has %d keys in %d partitions, from %s.\n", m.Keys(), m.Partitions, m.Files[0].Taken.Local().Format("2006-01-02 15:04:05"))
+			if m.Users != nil {
+				fmt.Fprintf(k.stdout, "It has %d users.\n", m.Users.Count)
+			}
+			if m.Epoch == 0 {
+				k.environment().Warn(backup.NoTokensWarning)
+			}
 			return nil
 		},
 	})
@@ -69,26 +77,36 @@ names another service.`,
 }
 
 func (k *kvctl) restoreCommand() *cobra.Command {
-	var again bool
+	o := backup.RestoreOptions{Warn: k.environment().Warn}
 	cmd := &cobra.Command{
 		Use:   "restore DIRECTORY|s3://BUCKET/PREFIX",
 		Short: "Write the keys of a backup into an empty cluster of any size",
-		Args:  named("DIRECTORY"),
+		Long: `Write the keys of a backup into an empty cluster of any size.
+The tokens of locks continue above those of the old cluster. --users also creates its users.`,
+		Args: named("DIRECTORY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.TokensAbove > backup.MaxTokensAbove {
+				return usage(fmt.Errorf("--tokens-above is %d: use the token of a lock, at most %d", o.TokensAbove, backup.MaxTokensAbove))
+			}
 			place, err := k.placeToRead(args[0])
 			if err != nil {
 				return usage(err)
 			}
-			return k.withBackup(func(c *client.Client) error {
-				done, err := backup.Restore(cmd.Context(), c, place, again)
-				if done != (backup.Restored{}) {
+			return k.withBackup(cmd.Context(), func(c backup.Cluster) error {
+				done, err := backup.Restore(cmd.Context(), c, place, o)
+				if done.Users+done.KeptUsers > 0 {
+					fmt.Fprintf(k.stdout, "%d users restored, %d existed already\n", done.Users, done.KeptUsers)
+				}
+				if done.Written+done.Kept+done.Expired > 0 {
 					fmt.Fprintf(k.stdout, "%d keys restored, %d existed already, %d had expired\n", done.Written, done.Kept, done.Expired)
 				}
 				return err
 			})
 		},
 	}
-	cmd.Flags().BoolVar(&again, "continue", false, "continue a restore that was interrupted; keys that exist stay as they are")
+	cmd.Flags().BoolVar(&o.Continue, "continue", false, "continue a restore that was interrupted; keys that exist stay as they are")
+	cmd.Flags().BoolVar(&o.Users, "users", false, "also create the users of a backup that was made with --users; needs the role admin")
+	cmd.Flags().Uint64Var(&o.TokensAbove, "tokens-above", 0, "the highest token of a lock that other systems have seen, if the backup is too old to know it")
 	return cmd
 }
 
@@ -101,17 +119,27 @@ func (k *kvctl) placeToRead(name string) (backup.Place, error) {
 	return backup.PlaceAt(name, k.getenv)
 }
 
-// withBackup calls do with a client. --timeout limits each request.
-func (k *kvctl) withBackup(do func(*client.Client) error) error {
+// withBackup calls do with the cluster. --timeout limits each request.
+func (k *kvctl) withBackup(ctx context.Context, do func(backup.Cluster) error) error {
 	c, err := k.newClient(k.timeout)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if err := do(c); errors.Is(err, api.ErrForbidden) {
-		return fmt.Errorf("a backup needs a user with rights for all keys: %w", err)
-	} else if err != nil {
-		return err
+	err = k.asAdmin(ctx, func(_ context.Context, a *admin) error {
+		authority, err := a.login.Fingerprint()
+		if err != nil {
+			return err
+		}
+		return do(backup.Cluster{Client: c, Authority: authority, Call: func(ctx context.Context, method, path string, body, answer any) error {
+			return k.inTime(ctx, func(ctx context.Context) error {
+				_, err := a.call(ctx, method, path, body, answer)
+				return err
+			})
+		}})
+	})
+	if errors.Is(err, api.ErrForbidden) {
+		return fmt.Errorf("a backup needs a user with rights for all keys, and --users the role admin: %w", err)
 	}
-	return nil
+	return err
 }

@@ -158,6 +158,19 @@ func fingerprint(c *x509.Certificate) string {
 	return hex.EncodeToString(sum[:16])
 }
 
+// Fingerprint identifies the authority that the login trusts. It is "" for the zero value.
+func (l Login) Fingerprint() (string, error) {
+	if l.JoinToken == "" {
+		authority, _, _ := strings.Cut(l.Token, ".")
+		return authority, nil
+	}
+	k, err := NewKeyring("", nil, l.JoinToken)
+	if err != nil {
+		return "", err
+	}
+	return k.Authority().Fingerprint(), nil
+}
+
 // Authority returns the certificate of the cluster's authority in PEM format, for clients
 // that cannot verify a fingerprint. It asks the node at addr if necessary.
 func (l Login) Authority(ctx context.Context, addr string) ([]byte, error) {

@@ -22,7 +22,7 @@ import (
 )
 
 // prefix is that of the metadata keys which hold the users.
-const prefix = "kvstore.user."
+const prefix = api.UserMetadataPrefix
 
 const (
 	maxPrefixes = 32

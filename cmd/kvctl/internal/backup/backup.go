@@ -43,6 +43,11 @@ type Manifest struct {
 	Partitions int    `json:"partitions"`
 	// Files are the partitions that are complete, in their order.
 	Files []File `json:"files"`
+	// Epoch is the highest epoch of any partition at the end of the backup. The tokens of locks
+	// follow from it. It is 0 in backups of release 1001d72.
+	Epoch uint64 `json:"epoch,omitempty"`
+	// Users describes the file with the users, if the backup has them.
+	Users *UsersFile `json:"users,omitempty"`
 }
 
 // File describes the file of one partition.
@@ -63,10 +68,29 @@ func (m *Manifest) Keys() (n int) {
 	return n
 }
 
-// Create writes a backup, or continues one that was interrupted. It reads at most bytesPerSecond,
-// which is MinRate or more, or 0 for no limit. It calls progress after each partition.
-func Create(ctx context.Context, c *client.Client, to Place, bytesPerSecond int64, progress func(Manifest)) error {
-	cluster, err := bulk.Connect(ctx, c)
+// Cluster is the source of a backup, or the target of a restore.
+type Cluster struct {
+	Client *client.Client
+	// Call sends a request to the cluster's API, and repeats it until a node answers. It encodes
+	// body and decodes into answer, unless they are nil.
+	Call func(ctx context.Context, method, path string, body, answer any) error
+	// Authority is the fingerprint of the cluster's authority, or "" without TLS.
+	Authority string
+}
+
+// Options are the options of [Create].
+type Options struct {
+	// BytesPerSecond is MinRate or more, or 0 for no limit.
+	BytesPerSecond int64
+	// Users adds the users, with the hashes of their tokens.
+	Users bool
+	// Progress is called after each partition.
+	Progress func(Manifest)
+}
+
+// Create writes a backup, or continues one that was interrupted.
+func Create(ctx context.Context, c Cluster, to Place, o Options) error {
+	cluster, err := bulk.Connect(ctx, c.Client)
 	if err != nil {
 		return err
 	}
@@ -81,16 +105,25 @@ func Create(ctx context.Context, c *client.Client, to Place, bytesPerSecond int6
 	case len(m.Files) == m.Partitions:
 		return fmt.Errorf("%s has a complete backup: choose another place", to)
 	}
+	if o.Users {
+		if m.Users, err = writeUsers(ctx, c, to); err != nil {
+			return err
+		}
+	}
 	limit := rate.NewLimiter(rate.Inf, 0)
-	if bytesPerSecond > 0 {
-		limit = rate.NewLimiter(rate.Limit(bytesPerSecond), int(max(bytesPerSecond, api.MaxKeyBytes+api.MaxValueBytes)))
+	if o.BytesPerSecond > 0 {
+		limit = rate.NewLimiter(rate.Limit(o.BytesPerSecond), int(max(o.BytesPerSecond, api.MaxKeyBytes+api.MaxValueBytes)))
 	}
 	for len(m.Files) < m.Partitions {
 		f, err := writePartition(ctx, cluster, to, len(m.Files), limit)
 		if err != nil {
 			return err
 		}
-		m.Files = append(m.Files, f)
+		if m.Files = append(m.Files, f); len(m.Files) == m.Partitions {
+			if m.Epoch, err = highestEpoch(ctx, c); err != nil {
+				return err
+			}
+		}
 		if err := to.create(ctx, manifestName, func(w io.Writer) error {
 			e := json.NewEncoder(w)
 			e.SetIndent("", "  ")
@@ -98,7 +131,7 @@ func Create(ctx context.Context, c *client.Client, to Place, bytesPerSecond int6
 		}); err != nil {
 			return err
 		}
-		progress(m)
+		o.Progress(m)
 	}
 	return nil
 }
@@ -162,7 +195,10 @@ func Verify(ctx context.Context, from Place) (Manifest, error) {
 			return m, err
 		}
 	}
-	return m, nil
+	if m.Users != nil {
+		_, err = readUsers(ctx, from, *m.Users)
+	}
+	return m, err
 }
 
 func readManifest(ctx context.Context, from Place) (m Manifest, err error) {

@@ -9,33 +9,61 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-// Restored counts the keys of a backup by what has become of them.
+// Restored says what a restore has done.
 type Restored struct {
-	// Written were stored. Kept existed already, and Expired had expired.
+	// Written keys were stored. Kept existed already, and Expired had expired.
 	Written, Kept, Expired int
+	// Users were created. KeptUsers existed already.
+	Users, KeptUsers int
 }
 
-// Restore writes the keys of a backup into a cluster. It first verifies the backup. It refuses a
-// cluster that has keys, unless it shall continue an earlier restore. It never overwrites a key.
-func Restore(ctx context.Context, c *client.Client, from Place, again bool) (done Restored, err error) {
+// RestoreOptions are the options of [Restore].
+type RestoreOptions struct {
+	// Continue accepts a cluster that has keys.
+	Continue bool
+	// Users also creates the users of the backup.
+	Users bool
+	// TokensAbove is a token that those of all future locks must exceed, or 0.
+	TokensAbove uint64
+	// Warn receives what the restore leaves to the operator.
+	Warn func(message string)
+}
+
+// Restore writes a backup into a cluster. It first verifies the backup. It refuses a cluster that
+// has keys, unless it shall continue an earlier restore. It never overwrites a key or a user.
+func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done Restored, err error) {
 	m, err := Verify(ctx, from)
 	if err != nil {
 		return done, err
 	}
-	if !again {
-		for item, err := range c.Scan(ctx, "", client.ScanOptions{PageItems: 1}) {
+	if o.Users && m.Users == nil {
+		return done, fmt.Errorf("%s has no users, because it was made without --users: leave out --users, and create them with kvctl user create", from)
+	}
+	if !o.Continue {
+		for item, err := range c.Client.Scan(ctx, "", client.ScanOptions{PageItems: 1}) {
 			if err != nil {
 				return done, err
 			}
 			return done, fmt.Errorf("the cluster has keys, such as %q: restore into an empty one; to continue a restore that was interrupted, use --continue, which keeps all keys that exist", item.Key)
 		}
 	}
-	cluster, err := bulk.Connect(ctx, c)
+	cluster, err := bulk.Connect(ctx, c.Client)
 	if err != nil {
 		return done, err
 	}
+	if o.Users {
+		if done.Users, done.KeptUsers, err = restoreUsers(ctx, c, from, *m.Users, o.Warn); err != nil {
+			return done, err
+		}
+	} else if m.Users != nil && m.Users.Count > 0 {
+		o.Warn("the users of the backup are not restored: to get them, repeat the command with --users --continue")
+	}
+	if err := continueTokens(ctx, c, m, o); err != nil {
+		return done, err
+	}
 	n, err := cluster.Write(ctx, records(ctx, from, m), bulk.WriteOptions{})
-	return Restored{n[bulk.Created], n[bulk.Unchanged] + n[bulk.Kept] + n[bulk.Locked], n[bulk.Expired]}, err
+	done.Written, done.Kept, done.Expired = n[bulk.Created], n[bulk.Unchanged]+n[bulk.Kept]+n[bulk.Locked], n[bulk.Expired]
+	return done, err
 }
 
 // records returns the keys of all files.

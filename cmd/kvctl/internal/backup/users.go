@@ -1,0 +1,114 @@
+package backup
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// maxUsersBytes is more than the metadata of a cluster can take in JSON.
+const maxUsersBytes = 8 << 20
+
+// UsersFile describes the file with the users.
+type UsersFile struct {
+	Name   string `json:"name"`
+	Count  int    `json:"count"`
+	SHA256 string `json:"sha256"`
+}
+
+// users is the content of that file.
+type users struct {
+	// Authority is [Cluster.Authority]. The tokens of the users begin with it.
+	Authority string `json:"authority"`
+	// Accounts are the users by name, as the cluster stores them.
+	Accounts map[string]string `json:"accounts"`
+}
+
+// accounts returns the users of a cluster.
+func accounts(ctx context.Context, c Cluster) (map[string]string, error) {
+	var answer struct {
+		Metadata map[string]string `json:"metadata"`
+	}
+	if err := c.Call(ctx, http.MethodGet, "/metadata", nil, &answer); err != nil {
+		return nil, fmt.Errorf("read the users: %w", err)
+	}
+	byName := map[string]string{}
+	for key, account := range answer.Metadata {
+		if name, ok := strings.CutPrefix(key, api.UserMetadataPrefix); ok {
+			byName[name] = account
+		}
+	}
+	return byName, nil
+}
+
+func writeUsers(ctx context.Context, c Cluster, to Place) (*UsersFile, error) {
+	all, err := accounts(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	content, err := json.MarshalIndent(users{c.Authority, all}, "", "  ")
+	if err != nil {
+		return nil, err
+	}
+	// With the checksum in the name, a continued backup never replaces a file that the manifest names.
+	sum := fmt.Sprintf("%x", sha256.Sum256(content))
+	f := &UsersFile{Name: "users-" + sum[:16] + ".json", Count: len(all), SHA256: sum}
+	return f, to.create(ctx, f.Name, func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	})
+}
+
+func readUsers(ctx context.Context, from Place, f UsersFile) (u users, err error) {
+	r, err := from.open(ctx, f.Name)
+	if err != nil {
+		return u, err
+	}
+	defer func() { _ = r.Close() }()
+	content, err := io.ReadAll(io.LimitReader(r, maxUsersBytes))
+	if err != nil {
+		return u, fmt.Errorf("%s in %s: %w", f.Name, from, err)
+	}
+	if found := fmt.Sprintf("%x", sha256.Sum256(content)); found != f.SHA256 {
+		return u, fmt.Errorf("%s in %s is damaged: it has the checksum %s, and the manifest says %s", f.Name, from, found, f.SHA256)
+	}
+	return u, json.Unmarshal(content, &u)
+}
+
+// restoreUsers creates the users that the cluster lacks.
+func restoreUsers(ctx context.Context, c Cluster, from Place, f UsersFile, warn func(string)) (created, kept int, err error) {
+	saved, err := readUsers(ctx, from, f)
+	if err != nil {
+		return 0, 0, err
+	}
+	existing, err := accounts(ctx, c)
+	if err != nil {
+		return 0, 0, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(saved.Accounts)) {
+		if account, exists := existing[name]; exists {
+			if kept++; account != saved.Accounts[name] {
+				warn(fmt.Sprintf("the cluster has a user %q with other tokens or rights, which stay: to get those of the backup, delete the user and repeat the command with --continue", name))
+			}
+			continue
+		}
+		entry := map[string]string{"value": saved.Accounts[name]}
+		if err := c.Call(ctx, http.MethodPut, "/metadata/"+url.PathEscape(api.UserMetadataPrefix+name), entry, nil); err != nil {
+			return created, kept, fmt.Errorf("create the user %q: %w", name, err)
+		}
+		created++
+	}
+	if created > 0 && saved.Authority != c.Authority {
+		warn("this cluster has another JOIN_TOKEN than the old one, so kvctl and the Go client do not trust it with the users' old tokens: start the nodes with JOIN_TOKEN=NEW,OLD, or give each user a new token with kvctl user rotate")
+	}
+	return created, kept, nil
+}
