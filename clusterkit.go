@@ -50,6 +50,39 @@ func Fork(dataDir, name string) (clusterUUID string, err error) {
 	return clusterkit.Fork(dataDir, name)
 }
 
+// PlanRecovery returns what [Recover] would do with the same arguments, and changes nothing.
+func PlanRecovery(dataDir string, survivors ...string) (*Recovery, error) {
+	return clusterkit.PlanRecovery(dataDir, survivors...)
+}
+
+// Recover makes a new cluster of the nodes that are left after a majority was lost for good.
+// Call it on the data directory of each stopped survivor, with the IDs of all survivors if
+// there are several. The lost nodes must stay off. [clusterkit.Recover] has the details.
+func Recover(dataDir string, survivors ...string) (*Recovery, error) {
+	return clusterkit.Recover(dataDir, survivors...)
+}
+
+// EpochMargin is how far the epochs of a recovered or restored cluster begin above the highest
+// known epoch of the old one.
+const EpochMargin = clusterkit.EpochMargin
+
+type (
+	// Recovery is the report of [Recover] and [PlanRecovery].
+	Recovery = clusterkit.Recovery
+	// RecoveredPartition says what is left of a partition.
+	RecoveredPartition = clusterkit.RecoveredPartition
+	// Loss says whether a recovered partition may lack acknowledged writes.
+	Loss = clusterkit.Loss
+)
+
+// The values of [Loss]. Package clusterkit explains each.
+const (
+	LossNone     = clusterkit.LossNone
+	LossPossible = clusterkit.LossPossible
+	LossLikely   = clusterkit.LossLikely
+	LossTotal    = clusterkit.LossTotal
+)
+
 // Start starts the node and waits until lookups work, on the first run and on later ones.
 // Nodes may start in any order: if the others are still missing after two seconds, or the
 // cluster is not ready after ten, Start returns nil and the node continues in the

@@ -166,6 +166,8 @@ func (ck *ClusterKit) handleAnnouncement(ctx context.Context, req announceReques
 	switch {
 	case own == "":
 		return announceResponse{}, httpapi.NoClusterError{}
+	case req.ClusterUUID != own && wasLost(ck.Map(), req.ClusterUUID, server):
+		return announceResponse{}, errLost(server, own)
 	case req.ClusterUUID != own:
 		return announceResponse{}, fmt.Errorf("%w: this node belongs to cluster %s, not %s", fault.ErrAnotherCluster, own, req.ClusterUUID)
 	case !req.From.IsUsable():
@@ -200,6 +202,20 @@ func (ck *ClusterKit) handleAnnouncement(ctx context.Context, req announceReques
 	}
 	vacant := ck.HoldsLease() && req.Claim.holder(ck.Map()) == nil
 	return announceResponse{Known: append(ck.addressBook.Known(), ck.announcement()), Log: ck.logEnd(), Vacant: vacant}, nil
+}
+
+// wasLost reports whether a server still belongs to the cluster from which this one was
+// recovered without it. The map may be nil.
+func wasLost(m *Map, cluster string, id raft.ServerID) bool {
+	return m != nil && m.RecoveredFrom != "" && m.RecoveredFrom == cluster && voters.WasRemoved(m, id)
+}
+
+// lostReason marks the refusal of a lost node. It has the code of any refusal, so that nodes of
+// earlier releases end too.
+const lostReason = "the survivors were recovered without"
+
+func errLost(id raft.ServerID, cluster string) error {
+	return fmt.Errorf("%w: "+lostReason+" %s, as cluster %s: keep this node off, or move its DataDir aside and start it with an empty one to let it join", ErrJoinRefused, raftnode.NodeIDOf(string(id)), cluster)
 }
 
 func errRemoved(id raft.ServerID) error {

@@ -31,6 +31,9 @@ func (s *settings) checkPurpose(id datadir.Identity) error {
 	if id.Forking != "" {
 		return errPartlyForked(s.DataDir, id)
 	}
+	if len(id.Recovering) > 0 {
+		return errPartlyRecovered(s.DataDir, id)
+	}
 	if id.ClusterUUID == "" && !s.Bootstrap && len(s.joinAddrs) == 0 {
 		return errNoCluster(s.DataDir)
 	}

@@ -312,7 +312,9 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	ck.wg.Go(func() { ck.resign(r) })
 	ck.wg.Go(func() { ck.hooks.Cursor.Run(ck.ctx) })
 	ck.wg.Go(ck.announce)
-	ck.wg.Go(func() { ck.voteGate.Expire(ck.ctx) })
+	if !ck.awaitsSurvivors() {
+		ck.wg.Go(func() { ck.voteGate.Expire(ck.ctx) })
+	}
 	maps := ck.watch.Watch(ck.ctx)
 	ck.wg.Go(func() { ck.addresses.Follow(maps) })
 	ck.wg.Go(ck.recordProtocol)

@@ -42,6 +42,8 @@ func Fork(dataDir, name string) (clusterUUID string, err error) {
 	switch {
 	case id.ClusterUUID == "":
 		return "", fault.DataDir("%q belongs to no cluster yet: copy the directory of a node that has joined one", dataDir)
+	case len(id.Recovering) > 0:
+		return "", errPartlyRecovered(dataDir, id)
 	case id.Forking != "" && id.Forking != name:
 		return "", errForkInterrupted(dir)
 	case !isFork(id.ClusterUUID, name):

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -181,7 +182,7 @@ func (ck *ClusterKit) fail(err error) {
 	case turnedAway && ck.departing.Load():
 		err = ErrLeft
 		ck.log.Info("this node has left the cluster")
-	case turnedAway && ck.session.Incarnation.Load() != 0:
+	case turnedAway && ck.session.Incarnation.Load() != 0 && !strings.Contains(err.Error(), lostReason):
 		err = fmt.Errorf("%w: %w", ErrLeft, err)
 		ck.log.Info("this node was removed from the cluster", "reason", err)
 	default:

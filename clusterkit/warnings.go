@@ -15,7 +15,11 @@ func (ck *ClusterKit) Warnings() []string {
 		return nil
 	}
 	warnings := ck.opts.warnings(m)
-	if ck.net.streams.SoughtByAnotherCluster() {
+	switch sought := ck.net.streams.SoughtByAnotherCluster(); {
+	case m.RecoveredFrom != "" && (sought || ck.net.streams.ClaimedByAnotherCluster()):
+		warnings = append(warnings, "another cluster expects this node here, so a node that was lost before the recovery has probably started again: "+
+			"stop that node, because it could form the old cluster with others")
+	case sought:
 		warnings = append(warnings, "another cluster expects this node here, so it has probably lost its disk and created a second cluster: "+
 			"save what was written since, then start it with an empty DataDir, its NodeID, and the other nodes in JoinAddr")
 	}

@@ -124,6 +124,9 @@ type Partition struct {
 	// Forced counts how often an operator forced the partition into service without a
 	// complete copy: see ClusterKit.AcceptDataLoss.
 	Forced uint64 `json:"forced,omitempty"`
+	// Recovered is true from clusterkit.Recover until the partition has Config.MinInSync
+	// in-sync copies again. Meanwhile it can serve reads, and should refuse writes.
+	Recovered bool `json:"recovered,omitempty"`
 }
 
 // Map is an immutable snapshot of the cluster: its configuration, nodes and partitions.
@@ -132,6 +135,9 @@ type Map struct {
 	// Version rises with each change of the map.
 	Version     uint64 `json:"version"`
 	ClusterUUID string `json:"cluster_uuid"`
+	// RecoveredFrom is the UUID of the cluster from whose survivors clusterkit.Recover has
+	// made this one, or "".
+	RecoveredFrom string `json:"recovered_from,omitempty"`
 	// Protocol is the version of the formats and protocols that the cluster uses. It
 	// rises by one when all nodes are up and know the next version, and it never falls.
 	Protocol int    `json:"protocol"`

@@ -111,7 +111,7 @@ func newCommand(args []string, getenv func(string) string, stderr io.Writer) *co
 			return err
 		},
 	})
-	root.AddCommand(newForkCommand())
+	root.AddCommand(newForkCommand(), newRecoverCommand(cfg, getenv))
 	return root
 }
 

@@ -34,7 +34,11 @@ type sources map[string]string
 // the file that CONFIG_FILE names.
 func fill(c *config, flags *pflag.FlagSet, getenv func(string) string) (sources, error) {
 	from := sources{}
-	flags.Visit(func(f *pflag.Flag) { from[settingName(f.Name)] = "command line" })
+	flags.VisitAll(func(f *pflag.Flag) {
+		if f.Changed {
+			from[settingName(f.Name)] = "command line"
+		}
+	})
 	if file := setting.PathFromEnv(getenv, "CONFIG_FILE"); !flags.Changed("config-file") && file != "" {
 		c.ConfigFile, from["CONFIG_FILE"] = file, "environment"
 	}

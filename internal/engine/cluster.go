@@ -32,7 +32,7 @@ func staysPresent(m *clusterkit.Map, c clusterkit.Member) bool {
 
 // viewOf converts the state of a partition in the map to the protocol's type.
 func viewOf(m *clusterkit.Map, p *clusterkit.Partition) partition.View {
-	v := partition.View{Epoch: p.Epoch, Version: p.Version, MinInSync: m.Config.MinInSync}
+	v := partition.View{Epoch: p.Epoch, Version: p.Version, MinInSync: commitCopies(m, p)}
 	for _, c := range p.Members {
 		if v.Members = append(v.Members, partition.Member(c)); !staysPresent(m, c) {
 			v.Absent = append(v.Absent, partition.Member(c))

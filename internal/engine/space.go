@@ -93,8 +93,12 @@ func (r rooms) refuses(m *clusterkit.Map, p *clusterkit.Partition, node string) 
 }
 
 // CheckRoom returns an error that names the disks if a partition has no room for an entry.
-// The primary calls it before it appends the entry.
+// It also fails while a recovered partition lacks copies. The primary calls it before it appends
+// the entry of a client.
 func (n *Node) CheckRoom(partition uint32, need Room) error {
+	if err := n.checkRecovered(partition); err != nil {
+		return err
+	}
 	known := n.space.rooms()
 	if len(known) == 0 {
 		return nil

@@ -192,7 +192,7 @@ func (k *timekeeper) decide(answers map[string]*clockAnswer, complete bool) {
 	n, m := k.node, k.members.Load()
 	machine, at := readMachine()
 	round := clocksync.Round{
-		Self: k.reading(machine, at), Members: len(m.Nodes), MinInSync: m.Config.MinInSync,
+		Self: k.reading(machine, at), Members: len(m.Nodes), MinInSync: clockAnswers(m),
 		Complete: complete, Age: at - k.began, TracksDay: k.tracksDay,
 	}
 	for _, peer := range m.Nodes {

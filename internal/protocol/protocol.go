@@ -33,6 +33,9 @@ const Streams = 2
 // Outcomes is the first version in which package replicated logs each command with its outcome.
 const Outcomes = 2
 
+// Recovery is the first version whose map can record a recovery after a lost majority.
+const Recovery = 2
+
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.
 func Check(cluster, oldest, latest int) error {

@@ -49,6 +49,8 @@ type Identity struct {
 	Starts uint64 `json:"starts"`
 	// Forking is the name of a fork that has begun and is not complete.
 	Forking string `json:"forking,omitempty"`
+	// Recovering are the survivors of a recovery that has begun and is not complete.
+	Recovering []string `json:"recovering,omitempty"`
 }
 
 // maxProcesses limits the remembered processes. A node that restarts more often without

@@ -93,8 +93,14 @@ func (s *Store) rewriteSnapshot(e Edits) error {
 	if err := s.keepSnapshot(meta.ID); err != nil {
 		return err
 	}
+	meta.Configuration = e.configuration(meta.Configuration)
+	return s.replaceSnapshots(*meta, data)
+}
+
+// replaceSnapshots writes a snapshot, and then removes all others.
+func (s *Store) replaceSnapshots(meta raft.SnapshotMeta, data []byte) error {
 	_, peerEncoder := raft.NewInmemTransport("")
-	sink, err := s.snapshots.Create(meta.Version, meta.Index, meta.Term, e.configuration(meta.Configuration), meta.ConfigurationIndex, peerEncoder)
+	sink, err := s.snapshots.Create(meta.Version, meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex, peerEncoder)
 	if err != nil {
 		return err
 	}

@@ -55,6 +55,22 @@ func OpenStore(dir string, failed func(error), log hclog.Logger) (*Store, error)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, fault.DataDir("%q cannot be created: %w: give this user access", dir, err)
 	}
+	s, err := openFiles(dir, false, failed, log)
+	if err != nil {
+		return nil, err
+	}
+	if err := discardInterrupted(dir, s.checked, s.snapshots); err != nil {
+		return nil, errors.Join(fault.DataDir("%q cannot be written: %w: %s", dir, err, checkDisk), s.Close())
+	}
+	return s, nil
+}
+
+// OpenStoreReadOnly opens an existing store for the methods that inspect it. It changes no file.
+func OpenStoreReadOnly(dir string) (*Store, error) {
+	return openFiles(dir, true, func(error) {}, hclog.NewNullLogger())
+}
+
+func openFiles(dir string, readOnly bool, failed func(error), log hclog.Logger) (*Store, error) {
 	path := filepath.Join(dir, "raft.db")
 	if isCutOff(path) {
 		return nil, fault.DataDir("%q lacks its end: restore the directory, or start with an empty directory", path)
@@ -63,6 +79,7 @@ func OpenStore(dir string, failed func(error), log hclog.Logger) (*Store, error)
 		Path: path,
 		BoltOptions: &bbolt.Options{
 			Timeout:        boltOpenTimeout,
+			ReadOnly:       readOnly,
 			NoFreelistSync: true,
 			FreelistType:   bbolt.FreelistMapType,
 		},
@@ -77,9 +94,6 @@ func OpenStore(dir string, failed func(error), log hclog.Logger) (*Store, error)
 	checked := &checkedStore{BoltStore: bolt, path: path, failed: failed}
 	if err := checked.verify(snapshots); err != nil {
 		return nil, errors.Join(err, bolt.Close())
-	}
-	if err := discardInterrupted(dir, checked, snapshots); err != nil {
-		return nil, errors.Join(fault.DataDir("%q cannot be written: %w: %s", dir, err, checkDisk), bolt.Close())
 	}
 	db, writes := &failStop{database: checked, path: path, failed: failed}, &writeWatch{}
 	cache, err := raft.NewLogCache(512, watchedLogs{db, writes})

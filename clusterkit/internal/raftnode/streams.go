@@ -124,6 +124,8 @@ type Streams struct {
 	conns map[*trackedConn]struct{}
 	// sought is when another cluster last asked for a node with this ID.
 	sought time.Time
+	// claimed is when another cluster last asked for this very data directory.
+	claimed time.Time
 }
 
 // NewStreams accepts connections on the listener until [Streams.Close]. self is the Raft ID
@@ -215,6 +217,11 @@ func (s *Streams) check(g greeting) error {
 	case g.cluster+ConvertedSuffix == cluster:
 		return errors.New("the cluster was converted from release d6d9e75: start the program that its other nodes run")
 	case g.cluster != cluster:
+		if g.cluster != "" {
+			s.mu.Lock()
+			s.claimed = time.Now()
+			s.mu.Unlock()
+		}
 		return fmt.Errorf("%s belongs to cluster %s, not %s", s.self, cluster, g.cluster)
 	default:
 		return nil
@@ -227,6 +234,14 @@ func (s *Streams) SoughtByAnotherCluster() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return time.Since(s.sought) < 30*time.Second
+}
+
+// ClaimedByAnotherCluster is like [Streams.SoughtByAnotherCluster] for this node's Raft ID. The
+// data directory must have belonged to that cluster.
+func (s *Streams) ClaimedByAnotherCluster() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.claimed) < 30*time.Second
 }
 
 // Dial connects to a peer, "serverID@host:port". Names are resolved each time.

@@ -57,6 +57,9 @@ func LogEndOf(r *raft.Raft, upToDate bool) LogEnd {
 		n, _ := strconv.ParseUint(stats[key], 10, 64)
 		return n
 	}
+	if index := number("last_snapshot_index"); index > number("last_log_index") {
+		return LogEnd{Term: number("last_snapshot_term"), Index: index, UpToDate: upToDate}
+	}
 	return LogEnd{Term: number("last_log_term"), Index: number("last_log_index"), UpToDate: upToDate}
 }
 

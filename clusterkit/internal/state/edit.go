@@ -36,6 +36,7 @@ func (e *edit) result() *topology.Map {
 	next.Nodes = e.nodes
 	next.Partitions = e.partitions
 	settleMinInSync(e.base, &next)
+	settleRecovered(&next)
 	return &next
 }
 

@@ -42,6 +42,8 @@ type Manager struct {
 	throttle *throttle
 	slots    slots
 	leases   *snapshotLeases
+	// forced holds the last Partition.Forced that [Manager.Follow] has acted on, by partition.
+	forced map[int]uint64
 
 	mu sync.Mutex
 	// open holds the copies that this node is receiving, by partition. Each exists during
@@ -69,6 +71,7 @@ func New(ctx context.Context, opts Options) *Manager {
 		http:     &http.Client{Transport: t},
 		metrics:  newMetrics(),
 		throttle: newThrottle(opts.Limits),
+		forced:   map[int]uint64{},
 		open:     map[uint32]*copying{},
 		wanted:   map[uint32]wantedSnapshot{},
 	}
@@ -76,8 +79,18 @@ func New(ctx context.Context, opts Options) *Manager {
 	return m
 }
 
-// Follow applies the limits of a new map.
-func (m *Manager) Follow(cluster *clusterkit.Map) { m.throttle.follow(cluster) }
+// Follow applies the limits of a new map. It also deletes the unfinished snapshot of a copy
+// that was forced into service while its node was down, because no migration ends for that
+// copy. The node calls it always from the same goroutine.
+func (m *Manager) Follow(cluster *clusterkit.Map) {
+	m.throttle.follow(cluster)
+	for i := range cluster.Partitions {
+		p := &cluster.Partitions[i]
+		if p.Forced > m.forced[i] && p.Primary == m.self.Node && m.storage.DiscardLoad(uint32(i)) == nil {
+			m.forced[i] = p.Forced // after an error, the next map tries again
+		}
+	}
+}
 
 // Sent charges the throttle for n bytes of log entries that were sent to a new copy.
 func (m *Manager) Sent(n int) {

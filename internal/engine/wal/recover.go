@@ -77,12 +77,23 @@ func (r *recovery) report() *Recovery {
 // groups, and cuts off everything after the last valid group. It changes no file if
 // the log is corrupt.
 func recoverDir(opts Options) (*recovery, error) {
-	r := &recovery{opts: opts, partitions: make(map[uint32]*index), headed: make(map[uint32]bool)}
-	seqs, err := listSegments(opts)
+	r, leftovers, err := readDir(opts)
 	if err != nil {
 		return nil, err
 	}
-	var leftovers []*segment
+	if err := r.cut(leftovers); err != nil {
+		return nil, fmt.Errorf("wal: cut the leftovers off %s: %w", opts.Dir, err)
+	}
+	return r, nil
+}
+
+// readDir opens and reads the segments in opts.Dir. leftovers are those without valid groups.
+func readDir(opts Options) (r *recovery, leftovers []*segment, err error) {
+	r = &recovery{opts: opts, partitions: make(map[uint32]*index), headed: make(map[uint32]bool)}
+	seqs, err := listSegments(opts)
+	if err != nil {
+		return nil, nil, err
+	}
 	for _, seq := range seqs {
 		s, err := openSegment(opts, seq)
 		if err == nil {
@@ -94,17 +105,19 @@ func recoverDir(opts Options) (*recovery, error) {
 			}
 		}
 		if err != nil {
-			for _, s := range slices.Concat(r.segments, leftovers) {
-				err = errors.Join(err, s.file.Close())
-			}
-			return nil, err
+			return nil, nil, errors.Join(err, r.close(leftovers))
 		}
 	}
 	r.buf = nil
-	if err := r.cut(leftovers); err != nil {
-		return nil, fmt.Errorf("wal: cut the leftovers off %s: %w", opts.Dir, err)
+	return r, leftovers, nil
+}
+
+// close closes the files that readDir has opened.
+func (r *recovery) close(leftovers []*segment) (err error) {
+	for _, s := range slices.Concat(r.segments, leftovers) {
+		err = errors.Join(err, s.file.Close())
 	}
-	return r, nil
+	return err
 }
 
 // listSegments returns the numbers of the segment files in ascending order.

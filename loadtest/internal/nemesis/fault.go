@@ -33,7 +33,7 @@ type fault struct {
 }
 
 // faults has all faults, in the order of the catalogue.
-var faults = slices.Concat(processFaults, networkFaults, memberFaults, diskFaults, cloneFaults)
+var faults = slices.Concat(processFaults, networkFaults, memberFaults, diskFaults, cloneFaults, majorityFaults)
 
 func needs(m ...Means) func(Spec) []Means { return func(Spec) []Means { return m } }
 

@@ -1,0 +1,34 @@
+package engine
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
+)
+
+// LogEnd is how far the log of a stopped node reaches in one partition.
+type LogEnd struct {
+	// Last is the position of the last entry, or zero if there never was one.
+	Last partition.Position
+	// Promise is the highest epoch that the replica has taken part in.
+	Promise uint64
+}
+
+// LogEnds reads the log of a stopped node, and changes nothing. dir is [Options.Dir].
+func LogEnds(dir string) (map[uint32]LogEnd, error) {
+	found, err := wal.Inspect(filepath.Join(dir, "log"))
+	if err != nil {
+		return nil, err
+	}
+	ends := make(map[uint32]LogEnd)
+	for id, p := range found.Partitions {
+		state, err := partition.DecodeState(p.State)
+		if err != nil && len(p.State) > 0 {
+			return nil, fmt.Errorf("partition-%d: %w", id, err)
+		}
+		ends[id] = LogEnd{Last: p.Last, Promise: state.Promise}
+	}
+	return ends, nil
+}

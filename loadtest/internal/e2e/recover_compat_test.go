@@ -1,0 +1,17 @@
+//go:build compat
+
+package e2e
+
+import (
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/release"
+)
+
+func TestCompatSurvivorIsRecovered(t *testing.T) {
+	t.Parallel()
+	for _, r := range release.Since(protocol.Oldest) {
+		t.Run(r.Commit, func(t *testing.T) { recoverOneOfThree(t, release.Build(t, r.Commit, "cmd/kvnode")) })
+	}
+}
