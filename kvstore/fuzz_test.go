@@ -169,6 +169,7 @@ var httpForms = [][2]string{
 	{"GET /v1/scan?prefix=<value>&limit=<number>&stream=true"}, {"GET /v1/scan?partition=<number>&values=false"}, {"GET /v1/scan?cursor=<value>"},
 	{"GET /v1/watch?prefix=<word>"}, {"GET /v1/watch?cursor=<value>"},
 	{"POST /v1/locks/<key>?ttl=<number>s"}, {"GET /v1/locks/<key>"}, {"PUT /v1/locks/<key>?token=<number>"}, {"DELETE /v1/locks/<key>?token=<number>"},
+	{"POST /v1/locks/<key>?wait=1ms&ticket=<number>-<number>"}, {"POST /v1/locks/<key>?ticket=new"}, {"DELETE /v1/locks/<key>?ticket=<value>"},
 	{"PUT /v1/users/<key>", `{"role":"admin","prefixes":["<value>"]}`}, {"POST /v1/users/<key>/token"}, {"DELETE /v1/users/<key>"},
 	{"PUT " + api.PathThrottle, `{"copies":<number>}`}, {"GET " + api.PathPartitionStates}, {"POST /v1/partitions/<word>/verify"},
 	{"GET /partitions/key?key=<value>&version=<number>"}, {"POST /moves/plan", `{"drain":["<word>"],"replication_factor":<number>}`},

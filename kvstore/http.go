@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/console"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/lock"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/stream"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/streamapi"
 )
@@ -101,10 +102,11 @@ func (n *Node) routes() http.Handler {
 		})
 	})
 	peers.PathPrefix(keyspace.Path).Handler(n.keys.Handler())
+	peers.Handle(lock.Path, n.locks)
 	peers.PathPrefix(engine.Path).Handler(n.node.Handler())
 	r.Handle(stream.Path, n.streams)
 	httpapi.Register(r, access.Store{Router: n.router})
-	httpapi.RegisterLocks(r, access.Store{Router: n.router})
+	httpapi.RegisterLocks(r, access.Locks{All: n.locks})
 	httpapi.RegisterUsers(r, n.users)
 	httpapi.RegisterMigrations(r, n.router, n.node)
 	httpapi.RegisterVerify(r, n.router)

@@ -37,6 +37,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/lock"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/resp"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/protocol0"
@@ -118,6 +119,7 @@ type Node struct {
 	node   *node.Node
 	router *node.Router
 	keys   *keyspace.Keyspace
+	locks  *lock.Locks
 	users  *access.Users
 	// anonymous lets clients in without credentials.
 	anonymous bool
@@ -175,6 +177,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	n := &Node{ck: ck, log: cmp.Or(o.Logger, slog.Default()), node: store, router: node.NewRouter(store), users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 3)}
 	n.application = new(application)
 	n.keys = keyspace.New(store, n.router)
+	n.locks = lock.New(store, n.router)
 	conns := connlimit.New(connlimit.PerPort())
 	n.streams = streamapi.New(store, n.router, conns, ck.FromNode)
 	n.http = &http.Server{
@@ -188,6 +191,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	}
 	n.http.RegisterOnShutdown(ck.EndPolls)
 	n.http.RegisterOnShutdown(n.router.EndWatches)
+	n.http.RegisterOnShutdown(n.locks.EndWaits)
 	redis := resp.Options{
 		Node: ck.GetMyNodeID(), Map: ck.Map, Now: store.TimeOfDay, Logger: n.log, Recovered: store.Recovered,
 		Store: n.router, Keyspace: n.keys, AllowFlush: o.AllowFlush,
@@ -293,6 +297,7 @@ func (n *Node) Close() error {
 		err = n.http.Close()
 	}
 	n.serving.Wait()
+	n.locks.Close()
 	n.keys.Close()
 	n.router.Close()
 	return errors.Join(err, n.node.Close())

@@ -21,6 +21,9 @@ func (n *Node) serveUser(w http.ResponseWriter, r *http.Request, session *access
 		prefix := []byte(r.URL.Query().Get(api.QueryPrefix))
 		check = func() error { return session.CheckKey(role, prefix) }
 	}
+	if name, ok := strings.CutPrefix(r.URL.Path, api.PathLocks); ok && r.Method == http.MethodPost {
+		check = func() error { return session.CheckLock(api.RoleReadWrite, name) }
+	}
 	r = r.WithContext(session.With(r.Context()))
 	if role.Includes(api.RoleOperator) { // access.Store checks the others after their body
 		r.Body = checkedBody{r.Body, check}
@@ -43,10 +46,13 @@ func (n *Node) serveUser(w http.ResponseWriter, r *http.Request, session *access
 	next.ServeHTTP(&checkedResponse{ResponseWriter: w, check: check}, r.WithContext(ctx))
 }
 
-// lastsLong reports whether the request is a watch, a long poll or a verification.
+// lastsLong reports whether the request is a watch, a long poll, a wait for a lock or a verification.
 func lastsLong(r *http.Request) bool {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead {
 		return r.URL.Path == api.PathWatch || r.URL.Query().Has("wait")
+	}
+	if strings.HasPrefix(r.URL.Path, api.PathLocks) {
+		return r.URL.Query().Has(api.QueryWait)
 	}
 	return strings.HasPrefix(r.URL.Path, api.PathPartitions) && strings.HasSuffix(r.URL.Path, api.Verify)
 }

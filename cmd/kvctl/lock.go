@@ -32,6 +32,8 @@ func (k *kvctl) lockCommand() *cobra.Command {
 		Short: "Run a command while holding a lock",
 		Long: `Run a command while holding a lock.
 
+Waiters get the lock in the order of their arrival.
+
 The command finds the token of the lock in LOCK_TOKEN. Each holder of the lock has
 a higher token. The exit code is that of the command.
 

@@ -36,6 +36,7 @@ func TestLimitsAreThoseOfTheCode(t *testing.T) {
 		fmt.Sprintf("size of a page of a scan | %g MiB", api.MaxScanBytes/mib),
 		fmt.Sprintf("name of a lock | %d bytes", api.MaxKeyBytes-len(api.LockKey(""))),
 		fmt.Sprintf("time to live of a lock | %g s to %g hours", api.MinLockTTL/second, api.MaxLockTTL/hour),
+		fmt.Sprintf("wait of one request for a lock | %g hours", api.MaxLockWait/hour),
 		fmt.Sprintf("pause within an HTTP body | %g s", body.Timeout.Seconds()),
 		fmt.Sprintf("HTTP wait for a primary | %g s", engine.RouteTimeout.Seconds()),
 		fmt.Sprintf("partitions | %d", clusterkit.MaxPartitions),

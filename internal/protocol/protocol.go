@@ -30,6 +30,10 @@ const EpochRaises = 2
 // of that is stored, so a node uses it as soon as the program of the other node knows this version.
 const Streams = 2
 
+// LockQueues is the first version whose primaries keep the queues of locks. Like [Streams], it
+// depends only on the program of the other node.
+const LockQueues = 2
+
 // Outcomes is the first version in which package replicated logs each command with its outcome.
 const Outcomes = 2
 

@@ -14,9 +14,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// lockRetry is how often the client tries to get a lock that is held.
-const lockRetry = 100 * time.Millisecond
-
 // Lock is a lock that this client holds, or has held. The client renews it until Unlock.
 //
 // A holder that was suspended for longer than the time to live has lost the lock, and may
@@ -36,57 +33,66 @@ type Lock struct {
 	expires *atomic.Pointer[time.Time]
 }
 
-// Lock waits until it holds the lock with this name. The lock expires if the client cannot
-// renew it for the time to live, at least one second. To elect a leader, let all candidates
-// call Lock with the same name.
+// Lock waits until it holds the lock with this name. Waiters get the lock in the order of their
+// arrival. The lock expires if the client cannot renew it for the time to live, at least one
+// second. To elect a leader, let all candidates call Lock with the same name.
+//
+// If the context ends while another client holds the lock, the error matches both that of the
+// context and [api.ErrConditionFailed]. Lock first leaves the queue, which takes at most a second.
 func (c *Client) Lock(ctx context.Context, name string, ttl time.Duration) (*Lock, error) {
-	for {
-		// An attempt is remembered for a while, so that it can be repeated. A look is not.
-		look := &operation{want: wantBody, maxAnswer: maxErrorBytes, decode: func([]byte) error { return nil }}
-		_, err := c.do(ctx, c.reads, http.MethodGet, api.PathLocks+url.PathEscape(name), nil, look)
-		if err == nil {
-			err = api.ErrConditionFailed
-		}
-		var l *Lock
-		if errors.Is(err, api.ErrNotFound) {
-			l, err = c.TryLock(ctx, name, ttl)
-		}
-		if !errors.Is(err, api.ErrConditionFailed) {
-			return l, err
-		}
-		select {
-		case <-ctx.Done():
-			return nil, fmt.Errorf("lock %s: %w: %w", quote(name), ctx.Err(), err)
-		case <-time.After(lockRetry):
-		}
-	}
-}
-
-// TryLock is like Lock, but returns [api.ErrConditionFailed] if the lock is held.
-func (c *Client) TryLock(ctx context.Context, name string, ttl time.Duration) (*Lock, error) {
-	began := time.Now()
-	held, err := c.lock(ctx, http.MethodPost, name, url.Values{api.QueryTTL: {ttl.String()}})
+	l, err := newLockWaiter(c, name, ttl).wait(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", quote(name), err)
 	}
-	if time.Since(began) >= ttl {
-		return nil, fmt.Errorf("lock %s: %w", quote(name), api.Errorf(api.CodeConditionFailed, "the answer came after the time to live"))
-	}
-	l := &Lock{Name: name, Token: held.Token, client: c, done: make(chan struct{}), expires: new(atomic.Pointer[time.Time])}
-	l.expires.Store(new(began.Add(ttl)))
-	l.ctx, l.cancel = context.WithCancel(context.WithoutCancel(ctx))
-	go l.renew(ttl)
 	return l, nil
 }
 
+// TryLock is like Lock, but returns [api.ErrConditionFailed] if the lock is held or has waiters.
+func (c *Client) TryLock(ctx context.Context, name string, ttl time.Duration) (*Lock, error) {
+	l, err := c.tryLock(ctx, name, ttl)
+	if err != nil {
+		return nil, fmt.Errorf("lock %s: %w", quote(name), err)
+	}
+	return l, nil
+}
+
+var errLateAnswer error = api.Errorf(api.CodeConditionFailed, "the answer came after the time to live")
+
+func (c *Client) tryLock(ctx context.Context, name string, ttl time.Duration) (*Lock, error) {
+	began := time.Now()
+	held, err := c.lock(ctx, c.writes, http.MethodPost, name, url.Values{api.QueryTTL: {ttl.String()}}, &operation{id: c.ids.next()})
+	if err != nil {
+		return nil, err
+	}
+	if time.Since(began) >= ttl {
+		return nil, errLateAnswer
+	}
+	return c.hold(ctx, name, held.Token, ttl, began.Add(ttl)), nil
+}
+
+// hold returns a lock that the client has got, and begins to renew it.
+func (c *Client) hold(ctx context.Context, name string, token uint64, ttl time.Duration, expires time.Time) *Lock {
+	l := &Lock{Name: name, Token: token, client: c, done: make(chan struct{}), expires: new(atomic.Pointer[time.Time])}
+	l.expires.Store(&expires)
+	l.ctx, l.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	go l.renew(ttl)
+	return l
+}
+
 // lock sends a request about a lock.
-func (c *Client) lock(ctx context.Context, method, name string, query url.Values) (held api.Lock, err error) {
-	op := &operation{id: c.ids.next(), maxAnswer: maxErrorBytes}
+func (c *Client) lock(ctx context.Context, r retrier, method, name string, query url.Values, op *operation) (held api.Lock, err error) {
+	op.write, op.probe, op.maxAnswer = true, true, maxErrorBytes
 	if method != http.MethodDelete {
 		op.want, op.decode = wantBody, func(body []byte) error { return json.Unmarshal(body, &held) }
 	}
-	_, err = c.write(ctx, method, api.PathLocks+url.PathEscape(name)+"?"+query.Encode(), nil, op)
+	_, err = c.do(ctx, r, method, api.PathLocks+url.PathEscape(name)+"?"+query.Encode(), nil, op)
 	return held, err
+}
+
+func (c *Client) renewLock(ctx context.Context, name string, token uint64, ttl time.Duration) error {
+	query := url.Values{api.QueryTTL: {ttl.String()}, api.QueryToken: {strconv.FormatUint(token, 10)}}
+	_, err := c.lock(ctx, c.writes, http.MethodPut, name, query, &operation{id: c.ids.next()})
+	return err
 }
 
 // renew renews the lock until it is released or lost.
@@ -107,7 +113,7 @@ func (l *Lock) renew(ttl time.Duration) {
 			return
 		}
 		ctx, cancel := context.WithDeadline(l.ctx, expires)
-		_, err := l.client.lock(ctx, http.MethodPut, l.Name, url.Values{api.QueryTTL: {ttl.String()}, api.QueryToken: {l.token()}})
+		err := l.client.renewLock(ctx, l.Name, l.Token, ttl)
 		cancel()
 		if errors.Is(err, api.ErrConditionFailed) {
 			return
@@ -139,7 +145,8 @@ func (l *Lock) Check() api.Command {
 func (l *Lock) Unlock(ctx context.Context) error {
 	l.cancel()
 	<-l.done
-	if _, err := l.client.lock(ctx, http.MethodDelete, l.Name, url.Values{api.QueryToken: {l.token()}}); err != nil {
+	c := l.client
+	if _, err := c.lock(ctx, c.writes, http.MethodDelete, l.Name, url.Values{api.QueryToken: {l.token()}}, &operation{id: c.ids.next()}); err != nil {
 		return fmt.Errorf("unlock %s: %w", quote(l.Name), err)
 	}
 	return nil

@@ -40,6 +40,8 @@ type operation struct {
 	maxAnswer int
 	// id, if set, makes it safe to retry a write.
 	id *api.RequestID
+	// wait is how long the node may keep the request waiting. It adds to the timeout.
+	wait time.Duration
 	// decode decodes the body of a successful answer. It may be nil.
 	decode func(body []byte) error
 	// place and addr are the endpoint of the current attempt.
@@ -84,7 +86,7 @@ func (c *Client) do(ctx context.Context, r retrier, method, path string, body []
 	if op.began.IsZero() {
 		op.began, op.stall = time.Now(), stall.Begin()
 	}
-	ctx, cancel := context.WithDeadline(ctx, op.began.Add(op.timeout(c.timeout)))
+	ctx, cancel := context.WithDeadline(ctx, op.began.Add(op.timeout(c.timeout+op.wait)))
 	defer cancel()
 	ctx = context.WithValue(op.trace(ctx), operationKey{}, op)
 

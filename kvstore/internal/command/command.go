@@ -186,6 +186,10 @@ func (s *Spec) Allow(rights Rights, args message.Args) error {
 		return rights.Check(api.RoleAdmin)
 	case s.Keys.First == 0:
 		return rights.Check(role)
+	case s.Op == api.OpCheck:
+		if name, ok := LockName(args[s.Keys.First]); ok {
+			return AllowLock(rights, role, string(name))
+		}
 	}
 	for key := range s.KeysOf(args) {
 		if err := rights.CheckKey(role, key); err != nil {

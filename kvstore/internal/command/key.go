@@ -32,7 +32,8 @@ func ClientKey(key []byte) ([]byte, bool) {
 	return key[1:], true
 }
 
-func rememberedKey(id api.RequestID) []byte {
+// RememberedKey returns the key of the remembered answer to a request.
+func RememberedKey(id api.RequestID) []byte {
 	key := append([]byte{rememberedSpace}, id.Client...)
 	return binary.BigEndian.AppendUint64(key, id.Seq)
 }

@@ -69,7 +69,7 @@ func (r *Request) Parse(m message.Request, rights Rights) error {
 	case m.ID != nil && !r.Operations:
 		return refuse("id: only the operations of a batch can have one")
 	case m.ID != nil && r.Writes:
-		r.memory = rememberedKey(*m.ID)
+		r.memory = RememberedKey(*m.ID)
 	}
 	return nil
 }

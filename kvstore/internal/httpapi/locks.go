@@ -2,32 +2,42 @@ package httpapi
 
 import (
 	"context"
-	"errors"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/gorilla/mux"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/lock"
 )
 
+// Locks executes the requests for locks. access.Locks implements it.
+type Locks interface {
+	Get(ctx context.Context, name string) (api.Lock, error)
+	Acquire(ctx context.Context, req lock.Request) (api.Lock, error)
+	Withdraw(ctx context.Context, name string, ticket lock.Ticket, id *api.RequestID) error
+	Renew(ctx context.Context, name string, token uint64, ttl int64, id *api.RequestID) error
+	Release(ctx context.Context, name string, token uint64, id *api.RequestID) error
+}
+
 // RegisterLocks adds the routes of [api.PathLocks].
-func RegisterLocks(r *mux.Router, store Store) {
+func RegisterLocks(r *mux.Router, store Locks) {
 	l := locks{store}
 	sub := r.PathPrefix(api.PathLocks).Subrouter()
 	sub.Use(limitTime, applyClientTimeout)
 	for _, route := range []struct {
 		method     string
-		handle     func(r *http.Request, name string) (*api.Lock, error)
+		handle     func(w http.ResponseWriter, r *http.Request, name string) (*api.Lock, error)
 		parameters []string
 	}{
 		{http.MethodGet, l.get, nil},
-		{http.MethodPost, l.acquire, []string{api.QueryTTL}},
+		{http.MethodPost, l.acquire, []string{api.QueryTTL, api.QueryWait, api.QueryTicket}},
 		{http.MethodPut, l.renew, []string{api.QueryTTL, api.QueryToken}},
-		{http.MethodDelete, l.release, []string{api.QueryToken}},
+		{http.MethodDelete, l.release, []string{api.QueryToken, api.QueryTicket}},
 	} {
 		sub.Methods(route.method).HandlerFunc(checkParameters(func(w http.ResponseWriter, r *http.Request) {
 			name, err := url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), api.PathLocks))
@@ -35,7 +45,7 @@ func RegisterLocks(r *mux.Router, store Store) {
 				Fail(w, api.Errorf(api.CodeBadRequest, "name: it is missing or not percent-encoded"))
 				return
 			}
-			lock, err := route.handle(r, name)
+			lock, err := route.handle(w, r, name)
 			if err != nil || lock == nil {
 				answerEmpty(w, err)
 				return
@@ -46,115 +56,96 @@ func RegisterLocks(r *mux.Router, store Store) {
 	sub.NewRoute().HandlerFunc(notAllowed("GET, POST, PUT, DELETE"))
 }
 
-// locks implements locks with the commands of the store.
-type locks struct{ store Store }
+// locks translates the requests for locks.
+type locks struct{ store Locks }
 
-// acquire takes a free lock. Its first write determines the token, and the second one
-// stores it.
-func (l locks) acquire(r *http.Request, name string) (*api.Lock, error) {
+func (l locks) acquire(w http.ResponseWriter, r *http.Request, name string) (_ *api.Lock, err error) {
+	query := r.URL.Query()
+	req := lock.Request{Name: name, Returns: query.Has(api.QueryTicket)}
+	if req.TTL, err = lockTTL(r); err != nil {
+		return nil, err
+	}
+	if req.ID, err = lockRequestID(r); err != nil {
+		return nil, err
+	}
+	if req.Wait, err = lockWait(query); err != nil {
+		return nil, err
+	}
+	if req.Ticket, err = lockTicket(query); err != nil {
+		return nil, err
+	}
+	if req.Wait > 0 {
+		// The server notices a disconnect only after the end of the body.
+		if _, err := io.Copy(io.Discard, http.MaxBytesReader(w, r.Body, maxDrained)); err != nil {
+			return nil, cutShort("body", err)
+		}
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(req.Wait + answerTimeout)) // it fails only if the connection is closed
+	}
+	held, err := l.store.Acquire(r.Context(), req)
+	return &held, err
+}
+
+func (l locks) renew(_ http.ResponseWriter, r *http.Request, name string) (*api.Lock, error) {
 	ttl, err := lockTTL(r)
 	if err != nil {
 		return nil, err
 	}
-	id, err := requestID(r.Header)
+	token, id, err := holder(r)
 	if err != nil {
 		return nil, err
 	}
-	// If this node dies before the second write, the lock is free again soon.
-	set := api.Command{Op: api.OpSet, Key: []byte(api.LockKey(name)), TTL: min(ttl, firstTTL), If: api.IfAbsent}
-	version, err := l.execute(r.Context(), id, set)
-	if errors.Is(err, api.ErrConditionFailed) {
-		return nil, api.Errorf(api.CodeConditionFailed, "the lock %q is held: try again later", name)
+	return &api.Lock{Name: name, Token: token, TTL: ttl}, l.store.Renew(r.Context(), name, token, ttl, id)
+}
+
+func (l locks) release(_ http.ResponseWriter, r *http.Request, name string) (*api.Lock, error) {
+	if r.URL.Query().Has(api.QueryTicket) {
+		return nil, l.withdraw(r, name)
 	}
+	token, id, err := holder(r)
 	if err != nil {
 		return nil, err
 	}
-	token, err := tokenOf(version)
+	return nil, l.store.Release(r.Context(), name, token, id)
+}
+
+func (l locks) withdraw(r *http.Request, name string) error {
+	query := r.URL.Query()
+	if query.Has(api.QueryToken) {
+		return api.Errorf(api.CodeBadRequest, "query %s: use it to leave the queue, or %s to release the lock, but not both", api.QueryTicket, api.QueryToken)
+	}
+	ticket, err := lockTicket(query)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if id != nil {
-		// The second write needs an ID of its own.
-		id = &api.RequestID{Client: id.Client[:min(len(id.Client), api.MaxClientBytes-2)] + "/2", Seq: id.Seq}
-	}
-	set.Value, set.TTL, set.If, set.Version = strconv.AppendUint(nil, token, 10), ttl, api.IfVersion, version
-	if _, err := l.execute(r.Context(), id, set); err != nil {
-		return nil, err
-	}
-	// If the request was sent again, its answers are those of the first time, and the lock may
-	// have expired since.
-	held, err := l.get(r, name)
-	if errors.Is(err, api.ErrNotFound) || err == nil && held.Token != token {
-		return nil, api.Errorf(api.CodeConditionFailed, "the lock %q has expired before the answer", name)
-	}
-	return held, err
-}
-
-// firstTTL is how long the first write of an acquisition holds the lock, in milliseconds.
-const firstTTL = 5000
-
-// lsnBits is the share of the LSN in a token.
-const lsnBits = 40
-
-// tokenOf converts a version to a token. Both rise with each write to the partition.
-func tokenOf(version string) (uint64, error) {
-	before, after, _ := strings.Cut(version, ".")
-	epoch, errEpoch := strconv.ParseUint(before, 10, 64-lsnBits)
-	lsn, errLSN := strconv.ParseUint(after, 10, lsnBits)
-	if err := errors.Join(errEpoch, errLSN); err != nil {
-		return 0, api.Errorf(api.CodeUnavailable, "the version %q is too high for a lock: %v", version, err)
-	}
-	return epoch<<lsnBits | lsn, nil
-}
-
-func (l locks) renew(r *http.Request, name string) (*api.Lock, error) {
-	ttl, err := lockTTL(r)
+	id, err := lockRequestID(r)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	token, err := l.ifHeld(r, name, api.Command{Op: api.OpExpire, TTL: ttl})
-	return &api.Lock{Name: name, Token: token, TTL: ttl}, err
+	return l.store.Withdraw(r.Context(), name, ticket, id)
 }
 
-func (l locks) release(r *http.Request, name string) (*api.Lock, error) {
-	_, err := l.ifHeld(r, name, api.Command{Op: api.OpDelete})
-	return nil, err
+func (l locks) get(_ http.ResponseWriter, r *http.Request, name string) (*api.Lock, error) {
+	held, err := l.store.Get(r.Context(), name)
+	return &held, err
 }
 
-// ifHeld executes a command on the lock if the token in the query still holds it.
-func (l locks) ifHeld(r *http.Request, name string, c api.Command) (token uint64, err error) {
+// holder returns the token and the ID of a request of the holder.
+func holder(r *http.Request) (token uint64, id *api.RequestID, err error) {
 	text := r.URL.Query().Get(api.QueryToken)
 	if token, err = strconv.ParseUint(text, 10, 64); err != nil {
-		return 0, api.Errorf(api.CodeBadRequest, "query %s: %q is not the token of a lock", api.QueryToken, text)
+		return 0, nil, api.Errorf(api.CodeBadRequest, "query %s: %q is not the token of a lock", api.QueryToken, text)
 	}
+	id, err = requestID(r.Header)
+	return token, id, err
+}
+
+// lockRequestID is like requestID, but also checks the size, because a queue keeps the ID.
+func lockRequestID(r *http.Request) (*api.RequestID, error) {
 	id, err := requestID(r.Header)
-	if err != nil {
-		return 0, err
+	if id != nil && len(id.Client) > api.MaxClientBytes {
+		return nil, api.Errorf(api.CodeBadRequest, "header %s: %d bytes, use 1 to %d random bytes", api.HeaderClient, len(id.Client), api.MaxClientBytes)
 	}
-	c.Key = []byte(api.LockKey(name))
-	_, err = l.execute(r.Context(), id, api.Command{Op: api.OpCheck, Key: c.Key, Value: []byte(text)}, c)
-	if errors.Is(err, api.ErrConditionFailed) {
-		err = api.Errorf(api.CodeConditionFailed, "the lock %q is no longer held with this token", name)
-	}
-	return token, err
-}
-
-// execute executes commands as a batch, and returns the version of the last one.
-func (l locks) execute(ctx context.Context, id *api.RequestID, commands ...api.Command) (version string, err error) {
-	results, err := l.store.Execute(ctx, node.Request{}, api.Batch{ID: id, Commands: commands})
-	if err != nil {
-		return "", err
-	}
-	return results[len(results)-1].Version, nil
-}
-
-func (l locks) get(r *http.Request, name string) (*api.Lock, error) {
-	v, err := l.store.Get(r.Context(), node.Request{Key: []byte(api.LockKey(name))})
-	token, notToken := strconv.ParseUint(string(v.Value), 10, 64)
-	if errors.Is(err, api.ErrNotFound) || err == nil && notToken != nil {
-		return nil, api.Errorf(api.CodeNotFound, "the lock %q is free", name)
-	}
-	return &api.Lock{Name: name, Token: token, TTL: v.TTL}, err
+	return id, err
 }
 
 func lockTTL(r *http.Request) (int64, error) {
@@ -166,4 +157,28 @@ func lockTTL(r *http.Request) (int64, error) {
 		err = api.Errorf(api.CodeBadRequest, "query %s: use 1s to 24h", api.QueryTTL)
 	}
 	return ttl, err
+}
+
+func lockWait(query url.Values) (time.Duration, error) {
+	if !query.Has(api.QueryWait) {
+		return 0, nil
+	}
+	text := query.Get(api.QueryWait)
+	wait, err := time.ParseDuration(text)
+	if err != nil || wait < 0 || wait > api.MaxLockWait*time.Millisecond {
+		return 0, api.Errorf(api.CodeBadRequest, "query %s: %.40q is not a duration from 0s to 24h, such as 30s", api.QueryWait, text)
+	}
+	return wait, nil
+}
+
+func lockTicket(query url.Values) (lock.Ticket, error) {
+	text := query.Get(api.QueryTicket)
+	if !query.Has(api.QueryTicket) || text == api.NewTicket {
+		return lock.Ticket{}, nil
+	}
+	ticket, ok := lock.ParseTicket(text)
+	if !ok {
+		return ticket, api.Errorf(api.CodeBadRequest, "query %s: %.40q is not a ticket: use %s, or the ticket in the details of the last answer", api.QueryTicket, text, api.NewTicket)
+	}
+	return ticket, nil
 }

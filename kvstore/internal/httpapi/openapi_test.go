@@ -28,7 +28,7 @@ func TestDescription(t *testing.T) {
 	r := mux.NewRouter().UseEncodedPath().SkipClean(true)
 	store := &fakeStore{asked: make(chan asked, 1)}
 	httpapi.Register(r, store)
-	httpapi.RegisterLocks(r, store)
+	httpapi.RegisterLocks(r, nil)
 	httpapi.RegisterUsers(r, nil)
 	httpapi.RegisterMigrations(r, nil, nil)
 	httpapi.RegisterVerify(r, nil)

@@ -107,6 +107,7 @@ type Node struct {
 	outbox      outbox
 	absences    absences
 	program     atomic.Pointer[Program]
+	lockWritten atomic.Pointer[func(name string, deleted bool)]
 	registerer  prometheus.Registerer
 	dial        func(ctx context.Context, network, address string) (net.Conn, error)
 

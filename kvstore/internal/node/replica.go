@@ -71,6 +71,7 @@ func (r *replica) Commit(entries []partition.Entry) {
 		logged := int64(len(e.Data))
 		grown, begun := r.overlay.add(e.Position(), logged, decoded.Ops)
 		applier.added(r, logged, grown, begun)
+		r.node.reportLocks(decoded.Ops)
 		if logged == 0 {
 			applier.freeze(r) // the digest at a mark is needed
 		}

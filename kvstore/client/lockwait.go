@@ -1,0 +1,199 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+const (
+	// lockRound is how long one request waits in the queue. It is below the timeouts of common proxies.
+	lockRound = 20 * time.Second
+	// lockClaim is the time to live that a waiter asks for. It renews the lock as soon as it has it,
+	// so a suspended waiter delays the others only for this time.
+	lockClaim = 2 * time.Second
+	// lockRetry is the least time between two requests that wait, and between two polls.
+	lockRetry = 100 * time.Millisecond
+	// lockProbe is how often a waiter checks that its node responds, unless another operation has shown
+	// that. After lockProbes failures in a row, it goes to the next node.
+	lockProbe  = 5 * time.Second
+	lockProbes = 3
+	// lockCleanUp limits the request with which a waiter gives up.
+	lockCleanUp = time.Second
+)
+
+// lockWaiter is one call of [Client.Lock].
+type lockWaiter struct {
+	client *Client
+	// once makes one attempt of a request.
+	once retrier
+	name string
+	ttl  time.Duration
+	// claim doubles if it was too short to renew the lock.
+	claim time.Duration
+	// ticket is the place in the queue, or [api.NewTicket].
+	ticket string
+	// id changes only after a refusal, so that the next request finds a lock whose answer was lost.
+	id *api.RequestID
+	// held is the last refusal, or nil before the first.
+	held error
+}
+
+func newLockWaiter(c *Client, name string, ttl time.Duration) *lockWaiter {
+	cfg := *c.config
+	cfg.ShouldRetry = func(Retry) bool { return false }
+	once := newRetrier(c.transport, 0, c.endpoints, cfg)
+	return &lockWaiter{client: c, once: once, name: name, ttl: ttl, claim: min(ttl, lockClaim), ticket: api.NewTicket, id: c.ids.next()}
+}
+
+// wait returns when the client holds the lock, or has given up.
+func (w *lockWaiter) wait(ctx context.Context) (*Lock, error) {
+	for {
+		pause := time.After(lockRetry)
+		l, err := w.round(ctx)
+		switch {
+		case err == nil:
+			return l, nil
+		case errors.Is(err, api.ErrConditionFailed):
+			w.held = cmp.Or(w.held, err)
+		case ctx.Err() == nil:
+			return nil, err
+		}
+		select {
+		case <-pause:
+			if ctx.Err() == nil {
+				continue
+			}
+		case <-ctx.Done():
+		}
+		w.withdraw(ctx)
+		if w.held != nil {
+			err = fmt.Errorf("%w: %w", ctx.Err(), w.held)
+		}
+		return nil, err
+	}
+}
+
+// round takes a place in the queue, or presents the ticket again, and waits until a request fails.
+// Only its first request is repeated on other nodes, so an outage ends the wait after the usual timeout.
+func (w *lockWaiter) round(ctx context.Context) (*Lock, error) {
+	ttl := w.ttl
+	if w.held != nil {
+		ttl = w.claim
+	}
+	l, err := w.ask(ctx, ttl, 0)
+	if errors.Is(err, api.ErrBadRequest) {
+		return w.poll(ctx) // a node of release 1001d72 knows no tickets
+	}
+	if !errors.Is(err, api.ErrConditionFailed) {
+		return l, err
+	}
+	w.held = err
+	for ctx.Err() == nil {
+		began := time.Now()
+		if l, err = w.ask(ctx, w.claim, lockRound); err == nil {
+			return l, nil
+		}
+		if !errors.Is(err, api.ErrConditionFailed) || time.Since(began) < lockRetry {
+			break
+		}
+	}
+	return nil, w.held
+}
+
+// ask asks for the lock with this time to live, and extends that to the caller's.
+func (w *lockWaiter) ask(ctx context.Context, ttl, wait time.Duration) (*Lock, error) {
+	began := time.Now()
+	held, err := w.post(ctx, ttl, wait)
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.CodeConditionFailed {
+		w.ticket, w.id = cmp.Or(e.Details[api.QueryTicket], w.ticket), w.client.ids.next()
+	}
+	if err != nil {
+		return nil, err
+	}
+	if held.Token == 0 {
+		return nil, api.Errorf(api.CodeBadRequest, "the answer has no token")
+	}
+	// The node has measured the remaining time after the request began, but perhaps much later.
+	if expires := began.Add(time.Duration(held.TTL) * time.Millisecond); ttl == w.ttl && time.Until(expires) > 2*ttl/3 {
+		return w.client.hold(ctx, w.name, held.Token, w.ttl, expires), nil
+	}
+	began = time.Now()
+	err = w.client.renewLock(ctx, w.name, held.Token, w.ttl)
+	if err == nil && time.Since(began) < w.ttl {
+		return w.client.hold(ctx, w.name, held.Token, w.ttl, began.Add(w.ttl)), nil
+	}
+	if ctx.Err() == nil { // otherwise the caller withdraws
+		w.withdraw(ctx)
+		w.claim, w.id = min(2*w.claim, w.ttl), w.client.ids.next()
+	}
+	return nil, cmp.Or(err, errLateAnswer)
+}
+
+// post sends the request for the lock. One that waits is not repeated.
+func (w *lockWaiter) post(ctx context.Context, ttl, wait time.Duration) (api.Lock, error) {
+	c, op := w.client, &operation{id: w.id, wait: wait}
+	query := url.Values{api.QueryTTL: {ttl.String()}, api.QueryTicket: {w.ticket}}
+	if wait == 0 {
+		return c.lock(ctx, c.writes, http.MethodPost, w.name, query, op)
+	}
+	query.Set(api.QueryWait, wait.String())
+	var probing sync.WaitGroup
+	defer probing.Wait()
+	// The node must not see the caller's deadline, or it would end the wait before that.
+	waiting, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait+c.config.ReadTimeout)
+	defer cancel()
+	defer context.AfterFunc(ctx, cancel)()
+	place, addr := c.endpoints.pick()
+	probing.Go(func() {
+		defer cancel()
+		c.awaitSilence(waiting, place, addr)
+	})
+	return c.lock(waiting, w.once, http.MethodPost, w.name, query, op)
+}
+
+// awaitSilence returns when a node no longer responds, or the context ends. A node that hangs or
+// loses its power leaves its connections open.
+func (c *Client) awaitSilence(ctx context.Context, place uint64, addr string) {
+	for {
+		select {
+		case <-time.After(lockProbe):
+		case <-ctx.Done():
+			return
+		}
+		for failures := 0; !c.endpoints.answeredRecently(place); failures++ {
+			if failures == lockProbes {
+				return
+			}
+			if c.transport.probe(ctx, addr) == nil {
+				c.endpoints.answered(place)
+			}
+		}
+	}
+}
+
+// poll tries once to take the lock without the queue.
+func (w *lockWaiter) poll(ctx context.Context) (*Lock, error) {
+	// An attempt is remembered for a while, so that it can be repeated. A look is not.
+	look := &operation{want: wantBody, maxAnswer: maxErrorBytes, decode: func([]byte) error { return nil }}
+	_, err := w.client.do(ctx, w.client.reads, http.MethodGet, api.PathLocks+url.PathEscape(w.name), nil, look)
+	if errors.Is(err, api.ErrNotFound) {
+		return w.client.tryLock(ctx, w.name, w.ttl)
+	}
+	return nil, cmp.Or[error](err, api.ErrConditionFailed)
+}
+
+// withdraw leaves the queue, and releases a lock that the last request has got. If that fails, the
+// place lapses and the lock expires.
+func (w *lockWaiter) withdraw(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lockCleanUp)
+	defer cancel()
+	_, _ = w.client.lock(ctx, w.once, http.MethodDelete, w.name, url.Values{api.QueryTicket: {w.ticket}}, &operation{id: w.id})
+}

@@ -1,0 +1,65 @@
+//go:build compat
+
+package e2e
+
+import (
+	"fmt"
+	"os/exec"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/release"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
+)
+
+// TestCompatLocks lets the clients and nodes of both releases share a lock. Node 0 is upgraded.
+func TestCompatLocks(t *testing.T) {
+	eachRelease(t, 1, func(t *testing.T, r release.Release) {
+		ctx, old := within(t, 3*time.Minute), programsOf(t, r)
+		c, err := localcluster.New(localcluster.Options{Binary: old.kvnode, Nodes: 3, Dir: t.TempDir(), Env: []string{"PARTITION_COUNT=6"}})
+		must(t, "cluster", err)
+		t.Cleanup(c.Close)
+		for _, n := range c.Nodes() {
+			must(t, "start", n.Start(ctx))
+		}
+		must(t, "wait", c.WaitInSync(ctx))
+		must(t, "stop", c.Stop(ctx, 0))
+		c.Install(0, kvnode)
+		must(t, "restart", c.Restart(ctx, 0))
+		must(t, "wait", c.WaitInSync(ctx))
+		must(t, "balance", exec.CommandContext(ctx, kvctl, "--endpoints", c.Nodes()[0].HTTPAddr, "--timeout", "1m", "cluster", "wait", "--for", "balanced").Run())
+		for i, upgraded := 0, map[bool]bool{}; len(upgraded) < 2; i++ {
+			q := newLockQueue(t, ctx, c, fmt.Sprint("job", i))
+			onNew := q.primary() == 0
+			if upgraded[onNew] {
+				must(t, "unlock", q.holder.Unlock(ctx))
+				continue
+			}
+			upgraded[onNew] = true
+			// An old client on the new node polls, and must not pass the queue.
+			q.addCurl(0)
+			q.addClient(0)
+			polling := make(chan uint64, 1)
+			go func() {
+				token, _ := printedToken(q.kvctl(old.kvctl, 0)) // 0 is out of order
+				polling <- token
+			}()
+			must(t, "unlock", q.holder.Unlock(ctx))
+			if a, b, last := <-q.tokens[0], <-q.tokens[1], <-polling; a <= q.holder.Token || b <= a || last <= b {
+				t.Errorf("primary upgraded: %v: the tokens are %d, %d, %d and %d", onNew, q.holder.Token, a, b, last)
+			}
+
+			// Today's client polls an old node.
+			q = newLockQueue(t, ctx, c, q.name)
+			for _, program := range []string{kvctl, old.kvctl} {
+				if cmd := q.kvctl(program, 1, "--wait", "1s"); cmd.Run() == nil || cmd.ProcessState.ExitCode() != 3 {
+					t.Errorf("%s ends with %v while the lock is held", program, cmd.ProcessState)
+				}
+			}
+			must(t, "unlock", q.holder.Unlock(ctx))
+			if token, err := printedToken(q.kvctl(kvctl, 1)); err != nil || token <= q.holder.Token {
+				t.Errorf("the token %d follows %d: %v", token, q.holder.Token, err)
+			}
+		}
+	})
+}
