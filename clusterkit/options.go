@@ -83,6 +83,11 @@ type Options struct {
 	// resolved at each dial. Default: the hosts of HTTPAddr and RaftAddr. Nodes on
 	// loopback addresses and nodes on other addresses cannot be in one cluster.
 	AdvertiseAddr string
+	// HostNames are more names by which clients reach this node, such as that of a load
+	// balancer: host names, IP addresses and wildcards like *.example.com, separated by
+	// commas or spaces. Schemes and ports are ignored. With a Token, the certificate for
+	// clients has them besides the node's own hosts and loopback. At most 100.
+	HostNames string
 	// Services are addresses of the application on this node, by name. Other nodes find
 	// them in [Node.Services]. An address is host:port, or :port for the host at which
 	// others reach this node. At most 16.
@@ -193,6 +198,7 @@ func (o Options) Validate() error {
 type settings struct {
 	Options
 	joinAddrs []string
+	hostNames hostport.Names
 	// advertiseHTTP and advertiseRaft are the hosts at which other nodes reach this
 	// one.
 	advertiseHTTP, advertiseRaft string
@@ -244,6 +250,11 @@ func (o Options) resolve() (settings, error) {
 	if err := s.resolveServices(); err != nil {
 		return s, err
 	}
+	names, err := hostport.ParseNames(o.HostNames)
+	if err != nil {
+		return s, fault.Option("HostNames", "%v", err)
+	}
+	s.hostNames, s.HostNames = names, names.String()
 	if o.ManagedReplication && o.ExplicitAcknowledge {
 		return s, fault.Option("ExplicitAcknowledge", "it cannot be combined with ManagedReplication, where the primaries decide the in-sync sets: set only one of the two")
 	}

@@ -3,8 +3,10 @@ package clusterkit
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
@@ -100,7 +102,9 @@ func (ck *ClusterKit) SetToken(tokens string) error {
 }
 
 // hosts returns the names and addresses by which clients may call this node.
-func (s settings) hosts() []string { return []string{s.advertiseHTTP, "localhost", "127.0.0.1", "::1"} }
+func (s settings) hosts() []string {
+	return s.hostNames.With(s.advertiseHTTP, s.HTTPAddr, "localhost", "127.0.0.1", "::1").With(slices.Sorted(maps.Values(s.Services))...)
+}
 
 // guard refuses requests of clients that may not use the endpoint.
 func (a *api) guard(path string, e httpapi.Endpoint) httpapi.Endpoint {

@@ -41,6 +41,8 @@ x-environment: &environment
   RAFT_ADDR: 0.0.0.0:9001
   JOIN_TOKEN_FILE: /token/join-token
   ANONYMOUS: "true"
+  # Redis Cluster clients on the host are sent to the first of these names.
+  HOST_NAMES: 127.0.0.1,${HOST_NAMES:-}
   CLUSTER_NAME: ${CLUSTER_NAME:-clusterkit}
   PARTITION_COUNT: ${PARTITION_COUNT:-16}
   REPLICATION_FACTOR: ${REPLICATION_FACTOR:-}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
@@ -30,10 +31,13 @@ func (n *Node) admit(next http.Handler) http.Handler {
 			return
 		case strings.HasPrefix(path, engine.Path), path == "/cluster/join", path == "/cluster/announce":
 			// On loopback, a web page in a browser can also connect.
-			if n.ck.FromNode(r) && (!n.loopback || !mayBeWebsite(r.Host, nil)) {
-				next.ServeHTTP(w, r)
-			} else {
+			switch {
+			case !n.ck.FromNode(r):
 				httpapi.Fail(w, api.Errorf(api.CodeForbidden, "only nodes of this cluster may do this: start the node with its JOIN_TOKEN"))
+			case n.loopback && identity.PeerOf(r).Member == "" && n.isForeign(r.Host):
+				httpapi.Fail(w, errHost(r.Host))
+			default:
+				next.ServeHTTP(w, r)
 			}
 			return
 		}
@@ -87,11 +91,11 @@ func (n *Node) fromConsole(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	port := cmp.Or(origin.Port(), map[string]string{"http": "80", "https": "443"}[origin.Scheme])
-	here, _, _ := net.SplitHostPort(r.Host)
-	onThisMachine := origin.Hostname() == here && (here == "localhost" || net.ParseIP(here).IsLoopback())
+	from, here := hostport.Canonical(origin.Host), hostport.Canonical(r.Host)
+	onThisMachine := from == here && (here == "localhost" || net.ParseIP(here).IsLoopback() || n.hostNames.Match(here))
 	if !slices.ContainsFunc(m.Nodes, func(known clusterkit.Node) bool {
-		host, knownPort, _ := net.SplitHostPort(known.IP)
-		return port == knownPort && (origin.Hostname() == host || onThisMachine)
+		_, knownPort, _ := net.SplitHostPort(known.IP)
+		return port == knownPort && (from == hostport.Canonical(known.IP) || onThisMachine)
 	}) {
 		return false
 	}
@@ -112,8 +116,8 @@ func (n *Node) identify(r *http.Request) (sender string, session *access.Session
 	case peer.Member != "":
 		return peer.Member, nil, nil
 	case n.anonymous:
-		if m := n.ck.Map(); m != nil && mayBeWebsite(r.Host, m.Nodes) {
-			err = api.Errorf(api.CodeForbidden, "header Host: %q is not a name of this cluster: use the address of a node", r.Host)
+		if n.ck.Map() != nil && n.isForeign(r.Host) {
+			err = errHost(r.Host)
 		}
 		return "anonymous", nil, err
 	case !peer.Secure:
@@ -123,6 +127,10 @@ func (n *Node) identify(r *http.Request) (sender string, session *access.Session
 		return "unknown", nil, err
 	}
 	return session.User().Name, session, nil
+}
+
+func errHost(host string) error {
+	return api.Errorf(api.CodeForbidden, "header Host: %q is not a name of this cluster: use the address of a node, or add the name to HOST_NAMES", host)
 }
 
 // neededRole returns the role that a request needs. Requests for keys are checked further
@@ -143,25 +151,6 @@ func neededRole(r *http.Request) api.Role {
 	default:
 		return api.RoleOperator
 	}
-}
-
-// privateDomains can never belong to a website.
-var privateDomains = []string{".localhost", ".local", ".internal", ".svc", ".lan", ".test"}
-
-// mayBeWebsite reports whether a host name may belong to a website, and not to one of the
-// nodes. An attacker can let the name of a website point to a node. A browser that opens the
-// website then sends requests to the node, and the page can read the answers.
-func mayBeWebsite(host string, nodes []clusterkit.Node) bool {
-	hostOf := func(addr string) string {
-		if h, _, err := net.SplitHostPort(addr); err == nil {
-			addr = h
-		}
-		return strings.ToLower(strings.Trim(addr, "[]"))
-	}
-	name := hostOf(host)
-	return strings.Contains(name, ".") && net.ParseIP(name) == nil &&
-		!slices.ContainsFunc(privateDomains, func(domain string) bool { return strings.HasSuffix(name, domain) }) &&
-		!slices.ContainsFunc(nodes, func(n clusterkit.Node) bool { return hostOf(n.IP) == name })
 }
 
 // recorder records the status of a response. It is 0 until the response begins.

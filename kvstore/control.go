@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -31,6 +32,7 @@ func ControlOptions(control clusterkit.Options, o Options) clusterkit.Options {
 	control.Config.Hash = cmp.Or(control.Config.Hash, clusterkit.HashCRC16Slots)
 	control.DataDir = cmp.Or(control.DataDir, o.DataDir)
 	control.ReReplicationDelay = cmp.Or(control.ReReplicationDelay, reReplicationDelay)
+	control.HostNames = strings.Trim(control.HostNames+","+o.HostNames, ",")
 	control.Logger = cmp.Or(control.Logger, o.Logger)
 	if control.Registerer == nil {
 		control.Registerer = o.Registerer
@@ -44,6 +46,9 @@ func ControlOptions(control clusterkit.Options, o Options) clusterkit.Options {
 		if p.service != "" && *p.addr != "" {
 			services[p.service] = p.published(control)
 		}
+	}
+	if service, addr, _ := redisAdvertised(o); addr != "" { // checkStore reports a bad one
+		services[service] = addr
 	}
 	maps.Copy(services, control.Services) // the caller may know a better address, such as a proxy's
 	control.Services = services
@@ -73,6 +78,9 @@ func checkStore(control clusterkit.Options, o Options) error {
 		return errOption("VolatileStore", "the store keeps its data on disk: leave it out")
 	case control.Insecure && control.Token != "":
 		return errOption("Insecure", "it cannot be combined with a Token: leave it out, and set Anonymous if clients need no credentials")
+	}
+	if err := o.Validate(); err != nil {
+		return err
 	}
 	mayBeExposed := control.Token != "" || control.Insecure || control.Network != nil
 	for _, p := range ports(&control, &o, new(Listeners)) {

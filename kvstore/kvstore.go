@@ -34,6 +34,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/durable"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
@@ -61,6 +62,14 @@ type Options struct {
 	RedisAddr string
 	// RedisClusterAddr is like RedisAddr, for the port of [Node.ServeRedisCluster].
 	RedisClusterAddr string
+	// RedisAdvertiseAddr is the host or host:port at which Redis Cluster clients reach this node
+	// through a gateway. If all nodes have the same one, it is a load balancer, and clients see
+	// one node. It needs RedisAddr or RedisClusterAddr. Default: the node's own address.
+	RedisAdvertiseAddr string
+	// HostNames are more names by which clients reach this node, and are added to
+	// [clusterkit.Options.HostNames]. They are in the certificate of all ports, and an anonymous
+	// node accepts them in the header Host.
+	HostNames string
 	// Anonymous lets clients in without credentials. It has no effect on requests of other
 	// nodes: with a [clusterkit.Options.Token], these always need a certificate. A [Store]
 	// without a Token is always anonymous.
@@ -125,12 +134,14 @@ type Node struct {
 	anonymous bool
 	// loopback is set if only programs on this machine can connect.
 	loopback bool
-	http     *http.Server
-	streams  *streamapi.Server
-	redis    *resp.Server
-	leaving  atomic.Bool
-	serving  sync.WaitGroup
-	served   chan error
+	// hostNames are those of the options, and ownHosts those of this node's addresses.
+	hostNames, ownHosts hostport.Names
+	http                *http.Server
+	streams             *streamapi.Server
+	redis               *resp.Server
+	leaving             atomic.Bool
+	serving             sync.WaitGroup
+	served              chan error
 	// application has routes only in a [Store].
 	application *application
 	// legacyJSON is the current value of [Options.LegacyJSON].
@@ -155,6 +166,10 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	if err != nil {
 		return nil, err
 	}
+	hostNames, err := hostNamesOf(ck.Options(), o)
+	if err != nil {
+		return nil, err
+	}
 	dir, err := claimDir(o.DataDir, ck.Returning())
 	if err != nil {
 		return nil, err
@@ -176,6 +191,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	ck.HandlePartitionChange(store.Migrate)
 	n := &Node{ck: ck, log: cmp.Or(o.Logger, slog.Default()), node: store, router: node.NewRouter(store), users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 3)}
 	n.application = new(application)
+	n.hostNames, n.ownHosts = hostNames, ownHosts(ck)
 	n.keys = keyspace.New(store, n.router)
 	n.locks = lock.New(store, n.router)
 	conns := connlimit.New(connlimit.PerPort())
@@ -195,6 +211,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	redis := resp.Options{
 		Node: ck.GetMyNodeID(), Map: ck.Map, Now: store.TimeOfDay, Logger: n.log, Recovered: store.Recovered,
 		Store: n.router, Keyspace: n.keys, AllowFlush: o.AllowFlush,
+		Advertised: o.RedisAdvertiseAddr != "", GatewayHost: hostNames.First(),
 	}
 	if !n.anonymous {
 		redis.Authenticate = func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) }

@@ -55,7 +55,12 @@ func (p port) listenAddr(control clusterkit.Options) string {
 // the advertised one.
 func (p port) published(control clusterkit.Options) string {
 	addr := p.listenAddr(control)
-	if host, number, err := net.SplitHostPort(addr); err == nil && (control.AdvertiseAddr != "" || net.ParseIP(host).IsUnspecified()) {
+	host, number, err := net.SplitHostPort(addr)
+	httpHost, _, _ := net.SplitHostPort(port{addr: &control.HTTPAddr}.listenAddr(control))
+	// The advertised host leads to the HTTP port, and so not to a port on another interface.
+	ip, httpIP := net.ParseIP(host), net.ParseIP(httpHost)
+	apart := ip != nil && httpIP != nil && !httpIP.IsUnspecified() && !ip.Equal(httpIP)
+	if err == nil && (control.AdvertiseAddr != "" && !apart || ip.IsUnspecified()) {
 		return net.JoinHostPort("", number)
 	}
 	return addr

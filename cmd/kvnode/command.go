@@ -92,7 +92,7 @@ func newCommand(args []string, getenv func(string) string, stderr io.Writer) *co
 		Short: "Exit with 0 if the node at HTTP_ADDR is alive",
 		Args:  noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return healthcheck(cmd.Context(), cfg.HTTPAddr)
+			return healthcheck(cmd.Context(), cfg)
 		},
 	})
 	root.AddCommand(&cobra.Command{
@@ -131,6 +131,7 @@ var settings = map[string]string{
 	"Config.ReplicationFactor": "REPLICATION_FACTOR", "Config.MinInSync": "MIN_IN_SYNC",
 	"NodeID": "NODE_ID", "NodeName": "NODE_NAME", "HTTPAddr": "HTTP_ADDR", "RaftAddr": "RAFT_ADDR",
 	"JoinAddr": "JOIN_ADDR", "DataDir": "DATA_DIR", "AdvertiseAddr": "ADVERTISE_ADDR", "Bootstrap": "BOOTSTRAP", "Services": "RESP_ADDR", "Token": "JOIN_TOKEN", "Zone": "ZONE", "Weight": "WEIGHT",
+	"HostNames": "HOST_NAMES", "RedisAddr": "RESP_ADDR", "RedisAdvertiseAddr": "RESP_ADVERTISE_ADDR",
 	"SetReplicationFactor": "kvctl cluster set --replication-factor", "SetMinInSync": "kvctl cluster set --min-in-sync", "SetWeight": "kvctl node weight",
 }
 

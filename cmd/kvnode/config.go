@@ -22,9 +22,9 @@ type config struct {
 	ConfigFile                                 string
 	NodeID, NodeName, Zone                     string
 	Weight                                     int
-	RESPClusterAddr                            string
+	RESPClusterAddr, RESPAdvertiseAddr         string
 	HTTPAddr, RESPAddr, RaftAddr, PprofAddr    string
-	JoinAddr, AdvertiseAddr                    string
+	JoinAddr, AdvertiseAddr, HostNames         string
 	Bootstrap, Insecure, Anonymous, AllowFlush bool
 	Companion                                  bool
 	// JoinToken is never a flag, because other users of the machine see those.
@@ -89,6 +89,8 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.IntVar(&c.CleanupKeysPerSecond, "cleanup-keys-per-second", c.CleanupKeysPerSecond, "rate at which this node deletes partition copies that it no longer needs")
 	f.Int64Var(&c.LogRetainBytes, "log-retain-bytes", c.LogRetainBytes, "how much of the log to keep for replicas that return; a replica that needs older entries copies a snapshot instead")
 	f.StringVar(&c.AdvertiseAddr, "advertise-addr", c.AdvertiseAddr, "host that other nodes use to reach this node (default: the hosts of the listen addresses)")
+	f.StringVar(&c.HostNames, "host-names", c.HostNames, "more names by which clients reach this node, for its certificate and the header Host: comma-separated host names, IP addresses and wildcards like *.example.com")
+	f.StringVar(&c.RESPAdvertiseAddr, "resp-advertise-addr", c.RESPAdvertiseAddr, "host or host:port at which Redis Cluster clients reach this node through a gateway; for a load balancer, the same on all nodes (default: the node's own address)")
 	f.StringVar(&c.JoinTokenFile, "join-token-file", c.JoinTokenFile, "file with the token that all nodes of the cluster share; it is created if missing, and read again when it changes. JOIN_TOKEN can hold the token itself (default: join-token in the data directory)")
 	f.StringVar(&c.TLSCertFile, "tls-cert-file", c.TLSCertFile, "certificate for clients, in PEM format; it is read again when it changes (default: one that kvctl and the Go client trust)")
 	f.StringVar(&c.TLSKeyFile, "tls-key-file", c.TLSKeyFile, "private key of --tls-cert-file, in PEM format")
@@ -179,6 +181,9 @@ func (c *config) validate(set func(flag string) bool) error {
 	if err := c.validatePprof(); err != nil {
 		return err
 	}
+	if err := c.storeOptions().Validate(); err != nil {
+		return err
+	}
 	return c.options(nil).Validate()
 }
 
@@ -234,6 +239,7 @@ func loopback(host string) bool {
 func (c *config) storeOptions() kvstore.Options {
 	return kvstore.Options{
 		RedisAddr: c.RESPAddr, RedisClusterAddr: c.RESPClusterAddr, ScrubBytesPerSecond: c.ScrubBytesPerSecond,
+		RedisAdvertiseAddr: c.RESPAdvertiseAddr, HostNames: c.HostNames,
 		Anonymous: c.Anonymous, AllowFlush: c.AllowFlush, LegacyJSON: c.LegacyJSON.value, SlowRequest: c.SlowRequest,
 		Migration: c.migration(), CleanupKeysPerSecond: c.CleanupKeysPerSecond, LogRetainBytes: c.LogRetainBytes,
 	}

@@ -8,23 +8,18 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"os/signal"
 	"sync"
 	"syscall"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
-const (
-	healthTimeout = 3 * time.Second
-	// enoughFiles are the file descriptors that 100 GiB of data and some clients need.
-	enoughFiles = 16384
-)
+// enoughFiles are the file descriptors that 100 GiB of data and some clients need.
+const enoughFiles = 16384
 
 // serve runs the node until the context ends or the node fails.
 func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log *slog.Logger) error {
@@ -141,33 +136,4 @@ func listen(setting, addr string) (net.Listener, error) {
 		return nil, usageError{fmt.Errorf("%s: %w; choose another port, or stop the program that uses it", setting, err)}
 	}
 	return l, nil
-}
-
-// healthcheck returns an error unless the node at addr is alive.
-func healthcheck(ctx context.Context, addr string) error {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return usageError{fmt.Errorf("HTTP_ADDR: %q is not host:port", addr)}
-	}
-	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		host = "127.0.0.1"
-	}
-	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+net.JoinHostPort(host, port)+"/livez", http.NoBody)
-	if err != nil {
-		return err
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		return fmt.Errorf("the node is not alive: %w", err)
-	}
-	why, _ := io.ReadAll(io.LimitReader(resp.Body, 512))
-	if err := resp.Body.Close(); err != nil {
-		return err
-	}
-	if resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("the node is not alive: %s: %s", resp.Status, why)
-	}
-	return nil
 }

@@ -75,7 +75,7 @@ func newAuthority(token string) (*Authority, error) {
 		KeyUsage: x509.KeyUsageCertSign, IsCA: true, BasicConstraintsValid: true,
 	}
 	// Without a source of randomness the signature is deterministic, so that all nodes have the
-	// same certificate.
+	// same certificate. No byte of it may ever change: the tokens of users contain its hash.
 	der, err := x509.CreateCertificate(nil, template, template, key.Public(), key)
 	if err != nil {
 		return nil, err
@@ -86,7 +86,11 @@ func newAuthority(token string) (*Authority, error) {
 
 // vouch returns a certificate with which clients that trust a also trust the other authority.
 func (a *Authority) vouch(other *Authority) ([]byte, error) {
-	return x509.CreateCertificate(nil, other.cert, a.cert, other.key.Public(), a.key)
+	// All authorities have the same subject. Without the ID of the issuer's key, clients would take
+	// the result for a self-signed certificate. It also gets a random serial number of its own.
+	template := *other.cert
+	template.AuthorityKeyId, template.SerialNumber = a.cert.SubjectKeyId, nil
+	return x509.CreateCertificate(rand.Reader, &template, a.cert, other.key.Public(), a.key)
 }
 
 // Fingerprint identifies the authority.

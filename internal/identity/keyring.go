@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -73,7 +74,9 @@ func (k *Keyring) SetTokens(tokens string) error {
 		if err != nil {
 			return err
 		}
-		authorities = append(authorities, a)
+		if !slices.ContainsFunc(authorities, func(known *Authority) bool { return known.cert.Equal(a.cert) }) {
+			authorities = append(authorities, a)
+		}
 	}
 	next, err := k.issue(authorities)
 	if err != nil {
@@ -110,16 +113,14 @@ func (k *Keyring) issue(authorities []*Authority) (*configs, error) {
 	if err != nil {
 		return nil, err
 	}
+	above, err := chainOf(authorities)
+	if err != nil {
+		return nil, err
+	}
+	public.Certificate = append(public.Certificate[:1], above...)
 	trusted := x509.NewCertPool()
-	for i, a := range authorities {
+	for _, a := range authorities {
 		trusted.AddCert(a.cert)
-		if i > 0 {
-			cross, err := a.vouch(authorities[0])
-			if err != nil {
-				return nil, err
-			}
-			public.Certificate = append(public.Certificate, a.cert.Raw, cross)
-		}
 	}
 	return &configs{
 		member: &tls.Config{
@@ -131,6 +132,29 @@ func (k *Keyring) issue(authorities []*Authority) (*configs, error) {
 		},
 		public: &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{public}},
 	}, nil
+}
+
+// chainOf returns what follows a certificate of the first authority, so that a client accepts it
+// if it trusts any of the authorities.
+//
+// OpenSSL follows the first possible issuer, and gives up at a self-signed one that it does not
+// trust. So each authority vouches for the one before it, and this single path comes first. The
+// authorities themselves follow, for clients that know only a fingerprint. They begin with the
+// last one, because Java takes all certificates before a trusted one for the path.
+func chainOf(authorities []*Authority) ([][]byte, error) {
+	var path, roots [][]byte
+	for i, a := range authorities {
+		if i > 0 {
+			cross, err := a.vouch(authorities[i-1])
+			if err != nil {
+				return nil, err
+			}
+			path = append(path, cross)
+		}
+		roots = append(roots, a.cert.Raw)
+	}
+	slices.Reverse(roots)
+	return append(path, roots...), nil
 }
 
 // configs returns the current TLS settings.

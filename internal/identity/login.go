@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 )
 
@@ -171,15 +172,20 @@ func (l Login) Fingerprint() (string, error) {
 	return k.Authority().Fingerprint(), nil
 }
 
-// Authority returns the certificate of the cluster's authority in PEM format, for clients
-// that cannot verify a fingerprint. It asks the node at addr if necessary.
+// Authority returns the certificates of the cluster's authorities in PEM format, for clients
+// that cannot verify a fingerprint. There is one for each token of the cluster. It asks the
+// node at addr if necessary.
 func (l Login) Authority(ctx context.Context, addr string) ([]byte, error) {
+	var bundle []byte
 	if l.JoinToken != "" {
 		k, err := NewKeyring("", nil, l.JoinToken)
 		if err != nil {
 			return nil, err
 		}
-		return encode(k.Authority().cert), nil
+		for _, a := range k.authorities {
+			bundle = append(bundle, encode(a.cert)...)
+		}
+		return bundle, nil
 	}
 	authority, _, _ := strings.Cut(l.Token, ".")
 	conn, err := dialTLS(ctx, new(net.Dialer).DialContext, authority, addr)
@@ -187,12 +193,17 @@ func (l Login) Authority(ctx context.Context, addr string) ([]byte, error) {
 		return nil, err
 	}
 	defer func() { _ = conn.Close() }()
-	for _, c := range conn.ConnectionState().PeerCertificates {
-		if fingerprint(c) == authority {
-			return encode(c), nil
+	// The node has signed the handshake, which includes the whole list.
+	sent := conn.ConnectionState().PeerCertificates
+	if !slices.ContainsFunc(sent, func(c *x509.Certificate) bool { return fingerprint(c) == authority }) {
+		return nil, errors.New("the node has a certificate of its operator, which clients should already trust")
+	}
+	for _, c := range sent {
+		if c.CheckSignatureFrom(c) == nil {
+			bundle = append(bundle, encode(c)...)
 		}
 	}
-	return nil, errors.New("the node has a certificate of its operator, which clients should already trust")
+	return bundle, nil
 }
 
 func encode(c *x509.Certificate) []byte {

@@ -66,16 +66,20 @@ spec:
         fsGroup: 65532
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      # Without nodeTaintsPolicy, a machine that takes no pods, such as one of the control plane,
+      # counts as an empty place. Pods would stay Pending for it.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app: kvnode}
         # Not every Kubernetes cluster has zones.
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
+          nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app: kvnode}
       # The preStop hook takes up to a minute, and the hand-over a few seconds.
@@ -100,6 +104,21 @@ spec:
             - {name: RAFT_ADDR, value: "0.0.0.0:9001"}
             # The IP address of a pod changes when it restarts, but its name stays the same.
             - {name: ADVERTISE_ADDR, value: $(NODE_ID).kvnode-nodes.$(NAMESPACE).svc}
+            # The certificate has these names too. Add that of your Ingress or load balancer, and
+            # replace cluster.local if your cluster has another domain.
+            - name: HOST_NAMES
+              value: >-
+                kvnode,
+                kvnode.$(NAMESPACE),
+                kvnode.$(NAMESPACE).svc,
+                kvnode.$(NAMESPACE).svc.cluster.local,
+                kvnode-nodes,
+                kvnode-nodes.$(NAMESPACE),
+                kvnode-nodes.$(NAMESPACE).svc,
+                kvnode-nodes.$(NAMESPACE).svc.cluster.local,
+                $(NODE_ID).kvnode-nodes,
+                $(NODE_ID).kvnode-nodes.$(NAMESPACE),
+                $(NODE_ID).kvnode-nodes.$(NAMESPACE).svc.cluster.local
             # One of these nodes creates the cluster, but only when all of them run and none has
             # data. Later nodes join them.
             - {name: BOOTSTRAP, value: "true"}

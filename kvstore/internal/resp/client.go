@@ -47,8 +47,11 @@ type client struct {
 	watched args
 	// version3 is set for clients that use version 3 of the protocol.
 	version3 bool
-	// translated is set if the client cannot use the hosts of the other nodes.
-	translated bool
+	// clustered is set for a cluster client. Its layout is from the map with mapVersion.
+	clustered  bool
+	arrival    arrival
+	layout     layout
+	mapVersion uint64
 	// session has the rights of the client, after AUTH.
 	session Session
 }

@@ -1,12 +1,9 @@
 package resp
 
 import (
-	"cmp"
 	"crypto/sha1"
 	"encoding/hex"
 	"fmt"
-	"net"
-	"strconv"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
@@ -51,20 +48,6 @@ func ranges(m *clusterkit.Map) (all []slotRange) {
 // * count / 16384.
 func firstSlot(partition, count int) int { return (partition*slots + count - 1) / count }
 
-// endpoint returns the host and the port at which a node accepts cluster clients, or 0 if
-// it does not. An empty host stands for the one that the client has connected to.
-func (c *client) endpoint(n *clusterkit.Node) (host string, port int) {
-	if n == nil {
-		return "", 0
-	}
-	host, portText, _ := net.SplitHostPort(cmp.Or(n.Services[ClusterService], n.Services[Service]))
-	port, _ = strconv.Atoi(portText)
-	if c.translated {
-		host = ""
-	}
-	return host, port
-}
-
 // idOf converts the ID of a node to the format that Redis uses, 40 hexadecimal
 // digits.
 func idOf(node string) string {
@@ -72,15 +55,15 @@ func idOf(node string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// knowsSlots reports whether the client goes to the primaries itself. For others, this node forwards
-// the commands.
-func (c *client) knowsSlots() bool { return c.caller.Elsewhere == node.Redirect }
+// knowsSlots reports whether the client asks each node itself. For others, this node acts as the
+// whole cluster.
+func (c *client) knowsSlots() bool { return c.clustered && !c.layout.asOne }
 
 // elsewhere returns an error if the client has to send commands for the key to another
 // node.
 func (c *client) elsewhere(key []byte) error {
 	m := c.server.opts.Map()
-	if m == nil || !c.knowsSlots() {
+	if m == nil || c.caller.Elsewhere != node.Redirect {
 		return nil
 	}
 	primary := m.Partitions[slotOf(key)*len(m.Partitions)/slots].Primary
@@ -97,45 +80,68 @@ func (c *client) cluster(a args) (reply, error) {
 	case "keyslot":
 		return message.Number(slotOf(a[2])), nil
 	case "myid":
-		return message.Value(idOf(c.server.opts.Node)), nil
+		return message.Value(idOf(viewOf(m, c.server.opts.Node, c.arrival).self)), nil
 	case "info":
 		return text(clusterState(m)), nil
 	}
-	switch c.caller.Elsewhere = node.Redirect; {
+	c.clustered = true
+	switch v := viewOf(m, c.server.opts.Node, c.arrival); {
 	case command.Is(a[1], "SLOTS"):
-		return c.slots(m), nil
+		return v.slots(), nil
 	case command.Is(a[1], "SHARDS"):
-		return c.shards(m), nil
+		return v.shards(), nil
 	default:
-		return text(c.nodeLines(m)), nil
+		return text(v.nodeLines()), nil
 	}
 }
 
+// view is what CLUSTER tells one client.
+type view struct {
+	layout
+	self    string
+	version uint64
+	nodes   []clusterkit.Node
+	ranges  []slotRange
+}
+
+func viewOf(m *clusterkit.Map, self string, a arrival) view {
+	if m == nil {
+		return view{self: self}
+	}
+	v := view{layoutFor(m, self, a), self, m.Version, m.Nodes, ranges(m)}
+	if own := m.Node(self); v.asOne { // the client can reach another node with each connection, so all give one ID
+		v.self = m.ClusterUUID
+		v.nodes = []clusterkit.Node{{ID: v.self, Alive: true, Services: own.Services}}
+		v.ranges = []slotRange{{0, slots - 1, &v.nodes[0]}}
+	}
+	return v
+}
+
 // slots lists only primaries, because other replicas do not serve clients.
-func (c *client) slots(m *clusterkit.Map) reply {
+func (v view) slots() reply {
 	all := message.List()
-	for _, r := range ranges(m) {
-		host, port := c.endpoint(r.primary)
-		all.Items = append(all.Items, replyOf(r.first, r.last, replyOf(host, port, idOf(r.primary.ID))))
+	for _, r := range v.ranges {
+		e := v.endpoint(r.primary)
+		all.Items = append(all.Items, replyOf(r.first, r.last, replyOf(e.host, e.port, idOf(r.primary.ID))))
 	}
 	return all
 }
 
-func (c *client) shards(m *clusterkit.Map) reply {
-	shards, all := message.List(), ranges(m)
-	for i := 0; m != nil && i < len(m.Nodes); i++ {
-		n := &m.Nodes[i]
+func (v view) shards() reply {
+	shards := message.List()
+	for i := range v.nodes {
+		n := &v.nodes[i]
 		var own []any
-		for _, r := range rangesOf(all, n) {
+		for _, r := range rangesOf(v.ranges, n) {
 			own = append(own, r.first, r.last)
 		}
-		host, port := c.endpoint(n)
+		e := v.endpoint(n)
 		health := "online"
 		if !n.Alive {
 			health = "failed"
 		}
 		shards.Items = append(shards.Items, mapOf("slots", replyOf(own...), "nodes", replyOf(
-			mapOf("id", idOf(n.ID), "port", port, "ip", host, "endpoint", host, "role", "master", "replication-offset", 0, "health", health))))
+			mapOf("id", idOf(n.ID), "port", e.port, "ip", e.host, "endpoint", e.host, "role", "master", "replication-offset", 0, "health", health))))
 	}
 	return shards
 }
@@ -151,24 +157,19 @@ func rangesOf(all []slotRange, n *clusterkit.Node) (own []slotRange) {
 
 // nodeLines returns the answer to CLUSTER NODES: one line for each node, with the
 // slots that it serves.
-func (c *client) nodeLines(m *clusterkit.Map) string {
-	if m == nil {
-		return ""
-	}
+func (v view) nodeLines() string {
 	var b strings.Builder
-	all := ranges(m)
-	for i := range m.Nodes {
-		n := &m.Nodes[i]
+	for i := range v.nodes {
+		n := &v.nodes[i]
 		flags, link := "master", "connected"
-		if n.ID == c.server.opts.Node {
+		if n.ID == v.self {
 			flags = "myself,master"
 		}
 		if !n.Alive {
 			flags, link = flags+",fail", "disconnected"
 		}
-		host, port := c.endpoint(n)
-		fmt.Fprintf(&b, "%s %s:%d@0 %s - 0 0 %d %s", idOf(n.ID), host, port, flags, m.Version, link)
-		for _, r := range rangesOf(all, n) {
+		fmt.Fprintf(&b, "%s %s@0 %s - 0 0 %d %s", idOf(n.ID), v.endpoint(n), flags, v.version, link)
+		for _, r := range rangesOf(v.ranges, n) {
 			fmt.Fprintf(&b, " %d-%d", r.first, r.last)
 		}
 		b.WriteByte('\n')

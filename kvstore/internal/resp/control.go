@@ -11,7 +11,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 )
 
 // version is the version of Redis that this server reports. Clients use it to
@@ -82,6 +81,7 @@ func (c *client) hello(a args) (_ reply, err error) {
 func (c *client) self(a args) (reply, error) {
 	switch sub := a[1]; {
 	case command.Is(sub, "SETINFO"):
+		c.learnLibrary(a[2], a[3])
 		return message.OK, nil
 	case command.Is(sub, "SETNAME"):
 		return message.OK, c.setName(a[2])
@@ -110,7 +110,7 @@ func (*client) selectDB(a args) (reply, error) {
 // readMode implements READONLY and READWRITE. They have no effect, because only
 // primaries answer, always with committed data.
 func (c *client) readMode(args) (reply, error) {
-	c.caller.Elsewhere = node.Redirect // only clients that know the slots send these commands
+	c.clustered = true // only clients that know the slots send these commands
 	return message.OK, nil
 }
 

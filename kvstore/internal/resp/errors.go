@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"net"
-	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -65,8 +63,8 @@ func (c *client) wording(err error, key []byte) string {
 		return "CLUSTERDOWN " + e.Message
 	case api.CodeNotPrimary:
 		id := e.Details["primary"]
-		if host, port := c.endpoint(c.server.opts.Map().Node(id)); port != 0 {
-			return fmt.Sprintf("MOVED %d %s", slotOf(key), net.JoinHostPort(host, strconv.Itoa(port)))
+		if to := c.layout.endpoint(c.server.opts.Map().Node(id)); to.port != 0 {
+			return fmt.Sprintf("MOVED %d %s", slotOf(key), to)
 		}
 		return fmt.Sprintf("CLUSTERDOWN the primary %s does not speak this protocol: set RESP_ADDR on all nodes", id)
 	case api.CodeUnauthenticated:

@@ -28,6 +28,9 @@ func (c *client) execute(a args) {
 		c.reject(err)
 		return
 	}
+	if c.clustered {
+		c.followMap()
+	}
 	var r reply
 	var err error
 	switch {

@@ -1,6 +1,6 @@
 // Package resp serves the key-value store to Redis clients, in versions 2 and 3 of their
 // protocol. There are 16384 slots for keys, and the primary of a partition serves its slots.
-// A client that has asked for the slots gets MOVED from other nodes. For all others, the
+// A client that has asked for the slots gets MOVED, if it can follow it. For all others, the
 // nodes forward the commands.
 //
 // The store has stronger guarantees than Redis, which leads to these differences:
@@ -75,6 +75,12 @@ type Options struct {
 	// Now returns the time of day of the cluster, or the zero time until it is known.
 	// Default [time.Now].
 	Now func() time.Time
+	// Advertised is set if the operator has chosen the published addresses for clients. Otherwise,
+	// clients that cannot use them get other hosts.
+	Advertised bool
+	// GatewayHost is the host for clients that come from the default gateway and send no name with
+	// TLS. It may be empty.
+	GatewayHost string
 	// AllowFlush allows FLUSHALL and FLUSHDB.
 	AllowFlush bool
 	// Authenticate returns the session for the token of a user. name may be empty. If it is
@@ -211,16 +217,13 @@ func (s *Server) admit(conn net.Conn, port Port) {
 		return
 	}
 	s.nextID++
-	c := &client{server: s, id: s.nextID, translated: throughGateway(conn)}
+	c := &client{server: s, id: s.nextID, clustered: port.Cluster, arrival: s.arrivalOf(conn)}
 	raw, start := s.loops.Take(conn)
 	c.conn = &socket{Conn: raw, raw: raw, client: c, idleTimeout: s.opts.IdleTimeout}
 	c.in = newReader(c.conn, maxCommand)
 	c.caller = node.Caller{Context: s.ctx, Timeout: s.opts.Timeout}
 	if port.Secure != nil {
 		c.conn.Conn = port.Secure(raw)
-	}
-	if port.Cluster {
-		c.caller.Elsewhere = node.Redirect
 	}
 	if s.opts.Authenticate != nil {
 		c.conn.idleTimeout, c.in.limit = min(loginTimeout, s.opts.IdleTimeout), readBuffer
@@ -240,6 +243,7 @@ func (s *Server) admit(conn net.Conn, port Port) {
 		if port.Secure != nil { // a read of nothing completes the handshake, which computes for long
 			t.Leave()
 			_, _ = c.conn.Read(nil) // the next read returns the same error
+			c.learnName()
 			t.Return()
 		}
 		c.serve()

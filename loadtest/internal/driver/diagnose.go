@@ -90,13 +90,16 @@ func get(ctx context.Context, addr, path string) string {
 	return strings.TrimSpace(string(body))
 }
 
+// direct reaches the nodes without the proxy that HTTP_PROXY may name.
+var direct = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+
 // fetch returns the body of an answer, regardless of its status.
 func fetch(ctx context.Context, addr, path string, most int64) ([]byte, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := direct.Do(req)
 	if err != nil {
 		return nil, err
 	}

@@ -118,7 +118,7 @@ func post(ctx context.Context, addr, path string) (status int, body []byte, err 
 	if err != nil {
 		return 0, nil, err
 	}
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := direct.Do(req)
 	if err != nil {
 		return 0, nil, err
 	}

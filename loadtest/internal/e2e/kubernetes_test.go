@@ -268,6 +268,7 @@ func TestKubernetesSchema(t *testing.T) {
 		{"publishNotReadyAddresses: true", "publishNotReadyAddress: true", `unknown field "spec.publishNotReadyAddress"`},
 		{"readinessProbe:", "readinessprobe:", `unknown field "spec.template.spec.containers[0].readinessprobe"`},
 		{"replicas: 3", "replicas: three", "cannot unmarshal string"},
+		{"nodeTaintsPolicy: Honor", "", "counts tainted machines"},
 	} {
 		validate := exec.CommandContext(within(t, 5*time.Minute), "go", "run", "-C", "../../../packaging/kubernetes/validate", ".")
 		validate.Env = append(os.Environ(), "GOFLAGS=") // make test sets -race

@@ -184,6 +184,20 @@ func TestMovedWithoutAHost(t *testing.T) {
 	}
 }
 
+// errorReply is an error that a Redis server has sent.
+type errorReply string
+
+func (e errorReply) Error() string { return string(e) }
+func (errorReply) RedisError()     {}
+
+func TestMovedToIPv6(t *testing.T) {
+	for _, to := range []string{"::1:7001", "[::1]:7001"} {
+		if addr, _ := movedTo(errorReply("MOVED 1 " + to)); addr != "[::1]:7001" {
+			t.Errorf("%s is read as %q", to, addr)
+		}
+	}
+}
+
 func TestStoresWithoutUsersGetNoToken(t *testing.T) {
 	for protocol, reply := range map[string]string{RESP: "+PONG\r\n", HTTP: "HTTP/1.1 204 No Content\r\n\r\n"} {
 		addr := serve(t, func(conn net.Conn, in *bufio.Reader) {

@@ -260,6 +260,10 @@ func movedTo(err error) (addr string, ok bool) {
 	if len(words) != 3 || words[0] != "MOVED" {
 		return "", false
 	}
+	// Redis puts no brackets around an IPv6 address.
+	if colon := strings.LastIndex(words[2], ":"); colon >= 0 {
+		return net.JoinHostPort(strings.Trim(words[2][:colon], "[]"), words[2][colon+1:]), true
+	}
 	return words[2], true
 }
 

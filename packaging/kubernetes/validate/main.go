@@ -1,5 +1,6 @@
 // Command validate reads Kubernetes manifests from the standard input. It decodes them into the
 // types of Kubernetes, and reports fields that do not exist or have a value of the wrong type.
+// It also reports spread constraints that can leave pods Pending.
 //
 // It is a module of its own, so that programs that use ClusterKit do not depend on Kubernetes.
 package main
@@ -56,10 +57,23 @@ func validate(manifests io.Reader) error {
 		}
 		// The strict errors are about fields that are unknown or there twice.
 		strict, err := json.UnmarshalStrict(content, types[kind])
+		if set, ok := types[kind].(*appsv1.StatefulSet); ok {
+			strict = append(strict, checkSpread(set.Spec.Template.Spec)...)
+		}
 		for _, err := range append(strict, err) {
 			if err != nil {
 				errs = append(errs, fmt.Errorf("%s %s: %w", kind, object.Name, err))
 			}
 		}
 	}
+}
+
+// checkSpread returns an error for each constraint that counts machines on which the pod cannot run.
+func checkSpread(pod corev1.PodSpec) (errs []error) {
+	for _, c := range pod.TopologySpreadConstraints {
+		if c.NodeTaintsPolicy == nil || *c.NodeTaintsPolicy != corev1.NodeInclusionPolicyHonor {
+			errs = append(errs, fmt.Errorf("the spread over %s counts tainted machines: set nodeTaintsPolicy: Honor", c.TopologyKey))
+		}
+	}
+	return errs
 }

@@ -1,0 +1,89 @@
+package kvstore
+
+import (
+	"cmp"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/hostport"
+)
+
+// privateDomains can never belong to a website.
+var privateDomains = []string{".localhost", ".local", ".internal", ".svc", ".lan", ".test"}
+
+// mayBeWebsite reports whether a host name may belong to a website, and not to one of the
+// nodes. An attacker can let the name of a website point to a node. A browser that opens the
+// website then sends requests to the node, and the page can read the answers.
+func mayBeWebsite(host string, nodes []clusterkit.Node) bool {
+	name := hostport.Canonical(host)
+	return strings.Contains(name, ".") && net.ParseIP(name) == nil &&
+		!slices.ContainsFunc(privateDomains, func(domain string) bool { return strings.HasSuffix(name, domain) }) &&
+		!slices.ContainsFunc(nodes, func(n clusterkit.Node) bool { return hostport.Canonical(n.IP) == name })
+}
+
+// isForeign reports whether the header Host of a request may name a website, and not this cluster.
+func (n *Node) isForeign(host string) bool {
+	var nodes []clusterkit.Node
+	if m := n.ck.Map(); m != nil {
+		nodes = m.Nodes
+	}
+	return mayBeWebsite(host, nodes) && !n.hostNames.Match(host) && !n.ownHosts.Match(host)
+}
+
+// ownHosts returns the hosts at which this node listens, and those that it publishes.
+func ownHosts(ck *clusterkit.ClusterKit) hostport.Names {
+	control := ck.Options()
+	return hostport.Names{}.With(control.HTTPAddr, ck.Self().IP).With(slices.Collect(maps.Values(control.Services))...)
+}
+
+// hostNamesOf returns the HostNames of both options. The ClusterKit has already issued the
+// certificate, so it must know them all.
+func hostNamesOf(control clusterkit.Options, o Options) (hostport.Names, error) {
+	if err := o.Validate(); err != nil {
+		return nil, err
+	}
+	certified, _ := hostport.ParseNames(control.HostNames) // both lists are checked
+	names, _ := hostport.ParseNames(o.HostNames)
+	for _, name := range names {
+		if control.Token != "" && !certified.Match(name) {
+			return nil, errOption("HostNames", "the certificate of the ClusterKit lacks %q: add it to clusterkit.Options, or create these with ControlOptions", name)
+		}
+	}
+	return certified.With(names...), nil
+}
+
+// Validate checks HostNames and RedisAdvertiseAddr, which do not depend on a ClusterKit. The error
+// names the field and matches [clusterkit.ErrOptions].
+func (o Options) Validate() error {
+	if _, err := hostport.ParseNames(o.HostNames); err != nil {
+		return errOption("HostNames", "%w", err)
+	}
+	_, _, err := redisAdvertised(o)
+	return err
+}
+
+// redisAdvertised returns the service that cluster clients are told, and its address from
+// [Options.RedisAdvertiseAddr]. Both are empty without that option.
+func redisAdvertised(o Options) (service, addr string, err error) {
+	if strings.TrimSpace(o.RedisAdvertiseAddr) == "" {
+		return "", "", nil
+	}
+	service, listen := RedisClusterService, o.RedisClusterAddr
+	if listen == "" {
+		service, listen = RedisService, o.RedisAddr
+	}
+	host, port, err := hostport.Split(o.RedisAdvertiseAddr)
+	switch {
+	case err != nil:
+		return "", "", errOption("RedisAdvertiseAddr", "%w", err)
+	case strings.HasPrefix(host, "*"):
+		return "", "", errOption("RedisAdvertiseAddr", "%q is a wildcard: use the host to which clients connect", o.RedisAdvertiseAddr)
+	case listen == "":
+		return "", "", errOption("RedisAdvertiseAddr", "the node has no port for Redis clients: set RedisAddr too")
+	}
+	_, own, _ := net.SplitHostPort(hostport.Listen(listen)) // checkStore reports a bad one
+	return service, net.JoinHostPort(host, cmp.Or(port, own)), nil
+}
