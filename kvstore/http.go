@@ -111,7 +111,7 @@ func (n *Node) routes() http.Handler {
 	httpapi.RegisterMigrations(r, n.router, n.node)
 	httpapi.RegisterVerify(r, n.router)
 	httpapi.RegisterPartitions(r, n.router)
-	httpapi.RegisterHistory(r, n.node.History)
+	httpapi.RegisterHistory(r, n.router.History)
 	httpapi.RegisterOpenAPI(r, clusterkit.OpenAPI())
 	httpapi.RegisterUnknown(r)
 	console.Register(r)

@@ -210,7 +210,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	n.http.RegisterOnShutdown(n.locks.EndWaits)
 	redis := resp.Options{
 		Node: ck.GetMyNodeID(), Map: ck.Map, Now: store.TimeOfDay, Logger: n.log, Recovered: store.Recovered,
-		Store: n.router, Keyspace: n.keys, AllowFlush: o.AllowFlush,
+		Store: n.router, Keyspace: n.keys, Capacity: n.router, AllowFlush: o.AllowFlush,
 		Advertised: o.RedisAdvertiseAddr != "", GatewayHost: hostNames.First(),
 	}
 	if !n.anonymous {

@@ -22,6 +22,20 @@ groups:
         for: 5m
         labels: {severity: page}
         annotations: {summary: "{{ $value }} writes per second are refused"}
+      - alert: DiskAlmostFull
+        expr: kvstore_disk_free_bytes < (kvstore_disk_low_bytes + kvstore_disk_reserve_bytes) / 2
+        labels: {severity: page}
+        annotations: {summary: "{{ $labels.instance }} is about to refuse writes: {{ $value | humanize1024 }}B of disk space are left"}
+      - alert: DiskLow
+        expr: kvstore_disk_free_bytes < kvstore_disk_low_bytes
+        for: 2m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left"}
+      - alert: DiskFillsUp
+        expr: predict_linear(kvstore_disk_free_bytes[1h], 6 * 3600) < kvstore_disk_reserve_bytes
+        for: 30m
+        labels: {severity: ticket}
+        annotations: {summary: "At this rate, {{ $labels.instance }} refuses writes within six hours"}
       - alert: NodeDown
         expr: max(clusterkit_nodes{state="dead"}) > 0
         for: 2m

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"text/tabwriter"
 	"time"
 
@@ -31,6 +32,9 @@ type node struct {
 	RaftID      string            `json:"raft_id"`
 	Incarnation uint64            `json:"incarnation"`
 	Alive       bool              `json:"alive"`
+	// These fields are from [api.PathPartitionStates], and like those of a client.Node.
+	Answers   *bool          `json:"answers,omitempty"`
+	Resources *api.Resources `json:"resources,omitempty"`
 }
 
 // load is one entry of the nodes of GET /partitions/stats.
@@ -65,13 +69,17 @@ func (k *kvctl) nodeCommand() *cobra.Command {
 func (k *kvctl) nodeListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ls",
-		Short: "List the nodes and their numbers of partition copies",
+		Short: "List the nodes, their numbers of partition copies, and their disks and memory",
 		Args:  named(),
 	}
 	o := outputOf(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
+			a.skipSilent(ctx)
 			nodes, loads, err := a.nodes(ctx)
+			if err == nil {
+				err = a.addStates(ctx, nodes)
+			}
 			if err != nil {
 				return err
 			}
@@ -102,12 +110,56 @@ func (a *admin) nodes(ctx context.Context) ([]node, map[string]load, error) {
 	return list.Nodes, loads, nil
 }
 
+// states returns the states of the partitions and nodes. They are empty if the node cannot give
+// them, as in release d6d9e75.
+func (a *admin) states(ctx context.Context) (states api.PartitionStates) {
+	if _, err := a.call(ctx, http.MethodGet, api.PathPartitionStates, nil, &states); err != nil {
+		return api.PartitionStates{}
+	}
+	return states
+}
+
+// addStates adds the figures of the nodes, and whether they answer. Without a leader, the map
+// is outdated, and only the nodes that answer are alive.
+func (a *admin) addStates(ctx context.Context, nodes []node) error {
+	var cluster struct {
+		Leader string `json:"leader"`
+	}
+	if _, err := a.call(ctx, http.MethodGet, "/cluster", nil, &cluster); err != nil {
+		return err
+	}
+	for _, state := range a.states(ctx).Nodes {
+		if i := slices.IndexFunc(nodes, func(n node) bool { return n.ID == state.Node }); i >= 0 {
+			if nodes[i].Answers, nodes[i].Resources = &state.Answers, state.Resources; cluster.Leader == "" {
+				nodes[i].Alive = state.Answers
+			}
+		}
+	}
+	return nil
+}
+
+// silentAfter is how long [admin.skipSilent] waits for each endpoint.
+const silentAfter = 500 * time.Millisecond
+
+// skipSilent passes over the endpoints that do not answer at once. A request would wait much
+// longer for each of them.
+func (a *admin) skipSilent(ctx context.Context) {
+	for range len(a.endpoints) - 1 {
+		probing, cancel := context.WithTimeout(ctx, silentAfter)
+		err := a.probe(probing, a.endpoint())
+		if cancel(); err == nil {
+			return
+		}
+		a.failures.Add(1)
+	}
+}
+
 func printNodes(w io.Writer, nodes []node, loads map[string]load) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(tw, "NODE\tADDRESS\tSTATE\tZONE\tWEIGHT\tPRIMARIES\tREPLICAS\tLEARNERS")
+	fmt.Fprintln(tw, "NODE\tADDRESS\tSTATE\tZONE\tWEIGHT\tPRIMARIES\tREPLICAS\tLEARNERS\t"+resourceTitles)
 	for _, n := range nodes {
 		l := loads[n.ID]
-		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d\n", n.ID, n.IP, n.state(l), orDash(n.Zone), n.Weight, l.Primaries, l.Replicas, l.Learners)
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\n", n.ID, n.IP, n.state(l), orDash(n.Zone), n.Weight, l.Primaries, l.Replicas, l.Learners, resourceCells(w, n.Resources))
 	}
 	return tw.Flush()
 }
@@ -116,6 +168,8 @@ func (n node) state(l load) string {
 	switch {
 	case !n.Alive:
 		return "DOWN"
+	case n.Answers != nil && !*n.Answers:
+		return "SILENT"
 	case n.Draining && l.copies() == 0:
 		return "drained"
 	case n.Draining:
@@ -139,13 +193,17 @@ func (k *kvctl) nodeDescribeCommand() *cobra.Command {
 		Args:  named("NODE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
-				var n node
-				if _, err := a.call(ctx, http.MethodGet, nodePath(args[0]), nil, &n); err != nil {
+				a.skipSilent(ctx)
+				n := make([]node, 1)
+				if _, err := a.call(ctx, http.MethodGet, nodePath(args[0]), nil, &n[0]); err != nil {
+					return err
+				}
+				if err := a.addStates(ctx, n); err != nil {
 					return err
 				}
 				enc := json.NewEncoder(k.stdout)
 				enc.SetIndent("", "  ")
-				return enc.Encode(n)
+				return enc.Encode(n[0])
 			})
 		},
 	}

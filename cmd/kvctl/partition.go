@@ -29,7 +29,7 @@ func (k *kvctl) partitionCommand() *cobra.Command {
 func (k *kvctl) partitionListCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ls",
-		Short: "List the partitions and the nodes with their copies",
+		Short: "List the partitions, the nodes with their copies, and their keys and sizes",
 		Args:  named(),
 	}
 	o := outputOf(cmd)
@@ -47,7 +47,7 @@ func (k *kvctl) partitionListCommand() *cobra.Command {
 
 func printPartitions(w io.Writer, s *client.Status) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(tw, "PARTITION\tHEALTH\tEPOCH\tPRIMARY\tREPLICAS\tLEARNERS")
+	fmt.Fprintln(tw, "PARTITION\tHEALTH\tEPOCH\tPRIMARY\tREPLICAS\tLEARNERS\tKEYS\tSIZE")
 	for _, p := range s.Partitions {
 		inSync := make(map[client.Member]bool)
 		for _, m := range p.InSync {
@@ -62,7 +62,7 @@ func printPartitions(w io.Writer, s *client.Status) error {
 				replicas = append(replicas, m.Node)
 			}
 		}
-		fmt.Fprintf(tw, "%s\t%s\t%d\t%s\t%s\t%s\n", p.ID, s.Health(p), p.Epoch, orDash(p.Primary), orDash(strings.Join(replicas, ",")), orDash(strings.Join(learners, ",")))
+		fmt.Fprintf(tw, "%s\t%s\t%d\t%s\t%s\t%s\t%s\n", p.ID, s.Health(p), p.Epoch, orDash(p.Primary), orDash(strings.Join(replicas, ",")), orDash(strings.Join(learners, ",")), usageCells(p.Usage))
 	}
 	return tw.Flush()
 }
@@ -87,13 +87,24 @@ func (k *kvctl) partitionDescribeCommand() *cobra.Command {
 					if err := json.Unmarshal(raw, &p); err == nil && p.ID == args[0] {
 						enc := json.NewEncoder(k.stdout)
 						enc.SetIndent("", "  ")
-						return enc.Encode(raw)
+						return enc.Encode(a.withUsage(ctx, p.ID, raw))
 					}
 				}
 				return api.Errorf(api.CodeNotFound, "there is no partition %q: use partition-0 to partition-%d", args[0], len(list.Partitions)-1)
 			})
 		},
 	}
+}
+
+// withUsage adds the usage of a partition to its JSON object, if it is known.
+func (a *admin) withUsage(ctx context.Context, id string, object json.RawMessage) json.RawMessage {
+	for _, state := range a.states(ctx).Partitions {
+		if state.Partition == id && state.Usage != nil {
+			usage, _ := json.Marshal(state.Usage) // plain data can always be encoded
+			return fmt.Appendf(nil, `%s,"usage":%s}`, object[:len(object)-1], usage)
+		}
+	}
+	return object
 }
 
 // plan is the answer to POST /moves/plan.

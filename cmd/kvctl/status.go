@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -31,7 +32,7 @@ func (k *kvctl) statusCommand() *cobra.Command {
 	print := map[string]func(io.Writer, *client.Status) error{"table": printTable, "json": printJSON}
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show nodes and partitions; exit code 5 if a node is down, or a partition is unavailable or lacks copies",
+		Short: "Show nodes, partitions and capacity; exit code 5 if a node is down, or a partition is unavailable or lacks copies",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if print[output] == nil {
 				return fmt.Errorf("--output is %q: use table or json", output)
@@ -40,8 +41,9 @@ func (k *kvctl) statusCommand() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return k.withClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
+				stop := every(ctx, noticeDelay, k.rollCall)
 				status, err := c.Status(ctx)
-				if err != nil {
+				if stop(); err != nil {
 					return err
 				}
 				if err := print[output](k.stdout, status); err != nil {
@@ -110,14 +112,18 @@ func printTable(w io.Writer, s *client.Status) error {
 	fmt.Fprintf(w, "Cluster %s (%s), protocol version %d, map version %d, replication factor %d, min in sync %d\n\n",
 		s.ClusterName, s.ClusterUUID, s.Protocol, s.Version, s.ReplicationFactor, s.MinInSync)
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(tw, "NODE\tADDRESS\tALIVE\tLEADER\tPRIMARIES\tREPLICAS")
+	fmt.Fprintln(tw, "NODE\tADDRESS\tALIVE\tLEADER\tPRIMARIES\tREPLICAS\tZONE\t"+resourceTitles)
 	nodes := slices.SortedFunc(slices.Values(s.Nodes), func(a, b client.Node) int { return cmp.Compare(a.ID, b.ID) })
 	for _, n := range nodes {
-		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%d\t%d\n",
-			n.ID, n.IP, mark(n.Alive, "yes", "NO"), mark(n.ID == s.Leader, "yes", "-"), t.primaries[n.ID], t.replicas[n.ID])
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%d\t%d\t%s\t%s\n",
+			n.ID, n.IP, aliveCell(s, n), mark(n.ID == s.Leader, "yes", "-"), t.primaries[n.ID], t.replicas[n.ID], orDash(cell(w, n.Zone)), resourceCells(w, n.Resources))
 	}
 	if err := tw.Flush(); err != nil {
 		return err
+	}
+	fmt.Fprintf(w, "\n%s\n", dataNote(s.Partitions))
+	if note := answersNote(nodes); note != "" {
+		fmt.Fprintf(w, "\n%s\n", note)
 	}
 	for _, warning := range s.Warnings {
 		fmt.Fprintf(w, "\nWarning from %s: %s\n", warning.Node, cell(w, warning.Message))
@@ -140,6 +146,28 @@ func printTable(w io.Writer, s *client.Status) error {
 		}
 	}
 	return err
+}
+
+// aliveCell says whether a node is up. Without a leader, only its answer shows that.
+func aliveCell(s *client.Status, n client.Node) string {
+	if s.Leader == "" && n.Answers == nil {
+		return unknown
+	}
+	return mark(n.Alive, "yes", "NO")
+}
+
+// answersNote names the nodes that did not answer, or returns "".
+func answersNote(nodes []client.Node) string {
+	var silent []string
+	for _, n := range nodes {
+		if n.Answers != nil && !*n.Answers {
+			silent = append(silent, n.ID)
+		}
+	}
+	if len(silent) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%d of %d nodes answer. No answer from %s", len(nodes)-len(silent), len(nodes), strings.Join(silent, ", "))
 }
 
 // copiesNote explains a cluster that has fewer copies than it is meant to, or returns "".
@@ -182,8 +210,8 @@ func mark(condition bool, is, isNot string) string {
 	return isNot
 }
 
-// printJSON prints the status with the health of each partition. It adds a
-// warning if the status may be outdated.
+// printJSON prints the status with the health of each partition, and with their total
+// usage if that is known. It adds a warning if the status may be outdated.
 func printJSON(w io.Writer, s *client.Status) error {
 	type partition struct {
 		client.Partition
@@ -192,8 +220,12 @@ func printJSON(w io.Writer, s *client.Status) error {
 	out := struct {
 		Warning string `json:"warning,omitempty"`
 		*client.Status
+		Usage      *api.Usage  `json:"usage,omitempty"`
 		Partitions []partition `json:"partitions"`
 	}{Status: s, Partitions: []partition{}}
+	if total, missing := totalUsage(s.Partitions); missing == 0 {
+		out.Usage = &total
+	}
 	if s.Leader == "" {
 		out.Warning = noLeader
 	}

@@ -5,15 +5,23 @@ import "time"
 // PathHistory answers GET with [History]: what this node has seen in the last hour.
 const PathHistory = "/v1/history"
 
+// QueryCluster is "true" to get the requests to all nodes from [PathHistory].
+const QueryCluster = "cluster"
+
 // History has the requests and events of the last hour. It is lost when the node restarts.
 type History struct {
 	Node string `json:"node"`
 	// Samples are at equal intervals, the oldest first.
 	Samples []Sample `json:"samples"`
 	Events  []Event  `json:"events"`
+	// Cluster is set if the samples cover all nodes. Missing are the nodes that did not answer,
+	// or run release 1001d72. The samples lack some or all of the requests to them.
+	Cluster bool     `json:"cluster,omitempty"`
+	Missing []string `json:"missing,omitempty"`
 }
 
-// Sample describes the requests that ended in one interval.
+// Sample describes the requests that ended in one interval. Each counts on the node that the
+// client has sent it to.
 type Sample struct {
 	// Time is the end of the interval.
 	Time     time.Time `json:"time"`

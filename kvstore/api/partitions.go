@@ -6,9 +6,11 @@ import "time"
 // collects the states from the primaries.
 const PathPartitionStates = "/v1/partitions"
 
-// PartitionStates reports for each partition whether it accepts writes.
+// PartitionStates reports for each partition whether it accepts writes, and what it holds.
 type PartitionStates struct {
 	Partitions []PartitionState `json:"partitions"`
+	// Nodes is empty if the node that was asked runs release 1001d72.
+	Nodes []NodeState `json:"nodes,omitempty"`
 	// Warnings are those of all nodes that answered.
 	Warnings []Warning `json:"warnings,omitempty"`
 	// Time is the time of day of most nodes, or zero if the node does not know it.
@@ -29,4 +31,7 @@ type PartitionState struct {
 	Primary string `json:"primary"`
 	// Blocked is the reason why the partition accepts no writes, or "" if it does.
 	Blocked string `json:"blocked,omitempty"`
+	// Usage is nil if the primary does not answer, runs release 1001d72, or still counts its
+	// keys after a start.
+	Usage *Usage `json:"usage,omitempty"`
 }

@@ -30,8 +30,8 @@ type Status struct {
 	// copies. It is 0 if no rise is pending.
 	PendingMinInSync int `json:"pending_min_in_sync,omitempty"`
 	// Leader is the ID of the node that leads the control plane. It is "" if no
-	// node that answered knows a leader. The rest of the status is then the last
-	// known state, and may be outdated.
+	// node that answered knows a leader. The places of the partitions are then the
+	// last known ones, and may be outdated.
 	Leader     string      `json:"leader"`
 	Nodes      []Node      `json:"nodes"`
 	Partitions []Partition `json:"partitions"`
@@ -54,8 +54,16 @@ type Node struct {
 	Incarnation uint64 `json:"incarnation"`
 	// Protocol is the latest protocol version that the program on the node knows.
 	Protocol int `json:"protocol"`
-	// Alive is true while the node renews its session.
+	// Alive is true while the node renews its session. Without a leader, it is true if the
+	// node answers.
 	Alive bool `json:"alive"`
+	// Zone is the failure domain of the node, or "".
+	Zone string `json:"zone,omitempty"`
+	// Answers reports whether the node has answered the one that gave the status. It is nil if
+	// that one runs release 1001d72.
+	Answers *bool `json:"answers,omitempty"`
+	// Resources is nil if the figures of the node are unknown.
+	Resources *api.Resources `json:"resources,omitempty"`
 }
 
 // Partition is one partition and where its copies are.
@@ -72,6 +80,8 @@ type Partition struct {
 	Reason string `json:"reason"`
 	// Blocked is the reason why the partition accepts no writes, or "" if it does.
 	Blocked string `json:"blocked,omitempty"`
+	// Usage is nil if the figures of the partition are unknown.
+	Usage *api.Usage `json:"usage,omitempty"`
 }
 
 // Member is one copy of a partition.
@@ -117,7 +127,15 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	for i := range partitions.Partitions {
 		p := &partitions.Partitions[i]
 		if j := slices.IndexFunc(states.Partitions, func(s api.PartitionState) bool { return s.Partition == p.ID }); j >= 0 {
-			p.Blocked = states.Partitions[j].Blocked
+			p.Blocked, p.Usage = states.Partitions[j].Blocked, states.Partitions[j].Usage
+		}
+	}
+	for _, state := range states.Nodes {
+		if i := slices.IndexFunc(cluster.Nodes, func(n Node) bool { return n.ID == state.Node }); i >= 0 {
+			n := &cluster.Nodes[i]
+			if n.Answers, n.Resources = &state.Answers, state.Resources; cluster.Leader == "" {
+				n.Alive = state.Answers
+			}
 		}
 	}
 	return &Status{
@@ -135,33 +153,6 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		Warnings:          states.Warnings,
 		Time:              states.Time,
 	}, nil
-}
-
-// ledCluster asks the nodes in turn until one knows the leader. If none does, it
-// returns the first answer.
-func (c *Client) ledCluster(ctx context.Context) (*clusterAnswer, error) {
-	first, err := c.cluster(ctx)
-	if err != nil || first.Leader != "" {
-		return first, err
-	}
-	asked := make([]bool, c.endpoints.size())
-	for {
-		place, _ := c.endpoints.pick()
-		i := c.endpoints.index(place)
-		if asked[i] {
-			return first, nil
-		}
-		asked[i] = true
-		c.endpoints.failed(place)
-		if now, err := c.cluster(ctx); err == nil && now.Leader != "" {
-			return now, nil
-		}
-	}
-}
-
-func (c *Client) cluster(ctx context.Context) (*clusterAnswer, error) {
-	a := new(clusterAnswer)
-	return a, c.getJSON(ctx, "/cluster", a)
 }
 
 func (c *Client) getJSON(ctx context.Context, path string, to any) error {

@@ -11,9 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-	dto "github.com/prometheus/client_model/go"
-
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -22,6 +19,9 @@ const (
 	// sampleEvery is the interval of the samples, and historyAge how long they are kept.
 	sampleEvery = 10 * time.Second
 	historyAge  = time.Hour
+	// settleTime is how long after its end an interval is shown for the cluster. By then, all
+	// nodes have counted it.
+	settleTime = 2 * time.Second
 	// maxEvents limits the events that are kept.
 	maxEvents = 1000
 )
@@ -30,27 +30,34 @@ const (
 type Recorder struct {
 	// Node is the ID of the node.
 	Node string
-	// Requests counts requests, by code, and Duration their latency.
-	Requests, Duration prometheus.Collector
+
+	counters counters
 
 	mu      sync.Mutex
-	samples []api.Sample
+	counts  []Counts
+	learned map[source]Counts
 	events  []api.Event
 }
 
-// Hour returns the last hour.
+// Hour returns the last hour, with the requests to this node.
 func (h *Recorder) Hour() api.History {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.dropOld(time.Now())
-	return api.History{Node: h.Node, Samples: append([]api.Sample{}, h.samples...), Events: append([]api.Event{}, h.events...)}
+	hour := api.History{Node: h.Node, Samples: []api.Sample{}, Events: append([]api.Event{}, h.events...)}
+	for _, c := range h.counts {
+		hour.Samples = append(hour.Samples, c.sample())
+	}
+	return hour
 }
 
 // Run records until the context ends or the channel of maps is closed.
 func (h *Recorder) Run(ctx context.Context, changes <-chan *clusterkit.Map) {
-	before := h.totals()
-	ticker := time.NewTicker(sampleEvery)
-	defer ticker.Stop()
+	// The intervals of all nodes end at the same times, so that they can be added.
+	endAfter := func(t time.Time) time.Time { return t.Truncate(sampleEvery).Add(sampleEvery) }
+	timer := time.NewTimer(time.Until(endAfter(time.Now())))
+	defer timer.Stop()
+	var before Counts
 	var known *clusterkit.Map
 	for {
 		select {
@@ -64,21 +71,21 @@ func (h *Recorder) Run(ctx context.Context, changes <-chan *clusterkit.Map) {
 				h.note(time.Now(), eventsBetween(known, m))
 			}
 			known = m
-		case now := <-ticker.C:
-			totals := h.totals()
-			h.add(totals.since(before, now))
-			before = totals
+		case <-timer.C:
+			counts := h.counters.since(&before)
+			counts.Time = time.Now().Round(sampleEvery).UTC()
+			h.add(counts)
+			timer.Reset(time.Until(endAfter(counts.Time)))
 		}
 	}
 }
 
-func (h *Recorder) add(s api.Sample) {
+func (h *Recorder) add(c Counts) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.samples = append(h.samples, s)
-	if len(h.samples) > int(historyAge/sampleEvery) {
-		h.samples = slices.Delete(h.samples, 0, 1)
-	}
+	// Later counts exist only if the wall clock was set back.
+	h.counts = append(slices.DeleteFunc(h.counts, func(old Counts) bool { return !old.Time.Before(c.Time) }), c)
+	h.dropOld(time.Now())
 }
 
 func (h *Recorder) note(now time.Time, texts []string) {
@@ -91,6 +98,8 @@ func (h *Recorder) note(now time.Time, texts []string) {
 }
 
 func (h *Recorder) dropOld(now time.Time) {
+	h.counts = slices.DeleteFunc(h.counts, func(c Counts) bool { return now.Sub(c.Time) >= historyAge })
+	maps.DeleteFunc(h.learned, func(from source, _ Counts) bool { return now.Sub(time.Unix(from.end, 0)) >= historyAge })
 	old := 0
 	for old < len(h.events) && (now.Sub(h.events[old].Time) > historyAge || len(h.events)-old > maxEvents) {
 		old++
@@ -141,59 +150,4 @@ func eventsBetween(before, after *clusterkit.Map) (events []string) {
 		}
 	}
 	return events
-}
-
-// totals are the requests since the start of the node.
-type totals struct {
-	at       time.Time
-	requests uint64
-	errors   uint64
-	// buckets are the numbers of requests by the upper bound of their latency.
-	buckets map[float64]uint64
-}
-
-func (h *Recorder) totals() totals {
-	t := totals{at: time.Now(), buckets: map[float64]uint64{}}
-	collect := func(c prometheus.Collector, use func(*dto.Metric)) {
-		found := make(chan prometheus.Metric, 64)
-		go func() {
-			c.Collect(found)
-			close(found)
-		}()
-		for one := range found {
-			var d dto.Metric
-			if one.Write(&d) == nil {
-				use(&d)
-			}
-		}
-	}
-	collect(h.Duration, func(d *dto.Metric) {
-		t.requests += d.GetHistogram().GetSampleCount()
-		for _, b := range d.GetHistogram().GetBucket() {
-			t.buckets[b.GetUpperBound()] += b.GetCumulativeCount()
-		}
-	})
-	collect(h.Requests, func(d *dto.Metric) {
-		for _, label := range d.GetLabel() {
-			if code := label.GetValue(); label.GetName() == "code" && (code == string(api.CodeUnavailable) || code == string(api.CodeOutcomeUnknown) || code == "internal") {
-				t.errors += uint64(d.GetCounter().GetValue())
-			}
-		}
-	})
-	return t
-}
-
-// since returns the sample for the time between two totals.
-func (t totals) since(before totals, now time.Time) api.Sample {
-	s := api.Sample{Time: now, Seconds: t.at.Sub(before.at).Seconds(), Requests: t.requests - before.requests, Errors: t.errors - before.errors}
-	for _, bound := range slices.Sorted(maps.Keys(t.buckets)) {
-		count := t.buckets[bound] - before.buckets[bound]
-		if s.P50 == 0 && s.Requests > 0 && 2*count >= s.Requests {
-			s.P50 = bound
-		}
-		if s.P99 == 0 && s.Requests > 0 && 100*count >= 99*s.Requests {
-			s.P99 = bound
-		}
-	}
-	return s
 }

@@ -6,17 +6,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 func TestRecorder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		requests := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "requests"}, []string{"code"})
-		duration := prometheus.NewHistogram(prometheus.HistogramOpts{Name: "duration", Buckets: []float64{0.001, 0.01, 0.1}})
-		h := &Recorder{Node: "node-1", Requests: requests, Duration: duration}
+		h := &Recorder{Node: "node-1"}
 		maps := make(chan *clusterkit.Map)
 		go h.Run(t.Context(), maps)
 
@@ -25,21 +21,20 @@ func TestRecorder(t *testing.T) {
 		}
 		maps <- &clusterkit.Map{Nodes: nodes(true), Partitions: []clusterkit.Partition{{Primary: "node-2"}, {Primary: "node-2"}}}
 		maps <- &clusterkit.Map{Nodes: nodes(false), Partitions: []clusterkit.Partition{{Primary: "node-1"}, {Primary: "node-1"}}}
-		for range 98 {
-			duration.Observe(0.0005)
+		for range 97 {
+			h.Observe(800*time.Microsecond, nil)
 		}
-		duration.Observe(0.05)
-		duration.Observe(0.05)
-		requests.WithLabelValues("ok").Add(97)
-		requests.WithLabelValues("not_found").Inc()
-		requests.WithLabelValues(string(api.CodeUnavailable)).Add(2)
+		h.Observe(0, api.ErrNotFound)
+		h.Observe(0, api.ErrNotPrimary)
+		h.Observe(time.Hour, api.ErrUnavailable)
+		h.Observe(100*time.Millisecond, api.ErrOutcomeUnknown)
 		time.Sleep(sampleEvery + time.Second)
 
 		got := h.Hour()
 		if len(got.Samples) != 1 {
 			t.Fatalf("%d samples, want 1", len(got.Samples))
 		}
-		if s := got.Samples[0]; s.Requests != 100 || s.Errors != 2 || s.P50 != 0.001 || s.P99 != 0.1 || s.Seconds != sampleEvery.Seconds() {
+		if s := got.Samples[0]; s.Requests != 100 || s.Errors != 2 || s.P50 != 0.0008 || s.P99 != 0.1024 || s.Seconds != sampleEvery.Seconds() {
 			t.Errorf("the sample is %+v", s)
 		}
 		var texts []string

@@ -37,6 +37,8 @@ type Caller struct {
 	// Timeout limits each request. 0 leaves that to the context and to the limits of the node.
 	Timeout   time.Duration
 	Elsewhere Elsewhere
+	// Forwarded is set if the caller is another node, which counts the request for its client.
+	Forwarded bool
 	// Rights are nil if the caller may do everything.
 	Rights command.Rights
 
@@ -180,7 +182,7 @@ func (c *call) end() ([]message.Reply, error) {
 	if counted == nil && c.request.Operations && c.request.Label == string(api.OpGet) && !c.replies[0].Result.Found {
 		counted = api.ErrNotFound
 	}
-	c.router.node.observe(c.request.Label, c.part, c.start, counted)
+	c.router.node.observe(c.request.Label, c.part, c.by.Forwarded, c.start, counted)
 	return c.replies, c.err
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/history"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/watch"
 )
@@ -44,6 +45,7 @@ func (n *Node) PartitionOfPrefix(prefix []byte) (int, error) {
 func (n *Node) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST "+watch.Path, func(w http.ResponseWriter, r *http.Request) { watch.ServeChanges(n, w, r) })
+	mux.Handle("GET "+history.Path, &n.history)
 	mux.Handle(engine.Path, n.Node.Handler())
 	return mux
 }
@@ -57,7 +59,7 @@ func (rt *Router) Ask(ctx context.Context, addr, path string) ([]byte, error) {
 
 // Scan is [scan.Scanner.Scan], and counts the request.
 func (rt *Router) Scan(ctx context.Context, req scan.Request) (_ api.ScanAnswer, err error) {
-	defer func(start time.Time) { rt.node.observe("scan", req.Partition, start, err) }(time.Now())
+	defer func(start time.Time) { rt.node.observe("scan", req.Partition, req.NoForward, start, err) }(time.Now())
 	return rt.scanner.Scan(ctx, req)
 }
 

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/capacity"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
@@ -66,6 +68,8 @@ func (m *metrics) register(n *Node, to prometheus.Registerer) error {
 	var errs []error
 	for _, c := range []prometheus.Collector{
 		m.requests, m.duration, m.panics,
+		capacity.Collector(func() capacity.Report { return n.report(context.Background(), n.Map()) }),
+		counter("client_requests_total", "Requests that clients sent to this node, without forwarded ones and redirections.", n.history.Requests),
 		gauge("apply_backlog_bytes", "Size of committed writes that are not in the storage yet.", func() float64 { return float64(n.applier.all.memory.Load()) }),
 		gauge("open_scans", "Snapshots that are held for scans in progress.", func() float64 { return float64(n.scans.Len()) }),
 		gauge("migration_garbage_copies", "Former copies whose data is not deleted yet.", func() float64 { return float64(n.storage.Garbage().Generations) }),
@@ -80,9 +84,12 @@ func (m *metrics) register(n *Node, to prometheus.Registerer) error {
 }
 
 // observe counts a request that began at start, and logs it if it was slow. The partition is -1
-// if it is unknown.
-func (n *Node) observe(op string, partition int, start time.Time, err error) {
+// if it is unknown. forwarded is set if another node has received the request from the client.
+func (n *Node) observe(op string, partition int, forwarded bool, start time.Time, err error) {
 	took := time.Since(start)
+	if !forwarded {
+		n.history.Observe(took, err)
+	}
 	if slow := time.Duration(n.slowRequest.Load()); slow > 0 && took >= slow {
 		n.slowLog.Do(func() { n.log.Warn("slow request", "op", op, "partition", partition, "took", took, "err", err) })
 	}

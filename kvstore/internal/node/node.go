@@ -19,7 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/durable"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/capacity"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/history"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
@@ -96,6 +96,8 @@ type Node struct {
 	storage *storage.Store
 	applier *applier
 	metrics *metrics
+	machine *capacity.Machine
+	meter   *capacity.Meter
 	// stored is announced when entries have reached the storage.
 	stored engine.Changes
 	// committed is announced after each commit of a replica.
@@ -160,6 +162,7 @@ func Open(opts Options) (*Node, error) {
 		cluster: opts.Cluster, id: self.ID, log: opts.Logger, slowLog: rate.Sometimes{Interval: time.Second}, limits: limits{own: opts.Migration, log: opts.Logger},
 		storage: store, metrics: newMetrics(), clock: engine.NewClock(), cache: newCache(opts.CacheBytes),
 	}
+	n.machine, n.meter = capacity.NewMachine(filepath.Join(opts.Dir, "data"), filepath.Join(opts.Dir, "log")), capacity.NewMeter()
 	n.SetSlowRequest(opts.SlowRequest)
 	n.outbox.node, n.dial = n, opts.Dial
 	n.applier, n.expireEvery = newApplier(n, opts.StoreAfter), cmp.Or(opts.ExpireEvery, expireEvery)
@@ -175,7 +178,7 @@ func Open(opts Options) (*Node, error) {
 	if err := n.metrics.register(n, registerer); err != nil {
 		return nil, errors.Join(err, n.Node.Close(), store.Close())
 	}
-	n.history.Node, n.history.Requests, n.history.Duration = n.id, n.metrics.requests, n.metrics.duration
+	n.history.Node = n.id
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel
 	n.wg.Go(func() { n.applier.run(ctx) })
@@ -189,9 +192,6 @@ func Open(opts Options) (*Node, error) {
 	n.wg.Go(func() { n.history.Run(ctx, n.cluster.Watch(ctx)) })
 	return n, nil
 }
-
-// History returns what the node has seen in the last hour.
-func (n *Node) History() api.History { return n.history.Hour() }
 
 // SetSlowRequest changes [Options.SlowRequest].
 func (n *Node) SetSlowRequest(d time.Duration) { n.slowRequest.Store(int64(d)) }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"slices"
 	"sync"
@@ -11,49 +12,46 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/capacity"
 )
 
-// statesTimeout is how long to wait for another node's partition states.
+// statesTimeout is how long to wait for the report of another node.
 const statesTimeout = time.Second
 
-// PartitionStates reports for each partition whether it accepts writes, and the
-// warnings of all nodes. If noForward is set, it reports only on this node and the
-// partitions that it leads. The error is of package api.
+// PartitionStates reports the states of all partitions and nodes, and the warnings of the
+// nodes. If noForward is set, it reports only on this node and the partitions that it leads.
+// The error is of package api.
 func (rt *Router) PartitionStates(ctx context.Context, noForward bool) (api.PartitionStates, error) {
 	m := rt.node.cluster.Map()
 	if m == nil {
 		return api.PartitionStates{}, api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
 	}
-	led := map[string][]*clusterkit.Partition{}
-	for i := range m.Partitions {
-		p := &m.Partitions[i]
-		led[p.Primary] = append(led[p.Primary], p)
-	}
-	own := api.PartitionStates{Partitions: rt.node.ledStates(led[rt.node.id])}
-	for _, message := range rt.node.Warnings() {
-		own.Warnings = append(own.Warnings, api.Warning{Node: rt.node.id, Message: message})
-	}
 	if noForward {
-		return own, nil
+		return rt.node.ownStates(ctx, m), nil
 	}
-	others := make([]api.PartitionStates, len(m.Nodes))
-	var wg sync.WaitGroup
-	for i, n := range m.Nodes {
-		if n.Alive && n.ID != rt.node.id {
-			wg.Go(func() {
-				defer rt.node.recoverRequest(func(error) {}) // it counts as no answer
-				others[i] = rt.forward.partitionStates(ctx, n.IP)
-			})
+	answers := askNodes(ctx, rt, m, func(ctx context.Context, n *clusterkit.Node) *api.PartitionStates {
+		if n.ID == rt.node.id {
+			return new(rt.node.ownStates(ctx, m))
 		}
-	}
-	wg.Wait()
+		return rt.forward.partitionStates(ctx, n)
+	})
 	out := api.PartitionStates{Partitions: make([]api.PartitionState, len(m.Partitions)), Time: rt.node.TimeOfDay().UTC()}
 	byID := map[string]api.PartitionState{}
-	for _, answer := range slices.Insert(others, 0, own) {
-		out.Warnings = append(out.Warnings, answer.Warnings...)
-		for _, s := range answer.Partitions {
-			byID[s.Partition] = s
+	for i, answer := range answers {
+		node := api.NodeState{Node: m.Nodes[i].ID, Answers: answer != nil}
+		if answer != nil {
+			out.Warnings = append(out.Warnings, answer.Warnings...)
+			for _, s := range answer.Partitions {
+				// With another map, two nodes may report a partition.
+				if _, taken := byID[s.Partition]; !taken || s.Blocked == "" {
+					byID[s.Partition] = s
+				}
+			}
+			if len(answer.Nodes) > 0 {
+				node.Resources = answer.Nodes[0].Resources
+			}
 		}
+		out.Nodes = append(out.Nodes, node)
 	}
 	slices.SortStableFunc(out.Warnings, func(a, b api.Warning) int { return cmp.Compare(a.Node, b.Node) })
 	for i := range m.Partitions {
@@ -80,25 +78,56 @@ func noAnswer(m *clusterkit.Map, p *clusterkit.Partition) string {
 	}
 }
 
-// ledStates returns the states of the partitions that this node leads according
-// to the map.
-func (n *Node) ledStates(led []*clusterkit.Partition) []api.PartitionState {
-	states := make([]api.PartitionState, len(led))
-	for i, p := range led {
-		states[i] = api.PartitionState{Partition: p.ID, Primary: n.id, Blocked: n.Blocked(uint32(p.Index))}
+// ownStates reports on this node, and on the partitions that it leads according to the map.
+func (n *Node) ownStates(ctx context.Context, m *clusterkit.Map) api.PartitionStates {
+	report := n.report(ctx, m)
+	own := api.PartitionStates{Partitions: report.Partitions, Nodes: []api.NodeState{{Node: n.id, Answers: true, Resources: &report.Resources}}}
+	messages := n.Warnings()
+	if low := capacity.Warning(report.Resources.Disk); low != "" && !n.DiskFull() { // the engine warns of a full disk
+		messages = append(messages, low)
 	}
-	return states
+	for _, message := range messages {
+		own.Warnings = append(own.Warnings, api.Warning{Node: n.id, Message: message})
+	}
+	return own
 }
 
-// partitionStates asks another node for the states of the partitions that it
-// leads, and for its warnings. It returns none if the node does not answer.
-func (f *forwarder) partitionStates(ctx context.Context, addr string) api.PartitionStates {
+// askNodes calls ask for all nodes at once, and returns the results in the order of the map.
+// It skips dead nodes, unless this node has no lease: the map may then be outdated.
+func askNodes[T any](ctx context.Context, rt *Router, m *clusterkit.Map, ask func(context.Context, *clusterkit.Node) *T) []*T {
 	ctx, cancel := context.WithTimeout(ctx, statesTimeout)
 	defer cancel()
-	var answer api.PartitionStates
-	body, err := f.do(ctx, http.MethodGet, addr, api.PathPartitionStates, nil)
-	if err != nil || json.Unmarshal(body, &answer) != nil {
-		return api.PartitionStates{}
+	answers, outdated := make([]*T, len(m.Nodes)), !rt.node.cluster.HoldsLease()
+	var wg sync.WaitGroup
+	for i := range m.Nodes {
+		if n := &m.Nodes[i]; n.Alive || outdated || n.ID == rt.node.id {
+			wg.Go(func() {
+				defer rt.node.recoverRequest(func(error) {}) // it counts as no answer
+				answers[i] = ask(ctx, n)
+			})
+		}
+	}
+	wg.Wait()
+	return answers
+}
+
+// partitionStates asks another node for its own states. It returns nil if that node does not answer.
+func (f *forwarder) partitionStates(ctx context.Context, n *clusterkit.Node) *api.PartitionStates {
+	answer := new(api.PartitionStates)
+	switch err := f.getJSON(ctx, n.IP, api.PathPartitionStates, answer); {
+	case errors.Is(err, api.ErrUnavailable):
+		return answer // it runs, but has no map yet
+	case err != nil, len(answer.Nodes) > 0 && answer.Nodes[0].Node != n.ID: // another node has its address now
+		return nil
 	}
 	return answer
+}
+
+// getJSON sends a GET request to another node, once, and decodes the answer.
+func (f *forwarder) getJSON(ctx context.Context, addr, path string, answer any) error {
+	body, err := f.do(ctx, http.MethodGet, addr, path, nil)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(body, answer)
 }

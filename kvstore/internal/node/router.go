@@ -89,7 +89,7 @@ func (rt *Router) Execute(ctx context.Context, req Request, b api.Batch) ([]api.
 func (req Request) caller(ctx context.Context) *Caller {
 	by := &Caller{Context: ctx, Task: task.New(), Rights: req.Rights}
 	if req.NoForward {
-		by.Elsewhere = Refuse
+		by.Elsewhere, by.Forwarded = Refuse, true
 	}
 	return by
 }

@@ -139,18 +139,6 @@ func (c *client) describe(a args) (reply, error) {
 	return all, nil
 }
 
-// info implements INFO. It ignores the section, and returns the fields that clients
-// use to decide how to connect.
-func (c *client) info(args) (reply, error) {
-	c.server.mu.Lock()
-	clients := len(c.server.clients)
-	c.server.mu.Unlock()
-	return text(fmt.Sprintf("# Server\r\nredis_version:%s\r\nredis_mode:cluster\r\n"+
-		"# Clients\r\nconnected_clients:%d\r\nmaxclients:%d\r\n"+
-		"# Replication\r\nrole:master\r\n# Cluster\r\ncluster_enabled:1\r\n",
-		version, clients, c.server.opts.MaxClients)), nil
-}
-
 // config implements CONFIG GET for the parameters that client libraries ask for.
 func (c *client) config(a args) (reply, error) {
 	var found []any

@@ -72,6 +72,8 @@ type Options struct {
 	Map      func() *clusterkit.Map
 	Store    Store
 	Keyspace Keyspace
+	// Capacity has the figures for INFO. It may be nil.
+	Capacity Capacity
 	// Now returns the time of day of the cluster, or the zero time until it is known.
 	// Default [time.Now].
 	Now func() time.Time

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"maps"
@@ -104,8 +103,8 @@ type packer struct {
 	count       int
 	checkpoints map[uint32]Checkpoint
 	uncommitted bool
-	// counted is the change in the number of counted keys, by partition.
-	counted map[uint32]int64
+	// usage is the change in the usage of each generation.
+	usage map[generation]Usage
 	// added are the large values that the transaction uses, and replaced the ones
 	// that it no longer uses.
 	added, replaced []valuelog.Location
@@ -113,7 +112,7 @@ type packer struct {
 }
 
 func (s *Store) newPacker() *packer {
-	return &packer{store: s, era: s.guard.Era(), txn: s.db.NewTransaction(true), checkpoints: make(map[uint32]Checkpoint), counted: make(map[uint32]int64)}
+	return &packer{store: s, era: s.guard.Era(), txn: s.db.NewTransaction(true), checkpoints: make(map[uint32]Checkpoint), usage: make(map[generation]Usage)}
 }
 
 // discard drops the uncommitted transaction.
@@ -253,13 +252,7 @@ func (p *packer) write(g generation, sum *Sum, w *Write) error {
 	if old.at.Length > 0 {
 		p.replaced = append(p.replaced, old.at)
 	}
-	if left.found != old.found && bytes.Compare(w.Op.Key, p.store.opts.CountBelow) < 0 {
-		if left.found {
-			p.counted[g.partition]++
-		} else {
-			p.counted[g.partition]--
-		}
-	}
+	p.usage[g] = p.usage[g].plus(p.store.usageOf(left.shape(w.Op.Key))).minus(p.store.usageOf(old.shape(w.Op.Key)))
 	p.store.recent.put(id, left)
 	return nil
 }
@@ -281,10 +274,17 @@ type current struct {
 	hash  uint64
 	at    valuelog.Location // of a large value
 	found bool
+	// expires is set if the value has an expiry, and smallBytes is the size of a small value.
+	expires    bool
+	smallBytes uint8
 }
 
 func (h *hasher) describe(b stored, key []byte) current {
-	return current{h.hash(b, key), b.location(), true}
+	item := current{hash: h.hash(b, key), at: b.location(), found: true, expires: b.withoutData().Expires != 0}
+	if item.at.Length == 0 {
+		item.smallBytes = uint8(len(b) - valueHeader)
+	}
+	return item
 }
 
 // old returns the current item of the key, as the transaction sees it. id is the
@@ -344,11 +344,10 @@ func (p *packer) commit() error {
 	before := len(s.checkpoints)
 	maps.Copy(s.checkpoints, p.checkpoints)
 	begun := len(s.checkpoints) > before
-	s.mu.Unlock()
-	for partition, n := range s.added {
-		p.counted[partition] += n
+	for g, change := range p.usage {
+		s.addUsage(g, change)
 	}
-	s.added = p.counted
+	s.mu.Unlock()
 	s.publish(begun)
 	s.unuse(p.replaced)
 	return nil

@@ -83,8 +83,8 @@ func (s *Store) takeCensus(ctx context.Context) {
 }
 
 // startCensus starts one pass over the keys that the store has at its start. The pass
-// compares them with the checkpoints, and tells the value log which values are in use. It
-// closes s.counted at its end. Nothing else may use the store during the call.
+// compares them with the checkpoints, finds their [Usage], and tells the value log which
+// values are in use. It closes s.counted at its end. Nothing else may use the store during the call.
 func (s *Store) startCensus(ctx context.Context) {
 	written := map[generation]*Sum{} // nil if the sum is unknown
 	for _, g := range s.garbage {
@@ -101,6 +101,11 @@ func (s *Store) startCensus(ctx context.Context) {
 	loads := maps.Clone(s.loads)
 	for partition, l := range loads {
 		written[generation{partition, l.generation}] = new(l.loaded.Sum)
+	}
+	for g, sum := range written {
+		if sum != nil {
+			s.tallies[g] = tally{partial: true}
+		}
 	}
 	txn := s.db.NewTransaction(false)
 	it := txn.NewIterator(badger.IteratorOptions{})
@@ -131,7 +136,9 @@ func (s *Store) startCensus(ctx context.Context) {
 // count is the census of one generation. counted is false if not all its keys can be read.
 func (s *Store) count(ctx context.Context, it *badger.Iterator, g generation, written *Sum) (counted bool, damage error) {
 	var found Sum
-	err := g.headers(ctx, it, nil, nil, func(_ []byte, item current) {
+	var usage Usage
+	err := g.headers(ctx, it, nil, nil, func(key []byte, item current) {
+		usage = usage.plus(s.usageOf(item.shape(key)))
 		found.add(item.hash)
 		if at := item.at; at.Length > 0 && !s.values.Use(at) && damage == nil {
 			damage = fmt.Errorf("%w: partition %d has values in file %x, which is missing or too short", ErrCorrupt, g.partition, at.File)
@@ -142,6 +149,11 @@ func (s *Store) count(ctx context.Context, it *badger.Iterator, g generation, wr
 	}
 	if written != nil && found != *written {
 		return true, s.compare(g, found, *written)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t := s.tallies[g]; t.partial {
+		s.tallies[g] = tally{Usage: t.plus(usage)}
 	}
 	return true, damage
 }

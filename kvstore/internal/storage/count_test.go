@@ -2,42 +2,105 @@ package storage
 
 import (
 	"math/rand/v2"
+	"strings"
 	"testing"
 )
 
-// The count follows writes on both sides of the limit, a restart, and a copy that replaces the data.
-func TestCount(t *testing.T) {
-	opts := Options{Dir: t.TempDir(), CountBelow: []byte("n")}
-	s, rng, counted := mustOpen(t, opts), rand.New(rand.NewPCG(1, 2)), map[string]bool{}
-	check := func(when string, want int) {
-		t.Helper()
-		if got, err := s.Count(t.Context(), 0); err != nil || got != int64(want) {
-			t.Fatalf("%s: %d, %v, want %d", when, got, err, want)
+// usageModel has the last write of each key.
+type usageModel map[string]Write
+
+// write changes some distinct keys on both sides of "n", with small and large values.
+func (m usageModel) write(rng *rand.Rand, lsn uint64) (writes []Write, shapes []Shape) {
+	for _, letter := range rng.Perm(26)[:10] {
+		key := strings.Repeat(string(rune('a'+letter)), 1+letter%3)
+		w := set(lsn, key, strings.Repeat("v", []int{0, 1, largeValue - 1, largeValue, 5000}[rng.IntN(5)]))
+		w.Op.Expires = rng.Uint64N(2)
+		exists := rng.IntN(3) > 0
+		if m[key] = w; !exists {
+			w = del(lsn, key)
+			delete(m, key)
+		}
+		writes, shapes = append(writes, w), append(shapes, Shape{w.Op.Key, len(w.Op.Value), exists, w.Op.Expires != 0})
+	}
+	return writes, shapes
+}
+
+func (m usageModel) usage() (u Usage) {
+	for key, w := range m {
+		if key < "n" {
+			u.Keys, u.Expiring, u.Bytes = u.Keys+1, u.Expiring+int64(w.Op.Expires), u.Bytes+int64(len(key)+len(w.Op.Value))
 		}
 	}
-	check("without data", 0)
+	return u
+}
+
+func wantUsage(t *testing.T, when string, s *Store, want Usage) {
+	t.Helper()
+	<-s.counted
+	if got, _, known := s.Usage(0); !known || got != want {
+		t.Fatalf("%s: %+v, known %t, want %+v", when, got, known, want)
+	}
+	if got, err := s.Count(t.Context(), 0); err != nil || got != want.Keys {
+		t.Fatalf("%s: the count is %d, %v, want %d", when, got, err, want.Keys)
+	}
+}
+
+// The usage follows writes, a restart, a copy that is resumed after a restart, and a drop.
+func TestCount(t *testing.T) {
+	opts := Options{Dir: t.TempDir(), CountBelow: []byte("n")}
+	s, rng, model := mustOpen(t, opts), rand.New(rand.NewPCG(1, 2)), usageModel{}
+	wantUsage(t, "without data", s, Usage{})
 	for lsn := uint64(1); lsn <= 40; lsn++ {
-		var writes []Write
-		for range 10 {
-			key := string(rune('a' + rng.IntN(26)))
-			delete(counted, key)
-			if rng.IntN(3) == 0 {
-				writes = append(writes, del(lsn, key))
-			} else if writes = append(writes, set(lsn, key, "v")); key < "n" {
-				counted[key] = true
+		writes, shapes := model.write(rng, lsn)
+		if lsn%2 == 1 {
+			if got, err := s.UsageWith(t.Context(), 0, shapes); err != nil || got != model.usage() {
+				t.Fatalf("before entry %d is applied: %+v, %v, want %+v", lsn, got, err, model.usage())
 			}
 		}
 		mustApply(t, s, batch(0, writes...), batch(1, set(lsn, string(rune('A'+lsn)), "v")))
-		if lsn == 20 {
+		if lsn%10 == 0 {
 			mustClose(t, s)
 			s = mustOpen(t, opts)
 		}
-		check("after writes", len(counted))
+		wantUsage(t, "after writes", s, model.usage())
 	}
+	if _, err := s.Verify(t.Context(), 0); err != nil {
+		t.Fatalf("the lookups have spoiled the digest: %v", err)
+	}
+
+	s.mu.Lock()
+	s.tallies[generation{0, s.checkpoints[0].Generation}] = tally{partial: true}
+	s.mu.Unlock()
+	_, _, known := s.Usage(0)
+	if keys, err := s.Count(t.Context(), 0); known || err != nil || keys != model.usage().Keys {
+		t.Fatalf("during the census: the usage is known: %t; the count is %d, %v", known, keys, err)
+	}
+
 	source := mustOpen(t, Options{Dir: t.TempDir()})
-	mustApply(t, source, batch(0, set(50, "a", "v"), set(50, "z", "v")))
-	if err := transfer(t, source, s, 0).Commit(); err != nil {
-		t.Fatal(err)
+	mustApply(t, source, batch(0, set(50, "a", "v"), set(50, "b", strings.Repeat("v", 100)), set(50, "z", "v")))
+	snap, err := source.Snapshot(0)
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
 	}
-	check("after a copy", 1)
+	must(err)
+	defer snap.Close()
+	items, err := readAll(snap)
+	must(err)
+	l, err := s.Load(0, origin(snap))
+	must(err)
+	must(l.Add(items[:1]))
+	must(l.Suspend())
+	mustClose(t, s)
+	s = mustOpen(t, opts)
+	l, err = s.Resume(0)
+	must(err)
+	must(l.Add(items[1:]))
+	wantUsage(t, "during a copy", s, model.usage())
+	must(l.Commit())
+	wantUsage(t, "after a copy", s, Usage{Keys: 2, Bytes: 103})
+	must(s.Drop(0))
+	wantUsage(t, "after a drop", s, Usage{})
 }

@@ -32,6 +32,8 @@ type Loader struct {
 	generation generation
 	load       *load
 	loaded     Loaded
+	// usage is that of the items which the store has not counted yet.
+	usage Usage
 	hasher
 	ended bool
 
@@ -180,6 +182,7 @@ func (l *Loader) add(item *Item, crc uint32) error {
 		return fmt.Errorf("storage: load key %q: %w", item.Key, err)
 	}
 	l.size, l.count = l.size+cost, l.count+1
+	l.usage = l.usage.plus(s.usageOf(Shape{Key: item.Key, ValueBytes: len(item.Data), Exists: true, Expires: item.Expires != 0}))
 	l.loaded.Bytes += uint64(len(item.Key) + len(item.Data))
 	l.loaded.Last = append(l.loaded.Last[:0], item.Key...)
 	return nil
@@ -289,6 +292,10 @@ func (l *Loader) flush() error {
 	if failed := l.failed.Load(); failed != nil {
 		return *failed
 	}
+	l.store.mu.Lock()
+	defer l.store.mu.Unlock()
+	l.store.addUsage(l.generation, l.usage)
+	l.usage = Usage{}
 	return err
 }
 

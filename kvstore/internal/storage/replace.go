@@ -1,6 +1,10 @@
 package storage
 
-import "github.com/dgraph-io/badger/v4"
+import (
+	"maps"
+
+	"github.com/dgraph-io/badger/v4"
+)
 
 // Drop deletes the data of a partition, and its unfinished load. The data become
 // garbage, which is deleted in the background. Drop has no effect if there are
@@ -61,6 +65,9 @@ func (s *Store) replace(partition uint32, c *Checkpoint, l *load) error {
 		s.checkpoints[partition] = *c
 	}
 	delete(s.damaged, partition)
+	maps.DeleteFunc(s.tallies, func(g generation, _ tally) bool {
+		return g.partition == partition && (c == nil || g.number != c.Generation)
+	})
 	if l != nil && s.loads[partition] == l {
 		delete(s.loads, partition)
 	}

@@ -122,7 +122,7 @@ type Options struct {
 	// ScrubEvery is the interval between the starts of two verifications. Default
 	// 24 hours.
 	ScrubEvery time.Duration
-	// CountBelow selects the keys that [Store.Count] counts: those that sort below it.
+	// CountBelow selects the keys that a [Usage] describes: those that sort below it.
 	CountBelow []byte
 	// OnDamage is called when the data of a partition are found to be damaged, once
 	// until the data are replaced. It is not called for damage that was recorded
@@ -185,11 +185,6 @@ type Store struct {
 	db    *badger.DB
 	guard *guard.Guard
 	view  atomic.Pointer[view]
-	// added is, by partition, how many counted keys Apply has added since the start, less those
-	// that it has deleted. Views share the map, so it is replaced, under writeLock.
-	added map[uint32]int64
-	// bases maps each partition that was counted to its [countBase].
-	bases sync.Map
 	// unchecked is set if a compaction before the start may have lost keys.
 	unchecked bool
 
@@ -205,6 +200,8 @@ type Store struct {
 	nextGeneration uint64
 	garbage        []generation
 	damaged        map[uint32]damage
+	// tallies have the usage of the generations that are current or being loaded.
+	tallies map[generation]tally
 	// loads are the unfinished loads, by partition.
 	loads map[uint32]*load
 	// readers has each open Snapshot and ReadSnapshot. opened counts all that were
@@ -301,6 +298,7 @@ func Open(opts Options) (_ *Store, err error) {
 		recent:    newRecent(recentSets),
 		damaged:   make(map[uint32]damage),
 		loads:     make(map[uint32]*load),
+		tallies:   make(map[generation]tally),
 
 		readers: make(map[any]reader),
 		counted: make(chan struct{}),

@@ -18,7 +18,6 @@ type view struct {
 	era         guard.Era
 	txn         *badger.Txn
 	generations map[uint32]uint64
-	added       map[uint32]int64 // see Store.added
 	// refs counts the readers, and the store while the view is current.
 	refs atomic.Int64
 	gone chan struct{}
@@ -48,7 +47,7 @@ func (v *view) release() {
 // partition has a new generation or none any more. The caller holds s.writeLock.
 func (s *Store) publish(switched bool) {
 	old := s.view.Load()
-	v := &view{era: s.guard.Era(), txn: s.db.NewTransaction(false), added: s.added, gone: make(chan struct{})}
+	v := &view{era: s.guard.Era(), txn: s.db.NewTransaction(false), gone: make(chan struct{})}
 	v.refs.Store(1)
 	if switched {
 		v.generations = s.generations()

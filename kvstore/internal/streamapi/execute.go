@@ -34,7 +34,7 @@ func (c *client) Execute(t *task.Task, r *stream.Request) {
 	c.counted.SetBusy()
 	by, _ := callers.Get().(*node.Caller)
 	defer callers.Put(by)
-	*by = node.Caller{Context: c.server.running, Task: t, Timeout: r.Timeout - min(r.Timeout/8, answerMargin), Rights: c.session}
+	*by = node.Caller{Context: c.server.running, Task: t, Timeout: r.Timeout - min(r.Timeout/8, answerMargin), Rights: c.session, Forwarded: c.ofNode}
 	if r.NoForward {
 		by.Elsewhere = node.Refuse
 	}

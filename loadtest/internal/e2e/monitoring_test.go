@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"os"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -45,5 +46,15 @@ func TestAlertsAndDashboard(t *testing.T) {
 		if !strings.Contains(explained, "\n## "+alert[1]+"\n") {
 			t.Errorf("docs/alerts.md does not explain %s", alert[1])
 		}
+	}
+}
+
+func TestDiskAlertsFireBeforeWritesAreRefused(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("promtool"); err != nil {
+		t.Skip("promtool is not installed")
+	}
+	if out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", "../../../packaging/alerts_test.yaml").CombinedOutput(); err != nil {
+		t.Errorf("%v:\n%s", err, out)
 	}
 }

@@ -1,6 +1,7 @@
 // Requests to the cluster. If the node that served the page does not answer, another one does.
 
 const timeout = 4000
+const headStart = 100
 let nodes = [location.origin]
 let token = sessionStorage.getItem('token')
 
@@ -27,10 +28,13 @@ async function login(why) {
   sessionStorage.setItem('token', token)
 }
 
-// ask sends a request and returns the answer. It throws Refused or Unreachable.
-export async function ask(path, { method = 'GET', body, raw, within = timeout } = {}) {
-  let why
-  for (const node of [...nodes]) {
+// ask sends a request and returns the answer. It throws Refused or Unreachable. If the current node
+// fails, it tries the others that answer, unless once is set.
+export async function ask(path, options = {}) {
+  const { method = 'GET', body, raw, once, within = timeout } = options
+  let why, unready
+  for (let node = nodes[0], failed = []; node; node = !once && await firstToAnswer(failed)) {
+    failed.push(node)
     const sent = token
     let answer
     try {
@@ -42,10 +46,10 @@ export async function ask(path, { method = 'GET', body, raw, within = timeout } 
     if (answer.status === 401) {
       if (location.protocol === 'http:') throw new Refused(await reason(answer)) // never send a token without TLS
       if (sent === token) await login(await reason(answer)) // otherwise the user has logged in since
-      return ask(path, { method, body, raw, within })
+      return ask(path, options)
     }
     if (answer.status === 503 && method === 'GET') {
-      why = await reason(answer)
+      unready = `${new URL(node).host} answers, but cannot serve this now: ${await reason(answer)}`
       continue
     }
     nodes = [node, ...nodes.filter((other) => other !== node)]
@@ -54,17 +58,18 @@ export async function ask(path, { method = 'GET', body, raw, within = timeout } 
     const text = await answer.text()
     return text && JSON.parse(text)
   }
-  throw new Unreachable(`No node answers: ${why}`)
+  throw new Unreachable(unready ?? `No node answers: ${why}`)
 }
 
-// askAll asks all nodes and returns the answers that have arrived in time.
-export async function askAll(path, within) {
-  const answers = await Promise.allSettled(nodes.map(async (node) => {
-    const answer = await send(node, path, { signal: AbortSignal.timeout(within) })
-    if (!answer.ok) throw new Refused(await reason(answer))
-    return answer.json()
-  }))
-  return answers.filter((a) => a.status === 'fulfilled').map((a) => a.value)
+// firstToAnswer returns a node that answers and has not failed, or undefined. It asks them with
+// short delays, so dead hosts cost one timeout together.
+function firstToAnswer(failed) {
+  const signal = AbortSignal.timeout(timeout)
+  return Promise.any(nodes.filter((node) => !failed.includes(node)).map(async (node, i) => {
+    await new Promise((done) => setTimeout(done, i * headStart))
+    await send(node, '/cluster', { signal })
+    return node
+  })).catch(() => undefined)
 }
 
 // send names the API version. Nodes of release 1001d72 do not allow that header in requests from

@@ -1,46 +1,81 @@
 // The last hour: two charts with the events on the same time axis.
 
-import { clock, element, find } from './page.js'
+import { clock, element, find, number } from './page.js'
 
 const minute = 60e3
+// The margins of a chart hold the labels of its axes. All sizes are in pixels.
+const margin = { left: 56, right: 20, top: 24, bottom: 26 }
+const timeLabelWidth = 70
+let drawn
 
-export function drawHistory({ node, samples, events }) {
-  const now = Date.now()
-  const oldest = Math.min(now - 5 * minute, ...samples.slice(0, 1).map((s) => new Date(s.time)))
-  const axis = { from: oldest, to: now, events: events.map((e) => new Date(e.time)) }
-  const line = (value) => samples.map((s) => [new Date(s.time), value(s)])
+addEventListener('resize', () => drawn && drawHistory(drawn))
+
+export function drawHistory(history) {
+  drawn = history
+  const { samples, events } = history
+  const times = samples.map((s) => Date.parse(s.time))
+  const to = Math.max(Date.now(), ...times)
+  const axis = { from: Math.min(to - 5 * minute, ...times), to, events: events.map((e) => Date.parse(e.time)) }
+  const line = (value) => samples.map((s, i) => [times[i], value(s)])
+  const latency = (percentile) => line((s) => s.requests ? 1000 * s[percentile] : undefined)
   const rate = line((s) => s.requests / s.seconds)
-  find('#seen-by').textContent = `as ${node} saw it`
-  chart('#requests', axis, { rate }, (top) => `${Math.round(top)}/s`)
-  chart('#latencies', axis, { p99: line((s) => 1000 * s.p99), p50: line((s) => 1000 * s.p50) }, milliseconds)
+  find('#seen-by').textContent = coverage(history)
+  chart('#requests', axis, 'requests/s', { rate })
+  chart('#latencies', axis, 'ms', { p99: latency('p99'), p50: latency('p50') })
   const last = samples.at(-1)
   const errors = samples.reduce((n, s) => n + s.errors, 0)
-  find('#rate').textContent = last ? `${Math.round(rate.at(-1)[1])}${errors ? `, ${errors} failed in this time` : ''}` : ''
-  find('#latency').textContent = last?.requests ? `99 % within ${milliseconds(1000 * last.p99)} (solid), half within ${milliseconds(1000 * last.p50)} (dashed)` : ''
+  find('#rate').textContent = last ? `${number(Math.round(rate.at(-1)[1]))}${errors ? `, ${number(errors)} failed in this time` : ''}` : ''
+  find('#latency').textContent = last?.requests ? `99 % within ${milliseconds(last.p99)} (solid), half within ${milliseconds(last.p50)} (dashed)` : ''
   find('#events').replaceChildren(...events.toReversed().map((e) =>
     element('li', {}, element('time', { dateTime: e.time, textContent: clock(e.time) }), e.text)))
 }
 
-const milliseconds = (ms) => `${Number(ms.toPrecision(2))} ms`
-
-// chart draws lines in a box of 1000 by 100, which the page stretches. Vertical lines are events.
-function chart(selector, { from, to, events }, lines, format) {
-  const x = (time) => (1000 * (time - from) / (to - from)).toFixed(1)
-  const top = Math.max(...Object.values(lines).flat().map(([, value]) => value))
-  const y = (value) => (100 - 90 * value / (top || 1)).toFixed(1)
-  const paths = Object.entries(lines).map(([name, points]) => path(name, points.map(([time, value], i) => `${i ? 'L' : 'M'}${x(time)} ${y(value)}`).join('')))
-  const marks = events.filter((time) => time >= from).map((time) => `M${x(time)} 0V100`).join('')
-  const svg = find(selector)
-  svg.replaceChildren(path('event', marks), ...paths)
-  const figure = svg.parentElement
-  figure.querySelector('.top').textContent = top > 0 ? `at most ${format(top)}` : ''
-  figure.querySelector('.from').textContent = clock(from)
-  figure.querySelector('.to').textContent = clock(to)
+function coverage({ node, cluster, missing }) {
+  if (!cluster) return `as ${node} saw it`
+  return `in the whole cluster${missing ? `, but requests to ${missing.join(', ')} may be missing` : ''}`
 }
 
-function path(name, d) {
-  const p = document.createElementNS('http://www.w3.org/2000/svg', 'path')
-  p.setAttribute('class', name)
-  p.setAttribute('d', d)
-  return p
+const milliseconds = (seconds) => `${Number((1000 * seconds).toPrecision(2))} ms`
+const compact = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 })
+
+// valueTicks returns up to five round values, from 0 to at least top.
+function valueTicks(top) {
+  const power = 10 ** Math.floor(Math.log10(top / 4))
+  const step = [1, 2, 5, 10].map((n) => n * power).find((s) => 4 * s >= top)
+  return Array.from({ length: Math.ceil(top / step) + 1 }, (_, i) => i * step)
+}
+
+// timeTicks returns at most that many round times between from and to.
+function timeTicks(from, to, most) {
+  const step = [1, 2, 5, 10, 15].map((n) => n * minute).find((s) => (to - from) / s <= most) ?? 30 * minute
+  const first = Math.ceil(from / step)
+  return Array.from({ length: Math.floor(to / step) - first + 1 }, (_, i) => (first + i) * step)
+}
+
+// chart draws lines over two axes. An undefined value is a gap, and vertical lines are events.
+function chart(selector, { from, to, events }, unit, lines) {
+  const svg = find(selector)
+  const [left, right, top, bottom] = [margin.left, svg.clientWidth - margin.right, margin.top, svg.clientHeight - margin.bottom]
+  const values = valueTicks(Math.max(0, ...Object.values(lines).flat().map(([, value]) => value ?? 0)) || 1)
+  const times = timeTicks(from, to, (right - left) / timeLabelWidth)
+  const x = (time) => Math.round(left + (right - left) * (time - from) / (to - from))
+  const y = (value) => Math.round(bottom - (bottom - top) * value / values.at(-1))
+  const path = (name, parts) => shape('path', { class: name, d: parts.join('') })
+  const curve = (points) => points.map(([time, value], i) =>
+    value === undefined ? '' : `${points[i - 1]?.[1] === undefined ? 'M' : 'L'}${x(time)} ${y(value)}h0`)
+  svg.replaceChildren(
+    path('grid', values.map((value) => `M${left} ${y(value)}H${right}`)),
+    path('axis', [`M${left} ${top}V${bottom}H${right}`, ...times.map((time) => `M${x(time)} ${bottom}v4`)]),
+    shape('text', { class: 'unit', x: 6, y: 14 }, unit),
+    ...values.map((value) => shape('text', { class: 'value', x: left - 6, y: y(value) + 4 }, compact.format(value))),
+    ...times.map((time) => shape('text', { class: 'time', x: x(time), y: bottom + 18 }, new Date(time).toTimeString().slice(0, 5))),
+    path('event', events.filter((time) => time >= from && time <= to).map((time) => `M${x(time)} ${top}V${bottom}`)),
+    ...Object.entries(lines).map(([name, points]) => path(name, curve(points))))
+}
+
+function shape(name, attributes, ...children) {
+  const s = document.createElementNS('http://www.w3.org/2000/svg', name)
+  for (const [attribute, value] of Object.entries(attributes)) s.setAttribute(attribute, value)
+  s.append(...children)
+  return s
 }

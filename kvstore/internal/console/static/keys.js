@@ -4,6 +4,7 @@ import { ask, Refused } from './api.js'
 import { bytes, element, find, table } from './page.js'
 
 const shown = 64 << 10
+const pageKeys = 100
 
 export function watchForm() {
   find('#find').addEventListener('submit', async (event) => {
@@ -11,7 +12,8 @@ export function watchForm() {
     const key = event.target.elements.key.value
     const found = find('#found')
     try {
-      found.replaceChildren(...await (event.submitter?.value === 'prefix' ? list(key) : look(key)))
+      const parts = await (event.submitter?.value === 'prefix' ? list(key) : look(key))
+      found.replaceChildren(...parts.length ? parts : ['There is no such key.'])
     } catch (error) {
       found.textContent = error.message
     }
@@ -36,18 +38,27 @@ async function look(key) {
     element('pre', { textContent: await value.slice(0, shown).text() + (value.size > shown ? '…' : '') })]
 }
 
+// list shows one page of keys. An answer of the node ends with its partition, so a page takes
+// several. If one of them fails, the page has the keys so far and the reason.
 async function list(prefix, cursor) {
-  const query = new URLSearchParams(cursor ? { cursor, newer: true } : { prefix })
-  const page = await ask(`/v1/scan?${query}`)
-  const rows = page.items.map((i) => [i.key ?? `${i.key_base64} (base64)`, (i.value ?? `${i.value_base64} (base64)`).slice(0, 200), i.version])
-  const keys = table(['Key', 'Value', 'Version'], rows)
-  if (!page.cursor) return rows.length ? [keys] : ['There is no such key.']
-  const more = element('button', { textContent: 'More', onclick: async () => {
-    try {
-      more.replaceWith(...await list(prefix, page.cursor))
-    } catch (error) {
-      more.after(element('p', { textContent: error.message }))
-    }
-  } })
-  return [keys, more]
+  const items = []
+  let failure = ''
+  try {
+    do {
+      const query = new URLSearchParams({ ...cursor ? { cursor, newer: true } : { prefix }, limit: pageKeys - items.length })
+      const answer = await ask(`/v1/scan?${query}`)
+      items.push(...answer.items.map((i) => [i.key ?? `${i.key_base64} (base64)`, (i.value ?? (i.value_base64 ? `${i.value_base64} (base64)` : '')).slice(0, 200), i.version]))
+      cursor = answer.cursor
+    } while (cursor && items.length < pageKeys)
+  } catch (error) {
+    if (!cursor) throw error
+    failure = error.message
+  }
+  const keys = items.length ? [table(['Key', 'Value', 'Version'], items)] : []
+  if (!cursor) return keys
+  const rest = element('p', {}, element('button', { textContent: 'More', onclick: async (event) => {
+    event.target.disabled = true
+    rest.replaceWith(...await list(prefix, cursor))
+  } }), ` ${failure}`)
+  return [...keys, rest]
 }

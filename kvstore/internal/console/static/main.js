@@ -1,6 +1,7 @@
 // The page asks the cluster every second and draws the answers.
 
-import { ask, askAll, know, source, Unreachable } from './api.js'
+import { ask, know, Refused, source, Unreachable } from './api.js'
+import { drawPartitions } from './capacity.js'
 import { drawHistory } from './charts.js'
 import { watchForm } from './keys.js'
 import { drawMoves, watchMoves } from './moves.js'
@@ -23,11 +24,29 @@ async function act(something) {
   say('#refusal', failure)
 }
 
+// copiesOf returns the copies that some nodes are receiving. The browser may reach only one node,
+// so that node asks the others.
+async function copiesOf(ids) {
+  const answers = await Promise.allSettled(ids.map((id) => ask(`/v1/migrations?node=${encodeURIComponent(id)}`, { once: true })))
+  return answers.flatMap((a) => a.value?.migrations ?? [])
+}
+
+// lastHour returns the history of the cluster. A node of release 1001d72 only has its own.
+async function lastHour() {
+  try {
+    return await ask('/v1/history?cluster=true')
+  } catch (error) {
+    if (error instanceof Refused) return ask('/v1/history')
+    throw error
+  }
+}
+
 // update draws the current state, and reports whether the cluster has changed since the last time.
 async function update() {
   const [cluster, partitions, states, moves] = await Promise.all(['/cluster', '/partitions', '/v1/partitions', '/moves'].map((path) => ask(path)))
-  know(cluster.nodes.filter((n) => n.alive).map((n) => n.ip))
-  const copies = moves.moves.length ? (await askAll('/v1/migrations', 2 * every)).flatMap((m) => m.migrations) : []
+  know(cluster.nodes.map((n) => n.ip))
+  const answering = states.nodes?.filter((n) => n.answers).map((n) => n.node) ?? []
+  const copies = await copiesOf(answering.filter((id) => moves.moves.some((m) => m.kind === 'copy' && m.node === id)))
   const state = understand({ cluster, partitions, states, copies })
   const { bad, text } = summary(state, history?.events ?? [])
   say('#cluster', `${cluster.cluster_name}, seen through ${source()}`)
@@ -37,6 +56,7 @@ async function update() {
   document.title = `${bad ? '⚠ ' : ''}${cluster.cluster_name}`
   drawNodes(state, act)
   drawMoves(moves, copies)
+  drawPartitions(states.partitions)
   const changed = version !== cluster.version
   version = cluster.version
   return changed
@@ -47,7 +67,7 @@ async function run() {
     try {
       const changed = await update()
       if (changed || turn % historyEvery === 0) {
-        history = await ask('/v1/history')
+        history = await lastHour()
         drawHistory(history)
       }
       say('#trouble', '')

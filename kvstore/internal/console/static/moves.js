@@ -1,6 +1,7 @@
 // The data on the move, and how an operator holds it back.
 
 import { ask } from './api.js'
+import { holds } from './capacity.js'
 import { bytes, confirmed, element, find, plural, say, table } from './page.js'
 
 const megabyte = 1e6
@@ -63,7 +64,8 @@ export async function showPartition(id, state, act) {
   const move = others.length ? element('p', {}, 'Move the copy of ', from, ' to ', to) : element('p', { textContent: 'Every node that is up has a copy, so none can be moved.' })
   const roles = copies.map((c) => `${c.node} ${c.role === 'primary' ? 'is the primary' : c.role === 'replica' ? 'has a copy' : 'is making a copy'}`).join(', ')
   const why = copies[0]?.blocked ? ` It takes no writes: ${copies[0].blocked}.` : ''
-  if (await confirmed(id, `${roles}.${why}`, [verify, result, move], others.length ? 'Move' : '')) {
+  const usage = state.usage.get(id)
+  if (await confirmed(id, `${usage ? `${holds(usage)}. ` : ''}${roles}.${why}`, [verify, result, move], others.length ? 'Move' : '')) {
     await act(() => ask(`/partitions/${id}/move`, { method: 'POST', body: { from: from.value, to: to.value } }))
   }
 }

@@ -1,21 +1,24 @@
 // The picture of the nodes, and what an operator can do with them.
 
 import { ask } from './api.js'
+import { figures } from './capacity.js'
 import { confirmed, element, find, plural } from './page.js'
 import { showPartition } from './moves.js'
 
 const words = { primary: 'primary', replica: 'replica', learner: 'incomplete copy' }
 // many is the number of partitions from which on the copies are shown without their numbers.
 const many = 128
-// drawn has the cards on the page by node. A card is only drawn again if something has changed.
+// drawn has the cards on the page by node. A card is only drawn again if more than its figures
+// have changed.
 const drawn = new Map()
 let latest
 
 export function drawNodes(state, act) {
   latest = state
   const cards = state.nodes.map((n) => {
-    const seen = JSON.stringify([n, n.id === state.cluster.leader])
+    const seen = JSON.stringify([{ ...n, resources: null }, n.id === state.cluster.leader])
     if (drawn.get(n.id)?.seen !== seen) drawn.set(n.id, { seen, card: card(n, state, act) })
+    drawn.get(n.id).card.querySelector('dl').replaceChildren(...figures(n))
     return drawn.get(n.id).card
   })
   const nodes = find('#nodes')
@@ -27,15 +30,16 @@ export function drawNodes(state, act) {
 }
 
 function card(node, state, act) {
-  const about = [node.alive ? 'up' : 'DOWN', node.ip]
+  const about = [node.condition, node.ip]
   if (node.name !== node.id) about.unshift(node.name)
   if (node.id === state.cluster.leader) about.push('leads the cluster')
   if (node.draining) about.push('is being drained')
   const buttons = node.draining ? [button(node, 'Undrain…', () => undrain(act, node))] : [button(node, 'Drain…', () => drain(act, node))]
   if (node.draining && !node.copies.length) buttons.push(button(node, 'Remove…', () => remove(act, node)))
-  return element('article', { className: node.alive ? 'node' : 'node down', id: `node-${node.id}` },
+  return element('article', { className: node.alive && !node.silent ? 'node' : 'node down', id: `node-${node.id}` },
     element('h3', { textContent: node.id }),
     element('p', { textContent: about.join(' · ') }),
+    element('dl'),
     element('div', { className: 'copies', role: 'group', ariaLabel: `${node.id} has ${counts(node.copies)}` }, ...node.copies.map((c) => copy(c, node, act))),
     element('div', { className: 'buttons' }, ...buttons))
 }

@@ -9,7 +9,9 @@ export function element(name, properties = {}, ...children) {
   return e
 }
 
-export const plural = (n, one, many = `${one}s`) => `${n} ${n === 1 ? one : many}`
+export const number = (n) => n.toLocaleString('en')
+
+export const plural = (n, one, many = `${one}s`) => `${number(n)} ${n === 1 ? one : many}`
 
 // say shows a text, or hides the element if there is none.
 export function say(selector, text) {
@@ -17,10 +19,11 @@ export function say(selector, text) {
   find(selector).hidden = !text
 }
 
+// bytes formats a size as kvctl does.
 export function bytes(n) {
-  for (const unit of ['B', 'KB', 'MB', 'GB']) {
-    if (n < 1000 || unit === 'GB') return `${n < 10 && unit !== 'B' ? n.toFixed(1) : Math.round(n)} ${unit}`
-    n /= 1000
+  for (const unit of ['B', 'KiB', 'MiB', 'GiB', 'TiB']) {
+    if (n < 1000 || unit === 'TiB') return `${n.toFixed(unit === 'B' ? 0 : 1)}\u00a0${unit}`
+    n /= 1024
   }
 }
 

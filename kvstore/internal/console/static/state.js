@@ -1,5 +1,6 @@
 // What the answers of the cluster mean.
 
+import { isLow } from './capacity.js'
 import { clock, plural } from './page.js'
 
 // understand combines the answers: each node gets its copies, and each partition says why it
@@ -7,7 +8,8 @@ import { clock, plural } from './page.js'
 export function understand({ cluster, partitions, states, copies }) {
   const blocked = new Map(states.partitions.map((p) => [p.partition, p.blocked]))
   const copying = new Map(copies.map((c) => [`${c.partition} ${c.node}`, c]))
-  const nodes = cluster.nodes.map((n) => ({ ...n, copies: [] }))
+  const reported = new Map(states.nodes?.map((n) => [n.node, n]))
+  const nodes = cluster.nodes.map((n) => ({ ...n, ...presence(n, reported.get(n.id), cluster.leader), copies: [] }))
   const byID = new Map(nodes.map((n) => [n.id, n]))
   const wanted = Math.min(cluster.config.replication_factor, nodes.length)
   let few = 0
@@ -22,19 +24,31 @@ export function understand({ cluster, partitions, states, copies }) {
     }
     if (complete < wanted) few++
   }
-  return { cluster, nodes, few, total: partitions.partitions.length, stuck: [...blocked].filter(([, why]) => why) }
+  return { cluster, nodes, few, usage: new Map(states.partitions.map((p) => [p.partition, p.usage])), total: partitions.partitions.length, stuck: [...blocked].filter(([, why]) => why) }
+}
+
+// presence says whether a node is up. Without a leader the map is outdated, and only an answer
+// shows that. A node of release 1001d72 gives no report on the others.
+function presence(node, report, leader) {
+  const alive = leader || !report ? node.alive : report.answers
+  const silent = report?.answers === false && (alive || !leader)
+  const condition = silent ? 'DOES NOT ANSWER' : !alive ? 'DOWN' : leader || report ? 'up' : 'may be down'
+  return { alive, silent, condition, resources: report?.resources }
 }
 
 // summary says in one sentence whether something is wrong. The events are those of the last hour.
 export function summary({ cluster, nodes, few, total, stuck }, events) {
   const parts = []
-  for (const n of nodes.filter((n) => !n.alive)) {
+  const silent = nodes.filter((n) => n.silent).map((n) => n.id)
+  if (silent.length) parts.push(`no answer from ${silent.join(', ')}`)
+  for (const n of nodes.filter((n) => !n.alive && !n.silent)) {
     const event = events.findLast((e) => e.text === `${n.id} is down`)
     parts.push(`${n.id} is down${event ? ` since ${clock(event.time)}` : ''}`)
   }
   if (!cluster.leader) parts.push('the nodes have elected no leader, so the cluster cannot react to failures')
   if (stuck.length) parts.push(`${plural(stuck.length, 'partition takes', 'partitions take')} no writes: ${stuck[0][1]}`)
   if (few) parts.push(`${plural(few, 'partition has', 'partitions have')} too few copies`)
+  for (const n of nodes.filter((n) => isLow(n.resources?.disk))) parts.push(`the disk of ${n.id} is running out of space`)
   if (parts.length) return { bad: true, text: parts.join('; ') }
   return { bad: false, text: `All ${plural(total, 'partition')} take writes and have all their copies` }
 }

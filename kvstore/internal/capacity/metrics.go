@@ -1,0 +1,69 @@
+package capacity
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// Report has the figures of one node.
+type Report struct {
+	Node, Zone string
+	Resources  api.Resources
+	// Partitions are those whose primary is the node. So the whole cluster has two series
+	// for each partition, and their sums count each key once.
+	Partitions []api.PartitionState
+}
+
+var (
+	nodeInfo       = prometheus.NewDesc("node_info", "Always 1. The labels describe this node.", []string{"node", "zone", "version"}, nil)
+	uptime         = prometheus.NewDesc("uptime_seconds", "Time since this node was started.", nil, nil)
+	memory         = prometheus.NewDesc("memory_bytes", "Memory of the process, without files that the kernel caches for it.", nil, nil)
+	memoryLimit    = prometheus.NewDesc("memory_limit_bytes", "Memory of the container, or else of the machine.", nil, nil)
+	diskUsed       = prometheus.NewDesc("disk_used_bytes", "Disk space that the log and the data of this node take.", nil, nil)
+	diskFree       = prometheus.NewDesc("disk_free_bytes", "Disk space that this node can still use.", nil, nil)
+	diskTotal      = prometheus.NewDesc("disk_total_bytes", "Size of the file system with the data.", nil, nil)
+	diskLow        = prometheus.NewDesc("disk_low_bytes", "Free disk space below which this node warns.", nil, nil)
+	diskReserve    = prometheus.NewDesc("disk_reserve_bytes", "Free disk space below which this node refuses new data.", nil, nil)
+	partitionKeys  = prometheus.NewDesc("partition_keys", "Keys of clients in a partition. Only its primary reports them.", []string{"partition"}, nil)
+	partitionBytes = prometheus.NewDesc("partition_bytes", "Size of the keys and values of clients in a partition. Only its primary reports it.", []string{"partition"}, nil)
+)
+
+// Collector exports the report that it returns as metrics. Unknown figures have no series.
+type Collector func() Report
+
+// Describe implements [prometheus.Collector].
+func (Collector) Describe(to chan<- *prometheus.Desc) {
+	for _, d := range []*prometheus.Desc{nodeInfo, uptime, memory, memoryLimit, diskUsed, diskFree, diskTotal, diskLow, diskReserve, partitionKeys, partitionBytes} {
+		to <- d
+	}
+}
+
+// Collect implements [prometheus.Collector].
+func (c Collector) Collect(to chan<- prometheus.Metric) {
+	gauge := func(d *prometheus.Desc, value int64, labels ...string) {
+		if m, err := prometheus.NewConstMetric(d, prometheus.GaugeValue, float64(value), labels...); err == nil { // else a label is not UTF-8
+			to <- m
+		}
+	}
+	r := c()
+	gauge(nodeInfo, 1, r.Node, r.Zone, r.Resources.Version)
+	gauge(uptime, r.Resources.UptimeSeconds)
+	gauge(memory, r.Resources.MemoryBytes)
+	if limit := r.Resources.MemoryLimitBytes; limit > 0 {
+		gauge(memoryLimit, limit)
+	}
+	if d := r.Resources.Disk; d != nil {
+		gauge(diskUsed, d.UsedBytes)
+		gauge(diskFree, d.FreeBytes)
+		gauge(diskTotal, d.TotalBytes)
+		gauge(diskLow, d.LowBytes)
+		gauge(diskReserve, d.ReserveBytes)
+	}
+	for _, p := range r.Partitions {
+		if p.Usage != nil {
+			gauge(partitionKeys, p.Usage.Keys, p.Partition)
+			gauge(partitionBytes, p.Usage.Bytes, p.Partition)
+		}
+	}
+}

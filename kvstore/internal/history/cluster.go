@@ -1,0 +1,81 @@
+package history
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// Path answers GET of other nodes with a [Share]. Nodes of release 1001d72 lack the route.
+const Path = engine.Path + "history"
+
+// Share is the part that one node has in the requests of the last hour.
+type Share struct {
+	// Now is the wall clock of the node, from which it also takes the times of the counts.
+	Now    time.Time `json:"now"`
+	Counts []Counts  `json:"counts"`
+}
+
+// Share returns the part of this node.
+func (h *Recorder) Share() Share {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return Share{time.Now(), slices.Clone(h.counts)}
+}
+
+// ServeHTTP serves [Path].
+func (h *Recorder) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
+	_ = json.NewEncoder(w).Encode(h.Share()) // it fails only if the node has disconnected
+}
+
+// Learn records the part of another node. The recorder keeps it for an hour, so the past does
+// not change when that node dies or restarts.
+func (h *Recorder) Learn(node string, s Share) {
+	skew := time.Since(s.Now).Round(sampleEvery)
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.learned == nil {
+		h.learned = map[source]Counts{}
+	}
+	for _, c := range s.Counts {
+		h.learned[source{node, c.Time.Add(skew).Unix()}] = c
+	}
+}
+
+// source identifies the counts of another node in one interval, by the clock of this node.
+type source struct {
+	node string
+	end  int64
+}
+
+// ClusterHour is like [Recorder.Hour], with the requests that it has learned of.
+func (h *Recorder) ClusterHour() api.History {
+	hour := h.Hour()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	sums := map[int64]*Counts{}
+	add := func(end int64, c Counts) {
+		if sums[end] == nil {
+			sums[end] = &Counts{Time: time.Unix(end, 0).UTC()}
+		}
+		sums[end].add(c)
+	}
+	for _, c := range h.counts {
+		add(c.Time.Unix(), c)
+	}
+	for from, c := range h.learned {
+		add(from.end, c)
+	}
+	hour.Samples = []api.Sample{}
+	for _, end := range slices.Sorted(maps.Keys(sums)) {
+		if time.Since(sums[end].Time) >= settleTime {
+			hour.Samples = append(hour.Samples, sums[end].sample())
+		}
+	}
+	return hour
+}

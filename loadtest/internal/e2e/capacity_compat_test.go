@@ -1,0 +1,42 @@
+//go:build compat
+
+package e2e
+
+import (
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/release"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// TestCompatCapacityOfAReleaseIsUnknown asks a node of today about a node of a release.
+func TestCompatCapacityOfAReleaseIsUnknown(t *testing.T) {
+	eachRelease(t, 1, func(t *testing.T, r release.Release) {
+		c := newCluster(t, 2, "PARTITION_COUNT=4", "REPLICATION_FACTOR=2")
+		c.Install(0, release.Build(t, r.Commit, "cmd/kvnode"))
+		ctx := within(t, 2*time.Minute)
+		must(t, "start", c.Restart(ctx, 0))
+		must(t, "start", c.Restart(ctx, 1))
+		must(t, "wait", c.WaitInSync(ctx))
+		balanced(t, ctx, c)
+		old, current := c.Nodes()[0], c.Nodes()[1]
+		until(t, ctx, "only the figures of the release are unknown", func() bool {
+			var states api.PartitionStates
+			decode(t, request(t, ctx, "GET", "http://"+current.HTTPAddr+api.PathPartitionStates, nil), &states)
+			right := len(states.Nodes) == 2
+			for _, n := range states.Nodes {
+				right = right && n.Answers && (n.Resources == nil) == (n.Node == old.ID)
+			}
+			for _, p := range states.Partitions {
+				right = right && p.Blocked == "" && (p.Usage == nil) == (p.Primary == old.ID)
+			}
+			return right
+		})
+		var hour api.History
+		decode(t, request(t, ctx, "GET", "http://"+current.HTTPAddr+api.PathHistory+"?cluster=true", nil), &hour)
+		if len(hour.Missing) != 1 || hour.Missing[0] != old.ID {
+			t.Errorf("the history lacks %q, want %s", hour.Missing, old.ID)
+		}
+	})
+}
