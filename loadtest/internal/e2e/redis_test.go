@@ -23,7 +23,7 @@ func redisOf(t *testing.T, c *localcluster.Cluster) *redis.ClusterClient {
 	for _, n := range c.Nodes() {
 		addrs = append(addrs, n.RESPAddr)
 	}
-	cl := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addrs})
+	cl := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addrs, ClusterStateReloadInterval: time.Second})
 	t.Cleanup(func() { must(t, "close", cl.Close()) })
 	return cl
 }
