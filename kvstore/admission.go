@@ -138,7 +138,7 @@ func errHost(host string) error {
 func neededRole(r *http.Request) api.Role {
 	path := r.URL.Path
 	switch {
-	case strings.HasPrefix(path, api.PathKV), path == api.PathBatch, path == api.PathMGet, strings.HasPrefix(path, api.PathLocks):
+	case strings.HasPrefix(path, api.PathKV), path == api.PathBatch, path == api.PathMGet, path == api.PathKeys, strings.HasPrefix(path, api.PathLocks):
 		return api.RoleReadOnly
 	case strings.HasPrefix(path, api.PathUsers), strings.HasPrefix(path, "/metadata"):
 		return api.RoleAdmin

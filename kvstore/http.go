@@ -107,6 +107,7 @@ func (n *Node) routes() http.Handler {
 	r.Handle(stream.Path, n.streams)
 	httpapi.Register(r, access.Store{Router: n.router})
 	httpapi.RegisterLocks(r, access.Locks{All: n.locks})
+	httpapi.RegisterRanges(r, access.Store{Router: n.router})
 	httpapi.RegisterUsers(r, n.users)
 	httpapi.RegisterMigrations(r, n.router, n.node)
 	httpapi.RegisterVerify(r, n.router)

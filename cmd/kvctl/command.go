@@ -76,7 +76,7 @@ func (k *kvctl) rootCommand() *cobra.Command {
 	f := root.PersistentFlags()
 	f.StringSliceVar(&k.endpoints, "endpoints", k.environment().Endpoints(), connect.EndpointsHelp+"; kvctl login saves them")
 	f.DurationVar(&k.timeout, "timeout", defaultTimeout, "time limit of the command, including retries during a failover; for long commands, of each request")
-	addGroup(root, "Keys:", k.setCommand(), k.getCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(), k.scanCommand(), k.watchCommand(), k.lockCommand(), k.batchCommand(), k.importCommand(), k.exportCommand())
+	addGroup(root, "Keys:", k.setCommand(), k.getCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(), k.scanCommand(), k.countCommand(), k.watchCommand(), k.lockCommand(), k.batchCommand(), k.importCommand(), k.exportCommand())
 	addGroup(root, "Cluster:", k.statusCommand(), k.backupCommand(), k.restoreCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand())
 	addGroup(root, "Users and tokens:", k.userCommand(), k.tokenCommand(), k.loginCommand(), k.logoutCommand(), k.authorityCommand())
 	addAliases(root)

@@ -179,11 +179,19 @@ func (k *kvctl) printJSON(v any) error {
 
 func (k *kvctl) delCommand() *cobra.Command {
 	var version string
+	var many rangeDeletion
 	cmd := &cobra.Command{
 		Use:   "del KEY",
-		Short: "Delete a key; a key that does not exist is not an error",
-		Args:  named("KEY"),
+		Short: "Delete a key, or all keys with a prefix; a key that does not exist is not an error",
+		Long: "Delete a key. A key that does not exist is not an error.\n\n" +
+			"With --prefix, or with --start and --end, delete all these keys instead of KEY, and print their number.\n" +
+			"That is not atomic: repeat it after an interruption. --timeout limits each request, not the whole deletion.",
+		Example: "  kvctl del greeting\n  kvctl del --prefix session/ --dry-run\n  kvctl del --prefix log/ --end log/2025",
+		Args:    many.check,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 0 {
+				return k.deleteRange(cmd.Context(), many)
+			}
 			if err := usage(client.CheckKey(args[0])); err != nil {
 				return err
 			}
@@ -196,6 +204,7 @@ func (k *kvctl) delCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&version, "if-version", "", "delete only if the value has this version")
+	many.register(cmd)
 	return cmd
 }
 

@@ -189,18 +189,20 @@ func (k *kvctl) batchCommand() *cobra.Command {
 func (k *kvctl) scanCommand() *cobra.Command {
 	var output string
 	var o client.ScanOptions
-	var limit int
 	cmd := &cobra.Command{
 		Use:   "scan [PREFIX]",
 		Short: "Print all keys, or those with a prefix, one per line",
 		Long: "Print all keys, or those with a prefix, one per line. Keys that are not plain text are quoted.\n\n" +
-			"The scan reads one partition after the other, each from a consistent snapshot.\n--timeout limits each request, not the whole scan.",
+			"The scan reads one partition after the other, each from a consistent snapshot.\n" +
+			"With --sorted, --start, --end or --reverse, it merges all partitions in the order of the keys' bytes.\n" +
+			"--timeout limits each request, not the whole scan.",
+		Example: "  kvctl scan user:\n  kvctl scan --sorted --limit 10 user:\n  kvctl scan --reverse --start log/2025 --end log/2026",
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case output != "keys" && output != "json":
 				return fmt.Errorf("--output is %q: use keys or json", output)
-			case limit < 0:
-				return fmt.Errorf("--limit is %d: use 1 or more, or 0 for all keys", limit)
+			case o.Limit < 0:
+				return fmt.Errorf("--limit is %d: use 1 or more, or 0 for all keys", o.Limit)
 			}
 			return optional("PREFIX")(cmd, args)
 		},
@@ -214,8 +216,8 @@ func (k *kvctl) scanCommand() *cobra.Command {
 				return err
 			}
 			defer c.Close()
-			n := 0
 			o.KeysOnly = output == "keys"
+			o.Sorted = o.Sorted || cmd.Flags().Changed("start") || cmd.Flags().Changed("end")
 			for item, err := range c.Scan(cmd.Context(), prefix, o) {
 				if errors.Is(err, api.ErrSnapshotGone) {
 					return fmt.Errorf("%w: start again, or use --newer to continue with a newer snapshot", err)
@@ -227,7 +229,7 @@ func (k *kvctl) scanCommand() *cobra.Command {
 				} else {
 					_, err = fmt.Fprintln(k.stdout, plain(item.Key))
 				}
-				if n++; err != nil || n == limit {
+				if err != nil {
 					return err
 				}
 			}
@@ -235,7 +237,10 @@ func (k *kvctl) scanCommand() *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "keys", "keys, or json with keys, values, versions and remaining times to live")
-	cmd.Flags().IntVar(&limit, "limit", 0, "maximum number of keys to print, 0 for all")
+	cmd.Flags().IntVar(&o.Limit, "limit", 0, "maximum number of keys to print, 0 for all")
+	cmd.Flags().BoolVar(&o.Sorted, "sorted", false, "print the keys of all partitions in order")
+	cmd.Flags().BoolVar(&o.Reverse, "reverse", false, "print the keys in descending order")
+	boundFlags(cmd, &o.Start, &o.End)
 	cmd.Flags().BoolVar(&o.Newer, "newer", false, "continue with a newer snapshot if the current one is lost, for example because a partition moved")
 	return cmd
 }

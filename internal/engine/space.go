@@ -121,6 +121,10 @@ func (n *Node) CheckRoom(partition uint32, need Room) error {
 // DiskFull reports whether the node accepts no new data from clients for lack of disk space.
 func (n *Node) DiskFull() bool { return n.room() > ForData }
 
+// ShortenLog frees the space of old entries once, and keeps at least some bytes of the newest.
+// The application calls it after most of its data were deleted.
+func (n *Node) ShortenLog(keep int64) { n.commitLog.log.Shorten(keep) }
+
 func (n *Node) room() Room { return n.space.rooms()[n.self.Node] }
 
 // watchSpace keeps the room of this node up to date until the context ends.

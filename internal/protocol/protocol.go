@@ -34,6 +34,10 @@ const Streams = 2
 // depends only on the program of the other node.
 const LockQueues = 2
 
+// Ranges is the first version whose programs read the keys of their partitions in order for other
+// nodes. Like [Streams], it depends only on the program of the other node.
+const Ranges = 2
+
 // Outcomes is the first version in which package replicated logs each command with its outcome.
 const Outcomes = 2
 

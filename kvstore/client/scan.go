@@ -1,13 +1,16 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -27,6 +30,16 @@ type ScanOptions struct {
 	KeysOnly bool
 	// Partition is the number of the only partition to scan. Default: all partitions.
 	Partition *int
+	// Sorted returns the keys of all partitions in the order of their bytes. Start, End and
+	// Reverse imply it.
+	Sorted bool
+	// Start is the lowest key to return, and End the lowest key above the range, in both
+	// directions. Empty means no bound.
+	Start, End string
+	// Reverse begins with the highest key.
+	Reverse bool
+	// Limit is the maximum number of items of the whole scan. Default: no limit.
+	Limit int
 }
 
 const defaultPageItems = 512
@@ -45,26 +58,22 @@ type Item struct {
 // with the same {tag} are in one partition, so a prefix with a complete tag is read
 // from one snapshot.
 //
+// A sorted scan merges all partitions instead, and uses no snapshot. Each key has a state
+// that was current at some instant during the request for its page. Keys that exist during
+// the whole scan are returned exactly once, also across failovers and moves.
+//
 // The iterator ends after the first error. A snapshot is released two minutes after
 // the last page was read. If the disk of its node is nearly full, it is released
 // after ten minutes at the latest.
 func (c *Client) Scan(ctx context.Context, prefix string, o ScanOptions) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
-		if len(prefix) > api.MaxKeyBytes {
-			yield(Item{}, fmt.Errorf("scan: %w", tooLarge("prefix", api.MaxKeyBytes)))
+		query, err := o.query(prefix)
+		if err != nil {
+			yield(Item{}, fmt.Errorf("scan: %w", err))
 			return
 		}
-		query := url.Values{api.QueryPrefix: {prefix}, api.QueryLimit: {strconv.Itoa(o.pageItems())}}
-		if o.Newer {
-			query.Set(api.QueryNewer, "true")
-		}
-		if o.KeysOnly {
-			query.Set(api.QueryValues, "false")
-		}
-		if o.Partition != nil {
-			query.Set(api.QueryPartition, strconv.Itoa(*o.Partition))
-		}
-		for {
+		for left := cmp.Or(o.Limit, math.MaxInt); ; {
+			query.Set(api.QueryLimit, strconv.Itoa(min(left, cmp.Or(o.PageItems, defaultPageItems))))
 			page, err := c.scanPage(ctx, query)
 			if err != nil {
 				yield(Item{}, fmt.Errorf("scan %s: %w", quote(prefix), err))
@@ -72,7 +81,7 @@ func (c *Client) Scan(ctx context.Context, prefix string, o ScanOptions) iter.Se
 			}
 			for _, i := range page.Items {
 				v := Value{Data: i.Value, Version: i.Version, TTL: time.Duration(i.TTL) * time.Millisecond}
-				if !yield(Item{string(i.Key), v}, nil) {
+				if left--; !yield(Item{string(i.Key), v}, nil) || left == 0 {
 					return
 				}
 			}
@@ -85,11 +94,27 @@ func (c *Client) Scan(ctx context.Context, prefix string, o ScanOptions) iter.Se
 	}
 }
 
-func (o ScanOptions) pageItems() int {
-	if o.PageItems == 0 {
-		return defaultPageItems
+// query returns the parameters of the first page, except its limit.
+func (o ScanOptions) query(prefix string) (url.Values, error) {
+	if o.Limit < 0 {
+		return nil, api.Errorf(api.CodeBadRequest, "ScanOptions.Limit is %d: use 1 or more, or 0 for all keys", o.Limit)
 	}
-	return o.PageItems
+	query, err := Range{prefix, o.Start, o.End}.query()
+	if err != nil {
+		return nil, err
+	}
+	for name, set := range map[string]bool{api.QueryNewer: o.Newer, api.QuerySorted: o.Sorted, api.QueryReverse: o.Reverse} {
+		if set {
+			query.Set(name, "true")
+		}
+	}
+	if o.KeysOnly {
+		query.Set(api.QueryValues, "false")
+	}
+	if o.Partition != nil {
+		query.Set(api.QueryPartition, strconv.Itoa(*o.Partition))
+	}
+	return query, nil
 }
 
 // maxPageBytes limits the JSON of a page. The last item may exceed the limit of a
@@ -108,5 +133,8 @@ func (c *Client) scanPage(ctx context.Context, query url.Values) (page api.ScanA
 		return nil
 	}}
 	_, err = c.do(ctx, c.reads, http.MethodGet, api.PathScan+"?"+query.Encode(), nil, op)
+	if e, ok := errors.AsType[*api.Error](err); ok && strings.Contains(e.Message, "unknown parameter") {
+		err = fmt.Errorf("the node runs a release that lacks this option, upgrade all nodes first: %w", err)
+	}
 	return page, err
 }

@@ -168,6 +168,8 @@ type Log struct {
 	noSpace  error
 	// saving is set by SaveSpace.
 	saving bool
+	// keepFrom is the number of the oldest segment that Shorten has left.
+	keepFrom uint32
 
 	// retired are segments that can be reused, oldest first. They and nextSegment,
 	// the number of the next segment to prepare, are only used by the goroutine

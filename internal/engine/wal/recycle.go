@@ -3,6 +3,7 @@ package wal
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -158,7 +159,7 @@ func (l *Log) held() int64 {
 
 // exceeds reports whether the log is larger than it should be. The caller holds l.mu.
 func (l *Log) exceeds() bool {
-	return l.saving && len(l.segments) > 1 || l.held() > l.opts.RetainBytes
+	return l.saving && len(l.segments) > 1 || l.held() > l.opts.RetainBytes || len(l.segments) > 1 && l.segments[0].seq < l.keepFrom
 }
 
 // Free returns the free space of the log's file system, in bytes.
@@ -172,6 +173,22 @@ func (l *Log) SaveSpace(on bool) {
 	if l.saving = on; on {
 		l.wakeRecycler()
 	}
+}
+
+// Shorten drops the entries that the log holds now, as soon as it need not keep them, and frees
+// their space. It keeps the newest ones: at least some bytes, and an eighth of
+// [Options.RetainBytes]. The log can grow again afterwards.
+func (l *Log) Shorten(keep int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	keep = max(keep, l.opts.RetainBytes/8)
+	for _, s := range slices.Backward(l.segments) {
+		if keep <= 0 {
+			break
+		}
+		l.keepFrom, keep = s.seq, keep-s.size
+	}
+	l.wakeRecycler()
 }
 
 // retire stops using the oldest segments until the log is not larger than it
@@ -190,7 +207,11 @@ func (l *Log) retire() (surplus []*segment) {
 		l.retired = append(l.retired, s)
 	}
 	// Remove the oldest first, so that the remaining files have no gap.
-	if n := len(l.retired) - maxRetired; n > 0 {
+	n := len(l.retired) - maxRetired
+	if last := len(l.retired) - 1; last >= 0 && l.retired[last].seq < l.keepFrom {
+		n = len(l.retired) // Shorten wants their space
+	}
+	if n > 0 {
 		surplus = append(surplus, l.retired[:n]...)
 		l.retired = append(l.retired[:0], l.retired[n:]...)
 	}

@@ -185,3 +185,34 @@ func TestSegmentsStayUntilTheNextHeadIsDurable(t *testing.T) {
 		t.Error("the first segment stays after the head of the second is durable")
 	}
 }
+
+func TestShortenFreesAppliedSegmentsOnce(t *testing.T) {
+	fs := newMemFS()
+	opts := Options{Dir: "log", FS: fs, SegmentBytes: 4 << 10, RetainBytes: 64 << 10}
+	l, _ := mustOpen(t, opts)
+	files := func() int {
+		fs.mu.Lock()
+		defer fs.mu.Unlock()
+		return len(fs.names)
+	}
+	lsn := fillLog(t, l, 1, 30)
+	full := files()
+	l.Applied(1, 10)
+	l.Shorten(0)
+	eventually(t, "applied entries are dropped", func() bool { return l.FirstLSN(1) > 1 })
+	if first := l.FirstLSN(1); first > 11 {
+		t.Errorf("the log begins at %d, after entries that are not applied", first)
+	}
+	l.Applied(1, lsn-1)
+	eventually(t, "two segments and the next one remain", func() bool { return files() == 3 })
+	first := l.FirstLSN(1)
+	lsn = fillLog(t, l, lsn, 20)
+	l.Applied(1, lsn-1)
+	if err := l.Close(); err != nil {
+		t.Fatal(err)
+	}
+	opts.FS = fs.crash(nil)
+	if l, _ = mustOpen(t, opts); full < 6 || l.FirstLSN(1) != first || uint64(len(contents(t, l, 1))) != lsn-first {
+		t.Errorf("%d files at first; the log begins at %d, want %d", full, l.FirstLSN(1), first)
+	}
+}

@@ -29,6 +29,7 @@ func TestDescription(t *testing.T) {
 	store := &fakeStore{asked: make(chan asked, 1)}
 	httpapi.Register(r, store)
 	httpapi.RegisterLocks(r, nil)
+	httpapi.RegisterRanges(r, nil)
 	httpapi.RegisterUsers(r, nil)
 	httpapi.RegisterMigrations(r, nil, nil)
 	httpapi.RegisterVerify(r, nil)

@@ -1,9 +1,12 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
+	"math"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -11,14 +14,17 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
 )
 
+// sortedStreamItems is the size of the pages of a sorted stream. Each page opens all partitions.
+const sortedStreamItems = 4 * api.MaxScanItems
+
 func (s server) scan(w http.ResponseWriter, r *http.Request) {
-	req, err := scanRequest(r.URL.Query())
+	req, stream, err := scanRequest(r.URL.Query())
 	if err != nil {
 		Fail(w, err)
 		return
 	}
 	req.NoForward = noForward(r)
-	if r.URL.Query().Get(api.QueryStream) == "true" {
+	if stream {
 		s.stream(w, r, req)
 		return
 	}
@@ -26,13 +32,16 @@ func (s server) scan(w http.ResponseWriter, r *http.Request) {
 	respond(w, inVersionOf(r, answer), err)
 }
 
-// stream sends the items of all pages, one in each line.
+// stream sends the items of all pages, one in each line. The limit is that of a page, but in a
+// sorted scan that of all pages.
 func (s server) stream(w http.ResponseWriter, r *http.Request, req scan.Request) {
-	if req.Limit == 0 {
-		req.Limit = api.MaxScanItems
+	pageItems, left := cmp.Or(req.Limit, api.MaxScanItems), math.MaxInt
+	if req.Sorted {
+		pageItems, left = sortedStreamItems, cmp.Or(req.Limit, left)
 	}
 	out, begun := http.NewResponseController(w), false
 	for {
+		req.Limit = min(pageItems, left)
 		page, err := s.store.Scan(r.Context(), req)
 		if err != nil && !begun {
 			Fail(w, err)
@@ -56,7 +65,7 @@ func (s server) stream(w http.ResponseWriter, r *http.Request, req scan.Request)
 		for _, item := range page.Items {
 			writeLine(w, inVersionOf(r, item))
 		}
-		if page.Cursor == "" {
+		if left -= len(page.Items); page.Cursor == "" || left == 0 {
 			return
 		}
 		req.Prefix, req.Partition, req.Cursor = nil, -1, page.Cursor
@@ -69,32 +78,29 @@ func writeLine(w http.ResponseWriter, v any) {
 }
 
 // scanRequest reads the query of a scan.
-func scanRequest(query url.Values) (req scan.Request, err error) {
-	req.Partition = -1
-	for name, values := range query {
-		value := values[0]
-		switch {
-		case name == api.QueryPrefix:
-			req.Prefix = []byte(value)
-		case name == api.QueryCursor:
-			req.Cursor = value
-		case name == api.QueryLimit:
-			req.Limit, err = number(name, value, 1, api.MaxScanItems)
-		case name == api.QueryPartition:
-			req.Partition, err = number(name, value, 0, 1<<31-1)
-		case name == api.QueryNewer && (value == "true" || value == "false"):
-			req.Newer = value == "true"
-		case name == api.QueryValues && (value == "true" || value == "false"):
-			req.KeysOnly = value == "false"
-		case name == api.QueryStream && (value == "true" || value == "false"):
-		case name == api.QueryNewer, name == api.QueryValues, name == api.QueryStream:
-			err = api.Errorf(api.CodeBadRequest, "query %s: %q is neither true nor false", name, value)
-		}
-		if err != nil {
-			return req, err
-		}
+func scanRequest(query url.Values) (req scan.Request, stream bool, err error) {
+	flag := func(name string, ifAbsent bool) bool {
+		value, invalid := boolean(query, name, ifAbsent)
+		err = cmp.Or(err, invalid)
+		return value
 	}
-	return req, nil
+	req = scan.Request{Partition: -1, Cursor: query.Get(api.QueryCursor), Newer: flag(api.QueryNewer, false), KeysOnly: !flag(api.QueryValues, true), Reverse: flag(api.QueryReverse, false)}
+	needsOrder := req.Reverse || scan.IsSorted(req.Cursor) ||
+		slices.ContainsFunc([]string{api.QueryStart, api.QueryEnd}, func(name string) bool { return query.Has(name) || query.Has(name+api.Base64Suffix) })
+	req.Sorted, stream = flag(api.QuerySorted, needsOrder || query.Has(api.QueryReverse)), flag(api.QueryStream, false)
+	if err == nil && needsOrder && !req.Sorted {
+		err = api.Errorf(api.CodeBadRequest, "query %s: a scan with %s, %s, %s or the cursor of a sorted scan is always sorted: leave it out", api.QuerySorted, api.QueryStart, api.QueryEnd, api.QueryReverse)
+	}
+	if err == nil && query.Has(api.QueryPartition) {
+		req.Partition, err = number(api.QueryPartition, query.Get(api.QueryPartition), 0, 1<<31-1)
+	}
+	maxLimit := api.MaxScanItems
+	if req.Sorted && stream {
+		maxLimit = math.MaxInt
+	}
+	keys, invalid := rangeRequest(query, maxLimit)
+	req.Prefix, req.Start, req.End, req.Limit = keys.Prefix, keys.Start, keys.End, keys.Limit
+	return req, stream, cmp.Or(err, invalid)
 }
 
 // number parses a query parameter that is a whole number from least to most.

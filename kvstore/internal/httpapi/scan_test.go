@@ -18,6 +18,8 @@ func TestScan(t *testing.T) {
 		"?partition=0":                    {},
 		"?cursor=x-_y&newer=true":         {Partition: -1, Cursor: "x-_y", Newer: true},
 		"?values=false":                   {Partition: -1, KeysOnly: true},
+		"?prefix=a&start=b&end_base64=%2B_8&reverse=true": {Prefix: []byte("a"), Start: []byte("b"), End: []byte("\xfb\xff"), Partition: -1, Sorted: true, Reverse: true},
+		"?prefix_base64=+/8=&sorted=true":                 {Prefix: []byte("\xfb\xff"), Partition: -1, Sorted: true},
 	} {
 		got := do(t, http.MethodGet, base+api.PathScan+query, nil)
 		var answer api.ScanAnswer
@@ -43,6 +45,7 @@ func TestMisusedScan(t *testing.T) {
 		"?limit=0", "?limit=-1", "?limit=1025", "?limit=x", "?limit=", "?limit=99999999999999999999",
 		"?partition=-1", "?partition=x", "?partition=4294967296", "?newer=yes", "?values=no",
 		"?prefix=%zz", "?prefix=a&prefix=b", "?prefiks=a",
+		"?sorted=1", "?reverse=", "?sorted=false&start=a", "?start=a&start_base64=YQ", "?end_base64=a", "?sorted=true&limit=1025",
 	} {
 		_ = wantError(t, do(t, http.MethodGet, base+api.PathScan+query, nil), http.StatusBadRequest, api.CodeBadRequest)
 		wantNotAsked(t, store)

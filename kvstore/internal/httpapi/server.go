@@ -60,14 +60,19 @@ func Register(r *mux.Router, store Store) {
 	}{
 		{api.PathBatch, http.MethodPost, checkParameters(s.batch)},
 		{api.PathMGet, http.MethodPost, checkParameters(s.mget)},
-		{api.PathScan, http.MethodGet, checkParameters(s.scan, api.QueryPrefix, api.QueryPartition, api.QueryLimit, api.QueryCursor, api.QueryNewer, api.QueryValues, api.QueryStream)},
+		{api.PathScan, http.MethodGet, checkParameters(s.scan, rangeParameters(api.QuerySorted, api.QueryReverse, api.QueryPartition, api.QueryNewer, api.QueryValues, api.QueryStream)...)},
 		{api.PathWatch, http.MethodGet, checkParameters(s.watch, api.QueryPrefix, api.QueryCursor)},
 	} {
-		sub := r.Path(on.path).Subrouter()
-		sub.Use(limitTime, applyClientTimeout)
-		sub.Methods(on.method).HandlerFunc(on.handle)
-		sub.NewRoute().HandlerFunc(notAllowed(on.method))
+		route(r, on.path, on.method, on.handle)
 	}
+}
+
+// route adds a path that has one method.
+func route(r *mux.Router, path, method string, handle http.HandlerFunc) {
+	sub := r.Path(path).Subrouter()
+	sub.Use(limitTime, applyClientTimeout)
+	sub.Methods(method).HandlerFunc(handle)
+	sub.NewRoute().HandlerFunc(notAllowed(method))
 }
 
 // RegisterUnknown adds a route that returns an error for all other paths below
@@ -75,7 +80,7 @@ func Register(r *mux.Router, store Store) {
 // requests.
 func RegisterUnknown(r *mux.Router) {
 	r.PathPrefix("/v1/").Handler(limitTime(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		Fail(w, api.Errorf(api.CodeNotFound, "%s: there is no such endpoint: the endpoints for keys are %sKEY, %s, %s, %s and %s", r.URL.Path, api.PathKV, api.PathBatch, api.PathMGet, api.PathScan, api.PathWatch))
+		Fail(w, api.Errorf(api.CodeNotFound, "%s: there is no such endpoint: the endpoints for keys are %sKEY, %s, %s, %s, %s, %s and %s", r.URL.Path, api.PathKV, api.PathBatch, api.PathMGet, api.PathScan, api.PathCount, api.PathKeys, api.PathWatch))
 	})))
 }
 

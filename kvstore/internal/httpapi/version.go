@@ -3,9 +3,11 @@ package httpapi
 import (
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
 )
 
 // legacyVersion is the API of release d6d9e75.
@@ -45,7 +47,13 @@ func existedInLegacy(r *http.Request) bool {
 	case api.PathBatch, api.PathMGet:
 		return r.Method == http.MethodPost
 	case api.PathScan:
-		return r.Method == http.MethodGet && !query.Has(api.QueryStream) && !query.Has(api.QueryValues)
+		later := []string{api.QueryStream, api.QueryValues, api.QuerySorted, api.QueryReverse, api.QueryStart, api.QueryEnd}
+		for name := range query {
+			if slices.Contains(later, name) || strings.HasSuffix(name, api.Base64Suffix) {
+				return false
+			}
+		}
+		return r.Method == http.MethodGet && !scan.IsSorted(query.Get(api.QueryCursor))
 	default:
 		return strings.HasPrefix(path, api.PathKV) && !query.Has(api.QueryTTL) && api.Op(query.Get(api.QueryOp)) != api.OpCheck
 	}

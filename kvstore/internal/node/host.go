@@ -46,6 +46,7 @@ func (n *Node) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST "+watch.Path, func(w http.ResponseWriter, r *http.Request) { watch.ServeChanges(n, w, r) })
 	mux.Handle("GET "+history.Path, &n.history)
+	mux.HandleFunc("GET "+scan.RunPath, func(w http.ResponseWriter, r *http.Request) { scan.ServeRun(n, w, r) })
 	mux.Handle(engine.Path, n.Node.Handler())
 	return mux
 }

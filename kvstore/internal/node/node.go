@@ -189,6 +189,7 @@ func Open(opts Options) (*Node, error) {
 	})
 	n.wg.Go(func() { n.scans.Run(ctx, store) })
 	n.wg.Go(func() { n.deleteExpired(ctx) })
+	n.wg.Go(func() { n.shortenLog(ctx) })
 	n.wg.Go(func() { n.history.Run(ctx, n.cluster.Watch(ctx)) })
 	return n, nil
 }

@@ -36,7 +36,8 @@ type overlay struct {
 // key that was written many times is in it once. The storage writes a table in one
 // transaction.
 type table struct {
-	keys map[string]change
+	keys  map[string]change
+	order keyOrder
 	// through is the position of the last entry, and marked is set if that is a mark.
 	through partition.Position
 	marked  bool
@@ -103,6 +104,7 @@ func (o *overlay) add(at partition.Position, logged int64, ops []op.Op) (grown i
 			t.memory -= int64(len(old.value))
 		} else {
 			t.memory += int64(len(w.Key)) + changeOverhead
+			t.order.add(w.Key)
 		}
 		c := change{w.Kind, w.Value, w.Expires, at}
 		if len(c.value) <= copiedValue {

@@ -36,7 +36,8 @@ const (
 )
 
 var (
-	errCursor = errors.New("it is not a cursor of this cluster")
+	errCursor   = errors.New("it is not a cursor of this cluster")
+	errUnsorted = errors.New("it belongs to a scan that is not sorted")
 
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )

@@ -1,5 +1,6 @@
 // Package scan reads the keys with a prefix in pages, from snapshots on the primaries of their
 // partitions. Any node can continue a scan, because the cursor names the snapshot and its node.
+// A sorted scan instead merges all partitions, and its cursor is only a range of keys.
 package scan
 
 import (
@@ -30,6 +31,8 @@ type Node interface {
 	PartitionOfPrefix(prefix []byte) (int, error)
 	Route(ctx context.Context, part int) engine.Route
 	Retries(ctx context.Context) engine.Retries
+	// OrderedReplica returns the node's replica of a partition, or nil.
+	OrderedReplica(partition int) OrderedReplica
 }
 
 // Scanner serves the scans of one node. Its errors are those of package api.
@@ -60,10 +63,27 @@ type Request struct {
 	// NoForward returns an error instead of forwarding the request to another
 	// node.
 	NoForward bool
+
+	// Sorted returns the keys of all partitions in order, and ignores Newer and NoForward. The
+	// cursor of a sorted scan implies it. The other fields are only for sorted scans.
+	Sorted bool
+	// Start is the lowest key, and End the lowest key above the range, or empty.
+	Start, End []byte
+	Reverse    bool
 }
+
+// IsSorted reports whether the request starts or continues a sorted scan.
+func (req Request) IsSorted() bool { return req.Sorted || IsSorted(req.Cursor) }
 
 // KeyPrefix returns the prefix of all keys that the scan can return.
 func (req Request) KeyPrefix() ([]byte, error) {
+	if req.IsSorted() {
+		s, err := req.span()
+		if s.empty() && !bytes.HasPrefix(s.lo, req.Prefix) {
+			return req.Prefix, err
+		}
+		return s.prefix(), err
+	}
 	if req.Cursor == "" {
 		return req.Prefix, nil
 	}
@@ -76,6 +96,10 @@ func (req Request) KeyPrefix() ([]byte, error) {
 
 func errBadCursor(err error) error { return api.Errorf(api.CodeBadRequest, "cursor: %v", err) }
 
+func errPartition(partition, count int) error {
+	return api.Errorf(api.CodeBadRequest, "partition: %d is out of range, there are %d partitions", partition, count)
+}
+
 // Scan returns one page of the keys with a prefix. All pages of one snapshot
 // show the partition at one instant, which lies between the request for the
 // first page and its answer. Expired values are absent.
@@ -83,9 +107,15 @@ func errBadCursor(err error) error { return api.Errorf(api.CodeBadRequest, "curs
 // The snapshot stays on the node that took it. It ends when no new page was read
 // for scanIdle or costlyIdle, when it is older than scanAge and the disk is nearly full, or when
 // the node stops. The error is then [api.ErrSnapshotGone], unless Newer is set.
+//
+// A sorted scan keeps no snapshot. Each key of its page, and each absent one, has a state that was
+// current at some instant between the request and its answer.
 func (sc *Scanner) Scan(ctx context.Context, req Request) (answer api.ScanAnswer, err error) {
 	if req.Limit == 0 {
 		req.Limit = api.DefaultScanItems
+	}
+	if req.IsSorted() && req.Limit > 0 && req.Limit <= MaxSortedItems {
+		return sc.sorted(ctx, req)
 	}
 	if req.Limit < 1 || req.Limit > api.MaxScanItems {
 		return answer, api.Errorf(api.CodeBadRequest, "limit: %d is out of range, use 1 to %d", req.Limit, api.MaxScanItems)
@@ -125,7 +155,7 @@ func (sc *Scanner) beginScan(req Request) (cursor, error) {
 	case len(c.prefix) > api.MaxKeyBytes:
 		return c, api.Errorf(api.CodeTooLarge, "prefix: %d bytes, at most %d are allowed", len(c.prefix), api.MaxKeyBytes)
 	case int(c.partition) >= len(m.Partitions):
-		return c, api.Errorf(api.CodeBadRequest, "partition: %d is out of range, there are %d partitions", c.partition, len(m.Partitions))
+		return c, errPartition(int(c.partition), len(m.Partitions))
 	case req.Cursor == "" && req.Partition < 0 && tagged >= 0:
 		c.only, c.partition = true, uint32(tagged)
 	}

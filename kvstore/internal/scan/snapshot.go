@@ -131,7 +131,7 @@ func (s *scan) page(ctx context.Context, from []byte, limit int, keysOnly bool) 
 		return nil, nil, s.readError(err)
 	}
 	if len(expired) > 0 {
-		err = s.expire(ctx, expired)
+		err = expire(ctx, s.replica, s.epoch, expired)
 	}
 	return items, next, err
 }
@@ -192,11 +192,11 @@ func (s *scan) merge(ctx context.Context, from []byte, keysOnly bool, f func(sto
 // they were overwritten since. Then it is correct that the snapshot omits them.
 // While the epoch lasts, every write that the snapshot lacks was evaluated at a
 // clock at which these values had already expired.
-func (s *scan) expire(ctx context.Context, keys [][]byte) error {
-	if err := s.replica.DeleteExpired(ctx, keys); err != nil {
+func expire(ctx context.Context, r Replica, epoch uint64, keys [][]byte) error {
+	if err := r.DeleteExpired(ctx, keys); err != nil {
 		return err
 	}
-	if s.replica.Serving() != s.epoch {
+	if r.Serving() != epoch {
 		return engine.ErrNotServing
 	}
 	return nil

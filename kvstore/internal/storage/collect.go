@@ -60,7 +60,7 @@ func (s *Store) discard(g generation) {
 func (s *Store) collectGarbage(ctx context.Context) {
 	var reclaim <-chan time.Time // fires when it is time to reclaim space
 	fruitless := 0               // unsuccessful attempts in a row
-	shrinkDelay := spaceInterval
+	var shrink shrinker
 	for {
 		if g, ok := s.nextGarbage(); ok {
 			if err := s.deleteGeneration(ctx, g); err != nil {
@@ -73,16 +73,17 @@ func (s *Store) collectGarbage(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-s.collect:
-		case <-time.After(shrinkDelay):
+		case now := <-time.After(spaceInterval):
 			if reclaim != nil {
 				continue // that rewrites the tables, too
 			}
-			inVain, err := s.shrinkTables(ctx)
-			if err != nil {
-				return
-			}
-			if shrinkDelay = min(2*shrinkDelay, spaceInterval<<maxDoublings); !inVain {
-				shrinkDelay = spaceInterval
+			if before := s.tableSpace(); shrink.due(s, now, before) {
+				if s.shrinkTables(ctx) != nil {
+					return
+				}
+				after := s.tableSpace()
+				shrink.tried(time.Now(), before, after)
+				s.opts.Logger.Info("rewrote the tables without deleted and replaced keys", "before", before.live+before.dead, "after", after.live+after.dead)
 			}
 		case <-reclaim:
 			reclaim = nil

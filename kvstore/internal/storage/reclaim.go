@@ -4,6 +4,10 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
@@ -26,8 +30,6 @@ const (
 	// table.
 	tableDelay = 5 * time.Second
 )
-
-var errNoTable = errors.New("no table was made")
 
 // worthReclaiming reports whether enough data were deleted to rewrite all tables.
 // Badger only marks keys as deleted. Their space becomes free when a compaction
@@ -64,9 +66,18 @@ func (s *Store) reclaimDelay(fruitless int) time.Duration {
 // Their space cannot be reclaimed yet.
 func (s *Store) shown() bool {
 	s.mu.Lock()
+	deletedAt := s.deletedAt
+	s.mu.Unlock()
+	return s.shownSince(deletedAt)
+}
+
+// shownSince reports whether a snapshot is still open that was taken when Store.opened had at
+// most the given value.
+func (s *Store) shownSince(opened uint64) bool {
+	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range s.readers {
-		if r.opened <= s.deletedAt {
+		if r.opened <= opened {
 			return true
 		}
 	}
@@ -174,46 +185,55 @@ func (s *Store) republish() {
 
 // writeOut makes Badger write its memtable, with the deletions in it, to a table.
 // Badger has no call for that, so writeOut fills the memtable by overwriting one
-// key repeatedly.
+// key repeatedly. Badger begins the next memtable with the write after the one that
+// has filled it. That write is a deletion, so no padding stays in the new file.
 func (s *Store) writeOut(ctx context.Context) error {
 	key, padding := ownKey('p'), make([]byte, inlineLimit-1)
-	before := s.levelZero()
-	for written := int64(0); written <= s.opts.MemTableBytes; written += inlineLimit {
+	version, memtable := s.db.MaxVersion(), s.newestMemtable()
+	for written := int64(0); written <= s.opts.MemTableBytes && s.newestMemtable() == memtable; written += inlineLimit {
 		if err := s.paddingLimit.WaitN(ctx, inlineLimit); err != nil {
 			return err
 		}
 		if err := s.checkSpace(); err != nil {
 			return err
 		}
-		if err := s.update(func(txn *badger.Txn) error { return txn.Set(key, padding) }); err != nil {
+		err := s.update(func(txn *badger.Txn) error { return txn.Set(key, padding) })
+		if err == nil {
+			err = s.update(func(txn *badger.Txn) error { return txn.Delete(key) })
+		}
+		if err != nil {
 			return s.fail("write the memtable out", err)
 		}
 		s.republish() // so that a compaction keeps only the last version
 	}
-	if err := s.update(func(txn *badger.Txn) error { return txn.Delete(key) }); err != nil {
-		return s.fail("write the memtable out", err)
-	}
-	s.republish()
-	return s.awaitTable(ctx, before)
+	return s.awaitTable(ctx, version)
 }
 
-func (s *Store) levelZero() int { return s.db.Levels()[0].NumTables }
+// newestMemtable returns the number in the name of the newest memtable's file, or 0 if the
+// directory cannot be read.
+func (s *Store) newestMemtable() (newest int) {
+	files, _ := os.ReadDir(s.opts.Dir)
+	for _, f := range files {
+		name, ok := strings.CutSuffix(f.Name(), ".mem")
+		if number, err := strconv.Atoi(name); ok && err == nil {
+			newest = max(newest, number)
+		}
+	}
+	return newest
+}
 
-// awaitTable waits until the number of tables in level zero changes, for at most
-// tableDelay. The number may stay the same, if one table is added while another is
-// removed.
-func (s *Store) awaitTable(ctx context.Context, before int) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, tableDelay, errNoTable)
-	defer cancel()
+// awaitTable waits until a table has a write that is newer than a version, for at most
+// tableDelay.
+func (s *Store) awaitTable(ctx context.Context, version uint64) error {
 	poll := time.NewTicker(tableDelay / 500)
 	defer poll.Stop()
-	for s.levelZero() == before {
+	timeout := time.After(tableDelay)
+	for !slices.ContainsFunc(s.db.Tables(), func(t badger.TableInfo) bool { return t.MaxVersion > version }) {
 		select {
 		case <-poll.C:
+		case <-timeout:
+			return nil
 		case <-ctx.Done():
-			if errors.Is(context.Cause(ctx), errNoTable) {
-				return nil
-			}
 			return ctx.Err()
 		}
 	}

@@ -43,6 +43,8 @@ type tableSpace struct {
 	// levelZero is the size of level zero, and next that of the first level below it that
 	// has tables.
 	levelZero, next int64
+	// entries counts the versions of all keys.
+	entries uint64
 }
 
 func (s *Store) tableSpace() (t tableSpace) {
@@ -68,24 +70,37 @@ func (s *Store) tableSpace() (t tableSpace) {
 	if items < entries {
 		t.dead = int64(float64(size) * float64(entries-items) / float64(entries))
 	}
-	t.live = size - t.dead
+	t.live, t.entries = size-t.dead, entries
 	return t
 }
 
 // lasting returns the dead bytes that the next compaction of level zero will not free.
 func (t tableSpace) lasting() int64 { return max(0, t.dead-t.levelZero) }
 
-// worthShrinking reports whether to rewrite all tables, given the free disk space. A
-// compaction needs space for its result before it frees any.
-func (t tableSpace) worthShrinking(free uint64) bool {
-	switch {
-	case free < uint64(min(t.levelZero+t.next, t.live)+slackBytes):
-		return false
-	case free < tightBytes:
+// fits reports whether the free disk space is enough to rewrite all tables.
+func (t tableSpace) fits(free uint64) bool {
+	return free >= uint64(min(t.levelZero+t.next, t.live)+slackBytes)
+}
+
+// mustShrink reports whether to rewrite all tables even while writes go on.
+func (t tableSpace) mustShrink(free uint64) bool {
+	if free < tightBytes {
 		return aLot(t.dead, t.live+t.dead)
-	default:
-		return t.lasting() > t.live+2*slackBytes
 	}
+	return t.lasting() > t.live+2*slackBytes
+}
+
+// Sizes estimates the bytes of the current data, and those that tables and large values take on
+// the disk. Neither includes Badger's memtables.
+func (s *Store) Sizes() (live, taken int64) {
+	tables := s.tableSpace()
+	size, used := s.values.Sizes()
+	select {
+	case <-s.counted:
+	default:
+		used = size // only the census knows
+	}
+	return tables.live + used, tables.live + tables.dead + size
 }
 
 // SnapshotsAreCostly reports whether more space holds overwritten data, which open
@@ -97,23 +112,20 @@ func (s *Store) SnapshotsAreCostly() bool {
 	return kept > used+tables.live+slackBytes || kept > 0 && s.pressure() == valuelog.Tight
 }
 
-// shrinkTables frees the space of deleted and replaced keys, if that is worth it. Badger
-// does so only when further writes fill its levels, and a full disk allows none. It reports
-// whether it has tried in vain, as when a snapshot still shows those keys.
-func (s *Store) shrinkTables(ctx context.Context) (fruitless bool, err error) {
-	before := s.tableSpace()
-	if free, _ := s.Free(); !before.worthShrinking(free) {
-		return false, nil
-	}
+// shrinkTables frees the space of deleted and replaced keys, by rewriting all tables.
+func (s *Store) shrinkTables(ctx context.Context) error {
+	defer s.passed.Store(0)
 	for _, table := range s.db.Tables() {
 		if err := s.touch(y.ParseKey(table.Left)); errors.Is(err, ErrFailed) {
-			return false, err
+			return err
+		} else if ctx.Err() != nil {
+			return ctx.Err()
 		}
 	}
-	if err := s.compactAll(ctx); err != nil && !errors.Is(err, ErrNoSpace) {
-		return false, err
+	if err := s.compactAll(ctx); !errors.Is(err, ErrNoSpace) {
+		return err
 	}
-	return s.tableSpace().dead > before.dead/2, nil
+	return nil
 }
 
 // touch deletes the key that would follow the given one, if it does not exist. That makes

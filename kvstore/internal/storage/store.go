@@ -236,6 +236,8 @@ type Store struct {
 	unreclaimed  []generation
 	deletedBytes int64
 	flattening   sync.WaitGroup
+	// passed counts the deleted keys that iterators have returned since the tables were rewritten.
+	passed atomic.Uint64
 
 	scrubLimit       *rate.Limiter
 	verifyLimit      *rate.Limiter

@@ -53,7 +53,7 @@ func TestCommandsOfTheDocumentation(t *testing.T) {
 		"localhost:8080", c.Nodes()[0].HTTPAddr, "localhost:8081", c.Nodes()[1].HTTPAddr, "localhost:8082", c.Nodes()[2].HTTPAddr)
 	_, noCurl := exec.LookPath("curl")
 	run, dir := 0, t.TempDir()
-	for _, page := range []string{"kvctl", "http", "locks", "migration", "backup", "alerts", "operate", "upgrade"} {
+	for _, page := range []string{"kvctl", "http", "scans", "locks", "migration", "backup", "alerts", "operate", "upgrade"} {
 	commands:
 		for _, command := range commandsIn(t, "../../../docs/"+page+".md") {
 			for _, other := range notHere {

@@ -1,0 +1,128 @@
+package storage
+
+import (
+	"bytes"
+	"fmt"
+	"runtime/debug"
+
+	"github.com/dgraph-io/badger/v4"
+)
+
+// Iterator reads a range of keys of one partition from a snapshot, in either direction. It also
+// returns deleted keys that still take space. So each step is short, and the caller decides how
+// many of them to pass. Only one goroutine may use it at a time.
+type Iterator struct {
+	snapshot *ReadSnapshot
+	it       *badger.Iterator // nil if the partition has no data
+	// from and below are the bounds of the range, as keys of Badger.
+	from, below []byte
+	reverse     bool
+	// passed counts the deleted keys.
+	passed uint64
+}
+
+// Entry is a key that an [Iterator] has found.
+type Entry struct {
+	// Value has no data: see [Iterator.Data].
+	Item
+	Deleted bool
+	// Size is the size of the data.
+	Size   int
+	stored stored
+}
+
+// Iterate returns an iterator over the keys from one key to below another. It returns
+// [ErrCorrupt] if the partition is known to lack keys. The caller must close the iterator.
+func (s *Store) Iterate(partition uint32, from, below []byte, reverse bool) (_ *Iterator, err error) {
+	if err := s.incomplete(partition); err != nil {
+		return nil, err
+	}
+	r, err := s.ReadSnapshot(partition)
+	if err != nil {
+		return nil, err
+	}
+	i := &Iterator{snapshot: r, from: r.generation.key(from), below: r.generation.key(below), reverse: reverse}
+	if r.empty {
+		return i, nil
+	}
+	if err := i.seek(); err != nil {
+		i.Close()
+		return nil, s.notice(r.generation, err)
+	}
+	return i, nil
+}
+
+func (i *Iterator) seek() (err error) {
+	defer recovered(&err, debug.SetPanicOnFault(true))
+	r := i.snapshot
+	// Without AllVersions, one step passes any number of deleted keys, in reverse even those of
+	// other partitions.
+	i.it = r.view.txn.NewIterator(badger.IteratorOptions{Prefix: r.generation.key(nil), Reverse: i.reverse, AllVersions: true})
+	if err := r.store.checkView(r.view); err != nil {
+		return err
+	}
+	if !i.reverse {
+		i.it.Seek(i.from)
+		return nil
+	}
+	for i.it.Seek(i.below); i.it.Valid() && bytes.Equal(i.it.Item().Key(), i.below); {
+		i.it.Next()
+	}
+	return nil
+}
+
+// Next returns the next key. At the end of the range, the entry has none. The caller may keep
+// the entry.
+func (i *Iterator) Next() (Entry, error) {
+	e, err := i.next()
+	if err != nil {
+		err = i.snapshot.store.notice(i.snapshot.generation, err)
+	}
+	return e, err
+}
+
+func (i *Iterator) next() (e Entry, err error) {
+	defer recovered(&err, debug.SetPanicOnFault(true))
+	if i.it == nil || !i.it.Valid() || bytes.Compare(i.it.Item().Key(), i.from) < 0 || bytes.Compare(i.it.Item().Key(), i.below) >= 0 {
+		return Entry{}, nil
+	}
+	key := i.it.Item().KeyCopy(nil)
+	for newest := uint64(0); i.it.Valid() && bytes.Equal(i.it.Item().Key(), key); i.it.Next() {
+		if item := i.it.Item(); item.Version() > newest {
+			if newest, e.Deleted = item.Version(), item.IsDeletedOrExpired(); e.Deleted {
+				continue
+			}
+			if e.stored, err = item.ValueCopy(e.stored); err != nil {
+				return Entry{}, err
+			}
+		}
+	}
+	if e.Key = key[itemPrefix:]; e.Deleted {
+		i.passed++
+		return e, nil
+	}
+	if err := e.stored.check(); err != nil {
+		return Entry{}, fmt.Errorf("key %q of partition %d: %w", e.Key, i.snapshot.generation.partition, err)
+	}
+	e.Value, e.Size = e.stored.withoutData(), len(e.stored)-valueHeader
+	if at := e.stored.location(); at.Length > 0 {
+		e.Size = at.ValueBytes(len(key))
+	}
+	return e, nil
+}
+
+// Data reads and verifies the data of an entry that is not deleted.
+func (i *Iterator) Data(e Entry) ([]byte, error) {
+	r := i.snapshot
+	v, err := r.store.read(r.generation, e.Key, e.stored)
+	return v.Data, r.store.notice(r.generation, err)
+}
+
+// Close releases the snapshot. It must be called exactly once.
+func (i *Iterator) Close() {
+	if i.it != nil {
+		i.it.Close()
+	}
+	i.snapshot.store.passed.Add(i.passed)
+	i.snapshot.Close()
+}
