@@ -24,6 +24,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -189,6 +190,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 		return nil, err
 	}
 	ck.HandlePartitionChange(store.Migrate)
+	ck.HandleWarnings(func() []string { return slices.Concat(ck.Warnings(), store.SlowWarnings(), store.SlowPeerWarnings()) })
 	n := &Node{ck: ck, log: cmp.Or(o.Logger, slog.Default()), node: store, router: node.NewRouter(store), users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 3)}
 	n.application = new(application)
 	n.hostNames, n.ownHosts = hostNames, ownHosts(ck)

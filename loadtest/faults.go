@@ -196,6 +196,9 @@ func (o *faultsOptions) start(ctx context.Context, dir string, log *slog.Logger)
 	options := driver.Options{Binary: o.binary, Nodes: o.nodes, Dir: dir, Seed: o.seed, Log: log}
 	// The fault failed-table writes so much that the default log would fill the small disks.
 	options.Env = []string{"LOG_RETAIN_BYTES=67108864"}
+	options.DelayableDisks = slices.ContainsFunc(o.plan.Strikes, func(s nemesis.Strike) bool {
+		return slices.ContainsFunc(s.Faults, func(f nemesis.Spec) bool { return f.Name == nemesis.SlowDisk })
+	})
 	where = "the loopback interface"
 	if o.driver == inNamespaces || o.driver == wherePossible && driver.NamespacesLack(ctx) == "" {
 		options.Namespaces, where = true, "network namespaces"

@@ -59,6 +59,11 @@ groups:
         for: 10m
         labels: {severity: ticket}
         annotations: {summary: "1 % of the writes take longer than {{ $value }} s"}
+      - alert: SlowDisk
+        expr: kvstore_disk_slow == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "The disk of {{ $labels.instance }} is much slower than the others"}
       - alert: MovesPaused
         expr: max(clusterkit_moves_paused) == 1
         for: 2h

@@ -76,10 +76,10 @@ func diagnose(s *client.Status) error {
 			reason := cmp.Or(p.Blocked, fmt.Sprintf("it has no live primary, or fewer than %d in-sync copies", s.MinInSync))
 			return fmt.Errorf("%w: %s accepts no writes: %s", errUnhealthy, p.ID, reason)
 		case client.UnderReplicated:
-			return fmt.Errorf("%w: %s has only %d in-sync copies", errUnhealthy, p.ID, len(p.InSync))
+			return cmp.Or(slowDisk(s), fmt.Errorf("%w: %s has only %d in-sync copies", errUnhealthy, p.ID, len(p.InSync)))
 		}
 	}
-	return nil
+	return slowDisk(s)
 }
 
 // tally counts the partitions by node and by health.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -107,6 +108,17 @@ func healthy(ctx context.Context, c *client.Client) error {
 		return err
 	}
 	return diagnose(status)
+}
+
+// slowDisk returns errUnhealthy if a node warns that its disk is slow. That is also the reason
+// why its copies are not in sync.
+func slowDisk(s *client.Status) error {
+	for _, w := range s.Warnings {
+		if slow := "the disk of " + w.Node + " is slow"; strings.HasPrefix(w.Message, slow) {
+			return fmt.Errorf("%w: %s", errUnhealthy, slow)
+		}
+	}
+	return nil
 }
 
 // balanced returns errUnhealthy while copies or primaries still have to move.

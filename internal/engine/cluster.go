@@ -22,6 +22,7 @@ type Cluster interface {
 	ProposeInSync(ctx context.Context, c clusterkit.InSyncChange) error
 	Transfer(ctx context.Context, t clusterkit.TransferRequest) error
 	RebuildReplica(ctx context.Context, req clusterkit.RebuildReplicaRequest) error
+	AvoidSlowNodes(ctx context.Context, slow ...string) error
 }
 
 // staysPresent reports whether the copy is on a node that is present and is not

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
 )
 
@@ -28,6 +30,9 @@ type commitLog struct {
 	node    *Node
 	log     *wal.Log
 	batches *batches
+	meter   slowdisk.Meter
+	// probes is the number of probes that are still to be written, if it is positive.
+	probes atomic.Int64
 
 	mu    sync.Mutex
 	queue []logWrite
@@ -100,6 +105,13 @@ func (c *commitLog) forget(id uint32, r *Replica, s partition.State) {
 	signal(c.wake)
 }
 
+// probe sets how many probes the goroutine writes while it has nothing else to write.
+func (c *commitLog) probe(writes int) {
+	if c.probes.Store(int64(writes)); writes > 0 {
+		signal(c.wake)
+	}
+}
+
 func signal(wake chan struct{}) {
 	select {
 	case wake <- struct{}{}:
@@ -121,6 +133,12 @@ func (c *commitLog) run(ctx context.Context) {
 			return
 		}
 		c.report(group)
+		if c.probes.Load() > 0 {
+			signal(c.wake)
+			if len(group) == 0 && c.probes.Add(-1) >= 0 && !c.persist(ctx, 0, c.log.Probe) {
+				return
+			}
+		}
 		clear(group)
 		spare = group
 	}
@@ -163,7 +181,7 @@ func (c *commitLog) write(ctx context.Context, group []logWrite) bool {
 		for ; n < len(group) && size < maxAppend; n++ {
 			c.records, size = group[n].appendTo(c.records, size)
 		}
-		if !c.append(ctx, c.records) {
+		if !c.persist(ctx, size, func() error { return c.log.Append(c.records) }) {
 			return false
 		}
 		clear(c.records)
@@ -189,11 +207,13 @@ func (w *logWrite) appendTo(records []wal.Record, size int) ([]wal.Record, int) 
 	return records, size + recordOverhead*(len(w.write.Entries)+2)
 }
 
-// append makes one batch durable. It retries while not even the log has space, and
-// returns false if the log has failed or the context has ended.
-func (c *commitLog) append(ctx context.Context, records []wal.Record) bool {
+// persist runs and times one write to the log. It retries while not even the log has space,
+// and returns false if the log has failed or the context has ended.
+func (c *commitLog) persist(ctx context.Context, bytes int, write func() error) bool {
 	for {
-		err := c.log.Append(records)
+		c.meter.Begin(bytes)
+		err := write()
+		c.meter.End()
 		if err == nil {
 			return true
 		}

@@ -55,6 +55,7 @@ func (c copyNode) Changed() <-chan struct{}  { return c.node.Changed() }
 func (c copyNode) Fail(err error)            { c.node.Fail(err) }
 func (c copyNode) DiskFull(node string) bool { return c.node.space.rooms()[node] > ForData }
 func (c copyNode) RefusesEntries() bool      { return c.node.room() >= ForDeletions }
+func (c copyNode) DiskSlow() bool            { return c.node.DiskSlow() }
 func (c copyNode) CanDelete() bool           { return c.node.room() < noRoom }
 
 func (c copyNode) Replica(id uint32) copies.Replica {

@@ -20,7 +20,7 @@ func (n *Node) HandOver(ctx context.Context) error {
 	for {
 		changed := n.changed.Next()
 		m := n.cluster.Map()
-		if m == nil || n.handOverAll(m)+n.neededBy(m) == 0 {
+		if m == nil || n.handOverAll(m, nil)+n.neededBy(m) == 0 {
 			return nil
 		}
 		select {
@@ -38,8 +38,10 @@ func (n *Node) HandOverTo(part uint32, to clusterkit.Member) {
 }
 
 // handOverAll starts every hand-over that is possible, each to the node that
-// leads the fewest partitions. It returns how many are not complete.
-func (n *Node) handOverAll(m *clusterkit.Map) (left int) {
+// leads the fewest partitions, and never to a node in except. It returns how many
+// are not complete.
+func (n *Node) handOverAll(m *clusterkit.Map, except []string) (left int) {
+	slow := n.slowNodes(m)
 	leads := make(map[string]int)
 	for i := range m.Partitions {
 		leads[m.Partitions[i].Primary]++
@@ -49,11 +51,13 @@ func (n *Node) handOverAll(m *clusterkit.Map) (left int) {
 		if p.Primary != n.self.Node {
 			continue
 		}
-		others := slices.DeleteFunc(slices.Clone(p.InSync), func(c clusterkit.Member) bool { return c.Node == n.self.Node || !staysPresent(m, c) })
+		others := slices.DeleteFunc(slices.Clone(p.InSync), func(c clusterkit.Member) bool {
+			return c.Node == n.self.Node || !staysPresent(m, c) || slices.Contains(except, c.Node)
+		})
 		if len(others) == 0 {
 			continue
 		}
-		unfit := func(c clusterkit.Member) bool { return !n.mayLead(uint32(i), c.Node) }
+		unfit := func(c clusterkit.Member) bool { return !n.mayLead(uint32(i), c.Node) || slices.Contains(slow, c.Node) }
 		if fit := slices.DeleteFunc(slices.Clone(others), unfit); len(fit) > 0 {
 			others = fit
 		}

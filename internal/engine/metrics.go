@@ -70,6 +70,14 @@ func (m *metrics) register(n *Node, to prometheus.Registerer) error {
 			}
 			return float64(served)
 		}),
+		gauge("disk_slow", "1 while the disk of this node is much slower than those of the other nodes.", func() float64 {
+			if n.DiskSlow() {
+				return 1
+			}
+			return 0
+		}),
+		gauge("log_write_seconds", "Typical duration of a durable write to the log in the last second; 0 if the log is idle.",
+			func() float64 { return n.disks.Latency().Seconds() }),
 		gauge("damaged_partitions", "Damaged copies on this node. They are replaced, unless no other complete copy is available.",
 			func() float64 { return float64(len(n.storage.DamagedPartitions())) }),
 	} {

@@ -8,10 +8,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
+	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
 )
 
 func TestMetrics(t *testing.T) {
-	n := &Node{metrics: newMetrics(), replicas: map[uint32]*Replica{}, storage: fakeStorage{}}
+	n := &Node{metrics: newMetrics(), replicas: map[uint32]*Replica{}, storage: fakeStorage{}, disks: slowdisk.NewWatch(nil, nil)}
 	n.copies = newCopies(n, func(*clusterkit.Map) migration.Settings { return migration.Settings{BytesPerSecond: 1 << 20} })
 	served := &Replica{id: 1}
 	served.serving.Store(4)
@@ -40,6 +41,8 @@ func TestMetrics(t *testing.T) {
 		"partitions":         2,
 		"partitions_served":  1,
 		"damaged_partitions": 0,
+		"disk_slow":          0,
+		"log_write_seconds":  0,
 
 		"migration_throttle_bytes_per_second": 1 << 20,
 

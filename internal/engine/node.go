@@ -24,6 +24,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
+	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
 )
 
@@ -103,6 +104,10 @@ type Node struct {
 	changed  Changes
 	inflight inflight
 	space    space
+	disks    *slowdisk.Watch
+	// markedSlow is set while the replicas know of a slow node. Only the reconcile goroutine
+	// uses it.
+	markedSlow bool
 	// forgetful is set when a replica finds that the disk lacks acknowledged
 	// writes.
 	forgetful atomic.Bool
@@ -171,6 +176,8 @@ func Open(opts Options) (*Node, error) {
 		cancel()
 		return nil, err
 	}
+	diskClient := n.NewClient()
+	n.disks = slowdisk.NewWatch(&n.commitLog.meter, diskPeers{n, diskClient})
 	if err := n.metrics.register(n, opts.Registerer); err != nil {
 		cancel()
 		return nil, errors.Join(err, n.commitLog.log.Close())
@@ -180,7 +187,13 @@ func Open(opts Options) (*Node, error) {
 	n.wg.Go(func() { n.commitLog.run(ctx) })
 	n.AddWarnings(n.spaceWarnings)
 	n.AddWarnings(n.damageWarnings)
+	n.AddWarnings(n.SlowWarnings)
 	n.wg.Go(func() { n.watchSpace(ctx) })
+	n.wg.Go(func() {
+		defer diskClient.Close()
+		n.disks.Run(ctx)
+	})
+	n.wg.Go(func() { n.stepAside(ctx) })
 	for range proposalWorkers {
 		n.wg.Go(func() { n.proposals.run(ctx) })
 	}
@@ -471,6 +484,7 @@ func (n *Node) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("POST "+replication.Path, n.receiver)
 	mux.HandleFunc("POST "+RoomPath, n.serveRoom)
+	mux.HandleFunc("POST "+diskPath, n.serveDisk)
 	mux.Handle(SnapshotPath, n.copies)
 	mux.HandleFunc("POST "+CopiesPath, n.serveCopies)
 	mux.Handle("GET "+clockPath, n.timekeeper)

@@ -142,15 +142,21 @@ func (n *Node) present(m *clusterkit.Map) bool {
 	return n.session != 0 && node.Incarnation >= n.session
 }
 
-// balance hands over partitions for which the map prefers another primary.
+// balance hands over partitions for which the map prefers another primary, unless the disk
+// of that node is slow.
 func (n *Node) balance() {
 	m := n.cluster.Map()
-	if m == nil || m.Paused || !n.cluster.HoldsLease() {
+	if m == nil {
+		return
+	}
+	slow := n.slowNodes(m)
+	n.markSlow(m, slow)
+	if m.Paused || !n.cluster.HoldsLease() {
 		return
 	}
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
-		if len(p.Desired) == 0 || p.Desired[0] == n.self.Node || p.Primary != n.self.Node {
+		if len(p.Desired) == 0 || p.Desired[0] == n.self.Node || p.Primary != n.self.Node || slices.Contains(slow, p.Desired[0]) {
 			continue
 		}
 		if to, ok := m.CurrentMember(p, p.Desired[0]); ok && staysPresent(m, to) && n.mayLead(uint32(i), to.Node) {

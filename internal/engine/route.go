@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
 )
 
 const (
@@ -161,8 +160,7 @@ func (r *Route) Again(err error) bool {
 	case r.Replica == nil:
 		r.reason = fmt.Errorf("%s: the primary %s accepts no requests: %w", r.Partition.ID, r.Primary.ID, err)
 	default:
-		r.reason = fmt.Errorf("%s: the primary %s accepts no requests now: it is recovering, handing over or waiting for a replica; %d in-sync copies are up, at least %d are needed",
-			r.Partition.ID, r.Primary.ID, copies.Complete(m, &m.Partitions[r.part]), m.Config.MinInSync)
+		r.reason = fmt.Errorf("%s: the primary %s accepts no requests now: %s", r.Partition.ID, r.Primary.ID, r.Replica.obstacle())
 	}
 	return true
 }

@@ -2,6 +2,8 @@ package engine
 
 import "github.com/skshohagmiah/clusterkit/internal/engine/partition"
 
+const waitsForTime = "the primary waits for the time of the other nodes"
+
 // Blocked returns the reason why this node accepts no writes for a partition
 // that it leads according to the map, or "" if it does.
 func (n *Node) Blocked(id uint32) (reason string) {
@@ -17,7 +19,26 @@ func (n *Node) Blocked(id uint32) (reason string) {
 	}
 	r.do(func(sm *partition.Replica) { reason = sm.Blocked() })
 	if reason == "" && !n.clock.now.isSet() {
-		return "the primary waits for the time of the other nodes"
+		return waitsForTime
 	}
 	return reason
+}
+
+// obstacle returns why a primary has just refused a request. Only the replica knows that. The
+// map still shows dead nodes as up while the control plane has no majority.
+func (r *Replica) obstacle() string {
+	r.mu.Lock()
+	r.wake()
+	reason := r.sm.Obstacle()
+	r.mu.Unlock()
+	switch {
+	case reason != "":
+		return reason
+	case !r.node.clock.now.isSet():
+		return waitsForTime
+	case r.node.storage.Busy():
+		return "its storage has not caught up with its log"
+	default:
+		return "it was not ready for this request: retry"
+	}
 }

@@ -44,6 +44,9 @@ const Outcomes = 2
 // Recovery is the first version whose map can record a recovery after a lost majority.
 const Recovery = 2
 
+// SlowDisks is the first version in which all primaries do without nodes whose disks are slow.
+const SlowDisks = 2
+
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.
 func Check(cluster, oldest, latest int) error {

@@ -53,6 +53,8 @@ type Table struct {
 	returned map[state.Session]time.Duration
 	// lastCheck is when the leader last looked for expired sessions.
 	lastCheck time.Duration
+	// pauses counts the pauses of the leader since the last renewal of each session.
+	pauses map[state.Session]int
 }
 
 // NewTable starts a term. The map is the one that the leader has after its
@@ -68,6 +70,7 @@ func NewTable(term uint64, m *topology.Map, now time.Duration, dropCopies bool) 
 		Applied:    make(map[state.Session]uint64),
 		versions:   make(map[state.Session]uint64),
 		renewedAt:  make(map[state.Session]time.Duration),
+		pauses:     make(map[state.Session]int),
 		returned:   make(map[state.Session]time.Duration),
 		lastCheck:  now,
 	}
@@ -85,6 +88,7 @@ func (t *Table) follow(m *topology.Map, now time.Duration) {
 			delete(t.Applied, s)
 			delete(t.versions, s)
 			delete(t.renewedAt, s)
+			delete(t.pauses, s)
 		}
 	}
 	for s := range t.returned {
@@ -125,6 +129,7 @@ func (t *Table) Renewed(requests []RenewRequest, verdict state.Result, err error
 			t.Applied[req.Session] = max(t.Applied[req.Session], req.Applied)
 			t.versions[req.Session] = max(t.versions[req.Session], req.Version)
 			t.renewedAt[req.Session] = now
+			delete(t.pauses, req.Session)
 		}
 	}
 	known := t.minMapVersion()
@@ -143,14 +148,20 @@ func (t *Table) minMapVersion() uint64 {
 	return known
 }
 
+// maxPauses limits the extensions of a session. If every entry waits for a slow disk, the
+// leader is always paused, and the session of a dead node must still end.
+const maxPauses = 3
+
 // Ending returns the command that ends the expired sessions, and whether there are any.
 // The map is read before the clock. If the leader itself was paused, for example by a
 // slow disk write, renewals may have waited for it. All sessions then get that much
-// more time, which is always safe.
+// more time, which is always safe, but at most maxPauses times between two renewals.
 func (t *Table) Ending(m *topology.Map, now time.Duration) (state.EndSession, bool) {
 	if pause := now - t.lastCheck; pause > t.Wait/2 {
 		for s := range t.Granted {
-			t.Granted[s] += pause
+			if t.pauses[s]++; t.pauses[s] <= maxPauses {
+				t.Granted[s] += pause
+			}
 		}
 	}
 	t.lastCheck = now

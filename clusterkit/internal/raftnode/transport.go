@@ -69,12 +69,37 @@ func (t *Transport) Serve() {
 				rpc.Respond(refusal, nil)
 				continue
 			}
-			select {
-			case t.requests <- rpc:
-			case <-t.streams.ctx.Done():
-				return
-			}
+			t.forward(rpc)
 		}
+	}
+}
+
+// heartbeatPatience is how long a heartbeat waits for a follower that writes to its disk.
+const heartbeatPatience = LeaderLease / 5
+
+// forward passes a request to Raft. It answers a heartbeat of the current term itself if Raft waits
+// for a disk that is slow, but does not hang. Otherwise a leader that needs this follower would step
+// down during each write. The answer changes no state, and only commits grant leases.
+func (t *Transport) forward(rpc raft.RPC) {
+	var overdue <-chan time.Time
+	args, appends := rpc.Command.(*raft.AppendEntriesRequest)
+	if appends && isHeartbeat(args) {
+		overdue = time.After(heartbeatPatience)
+	}
+	for {
+		select {
+		case t.requests <- rpc:
+			return
+		case <-t.streams.ctx.Done():
+			return
+		case <-overdue:
+		}
+		if waited := t.writes.waited(); waited > 0 && waited < rpcTimeout && args.Term == t.term() {
+			header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}
+			rpc.Respond(&raft.AppendEntriesResponse{RPCHeader: header, Term: args.Term, Success: true}, nil)
+			return
+		}
+		overdue = time.After(heartbeatPatience)
 	}
 }
 
@@ -110,9 +135,14 @@ func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 	return errors.Join(err, checkTerm(resp.Term, args.Term))
 }
 
-// RequestVote refuses answers with an impossible term.
+// RequestVote refuses answers with an impossible term. It asks again after a timeout: a vote takes
+// three writes, and a server with a slow disk answers the repeated request without any.
 func (t *Transport) RequestVote(id raft.ServerID, target raft.ServerAddress, args *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	began := time.Now()
 	err := t.NetworkTransport.RequestVote(id, target, args, resp)
+	if err != nil && time.Since(began) >= rpcTimeout && t.term() == args.Term {
+		err = t.NetworkTransport.RequestVote(id, target, args, resp)
+	}
 	return errors.Join(err, checkTerm(resp.Term, args.Term))
 }
 

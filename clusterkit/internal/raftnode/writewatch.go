@@ -40,10 +40,16 @@ func (w *writeWatch) track(write func() error) error {
 }
 
 // stalled reports whether a write takes too long.
-func (w *writeWatch) stalled() bool {
+func (w *writeWatch) stalled() bool { return w.waited() > stalledAfter }
+
+// waited returns how long the pending write has taken, or 0 if there is none.
+func (w *writeWatch) waited() time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.pending > 0 && time.Since(w.since) > stalledAfter
+	if w.pending == 0 {
+		return 0
+	}
+	return time.Since(w.since)
 }
 
 // watchedLogs is a log store with tracked writes.

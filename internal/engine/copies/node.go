@@ -26,6 +26,8 @@ type Node interface {
 	DiskFull(node string) bool
 	// RefusesEntries reports whether this node lacks the space for the data of primaries.
 	RefusesEntries() bool
+	// DiskSlow reports whether the disk of this node is too slow for the in-sync sets.
+	DiskSlow() bool
 	// CanDelete reports whether this node has the space to record a deletion.
 	CanDelete() bool
 }

@@ -62,6 +62,9 @@ func (c *copying) status() Copy {
 	defer c.mu.Unlock()
 	f := c.facts
 	f.Paused, f.Silent = c.standing().Paused, c.silent()
+	if !f.Needed && c.manager.node.DiskSlow() {
+		f.Unwritten = "the disk of this node is slow, so the copy stays out of the in-sync set"
+	}
 	if !f.Needed && c.manager.node.RefusesEntries() {
 		f.Unwritten = "this node has too little free disk space to write its log"
 	}

@@ -18,18 +18,18 @@ func (r *Replica) Blocked() string {
 	if r.now-r.writable < blockedAfter {
 		return ""
 	}
-	return r.obstacle()
+	return r.Obstacle()
 }
 
-// obstacle returns the reason why writes are blocked at this moment, or "".
-func (r *Replica) obstacle() string {
+// Obstacle returns the reason why writes are blocked at this moment, or "".
+func (r *Replica) Obstacle() string {
 	switch r.role {
 	case Follower:
 		return "the new primary does not know its role yet"
 	case Activating:
 		return "the new primary is starting"
 	case Surveying:
-		return "the new primary waits for the logs of " + r.names(func(p *progress) bool { return !p.surveyed })
+		return r.surveyObstacle()
 	case Relinquished:
 		return "the primary role is being transferred to " + r.handover.to.Node
 	}
@@ -37,12 +37,17 @@ func (r *Replica) obstacle() string {
 		return fmt.Sprintf("writes need %d in-sync copies, %d left", r.view.MinInSync, len(r.view.InSync))
 	}
 	if silent := r.names(r.silent); silent != "" {
-		return silent + " does not follow the primary"
+		if left := len(r.answering()); left < r.view.MinInSync {
+			return fmt.Sprintf("writes need %d in-sync copies, %d left: the primary gets no acknowledgements from %s", r.view.MinInSync, left, silent)
+		}
+		return "the primary gets no acknowledgements from " + silent + ", and waits for the control plane to change the in-sync set"
 	}
 	lags := func(p *progress) bool { return p.match < r.log.last }
 	switch {
 	case r.role == Recovering:
 		return "the new primary brings the other copies up to date"
+	case r.handover.draining:
+		return "the primary role is being transferred to " + r.handover.to.Node
 	case r.commitsLate():
 		if waitsFor := r.names(lags); waitsFor != "" {
 			return "writes wait for " + waitsFor
@@ -50,6 +55,14 @@ func (r *Replica) obstacle() string {
 		return "writes wait for the disk of the primary"
 	}
 	return ""
+}
+
+// surveyObstacle says why a survey has not ended.
+func (r *Replica) surveyObstacle() string {
+	if missing := r.names(func(p *progress) bool { return !p.surveyed }); missing != "" {
+		return "the new primary waits for the logs of " + missing
+	}
+	return "the new primary waits for " + r.names(r.silent) + ", where the log may reach further"
 }
 
 // commitsLate reports whether an entry has waited unusually long for its commit.

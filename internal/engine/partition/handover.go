@@ -24,7 +24,7 @@ const handOverAgain = 5 * time.Second
 //
 // From then on the primary rejects new writes. Once every entry is committed and on
 // the target's disk, it gives up the epoch for good and requests the transfer. If
-// it does not get that far in time, it accepts writes again.
+// it does not get that far in time, it accepts writes again, unless its disk is slow.
 func (r *Replica) HandOver(to Member, timeout time.Duration) bool {
 	p := r.peer(to)
 	if r.role != Serving || r.handover.draining || r.now < r.handover.notBefore || r.proposal != nil ||
@@ -82,6 +82,9 @@ func (r *Replica) askTransfer() {
 func (r *Replica) tickHandover() {
 	if r.role == Relinquished && r.now-r.handover.askedAt >= proposeAgain {
 		r.askTransfer()
+	}
+	if h := r.handover; r.role == Serving && h.draining && r.now > h.deadline && r.slow(r.self) && r.proposal == nil && !r.reserved {
+		r.relinquishTo(h.to) // the disk may never write the last entries: their outcome is unknown
 	}
 	r.abandonHandover()
 	r.relinquish()

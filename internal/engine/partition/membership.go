@@ -21,7 +21,7 @@ func (r *Replica) tickMembership() {
 		if due {
 			p.heartbeat = true
 		}
-		if p.joined && r.silent(p) && !r.proposed(p.member) {
+		if p.joined && (r.silent(p) || r.keepsOut(p)) && !r.proposed(p.member) {
 			p.leave()
 			r.tryCommit()
 		}
@@ -42,6 +42,7 @@ func (r *Replica) tickMembership() {
 	}
 	r.completeJoins()
 	r.removeSilent()
+	r.removeSlow()
 }
 
 // removeSilent proposes to remove one silent member from the in-sync set, if enough
@@ -86,11 +87,14 @@ func (r *Replica) completeJoins() {
 		if p == nil || p.state != streaming || p.comparison.refused || slices.Contains(r.view.InSync, m) || r.silent(p) {
 			continue
 		}
+		if r.keepsOut(p) {
+			continue
+		}
 		if !p.joined && r.caughtUp(p) {
 			p.join(r.markEnd())
 		}
 		if p.joined && p.match >= p.joinLSN && r.equal(p) && r.proposal == nil {
-			r.proposeInSync(append(slices.Clone(r.view.InSync), m))
+			r.proposeInSync(r.admitting(m))
 		}
 	}
 }

@@ -111,6 +111,8 @@ type Replica struct {
 	handover   handover
 	tickets    uint64 // the last ticket issued for a comparison
 
+	// slowNodes is the argument of SetSlow.
+	slowNodes []string
 	// reserved is set between Reserve and Propose.
 	reserved bool
 	// wantsReceipts is the argument of WantReceipts.
@@ -292,6 +294,7 @@ func (r *Replica) activate() {
 	r.reconfigure()
 	if r.proven {
 		r.removeSilent() // a member that died with the old primary, or was it
+		r.removeSlow()
 	}
 }
 

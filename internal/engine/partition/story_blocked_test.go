@@ -7,7 +7,7 @@ import (
 
 func (s *story) wantBlocked(name, want string) {
 	s.t.Helper()
-	if got := s.node(name).r.obstacle(); got != want {
+	if got := s.node(name).r.Obstacle(); got != want {
 		s.t.Errorf("%s is blocked by %q, want %q", name, got, want)
 	}
 }
@@ -24,7 +24,11 @@ func TestBlockedSaysWhatWritesWaitFor(t *testing.T) {
 	s.pass(10 * time.Second)
 	s.wantBlocked("A", "")
 	s.pass(2100*time.Millisecond, "B") // an idle peer is asked once a second
-	s.wantBlocked("A", "B does not follow the primary")
+	s.wantBlocked("A", "the primary gets no acknowledgements from B, and waits for the control plane to change the in-sync set")
+	s.accept("A")
+	s.tell("A", "C")
+	s.pass(2100*time.Millisecond, "B", "C")
+	s.wantBlocked("A", "writes need 2 in-sync copies, 1 left: the primary gets no acknowledgements from C")
 	s.decide(func(v *View) { v.InSync = storyMembers("A") })
 	s.tell("A")
 	s.wantBlocked("A", "writes need 2 in-sync copies, 1 left")

@@ -47,6 +47,6 @@ func (r *Replica) NextTick() time.Duration {
 // atRest reports whether a primary has nothing to do but to send idle heartbeats.
 func (r *Replica) atRest() bool {
 	return r.role == Serving && !r.reads.running && r.proposal == nil &&
-		len(r.view.Absent) == 0 && len(r.view.InSync) == len(r.view.Members) &&
+		len(r.view.Absent) == 0 && !slices.ContainsFunc(r.view.InSync, r.slow) && len(r.view.InSync) == len(r.view.Members) &&
 		!slices.ContainsFunc(r.peers, func(p *progress) bool { return !p.idle(r) || p.idleDue(r) })
 }

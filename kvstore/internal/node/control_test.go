@@ -213,6 +213,9 @@ func (h *handle) Self() clusterkit.Node {
 
 func (h *handle) HoldsLease() bool { return !h.expired.Load() }
 
+// AvoidSlowNodes does nothing, because this control plane has no leader.
+func (*handle) AvoidSlowNodes(context.Context, ...string) error { return nil }
+
 func (h *handle) ProposeInSync(_ context.Context, change clusterkit.InSyncChange) error {
 	return h.change(func(m *clusterkit.Map) error {
 		p := &m.Partitions[change.Partition]

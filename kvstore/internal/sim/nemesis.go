@@ -103,6 +103,7 @@ func faults() []fault {
 		func(w *world, _ *node, d time.Duration) { w.strand(d) },
 		func(_ *world, n *node, d time.Duration) { n.stall(d) },
 		func(_ *world, n *node, d time.Duration) { n.fill(d) },
+		(*world).callSlow,
 	}
 }
 
@@ -290,6 +291,23 @@ func (n *node) fill(d time.Duration) {
 		n.w.note("full", n.id, uint64(d), 0, 0)
 		n.replica.SetFull(true)
 		n.later(d, func() { n.replica.SetFull(false) })
+	}
+}
+
+// callSlow tells most nodes that the disk of one is slow. The verdict is advice, so it may be
+// wrong, and the nodes may disagree. A primary that believes it about itself hands over.
+func (w *world) callSlow(slow *node, d time.Duration) {
+	w.note("slow", slow.id, uint64(d), 0, 0)
+	for _, n := range w.nodes {
+		if n.up && w.chance(0.8) {
+			n.later(0, func() {
+				n.replica.SetSlow([]string{slow.name})
+				n.later(d, func() { n.replica.SetSlow(nil) })
+			})
+		}
+	}
+	if slow.up && slow.servingEpoch() != 0 {
+		w.handOver()
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/disk"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/filefault"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/nemesis"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/wallclock"
@@ -35,6 +36,9 @@ type Options struct {
 	// Namespaces gives each node its own network namespace, so that the links
 	// between nodes can be cut.
 	Namespaces bool
+	// DelayableDisks passes the disk writes of each node through this process, so that
+	// they can be delayed. The program must call [filefault.Launch].
+	DelayableDisks bool
 	// Seed determines which packets the network loses.
 	Seed uint64
 	// Log receives the events of the processes. The default discards them.
@@ -50,9 +54,10 @@ type Processes struct {
 	// controlled, "" if they can.
 	noDisks, noNetwork string
 
-	mu     sync.Mutex
-	disks  map[string]*disk.Disk
-	clocks map[int]*wallclock.Clock
+	mu       sync.Mutex
+	disks    map[string]*disk.Disk
+	clocks   map[int]*wallclock.Clock
+	delayers map[string]*filefault.Delayer
 }
 
 const usualNodes = 3
@@ -69,7 +74,7 @@ func Start(ctx context.Context, o Options) (*Processes, error) {
 	}
 	raisePriority()
 	p := &Processes{
-		options: o, disks: map[string]*disk.Disk{}, clocks: map[int]*wallclock.Clock{},
+		options: o, disks: map[string]*disk.Disk{}, clocks: map[int]*wallclock.Clock{}, delayers: map[string]*filefault.Delayer{},
 		noDisks: disk.Lacks(ctx), noNetwork: "processes on the loopback interface share it: use network namespaces",
 	}
 	if err := p.start(ctx); err != nil {
@@ -131,6 +136,13 @@ func (p *Processes) place(ctx context.Context, id string) (localcluster.Place, e
 			return place, err
 		}
 	}
+	if p.noDelays() == "" {
+		d, err := p.delayer(id)
+		if err != nil {
+			return place, err
+		}
+		place.Enter = append(place.Enter, d.Enter()...)
+	}
 	return place, nil
 }
 
@@ -141,13 +153,16 @@ func (p *Processes) Close() error {
 	if p.cluster != nil {
 		p.cluster.Close()
 	}
+	for _, d := range p.delayers {
+		errs = append(errs, d.Close())
+	}
 	for _, d := range p.disks {
 		errs = append(errs, d.Close())
 	}
 	if p.network != nil {
 		errs = append(errs, p.network.Close())
 	}
-	p.disks, p.network = nil, nil
+	p.disks, p.delayers, p.network = nil, nil, nil
 	return errors.Join(errs...)
 }
 
@@ -202,6 +217,8 @@ func (p *Processes) Lacks(m nemesis.Means) string {
 		return p.noNetwork
 	case nemesis.PowerCuts, nemesis.Filling, nemesis.Breaking:
 		return p.noDisks
+	case nemesis.Delaying:
+		return p.noDelays()
 	case nemesis.SettingClocks:
 		return wallclock.Lacks()
 	default:

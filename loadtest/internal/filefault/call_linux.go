@@ -53,6 +53,19 @@ var systemCalls = map[uint32]struct {
 	unix.SYS_CLOSE:      {Close, byDescriptor},
 }
 
+// The sets of calls that a filter can hold.
+const (
+	allCalls   = "all"
+	diskWrites = "disk-writes"
+)
+
+// holds reports whether the filter for a set holds a call of systemCalls. Sockets use write(2)
+// too, so diskWrites omits it.
+func holds(set string, number uint32) bool {
+	op := systemCalls[number].op
+	return set == allCalls || op == Sync || op == Write && number != unix.SYS_WRITE
+}
+
 // call decodes the notification. The path is absolute only if the call is about a file.
 func (n *notification) call() Call {
 	c := systemCalls[n.number]

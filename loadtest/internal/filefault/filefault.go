@@ -1,4 +1,4 @@
-// Package filefault makes single file operations of a child process fail. The
+// Package filefault makes single file operations of a child process fail or wait. The
 // program is not changed: a seccomp filter holds each system call on a file until
 // this process has decided whether it runs or returns an error.
 //

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"sync"
 	"syscall"
+	"time"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
@@ -18,7 +19,9 @@ import (
 // Injector decides the file operations of the processes that were started with
 // [Injector.Enter], and of their children.
 type Injector struct {
-	decide  func(Call) syscall.Errno
+	// calls is the set of calls for which decide returns a delay and an error.
+	calls   string
+	decide  func(Call) (time.Duration, syscall.Errno)
 	program string
 	// socket receives the filter of each new process.
 	socket  *net.UnixConn
@@ -30,6 +33,10 @@ type Injector struct {
 // runs if decide returns 0, and otherwise fails with that error. Calls for different
 // processes are concurrent. The program must call [Launch].
 func New(decide func(Call) syscall.Errno) (*Injector, error) {
+	return newInjector(allCalls, func(c Call) (time.Duration, syscall.Errno) { return 0, decide(c) })
+}
+
+func newInjector(calls string, decide func(Call) (time.Duration, syscall.Errno)) (*Injector, error) {
 	program, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -42,14 +49,14 @@ func New(decide func(Call) syscall.Errno) (*Injector, error) {
 	if err != nil {
 		return nil, errors.Join(err, os.Remove(dir))
 	}
-	in := &Injector{decide: decide, program: program, socket: socket, closed: make(chan struct{})}
+	in := &Injector{calls: calls, decide: decide, program: program, socket: socket, closed: make(chan struct{})}
 	in.running.Go(in.accept)
 	return in, nil
 }
 
 // Enter returns the start of a command line that runs the rest of it under the injector.
 func (in *Injector) Enter() []string {
-	return []string{in.program, launchArgument, in.socket.LocalAddr().String()}
+	return []string{in.program, launchArgument, in.socket.LocalAddr().String(), in.calls, "--"}
 }
 
 // Close stops the injector. End its processes first: all their file operations fail
@@ -90,6 +97,8 @@ type response struct {
 // serve answers the calls that a filter holds, until its last process has ended.
 func (in *Injector) serve(filter int) {
 	defer func() { _ = unix.Close(filter) }()
+	var delayed sync.WaitGroup
+	defer delayed.Wait()
 	// This only makes the answers faster, and needs Linux 6.6.
 	_ = unix.IoctlSetInt(filter, unix.SECCOMP_IOCTL_NOTIF_SET_FLAGS, unix.SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP)
 	for in.awaitCall(filter) {
@@ -98,13 +107,29 @@ func (in *Injector) serve(filter int) {
 			continue // a signal has interrupted the call
 		}
 		r := response{id: n.id, flags: unix.SECCOMP_USER_NOTIF_FLAG_CONTINUE}
+		var delay time.Duration
 		if call := n.call(); filepath.IsAbs(call.Path) {
-			if errno := in.decide(call); errno != 0 {
+			var errno syscall.Errno
+			if delay, errno = in.decide(call); errno != 0 {
 				r.errno, r.flags = -int32(errno), 0
 			}
 		}
-		_ = ioctl(filter, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&r)) // fails if the process was killed
+		if delay == 0 {
+			r.send(filter)
+			continue
+		}
+		delayed.Go(func() {
+			select {
+			case <-time.After(delay):
+			case <-in.closed:
+			}
+			r.send(filter)
+		})
 	}
+}
+
+func (r response) send(filter int) {
+	_ = ioctl(filter, unix.SECCOMP_IOCTL_NOTIF_SEND, unsafe.Pointer(&r)) // fails if the process was killed
 }
 
 // awaitCall returns false if there will be no further call, or the injector is closed.

@@ -25,13 +25,23 @@ func Lacks() string {
 	return ""
 }
 
+func launching() bool { return len(os.Args) > 5 && os.Args[1] == launchArgument }
+
+// The filter and the death signal belong to the thread that calls Exec. That must be the first
+// thread, because a tracer of the process follows no other.
+func init() {
+	if launching() {
+		runtime.LockOSThread()
+	}
+}
+
 // Launch replaces this process by the rest of its command line, if that begins with
 // [Injector.Enter]. Otherwise it returns nil. Call it first in main or TestMain.
 func Launch() error {
-	if len(os.Args) < 4 || os.Args[1] != launchArgument {
+	if !launching() {
 		return nil
 	}
-	injector, command := os.Args[2], os.Args[3:]
+	injector, calls, command := os.Args[2], os.Args[3], os.Args[5:]
 	socket, err := unix.Socket(unix.AF_UNIX, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err == nil {
 		err = unix.Connect(socket, &unix.SockaddrUnix{Name: injector})
@@ -39,21 +49,19 @@ func Launch() error {
 	if err != nil {
 		return fmt.Errorf("filefault: connect to the injector: %w", err)
 	}
-	// The filter and the death signal belong to the thread that calls Exec.
-	runtime.LockOSThread()
 	for option, value := range map[int]uintptr{unix.PR_SET_NO_NEW_PRIVS: 1, unix.PR_SET_PDEATHSIG: uintptr(unix.SIGKILL)} {
 		if err := unix.Prctl(option, value, 0, 0, 0); err != nil {
 			return fmt.Errorf("filefault: prctl: %w", err)
 		}
 	}
-	return launch(socket, command)
+	return launch(socket, calls, command)
 }
 
 // launch installs the filter, sends it to the injector and runs the command.
-func launch(socket int, command []string) error {
+func launch(socket int, calls string, command []string) error {
 	// Until the injector has the filter, a call of the Go runtime on this thread could
 	// hang. So everything is allocated before, and both system calls are raw.
-	code := filterCode()
+	code := filterCode(calls)
 	program := unix.SockFprog{Len: uint16(len(code)), Filter: &code[0]}
 	rights := unix.UnixRights(0)
 	message := unix.Msghdr{Control: &rights[0], Controllen: uint64(len(rights))}
@@ -70,10 +78,13 @@ func launch(socket int, command []string) error {
 	return fmt.Errorf("filefault: run %s: %w", command[0], unix.Exec(command[0], command, os.Environ()))
 }
 
-// filterCode returns a BPF program that holds the calls in systemCalls.
-func filterCode() []unix.SockFilter {
+// filterCode returns a BPF program that holds a set of calls.
+func filterCode(calls string) []unix.SockFilter {
 	code := []unix.SockFilter{{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}} // the number of the call
 	for number := range systemCalls {
+		if !holds(calls, number) {
+			continue
+		}
 		code = append(code,
 			unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ, K: number, Jf: 1},
 			unix.SockFilter{Code: unix.BPF_RET, K: unix.SECCOMP_RET_USER_NOTIF})

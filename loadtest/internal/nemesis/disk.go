@@ -34,6 +34,13 @@ var diskFaults = []fault{
 		begin:    breakDisk,
 	},
 	{
+		name: SlowDisk, does: "delay every write and sync of one disk, or of all",
+		variants: []string{primary, leader, every},
+		params:   map[string]func(string) error{delay: positiveDuration},
+		needs:    needs(Delaying),
+		begin:    slowDown,
+	},
+	{
 		name: "failed-table", does: "keep the busiest primary from creating one table of a compaction",
 		needs: needs(FailingTables),
 		begin: failTable,

@@ -47,6 +47,8 @@ const (
 	Filling Means = "filling"
 	// Breaking needs a [Breaker].
 	Breaking Means = "breaking"
+	// Delaying needs a [Delayer].
+	Delaying Means = "delaying"
 	// FailingTables needs [Tables].
 	FailingTables Means = "failing tables"
 	// Erasing needs [Data].
@@ -145,6 +147,13 @@ type Breaker interface {
 	Break(ctx context.Context, node string) error
 	// Repair makes the disk work again, with the data that had been synced.
 	Repair(ctx context.Context, node string) error
+}
+
+// Delayer makes disks slow.
+type Delayer interface {
+	// Delay delays each write and sync of a node's disk; 0 ends that. It returns how many
+	// calls were delayed since the last Delay.
+	Delay(node string, by time.Duration) (delayed int64, err error)
 }
 
 // Tables makes compactions fail.

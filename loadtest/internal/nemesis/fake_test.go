@@ -80,6 +80,12 @@ func (f *fake) FailTable(_ context.Context, node string) (string, error) {
 	return "000010.sst", f.act("fail a table of %s", node)
 }
 
+func (f *fake) Delay(node string, by time.Duration) (int64, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return 1, f.act("delay %s by %v", node, by)
+}
+
 func (f *fake) Nodes() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -30,18 +30,22 @@ func Start(cmd *exec.Cmd, wrappers int, offset time.Duration) (*Clock, error) {
 
 // setAtExec sets the clock of a traced process, which stops whenever it has loaded a program.
 func (c *Clock) setAtExec(wrappers int, offset time.Duration) error {
-	for ; ; wrappers-- {
+	for {
 		var status syscall.WaitStatus
 		if _, err := syscall.Wait4(c.pid, &status, 0, nil); err != nil {
 			return err
 		}
-		if status.StopSignal() != syscall.SIGTRAP {
+		if !status.Stopped() {
 			return fmt.Errorf("the process did not load its program: wait status %#x", status)
 		}
-		if wrappers == 0 {
-			break
+		signal := status.StopSignal() // a wrapper in Go sends signals to itself
+		if signal == syscall.SIGTRAP {
+			if wrappers == 0 {
+				break
+			}
+			wrappers, signal = wrappers-1, 0
 		}
-		if err := syscall.PtraceCont(c.pid, 0); err != nil {
+		if err := syscall.PtraceCont(c.pid, int(signal)); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,198 @@
+package engine
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
+)
+
+// diskPath is the HTTP path to which a node posts ?node=b&state=slow while it compares its
+// disk with the others. The answer is a [slowdisk.Reading].
+const diskPath = Path + "disk"
+
+const (
+	// yieldAgain is the pause after a failed transfer of the Raft leadership. The control plane
+	// accepts no changes during an attempt.
+	yieldAgain = 2 * time.Second
+	// leaseGrace is how long a slow node still hands partitions over after its lease has run
+	// out. A slow Raft leader renews leases too late, and a hand-over needs a control plane.
+	leaseGrace = 5 * time.Second
+)
+
+// slowNodes returns the nodes that writes should not wait for, perhaps with this one. There
+// are none while nodes of an older release may run: they would hand partitions back.
+func (n *Node) slowNodes(m *clusterkit.Map) []string {
+	if m.Protocol < protocol.SlowDisks {
+		return nil
+	}
+	slow := n.disks.SlowPeers()
+	if n.disks.Verdict().Slow {
+		slow = append(slow, n.self.Node)
+	}
+	return slow
+}
+
+// markSlow tells the replicas which nodes are slow. A partition with a full disk needs every
+// copy that has space, so none of its nodes counts as slow.
+func (n *Node) markSlow(m *clusterkit.Map, slow []string) {
+	if len(slow) == 0 && !n.markedSlow {
+		return
+	}
+	n.markedSlow = len(slow) > 0
+	rooms := n.space.rooms()
+	var o Outbox
+	for _, r := range n.allReplicas() {
+		nodes := slow
+		if slices.ContainsFunc(m.Partitions[r.id].Members, func(c clusterkit.Member) bool { return rooms[c.Node] > ForData && !slices.Contains(slow, c.Node) }) {
+			nodes = nil
+		}
+		r.during(&o, func(sm *partition.Replica) { sm.SetSlow(nodes) })
+	}
+	n.Flush(&o)
+}
+
+// stepAside gives up the roles of this node while its disk is slow, and tells the control plane
+// about all slow nodes, until the context ends. The hand-overs begin first. A slow Raft leader
+// may lose its session before it has learned of its successor, and the writes that it still had
+// would end with an unknown outcome.
+func (n *Node) stepAside(ctx context.Context) {
+	var logged, avoided bool
+	var retryAt, leased time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(slowdisk.Interval):
+		}
+		m := n.cluster.Map()
+		if m == nil {
+			continue
+		}
+		if n.cluster.HoldsLease() {
+			leased = time.Now()
+		}
+		slow := n.slowNodes(m)
+		if slices.Contains(slow, n.self.Node) && time.Since(leased) < leaseGrace {
+			n.handOverAll(m, slow)
+		}
+		if (len(slow) > 0 || avoided) && time.Now().After(retryAt) {
+			if avoided = len(slow) > 0; !n.avoid(ctx, slow) {
+				retryAt = time.Now().Add(yieldAgain)
+			}
+		}
+		logged = n.logVerdict(logged)
+	}
+}
+
+// avoid tells the control plane which nodes are slow, and reports whether that has succeeded.
+func (n *Node) avoid(ctx context.Context, slow []string) bool {
+	ctx, cancel := context.WithTimeout(ctx, yieldAgain)
+	defer cancel()
+	err := n.cluster.AvoidSlowNodes(ctx, slow...)
+	if err != nil {
+		n.log.Debug("this node still leads the control plane, although its disk is slow", "err", err)
+	}
+	return err == nil
+}
+
+// logVerdict logs a change of the verdict, and returns whether the disk is slow now.
+func (n *Node) logVerdict(wasSlow bool) bool {
+	v := n.disks.Verdict()
+	switch {
+	case v.Slow && !wasSlow:
+		n.log.Warn(n.slowWarning(v))
+	case !v.Slow && wasSlow:
+		n.log.Info("the disk is fast again: this node returns to its roles")
+	}
+	return v.Slow
+}
+
+// DiskSlow reports whether the disk of this node is much slower than those of the others.
+func (n *Node) DiskSlow() bool { return n.disks.Verdict().Slow }
+
+// SlowPeerWarnings names the other nodes whose disks are slow. It is for reports that do not
+// ask those nodes for their warnings.
+func (n *Node) SlowPeerWarnings() (warnings []string) {
+	for _, node := range n.disks.SlowPeers() {
+		warnings = append(warnings, "the disk of "+node+" is slow: see the warning of that node")
+	}
+	return warnings
+}
+
+// SlowWarnings describes the disk of this node if it is slow. [Node.Warnings] includes it.
+func (n *Node) SlowWarnings() []string {
+	if v := n.disks.Verdict(); v.Slow {
+		return []string{n.slowWarning(v)}
+	}
+	return nil
+}
+
+// slowWarning describes a verdict. kvctl recognizes the words before the colon.
+func (n *Node) slowWarning(v slowdisk.Verdict) string {
+	effect := fmt.Sprintf("The node leaves its roles to others where min-in-sync allows, until the disk has been fast for %v", v.Probation)
+	if m := n.cluster.Map(); m != nil && m.Protocol < protocol.SlowDisks {
+		effect = "Writes wait for it until all nodes are upgraded"
+	}
+	return fmt.Sprintf("the disk of %s is slow: a write took %v, and %v on other nodes. %s: check the disk of %s, or drain the node",
+		n.self.Node, v.Latency.Round(time.Millisecond), v.Peers.Round(10*time.Microsecond), effect, n.space.dir)
+}
+
+// diskPeers implements [slowdisk.Cluster].
+type diskPeers struct {
+	node   *Node
+	client *Client
+}
+
+func (d diskPeers) Probe(writes int) { d.node.commitLog.probe(writes) }
+
+func (d diskPeers) Peers() (ids []string) {
+	if m := d.node.cluster.Map(); m != nil {
+		for _, peer := range m.Nodes {
+			if peer.Alive && peer.ID != d.node.self.Node {
+				ids = append(ids, peer.ID)
+			}
+		}
+	}
+	return ids
+}
+
+func (d diskPeers) Ask(ctx context.Context, node string, own slowdisk.State) (reading slowdisk.Reading, err error) {
+	query := url.Values{"node": {d.node.self.Node}, "state": {string(own)}}.Encode()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+d.node.peers.address(node)()+diskPath+"?"+query, nil)
+	if err != nil {
+		return reading, err
+	}
+	req.Header.Set(clusterHeader, d.node.clusterUUID())
+	resp, body, err := d.client.Do(req, 1<<10) //nolint:bodyclose // Do closes it
+	if err != nil {
+		return reading, err
+	}
+	if resp.StatusCode != http.StatusOK {
+		return reading, fmt.Errorf("%s answered %s", node, resp.Status)
+	}
+	err = json.Unmarshal(body, &reading)
+	return reading, err
+}
+
+func (n *Node) serveDisk(w http.ResponseWriter, req *http.Request) {
+	m, node := n.cluster.Map(), req.URL.Query().Get("node")
+	state := slowdisk.State(req.URL.Query().Get("state"))
+	switch {
+	case m == nil || req.Header.Get(clusterHeader) != m.ClusterUUID:
+		http.Error(w, "this node is of another cluster, or has not joined one", http.StatusForbidden)
+	case m.Node(node) == nil || node == n.self.Node || state != slowdisk.Fast && state != slowdisk.Suspect && state != slowdisk.Slow:
+		http.Error(w, "node is not another node of the cluster, or state is not fast, suspect or slow", http.StatusBadRequest)
+	default:
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(n.disks.Answer(node, state)) // the caller asks again
+	}
+}

@@ -1,0 +1,178 @@
+// Package slowdisk finds out whether the disk of a node is much slower than those of the
+// other nodes. The engine then keeps writes from waiting for it.
+//
+// A [Meter] times the writes to the log. A [Judge] decides, without clock or I/O. A [Watch]
+// connects the two with the other nodes. The result is advice: no acknowledged write depends
+// on it.
+package slowdisk
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// Interval is the time that one [Sample] covers.
+	Interval = 250 * time.Millisecond
+	// window is the number of samples in a [Reading].
+	window = 5
+
+	// A disk is slower than its peers if a write takes at least floor, and factor times as
+	// long as theirs. It has recovered below half of one of these limits.
+	floor  = 20 * time.Millisecond
+	factor = 4
+	// lightLoad is a rate of writes, in bytes per second, that explains no delay.
+	lightLoad = 1 << 20
+
+	// slowAfter is how long a disk must be slower before it counts as slow.
+	slowAfter = 3 * time.Second
+	// excuseLasts is how long the latency of peers counts if it has refuted a suspicion. Each
+	// suspicion makes them probe, which takes from clients what overloaded disks can do.
+	excuseLasts = 20 * time.Second
+	// minProbation is how long a slow disk must have recovered before it counts as fast again.
+	// Each relapse within maxProbation doubles that time, up to maxProbation.
+	minProbation = 10 * time.Second
+	maxProbation = 10 * time.Minute
+)
+
+// Sample describes the writes to the log in one [Interval].
+type Sample struct {
+	// Latency is the mean duration of a write.
+	Latency time.Duration
+	Bytes   int64
+	// Late is how long a goroutine waited for a processor at the end of the interval.
+	Late time.Duration
+}
+
+// Reading describes a disk in the last few intervals.
+type Reading struct {
+	Latency        time.Duration `json:"latency_ns"`
+	BytesPerSecond int64         `json:"bytes_per_second"`
+}
+
+// readingOf summarizes samples, of which there must be at least one. The median ignores a
+// short stall. disk is the reading without the time that the writes have probably waited for
+// a processor. A node judges itself by that, and gives the whole one to the others.
+func readingOf(samples []Sample) (whole, disk Reading) {
+	var bytes int64
+	var late time.Duration
+	latencies := make([]time.Duration, len(samples))
+	for i, s := range samples {
+		latencies[i], bytes, late = max(s.Latency, 1), bytes+s.Bytes, late+s.Late
+	}
+	n := int64(len(samples))
+	whole = Reading{median(latencies), bytes * int64(time.Second/Interval) / n}
+	return whole, Reading{max(whole.Latency-late/time.Duration(n), 1), whole.BytesPerSecond}
+}
+
+// median sorts the values and returns the middle one, or the lower of two.
+func median(values []time.Duration) time.Duration {
+	slices.Sort(values)
+	return values[(len(values)-1)/2]
+}
+
+// reference returns the latency that at least half of the comparable peers reach. A peer
+// that writes much less than this node says nothing about a disk under load.
+func reference(own Reading, peers []Reading) (latency time.Duration, ok bool) {
+	var latencies []time.Duration
+	for _, p := range peers {
+		if own.BytesPerSecond <= lightLoad || p.BytesPerSecond >= own.BytesPerSecond/2 {
+			latencies = append(latencies, p.Latency)
+		}
+	}
+	if len(latencies) == 0 {
+		return 0, false
+	}
+	return median(latencies), true
+}
+
+// State is what a node thinks of its disk.
+type State string
+
+// The states. A disk is Suspect if it has recently been slower, but not for long enough.
+const (
+	Fast    State = "fast"
+	Suspect State = "suspect"
+	Slow    State = "slow"
+)
+
+// Verdict is what a [Judge] has found.
+type Verdict struct {
+	Slow bool
+	// Latency is that of the disk, and Peers that of the others, when it was last slower.
+	Latency, Peers time.Duration
+	// Probation is how long the disk must be fast before Slow ends.
+	Probation time.Duration
+}
+
+// Judge decides whether the disk of this node is slow. The zero value is ready for use.
+type Judge struct {
+	verdict Verdict
+	// evidence rises with each interval in which the disk is slower, and falls with each other one.
+	evidence time.Duration
+	// excuse is the latency of the peers that has refuted the last suspicion. It counts for
+	// excuseLeft more.
+	excuse, excuseLeft time.Duration
+	// recovered is how long a slow disk has been fast without interruption.
+	recovered time.Duration
+	// trusted is the time since the verdict Slow has ended.
+	trusted time.Duration
+}
+
+// Observe advances the judge by one [Interval]. own is zero if the disk is idle, and peers
+// has the other nodes that have answered.
+func (j *Judge) Observe(own Reading, peers []Reading) Verdict {
+	others, compared := reference(own, peers)
+	if compared && j.State() == Suspect && own.Latency >= floor && others >= own.Latency/2 {
+		j.excuse, j.excuseLeft = others, excuseLasts
+	}
+	if j.excuseLeft > 0 {
+		others, j.excuseLeft = max(others, j.excuse), j.excuseLeft-Interval
+	}
+	slower := compared && own.Latency >= floor && own.Latency >= factor*others
+	if slower {
+		j.verdict.Latency, j.verdict.Peers = own.Latency, others
+	}
+	if j.verdict.Slow {
+		j.observeRecovery(own != Reading{} && (own.Latency < floor/2 || compared && own.Latency < factor/2*others))
+	} else {
+		j.observeDecline(slower)
+	}
+	return j.verdict
+}
+
+// State returns the state after the last interval.
+func (j *Judge) State() State {
+	switch {
+	case j.verdict.Slow:
+		return Slow
+	case j.evidence > 0:
+		return Suspect
+	default:
+		return Fast
+	}
+}
+
+func (j *Judge) observeDecline(slower bool) {
+	if j.trusted += Interval; j.trusted >= maxProbation {
+		j.verdict.Probation = 0
+	}
+	if !slower {
+		j.evidence = max(0, j.evidence-Interval)
+		return
+	}
+	if j.evidence += Interval; j.evidence >= slowAfter {
+		j.evidence, j.recovered = 0, 0
+		j.verdict.Slow, j.verdict.Probation = true, min(max(2*j.verdict.Probation, minProbation), maxProbation)
+	}
+}
+
+func (j *Judge) observeRecovery(fast bool) {
+	if !fast {
+		j.recovered = 0
+		return
+	}
+	if j.recovered += Interval; j.recovered >= j.verdict.Probation {
+		j.verdict.Slow, j.trusted = false, 0
+	}
+}

@@ -1,0 +1,60 @@
+package slowdisk
+
+import (
+	"sync"
+	"time"
+)
+
+// Meter times the writes to the log, which run one after another. The zero value is ready
+// for use.
+type Meter struct {
+	mu sync.Mutex
+	// began is the start of the write in progress, or zero. size is its number of bytes.
+	began time.Time
+	size  int64
+	// The other fields sum up the writes that have ended since the last sample. used
+	// counts those that were no probes.
+	writes, used int
+	bytes        int64
+	took         time.Duration
+}
+
+// Begin records that a write begins. bytes is 0 for a probe.
+func (m *Meter) Begin(bytes int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.began, m.size = time.Now(), int64(bytes)
+}
+
+// End records that the write has ended.
+func (m *Meter) End() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.writes++
+	if m.size > 0 {
+		m.used++
+	}
+	m.bytes += m.size
+	m.took += time.Since(m.began)
+	m.began = time.Time{}
+}
+
+// take returns the sample since the last call, and how many of its writes were no probes. A
+// write that is overdue counts before it ends, so a disk that hangs has samples too. ok is
+// false if there was nothing to measure.
+func (m *Meter) take() (s Sample, used int, ok bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s.Bytes, used, ok = m.bytes, m.used, m.writes > 0
+	if ok {
+		s.Latency = m.took / time.Duration(m.writes)
+	}
+	m.writes, m.used, m.bytes, m.took = 0, 0, 0, 0
+	if age := time.Since(m.began); !m.began.IsZero() && age >= Interval {
+		s.Latency, ok = max(s.Latency, age), true
+		if m.size > 0 {
+			used++
+		}
+	}
+	return s, used, ok
+}

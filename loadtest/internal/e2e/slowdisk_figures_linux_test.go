@@ -1,0 +1,129 @@
+//go:build amd64 || arm64
+
+package e2e
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+var (
+	diskDelay   = flag.Duration("disk-delay", 100*time.Millisecond, "the delay of a slow disk, with -figures")
+	overloadFor = flag.Duration("overload", 15*time.Second, "how long TestEqualOverloadFigures overloads all nodes in each way")
+)
+
+// writeCounter counts the writes of clients that write as fast as they can.
+type writeCounter struct {
+	ctx          context.Context
+	done, failed atomic.Int64
+}
+
+// startWriters starts clients that write until the test ends.
+func (d *delayable) startWriters(clients int) *writeCounter {
+	ctx, cancel := context.WithCancel(d.ctx)
+	w, store := &writeCounter{ctx: ctx}, clientOf(d.t, d.Cluster, 0)
+	var wg sync.WaitGroup
+	d.t.Cleanup(func() {
+		cancel()
+		wg.Wait()
+	})
+	for c := range clients {
+		wg.Go(func() {
+			for i := 0; ctx.Err() == nil; i++ {
+				if _, err := store.Set(ctx, fmt.Sprintf("key-%d-%d", c, i%1000), make([]byte, 100)); err == nil {
+					w.done.Add(1)
+				} else {
+					w.failed.Add(1)
+				}
+			}
+		})
+	}
+	return w
+}
+
+// seconds returns the number of writes in each of the next seconds.
+func (w *writeCounter) seconds(n int) (writes []int64) {
+	for range n {
+		before := w.done.Load()
+		select {
+		case <-w.ctx.Done():
+		case <-time.After(time.Second):
+		}
+		writes = append(writes, w.done.Load()-before)
+	}
+	return writes
+}
+
+func meanOf(values []int64) (mean float64) {
+	for _, v := range values {
+		mean += float64(v) / float64(len(values))
+	}
+	return mean
+}
+
+// TestSlowDiskFigures compares the speed of writes before one disk is delayed with the speed
+// ten seconds later.
+func TestSlowDiskFigures(t *testing.T) {
+	if !*figures {
+		t.Skip("this test only measures: use -figures")
+	}
+	for _, role := range []string{"follower", "leader"} {
+		for _, clients := range []int{1, 64} {
+			t.Run(fmt.Sprintf("%s/%d", role, clients), func(t *testing.T) {
+				d := newDelayable(t, within(t, 2*time.Minute), 3).start()
+				leader, err := d.Index(d.status().Leader)
+				must(t, "leader", err)
+				slow := d.Nodes()[leader].ID
+				if role == "follower" {
+					slow = d.Nodes()[(leader+1)%3].ID
+				}
+				w := d.startWriters(clients)
+				before := w.seconds(4)[1:]
+				d.disks[slow].Set(*diskDelay)
+				during := w.seconds(13)
+				share := meanOf(during[10:]) / meanOf(before)
+				t.Logf("writes in each second: before %v, then %v; %.0f %% after ten seconds; %d failed", before, during, 100*share, w.failed.Load())
+				if share < 0.8 {
+					t.Error("the cluster has less than 80 % of its speed")
+				}
+			})
+		}
+	}
+}
+
+// TestEqualOverloadFigures overloads all nodes alike, and counts the changes of roles.
+func TestEqualOverloadFigures(t *testing.T) {
+	if !*figures {
+		t.Skip("this test only measures: use -figures")
+	}
+	for _, resource := range []string{"processors", "disks"} {
+		t.Run(resource, func(t *testing.T) {
+			d := newDelayable(t, within(t, *overloadFor+2*time.Minute), 3).start()
+			before := d.versions()
+			w := d.startWriters(64)
+			if resource == "processors" {
+				keepBusy(t)
+			} else {
+				for _, disk := range d.disks {
+					disk.Set(*diskDelay)
+				}
+			}
+			writes := w.seconds(int(overloadFor.Seconds()))
+			changed := 0
+			for i, version := range d.versions() {
+				if version != before[i] {
+					changed++
+				}
+			}
+			t.Logf("%.0f writes a second for %v; %d failed; %d partitions changed their primary or in-sync set", meanOf(writes), *overloadFor, w.failed.Load(), changed)
+			if changed > 0 {
+				t.Errorf("roles have changed; the warnings are %v", d.status().Warnings)
+			}
+		})
+	}
+}
