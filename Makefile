@@ -2,7 +2,7 @@ GO ?= go
 GOLANGCI_LINT = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 TESTFLAGS ?= -race -shuffle=on -timeout 15m
 
-.PHONY: help build demo cluster test test-long compat schedules documented planted convict faults faults-long faults-smoke compose-test redis-suites dist dist-test lint check bench compare sim soak failover-bench migration-bench objects-bench fuzz clean
+.PHONY: help build demo cluster test test-long compat schedules documented planted convict faults faults-long faults-smoke compose-test redis-suites dist dist-test lint check bench compare sim soak failover-bench migration-bench objects-bench watch-bench fuzz clean
 
 help: ## list all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -124,6 +124,9 @@ migration-bench: ## measure hand-overs, the latency during copies, and the speed
 
 objects-bench: ## compare calls of objects with SETs, and the memory for a million of each (ten minutes)
 	$(GO) test ./loadtest/internal/e2e -run TestObjectFigures -v -timeout 0 -figures
+
+watch-bench: ## measure writes beside a thousand watches, and the delay of expiries among a million keys (three minutes)
+	$(GO) test ./loadtest/internal/e2e -run 'TestWatchFigures|TestExpiryFigures' -v -timeout 0 -figures
 
 FUZZTIME ?= 1m
 fuzz: ## fuzz every decoder for FUZZTIME each

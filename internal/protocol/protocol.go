@@ -38,6 +38,10 @@ const LockQueues = 2
 // nodes. Like [Streams], it depends only on the program of the other node.
 const Ranges = 2
 
+// Feeds is the first version whose programs send the changes for many watched prefixes in one
+// answer. Like Streams, it depends only on the program of the other node.
+const Feeds = 2
+
 // Outcomes is the first version in which package replicated logs each command with its outcome.
 const Outcomes = 2
 

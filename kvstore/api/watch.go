@@ -20,7 +20,7 @@ type WatchEvent struct {
 }
 
 // Change is a committed change of one key. A value that expires is reported as deleted when
-// the cluster removes it, which can be later. In JSON, keys and values have the same form as
+// the cluster removes it, normally within a second. In JSON, keys and values have the same form as
 // in a [ScanItem].
 type Change struct {
 	Key []byte `json:"-"`

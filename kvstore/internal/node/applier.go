@@ -255,6 +255,7 @@ func (a *applier) apply(ctx context.Context, jobs []applyJob) bool {
 	jobs = slices.DeleteFunc(jobs, func(j applyJob) bool { return !j.replica.overlay.has(j.table) }) // outdated
 	batches := make([]storage.Batch, 0, len(jobs))
 	marks := map[*replica][]*storage.Checkpoint{}
+	writes := map[*table][]storage.Write{}
 	for _, j := range jobs {
 		if a.node.replica(j.replica.ID()) != j.replica {
 			continue // released; the data will be deleted
@@ -264,20 +265,16 @@ func (a *applier) apply(ctx context.Context, jobs []applyJob) bool {
 			b.Then = new(storage.Checkpoint)
 			marks[j.replica] = append(marks[j.replica], b.Then)
 		}
-		batches = append(batches, b)
+		batches, writes[j.table] = append(batches, b), b.Writes
 		j.replica.digests.change()
 	}
 	if !a.store(ctx, batches) {
 		return false
 	}
 	for _, j := range jobs {
-		for _, c := range j.table.keys {
-			if c.expires != 0 {
-				j.replica.nextExpiry.lower(c.expires)
-			}
-		}
-		a.all.add(-j.table.memory, -j.table.logged)
 		j.replica.overlay.stored(j.table)
+		j.replica.expiries.Stored(writes[j.table])
+		a.all.add(-j.table.memory, -j.table.logged)
 		j.replica.digests.changed(marks[j.replica])
 		delete(marks, j.replica)
 		j.replica.Stored(j.table.through.LSN)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"sync"
@@ -10,7 +11,7 @@ import (
 )
 
 // maxExactCount is the number of keys up to which a partition deletes its expired values
-// before it is counted. In larger partitions, they count until the next search.
+// before it is counted. In larger partitions, they count until the expirer has deleted them.
 const maxExactCount = 4096
 
 // CountKeys returns the number of client keys in each partition that this node serves as the
@@ -52,7 +53,7 @@ func (r *replica) countKeys(ctx context.Context) (int64, error) {
 		return 0, err
 	}
 	keys, err := r.countCommitted(ctx)
-	if err == nil && keys > 0 && keys <= maxExactCount && r.mayHaveExpired() {
+	if err == nil && keys > 0 && keys <= maxExactCount && r.expiries.Overdue(clock) {
 		keys, err = r.countUnexpired(ctx, keys, clock)
 	}
 	if err != nil {
@@ -75,13 +76,16 @@ func (r *replica) countCommitted(ctx context.Context) (int64, error) {
 // countUnexpired deletes the expired ones among the stored keys, and counts the rest.
 func (r *replica) countUnexpired(ctx context.Context, stored int64, clock uint64) (int64, error) {
 	// The keys of clients come first. The limit leaves room for keys that were stored since.
-	found, _, err := r.node.storage.Expiring(r.ID(), nil, 2*int(stored))
 	var expired [][]byte
-	for _, e := range found {
-		if _, ofClient := command.ClientKey(e.Key); ofClient && e.Expires <= clock {
-			expired = append(expired, e.Key)
+	limit := 2 * stored
+	err := r.node.storage.Expiries(r.ID(), nil, nil, func(key []byte, expires uint64) bool {
+		_, ofClient := command.ClientKey(key)
+		if ofClient && expires != 0 && expires <= clock {
+			expired = append(expired, bytes.Clone(key))
 		}
-	}
+		limit--
+		return ofClient && limit > 0
+	})
 	if err == nil {
 		err = r.DeleteExpired(ctx, expired)
 	}

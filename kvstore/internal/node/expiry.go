@@ -2,121 +2,104 @@ package node
 
 import (
 	"context"
-	"math"
+	"errors"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/expiry"
 )
 
-// A value that has expired counts as absent, but it takes space until it is deleted. Reading
-// it deletes it. The primary also looks for values that nobody reads.
+// A value that has expired counts as absent, but watches hear of that only when it is deleted.
+// Reading it deletes it. This file connects package expiry, which finds the others.
 
 const (
-	// expireEvery is the minimum time between two searches of a partition.
-	expireEvery = time.Minute
-	// expireStep is how many keys are searched at once, and expirePause the time between two
-	// steps. So a search looks at no more than 80,000 keys per second.
-	expireStep  = 4096
-	expirePause = 50 * time.Millisecond
 	// expireBatch is the maximum number of deletions in one log entry.
 	expireBatch = 256
+	// timerMemory is the memory for the timers of stored keys that expire soon.
+	timerMemory = 16 << 20
+	// busyTables is the multiple of the limits for tables from which a wave of expiries slows
+	// down, before the writes of clients are held back.
+	busyTables = 0.75 * maxTables
 )
 
-// deleteExpired is the goroutine that deletes expired values until the context ends.
-func (n *Node) deleteExpired(ctx context.Context) {
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(n.expireEvery):
-		}
-		if m := n.cluster.Map(); m != nil {
-			for i := range m.Partitions {
-				if r := n.replica(uint32(i)); r != nil && r.Serving() != 0 && r.mayHaveExpired() {
-					r.deleteExpired(ctx)
-				}
+// expiryNode implements [expiry.Node].
+type expiryNode struct{ *Node }
+
+func (n expiryNode) Now() uint64 { return n.clock.Now() }
+
+func (n expiryNode) Busy() bool { return n.applier.all.exceeds(busyTables) }
+
+func (n expiryNode) Partitions() (all []expiry.Partition) {
+	if m := n.Map(); m != nil {
+		for i := range m.Partitions {
+			if r := n.replica(uint32(i)); r != nil {
+				all = append(all, expiryPartition{r})
 			}
 		}
 	}
+	return all
 }
 
-// mayHaveExpired reports whether the storage may contain an expired value.
-func (r *replica) mayHaveExpired() bool {
-	r.nextExpiry.mu.Lock()
-	defer r.nextExpiry.mu.Unlock()
-	return r.nextExpiry.at <= r.node.clock.Now()
+// Group gives each watched prefix a group of its own.
+func (n expiryNode) Group(encoded string) string {
+	if key, ok := command.ClientKey([]byte(encoded)); ok {
+		if prefix, watched := n.changes.Watched(key); watched {
+			return encoded[:1+len(prefix)]
+		}
+	}
+	return ""
 }
 
-// nextExpiry is a time before which no value in the storage expires. It is 0 if that is
-// unknown, as after a start.
-type nextExpiry struct {
-	mu sync.Mutex
-	// at is valid at all times. seen is the earliest expiry since the last search began.
-	at, seen uint64
+// expiryPartition implements [expiry.Partition].
+type expiryPartition struct{ *replica }
+
+func (p expiryPartition) Schedule() *expiry.Schedule { return p.expiries }
+
+func (p expiryPartition) Expiries(from, to []byte, f func(key []byte, expires uint64) bool) error {
+	return p.node.storage.Expiries(p.ID(), from, to, f)
 }
 
-// lower records that the storage contains a value with this expiry, or with an unknown one
-// if it is 0. The value must be stored before the call, so that a later search finds it.
-func (e *nextExpiry) lower(expires uint64) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.at, e.seen = min(e.at, expires), min(e.seen, expires)
+func (p expiryPartition) Unstored(key []byte) bool {
+	_, ok := p.overlay.item(key)
+	return ok
 }
 
-// search begins a search of all values. The caller calls complete after the last one.
-func (e *nextExpiry) search() (complete func()) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.seen = math.MaxUint64
-	return func() {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		e.at = e.seen
+func (p expiryPartition) Delete(ctx context.Context, keys [][]byte) (wait func() error) {
+	if err := p.admit(&command.Request{Writes: true}); err != nil {
+		return func() error { return err }
+	}
+	var waits []func() error
+	for some := range slices.Chunk(keys, expireBatch) {
+		waits = append(waits, p.beginSweep(ctx, some))
+	}
+	return func() (err error) {
+		for _, wait := range waits {
+			err = errors.Join(err, wait())
+		}
+		return err
 	}
 }
 
-// deleteExpired searches the partition once.
-func (r *replica) deleteExpired(ctx context.Context) {
-	complete := r.nextExpiry.search()
-	for from := []byte{}; from != nil; {
-		found, next, err := r.node.storage.Expiring(r.ID(), from, expireStep)
-		if err != nil {
-			return
+// beginSweep appends one entry that deletes those keys that have expired. The caller must call
+// wait, which waits for the commit.
+func (r *replica) beginSweep(ctx context.Context, keys [][]byte) (wait func() error) {
+	var x execution
+	by, sweep := Request{}.caller(ctx), command.Sweep(keys)
+	err := x.begin(r, by, &sweep, time.Now().Add(commitTimeout), false, nil)
+	return func() error {
+		defer by.Task.Close()
+		if err == nil {
+			_, err = x.finish(by)
 		}
-		var keys [][]byte
-		clock := r.node.clock.Now()
-		for _, e := range found {
-			r.nextExpiry.lower(e.Expires) // also if it has expired, because the deletion may fail
-			if e.Expires <= clock {
-				keys = append(keys, e.Key)
-			}
-		}
-		if r.admit(&command.Request{Writes: true}) == nil {
-			_ = r.DeleteExpired(ctx, keys) // after an error, the next search finds them again
-		}
-		from = next
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(expirePause):
-		}
+		return err
 	}
-	complete()
 }
 
 // DeleteExpired implements [scan.Replica].
 func (r *replica) DeleteExpired(ctx context.Context, keys [][]byte) error {
-	by := Request{}.caller(ctx)
-	defer by.Task.Close()
 	for some := range slices.Chunk(keys, expireBatch) {
-		var x execution
-		sweep := command.Sweep(some)
-		if err := x.begin(r, by, &sweep, time.Now().Add(commitTimeout), false, nil); err != nil {
-			return err
-		}
-		if _, err := x.finish(by); err != nil {
+		if err := r.beginSweep(ctx, some)(); err != nil {
 			return err
 		}
 	}

@@ -51,35 +51,18 @@ func (p *process) setWithTTL(key string, ttl time.Duration) {
 	}
 	p.waitApplied()
 }
-
-// A value that expires in a year is no reason to search its partition every minute.
-func TestSearchOnlyWhenSomethingMayHaveExpired(t *testing.T) {
-	a := newProcess(t, newControl(1, "a"), "a")
-	a.expireEvery = time.Hour // only the test searches
-	a.start()
-	// searched checks that the node searches once, and then sees no reason to search again.
-	searched := func(why string) {
-		t.Helper()
-		for _, want := range []bool{true, false} {
-			if got := a.node.DeleteExpired(within(t), 0); got != want {
-				t.Fatalf("%s: the node searches: %v, want %v", why, got, want)
-			}
-			a.waitApplied()
-		}
-	}
-	a.setWithTTL("lasting", 365*24*time.Hour)
-	searched("the node has started")
-	a.node.Replaced(0)
-	searched("a copy has replaced the data")
-	a.kill()
-	a.start()
-	a.want("lasting", "")
-	searched("the node has started again")
-
-	a.setWithTTL("short", time.Millisecond)
-	for ctx := within(t); a.node.Stored(0) != 1; a.waitApplied() {
-		if !a.node.DeleteExpired(ctx, 0) || ctx.Err() != nil {
-			t.Fatal("the node does not search until the expired value is deleted")
-		}
-	}
+// No client reads the key, and no write of it is in the overlay of the node that deletes it.
+func TestAStoredValueExpiresAfterARestartAndAFailover(t *testing.T) {
+	t.Parallel()
+	c := newControl(1, "a", "b", "c")
+	nodes := startAll(t, c, "a", "b", "c")
+	b := nodes["b"]
+	b.set("lasting", "")
+	nodes["a"].setWithTTL("service", time.Second)
+	b.waitApplied()
+	b.kill()
+	b.start()
+	c.elect(t, "b")
+	eventually(t, "the value is deleted", func() bool { return b.node.Stored(0) == 1 })
+	b.want("lasting", "")
 }

@@ -19,27 +19,6 @@ func (n *Node) SlowStorage() { n.readLatency.average.Store(int64(slowestRead)) }
 // OpenScans returns the number of snapshots that the node keeps open for scans.
 func (n *Node) OpenScans() int { return n.scans.Len() }
 
-// DeleteExpired searches a partition for expired values, as the node does every minute. It
-// returns false if the node sees no reason to search.
-func (n *Node) DeleteExpired(ctx context.Context, partition uint32) bool {
-	r := n.replica(partition)
-	if !r.mayHaveExpired() {
-		return false
-	}
-	r.deleteExpired(ctx)
-	return true
-}
-
-// Replaced tells the node that a copy has replaced the data of a partition.
-func (n *Node) Replaced(partition uint32) {
-	r, done := n.replica(partition), make(chan struct{})
-	r.AfterApplied(func() {
-		r.Replaced()
-		close(done)
-	})
-	<-done
-}
-
 // Scrubbed reports whether the storage has verified all its data once.
 func (n *Node) Scrubbed() bool {
 	_, passes := n.storage.Scrubbed()

@@ -29,6 +29,9 @@ func (n *Node) Map() *clusterkit.Map { return n.cluster.Map() }
 // NextCommit implements [watch.Node].
 func (n *Node) NextCommit() <-chan struct{} { return n.committed.Next() }
 
+// Source implements [watch.Node].
+func (n *Node) Source() *watch.Source { return &n.changes }
+
 // PartitionOfPrefix implements [scan.Node]. Keys share a partition if the prefix has a {tag}.
 func (n *Node) PartitionOfPrefix(prefix []byte) (int, error) {
 	part, err := n.cluster.PartitionIndex(prefix)

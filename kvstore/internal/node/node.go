@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,9 +20,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/capacity"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/expiry"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/history"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/watch"
 )
 
 // Options configures a [Node].
@@ -47,9 +48,6 @@ type Options struct {
 	// to the storage. Later writes of the same key replace it in this time. Default 30
 	// seconds.
 	StoreAfter time.Duration
-	// ExpireEvery is how often expired values are deleted that nobody reads. Default one
-	// minute.
-	ExpireEvery time.Duration
 	// ScrubBytesPerSecond and ScrubEvery set how fast and how often all data
 	// are verified. See [storage.Options].
 	ScrubBytesPerSecond int
@@ -116,7 +114,8 @@ type Node struct {
 	history     history.Recorder
 	slowRequest atomic.Int64 // a time.Duration
 	slowLog     rate.Sometimes
-	expireEvery time.Duration
+	expirer     *expiry.Expirer
+	changes     watch.Source
 	cancel      context.CancelFunc
 	wg          sync.WaitGroup
 }
@@ -165,7 +164,7 @@ func Open(opts Options) (*Node, error) {
 	n.machine, n.meter = capacity.NewMachine(filepath.Join(opts.Dir, "data"), filepath.Join(opts.Dir, "log")), capacity.NewMeter()
 	n.SetSlowRequest(opts.SlowRequest)
 	n.outbox.node, n.dial = n, opts.Dial
-	n.applier, n.expireEvery = newApplier(n, opts.StoreAfter), cmp.Or(opts.ExpireEvery, expireEvery)
+	n.applier, n.expirer = newApplier(n, opts.StoreAfter), expiry.New(expiryNode{n}, timerMemory)
 	registerer := prometheus.WrapRegistererWithPrefix("kvstore_", opts.Registerer)
 	n.registerer = registerer
 	n.Node, err = engine.Open(engine.Options{
@@ -188,8 +187,8 @@ func Open(opts Options) (*Node, error) {
 		}
 	})
 	n.wg.Go(func() { n.scans.Run(ctx, store) })
-	n.wg.Go(func() { n.deleteExpired(ctx) })
 	n.wg.Go(func() { n.shortenLog(ctx) })
+	n.wg.Go(func() { n.expirer.Run(ctx) })
 	n.wg.Go(func() { n.history.Run(ctx, n.cluster.Watch(ctx)) })
 	return n, nil
 }

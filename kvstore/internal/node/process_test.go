@@ -54,8 +54,6 @@ type process struct {
 	disk     *disk
 	// released makes the node lack the routes that release 1001d72 lacks.
 	released bool
-	// expireEvery is the time between two searches for expired values.
-	expireEvery time.Duration
 	// storeAfter is how long a write may stay in memory.
 	storeAfter time.Duration
 	// spoil, if set, wraps the handler that serves the node's snapshots.
@@ -77,7 +75,7 @@ type process struct {
 // newProcess returns a node that has not been started, with an empty disk.
 func newProcess(t testing.TB, c *control, id string) *process {
 	t.Helper()
-	p := &process{t: t, id: id, dir: t.TempDir(), cluster: &handle{control: c, id: id}, disk: &disk{FS: durable.OS}, expireEvery: 300 * time.Millisecond, storeAfter: 100 * time.Millisecond}
+	p := &process{t: t, id: id, dir: t.TempDir(), cluster: &handle{control: c, id: id}, disk: &disk{FS: durable.OS}, storeAfter: 100 * time.Millisecond}
 	t.Cleanup(p.kill)
 	return p
 }
@@ -91,7 +89,7 @@ func (p *process) start() {
 	}
 	session := p.cluster.session.Add(1)
 	p.registry = prometheus.NewRegistry()
-	p.node, err = node.Open(node.Options{Dir: p.dir, Cluster: p.cluster, Logger: quiet(), Registerer: p.registry, LogFS: p.disk, StoreAfter: p.storeAfter, ExpireEvery: p.expireEvery})
+	p.node, err = node.Open(node.Options{Dir: p.dir, Cluster: p.cluster, Logger: quiet(), Registerer: p.registry, LogFS: p.disk, StoreAfter: p.storeAfter})
 	if err != nil {
 		l.Close()
 		p.t.Fatalf("%s does not open: %v", p.id, err)

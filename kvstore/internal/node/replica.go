@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/expiry"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
@@ -21,14 +22,14 @@ type replica struct {
 	overlay overlay
 	digests digests
 	// gathered is set while the applier knows that the replica has committed entries.
-	gathered   atomic.Bool
-	nextExpiry nextExpiry
-	pending    execute.Pending
-	latches    latches
+	gathered atomic.Bool
+	expiries *expiry.Schedule
+	pending  execute.Pending
+	latches  latches
 }
 
 func newReplica(n *Node, r *engine.Replica) *replica {
-	state := &replica{Replica: r, node: n}
+	state := &replica{Replica: r, node: n, expiries: n.expirer.NewSchedule()}
 	state.overlay.cache, state.overlay.owner = n.cache, n.cache.owner()
 	return state
 }
@@ -69,6 +70,7 @@ func (r *replica) Commit(entries []partition.Entry) {
 			applier.freeze(r)
 		}
 		logged := int64(len(e.Data))
+		r.expiries.Committed(e.LSN, decoded.Ops) // first, because the applier may store the entry at once
 		grown, begun := r.overlay.add(e.Position(), logged, decoded.Ops)
 		applier.added(r, logged, grown, begun)
 		r.node.reportLocks(decoded.Ops)
@@ -89,7 +91,7 @@ func (r *replica) AfterApplied(f func()) { r.node.applier.between(r, f) }
 // Replaced implements [engine.State].
 func (r *replica) Replaced() {
 	r.node.applier.clear(r)
-	r.nextExpiry.lower(0)
+	r.expiries.Reset()
 	r.node.stored.Announce()
 }
 

@@ -5,53 +5,55 @@ import (
 	"encoding/binary"
 	"errors"
 	"runtime/debug"
+
+	"github.com/dgraph-io/badger/v4"
 )
 
-// Expiring is a key whose value expires.
-type Expiring struct {
-	Key []byte
-	// Expires is [Value.Expires].
-	Expires uint64
-}
-
-// Expiring looks at up to limit keys of a partition, starting at from, and returns those
-// whose values expire. next is where to continue, or nil after the last key. It does not
-// read large values.
-func (s *Store) Expiring(partition uint32, from []byte, limit int) (found []Expiring, next []byte, err error) {
+// Expiries calls f with each key of a partition and its [Value.Expires], in order, until f
+// returns false. It begins at from, and ends before to unless that is empty. f must not keep the
+// key. Expiries does not read large values.
+func (s *Store) Expiries(partition uint32, from, to []byte, f func(key []byte, expires uint64) bool) (err error) {
 	if err := s.incomplete(partition); errors.Is(err, errLostWrites) {
-		return nil, nil, err // an outdated value may have expired, and the current one not
+		return err // an outdated value may have expired, and the current one not
 	}
 	r, err := s.ReadSnapshot(partition)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	defer r.Close()
 	if r.empty {
-		return nil, nil, nil
+		return nil
 	}
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	it, err := r.iterator(nil)
-	if err != nil {
-		return nil, nil, err
-	}
+	// An ordinary iterator would pass all deleted keys after the end, in search of the next item.
+	it := r.view.txn.NewIterator(badger.IteratorOptions{Prefix: r.generation.key(nil), AllVersions: true})
 	defer it.Close()
-	for it.Seek(r.generation.key(from)); it.Valid(); it.Next() {
-		key := it.Item().Key()[itemPrefix:]
-		if limit--; limit < 0 {
-			return found, bytes.Clone(key), nil
+	if err := s.checkView(r.view); err != nil {
+		return err
+	}
+	var last []byte
+	var expires uint64
+	read := func(b []byte) error {
+		if expires = 0; stored(b).intact() { // the next verification reports damage
+			expires = binary.LittleEndian.Uint64(b[17:])
 		}
-		err := it.Item().Value(func(b []byte) error {
-			if !stored(b).intact() {
-				return nil // the next verification reports it
-			}
-			if expires := binary.LittleEndian.Uint64(b[17:]); expires != 0 {
-				found = append(found, Expiring{bytes.Clone(key), expires})
-			}
+		return nil
+	}
+	for it.Seek(r.generation.key(from)); it.Valid(); it.Next() {
+		item := it.Item()
+		key := item.Key()[itemPrefix:]
+		if len(to) > 0 && bytes.Compare(key, to) >= 0 {
 			return nil
-		})
-		if err != nil {
-			return nil, nil, err
+		}
+		if bytes.Equal(key, last) {
+			continue // an older version
+		}
+		if last = append(last[:0], key...); item.IsDeletedOrExpired() {
+			continue
+		}
+		if err := item.Value(read); err != nil || !f(key, expires) {
+			return err
 		}
 	}
-	return found, nil, nil
+	return nil
 }

@@ -6,12 +6,18 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/body"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
@@ -25,8 +31,8 @@ const (
 	// answerTimeout is how long a node may take beyond changesWait.
 	answerTimeout = time.Second
 	// changesPause is how long a node collects changes after a commit. Without it, each commit
-	// would wake every watch.
-	changesPause = 2 * time.Millisecond
+	// would wake the request of every node. It doubles up to maxChangesPause while no change matches.
+	changesPause, maxChangesPause = 2 * time.Millisecond, 8 * time.Millisecond
 	// maxChangesBytes is the size at which a node stops adding changes to an answer.
 	maxChangesBytes = 1 << 20
 	// changeOverhead is about the size of a change in an answer, beyond key and value.
@@ -34,14 +40,30 @@ const (
 	// maxChangesJSON limits the size of an answer. The last entry may exceed
 	// maxChangesBytes, and JSON can double its size.
 	maxChangesJSON = 16 << 20
-	// maxChangesRequest is more than the size of a request for maxWatched partitions.
-	maxChangesRequest = 1 << 20
+	// maxPrefixes limits the prefixes of a request, and maxPrefixBytes each of them. A node that
+	// watches more asks for shorter ones, and drops the changes that it does not need.
+	maxPrefixes, maxPrefixBytes = 1 << 14, 128
+	// maxChangesRequest is more than the size of a request within these limits.
+	maxChangesRequest = 4 << 20
 )
 
-// changesRequest asks a node for the changes after some positions.
+// changesRequest asks a node for the changes after some positions. Release 1001d72 knows only
+// Prefix and After.
 type changesRequest struct {
 	Prefix []byte     `json:"prefix"`
 	After  []progress `json:"after"`
+	// Now asks for an answer without waiting for changes.
+	Now bool `json:"now,omitempty"`
+	// Feed is set if the request is for all watches of a node. It narrows Prefix.
+	Feed *feedFilter `json:"feed,omitempty"`
+}
+
+// feedFilter names the prefixes that a node watches.
+type feedFilter struct {
+	Node string `json:"node"`
+	ID   uint64 `json:"id"`
+	// Prefixes is left out once a request with this ID has succeeded.
+	Prefixes [][]byte `json:"prefixes,omitempty"`
 }
 
 // progress is how far the changes of a partition were read.
@@ -58,32 +80,95 @@ type changesAnswer struct {
 	// Gone is set if the log no longer continues from From.
 	Gone    bool         `json:"gone,omitempty"`
 	Changes []api.Change `json:"changes,omitempty"`
+	// Logged is the size of all entries between the positions.
+	Logged int `json:"logged,omitempty"`
+}
+
+// Source answers the requests for changes on a primary. The zero value is ready to use.
+type Source struct {
+	mu sync.Mutex
+	// filters has the last filter of each node. The map is replaced and never changed.
+	filters atomic.Pointer[map[string]knownFilter]
+}
+
+type knownFilter struct {
+	id uint64
+	*prefixes
+}
+
+func (s *Source) known() map[string]knownFilter {
+	if filters := s.filters.Load(); filters != nil {
+		return *filters
+	}
+	return nil
+}
+
+// Watched returns the longest prefix of a key that a node has asked for.
+func (s *Source) Watched(key []byte) (prefix string, ok bool) {
+	for _, f := range s.known() {
+		if i := f.longest(key); i >= 0 && len(f.sorted[i]) >= len(prefix) {
+			prefix, ok = f.sorted[i], true
+		}
+	}
+	return prefix, ok
+}
+
+// prefixesOf returns the prefixes that a request asks for, and remembers those of a feed.
+func (s *Source) prefixesOf(req changesRequest, m *clusterkit.Map) (*prefixes, error) {
+	if req.Feed == nil {
+		return newPrefixes([]string{string(req.Prefix)}), nil
+	}
+	if f, ok := s.known()[req.Feed.Node]; ok && f.id == req.Feed.ID {
+		return f.prefixes, nil
+	}
+	if len(req.Feed.Prefixes) == 0 {
+		return nil, errors.New("feed.prefixes: this node does not know them: send them again")
+	}
+	list := make([]string, len(req.Feed.Prefixes))
+	for i, prefix := range req.Feed.Prefixes {
+		list[i] = string(prefix)
+	}
+	set := newPrefixes(list)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	filters := map[string]knownFilter{}
+	maps.Copy(filters, s.known())
+	filters[req.Feed.Node] = knownFilter{req.Feed.ID, set}
+	maps.DeleteFunc(filters, func(id string, _ knownFilter) bool { return m == nil || m.Node(id) == nil })
+	s.filters.Store(&filters)
+	return set, nil
 }
 
 // changes returns the changes after some positions in the partitions that this node has. If
 // there are none, it waits for some. A position of zero asks for the current one.
 func changes(ctx context.Context, n Node, req changesRequest) ([]changesAnswer, error) {
+	wanted, err := n.Source().prefixesOf(req, n.Map())
+	if err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithTimeout(ctx, changesWait)
 	defer cancel()
-	key := command.UserKey(req.Prefix)
-	from := req.After
-	at := make([]partition.Position, len(from))
+	from, changed := req.After, n.Changed()
+	at, logged := make([]partition.Position, len(from)), make([]int, len(from))
 	for i := range from {
 		at[i] = from[i].At
 	}
-	for {
+	answers := make([]changesAnswer, 0, len(from))
+	for delay := changesPause; ; {
 		committed := n.NextCommit()
-		answers, size, urgent, more := []changesAnswer{}, 0, false, false
+		size, urgent, more := 0, false, false
+		answers = answers[:0]
 		for i, f := range from {
 			r := n.Replica(uint32(f.Partition))
-			if r == nil {
+			// A primary that does not serve may not know the last commits of its predecessor.
+			if r == nil || f.At == (partition.Position{}) && r.Serving() == 0 {
+				if req.Feed != nil {
+					continue // the other partitions need not wait
+				}
 				return nil, engine.ErrNotServing
 			}
 			answer := changesAnswer{Partition: f.Partition, From: f.At, To: at[i]}
 			if f.At == (partition.Position{}) {
-				if r.Serving() == 0 {
-					return nil, engine.ErrNotServing // it may not know the last commits of its predecessor
-				}
 				answer.To, urgent = r.Head(), true
 			} else if size < maxChangesBytes {
 				entries, err := r.After(at[i])
@@ -94,22 +179,24 @@ func changes(ctx context.Context, n Node, req changesRequest) ([]changesAnswer, 
 				}
 				more = more || len(entries) > 0
 				for _, e := range entries {
-					changes, err := changesOf(e, key)
+					changes, err := changesOf(e, wanted)
 					if err != nil {
 						return nil, err
 					}
 					answer.Changes = append(answer.Changes, changes...)
 					answer.To = e.Position()
 					size += len(e.Data) + changeOverhead*len(changes)
+					logged[i] += len(e.Data)
 				}
 				at[i] = answer.To
 			}
+			answer.Logged = logged[i]
 			urgent = urgent || len(answer.Changes) > 0
 			if answer.To != f.At || answer.Gone {
 				answers = append(answers, answer)
 			}
 		}
-		if urgent || ctx.Err() != nil {
+		if urgent || ctx.Err() != nil || req.Now && size < maxChangesBytes {
 			return answers, nil
 		}
 		if more {
@@ -117,27 +204,30 @@ func changes(ctx context.Context, n Node, req changesRequest) ([]changesAnswer, 
 		}
 		select {
 		case <-committed:
+		case <-changed:
+			// The next primary may have copied a snapshot, and lack the log before it. So the
+			// caller gets the positions now.
+			cancel()
 		case <-ctx.Done():
 		}
-		select {
-		case <-time.After(changesPause):
-		case <-ctx.Done():
-		}
+		pause(ctx, delay)
+		delay = min(2*delay, maxChangesPause)
 	}
 }
 
-// changesOf returns the changes in an entry of the keys with a prefix.
-func changesOf(e partition.Entry, prefix []byte) (changes []api.Change, err error) {
+// changesOf returns the changes in an entry of the keys with one of the prefixes. They share no
+// memory with the entry, because a slow watch would keep all of it.
+func changesOf(e partition.Entry, wanted *prefixes) (changes []api.Change, err error) {
 	decoded, err := op.Decode(e.Data)
 	if err != nil {
 		return nil, err
 	}
 	for _, o := range decoded.Ops {
 		key, ok := command.ClientKey(o.Key)
-		if !ok || !bytes.HasPrefix(o.Key, prefix) {
+		if !ok || wanted.longest(key) < 0 {
 			continue
 		}
-		c := api.Change{Key: key, Value: o.Value, Deleted: o.Kind == op.Delete, Version: command.Version(e.Position())}
+		c := api.Change{Key: bytes.Clone(key), Value: bytes.Clone(o.Value), Deleted: o.Kind == op.Delete, Version: command.Version(e.Position())}
 		if o.Expires != 0 {
 			c.TTL = int64(max(1, o.Expires-min(o.Expires, decoded.Clock)))
 		}
@@ -171,11 +261,33 @@ func readChangesRequest(r io.Reader) (req changesRequest, err error) {
 	if err != nil {
 		return req, err
 	}
-	if err := body.CheckLists(text, maxWatched); err != nil {
+	if err := body.CheckLists(text, maxPrefixes); err != nil {
 		return req, err
 	}
 	err = json.Unmarshal(text, &req)
 	return req, err
+}
+
+// fetch returns the changes of some partitions from a node.
+func (wr *Watcher) fetch(ctx context.Context, id string, req changesRequest) (answers []changesAnswer, err error) {
+	if id == wr.node.ID() {
+		return changes(ctx, wr.node, req)
+	}
+	from := wr.node.Map().Node(id)
+	if from == nil {
+		return nil, engine.ErrNotServing
+	}
+	if from.Protocol >= protocol.Feeds {
+		return wr.remoteChanges(ctx, from.IP, req)
+	}
+	old := changesRequest{Prefix: req.Prefix, After: req.After}
+	if !req.Now {
+		return wr.remoteChanges(ctx, from.IP, old)
+	}
+	// Release 1001d72 answers at once if it is also asked for a current position.
+	old.After = append(slices.Clip(old.After), progress{Partition: old.After[0].Partition})
+	answers, err = wr.remoteChanges(ctx, from.IP, old)
+	return answers[:max(0, len(answers)-1)], err
 }
 
 // remoteChanges asks another node.
@@ -197,5 +309,6 @@ func (wr *Watcher) remoteChanges(ctx context.Context, addr string, req changesRe
 	if resp.StatusCode != http.StatusOK {
 		return nil, errors.New(string(bytes.TrimSpace(body)))
 	}
-	return answers, json.Unmarshal(body, &answers)
+	err = json.Unmarshal(body, &answers)
+	return answers, err
 }

@@ -1,11 +1,16 @@
 // Package watch reports the changes of the keys with a prefix. It reads them from the logs of
 // the primaries, so any node can continue a watch from its cursor.
+//
+// The watches of a node share one feed from each primary, which carries the changes for all
+// their prefixes. The hub passes each change to the watches that it matches. A watch reads the
+// log by itself only while it is behind the feed: after an old cursor, or with a slow client.
 package watch
 
 import (
 	"context"
-	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -23,6 +28,8 @@ const (
 	renewCursor = 10 * time.Second
 	// maxWatched limits the partitions of a watch, and so the size of its cursors.
 	maxWatched = 2048
+	// maxReads limits the requests that watches make by themselves to one primary at a time.
+	maxReads = 8
 )
 
 // Node is the node on which a [Watcher] runs.
@@ -39,6 +46,7 @@ type Node interface {
 	Changed() <-chan struct{}
 	// NextCommit returns a channel that is closed when a replica commits.
 	NextCommit() <-chan struct{}
+	Source() *Source
 	// Recovered reports the value of a panic, and returns the error for the client.
 	Recovered(value any) error
 }
@@ -50,18 +58,27 @@ type Watcher struct {
 	client *engine.Client
 	open   context.Context
 	end    context.CancelFunc
+	hub    *hub
+	feeds  sync.WaitGroup
+
+	mu sync.Mutex
+	// reads has maxReads slots for each primary.
+	reads map[string]chan struct{}
 }
 
-// New returns the watcher of a node.
+// New returns the watcher of a node. The caller must close it.
 func New(n Node) *Watcher {
 	open, end := context.WithCancel(context.Background())
-	return &Watcher{node: n, client: n.NewClient(), open: open, end: end}
+	wr := &Watcher{node: n, client: n.NewClient(), open: open, end: end, hub: newHub(), reads: map[string]chan struct{}{}}
+	wr.feeds.Go(func() { wr.runFeeds(open) })
+	return wr
 }
 
 // Close ends all watches, now and in the future, and closes idle connections. It may be
 // called again.
 func (wr *Watcher) Close() {
 	wr.end()
+	wr.feeds.Wait()
 	wr.client.Close()
 }
 
@@ -72,7 +89,7 @@ type Request struct {
 	Cursor string
 }
 
-// watch reads the changes of several partitions from their primaries. Each partition has a
+// watch reports the changes of several partitions. Each partition has a
 // position, and its changes count only if they continue from there. So every change is
 // reported once, whichever node it was read from.
 type watch struct {
@@ -82,17 +99,18 @@ type watch struct {
 	// scope is what cursors are valid for: the cluster and the prefix.
 	scope []byte
 
-	mu       sync.Mutex
 	number   uint64
 	read     []progress // by partition
 	reported time.Time
-	err      error // ends the watch
 }
 
 // Watch calls emit for each event until the context ends or emit returns an error. The
 // first event has no changes: everything that is written after it is reported. The error
 // matches [api.ErrHistoryGone] if the changes after the cursor are no longer known.
-func (wr *Watcher) Watch(ctx context.Context, req Request, emit func(api.WatchEvent) error) error {
+//
+// Watches share the keys and values of their events, so emit must not change them.
+func (wr *Watcher) Watch(ctx context.Context, req Request, emit func(api.WatchEvent) error) (err error) {
+	defer wr.recoverAs(&err)
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	defer context.AfterFunc(wr.open, end)()
@@ -100,19 +118,131 @@ func (wr *Watcher) Watch(ctx context.Context, req Request, emit func(api.WatchEv
 	if err := w.start(ctx, req.Cursor); err != nil {
 		return err
 	}
+	partitions := make([]int, len(w.read))
+	for i, p := range w.read {
+		partitions[i] = p.Partition
+	}
+	s := wr.hub.subscribe(string(req.Prefix), partitions)
+	defer wr.hub.unsubscribe(s)
 	if err := w.send(nil); err != nil {
 		return err
 	}
-	for {
-		if w.round(ctx); w.err != nil {
-			return w.err
+	return w.run(ctx, s)
+}
+
+// recoverAs is deferred, and turns a panic into an error.
+func (wr *Watcher) recoverAs(err *error) {
+	if value := recover(); value != nil {
+		*err = wr.node.Recovered(value)
+	}
+}
+
+// run reports changes until the watch ends.
+func (w *watch) run(ctx context.Context, s *subscription) error {
+	alarm := time.NewTimer(renewCursor)
+	defer alarm.Stop()
+	var d delivery
+	for ctx.Err() == nil {
+		d = w.hub.take(s, d.segments[:0])
+		behind, err := w.apply(d.segments)
+		if err != nil {
+			return err
+		}
+		advanced, err := w.catchUp(ctx, behind)
+		if err != nil {
+			return err
+		}
+		// A node that reaches no primary stays silent, so that the client tries another one.
+		if d.renew || time.Since(w.reported) >= renewCursor && time.Since(d.heard) < changesWait+answerTimeout {
+			if err := w.send(nil); err != nil {
+				return err
+			}
+		}
+		switch {
+		case advanced:
+			continue
+		case len(behind) > 0:
+			alarm.Reset(watchRetry)
+		default:
+			alarm.Reset(max(renewCursor-time.Since(w.reported), changesWait))
 		}
 		select {
-		case <-time.After(watchRetry):
+		case <-s.wake:
+		case <-d.joining:
+		case <-alarm.C:
 		case <-ctx.Done():
-			return context.Cause(ctx)
 		}
 	}
+	return context.Cause(ctx)
+}
+
+// apply reports the segments that continue from the positions of the watch, and clears all of
+// them. It returns the indexes of the other partitions, which the watch must read by itself.
+func (w *watch) apply(segments []segment) (behind []int, err error) {
+	defer clear(segments)
+	var changed []int
+	for i, seg := range segments {
+		switch at := w.read[i].At; {
+		case seg.to == partition.Position{}, seg.to == at:
+		// Within one epoch, the numbers alone show that both positions are in the same log.
+		case at != seg.from && (at.LSN < seg.from.LSN || at.Epoch != seg.to.Epoch):
+			behind = append(behind, i)
+		case at.LSN > seg.to.LSN: // the feed is behind the watch
+		case len(seg.changes) == 0:
+			w.read[i].At = seg.to
+		default:
+			changed = append(changed, i)
+		}
+	}
+	for _, i := range changed {
+		changes := slices.Concat(segments[i].changes...)
+		for w.read[i].At != segments[i].from && len(changes) > 0 && lsnOf(changes[0]) <= w.read[i].At.LSN {
+			changes = changes[1:]
+		}
+		if err := w.advance(i, segments[i].to, changes); err != nil {
+			return nil, err
+		}
+	}
+	return behind, nil
+}
+
+// lsnOf returns the number of the entry that has made a change.
+func lsnOf(c api.Change) uint64 {
+	_, text, _ := strings.Cut(c.Version, ".")
+	lsn, _ := strconv.ParseUint(text, 10, 64) // the primary has formatted it
+	return lsn
+}
+
+// advance moves the position of a partition, and reports the changes up to there.
+func (w *watch) advance(i int, to partition.Position, changes []api.Change) error {
+	if w.read[i].At = to; len(changes) == 0 {
+		return nil
+	}
+	return w.send(changes)
+}
+
+// catchUp asks each primary once for the changes of some partitions, and reports them.
+func (w *watch) catchUp(ctx context.Context, behind []int) (advanced bool, err error) {
+	for primary, of := range w.primaries(behind) {
+		answers, err := w.readOwn(ctx, primary, of)
+		if err != nil {
+			continue // the watch stays behind, and asks again
+		}
+		for _, a := range answers {
+			i, ok := slices.BinarySearchFunc(w.read, a.Partition, func(p progress, part int) int { return p.Partition - part })
+			if !ok || w.read[i].At != a.From {
+				continue
+			}
+			if a.Gone {
+				return false, api.ErrHistoryGone
+			}
+			if err := w.advance(i, a.To, a.Changes); err != nil {
+				return false, err
+			}
+			advanced = true
+		}
+	}
+	return advanced, nil
 }
 
 // start sets the positions at which the watch begins.
@@ -149,13 +279,14 @@ func (w *watch) start(ctx context.Context, cursor string) error {
 
 // locate asks for the current positions of the partitions that have none yet.
 func (w *watch) locate(ctx context.Context) error {
-	m := w.node.Map()
-	for id, of := range w.primaries(m) {
-		of = slices.DeleteFunc(of, func(i int) bool { return w.read[i].At != partition.Position{} })
-		if len(of) == 0 {
-			continue
+	var unknown []int
+	for i := range w.read {
+		if w.read[i].At == (partition.Position{}) {
+			unknown = append(unknown, i)
 		}
-		answers, err := w.fetch(ctx, m.Node(id), of)
+	}
+	for primary, of := range w.primaries(unknown) {
+		answers, err := w.readOwn(ctx, primary, of)
 		if err != nil {
 			return &engine.NotExecuted{Cause: err}
 		}
@@ -169,124 +300,44 @@ func (w *watch) locate(ctx context.Context) error {
 	return nil
 }
 
-// round asks all primaries for changes until a partition has another primary.
-func (w *watch) round(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	ctx, end := context.WithCancel(ctx)
-	defer end()
-	m := w.node.Map()
-	primaries := w.primaries(m)
-	for id := range primaries {
-		primary := m.Node(id)
-		if primary == nil {
-			continue
-		}
-		wg.Go(func() {
-			defer func() {
-				if value := recover(); value != nil {
-					w.mu.Lock()
-					defer w.mu.Unlock()
-					w.err = w.node.Recovered(value)
-					end()
-				}
-			}()
-			for ctx.Err() == nil {
-				if w.ask(ctx, primary, primaries[id]) == nil {
-					continue
-				}
-				if w.ended() {
-					end()
-				}
-				select { // until the map has another primary
-				case <-time.After(watchRetry):
-				case <-ctx.Done():
-				}
-			}
-		})
-	}
-	for ctx.Err() == nil {
-		changed := w.node.Changed()
-		if !maps.EqualFunc(primaries, w.primaries(w.node.Map()), slices.Equal) {
-			break
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
-}
-
-// primaries returns the indexes of the watched partitions in w.read by primary.
-func (w *watch) primaries(m *clusterkit.Map) map[string][]int {
-	groups := make(map[string][]int)
-	for i := range w.read {
+// primaries groups indexes of w.read by the primary of their partitions.
+func (w *watch) primaries(indexes []int) map[string][]int {
+	m, groups := w.node.Map(), map[string][]int{}
+	for _, i := range indexes {
 		id := m.Partitions[w.read[i].Partition].Primary
 		groups[id] = append(groups[id], i)
 	}
 	return groups
 }
 
-func (w *watch) ended() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.err != nil
-}
-
-// ask asks a primary once, and reports the changes.
-func (w *watch) ask(ctx context.Context, primary *clusterkit.Node, of []int) error {
-	answers, err := w.fetch(ctx, primary, of)
-	if err != nil {
-		return err
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for i := range answers {
-		if w.err == nil && ctx.Err() == nil {
-			w.err = w.report(&answers[i])
-		}
-	}
-	if w.err == nil && time.Since(w.reported) > renewCursor {
-		w.err = w.send(nil)
-	}
-	return w.err
-}
-
-// fetch returns the changes of some partitions from a node.
-func (w *watch) fetch(ctx context.Context, from *clusterkit.Node, of []int) ([]changesAnswer, error) {
-	if from == nil {
-		return nil, engine.ErrNotServing
-	}
-	req := changesRequest{Prefix: w.prefix}
-	w.mu.Lock()
+// readOwn returns what a primary has now for this watch alone.
+func (w *watch) readOwn(ctx context.Context, primary string, of []int) ([]changesAnswer, error) {
+	req := changesRequest{Prefix: w.prefix, Now: true}
 	for _, i := range of {
 		req.After = append(req.After, w.read[i])
 	}
-	w.mu.Unlock()
-	if from.ID == w.node.ID() {
-		return changes(ctx, w.node, req)
+	slots := w.slots(primary)
+	select {
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(changesWait + answerTimeout):
+		return nil, engine.ErrNotServing // the partitions may have moved
 	}
-	return w.remoteChanges(ctx, from.IP, req)
+	return w.fetch(ctx, primary, req)
 }
 
-// report sends the changes of an answer, if it continues from the position of its partition.
-// The caller holds w.mu.
-func (w *watch) report(a *changesAnswer) error {
-	i, ok := slices.BinarySearchFunc(w.read, a.Partition, func(p progress, part int) int { return p.Partition - part })
-	if !ok || w.read[i].At != a.From {
-		return nil
+func (wr *Watcher) slots(primary string) chan struct{} {
+	wr.mu.Lock()
+	defer wr.mu.Unlock()
+	if wr.reads[primary] == nil {
+		wr.reads[primary] = make(chan struct{}, maxReads)
 	}
-	if a.Gone {
-		return api.ErrHistoryGone
-	}
-	w.read[i].At = a.To
-	if len(a.Changes) == 0 {
-		return nil
-	}
-	return w.send(a.Changes)
+	return wr.reads[primary]
 }
 
-// send sends an event. The caller holds w.mu.
+// send sends an event.
 func (w *watch) send(changes []api.Change) error {
 	if changes == nil {
 		changes = []api.Change{}

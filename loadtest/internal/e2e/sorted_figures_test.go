@@ -14,8 +14,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-const million = 1_000_000
-
 // TestSortedPageFigures measures a sorted page of 10 keys in turns on two clusters, of which one
 // has a hundred times the keys of the other. Each has three nodes, and one copy of each partition.
 func TestSortedPageFigures(t *testing.T) {
