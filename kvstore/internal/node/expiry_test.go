@@ -51,6 +51,7 @@ func (p *process) setWithTTL(key string, ttl time.Duration) {
 	}
 	p.waitApplied()
 }
+
 // No client reads the key, and no write of it is in the overlay of the node that deletes it.
 func TestAStoredValueExpiresAfterARestartAndAFailover(t *testing.T) {
 	t.Parallel()
