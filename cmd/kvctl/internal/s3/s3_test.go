@@ -47,6 +47,8 @@ func TestSettingsHaveTheOrderOfTheToolsOfAWS(t *testing.T) {
 			"AWS_PROFILE=lab":          "http://127.0.0.1:3 lab-region",
 			"AWS_PROFILE=other":        "https://s3.amazonaws.com ",
 			"AWS_CONFIG_FILE=~/absent": "https://s3.amazonaws.com ",
+			"HOME=/dev/null":           "https://s3.amazonaws.com ",
+			"AWS_CONFIG_FILE=~":        "https://s3.amazonaws.com ",
 			"HOME=":                    "https://s3.amazonaws.com ",
 			"AWS_DEFAULT_REGION=b":     "http://127.0.0.1:1 b",
 			`AWS_REGION="a"`:           "http://127.0.0.1:1 a",
@@ -58,6 +60,33 @@ func TestSettingsHaveTheOrderOfTheToolsOfAWS(t *testing.T) {
 			if got := s.endpoint.text + " " + s.region.text; err != nil || got != want {
 				t.Errorf("%s: %q, %v, want %q", env, got, err, want)
 			}
+		}
+	}
+}
+
+// An endpoint that is overlooked sends the backup to AWS.
+func TestEndpointIsFoundHoweverTheProfileIsTyped(t *testing.T) {
+	for _, text := range []string{
+		"[ profile  lab ] # a comment\nendpoint_url=http://x:1",
+		"[profile\t\"lab\"]\nENDPOINT_URL: http://x:1",
+		"[lab]\nendpoint_url http://x:1",
+		"[lab]\nendpoint_url = other\n[profile lab]\nendpoint_url = 'http://x:1'\t; a comment",
+		"[profile lab]\n  output =\n  endpoint_url = http://x:1",
+		"[profile lab]\nca_bundle = C:\\certs\\\nendpoint_url = http://x:1",
+		"[profile lab]\ns3 =\n  endpoint_url = http://x:1\nsts =\n  endpoint_url = other",
+		"[profile lab]\nservices = a\n[services  a]\ns3 = # a comment\n\n\tendpoint_url = \"http://x:1\" # another",
+	} {
+		if s, err := readSettings(environment(t, text, "AWS_PROFILE=lab")); err != nil || s.endpoint.text != "http://x:1" {
+			t.Errorf("%q: %q, %v", text, s.endpoint.text, err)
+		}
+	}
+	for env, want := range map[string]string{
+		"AWS_PROFILE=lab.eu": "https://s3.amazonaws.com",
+		"AWS_PROFILE=keys AWS_CONFIG_FILE=~/absent AWS_SHARED_CREDENTIALS_FILE=~/.aws/config": "http://x:2",
+	} {
+		const text = "[profile lab]\nendpoint_url = http://x:1\n[profile lab.eu]\n[keys]\nendpoint_url = http://x:2"
+		if s, err := readSettings(environment(t, text, env)); err != nil || s.endpoint.text != want {
+			t.Errorf("%s: %q, %v", env, s.endpoint.text, err)
 		}
 	}
 }
@@ -78,6 +107,7 @@ func TestErrorsNameTheSetting(t *testing.T) {
 	for _, tc := range []struct{ config, env, want string }{
 		{"", "AWS_ENDPOINT_URL_S3=127.0.0.1:1", "AWS_ENDPOINT_URL_S3 is"},
 		{"[default]\nendpoint_url = 127.0.0.1", "", "endpoint_url in"},
+		{"[default]\nservices = typo\n[services lab]", "", "[services typo]"},
 		{"[default", "", "AWS_CONFIG_FILE"},
 		{"", "AWS_ENDPOINT_URL=https://127.0.0.1:1 AWS_CA_BUNDLE=~/absent", "AWS_CA_BUNDLE"},
 		{"", "AWS_ENDPOINT_URL=https://127.0.0.1:1 AWS_CA_BUNDLE=~/.aws/config", "PEM"},
