@@ -22,6 +22,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/setting"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -180,6 +181,11 @@ func writeKeys(ctx context.Context, records bulk.Records, to io.Writer, limit *r
 
 // Verify reads a whole backup, and returns an error if it is incomplete or damaged.
 func Verify(ctx context.Context, from Place) (Manifest, error) {
+	return verify(ctx, from, true)
+}
+
+// verify reads the keys of a backup, and on request its users.
+func verify(ctx context.Context, from Place, withUsers bool) (Manifest, error) {
 	m, err := readManifest(ctx, from)
 	if errors.Is(err, fs.ErrNotExist) {
 		return m, fmt.Errorf("%s has no backup: %w", from, err)
@@ -195,10 +201,12 @@ func Verify(ctx context.Context, from Place) (Manifest, error) {
 			return m, err
 		}
 	}
-	if m.Users != nil {
-		_, err = readUsers(ctx, from, *m.Users)
+	if withUsers && m.Users != nil {
+		if _, err := readUsers(ctx, from, *m.Users); err != nil {
+			return m, fmt.Errorf("the keys of the backup are complete, but its users cannot be read: %w: restore without --users, and create them with kvctl user create", err)
+		}
 	}
-	return m, err
+	return m, nil
 }
 
 func readManifest(ctx context.Context, from Place) (m Manifest, err error) {
@@ -207,7 +215,7 @@ func readManifest(ctx context.Context, from Place) (m Manifest, err error) {
 		return m, err
 	}
 	defer func() { _ = r.Close() }()
-	if err := json.NewDecoder(r).Decode(&m); err != nil {
+	if err := json.NewDecoder(setting.Decode(r)).Decode(&m); err != nil {
 		return m, fmt.Errorf("%s in %s is damaged: %w", manifestName, from, err)
 	}
 	if m.Format != format {
@@ -215,6 +223,13 @@ func readManifest(ctx context.Context, from Place) (m Manifest, err error) {
 	}
 	if m.Partitions < 1 || len(m.Files) > m.Partitions {
 		return m, fmt.Errorf("%s in %s is damaged: it has %d files for %d partitions", manifestName, from, len(m.Files), m.Partitions)
+	}
+	named := map[string]bool{}
+	for _, f := range m.Files {
+		if named[f.Name] {
+			return m, fmt.Errorf("%s in %s is damaged: it names %s twice, so a partition is missing", manifestName, from, f.Name)
+		}
+		named[f.Name] = true
 	}
 	return m, nil
 }

@@ -32,7 +32,7 @@ type RestoreOptions struct {
 // Restore writes a backup into a cluster. It first verifies the backup. It refuses a cluster that
 // has keys, unless it shall continue an earlier restore. It never overwrites a key or a user.
 func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done Restored, err error) {
-	m, err := Verify(ctx, from)
+	m, err := verify(ctx, from, o.Users)
 	if err != nil {
 		return done, err
 	}

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/setting"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -78,6 +79,8 @@ func readUsers(ctx context.Context, from Place, f UsersFile) (u users, err error
 	if err != nil {
 		return u, fmt.Errorf("%s in %s: %w", f.Name, from, err)
 	}
+	// An editor or a transfer as text may have changed the encoding and the ends of lines.
+	content = []byte(strings.TrimSpace(setting.Text(content)))
 	if found := fmt.Sprintf("%x", sha256.Sum256(content)); found != f.SHA256 {
 		return u, fmt.Errorf("%s in %s is damaged: it has the checksum %s, and the manifest says %s", f.Name, from, found, f.SHA256)
 	}
