@@ -111,7 +111,18 @@ func restoreUsers(ctx context.Context, c Cluster, from Place, f UsersFile, warn 
 		created++
 	}
 	if created > 0 && saved.Authority != c.Authority {
-		warn("this cluster has another JOIN_TOKEN than the old one, so kvctl and the Go client do not trust it with the users' old tokens: start the nodes with JOIN_TOKEN=NEW,OLD, or give each user a new token with kvctl user rotate")
+		warn(authorityAdvice(saved.Authority, c.Authority))
 	}
 	return created, kept, nil
+}
+
+// authorityAdvice says what restored users need if the [Cluster.Authority] has changed.
+func authorityAdvice(before, now string) string {
+	switch {
+	case now == "":
+		return "this cluster lets clients in without a token, so the users are not enforced: start all nodes with ANONYMOUS=false and the old JOIN_TOKEN"
+	case before == "":
+		return "the backup was made without a token, so kvctl and the Go client may not trust this cluster with the users' old tokens: if they refuse one, give the user a new token with kvctl user rotate"
+	}
+	return "this cluster has another JOIN_TOKEN than the old one, so kvctl and the Go client do not trust it with the users' old tokens: start the nodes with JOIN_TOKEN=NEW,OLD, or give each user a new token with kvctl user rotate"
 }
