@@ -129,7 +129,7 @@ func (r Report) nextSteps() (lines []string) {
 	}
 	if slices.ContainsFunc(r.Partitions, func(p clusterkit.RecoveredPartition) bool { return max(1, len(p.Nodes)) < r.Config.MinInSync }) {
 		lines = append(lines, fmt.Sprintf("Reads work at once. Writes need %d copies: start empty nodes with a JOIN_ADDR that names a survivor,", r.Config.MinInSync),
-			"or accept one copy with: kvctl cluster set --min-in-sync 1")
+			"or accept one copy with: kvctl cluster set --min-in-sync 1 --yes")
 	}
 	return lines
 }
