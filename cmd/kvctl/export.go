@@ -36,7 +36,7 @@ Users and held locks are not exported. --timeout limits each request.`,
 			return ex.run(cmd.Context(), cmp.Or(cmp.Or(args...), "-"))
 		},
 	}
-	cmd.Flags().StringVar(&ex.prefix, "prefix", "", "export only the keys with this prefix")
+	cmd.Flags().Var(&keyFlag{value: &ex.prefix}, "prefix", "export only the keys with this prefix")
 	cmd.Flags().StringVar(&ex.format, "format", "", "jsonl or csv (default: csv if FILE ends with .csv, otherwise jsonl)")
 	cmd.Flags().BoolVar(&ex.report.verbose, "verbose", false, "name all locks that are skipped, not only the first")
 	return cmd

@@ -12,10 +12,28 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
+// keyFlag is a flag that selects keys. It refuses a second value, which would silently replace the
+// first one.
+type keyFlag struct {
+	value *string
+	isSet bool
+}
+
+func (f *keyFlag) String() string { return *f.value }
+func (*keyFlag) Type() string     { return "string" }
+
+func (f *keyFlag) Set(value string) error {
+	if f.isSet {
+		return errors.New("use it only once, and run the command for each prefix or range")
+	}
+	*f.value, f.isSet = value, true
+	return nil
+}
+
 // boundFlags adds the flags for the bounds of a range.
 func boundFlags(cmd *cobra.Command, start, end *string) {
-	cmd.Flags().StringVar(start, "start", "", "only this key and higher ones")
-	cmd.Flags().StringVar(end, "end", "", "only keys below this one")
+	cmd.Flags().Var(&keyFlag{value: start}, "start", "only this key and higher ones")
+	cmd.Flags().Var(&keyFlag{value: end}, "end", "only keys below this one")
 }
 
 func (k *kvctl) countCommand() *cobra.Command {
@@ -53,7 +71,7 @@ type rangeDeletion struct {
 }
 
 func (d *rangeDeletion) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&d.keys.Prefix, "prefix", "", "delete all keys with this prefix")
+	cmd.Flags().Var(&keyFlag{value: &d.keys.Prefix}, "prefix", "delete all keys with this prefix")
 	boundFlags(cmd, &d.keys.Start, &d.keys.End)
 	cmd.Flags().BoolVar(&d.DryRun, "dry-run", false, "print how many keys would be deleted, and delete none")
 }
