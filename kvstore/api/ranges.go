@@ -7,7 +7,7 @@ const (
 	// PathCount answers GET with a [CountAnswer].
 	PathCount = "/v1/count"
 	// PathKeys accepts DELETE, and answers with a [DeleteAnswer]. The request needs a prefix, or
-	// a start and an end. None of them may be empty.
+	// a start and an end. None of them may be empty. It refuses conditions and request IDs.
 	PathKeys = "/v1/keys"
 )
 

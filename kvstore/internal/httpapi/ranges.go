@@ -32,14 +32,27 @@ func RegisterRanges(r *mux.Router, store keyrange.Store) {
 		if err != nil {
 			return nil, err
 		}
-		for name := range query {
-			// An unset variable in a script must not widen the range.
-			if name != api.QueryCursor && query.Get(name) == "" {
-				return nil, api.Errorf(api.CodeBadRequest, "query %s: it is empty, and nothing was deleted: give a prefix, or both start and end", name)
-			}
+		if err := checkDeletion(query, r.Header); err != nil {
+			return nil, err
 		}
 		return keyrange.Delete(r.Context(), store, req, dryRun)
 	}), rangeParameters(api.QueryDryRun)...))
+}
+
+// checkDeletion refuses a request that could delete more than its sender expects.
+func checkDeletion(query url.Values, h http.Header) error {
+	for name := range query {
+		// An unset variable in a script must not widen the range.
+		if name != api.QueryCursor && query.Get(name) == "" {
+			return api.Errorf(api.CodeBadRequest, "query %s: it is empty, and nothing was deleted: give a prefix, or both start and end", name)
+		}
+	}
+	for _, name := range []string{"If-Match", "If-None-Match", api.HeaderClient, api.HeaderSeq} {
+		if len(h.Values(name)) > 0 {
+			return api.Errorf(api.CodeBadRequest, "header %s: the deletion of a range has no conditions and no request ID, and nothing was deleted: leave the header out, or delete single keys", name)
+		}
+	}
+	return nil
 }
 
 // serveRange returns a handler for work that takes as long as its range needs.
