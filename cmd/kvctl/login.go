@@ -90,7 +90,7 @@ func (k *kvctl) authorityCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "authority",
 		Short: "Print the certificate that curl and Redis clients need to trust the nodes",
-		Long:  "Print the certificate that curl and Redis clients need to trust the nodes:\n\n  kvctl authority > ca.pem\n\nWhile the token of the cluster is replaced, it prints one certificate for each token.",
+		Long:  "Print the certificate that curl and Redis clients need to trust the nodes:\n\n  kvctl authority > ca.pem\n\nWhile the token of the cluster is replaced, it prints one certificate for each token.\nWith JOIN_TOKEN, it asks no node: set JOIN_TOKEN=OLD,NEW to get both certificates.",
 		Args:  named(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
