@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"strings"
@@ -24,7 +25,7 @@ func (e Environment) Advice(err error, endpoints []string) string {
 	case strings.Contains(err.Error(), "malformed HTTP"):
 		return "This port does not speak HTTP. Use the HTTP port of a node, which is 8080 by default."
 	case Unauthenticated(err):
-		return e.tokenAdvice()
+		return e.tokenAdvice() + e.rotationAdvice(err)
 	case !errors.Is(err, api.ErrUnavailable) && !errors.Is(err, api.ErrOutcomeUnknown):
 		return ""
 	case stall.NotConnected(err):
@@ -44,4 +45,13 @@ func (e Environment) tokenAdvice() string {
 	default:
 		return fmt.Sprintf("%s %s is set, and comes before a saved token: correct it, or unset it.", logIn, source)
 	}
+}
+
+// rotationAdvice returns a further line of advice if the token of a user names another authority
+// than that of the node.
+func (e Environment) rotationAdvice(err error) string {
+	if source := e.source(); source != TokenVar && source != savedSource || !errors.As(err, new(x509.UnknownAuthorityError)) {
+		return ""
+	}
+	return "\nIf the token of the cluster was replaced, each user needs a new token: run kvctl user rotate NAME with the new " + JoinTokenVar + "."
 }
