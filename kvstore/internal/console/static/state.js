@@ -46,7 +46,7 @@ export function summary({ cluster, nodes, few, total, stuck }, events) {
     parts.push(`${n.id} is down${event ? ` since ${clock(event.time)}` : ''}`)
   }
   if (!cluster.leader) parts.push('the nodes have elected no leader, so the cluster cannot react to failures')
-  if (stuck.length) parts.push(`${plural(stuck.length, 'partition takes', 'partitions take')} no writes: ${stuck[0][1]}`)
+  if (stuck.length) parts.push(`${plural(stuck.length, 'partition takes', 'partitions take')} no writes (${stuck[0][0]}: ${stuck[0][1]})`)
   if (few) parts.push(`${plural(few, 'partition has', 'partitions have')} too few copies`)
   for (const n of nodes.filter((n) => isLow(n.resources?.disk))) parts.push(`the disk of ${n.id} is running out of space`)
   if (parts.length) return { bad: true, text: parts.join('; ') }
