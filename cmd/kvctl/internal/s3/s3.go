@@ -22,7 +22,7 @@ func NewClient(getenv func(string) string) (*minio.Client, error) {
 		return nil, err
 	}
 	u, err := url.Parse(s.endpoint.text)
-	if err != nil || u.Host == "" {
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return nil, fmt.Errorf("%s is %q: use a URL, like https://s3.example.org", s.endpoint.source, s.endpoint.text)
 	}
 	secure := u.Scheme == "https"

@@ -106,6 +106,7 @@ func TestOnlyTheRoleOfTheMachineCanBeTurnedOff(t *testing.T) {
 func TestErrorsNameTheSetting(t *testing.T) {
 	for _, tc := range []struct{ config, env, want string }{
 		{"", "AWS_ENDPOINT_URL_S3=127.0.0.1:1", "AWS_ENDPOINT_URL_S3 is"},
+		{"", "AWS_ENDPOINT_URL=htps://127.0.0.1:1", "AWS_ENDPOINT_URL is"},
 		{"[default]\nendpoint_url = 127.0.0.1", "", "endpoint_url in"},
 		{"[default]\nservices = typo\n[services lab]", "", "[services typo]"},
 		{"[default", "", "AWS_CONFIG_FILE"},
