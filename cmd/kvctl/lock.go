@@ -15,6 +15,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
+// lockAnswerTime is the least time that kvctl lock waits for the first answer.
+const lockAnswerTime = time.Second
+
 // errSignal is returned when a signal to kvctl has ended the job.
 var errSignal = errors.New("the job was stopped by a signal")
 
@@ -49,14 +52,7 @@ command has ended. SIGKILL follows after 5 seconds, or sooner if the lock would 
 				return err
 			}
 			defer c.Close()
-			waiting, cancel := cmd.Context(), context.CancelFunc(func() {})
-			if wait > 0 {
-				waiting, cancel = context.WithTimeout(cmd.Context(), wait)
-			}
-			stop := k.notices.during(waiting, "waiting until the lock %q is free; --wait limits the time", args[0])
-			lock, err := c.Lock(waiting, args[0], ttl)
-			stop()
-			cancel()
+			lock, err := k.takeLock(cmd.Context(), c, args[0], ttl, wait)
 			if err != nil {
 				return err
 			}
@@ -80,8 +76,35 @@ command has ended. SIGKILL follows after 5 seconds, or sooner if the lock would 
 		},
 	}
 	cmd.Flags().DurationVar(&ttl, "ttl", 10*time.Second, "time after which the lock expires if this program dies")
-	cmd.Flags().DurationVar(&wait, "wait", 0, "how long to wait for the lock; 0: no limit")
+	cmd.Flags().DurationVar(&wait, "wait", 0, "how long to wait for the lock; 0: no limit, 1ms: only take a free lock")
 	return cmd
+}
+
+// takeLock waits for a lock, without a limit unless wait is positive. A wait can be shorter
+// than a request, so the cluster always gets [lockAnswerTime] to say whether the lock is free.
+func (k *kvctl) takeLock(ctx context.Context, c *client.Client, name string, ttl, wait time.Duration) (*client.Lock, error) {
+	waiting := ctx
+	if wait > 0 {
+		var cancel context.CancelFunc
+		waiting, cancel = context.WithTimeout(ctx, wait)
+		defer cancel()
+	}
+	var held error
+	if wait > 0 && wait < lockAnswerTime {
+		asking, cancel := context.WithTimeout(ctx, lockAnswerTime)
+		defer cancel()
+		lock, err := c.TryLock(asking, name, ttl)
+		if !errors.Is(err, api.ErrConditionFailed) || waiting.Err() != nil {
+			return lock, err
+		}
+		held = err
+	}
+	defer k.notices.during(waiting, "waiting until the lock %q is free; --wait limits the time", name)()
+	lock, err := c.Lock(waiting, name, ttl)
+	if err != nil && held != nil && waiting.Err() != nil {
+		return nil, held
+	}
+	return lock, err
 }
 
 // runLocked runs the command, and returns when all its processes have ended.
