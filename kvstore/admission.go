@@ -92,7 +92,7 @@ func (n *Node) fromConsole(w http.ResponseWriter, r *http.Request) bool {
 	}
 	port := cmp.Or(origin.Port(), map[string]string{"http": "80", "https": "443"}[origin.Scheme])
 	from, here := hostport.Canonical(origin.Host), hostport.Canonical(r.Host)
-	onThisMachine := from == here && (here == "localhost" || net.ParseIP(here).IsLoopback() || n.hostNames.Match(here))
+	onThisMachine := from == here && (here == "localhost" || net.ParseIP(here).IsLoopback() || n.hosts.names.Match(here))
 	if !slices.ContainsFunc(m.Nodes, func(known clusterkit.Node) bool {
 		_, knownPort, _ := net.SplitHostPort(known.IP)
 		return port == knownPort && (from == hostport.Canonical(known.IP) || onThisMachine)

@@ -30,13 +30,19 @@ func (n *Node) isForeign(host string) bool {
 	if m := n.ck.Map(); m != nil {
 		nodes = m.Nodes
 	}
-	return mayBeWebsite(host, nodes) && !n.hostNames.Match(host) && !n.ownHosts.Match(host)
+	return mayBeWebsite(host, nodes) && !n.hosts.names.Match(host) && !n.hosts.own.Match(host)
 }
 
 // ownHosts returns the hosts at which this node listens, and those that it publishes.
 func ownHosts(ck *clusterkit.ClusterKit) hostport.Names {
 	control := ck.Options()
 	return hostport.Names{}.With(control.HTTPAddr, ck.Self().IP).With(slices.Collect(maps.Values(control.Services))...)
+}
+
+// knownHosts are the hosts under which clients may reach a node.
+type knownHosts struct {
+	// names are those of the options, and own those of this node's addresses.
+	names, own hostport.Names
 }
 
 // hostNamesOf returns the HostNames of both options. The ClusterKit has already issued the

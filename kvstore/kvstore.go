@@ -35,7 +35,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/durable"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
-	"github.com/skshohagmiah/clusterkit/internal/hostport"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
@@ -135,14 +134,13 @@ type Node struct {
 	anonymous bool
 	// loopback is set if only programs on this machine can connect.
 	loopback bool
-	// hostNames are those of the options, and ownHosts those of this node's addresses.
-	hostNames, ownHosts hostport.Names
-	http                *http.Server
-	streams             *streamapi.Server
-	redis               *resp.Server
-	leaving             atomic.Bool
-	serving             sync.WaitGroup
-	served              chan error
+	hosts    *knownHosts
+	http     *http.Server
+	streams  *streamapi.Server
+	redis    *resp.Server
+	leaving  atomic.Bool
+	serving  sync.WaitGroup
+	served   chan error
 	// application has routes only in a [Store].
 	application *application
 	// legacyJSON is the current value of [Options.LegacyJSON].
@@ -193,7 +191,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	ck.HandleWarnings(func() []string { return slices.Concat(ck.Warnings(), store.SlowWarnings(), store.SlowPeerWarnings()) })
 	n := &Node{ck: ck, log: cmp.Or(o.Logger, slog.Default()), node: store, router: node.NewRouter(store), users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 3)}
 	n.application = new(application)
-	n.hostNames, n.ownHosts = hostNames, ownHosts(ck)
+	n.hosts = &knownHosts{names: hostNames, own: ownHosts(ck)}
 	n.keys = keyspace.New(store, n.router)
 	n.locks = lock.New(store, n.router)
 	conns := connlimit.New(connlimit.PerPort())

@@ -24,15 +24,15 @@ type settings struct {
 }
 
 // readSettings takes each setting from the first source that has it, in the order of AWS's tools.
-func readSettings(getenv func(string) string) (s settings, err error) {
-	env := func(name string) value { return valueOf(setting.FromEnv(getenv, name).Value, name) }
-	p, err := readProfile(getenv)
+func readSettings(environment func(string) string) (s settings, err error) {
+	getenv := func(name string) value { return valueOf(setting.FromEnv(environment, name).Value, name) }
+	p, err := readProfile(environment)
 	if err != nil {
 		return s, err
 	}
 	s.endpoint = value{text: "https://s3.amazonaws.com"}
-	if !isTrue(cmp.Or(env("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"), p.get("ignore_configured_endpoint_urls"))) {
-		named := cmp.Or(env("AWS_ENDPOINT_URL_S3"), env("AWS_ENDPOINT_URL"))
+	if !isTrue(cmp.Or(getenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"), p.get("ignore_configured_endpoint_urls"))) {
+		named := cmp.Or(getenv("AWS_ENDPOINT_URL_S3"), getenv("AWS_ENDPOINT_URL"))
 		if named.text == "" {
 			if named, err = p.endpoint(); err != nil {
 				return s, err
@@ -40,11 +40,11 @@ func readSettings(getenv func(string) string) (s settings, err error) {
 		}
 		s.endpoint = cmp.Or(named, s.endpoint)
 	}
-	s.region = cmp.Or(env("AWS_REGION"), env("AWS_DEFAULT_REGION"), p.get("region"))
-	s.bundle = cmp.Or(env("AWS_CA_BUNDLE"), p.get("ca_bundle"))
+	s.region = cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), p.get("region"))
+	s.bundle = cmp.Or(getenv("AWS_CA_BUNDLE"), p.get("ca_bundle"))
 	// The last variable turns off only the role of the machine.
-	s.roles = cmp.Or(env("AWS_WEB_IDENTITY_TOKEN_FILE"), env("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), env("AWS_CONTAINER_CREDENTIALS_FULL_URI")) != value{} ||
-		!isTrue(env("AWS_EC2_METADATA_DISABLED"))
+	s.roles = cmp.Or(getenv("AWS_WEB_IDENTITY_TOKEN_FILE"), getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI")) != value{} ||
+		!isTrue(getenv("AWS_EC2_METADATA_DISABLED"))
 	return s, nil
 }
 
