@@ -116,7 +116,7 @@ func proposeForPeer(ctx context.Context, api leaderAPI, encoded []byte) (state.R
 	switch c := c.(type) {
 	case state.ChangeInSync, state.Transfer, state.Acknowledge, state.RebuildReplica:
 	case state.Drain, state.SetWeight, state.Remove, state.AcceptDataLoss, state.Relocate:
-	case state.Pause, state.CancelMoves, state.SetReplicationFactor, state.SetMinInSync, state.SetMetadata, state.PrepareStop:
+	case state.Pause, state.CancelMoves, state.SetReplicationFactor, state.SetMinInSync, state.RaiseEpochs, state.SetMetadata, state.PrepareStop:
 	case state.Register:
 		if !raftnode.NodeIDPattern.MatchString(c.Node.ID) || c.Node.Store == "" || c.Node.RaftAddr == "" || !strings.HasPrefix(c.Node.RaftID, raftnode.ServerID(c.Node.ID, "")) {
 			return state.Result{}, fmt.Errorf("%w: a registration needs the node's ID, store, Raft ID and address", fault.ErrBadRequest)
