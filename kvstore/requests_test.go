@@ -50,7 +50,7 @@ func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 		{"/v1/batch", "commands", `{"op":"get","key":"k"}`, 1024, "results"},
 		{"/v1/mget", "keys", `""`, 780_000, "keys: there are more than 1024"},
 		{"/v1/mget", "keys_base64", `""`, 780_000, "keys_base64: there are more than 1024"},
-		{engine.Path + "changes", "after", `{}`, 340_000, "after: there are more than 2048"},
+		{engine.Path + "changes", "after", `{}`, 340_000, "after: there are more than 16384"},
 		{"/moves/plan", "drain", `""`, 170_000, "drain: there are more than 20000"},
 	} {
 		body := fmt.Sprintf(`{%q:[%s%s]}`, tc.field, strings.Repeat(tc.element+",", tc.count-1), tc.element)
