@@ -108,16 +108,18 @@ func TestWatchFigures(t *testing.T) {
 		writes = float64(setFromOutside(t, cl, 10_000, duration))
 		return writes, (cpuOfNodes(t, c) - before) / writes
 	}
-	write()
-	var speed, cpu []float64
+	var speed, cpu, first []float64
 	for range rounds {
+		write() // the watches of the last round end
 		writes, cpuPerWrite := write()
 		stop := listenMany(t, ctx, c, watches, func(i int) string { return fmt.Sprintf("%c/%d/", 'a'+i%26, i) }, func(client.Change) {})
+		opened, _ := write()
+		first = append(first, opened/writes)
 		watched, cpuPerWatched := write()
 		stop()
 		speed, cpu = append(speed, watched/writes), append(cpu, cpuPerWatched/cpuPerWrite)
 	}
-	t.Logf("with %d watches of other prefixes: writes/s x %s, CPU time of a write x %s", watches, spread(speed), spread(cpu))
+	t.Logf("with %d watches of other prefixes: writes/s x %s, CPU time of a write x %s; writes/s just after they were opened x %s", watches, spread(speed), spread(cpu), spread(first))
 
 	var heard sync.WaitGroup
 	listenMany(t, ctx, c, watches, func(int) string { return "config/" }, func(client.Change) { heard.Done() })
