@@ -2,7 +2,7 @@ GO ?= go
 GOLANGCI_LINT = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 TESTFLAGS ?= -race -shuffle=on -timeout 15m
 
-.PHONY: help build demo cluster test test-long e2e-without-race test-without-race compat schedules documented planted convict faults faults-long faults-smoke compose-test redis-suites dist dist-test lint check bench compare sim soak failover-bench migration-bench objects-bench watch-bench fuzz clean
+.PHONY: help build demo cluster test test-long test-without-race compat schedules documented planted convict faults faults-long faults-smoke compose-test redis-suites dist dist-test lint check bench compare sim soak failover-bench migration-bench objects-bench watch-bench fuzz clean
 
 help: ## list all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -38,12 +38,10 @@ WITHOUT_RACE_PACKAGES = $(shell grep -rlE '^func .*($(WITHOUT_RACE))' --include=
 E2E_WITHOUT_RACE = TestFullNodeIsDrained|TestFailedTable|TestFileFaults|InTheMiddleOfACopy|TestOldDataLeaveTheDisk|TestTargetDiskFull
 test-long: ## run the tests that make test skips or shortens; CI runs both (twenty minutes)
 	@$(GO) test $(TESTFLAGS) -json -p 4 -run '^($(SLOW_TESTS))$$' -skip '$(WITHOUT_RACE)' $(LONGEST_PACKAGES) $(filter-out $(LONGEST_PACKAGES) ./loadtest/internal/e2e,$(SLOW_PACKAGES)) | $(GO) run ./internal/testreport
-	@$(GO) test $(TESTFLAGS) -json -parallel 2 -run '^($(SLOW_TESTS))$$' -skip '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
+	@$(GO) test $(TESTFLAGS) -json -parallel 3 -run '^($(SLOW_TESTS))$$' -skip '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
+	@$(GO) test -shuffle=on -json -parallel 3 -run '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
 	@# The faults mostly wait, so the other tests run beside them.
-	$(MAKE) -j 3 faults-smoke e2e-without-race test-without-race
-
-e2e-without-race: build
-	@$(GO) test -shuffle=on -json -parallel 2 -run '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
+	$(MAKE) -j 2 faults-smoke test-without-race
 
 test-without-race: build
 	$(GO) test -shuffle=on -p 3 -run '$(WITHOUT_RACE)' $(WITHOUT_RACE_PACKAGES)
