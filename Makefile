@@ -39,7 +39,7 @@ E2E_WITHOUT_RACE = TestFullNodeIsDrained|TestFailedTable|TestFileFaults|InTheMid
 test-long: ## run the tests that make test skips or shortens; CI runs both (twenty minutes)
 	@$(GO) test $(TESTFLAGS) -json -p 4 -run '^($(SLOW_TESTS))$$' -skip '$(WITHOUT_RACE)' $(LONGEST_PACKAGES) $(filter-out $(LONGEST_PACKAGES) ./loadtest/internal/e2e,$(SLOW_PACKAGES)) | $(GO) run ./internal/testreport
 	@$(GO) test $(TESTFLAGS) -json -parallel 3 -run '^($(SLOW_TESTS))$$' -skip '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
-	@$(GO) test -shuffle=on -json -parallel 3 -run '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
+	@$(GO) test -shuffle=on -json -parallel 2 -run '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
 	@# The faults mostly wait, so the other tests run beside them.
 	$(MAKE) -j 2 faults-smoke test-without-race
 
