@@ -116,7 +116,7 @@ func TestALateRequestIsRefused(t *testing.T) {
 
 func TestExpiredValuesAreGoneEverywhere(t *testing.T) {
 	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	nodes := startLazy(t, c, "a", "b", "c")
 	if _, err := nodes["b"].execute(api.Command{Op: api.OpSet, Key: []byte("k"), Value: []byte("v"), TTL: 1}); err != nil {
 		t.Fatal(err)
 	}

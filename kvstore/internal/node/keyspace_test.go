@@ -13,15 +13,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
 )
 
-// startKeyspace starts three nodes that store writes only when they must.
-// The node named by released lacks the routes of package keyspace.
+// startKeyspace starts three nodes that store writes and delete expired values only when they
+// must. The node named by released lacks the routes of package keyspace.
 func startKeyspace(t *testing.T, released string) (*control, []*process) {
 	t.Helper()
 	c := newControl(4, "a", "b", "c")
 	var nodes []*process
 	for _, id := range []string{"a", "b", "c"} {
 		p := newProcess(t, c, id)
-		p.storeAfter, p.released = time.Hour, id == released
+		p.storeAfter, p.lazyExpiry, p.released = time.Hour, true, id == released
 		p.start()
 		nodes = append(nodes, p)
 	}

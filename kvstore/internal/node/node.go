@@ -48,6 +48,8 @@ type Options struct {
 	// to the storage. Later writes of the same key replace it in this time. Default 30
 	// seconds.
 	StoreAfter time.Duration
+	// LazyExpiry keeps expired values until a request meets them.
+	LazyExpiry bool
 	// ScrubBytesPerSecond and ScrubEvery set how fast and how often all data
 	// are verified. See [storage.Options].
 	ScrubBytesPerSecond int
@@ -188,7 +190,9 @@ func Open(opts Options) (*Node, error) {
 	})
 	n.wg.Go(func() { n.scans.Run(ctx, store) })
 	n.wg.Go(func() { n.shortenLog(ctx) })
-	n.wg.Go(func() { n.expirer.Run(ctx) })
+	if !opts.LazyExpiry {
+		n.wg.Go(func() { n.expirer.Run(ctx) })
+	}
 	n.wg.Go(func() { n.history.Run(ctx, n.cluster.Watch(ctx)) })
 	return n, nil
 }

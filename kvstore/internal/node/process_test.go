@@ -56,6 +56,8 @@ type process struct {
 	released bool
 	// storeAfter is how long a write may stay in memory.
 	storeAfter time.Duration
+	// lazyExpiry keeps expired values until a request meets them.
+	lazyExpiry bool
 	// spoil, if set, wraps the handler that serves the node's snapshots.
 	spoil func(http.Handler) http.Handler
 	// spoilCopies, if set, wraps the handler for requests about the node's
@@ -89,7 +91,7 @@ func (p *process) start() {
 	}
 	session := p.cluster.session.Add(1)
 	p.registry = prometheus.NewRegistry()
-	p.node, err = node.Open(node.Options{Dir: p.dir, Cluster: p.cluster, Logger: quiet(), Registerer: p.registry, LogFS: p.disk, StoreAfter: p.storeAfter})
+	p.node, err = node.Open(node.Options{Dir: p.dir, Cluster: p.cluster, Logger: quiet(), Registerer: p.registry, LogFS: p.disk, StoreAfter: p.storeAfter, LazyExpiry: p.lazyExpiry})
 	if err != nil {
 		l.Close()
 		p.t.Fatalf("%s does not open: %v", p.id, err)
@@ -316,9 +318,21 @@ func (p *process) wantAbsent(key string) {
 // startAll starts a node for each ID.
 func startAll(t testing.TB, c *control, ids ...string) map[string]*process {
 	t.Helper()
+	return startEach(t, c, ids, func(*process) {})
+}
+
+// startLazy is startAll for tests of what a request does when it meets an expired value.
+func startLazy(t testing.TB, c *control, ids ...string) map[string]*process {
+	t.Helper()
+	return startEach(t, c, ids, func(p *process) { p.lazyExpiry = true })
+}
+
+func startEach(t testing.TB, c *control, ids []string, configure func(*process)) map[string]*process {
+	t.Helper()
 	all := map[string]*process{}
 	for _, id := range ids {
 		all[id] = newProcess(t, c, id)
+		configure(all[id])
 		all[id].start()
 	}
 	return all

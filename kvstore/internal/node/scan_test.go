@@ -243,7 +243,7 @@ func TestScanOfWhatChanges(t *testing.T) {
 // replicas, so that no later primary can show them.
 func TestScanDeletesWhatHasRunOut(t *testing.T) {
 	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	nodes := startLazy(t, c, "a", "b", "c")
 	want := map[string]string{"last": "stays"}
 	for i := range 5 {
 		if _, err := nodes["b"].execute(api.Command{Op: api.OpSet, Key: fmt.Append(nil, i), Value: []byte("v"), TTL: 1}); err != nil {
@@ -279,7 +279,7 @@ func TestScanDeletesWhatHasRunOut(t *testing.T) {
 // with another clock may have shown the item, so the scan fails.
 func TestScanThatMeetsWhatHasRunOutTooLate(t *testing.T) {
 	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	nodes := startLazy(t, c, "a", "b", "c")
 	for _, key := range []string{"1", "2"} {
 		nodes["a"].set(key, "stays")
 	}
