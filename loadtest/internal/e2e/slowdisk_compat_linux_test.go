@@ -23,16 +23,21 @@ func TestCompatSlowDiskStepsAsideAfterTheUpgrade(t *testing.T) {
 		d.Install(0, old)
 		d.start()
 		const slow = "node-3"
-		before, counters := d.versions(), startCounting(t, ctx, d.Cluster)
-		d.disks[slow].Set(30 * time.Millisecond)
-		until(t, ctx, slow+" warns", func() bool {
+		counters, cl := startCounting(t, ctx, d.Cluster), clientOf(t, d.Cluster, 0)
+		d.disks[slow].Set(50 * time.Millisecond)
+		warns := func() bool { // the status of the old node has no warnings
 			health, err := get(ctx, "http://"+d.Nodes()[2].HTTPAddr+"/health/detailed")
 			return err == nil && strings.Contains(string(health), "Writes wait for it until all nodes are upgraded")
-		})
-		writeEverywhere(t, ctx, clientOf(t, d.Cluster, 0))
-		if now := d.versions(); !slices.Equal(now, before) {
-			t.Errorf("the versions of the partitions went from %v to %v", before, now)
 		}
+		until(t, ctx, slow+" warns", warns)
+		// A stall of the machine can also change roles, but they return to a node that does not step aside.
+		until(t, ctx, slow+" keeps its roles during a second of writes", func() bool {
+			before := d.versions()
+			for range 4 {
+				writeEverywhere(t, ctx, cl)
+			}
+			return warns() && hasAllRoles(d.status(), slow) && slices.Equal(d.versions(), before)
+		})
 		counters.finish(ctx)
 		must(t, "stop", d.Stop(ctx, 0))
 		d.Install(0, kvnode)

@@ -109,6 +109,11 @@ func inSyncSets(s *client.Status, node string) (sets int) {
 	return sets
 }
 
+// hasAllRoles reports whether a node leads a partition, and is in all in-sync sets.
+func hasAllRoles(s *client.Status, node string) bool {
+	return inSyncSets(s, node) == len(s.Partitions) && slices.ContainsFunc(s.Partitions, func(p client.Partition) bool { return p.Primary == node })
+}
+
 func calledSlow(s *client.Status, node string) bool {
 	for _, w := range s.Warnings {
 		if w.Node == node && strings.Contains(w.Message, "the disk of "+node+" is slow") {
@@ -147,10 +152,7 @@ func TestSlowDiskStepsAsideAndReturns(t *testing.T) {
 	}
 
 	d.disks[slow].Set(0)
-	d.await(slow+" has its roles again", func(s *client.Status) bool {
-		leads := slices.ContainsFunc(s.Partitions, func(p client.Partition) bool { return p.Primary == slow })
-		return leads && inSyncSets(s, slow) == len(s.Partitions) && !calledSlow(s, slow)
-	})
+	d.await(slow+" has its roles again", func(s *client.Status) bool { return hasAllRoles(s, slow) && !calledSlow(s, slow) })
 	counters.finish(ctx)
 }
 
