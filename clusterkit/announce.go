@@ -60,6 +60,7 @@ func (ck *ClusterKit) announce() {
 	for delay := minAnnounceDelay; ck.inCluster.Err() == nil; delay = min(2*delay, maxAnnounceDelay) {
 		if ck.HoldsLease() || ck.dir.Identity().ClusterUUID == "" {
 			delay, inUse = minAnnounceDelay, lease.Conflict{}
+			ck.rollCall.Store(nil)
 			wait.Sleep(ck.inCluster, maxAnnounceDelay)
 			continue
 		}
@@ -95,7 +96,7 @@ func (ck *ClusterKit) announce() {
 
 // announceOnce sends the announcement to all known addresses in parallel: to JoinAddr
 // by HTTP, and to the Raft voters, one of which is or will be the leader. It returns
-// when all have answered or failed.
+// when all have answered or failed, and records which voters have answered.
 func (ck *ClusterKit) announceOnce(ctx context.Context) []error {
 	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
 	defer cancel()
@@ -125,24 +126,27 @@ func (ck *ClusterKit) announceOnce(ctx context.Context) []error {
 			return askNode(ctx, ck.http, addr, pathAnnounceHTTP, request, answer)
 		})
 	}
-	for _, s := range ck.addressBook.Servers() {
-		if s.Suffrage == raft.Voter && string(s.ID) != request.From.Server {
-			tell(string(s.ID), func(answer *announceResponse) error {
-				peer, err := ck.addressBook.ServerAddr(s.ID)
+	servers := ck.addressBook.Voters()
+	answered := make([]bool, len(servers))
+	for i, id := range servers {
+		if answered[i] = string(id) == request.From.Server; !answered[i] {
+			tell(string(id), func(answer *announceResponse) error {
+				peer, err := ck.addressBook.ServerAddr(id)
 				if err != nil {
 					return err
 				}
 				if err := ck.net.client.Call(ctx, string(peer), pathAnnounce, request, answer); err != nil {
 					return err
 				}
-				if answer.Code == fault.CodeOK {
-					ck.voteGate.RecordLogEnd(s.ID, answer.Log)
+				if answered[i] = true; answer.Code == fault.CodeOK {
+					ck.voteGate.RecordLogEnd(id, answer.Log)
 				}
 				return nil
 			})
 		}
 	}
 	wg.Wait()
+	ck.rollCall.Store(newRollCall(servers, answered))
 	return errs
 }
 

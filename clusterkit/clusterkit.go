@@ -68,6 +68,8 @@ type ClusterKit struct {
 	stopping atomic.Bool
 	// departing is true while this node decommissions itself.
 	departing atomic.Bool
+	// rollCall is the result of the last announcement. It is nil while this node has a lease.
+	rollCall atomic.Pointer[rollCall]
 	// warningSource is the argument of HandleWarnings.
 	warningSource atomic.Pointer[func() []string]
 

@@ -152,7 +152,7 @@ func (a *api) acceptDataLoss(w *httpapi.Responder, r *http.Request) error {
 func (a *api) partition(id string) (*Partition, error) {
 	m := a.ck.Map()
 	if m == nil {
-		return nil, ErrNotReady
+		return nil, a.ck.errNoMap()
 	}
 	return state.PartitionByID(m, id)
 }

@@ -120,7 +120,7 @@ func (a *api) await(r *http.Request, c condition, look func() mapView) (s mapVie
 		case s.m != nil && (last || !covered):
 			return s, by, covered, nil
 		case last:
-			return s, by, covered, ErrNotReady
+			return s, by, covered, a.ck.errNoMap()
 		}
 		select {
 		case <-changed:

@@ -2,6 +2,8 @@ package clusterkit_test
 
 import (
 	"errors"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -229,5 +231,35 @@ func TestInterruptedRecoveryIsRepeated(t *testing.T) {
 		}
 		d.Restart("node-3")
 		d.serves(r)
+	})
+}
+
+func TestANodeWithoutAMajorityNamesTheVoters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDoomed(t, 3)
+		names := func(want string) {
+			d.Eventually(want, func() bool {
+				err := d.Node("node-2").CheckMajority()
+				return errors.Is(err, clusterkit.ErrNoLeader) && strings.Contains(err.Error(), want)
+			})
+		}
+		const rollCall = "1 of 3 voters answer (node-2), which is no majority. No answer from node-1, node-3"
+		d.lose("node-1", "node-3")
+		names(rollCall)
+
+		d.Kill("node-2")
+		survivor := d.Restart("node-2")
+		names(rollCall)
+		answer := httptest.NewRecorder()
+		survivor.Handler().ServeHTTP(answer, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/cluster", nil))
+		if body := answer.Body.String(); answer.Code != http.StatusServiceUnavailable || !strings.Contains(body, `"no_cluster"`) || !strings.Contains(body, rollCall) {
+			t.Errorf("without a map: %d %s", answer.Code, body)
+		}
+
+		d.Restart("node-3")
+		d.WaitReady("node-2")
+		if err := survivor.CheckMajority(); err != nil {
+			t.Errorf("with two of three voters: %v", err)
+		}
 	})
 }

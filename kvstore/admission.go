@@ -2,6 +2,7 @@ package kvstore
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -124,6 +125,9 @@ func (n *Node) identify(r *http.Request) (sender string, session *access.Session
 		return "unknown", nil, api.Errorf(api.CodeUnauthenticated, "this cluster only accepts users with a token, which must not be sent without TLS: use https")
 	}
 	if session, err = n.users.FromRequest(r); err != nil {
+		if errors.Is(err, api.ErrUnavailable) && n.ck.Map() == nil { // it knows no users yet
+			err = n.node.ErrNoMap()
+		}
 		return "unknown", nil, err
 	}
 	return session.User().Name, session, nil

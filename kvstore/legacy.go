@@ -33,7 +33,7 @@ func (n *Node) assumeLegacy(r *http.Request) (bool, error) {
 	case setting != nil:
 		return *setting, nil
 	case m == nil:
-		return false, api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
+		return false, n.node.ErrNoMap()
 	case n.ck.Converted():
 		// Old clients would take a new error code for an unknown outcome.
 		return false, api.Errorf(api.CodeBadRequest, "nothing was executed: %s. Or upgrade the client, or send the header %s: %s with text", legacyChoice, api.HeaderAPIVersion, api.Version)

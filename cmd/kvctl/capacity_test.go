@@ -29,7 +29,6 @@ func TestUnknownFiguresAreNotZero(t *testing.T) {
 		addr := script(t, map[string]string{
 			"GET /livez": "200", "GET /cluster": `200 {"leader":"` + tc.leader + `",` + nodes + `}`, "GET /nodes": "200 {" + nodes + "}", "GET /partitions/stats": "200 {}",
 			"GET /partitions": `200 {"partitions":[{"id":"p0"},{"id":"p1"},{"id":"p2"}]}`, "GET /v1/partitions": tc.states,
-			"GET /health": "200 {}", "GET /consensus/stats": "200 {}",
 		})
 		got := kvctlRun(t, "", append([]string{"--endpoints", addr}, strings.Fields(tc.args)...)...)
 		for _, want := range tc.want {

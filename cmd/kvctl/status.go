@@ -41,9 +41,8 @@ func (k *kvctl) statusCommand() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return k.withClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
-				stop := every(ctx, noticeDelay, k.rollCall)
 				status, err := c.Status(ctx)
-				if stop(); err != nil {
+				if err != nil {
 					return err
 				}
 				if err := print[output](k.stdout, status); err != nil {

@@ -213,6 +213,8 @@ func (h *handle) Self() clusterkit.Node {
 
 func (h *handle) HoldsLease() bool { return !h.expired.Load() }
 
+func (*handle) CheckMajority() error { return nil }
+
 // AvoidSlowNodes does nothing, because this control plane has no leader.
 func (*handle) AvoidSlowNodes(context.Context, ...string) error { return nil }
 

@@ -32,11 +32,19 @@ func (n *Node) NextCommit() <-chan struct{} { return n.committed.Next() }
 // Source implements [watch.Node].
 func (n *Node) Source() *watch.Source { return &n.changes }
 
+// ErrNoMap returns the error for a request that arrives while the node has no map.
+func (n *Node) ErrNoMap() error {
+	if err := n.cluster.CheckMajority(); err != nil {
+		return api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: %v", err)
+	}
+	return api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
+}
+
 // PartitionOfPrefix implements [scan.Node]. Keys share a partition if the prefix has a {tag}.
 func (n *Node) PartitionOfPrefix(prefix []byte) (int, error) {
 	part, err := n.cluster.PartitionIndex(prefix)
 	if err != nil {
-		return 0, api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: it has not joined, or most nodes are down")
+		return 0, n.ErrNoMap()
 	}
 	if _, tag, _ := strings.Cut(string(prefix), "{"); strings.IndexByte(tag, '}') <= 0 || n.Map().Config.Hash != clusterkit.HashCRC16Slots {
 		return -1, nil

@@ -102,7 +102,7 @@ func (n *Node) Throttle(ctx context.Context, change api.Throttle) error {
 	}
 	m := n.cluster.Map()
 	if m == nil {
-		return api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
+		return n.ErrNoMap()
 	}
 	// If the current value cannot be decoded, it is replaced.
 	before, err := throttleOf(m)

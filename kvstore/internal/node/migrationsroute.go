@@ -20,7 +20,7 @@ func (rt *Router) MigrationsOf(ctx context.Context, id string) (of api.Migration
 	}
 	m := rt.node.cluster.Map()
 	if m == nil {
-		return of, api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
+		return of, rt.node.ErrNoMap()
 	}
 	n := m.Node(id)
 	if n == nil {

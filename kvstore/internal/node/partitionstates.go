@@ -24,7 +24,7 @@ const statesTimeout = time.Second
 func (rt *Router) PartitionStates(ctx context.Context, noForward bool) (api.PartitionStates, error) {
 	m := rt.node.cluster.Map()
 	if m == nil {
-		return api.PartitionStates{}, api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
+		return api.PartitionStates{}, rt.node.ErrNoMap()
 	}
 	if noForward {
 		return rt.node.ownStates(ctx, m), nil

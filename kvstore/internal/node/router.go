@@ -98,7 +98,7 @@ func (req Request) caller(ctx context.Context) *Caller {
 func (rt *Router) Partition(key []byte) (int, error) {
 	part, err := rt.node.cluster.PartitionIndex(key)
 	if err != nil {
-		return 0, api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: it has not joined, or most nodes are down")
+		return 0, rt.node.ErrNoMap()
 	}
 	return part, nil
 }

@@ -241,7 +241,9 @@ func TestCapacityWithoutAMajority(t *testing.T) {
 	// After a restart, the survivor has no map.
 	must(t, "kill", c.Kill9(ctx, 0))
 	must(t, "restart", c.Restart(ctx, 0))
-	until(t, ctx, "kvctl names the node that answers", func() bool {
-		return strings.Contains(run("JOIN_TOKEN="+joinToken, "status", "--timeout", "2s"), "no endpoint answers as node-2 or node-3")
-	})
+	const rollCall = "1 of 3 voters answer (node-1), which is no majority. No answer from node-2, node-3"
+	sees(t, page, "#trouble", rollCall)
+	for _, login := range []string{"JOIN_TOKEN=" + joinToken, "KVCTL_TOKEN=" + token} {
+		until(t, ctx, "kvctl names the node that answers", func() bool { return strings.Contains(run(login, "status", "--timeout", "1s"), rollCall) })
+	}
 }

@@ -1,0 +1,60 @@
+package clusterkit
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+)
+
+// rollCall has the IDs of the voters that have answered one announcement of this node, and of
+// the others. This node counts as answering if it votes.
+type rollCall struct{ answering, silent []string }
+
+func newRollCall(voters []raft.ServerID, answered []bool) *rollCall {
+	var r rollCall
+	for i, server := range voters {
+		if id := raftnode.NodeIDOf(string(server)); answered[i] {
+			r.answering = append(r.answering, id)
+		} else {
+			r.silent = append(r.silent, id)
+		}
+	}
+	return &r
+}
+
+// CheckMajority returns an error while this node has no lease and reaches no majority of the
+// voters. The error matches [ErrNoLeader], and names the voters that answer and those that do not.
+// CheckMajority does not block, and needs no map. Its result is up to three seconds old.
+func (ck *ClusterKit) CheckMajority() error {
+	r := ck.rollCall.Load()
+	if r == nil || len(r.silent) == 0 || len(r.answering) > len(r.silent) || ck.HoldsLease() {
+		return nil
+	}
+	return noMajorityError(*r)
+}
+
+type noMajorityError rollCall
+
+func (e noMajorityError) Error() string {
+	list := func(ids []string) string { return strings.Join(slices.Sorted(slices.Values(ids)), ", ") }
+	answering := ""
+	if len(e.answering) > 0 {
+		answering = " (" + list(e.answering) + ")"
+	}
+	return fmt.Sprintf(`%d of %d voters answer%s, which is no majority. No answer from %s: check these nodes and the network. If they are lost for good, see "kvnode recover" or clusterkit.Recover`,
+		len(e.answering), len(e.answering)+len(e.silent), answering, list(e.silent))
+}
+
+func (noMajorityError) Unwrap() error { return ErrNoLeader }
+
+// errNoMap returns [ErrNotReady] for a response. It adds the cause if that is known.
+func (ck *ClusterKit) errNoMap() error {
+	if err := ck.CheckMajority(); err != nil {
+		return fmt.Errorf("%w: %s", ErrNotReady, err.Error()) // wrapping would change the code
+	}
+	return ErrNotReady
+}
