@@ -1,5 +1,5 @@
 GO ?= go
-GOLANGCI_LINT = $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+GOLANGCI_LINT = $(GO) run -race=false github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 TESTFLAGS ?= -race -shuffle=on -timeout 15m
 
 .PHONY: help build demo cluster test test-long test-without-race compat schedules documented planted convict faults faults-long faults-smoke compose-test redis-suites dist dist-test lint check bench compare sim soak failover-bench migration-bench objects-bench watch-bench fuzz clean
@@ -19,7 +19,8 @@ cluster: build ## run a three-node cluster in the foreground
 test: ## run the most important tests with the race detector (about five minutes)
 	@# GOFLAGS also applies to the kvnode binaries that tests build. -p 4 is more
 	@# than the processors, because many tests only wait for elections and leases.
-	@export GOFLAGS="$(GOFLAGS) -race" && $(GO) test -short -p 4 -shuffle=on -json ./... | $(GO) run ./internal/testreport
+	@# The programs are built first, or go test and the first test would both compile them.
+	@export GOFLAGS="$(GOFLAGS) -race" && $(GO) build ./cmd/... && $(GO) test -short -p 4 -shuffle=on -json ./... | $(GO) run ./internal/testreport
 
 # The tests that -short skips or shortens, and their packages.
 SLOW = short\.Skip|testing\.Short|rapid\.Check
