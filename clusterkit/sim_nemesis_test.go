@@ -95,6 +95,11 @@ func (w *simWorld) operate(n *simNode) {
 	if w.opt.removals {
 		remove := state.Remove{Node: n.name, RaftID: meant}
 		orders = append(orders, remove, remove)
+		if w.chance(0.3) { // the node is decommissioned
+			w.order(state.Drain{Node: n.name, RaftID: meant, Drain: true})
+			w.after(w.outage(), func() { w.order(remove) })
+			return
+		}
 	}
 	w.order(orders[w.rng.IntN(len(orders))])
 }
