@@ -112,7 +112,8 @@ func (s *Store) identify() error {
 
 // survey reads all checkpoints, unfinished loads, and marks of garbage and damage.
 // If it finds items of any other generation, a checkpoint or a mark has been lost,
-// and it reports the partition as damaged.
+// and it reports the partition as damaged. Items from before the partition's checkpoint are
+// only garbage: a damaged table can keep keys out of order, where no deletion hides them.
 func (s *Store) survey() (err error) {
 	defer recovered(&err, debug.SetPanicOnFault(true))
 	s.checkpoints = make(map[uint32]Checkpoint)
@@ -145,10 +146,14 @@ func (s *Store) survey() (err error) {
 			if !ok {
 				break
 			}
-			if !known[g] {
-				known[g] = true
+			switch {
+			case known[g]:
+			case g.number < s.checkpoints[g.partition].Generation:
+				s.garbage = append(s.garbage, g)
+			default:
 				s.lose(g.partition, fmt.Errorf("%w: there are items of partition %d without its checkpoint", ErrCorrupt, g.partition), g.number)
 			}
+			known[g] = true
 		}
 		for g := range known {
 			s.nextGeneration = max(s.nextGeneration, g.number)

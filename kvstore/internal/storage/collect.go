@@ -183,6 +183,9 @@ func (s *Store) keysFrom(prefix, from []byte, all bool) (keys [][]byte, large []
 	}()
 	total := 0
 	for it.Seek(from); it.Valid() && len(keys) < collectBatch && total < collectBytes; it.Next() {
+		if bytes.Compare(it.Item().Key(), from) < 0 {
+			continue // a damaged table has it out of order, and the caller would ask for it again
+		}
 		size += it.Item().EstimatedSize()
 		if n := len(keys); n == 0 || !bytes.Equal(keys[n-1], it.Item().Key()) {
 			keys = append(keys, it.Item().KeyCopy(nil))

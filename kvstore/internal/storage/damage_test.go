@@ -303,6 +303,36 @@ func TestLostCheckpoint(t *testing.T) {
 	}
 }
 
+// A flipped bit can put a key of a table out of order, so that its deletion does not hide it.
+func TestRemainsOfADamagedCopyDoNotCondemnTheNextOne(t *testing.T) {
+	short.Skip(t)
+	source, intact := mustOpen(t, Options{Dir: t.TempDir()}), t.TempDir()
+	s := mustOpen(t, Options{Dir: intact})
+	fill(t, source, 1, 200)
+	fill(t, s, 1, 200)
+	mustClose(t, s)
+	const before = "value 50"
+	for at := range 8 { // the header and the key of the next entry
+		opts := Options{Dir: copyDir(t, intact), ScrubBytesPerSecond: -1}
+		changeTable(t, opts.Dir, before, func(b []byte) { b[len(before)+at] ^= 0x10 })
+		s = mustOpen(t, opts)
+		check(t, s.Drop(1))
+		check(t, transfer(t, source, s, 1).Commit())
+		for restart := range 2 {
+			eventually(t, "the old copy is collected", func() bool { return s.Garbage().Generations == 0 })
+			mustClose(t, s)
+			s = mustOpen(t, opts)
+			if err := s.Damaged(1); err != nil {
+				t.Fatalf("byte %d, restart %d: %v", at, restart, err)
+			}
+			if items := dump(t, s, 1); len(items) != 200 {
+				t.Errorf("byte %d, restart %d: %d items", at, restart, len(items))
+			}
+		}
+		mustClose(t, s)
+	}
+}
+
 func TestBatchReturnsItsCheckpoint(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir()})
 	defer mustClose(t, s)
