@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -25,6 +26,8 @@ type proposer struct {
 	amend func(state.Register) (state.Register, error)
 	// pending tracks waits for Raft that continue after their caller has given up.
 	pending *raftnode.PendingApplies
+	// removing is true while this leader checks and proposes a removal.
+	removing atomic.Bool
 }
 
 const (
@@ -91,6 +94,16 @@ func (p *proposer) accept(ctx context.Context, encoded []byte) (state.Result, er
 	if err != nil {
 		return state.Result{}, fmt.Errorf("%w: %w", fault.ErrBadRequest, err)
 	}
+	if _, ok := c.(state.Remove); ok {
+		// The check must see all earlier removals, or two could together take the majority.
+		if !p.removing.CompareAndSwap(false, true) {
+			return state.Result{}, fmt.Errorf("%w: the leader is busy with another removal", ErrNoLeader)
+		}
+		defer p.removing.Store(false)
+		if err := p.await(ctx, func() raft.Future { return p.raft.Barrier(enqueueTimeout) }); err != nil {
+			return state.Result{}, fmt.Errorf("%w: %s", ErrNoLeader, err.Error()) // nothing was proposed
+		}
+	}
 	if err := p.precheck(ctx, c); err != nil {
 		return state.Result{}, err
 	}
@@ -133,27 +146,35 @@ func (p *proposer) apply(ctx context.Context, c state.Command) (state.Result, er
 // applyEncoded returns the verdict once the command is committed and applied
 // here. Its error matches ErrNoLeader or ErrUnknown.
 func (p *proposer) applyEncoded(ctx context.Context, encoded []byte) (state.Result, error) {
-	applied := make(chan raft.ApplyFuture, 1)
-	waits := p.pending.Run(func() {
-		future := p.raft.Apply(encoded, enqueueTimeout)
-		_ = future.Error() // it keeps the answer
-		applied <- future
-	})
-	if !waits {
-		return state.Result{}, fmt.Errorf("%w: %w", ErrNoLeader, ErrStopped)
+	var future raft.ApplyFuture
+	if err := p.await(ctx, func() raft.Future {
+		future = p.raft.Apply(encoded, enqueueTimeout)
+		return future
+	}); err != nil {
+		return state.Result{}, err
+	}
+	verdict, ok := future.Response().(state.Result)
+	if !ok {
+		return state.Result{}, fmt.Errorf("%w: the state machine answered %T", ErrUnknown, future.Response())
+	}
+	return verdict, nil
+}
+
+// await waits until the entry that submit appends is applied here. Its error matches
+// ErrNoLeader or ErrUnknown.
+func (p *proposer) await(ctx context.Context, submit func() raft.Future) error {
+	ended := make(chan error, 1)
+	if !p.pending.Run(func() { ended <- submit().Error() }) {
+		return fmt.Errorf("%w: %w", ErrNoLeader, ErrStopped)
 	}
 	select {
-	case future := <-applied:
-		if err := future.Error(); err != nil {
-			return state.Result{}, raftError(err)
+	case err := <-ended:
+		if err != nil {
+			return raftError(err)
 		}
-		verdict, ok := future.Response().(state.Result)
-		if !ok {
-			return state.Result{}, fmt.Errorf("%w: the state machine answered %T", ErrUnknown, future.Response())
-		}
-		return verdict, nil
+		return nil
 	case <-ctx.Done():
-		return state.Result{}, fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
+		return fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
 	}
 }
 

@@ -230,6 +230,10 @@ func (c *simControl) apply(command state.Command, done func(state.Result, error)
 // accept handles a proposal of a node on the leader. Sometimes it proposes the
 // command a second time, much later.
 func (n *simNode) accept(command state.Command, reply func(simVerdict)) {
+	if _, ok := command.(state.Remove); ok {
+		n.acceptRemoval(command, reply)
+		return
+	}
 	if err := n.precheck(command); err != nil {
 		reply(simVerdict{err: err})
 		return
@@ -244,6 +248,29 @@ func (n *simNode) accept(command state.Command, reply func(simVerdict)) {
 			}
 		})
 	}
+}
+
+// acceptRemoval handles one removal at a time, after all earlier entries.
+func (n *simNode) acceptRemoval(command state.Command, reply func(simVerdict)) {
+	t := n.ruling
+	if t == nil || t.removing {
+		reply(simVerdict{err: ErrNoLeader})
+		return
+	}
+	t.removing = true
+	done := func(verdict state.Result, err error) {
+		t.removing = false
+		reply(simVerdict{verdict, err})
+	}
+	n.w.raft.propose(n, nil, nil, func(_ state.Result, err error) {
+		if err != nil {
+			done(state.Result{}, ErrNoLeader)
+		} else if err := n.precheck(command); err != nil {
+			done(state.Result{}, err)
+		} else {
+			n.step(func() { n.w.raft.propose(n, command, nil, done) })
+		}
+	})
 }
 
 // precheck returns the reason why a leader does not propose the command, or

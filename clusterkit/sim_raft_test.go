@@ -41,6 +41,8 @@ type simEntry struct {
 type simTerm struct {
 	number uint64
 	leader *simNode
+	// removing is true while the leader checks and proposes a removal.
+	removing bool
 	// over is true when the leader knows that its term has ended, or has
 	// crashed.
 	over bool

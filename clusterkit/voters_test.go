@@ -6,9 +6,11 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/internal/short"
 )
@@ -58,5 +60,23 @@ func TestNodesBeyondFiveReplaceLostVoters(t *testing.T) {
 			c.Kill(leader)
 			c.WaitHealthy()
 		}
+	})
+}
+
+// If both removals passed, the last node would need the votes of the removed ones.
+func TestTwoOfThreeVotersAreRemovedAtOnce(t *testing.T) {
+	config := clustertest.Config{Nodes: 3, Cluster: clusterkit.Config{PartitionCount: 1, ReplicationFactor: 1}}
+	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
+		c.Eventually("all nodes vote", func() bool { return len(votersSeenBy(t, c, c.Leader())) == 3 })
+		stays := c.Map().Partitions[0].Primary
+		leaving := slices.DeleteFunc([]string{"node-1", "node-2", "node-3"}, func(id string) bool { return id == stays })
+		var removals sync.WaitGroup
+		for _, id := range leaving {
+			removals.Go(func() {
+				c.Eventually(id+" is removed", func() bool { return c.Node(stays).Remove(t.Context(), id) == nil })
+			})
+		}
+		removals.Wait()
+		c.Eventually("only one node votes", func() bool { return len(votersSeenBy(t, c, stays)) == 1 })
 	})
 }
