@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/console"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 )
 
 // admit decides whether the sender of a request may do what it asks for. Other nodes may
@@ -126,7 +127,7 @@ func (n *Node) identify(r *http.Request) (sender string, session *access.Session
 	}
 	if session, err = n.users.FromRequest(r); err != nil {
 		if errors.Is(err, api.ErrUnavailable) && n.ck.Map() == nil { // it knows no users yet
-			err = n.node.ErrNoMap()
+			err = node.ErrNoMap(n.ck)
 		}
 		return "unknown", nil, err
 	}

@@ -18,6 +18,7 @@ type Cluster interface {
 	// session.
 	Self() clusterkit.Node
 	HoldsLease() bool
+	CheckMajority() error
 
 	ProposeInSync(ctx context.Context, c clusterkit.InSyncChange) error
 	Transfer(ctx context.Context, t clusterkit.TransferRequest) error

@@ -105,8 +105,14 @@ func (r *Retries) Again(err error) bool {
 	return errors.Is(err, ErrNotServing)
 }
 
-// Err returns [Unavailable] with the reason of the last attempt.
-func (r *Retries) Err() error { return &Unavailable{r.reason.Error()} }
+// Err returns [Unavailable] with the reason of the last attempt. A lost majority is added,
+// because no retry helps then.
+func (r *Retries) Err() error {
+	if err := r.node.cluster.CheckMajority(); err != nil {
+		return &Unavailable{fmt.Sprintf("%v; %v", r.reason, err)}
+	}
+	return &Unavailable{r.reason.Error()}
+}
 
 // Route finds the primary of a partition for a request, and repeats the request
 // like [Retries]. Between Next and Again, the fields say where to send it.

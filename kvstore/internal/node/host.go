@@ -33,8 +33,8 @@ func (n *Node) NextCommit() <-chan struct{} { return n.committed.Next() }
 func (n *Node) Source() *watch.Source { return &n.changes }
 
 // ErrNoMap returns the error for a request that arrives while the node has no map.
-func (n *Node) ErrNoMap() error {
-	if err := n.cluster.CheckMajority(); err != nil {
+func ErrNoMap(c Cluster) error {
+	if err := c.CheckMajority(); err != nil {
 		return api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: %v", err)
 	}
 	return api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
@@ -44,7 +44,7 @@ func (n *Node) ErrNoMap() error {
 func (n *Node) PartitionOfPrefix(prefix []byte) (int, error) {
 	part, err := n.cluster.PartitionIndex(prefix)
 	if err != nil {
-		return 0, n.ErrNoMap()
+		return 0, ErrNoMap(n.cluster)
 	}
 	if _, tag, _ := strings.Cut(string(prefix), "{"); strings.IndexByte(tag, '}') <= 0 || n.Map().Config.Hash != clusterkit.HashCRC16Slots {
 		return -1, nil

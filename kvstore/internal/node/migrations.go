@@ -102,7 +102,7 @@ func (n *Node) Throttle(ctx context.Context, change api.Throttle) error {
 	}
 	m := n.cluster.Map()
 	if m == nil {
-		return n.ErrNoMap()
+		return ErrNoMap(n.cluster)
 	}
 	// If the current value cannot be decoded, it is replaced.
 	before, err := throttleOf(m)

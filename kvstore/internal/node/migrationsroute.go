@@ -20,7 +20,7 @@ func (rt *Router) MigrationsOf(ctx context.Context, id string) (of api.Migration
 	}
 	m := rt.node.cluster.Map()
 	if m == nil {
-		return of, rt.node.ErrNoMap()
+		return of, ErrNoMap(rt.node.cluster)
 	}
 	n := m.Node(id)
 	if n == nil {

@@ -81,7 +81,6 @@ const (
 type Cluster interface {
 	engine.Cluster
 	PartitionIndex(key []byte) (int, error)
-	CheckMajority() error
 	SetMetadata(ctx context.Context, key, value string) error
 	DeleteMetadata(ctx context.Context, key string) error
 }

@@ -24,7 +24,7 @@ const statesTimeout = time.Second
 func (rt *Router) PartitionStates(ctx context.Context, noForward bool) (api.PartitionStates, error) {
 	m := rt.node.cluster.Map()
 	if m == nil {
-		return api.PartitionStates{}, rt.node.ErrNoMap()
+		return api.PartitionStates{}, ErrNoMap(rt.node.cluster)
 	}
 	if noForward {
 		return rt.node.ownStates(ctx, m), nil
@@ -52,6 +52,10 @@ func (rt *Router) PartitionStates(ctx context.Context, noForward bool) (api.Part
 			}
 		}
 		out.Nodes = append(out.Nodes, node)
+	}
+	// After a restart, the map may be an old snapshot with other nodes. Raft knows its voters.
+	if err := rt.node.cluster.CheckMajority(); err != nil {
+		out.Warnings = append(out.Warnings, api.Warning{Node: rt.node.id, Message: err.Error()})
 	}
 	slices.SortStableFunc(out.Warnings, func(a, b api.Warning) int { return cmp.Compare(a.Node, b.Node) })
 	for i := range m.Partitions {

@@ -98,7 +98,7 @@ func (req Request) caller(ctx context.Context) *Caller {
 func (rt *Router) Partition(key []byte) (int, error) {
 	part, err := rt.node.cluster.PartitionIndex(key)
 	if err != nil {
-		return 0, rt.node.ErrNoMap()
+		return 0, ErrNoMap(rt.node.cluster)
 	}
 	return part, nil
 }

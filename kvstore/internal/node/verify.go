@@ -26,7 +26,7 @@ var copyStates = [...]api.CopyState{
 func (rt *Router) Verify(ctx context.Context, id string, noForward bool) (api.Verification, error) {
 	m := rt.node.cluster.Map()
 	if m == nil {
-		return api.Verification{}, rt.node.ErrNoMap()
+		return api.Verification{}, ErrNoMap(rt.node.cluster)
 	}
 	i := slices.IndexFunc(m.Partitions, func(p clusterkit.Partition) bool { return p.ID == id })
 	if i < 0 {

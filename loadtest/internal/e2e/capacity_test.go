@@ -238,10 +238,16 @@ func TestCapacityWithoutAMajority(t *testing.T) {
 		t.Errorf("the status is: %s", got)
 	}
 
+	const rollCall = "1 of 3 voters answer (node-1), which is no majority. No answer from node-2, node-3"
+	sees(t, page, "#warnings", rollCall)
+	until(t, ctx, "a refused read names the voters", func() bool {
+		_, body := viewer.do("GET", api.PathScan, "")
+		return strings.Contains(body, rollCall)
+	})
+
 	// After a restart, the survivor has no map.
 	must(t, "kill", c.Kill9(ctx, 0))
 	must(t, "restart", c.Restart(ctx, 0))
-	const rollCall = "1 of 3 voters answer (node-1), which is no majority. No answer from node-2, node-3"
 	sees(t, page, "#trouble", rollCall)
 	for _, login := range []string{"JOIN_TOKEN=" + joinToken, "KVCTL_TOKEN=" + token} {
 		until(t, ctx, "kvctl names the node that answers", func() bool { return strings.Contains(run(login, "status", "--timeout", "1s"), rollCall) })
