@@ -43,6 +43,7 @@ func report(in io.Reader, out io.Writer) (bool, error) {
 		packages int
 		shown    []string
 		failures []string // keys of output
+		races    []string // keys of output
 	)
 	for dec := json.NewDecoder(in); ; {
 		var e event
@@ -66,6 +67,10 @@ func report(in io.Reader, out io.Writer) (bool, error) {
 			running[e.Package] = true
 		case "output", "build-output":
 			output[key] += e.Output
+			// The detector's report can appear in the output of a parallel test that passes.
+			if strings.HasPrefix(e.Output, "WARNING: DATA RACE") && !slices.Contains(races, key) {
+				races = append(races, key)
+			}
 			if e.Test == "" && (strings.HasPrefix(e.Output, "ok  \t") || strings.HasPrefix(e.Output, "FAIL\t")) {
 				fmt.Fprint(out, e.Output)
 			}
@@ -106,7 +111,8 @@ func report(in io.Reader, out io.Writer) (bool, error) {
 		return false, nil
 	}
 	if len(failures) > 0 {
-		for _, key := range failures {
+		races = slices.DeleteFunc(races, func(key string) bool { return slices.Contains(failures, key) })
+		for _, key := range slices.Concat(races, failures) {
 			fmt.Fprintf(out, "\n%s", output[key])
 		}
 		fmt.Fprintf(out, "\nFAILED: %d tests passed, but not\n", tests)

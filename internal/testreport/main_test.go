@@ -34,6 +34,10 @@ func TestReport(t *testing.T) {
 {"Action":"output","Package":"b","Output":"FAIL\tb\t0.1s\n"}
 {"Action":"fail","Package":"b"}
 `, false, "ok  \ta\t0.1s\nFAIL\tb\t0.1s\n\n    b_test.go:7: wrong\n\nFAIL\tb\t0.1s\n\nFAILED: 1 tests passed, but not\n  b TestC\n  b\n"},
+		{"a race is reported in a test that passes", `{"Action":"output","Package":"b","Test":"TestC","Output":"WARNING: DATA RACE\n"}
+{"Action":"pass","Package":"b","Test":"TestC"}
+{"Action":"fail","Package":"b","Test":"TestD"}
+`, false, "\nWARNING: DATA RACE\n\n\nFAILED: 1 tests passed, but not\n  b TestD\n"},
 		{"a package does not build", `{"ImportPath":"c","Action":"build-output","Output":"c.go:1: undefined\n"}
 {"ImportPath":"c","Action":"build-fail"}
 `, false, "\nc.go:1: undefined\n\nFAILED: 0 tests passed, but not\n  c\n"},
