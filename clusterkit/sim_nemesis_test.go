@@ -52,8 +52,16 @@ func (w *simWorld) nemesis() {
 		}
 	case 8:
 		w.wipe(n)
-	case 16, 17:
+	case 16:
 		n.backUp()
+	case 17: // a restore needs a restart after the backup, which chance rarely provides
+		n.backUp()
+		w.crashFor(n, 100*time.Millisecond)
+		w.after(w.between(time.Second, 3*time.Second), func() {
+			if !w.healing {
+				n.restore(w.outage())
+			}
+		})
 	case 18, 19:
 		n.restore(w.outage())
 	case 9:
