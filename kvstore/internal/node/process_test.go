@@ -69,8 +69,11 @@ type process struct {
 	serving  sync.WaitGroup
 	requests sync.WaitGroup
 
-	mu       sync.Mutex
-	deaf     bool
+	mu   sync.Mutex
+	deaf bool
+	// closed is the server that was killed last. It can still start a handler, which must not
+	// add to requests while kill waits.
+	closed   *http.Server
 	hijacked []net.Conn // connections on which other nodes replicate to this one
 }
 
@@ -145,7 +148,13 @@ func (p *process) routes() http.Handler {
 	counted := r.NewRoute().Subrouter()
 	counted.Use(func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+			p.mu.Lock()
+			if server, _ := req.Context().Value(http.ServerContextKey).(*http.Server); server == p.closed {
+				p.mu.Unlock()
+				panic(http.ErrAbortHandler)
+			}
 			p.requests.Add(1)
+			p.mu.Unlock()
 			defer p.requests.Done()
 			next.ServeHTTP(w, req)
 		})
@@ -177,6 +186,9 @@ func (p *process) kill() {
 		return
 	}
 	defer p.cluster.hooks.stop()
+	p.mu.Lock()
+	p.closed = p.server
+	p.mu.Unlock()
 	_ = p.server.Close()
 	p.serving.Wait()
 	ended, cancel := context.WithCancel(context.Background())
