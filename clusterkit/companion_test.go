@@ -91,6 +91,11 @@ func TestAProofReplacesTheLeader(t *testing.T) {
 		t.Error("a follower does not offer to replace the dead leader")
 	}
 	c.kill(old)
+	for id, ck := range c.nodes { // like the companion, ask the follower with the longest log
+		if id != old && ck.logEnd().Index > next.logEnd().Index {
+			next = ck
+		}
+	}
 	next.processEnded(t.Context(), companion.Report{Proof: proof, Stand: true})
 	if leader := c.leader(); leader != next.GetMyNodeID() {
 		t.Errorf("%s leads, but %s was asked to stand for election", leader, next.GetMyNodeID())
