@@ -22,7 +22,8 @@ const MaxItems = 1 << 15
 // ErrInvalid is returned for bytes that are no message.
 var ErrInvalid = errors.New("the message is damaged or has too many items")
 
-func appendBytes[T ~string | ~[]byte](dst []byte, b T) []byte {
+// AppendBytes appends bytes with their length.
+func AppendBytes[T ~string | ~[]byte](dst []byte, b T) []byte {
 	return append(appendCount(dst, len(b)), b...)
 }
 
@@ -33,13 +34,13 @@ func AppendRequest(dst []byte, r Request) []byte {
 	if r.ID == nil {
 		dst = append(dst, 0)
 	} else {
-		dst = binary.AppendUvarint(appendBytes(append(dst, 1), r.ID.Client), r.ID.Seq)
+		dst = binary.AppendUvarint(AppendBytes(append(dst, 1), r.ID.Client), r.ID.Seq)
 	}
 	dst = appendCount(dst, len(r.Commands))
 	for _, args := range r.Commands {
 		dst = appendCount(dst, len(args))
 		for _, arg := range args {
-			dst = appendBytes(dst, arg)
+			dst = AppendBytes(dst, arg)
 		}
 	}
 	return dst
@@ -61,18 +62,18 @@ func RequestBytes(r Request) int {
 
 // DecodeRequest decodes a request, which shares memory with b.
 func DecodeRequest(b []byte) (r Request, err error) {
-	d := decoder{rest: b}
-	if d.byte() != 0 {
-		r.ID = &api.RequestID{Client: string(d.bytes()), Seq: d.unsigned()}
+	d := NewDecoder(b)
+	if d.Byte() != 0 {
+		r.ID = &api.RequestID{Client: string(d.Bytes()), Seq: d.Unsigned()}
 	}
-	r.Commands = make([]Args, d.count())
+	r.Commands = make([]Args, d.Count())
 	for i := range r.Commands {
-		r.Commands[i] = make(Args, d.count())
+		r.Commands[i] = make(Args, d.Count())
 		for k := range r.Commands[i] {
-			r.Commands[i][k] = d.bytes()
+			r.Commands[i][k] = d.Bytes()
 		}
 	}
-	return r, d.end()
+	return r, d.End()
 }
 
 // AppendAnswer appends the encoding of the replies, or of the error if there is one. An error
@@ -95,7 +96,7 @@ func appendReplies(dst []byte, replies []Reply) []byte {
 		r := &replies[i]
 		switch dst = append(dst, byte(r.Kind)); r.Kind {
 		case Status, Bulk:
-			dst = appendBytes(dst, r.Bytes)
+			dst = AppendBytes(dst, r.Bytes)
 		case Integer:
 			dst = binary.AppendVarint(dst, r.Int)
 		case Array:
@@ -103,7 +104,7 @@ func appendReplies(dst []byte, replies []Reply) []byte {
 		case Result:
 			dst = append(dst, byte(Flag(r.Result.Found).Int))
 			dst = binary.AppendVarint(binary.AppendVarint(dst, r.Result.Number), r.Result.TTL)
-			dst = appendBytes(appendBytes(dst, r.Result.Version), r.Result.Value)
+			dst = AppendBytes(AppendBytes(dst, r.Result.Version), r.Result.Value)
 		}
 	}
 	return dst
@@ -112,10 +113,10 @@ func appendReplies(dst []byte, replies []Reply) []byte {
 // DecodeAnswer decodes replies, which share memory with b. The error is the [*api.Error] in the
 // answer, or [ErrInvalid].
 func DecodeAnswer(b []byte) ([]Reply, error) {
-	d := decoder{rest: b}
-	if d.byte() == 0 {
+	d := NewDecoder(b)
+	if d.Byte() == 0 {
 		replies := d.replies(maxDepth)
-		return replies, d.end()
+		return replies, d.End()
 	}
 	e := new(api.Error)
 	if json.Unmarshal(d.rest, e) != nil || e.Code == "" {
@@ -127,23 +128,27 @@ func DecodeAnswer(b []byte) ([]Reply, error) {
 // maxDepth limits how lists of replies are nested.
 const maxDepth = 16
 
-// decoder reads the fields of a message. After a failure it returns zero values.
-type decoder struct {
+// Decoder reads the fields of a message. After a failure it returns zero values.
+type Decoder struct {
 	rest   []byte
 	items  int
 	failed bool
 }
 
-func (d *decoder) fail() { d.rest, d.failed = nil, true }
+// NewDecoder returns a decoder whose results share memory with b.
+func NewDecoder(b []byte) Decoder { return Decoder{rest: b} }
 
-func (d *decoder) end() error {
+func (d *Decoder) fail() { d.rest, d.failed = nil, true }
+
+// End returns [ErrInvalid] if a field was invalid, or if bytes are left.
+func (d *Decoder) End() error {
 	if d.failed || len(d.rest) > 0 {
 		return ErrInvalid
 	}
 	return nil
 }
 
-func (d *decoder) take(n uint64) []byte {
+func (d *Decoder) take(n uint64) []byte {
 	if n > uint64(len(d.rest)) {
 		d.fail()
 	}
@@ -155,16 +160,19 @@ func (d *decoder) take(n uint64) []byte {
 	return b
 }
 
-func (d *decoder) byte() byte {
+// Byte reads one byte.
+func (d *Decoder) Byte() byte {
 	if b := d.take(1); b != nil {
 		return b[0]
 	}
 	return 0
 }
 
-func (d *decoder) bytes() []byte { return d.take(d.unsigned()) }
+// Bytes reads what [AppendBytes] has appended.
+func (d *Decoder) Bytes() []byte { return d.take(d.Unsigned()) }
 
-func (d *decoder) unsigned() uint64 {
+// Unsigned reads a varint.
+func (d *Decoder) Unsigned() uint64 {
 	n, size := binary.Uvarint(d.rest)
 	if size <= 0 {
 		d.fail()
@@ -174,14 +182,14 @@ func (d *decoder) unsigned() uint64 {
 	return n
 }
 
-func (d *decoder) signed() int64 {
-	n := d.unsigned()
+func (d *Decoder) signed() int64 {
+	n := d.Unsigned()
 	return int64(n>>1) ^ -int64(n&1)
 }
 
-// count reads the length of a list. Each item takes at least one byte.
-func (d *decoder) count() int {
-	n := d.unsigned()
+// Count reads the length of a list. Each item takes at least one byte.
+func (d *Decoder) Count() int {
+	n := d.Unsigned()
 	if n > uint64(min(len(d.rest), MaxItems-d.items)) {
 		d.fail()
 		return 0
@@ -190,23 +198,23 @@ func (d *decoder) count() int {
 	return int(n)
 }
 
-func (d *decoder) replies(depth int) []Reply {
+func (d *Decoder) replies(depth int) []Reply {
 	if depth == 0 {
 		d.fail()
 	}
-	replies := make([]Reply, d.count())
+	replies := make([]Reply, d.Count())
 	for i := range replies {
 		r := &replies[i]
-		switch r.Kind = Kind(d.byte()); r.Kind {
+		switch r.Kind = Kind(d.Byte()); r.Kind {
 		case Nil:
 		case Status, Bulk:
-			r.Bytes = d.bytes()
+			r.Bytes = d.Bytes()
 		case Integer:
 			r.Int = d.signed()
 		case Array:
 			r.Items = d.replies(depth - 1)
 		case Result:
-			r.Result = &api.Result{Found: d.byte() != 0, Number: d.signed(), TTL: d.signed(), Version: string(d.bytes()), Value: d.bytes()}
+			r.Result = &api.Result{Found: d.Byte() != 0, Number: d.signed(), TTL: d.signed(), Version: string(d.Bytes()), Value: d.Bytes()}
 		default:
 			d.fail()
 		}

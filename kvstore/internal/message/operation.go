@@ -34,7 +34,7 @@ func FromBatch(b api.Batch) Request {
 			flags |= flagReport
 		}
 		buf = binary.AppendVarint(binary.AppendVarint(append(buf, flags), c.Delta), c.TTL)
-		buf = appendBytes(appendBytes(buf, c.If), c.Version)
+		buf = AppendBytes(AppendBytes(buf, c.If), c.Version)
 		r.Commands[i] = Args{buf[:name], c.Key, c.Value, buf[name:]}
 	}
 	return r
@@ -42,13 +42,13 @@ func FromBatch(b api.Batch) Request {
 
 // Operation returns the command that [FromBatch] has translated to args, but without its Op.
 func Operation(args Args) (api.Command, error) {
-	d := decoder{rest: args[3]}
-	flags := d.byte()
+	d := NewDecoder(args[3])
+	flags := d.Byte()
 	c := api.Command{
 		Key: args[1], Value: args[2], KeepTTL: flags&flagKeepTTL != 0, Report: flags&flagReport != 0,
-		Delta: d.signed(), TTL: d.signed(), If: api.Condition(d.bytes()), Version: string(d.bytes()),
+		Delta: d.signed(), TTL: d.signed(), If: api.Condition(d.Bytes()), Version: string(d.Bytes()),
 	}
-	return c, d.end()
+	return c, d.End()
 }
 
 // Results returns the results in the replies to operations.
