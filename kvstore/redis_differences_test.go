@@ -6,9 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
 // exchange is a command with the replies of the store and of Redis.
@@ -35,27 +32,6 @@ func (x exchange) usesNumberAbove(limit int64) bool {
 		n, err := strconv.ParseInt(arg, 10, 64)
 		return err == nil && n > limit
 	})
-}
-
-// slots returns the number of slots that the keys of the script are in.
-func (x exchange) slots() int {
-	slots := map[int]bool{}
-	for _, s := range x.script {
-		var args [][]byte
-		for _, arg := range s.args {
-			args = append(args, []byte(arg))
-		}
-		spec := command.Lookup(args[0])
-		if s.name() == "watch" {
-			spec = command.Lookup([]byte("mget"))
-		}
-		if spec != nil && spec.Takes(len(args)) {
-			for key := range spec.KeysOf(args) {
-				slots[clusterkit.Slot(string(key))] = true
-			}
-		}
-	}
-	return len(slots)
 }
 
 // difference is a way in which the store is meant to differ from Redis.
@@ -88,13 +64,6 @@ var differences = []difference{{
 	effect:  undone,
 	excuses: func(x exchange) bool {
 		return x.is("exec") && x.refused("ERR") && slices.ContainsFunc(x.theirs.items, func(v value) bool { return v.raw == x.ours.raw })
-	},
-}, {
-	doc:     "**Slots.** `MSET`, `MSETNX`, `RENAME`, `RENAMENX`, `COPY` and a transaction with its watched keys need keys of one slot, even on a single node. Otherwise they fail with `CROSSSLOT`. Give the keys the same `{tag}`.",
-	example: "MSET {a}k 1 {b}k 2",
-	effect:  otherData,
-	excuses: func(x exchange) bool {
-		return x.refused("CROSSSLOT") && x.slots() > 1 && (x.queued || x.is("mset", "msetnx", "rename", "renamenx", "copy", "exec"))
 	},
 }, {
 	doc:     "**All keys in a transaction.** `MULTI` refuses `KEYS`, `SCAN`, `DBSIZE`, `RANDOMKEY`, `FLUSHALL` and `FLUSHDB`.",

@@ -51,6 +51,10 @@ const Recovery = 2
 // SlowDisks is the first version in which all primaries do without nodes whose disks are slow.
 const SlowDisks = 2
 
+// Transactions is the first version whose logs have intents, decisions, and writes with a version
+// of their own.
+const Transactions = 2
+
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.
 func Check(cluster, oldest, latest int) error {

@@ -23,6 +23,10 @@ const (
 	// OpCheck requires that the key has exactly Value. Otherwise no command of the batch is
 	// executed, and the error has [CodeConditionFailed].
 	OpCheck Op = "check"
+	// OpReserve makes other writers of the key wait for about a second, or until a batch with the
+	// same [RequestID] writes. It is only advice, and a failover ends it. Its batch needs a request
+	// ID, which stays unused, and has no other operations.
+	OpReserve Op = "reserve"
 )
 
 // TakesValue reports whether commands with this operation need a value.

@@ -27,9 +27,12 @@ type Change struct {
 	// Value is the new value, and nil if Deleted is set.
 	Value   []byte `json:"-"`
 	Deleted bool   `json:"deleted,omitempty"`
-	// Version is that of the new value, or of the deletion. The changes of one batch have the
-	// same version, and those of a key never fall.
+	// Version is that of the new value, or of the deletion. The changes of one batch in one
+	// partition have the same version, and those of a key never fall.
 	Version string `json:"version"`
+	// Entry is the number of the log entry with the change, if that is later than the version. A
+	// transaction across partitions gets its versions when it locks the keys.
+	Entry uint64 `json:"entry,omitempty"`
 	// TTL is the time to live of the new value in milliseconds, or 0 for no expiry.
 	TTL int64 `json:"ttl_ms,omitempty"`
 }

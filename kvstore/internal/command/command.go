@@ -60,6 +60,7 @@ var table = index([]Spec{
 	operation(api.OpAppend, opAppend),
 	operation(api.OpExpire, opExpire),
 	operation(api.OpCheck, opCheck),
+	operation(api.OpReserve, opReserve),
 	{Stamp, -2, api.OpGet, eachKey, stamp},
 	{Unchanged, -3, api.OpGet, keyPairs, unchanged},
 	{Call, 6, OpCall, oneKey, call},

@@ -52,10 +52,11 @@ func (o *Outcome) Written(at partition.Position) {
 // which the result depends. Errors are those of the source, and an error if a remembered answer
 // cannot be decoded.
 func (tx *Tx) Evaluate(r *Request, now Time, source Source, dst []message.Reply) (Outcome, error) {
-	*tx = Tx{source: source, methods: r.Methods, now: now, latest: r.Writes || len(r.Keys) > 1 || r.sweep != nil, validUntil: math.MaxUint64}
+	*tx = Tx{source: source, methods: r.Methods, remote: r.Remote, now: now, latest: r.Writes || len(r.Keys) > 1 || r.sweep != nil || r.fetch != nil, validUntil: math.MaxUint64}
 	for _, key := range r.sweep {
 		tx.read(tx.entry(key[0], key[1:]), false)
 	}
+	tx.fetchAll(r.fetch, r.budget)
 	if r.memory == nil {
 		return tx.run(r, dst), tx.failure
 	}

@@ -109,7 +109,7 @@ func (tx *Tx) stamp(key []byte) string {
 	if item := tx.read(e, false); item.Found {
 		return Version(item.Version)
 	}
-	return tx.source.Absence(e.key)
+	return tx.absence(e)
 }
 
 func stamp(tx *Tx, a args) (reply, error) {

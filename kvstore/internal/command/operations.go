@@ -8,7 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
-// Operations lists the operations of package api. Unlike the commands of Redis, they have
+// Operations lists the operations of package api that act on a value. Unlike the commands of Redis, they have
 // conditions, and their results have versions.
 var Operations = []api.Op{api.OpGet, api.OpSet, api.OpDelete, api.OpIncrement, api.OpAppend, api.OpExpire, api.OpCheck}
 
@@ -17,9 +17,8 @@ func operation(name api.Op, run func(tx *Tx, c api.Command, r *api.Result) error
 	return Spec{message.OperationPrefix + string(name), message.OperationArgs, name, oneKey, func(tx *Tx, args message.Args) (message.Reply, error) {
 		c, err := message.Operation(args)
 		r := new(api.Result)
-		// A plain set or delete reads nothing.
-		if blind := c.If == api.IfAny && !c.Report && !c.KeepTTL && (name == api.OpSet || name == api.OpDelete); err == nil && !blind {
-			before := tx.read(tx.entry(userSpace, c.Key), c.Report || name != api.OpSet && name != api.OpDelete)
+		if depth := depthOf(name, &c); err == nil && depth != Blind {
+			before := tx.read(tx.entry(userSpace, c.Key), depth == Whole)
 			if r.Found, err = before.Found, met(c, before); c.Report {
 				r.Value = before.Data
 			}
@@ -29,6 +28,38 @@ func operation(name api.Op, run func(tx *Tx, c api.Command, r *api.Result) error
 		}
 		return message.Reply{Kind: message.Result, Result: r}, err
 	}}
+}
+
+// depthOf returns how much an operation reads of its key.
+func depthOf(name api.Op, c *api.Command) Depth {
+	switch {
+	case name == api.OpReserve:
+		return Blind
+	case c.Report || name != api.OpSet && name != api.OpDelete:
+		return Whole
+	case c.If != api.IfAny || c.KeepTTL:
+		return Head
+	default:
+		return Blind
+	}
+}
+
+// opReserve is never run, because package txn answers such a request.
+func opReserve(*Tx, api.Command, *api.Result) error {
+	return refuse("op: reserve needs a primary with transactions")
+}
+
+// Reserved returns the replies to a request that [Request.Reserves].
+func (r *Request) Reserved() []message.Reply {
+	return message.FromResults(make([]api.Result, len(r.Commands)))
+}
+
+// Owner returns the name under which the request reserves keys and uses reservations, or "".
+func (r *Request) Owner() string {
+	if r.ID == nil {
+		return ""
+	}
+	return string(RememberedKey(*r.ID))
 }
 
 func isOperation(args message.Args) bool {
@@ -51,7 +82,7 @@ func met(c api.Command, item Item) error {
 func opGet(tx *Tx, c api.Command, r *api.Result) error {
 	item := tx.Get(c.Key)
 	r.Value = item.Data
-	tx.describe(r, item)
+	tx.describe(r, c.Key, item)
 	return nil
 }
 
@@ -60,7 +91,7 @@ func opCheck(tx *Tx, c api.Command, r *api.Result) error {
 	if !item.Found || !bytes.Equal(item.Data, c.Value) {
 		return api.Errorf(api.CodeConditionFailed, "the key %q has another value", c.Key)
 	}
-	tx.describe(r, item)
+	tx.describe(r, c.Key, item)
 	return nil
 }
 
@@ -107,13 +138,13 @@ func opExpire(tx *Tx, c api.Command, r *api.Result) error {
 // store is [Tx.Put] for an operation, whose result gets the new version.
 func (tx *Tx) store(r *api.Result, key, value []byte, expires uint64) {
 	tx.Put(key, value, expires)
-	tx.unversioned = append(tx.unversioned, r)
+	tx.version(r, key)
 }
 
 // describe adds the version and the remaining lifetime of a value to a result.
-func (tx *Tx) describe(r *api.Result, item Item) {
+func (tx *Tx) describe(r *api.Result, key []byte, item Item) {
 	if r.Version = Version(item.Version); item.Found && r.Version == "" {
-		tx.unversioned = append(tx.unversioned, r)
+		tx.version(r, key)
 	}
 	if item.Expires != 0 {
 		r.TTL = int64(item.Expires - tx.now.Clock)
@@ -128,6 +159,8 @@ func checkOperation(o api.Op, args message.Args) (c api.Command, err error) {
 	switch {
 	case c.If != api.IfAny && c.If != api.IfAbsent && c.If != api.IfPresent && c.If != api.IfVersion:
 		err = refuse("if: unknown condition %q: use absent, present or version", c.If)
+	case c.If != api.IfAny && o == api.OpReserve:
+		err = refuse("if: reserve does not support it")
 	case len(c.Value) > 0 && !o.TakesValue():
 		err = refuse("value: %s does not support it", o)
 	case c.Delta != 0 && o != api.OpIncrement:

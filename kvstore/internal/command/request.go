@@ -30,6 +30,13 @@ type Request struct {
 	// Calls is set for a command that runs a method. The primary then sets Methods, if it has any.
 	Calls   bool
 	Methods Methods
+	// Reserves is set if the commands are [api.OpReserve].
+	Reserves bool
+	// Remote has the keys of other partitions, by name.
+	Remote map[string]*Remote
+	// fetch and budget are the arguments of [Fetch].
+	fetch  []State
+	budget int
 	// memory is the key of the remembered answer, if there is one. sweep has the keys of [Sweep].
 	memory []byte
 	sweep  [][]byte
@@ -68,6 +75,10 @@ func (r *Request) Parse(m message.Request, rights Rights) error {
 		return api.Errorf(api.CodeTooLarge, "commands: there are %d arguments, at most %d are allowed", items, message.MaxItems)
 	case m.ID != nil && !r.Operations:
 		return refuse("id: only the operations of a batch can have one")
+	case r.Reserves && (m.ID == nil || slices.ContainsFunc(m.Commands, func(a args) bool { return Lookup(a[0]).Op != api.OpReserve })):
+		return refuse("op: reserve needs a batch with a request ID and no other operations")
+	case r.Reserves:
+		r.Writes = false
 	case m.ID != nil && r.Writes:
 		r.memory = RememberedKey(*m.ID)
 	}
@@ -115,7 +126,7 @@ func (r *Request) add(args message.Args, rights Rights) error {
 		}
 		r.Keys = append(r.Keys, key)
 	}
-	r.Writes = r.Writes || spec.Writes()
+	r.Writes, r.Reserves = r.Writes || spec.Writes(), r.Reserves || spec.Op == api.OpReserve
 	r.Rewrites = r.Rewrites || spec.Op == api.OpExpire
 	r.Adds = r.Adds || r.Calls || spec.Op == api.OpSet || spec.Op == api.OpIncrement || spec.Op == api.OpAppend
 	return nil

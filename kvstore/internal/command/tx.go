@@ -26,7 +26,7 @@ func ItemOf(o op.Op, at partition.Position) Item {
 	if o.Kind == op.Delete {
 		return Item{}
 	}
-	return Item{Found: true, Data: o.Value, Expires: o.Expires, Version: at}
+	return Item{Found: true, Data: o.Value, Expires: o.Expires, Version: o.VersionIn(at)}
 }
 
 // Expired reports whether the item has a value that counts as absent at this time.
@@ -78,6 +78,7 @@ const maxLoaded = 4 * api.MaxAnswerBytes
 type Tx struct {
 	source  Source
 	methods Methods
+	remote  map[string]*Remote
 	now     Time
 	latest  bool
 
@@ -135,7 +136,7 @@ func (tx *Tx) read(e *entry, value bool) Item {
 	if tx.failure != nil || tx.refusal != nil {
 		return Item{}
 	}
-	e.Item, tx.failure = tx.source.Item(e.key, Want{Value: value, Latest: tx.latest})
+	e.Item, tx.failure = tx.load(e, value)
 	e.known = true
 	switch {
 	case e.Expired(tx.now.Clock):
@@ -148,7 +149,7 @@ func (tx *Tx) read(e *entry, value bool) Item {
 	}
 	if value {
 		if tx.loaded += len(e.Data); tx.loaded > maxLoaded {
-			tx.refusal = api.Errorf(api.CodeTooLarge, "commands: the current values of the keys have more than %d bytes in total: use smaller batches", maxLoaded)
+			tx.refusal = errLoaded()
 		}
 	}
 	return e.Item
@@ -200,6 +201,10 @@ func (tx *Tx) write(e *entry, o op.Op) {
 
 // cost counts more for an effect than the storage does.
 func cost(o op.Op) int { return 2*len(o.Key) + len(o.Value) + 96 }
+
+func errLoaded() *api.Error {
+	return api.Errorf(api.CodeTooLarge, "commands: the current values of the keys have more than %d bytes in total: use smaller batches", maxLoaded)
+}
 
 func errValue(size int) *api.Error {
 	return api.Errorf(api.CodeTooLarge, "value: %d bytes, at most %d are allowed", size, api.MaxValueBytes)

@@ -78,6 +78,9 @@ func (e *Evaluator) Item(key []byte, want command.Want) (command.Item, error) {
 // if the batch has no effects.
 func (x *Execution) Ops() []op.Op { return x.outcome.Ops }
 
+// SetOps replaces the effects. Package txn adds its records in this way.
+func (x *Execution) SetOps(ops []op.Op) { x.outcome.Ops = ops }
+
 // Outdated reports whether a value that the batch saw has expired by this time. The caller then
 // evaluates the batch again and appends nothing, because a scan may have found the value absent.
 func (x *Execution) Outdated(clock uint64) bool { return clock >= x.outcome.ValidUntil }

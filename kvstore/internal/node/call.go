@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -14,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/stream"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 )
 
 // Elsewhere says what happens to a request whose primary is another node.
@@ -68,6 +71,9 @@ type call struct {
 	router  *Router
 	by      *Caller
 	request command.Request
+	// step is set for a step of a transaction. coordinated is set for a request that needs such steps.
+	step        *txn.Step
+	coordinated bool
 	// pipelined is set if the caller goes on when the request has its place in the log.
 	pipelined       bool
 	elsewhere       Elsewhere
@@ -86,8 +92,8 @@ type call struct {
 	reply [1]message.Reply
 }
 
-// Do executes a request atomically on the primary of its keys, and waits for a failover if
-// necessary. The result is linearizable. The error is of package api. The replies are valid until the
+// Do executes a request atomically, on keys of any partitions, and waits for a failover if
+// necessary. The result is strictly serializable. The error is of package api. The replies are valid until the
 // caller's next request.
 func (rt *Router) Do(by *Caller, r message.Request) ([]message.Reply, error) {
 	c := &by.call
@@ -105,8 +111,10 @@ func (c *call) open(rt *Router, by *Caller, r message.Request, elsewhere Elsewhe
 		c.deadline = deadline
 	}
 	c.request.Keys = c.key[:0]
-	if c.err = c.request.Parse(r, by.Rights); c.err == nil {
-		c.part, c.err = rt.partitionOf(c.request.Keys)
+	if by.Forwarded && txn.IsStep(r) {
+		c.part, c.err = c.parseStep(r)
+	} else if c.err = c.request.Parse(r, by.Rights); c.err == nil {
+		c.part, c.err = c.home()
 	}
 	if c.err == nil && by.Context.Err() != nil {
 		c.err = errLate(c.part)
@@ -126,7 +134,11 @@ func (c *call) begin() {
 		case !route.Next():
 			c.err = unavailable(route.Err())
 			return
+		case route.Replica != nil && c.coordinated:
+			c.awaitPlacedHere()
+			c.replies, c.err = c.coordinate(own(route.Replica))
 		case route.Replica != nil:
+			c.here.step = c.step
 			c.err = c.here.begin(own(route.Replica), c.by, &c.request, c.deadline, c.pipelined, c.reply[:0])
 		case c.elsewhere == Redirect && !route.Primary.Alive:
 			c.err = &engine.NotExecuted{Cause: fmt.Errorf("%s is down, and no other node has taken over", route.Primary.ID)}
@@ -178,6 +190,9 @@ func (c *call) end() ([]message.Reply, error) {
 	if c.err != nil && (errors.Is(c.err, engine.ErrNotServing) || errors.As(c.err, new(*engine.NotExecuted))) {
 		c.err = api.Errorf(api.CodeUnavailable, "the primary changed or did not answer, and the request was not executed: %v", c.err)
 	}
+	if c.step != nil {
+		return c.replies, c.err
+	}
 	counted := c.err
 	if counted == nil && c.request.Operations && c.request.Label == string(api.OpGet) && !c.replies[0].Result.Found {
 		counted = api.ErrNotFound
@@ -186,19 +201,27 @@ func (c *call) end() ([]message.Reply, error) {
 	return c.replies, c.err
 }
 
-// partitionOf returns the partition of all keys. It returns an error if they are
-// in several, because one primary has to execute the commands.
-func (rt *Router) partitionOf(keys [][]byte) (first int, err error) {
-	for i, key := range keys {
-		part, err := rt.Partition(key)
+// home returns the highest partition of the keys. Its primary executes the request.
+func (c *call) home() (home int, err error) {
+	several := false
+	for i, key := range c.request.Keys {
+		part, err := c.router.Partition(key)
 		if err != nil {
 			return -1, err
 		}
-		if i == 0 {
-			first = part
-		} else if part != first {
-			return -1, api.Errorf(api.CodeBadRequest, "commands: the keys %q and %q are in different partitions; use the same {tag} in all keys of a batch", keys[0], key)
-		}
+		home, several = max(home, part), several || i > 0 && part != home
 	}
-	return first, nil
+	switch c.coordinated = several || c.request.Reserves; {
+	case several && c.request.Calls:
+		return -1, api.Errorf(api.CodeBadRequest, "commands: the keys of a call must have the same {tag}")
+	case several && c.router.node.Map().Protocol < protocol.Transactions:
+		return -1, errOnePartition
+	case c.elsewhere == Redirect && !inOneSlot(c.request.Keys): // MOVED names only one
+		c.elsewhere = Forward
+	}
+	return home, nil
+}
+
+func inOneSlot(keys [][]byte) bool {
+	return len(keys) < 2 || !slices.ContainsFunc(keys[1:], func(key []byte) bool { return clusterkit.Slot(string(key)) != clusterkit.Slot(string(keys[0])) })
 }

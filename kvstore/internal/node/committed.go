@@ -2,9 +2,13 @@ package node
 
 import (
 	"context"
+	"errors"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
@@ -23,6 +27,11 @@ func (r *replica) Settle(ctx context.Context) (clock, epoch uint64, err error) {
 	}
 	r.Lock()
 	clock = r.node.clock.Now()
+	r.Unlock()
+	if err := r.awaitTransactions(ctx, epoch); err != nil {
+		return 0, 0, err
+	}
+	r.Lock()
 	last, committed, err := r.Last(epoch)
 	if err != nil || committed {
 		r.Unlock()
@@ -39,6 +48,59 @@ func (r *replica) Settle(ctx context.Context) (clock, epoch uint64, err error) {
 	case <-ctx.Done():
 		return 0, 0, errUnacknowledged(r.ID())
 	}
+}
+
+// awaitTransactions waits until the transactions that have keys locked have their outcome in the log.
+func (r *replica) awaitTransactions(ctx context.Context, epoch uint64) error {
+	by := Request{}.caller(ctx)
+	defer by.Task.Close()
+	table, err := r.transactions(by.Task, epoch)
+	if err != nil {
+		return err
+	}
+	barrier := table.Barrier(func([]byte) bool { return true }, by.Task.Wake)
+	if barrier == nil {
+		return nil
+	}
+	defer barrier.Close()
+	for deadline := time.Now().Add(commitTimeout); !barrier.Passed(); {
+		if !by.sleep(deadline) {
+			return errLocked(r.ID())
+		}
+		if r.Serving() != epoch {
+			return engine.ErrNotServing
+		}
+	}
+	return nil
+}
+
+// eachCommitted calls f for the committed values of a small key space. A last copy that has lost
+// keys gives what is left.
+func (r *replica) eachCommitted(space byte, f func(key, value []byte, version partition.Position) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), commitTimeout)
+	defer cancel()
+	prefix := []byte{space}
+	snapshot, recent, err := r.ReadSnapshot(ctx, prefix)
+	if err != nil {
+		return err
+	}
+	defer snapshot.Close()
+	values := map[string]storage.Value{}
+	if err = snapshot.Items(prefix, prefix, false, func(i storage.Item) bool {
+		values[string(i.Key)] = i.Value
+		return true
+	}); storage.Incomplete(err) {
+		err = nil
+	}
+	for _, w := range recent {
+		if values[string(w.Op.Key)] = (storage.Value{Data: w.Op.Value, Epoch: w.Epoch, LSN: w.LSN}); w.Op.Kind == op.Delete {
+			delete(values, string(w.Op.Key))
+		}
+	}
+	for key, v := range values {
+		err = errors.Join(err, f([]byte(key), v.Data, partition.Position{Epoch: v.Epoch, LSN: v.LSN}))
+	}
+	return err
 }
 
 // ReadSnapshot implements [scan.Replica].

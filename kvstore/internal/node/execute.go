@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 )
 
 const (
@@ -31,7 +32,9 @@ const (
 type execution struct {
 	execute.Execution
 	// replica is set while the attempt is under way.
-	replica  *replica
+	replica *replica
+	// step is set for a step of a transaction.
+	step     *txn.Step
 	epoch    uint64
 	deadline time.Time
 	// done receives the result when everything that the answer depends on is
@@ -60,10 +63,19 @@ func (x *execution) begin(r *replica, by *Caller, req *command.Request, deadline
 		defer by.Task.Return()
 	}
 	var few [2]uint64
+	table, err := r.transactions(by.Task, x.epoch)
+	if err != nil {
+		return err
+	}
 	held, ok := r.latches.acquire(by, deadline, req.Touched(), few[:0])
-	defer r.latches.release(held)
+	defer func() { r.latches.release(held) }()
 	if !ok {
 		return errLate(int(r.ID()))
+	}
+	if x.step != nil || !table.Free() {
+		if held, err = r.enter(table, by, req, x.step, deadline, held); err != nil {
+			return err
+		}
 	}
 	e, _ := evaluators.Get().(*evaluator)
 	defer evaluators.Put(e)
@@ -73,11 +85,11 @@ func (x *execution) begin(r *replica, by *Caller, req *command.Request, deadline
 		defer func() { req.Methods = nil }() // the next attempt may go to another node
 	}
 	var o engine.Outbox
-	err := errOutdated
+	err = errOutdated
 	for err == errOutdated { //nolint:errorlint // it is never wrapped
 		now := command.Time{Clock: r.node.clock.Now(), DayOffset: r.node.clock.DayOffset()}
-		if x.Execution, err = e.Evaluate(req, now, &r.pending, &e.committed, replies); err == nil && (x.After != 0 || len(x.Ops()) > 0) {
-			err = x.append(r, &o, by.Task)
+		if x.Execution, err = e.Evaluate(req, now, &r.pending, &e.committed, replies); err == nil && (x.After != 0 || len(x.Ops()) > 0 || x.step != nil) {
+			err = x.append(r, table, &o, by.Task)
 		}
 	}
 	if err != nil {
@@ -93,23 +105,58 @@ func (x *execution) begin(r *replica, by *Caller, req *command.Request, deadline
 	return nil
 }
 
+// enter waits until no transaction has the keys of a request locked. It releases the latches
+// meanwhile, and returns those that it holds in the end.
+func (r *replica) enter(table *txn.Table, by *Caller, req *command.Request, step *txn.Step, deadline time.Time, held []uint64) ([]uint64, error) {
+	w := &txn.Waiter{Request: req, Step: step, Wake: by.Task.Wake}
+	defer table.Leave(w)
+	for {
+		switch ok, err := table.Enter(w); {
+		case errors.Is(err, txn.ErrOtherEpoch):
+			return held, engine.ErrNotServing
+		case ok || err != nil:
+			return held, err
+		}
+		r.latches.release(held)
+		if held = held[:0]; !by.sleep(deadline) {
+			return held, errLocked(r.ID())
+		}
+		if r.Serving() != table.Epoch() {
+			return held, engine.ErrNotServing
+		}
+		var ok bool
+		if held, ok = r.latches.acquire(by, deadline, req.Touched(), held); !ok {
+			return held, errLate(int(r.ID()))
+		}
+	}
+}
+
+func errLocked(part uint32) error {
+	return api.Errorf(api.CodeUnavailable, "partition-%d: a transaction has kept the keys locked for too long, and the request was not executed: "+
+		"retry, and check that all partitions have a primary", part)
+}
+
 // append appends the effects, if there are any, and asks for news of the entry that the answer
 // depends on.
-func (x *execution) append(r *replica, o *engine.Outbox, t *task.Task) error {
-	ops := x.Ops()
-	// Effects can be larger than the request, as when it appends to many
-	// values. The storage must be able to take every entry in the log.
-	if err := r.node.storage.CheckEntry(ops); err != nil {
-		return api.Errorf(api.CodeTooLarge, "commands: the batch writes too much: %v", err)
+func (x *execution) append(r *replica, table *txn.Table, o *engine.Outbox, t *task.Task) (err error) {
+	var entry []byte
+	if x.step == nil { // without the lock, because the effects do not depend on the table
+		if entry, err = r.encode(x.Ops()); err != nil {
+			return err
+		}
 	}
-	// The entry stays in memory, so it must not share memory with the request.
-	entry := op.Own(op.Entry{Clock: r.node.clock.Now(), Ops: ops})
 	r.Lock()
 	defer r.Unlock()
 	if _, _, err := r.Last(x.epoch); err != nil {
 		return err // the keys may have changed under another primary
 	}
-	if len(ops) > 0 {
+	if x.step != nil {
+		table.Effects(x.step, &x.Execution)
+		if entry, err = r.encode(x.Ops()); err != nil {
+			return err
+		}
+	}
+	if len(entry) > 0 {
 		if x.Outdated(r.node.clock.Now()) {
 			return errOutdated
 		}
@@ -119,12 +166,26 @@ func (x *execution) append(r *replica, o *engine.Outbox, t *task.Task) error {
 			return err
 		}
 		r.pending.Appended(&x.Execution, at)
-		r.node.absences.end(ops)
+		r.node.absences.end(x.Ops())
+		if x.step != nil {
+			table.Appended(x.step, at, &r.pending)
+		}
 	}
 	if x.After > r.Committed() {
 		x.done = r.WaitFor(x.After, t.Wake)
 	}
 	return nil
+}
+
+// encode returns the log entry for some effects.
+func (r *replica) encode(ops []op.Op) ([]byte, error) {
+	// Effects can be larger than the request, as when it appends to many
+	// values. The storage must be able to take every entry in the log.
+	if err := r.node.storage.CheckEntry(ops); err != nil {
+		return nil, api.Errorf(api.CodeTooLarge, "commands: the batch writes too much: %v", err)
+	}
+	// The entry stays in memory, so it must not share memory with the request.
+	return op.Own(op.Entry{Clock: r.node.clock.Now(), Ops: ops}), nil
 }
 
 // finish waits until the request may be answered.
@@ -153,6 +214,9 @@ func (x *execution) finish(by *Caller) ([]message.Reply, error) {
 		if err := x.replica.ConfirmPrimary(ctx, x.epoch); err != nil {
 			return nil, err
 		}
+	}
+	if x.step != nil {
+		return x.step.Answer(&x.Execution)
 	}
 	return x.Answer()
 }

@@ -137,13 +137,6 @@ func TestExpiredValuesAreGoneEverywhere(t *testing.T) {
 func TestBatchesOfOnePartition(t *testing.T) {
 	c := newControl(4, "a", "b", "c")
 	nodes := startAll(t, c, "a", "b", "c")
-	var apart []api.Command
-	for i := range 40 {
-		apart = append(apart, api.Command{Op: api.OpSet, Key: fmt.Append(nil, i)})
-	}
-	if _, err := nodes["a"].router.Execute(within(t), node.Request{}, api.Batch{Commands: apart}); !errors.Is(err, api.ErrBadRequest) {
-		t.Errorf("keys of several partitions: %v", err)
-	}
 	absent := api.Command{Op: api.OpSet, Key: []byte("one"), Value: []byte("x"), If: api.IfAbsent}
 	twice := api.Batch{Commands: []api.Command{absent, absent}}
 	if _, err := nodes["a"].router.Execute(within(t), node.Request{}, twice); !errors.Is(err, api.ErrConditionFailed) {

@@ -31,14 +31,18 @@ type forwarded struct {
 
 // forward sends the request to the primary at the end of the round.
 func (c *call) forward() error {
-	by, there := c.by, forwarded{call: new(stream.Call), deadline: c.deadline, commands: len(c.request.Commands)}
+	request := c.request.Request
+	if c.step != nil {
+		request = c.step.Message()
+	}
+	by, there := c.by, forwarded{call: new(stream.Call), deadline: c.deadline, commands: len(request.Commands)}
 	now := time.Now()
-	if limit := now.Add(readTimeout); !c.request.Writes && len(c.request.Keys) <= manyKeys && limit.Before(there.deadline) {
+	if limit := now.Add(readTimeout); c.isQuick() && limit.Before(there.deadline) {
 		there.deadline = limit
 	}
 	conn, err := c.router.streams.Get(c.route.Primary.IP)
 	if err == nil {
-		err = conn.Send(there.call, c.request.Request, stream.Options{Timeout: there.deadline.Sub(now), NoForward: true, Pipelined: c.pipelined}, by.Task)
+		err = conn.Send(there.call, request, stream.Options{Timeout: there.deadline.Sub(now), NoForward: true, Pipelined: c.pipelined}, by.Task)
 	}
 	if err != nil {
 		return &engine.NotExecuted{Cause: err}
@@ -48,6 +52,14 @@ func (c *call) forward() error {
 	}
 	by.Task.Defer(conn)
 	return nil
+}
+
+// isQuick reports whether the request should be repeated if it takes longer than readTimeout.
+func (c *call) isQuick() bool {
+	if c.step != nil {
+		return !c.step.Kind.Waits() && len(c.request.Keys) <= manyKeys
+	}
+	return !c.request.Writes && !c.coordinated && len(c.request.Keys) <= manyKeys
 }
 
 // sleep waits for news of a forwarded request. It returns false if the time is up. A deposed primary
@@ -83,7 +95,7 @@ func (c *call) receive() (replies []message.Reply, err error) {
 	case err == nil:
 		return replies, nil
 	case errors.Is(err, stream.ErrLost):
-		return nil, errNoAnswer(c.route.Primary.IP, c.request.Writes)
+		return nil, errNoAnswer(c.route.Primary.IP, c.request.Writes && c.step == nil)
 	default:
 		return nil, refusal(err)
 	}

@@ -106,7 +106,7 @@ func (o *overlay) add(at partition.Position, logged int64, ops []op.Op) (grown i
 			t.memory += int64(len(w.Key)) + changeOverhead
 			t.order.add(w.Key)
 		}
-		c := change{w.Kind, w.Value, w.Expires, at}
+		c := change{w.Kind, w.Value, w.Expires, w.VersionIn(at)}
 		if len(c.value) <= copiedValue {
 			c.value = bytes.Clone(c.value)
 		}

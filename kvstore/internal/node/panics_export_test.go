@@ -21,5 +21,5 @@ func (n *Node) EvaluateFaultily(c api.Command) (err error) {
 	if x.Execution, err = new(execute.Evaluator).Evaluate(&req, command.Time{}, &r.pending, nil, nil); err != nil {
 		return err
 	}
-	return x.append(r, nil, task.New())
+	return x.append(r, nil, nil, task.New())
 }

@@ -26,7 +26,7 @@ type Placed interface {
 func (rt *Router) Place(by *Caller, r message.Request) Placed {
 	c := new(call)
 	c.open(rt, by, r, by.Elsewhere)
-	c.pipelined = true
+	c.pipelined = !c.coordinated
 	for c.begin(); !c.placed(); c.begin() {
 		if c.await(); !c.again() {
 			break

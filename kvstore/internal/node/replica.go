@@ -26,6 +26,7 @@ type replica struct {
 	expiries *expiry.Schedule
 	pending  execute.Pending
 	latches  latches
+	txns     transactions
 }
 
 func newReplica(n *Node, r *engine.Replica) *replica {

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
@@ -40,6 +41,7 @@ type Router struct {
 	scanner   scan.Scanner
 	watcher   *watch.Watcher
 	host      Host
+	recovery  sync.WaitGroup
 }
 
 // NewRouter returns the router of a node.
@@ -49,6 +51,7 @@ func NewRouter(n *Node) *Router {
 	rt.host.open(rt)
 	rt.streams.Dial, rt.streams.Header = n.dial, http.Header{api.HeaderNoForward: {"1"}}
 	rt.streams.MinPause, rt.streams.MaxPause = 10*time.Millisecond, 50*time.Millisecond
+	rt.recovery.Go(func() { rt.recoverTransactions(rt.host.running) })
 	return rt
 }
 
@@ -56,6 +59,7 @@ func NewRouter(n *Node) *Router {
 func (rt *Router) Close() {
 	rt.EndWatches()
 	rt.host.close()
+	rt.recovery.Wait()
 	rt.streams.Close()
 	rt.forward.client.Close()
 }

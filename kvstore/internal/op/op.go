@@ -7,9 +7,10 @@
 // its no-op. Any other entry is
 //
 //	version (1 byte) | clock | operation ...
-//	operation = kind (1 byte) | key length | key [ | expiry | value length | value ]
+//	operation = kind (1 byte) | key length | key [ | expiry | value length | value ] [ | epoch | LSN ]
 //
-// with numbers as minimal unsigned varints; a [Delete] ends with its key. Every
+// with numbers as minimal unsigned varints; a [Delete] has no value. Since protocol 2,
+// the highest bit of the kind marks an operation with a version of its own. Every
 // [Entry] has exactly one encoding, hence equal entries are equal bytes on all
 // replicas.
 package op
@@ -19,6 +20,8 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
 // Kind is what an operation does to its key.
@@ -30,6 +33,9 @@ const (
 	// Delete removes the key. It has no effect if the key does not exist.
 	Delete Kind = 2
 )
+
+// hasVersion is added to the kind in the encoding of an operation with a Version.
+const hasVersion = 0x80
 
 func (k Kind) String() string {
 	switch k {
@@ -49,7 +55,20 @@ type Op struct {
 	// Expires is the time on the partition's clock, in milliseconds, from which
 	// on the value reads as absent. 0 means never.
 	Expires uint64
+	// Version is set for a write of a transaction that another partition has decided. Its
+	// client got the version before this entry existed.
+	Version partition.Position
 }
+
+// VersionIn returns the version that the operation writes as part of the entry at a position.
+func (o *Op) VersionIn(entry partition.Position) partition.Position {
+	if o.versioned() {
+		return o.Version
+	}
+	return entry
+}
+
+func (o *Op) versioned() bool { return o.Version != partition.Position{} }
 
 // Entry is the content of one log entry. Its operations are applied together.
 type Entry struct {
@@ -82,11 +101,18 @@ func Append(dst []byte, e Entry) []byte {
 		if len(o.Key) == 0 || (o.Kind != Set && o.Kind != Delete) {
 			panic(fmt.Sprintf("op: cannot encode %v of a key of %d bytes", o.Kind, len(o.Key)))
 		}
-		dst = append(dst, byte(o.Kind))
+		if o.versioned() {
+			dst = append(dst, byte(o.Kind)|hasVersion)
+		} else {
+			dst = append(dst, byte(o.Kind))
+		}
 		dst = appendBytes(dst, o.Key)
 		if o.Kind == Set {
 			dst = binary.AppendUvarint(dst, o.Expires)
 			dst = appendBytes(dst, o.Value)
+		}
+		if o.versioned() {
+			dst = binary.AppendUvarint(binary.AppendUvarint(dst, o.Version.Epoch), o.Version.LSN)
 		}
 	}
 	return dst
@@ -118,6 +144,9 @@ func size(e Entry) int {
 		n += 1 + uvarintLen(uint64(len(o.Key))) + len(o.Key)
 		if o.Kind == Set {
 			n += uvarintLen(o.Expires) + uvarintLen(uint64(len(o.Value))) + len(o.Value)
+		}
+		if o.versioned() {
+			n += uvarintLen(o.Version.Epoch) + uvarintLen(o.Version.LSN)
 		}
 	}
 	return n
@@ -164,7 +193,7 @@ var (
 
 // next splits the first operation off b, which must not be empty.
 func next(b []byte) (o Op, rest []byte, err error) {
-	o.Kind = Kind(b[0])
+	o.Kind = Kind(b[0] &^ hasVersion)
 	if o.Kind != Set && o.Kind != Delete {
 		return Op{}, nil, errKind
 	}
@@ -180,6 +209,17 @@ func next(b []byte) (o Op, rest []byte, err error) {
 		}
 		if o.Value, rest, err = cutBytes(rest); err != nil {
 			return Op{}, nil, err
+		}
+	}
+	if b[0]&hasVersion != 0 {
+		if o.Version.Epoch, rest, err = cutNumber(rest); err != nil {
+			return Op{}, nil, err
+		}
+		if o.Version.LSN, rest, err = cutNumber(rest); err != nil {
+			return Op{}, nil, err
+		}
+		if !o.versioned() {
+			return Op{}, nil, errKind
 		}
 	}
 	return o, rest, nil

@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
@@ -45,8 +47,8 @@ func (c *client) execute(a args) {
 		r, err = cmd.run(c, a)
 	case cmd.Keys.Apart && (node.IsLarge(a) || !inSlot(cmd, a, a[1])):
 		c.settle()
-		r, err = c.server.opts.Store.Spread(&c.caller, a, c.hold)
-	case !inSlot(cmd, a, a[1]):
+		r, err = c.eachKey(a)
+	case !inSlot(cmd, a, a[1]) && c.needsOneSlot():
 		err = errCrossSlot
 	default:
 		c.single[0] = a
@@ -55,6 +57,26 @@ func (c *client) execute(a args) {
 	if err != errSubmitted { //nolint:errorlint // it is never wrapped
 		c.queue(answer{reply: r, err: err})
 	}
+}
+
+// eachKey executes a command whose keys are [command.Keys.Apart]: atomically if it can, and
+// otherwise in parts.
+func (c *client) eachKey(a args) (reply, error) {
+	store := c.server.opts.Store
+	if !node.IsLarge(a) && !c.needsOneSlot() {
+		replies, err := store.Do(&c.caller, message.Request{Commands: []args{a}})
+		if !errors.Is(err, api.ErrTooLarge) {
+			done := c.complete(answer{}, replies, err)
+			return done.reply, done.err
+		}
+	}
+	return store.Spread(&c.caller, a, c.hold)
+}
+
+// needsOneSlot reports whether the cluster is in an upgrade, and has no transactions yet.
+func (c *client) needsOneSlot() bool {
+	m := c.server.opts.Map()
+	return m != nil && m.Protocol < protocol.Transactions
 }
 
 // reject answers a command that was refused before it started.

@@ -79,7 +79,7 @@ func (c *client) enqueue(cmd *row, a args) error {
 		if t.key == nil {
 			t.key = a[1]
 		}
-		if !inSlot(cmd, a, t.key) {
+		if c.needsOneSlot() && !inSlot(cmd, a, t.key) {
 			return errCrossSlot
 		}
 		if err := c.elsewhere(t.key); err != nil {
@@ -117,7 +117,7 @@ func (c *client) exec(args) (reply, error) {
 			t.key = watched[0]
 		}
 		for pair := range slices.Chunk(watched, 2) {
-			if slotOf(pair[0]) != slotOf(t.key) {
+			if c.needsOneSlot() && slotOf(pair[0]) != slotOf(t.key) {
 				return reply{}, errCrossSlot
 			}
 		}

@@ -78,6 +78,9 @@ func (r *ReadSnapshot) Items(prefix, from []byte, keysOnly bool, f func(Item) bo
 	return r.store.incomplete(r.generation.partition)
 }
 
+// Incomplete reports whether [ReadSnapshot.Items] has returned all items, but the partition lacks some.
+func Incomplete(err error) bool { return errors.Is(err, errIncomplete) }
+
 // iterator returns an iterator over the keys with the prefix, or [ErrOutdated].
 func (r *ReadSnapshot) iterator(prefix []byte) (*badger.Iterator, error) {
 	it := r.view.txn.NewIterator(badger.IteratorOptions{Prefix: r.generation.key(prefix)})

@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/stream"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
 )
 
 const (
@@ -39,7 +40,7 @@ func (c *client) Execute(t *task.Task, r *stream.Request) {
 		by.Elsewhere = node.Refuse
 	}
 	replies, err := c.execute(by, r)
-	if err == nil && r.Congested(message.Size(replies...)) && !slices.ContainsFunc(r.Commands, func(a message.Args) bool { return command.Lookup(a[0]).Writes() }) {
+	if err == nil && !txn.IsStep(r.Request) && r.Congested(message.Size(replies...)) && !slices.ContainsFunc(r.Commands, func(a message.Args) bool { return command.Lookup(a[0]).Writes() }) {
 		err = errCongested
 	}
 	r.Answer(t, replies, err)

@@ -227,7 +227,10 @@ func changesOf(e partition.Entry, wanted *prefixes) (changes []api.Change, err e
 		if !ok || wanted.longest(key) < 0 {
 			continue
 		}
-		c := api.Change{Key: bytes.Clone(key), Value: bytes.Clone(o.Value), Deleted: o.Kind == op.Delete, Version: command.Version(e.Position())}
+		c := api.Change{Key: bytes.Clone(key), Value: bytes.Clone(o.Value), Deleted: o.Kind == op.Delete, Version: command.Version(o.VersionIn(e.Position()))}
+		if o.Version.LSN != 0 {
+			c.Entry = e.LSN
+		}
 		if o.Expires != 0 {
 			c.TTL = int64(max(1, o.Expires-min(o.Expires, decoded.Clock)))
 		}

@@ -210,7 +210,7 @@ func (w *watch) apply(segments []segment) (behind []int, err error) {
 func lsnOf(c api.Change) uint64 {
 	_, text, _ := strings.Cut(c.Version, ".")
 	lsn, _ := strconv.ParseUint(text, 10, 64) // the primary has formatted it
-	return lsn
+	return max(lsn, c.Entry)
 }
 
 // advance moves the position of a partition, and reports the changes up to there.
