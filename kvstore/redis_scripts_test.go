@@ -131,10 +131,10 @@ type author struct {
 func (a *author) pick(from []string) string { return from[a.IntN(len(from))] }
 
 func (a *author) key() string {
-	switch a.IntN(25 * a.oddity) {
-	case 0:
+	switch {
+	case a.IntN(25*a.oddity) == 0:
 		return ""
-	case 1, 2, 3:
+	case a.IntN(3) == 0:
 		return a.pick(allKeys())
 	}
 	return a.tag + a.pick(keyNames)
