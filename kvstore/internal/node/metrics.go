@@ -71,6 +71,7 @@ func (m *metrics) register(n *Node, to prometheus.Registerer) error {
 		capacity.Collector(func() capacity.Report { return n.report(context.Background(), n.Map()) }),
 		counter("client_requests_total", "Requests that clients sent to this node, without forwarded ones and redirections.", n.history.Requests),
 		gauge("apply_backlog_bytes", "Size of committed writes that are not in the storage yet.", func() float64 { return float64(n.applier.all.memory.Load()) }),
+		gauge("stuck_transactions", "Transactions that have kept keys of this node locked for more than a second.", n.stuckTransactions),
 		gauge("open_scans", "Snapshots that are held for scans in progress.", func() float64 { return float64(n.scans.Len()) }),
 		gauge("migration_garbage_copies", "Former copies whose data is not deleted yet.", func() float64 { return float64(n.storage.Garbage().Generations) }),
 		counter("migration_garbage_deleted_keys_total", "Keys of former copies deleted since the start.", func() uint64 { return n.storage.Garbage().Deleted }),

@@ -162,6 +162,21 @@ func (rt *Router) BetweenTransactions(ctx context.Context, f func(context.Contex
 	return txn.Between(&steps{rt, by, time.Now().Add(engine.RouteTimeout), nil}, len(m.Partitions), rand.Text(), func() error { return f(ctx) })
 }
 
+// stuckTransactions returns how many transactions have kept keys of this node's primaries locked
+// for more than a second.
+func (n *Node) stuckTransactions() (count float64) {
+	if m := n.Map(); m != nil {
+		for i := range m.Partitions {
+			if r := n.replica(uint32(i)); r != nil {
+				if t := r.txns.table.Load(); t != nil && t.Epoch() == r.Serving() {
+					count += float64(t.Stuck())
+				}
+			}
+		}
+	}
+	return count
+}
+
 // transactions is the part of a replica that package txn needs.
 type transactions struct {
 	// table is that of the last epoch in which the replica has served.

@@ -23,3 +23,5 @@ func (n *Node) Records(part uint32, space byte) (count int) {
 	})
 	return count
 }
+
+func (n *Node) StuckTransactions() float64 { return n.stuckTransactions() }

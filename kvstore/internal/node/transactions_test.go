@@ -71,13 +71,19 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 		}
 	})
 
-	t.Run("a thousand keys, and too many bytes", func(t *testing.T) {
+	t.Run("a thousand keys, and too much", func(t *testing.T) {
 		mset, r := "MSET", a.redis()
 		for i := range 1000 {
 			mset += fmt.Sprintf(" many%d %d", i, i)
 		}
 		r.want("OK", mset)
 		r.want("0 999", "MGET many0 many999")
+		var tooMany strings.Builder
+		for i := range 10_001 {
+			fmt.Fprintf(&tooMany, " many%d x", i)
+		}
+		r.want("too_large", "MSET"+tooMany.String())
+		r.want("0 nil", "MGET many0 many1000")
 		k := keysApart(a, "large")
 		var grow []string
 		for _, key := range k {
@@ -199,6 +205,7 @@ func TestDecisionOutlivesCoordinatorAndParticipant(t *testing.T) {
 			}
 		}
 	}()
+	eventually(t, "the metric shows the transaction", func() bool { return nodes["a"].node.StuckTransactions() == 1 })
 	c.depose("c")
 	if got := <-scanned; got != "new" {
 		t.Errorf("a scan after the answer finds %s", got)

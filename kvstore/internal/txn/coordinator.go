@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
@@ -39,7 +40,11 @@ var errRetry = errors.New("the keys are contended")
 // the request may have been executed.
 func (t *Table) Coordinate(cluster Cluster, r *command.Request, partitionOf func(key []byte) uint32) ([]message.Reply, error) {
 	c := coordinator{table: t, cluster: cluster, request: r}
-	for _, want := range r.Wants() {
+	wants := r.Wants()
+	if err := checkSize(wants); err != nil {
+		return nil, err
+	}
+	for _, want := range wants {
 		id := partitionOf(want.Key[1:])
 		i, found := slices.BinarySearchFunc(c.parts, id, func(p part, id uint32) int { return cmp.Compare(p.partition, id) })
 		if !found {
@@ -61,6 +66,25 @@ func (t *Table) Coordinate(cluster Cluster, r *command.Request, partitionOf func
 		return c.transact(c.lockInOrder)
 	}
 	return replies, err
+}
+
+// maxKeys and maxKeyBytes limit the different keys of a transaction, so that a participant can
+// always log the deletion of all. It could not release its keys otherwise.
+const (
+	maxKeys     = 10_000
+	maxKeyBytes = api.MaxBatchBytes
+)
+
+func checkSize(wants []command.State) error {
+	size := 0
+	for i := range wants {
+		size += len(wants[i].Key) - 1
+	}
+	if len(wants) > maxKeys || size > maxKeyBytes {
+		return api.Errorf(api.CodeTooLarge, "commands: the transaction has %d keys with %d bytes of names, at most %d keys and %d bytes are allowed: use smaller transactions",
+			len(wants), size, maxKeys, maxKeyBytes)
+	}
+	return nil
 }
 
 func (c *coordinator) others() []part { return c.parts[:len(c.parts)-1] }
