@@ -53,7 +53,7 @@ func (n *Node) admit(next http.Handler) http.Handler {
 		if err == nil {
 			err = session.Check(role)
 		}
-		if err == nil && r.URL.Path == api.PathMinEpoch {
+		if err == nil && (r.URL.Path == api.PathMinEpoch || r.URL.Path == api.PathCut || r.URL.Path == api.PathChanges) {
 			err = session.CheckKey(role, nil) // all keys
 		}
 		if foreign := browsers.Check(r); err == nil && foreign != nil && !ours {
@@ -147,7 +147,7 @@ func neededRole(r *http.Request) api.Role {
 		return api.RoleReadOnly
 	case strings.HasPrefix(path, api.PathUsers), strings.HasPrefix(path, "/metadata"):
 		return api.RoleAdmin
-	case r.Method == http.MethodGet, r.Method == http.MethodHead:
+	case r.Method == http.MethodGet, r.Method == http.MethodHead, path == api.PathChanges:
 		return api.RoleReadOnly
 	case path == api.PathMinEpoch: // it is part of a restore
 		return api.RoleReadWrite

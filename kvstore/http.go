@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/console"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/cut"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/lock"
@@ -103,11 +104,13 @@ func (n *Node) routes() http.Handler {
 	})
 	peers.PathPrefix(keyspace.Path).Handler(n.keys.Handler())
 	peers.Handle(lock.Path, n.locks)
+	peers.PathPrefix(cut.Path).Handler(n.cuts.Handler())
 	peers.PathPrefix(engine.Path).Handler(n.node.Handler())
 	r.Handle(stream.Path, n.streams)
 	httpapi.Register(r, access.Store{Router: n.router})
 	httpapi.RegisterLocks(r, access.Locks{All: n.locks})
 	httpapi.RegisterRanges(r, access.Store{Router: n.router})
+	httpapi.RegisterBackup(r, n.cuts)
 	httpapi.RegisterUsers(r, n.users)
 	httpapi.RegisterMigrations(r, n.router, n.node)
 	httpapi.RegisterVerify(r, n.router)

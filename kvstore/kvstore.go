@@ -37,6 +37,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/cut"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/lock"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
@@ -129,6 +130,7 @@ type Node struct {
 	router *node.Router
 	keys   *keyspace.Keyspace
 	locks  *lock.Locks
+	cuts   *cut.Service
 	users  *access.Users
 	// anonymous lets clients in without credentials.
 	anonymous bool
@@ -194,6 +196,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	n.hosts = &knownHosts{names: hostNames, own: ownHosts(ck)}
 	n.keys = keyspace.New(store, n.router)
 	n.locks = lock.New(store, n.router)
+	n.cuts = cut.New(store, n.router)
 	conns := connlimit.New(connlimit.PerPort())
 	n.streams = streamapi.New(store, n.router, conns, ck.FromNode)
 	n.http = &http.Server{
@@ -316,6 +319,7 @@ func (n *Node) Close() error {
 	n.serving.Wait()
 	n.locks.Close()
 	n.keys.Close()
+	n.cuts.Close()
 	n.router.Close()
 	return errors.Join(err, n.node.Close())
 }

@@ -14,12 +14,13 @@ import (
 
 func (k *kvctl) backupCommand() *cobra.Command {
 	var rate string
-	var users bool
+	var users, split bool
 	cmd := &cobra.Command{
 		Use:   "backup DIRECTORY|s3://BUCKET/PREFIX",
 		Short: "Copy all keys to a directory or a bucket; repeat the command to continue after an interruption",
 		Long: `Copy all keys to a directory or a bucket, while the cluster is in use.
-Each partition is copied as of one moment. Repeat the command to continue after an interruption.
+The backup has each transaction wholly or not at all. Repeat the command to continue after an
+interruption.
 
 Buckets of all services with the interface of S3 work. The credentials and the region are those of
 AWS's tools, such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION. AWS_ENDPOINT_URL
@@ -42,14 +43,15 @@ or AWS_ENDPOINT_URL_S3 names another service.`,
 				if backup.TimersRun(cmd.Context(), c.Client) {
 					fmt.Fprintf(k.stderr, "warning: the cluster has objects, and the backup may lack or repeat the calls between them that arrive meanwhile: to prevent that, set the key %s two seconds before, and delete it afterwards\n", api.TimersPausedKey)
 				}
-				return backup.Create(cmd.Context(), c, place, backup.Options{BytesPerSecond: bytesPerSecond, Users: users, Progress: func(m backup.Manifest) {
+				return backup.Create(cmd.Context(), c, place, backup.Options{BytesPerSecond: bytesPerSecond, Users: users, SplitTransactions: split, Warn: k.environment().Warn, Progress: func(m backup.Manifest) {
 					fmt.Fprintf(k.stdout, "%d of %d partitions, %d keys\n", len(m.Files), m.Partitions, m.Keys())
 				}})
 			})
 		},
 	}
-	cmd.Flags().StringVar(&rate, "rate", "0", "maximum number of bytes to read per second, like 20MiB, at least 64KiB; 0: unlimited")
+	cmd.Flags().StringVar(&rate, "rate", "0", "maximum number of bytes to copy per second, like 20MiB, at least 64KiB; 0: unlimited")
 	cmd.Flags().BoolVar(&users, "users", false, "also copy the users, with their rights and the hashes of their tokens; needs the role admin")
+	cmd.Flags().BoolVar(&split, "split-transactions", false, "accept half a transaction in the backup, for a cluster that cannot finish its transactions or that writes too much")
 	cmd.AddCommand(&cobra.Command{
 		Use:   "verify DIRECTORY|s3://BUCKET/PREFIX",
 		Short: "Check that a backup is complete and not damaged",

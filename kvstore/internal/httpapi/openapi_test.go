@@ -30,6 +30,7 @@ func TestDescription(t *testing.T) {
 	httpapi.Register(r, store)
 	httpapi.RegisterLocks(r, nil)
 	httpapi.RegisterRanges(r, nil)
+	httpapi.RegisterBackup(r, nil)
 	httpapi.RegisterUsers(r, nil)
 	httpapi.RegisterMigrations(r, nil, nil)
 	httpapi.RegisterVerify(r, nil)

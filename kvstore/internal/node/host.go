@@ -26,6 +26,9 @@ func (n *Node) Logger() *slog.Logger { return n.log }
 // Map returns the cluster map, or nil if the node has none yet.
 func (n *Node) Map() *clusterkit.Map { return n.cluster.Map() }
 
+// Clock reads the clock by which values expire.
+func (n *Node) Clock() uint64 { return n.clock.Now() }
+
 // NextCommit implements [watch.Node].
 func (n *Node) NextCommit() <-chan struct{} { return n.committed.Next() }
 

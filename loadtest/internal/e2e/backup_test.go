@@ -82,7 +82,7 @@ func TestBackup(t *testing.T) {
 	for i := range pairs {
 		a, err := restored.Get(ctx, fmt.Sprintf("{%d}a", i))
 		must(t, "get a pair", err)
-		b, err := restored.Get(ctx, fmt.Sprintf("{%d}b", i))
+		b, err := restored.Get(ctx, fmt.Sprintf("b%d", i))
 		must(t, "get a pair", err)
 		if !bytes.Equal(a.Data, b.Data) {
 			t.Errorf("pair %d is from two moments: %s and %s", i, a.Data, b.Data)
@@ -96,11 +96,11 @@ func TestBackup(t *testing.T) {
 
 const pairs = 8
 
-// writePairs writes two keys with the same value in one batch, until the context ends.
+// writePairs writes two keys with the same value in one batch, mostly in two partitions, until the context ends.
 func writePairs(ctx context.Context, c *client.Client) error {
 	for n := 0; ctx.Err() == nil; n++ {
 		tag, value := n%pairs, []byte(strconv.Itoa(n))
-		_, err := c.Batch(ctx, api.Command{Op: api.OpSet, Key: fmt.Appendf(nil, "{%d}a", tag), Value: value}, api.Command{Op: api.OpSet, Key: fmt.Appendf(nil, "{%d}b", tag), Value: value})
+		_, err := c.Batch(ctx, api.Command{Op: api.OpSet, Key: fmt.Appendf(nil, "{%d}a", tag), Value: value}, api.Command{Op: api.OpSet, Key: fmt.Appendf(nil, "b%d", tag), Value: value})
 		if err != nil && ctx.Err() == nil {
 			return err
 		}

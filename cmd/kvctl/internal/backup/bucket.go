@@ -62,3 +62,7 @@ func (b bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
 	}
 	return o, nil
 }
+
+func (b bucket) remove(ctx context.Context, name string) error {
+	return b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{})
+}

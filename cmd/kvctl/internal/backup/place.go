@@ -19,6 +19,7 @@ type Place interface {
 	create(ctx context.Context, name string, write func(io.Writer) error) error
 	// open returns an error that matches fs.ErrNotExist if there is no such file.
 	open(ctx context.Context, name string) (io.ReadCloser, error)
+	remove(ctx context.Context, name string) error
 	String() string
 }
 
@@ -63,4 +64,8 @@ func (d directory) create(_ context.Context, name string, write func(io.Writer) 
 
 func (d directory) open(_ context.Context, name string) (io.ReadCloser, error) {
 	return os.Open(filepath.Join(string(d), name))
+}
+
+func (d directory) remove(_ context.Context, name string) error {
+	return os.Remove(filepath.Join(string(d), name))
 }

@@ -1,0 +1,137 @@
+package backup
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"time"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+)
+
+// File describes the file of one partition, or one with changes.
+type File struct {
+	Name string `json:"name"`
+	// Taken is the time whose state the file has.
+	Taken time.Time `json:"taken"`
+	Keys  int       `json:"keys"`
+	// SHA256 is the checksum of the compressed file.
+	SHA256 string `json:"sha256"`
+}
+
+const fileEnding = ".ndjson.zst"
+
+func partitionName(partition int) string { return fmt.Sprintf("partition-%d", partition) }
+
+// writeLines writes a new file whose name begins with stem.
+func writeLines[Line any](ctx context.Context, to Place, stem string, now time.Time, all iter.Seq2[Line, error]) (File, error) {
+	// The random part keeps a file apart from the one that it replaces, and from those of
+	// another backup that runs to the same place.
+	f := File{Name: stem + now.Format("-20060102T150405-") + rand.Text()[:8] + fileEnding, Taken: now}
+	sum := sha256.New()
+	err := to.create(ctx, f.Name, func(w io.Writer) (err error) {
+		z, err := zstd.NewWriter(io.MultiWriter(w, sum))
+		if err != nil {
+			return err
+		}
+		defer func() { err = cmp.Or(err, z.Close()) }()
+		encoder := json.NewEncoder(z)
+		encoder.SetEscapeHTML(false)
+		for line, err := range all {
+			if err := cmp.Or(err, ctx.Err()); err != nil {
+				return err
+			}
+			if err := encoder.Encode(line); err != nil {
+				return err
+			}
+			f.Keys++
+		}
+		return nil
+	})
+	f.SHA256 = hex.EncodeToString(sum.Sum(nil))
+	return f, err
+}
+
+// readFile calls use for each key in the file of a partition.
+func readFile(ctx context.Context, from Place, f File, use func(bulk.Record) error) error {
+	return readLines(ctx, from, f, func(j bulk.JSON) error { return use(j.Record()) })
+}
+
+// readLines calls use for each line of a file, and then compares the file with the manifest.
+func readLines[Line any](ctx context.Context, from Place, f File, use func(Line) error) error {
+	r, err := from.open(ctx, f.Name)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = r.Close() }()
+	sum := sha256.New()
+	file := bufio.NewReader(io.TeeReader(r, sum))
+	keys, err := decompress(file, use)
+	if err != nil {
+		return fmt.Errorf("%s in %s: %w", f.Name, from, err)
+	}
+	if _, err := io.Copy(io.Discard, file); err != nil {
+		return fmt.Errorf("%s in %s: %w", f.Name, from, err)
+	}
+	if found := hex.EncodeToString(sum.Sum(nil)); found != f.SHA256 || keys != f.Keys {
+		return fmt.Errorf("%s in %s is damaged: it has %d keys and the checksum %s, and the manifest says %d and %s", f.Name, from, keys, found, f.Keys, f.SHA256)
+	}
+	return nil
+}
+
+// lines is [readLines] as a sequence that ends after its first error.
+func lines[Line any](ctx context.Context, from Place, f File) iter.Seq2[Line, error] {
+	return func(yield func(Line, error) bool) {
+		stopped := errors.New("the caller wants no more lines")
+		err := readLines(ctx, from, f, func(line Line) error {
+			if !yield(line, nil) {
+				return stopped
+			}
+			return nil
+		})
+		if err != nil && !errors.Is(err, stopped) {
+			var none Line
+			yield(none, err)
+		}
+	}
+}
+
+func decompress[Line any](file io.Reader, use func(Line) error) (n int, err error) {
+	z, err := zstd.NewReader(file)
+	if err != nil {
+		return 0, err
+	}
+	defer z.Close()
+	for line, err := range decoded[Line](z) {
+		if err != nil {
+			return n, fmt.Errorf("it is damaged after %d keys: %w", n, err)
+		}
+		if err := use(line); err != nil {
+			return n, err
+		}
+		n++
+	}
+	return n, nil
+}
+
+// decoded returns the JSON values in a stream, and ends after the first error.
+func decoded[Line any](r io.Reader) iter.Seq2[Line, error] {
+	return func(yield func(Line, error) bool) {
+		for decoder := json.NewDecoder(r); ; {
+			var line Line
+			if err := decoder.Decode(&line); errors.Is(err, io.EOF) || !yield(line, err) || err != nil {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,131 @@
+package backup
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// Unfinished is what a repeated command needs to continue a backup.
+type Unfinished struct {
+	// Last is the file of the last partition. It joins [Manifest.Files] only at the end, because
+	// all releases take a manifest with all files for complete.
+	Last *File `json:"last,omitempty"`
+	// Following is set once a transaction across partitions may have committed during the backup.
+	Following bool `json:"following,omitempty"`
+	// Logs has an element for each partition, as far as they are known.
+	Logs []Log `json:"logs"`
+	// Changes are the files with changes, oldest first.
+	Changes []File `json:"changes,omitempty"`
+	// AtCut is set when the changes end at a cut. All that remains is to merge them.
+	AtCut bool `json:"at_cut,omitempty"`
+}
+
+// Log says which changes belong to the file of a partition.
+type Log struct {
+	// First is the index of the first file in [Unfinished.Changes] that counts. Earlier ones are
+	// merged already, or are for an earlier copy of the partition.
+	First int `json:"first,omitempty"`
+	// Stored is the position up to which the backup has all changes. It is zero if some are lost.
+	Stored api.LogPosition `json:"stored,omitzero"`
+}
+
+// load takes the state of the run from a manifest. One of a release has no positions in the logs.
+func (r *run) load(ctx context.Context, m Manifest) (err error) {
+	if m.Unfinished != nil {
+		r.unfinished, m.Unfinished = *m.Unfinished, nil
+	}
+	u := &r.unfinished
+	if u.Last != nil {
+		m.Files, u.Last = append(m.Files, *u.Last), nil
+	}
+	if len(u.Logs) > len(m.Files) || u.AtCut && len(m.Files) != m.Partitions {
+		return fmt.Errorf(`%s in %s is damaged: "unfinished" does not fit its files: choose another place`, manifestName, r.to)
+	}
+	for _, f := range slices.Concat(m.Files, u.Changes) {
+		if !strings.HasSuffix(f.Name, fileEnding) || strings.ContainsAny(f.Name, `/\`) { // the run may delete it
+			return fmt.Errorf("%s in %s is damaged: %q is not a file of a backup: choose another place", manifestName, r.to, f.Name)
+		}
+	}
+	u.Logs = append(u.Logs, make([]Log, m.Partitions-len(u.Logs))...)
+	r.manifest = m
+	r.saved, err = manifestSum(ctx, r.to)
+	return err
+}
+
+// save writes the manifest of the unfinished backup.
+func (r *run) save(ctx context.Context) error {
+	m, u := r.manifest, r.unfinished
+	u.Logs = slices.Clone(u.Logs[:len(m.Files)])
+	if r.copying >= 0 && r.copying < len(u.Logs) {
+		u.Logs[r.copying] = Log{} // it belongs to the next file of this partition
+	}
+	if last := m.Partitions - 1; len(m.Files) > last {
+		m.Files, u.Last = m.Files[:last], &m.Files[last]
+	}
+	m.Unfinished = &u
+	return r.write(ctx, m)
+}
+
+// write replaces the manifest. A run that follows the logs deletes files, so it must be the only one.
+func (r *run) write(ctx context.Context, m Manifest) error {
+	if r.unfinished.Following {
+		if sum, err := manifestSum(ctx, r.to); err != nil {
+			return err
+		} else if sum != r.saved {
+			return fmt.Errorf("another backup is writing to %s: wait for it, or choose another place", r.to)
+		}
+	}
+	text, err := json.MarshalIndent(m, "", "  ")
+	if err != nil {
+		return err
+	}
+	text = append(text, '\n')
+	r.saved = fmt.Sprintf("%x", sha256.Sum256(text))
+	return r.to.create(ctx, manifestName, func(w io.Writer) error {
+		_, err := w.Write(text)
+		return err
+	})
+}
+
+// manifestSum returns the checksum of the manifest in a place, or "" if it has none.
+func manifestSum(ctx context.Context, in Place) (string, error) {
+	file, err := in.open(ctx, manifestName)
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	} else if err != nil {
+		return "", err
+	}
+	defer func() { _ = file.Close() }()
+	sum := sha256.New()
+	_, err = io.Copy(sum, file)
+	return fmt.Sprintf("%x", sum.Sum(nil)), err
+}
+
+// replace gives a partition a new file, and deletes the old one.
+func (r *run) replace(ctx context.Context, partition int, f File) error {
+	old := r.manifest.Files[partition]
+	r.manifest.Files[partition] = f
+	if err := r.save(ctx); err != nil {
+		return err
+	}
+	r.remove(ctx, old)
+	return nil
+}
+
+// remove deletes files that the manifest no longer names. The backup is valid without that.
+func (r *run) remove(ctx context.Context, files ...File) {
+	for _, f := range files {
+		if err := r.to.remove(ctx, f.Name); err != nil {
+			r.Warn(fmt.Sprintf("%s in %s is not part of the backup any more, delete it: %v", f.Name, r.to, err))
+		}
+	}
+}

@@ -1,0 +1,27 @@
+package kvstore
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+func TestCutsAndChangesNeedTheRightToReadAllKeys(t *testing.T) {
+	w := start(t, identity.NewToken())
+	for name, tc := range map[string]struct {
+		prefixes []string
+		want     int
+	}{"all": {nil, http.StatusOK}, "some": {[]string{"app/"}, http.StatusForbidden}} {
+		token, err := w.users.Put(t.Context(), api.User{Name: name, Role: api.RoleReadOnly, Prefixes: tc.prefixes})
+		must(t, err)
+		for request, body := range map[string]string{"GET " + api.PathCut: "", "POST " + api.PathChanges: `{"logs":[{"partition":0}]}`} {
+			status, answer := w.send(identity.Login{Token: token}, request, strings.NewReader(body))
+			if status != tc.want || strings.Contains(answer, `"lsn"`) != (tc.want == http.StatusOK) {
+				t.Errorf("%s for %s keys: %d %s", request, name, status, answer)
+			}
+		}
+	}
+}
