@@ -34,6 +34,8 @@ type Request struct {
 	Reserves bool
 	// Remote has the keys of other partitions, by name.
 	Remote map[string]*Remote
+	// KeepsExpired makes a [Fetch] report expired values as they are, and delete none.
+	KeepsExpired bool
 	// fetch and budget are the arguments of [Fetch].
 	fetch  []State
 	budget int

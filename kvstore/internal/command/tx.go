@@ -81,6 +81,8 @@ type Tx struct {
 	remote  map[string]*Remote
 	now     Time
 	latest  bool
+	// keepsExpired is [Request.KeepsExpired].
+	keepsExpired bool
 
 	// first and others are the keys that were used. Most requests need no map.
 	first  entry
@@ -139,6 +141,7 @@ func (tx *Tx) read(e *entry, value bool) Item {
 	e.Item, tx.failure = tx.load(e, value)
 	e.known = true
 	switch {
+	case tx.keepsExpired:
 	case e.Expired(tx.now.Clock):
 		e.Item = Item{}
 		deletion := op.Op{Kind: op.Delete, Key: e.key}

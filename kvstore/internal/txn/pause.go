@@ -6,21 +6,24 @@ import (
 	"encoding/hex"
 	"slices"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 // Between calls f at a time when every transaction has either finished in all partitions, or has
 // written nothing. name must be unique. Two calls return the same mark only if no transaction has
-// committed between them. After an error, what f has read may contain parts of transactions.
+// written outside its home between them. After an error, what f has read may contain parts of
+// transactions.
 func Between(cluster Cluster, partitions int, name string, f func() error) (mark string, err error) {
+	serials := make([]partition.Position, partitions)
 	all := func(kind Kind) (steps []*Step, err error) {
 		for p := range partitions {
 			s := newStep(kind, uint32(p), ID{}, nil, 0, nil)
-			s.owner, steps = name, append(steps, s)
+			s.owner, s.at, steps = name, serials[p], append(steps, s)
 		}
 		cluster.Do(steps...)
-		for _, s := range steps {
-			err = cmp.Or(err, s.Err)
+		for p, s := range steps {
+			serials[p], err = s.at, cmp.Or(err, s.Err)
 		}
 		return steps, err
 	}
@@ -46,7 +49,10 @@ func Between(cluster Cluster, partitions int, name string, f func() error) (mark
 
 // pause is a time in which a home begins no transaction.
 type pause struct {
-	until uint64
+	// serial has the epoch and the number of the pause. A late copy of a step can begin another
+	// pause with the same name.
+	serial partition.Position
+	until  uint64
 	// drained is set when all earlier transactions have finished.
 	drained bool
 }
@@ -54,7 +60,8 @@ type pause struct {
 // pause begins a pause, unless a repeated step has done so.
 func (t *Table) pause(name string) {
 	if t.pauses[name] == nil {
-		t.pauses[name] = &pause{until: t.ticks + pauseTicks}
+		t.paused++
+		t.pauses[name] = &pause{serial: partition.Position{Epoch: t.epoch, LSN: t.paused}, until: t.ticks + pauseTicks}
 	}
 }
 
@@ -67,10 +74,18 @@ func (t *Table) drain(name string) bool {
 	return p == nil || p.drained
 }
 
-// resume ends a pause, and reports whether it has lasted since it was drained.
-func (t *Table) resume(name string) (lasted bool) {
+// drainedPause returns the serial of a pause, or zero unless it lasts and is drained.
+func (t *Table) drainedPause(name string) partition.Position {
+	if p := t.pauses[name]; p != nil && p.drained {
+		return p.serial
+	}
+	return partition.Position{}
+}
+
+// resume ends a pause, and reports whether it is still the one that was drained.
+func (t *Table) resume(name string, drained partition.Position) (lasted bool) {
 	p := t.pauses[name]
 	delete(t.pauses, name)
 	t.changed()
-	return p != nil && p.drained
+	return p != nil && p.serial == drained
 }

@@ -53,6 +53,10 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 		return false, nil
 	}
 	t.leave(w)
+	if kind == Lock || kind == TryLock {
+		// A Finish takes no latches, so a deletion by a repeated step could follow its effects.
+		w.Request.KeepsExpired = t.intentOf(w.Step) != nil
+	}
 	switch {
 	case kind == Pause:
 		t.pause(owner)

@@ -75,7 +75,8 @@ type Step struct {
 	// states are the keys to fetch, within a budget of bytes.
 	states []command.State
 	budget int
-	// at is the position of the intent. In the answer to Resume, it is that of the last decision.
+	// at is the position of the intent. In the answer to Drain and in Resume, it is the serial of the
+	// pause. In the answer to Resume, it is the position of the last decision.
 	at      partition.Position
 	effects []op.Op
 	// yes is the answer to Inquire and Resume.

@@ -43,8 +43,9 @@ type Table struct {
 	// decided is the position of the last decision, and decidedTick the tick at which it was made.
 	decided     partition.Position
 	decidedTick uint64
-	// pauses are by name.
+	// pauses are by name. paused counts them all.
 	pauses map[string]*pause
+	paused uint64
 }
 
 // intent is an [Intent] in the log.
@@ -125,8 +126,10 @@ func (t *Table) Effects(s *Step, x *execute.Execution) {
 	case Inquire:
 		s.yes = !t.isRunning(s.id) && !t.owes(s.id, s.at)
 		x.After = t.last // the keys that a transaction has only read stay locked until its commit
+	case Drain:
+		s.at = t.drainedPause(s.owner)
 	case Resume:
-		s.yes, s.at = t.resume(s.owner), t.decided
+		s.yes, s.at = t.resume(s.owner, s.at), t.decided
 	case Decide:
 		ops = t.decisionEffects(s, ops)
 	case Forget:
