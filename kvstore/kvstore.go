@@ -214,7 +214,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	redis := resp.Options{
 		Node: ck.GetMyNodeID(), Map: ck.Map, Now: store.TimeOfDay, Logger: n.log, Recovered: store.Recovered,
 		Store: n.router, Keyspace: n.keys, Capacity: n.router, AllowFlush: o.AllowFlush,
-		Advertised: o.RedisAdvertiseAddr != "", GatewayHost: hostNames.First(),
+		Advertised: o.RedisAdvertiseAddr != "", GatewayHost: hostNames.First(), Writes: n.router,
 	}
 	if !n.anonymous {
 		redis.Authenticate = func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) }

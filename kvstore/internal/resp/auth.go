@@ -65,6 +65,9 @@ func (c *client) logIn(name, token string) error {
 		return refusal("WRONGPASS " + err.Error())
 	}
 	c.session, c.caller.Rights, c.in.limit = session, session, maxCommand
+	if c.tracking != nil {
+		c.tracking.SetRights(session)
+	}
 	// The next read replaces the deadline for the login.
 	c.conn.idleTimeout, c.conn.readDeadline = c.server.opts.IdleTimeout, time.Time{}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/tracking"
 )
 
 const (
@@ -54,6 +55,8 @@ type client struct {
 	mapVersion uint64
 	// session has the rights of the client, after AUTH.
 	session Session
+	// tracking is nil unless CLIENT TRACKING is on.
+	tracking *tracked
 }
 
 // answer is a reply or an error. If placed is set, it is not known yet.
@@ -64,17 +67,20 @@ type answer struct {
 	// key is that of the request, and exec its transaction.
 	key  []byte
 	exec *transaction
+	// writes is set if tracking needs the outcome.
+	writes *tracking.Writes
 }
 
 // serve serves the connection until it ends.
 func (c *client) serve() {
 	for {
 		for n := 1; !c.quit && !c.broken && c.next(); n++ {
-			if n%visit == 0 {
+			if c.push(); n%visit == 0 {
 				c.caller.Task.Yield()
 			}
 		}
 		c.settle()
+		c.push()
 		if c.flush(); c.quit || c.broken {
 			return
 		}
@@ -83,7 +89,7 @@ func (c *client) serve() {
 		}
 		c.in.release()
 		c.counted.SetIdle(time.Now())
-		if c.in.fill() != nil {
+		if err := c.in.fill(); err != nil && !errors.Is(err, errInterrupted) {
 			return
 		}
 		c.counted.SetBusy()
@@ -95,7 +101,7 @@ func (c *client) next() bool {
 	a, err := c.in.next()
 	switch {
 	case a != nil:
-		c.execute(a)
+		c.executeTracked(a)
 	case err == nil:
 		return false
 	case errors.As(err, new(protocolError)):
@@ -109,6 +115,9 @@ func (c *client) next() bool {
 
 // queue sends an answer after the earlier ones.
 func (c *client) queue(a answer) {
+	if t := c.tracking; t != nil {
+		a.writes, t.writes = t.writes, nil
+	}
 	if len(c.answers) == 0 && (a.placed == nil || a.placed.Done()) {
 		c.send(a)
 		c.held = 0
@@ -137,11 +146,15 @@ func (c *client) settle() {
 
 // send waits for an answer, and encodes it.
 func (c *client) send(a answer) {
+	writes := a.writes
 	if a.placed != nil {
 		a = c.wait(a)
 	}
 	if a.err != nil {
 		a.reply = c.failure(a.err, a.key)
+	}
+	if writes != nil {
+		writes.End(a.reply)
 	}
 	if a.reply.Items != nil { // the client may not read them for a while
 		c.held = max(c.held, message.Size(a.reply))

@@ -60,7 +60,7 @@ func commandTable() map[string]*row {
 		own("quit", -1, "", (*client).bye, open|immediate),
 		own("auth", -2, "", (*client).auth, open),
 		own("hello", -1, "", (*client).hello, open),
-		own("client", -2, "", (*client).self, 0),
+		own("client", -2, "", (*client).self, overtakes),
 		own("command", -1, "", (*client).describe, 0),
 		own("select", 2, "", (*client).selectDB, 0),
 		own("readonly", 1, "", (*client).readMode, 0),
@@ -82,9 +82,12 @@ func commandTable() map[string]*row {
 
 // subcommands has the arity of each subcommand, by command.
 var subcommands = map[string]map[string]*int{
-	"client":  {"setinfo": new(4), "setname": new(3), "getname": new(2), "id": new(2)},
+	"client": {
+		"setinfo": new(4), "setname": new(3), "getname": new(2), "id": new(2), "no-touch": new(3),
+		"tracking": new(-3), "caching": new(3), "trackinginfo": new(2), "getredir": new(2),
+	},
 	"cluster": {"keyslot": new(3), "myid": new(2), "slots": new(2), "shards": new(2), "nodes": new(2), "info": new(2)},
-	"command": {"count": new(2), "info": new(-2), "docs": new(-2)},
+	"command": {"count": new(2), "info": new(-2), "docs": new(-2), "getkeys": new(-3)},
 	"config":  {"get": new(-3)},
 }
 
@@ -122,5 +125,6 @@ func (r *row) describe() reply {
 	for flag := range strings.FieldsSeq(flags) {
 		set.Items = append(set.Items, message.Word(flag))
 	}
-	return replyOf(r.Name, r.Arity, set, r.Keys.First, r.Keys.Last, r.Keys.Step)
+	// Clients expect all ten fields of Redis 7. Categories, tips and subcommands are empty.
+	return replyOf(r.Name, r.Arity, set, r.Keys.First, r.Keys.Last, r.Keys.Step, setOf(), setOf(), r.keySpecs(), setOf())
 }

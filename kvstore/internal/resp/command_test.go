@@ -307,11 +307,11 @@ func TestCommands(t *testing.T) {
 			CLIENT KILL        | -ERR unknown subcommand 'KILL'. Try CLIENT HELP.
 			HELLO 4            | -NOPROTO unsupported protocol version
 			HELLO 2 AUTH a b   | -ERR AUTH is not needed: this node lets clients in without credentials
-			HELLO 2 SETNAME you | ["server" "redis" "version" "7.0.0" "proto" :2 "id" :1 "mode" "cluster" "role" "master" "modules" []]
+			HELLO 2 SETNAME you | ["server" "redis" "version" "7.4.0" "proto" :2 "id" :1 "mode" "cluster" "role" "master" "modules" []]
 			CLIENT GETNAME     | "you"
-			COMMAND INFO get mset none | [["get" :2 [+readonly +fast] :1 :1 :1] ["mset" :-3 [+write +denyoom +fast] :1 :-1 :2] nil]
+			COMMAND INFO get mset none | [["get" :2 [+readonly +fast] :1 :1 :1 [] [] [["flags" [+RO] "begin_search" ["type" "index" "spec" ["index" :1]] "find_keys" ["type" "range" "spec" ["lastkey" :0 "keystep" :1 "limit" :0]]]] []] ["mset" :-3 [+write +denyoom +fast] :1 :-1 :2 [] [] [["flags" [+RW] "begin_search" ["type" "index" "spec" ["index" :1]] "find_keys" ["type" "range" "spec" ["lastkey" :-1 "keystep" :2 "limit" :0]]]] []] nil]
 			COMMAND DOCS       | []
-			COMMAND GETKEYS    | -ERR unknown subcommand 'GETKEYS'. Try COMMAND HELP.
+			COMMAND LIST       | -ERR unknown subcommand 'LIST'. Try COMMAND HELP.
 			SORT k             | -ERR unknown command 'SORT', with args beginning with: 'k'
 			CONFIG GET max*y   | ["maxmemory" "0" "maxmemory-policy" "noeviction"]
 			CONFIG SET a b     | -ERR unknown subcommand 'SET'. Try CONFIG HELP.

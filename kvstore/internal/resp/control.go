@@ -14,8 +14,8 @@ import (
 )
 
 // version is the version of Redis that this server reports. Clients use it to
-// decide which commands to send.
-const version = "7.0.0"
+// decide which commands to send. redis-py and Jedis refuse to cache below 7.4.
+const version = "7.4.0"
 
 func (c *client) ping(a args) (reply, error) {
 	switch len(a) {
@@ -87,6 +87,19 @@ func (c *client) self(a args) (reply, error) {
 		return message.OK, c.setName(a[2])
 	case command.Is(sub, "ID"):
 		return message.Number(c.id), nil
+	case command.Is(sub, "TRACKING"):
+		return message.OK, c.setTracking(a[2], a[3:])
+	case command.Is(sub, "CACHING"):
+		return message.OK, c.setCaching(a[2])
+	case command.Is(sub, "TRACKINGINFO"):
+		return c.trackingInfo(), nil
+	case command.Is(sub, "GETREDIR"):
+		return message.Number(c.redirection()), nil
+	case command.Is(sub, "NO-TOUCH"): // no command records when a key was used
+		if !command.Is(a[2], "ON") && !command.Is(a[2], "OFF") {
+			return reply{}, command.ErrSyntax
+		}
+		return message.OK, nil
 	case c.name == "":
 		return reply{}, nil
 	default:
@@ -126,6 +139,8 @@ func (c *client) describe(a args) (reply, error) {
 		all = message.Number(len(commands))
 	case command.Is(a[1], "DOCS"):
 		all = mapOf()
+	case command.Is(a[1], "GETKEYS"):
+		return c.keysOf(a[2:])
 	case len(a) > maxAnswers:
 		return all, errTooLarge
 	default:

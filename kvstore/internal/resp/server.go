@@ -29,6 +29,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/task"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/tracking"
 )
 
 // The keys in [clusterkit.Node.Services] for the addresses of a node's Redis ports.
@@ -49,6 +50,7 @@ type Store interface {
 // Session has the rights of a client.
 type Session interface {
 	command.Rights
+	tracking.Rights
 	// Prefixes returns the prefixes of the keys that the client may use, or nil for all keys.
 	Prefixes() []string
 }
@@ -72,6 +74,8 @@ type Options struct {
 	Map      func() *clusterkit.Map
 	Store    Store
 	Keyspace Keyspace
+	// Writes reports the writes of the cluster to clients that cache.
+	Writes tracking.Source
 	// Capacity has the figures for INFO. It may be nil.
 	Capacity Capacity
 	// Now returns the time of day of the cluster, or the zero time until it is known.
@@ -118,6 +122,7 @@ type Server struct {
 	opts     Options
 	commands map[string]*row
 	conns    *connlimit.Limit
+	tracker  *tracking.Tracker
 	// memory is the memory that clients use, in bytes.
 	memory atomic.Int64
 
@@ -158,6 +163,7 @@ func New(o Options) *Server {
 		o.Logger = slog.Default()
 	}
 	s := &Server{opts: o, commands: commandTable(), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
+	s.tracker = tracking.New(o.Writes, o.Map)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }
@@ -253,6 +259,7 @@ func (s *Server) admit(conn net.Conn, port Port) {
 }
 
 func (s *Server) forget(c *client) {
+	c.stopTracking()
 	c.counted.Remove()
 	c.conn.release()
 	s.mu.Lock()
@@ -274,6 +281,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 	s.mu.Unlock()
 	defer s.cancel()
+	defer s.tracker.Close()
 	inTime := context.AfterFunc(ctx, func() {
 		s.cancel()
 		s.mu.Lock()

@@ -1,11 +1,16 @@
 package resp
 
 import (
+	"errors"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 )
+
+// errInterrupted is returned by a read after [socket.interrupt]. The connection stays usable.
+var errInterrupted = errors.New("the read was interrupted")
 
 // socket is the connection of a client, with or without TLS. It sets the timeouts, and records what
 // the client holds while the server waits for it.
@@ -25,6 +30,8 @@ type socket struct {
 	// since is when the server began to wait for the client, and zero while it does not wait.
 	since    time.Time
 	released bool
+	// interrupted is set while the next read should return errInterrupted. It changes under mu.
+	interrupted atomic.Bool
 }
 
 func (s *socket) Read(b []byte) (int, error) {
@@ -40,7 +47,34 @@ func (s *socket) Read(b []byte) (int, error) {
 	if s.stopping.Load() {
 		return 0, net.ErrClosed
 	}
-	return s.Conn.Read(b)
+	if s.resume() {
+		return 0, errInterrupted
+	}
+	n, err := s.Conn.Read(b)
+	if n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && s.resume() {
+		return 0, errInterrupted
+	}
+	return n, err
+}
+
+// interrupt ends the current or the next read. Any goroutine may call it.
+func (s *socket) interrupt() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.interrupted.Store(true)
+	_ = s.raw.SetReadDeadline(time.Unix(1, 0)) // it fails only if the connection is closed
+}
+
+// resume reports whether there was an interrupt. If so, the next read sets its deadline again.
+func (s *socket) resume() bool {
+	if !s.interrupted.Load() {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.interrupted.Store(false)
+	s.readDeadline = time.Time{}
+	return true
 }
 
 func (s *socket) Write(b []byte) (int, error) {

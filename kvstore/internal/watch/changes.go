@@ -64,12 +64,16 @@ type feedFilter struct {
 	ID   uint64 `json:"id"`
 	// Prefixes is left out once a request with this ID has succeeded.
 	Prefixes [][]byte `json:"prefixes,omitempty"`
+	// Empty is set if the node has only tails.
+	Empty bool `json:"empty,omitempty"`
 }
 
 // progress is how far the changes of a partition were read.
 type progress struct {
 	Partition int                `json:"partition"`
 	At        partition.Position `json:"at"`
+	// Tail also asks for the names of all written keys, whatever their prefixes.
+	Tail bool `json:"tail,omitempty"`
 }
 
 // changesAnswer has the changes of one partition between two positions.
@@ -82,6 +86,8 @@ type changesAnswer struct {
 	Changes []api.Change `json:"changes,omitempty"`
 	// Logged is the size of all entries between the positions.
 	Logged int `json:"logged,omitempty"`
+	// Tail is set if the request has asked for it.
+	Tail *tailAnswer `json:"tail,omitempty"`
 }
 
 // Source answers the requests for changes on a primary. The zero value is ready to use.
@@ -121,7 +127,7 @@ func (s *Source) prefixesOf(req changesRequest, m *clusterkit.Map) (*prefixes, e
 	if f, ok := s.known()[req.Feed.Node]; ok && f.id == req.Feed.ID {
 		return f.prefixes, nil
 	}
-	if len(req.Feed.Prefixes) == 0 {
+	if len(req.Feed.Prefixes) == 0 && !req.Feed.Empty {
 		return nil, errors.New("feed.prefixes: this node does not know them: send them again")
 	}
 	list := make([]string, len(req.Feed.Prefixes))
@@ -168,6 +174,10 @@ func changes(ctx context.Context, n Node, req changesRequest) ([]changesAnswer, 
 				return nil, engine.ErrNotServing
 			}
 			answer := changesAnswer{Partition: f.Partition, From: f.At, To: at[i]}
+			var head partition.Position
+			if f.Tail {
+				answer.Tail, head = &tailAnswer{}, r.Head()
+			}
 			if f.At == (partition.Position{}) {
 				answer.To, urgent = r.Head(), true
 			} else if size < maxChangesBytes {
@@ -179,20 +189,23 @@ func changes(ctx context.Context, n Node, req changesRequest) ([]changesAnswer, 
 				}
 				more = more || len(entries) > 0
 				for _, e := range entries {
-					changes, err := changesOf(e, wanted)
+					added, err := answer.add(e, wanted)
 					if err != nil {
 						return nil, err
 					}
-					answer.Changes = append(answer.Changes, changes...)
-					answer.To = e.Position()
-					size += len(e.Data) + changeOverhead*len(changes)
+					size += added
 					logged[i] += len(e.Data)
 				}
 				at[i] = answer.To
 			}
 			answer.Logged = logged[i]
 			urgent = urgent || len(answer.Changes) > 0
-			if answer.To != f.At || answer.Gone {
+			if f.Tail {
+				epoch := r.Serving()
+				answer.Tail.Current = answer.To.LSN >= head.LSN && epoch != 0 && r.Leased(epoch)
+				urgent = urgent || len(answer.Tail.Written) > 0
+			}
+			if answer.To != f.At || answer.Gone || f.Tail {
 				answers = append(answers, answer)
 			}
 		}
@@ -215,12 +228,15 @@ func changes(ctx context.Context, n Node, req changesRequest) ([]changesAnswer, 
 	}
 }
 
-// changesOf returns the changes in an entry of the keys with one of the prefixes. They share no
-// memory with the entry, because a slow watch would keep all of it.
-func changesOf(e partition.Entry, wanted *prefixes) (changes []api.Change, err error) {
+// add adds an entry to the answer, and returns how much it counts toward maxChangesBytes. The
+// changes share no memory with the entry, because a slow watch would keep all of it.
+func (a *changesAnswer) add(e partition.Entry, wanted *prefixes) (size int, err error) {
 	decoded, err := op.Decode(e.Data)
 	if err != nil {
-		return nil, err
+		return 0, err
+	}
+	if a.To, size = e.Position(), len(e.Data); a.Tail != nil {
+		size += a.Tail.add(a.To, decoded)
 	}
 	for _, o := range decoded.Ops {
 		key, ok := command.ClientKey(o.Key)
@@ -234,9 +250,9 @@ func changesOf(e partition.Entry, wanted *prefixes) (changes []api.Change, err e
 		if o.Expires != 0 {
 			c.TTL = int64(max(1, o.Expires-min(o.Expires, decoded.Clock)))
 		}
-		changes = append(changes, c)
+		a.Changes, size = append(a.Changes, c), size+changeOverhead
 	}
-	return changes, nil
+	return size, nil
 }
 
 // ServeChanges answers a POST request of another node to [Path].

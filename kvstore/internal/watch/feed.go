@@ -114,14 +114,14 @@ func (wr *Watcher) follow(ctx context.Context, f *feed) {
 func (wr *Watcher) ask(ctx context.Context, primary string, partitions []int, now bool, known *filter) (_ *filter, err error) {
 	defer wr.recoverAs(&err)
 	request, f, after := wr.hub.begin(partitions)
-	if len(after) == 0 || len(f.sorted) == 0 {
+	if len(after) == 0 || len(f.sorted) == 0 && !slices.ContainsFunc(after, func(p progress) bool { return p.Tail }) {
 		return nil, errUnwatched
 	}
 	// An answer has a limited size, so each partition must sometimes come first.
 	first := rand.IntN(len(after))
 	req := changesRequest{
 		Prefix: []byte(f.common()), After: slices.Concat(after[first:], after[:first]), Now: now,
-		Feed: &feedFilter{Node: wr.node.ID(), ID: f.id},
+		Feed: &feedFilter{Node: wr.node.ID(), ID: f.id, Empty: len(f.sorted) == 0},
 	}
 	if f != known {
 		req.Feed.Prefixes = f.short
@@ -131,5 +131,9 @@ func (wr *Watcher) ask(ctx context.Context, primary string, partitions []int, no
 		return nil, err
 	}
 	wr.hub.deliver(request, answers, time.Now())
+	// Every write matches a tail, so a busy primary would answer each request at once.
+	if slices.ContainsFunc(answers, func(a changesAnswer) bool { return a.Tail != nil && len(a.Tail.Written) > 0 }) {
+		pause(ctx, changesPause)
+	}
 	return f, nil
 }

@@ -52,7 +52,9 @@ type topic struct {
 
 // part is a partition that is watched.
 type part struct {
+	// subs counts the watches and the tail. tail may be nil.
 	subs int
+	tail *Tail
 	// at is how far the changes were passed on. It is zero until a primary has answered.
 	at partition.Position
 	// request is the only request whose answer counts, and version that of its filter.
@@ -122,10 +124,7 @@ func (h *hub) subscribe(prefix string, partitions []int) *subscription {
 	}
 	h.topics[prefix].subs[s] = struct{}{}
 	for _, id := range partitions {
-		if h.parts[id] == nil {
-			h.parts[id], h.grown = &part{}, true
-		}
-		h.parts[id].subs++
+		h.join(id)
 	}
 	if h.grown {
 		signal(h.edited)
@@ -142,11 +141,24 @@ func (h *hub) unsubscribe(s *subscription) {
 		h.stale = true
 	}
 	for _, id := range s.partitions {
-		if h.parts[id].subs--; h.parts[id].subs == 0 {
-			delete(h.parts, id)
-		}
+		h.leave(id)
 	}
 	signal(h.edited)
+}
+
+// join counts one more reader of a partition.
+func (h *hub) join(id int) *part {
+	if h.parts[id] == nil {
+		h.parts[id], h.grown = &part{}, true
+	}
+	h.parts[id].subs++
+	return h.parts[id]
+}
+
+func (h *hub) leave(id int) {
+	if h.parts[id].subs--; h.parts[id].subs == 0 {
+		delete(h.parts, id)
+	}
 }
 
 // publish brings the filter up to date. It returns the watched partitions in order, and whether
@@ -172,7 +184,7 @@ func (h *hub) begin(partitions []int) (request uint64, f *filter, after []progre
 				h.ready.Announce()
 			}
 			p.request, p.version = h.requests, h.filter.version
-			after = append(after, progress{id, p.at})
+			after = append(after, progress{id, p.at, p.tail != nil})
 		}
 	}
 	return h.requests, h.filter, after
@@ -188,6 +200,7 @@ func (h *hub) deliver(request uint64, answers []changesAnswer, now time.Time) {
 		if p == nil || p.request != request || p.at != a.From {
 			continue
 		}
+		p.tail.deliver(a, now)
 		if a.Gone { // each watch finds out whether its own position is gone
 			h.each(func(s *subscription) { s.interrupt(a.Partition, p.at) })
 			p.at = partition.Position{}

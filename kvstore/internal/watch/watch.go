@@ -316,7 +316,12 @@ func (w *watch) readOwn(ctx context.Context, primary string, of []int) ([]change
 	for _, i := range of {
 		req.After = append(req.After, w.read[i])
 	}
-	slots := w.slots(primary)
+	return w.fetchAlone(ctx, primary, req)
+}
+
+// fetchAlone makes a request beside the feeds, when the primary has a free slot.
+func (wr *Watcher) fetchAlone(ctx context.Context, primary string, req changesRequest) ([]changesAnswer, error) {
+	slots := wr.slots(primary)
 	select {
 	case slots <- struct{}{}:
 		defer func() { <-slots }()
@@ -325,7 +330,7 @@ func (w *watch) readOwn(ctx context.Context, primary string, of []int) ([]change
 	case <-time.After(changesWait + answerTimeout):
 		return nil, engine.ErrNotServing // the partitions may have moved
 	}
-	return w.fetch(ctx, primary, req)
+	return wr.fetch(ctx, primary, req)
 }
 
 func (wr *Watcher) slots(primary string) chan struct{} {

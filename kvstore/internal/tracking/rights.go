@@ -1,0 +1,43 @@
+package tracking
+
+import (
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// Rights say which keys a client may read.
+type Rights interface {
+	// User returns the user as it is now. A deleted one has no role.
+	User() api.User
+}
+
+// userOf returns the user of a client. nil stands for all rights.
+func userOf(rights Rights) api.User {
+	if rights == nil {
+		return api.User{Role: api.RoleAdmin}
+	}
+	return rights.User()
+}
+
+// SetRights replaces the rights, after a login.
+func (c *Client) SetRights(rights Rights) {
+	c.tracker.mu.Lock()
+	defer c.tracker.mu.Unlock()
+	c.rights = rights
+	c.checkRights()
+}
+
+// mayRead reports whether the client may learn of a key. The caller holds the lock.
+func (c *Client) mayRead(key []byte) bool {
+	return c.user.Role.Includes(api.RoleReadOnly) && (len(c.user.Prefixes) == 0 || hasPrefix(key, c.user.Prefixes))
+}
+
+// checkRights empties the cache if the rights have changed. The client could otherwise keep keys
+// whose changes it must not learn. The caller holds the lock.
+func (c *Client) checkRights() {
+	if u := userOf(c.rights); u.Role != c.user.Role || !slices.Equal(u.Prefixes, c.user.Prefixes) {
+		c.user = u
+		c.flush()
+	}
+}

@@ -1,0 +1,113 @@
+package kvstore
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/short"
+)
+
+// trackingScripts run on new connections. The first speaks version 3, and the second only writes.
+// K stands for the beginning of the script's keys, and PUSH waits for an invalidation. A script shows
+// that a write is not reported by ending with one that is.
+var trackingScripts = []string{
+	"CLIENT TRACKINGINFO;CLIENT GETREDIR;CLIENT CACHING YES;CLIENT TRACKING;CLIENT TRACKING MAYBE;CLIENT TRACKING ON NOPE;CLIENT TRACKING ON PREFIX;" +
+		"CLIENT TRACKING ON PREFIX a;CLIENT TRACKING ON BCAST OPTIN;CLIENT TRACKING ON OPTIN OPTOUT;CLIENT TRACKING OFF BCAST;CLIENT TRACKINGINFO x",
+	"CLIENT TRACKING ON OPTIN NOLOOP;CLIENT GETREDIR;CLIENT CACHING NO;CLIENT CACHING x;CLIENT CACHING yes;CLIENT TRACKINGINFO;PING;CLIENT TRACKINGINFO;" +
+		"CLIENT TRACKING ON OPTOUT;CLIENT TRACKING ON BCAST;CLIENT TRACKING ON;CLIENT TRACKINGINFO;CLIENT TRACKING ON OPTOUT;CLIENT CACHING YES;CLIENT CACHING NO;" +
+		"CLIENT TRACKINGINFO;CLIENT TRACKING OFF;CLIENT TRACKINGINFO",
+	"CLIENT TRACKING ON BCAST PREFIX ab PREFIX a;CLIENT TRACKING ON BCAST PREFIX z PREFIX y;CLIENT TRACKING ON BCAST PREFIX zz;CLIENT TRACKING ON BCAST PREFIX x;" +
+		"CLIENT TRACKINGINFO;CLIENT TRACKING ON;CLIENT TRACKING OFF;CLIENT TRACKING ON BCAST;CLIENT TRACKINGINFO",
+	"CLIENT TRACKING ON;GET Ka;2:SET Ka 1;PUSH;2:SET Ka 2;MGET Kb Kc;2:SET Kc 1;PUSH;STRLEN Ka;2:DEL Ka;PUSH;2:RENAME Kc Kb;PUSH",
+	"2:SET Ka 1;CLIENT TRACKING ON;GET Ka;2:PEXPIRE Ka 100000;PUSH;GET Ka;2:MULTI;2:INCR Ka;2:EXEC;PUSH",
+	"CLIENT TRACKING ON;GET a;2:MSET a 1 b 1 c 1 d 1;PUSH;GET b;2:MULTI;2:INCR a;2:INCR b;2:EXEC;PUSH;MULTI;GET c;SET e 1;EXEC;2:DEL c d;PUSH",
+	"CLIENT TRACKING ON;GET Ka;SET Ka 1;PUSH;GETSET Kb 1;2:SET Kb 2;GET Kc;2:SET Kc 1;PUSH",
+	"CLIENT TRACKING ON OPTIN;GET Ka;CLIENT CACHING YES;GET Kb;GET Kc;2:SET Ka 1;2:SET Kc 1;2:SET Kb 1;PUSH",
+	"CLIENT TRACKING ON OPTIN;CLIENT CACHING YES;MULTI;PTTL Ka;GET Kb;EXEC;GET Kc;2:SET Kc 1;2:SET Ka 1;PUSH;2:SET Kb 1;PUSH",
+	"CLIENT TRACKING ON OPTIN;MULTI;GET Ka;CLIENT CACHING YES;GET Kb;EXEC;2:SET Ka 1;2:SET Kb 1;PUSH",
+	"CLIENT TRACKING ON OPTOUT;CLIENT CACHING NO;GET Ka;GET Kb;2:SET Ka 1;2:SET Kb 1;PUSH",
+	"CLIENT TRACKING ON;MULTI;GET Ka;DISCARD;GET Kb;2:SET Ka 1;2:SET Kb 1;PUSH",
+	"CLIENT TRACKING ON NOLOOP;MGET Ka Kb Kc Kd;SET Ka 1;MULTI;INCR Kb;EXEC;DEL Kc;SETNX Kd 1;2:SET Kc 1;PUSH",
+	"CLIENT TRACKING ON BCAST PREFIX Ka;2:SET Kb 1;2:SET Ka1 1;PUSH;SET Ka2 1;PUSH;2:DEL Ka1;PUSH",
+	"CLIENT TRACKING ON BCAST NOLOOP PREFIX K;SET Ka 1;INCR Ka;SETNX Ka 1;MSET Kb 1 Kc 1;DEL Kb Kc;2:SET Ka 1;PUSH",
+	"CLIENT TRACKING ON BCAST NOLOOP PREFIX K;SET Ka 1 PX 20;PUSH",
+	"CLIENT TRACKING ON;GET Ka;CLIENT TRACKING OFF;2:SET Ka 1;PING",
+	"COMMAND GETKEYS MSET a 1 b 2;COMMAND GETKEYS NOPE a;COMMAND GETKEYS ECHO a;COMMAND GETKEYS GET a b",
+	"CLIENT TRACKING ON;GET Ka;FLUSHALL;PUSH",
+}
+
+// transcript plays a script, and returns the replies and then the invalidations.
+func transcript(t *testing.T, addr, script string) []string {
+	conns := server{dialWire(t, addr), dialWire(t, addr)}
+	defer conns[0].conn.Close()
+	conns[0].do(steps("HELLO 3"))
+	var replies, pushes []string
+	awaited := 0
+	// read returns the rest of an invalidation, or else the reply.
+	read := func(w *wire, v value) (reply string) {
+		if v.raw[0] != '>' {
+			return v.raw
+		}
+		pushes = append(pushes, v.raw+w.read().raw+w.read().raw)
+		return ""
+	}
+	for _, s := range steps(script) {
+		w := conns[s.conn]
+		if s.args[0] == "PUSH" {
+			for awaited++; len(pushes) < awaited; {
+				replies = append(replies, read(w, w.read()))
+			}
+			continue
+		}
+		reply := read(w, w.do([]step{s})[0])
+		for reply == "" {
+			reply = read(w, w.read())
+		}
+		replies = append(replies, strings.Join(s.args, " ")+": "+reply)
+	}
+	return append(slices.DeleteFunc(replies, func(r string) bool { return r == "" }), pushes...)
+}
+
+func TestTrackingAgainstRedis(t *testing.T) {
+	theirs, ours := startRedis(t), start(t, "")
+	ours.forbidPanics()
+	for i, script := range trackingScripts {
+		script = strings.ReplaceAll(script, " K", fmt.Sprintf(" {%d}", i))
+		if got, want := transcript(t, ours.redisAddr, script), transcript(t, theirs, script); !slices.Equal(got, want) {
+			t.Errorf("%s\n got %q\nwant %q", script, got, want)
+		}
+	}
+}
+
+// The cache of go-redis follows writes through another node and API, also after a primary has gone.
+func TestCacheOfGoRedisInACluster(t *testing.T) {
+	short.Skip(t)
+	nodes := startThree(t)
+	c := redis.NewClient(&redis.Options{Addr: nodes[0].redisAddr, PoolSize: 1, ClientSideCacheConfig: &redis.ClientSideCacheConfig{}})
+	defer c.Close()
+	keys := strings.Fields("a b c d e f g h i j k l")
+	follow := func(value string) {
+		for _, key := range keys {
+			nodehttp.Await(t, "a write of "+key, func() bool {
+				status, _ := nodes[1].send(identity.Login{}, "PUT /v1/kv/"+key, strings.NewReader(value))
+				return status/100 == 2
+			})
+		}
+		nodehttp.Await(t, "the value "+value+" from the cache", func() bool {
+			before := nodes[0].router.ClientRequests()
+			stale := slices.ContainsFunc(keys, func(key string) bool { return c.Get(t.Context(), key).Val() != value })
+			return !stale && nodes[0].router.ClientRequests() == before
+		})
+	}
+	follow("first")
+	follow("second")
+	must(t, nodes[2].ck.Stop())
+	follow("third")
+	follow("fourth")
+}
