@@ -54,7 +54,7 @@ func (n *Node) admit(next http.Handler) http.Handler {
 			err = session.Check(role)
 		}
 		if err == nil && (r.URL.Path == api.PathMinEpoch || r.URL.Path == api.PathCut || r.URL.Path == api.PathChanges) {
-			err = session.CheckKey(role, nil) // all keys
+			err = session.CheckPrefix(role, api.AllDatabases, nil) // all keys
 		}
 		if foreign := browsers.Check(r); err == nil && foreign != nil && !ours {
 			err = api.Errorf(api.CodeForbidden, "%v: a browser sent this request for a page of another site", foreign)

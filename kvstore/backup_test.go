@@ -12,10 +12,11 @@ import (
 func TestCutsAndChangesNeedTheRightToReadAllKeys(t *testing.T) {
 	w := start(t, identity.NewToken())
 	for name, tc := range map[string]struct {
-		prefixes []string
-		want     int
-	}{"all": {nil, http.StatusOK}, "some": {[]string{"app/"}, http.StatusForbidden}} {
-		token, err := w.users.Put(t.Context(), api.User{Name: name, Role: api.RoleReadOnly, Prefixes: tc.prefixes})
+		prefixes  []string
+		databases []int
+		want      int
+	}{"all": {nil, nil, http.StatusOK}, "some": {[]string{"app/"}, nil, http.StatusForbidden}, "first": {nil, []int{0}, http.StatusForbidden}} {
+		token, err := w.users.Put(t.Context(), api.User{Name: name, Role: api.RoleReadOnly, Prefixes: tc.prefixes, Databases: tc.databases})
 		must(t, err)
 		for request, body := range map[string]string{"GET " + api.PathCut: "", "POST " + api.PathChanges: `{"logs":[{"partition":0}]}`} {
 			status, answer := w.send(identity.Login{Token: token}, request, strings.NewReader(body))

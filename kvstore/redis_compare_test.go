@@ -37,7 +37,7 @@ func startRedis(t *testing.T) string {
 	t.Helper()
 	addr := freeport.Addr(t)
 	host, port, _ := net.SplitHostPort(addr)
-	runServer(t, addr, "redis-server", "--bind", host, "--port", port, "--save", "", "--databases", "1")
+	runServer(t, addr, "redis-server", "--bind", host, "--port", port, "--save", "")
 	if info := dialWire(t, addr).do(steps("INFO server"))[0].text; !strings.Contains(info, "redis_version:7.0.") || runtime.GOARCH != "amd64" {
 		t.Skip("the store answers like Redis 7.0 on amd64; other builds differ in error texts, floats and patterns")
 	}
@@ -149,8 +149,11 @@ func newComparison(t *testing.T, ours, theirs string) *comparison {
 	for i := range c.ours {
 		c.ours[i], c.theirs[i] = dialWire(t, ours), dialWire(t, theirs)
 	}
-	for _, key := range allKeys() {
-		c.dump = append(c.dump, steps("2:GET "+key+";2:PEXPIRETIME "+key)...)
+	for _, db := range databases {
+		c.dump = append(c.dump, steps("2:SELECT "+db)...)
+		for _, key := range allKeys() {
+			c.dump = append(c.dump, steps("2:GET "+key+";2:PEXPIRETIME "+key)...)
+		}
 	}
 	return c
 }
@@ -169,14 +172,17 @@ func (c *comparison) run(rounds int) {
 	}
 	a := &author{Rand: rand.New(rand.NewPCG(*fuzzSeed, 0))}
 	for round := 0; round < rounds && c.failures < 10; round++ {
-		hello, pipelined := steps("HELLO "+strconv.Itoa(2+a.IntN(2))), a.IntN(2) == 0
+		hello, pipelined := steps("HELLO "+strconv.Itoa(2+a.IntN(2))+";SELECT "+a.pick(databases)), a.IntN(2) == 0
 		if a.IntN(2) == 0 {
 			c.compare(append(hello, a.plain()...), pipelined)
 		} else if before, script := a.transaction(); c.compare(append(hello, before...), pipelined) {
 			c.compare(script, pipelined, before...)
 		}
 	}
-	c.compare(steps("EXISTS "+strings.Join(allKeys(), " ")+";DBSIZE;KEYS *;QUIT"), true)
+	for _, db := range databases {
+		c.compare(steps("SELECT "+db+";EXISTS "+strings.Join(allKeys(), " ")+";DBSIZE;KEYS *"), true)
+	}
+	c.compare(steps("QUIT"), true)
 	t.Logf("%d replies were equal, %d transactions were executed; intended differences: %v", c.replies, c.executed, c.excused)
 	if c.replies < 3*rounds || c.executed < rounds/20 || c.timeouts > 1+rounds/50 {
 		t.Errorf("too little was compared; %d scripts have timed out", c.timeouts)
@@ -289,14 +295,20 @@ func (c *comparison) align() {
 		s[0].conn.Close()
 		s[0] = dialWire(c.t, s[0].conn.RemoteAddr().String())
 	}
-	reset := steps("DEL ")
+	var reset []step
+	for _, db := range databases {
+		reset = append(reset, steps("2:SELECT "+db+";2:DEL ")...) // only Redis can have the empty key
+	}
 	for range 10 {
 		ours := c.ours.play(slices.Concat(reset, c.dump), true)
 		theirs := c.theirs.play(slices.Concat(reset, c.dump), true)[len(reset):]
 		c.state, reset = ours[len(reset):], nil
+		var selected step
 		for i, s := range c.dump {
-			if !equivalent(exchange{step: s, ours: c.state[i], theirs: theirs[i]}) {
-				reset = append(reset, steps("DEL "+s.args[1])...)
+			if s.name() == "select" {
+				selected = s
+			} else if !equivalent(exchange{step: s, ours: c.state[i], theirs: theirs[i]}) {
+				reset = append(append(reset, selected), steps("2:DEL "+s.args[1])...)
 			}
 		}
 		if reset == nil {

@@ -116,11 +116,10 @@ var differences = []difference{{
 			(x.args[1] != "0" || x.ours.items[0].text != "0" || x.theirs.items[0].text != "0")
 	},
 }, {
-	doc:     "**Cluster mode** is always on. `SELECT` accepts only 0, and `CLUSTER` works on a single node too.",
-	example: "SELECT 1;CLUSTER MYID",
+	doc:     "**Cluster mode** is always on, with 16 [databases](databases.md). `CLUSTER` works on a single node too.",
+	example: "CLUSTER MYID",
 	excuses: func(x exchange) bool {
-		return x.refused("ERR SELECT is not allowed in cluster mode") && x.theirs.text == "ERR DB index is out of range" ||
-			x.is("cluster") && x.ours.raw[0] != '-' && x.theirs.text == noCluster
+		return x.is("cluster") && x.ours.raw[0] != '-' && x.theirs.text == noCluster
 	},
 }, {
 	doc:     "**`READONLY`** and `READWRITE` only mark the connection as that of a [cluster client](#plain-clients-and-cluster-clients). Primaries answer all reads.",

@@ -15,6 +15,9 @@ var (
 	keyNames = []string{"k", "a-b", "a^\xe9"}
 )
 
+// databases are those that the scripts use. A script leaves the second connection in the last one.
+var databases = []string{"15", "0"}
+
 func allKeys() (keys []string) {
 	for _, tag := range tags {
 		for _, name := range keyNames {
@@ -52,7 +55,7 @@ var placeholders = map[string]struct{ usual, odd []string }{
 	"width":   {[]string{"BIT", "BYTE", "bit"}, []string{"BITS", ""}},
 	"option":  {[]string{"NX", "XX", "GET", "get", "KEEPTTL"}, []string{"PERSIST", "nx", "GT", ""}},
 	"when":    {[]string{"NX", "XX", "GT", "LT", "gt"}, []string{"GET", "", "a\tb", strings.Repeat("é", 100)}},
-	"db":      {[]string{"0"}, slices.Concat(oddIntegers, []string{"1", "-1", "2147483648"})},
+	"db":      {databases, slices.Concat(oddIntegers, []string{"16", "-1", "2147483648"})},
 	"cursor":  {[]string{"0"}, slices.Concat(oddIntegers, []string{"-1", "+0", "5"})},
 	"type":    {[]string{"string", "STRING"}, []string{"hash", "none", ""}},
 	"pattern": {[]string{"*", "{a}*", "*k", "*a[-_]b", "?b?*", "*[^k]", "{[a-c]}a?b"}, []string{"", "**", "*\\-b", "*[", "*[b-a]", "*\\", "*[]", "*[^]", "*[a-]b", "*[\x80-\xff]", "*[a-\xff]", "\\{a}k", "{a}k"}},
@@ -76,11 +79,11 @@ var (
 		`INCR key,DECR key,INCRBY key integer,DECRBY key integer,INCRBYFLOAT key float,SET key float;INCRBYFLOAT key float,SET key integer;INCRBY key integer,`+
 		`TTL key,PTTL key,EXPIRETIME key,PEXPIRETIME key,PERSIST key,EXPIRE key seconds,PEXPIRE key millis,EXPIREAT key date,PEXPIREAT key datems,`+
 		`EXPIRE key seconds when,PEXPIRE key millis when when,EXPIREAT key date when when,PEXPIREAT key datems when,`+
-		`EXISTS key key key,TOUCH key key,TYPE key,DEL key,DEL key key,UNLINK key key,RENAME key key,RENAMENX key key,COPY key key,COPY key key REPLACE,COPY key key DB db REPLACE`, ",")
+		`EXISTS key key key,TOUCH key key,TYPE key,DEL key,DEL key key,UNLINK key key,RENAME key key,RENAMENX key key,COPY key key,COPY key key REPLACE,COPY key key DB db REPLACE,COPY key key DB db,MOVE key db,SELECT db`, ",")
 	// Redis counts an expired key until a command has touched it, so EXISTS precedes DBSIZE.
 	otherRedisForms = strings.Split(`KEYS pattern,KEYS pattern,SCAN 0 COUNT 1000 MATCH pattern,SCAN 0 COUNT 1000 TYPE type,SCAN cursor COUNT 1000,SCAN 0 COUNT index,SCAN 0 word word,`+
 		`EXISTS all;DBSIZE,RANDOMKEY,FLUSHALL flush,FLUSHDB,WATCH key,UNWATCH,MULTI;MULTI;DISCARD,DISCARD,EXEC,`+
-		`PING,PING value,ECHO value,TIME,SELECT db,READONLY,READWRITE,AUTH word,AUTH word word,HELLO,HELLO version,HELLO version SETNAME name;CLIENT GETNAME,HELLO version word,`+
+		`PING,PING value,ECHO value,TIME,READONLY,READWRITE,AUTH word,AUTH word word,HELLO,HELLO version,HELLO version SETNAME name;CLIENT GETNAME,HELLO version word,`+
 		`CLIENT SETNAME name,CLIENT GETNAME,CLIENT ID,CLIENT word,CONFIG GET databases,CONFIG GET word save,CONFIG GET max*,CONFIG word,`+
 		`COMMAND COUNT,COMMAND INFO word,COMMAND DOCS word,COMMAND word,INFO server,CLUSTER KEYSLOT key,CLUSTER MYID,CLUSTER word,word,word word value word`, ",")
 	expiryForms = []string{"EX seconds", "px millis", "EXAT date", "PXAT datems"}
@@ -94,6 +97,10 @@ var rareScripts = []string{
 	"NOPE a\x00b a\tb;CLIENT NOPE;CLIENT GETNAME x;CONFIG GET;CLUSTER KEYSLOT;HELLO 2 SETNAME é;MULTI;CLIENT NOPE;EXEC",
 	"SET {b}k x PXAT 4000000000499;PEXPIRETIME {b}k;EXPIRETIME {b}k;RENAME {b}k {b}a-b;PEXPIREAT {b}a-b 4000000000500 GT;EXPIRETIME {b}a-b",
 	"DEL {c}k;WATCH {c}k;2:SET {c}k x;2:DEL {c}k;MULTI;SET {c}k y;EXEC",
+	"SELECT 15;WATCH {c}k;SELECT 0;2:SET {c}k x;MULTI;GET {c}k;SELECT 15;SET {c}k y;SELECT 16;APPEND {c}k z;EXEC;GET {c}k",
+	"SELECT 15;WATCH {c}k;SELECT 0;WATCH {c}k;2:SELECT 15;2:SET {c}k x;MULTI;SELECT 15;EXEC;SET {c}k 0",
+	"SELECT 0;DEL {d}k;SELECT 15;SET {d}k x PXAT 4000000000000;WATCH {d}k;COPY {d}k {d}k DB 0;MOVE {d}k 0;MULTI;EXEC;FLUSHDB;MOVE {d}k 15;SELECT 0;MOVE {d}k 15;FLUSHALL",
+	"SELECT 15;WATCH {a}k {b}k;SELECT 0;WATCH {b}k;MULTI;MSET {a}k 1 {b}k 2;COPY {a}k {c}k DB 15;MOVE {b}k 15;SELECT 15;RENAME {b}k {d}k;MGET {a}k {b}k {c}k {d}k;EXEC",
 }
 
 // step is a command for the first or the second connection to a server.

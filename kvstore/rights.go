@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -19,7 +20,8 @@ func (n *Node) serveUser(w http.ResponseWriter, r *http.Request, session *access
 	check := func() error { return session.Check(role) }
 	if r.URL.Path == api.PathWatch {
 		prefix := []byte(r.URL.Query().Get(api.QueryPrefix))
-		check = func() error { return session.CheckKey(role, prefix) }
+		database, _ := strconv.Atoi(r.URL.Query().Get(api.QueryDatabase)) // the route refuses what is no number
+		check = func() error { return session.CheckPrefix(role, database, prefix) }
 	}
 	if name, ok := strings.CutPrefix(r.URL.Path, api.PathLocks); ok && r.Method == http.MethodPost {
 		check = func() error { return session.CheckLock(api.RoleReadWrite, name) }

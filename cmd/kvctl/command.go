@@ -27,6 +27,7 @@ type kvctl struct {
 	stdout, stderr io.Writer
 	endpoints      []string
 	timeout        time.Duration
+	database       databaseFlag
 	notices        *notices
 }
 
@@ -76,7 +77,7 @@ func (k *kvctl) rootCommand() *cobra.Command {
 	f := root.PersistentFlags()
 	f.StringSliceVar(&k.endpoints, "endpoints", k.environment().Endpoints(), connect.EndpointsHelp+"; kvctl login saves them")
 	f.DurationVar(&k.timeout, "timeout", defaultTimeout, "time limit of the command, including retries during a failover; for long commands, of each request")
-	addGroup(root, "Keys:", k.setCommand(), k.getCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(), k.scanCommand(), k.countCommand(), k.watchCommand(), k.lockCommand(), k.batchCommand(), k.importCommand(), k.exportCommand())
+	addGroup(root, "Keys:", append(k.withDatabase(k.setCommand(), k.getCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(), k.scanCommand(), k.countCommand(), k.watchCommand(), k.batchCommand(), k.importCommand(), k.exportCommand()), k.lockCommand())...)
 	addGroup(root, "Cluster:", k.statusCommand(), k.backupCommand(), k.restoreCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand())
 	addGroup(root, "Users and tokens:", k.userCommand(), k.tokenCommand(), k.loginCommand(), k.logoutCommand(), k.authorityCommand())
 	addAliases(root)
@@ -184,7 +185,10 @@ func (k *kvctl) newClientWith(cfg client.Config) (*client.Client, error) {
 	}
 	cfg.Endpoints, cfg.Token, cfg.JoinToken = k.endpoints, login.Token, login.JoinToken
 	c, err := client.New(cfg)
-	return c, usage(err)
+	if err != nil {
+		return nil, usage(err)
+	}
+	return c.Database(k.database.number), nil
 }
 
 // check checks the flags that all commands share.

@@ -29,6 +29,7 @@ func (k *kvctl) exportCommand() *cobra.Command {
 
 FILE is replaced only when the export is complete. In CSV, rows with binary data or with text that
 a spreadsheet would run as a formula are percent-encoded, and say so in the column "escaped".
+Rows name their database in db, unless all are in database 0. --db exports one database, without db.
 Users and held locks are not exported. --timeout limits each request.`,
 		Example: "  kvctl export > all.jsonl\n  kvctl export --prefix user/ users.csv",
 		Args:    optional("FILE"),
@@ -61,12 +62,19 @@ func (ex *exporter) run(ctx context.Context, file string) error {
 	}
 	defer c.Close()
 	err = ex.create(file, func(w io.Writer) error {
-		return exchange.Write(w, format, func(use func(bulk.Record) error) error { return ex.scan(ctx, c, !isTerminal(w), use) })
+		cluster, databases, err := ex.survey(ctx, c)
+		others := !ex.database.given && slices.ContainsFunc(databases, func(n int) bool { return n != 0 })
+		return exchange.Write(w, format, others, func(use func(bulk.Record) error) error {
+			for i := 0; err == nil && i < len(databases); i++ {
+				err = ex.scan(ctx, cluster, databases[i], !isTerminal(w), use)
+			}
+			return err
+		})
 	})
 	ex.report.finish()
 	switch {
 	case errors.Is(err, api.ErrForbidden):
-		return fmt.Errorf("%w: choose such keys with --prefix", err)
+		return fmt.Errorf("%w: choose such keys with --prefix and --db", err)
 	case err != nil:
 		return fmt.Errorf("the export failed: %w", orInterrupted(ctx, err))
 	}
@@ -112,19 +120,32 @@ func (ex *exporter) create(file string, write func(io.Writer) error) error {
 	return atomicfile.Write(file, write)
 }
 
-func (ex *exporter) scan(ctx context.Context, c *client.Client, showProgress bool, use func(bulk.Record) error) error {
-	cluster, err := ex.connectBulk(ctx, c)
-	if err != nil {
-		return err
+// survey returns the databases to export.
+func (ex *exporter) survey(ctx context.Context, c *client.Client) (cluster *bulk.Cluster, databases []int, err error) {
+	if cluster, err = ex.connectBulk(ctx, c); err != nil {
+		return nil, nil, err
 	}
-	ex.report.begin("exporting", 0)
-	return cluster.Scan(ctx, ex.prefix, func(r bulk.Record) error {
+	if ex.report.begin("exporting", 0); ex.database.given {
+		return cluster, []int{ex.database.number}, nil
+	}
+	first, err := cluster.FirstKeys(ctx, ex.prefix)
+	for _, r := range first {
+		databases = append(databases, r.Database)
+	}
+	return cluster, databases, err
+}
+
+func (ex *exporter) scan(ctx context.Context, cluster *bulk.Cluster, database int, showProgress bool, use func(bulk.Record) error) error {
+	return cluster.Scan(ctx, database, ex.prefix, func(r bulk.Record) error {
 		if r.IsLock() { // an import would revive it without its holder
 			ex.report.name(outcomeTopics[bulk.Locked], r)
 			return nil
 		}
 		if ex.keys++; showProgress {
 			ex.report.advance()
+		}
+		if ex.database.given {
+			r.Database = 0
 		}
 		return use(r)
 	})

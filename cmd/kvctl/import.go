@@ -34,6 +34,9 @@ func (k *kvctl) importCommand() *cobra.Command {
 A row has a key and a value (key_base64 and value_base64 for binary data). It may have expires
 (like 2030-01-31T12:00:00Z), ttl (seconds, or like 1h30m) or ttl_ms. The last row of a key counts.
 
+A row may name its database in db. From Redis, each database goes into the one with the same number,
+unless the URL ends with one number. --db imports one database, or rows without db, into another.
+
 The whole input is checked before the first write, and waits in TMPDIR until then. A key that has
 another value stays as it is, and the exit code is 3, unless you use --overwrite. Repeat the command
 to continue after an interruption. --timeout limits each request.
@@ -42,7 +45,7 @@ The password of Redis is in the URL or in REDISCLI_AUTH. rediss:// uses TLS.`,
 		Example: `  kvctl import people.csv
   kvctl import users.csv --key-column email --value-column name --dry-run
   etcdctl get --prefix '' -w json | kvctl import -
-  kvctl import redis://localhost:6400/0`,
+  kvctl import redis://localhost:6400`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 { // named would print the argument, which may have a password
 				return fmt.Errorf("there are %d sources: import one at a time (quote a name that contains spaces)", len(args))
@@ -163,6 +166,7 @@ func (im *importer) readRedis(ctx context.Context, url string) error {
 	if im.file != (fileFlags{}) {
 		return usage(errors.New("flags that describe a file, such as --format, do not apply to Redis: leave them out"))
 	}
+	server.OneDatabase = server.OneDatabase || im.database.given
 	cluster, err := im.connect()
 	if err != nil {
 		return err
@@ -175,6 +179,15 @@ func (im *importer) readRedis(ctx context.Context, url string) error {
 
 // Add implements [exchange.Sink], like the next two methods.
 func (im *importer) Add(r bulk.Record) error {
+	switch {
+	case im.database.given && r.Database != 0 && r.Line != 0:
+		return fmt.Errorf("key %v: --db would merge the databases of this file: leave it out, or export only one with --db", r)
+	case im.database.given:
+		r.Database = im.database.number
+	case r.Database >= api.Databases:
+		im.Skip(r, fmt.Sprintf("the cluster has no database %d: end the URL with /%[1]d, and choose another with --db", r.Database))
+		return nil
+	}
 	im.rows++
 	im.report.advance()
 	return im.spool.Add(r)

@@ -95,7 +95,7 @@ func (p *keyReport) name(topic string, r bulk.Record) {
 	i, _ := slices.BinarySearchFunc(list.first, r, func(a, b bulk.Record) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Key, b.Key))
 	})
-	first := slices.Insert(list.first, i, bulk.Record{Key: r.Key, Line: r.Line})
+	first := slices.Insert(list.first, i, bulk.Record{Database: r.Database, Key: r.Key, Line: r.Line})
 	p.topics[topic] = keyList{list.count + 1, first[:min(len(first), namedKeys)]}
 }
 

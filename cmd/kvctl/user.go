@@ -9,11 +9,13 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/exchange"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -52,15 +54,50 @@ func (k *kvctl) userListCommand() *cobra.Command {
 
 func printUsers(w io.Writer, users []api.User) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(tw, "USER\tROLE\tKEYS")
+	fmt.Fprintln(tw, "USER\tROLE\tKEYS\tDATABASES")
 	for _, u := range users {
 		keys := "all"
 		if len(u.Prefixes) > 0 {
 			keys = strings.Join(u.Prefixes, "*, ") + "*"
 		}
-		fmt.Fprintf(tw, "%s\t%s\t%s\n", u.Name, u.Role, cell(w, keys))
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\n", u.Name, u.Role, cell(w, keys), databasesOf(u))
 	}
 	return tw.Flush()
+}
+
+// databasesOf returns the databases of a user in the form of --databases.
+func databasesOf(u api.User) string {
+	if u.MayUse(api.AllDatabases) {
+		return api.QueryAllDatabases
+	}
+	var numbers []string
+	for database := range api.Databases {
+		if u.MayUse(database) {
+			numbers = append(numbers, strconv.Itoa(database))
+		}
+	}
+	return strings.Join(numbers, ",")
+}
+
+// parseDatabases returns the list for the value of --databases.
+func parseDatabases(text string) (list []int, err error) {
+	switch text {
+	case "default":
+		return []int{}, nil
+	case api.QueryAllDatabases:
+		for database := range api.Databases {
+			list = append(list, database)
+		}
+		return list, nil
+	}
+	for number := range strings.SplitSeq(text, ",") {
+		database, err := exchange.ParseDatabase(strings.TrimSpace(number))
+		if err != nil {
+			return nil, fmt.Errorf("%w, or several like 0,3, or all, or default", err)
+		}
+		list = append(list, database)
+	}
+	return list, nil
 }
 
 func (k *kvctl) userCreateCommand() *cobra.Command {
@@ -92,6 +129,9 @@ func (k *kvctl) userCreateCommand() *cobra.Command {
 				if len(user.Prefixes) > 0 {
 					keys = fmt.Sprintf("keys that begin with %q", user.Prefixes)
 				}
+				if len(user.Databases) > 0 {
+					keys += ", in these databases: " + databasesOf(user)
+				}
 				fmt.Fprintf(k.stderr, "User %s has the role %s for %s.\n", user.Name, user.Role, keys)
 				k.warnIfAnonymous(ctx)
 				return nil
@@ -101,6 +141,10 @@ func (k *kvctl) userCreateCommand() *cobra.Command {
 	cmd.Flags().StringVar((*string)(&change.Role), "role", "", "read-only, read-write, operator (also changes the cluster) or admin (also manages users)")
 	cmd.Flags().StringArrayVar(&change.Prefixes, "prefix", nil, "only allow keys that begin with this; may be repeated, and replaces the user's prefixes")
 	cmd.Flags().BoolVar(&allKeys, "all-keys", false, "allow all keys: remove the user's prefixes")
+	cmd.Flags().Func("databases", "only allow these `databases`, like 0,3 or all; default is database 0 for a user with prefixes, and else all", func(text string) (err error) {
+		change.Databases, err = parseDatabases(text)
+		return err
+	})
 	return cmd
 }
 
@@ -123,6 +167,9 @@ func (k *kvctl) putUser(ctx context.Context, a *admin, change api.User) (user ap
 	user.Role = cmp.Or(change.Role, user.Role)
 	if change.Prefixes != nil {
 		user.Prefixes = change.Prefixes
+	}
+	if change.Databases != nil {
+		user.Databases = change.Databases
 	}
 	return user, k.printToken(ctx, a, http.MethodPut, userPath(user.Name), user)
 }

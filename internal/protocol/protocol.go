@@ -55,6 +55,9 @@ const SlowDisks = 2
 // of their own.
 const Transactions = 2
 
+// Databases is the first version with databases other than 0, and with rights that name them.
+const Databases = 2
+
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.
 func Check(cluster, oldest, latest int) error {

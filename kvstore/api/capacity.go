@@ -10,9 +10,23 @@ type Usage struct {
 	// Behind is set if the figures lack writes of the last seconds, because the node is too
 	// busy to count them now.
 	Behind bool `json:"behind,omitempty"`
+	// Databases has the share of each database. It is nil if all keys are in database 0.
+	Databases *[Databases]Usage `json:"databases,omitempty"`
 }
 
-// Plus returns the sum of two usages.
+// In returns the share of a database.
+func (u Usage) In(database int) Usage {
+	switch {
+	case u.Databases != nil:
+		return u.Databases[database]
+	case database == 0:
+		return u
+	default:
+		return Usage{}
+	}
+}
+
+// Plus returns the sum of two usages, without the shares of the databases.
 func (u Usage) Plus(v Usage) Usage {
 	return Usage{Keys: u.Keys + v.Keys, Expiring: u.Expiring + v.Expiring, Bytes: u.Bytes + v.Bytes, Behind: u.Behind || v.Behind}
 }

@@ -133,6 +133,8 @@ type ScanItem struct {
 	// TTL is the time to live in milliseconds that remained when the snapshot was
 	// taken, or 0 for no expiry.
 	TTL int64 `json:"ttl_ms,omitempty"`
+	// Database is the database of the key.
+	Database int `json:"db,omitempty"`
 }
 
 // ScanAnswer is one page of a scan. All items are from one partition, sorted by

@@ -32,6 +32,26 @@ type User struct {
 	// Prefixes limit the keys that the user can read and write. Without any, these are all
 	// keys. In a request that changes a user, nil keeps them, and an empty list allows all keys.
 	Prefixes []string `json:"prefixes,omitzero"`
+	// Databases limit the databases that the user can use. Without any, a user with Prefixes has
+	// only database 0, and other users have all. In a request that changes a user, nil keeps them,
+	// and an empty list removes them.
+	Databases []int `json:"databases,omitzero"`
+}
+
+// MayUse reports whether the user has rights in a database, or in each of [AllDatabases].
+func (u User) MayUse(database int) bool {
+	switch {
+	case len(u.Databases) == 0:
+		return database == 0 || len(u.Prefixes) == 0
+	case database != AllDatabases:
+		return slices.Contains(u.Databases, database)
+	}
+	for each := range Databases {
+		if !slices.Contains(u.Databases, each) {
+			return false
+		}
+	}
+	return true
 }
 
 // Users is the response to a request for all users.

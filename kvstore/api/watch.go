@@ -35,6 +35,8 @@ type Change struct {
 	Entry uint64 `json:"entry,omitempty"`
 	// TTL is the time to live of the new value in milliseconds, or 0 for no expiry.
 	TTL int64 `json:"ttl_ms,omitempty"`
+	// Database is the database of the key.
+	Database int `json:"db,omitempty"`
 }
 
 type plainChange Change

@@ -179,6 +179,7 @@ type Client struct {
 	writes    retrier
 	ids       identity
 	streams   *streams
+	database  int
 
 	// config is a pointer, so that a Client stays comparable.
 	config *Config

@@ -94,7 +94,7 @@ func (c *Client) do(ctx context.Context, r retrier, method, path string, body []
 	if len(body) > 0 {
 		raw = body
 	}
-	req, err := retryablehttp.NewRequestWithContext(ctx, method, "http://node"+path, raw) // the transport sets the host
+	req, err := retryablehttp.NewRequestWithContext(ctx, method, "http://node"+c.inDatabase(path), raw) // the transport sets the host
 	if err != nil {
 		return nil, err
 	}

@@ -40,6 +40,9 @@ type ScanOptions struct {
 	Reverse bool
 	// Limit is the maximum number of items of the whole scan. Default: no limit.
 	Limit int
+	// AllDatabases returns the keys of all databases instead of the client's. Those of a partition
+	// come from one snapshot, in the order of the databases. The scan cannot be sorted.
+	AllDatabases bool
 }
 
 const defaultPageItems = 512
@@ -48,6 +51,7 @@ const defaultPageItems = 512
 type Item struct {
 	Key string
 	Value
+	Database int
 }
 
 // Scan returns an iterator over the keys with a prefix and their values. An empty
@@ -72,16 +76,21 @@ func (c *Client) Scan(ctx context.Context, prefix string, o ScanOptions) iter.Se
 			yield(Item{}, fmt.Errorf("scan: %w", err))
 			return
 		}
+		from := c
+		if o.AllDatabases {
+			from = c.Database(0)
+			query.Set(api.QueryDatabase, api.QueryAllDatabases)
+		}
 		for left := cmp.Or(o.Limit, math.MaxInt); ; {
 			query.Set(api.QueryLimit, strconv.Itoa(min(left, cmp.Or(o.PageItems, defaultPageItems))))
-			page, err := c.scanPage(ctx, query)
+			page, err := from.scanPage(ctx, query)
 			if err != nil {
 				yield(Item{}, fmt.Errorf("scan %s: %w", quote(prefix), err))
 				return
 			}
 			for _, i := range page.Items {
 				v := Value{Data: i.Value, Version: i.Version, TTL: time.Duration(i.TTL) * time.Millisecond}
-				if left--; !yield(Item{string(i.Key), v}, nil) || left == 0 {
+				if left--; !yield(Item{string(i.Key), v, i.Database}, nil) || left == 0 {
 					return
 				}
 			}

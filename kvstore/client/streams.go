@@ -111,10 +111,11 @@ func (w *waiter) Wake() {
 
 // exchange is one batch on a stream.
 type exchange struct {
-	conn    *stream.Conn
-	batch   api.Batch
-	call    stream.Call
-	results []api.Result
+	conn     *stream.Conn
+	batch    api.Batch
+	database int
+	call     stream.Call
+	results  []api.Result
 	// err is nil, of package api, or says why no answer has arrived.
 	err error
 }
@@ -128,7 +129,9 @@ func run(ctx context.Context, deadline time.Time, repeatable bool, all ...*excha
 	left := time.Until(deadline)
 	w.timer.Reset(min(left, lookAround))
 	for _, x := range all {
-		if x.err = x.conn.Send(&x.call, message.FromBatch(x.batch), stream.Options{Timeout: left}, w); x.err == nil {
+		request := message.FromBatch(x.batch)
+		request.Database = x.database
+		if x.err = x.conn.Send(&x.call, request, stream.Options{Timeout: left}, w); x.err == nil {
 			x.conn.Kick()
 		}
 	}
@@ -181,7 +184,7 @@ func (c *Client) overStream(ctx context.Context, op *operation, key string, comm
 		c.streams.fallBack(op)
 		return nil, false, nil //nolint:nilerr // HTTP reports the error
 	}
-	x := exchange{conn: conn, batch: api.Batch{ID: op.id, Commands: commands}}
+	x := exchange{conn: conn, database: c.database, batch: api.Batch{ID: op.id, Commands: commands}}
 	end := c.attemptEnd(ctx, op)
 	if run(ctx, end, !op.write || op.id != nil, &x); x.err == nil {
 		return x.results, true, nil
@@ -221,7 +224,7 @@ func (c *Client) mgetOverStreams(ctx context.Context, op *operation, keys []stri
 			return nil
 		}
 		if byPartition[partition] == nil {
-			byPartition[partition] = &exchange{conn: conn}
+			byPartition[partition] = &exchange{conn: conn, database: c.database}
 			all = append(all, byPartition[partition])
 		}
 		of[i] = byPartition[partition]

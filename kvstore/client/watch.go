@@ -146,7 +146,7 @@ func (w *watcher) connect(ctx context.Context, place uint64, addr string) error 
 	})
 	defer silence.Stop()
 	query := url.Values{api.QueryPrefix: {w.prefix}}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, t.scheme+"://"+addr+api.PathWatch+"?"+query.Encode(), http.NoBody)
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, t.scheme+"://"+addr+w.client.inDatabase(api.PathWatch+"?"+query.Encode()), http.NoBody)
 	if err != nil {
 		return err
 	}

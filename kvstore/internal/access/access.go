@@ -3,6 +3,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -17,7 +18,9 @@ import (
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 )
 
@@ -208,6 +211,30 @@ func (a *account) allowsKey(role api.Role, key []byte) error {
 	return api.Errorf(api.CodeForbidden, "user %s may only use keys that begin with %q", a.Name, a.Prefixes)
 }
 
+// CheckDatabase returns an error if the client may not use a database, or one of [api.AllDatabases].
+func (s *Session) CheckDatabase(database int) error {
+	if s == nil {
+		return nil
+	}
+	return s.decide(func(a *account) error {
+		switch {
+		case a == nil:
+			return ErrToken
+		case a.MayUse(database):
+			return nil
+		case len(a.Databases) == 0:
+			return api.Errorf(api.CodeForbidden, "user %s may only use database 0: an administrator grants others with kvctl user create --databases", a.Name)
+		default:
+			return api.Errorf(api.CodeForbidden, "user %s may only use the databases %d", a.Name, a.Databases)
+		}
+	})
+}
+
+// CheckPrefix is [Session.CheckKey] and [Session.CheckDatabase] together.
+func (s *Session) CheckPrefix(role api.Role, database int, prefix []byte) error {
+	return cmp.Or(s.CheckKey(role, prefix), s.CheckDatabase(database))
+}
+
 // Scope returns the ID under which the answer to a request of this user is remembered. It is not
 // for other users.
 func (s *Session) Scope(id *api.RequestID) *api.RequestID {
@@ -255,7 +282,7 @@ func (u *Users) Put(ctx context.Context, user api.User) (token string, err error
 }
 
 // Change changes the rights of an existing user and returns the result. An empty role and
-// nil prefixes stay as they are.
+// nil lists stay as they are.
 func (u *Users) Change(ctx context.Context, change api.User) (api.User, error) {
 	old := u.find(change.Name)
 	if old == nil {
@@ -272,8 +299,15 @@ func (u *Users) grant(ctx context.Context, a account, change api.User) (api.User
 	if change.Prefixes != nil {
 		a.Prefixes = append([]string(nil), change.Prefixes...) // nil for all keys
 	}
+	if change.Databases != nil {
+		a.Databases = slices.Compact(slices.Sorted(slices.Values(change.Databases)))
+	}
 	if err := check(a.User); err != nil {
 		return api.User{}, err
+	}
+	// A node of an earlier release would ignore the list, and let the user into database 0.
+	if m := u.cluster.Map(); a.Databases != nil && m != nil && m.Protocol < protocol.Databases {
+		return api.User{}, command.ErrOnlyDatabase0
 	}
 	return a.User, u.store(ctx, a)
 }
@@ -337,6 +371,11 @@ func check(user api.User) error {
 		return api.Errorf(api.CodeBadRequest, "role: %q is unknown: use read-only, read-write, operator or admin", user.Role)
 	case len(user.Prefixes) > maxPrefixes:
 		return api.Errorf(api.CodeBadRequest, "prefixes: there are %d: use at most %d", len(user.Prefixes), maxPrefixes)
+	}
+	for _, database := range user.Databases {
+		if database < 0 || database >= api.Databases {
+			return api.Errorf(api.CodeBadRequest, "databases: %d is out of range: use 0 to %d", database, api.Databases-1)
+		}
 	}
 	for _, p := range user.Prefixes {
 		if p == "" || len(p) > maxPrefix {

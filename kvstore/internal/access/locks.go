@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -11,9 +12,9 @@ import (
 // Locks serves the locks of sessions. It refuses those for which a session has no rights.
 type Locks struct{ All *lock.Locks }
 
-// CheckLock is like [Session.CheckKey], for a lock.
+// CheckLock is like [Session.CheckKey], for a lock. Locks are in database 0.
 func (s *Session) CheckLock(role api.Role, name string) error {
-	return command.AllowLock(s, role, name)
+	return cmp.Or(command.AllowLock(s, role, name), s.CheckDatabase(0))
 }
 
 // Get implements httpapi.Locks, like the following methods.

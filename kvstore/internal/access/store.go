@@ -35,7 +35,7 @@ func (s Store) Execute(ctx context.Context, req node.Request, b api.Batch) ([]ap
 func (s Store) Scan(ctx context.Context, req scan.Request) (api.ScanAnswer, error) {
 	prefix, err := req.KeyPrefix()
 	if err == nil {
-		err = From(ctx).CheckKey(api.RoleReadOnly, prefix)
+		err = From(ctx).CheckPrefix(api.RoleReadOnly, req.KeyDatabase(), prefix)
 	}
 	if err != nil {
 		return api.ScanAnswer{}, err
@@ -46,11 +46,11 @@ func (s Store) Scan(ctx context.Context, req scan.Request) (api.ScanAnswer, erro
 // Watch checks the prefix, like Scan.
 func (s Store) Watch(ctx context.Context, req watch.Request, emit func(api.WatchEvent) error) error {
 	session := From(ctx)
-	if err := session.CheckKey(api.RoleReadOnly, req.Prefix); err != nil {
+	if err := session.CheckPrefix(api.RoleReadOnly, req.Database, req.Prefix); err != nil {
 		return err
 	}
 	return s.Router.Watch(ctx, req, func(e api.WatchEvent) error {
-		if err := session.CheckKey(api.RoleReadOnly, req.Prefix); err != nil { // the rights may have changed
+		if err := session.CheckPrefix(api.RoleReadOnly, req.Database, req.Prefix); err != nil { // the rights may have changed
 			return err
 		}
 		return emit(e)

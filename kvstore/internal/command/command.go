@@ -63,6 +63,7 @@ var table = index([]Spec{
 	operation(api.OpReserve, opReserve),
 	{Stamp, -2, api.OpGet, eachKey, stamp},
 	{Unchanged, -3, api.OpGet, keyPairs, unchanged},
+	{Select, 2, api.OpGet, Keys{}, selectDatabase},
 	{Call, 6, OpCall, oneKey, call},
 	{Deliver, 4, OpCall, twoKeys, deliver},
 
@@ -111,6 +112,7 @@ var table = index([]Spec{
 	{"rename", 3, api.OpSet, twoKeys, rename},
 	{"renamenx", 3, api.OpSet, twoKeys, renameNX},
 	{"copy", -3, api.OpSet, twoKeys, copyKey},
+	{"move", 3, api.OpSet, oneKey, moveKey},
 })
 
 func index(rows []Spec) map[string]*Spec {
@@ -172,17 +174,25 @@ func (s *Spec) KeysOf(args message.Args) iter.Seq[[]byte] {
 type Rights interface {
 	Check(role api.Role) error
 	CheckKey(role api.Role, key []byte) error
+	CheckDatabase(database int) error
 }
 
-// Allow returns an error unless the rights cover the command. nil stands for all rights.
+// Allow returns an error unless the rights cover the command, and the database that it names, if
+// any. nil stands for all rights.
 func (s *Spec) Allow(rights Rights, args message.Args) error {
 	role := api.RoleReadOnly
 	if s.Writes() {
 		role = api.RoleReadWrite
 	}
-	switch {
-	case rights == nil:
+	if rights == nil {
 		return nil
+	}
+	if database, _, ok := s.Target(args); ok {
+		if err := rights.CheckDatabase(database); err != nil {
+			return err
+		}
+	}
+	switch {
 	case s.Op == OpCall: // a method can reach any object through a timer
 		return rights.Check(api.RoleAdmin)
 	case s.Keys.First == 0:

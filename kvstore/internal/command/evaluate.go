@@ -54,6 +54,7 @@ func (o *Outcome) Written(at partition.Position) {
 func (tx *Tx) Evaluate(r *Request, now Time, source Source, dst []message.Reply) (Outcome, error) {
 	*tx = Tx{source: source, methods: r.Methods, remote: r.Remote, now: now, latest: r.Writes || len(r.Keys) > 1 || r.sweep != nil || r.fetch != nil, validUntil: math.MaxUint64}
 	tx.keepsExpired = r.KeepsExpired
+	tx.space = SpaceOf(r.Database)
 	for _, key := range r.sweep {
 		tx.read(tx.entry(key[0], key[1:]), false)
 	}

@@ -9,27 +9,53 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
-// The first byte of a key in the log and the storage separates the data of
-// clients from the remembered answers.
+// The first byte of a key in the log and the storage is its space. Each database has one. The
+// others below 16 are for the store's own data.
 const (
-	userSpace       = 0
+	userSpace       = 0 // database 0
 	rememberedSpace = 1
 	callerSpace     = 2
+	databaseSpaces  = 16 // plus the number, for the other databases
 )
 
-// UserKey returns the key under which the log and the storage hold a client's
-// key.
-func UserKey(key []byte) []byte {
-	return append(append(make([]byte, 0, 1+len(key)), userSpace), key...)
+// SpacesEnd is above the spaces of all databases.
+const SpacesEnd = databaseSpaces + api.Databases
+
+// SpaceOf returns the space of a database.
+func SpaceOf(database int) byte {
+	if database == 0 {
+		return userSpace
+	}
+	return byte(databaseSpaces + database)
 }
 
-// ClientKey is the inverse of [UserKey]. It returns false if the key does not
-// belong to a client.
-func ClientKey(key []byte) ([]byte, bool) {
-	if len(key) < 2 || key[0] != userSpace {
-		return nil, false
+// StoredKey returns the key under which the log and the storage hold a key of a database.
+func StoredKey(database int, key []byte) []byte {
+	return append(append(make([]byte, 0, 1+len(key)), SpaceOf(database)), key...)
+}
+
+// SplitKey is the inverse of [StoredKey]. It returns false if the key is in no database.
+func SplitKey(stored []byte) (database int, key []byte, ok bool) {
+	switch {
+	case len(stored) < 2:
+	case stored[0] == userSpace:
+		return 0, stored[1:], true
+	case databaseSpaces < stored[0] && stored[0] < SpacesEnd:
+		return int(stored[0] - databaseSpaces), stored[1:], true
 	}
-	return key[1:], true
+	return 0, nil, false
+}
+
+// UserKey is [StoredKey] for database 0.
+func UserKey(key []byte) []byte { return StoredKey(0, key) }
+
+// ClientKey is the inverse of [UserKey]. It returns false for the keys of other databases too, so it
+// suits locks and objects, which are only in database 0.
+func ClientKey(stored []byte) ([]byte, bool) {
+	if database, key, ok := SplitKey(stored); ok && database == 0 {
+		return key, true
+	}
+	return nil, false
 }
 
 // RememberedKey returns the key of the remembered answer to a request.

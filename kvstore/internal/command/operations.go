@@ -18,7 +18,7 @@ func operation(name api.Op, run func(tx *Tx, c api.Command, r *api.Result) error
 		c, err := message.Operation(args)
 		r := new(api.Result)
 		if depth := depthOf(name, &c); err == nil && depth != Blind {
-			before := tx.read(tx.entry(userSpace, c.Key), depth == Whole)
+			before := tx.read(tx.entry(tx.space, c.Key), depth == Whole)
 			if r.Found, err = before.Found, met(c, before); c.Report {
 				r.Value = before.Data
 			}

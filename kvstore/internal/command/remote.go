@@ -49,16 +49,11 @@ type Remote struct {
 // Wants returns the keys of the request, each once, with the depth to which it may read them.
 func (r *Request) Wants() []State {
 	states, index := make([]State, 0, len(r.Keys)), make(map[string]int, len(r.Keys))
-	for _, args := range r.Commands {
-		spec := Lookup(args[0])
-		depth := spec.depth(args)
-		for key := range spec.KeysOf(args) {
-			key = UserKey(key)
-			if i, known := index[string(key)]; known {
-				states[i].Depth = max(states[i].Depth, depth)
-			} else {
-				index[string(key)], states = len(states), append(states, State{Key: key, Depth: depth})
-			}
+	for key, depth := range r.storedKeys {
+		if i, known := index[string(key)]; known {
+			states[i].Depth = max(states[i].Depth, depth)
+		} else {
+			index[string(key)], states = len(states), append(states, State{Key: key, Depth: depth})
 		}
 	}
 	return states
@@ -134,7 +129,7 @@ func (tx *Tx) remoteOf(e *entry) *Remote {
 	if tx.remote == nil {
 		return nil
 	}
-	name, _ := ClientKey(e.key)
+	_, name, _ := SplitKey(e.key)
 	return tx.remote[string(name)]
 }
 

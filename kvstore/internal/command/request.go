@@ -27,6 +27,8 @@ type Request struct {
 	// Adds is set if a command may store more data. Rewrites is set if one may store the same
 	// data again.
 	Adds, Rewrites bool
+	// OtherDatabases is set if a command may use a database other than 0.
+	OtherDatabases bool
 	// Calls is set for a command that runs a method. The primary then sets Methods, if it has any.
 	Calls   bool
 	Methods Methods
@@ -48,13 +50,16 @@ type Request struct {
 
 // Parse makes r the checked form of m, or returns the first error. It reuses the memory of r.
 func (r *Request) Parse(m message.Request, rights Rights) error {
-	*r = Request{Request: m, Keys: r.Keys[:0], Label: "batch", Operations: true}
+	*r = Request{Request: m, Keys: r.Keys[:0], Label: "batch", Operations: true, OtherDatabases: m.Database != 0}
+	if m.Database < 0 || m.Database >= api.Databases {
+		return refuse("db: %d is out of range: use 0 to %d", m.Database, api.Databases-1)
+	}
 	if m.ID != nil && (m.ID.Client == "" || len(m.ID.Client) > api.MaxClientBytes) {
 		return refuse("id.client: %d bytes, use 1 to %d random bytes", len(m.ID.Client), api.MaxClientBytes)
 	}
 	size, items := 0, 0
 	for i, args := range m.Commands {
-		if err := r.add(args, rights); err != nil {
+		if err := r.add(args, i == 0, rights); err != nil {
 			return blame(err, i, len(m.Commands))
 		}
 		if items += 1 + len(args); isOperation(args) {
@@ -88,7 +93,7 @@ func (r *Request) Parse(m message.Request, rights Rights) error {
 }
 
 // add checks one command.
-func (r *Request) add(args message.Args, rights Rights) error {
+func (r *Request) add(args message.Args, first bool, rights Rights) error {
 	if len(args) == 0 {
 		return refuse("commands: one is empty")
 	}
@@ -105,6 +110,9 @@ func (r *Request) add(args message.Args, rights Rights) error {
 		return ErrArity(spec.Name)
 	}
 	if err := spec.Allow(rights, args); err != nil {
+		return err
+	}
+	if err := r.addDatabase(spec, args, first, rights); err != nil {
 		return err
 	}
 	if isOperation(args) {

@@ -83,6 +83,8 @@ type Tx struct {
 	latest  bool
 	// keepsExpired is [Request.KeepsExpired].
 	keepsExpired bool
+	// space is that of the selected database.
+	space byte
 
 	// first and others are the keys that were used. Most requests need no map.
 	first  entry
@@ -159,10 +161,10 @@ func (tx *Tx) read(e *entry, value bool) Item {
 }
 
 // Get returns the state of a key.
-func (tx *Tx) Get(key []byte) Item { return tx.read(tx.entry(userSpace, key), true) }
+func (tx *Tx) Get(key []byte) Item { return tx.read(tx.entry(tx.space, key), true) }
 
 // Head is like Get, but need not read the value.
-func (tx *Tx) Head(key []byte) Item { return tx.read(tx.entry(userSpace, key), false) }
+func (tx *Tx) Head(key []byte) Item { return tx.read(tx.entry(tx.space, key), false) }
 
 // Put gives a key a value, and reads nothing. The caller does not change the value afterwards.
 func (tx *Tx) Put(key, value []byte, expires uint64) {
@@ -170,7 +172,7 @@ func (tx *Tx) Put(key, value []byte, expires uint64) {
 		tx.refusal = errValue(len(value))
 		return
 	}
-	e := tx.entry(userSpace, key)
+	e := tx.entry(tx.space, key)
 	tx.write(e, op.Op{Kind: op.Set, Key: e.key, Value: value, Expires: expires})
 	e.set = len(tx.ops)
 }
@@ -178,7 +180,7 @@ func (tx *Tx) Put(key, value []byte, expires uint64) {
 // Edit is like Put, for a value that derives from the present one. It replaces the last Put of the
 // key, so that many small edits of a large value are logged once.
 func (tx *Tx) Edit(key, value []byte, expires uint64) {
-	e := tx.entry(userSpace, key)
+	e := tx.entry(tx.space, key)
 	if e.set == 0 {
 		tx.Put(key, value, expires)
 		return
@@ -191,7 +193,7 @@ func (tx *Tx) Edit(key, value []byte, expires uint64) {
 
 // Delete removes a key, and reads nothing.
 func (tx *Tx) Delete(key []byte) {
-	e := tx.entry(userSpace, key)
+	e := tx.entry(tx.space, key)
 	tx.write(e, op.Op{Kind: op.Delete, Key: e.key})
 	e.set = 0
 }

@@ -162,11 +162,11 @@ func readLog(log history, want api.LogRange, clock uint64, room *int) (api.LogCh
 func appendChanges(changes []api.Change, e partition.Entry, clock uint64) ([]api.Change, error) {
 	decoded, err := op.Decode(e.Data)
 	for _, o := range decoded.Ops {
-		key, ok := command.ClientKey(o.Key)
+		database, key, ok := command.SplitKey(o.Key)
 		if !ok {
 			continue
 		}
-		c := api.Change{Key: key, Version: command.Version(o.VersionIn(e.Position()))}
+		c := api.Change{Database: database, Key: key, Version: command.Version(o.VersionIn(e.Position()))}
 		if o.Kind == op.Delete || o.Expires != 0 && o.Expires <= clock {
 			c.Deleted = true
 		} else {

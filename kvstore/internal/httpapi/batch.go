@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -8,7 +9,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 )
 
 func (s server) batch(w http.ResponseWriter, r *http.Request) {
@@ -17,11 +17,12 @@ func (s server) batch(w http.ResponseWriter, r *http.Request) {
 		Fail(w, err)
 		return
 	}
-	if err := completeBatch(r, &b); err != nil {
+	req, err := storeRequest(r)
+	if err := cmp.Or(err, completeBatch(r, &b)); err != nil {
 		Fail(w, err)
 		return
 	}
-	results, err := s.store.Execute(r.Context(), node.Request{NoForward: noForward(r)}, b)
+	results, err := s.store.Execute(r.Context(), req, b)
 	respond(w, inVersionOf(r, api.BatchAnswer{Results: results}), err)
 }
 
@@ -31,7 +32,12 @@ func (s server) mget(w http.ResponseWriter, r *http.Request) {
 		Fail(w, err)
 		return
 	}
-	results, err := s.store.MGet(r.Context(), node.Request{NoForward: noForward(r)}, keys.Keys)
+	req, err := storeRequest(r)
+	if err != nil {
+		Fail(w, err)
+		return
+	}
+	results, err := s.store.MGet(r.Context(), req, keys.Keys)
 	respond(w, inVersionOf(r, api.BatchAnswer{Results: results}), err)
 }
 

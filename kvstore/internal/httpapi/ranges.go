@@ -17,7 +17,7 @@ import (
 
 // rangeParameters returns the query parameters that select keys, and some others.
 func rangeParameters(others ...string) []string {
-	return slices.Concat([]string{api.QueryPrefix, api.QueryStart, api.QueryEnd, api.QueryLimit, api.QueryCursor}, others,
+	return slices.Concat([]string{api.QueryPrefix, api.QueryStart, api.QueryEnd, api.QueryLimit, api.QueryCursor, api.QueryDatabase}, others,
 		[]string{api.QueryPrefix + api.Base64Suffix, api.QueryStart + api.Base64Suffix, api.QueryEnd + api.Base64Suffix})
 }
 
@@ -74,6 +74,9 @@ func serveRange(work func(*http.Request, keyrange.Request) (any, error)) http.Ha
 // rangeRequest reads the [rangeParameters].
 func rangeRequest(query url.Values, maxLimit int) (req keyrange.Request, err error) {
 	req.Cursor = query.Get(api.QueryCursor)
+	if req.Database, err = database(query); err != nil {
+		return req, err
+	}
 	for name, key := range map[string]*[]byte{api.QueryPrefix: &req.Prefix, api.QueryStart: &req.Start, api.QueryEnd: &req.End} {
 		if *key, err = keyParameter(query, name); err != nil {
 			return req, err

@@ -98,7 +98,14 @@ func scanRequest(query url.Values) (req scan.Request, stream bool, err error) {
 	if req.Sorted && stream {
 		maxLimit = math.MaxInt
 	}
+	all := query.Get(api.QueryDatabase) == api.QueryAllDatabases
+	if all {
+		query.Del(api.QueryDatabase)
+	}
 	keys, invalid := rangeRequest(query, maxLimit)
+	if req.Database = keys.Database; all {
+		req.Database = api.AllDatabases
+	}
 	req.Prefix, req.Start, req.End, req.Limit = keys.Prefix, keys.Start, keys.End, keys.Limit
 	return req, stream, cmp.Or(err, invalid)
 }

@@ -49,19 +49,19 @@ func Register(r *mux.Router, store Store) {
 	s := server{store}
 	kv := r.PathPrefix(api.PathKV).Subrouter()
 	kv.Use(limitTime, applyClientTimeout)
-	kv.Methods(http.MethodGet, http.MethodHead).HandlerFunc(checkParameters(s.get))
-	kv.Methods(http.MethodPut).HandlerFunc(checkParameters(s.put, api.QueryTTL))
-	kv.Methods(http.MethodDelete).HandlerFunc(checkParameters(s.delete))
-	kv.Methods(http.MethodPost).HandlerFunc(checkParameters(s.operate, api.QueryOp, api.QueryDelta, api.QueryTTL))
+	kv.Methods(http.MethodGet, http.MethodHead).HandlerFunc(checkParameters(s.get, api.QueryDatabase))
+	kv.Methods(http.MethodPut).HandlerFunc(checkParameters(s.put, api.QueryTTL, api.QueryDatabase))
+	kv.Methods(http.MethodDelete).HandlerFunc(checkParameters(s.delete, api.QueryDatabase))
+	kv.Methods(http.MethodPost).HandlerFunc(checkParameters(s.operate, api.QueryOp, api.QueryDelta, api.QueryTTL, api.QueryDatabase))
 	kv.NewRoute().HandlerFunc(notAllowed("GET, HEAD, PUT, POST, DELETE"))
 	for _, on := range []struct {
 		path, method string
 		handle       http.HandlerFunc
 	}{
-		{api.PathBatch, http.MethodPost, checkParameters(s.batch)},
-		{api.PathMGet, http.MethodPost, checkParameters(s.mget)},
+		{api.PathBatch, http.MethodPost, checkParameters(s.batch, api.QueryDatabase)},
+		{api.PathMGet, http.MethodPost, checkParameters(s.mget, api.QueryDatabase)},
 		{api.PathScan, http.MethodGet, checkParameters(s.scan, rangeParameters(api.QuerySorted, api.QueryReverse, api.QueryPartition, api.QueryNewer, api.QueryValues, api.QueryStream)...)},
-		{api.PathWatch, http.MethodGet, checkParameters(s.watch, api.QueryPrefix, api.QueryCursor)},
+		{api.PathWatch, http.MethodGet, checkParameters(s.watch, api.QueryPrefix, api.QueryCursor, api.QueryDatabase)},
 	} {
 		route(r, on.path, on.method, on.handle)
 	}
@@ -191,7 +191,11 @@ func request(w http.ResponseWriter, r *http.Request) (node.Request, bool) {
 		Fail(w, api.Errorf(api.CodeBadRequest, "key: %v; percent-encode the key", err))
 		return node.Request{}, false
 	}
-	return node.Request{Key: []byte(key), NoForward: noForward(r)}, true
+	req, err := storeRequest(r)
+	if req.Key = []byte(key); err != nil {
+		Fail(w, err)
+	}
+	return req, err == nil
 }
 
 func noForward(r *http.Request) bool { return r.Header.Get(api.HeaderNoForward) != "" }

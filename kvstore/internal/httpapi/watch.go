@@ -14,12 +14,18 @@ import (
 // watch sends the changes of keys as server-sent events until the client disconnects.
 func (s server) watch(w http.ResponseWriter, r *http.Request) {
 	query, out := r.URL.Query(), http.NewResponseController(w)
+	db, err := database(query)
+	if err != nil {
+		Fail(w, err)
+		return
+	}
 	req := watch.Request{
-		Prefix: []byte(query.Get(api.QueryPrefix)),
-		Cursor: cmp.Or(r.Header.Get("Last-Event-ID"), query.Get(api.QueryCursor)),
+		Database: db,
+		Prefix:   []byte(query.Get(api.QueryPrefix)),
+		Cursor:   cmp.Or(r.Header.Get("Last-Event-ID"), query.Get(api.QueryCursor)),
 	}
 	begun := false
-	err := s.store.Watch(r.Context(), req, func(e api.WatchEvent) error {
+	err = s.store.Watch(r.Context(), req, func(e api.WatchEvent) error {
 		if !begun {
 			begun = true
 			w.Header().Set("Content-Type", "text/event-stream")

@@ -23,6 +23,7 @@ type Store interface {
 // Request selects keys, like a [scan.Request].
 type Request struct {
 	Prefix, Start, End []byte
+	Database           int
 	Cursor             string
 	// Limit is the most keys to handle, or 0 for all. With a limit, the work also stops when a
 	// quarter of the time of the context has passed, or when a partition is unavailable after some
@@ -31,7 +32,7 @@ type Request struct {
 }
 
 func (req Request) scan() scan.Request {
-	return scan.Request{Prefix: req.Prefix, Start: req.Start, End: req.End, Cursor: req.Cursor, Partition: -1, Sorted: true, KeysOnly: true}
+	return scan.Request{Database: req.Database, Prefix: req.Prefix, Start: req.Start, End: req.End, Cursor: req.Cursor, Partition: -1, Sorted: true, KeysOnly: true}
 }
 
 // Count returns the number of keys.
@@ -49,8 +50,9 @@ func Delete(ctx context.Context, store Store, req Request, dryRun bool) (answer 
 	}
 	session := access.From(ctx)
 	prefix, err := req.scan().KeyPrefix()
+	database := req.scan().KeyDatabase()
 	if err == nil {
-		err = session.CheckKey(api.RoleReadWrite, prefix)
+		err = session.CheckPrefix(api.RoleReadWrite, database, prefix)
 	}
 	if err != nil {
 		return answer, err
@@ -63,7 +65,7 @@ func Delete(ctx context.Context, store Store, req Request, dryRun bool) (answer 
 		for i, item := range items {
 			keys[i] = item.Key
 		}
-		n, err := store.DeleteKeys(ctx, node.Request{Rights: session}, keys)
+		n, err := store.DeleteKeys(ctx, node.Request{Database: database, Rights: session}, keys)
 		if answer.Deleted += n; err != nil {
 			return n, err // the next attempt finds the others again
 		}

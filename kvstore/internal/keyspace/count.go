@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"sync"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
@@ -59,7 +60,7 @@ func (k *Keyspace) askPrimaries(ctx context.Context, v View, parts []int) (total
 			wg.Go(func() {
 				ctx, cancel := v.limit(ctx)
 				defer cancel()
-				counts, err := k.countsOf(ctx, m.Node(id))
+				counts, err := k.countsOf(ctx, m.Node(id), v.Database)
 				mu.Lock()
 				defer mu.Unlock()
 				for _, part := range of {
@@ -83,13 +84,13 @@ func (k *Keyspace) askPrimaries(ctx context.Context, v View, parts []int) (total
 }
 
 // countsOf returns the result of [Node.CountKeys] on a node, which may be nil.
-func (k *Keyspace) countsOf(ctx context.Context, n *clusterkit.Node) (counts map[int]int64, err error) {
+func (k *Keyspace) countsOf(ctx context.Context, n *clusterkit.Node, database int) (counts map[int]int64, err error) {
 	switch {
 	case n == nil:
 		return nil, engine.ErrNotServing
 	case n.ID == k.node.ID():
-		return k.node.CountKeys(ctx), nil
+		return k.node.CountKeys(ctx, database), nil
 	}
-	err = k.ask(ctx, n.IP, countsPath, &counts)
+	err = k.ask(ctx, n.IP, countsPath+strconv.Itoa(database), &counts)
 	return counts, err
 }

@@ -24,7 +24,7 @@ const (
 	lookupTimeout = time.Second
 )
 
-// bookmark is a position, and a digest of the prefixes that it is valid for.
+// bookmark is a position, and a digest of the database and the prefixes that it is valid for.
 type bookmark struct {
 	position
 	Scope string `json:"scope"`
@@ -32,6 +32,7 @@ type bookmark struct {
 
 func (w *walk) scope() string {
 	h := sha256.New()
+	fmt.Fprint(h, w.view.Database)
 	for _, p := range w.prefixes {
 		fmt.Fprintf(h, "%q", p.text)
 	}
@@ -49,7 +50,7 @@ func (k *Keyspace) suspend(w *walk) uint64 {
 }
 
 // resume moves a walk to a cursor, or to the start of its partition if the cursor is unknown
-// or was made for other prefixes.
+// or was made for other keys.
 func (k *Keyspace) resume(ctx context.Context, w *walk, cursor uint64) {
 	partitions := uint64(len(w.partitions))
 	id := cursor / partitions

@@ -30,6 +30,8 @@ const randomAmong = 100
 type View struct {
 	// Local selects only the partitions whose primary is this node.
 	Local bool
+	// Database is the selected one. [Keyspace.Each] also takes [api.AllDatabases].
+	Database int
 	// Prefixes are the user's rights. Without any, the user sees all keys.
 	Prefixes []string
 	// Timeout limits each request to the store. Default [engine.RouteTimeout].
@@ -47,9 +49,9 @@ type Node interface {
 	// PartitionOfPrefix returns the partition of all keys with the prefix, or -1 if they may be
 	// in any. It returns an error if the node has no map.
 	PartitionOfPrefix(prefix []byte) (int, error)
-	// CountKeys returns the number of keys in each partition that the node serves, or -1 for a
-	// partition that must be counted by a scan.
-	CountKeys(ctx context.Context) map[int]int64
+	// CountKeys returns the number of keys of a database in each partition that the node serves, or
+	// -1 for a partition that must be counted by a scan.
+	CountKeys(ctx context.Context, database int) map[int]int64
 	Retries(ctx context.Context) engine.Retries
 	NewClient() *engine.Client
 }
@@ -95,17 +97,19 @@ func (k *Keyspace) Scan(ctx context.Context, v View, cursor uint64, pattern []by
 		if err != nil {
 			return nil, 0, err
 		}
-		keys = append(keys, page...)
+		for _, item := range page {
+			keys = append(keys, item.Key)
+		}
 	}
 	return keys, 0, nil
 }
 
 // Each calls f with all keys that match the pattern, each once, until f returns an error.
 // A page has 1 to [api.MaxScanItems] keys of one partition, and f may keep it.
-func (k *Keyspace) Each(ctx context.Context, v View, pattern []byte, f func(page [][]byte) error) error {
+func (k *Keyspace) Each(ctx context.Context, v View, pattern []byte, f func(page []api.ScanItem) error) error {
 	w, err := k.walk(v, pattern)
 	for err == nil && w.more() {
-		var page [][]byte
+		var page []api.ScanItem
 		if page, err = w.page(ctx, api.MaxScanItems); len(page) > 0 {
 			err = f(page)
 		}
@@ -127,7 +131,7 @@ func (k *Keyspace) Random(ctx context.Context, v View) ([]byte, error) {
 				return nil, err
 			}
 			if len(page) > 0 {
-				return page[rand.IntN(len(page))], nil
+				return page[rand.IntN(len(page))].Key, nil
 			}
 		}
 	}

@@ -8,12 +8,13 @@ import (
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
 const (
 	// Path is the prefix of the routes for other nodes.
 	Path       = engine.Path + "keyspace/"
-	countsPath = Path + "counts"
+	countsPath = Path + "counts/"
 	cursorPath = Path + "cursors/"
 	// maxAnswer is more than the size of the counts of all partitions.
 	maxAnswer = 1 << 20
@@ -26,8 +27,13 @@ var errNotFound = errors.New("not found")
 // Handler serves the other nodes below [Path].
 func (k *Keyspace) Handler() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+countsPath, func(w http.ResponseWriter, r *http.Request) {
-		_ = json.NewEncoder(w).Encode(k.node.CountKeys(r.Context())) // it fails only if the node has disconnected
+	mux.HandleFunc("GET "+countsPath+"{db}", func(w http.ResponseWriter, r *http.Request) {
+		database, err := command.Database([]byte(r.PathValue("db")))
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusBadRequest)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(k.node.CountKeys(r.Context(), database)) // it fails only if the node has disconnected
 	})
 	mux.HandleFunc("GET "+cursorPath+"{id}", func(w http.ResponseWriter, r *http.Request) {
 		id, _ := strconv.ParseUint(r.PathValue("id"), 10, 64) // no cursor has the result of an error

@@ -109,7 +109,7 @@ func (w *walk) more() bool {
 func (w *walk) begun() bool { return w.at != position{Partition: w.at.Partition} }
 
 // page reads up to limit keys, and returns those that match.
-func (w *walk) page(ctx context.Context, limit int) (keys [][]byte, err error) {
+func (w *walk) page(ctx context.Context, limit int) (keys []api.ScanItem, err error) {
 	if ctx.Err() != nil {
 		return nil, api.Errorf(api.CodeUnavailable, "the keys were not read in time")
 	}
@@ -117,7 +117,7 @@ func (w *walk) page(ctx context.Context, limit int) (keys [][]byte, err error) {
 	defer cancel()
 	answer, err := w.store.Scan(ctx, scan.Request{
 		Partition: w.at.Partition, Prefix: []byte(w.prefixes[w.at.Prefix].text), Cursor: w.at.Cursor,
-		Limit: limit, Newer: true, KeysOnly: true,
+		Database: w.view.Database, Limit: limit, Newer: true, KeysOnly: true,
 	})
 	if err != nil {
 		return nil, err
@@ -128,7 +128,7 @@ func (w *walk) page(ctx context.Context, limit int) (keys [][]byte, err error) {
 	for _, item := range answer.Items {
 		w.keys, w.bytes = w.keys+1, w.bytes+len(item.Key)
 		if Match(w.pattern, item.Key) {
-			keys = append(keys, item.Key)
+			keys = append(keys, item)
 		}
 	}
 	return keys, nil

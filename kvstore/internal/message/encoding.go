@@ -10,7 +10,7 @@ import (
 
 // Numbers are varints. Bytes and lists begin with their length.
 //
-//	request = 0 | commands   or   1 | client | seq | commands
+//	request = flags [ | client | seq ] [ | database ] | commands
 //	command = list of bytes
 //	answer  = 0 | replies    or   1 | api.Error in JSON
 //	reply   = kind | the fields that the kind uses
@@ -29,12 +29,22 @@ func AppendBytes[T ~string | ~[]byte](dst []byte, b T) []byte {
 
 func appendCount(dst []byte, n int) []byte { return binary.AppendUvarint(dst, uint64(n)) }
 
+// The flags of a request say which fields it has.
+const (
+	hasID = 1 << iota
+	hasDatabase
+)
+
 // AppendRequest appends the encoding of a request.
 func AppendRequest(dst []byte, r Request) []byte {
-	if r.ID == nil {
-		dst = append(dst, 0)
-	} else {
-		dst = binary.AppendUvarint(AppendBytes(append(dst, 1), r.ID.Client), r.ID.Seq)
+	flags := len(dst)
+	if dst = append(dst, 0); r.ID != nil {
+		dst[flags] |= hasID
+		dst = binary.AppendUvarint(AppendBytes(dst, r.ID.Client), r.ID.Seq)
+	}
+	if r.Database != 0 {
+		dst[flags] |= hasDatabase
+		dst = binary.AppendVarint(dst, int64(r.Database))
 	}
 	dst = appendCount(dst, len(r.Commands))
 	for _, args := range r.Commands {
@@ -48,7 +58,7 @@ func AppendRequest(dst []byte, r Request) []byte {
 
 // RequestBytes returns at least the size of the encoding of a request.
 func RequestBytes(r Request) int {
-	n := 16
+	n := 16 + binary.MaxVarintLen64
 	if r.ID != nil {
 		n += len(r.ID.Client) + 16
 	}
@@ -63,8 +73,12 @@ func RequestBytes(r Request) int {
 // DecodeRequest decodes a request, which shares memory with b.
 func DecodeRequest(b []byte) (r Request, err error) {
 	d := NewDecoder(b)
-	if d.Byte() != 0 {
+	flags := d.Byte()
+	if flags&hasID != 0 {
 		r.ID = &api.RequestID{Client: string(d.Bytes()), Seq: d.Unsigned()}
+	}
+	if flags&hasDatabase != 0 {
+		r.Database = int(d.signed())
 	}
 	r.Commands = make([]Args, d.Count())
 	for i := range r.Commands {

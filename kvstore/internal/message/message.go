@@ -14,6 +14,8 @@ type Request struct {
 	// ID, if set, makes the primary remember its answer. Only operations can have one.
 	ID       *api.RequestID
 	Commands []Args
+	// Database is the database in which the commands begin.
+	Database int
 }
 
 // Kind is the type of a [Reply].

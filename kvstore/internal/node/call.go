@@ -44,6 +44,8 @@ type Caller struct {
 	Forwarded bool
 	// Rights are nil if the caller may do everything.
 	Rights command.Rights
+	// Database is the database of the requests that name none.
+	Database int
 
 	// call is the memory for [Router.Do].
 	call call
@@ -110,11 +112,14 @@ func (c *call) open(rt *Router, by *Caller, r message.Request, elsewhere Elsewhe
 	if deadline, ok := by.Context.Deadline(); ok && deadline.Before(c.deadline) {
 		c.deadline = deadline
 	}
-	c.request.Keys = c.key[:0]
+	c.request.Keys, r.Database = c.key[:0], cmp.Or(r.Database, by.Database)
 	if by.Forwarded && txn.IsStep(r) {
 		c.part, c.err = c.parseStep(r)
 	} else if c.err = c.request.Parse(r, by.Rights); c.err == nil {
 		c.part, c.err = c.home()
+	}
+	if c.err == nil && c.request.OtherDatabases && rt.node.Map().Protocol < protocol.Databases {
+		c.err = command.ErrOnlyDatabase0
 	}
 	if c.err == nil && by.Context.Err() != nil {
 		c.err = errLate(c.part)

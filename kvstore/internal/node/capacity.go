@@ -7,6 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/capacity"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 )
@@ -40,9 +41,19 @@ func (n *Node) report(ctx context.Context, m *clusterkit.Map) capacity.Report {
 // metered implements [capacity.Partition]. The recent writes are those in the overlay.
 type metered struct{ *replica }
 
-func figureOf(u storage.Usage, lsn uint64) capacity.Figure {
-	// Each stored key begins with the byte that marks the keys of clients.
-	return capacity.Figure{Usage: api.Usage{Keys: u.Keys, Expiring: u.Expiring, Bytes: u.Bytes - u.Keys}, LSN: lsn}
+func figureOf(spaces storage.Usages, lsn uint64) capacity.Figure {
+	var total api.Usage
+	var shares [api.Databases]api.Usage
+	for database := range shares {
+		u := spaces.Of(command.SpaceOf(database))
+		// Each stored key begins with the byte of its space.
+		shares[database] = api.Usage{Keys: u.Keys, Expiring: u.Expiring, Bytes: u.Bytes - u.Keys}
+		total = total.Plus(shares[database])
+	}
+	if total.Keys > shares[0].Keys {
+		total.Databases = new(shares)
+	}
+	return capacity.Figure{Usage: total, LSN: lsn}
 }
 
 func (r metered) Stored() (capacity.Figure, bool) {

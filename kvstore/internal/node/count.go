@@ -14,11 +14,11 @@ import (
 // before it is counted. In larger partitions, they count until the expirer has deleted them.
 const maxExactCount = 4096
 
-// CountKeys returns the number of client keys in each partition that this node serves as the
+// CountKeys returns the number of keys of a database in each partition that this node serves as the
 // primary. A count includes every write that was acknowledged before the call. It is -1 if
 // the storage cannot give it, for example on a full disk. Partitions that were not counted in
 // time are absent.
-func (n *Node) CountKeys(ctx context.Context) map[int]int64 {
+func (n *Node) CountKeys(ctx context.Context, database int) map[int]int64 {
 	counts := map[int]int64{}
 	m := n.Map()
 	if m == nil {
@@ -33,7 +33,7 @@ func (n *Node) CountKeys(ctx context.Context) map[int]int64 {
 		}
 		wg.Go(func() { // so that the applier stores the tables of all partitions together
 			defer n.recoverRequest(func(error) {}) // the partition gets no count
-			keys, err := r.countKeys(ctx)
+			keys, err := r.countKeys(ctx, command.SpaceOf(database))
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -47,14 +47,14 @@ func (n *Node) CountKeys(ctx context.Context) map[int]int64 {
 	return counts
 }
 
-func (r *replica) countKeys(ctx context.Context) (int64, error) {
+func (r *replica) countKeys(ctx context.Context, space byte) (int64, error) {
 	clock, epoch, err := r.Settle(ctx)
 	if err != nil {
 		return 0, err
 	}
-	keys, err := r.countCommitted(ctx)
+	keys, err := r.countCommitted(ctx, space)
 	if err == nil && keys > 0 && keys <= maxExactCount && r.expiries.Overdue(clock) {
-		keys, err = r.countUnexpired(ctx, keys, clock)
+		keys, err = r.countUnexpired(ctx, space, keys, clock)
 	}
 	if err != nil {
 		return 0, err
@@ -63,28 +63,27 @@ func (r *replica) countKeys(ctx context.Context) (int64, error) {
 }
 
 // countCommitted moves the committed writes to the storage, and counts the keys there.
-func (r *replica) countCommitted(ctx context.Context) (int64, error) {
+func (r *replica) countCommitted(ctx context.Context, space byte) (int64, error) {
 	if r.node.DiskFull() && r.overlay.newest() != nil {
 		return 0, engine.ErrNoSpace
 	}
 	if err := r.node.applier.catchUp(ctx, r); err != nil {
 		return 0, err
 	}
-	return r.node.storage.Count(ctx, r.ID())
+	return r.node.storage.Count(ctx, r.ID(), space)
 }
 
 // countUnexpired deletes the expired ones among the stored keys, and counts the rest.
-func (r *replica) countUnexpired(ctx context.Context, stored int64, clock uint64) (int64, error) {
-	// The keys of clients come first. The limit leaves room for keys that were stored since.
+func (r *replica) countUnexpired(ctx context.Context, space byte, stored int64, clock uint64) (int64, error) {
+	// The limit leaves room for keys that were stored since.
 	var expired [][]byte
 	limit := 2 * stored
-	err := r.node.storage.Expiries(r.ID(), nil, nil, func(key []byte, expires uint64) bool {
-		_, ofClient := command.ClientKey(key)
-		if ofClient && expires != 0 && expires <= clock {
+	err := r.node.storage.Expiries(r.ID(), []byte{space}, []byte{space + 1}, func(key []byte, expires uint64) bool {
+		if expires != 0 && expires <= clock {
 			expired = append(expired, bytes.Clone(key))
 		}
 		limit--
-		return ofClient && limit > 0
+		return limit > 0
 	})
 	if err == nil {
 		err = r.DeleteExpired(ctx, expired)
@@ -92,5 +91,5 @@ func (r *replica) countUnexpired(ctx context.Context, stored int64, clock uint64
 	if err != nil {
 		return 0, err
 	}
-	return r.countCommitted(ctx)
+	return r.countCommitted(ctx, space)
 }

@@ -43,7 +43,7 @@ func (n expiryNode) Partitions() (all []expiry.Partition) {
 
 // Group gives each watched prefix a group of its own.
 func (n expiryNode) Group(encoded string) string {
-	if key, ok := command.ClientKey([]byte(encoded)); ok {
+	if _, key, ok := command.SplitKey([]byte(encoded)); ok {
 		if prefix, watched := n.changes.Watched(key); watched {
 			return encoded[:1+len(prefix)]
 		}

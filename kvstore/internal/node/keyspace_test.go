@@ -92,9 +92,9 @@ func TestKeyspaceListsEachKeyOnce(t *testing.T) {
 		var local []string
 		v.Local = true
 		for _, p := range nodes {
-			err := p.keys.Each(within(t), v, []byte(tc.pattern), func(page [][]byte) error {
-				for _, key := range page {
-					local = append(local, string(key))
+			err := p.keys.Each(within(t), v, []byte(tc.pattern), func(page []api.ScanItem) error {
+				for _, item := range page {
+					local = append(local, string(item.Key))
 				}
 				return nil
 			})
@@ -110,7 +110,7 @@ func TestKeyspaceListsEachKeyOnce(t *testing.T) {
 		t.Errorf("a random key: %q, %v", key, err)
 	}
 	stop := errors.New("stop")
-	if err := a.keys.Each(within(t), keyspace.View{}, []byte("*"), func([][]byte) error { return stop }); !errors.Is(err, stop) {
+	if err := a.keys.Each(within(t), keyspace.View{}, []byte("*"), func([]api.ScanItem) error { return stop }); !errors.Is(err, stop) {
 		t.Errorf("Each returns %v", err)
 	}
 }
@@ -150,7 +150,7 @@ func TestKeyspaceCountIsExact(t *testing.T) {
 		return err == nil && n == 29
 	})
 	for _, p := range nodes {
-		for part, n := range p.node.CountKeys(within(t)) {
+		for part, n := range p.node.CountKeys(within(t), 0) {
 			if n < 0 {
 				t.Errorf("%s needs a scan to count partition %d", p.id, part)
 			}

@@ -154,7 +154,7 @@ func Open(opts Options) (*Node, error) {
 		Dir: filepath.Join(opts.Dir, "data"), StoreID: self.Store,
 		ScrubBytesPerSecond: opts.ScrubBytesPerSecond, ScrubEvery: opts.ScrubEvery,
 		CollectPerSecond: opts.CollectPerSecond, Free: opts.LogFS.Free, Logger: opts.Logger,
-		CountBelow: []byte{command.UserKey(nil)[0] + 1}, // the keys of clients come first
+		CountBelow: []byte{command.SpacesEnd},
 	})
 	if err != nil {
 		return nil, err

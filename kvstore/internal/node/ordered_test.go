@@ -82,7 +82,7 @@ func TestSortedScansAgreeWithAModel(t *testing.T) {
 		}
 		if round%2 == 1 {
 			for _, p := range nodes {
-				p.node.CountKeys(within(t)) // stores the overlay
+				p.node.CountKeys(within(t), 0) // stores the overlay
 			}
 		}
 	}

@@ -19,7 +19,8 @@ import (
 
 // Request holds the key and the routing options of one client request.
 type Request struct {
-	Key []byte
+	Key      []byte
+	Database int
 	// NoForward returns an error instead of forwarding the request to another
 	// node.
 	NoForward bool
@@ -91,7 +92,7 @@ func (rt *Router) Execute(ctx context.Context, req Request, b api.Batch) ([]api.
 
 // caller returns the caller for a request that has a goroutine of its own.
 func (req Request) caller(ctx context.Context) *Caller {
-	by := &Caller{Context: ctx, Task: task.New(), Rights: req.Rights}
+	by := &Caller{Context: ctx, Task: task.New(), Rights: req.Rights, Database: req.Database}
 	if req.NoForward {
 		by.Elsewhere, by.Forwarded = Refuse, true
 	}

@@ -44,8 +44,8 @@ func commandTable() map[string]*row {
 		own("keys", 2, api.OpGet, (*client).keys, 0),
 		own("dbsize", 1, api.OpGet, (*client).dbSize, 0),
 		own("randomkey", 1, api.OpGet, (*client).randomKey, 0),
-		own("flushall", -1, api.OpDelete, (*client).deleteAll, 0),
-		own("flushdb", -1, api.OpDelete, (*client).deleteAll, 0),
+		own("flushall", -1, api.OpDelete, (*client).flushAll, 0),
+		own("flushdb", -1, api.OpDelete, (*client).flushDB, 0),
 
 		own("multi", 1, "", (*client).multi, immediate|overtakes),
 		own("exec", 1, "", (*client).exec, immediate|overtakes),

@@ -297,7 +297,7 @@ func TestCommands(t *testing.T) {
 			PING a b           | -ERR wrong number of arguments for 'ping' command
 			ECHO hello         | "hello"
 			SELECT 0           | +OK
-			SELECT 1           | -ERR SELECT is not allowed in cluster mode
+			SELECT 16          | -ERR DB index is out of range
 			READONLY           | +OK
 			READWRITE          | +OK
 			CLIENT SETINFO LIB-NAME x | +OK

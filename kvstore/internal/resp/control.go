@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
@@ -115,11 +116,6 @@ func (c *client) setName(name []byte) error {
 	return nil
 }
 
-// selectDB implements SELECT. In cluster mode there is only database 0.
-func (*client) selectDB(a args) (reply, error) {
-	return message.OK, command.CheckDatabase(a[1], "SELECT is not allowed in cluster mode")
-}
-
 // readMode implements READONLY and READWRITE. They have no effect, because only
 // primaries answer, always with committed data.
 func (c *client) readMode(args) (reply, error) {
@@ -158,7 +154,7 @@ func (c *client) describe(a args) (reply, error) {
 func (c *client) config(a args) (reply, error) {
 	var found []any
 	for _, p := range [...][2]string{
-		{"databases", "1"}, {"maxmemory", "0"}, {"maxmemory-policy", "noeviction"}, {"appendonly", "yes"}, {"save", ""},
+		{"databases", strconv.Itoa(api.Databases)}, {"maxmemory", "0"}, {"maxmemory-policy", "noeviction"}, {"appendonly", "yes"}, {"save", ""},
 		{"maxclients", fmt.Sprint(c.server.opts.MaxClients)}, {"cluster-enabled", "yes"}, {"notify-keyspace-events", ""},
 	} {
 		if slices.ContainsFunc(a[2:], func(pattern []byte) bool { return keyspace.Match(bytes.ToLower(pattern), []byte(p[0])) }) {

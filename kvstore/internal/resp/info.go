@@ -37,12 +37,12 @@ func (c *client) info(a args) (reply, error) {
 		})
 	}
 	var sections []section
-	err := c.list(func(ctx context.Context, _ Keyspace, v keyspace.View) error {
+	err := c.withView(func(ctx context.Context, _ Keyspace, v keyspace.View) error {
 		sections = c.nodeSections()
 		// The figures would include the keys that a user with prefixes must not see.
 		if figures := c.server.opts.Capacity; figures != nil && len(v.Prefixes) == 0 && (wanted("Keyspace") || wanted("Partitions")) {
 			if states, err := figures.PartitionStates(ctx, v.Local); err == nil { // else the node has no map yet
-				sections = append(sections, dataSections(states.Partitions)...)
+				sections = append(sections, c.dataSections(states.Partitions)...)
 			}
 		}
 		return nil
@@ -106,9 +106,10 @@ func (c *client) nodeSections() []section {
 
 // dataSections describes the partitions that the client sees. The totals are left out unless
 // all are known.
-func dataSections(partitions []api.PartitionState) []section {
+func (c *client) dataSections(partitions []api.PartitionState) []section {
 	var total api.Usage
-	var each, database []any
+	var shares [api.Databases]api.Usage
+	var each, databases []any
 	unknown := 0
 	for _, p := range partitions {
 		if p.Usage == nil {
@@ -116,16 +117,24 @@ func dataSections(partitions []api.PartitionState) []section {
 			continue
 		}
 		total = total.Plus(*p.Usage)
+		for i := range shares {
+			shares[i] = shares[i].Plus(p.Usage.In(i))
+		}
 		each = append(each, p.Partition, fmt.Sprintf("keys=%d,expires=%d,bytes=%d", p.Usage.Keys, p.Usage.Expiring, p.Usage.Bytes))
 	}
 	summary := []any{"unknown_partitions", unknown}
 	if unknown == 0 {
 		summary = append(summary, sizeFields("data_bytes", total.Bytes)...)
 	}
-	if unknown == 0 && total.Keys > 0 { // Redis leaves out an empty database
-		database = []any{"db0", fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", total.Keys, total.Expiring)}
+	for i, u := range shares {
+		if unknown == 0 && u.Keys > 0 && c.checkDatabase(i) == nil { // Redis leaves out an empty database
+			databases = append(databases, fmt.Sprint("db", i), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=0", u.Keys, u.Expiring))
+		}
 	}
-	return []section{{"Partitions", append(summary, each...)}, {"Keyspace", database}}
+	if c.checkDatabase(api.AllDatabases) != nil { // the figures of partitions include all databases
+		return []section{{"Keyspace", databases}}
+	}
+	return []section{{"Partitions", append(summary, each...)}, {"Keyspace", databases}}
 }
 
 // sizeFields returns a field with a number of bytes, and one with the same size for people.

@@ -14,7 +14,7 @@ import (
 // Keyspace lists keys. [keyspace.Keyspace] implements it, and describes the methods.
 type Keyspace interface {
 	Scan(ctx context.Context, v keyspace.View, cursor uint64, pattern []byte, count int) (keys [][]byte, next uint64, err error)
-	Each(ctx context.Context, v keyspace.View, pattern []byte, f func(page [][]byte) error) error
+	Each(ctx context.Context, v keyspace.View, pattern []byte, f func(page []api.ScanItem) error) error
 	Count(ctx context.Context, v keyspace.View) (int64, error)
 	Random(ctx context.Context, v keyspace.View) ([]byte, error)
 }
@@ -25,12 +25,20 @@ const scanPage = 100
 
 var everything = []byte("*")
 
-// list calls f with the keys that the client sees. A cluster client asks every node, so it only
-// gets the keys of this node's partitions.
+// list is like withView, but needs the rights to the selected database.
 func (c *client) list(f func(context.Context, Keyspace, keyspace.View) error) error {
+	if err := c.checkDatabase(c.caller.Database); err != nil {
+		return err
+	}
+	return c.withView(f)
+}
+
+// withView calls f with the keys that the client sees. A cluster client asks every node, so it only
+// gets the keys of this node's partitions.
+func (c *client) withView(f func(context.Context, Keyspace, keyspace.View) error) error {
 	c.caller.Task.Leave()
 	defer c.caller.Task.Return()
-	view := keyspace.View{Local: c.knowsSlots(), Timeout: c.caller.Timeout}
+	view := keyspace.View{Database: c.caller.Database, Local: c.knowsSlots(), Timeout: c.caller.Timeout}
 	if c.session != nil {
 		view.Prefixes = c.session.Prefixes()
 	}
@@ -91,32 +99,15 @@ func (c *client) scan(a args) (reply, error) {
 func (c *client) keys(a args) (reply, error) {
 	all := message.List()
 	err := c.list(func(ctx context.Context, k Keyspace, v keyspace.View) error {
-		return k.Each(ctx, v, a[1], func(page [][]byte) error {
-			values := valuesOf(page)
-			all.Items = append(all.Items, values...)
-			return c.hold(message.Size(values...))
+		return k.Each(ctx, v, a[1], func(page []api.ScanItem) error {
+			before := len(all.Items)
+			for _, item := range page {
+				all.Items = append(all.Items, message.Value(item.Key))
+			}
+			return c.hold(message.Size(all.Items[before:]...))
 		})
 	})
 	return all, err
-}
-
-// deleteAll implements FLUSHALL and FLUSHDB. It scans the keys and deletes them page by page,
-// so it is not atomic, and may leave keys that other clients write meanwhile.
-func (c *client) deleteAll(a args) (reply, error) {
-	switch {
-	case len(a) > 2 || len(a) == 2 && !command.Is(a[1], "SYNC") && !command.Is(a[1], "ASYNC"):
-		return reply{}, command.ErrSyntax
-	case !c.server.opts.AllowFlush:
-		return reply{}, refusal("ERR FLUSHALL is disabled: start the nodes with ALLOW_FLUSH=true")
-	}
-	return message.OK, c.list(func(ctx context.Context, k Keyspace, v keyspace.View) error {
-		return k.Each(ctx, v, everything, func(page [][]byte) (err error) {
-			if len(page) > 0 {
-				_, err = c.server.opts.Store.Spread(&c.caller, append(args{[]byte("del")}, page...), c.hold)
-			}
-			return err
-		})
-	})
 }
 
 func (c *client) dbSize(args) (reply, error) {

@@ -15,6 +15,7 @@ import (
 type admin struct{}
 
 func (admin) Check(api.Role) error            { return nil }
+func (admin) CheckDatabase(int) error         { return nil }
 func (admin) CheckKey(api.Role, []byte) error { return nil }
 func (admin) Prefixes() []string              { return nil }
 

@@ -172,12 +172,12 @@ func (s *store) Spread(by *node.Caller, a args, hold func(int) error) (all reply
 }
 
 // Each passes pages of two keys. The keys of this node are those that begin with "local".
-func (s *store) Each(_ context.Context, v keyspace.View, pattern []byte, f func([][]byte) error) error {
-	var keys [][]byte
+func (s *store) Each(_ context.Context, v keyspace.View, pattern []byte, f func([]api.ScanItem) error) error {
+	var keys []api.ScanItem
 	s.mu.Lock()
 	for _, stored := range slices.Sorted(maps.Keys(s.items)) {
 		if key := []byte(stored[1:]); s.items[stored].Found && keyspace.Match(pattern, key) && (!v.Local || keyspace.Match([]byte("local*"), key)) {
-			keys = append(keys, key)
+			keys = append(keys, api.ScanItem{Key: key})
 		}
 	}
 	s.mu.Unlock()

@@ -24,6 +24,8 @@ type transaction struct {
 	args, bytes int
 	// broken: a command was refused, so EXEC will fail.
 	broken bool
+	// plan is set by EXEC.
+	plan plan
 }
 
 func (c *client) multi(args) (reply, error) {
@@ -56,7 +58,7 @@ func (c *client) watch(a args) (reply, error) {
 		return reply{}, err
 	}
 	for i, stamp := range stamps.Items {
-		c.watched = append(c.watched, a[1+i], stamp.Bytes)
+		c.watched = append(c.watched, a[1+i], stampIn(c.caller.Database, stamp.Bytes))
 	}
 	return message.OK, nil
 }
@@ -110,8 +112,8 @@ func (c *client) exec(args) (reply, error) {
 	if c.transaction, c.watched = nil, nil; t.broken {
 		return reply{}, refusal("EXECABORT Transaction discarded because of previous errors.")
 	}
-	commands := slices.DeleteFunc(slices.Clone(t.commands), func(a args) bool { return c.isOwn(a) != nil })
-	changesConnection := len(commands) < len(t.commands)
+	t.plan = c.planOf(t.commands, watched)
+	commands, changesConnection := t.plan.commands, len(t.plan.answered) < len(t.commands)
 	if len(watched) > 0 {
 		if t.key == nil {
 			t.key = watched[0]
@@ -121,7 +123,6 @@ func (c *client) exec(args) (reply, error) {
 				return reply{}, errCrossSlot
 			}
 		}
-		commands = slices.Insert(commands, 0, append(args{[]byte(command.Unchanged)}, watched...))
 	}
 	if changesConnection {
 		c.settle()
@@ -148,10 +149,10 @@ func (c *client) executed(t *transaction, replies []reply, err error) (reply, er
 	} else if err != nil {
 		return reply{}, err
 	}
-	all := make([]reply, len(t.commands))
-	for i, a := range slices.Backward(t.commands) { // the check of WATCH may come first
+	all, answered := make([]reply, len(t.commands)), t.plan.answered
+	for i, a := range t.commands {
 		if c.isOwn(a) == nil {
-			all[i], replies = replies[len(replies)-1], replies[:len(replies)-1]
+			all[i], answered = replies[answered[0]], answered[1:]
 		}
 	}
 	size := 0

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
 // cursor is the position at which a scan continues.
@@ -14,6 +15,9 @@ type cursor struct {
 	// only is set if the scan covers just this partition.
 	only      bool
 	partition uint32
+	// database is the one that from is in. If all is set, the higher ones follow.
+	database int
+	all      bool
 	// node holds the snapshot with the ID scan. scan is 0 if the scan of this
 	// partition has not started.
 	node string
@@ -27,12 +31,16 @@ type cursor struct {
 //
 //	format (1) | flags (1) | partition (4) | scan (8) | length of node (2) | node | length of prefix (2) | from | CRC32C (4)
 //
-// The checksum detects truncated and mistyped cursors. It does not prove that
+// The upper half of the flags is the database. The checksum detects truncated and mistyped cursors. It does not prove that
 // this cluster made the cursor, so every field is checked when it is used.
 const (
 	cursorFormat = 1
 	cursorOnly   = 1
-	cursorHead   = 1 + 1 + 4 + 8 + 2
+	cursorAll    = 2
+	cursorUnused = 4 | 8
+	// databaseShift is the position of the database in the flags.
+	databaseShift = 4
+	cursorHead    = 1 + 1 + 4 + 8 + 2
 )
 
 var (
@@ -42,11 +50,32 @@ var (
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 
+// scope returns the database of the scan, or [api.AllDatabases].
+func (c *cursor) scope() int {
+	if c.all {
+		return api.AllDatabases
+	}
+	return c.database
+}
+
+// start returns the cursor at which the same scan begins in a partition.
+func (c *cursor) start(partition uint32) cursor {
+	next := cursor{only: c.only, partition: partition, all: c.all, prefix: c.prefix, from: c.prefix}
+	next.database = max(0, c.scope())
+	return next
+}
+
+// position returns from as the storage encodes it.
+func (c *cursor) position() []byte { return command.StoredKey(c.database, c.from) }
+
 func (c *cursor) encode() string {
 	b := make([]byte, 0, cursorHead+len(c.node)+2+len(c.from)+4)
-	b = append(b, cursorFormat, 0)
+	b = append(b, cursorFormat, byte(c.database<<databaseShift))
 	if c.only {
-		b[1] = cursorOnly
+		b[1] |= cursorOnly
+	}
+	if c.all {
+		b[1] |= cursorAll
 	}
 	b = binary.LittleEndian.AppendUint32(b, c.partition)
 	b = binary.LittleEndian.AppendUint64(b, c.scan)
@@ -69,10 +98,10 @@ func decodeCursor(text string) (c cursor, err error) {
 		return c, errCursor
 	}
 	body, sum := b[:len(b)-4], binary.LittleEndian.Uint32(b[len(b)-4:])
-	if body[0] != cursorFormat || body[1]&^cursorOnly != 0 || crc32.Checksum(body, castagnoli) != sum {
+	if body[0] != cursorFormat || body[1]&cursorUnused != 0 || crc32.Checksum(body, castagnoli) != sum {
 		return c, errCursor
 	}
-	c.only = body[1] == cursorOnly
+	c.only, c.all, c.database = body[1]&cursorOnly != 0, body[1]&cursorAll != 0, int(body[1]>>databaseShift)
 	c.partition = binary.LittleEndian.Uint32(body[2:])
 	c.scan = binary.LittleEndian.Uint64(body[6:])
 	node, rest := int(binary.LittleEndian.Uint16(body[cursorHead-2:])), body[cursorHead:]

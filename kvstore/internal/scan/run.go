@@ -132,11 +132,11 @@ func (r *reader) open(ctx context.Context) (err error) {
 	if r.clock, r.epoch, err = r.replica.Settle(ctx); err != nil {
 		return err
 	}
-	below := command.UserKey(r.order.hi)
+	below := command.StoredKey(r.order.database, r.order.hi)
 	if len(r.order.hi) == 0 {
 		below = above(below)
 	}
-	if r.stored, r.recent, err = r.replica.Ordered(command.UserKey(r.order.lo), below, r.order.reverse); err != nil {
+	if r.stored, r.recent, err = r.replica.Ordered(command.StoredKey(r.order.database, r.order.lo), below, r.order.reverse); err != nil {
 		return err
 	}
 	if err := r.advance(); err != nil {
@@ -178,14 +178,14 @@ func (r *reader) entry() *storage.Entry {
 }
 
 func (r *reader) head() []byte {
-	key, _ := command.ClientKey(r.entry().Key)
+	_, key, _ := command.SplitKey(r.entry().Key)
 	return key
 }
 
 // item returns the current key, which has a value.
 func (r *reader) item(keysOnly bool) (item api.ScanItem, err error) {
 	e := r.entry()
-	item = api.ScanItem{Key: r.head(), Version: command.Version(partition.Position{Epoch: e.Epoch, LSN: e.LSN})}
+	item = api.ScanItem{Database: r.order.database, Key: r.head(), Version: command.Version(partition.Position{Epoch: e.Epoch, LSN: e.LSN})}
 	if e.Expires != 0 {
 		item.TTL = int64(e.Expires - r.clock)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
@@ -50,8 +51,10 @@ type Request struct {
 	// another.
 	Prefix    []byte
 	Partition int
-	// Cursor continues after an earlier page. It determines the prefix and the
-	// partition.
+	// Database may be [api.AllDatabases], unless the scan is sorted.
+	Database int
+	// Cursor continues after an earlier page. It determines the prefix, the
+	// partition and the database.
 	Cursor string
 	// Limit is the maximum number of items. 0 means [api.DefaultScanItems].
 	Limit int
@@ -94,6 +97,21 @@ func (req Request) KeyPrefix() ([]byte, error) {
 	return c.prefix, nil
 }
 
+// KeyDatabase returns the database of the keys that the scan can return, or [api.AllDatabases].
+// The result for an invalid cursor has no meaning.
+func (req Request) KeyDatabase() int {
+	switch {
+	case req.Cursor == "":
+		return req.Database
+	case req.IsSorted():
+		s, _ := decodeSpan(req.Cursor)
+		return s.database
+	default:
+		c, _ := decodeCursor(req.Cursor)
+		return c.scope()
+	}
+}
+
 func errBadCursor(err error) error { return api.Errorf(api.CodeBadRequest, "cursor: %v", err) }
 
 func errPartition(partition, count int) error {
@@ -113,6 +131,12 @@ func errPartition(partition, count int) error {
 func (sc *Scanner) Scan(ctx context.Context, req Request) (answer api.ScanAnswer, err error) {
 	if req.Limit == 0 {
 		req.Limit = api.DefaultScanItems
+	}
+	if m := sc.Node.Map(); m != nil && m.Protocol < protocol.Databases {
+		if req.KeyDatabase() > 0 {
+			return answer, command.ErrOnlyDatabase0
+		}
+		req.Database = 0 // the only one, and older nodes know no cursor for all
 	}
 	if req.IsSorted() && req.Limit > 0 && req.Limit <= MaxSortedItems {
 		return sc.sorted(ctx, req)
@@ -143,12 +167,13 @@ func (sc *Scanner) beginScan(req Request) (cursor, error) {
 	}
 	m := sc.Node.Map()
 	c := cursor{only: req.Partition >= 0, partition: uint32(max(0, req.Partition)), prefix: req.Prefix, from: req.Prefix}
+	c.database, c.all = max(0, req.Database), req.Database == api.AllDatabases
 	if req.Cursor != "" {
 		if c, err = decodeCursor(req.Cursor); err != nil {
 			return c, errBadCursor(err)
 		}
-		if len(req.Prefix) > 0 && !bytes.Equal(req.Prefix, c.prefix) || req.Partition >= 0 && (!c.only || req.Partition != int(c.partition)) {
-			return c, api.Errorf(api.CodeBadRequest, "cursor: it belongs to a scan with another prefix or partition")
+		if len(req.Prefix) > 0 && !bytes.Equal(req.Prefix, c.prefix) || req.Database != 0 && req.Database != c.scope() || req.Partition >= 0 && (!c.only || req.Partition != int(c.partition)) {
+			return c, api.Errorf(api.CodeBadRequest, "cursor: it belongs to a scan with another prefix, database or partition")
 		}
 	}
 	switch {
@@ -190,11 +215,11 @@ func (sc *Scanner) scanOnce(ctx context.Context, req Request, c cursor) (answer 
 
 // scanHere takes a snapshot and reads its first page.
 func (sc *Scanner) scanHere(ctx context.Context, r Replica, req Request, c cursor) (api.ScanAnswer, error) {
-	s, err := begin(ctx, r, c.prefix)
+	s, err := begin(ctx, r, c.scope(), c.prefix)
 	if err != nil {
 		return api.ScanAnswer{}, err
 	}
-	s.whole = len(c.from) == 0 && !req.KeysOnly
+	s.whole = len(c.from) == 0 && c.database == 0 && !req.KeysOnly
 	answer, ended, err := sc.pageOf(ctx, s, req, c)
 	if err == nil {
 		err = r.ConfirmPrimary(ctx, s.epoch)
@@ -210,7 +235,7 @@ func (sc *Scanner) scanHere(ctx context.Context, r Replica, req Request, c curso
 // scanOn reads a page from an existing snapshot.
 func (sc *Scanner) scanOn(ctx context.Context, req Request, c cursor) (answer api.ScanAnswer, err error) {
 	if c.node == sc.Node.ID() {
-		s, done := sc.Kept.use(c.scan, c.from, time.Now())
+		s, done := sc.Kept.use(c.scan, c.position(), time.Now())
 		if s == nil || s.replica.ID() != c.partition {
 			if s != nil {
 				done(false)
@@ -243,20 +268,21 @@ func (sc *Scanner) scanOn(ctx context.Context, req Request, c cursor) (answer ap
 // pageOf reads a page and sets the cursor of the next one. ended is true if it
 // was the last page of this snapshot.
 func (sc *Scanner) pageOf(ctx context.Context, s *scan, req Request, c cursor) (answer api.ScanAnswer, ended bool, err error) {
-	if !bytes.Equal(s.prefix, command.UserKey(c.prefix)) {
-		return answer, false, api.Errorf(api.CodeBadRequest, "cursor: its snapshot belongs to another prefix")
+	if !bytes.Equal(s.prefix, c.prefix) || s.database != c.scope() {
+		return answer, false, api.Errorf(api.CodeBadRequest, "cursor: its snapshot belongs to another prefix or database")
 	}
-	items, next, err := s.page(ctx, c.from, req.Limit, req.KeysOnly)
+	items, next, err := s.page(ctx, c.position(), req.Limit, req.KeysOnly)
 	if err != nil {
 		return answer, false, err
 	}
 	answer = api.ScanAnswer{Items: items, Partition: int(c.partition), Snapshot: strconv.FormatUint(s.id, 36)}
 	switch {
 	case next != nil:
-		c.node, c.scan, c.from = sc.Node.ID(), s.id, next
+		c.node, c.scan = sc.Node.ID(), s.id
+		c.database, c.from, _ = command.SplitKey(next)
 		answer.Cursor = c.encode()
 	case !c.only && int(c.partition)+1 < len(sc.Node.Map().Partitions):
-		c = cursor{partition: c.partition + 1, prefix: c.prefix, from: c.prefix}
+		c = c.start(c.partition + 1)
 		answer.Cursor = c.encode()
 	}
 	return answer, next == nil, nil

@@ -47,34 +47,40 @@ type scan struct {
 	// absent. All writes that the snapshot lacks were evaluated at that clock or
 	// later.
 	epoch, clock uint64
-	prefix       []byte // as encoded in the storage
-	snapshot     *storage.ReadSnapshot
-	over         []storage.Write
+	// database may be [api.AllDatabases].
+	database int
+	prefix   []byte
+	snapshot *storage.ReadSnapshot
+	over     []storage.Write
 	// whole is set if the scan reads all keys and values of the partition, as a backup does.
 	whole bool
 }
 
 // begin takes a snapshot of the keys with the prefix, as clients write it. The snapshot is
 // valid only if [Replica.ConfirmPrimary] returns nil afterwards. The caller must close it.
-func begin(ctx context.Context, r Replica, prefix []byte) (s *scan, err error) {
-	s = &scan{id: 1 + rand.Uint64N(1<<63), replica: r, prefix: command.UserKey(prefix)}
+func begin(ctx context.Context, r Replica, database int, prefix []byte) (s *scan, err error) {
+	s = &scan{id: 1 + rand.Uint64N(1<<63), replica: r, database: database, prefix: bytes.Clone(prefix)}
+	var under []byte
+	if database != api.AllDatabases {
+		under = command.StoredKey(database, prefix)
+	}
 	// An uncommitted entry may have extended the life of a value that has expired since, and
 	// the snapshot has to show that.
 	if s.clock, s.epoch, err = r.Settle(ctx); err == nil {
-		s.snapshot, s.over, err = r.ReadSnapshot(ctx, s.prefix)
+		s.snapshot, s.over, err = r.ReadSnapshot(ctx, under)
 	}
 	return s, err
 }
 
-// Each calls f for the committed keys with a prefix, in order, until f returns false. It leaves
+// Each calls f for the committed keys with a prefix in database 0, in order, until f returns false. It leaves
 // no snapshot behind. It does not confirm the primary, so another node may have later writes.
 func Each(ctx context.Context, r Replica, prefix []byte, f func(api.ScanItem) bool) error {
-	s, err := begin(ctx, r, prefix)
+	s, err := begin(ctx, r, 0, prefix)
 	if err != nil {
 		return err
 	}
 	defer s.close()
-	for from, limit := prefix, 8; from != nil; limit = min(4*limit, api.MaxScanItems) {
+	for from, limit := command.UserKey(prefix), 8; from != nil; limit = min(4*limit, api.MaxScanItems) {
 		var items []api.ScanItem
 		if items, from, err = s.page(ctx, from, limit, false); err != nil {
 			return err
@@ -91,24 +97,24 @@ func Each(ctx context.Context, r Replica, prefix []byte, f func(api.ScanItem) bo
 func (s *scan) close() { s.snapshot.Close() }
 
 // page returns up to limit items, starting at from, and the key where the next
-// page starts, or nil at the end. With keysOnly, the items have no values. Expired
+// page starts, or nil at the end. Both are encoded as in the storage. With keysOnly, the items have no values. Expired
 // values are deleted before they are left out. The error is engine.ErrNotServing if that
 // is impossible because the snapshot's epoch has ended, or if the snapshot is outdated.
 func (s *scan) page(ctx context.Context, from []byte, limit int, keysOnly bool) (items []api.ScanItem, next []byte, err error) {
 	items = []api.ScanItem{}
 	var expired [][]byte
 	size := 0
-	err = s.merge(ctx, command.UserKey(from), keysOnly, func(item storage.Item) bool {
-		key, _ := command.ClientKey(item.Key)
+	err = s.merge(ctx, from, keysOnly, func(item storage.Item) bool {
+		database, key, _ := command.SplitKey(item.Key)
 		if keysOnly {
 			item.Data = nil
 		}
 		count := len(items) + len(expired)
 		if size += len(key) + len(item.Data); count == limit || count > 0 && size > api.MaxScanBytes {
-			next = key
+			next = item.Key
 			return false
 		}
-		i := api.ScanItem{Key: key, Value: item.Data, Version: command.Version(partition.Position{Epoch: item.Epoch, LSN: item.LSN})}
+		i := api.ScanItem{Database: database, Key: key, Value: item.Data, Version: command.Version(partition.Position{Epoch: item.Epoch, LSN: item.LSN})}
 		switch {
 		case item.Expires == 0:
 			items = append(items, i)
@@ -121,11 +127,12 @@ func (s *scan) page(ctx context.Context, from []byte, limit int, keysOnly bool) 
 		return true
 	})
 	if err == nil && s.whole {
-		err = s.checkKeys(ctx, next)
+		err = s.snapshot.CheckKeys(ctx, next) // after the last page, it notices lost keys
 	}
 	if errors.Is(err, storage.ErrCorrupt) && len(items) > 0 && len(expired) == 0 {
 		// The client gets what can be read, and the error with the next page.
-		return items, append(bytes.Clone(items[len(items)-1].Key), 0), nil
+		last := items[len(items)-1]
+		return items, append(command.StoredKey(last.Database, last.Key), 0), nil
 	}
 	if err != nil {
 		return nil, nil, s.readError(err)
@@ -134,15 +141,6 @@ func (s *scan) page(ctx context.Context, from []byte, limit int, keysOnly bool) 
 		err = expire(ctx, s.replica, s.epoch, expired)
 	}
 	return items, next, err
-}
-
-// checkKeys counts the stored keys before the next page. After the last page, it returns an
-// error if the storage has lost some.
-func (s *scan) checkKeys(ctx context.Context, next []byte) error {
-	if next != nil {
-		next = command.UserKey(next)
-	}
-	return s.snapshot.CheckKeys(ctx, next)
 }
 
 // readError returns the error to report if a page cannot be read.
@@ -159,8 +157,24 @@ func (s *scan) readError(err error) error {
 
 // merge calls f for each item, starting at from, until f returns false.
 func (s *scan) merge(ctx context.Context, from []byte, keysOnly bool, f func(storage.Item) bool) error {
-	over := s.over[sort.Search(len(s.over), func(i int) bool { return bytes.Compare(s.over[i].Op.Key, from) >= 0 }):]
-	full := false
+	for database := range api.Databases {
+		prefix := command.StoredKey(database, s.prefix)
+		if prefix[0] < from[0] || s.database != database && s.database != api.AllDatabases {
+			continue
+		}
+		if full, err := s.mergeUnder(ctx, prefix, from, keysOnly, f); full || err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mergeUnder is merge for one prefix of stored keys. It reports whether f has returned false.
+func (s *scan) mergeUnder(ctx context.Context, prefix, from []byte, keysOnly bool, f func(storage.Item) bool) (full bool, err error) {
+	over := s.over[sort.Search(len(s.over), func(i int) bool {
+		return bytes.Compare(s.over[i].Op.Key, from) >= 0 && bytes.Compare(s.over[i].Op.Key, prefix) >= 0
+	}):]
+	over = over[:sort.Search(len(over), func(i int) bool { return !bytes.HasPrefix(over[i].Op.Key, prefix) })]
 	// through calls f for the items in memory up to and including the key. It
 	// reports whether one of them has this key, because that item replaces the
 	// stored one.
@@ -175,17 +189,17 @@ func (s *scan) merge(ctx context.Context, from []byte, keysOnly bool, f func(sto
 		}
 		return there
 	}
-	err := s.snapshot.Items(s.prefix, from, keysOnly, func(i storage.Item) bool {
+	err = s.snapshot.Items(prefix, from, keysOnly, func(i storage.Item) bool {
 		if !through(i.Key, false) && !full {
 			full = !f(i)
 		}
 		return !full && ctx.Err() == nil
 	})
 	if err := cmp.Or(err, ctx.Err()); err != nil {
-		return err
+		return full, err
 	}
 	through(nil, true)
-	return nil
+	return full, nil
 }
 
 // expire deletes values that had expired when the snapshot was taken, unless

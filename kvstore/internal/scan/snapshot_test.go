@@ -37,8 +37,9 @@ func TestScanMergesOverlayAndStorage(t *testing.T) {
 		model := map[string]string{}
 		stored := rapid.IntRange(0, 10).Draw(t, "stored")
 		for lsn := range uint64(stored + rapid.IntRange(0, 10).Draw(t, "not stored")) {
-			key := keys.Draw(t, "key")
-			w := op.Op{Kind: op.Delete, Key: command.UserKey([]byte(key))}
+			// 1 is a space of the store itself.
+			key := rapid.SampledFrom([]string{"\x00", "\x00", "\x01", "\x11", "\x1f"}).Draw(t, "space") + keys.Draw(t, "key")
+			w := op.Op{Kind: op.Delete, Key: []byte(key)}
 			delete(model, key)
 			if rapid.IntRange(0, 2).Draw(t, "set") > 0 {
 				w.Kind, w.Value = op.Set, bytes.Repeat(fmt.Append(nil, lsn), rapid.SampledFrom([]int{1, 100}).Draw(t, "length"))
@@ -54,19 +55,21 @@ func TestScanMergesOverlayAndStorage(t *testing.T) {
 			}
 		}
 		prefix := rapid.SampledFrom([]string{"", "a", "ab", "b", "\xff", "c"}).Draw(t, "prefix")
-		maps.DeleteFunc(model, func(key, _ string) bool { return !strings.HasPrefix(key, prefix) })
+		database := rapid.SampledFrom([]int{0, 1, 15, api.AllDatabases, api.AllDatabases}).Draw(t, "database")
+		maps.DeleteFunc(model, func(stored, _ string) bool {
+			in, key, ok := command.SplitKey([]byte(stored))
+			return !ok || !strings.HasPrefix(string(key), prefix) || database != in && database != api.AllDatabases
+		})
 		snapshot, err := store.ReadSnapshot(next)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer snapshot.Close()
-		s := &scan{snapshot: snapshot, prefix: command.UserKey([]byte(prefix))}
+		s := &scan{snapshot: snapshot, database: database, prefix: []byte(prefix)}
 		for _, key := range slices.Sorted(maps.Keys(over)) {
-			if strings.HasPrefix(key, prefix) {
-				s.over = append(s.over, over[key])
-			}
+			s.over = append(s.over, over[key])
 		}
-		limit, from := rapid.IntRange(1, 4).Draw(t, "limit"), []byte(prefix)
+		limit, from := rapid.IntRange(1, 4).Draw(t, "limit"), command.StoredKey(max(0, database), []byte(prefix))
 		keysOnly := rapid.Bool().Draw(t, "keys only")
 		var got []string
 		for from != nil {
@@ -76,6 +79,7 @@ func TestScanMergesOverlayAndStorage(t *testing.T) {
 				t.Fatalf("%+v, %q, %v", items, from, err)
 			}
 			for _, i := range items {
+				i.Key = command.StoredKey(i.Database, i.Key)
 				if keysOnly && i.Value != nil || !keysOnly && string(i.Value) != model[string(i.Key)] {
 					t.Fatalf("%q is %q, want %q", i.Key, i.Value, model[string(i.Key)])
 				}

@@ -18,6 +18,7 @@ type span struct {
 	reverse bool
 	// partition is the only partition to read, or -1.
 	partition int
+	database  int
 }
 
 // span returns what a sorted request has to read.
@@ -33,7 +34,10 @@ func (req Request) span() (span, error) {
 	if len(req.End) > 0 && bytes.Compare(req.Start, req.End) > 0 {
 		return span{}, api.Errorf(api.CodeBadRequest, "start: it is above end: start is the lower bound, also in reverse, so exchange them")
 	}
-	s := span{lo: req.Prefix, hi: above(req.Prefix), reverse: req.Reverse, partition: req.Partition}
+	if req.Database == api.AllDatabases {
+		return span{}, api.Errorf(api.CodeBadRequest, "%s: a sorted scan reads one database: use its number", api.QueryDatabase)
+	}
+	s := span{database: req.Database, lo: req.Prefix, hi: above(req.Prefix), reverse: req.Reverse, partition: req.Partition}
 	if bytes.Compare(req.Start, s.lo) > 0 {
 		s.lo = req.Start
 	}
@@ -47,8 +51,8 @@ func (req Request) span() (span, error) {
 	if err != nil {
 		return span{}, errBadCursor(err)
 	}
-	if bytes.Compare(c.lo, s.lo) < 0 || endsBefore(s.hi, c.hi) || s.reverse && !c.reverse || s.partition >= 0 && s.partition != c.partition {
-		return span{}, api.Errorf(api.CodeBadRequest, "cursor: it belongs to a scan with another prefix, range, direction or partition")
+	if bytes.Compare(c.lo, s.lo) < 0 || endsBefore(s.hi, c.hi) || s.reverse && !c.reverse || s.database != 0 && s.database != c.database || s.partition >= 0 && s.partition != c.partition {
+		return span{}, api.Errorf(api.CodeBadRequest, "cursor: it belongs to a scan with another prefix, range, direction, database or partition")
 	}
 	return c, nil
 }
@@ -125,7 +129,7 @@ func (s span) compare(a, b []byte) int {
 
 // A span is encoded like a [cursor], with another format number:
 //
-//	format (1) | reverse (1) | partition + 1 (4) | length of lo (2) | lo | hi | CRC32C (4)
+//	format (1) | database and reverse (1) | partition + 1 (4) | length of lo (2) | lo | hi | CRC32C (4)
 const (
 	spanFormat = 2
 	spanHead   = 1 + 1 + 4 + 2
@@ -133,9 +137,9 @@ const (
 )
 
 func (s span) encode() string {
-	b := []byte{spanFormat, 0}
+	b := []byte{spanFormat, byte(s.database << databaseShift)}
 	if s.reverse {
-		b[1] = 1
+		b[1] |= 1
 	}
 	b = binary.LittleEndian.AppendUint32(b, uint32(s.partition+1))
 	b = binary.LittleEndian.AppendUint16(b, uint16(len(s.lo)))
@@ -167,8 +171,8 @@ func decodeSpan(text string) (span, error) {
 		return span{}, errUnsorted
 	}
 	partition, lo, keys := binary.LittleEndian.Uint32(body[2:]), int(binary.LittleEndian.Uint16(body[6:])), body[spanHead:]
-	if body[0] != spanFormat || body[1] > 1 || partition >= 1<<31 || lo > len(keys) {
+	if body[0] != spanFormat || body[1]%(1<<databaseShift) > 1 || partition >= 1<<31 || lo > len(keys) {
 		return span{}, errCursor
 	}
-	return span{lo: keys[:lo], hi: keys[lo:], reverse: body[1] == 1, partition: int(partition) - 1}, nil
+	return span{lo: keys[:lo], hi: keys[lo:], reverse: body[1]&1 == 1, database: int(body[1] >> databaseShift), partition: int(partition) - 1}, nil
 }

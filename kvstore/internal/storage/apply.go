@@ -104,7 +104,7 @@ type packer struct {
 	checkpoints map[uint32]Checkpoint
 	uncommitted bool
 	// usage is the change in the usage of each generation.
-	usage map[generation]Usage
+	usage map[generation]Usages
 	// added are the large values that the transaction uses, and replaced the ones
 	// that it no longer uses.
 	added, replaced []valuelog.Location
@@ -112,7 +112,7 @@ type packer struct {
 }
 
 func (s *Store) newPacker() *packer {
-	return &packer{store: s, era: s.guard.Era(), txn: s.db.NewTransaction(true), checkpoints: make(map[uint32]Checkpoint), usage: make(map[generation]Usage)}
+	return &packer{store: s, era: s.guard.Era(), txn: s.db.NewTransaction(true), checkpoints: make(map[uint32]Checkpoint), usage: make(map[generation]Usages)}
 }
 
 // discard drops the uncommitted transaction.
@@ -252,7 +252,7 @@ func (p *packer) write(g generation, sum *Sum, w *Write) error {
 	if old.at.Length > 0 {
 		p.replaced = append(p.replaced, old.at)
 	}
-	p.usage[g] = p.usage[g].plus(p.store.usageOf(left.shape(w.Op.Key))).minus(p.store.usageOf(old.shape(w.Op.Key)))
+	p.usage[g] = p.store.counting(p.store.counting(p.usage[g], 1, left.shape(w.Op.Key)), -1, old.shape(w.Op.Key))
 	p.store.recent.put(id, left)
 	return nil
 }

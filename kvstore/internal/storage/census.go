@@ -136,9 +136,9 @@ func (s *Store) startCensus(ctx context.Context) {
 // count is the census of one generation. counted is false if not all its keys can be read.
 func (s *Store) count(ctx context.Context, it *badger.Iterator, g generation, written *Sum) (counted bool, damage error) {
 	var found Sum
-	var usage Usage
+	var usage Usages
 	err := g.headers(ctx, it, nil, nil, func(key []byte, item current) {
-		usage = usage.plus(s.usageOf(item.shape(key)))
+		usage = s.counting(usage, 1, item.shape(key))
 		found.add(item.hash)
 		if at := item.at; at.Length > 0 && !s.values.Use(at) && damage == nil {
 			damage = fmt.Errorf("%w: partition %d has values in file %x, which is missing or too short", ErrCorrupt, g.partition, at.File)
@@ -153,7 +153,7 @@ func (s *Store) count(ctx context.Context, it *badger.Iterator, g generation, wr
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if t := s.tallies[g]; t.partial {
-		s.tallies[g] = tally{Usage: t.plus(usage)}
+		s.tallies[g] = tally{Usages: t.plus(usage)}
 	}
 	return true, damage
 }

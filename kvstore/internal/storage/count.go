@@ -5,10 +5,11 @@ import (
 	"context"
 	"fmt"
 	"runtime/debug"
+	"slices"
 )
 
-// Usage describes the keys of a partition that are below [Options.CountBelow]. It is only
-// kept in memory: the census finds it at each start, and writes update it.
+// Usage describes some keys of a partition. It is only kept in memory: the census finds it at each
+// start, and writes update it.
 type Usage struct {
 	// Keys is the number of keys, and Expiring the number of those with an expiry.
 	Keys, Expiring int64
@@ -16,11 +17,36 @@ type Usage struct {
 	Bytes int64
 }
 
-func (u Usage) plus(v Usage) Usage {
-	return Usage{u.Keys + v.Keys, u.Expiring + v.Expiring, u.Bytes + v.Bytes}
+// Usages has the usage of each space, which is the first byte of a key. It covers the keys below
+// [Options.CountBelow].
+type Usages []Usage
+
+// Of returns the usage of a space.
+func (us Usages) Of(space byte) Usage {
+	if int(space) < len(us) {
+		return us[space]
+	}
+	return Usage{}
 }
 
-func (u Usage) minus(v Usage) Usage { return u.plus(Usage{-v.Keys, -v.Expiring, -v.Bytes}) }
+// add adds a multiple of a usage to a space. Like append, it may change us.
+func (us Usages) add(space int, times int64, v Usage) Usages {
+	if space >= len(us) {
+		us = append(us, make(Usages, space+1-len(us))...)
+	}
+	u := &us[space]
+	u.Keys, u.Expiring, u.Bytes = u.Keys+times*v.Keys, u.Expiring+times*v.Expiring, u.Bytes+times*v.Bytes
+	return us
+}
+
+// plus returns the sum in new memory.
+func (us Usages) plus(vs Usages) Usages {
+	us = slices.Clone(us)
+	for space, v := range vs {
+		us = us.add(space, 1, v)
+	}
+	return us
+}
 
 // Shape describes the state of a key without its value.
 type Shape struct {
@@ -37,27 +63,27 @@ func (c current) shape(key []byte) Shape {
 	return Shape{Key: key, ValueBytes: size, Exists: c.found, Expires: c.expires}
 }
 
-// usageOf returns what one key adds to the usage of its partition.
-func (s *Store) usageOf(k Shape) (u Usage) {
-	if !k.Exists || bytes.Compare(k.Key, s.opts.CountBelow) >= 0 {
-		return u
+// counting adds a key to the usages, or subtracts it if times is -1. Like append, it may change us.
+func (s *Store) counting(us Usages, times int64, k Shape) Usages {
+	if !k.Exists || len(k.Key) == 0 || bytes.Compare(k.Key, s.opts.CountBelow) >= 0 {
+		return us
 	}
+	u := Usage{Keys: 1, Bytes: int64(len(k.Key) + k.ValueBytes)}
 	if k.Expires {
 		u.Expiring = 1
 	}
-	u.Keys, u.Bytes = 1, int64(len(k.Key)+k.ValueBytes)
-	return u
+	return us.add(int(k.Key[0]), times, u)
 }
 
 // tally is the usage of a generation.
 type tally struct {
-	Usage
+	Usages
 	// partial is set while the keys are missing that the generation had at the start.
 	partial bool
 }
 
 // addUsage changes the usage of a generation. The caller holds s.mu.
-func (s *Store) addUsage(g generation, change Usage) {
+func (s *Store) addUsage(g generation, change Usages) {
 	t := s.tallies[g]
 	s.tallies[g] = tally{t.plus(change), t.partial}
 }
@@ -65,44 +91,44 @@ func (s *Store) addUsage(g generation, change Usage) {
 // Usage returns the usage of a partition, and the last entry that it includes. It reads
 // nothing. known is false until the census has counted the partition, and if keys may have
 // been lost.
-func (s *Store) Usage(partition uint32) (u Usage, lsn uint64, known bool) {
+func (s *Store) Usage(partition uint32) (u Usages, lsn uint64, known bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c, stored := s.checkpoints[partition]
 	t, d := s.tallies[generation{partition, c.Generation}], s.damaged[partition]
-	return t.Usage, c.LSN, !t.partial && d.incomplete == nil && (stored || d.cause == nil)
+	return slices.Clone(t.Usages), c.LSN, !t.partial && d.incomplete == nil && (stored || d.cause == nil)
 }
 
 // UsageWith returns the usage that a partition would have if some distinct keys had other
 // shapes. It looks up their current items as [Store.Apply] does, and caches them. So neither
 // a later call nor Apply reads them again.
-func (s *Store) UsageWith(ctx context.Context, partition uint32, changed []Shape) (Usage, error) {
+func (s *Store) UsageWith(ctx context.Context, partition uint32, changed []Shape) (Usages, error) {
 	if err := s.begin(); err != nil {
-		return Usage{}, err
+		return nil, err
 	}
 	defer s.users.Done()
 	select {
 	case s.writeLock <- struct{}{}:
 		defer func() { <-s.writeLock }()
 	case <-ctx.Done():
-		return Usage{}, ctx.Err()
+		return nil, ctx.Err()
 	}
 	u, _, known := s.Usage(partition)
 	if !known {
-		return Usage{}, fmt.Errorf("storage: the keys of partition %d are not counted", partition)
+		return nil, fmt.Errorf("storage: the keys of partition %d are not counted", partition)
 	}
 	c, stored := s.Checkpoint(partition)
 	p := s.newPacker()
 	defer p.discard()
 	for _, k := range changed {
-		if u = u.plus(s.usageOf(k)); !stored {
+		if u = s.counting(u, 1, k); !stored {
 			continue
 		}
 		old, err := p.peek(ctx, generation{partition, c.Generation}, k.Key)
 		if err != nil {
-			return Usage{}, err
+			return nil, err
 		}
-		u = u.minus(s.usageOf(old.shape(k.Key)))
+		u = s.counting(u, -1, old.shape(k.Key))
 	}
 	return u, nil
 }
@@ -127,12 +153,13 @@ func (p *packer) peek(ctx context.Context, g generation, key []byte) (current, e
 	return item, err
 }
 
-// Count returns [Usage.Keys] after the last applied transaction. Until the census has counted
-// the partition, it reads the other keys, and subtracts them from the count of the checkpoint.
+// Count returns [Usage.Keys] of a space after the last applied transaction. Until the census has
+// counted the partition, it reads keys. Space 0 usually has most, so there it reads the others, and
+// subtracts them from the count of the checkpoint.
 // Count returns [ErrCorrupt] if keys may have been lost.
-func (s *Store) Count(ctx context.Context, partition uint32) (_ int64, err error) {
+func (s *Store) Count(ctx context.Context, partition uint32, space byte) (_ int64, err error) {
 	if u, _, known := s.Usage(partition); known {
-		return u.Keys, nil
+		return u.Of(space).Keys, nil
 	}
 	if err := s.incomplete(partition); err != nil {
 		return 0, err
@@ -155,8 +182,11 @@ func (s *Store) Count(ctx context.Context, partition uint32) (_ int64, err error
 		return 0, err
 	}
 	defer it.Close()
-	keys := int64(c.Sum.Count)
-	if err := r.generation.headers(ctx, it, s.opts.CountBelow, nil, func([]byte, current) { keys-- }); err != nil {
+	keys, step, from, below := int64(0), int64(1), []byte{space}, []byte{space + 1}
+	if space == 0 {
+		keys, step, from, below = int64(c.Sum.Count), -1, below, nil
+	}
+	if err := r.generation.headers(ctx, it, from, below, func([]byte, current) { keys += step }); err != nil {
 		return 0, err
 	}
 	return keys, nil

@@ -9,10 +9,10 @@ import (
 // usageModel has the last write of each key.
 type usageModel map[string]Write
 
-// write changes some distinct keys on both sides of "n", with small and large values.
+// write changes some distinct keys in the spaces 0 to 3, with small and large values.
 func (m usageModel) write(rng *rand.Rand, lsn uint64) (writes []Write, shapes []Shape) {
 	for _, letter := range rng.Perm(26)[:10] {
-		key := strings.Repeat(string(rune('a'+letter)), 1+letter%3)
+		key := string(rune(letter%4)) + strings.Repeat(string(rune('a'+letter)), 1+letter%3)
 		w := set(lsn, key, strings.Repeat("v", []int{0, 1, largeValue - 1, largeValue, 5000}[rng.IntN(5)]))
 		w.Op.Expires = rng.Uint64N(2)
 		exists := rng.IntN(3) > 0
@@ -25,35 +25,48 @@ func (m usageModel) write(rng *rand.Rand, lsn uint64) (writes []Write, shapes []
 	return writes, shapes
 }
 
-func (m usageModel) usage() (u Usage) {
+// counted is the usage of the spaces that the test counts.
+type counted [3]Usage
+
+func countedOf(us Usages) counted { return counted{us.Of(0), us.Of(1), us.Of(2)} }
+
+func (m usageModel) usage() (all counted) {
 	for key, w := range m {
-		if key < "n" {
+		if int(key[0]) < len(all) {
+			u := &all[key[0]]
 			u.Keys, u.Expiring, u.Bytes = u.Keys+1, u.Expiring+int64(w.Op.Expires), u.Bytes+int64(len(key)+len(w.Op.Value))
 		}
 	}
-	return u
+	return all
 }
 
-func wantUsage(t *testing.T, when string, s *Store, want Usage) {
+func wantUsage(t *testing.T, when string, s *Store, want counted) {
 	t.Helper()
 	<-s.counted
-	if got, _, known := s.Usage(0); !known || got != want {
+	if got, _, known := s.Usage(0); !known || countedOf(got) != want || len(got) > len(want) {
 		t.Fatalf("%s: %+v, known %t, want %+v", when, got, known, want)
 	}
-	if got, err := s.Count(t.Context(), 0); err != nil || got != want.Keys {
-		t.Fatalf("%s: the count is %d, %v, want %d", when, got, err, want.Keys)
+	wantCounts(t, when, s, want)
+}
+
+func wantCounts(t *testing.T, when string, s *Store, want counted) {
+	t.Helper()
+	for space, u := range want {
+		if got, err := s.Count(t.Context(), 0, byte(space)); err != nil || got != u.Keys {
+			t.Fatalf("%s: the count of space %d is %d, %v, want %d", when, space, got, err, u.Keys)
+		}
 	}
 }
 
 // The usage follows writes, a restart, a copy that is resumed after a restart, and a drop.
 func TestCount(t *testing.T) {
-	opts := Options{Dir: t.TempDir(), CountBelow: []byte("n")}
+	opts := Options{Dir: t.TempDir(), CountBelow: []byte{3}}
 	s, rng, model := mustOpen(t, opts), rand.New(rand.NewPCG(1, 2)), usageModel{}
-	wantUsage(t, "without data", s, Usage{})
+	wantUsage(t, "without data", s, counted{})
 	for lsn := uint64(1); lsn <= 40; lsn++ {
 		writes, shapes := model.write(rng, lsn)
 		if lsn%2 == 1 {
-			if got, err := s.UsageWith(t.Context(), 0, shapes); err != nil || got != model.usage() {
+			if got, err := s.UsageWith(t.Context(), 0, shapes); err != nil || countedOf(got) != model.usage() {
 				t.Fatalf("before entry %d is applied: %+v, %v, want %+v", lsn, got, err, model.usage())
 			}
 		}
@@ -71,13 +84,13 @@ func TestCount(t *testing.T) {
 	s.mu.Lock()
 	s.tallies[generation{0, s.checkpoints[0].Generation}] = tally{partial: true}
 	s.mu.Unlock()
-	_, _, known := s.Usage(0)
-	if keys, err := s.Count(t.Context(), 0); known || err != nil || keys != model.usage().Keys {
-		t.Fatalf("during the census: the usage is known: %t; the count is %d, %v", known, keys, err)
+	if _, _, known := s.Usage(0); known {
+		t.Fatal("the usage is known during the census")
 	}
+	wantCounts(t, "during the census", s, model.usage())
 
 	source := mustOpen(t, Options{Dir: t.TempDir()})
-	mustApply(t, source, batch(0, set(50, "a", "v"), set(50, "b", strings.Repeat("v", 100)), set(50, "z", "v")))
+	mustApply(t, source, batch(0, set(50, "\x00", "v"), set(50, "\x02", strings.Repeat("v", 100)), set(50, "z", "v")))
 	snap, err := source.Snapshot(0)
 	must := func(err error) {
 		t.Helper()
@@ -100,7 +113,7 @@ func TestCount(t *testing.T) {
 	must(l.Add(items[1:]))
 	wantUsage(t, "during a copy", s, model.usage())
 	must(l.Commit())
-	wantUsage(t, "after a copy", s, Usage{Keys: 2, Bytes: 103})
+	wantUsage(t, "after a copy", s, counted{0: {Keys: 1, Bytes: 2}, 2: {Keys: 1, Bytes: 101}})
 	must(s.Drop(0))
-	wantUsage(t, "after a drop", s, Usage{})
+	wantUsage(t, "after a drop", s, counted{})
 }

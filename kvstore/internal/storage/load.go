@@ -33,7 +33,7 @@ type Loader struct {
 	load       *load
 	loaded     Loaded
 	// usage is that of the items which the store has not counted yet.
-	usage Usage
+	usage Usages
 	hasher
 	ended bool
 
@@ -182,7 +182,7 @@ func (l *Loader) add(item *Item, crc uint32) error {
 		return fmt.Errorf("storage: load key %q: %w", item.Key, err)
 	}
 	l.size, l.count = l.size+cost, l.count+1
-	l.usage = l.usage.plus(s.usageOf(Shape{Key: item.Key, ValueBytes: len(item.Data), Exists: true, Expires: item.Expires != 0}))
+	l.usage = s.counting(l.usage, 1, Shape{Key: item.Key, ValueBytes: len(item.Data), Exists: true, Expires: item.Expires != 0})
 	l.loaded.Bytes += uint64(len(item.Key) + len(item.Data))
 	l.loaded.Last = append(l.loaded.Last[:0], item.Key...)
 	return nil
@@ -295,7 +295,7 @@ func (l *Loader) flush() error {
 	l.store.mu.Lock()
 	defer l.store.mu.Unlock()
 	l.store.addUsage(l.generation, l.usage)
-	l.usage = Usage{}
+	l.usage = nil
 	return err
 }
 

@@ -122,7 +122,7 @@ type Options struct {
 	// ScrubEvery is the interval between the starts of two verifications. Default
 	// 24 hours.
 	ScrubEvery time.Duration
-	// CountBelow selects the keys that a [Usage] describes: those that sort below it.
+	// CountBelow selects the keys that [Usages] describe: those that sort below it.
 	CountBelow []byte
 	// OnDamage is called when the data of a partition are found to be damaged, once
 	// until the data are replaced. It is not called for damage that was recorded

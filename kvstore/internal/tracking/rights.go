@@ -36,7 +36,7 @@ func (c *Client) mayRead(key []byte) bool {
 // checkRights empties the cache if the rights have changed. The client could otherwise keep keys
 // whose changes it must not learn. The caller holds the lock.
 func (c *Client) checkRights() {
-	if u := userOf(c.rights); u.Role != c.user.Role || !slices.Equal(u.Prefixes, c.user.Prefixes) {
+	if u := userOf(c.rights); u.Role != c.user.Role || !slices.Equal(u.Prefixes, c.user.Prefixes) || !slices.Equal(u.Databases, c.user.Databases) {
 		c.user = u
 		c.flush()
 	}

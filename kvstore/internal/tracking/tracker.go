@@ -138,16 +138,17 @@ func (t *Tracker) followAll() (starting []*part, all bool) {
 	return starting, all
 }
 
-// report invalidates the keys that some entries of a partition have written.
+// report invalidates the keys that some entries of a partition have written. Like Redis, it
+// ignores in which database a client has read a key.
 func (t *Tracker) report(p *part, entries []watch.Written) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, e := range entries {
 		for _, stored := range e.Keys {
-			key, _ := command.ClientKey(stored)
+			database, key, _ := command.SplitKey(stored)
 			for r := p.reads[string(key)]; r != nil; {
 				next := r.next
-				if !includes(r.since, e.At) {
+				if r.client.user.MayUse(database) && !includes(r.since, e.At) {
 					r.client.changed(r.key)
 				}
 				r = next
@@ -157,7 +158,7 @@ func (t *Tracker) report(p *part, entries []watch.Written) {
 				if name == "" {
 					name = string(key)
 				}
-				if c.mayRead(key) && !includes(c.began[p], e.At) {
+				if c.mayRead(key) && c.user.MayUse(database) && !includes(c.began[p], e.At) {
 					c.changed(name)
 				}
 			}

@@ -293,6 +293,20 @@ func TestUserLearnsOnlyOfKeysThatItMayRead(t *testing.T) {
 	}
 }
 
+func TestUserLearnsOnlyOfItsDatabases(t *testing.T) {
+	inWorld(t, func(w *world) {
+		u := &user{} // with a prefix, it has only database 0
+		u.prefix.Store("a")
+		reader, listener, admin := w.connect("", u), w.connect("BCAST", u), w.connect("", nil)
+		reader.read("a")
+		admin.read("a")
+		w.logs[0].report([]watch.Written{{At: partition.Position{Epoch: 2}, Keys: [][]byte{command.StoredKey(1, []byte("a"))}}})
+		reader.want("")
+		listener.want("")
+		admin.want("a")
+	})
+}
+
 func TestFullTablesInvalidateEarly(t *testing.T) {
 	inWorld(t, func(w *world) {
 		const size = api.MaxKeyBytes + readOverhead

@@ -147,7 +147,7 @@ func ParseStep(r message.Request) (*Step, error) {
 func (s *Step) Within(partitions int) bool { return int(max(s.Partition, s.id.Home)) < partitions }
 
 func ofClient(key []byte) bool {
-	_, ok := command.ClientKey(key)
+	_, _, ok := command.SplitKey(key)
 	return ok
 }
 

@@ -143,7 +143,7 @@ func (t *Table) Effects(s *Step, x *execute.Execution) {
 func (t *Table) decisionEffects(s *Step, all []op.Op) (own []op.Op) {
 	s.shares = nil
 	for _, o := range all {
-		name, _ := command.ClientKey(o.Key)
+		_, name, _ := command.SplitKey(o.Key)
 		remote := s.Request.Remote[string(name)]
 		if remote == nil {
 			own = append(own, o)

@@ -239,11 +239,11 @@ func (a *changesAnswer) add(e partition.Entry, wanted *prefixes) (size int, err 
 		size += a.Tail.add(a.To, decoded)
 	}
 	for _, o := range decoded.Ops {
-		key, ok := command.ClientKey(o.Key)
+		database, key, ok := command.SplitKey(o.Key)
 		if !ok || wanted.longest(key) < 0 {
 			continue
 		}
-		c := api.Change{Key: bytes.Clone(key), Value: bytes.Clone(o.Value), Deleted: o.Kind == op.Delete, Version: command.Version(o.VersionIn(e.Position()))}
+		c := api.Change{Database: database, Key: bytes.Clone(key), Value: bytes.Clone(o.Value), Deleted: o.Kind == op.Delete, Version: command.Version(o.VersionIn(e.Position()))}
 		if o.Version.LSN != 0 {
 			c.Entry = e.LSN
 		}

@@ -14,11 +14,11 @@ import (
 //
 //	format (1) | number of the event | count | partition, epoch, LSN ... | CRC32C (4)
 //
-// The CRC also covers the UUID of the cluster and the prefix.
+// The CRC also covers the database, the UUID of the cluster and the prefix.
 const watchFormat = 2
 
 var (
-	errCursor  = api.Errorf(api.CodeBadRequest, "cursor: it is not from a watch of this cluster with this prefix")
+	errCursor  = api.Errorf(api.CodeBadRequest, "cursor: it is not from a watch of this cluster with this prefix and database")
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 

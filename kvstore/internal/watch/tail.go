@@ -28,7 +28,7 @@ type tailAnswer struct {
 func (a *tailAnswer) add(at partition.Position, e op.Entry) (size int) {
 	w := Written{At: at}
 	for _, o := range e.Ops {
-		if _, ok := command.ClientKey(o.Key); ok {
+		if _, _, ok := command.SplitKey(o.Key); ok {
 			w.Keys = append(w.Keys, bytes.Clone(o.Key))
 		}
 	}

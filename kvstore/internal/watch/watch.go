@@ -85,6 +85,8 @@ func (wr *Watcher) Close() {
 // Request selects the keys of a watch.
 type Request struct {
 	Prefix []byte
+	// Database may be [api.AllDatabases].
+	Database int
 	// Cursor continues an earlier watch. Without it, the watch starts with the next change.
 	Cursor string
 }
@@ -94,9 +96,10 @@ type Request struct {
 // reported once, whichever node it was read from.
 type watch struct {
 	*Watcher
-	prefix []byte
-	emit   func(api.WatchEvent) error
-	// scope is what cursors are valid for: the cluster and the prefix.
+	prefix   []byte
+	database int
+	emit     func(api.WatchEvent) error
+	// scope is what cursors are valid for: the database, the cluster and the prefix.
 	scope []byte
 
 	number   uint64
@@ -114,7 +117,7 @@ func (wr *Watcher) Watch(ctx context.Context, req Request, emit func(api.WatchEv
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	defer context.AfterFunc(wr.open, end)()
-	w := &watch{Watcher: wr, prefix: req.Prefix, emit: emit}
+	w := &watch{Watcher: wr, prefix: req.Prefix, database: req.Database, emit: emit}
 	if err := w.start(ctx, req.Cursor); err != nil {
 		return err
 	}
@@ -215,6 +218,9 @@ func lsnOf(c api.Change) uint64 {
 
 // advance moves the position of a partition, and reports the changes up to there.
 func (w *watch) advance(i int, to partition.Position, changes []api.Change) error {
+	if w.database != api.AllDatabases { // primaries send the changes of all databases
+		changes = slices.DeleteFunc(changes, func(c api.Change) bool { return c.Database != w.database })
+	}
 	if w.read[i].At = to; len(changes) == 0 {
 		return nil
 	}
@@ -253,6 +259,9 @@ func (w *watch) start(ctx context.Context, cursor string) error {
 	}
 	m := w.node.Map()
 	w.scope = append([]byte(m.ClusterUUID), w.prefix...)
+	if w.database != 0 {
+		w.scope = append([]byte{byte(w.database)}, w.scope...)
+	}
 	if cursor != "" {
 		if w.number, w.read, err = decodeWatch(cursor, w.scope); err != nil || w.read[len(w.read)-1].Partition >= len(m.Partitions) {
 			return errCursor

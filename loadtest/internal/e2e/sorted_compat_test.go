@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -12,7 +13,21 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
+
+// startOneUpgraded starts two nodes of a release, and a third of this tree.
+func startOneUpgraded(t *testing.T, ctx context.Context, r release.Release) *localcluster.Cluster {
+	c := newCluster(t, 3)
+	for i, n := range c.Nodes() {
+		if i < 2 {
+			c.Install(i, programsOf(t, r).kvnode)
+		}
+		must(t, "start", n.Start(ctx))
+	}
+	must(t, "wait", c.WaitInSync(ctx))
+	return c
+}
 
 // Old nodes, as the endpoint or as a primary, refuse ranges with the fix and delete nothing.
 func TestCompatRangesNeedAnUpgrade(t *testing.T) {
@@ -21,14 +36,7 @@ func TestCompatRangesNeedAnUpgrade(t *testing.T) {
 			t.Skip("this release has ranges")
 		}
 		ctx := within(t, 3*time.Minute)
-		c := newCluster(t, 3)
-		for i, n := range c.Nodes() {
-			if i < 2 {
-				c.Install(i, programsOf(t, r).kvnode)
-			}
-			must(t, "start", n.Start(ctx))
-		}
-		must(t, "wait", c.WaitInSync(ctx))
+		c := startOneUpgraded(t, ctx, r)
 		const keys = 100
 		setOrdered(t, ctx, clientOf(t, c, 0), "k/", keys, nil, 0)
 		for _, i := range []int{0, 2} {

@@ -2,8 +2,8 @@
 //
 // A backup has one file for each partition, as of one moment, and a [Manifest]. The moments are
 // such that the files hold each transaction wholly or not at all. A file is compressed with zstd.
-// Each line is a JSON object with a key, its value, and the time when it expires, if any. Keys and
-// values that are not text are in base64, as in the HTTP API.
+// Each line is a JSON object with a key, its value, the time when it expires, if any, and its
+// database, unless that is 0. Keys and values that are not text are in base64, as in the HTTP API.
 package backup
 
 import (
@@ -19,9 +19,10 @@ import (
 )
 
 const (
-	// format is the version of the format that this package writes and reads.
-	format       = 1
-	manifestName = "manifest.json"
+	// format is the version of the format, unless a key or a user names a database. Then it is
+	// formatWithDatabases, which releases refuse, because they would merge the databases.
+	format, formatWithDatabases = 1, 2
+	manifestName                = "manifest.json"
 	// MinRate is the minimum of bytes per second. With less, the nodes would end a snapshot
 	// before the next page of it is read.
 	MinRate = 64 << 10
@@ -104,8 +105,8 @@ func readManifest(ctx context.Context, from Place) (m Manifest, err error) {
 	if err := json.NewDecoder(setting.Decode(r)).Decode(&m); err != nil {
 		return m, fmt.Errorf("%s in %s is damaged: %w", manifestName, from, err)
 	}
-	if m.Format != format {
-		return m, fmt.Errorf("%s has format %d, and this program reads format %d: use the version that made the backup, or a newer one", from, m.Format, format)
+	if m.Format != format && m.Format != formatWithDatabases {
+		return m, fmt.Errorf("%s has format %d, and this program reads formats up to %d: use the version that made the backup, or a newer one", from, m.Format, formatWithDatabases)
 	}
 	if m.Partitions < 1 || len(m.Files) > m.Partitions {
 		return m, fmt.Errorf("%s in %s is damaged: it has %d files for %d partitions", manifestName, from, len(m.Files), m.Partitions)

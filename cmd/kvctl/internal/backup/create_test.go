@@ -73,7 +73,7 @@ func (m *model) Accept() (net.Conn, error) {
 func (m *model) commit() {
 	m.transactions++
 	for p := range m.logs {
-		c := api.Change{Key: []byte{byte('a' + p), byte(125 + m.random.IntN(6))}, Deleted: m.random.IntN(3) == 0}
+		c := api.Change{Database: 15 * m.random.IntN(2), Key: []byte{byte('a' + p), byte(127 + m.random.IntN(3))}, Deleted: m.random.IntN(3) == 0}
 		if !c.Deleted {
 			c.Value = append([]byte{}, strings.Repeat(strconv.Itoa(m.transactions)+"\xff", m.random.IntN(3))...)
 		}
@@ -81,11 +81,13 @@ func (m *model) commit() {
 	}
 }
 
+// state returns the values by the byte of their database, followed by their key.
 func (m *model) state(partitions ...[]api.Change) map[string]string {
 	state := map[string]string{}
 	for _, c := range slices.Concat(partitions...) {
-		if state[string(c.Key)] = string(c.Value); c.Deleted {
-			delete(state, string(c.Key))
+		key := string(rune(c.Database)) + string(c.Key)
+		if state[key] = string(c.Value); c.Deleted {
+			delete(state, key)
 		}
 	}
 	return state
@@ -103,7 +105,7 @@ func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p, _ := strconv.Atoi(r.URL.Query().Get(api.QueryPartition))
 		var page api.ScanAnswer
 		for key, value := range m.state(m.logs[p]) {
-			page.Items = append(page.Items, api.ScanItem{Key: []byte(key), Value: append([]byte{}, value...)})
+			page.Items = append(page.Items, api.ScanItem{Database: int(key[0]), Key: []byte(key[1:]), Value: append([]byte{}, value...)})
 		}
 		m.mu.Unlock()
 		select {
@@ -199,7 +201,7 @@ func (m *model) check() {
 	}
 	got := map[string]string{}
 	for _, f := range manifest.Files {
-		if err := readFile(m.t.Context(), m.place, f, func(r bulk.Record) error { got[r.Key] = string(r.Value); return nil }); err != nil {
+		if err := readFile(m.t.Context(), m.place, f, func(r bulk.Record) error { got[string(rune(r.Database))+r.Key] = string(r.Value); return nil }); err != nil {
 			m.t.Fatal(err)
 		}
 	}

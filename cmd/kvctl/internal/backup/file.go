@@ -27,6 +27,8 @@ type File struct {
 	Keys  int       `json:"keys"`
 	// SHA256 is the checksum of the compressed file.
 	SHA256 string `json:"sha256"`
+	// Databases is set if some keys are outside database 0.
+	Databases bool `json:"databases,omitempty"`
 }
 
 const fileEnding = ".ndjson.zst"
@@ -34,7 +36,7 @@ const fileEnding = ".ndjson.zst"
 func partitionName(partition int) string { return fmt.Sprintf("partition-%d", partition) }
 
 // writeLines writes a new file whose name begins with stem.
-func writeLines[Line any](ctx context.Context, to Place, stem string, now time.Time, all iter.Seq2[Line, error]) (File, error) {
+func writeLines[Line interface{ Record() bulk.Record }](ctx context.Context, to Place, stem string, now time.Time, all iter.Seq2[Line, error]) (File, error) {
 	// The random part keeps a file apart from the one that it replaces, and from those of
 	// another backup that runs to the same place.
 	f := File{Name: stem + now.Format("-20060102T150405-") + rand.Text()[:8] + fileEnding, Taken: now}
@@ -55,6 +57,7 @@ func writeLines[Line any](ctx context.Context, to Place, stem string, now time.T
 				return err
 			}
 			f.Keys++
+			f.Databases = f.Databases || line.Record().Database != 0
 		}
 		return nil
 	})

@@ -32,7 +32,7 @@ type change struct {
 }
 
 // identity is the same for two records if one replaces the other.
-func identity(r bulk.Record) string { return r.Key }
+func identity(r bulk.Record) string { return string(rune(r.Database)) + r.Key }
 
 // follower has what a run has read from the logs and not yet written.
 type follower struct {
@@ -147,7 +147,7 @@ func (r *run) add(l api.LogChanges) {
 		r.pending[p] = map[string]change{}
 	}
 	for _, c := range l.Changes {
-		record := bulk.Record{Key: string(c.Key), Value: c.Value}
+		record := bulk.Record{Database: c.Database, Key: string(c.Key), Value: c.Value}
 		if c.TTL != 0 {
 			record.Expires = now.Add(time.Duration(c.TTL) * time.Millisecond).Truncate(time.Millisecond)
 		}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
-	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 // Restored says what a restore has done.
@@ -39,16 +38,11 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	if o.Users && m.Users == nil {
 		return done, fmt.Errorf("%s has no users, because it was made without --users: leave out --users, and create them with kvctl user create", from)
 	}
-	if !o.Continue {
-		for item, err := range c.Client.Scan(ctx, "", client.ScanOptions{PageItems: 1}) {
-			if err != nil {
-				return done, err
-			}
-			return done, fmt.Errorf("the cluster has keys, such as %q: restore into an empty one; to continue a restore that was interrupted, use --continue, which keeps all keys that exist", item.Key)
-		}
-	}
 	cluster, err := bulk.Connect(ctx, c.Client)
 	if err != nil {
+		return done, err
+	}
+	if err := checkTarget(ctx, cluster, m, o); err != nil {
 		return done, err
 	}
 	if o.Users {
@@ -64,6 +58,21 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	n, err := cluster.Write(ctx, records(ctx, from, m), bulk.WriteOptions{})
 	done.Written, done.Kept, done.Expired = n[bulk.Created], n[bulk.Unchanged]+n[bulk.Kept]+n[bulk.Locked], n[bulk.Expired]
 	return done, err
+}
+
+// checkTarget returns an error if the cluster cannot take the backup.
+func checkTarget(ctx context.Context, cluster *bulk.Cluster, m Manifest, o RestoreOptions) error {
+	if m.Format >= formatWithDatabases && !cluster.HasDatabases {
+		return errors.New("the backup has keys or users of other databases than 0, and the cluster has only that one: upgrade all nodes first")
+	}
+	if o.Continue {
+		return nil
+	}
+	keys, err := cluster.FirstKeys(ctx, "")
+	if len(keys) > 0 {
+		return fmt.Errorf("the cluster has keys, such as %v: restore into an empty one; to continue a restore that was interrupted, use --continue, which keeps all keys that exist", keys[0])
+	}
+	return err
 }
 
 // records returns the keys of all files.

@@ -84,6 +84,9 @@ func (r *run) write(ctx context.Context, m Manifest) error {
 			return fmt.Errorf("another backup is writing to %s: wait for it, or choose another place", r.to)
 		}
 	}
+	if slices.ContainsFunc(r.manifest.Files, func(f File) bool { return f.Databases }) || m.Users != nil && m.Users.Databases {
+		m.Format = formatWithDatabases
+	}
 	text, err := json.MarshalIndent(m, "", "  ")
 	if err != nil {
 		return err

@@ -24,6 +24,8 @@ type UsersFile struct {
 	Name   string `json:"name"`
 	Count  int    `json:"count"`
 	SHA256 string `json:"sha256"`
+	// Databases is set if a user has a list of databases.
+	Databases bool `json:"databases,omitempty"`
 }
 
 // users is the content of that file.
@@ -63,6 +65,10 @@ func writeUsers(ctx context.Context, c Cluster, to Place) (*UsersFile, error) {
 	// With the checksum in the name, a continued backup never replaces a file that the manifest names.
 	sum := fmt.Sprintf("%x", sha256.Sum256(content))
 	f := &UsersFile{Name: "users-" + sum[:16] + ".json", Count: len(all), SHA256: sum}
+	for _, account := range all {
+		var user api.User
+		f.Databases = f.Databases || json.Unmarshal([]byte(account), &user) == nil && len(user.Databases) > 0
+	}
 	return f, to.create(ctx, f.Name, func(w io.Writer) error {
 		_, err := w.Write(content)
 		return err

@@ -144,7 +144,7 @@ func TestScanReturnsEachKeyOnceWhenItsSnapshotEnds(t *testing.T) {
 		}
 	})
 	keys := ""
-	if err := c.Scan(t.Context(), "", func(r Record) error { keys += r.Key; return nil }); err != nil || keys != "abc" {
+	if err := c.Scan(t.Context(), 0, "", func(r Record) error { keys += r.Key; return nil }); err != nil || keys != "abc" {
 		t.Errorf("%q, %v", keys, err)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -14,6 +15,8 @@ import (
 type Cluster struct {
 	UUID       string
 	Partitions int
+	// HasDatabases is false if the cluster's protocol has only database 0.
+	HasDatabases bool
 
 	client *client.Client
 	// The cluster's clock showed remote when this machine's clock showed local.
@@ -30,23 +33,30 @@ func Connect(ctx context.Context, c *client.Client) (*Cluster, error) {
 		return nil, api.Errorf(api.CodeUnavailable, "the node has not joined a cluster yet: see kvctl cluster wait")
 	}
 	now := time.Now()
-	return &Cluster{UUID: status.ClusterUUID, Partitions: status.PartitionCount, client: c, remote: cmp.Or(status.Time, now), local: now}, nil
+	return &Cluster{
+		UUID: status.ClusterUUID, Partitions: status.PartitionCount, HasDatabases: status.Protocol >= protocol.Databases,
+		client: c.Database(0), remote: cmp.Or(status.Time, now), local: now,
+	}, nil
 }
 
 // Now returns the time of the cluster. If the clock of this machine decided and was wrong, values
 // would be omitted as expired.
 func (c *Cluster) Now() time.Time { return c.remote.Add(time.Since(c.local)).UTC() }
 
-// Snapshot returns the keys of a partition that have the prefix, sorted and as of one moment. It
-// ends with [api.ErrSnapshotGone] if the partition moves in the meantime.
+// Snapshot returns the keys of a partition that have the prefix, as of one moment. They are sorted by
+// database, and then by key. It ends with [api.ErrSnapshotGone] if the partition moves in the meantime.
 func (c *Cluster) Snapshot(ctx context.Context, partition int, prefix string) Records {
+	return c.snapshot(ctx, 0, prefix, client.ScanOptions{Partition: &partition, AllDatabases: c.HasDatabases})
+}
+
+func (c *Cluster) snapshot(ctx context.Context, database int, prefix string, o client.ScanOptions) Records {
 	return func(yield func(Record, error) bool) {
 		var taken time.Time
-		for item, err := range c.client.Scan(ctx, prefix, client.ScanOptions{Partition: &partition}) {
+		for item, err := range c.client.Database(database).Scan(ctx, prefix, o) {
 			if taken.IsZero() {
 				taken = c.Now() // not before the request, which may have waited for a failover
 			}
-			if !yield(Record{Key: item.Key, Value: item.Data, Expires: expiry(taken, item.TTL)}, err) {
+			if !yield(Record{Database: item.Database, Key: item.Key, Value: item.Data, Expires: expiry(taken, item.TTL)}, err) {
 				return
 			}
 		}
@@ -64,14 +74,14 @@ func expiry(now time.Time, ttl time.Duration) time.Time {
 // SnapshotAttempts is how often a partition is read whose snapshots end too early.
 const SnapshotAttempts = 5
 
-// Scan calls use once for each key with the prefix. If the snapshot of a partition ends too early,
-// the remaining keys come from a newer one.
-func (c *Cluster) Scan(ctx context.Context, prefix string, use func(Record) error) error {
+// Scan calls use once for each key of a database with the prefix. If the snapshot of a partition ends
+// too early, the remaining keys come from a newer one.
+func (c *Cluster) Scan(ctx context.Context, database int, prefix string, use func(Record) error) error {
 	for partition := range c.Partitions {
 		// ScanOptions.Newer would hide the moment from which the times to live count.
-		last, err := c.scanAfter(ctx, partition, prefix, "", use)
+		last, err := c.scanAfter(ctx, database, partition, prefix, "", use)
 		for n := 1; n < SnapshotAttempts && errors.Is(err, api.ErrSnapshotGone); n++ {
-			last, err = c.scanAfter(ctx, partition, prefix, last, use)
+			last, err = c.scanAfter(ctx, database, partition, prefix, last, use)
 		}
 		if err != nil {
 			return err
@@ -81,8 +91,8 @@ func (c *Cluster) Scan(ctx context.Context, prefix string, use func(Record) erro
 }
 
 // scanAfter calls use for the keys after last, and returns the last key that it has reached.
-func (c *Cluster) scanAfter(ctx context.Context, partition int, prefix, last string, use func(Record) error) (string, error) {
-	for r, err := range c.Snapshot(ctx, partition, prefix) {
+func (c *Cluster) scanAfter(ctx context.Context, database, partition int, prefix, last string, use func(Record) error) (string, error) {
+	for r, err := range c.snapshot(ctx, database, prefix, client.ScanOptions{Partition: &partition}) {
 		if err == nil && r.Key > last {
 			last, err = r.Key, use(r)
 		}
@@ -93,11 +103,14 @@ func (c *Cluster) scanAfter(ctx context.Context, partition int, prefix, last str
 	return last, nil
 }
 
-// CheckRights returns [api.ErrForbidden] if a key is outside the prefixes of the user. It reads the
-// records only if the user is limited to prefixes.
+// CheckRights returns [api.ErrForbidden] if a key is outside the prefixes or the databases of the
+// user. It reads the records only if the user has such limits.
 func (c *Cluster) CheckRights(ctx context.Context, records Records) error {
 	const outsideAllPrefixes = "\xff" // prefixes are UTF-8
 	_, err := c.client.MGet(ctx, outsideAllPrefixes)
+	for database := 1; err == nil && c.HasDatabases && database < api.Databases; database++ {
+		_, err = c.client.Database(database).MGet(ctx, outsideAllPrefixes)
+	}
 	if errors.Is(err, api.ErrForbidden) {
 		_, err = c.Write(ctx, records, WriteOptions{DryRun: true})
 	}

@@ -14,8 +14,9 @@ import (
 
 // Record is a key with its value and expiry.
 type Record struct {
-	Key   string
-	Value []byte
+	Database int
+	Key      string
+	Value    []byte
 	// Expires is the time of the cluster at which the value expires, and TTL is a lifetime that
 	// begins with the write. At most one of them is set.
 	Expires time.Time
@@ -29,10 +30,14 @@ type Records = iter.Seq2[Record, error]
 
 // String names the record in a message. The result is short and safe for a terminal.
 func (r Record) String() string {
-	if r.Line == 0 {
-		return Quote(r.Key)
+	name := Quote(r.Key)
+	if r.Database != 0 {
+		name += fmt.Sprintf(" in database %d", r.Database)
 	}
-	return fmt.Sprintf("%s (line %d)", Quote(r.Key), r.Line)
+	if r.Line != 0 {
+		name += fmt.Sprintf(" (line %d)", r.Line)
+	}
+	return name
 }
 
 // Quote quotes a user's text for a message, and shortens it if it is long.
@@ -45,9 +50,9 @@ func Quote(text string) string {
 }
 
 // IsLock reports whether the record is a lock that a client holds: a token that expires, under
-// an [api.LockKey].
+// an [api.LockKey] in database 0.
 func (r Record) IsLock() bool {
-	if r.Expires.IsZero() || !strings.HasPrefix(r.Key, api.LockKey("")) {
+	if r.Database != 0 || r.Expires.IsZero() || !strings.HasPrefix(r.Key, api.LockKey("")) {
 		return false
 	}
 	_, err := strconv.ParseUint(string(r.Value), 10, 64)
@@ -65,11 +70,12 @@ type JSON struct {
 	Value       *string   `json:"value,omitempty"`
 	ValueBase64 []byte    `json:"value_base64,omitempty"`
 	Expires     time.Time `json:"expires,omitzero"`
+	Database    int       `json:"db,omitempty"`
 }
 
 // JSON returns the JSON form of a record that was read from a cluster.
 func (r Record) JSON() JSON {
-	j := JSON{Expires: r.Expires}
+	j := JSON{Expires: r.Expires, Database: r.Database}
 	j.Key, j.KeyBase64 = api.Text([]byte(r.Key))
 	j.Value, j.ValueBase64 = api.Text(r.Value)
 	return j
@@ -77,7 +83,7 @@ func (r Record) JSON() JSON {
 
 // Record is the inverse of [Record.JSON].
 func (j JSON) Record() Record {
-	r := Record{Key: string(j.KeyBase64), Value: j.ValueBase64, Expires: j.Expires}
+	r := Record{Key: string(j.KeyBase64), Value: j.ValueBase64, Expires: j.Expires, Database: j.Database}
 	if j.Key != nil {
 		r.Key = *j.Key
 	}

@@ -68,11 +68,12 @@ type spoolHeader struct {
 	KeySize, ValueSize uint32
 	Line, ExpiresMilli int64
 	TTL                time.Duration
+	Database           uint8
 }
 
 func (b *bucket) add(r Record) (err error) {
 	b.count++
-	h := spoolHeader{uint32(len(r.Key)), uint32(len(r.Value)), int64(r.Line), r.Expires.UnixMilli(), r.TTL}
+	h := spoolHeader{uint32(len(r.Key)), uint32(len(r.Value)), int64(r.Line), r.Expires.UnixMilli(), r.TTL, uint8(r.Database)}
 	if b.tail, err = binary.Append(b.tail, binary.LittleEndian, &h); err != nil {
 		return err
 	}
@@ -96,6 +97,11 @@ func (b *bucket) add(r Record) (err error) {
 	return nil
 }
 
+// digest identifies the key of a record in its database.
+func (r Record) digest() [sha256.Size]byte {
+	return sha256.Sum256(append([]byte{byte(r.Database)}, r.Key...))
+}
+
 // latest yields the last record of each key, and reports whether the sequence continues.
 func (b *bucket) latest(yield func(Record, error) bool, replaced func(Record)) bool {
 	remaining := map[[sha256.Size]byte]int{} // by digest, because keys may be long
@@ -104,10 +110,10 @@ func (b *bucket) latest(yield func(Record, error) bool, replaced func(Record)) b
 			yield(r, err)
 			return false
 		}
-		remaining[sha256.Sum256([]byte(r.Key))]++
+		remaining[r.digest()]++
 	}
 	for r, err := range b.all {
-		digest := sha256.Sum256([]byte(r.Key))
+		digest := r.digest()
 		if remaining[digest]--; err == nil && remaining[digest] > 0 {
 			replaced(r)
 		} else if !yield(r, err) || err != nil {
@@ -141,5 +147,5 @@ func readSpooled(in io.Reader) (Record, error) {
 	}
 	data := make([]byte, h.KeySize+h.ValueSize)
 	_, err := io.ReadFull(in, data)
-	return Record{Key: string(data[:h.KeySize]), Value: data[h.KeySize:], Expires: time.UnixMilli(h.ExpiresMilli).UTC(), TTL: h.TTL, Line: int(h.Line)}, err
+	return Record{Database: int(h.Database), Key: string(data[:h.KeySize]), Value: data[h.KeySize:], Expires: time.UnixMilli(h.ExpiresMilli).UTC(), TTL: h.TTL, Line: int(h.Line)}, err
 }

@@ -36,6 +36,12 @@ type timerGuard struct {
 func (g *timerGuard) filter(ctx context.Context, records Records) Records {
 	return func(yield func(Record, error) bool) {
 		for r, err := range records {
+			if err == nil && r.Database != 0 { // objects are only in database 0
+				if !yield(r, nil) {
+					return
+				}
+				continue
+			}
 			ofTimer := strings.HasPrefix(r.Key, api.TimerPrefix) || strings.HasPrefix(r.Key, api.ReceiptPrefix)
 			if err == nil && ofTimer && g.written == "" {
 				err = g.begin(ctx, r.Key)

@@ -53,7 +53,7 @@ type WriteOptions struct {
 	Done func(Record, Outcome)
 }
 
-// Write stores records, whose keys must be distinct. It is safe to repeat after an error. The
+// Write stores records, whose keys must be distinct in each database. It is safe to repeat after an error. The
 // counts then lack the batches that were in flight.
 func (c *Cluster) Write(ctx context.Context, records Records, o WriteOptions) (Counts, error) {
 	timers := timerGuard{client: c.client, dryRun: o.DryRun}
@@ -83,25 +83,28 @@ func (c *Cluster) write(ctx context.Context, records Records, o WriteOptions) (C
 	return w.counts, err
 }
 
-// batch is records of one partition.
+// place is a database in a partition.
+type place struct{ partition, database int }
+
+// batch is records of one place.
 type batch struct {
 	records []Record
 	size    int
 }
 
-// inBatches groups the records by partition, because a batch costs the cluster little more than
+// inBatches groups the records by place, because a batch costs the cluster little more than
 // a single write.
 func inBatches(records Records, partitions int, send func(batch) error) error {
-	open, total := map[int]batch{}, 0
-	flush := func(partition int) error {
-		b := open[partition]
-		delete(open, partition)
+	open, total := map[place]batch{}, 0
+	flush := func(p place) error {
+		b := open[p]
+		delete(open, p)
 		total -= b.size
 		return send(b)
 	}
 	flushAll := func() error {
-		for partition := range open {
-			if err := flush(partition); err != nil {
+		for p := range open {
+			if err := flush(p); err != nil {
 				return err
 			}
 		}
@@ -111,7 +114,7 @@ func inBatches(records Records, partitions int, send func(batch) error) error {
 		if err != nil {
 			return err
 		}
-		p := topology.PartitionOf(topology.HashCRC16Slots, r.Key, partitions)
+		p := place{topology.PartitionOf(topology.HashCRC16Slots, r.Key, partitions), r.Database}
 		switch {
 		case total >= windowBytes:
 			err = flushAll()
@@ -193,7 +196,7 @@ func (w *writer) apply(ctx context.Context, records []Record, plan []Outcome) er
 	if w.DryRun || len(commands) == 0 {
 		return nil
 	}
-	_, err := w.client.Batch(ctx, commands...)
+	_, err := w.client.Database(records[0].Database).Batch(ctx, commands...)
 	return err
 }
 
@@ -205,7 +208,7 @@ func (w *writer) compare(ctx context.Context, records []Record, plan []Outcome) 
 		keys[i] = r.Key
 	}
 	w.reading.Lock()
-	results, err := w.client.MGet(ctx, keys...)
+	results, err := w.client.Database(records[0].Database).MGet(ctx, keys...)
 	w.reading.Unlock()
 	if errors.Is(err, api.ErrTooLarge) || errors.Is(err, api.ErrForbidden) {
 		half := len(records) / 2
@@ -233,7 +236,7 @@ const (
 
 // decide returns what to do with a record, given the state of its key.
 func decide(r Record, state api.Result, now time.Time, overwrite bool) Outcome {
-	stored := Record{Key: r.Key, Value: state.Value, Expires: expiry(now, time.Duration(state.TTL)*time.Millisecond)}
+	stored := Record{Database: r.Database, Key: r.Key, Value: state.Value, Expires: expiry(now, time.Duration(state.TTL)*time.Millisecond)}
 	expires := cmp.Or(r.Expires, expiry(now, r.TTL))
 	alike := bytes.Equal(r.Value, stored.Value) && expires.IsZero() == stored.Expires.IsZero()
 	shift := stored.Expires.Sub(expires)

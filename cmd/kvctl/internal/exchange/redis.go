@@ -32,6 +32,8 @@ const (
 type Redis struct {
 	scheme  string
 	options redis.Options
+	// OneDatabase limits [Redis.Read] to the database of the URL. It is set if the URL names one.
+	OneDatabase bool
 }
 
 // ParseRedis parses a URL like redis://user:password@host:port/db. The argument password applies if
@@ -52,8 +54,10 @@ func ParseRedis(address, password string, timeout time.Duration) (*Redis, error)
 	o.Protocol, o.DisableIdentity, o.ContextTimeoutEnabled = 2, true, true
 	// After a new connection, the server may have restarted, and the cursor of a scan would miss keys.
 	o.MaxRetries, o.DialerRetries, o.DialTimeout, o.ReadTimeout = -1, 1, timeout, timeout
-	return &Redis{scheme, *o}, nil
+	return &Redis{scheme, *o, namesDatabase.MatchString(rest[at+1:])}, nil
 }
+
+var namesDatabase = regexp.MustCompile(`/\d|[?&]db=`)
 
 func unescaped(text string) string {
 	if plain, err := url.PathUnescape(text); err == nil {
@@ -64,14 +68,17 @@ func unescaped(text string) string {
 
 // String returns the URL without user and password.
 func (r *Redis) String() string {
+	if !r.OneDatabase {
+		return r.scheme + "://" + r.options.Addr
+	}
 	return fmt.Sprintf("%s://%s/%d", r.scheme, r.options.Addr, r.options.DB)
 }
 
 // silenceRedis stops the client from logging the errors that it also returns.
 var silenceRedis = sync.OnceFunc(logging.Disable)
 
-// Read passes all strings to the sink, and skips keys of other types. Their expiry counts from now,
-// which is the clock of the destination.
+// Read passes all strings to the sink, and skips keys of other types. Each has the number of its
+// database, which may be one that the cluster lacks. Their expiry counts from now, which is the clock of the destination.
 func (r *Redis) Read(ctx context.Context, now func() time.Time, to Sink) error {
 	silenceRedis()
 	server := redisServer{redis.NewClient(new(r.options)), now, to}
@@ -82,7 +89,7 @@ func (r *Redis) Read(ctx context.Context, now func() time.Time, to Sink) error {
 	case clustered:
 		err = r.readCluster(ctx, server)
 	default:
-		err = server.readAlone(ctx)
+		err = r.readServer(ctx, server)
 	}
 	switch {
 	case err == nil:
@@ -108,18 +115,38 @@ type redisServer struct {
 
 var keyspaceLine = regexp.MustCompile(`(?m)^db(\d+):keys=(\d+)`)
 
-// readAlone reads a server that is not part of a cluster.
-func (s redisServer) readAlone(ctx context.Context) error {
+// readServer reads the databases of one server.
+func (r *Redis) readServer(ctx context.Context, s redisServer) error {
 	info := s.Info(ctx).Val() // empty if the user may only read keys
 	if strings.Contains(info, "master_link_status:down") {
 		return errors.New("this is a replica without a link to its primary, and may lack keys: import from the primary")
 	}
+	if info == "" && !r.OneDatabase {
+		s.sink.Note("the server refuses INFO, so only database 0 is imported; end the URL with the number of another one to import it")
+	}
+	if err := s.scan(ctx); err != nil {
+		return err
+	}
 	for _, m := range keyspaceLine.FindAllStringSubmatch(info, -1) {
-		if m[1] != strconv.Itoa(s.Options().DB) {
+		options := r.options
+		options.Addr, options.TLSConfig = s.Options().Addr, s.Options().TLSConfig
+		switch options.DB, _ = strconv.Atoi(m[1]); {
+		case options.DB == r.options.DB:
+		case r.OneDatabase:
 			s.sink.Note(fmt.Sprintf("database %s is not imported (keys: %s); end the URL with /%[1]s to import it", m[1], m[2]))
+		default:
+			other := redisServer{redis.NewClient(&options), s.now, s.sink}
+			if err := cmp.Or(other.scan(ctx), other.Close()); err != nil {
+				return fmt.Errorf("database %d: %w", options.DB, err)
+			}
 		}
 	}
-	return s.scan(ctx)
+	return nil
+}
+
+// record returns the record of a key in the selected database.
+func (s redisServer) record(key string, value []byte) bulk.Record {
+	return bulk.Record{Database: s.Options().DB, Key: key, Value: value}
 }
 
 func (s redisServer) scan(ctx context.Context) error {
@@ -150,9 +177,9 @@ func (s redisServer) readKeys(ctx context.Context, keys []string) error {
 		switch kind, size := types[i].Val(), sizes[i].Val(); {
 		case kind == "none": // deleted since the scan
 		case kind != "string":
-			s.sink.Skip(bulk.Record{Key: key}, "the type is "+bulk.Quote(kind)+", and only strings are imported")
+			s.sink.Skip(s.record(key, nil), "the type is "+bulk.Quote(kind)+", and only strings are imported")
 		case size > api.MaxValueBytes:
-			s.sink.Skip(bulk.Record{Key: key}, fmt.Sprintf("the value has more than %d bytes", api.MaxValueBytes))
+			s.sink.Skip(s.record(key, nil), fmt.Sprintf("the value has more than %d bytes", api.MaxValueBytes))
 		default:
 			wanted, total = append(wanted, key), total+size
 		}
@@ -185,7 +212,7 @@ func (s redisServer) fetch(ctx context.Context, keys []string) error {
 		if values[i].Err() != nil || ttl == noKey {
 			continue // the string was deleted since the scan
 		}
-		r := bulk.Record{Key: key, Value: []byte(values[i].Val())}
+		r := s.record(key, []byte(values[i].Val()))
 		if ttl >= 0 {
 			r.Expires = now.Add(time.Duration(min(ttl, api.MaxTTL)) * time.Millisecond)
 		}

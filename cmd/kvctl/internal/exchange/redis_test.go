@@ -60,10 +60,22 @@ func TestRedisGivesItsStringsAndNamesTheRest(t *testing.T) {
 	if want := "empty= session=1@2030-01-01T01:00:00Z \xff=\x00\r\n"; err != nil || got.String() != want {
 		t.Errorf("%q, %v; want %q", got, err, want)
 	}
-	for _, want := range []string{`"queue\x1b": the type is "list"`, `"huge": the value has more`, "key is empty", "database 0 is not imported"} {
+	for _, want := range []string{`"queue\x1b" in database 2: the type is "list"`, `"huge" in database 2: the value has more`, "key is empty", "database 0 is not imported"} {
 		if !strings.Contains(got.said, want) {
 			t.Errorf("%q lacks %q", got.said, want)
 		}
+	}
+	whole, err := ParseRedis("redis://"+c.Options().Addr, redisPassword, time.Minute)
+	if err == nil {
+		got = new(collector)
+		err = whole.Read(t.Context(), time.Now, got)
+	}
+	in := map[string]int{}
+	for _, r := range got.records {
+		in[r.Key] = r.Database
+	}
+	if want := map[string]int{"elsewhere": 0, "empty": 2, "session": 2, "\xff": 2}; err != nil || !maps.Equal(in, want) {
+		t.Errorf("without a database in the URL: %v, %v", in, err)
 	}
 	for _, wrong := range []string{"", "wrong"} {
 		if _, err := readWith(wrong); err == nil || !strings.Contains(err.Error(), "refuses the login") {

@@ -47,7 +47,7 @@ func (r *Redis) readCluster(ctx context.Context, seed redisServer) error {
 			options.TLSConfig.ServerName = host
 		}
 		primary := redisServer{redis.NewClient(&options), seed.now, seed.sink}
-		err := primary.scan(ctx)
+		err := r.readServer(ctx, primary)
 		if err == nil {
 			err = primary.checkSlots(ctx, before)
 		}

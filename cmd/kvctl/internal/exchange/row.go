@@ -28,13 +28,14 @@ const (
 	ttlSeconds
 	ttlMillis
 	escaped
+	database
 	fieldCount
 )
 
 var fieldsByName = map[string]field{
 	"key": keyText, "keybase64": keyBase64, "value": valueText, "valuebase64": valueBase64,
 	"expires": expires, "expiresat": expires, "expiry": expires, "expiration": expires,
-	"ttl": ttlSeconds, "ttlseconds": ttlSeconds, "ttlms": ttlMillis, "escaped": escaped,
+	"ttl": ttlSeconds, "ttlseconds": ttlSeconds, "ttlms": ttlMillis, "escaped": escaped, "db": database,
 }
 
 var withoutPunctuation = strings.NewReplacer(" ", "", "-", "", "_", "", "(", "", ")", "", byteOrderMark, "")
@@ -63,9 +64,22 @@ func (r *row) record() (bulk.Record, error) {
 	key, errKey := r.data("key", keyText, keyBase64)
 	value, errValue := r.data("value", valueText, valueBase64)
 	record := bulk.Record{Key: string(key), Value: value}
-	var errExpiry error
+	var errExpiry, errDatabase error
+	record.Database, errDatabase = ParseDatabase(cmp.Or(r.word(database), "0"))
+	if errDatabase != nil {
+		errDatabase = fmt.Errorf("db is %s: %w", bulk.Quote(r.word(database)), errDatabase)
+	}
 	record.Expires, record.TTL, errExpiry = r.expiry()
-	return record, cmp.Or(errKey, errValue, errExpiry, checkLimits(record))
+	return record, cmp.Or(errKey, errValue, errExpiry, errDatabase, checkLimits(record))
+}
+
+// ParseDatabase parses the number of a database.
+func ParseDatabase(text string) (int, error) {
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 0 || n >= api.Databases {
+		return 0, fmt.Errorf("use the number of a database, from 0 to %d", api.Databases-1)
+	}
+	return n, nil
 }
 
 func (r *row) word(f field) string { return string(bytes.TrimSpace(r[f])) }

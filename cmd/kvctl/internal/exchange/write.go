@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 	"time"
 	"unicode"
@@ -24,13 +25,12 @@ const (
 )
 
 // Write writes the records that scan passes to its argument, as CSV or JSON Lines. If scan fails,
-// the output ends with a line that [Read] refuses.
-func Write(to io.Writer, f Format, scan func(use func(bulk.Record) error) error) error {
+// the output ends with a line that [Read] refuses. withDatabases adds the column db to CSV.
+func Write(to io.Writer, f Format, withDatabases bool, scan func(use func(bulk.Record) error) error) error {
 	var rows bytes.Buffer // it passes on only whole rows
 	encode := jsonEncoder(&rows)
 	if f == CSV {
-		rows.WriteString("key,value,expires,escaped\n")
-		encode = csvEncoder(&rows)
+		encode = csvEncoder(&rows, withDatabases)
 	}
 	err := scan(func(r bulk.Record) error {
 		err := encode(r)
@@ -53,7 +53,12 @@ func jsonEncoder(to io.Writer) func(bulk.Record) error {
 	return func(r bulk.Record) error { return lines.Encode(r.JSON()) }
 }
 
-func csvEncoder(to io.Writer) func(bulk.Record) error {
+// csvEncoder writes the header. The column escaped is the last, so a row that is cut short lacks it.
+func csvEncoder(to *bytes.Buffer, withDatabases bool) func(bulk.Record) error {
+	if withDatabases {
+		to.WriteString("db,")
+	}
+	to.WriteString("key,value,expires,escaped\n")
 	table := csv.NewWriter(to)
 	return func(r bulk.Record) error {
 		key, value, expires, escaped := r.Key, string(r.Value), "", ""
@@ -65,7 +70,11 @@ func csvEncoder(to io.Writer) func(bulk.Record) error {
 		if keyNeeds || valueNeeds {
 			key, value, escaped = safeKey, safeValue, percent
 		}
-		return table.WriteAll([][]string{{key, value, expires, escaped}})
+		cells := []string{strconv.Itoa(r.Database), key, value, expires, escaped}
+		if !withDatabases {
+			cells = cells[1:]
+		}
+		return table.WriteAll([][]string{cells})
 	}
 }
 

@@ -37,7 +37,7 @@ func awkward() *collector {
 func (c *collector) export(t *testing.T, f Format, end error) string {
 	t.Helper()
 	var file strings.Builder
-	err := Write(&file, f, func(use func(bulk.Record) error) error {
+	err := Write(&file, f, false, func(use func(bulk.Record) error) error {
 		for _, r := range c.records {
 			if err := use(r); err != nil {
 				return err

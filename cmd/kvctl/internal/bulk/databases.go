@@ -1,0 +1,33 @@
+package bulk
+
+import (
+	"context"
+	"errors"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+// FirstKeys returns one key with the prefix from each database that has some. It leaves out the
+// databases that the user may not read, and returns [api.ErrForbidden] if these are all.
+func (c *Cluster) FirstKeys(ctx context.Context, prefix string) (first []Record, err error) {
+	databases, forbidden := 1, 0
+	if c.HasDatabases {
+		databases = api.Databases
+	}
+	for database := range databases {
+		// A sorted scan takes one request for each node, but earlier releases have none.
+		o := client.ScanOptions{Limit: 1, Sorted: c.HasDatabases, KeysOnly: c.HasDatabases}
+		for item, err := range c.client.Database(database).Scan(ctx, prefix, o) {
+			switch {
+			case err == nil:
+				first = append(first, Record{Database: database, Key: item.Key})
+			case errors.Is(err, api.ErrForbidden) && forbidden+1 < databases:
+				forbidden++
+			default:
+				return nil, err
+			}
+		}
+	}
+	return first, nil
+}
