@@ -107,7 +107,7 @@ func (s *Service) readHere(ctx context.Context, ranges []api.LogRange) (reading,
 // head returns the position that a snapshot would have, or zero if the replica is not the primary.
 func head(ctx context.Context, r *engine.Replica) api.LogPosition {
 	state, _ := r.State().(scan.Replica)
-	_, epoch, err := state.Settle(ctx)
+	_, epoch, err := state.Settle(ctx, nil)
 	at := r.Head()
 	if err != nil || state.ConfirmPrimary(ctx, epoch) != nil {
 		return api.LogPosition{}

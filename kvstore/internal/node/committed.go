@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"time"
@@ -21,14 +22,14 @@ var _ scan.Replica = (*replica)(nil)
 const maxOver = 4 << 20
 
 // Settle implements [scan.Replica].
-func (r *replica) Settle(ctx context.Context) (clock, epoch uint64, err error) {
+func (r *replica) Settle(ctx context.Context, prefix []byte) (clock, epoch uint64, err error) {
 	if epoch = r.Serving(); epoch == 0 {
 		return 0, 0, engine.ErrNotServing
 	}
 	r.Lock()
 	clock = r.node.clock.Now()
 	r.Unlock()
-	if err := r.awaitTransactions(ctx, epoch); err != nil {
+	if err := r.awaitTransactions(ctx, epoch, prefix); err != nil {
 		return 0, 0, err
 	}
 	r.Lock()
@@ -50,15 +51,16 @@ func (r *replica) Settle(ctx context.Context) (clock, epoch uint64, err error) {
 	}
 }
 
-// awaitTransactions waits until the transactions that have keys locked have their outcome in the log.
-func (r *replica) awaitTransactions(ctx context.Context, epoch uint64) error {
+// awaitTransactions waits until the log has the outcome of the transactions that have locked keys
+// with the prefix.
+func (r *replica) awaitTransactions(ctx context.Context, epoch uint64, prefix []byte) error {
 	by := Request{}.caller(ctx)
 	defer by.Task.Close()
 	table, err := r.transactions(by.Task, epoch)
 	if err != nil {
 		return err
 	}
-	barrier := table.Barrier(func([]byte) bool { return true }, by.Task.Wake)
+	barrier := table.Barrier(func(key []byte) bool { return bytes.HasPrefix(key, prefix) }, by.Task.Wake)
 	if barrier == nil {
 		return nil
 	}

@@ -48,7 +48,7 @@ func (n *Node) CountKeys(ctx context.Context, database int) map[int]int64 {
 }
 
 func (r *replica) countKeys(ctx context.Context, space byte) (int64, error) {
-	clock, epoch, err := r.Settle(ctx)
+	clock, epoch, err := r.Settle(ctx, nil)
 	if err != nil {
 		return 0, err
 	}

@@ -206,6 +206,9 @@ func TestDecisionOutlivesCoordinatorAndParticipant(t *testing.T) {
 		}
 	}()
 	eventually(t, "the metric shows the transaction", func() bool { return nodes["a"].node.StuckTransactions() == 1 })
+	if _, err := nodes["b"].router.Scan(within(t), scan.Request{Partition: 1, Prefix: []byte("other")}); err != nil {
+		t.Errorf("a scan of other keys: %v", err)
+	}
 	c.depose("c")
 	if got := <-scanned; got != "new" {
 		t.Errorf("a scan after the answer finds %s", got)

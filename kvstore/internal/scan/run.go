@@ -129,7 +129,7 @@ func (r *reader) open(ctx context.Context) (err error) {
 	if r.replica == nil {
 		return engine.ErrNotServing
 	}
-	if r.clock, r.epoch, err = r.replica.Settle(ctx); err != nil {
+	if r.clock, r.epoch, err = r.replica.Settle(ctx, r.order.prefix()); err != nil {
 		return err
 	}
 	below := command.StoredKey(r.order.database, r.order.hi)

@@ -22,8 +22,9 @@ type Replica interface {
 	ID() uint32
 	Serving() uint64
 	// Settle reads the clock, and waits until all entries that were appended before are
-	// committed. It returns [engine.ErrNotServing] unless the replica serves.
-	Settle(ctx context.Context) (clock, epoch uint64, err error)
+	// committed. It also waits for the transactions that have locked keys whose names have the
+	// prefix. It returns [engine.ErrNotServing] unless the replica serves.
+	Settle(ctx context.Context, prefix []byte) (clock, epoch uint64, err error)
 	// ReadSnapshot returns a snapshot of the storage, and the committed writes with the prefix
 	// that it may lack, sorted by key. The caller closes the snapshot.
 	ReadSnapshot(ctx context.Context, prefix []byte) (*storage.ReadSnapshot, []storage.Write, error)
@@ -66,7 +67,7 @@ func begin(ctx context.Context, r Replica, database int, prefix []byte) (s *scan
 	}
 	// An uncommitted entry may have extended the life of a value that has expired since, and
 	// the snapshot has to show that.
-	if s.clock, s.epoch, err = r.Settle(ctx); err == nil {
+	if s.clock, s.epoch, err = r.Settle(ctx, prefix); err == nil {
 		s.snapshot, s.over, err = r.ReadSnapshot(ctx, under)
 	}
 	return s, err
