@@ -29,6 +29,13 @@ func TestRedisClientsOnThreeNodes(t *testing.T) {
 		"floats on a contended key": testContendedFloat,
 		"cursors on other nodes":    testCursorsOnOtherNodes,
 		"each key once":             testEachKeyOnce,
+
+		"scripts like those of Redis":       testScriptsLikeRedis,
+		"scripts that fail write nothing":   testFailedScripts,
+		"scripts with keys from a counter":  testKeysFromCounter,
+		"scripts that a node does not know": testUnknownScripts,
+		"scripts in a pipeline":             testPipelinedScripts,
+		"scripts of cluster clients":        testClusterScripts,
 	} {
 		t.Run(name, func(t *testing.T) {
 			must(t, plain[0].FlushAll(t.Context()).Err())

@@ -143,7 +143,7 @@ var differences = []difference{{
 		return sameType(x.ours, x.theirs) && (x.is("info", "command", "config") || x.is("client") && x.args[1] == "ID")
 	},
 }, {
-	doc:     "**Other commands** and subcommands than those above are unknown. There are no other data types, scripts or publish/subscribe.",
+	doc:     "**Other commands** and subcommands than those above are unknown. There are no other data types, and no publish/subscribe.",
 	example: "LLEN {a}none",
 	effect:  otherData,
 	excuses: func(x exchange) bool { return x.is("llen") && x.refused("ERR unknown command") },

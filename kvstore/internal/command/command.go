@@ -35,6 +35,8 @@ type Keys struct {
 	// Apart is set if the command does the same for each key, and replies with a list or a sum.
 	// It can then be divided among partitions.
 	Apart bool
+	// Counted is set if the keys follow their number instead, which is the second argument.
+	Counted bool
 }
 
 // The arguments of most commands.
@@ -43,6 +45,7 @@ var (
 	twoKeys  = Keys{First: 1, Last: 2, Step: 1}
 	eachKey  = Keys{First: 1, Last: -1, Step: 1, Apart: true}
 	keyPairs = Keys{First: 1, Last: -1, Step: 2}
+	counted  = Keys{Counted: true}
 )
 
 // The commands behind WATCH. Stamp replies with a word for the state of each key. Unchanged takes
@@ -66,6 +69,13 @@ var table = index([]Spec{
 	{Select, 2, api.OpGet, Keys{}, selectDatabase},
 	{Call, 6, OpCall, oneKey, call},
 	{Deliver, 4, OpCall, twoKeys, deliver},
+	{repeat, -4, OpScript, counted, eval},
+	{repeatReadOnly, -4, api.OpGet, counted, eval},
+
+	{"eval", -3, OpScript, counted, eval},
+	{"eval_ro", -3, api.OpGet, counted, eval},
+	{"evalsha", -3, OpScript, counted, noScript},
+	{"evalsha_ro", -3, api.OpGet, counted, noScript},
 
 	{"get", 2, api.OpGet, oneKey, get},
 	{"mget", -2, api.OpGet, eachKey, mget},
@@ -158,6 +168,10 @@ func (s *Spec) Writes() bool { return s.Op != api.OpGet && s.Op != "" }
 // KeysOf returns the keys among the arguments, whose number the command must take.
 func (s *Spec) KeysOf(args message.Args) iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
+		if s.Keys.Counted {
+			eachCounted(args, yield)
+			return
+		}
 		last := s.Keys.Last
 		if last < 0 {
 			last += len(args)
@@ -195,7 +209,7 @@ func (s *Spec) Allow(rights Rights, args message.Args) error {
 	switch {
 	case s.Op == OpCall: // a method can reach any object through a timer
 		return rights.Check(api.RoleAdmin)
-	case s.Keys.First == 0:
+	case s.Keys == Keys{}, s.Keys.Counted && s.FirstKey(args) == nil:
 		return rights.Check(role)
 	case s.Op == api.OpCheck:
 		if name, ok := LockName(args[s.Keys.First]); ok {

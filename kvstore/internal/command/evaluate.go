@@ -52,7 +52,7 @@ func (o *Outcome) Written(at partition.Position) {
 // which the result depends. Errors are those of the source, and an error if a remembered answer
 // cannot be decoded.
 func (tx *Tx) Evaluate(r *Request, now Time, source Source, dst []message.Reply) (Outcome, error) {
-	*tx = Tx{source: source, methods: r.Methods, remote: r.Remote, now: now, latest: r.Writes || len(r.Keys) > 1 || r.sweep != nil || r.fetch != nil, validUntil: math.MaxUint64}
+	*tx = Tx{request: r, source: source, methods: r.Methods, remote: r.Remote, now: now, latest: r.Writes || len(r.Keys) > 1 || r.sweep != nil || r.fetch != nil, validUntil: math.MaxUint64}
 	tx.keepsExpired = r.KeepsExpired
 	tx.space = SpaceOf(r.Database)
 	for _, key := range r.sweep {

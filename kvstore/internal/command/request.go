@@ -32,6 +32,8 @@ type Request struct {
 	// Calls is set for a command that runs a method. The primary then sets Methods, if it has any.
 	Calls   bool
 	Methods Methods
+	// Scripts runs the scripts. The node that evaluates the request sets it.
+	Scripts Scripts
 	// Reserves is set if the commands are [api.OpReserve].
 	Reserves bool
 	// Remote has the keys of other partitions, by name.

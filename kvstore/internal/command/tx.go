@@ -102,6 +102,9 @@ type Tx struct {
 	// failure is an error of the source, and refusal a limit that was passed.
 	failure error
 	refusal *api.Error
+	// request is what is evaluated. replyItems bounds the items of its replies, once a script has run.
+	request    *Request
+	replyItems int
 }
 
 // entry is a key in a transaction.

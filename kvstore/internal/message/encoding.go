@@ -109,11 +109,11 @@ func appendReplies(dst []byte, replies []Reply) []byte {
 	for i := range replies {
 		r := &replies[i]
 		switch dst = append(dst, byte(r.Kind)); r.Kind {
-		case Status, Bulk:
+		case Status, Bulk, Text, Error, Double, BigNumber:
 			dst = AppendBytes(dst, r.Bytes)
-		case Integer:
+		case Integer, Boolean:
 			dst = binary.AppendVarint(dst, r.Int)
-		case Array:
+		case Array, Map, Set:
 			dst = appendReplies(dst, r.Items)
 		case Result:
 			dst = append(dst, byte(Flag(r.Result.Found).Int))
@@ -129,7 +129,7 @@ func appendReplies(dst []byte, replies []Reply) []byte {
 func DecodeAnswer(b []byte) ([]Reply, error) {
 	d := NewDecoder(b)
 	if d.Byte() == 0 {
-		replies := d.replies(maxDepth)
+		replies := d.replies(1 + MaxDepth)
 		return replies, d.End()
 	}
 	e := new(api.Error)
@@ -139,8 +139,8 @@ func DecodeAnswer(b []byte) ([]Reply, error) {
 	return nil, e
 }
 
-// maxDepth limits how lists of replies are nested.
-const maxDepth = 16
+// MaxDepth limits how lists are nested in a reply.
+const MaxDepth = 15
 
 // Decoder reads the fields of a message. After a failure it returns zero values.
 type Decoder struct {
@@ -221,11 +221,11 @@ func (d *Decoder) replies(depth int) []Reply {
 		r := &replies[i]
 		switch r.Kind = Kind(d.Byte()); r.Kind {
 		case Nil:
-		case Status, Bulk:
+		case Status, Bulk, Text, Error, Double, BigNumber:
 			r.Bytes = d.Bytes()
-		case Integer:
+		case Integer, Boolean:
 			r.Int = d.signed()
-		case Array:
+		case Array, Map, Set:
 			r.Items = d.replies(depth - 1)
 		case Result:
 			r.Result = &api.Result{Found: d.Byte() != 0, Number: d.signed(), TTL: d.signed(), Version: string(d.Bytes()), Value: d.Bytes()}

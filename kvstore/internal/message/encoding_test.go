@@ -93,7 +93,7 @@ func TestTooManyItemsAreRefused(t *testing.T) {
 	if _, err := DecodeRequest(wide); !errors.Is(err, ErrInvalid) {
 		t.Errorf("many commands: %v", err)
 	}
-	deep := append(append([]byte{0}, bytes.Repeat([]byte{1, byte(Array)}, maxDepth)...), 0)
+	deep := append(append([]byte{0}, bytes.Repeat([]byte{1, byte(Array)}, (1+MaxDepth))...), 0)
 	for name, answer := range map[string][]byte{"many": wide, "nested": deep} {
 		if _, err := DecodeAnswer(answer); !errors.Is(err, ErrInvalid) {
 			t.Errorf("%s replies: %v", name, err)

@@ -21,7 +21,7 @@ type Request struct {
 // Kind is the type of a [Reply].
 type Kind uint8
 
-// The kinds. Their numbers are part of the encoding. Package resp alone uses those after Result.
+// The kinds. Their numbers are part of the encoding. Only package resp and scripts use those after Result.
 const (
 	// Nil is an absent value.
 	Nil Kind = iota
@@ -45,6 +45,12 @@ const (
 	Text
 	// Error is the failure in Bytes of one item of a list.
 	Error
+	// Boolean is true if Int is 1.
+	Boolean
+	// Double is a floating-point number as text in Bytes.
+	Double
+	// BigNumber is an integer as text in Bytes.
+	BigNumber
 )
 
 // Reply is what a command returns. It may share memory with the request and with the store,

@@ -121,6 +121,7 @@ func (c *call) open(rt *Router, by *Caller, r message.Request, elsewhere Elsewhe
 	if c.err == nil && c.request.OtherDatabases && rt.node.Map().Protocol < protocol.Databases {
 		c.err = command.ErrOnlyDatabase0
 	}
+	c.request.Scripts = (*scripts)(c)
 	if c.err == nil && by.Context.Err() != nil {
 		c.err = errLate(c.part)
 	}

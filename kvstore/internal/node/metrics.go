@@ -50,7 +50,7 @@ func newMetrics() *metrics {
 		}),
 		panicLog: rate.Sometimes{First: 10, Interval: time.Second},
 	}
-	for _, op := range append([]api.Op{"batch", "scan", command.OpCall}, command.Operations...) {
+	for _, op := range append([]api.Op{"batch", "scan", command.OpCall, command.OpScript}, command.Operations...) {
 		m.succeeded[string(op)] = succeeded{m.requests.WithLabelValues(string(op), "ok"), m.duration.WithLabelValues(string(op))}
 	}
 	return m

@@ -23,6 +23,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/expiry"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/history"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/script"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/watch"
 )
@@ -108,6 +109,7 @@ type Node struct {
 	cache       *cache
 	outbox      outbox
 	absences    absences
+	scripts     *script.Engine
 	program     atomic.Pointer[Program]
 	lockWritten atomic.Pointer[func(name string, deleted bool)]
 	registerer  prometheus.Registerer
@@ -166,6 +168,7 @@ func Open(opts Options) (*Node, error) {
 	n.machine, n.meter = capacity.NewMachine(filepath.Join(opts.Dir, "data"), filepath.Join(opts.Dir, "log")), capacity.NewMeter()
 	n.SetSlowRequest(opts.SlowRequest)
 	n.outbox.node, n.dial = n, opts.Dial
+	n.scripts = script.NewEngine(n.log)
 	n.applier, n.expirer = newApplier(n, opts.StoreAfter), expiry.New(expiryNode{n}, timerMemory)
 	registerer := prometheus.WrapRegistererWithPrefix("kvstore_", opts.Registerer)
 	n.registerer = registerer

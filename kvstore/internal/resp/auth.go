@@ -30,7 +30,7 @@ func (c *client) check(cmd *row, a args) error {
 		return err
 	case c.session == nil:
 		return errNoAuth
-	case cmd.run == nil && c.transaction == nil:
+	case cmd.run == nil && c.transaction == nil, cmd.Keys.Counted:
 		return nil // the store checks the rights
 	default:
 		return cmd.Allow(c.session, a)

@@ -56,6 +56,7 @@ func commandTable() map[string]*row {
 		own("ping", -1, "", (*client).ping, overtakes),
 		own("echo", 2, "", (*client).echo, overtakes),
 		own("time", 1, "", (*client).now, 0),
+		own("script", -2, "", (*client).script, 0),
 		own("config", -2, "", (*client).config, 0),
 		own("quit", -1, "", (*client).bye, open|immediate),
 		own("auth", -2, "", (*client).auth, open),
@@ -89,6 +90,7 @@ var subcommands = map[string]map[string]*int{
 	"cluster": {"keyslot": new(3), "myid": new(2), "slots": new(2), "shards": new(2), "nodes": new(2), "info": new(2)},
 	"command": {"count": new(2), "info": new(-2), "docs": new(-2), "getkeys": new(-3)},
 	"config":  {"get": new(-3)},
+	"script":  scriptSubcommands,
 }
 
 // checkArgs returns an error for an unknown subcommand, or a wrong number of arguments.
@@ -114,6 +116,10 @@ func (r *row) lists() bool { return r.run != nil && r.Op != "" }
 func (r *row) describe() reply {
 	flags := "readonly fast"
 	switch {
+	case r.Keys.Counted && r.Writes():
+		flags = "noscript movablekeys"
+	case r.Keys.Counted:
+		flags = "readonly noscript movablekeys"
 	case r.Writes():
 		flags = "write denyoom fast"
 	case r.lists():

@@ -50,12 +50,6 @@ func (c *client) wording(err error, key []byte) string {
 	if !errors.As(err, &e) {
 		return "UNKNOWN internal error: " + err.Error()
 	}
-	switch e.Details["reason"] {
-	case api.ReasonNotANumber:
-		return "ERR " + command.ErrNotInteger.Message
-	case api.ReasonOverflow:
-		return "ERR increment or decrement would overflow"
-	}
 	switch e.Code {
 	case api.CodeOutcomeUnknown:
 		return "UNKNOWN " + e.Message
@@ -72,6 +66,6 @@ func (c *client) wording(err error, key []byte) string {
 	case api.CodeForbidden:
 		return "NOPERM " + e.Message
 	default:
-		return "ERR " + e.Message
+		return command.Wording(e)
 	}
 }

@@ -48,11 +48,11 @@ func (c *client) execute(a args) {
 	case cmd.Keys.Apart && (node.IsLarge(a) || !inSlot(cmd, a, a[1])):
 		c.settle()
 		r, err = c.eachKey(a)
-	case !inSlot(cmd, a, a[1]) && c.needsOneSlot():
+	case !inSlot(cmd, a, cmd.FirstKey(a)) && c.needsOneSlot():
 		err = errCrossSlot
 	default:
 		c.single[0] = a
-		err = c.submit(c.single[:], answer{key: a[1]})
+		err = c.submit(c.single[:], answer{key: cmd.FirstKey(a)})
 	}
 	if err != errSubmitted { //nolint:errorlint // it is never wrapped
 		c.queue(answer{reply: r, err: err})

@@ -20,12 +20,18 @@ func (c *client) encode(r *reply) {
 			c.out = append(c.out, b)
 		}
 		c.out = append(c.out, '\r', '\n')
-	case k == message.Integer:
+	case k == message.Boolean && c.version3:
+		c.out = append(c.out, '#', "ft"[r.Int&1], '\r', '\n')
+	case k == message.Double && c.version3:
+		c.out = append(append(append(c.out, ','), r.Bytes...), '\r', '\n')
+	case k == message.BigNumber && c.version3:
+		c.out = append(append(append(c.out, '('), r.Bytes...), '\r', '\n')
+	case k == message.Integer, k == message.Boolean:
 		c.header(':', r.Int)
 	case k == message.Text && c.version3:
 		c.header('=', int64(len("txt:")+len(r.Bytes)))
 		c.out = append(append(append(c.out, "txt:"...), r.Bytes...), '\r', '\n')
-	case k == message.Bulk, k == message.Text:
+	case k == message.Bulk, k == message.Text, k == message.Double, k == message.BigNumber:
 		c.header('$', int64(len(r.Bytes)))
 		c.out = append(append(c.out, r.Bytes...), '\r', '\n')
 	case (k == message.Nil || k == message.NilArray) && c.version3:

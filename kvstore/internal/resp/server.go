@@ -121,6 +121,7 @@ type Options struct {
 type Server struct {
 	opts     Options
 	commands map[string]*row
+	scripts  *scripts
 	conns    *connlimit.Limit
 	tracker  *tracking.Tracker
 	// memory is the memory that clients use, in bytes.
@@ -164,6 +165,8 @@ func New(o Options) *Server {
 	}
 	s := &Server{opts: o, commands: commandTable(), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
 	s.tracker = tracking.New(o.Writes, o.Map)
+	s.scripts = withScripts(o.Store)
+	s.opts.Store = s.scripts
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s
 }

@@ -77,9 +77,10 @@ func (c *client) enqueue(cmd *row, a args) error {
 	case len(t.commands) == api.MaxBatchCommands || t.bytes+sizeOf(a[1:]) > api.MaxBatchBytes || t.args+len(a) > message.MaxItems:
 		return errTransactionSize
 	}
-	if a = clone(a); cmd.run == nil {
+	c.loadEarly(cmd, a)
+	if a = clone(a); cmd.run == nil && cmd.FirstKey(a) != nil {
 		if t.key == nil {
-			t.key = a[1]
+			t.key = cmd.FirstKey(a)
 		}
 		if c.needsOneSlot() && !inSlot(cmd, a, t.key) {
 			return errCrossSlot
