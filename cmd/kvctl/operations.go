@@ -156,8 +156,9 @@ func (k *kvctl) batchCommand() *cobra.Command {
 		Short: "Execute a JSON batch from standard input atomically and print the results",
 		Long: "Execute a JSON batch from standard input atomically and print the results.\n\n" +
 			"The batch has the same format as in the HTTP API: text in key and value, binary data as base64 in\n" +
-			"key_base64 and value_base64. All keys must be in one partition: give them the same {tag}.",
-		Example: `  echo '{"commands":[{"op":"set","key":"{ann}name","value":"Ann"},{"op":"increment","key":"{ann}visits"}]}' | kvctl batch`,
+			"key_base64 and value_base64. The keys may be in any partitions. If a condition or a check fails,\n" +
+			"nothing is written.",
+		Example: `  echo '{"commands":[{"op":"increment","key":"ann","delta":-5},{"op":"increment","key":"bob","delta":5}]}' | kvctl batch`,
 		Args:    named(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			input, err := k.readInput(cmd.Context(), api.MaxBatchJSON)

@@ -16,8 +16,9 @@ import (
 const recoverHelp = `Make a new cluster of the nodes that are left after a majority was lost for good.
 
 Stop the node, and run the command with the node's settings; it needs only DATA_DIR. It says
-for each partition what is left, and whether writes may be missing. Without --yes, it changes
-nothing. If several nodes are left, run it on each, with the same --survivors.
+for each partition what is left, and whether writes may be missing. It lists the transactions
+that may end half applied. Without --yes, it changes nothing. If several nodes are left, run it
+on each, with the same --survivors.
 
 Then start the survivors as before. They serve reads at once, and writes when enough empty
 nodes have joined. The lost nodes must stay off, because they could form their old cluster.
@@ -75,5 +76,7 @@ func (c *config) planRecovery(survivors []string, hasID bool) (recovery.Report, 
 	if err != nil {
 		return recovery.Report{}, usageError{fmt.Errorf("DATA_DIR: %w: recover another survivor, or restore a backup", err)}
 	}
-	return recovery.Report{Recovery: plan, Logs: logs}, nil
+	report := recovery.Report{Recovery: plan, Logs: logs}
+	report.Intents, report.IntentsErr = kvstore.Intents(c.DataDir) // the node may still start without them
+	return report, nil
 }

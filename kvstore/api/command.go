@@ -7,6 +7,9 @@ type Op string
 const (
 	// OpGet reads the key.
 	OpGet Op = "get"
+	// OpHead is like OpGet, but leaves out the value. With a [Condition], it makes a batch
+	// depend on a key that the batch does not write.
+	OpHead Op = "head"
 	// OpSet gives the key a value.
 	OpSet Op = "set"
 	// OpDelete deletes the key. A key that does not exist is not an error.
@@ -24,8 +27,8 @@ const (
 	// executed, and the error has [CodeConditionFailed].
 	OpCheck Op = "check"
 	// OpReserve makes other writers of the key wait for about a second, or until a batch with the
-	// same [RequestID] writes. It is only advice, and a failover ends it. Its batch needs a request
-	// ID, which stays unused, and has no other operations.
+	// same [RequestID] uses the key. It is only advice, and a failover ends it. Its batch needs
+	// a request ID, which stays unused, and has no other operations.
 	OpReserve Op = "reserve"
 )
 
@@ -88,7 +91,7 @@ type Result struct {
 	// value.
 	Version string `json:"version,omitempty"`
 	// TTL is the remaining time to live in milliseconds, or 0 for no expiry. Only a
-	// get returns it.
+	// get and a head return it.
 	TTL int64 `json:"ttl_ms,omitempty"`
 }
 
@@ -101,8 +104,9 @@ type RequestID struct {
 	Seq    uint64 `json:"seq"`
 }
 
-// Batch is the body of a request to [PathBatch]. All its keys must be in one
-// partition, and its commands are executed atomically.
+// Batch is the body of a request to [PathBatch]. Its commands are executed
+// atomically, and their keys may be in any partitions. While the cluster has a
+// node of release 1001d72, they must be in one.
 type Batch struct {
 	ID       *RequestID `json:"id,omitempty"`
 	Commands []Command  `json:"commands"`

@@ -54,6 +54,5 @@ type Lock struct {
 	Waiters int `json:"waiters,omitempty"`
 }
 
-// LockKey returns the key that stores a lock. A batch can combine it with keys that have the
-// same {tag} as the name.
+// LockKey returns the key that stores a lock. A batch can check it beside any other keys.
 func LockKey(name string) string { return "lock/" + name }

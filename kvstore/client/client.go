@@ -23,6 +23,8 @@
 // client retries these on any failure. Their outcome is unknown only if no node
 // could report it in time.
 //
+// [Client.Update] and [Client.View] run a function as a transaction over any keys.
+//
 // The package imports only the wire contract, not the server.
 package client
 
@@ -109,7 +111,7 @@ const (
 	WhereRepetitionShows RequestIDs = iota
 	// OnAllWrites selects all writes.
 	OnAllWrites
-	// OnNoWrite selects no writes.
+	// OnNoWrite selects no writes. [Client.Update] always uses an ID.
 	OnNoWrite
 )
 

@@ -12,10 +12,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// Batch executes commands atomically and returns one result for each. All keys
-// must be in one partition, which keys with the same {tag} are. The package
-// comment explains the errors. The detail "command" of [api.ErrConditionFailed]
-// is the index of the command that failed.
+// Batch executes commands on any keys atomically, and returns one result for each.
+// The package comment explains the errors. The detail "command" of
+// [api.ErrConditionFailed] is the index of the command that failed. If the writes
+// depend on what is read, use [Client.Update].
 func (c *Client) Batch(ctx context.Context, commands ...api.Command) ([]api.Result, error) {
 	results, err := c.batch(ctx, commands)
 	if err != nil {
@@ -33,11 +33,15 @@ func (c *Client) batch(ctx context.Context, commands []api.Command) ([]api.Resul
 			return nil, err
 		}
 	}
-	b := api.Batch{ID: c.ids.of(commands), Commands: commands}
-	op, results := wantResults(len(commands))
-	op.id, op.write = b.ID, slices.ContainsFunc(commands, writes)
-	if len(commands) > 0 {
-		if results, done, err := c.overStream(ctx, op, string(commands[0].Key), commands...); done {
+	return c.send(ctx, api.Batch{ID: c.ids.of(commands), Commands: commands})
+}
+
+// send executes a batch whose keys and values were checked.
+func (c *Client) send(ctx context.Context, b api.Batch) ([]api.Result, error) {
+	op, results := wantResults(len(b.Commands))
+	op.id, op.write = b.ID, slices.ContainsFunc(b.Commands, writes)
+	if len(b.Commands) > 0 {
+		if results, done, err := c.overStream(ctx, op, c.streams.homeKey(b.Commands), b.Commands...); done {
 			return results, err
 		}
 	}
@@ -140,6 +144,7 @@ func (c *Client) GetAndSet(ctx context.Context, key string, value []byte) (befor
 // MGet reads several keys, which may be in different partitions, and returns
 // their results in the same order. Found is false for a key that does not exist.
 // Each read is linearizable, but together they are not a consistent snapshot.
+// [Tx.MGet] and a [Client.Batch] of reads are.
 func (c *Client) MGet(ctx context.Context, keys ...string) ([]api.Result, error) {
 	if len(keys) == 0 {
 		return nil, fmt.Errorf("mget: %w", api.Errorf(api.CodeBadRequest, "keys: there are 0, use 1 to %d", api.MaxBatchCommands))

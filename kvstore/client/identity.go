@@ -46,7 +46,7 @@ func (i identity) of(commands []api.Command) *api.RequestID {
 	}
 }
 
-func writes(c api.Command) bool { return c.Op != api.OpGet }
+func writes(c api.Command) bool { return c.Op != api.OpGet && c.Op != api.OpHead }
 
 func repetitionShows(c api.Command) bool {
 	return c.Op == api.OpIncrement || c.Op == api.OpAppend || c.Op == api.OpCheck || writes(c) && (c.If != api.IfAny || c.Report)

@@ -18,8 +18,8 @@ import (
 //
 // A holder that was suspended for longer than the time to live has lost the lock, and may
 // not notice that at once. So protect what the lock is for with its Token: put [Lock.Check]
-// first in the batches that write to the cluster, and let other systems refuse tokens that
-// are lower than one that they have seen.
+// first in the batches that write to the cluster, or call [Tx.Check]. Let other systems
+// refuse tokens that are lower than one that they have seen.
 type Lock struct {
 	Name string
 	// Token is higher than that of every earlier holder.
@@ -135,7 +135,7 @@ func (l *Lock) Expires() time.Time { return *l.expires.Load() }
 
 // Check returns a command that fails if the lock is no longer held. Put it first in a
 // [Client.Batch]: the batch then takes effect only as long as this client holds the lock.
-// The other keys of the batch need the same {tag} as the name of the lock.
+// The batch may have any keys. In a transaction, use [Tx.Check].
 func (l *Lock) Check() api.Command {
 	return api.Command{Op: api.OpCheck, Key: []byte(api.LockKey(l.Name)), Value: []byte(l.token())}
 }

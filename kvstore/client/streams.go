@@ -58,6 +58,20 @@ func (s *streams) to(key string) (conn *stream.Conn, partition int) {
 	return conn, partition
 }
 
+// homeKey returns a key in the highest partition of a batch. The primary of that partition
+// coordinates the batch, so any other node would have to forward it.
+func (s *streams) homeKey(commands []api.Command) string {
+	home, highest := commands[0].Key, -1
+	if routes := s.pool.Routes(); routes != nil && len(commands) > 1 {
+		for i := range commands {
+			if p := topology.PartitionOf(routes.Hash, string(commands[i].Key), len(routes.Primaries)); p > highest {
+				home, highest = commands[i].Key, p
+			}
+		}
+	}
+	return string(home)
+}
+
 // fallBack prepares an operation for HTTP. Streams leave the endpoints unused, so the current one
 // may have hung unnoticed.
 func (s *streams) fallBack(op *operation) {

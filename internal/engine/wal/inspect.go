@@ -21,3 +21,34 @@ func Inspect(dir string) (*Recovery, error) {
 	}
 	return r.report(), r.close(leftovers)
 }
+
+// replayBytes is how much [Replay] reads at a time.
+const replayBytes = 1 << 20
+
+// Replay calls visit for the entries in the log of a stopped node, and changes nothing. It skips
+// the entries of each partition through the LSN in after.
+func Replay(dir string, after map[uint32]uint64, visit func(partition uint32, e Entry) error) (err error) {
+	opts, err := Options{Dir: dir}.withDefaults()
+	if err != nil {
+		return err
+	}
+	r, leftovers, err := readDir(opts)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, r.close(leftovers)) }()
+	l := &Log{opts: opts, partitions: r.partitions, segments: r.segments}
+	for id, x := range r.partitions {
+		for next := max(after[id], x.base.LSN) + 1; next <= x.last().LSN; {
+			entries, err := l.Read(id, next, replayBytes)
+			for i := 0; i < len(entries) && err == nil; i++ {
+				err = visit(id, entries[i])
+			}
+			if err != nil {
+				return err
+			}
+			next += uint64(len(entries))
+		}
+	}
+	return nil
+}

@@ -57,6 +57,7 @@ const (
 
 var table = index([]Spec{
 	operation(api.OpGet, opGet),
+	{headName, message.OperationArgs, api.OpGet, oneKey, opHead},
 	operation(api.OpSet, opSet),
 	operation(api.OpDelete, opDelete),
 	operation(api.OpIncrement, opIncrement),

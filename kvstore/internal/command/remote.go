@@ -61,7 +61,7 @@ func (r *Request) Wants() []State {
 
 // depth returns at least how much the command reads. Whole is always right, but costs more.
 func (s *Spec) depth(a args) Depth {
-	if isOperation(a) {
+	if isOperation(a) && s.Name != headName {
 		c, _ := message.Operation(a) // it was checked
 		return depthOf(s.Op, &c)
 	}
@@ -74,7 +74,7 @@ func (s *Spec) depth(a args) Depth {
 		} else if !slices.ContainsFunc(a[3:], func(option []byte) bool { return Is(option, "GET") }) {
 			return Head
 		}
-	case "msetnx", "setnx", "del", "unlink", "exists", "touch", "type", Stamp, Unchanged:
+	case "msetnx", "setnx", "del", "unlink", "exists", "touch", "type", Stamp, Unchanged, headName:
 		return Head
 	}
 	return Whole

@@ -107,7 +107,7 @@ func (r *Request) add(args message.Args, first bool, rights Rights) error {
 	}
 	switch {
 	case spec == nil, strings.Contains(spec.Name, ".") && string(args[0]) != spec.Name:
-		return refuse("op: unknown operation %.64q: use get, set, delete, increment, append, expire or check", bytes.TrimPrefix(args[0], []byte(message.OperationPrefix)))
+		return refuse("op: unknown operation %.64q: use get, head, set, delete, increment, append, expire, check or reserve", bytes.TrimPrefix(args[0], []byte(message.OperationPrefix)))
 	case !spec.Takes(len(args)):
 		return ErrArity(spec.Name)
 	}

@@ -9,7 +9,7 @@ import (
 // Args are the name of a command and its arguments.
 type Args = [][]byte
 
-// Request is a list of commands that the primary of one partition executes atomically.
+// Request is a list of commands that are executed atomically.
 type Request struct {
 	// ID, if set, makes the primary remember its answer. Only operations can have one.
 	ID       *api.RequestID

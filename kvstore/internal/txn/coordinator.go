@@ -59,7 +59,7 @@ func (t *Table) Coordinate(cluster Cluster, r *command.Request, partitionOf func
 		return c.reserve()
 	case !r.Writes:
 		replies, err = c.read()
-	case len(c.others()) > 1:
+	case len(c.others()) > 1 && !t.hasReserved(r): // a failed try would use up the reservations
 		replies, err = c.transact(c.tryLocks)
 	}
 	if errors.Is(err, errRetry) {
@@ -91,11 +91,12 @@ func (c *coordinator) others() []part { return c.parts[:len(c.parts)-1] }
 
 // step returns a step that fetches the keys of a part.
 func (c *coordinator) step(kind Kind, id ID, p part, budget int) *Step {
+	request := c.request
 	if kind == Read {
-		return newStep(kind, p.partition, id, slices.Clone(p.wants), budget, nil)
+		request = nil
 	}
-	s := newStep(kind, p.partition, id, slices.Clone(p.wants), budget, c.request)
-	s.owner = c.request.Owner()
+	s := newStep(kind, p.partition, id, slices.Clone(p.wants), budget, request)
+	s.owner = c.request.Owner() // a read ends a reservation too
 	return s
 }
 

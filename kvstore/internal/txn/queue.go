@@ -178,6 +178,17 @@ func (t *Table) reserve(keys [][]byte, owner string) {
 	t.contended.Store(true)
 }
 
+// hasReserved reports whether a request has reserved one of its keys in this partition.
+func (t *Table) hasReserved(r *command.Request) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.reserved) == 0 || r.ID == nil {
+		return false
+	}
+	owner := r.Owner()
+	return slices.ContainsFunc(r.Keys, func(key []byte) bool { return t.reserved[string(key)].owner == owner })
+}
+
 // unreserve ends some reservations. It wakes the waiters in the order of the keys, so that a
 // simulation can be repeated.
 func (t *Table) unreserve(ends func(reservation) bool) {

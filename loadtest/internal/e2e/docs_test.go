@@ -1,8 +1,10 @@
 package e2e
 
 import (
+	"context"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -31,7 +33,7 @@ func commandsIn(t *testing.T, file string) (commands []string) {
 			inBlock = line == "```bash"
 			continue
 		}
-		if inBlock && (strings.HasPrefix(line, "bin/kvctl ") || strings.HasPrefix(line, "curl ")) {
+		if inBlock && (strings.HasPrefix(line, "bin/kvctl ") || strings.HasPrefix(line, "curl ") || strings.HasSuffix(line, "| bin/kvctl batch")) {
 			commands = append(commands, line)
 		}
 		for _, found := range inline.FindAllStringSubmatch(line, -1) {
@@ -53,7 +55,7 @@ func TestCommandsOfTheDocumentation(t *testing.T) {
 		"localhost:8080", c.Nodes()[0].HTTPAddr, "localhost:8081", c.Nodes()[1].HTTPAddr, "localhost:8082", c.Nodes()[2].HTTPAddr)
 	_, noCurl := exec.LookPath("curl")
 	run, dir := 0, t.TempDir()
-	for _, page := range []string{"kvctl", "http", "scans", "locks", "migration", "backup", "alerts", "operate", "upgrade"} {
+	for _, page := range []string{"kvctl", "http", "scans", "locks", "transactions", "migration", "backup", "alerts", "operate", "upgrade"} {
 	commands:
 		for _, command := range commandsIn(t, "../../../docs/"+page+".md") {
 			for _, other := range notHere {
@@ -75,5 +77,24 @@ func TestCommandsOfTheDocumentation(t *testing.T) {
 	}
 	if run < 15 {
 		t.Errorf("only %d commands were found", run)
+	}
+	runProgramOf(t, ctx, "../../../docs/transactions.md", addresses)
+}
+
+// runProgramOf runs the Go program of a document. It must print what the comments of its Println calls say.
+func runProgramOf(t *testing.T, ctx context.Context, file string, addresses *strings.Replacer) {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	must(t, "read", err)
+	_, source, _ := strings.Cut(string(text), "```go\n")
+	source, _, _ = strings.Cut(source, "```")
+	var want strings.Builder
+	for _, found := range regexp.MustCompile(`Println\(.*\) // (.*\n)`).FindAllStringSubmatch(source, -1) {
+		want.WriteString(found[1])
+	}
+	program := filepath.Join(t.TempDir(), "main.go")
+	must(t, "write", os.WriteFile(program, []byte(addresses.Replace(source)), 0o600))
+	if out, err := exec.CommandContext(ctx, "go", "run", program).CombinedOutput(); err != nil || string(out) != want.String() {
+		t.Errorf("the program of %s: %v\n%swant\n%s", file, err, out, &want)
 	}
 }

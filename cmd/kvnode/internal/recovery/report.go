@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
 // Report is what the map and the log of a survivor say.
@@ -16,6 +17,9 @@ type Report struct {
 	*clusterkit.Recovery
 	// Logs has the end of the node's log, by partition.
 	Logs map[uint32]engine.LogEnd
+	// Intents are those on the node's copies. IntentsErr says why they could not be read.
+	Intents    []kvstore.Intent
+	IntentsErr error
 }
 
 // verdicts has the columns COPY and WRITES MISSING.
@@ -51,6 +55,7 @@ func (r Report) String() string {
 	for _, text := range r.findings(counts) {
 		line("%s", text)
 	}
+	b.WriteString(r.transactions())
 	if len(r.Lost) > 0 {
 		line("\nWARNING: the lost nodes must stay off: %s. Never start them with their old data directories.", list(r.Lost))
 		line("The new cluster refuses them, but they could form their old cluster and accept writes there.")
