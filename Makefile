@@ -107,8 +107,8 @@ check: ## run everything that must pass before a commit: format, tidy, vet, lint
 bench: ## run the benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
-compare: build ## compare the speed of clients, TLS and Valkey (ten minutes, VALKEY=path of valkey-server, FLAGS=more flags)
-	bin/loadtest compare $(if $(VALKEY),--valkey "$(VALKEY)") $(FLAGS)
+compare: build ## compare the speed of clients, TLS, Valkey and etcd (ten minutes, VALKEY=path of valkey-server, ETCD=path of etcd, FLAGS=more flags)
+	bin/loadtest compare $(if $(VALKEY),--valkey "$(VALKEY)") $(if $(ETCD),--etcd "$(ETCD)") $(FLAGS)
 
 SEEDS ?= 100000
 SEED ?= 1
@@ -121,8 +121,8 @@ BUSY ?= 10m
 soak: ## measure failovers, then check that a busy machine causes none (KILLS=20 BUSY=10m)
 	$(GO) test ./loadtest/internal/e2e -run 'TestPrimaryKilled|TestNoFalseFailover' -v -timeout 0 -kills $(KILLS) -busy $(BUSY)
 
-failover-bench: ## measure how long writes stop after a kill -9, with the companion process and without it (KILLS=20)
-	$(GO) test ./loadtest/internal/e2e -run TestFailoverGap -v -timeout 0 -figures -kills $(KILLS)
+failover-bench: ## measure how long writes stop after a kill -9, with the companion process and without it, and under transactions (KILLS=20)
+	$(GO) test ./loadtest/internal/e2e -run 'TestFailoverGap|TestCoordinatorGap' -v -timeout 0 -figures -kills $(KILLS)
 
 HANDOVERS ?= 50
 migration-bench: ## measure hand-overs, the latency during copies, and the speed of copies (seven minutes, HANDOVERS=50)

@@ -16,7 +16,7 @@ func checkCommand(stdout io.Writer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "check HISTORY.jsonl...",
 		Short: "Check recorded histories again",
-		Long: "Check recorded histories again: is each key linearizable, and was any write lost,\n" +
+		Long: "Check recorded histories again: is each key or group of keys linearizable, and was any write lost,\n" +
 			"duplicated, torn, read stale or never sent?",
 		Args: func(cmd *cobra.Command, paths []string) error {
 			if len(paths) == 0 {

@@ -33,7 +33,7 @@ func compareCommand(stdout, stderr io.Writer) *cobra.Command {
 	o := compareOptions{Options: compare.Options{Progress: stderr}}
 	cmd := &cobra.Command{
 		Use:   "compare",
-		Short: "Compare the speed of local clusters through different clients, with TLS, and with Valkey",
+		Short: "Compare the speed of local clusters through different clients, with TLS, and with Valkey and etcd",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := o.check(); err != nil {
@@ -56,6 +56,7 @@ func compareCommand(stdout, stderr io.Writer) *cobra.Command {
 	f.IntVar(&o.Rounds, "rounds", 3, "number of turns of each load")
 	f.DurationVar(&o.Duration, "duration", 2500*time.Millisecond, "measured time of one turn")
 	f.StringVar(&o.Valkey, "valkey", "", "path of valkey-server, or of its directory (default: the rows with Valkey are not run)")
+	f.StringVar(&o.Etcd, "etcd", "", "path of etcd, or of its directory (default: the rows with etcd are not run)")
 	f.StringVar(&o.Binary, binaryFlag, besideThis("kvnode"), "path of the kvnode program")
 	f.StringArrayVar(&o.Env, "env", nil, "setting of the kvnodes, as NAME=value; can be repeated")
 	f.StringVar(&o.Profiles, "profiles", "", "run each load once more, and write CPU profiles of the nodes and of loadtest to this directory")
@@ -94,7 +95,10 @@ func (o *compareOptions) check() error {
 		}
 	}
 	var err error
-	if o.Valkey, err = findValkey(o.Valkey); err != nil {
+	if o.Valkey, err = findPeer("valkey", o.Valkey, "valkey-server"); err != nil {
+		return err
+	}
+	if o.Etcd, err = findPeer("etcd", o.Etcd, "etcd"); err != nil {
 		return err
 	}
 	if o.Binary, err = findBinary(o.Binary); err != nil {
@@ -103,18 +107,19 @@ func (o *compareOptions) check() error {
 	return errors.Join(makeDir("dir", o.Dir), makeDir("profiles", o.Profiles))
 }
 
-// findValkey returns the path of the program that --valkey names, "" if it names none.
-func findValkey(name string) (string, error) {
+// findPeer returns the path of the server that a flag names, "" if it names none. In a
+// directory, the server has its usual name.
+func findPeer(flag, name, usual string) (string, error) {
 	if name == "" {
 		return "", nil
 	}
 	program := name
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
-		program = name + string(filepath.Separator) + "valkey-server"
+		program = name + string(filepath.Separator) + usual
 	}
 	path, err := exec.LookPath(program)
 	if err != nil {
-		return "", fmt.Errorf("--valkey is %q: use the path of valkey-server, or of its directory: %w", name, err)
+		return "", fmt.Errorf("--%s is %q: use the path of %s, or of its directory: %w", flag, name, usual, err)
 	}
 	return path, nil
 }

@@ -16,11 +16,14 @@ func TestCompareMeasuresRealClusters(t *testing.T) {
 		t.Fatalf("build kvnode: %v\n%s", err, out)
 	}
 	var stdout, stderr strings.Builder
-	args := strings.Fields("compare --rows go,tls,valkey,dbsize,memory --keys 200 --rounds 1 --duration 30ms --env PARTITION_COUNT=3 --kvnode")
-	if got := run(t.Context(), append(args, kvnode), noEnv, &stdout, &stderr); got != exitOK {
+	args := strings.Fields("compare --rows go,tls,valkey,transfer,etcd,dbsize,memory --keys 200 --rounds 1 --duration 30ms --env PARTITION_COUNT=3")
+	if etcd, err := exec.LookPath("etcd"); err == nil {
+		args = append(args, "--etcd", etcd)
+	}
+	if got := run(t.Context(), append(args, "--kvnode", kvnode), noEnv, &stdout, &stderr); got != exitOK {
 		t.Fatalf("exit code %d\nstdout: %s\nstderr: %s", got, &stdout, &stderr)
 	}
-	for _, want := range []string{"GET: Go client to cluster client", "SET: plain client, TLS to none", "NOT RUN", "DBSIZE: ", "resident memory of kvstore-tls: "} {
+	for _, want := range []string{"GET: Go client to cluster client", "SET: plain client, TLS to none", "transfer by MULTI", "NOT RUN", "DBSIZE: ", "resident memory of kvstore-tls: "} {
 		if !strings.Contains(stdout.String(), want) {
 			t.Errorf("%q is missing in:\n%s", want, &stdout)
 		}

@@ -19,6 +19,7 @@ func TestCompareUsage(t *testing.T) {
 		{[]string{"--duration", "0s"}, "--duration is 0s: use more than 0"},
 		{[]string{"--env", "GOGC"}, `--env is "GOGC": use NAME=value`},
 		{[]string{"--valkey", t.TempDir()}, "use the path of valkey-server"},
+		{[]string{"--etcd", t.TempDir()}, "use the path of etcd"},
 		{[]string{"--kvnode", "/nowhere/kvnode"}, "--kvnode is"},
 		{[]string{"--kvnode", os.Args[0], "--profiles", os.Args[0]}, "use a directory"},
 	} {

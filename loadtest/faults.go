@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -86,6 +88,7 @@ func faultsCommand(stdout io.Writer) *cobra.Command {
 	f.Float64Var(&o.campaign.Rate, "rate", o.campaign.Rate, "operations per second of the load")
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes")
 	f.StringVar(&o.binary, binaryFlag, besideThis("kvnode"), "path of the kvnode program")
+	f.StringVar(&o.campaign.Kvctl, "kvctl", "", "path of the kvctl program that takes backups during the faults (default: the one beside kvnode; no backups if there is none)")
 	f.StringVar(&o.composeFile, "compose-file", "docker/compose.yaml", "compose file for the driver compose")
 	f.StringVar(&o.dir, "out", "", "directory for logs, histories and findings (default: a temporary directory, kept only after a failure)")
 	f.StringVar(&o.html, "html", "", "write a report with plots to this file")
@@ -132,8 +135,21 @@ func (o *faultsOptions) check() error {
 	if err := checkFiles(map[string]string{"html": o.html, "json": o.json, "table": o.table}); err != nil {
 		return err
 	}
-	o.binary, err = findBinary(o.binary)
+	if o.binary, err = findBinary(o.binary); err != nil {
+		return err
+	}
+	o.campaign.Kvctl, err = findKvctl(o.campaign.Kvctl, o.binary)
 	return err
+}
+
+// findKvctl returns the path of the program that --kvctl names. Without a name, it returns
+// the one beside kvnode, or "" if there is none.
+func findKvctl(name, kvnode string) (string, error) {
+	path, err := exec.LookPath(cmp.Or(name, filepath.Dir(kvnode)+string(filepath.Separator)+"kvctl"))
+	if err != nil && name != "" {
+		return "", fmt.Errorf("--kvctl is %q: build kvctl, or set its path: %w", name, err)
+	}
+	return path, nil
 }
 
 func (o *faultsOptions) run(ctx context.Context, dir string, stdout io.Writer) (err error) {

@@ -24,6 +24,7 @@ func TestFaultsUsage(t *testing.T) {
 		{[]string{"--rate", "0"}, "--rate and --recover-within"},
 		{[]string{"--hold", "-1s"}, "hold is -1s"},
 		{[]string{"--kvnode", "/nowhere/kvnode"}, "--kvnode is"},
+		{[]string{"--kvnode", os.Args[0], "--kvctl", "/nowhere/kvctl"}, "--kvctl is"},
 		{[]string{"--kvnode", os.Args[0], "--out", used}, "it has the logs of an earlier run"},
 	} {
 		var stdout, stderr strings.Builder

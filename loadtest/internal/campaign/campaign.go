@@ -3,7 +3,8 @@
 //
 // Two loads run at the same time. The first one has a fixed rate and measures
 // how long the cluster was unavailable. The second one records each of its
-// operations on a few keys, and the recorded history must be linearizable.
+// operations on a few keys, and the recorded history must be linearizable. It
+// includes transactions across partitions, and backups are taken while they run.
 //
 // When the faults are over and the cluster has recovered, the campaign reads
 // all keys back and compares the copies of each partition. It also searches the
@@ -20,6 +21,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/backups"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/history"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
@@ -57,6 +59,8 @@ type Options struct {
 	MaxUnavailable time.Duration
 	// Rate is the number of operations per second of the load with a fixed rate.
 	Rate float64
+	// Kvctl is the path of the program that takes backups, or "" for none.
+	Kvctl string
 	// Dir receives the recorded history and the findings in it.
 	Dir string
 	// Told, if not nil, is called when a fault begins and when it has ended.
@@ -78,6 +82,10 @@ type Result struct {
 	Load *load.Result `json:"load"`
 	// Verdict has the findings in the recorded history, the copies and the logs.
 	Verdict *check.Verdict `json:"verdict"`
+	// NoTransactions is why the recorded load had no transactions, "" if it had.
+	NoTransactions string `json:"no_transactions,omitempty"`
+	// Backups is nil if none were taken.
+	Backups *backups.Series `json:"backups,omitempty"`
 	// Partitions is the number of partitions whose copies were compared. Epochs is
 	// the number of epochs that nodes served.
 	Partitions int `json:"partitions"`
@@ -118,7 +126,7 @@ func Run(ctx context.Context, o Options) (*Result, error) {
 }
 
 func (r *Result) run(ctx context.Context, o Options) error {
-	background, err := open(ctx, o.Cluster, o.Target)
+	background, err := open(ctx, o.Cluster, o.Target, client.WhereRepetitionShows)
 	if err != nil {
 		return err
 	}
@@ -129,7 +137,10 @@ func (r *Result) run(ctx context.Context, o Options) error {
 	}
 	defer func() { _ = recorded.Close() }()
 
-	h, err := newRecording(o, recorded)
+	if err := r.planTransactions(ctx, o, recorded); err != nil {
+		return err
+	}
+	h, err := newRecording(o, recorded, r.NoTransactions == "")
 	if err != nil {
 		return err
 	}
@@ -151,6 +162,7 @@ func (r *Result) hurt(ctx context.Context, o Options, h *recording) {
 	running, stop := context.WithCancel(ctx)
 	defer stop()
 	h.start(running)
+	finishBackups := r.backUp(ctx)
 	windows, err := nemesis.Run(ctx, nemesis.Options{
 		Driver: o.Cluster, Plan: o.Plan, Rounds: o.Rounds, Duration: o.Duration, AtMost: o.AtMost,
 		RecoverWithin: o.RecoverWithin, Told: o.Told,
@@ -161,6 +173,7 @@ func (r *Result) hurt(ctx context.Context, o Options, h *recording) {
 	if err != nil {
 		r.Failure = err.Error()
 	}
+	finishBackups()
 	stop()
 	h.wait()
 }
@@ -235,7 +248,7 @@ type recording struct {
 	done     chan struct{}
 }
 
-func newRecording(o Options, store target.Target) (*recording, error) {
+func newRecording(o Options, store target.Target, transactions bool) (*recording, error) {
 	f, err := os.Create(filepath.Join(o.Dir, "history.jsonl"))
 	if err != nil {
 		return nil, err
@@ -243,6 +256,9 @@ func newRecording(o Options, store target.Target) (*recording, error) {
 	h := &recording{file: f, recorder: history.NewRecorder(f), done: make(chan struct{})}
 	cfg := history.Defaults(store, fmt.Sprintf("campaign-%d", time.Now().UnixNano()))
 	cfg.Think, cfg.Seed = recordedThink, o.Plan.Seed
+	if !transactions {
+		cfg = cfg.WithoutTransactions()
+	}
 	if h.load, err = history.New(cfg, store, h.recorder); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}

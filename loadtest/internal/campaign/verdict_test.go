@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/backups"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/nemesis"
@@ -28,7 +29,8 @@ func passing() *Result {
 	r := &Result{
 		Began: start, Elapsed: time.Minute, Seed: 7, Budget: 5 * time.Second, Partitions: 16, Epochs: 20,
 		Load:    &load.Result{Start: start, Verified: 10},
-		Verdict: &check.Verdict{OK: 100},
+		Verdict: &check.Verdict{OK: 100, Commits: 10, Audits: 5},
+		Backups: &backups.Series{Complete: 1, Banks: 2},
 	}
 	r.Load.All.OK = 100
 	r.Windows = []Window{window("kill", 10, 15, 16), window("pause", 30, 35, 35)}
@@ -71,6 +73,9 @@ func TestChecks(t *testing.T) {
 		"the campaign was completed":            func(r *Result) { r.Failure = "it did not recover" },
 		"every acknowledged write is there":     func(r *Result) { r.Load.Verified = 0 },
 		"the recorded history is linearizable":  func(r *Result) { r.Verdict.Add(check.Finding{Kind: check.Undecided}) },
+		"transfers keep the total":              func(r *Result) { r.Verdict.Commits = 0 },
+		"no backup has half a transfer":         func(r *Result) { r.Backups.Findings = []check.Finding{{Kind: check.Unbalanced}} },
+		"no backup has":                         func(r *Result) { r.Backups.Banks = 0 },
 		"all copies are equal":                  func(r *Result) { r.Partitions = 0 },
 		"each epoch has one primary":            func(r *Result) { r.Epochs = 0 },
 		"unavailable for at most 5s because of": func(r *Result) { r.Calm = 6 * time.Second },
@@ -102,6 +107,14 @@ func TestChecks(t *testing.T) {
 	}
 	if r := (&Result{}); r.Passed() && r.Load == nil {
 		t.Error("an empty result has passed")
+	}
+}
+
+func TestStoresWithoutTransactionsPass(t *testing.T) {
+	r := passing()
+	r.NoTransactions, r.Backups, r.Verdict.Commits = "it has none", nil, 0
+	if checks := r.Checks(); !r.Passed() || !strings.HasSuffix(checks[0].Detail, "NOT RUN: transactions (it has none)") {
+		t.Errorf("%+v", checks)
 	}
 }
 

@@ -42,6 +42,9 @@ func History(ops []history.Operation, o Options) (*Verdict, error) {
 		switch ops[i].Outcome {
 		case target.OK:
 			v.OK++
+			if op := ops[i].Op; (op.Kind == target.Transaction || op.Kind == target.Update) && !op.IsRead() {
+				v.Commits++
+			}
 		case target.Failed:
 			v.Failed++
 		default:
@@ -65,6 +68,7 @@ func History(ops []history.Operation, o Options) (*Verdict, error) {
 			return nil, errs[i]
 		}
 		v.Add(found[i]...)
+		v.Audits += len(units[i].audits())
 	}
 	v.Took = time.Since(begun)
 	return v, nil

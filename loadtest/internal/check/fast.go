@@ -26,6 +26,7 @@ func figures(u *unit) []Finding {
 		}
 	}
 	torn(u, report)
+	balanced(u, report)
 	return found
 }
 

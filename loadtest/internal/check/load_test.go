@@ -66,7 +66,7 @@ func record(t testing.TB, random *rand.Rand, operations int, change func(*histor
 		mu.Lock()
 		begun++
 		over := begun > operations
-		spared := reads(op) && op.Kind != target.ScanPrefix || random.IntN(oneIn) > 0
+		spared := op.IsRead() && op.Kind != target.ScanPrefix || random.IntN(oneIn) > 0
 		mu.Unlock()
 		if over {
 			cancel()
@@ -106,11 +106,6 @@ func right(op target.Op, execute execute) (target.Result, error) { return execut
 // silent neither executes the operation nor returns an answer.
 func silent(target.Op, execute) (target.Result, error) {
 	return target.Result{}, errors.New("no answer")
-}
-
-// reads reports whether an operation has no effect.
-func reads(op target.Op) bool {
-	return op.Kind.IsRead() || op.Kind == target.Batch && op.Ops[0].Kind.IsRead()
 }
 
 // A correct store always passes, even if some outcomes remain unknown.
@@ -169,6 +164,29 @@ func stale() intercept {
 	}
 }
 
+// skew executes the reads of a transaction at one moment, and its writes at a later one.
+func skew(op target.Op, execute execute) (target.Result, error) {
+	if !op.Kind.IsAtomic() {
+		return execute(op)
+	}
+	reads := target.Op{Kind: op.Kind}
+	for _, step := range op.Ops {
+		reads.Ops = append(reads.Ops, target.Op{Kind: target.Get, Key: step.Key})
+	}
+	early, err := execute(reads)
+	if err != nil {
+		return early, err
+	}
+	runtime.Gosched()
+	r, err := execute(op)
+	for i := range r.Results {
+		if op.Ops[i].IsRead() {
+			r.Results[i] = early.Results[i]
+		}
+	}
+	return r, err
+}
+
 // Each kind of error is found and classified correctly. This may need several
 // histories, because the operations of other clients can hide an error.
 func TestWrongStores(t *testing.T) {
@@ -193,6 +211,21 @@ func TestWrongStores(t *testing.T) {
 		}
 		return silent(op, execute)
 	}
+	// interleave executes all steps, but other clients see the states between them.
+	interleave := func(op target.Op, execute execute) (r target.Result, err error) {
+		if !op.Kind.IsAtomic() {
+			return execute(op)
+		}
+		for _, step := range op.Ops {
+			part, err := execute(step)
+			if err != nil {
+				return r, err
+			}
+			r.Results = append(r.Results, part)
+			runtime.Gosched()
+		}
+		return r, nil
+	}
 	for _, tc := range []struct {
 		name, workload string
 		oneIn          int
@@ -210,6 +243,11 @@ func TestWrongStores(t *testing.T) {
 		{"reports a creation as failed", "create", sometimes, lie, Phantom},
 		{"reports an increment as failed", "counter", sometimes, lie, Duplicated},
 		{"tears a batch", "batch", sometimes, tear, Torn},
+		{"applies half a transfer", history.Bank, sometimes, tear, Unbalanced},
+		{"shows half a transfer for a moment", history.Bank, always, interleave, Unbalanced},
+		{"repeats a transfer", history.Bank, sometimes, twice, NotLinearizable},
+		{"does not isolate transactions", history.Transactions, always, interleave, NotLinearizable},
+		{"allows write skew", history.Transactions, always, skew, NotLinearizable},
 		{"tears a scan", "scan", always, func(op target.Op, execute execute) (target.Result, error) {
 			if op.Kind != target.ScanPrefix {
 				return execute(op)

@@ -10,7 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
 )
 
-// unit is the history of one key, or of all keys that share a tag.
+// unit is the history of one key, or of a group of keys.
 type unit struct {
 	name string
 	keys []string
@@ -40,7 +40,7 @@ func split(ops []history.Operation) ([]*unit, error) {
 				return fmt.Errorf("operation %s at %v cannot be checked", step.Kind, o.Call)
 			}
 			if history.UnitOf(step.Key) != name {
-				return fmt.Errorf("the batch at %v has keys of different tags", o.Call)
+				return fmt.Errorf("the batch at %v has keys of different units", o.Call)
 			}
 			if !slices.Contains(u.keys, step.Key) {
 				u.keys = append(u.keys, step.Key)
@@ -68,7 +68,7 @@ func split(ops []history.Operation) ([]*unit, error) {
 // not atomic. It drops an empty batch.
 func singles(o *history.Operation) []*history.Operation {
 	switch {
-	case o.Op.Kind == target.Batch && len(o.Op.Ops) == 0:
+	case o.Op.Kind.IsAtomic() && len(o.Op.Ops) == 0:
 		return nil
 	case o.Op.Kind != target.MGet:
 		return []*history.Operation{o}

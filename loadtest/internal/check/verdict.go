@@ -1,6 +1,8 @@
 // Package check decides whether the recorded history of a store is correct. It
-// checks that the history is linearizable. It finds writes that were lost or
-// duplicated, and reads that were stale, torn or made up.
+// checks that the history is linearizable. A transaction is one operation on a group
+// of keys, so a linearizable history of the group is strictly serializable. The package
+// also finds writes that were lost or duplicated, and reads that were stale, torn or
+// made up.
 package check
 
 import (
@@ -23,6 +25,8 @@ const (
 	Stale Kind = "stale"
 	// Torn is a read that shows only a part of a batch.
 	Torn Kind = "torn"
+	// Unbalanced is a read or a backup in which the total of a bank is wrong.
+	Unbalanced Kind = "unbalanced"
 	// Corrupt is a value that no client wrote, or a damaged copy.
 	Corrupt Kind = "corrupt"
 	// Phantom is a visible write that was reported as certainly not executed.
@@ -82,6 +86,10 @@ type Verdict struct {
 	Failed  int `json:"failed"`
 	Unknown int `json:"unknown"`
 	Units   int `json:"units"`
+	// Commits is the number of acknowledged transactions that wrote. Audits is the number
+	// of answered reads of all accounts of a bank.
+	Commits int `json:"commits"`
+	Audits  int `json:"audits"`
 	// Counts has the number of findings of each kind.
 	Counts   map[Kind]int  `json:"counts"`
 	Findings []Finding     `json:"findings,omitempty"`
@@ -136,7 +144,7 @@ func (v *Verdict) WriteTo(w io.Writer) (int64, error) {
 	b = fmt.Appendf(b, "history     %d operations: %d ok, %d not executed, %d of unknown outcome; %d units, checked in %s\n",
 		v.OK+v.Failed+v.Unknown, v.OK, v.Failed, v.Unknown, v.Units, v.Took.Round(time.Millisecond))
 	b = fmt.Appendf(b, "found      ")
-	for _, k := range []Kind{Lost, Duplicated, Stale, Torn, Corrupt, Phantom, NotLinearizable, TwoPrimaries, Crashed, Diverged, Undecided, Unread} {
+	for _, k := range []Kind{Lost, Duplicated, Stale, Torn, Unbalanced, Corrupt, Phantom, NotLinearizable, TwoPrimaries, Crashed, Diverged, Undecided, Unread} {
 		b = fmt.Appendf(b, " %d %s,", v.Counts[k], k)
 	}
 	b[len(b)-1] = '\n'

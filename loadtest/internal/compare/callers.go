@@ -35,13 +35,24 @@ func callerFactory(ctx context.Context, l load, s *servers, keys keySpace) (func
 	// The libraries have their own timeouts. A context that can end would make all
 	// callers contend for its lock.
 	endless := context.WithoutCancel(ctx)
-	if l.access == goClient {
-		c, err := client.New(client.Config{Endpoints: s.endpoints, Token: s.login.Token})
+	if l.command == swap {
+		b, err := s.bank(ctx)
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, b.Close)
+		if s.etcd != nil {
+			endless = ctx // its client has no timeout
+		}
+		return func() (caller, error) { return transferCaller(endless, s.accounts, b.swap), nil }, nil
+	}
+	if l.access == goClient || l.access == withoutIDs {
+		c, err := s.goClient(l.access)
 		if err != nil {
 			return nil, err
 		}
 		context.AfterFunc(ctx, c.Close)
-		return func() (caller, error) { return goCaller(endless, c, l.command, keys), nil }, nil
+		return func() (caller, error) { return goCaller(endless, c, l.command, keys, s.accounts), nil }, nil
 	}
 	r := s.firstNode()
 	if l.access == clusterClient || l.access == autoPipelined {
@@ -59,7 +70,7 @@ func callerFactory(ctx context.Context, l load, s *servers, keys keySpace) (func
 		if err != nil {
 			return nil, err
 		}
-		return redisCaller(l, keys, func(key string) *conn { return conns[r.of(key)] })
+		return redisCaller(l, keys, s.accounts, func(key string) *conn { return conns[r.of(key)] })
 	}, nil
 }
 
@@ -75,7 +86,10 @@ func (s *servers) dialAll(ctx context.Context, r routes) ([]*conn, error) {
 	return conns, nil
 }
 
-func goCaller(ctx context.Context, c *client.Client, cmd command, keys keySpace) caller {
+func goCaller(ctx context.Context, c *client.Client, cmd command, keys keySpace, a accounts) caller {
+	if cmd == increments {
+		return transferCaller(ctx, a, kvBank{c}.increment)
+	}
 	if cmd == set {
 		values := newValueBuffer()
 		return func() (int, error) {
@@ -99,7 +113,7 @@ func goCaller(ctx context.Context, c *client.Client, cmd command, keys keySpace)
 }
 
 // redisCaller returns a caller that sends each command over the connection for its key.
-func redisCaller(l load, keys keySpace, connOf func(key string) *conn) (caller, error) {
+func redisCaller(l load, keys keySpace, a accounts, connOf func(key string) *conn) (caller, error) {
 	switch l.command {
 	case set:
 		depth := 1
@@ -109,6 +123,8 @@ func redisCaller(l load, keys keySpace, connOf func(key string) *conn) (caller, 
 		return setCaller(keys, depth, connOf), nil
 	case get:
 		return getCaller(keys, connOf), nil
+	case increments:
+		return multiCaller(a, connOf), nil
 	}
 	// An earlier turn may have left the counter. INCR would fail on its fraction, and
 	// DBSIZE would count it.
@@ -122,7 +138,7 @@ func redisCaller(l load, keys keySpace, connOf func(key string) *conn) (caller, 
 	case incrByFloat:
 		return repeat(c, string(incrByFloat), counterKey, "0.5"), nil
 	default:
-		return dbSizeCaller(c, keys), nil
+		return dbSizeCaller(c, keys.count()+len(a)), nil
 	}
 }
 
@@ -163,8 +179,8 @@ func repeat(c *conn, words ...string) caller {
 	}
 }
 
-func dbSizeCaller(c *conn, keys keySpace) caller {
-	want := strconv.Itoa(keys.count())
+func dbSizeCaller(c *conn, keys int) caller {
+	want := strconv.Itoa(keys)
 	return func() (int, error) {
 		reply, err := c.do(string(dbSize))
 		if err == nil && string(reply) != want {

@@ -1,5 +1,5 @@
 // Package compare measures the speed of the store through different clients,
-// with and without TLS, and beside Valkey.
+// with and without TLS, and beside Valkey and etcd.
 //
 // A [row] of the result compares two loads. The loads take turns for several
 // rounds, so that a machine whose speed varies affects all of them alike.
@@ -25,6 +25,8 @@ type Options struct {
 	Binary string
 	// Valkey is the path of valkey-server. If it is "", the rows with Valkey are not run.
 	Valkey string
+	// Etcd is the path of etcd. If it is "", the rows with etcd are not run.
+	Etcd string
 	// Env is added to the environment of every kvnode, as NAME=value.
 	Env []string
 	// Dir receives the data and logs of the servers.
@@ -70,7 +72,7 @@ func Run(ctx context.Context, o Options, keys int) (*Result, error) {
 func (c *comparison) run(ctx context.Context, dir string) error {
 	loads := c.loads()
 	for _, sys := range c.systems(loads) {
-		if err := c.prepare(ctx, sys, filepath.Join(dir, string(sys))); err != nil {
+		if err := c.prepare(ctx, sys, loads, filepath.Join(dir, string(sys))); err != nil {
 			return fmt.Errorf("%s: %w", sys, err)
 		}
 	}
@@ -92,7 +94,7 @@ func (c *comparison) loads() []load {
 	var loads []load
 	for _, r := range c.result.rows {
 		for _, l := range r.loads() {
-			if c.result.runs(r) && !slices.Contains(loads, l) {
+			if c.result.missing(r) == "" && !slices.Contains(loads, l) {
 				loads = append(loads, l)
 			}
 		}
@@ -117,8 +119,8 @@ func (c *comparison) systems(loads []load) []system {
 	return slices.Compact(systems)
 }
 
-// prepare starts the servers of a system and writes all keys.
-func (c *comparison) prepare(ctx context.Context, sys system, dir string) error {
+// prepare starts the servers of a system and writes the keys of its loads.
+func (c *comparison) prepare(ctx context.Context, sys system, loads []load, dir string) error {
 	s, err := start(ctx, sys, c.Options, dir)
 	if err != nil {
 		return err
@@ -126,6 +128,16 @@ func (c *comparison) prepare(ctx context.Context, sys system, dir string) error 
 	c.servers[sys] = s
 	for _, n := range s.nodes {
 		fmt.Fprintf(c.Progress, "%s %s: pid %d, http %s, redis %s, profiles at http://%s/debug/pprof/\n", sys, n.ID, n.PID(), n.HTTPAddr, n.RESPAddr, n.PprofAddr)
+	}
+	if slices.ContainsFunc(loads, func(l load) bool { return l.system == sys && l.command.transfers() }) {
+		s.accounts = newAccounts(c.keys.count())
+		if err := s.accounts.open(ctx, s); err != nil {
+			return fmt.Errorf("open the accounts: %w", err)
+		}
+		fmt.Fprintf(c.Progress, "%s: opened %d accounts\n", sys, len(s.accounts))
+	}
+	if sys == etcd {
+		return nil
 	}
 	began := time.Now()
 	if err := fill(ctx, s, c.keys); err != nil {

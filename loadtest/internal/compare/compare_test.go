@@ -2,6 +2,7 @@ package compare
 
 import (
 	"bufio"
+	"bytes"
 	"errors"
 	"io"
 	"net"
@@ -23,6 +24,7 @@ func scripted(replies string, needsWait bool) func(string) *conn {
 }
 
 func TestOnlyCorrectRepliesCount(t *testing.T) {
+	const execBegins = "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n"
 	keys := newKeySpace(1)
 	valueOf := func(key string) string { return string(appendWord(nil, newValueBuffer().of(key))) }
 	for _, tc := range []struct {
@@ -36,7 +38,9 @@ func TestOnlyCorrectRepliesCount(t *testing.T) {
 		{"the value of another key", getCaller(keys, scripted(valueOf("other"), false)), 0, errWrongValue.Error()},
 		{"a pipeline with an error, then one without", setCaller(keys, 2, scripted("-TRYAGAIN\r\n+OK\r\n+OK\r\n+OK\r\n", false)), 2, "TRYAGAIN"},
 		{"two disks, then three", setCaller(keys, 1, scripted("+OK\r\n*2\r\n:1\r\n:1\r\n+OK\r\n*2\r\n:1\r\n:2\r\n", true)), 1, errNotOnDisks.Error()},
-		{"a wrong size", dbSizeCaller(scripted(":3\r\n", false)(""), keys), 0, "DBSIZE is 3 for 1 keys"},
+		{"a wrong size", dbSizeCaller(scripted(":3\r\n", false)(""), 1), 0, "DBSIZE is 3 for 1 keys"},
+		{"a refused transfer, then one that works", multiCaller(newAccounts(2), scripted("+OK\r\n+QUEUED\r\n-CROSSSLOT\r\n-EXECABORT\r\n"+execBegins+":1\r\n:2\r\n", false)), 1, "EXECABORT"},
+		{"half a transfer", multiCaller(newAccounts(2), scripted(execBegins+"-ERR no number\r\n:2\r\n", false)), 0, "no number"},
 	} {
 		got := tc.call.until(new(atomic.Bool), false)
 		if got.succeeded != tc.succeeded || !strings.Contains(got.firstError.Error(), tc.want) {
@@ -45,8 +49,16 @@ func TestOnlyCorrectRepliesCount(t *testing.T) {
 	}
 }
 
+func TestTotalMustHold(t *testing.T) {
+	for balances, holds := range map[string]bool{"999,1001": true, "999,1000": false, "2000,": false} {
+		if err := checkTotal(bytes.Split([]byte(balances), []byte(","))); (err == nil) != holds {
+			t.Errorf("%s: %v", balances, err)
+		}
+	}
+}
+
 func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
-	r := newResult(Options{Groups: []string{"pipeline", "valkey", "counter"}, Rounds: 3}, 1)
+	r := newResult(Options{Groups: []string{"pipeline", "valkey", "etcd", "counter"}, Rounds: 3}, 1)
 	record := func(l load, rates ...int) {
 		for _, rate := range rates {
 			r.turns[l] = append(r.turns[l], turn{succeeded: rate, elapsed: time.Second, serverCPU: 1})
@@ -64,6 +76,7 @@ func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
 	for _, want := range []string{
 		"no pipeline 5,000 1,000 5.00 2.00 to 9.00 20.0 100",
 		"on Valkey - - - - - NOT RUN",
+		"on etcd - - - - - NOT RUN: name an etcd",
 		"to INCR 100 100 FAILED -",
 		"FAILED kvstore-cluster-INCRBYFLOAT: 7 of 307 operations, first: TRYAGAIN",
 	} {

@@ -3,6 +3,7 @@ package compare
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,6 +90,24 @@ func (c *conn) commit() error {
 		if err := c.readWaitAOF(); err != nil {
 			return err
 		}
+	}
+	return failure
+}
+
+// exec sends a queued MULTI with n commands and its EXEC. It returns nil if all were executed.
+func (c *conn) exec(n int) error {
+	failure := c.send()
+	for range 1 + n {
+		_, err := c.reply()
+		failure = cmp.Or(failure, err)
+	}
+	length, err := c.reply()
+	if err != nil || string(length) != strconv.Itoa(n) {
+		return cmp.Or(err, failure, errors.New("EXEC has executed nothing"))
+	}
+	for range n {
+		_, err := c.reply()
+		failure = cmp.Or(err, failure)
 	}
 	return failure
 }

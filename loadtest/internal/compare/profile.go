@@ -19,7 +19,7 @@ import (
 // Profiling costs time, so these turns are not part of the result.
 func (c *comparison) profileAll(ctx context.Context, loads []load) error {
 	for _, l := range loads {
-		if l.system == valkey {
+		if len(c.servers[l.system].nodes) == 0 {
 			continue
 		}
 		prefix := filepath.Join(c.Profiles, fmt.Sprintf("%d-%s-", c.keys.count(), l))

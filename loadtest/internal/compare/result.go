@@ -35,8 +35,18 @@ func newResult(o Options, keys int) *Result {
 	}
 }
 
-// runs reports whether the servers for a row are available.
-func (r *Result) runs(row row) bool { return row.baseline.system != valkey || r.options.Valkey != "" }
+// missing returns what the table says about a row whose servers are not available, and ""
+// for other rows.
+func (r *Result) missing(row row) string {
+	switch {
+	case row.baseline.system == valkey && r.options.Valkey == "":
+		return noValkey
+	case row.baseline.system == etcd && r.options.Etcd == "":
+		return noEtcd
+	default:
+		return ""
+	}
+}
 
 // Failed reports whether any operation failed, missed a key or read a wrong value.
 func (r *Result) Failed() bool { return len(r.failures()) > 0 }
@@ -63,7 +73,10 @@ func (r *Result) total(l load) turn {
 	return sum
 }
 
-const notRun = "NOT RUN: name a Valkey with --valkey"
+const (
+	noValkey = "NOT RUN: name a Valkey with --valkey"
+	noEtcd   = "NOT RUN: name an etcd with --etcd"
+)
 
 // WriteText writes the medians of the rounds as a table, followed by the failures.
 func (r *Result) WriteText(w io.Writer) error {
@@ -76,8 +89,8 @@ func (r *Result) WriteText(w io.Writer) error {
 	var after []string
 	for _, row := range r.rows {
 		switch {
-		case !r.runs(row):
-			fmt.Fprintf(table, "%s\t-\t-\t-\t-\t-\t%s\n", row.title, notRun)
+		case r.missing(row) != "":
+			fmt.Fprintf(table, "%s\t-\t-\t-\t-\t-\t%s\n", row.title, r.missing(row))
 		case len(row.loads()) == 1:
 			after = append(after, row.title+": "+r.latency(row.load))
 		default:
@@ -124,7 +137,7 @@ func (r *Result) memoryLines() []string {
 		if rounds := r.memory[sys]; len(rounds) > 0 {
 			lines = append(lines, printer.Sprintf("resident memory of %s: %.0f MiB (%.0f to %.0f)", sys, median(rounds)/(1<<20), slices.Min(rounds)/(1<<20), slices.Max(rounds)/(1<<20)))
 		} else if sys == valkey {
-			lines = append(lines, "resident memory of valkey: "+notRun)
+			lines = append(lines, "resident memory of valkey: "+noValkey)
 		}
 	}
 	return lines

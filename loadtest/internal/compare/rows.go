@@ -13,6 +13,7 @@ const (
 	// secured is kvstore with TLS and users, for clients and between the nodes.
 	secured system = "kvstore-tls"
 	valkey  system = "valkey"
+	etcd    system = "etcd"
 )
 
 // access is how the callers of a load reach the servers.
@@ -21,6 +22,8 @@ type access string
 const (
 	// goClient is one client.Client that all callers share.
 	goClient access = "go"
+	// withoutIDs is like goClient, but sends no request IDs.
+	withoutIDs access = "go-no-id"
 	// clusterClient gives each caller a connection to each primary.
 	clusterClient access = "cluster"
 	// plainClient gives each caller a connection to the first node.
@@ -31,6 +34,8 @@ const (
 	pipelined access = "pipeline"
 	// autoPipelined is one [autoPipeliner] that all callers share.
 	autoPipelined access = "go-redis"
+	// overGRPC is one connection to the leader of etcd that all callers share.
+	overGRPC access = "grpc"
 )
 
 // command is what the callers of a load execute, by its name in Redis.
@@ -42,7 +47,13 @@ const (
 	incr        command = "INCR"
 	incrByFloat command = "INCRBYFLOAT"
 	dbSize      command = "DBSIZE"
+	// increments is a transfer with one request.
+	increments command = "TRANSFER"
+	// swap is a transfer that reads both accounts, and writes them if they are unchanged.
+	swap command = "SWAP"
 )
+
+func (c command) transfers() bool { return c == increments || c == swap }
 
 const (
 	usualCallers   = 64
@@ -95,6 +106,13 @@ var rows = []row{
 	{"valkey", "GET: cluster client to the same on Valkey", load{kvstore, clusterClient, get}, load{valkey, clusterClient, get}},
 	{"go-valkey", "SET: Go client to go-redis on Valkey", load{kvstore, goClient, set}, load{valkey, autoPipelined, set}},
 	{"go-valkey", "GET: Go client to go-redis on Valkey", load{kvstore, goClient, get}, load{valkey, autoPipelined, get}},
+	{"transfer", "Go client: transfer by increments to SET", load{kvstore, goClient, increments}, load{kvstore, goClient, set}},
+	{"transfer", "Go client: the same without request ID to SET", load{kvstore, withoutIDs, increments}, load{kvstore, goClient, set}},
+	{"transfer", "Go client: transfer by read and write to SET", load{kvstore, goClient, swap}, load{kvstore, goClient, set}},
+	{"transfer", "plain client: transfer by MULTI to SET", load{kvstore, plainClient, increments}, load{kvstore, plainClient, set}},
+	{"etcd", "transfer by increments to a transfer on etcd", load{kvstore, goClient, increments}, load{etcd, overGRPC, swap}},
+	{"etcd", "the same without request ID to a transfer on etcd", load{kvstore, withoutIDs, increments}, load{etcd, overGRPC, swap}},
+	{"etcd", "transfer by read and write to the same on etcd", load{kvstore, goClient, swap}, load{etcd, overGRPC, swap}},
 	withTLS("Go client", goClient, set),
 	withTLS("Go client", goClient, get),
 	withTLS("cluster client", clusterClient, set),

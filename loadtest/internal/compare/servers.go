@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
 )
@@ -19,8 +20,12 @@ const (
 
 // servers are the running processes of a system.
 type servers struct {
-	// nodes is empty for Valkey.
+	// nodes is empty for Valkey and etcd.
 	nodes []*localcluster.Node
+	// etcd is nil for the other systems.
+	etcd *localcluster.Etcd
+	// accounts is empty unless a load transfers on these servers.
+	accounts accounts
 	// endpoints are the addresses for the Go client.
 	endpoints []string
 	// redisAddr is the Redis port of the first node.
@@ -43,6 +48,13 @@ func start(ctx context.Context, sys system, o Options, dir string) (*servers, er
 		}
 		return &servers{redisAddr: v.Addr(), needsWait: true, pids: v.PIDs(), close: v.Close}, nil
 	}
+	if sys == etcd {
+		e, err := localcluster.StartEtcd(ctx, o.Etcd, dir)
+		if err != nil {
+			return nil, err
+		}
+		return &servers{etcd: e, pids: e.PIDs(), close: e.Close}, nil
+	}
 	options := localcluster.Options{Binary: o.Binary, Dir: dir, Env: o.Env, Pprof: true}
 	if sys == secured {
 		options.JoinToken, options.Env = identity.NewToken(), slices.Concat(o.Env, []string{"ANONYMOUS=false"})
@@ -63,6 +75,14 @@ func start(ctx context.Context, sys system, o Options, dir string) (*servers, er
 		return nil, err
 	}
 	return s, nil
+}
+
+func (s *servers) goClient(a access) (*client.Client, error) {
+	cfg := client.Config{Endpoints: s.endpoints, Token: s.login.Token}
+	if a == withoutIDs {
+		cfg.RequestIDs = client.OnNoWrite
+	}
+	return client.New(cfg)
 }
 
 // waitBalanced waits until all copies are in sync, and no node is the primary of

@@ -71,6 +71,11 @@ func (c *comparison) turn(ctx context.Context, l load, d time.Duration, begin fu
 	t.serverCPU = serversAfter.cpuSeconds - serversBefore.cpuSeconds
 	t.generatorCPU = generatorAfter.cpuSeconds - generatorBefore.cpuSeconds
 	t.addFailures(warmUp)
+	if l.command.transfers() {
+		if err := s.accounts.audit(ctx, s); err != nil {
+			t.addFailures(turn{failed: 1, firstError: err})
+		}
+	}
 	return t, cmp.Or(context.Cause(ctx), err1, err2, err3, err4)
 }
 

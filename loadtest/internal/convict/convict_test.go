@@ -62,7 +62,7 @@ type charge struct {
 // store for a few rounds.
 func TestConvict(t *testing.T) {
 	var rows strings.Builder
-	for _, c := range slices.Concat(nodes(), stores()) {
+	for _, c := range slices.Concat(nodes(), transactions(), stores()) {
 		t.Run(c.what, func(t *testing.T) { rows.WriteString(c.try(t)) })
 	}
 	if *table == "" || t.Failed() {
@@ -139,7 +139,7 @@ func (c charge) round(t *testing.T, s suspect, round int, dir string) (*check.Ve
 	defer func() { _ = store.Close() }()
 	recorder := history.NewRecorder(file)
 	cfg := history.Defaults(store, fmt.Sprint("round-", round))
-	cfg.Clients, cfg.Keys, cfg.Think, cfg.Seed = 4*len(cfg.Workloads), 4, 2*time.Millisecond, uint64(round)
+	cfg.Clients, cfg.Keys, cfg.Think, cfg.Seed = 5*len(cfg.Workloads), 4, 2*time.Millisecond, uint64(round)
 	load, err := history.New(cfg, store, recorder)
 	if err != nil {
 		return nil, err
@@ -187,7 +187,7 @@ func summary(v *check.Verdict) string {
 // found lists the kinds of findings with their numbers.
 func found(v *check.Verdict) string {
 	var parts []string
-	for _, k := range []check.Kind{check.Lost, check.Duplicated, check.Stale, check.Torn, check.Corrupt, check.Phantom, check.TwoPrimaries, check.Crashed, check.NotLinearizable} {
+	for _, k := range []check.Kind{check.Lost, check.Duplicated, check.Stale, check.Torn, check.Unbalanced, check.Corrupt, check.Phantom, check.TwoPrimaries, check.Crashed, check.NotLinearizable} {
 		if n := v.Counts[k]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, k))
 		}

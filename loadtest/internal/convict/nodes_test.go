@@ -44,16 +44,6 @@ func nodes() []charge {
 			return startCluster(ctx, rule, dir, acts)
 		}}
 	}
-	retry := kvnode("a client that sends writes of unknown outcome again", "kill a primary", "", killPrimary)
-	retry.right = false
-	start := retry.start
-	retry.start = func(ctx context.Context, dir string) (suspect, error) {
-		s, err := start(ctx, dir)
-		if err != nil {
-			return nil, err
-		}
-		return retrying{s}, nil
-	}
 	network := func(what, faults, rule, strikes string) charge {
 		return charge{what: what, faults: faults, right: rule == "", needs: driver.NamespacesLack, start: func(ctx context.Context, dir string) (suspect, error) {
 			return startParted(ctx, rule, dir, strikes)
@@ -68,7 +58,8 @@ func nodes() []charge {
 		network("nothing", "cut a node off, by the network", "", "partition:halves"),
 		network("entries of a deposed primary are accepted", "cut a node off, by the network", "accept-lower-epochs", "partition:halves"),
 		kvnode("a read, or a failed condition, is answered from uncommitted state", "strand a primary", "answer-uncommitted", strandPrimary),
-		retry,
+		behindClient("a client that sends writes of unknown outcome again", "kill a primary", killPrimary,
+			func(t target.Target) target.Target { return again{t} }),
 	}
 }
 
@@ -218,14 +209,26 @@ func strandPrimary(ctx context.Context, c *localcluster.Cluster) error {
 	return errors.Join(append(errs, pause(ctx, 4*time.Second))...)
 }
 
-// retrying is a suspect whose clients retry writes that may have been executed.
-type retrying struct{ suspect }
-
-func (r retrying) open(ctx context.Context) (target.Target, error) {
-	t, err := r.suspect.open(ctx)
-	return again{t}, err
+// behindClient returns the test of a correct cluster whose clients are wrong.
+func behindClient(what, faults string, fault act, wrap func(target.Target) target.Target) charge {
+	return charge{what: what, faults: faults, start: func(ctx context.Context, dir string) (suspect, error) {
+		c, err := startCluster(ctx, "", dir, []act{fault})
+		return wrapped{c, wrap}, err
+	}}
 }
 
+// wrapped is a suspect with other clients.
+type wrapped struct {
+	suspect
+	wrap func(target.Target) target.Target
+}
+
+func (w wrapped) open(ctx context.Context) (target.Target, error) {
+	t, err := w.suspect.open(ctx)
+	return w.wrap(t), err
+}
+
+// again retries writes that may have been executed.
 type again struct{ target.Target }
 
 func (a again) Do(ctx context.Context, op target.Op) (target.Result, error) {

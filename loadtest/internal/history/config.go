@@ -14,7 +14,7 @@ import (
 // default values.
 type Config struct {
 	// Workloads are names from [Workloads]. The clients are distributed evenly
-	// among them.
+	// among them, but those with transactions get twice as many.
 	Workloads []string
 	// Clients is the maximum number of operations in flight.
 	Clients int
@@ -41,7 +41,7 @@ type Config struct {
 func Defaults(t target.Target, prefix string) Config {
 	return Config{
 		Workloads: Supported(t),
-		Clients:   18,
+		Clients:   33,
 		Think:     5 * time.Millisecond,
 		Keys:      2,
 		PerKey:    200,
@@ -71,6 +71,13 @@ func Supported(t target.Target) []string {
 	return names
 }
 
+// WithoutTransactions returns the configuration without the workloads that need
+// transactions across partitions.
+func (c Config) WithoutTransactions() Config {
+	c.Workloads = slices.DeleteFunc(slices.Clone(c.Workloads), func(name string) bool { return name == Bank || name == Transactions })
+	return c
+}
+
 // Validate returns an error that names each field that is invalid or that the
 // store does not support.
 func (c Config) Validate(t target.Target) error {
@@ -93,7 +100,7 @@ func (c Config) Validate(t target.Target) error {
 	reject(c.Rate < 0, "rate is %v: use a positive rate, or 0 for no limit", c.Rate)
 	reject(c.Keys < 1, "keys is %d: use at least 1", c.Keys)
 	reject(c.PerKey < 1, "per key is %d: use at least 1", c.PerKey)
-	reject(c.Prefix == "" || strings.ContainsAny(c.Prefix, "{}"), "prefix is %q: it must not be empty or contain braces", c.Prefix)
+	reject(c.Prefix == "" || strings.ContainsAny(c.Prefix, "{}"+memberMark), "prefix is %q: it must not be empty, or contain braces or #", c.Prefix)
 	return errors.Join(errs...)
 }
 

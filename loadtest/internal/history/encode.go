@@ -120,7 +120,7 @@ func (l *line) operation() (Operation, error) {
 			return o, fmt.Errorf("there is no result")
 		}
 		o.Result = l.Result.in()
-		if o.Op.Kind == target.Batch && len(o.Result.Results) != len(o.Op.Ops) {
+		if o.Op.Kind.IsAtomic() && len(o.Result.Results) != len(o.Op.Ops) {
 			return o, fmt.Errorf("%d results of %d operations", len(o.Result.Results), len(o.Op.Ops))
 		}
 		if o.Op.Kind == target.ScanPrefix && len(o.Result.Results) < len(o.Op.Ops) {

@@ -3,6 +3,7 @@ package history
 import (
 	"context"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -34,10 +35,17 @@ func New(cfg Config, t target.Target, r *Recorder) (*Load, error) {
 // Run runs operations until ctx ends, and then waits for those in flight.
 func (l *Load) Run(ctx context.Context) {
 	pace := newPace(l.cfg)
+	// Transactions are slower and use only some keys of a unit, so they need more clients to collide.
+	shares := slices.Clone(l.units)
+	for _, us := range l.units {
+		if us.workload.partitions > 0 {
+			shares = append(shares, us)
+		}
+	}
 	var clients sync.WaitGroup
 	for i := range l.cfg.Clients {
 		c := &client{
-			load: l, units: l.units[i%len(l.units)],
+			load: l, units: shares[i%len(shares)],
 			rng: rand.New(rand.NewPCG(l.cfg.Seed, uint64(i))),
 		}
 		c.renew()
@@ -148,21 +156,23 @@ func (c *client) operate(ctx context.Context) {
 	c.learn(&o)
 }
 
-// learn remembers a value with its version, for a later compare-and-set.
+// learn remembers values with their versions, for a later compare-and-set.
 func (c *client) learn(o *Operation) {
-	if o.Outcome != target.OK || o.Op.Kind == target.Batch {
+	if o.Outcome != target.OK {
 		return
 	}
-	if len(c.seen) == remembered {
+	if len(c.seen) >= remembered {
 		clear(c.seen)
 	}
-	value := o.Result.Value
-	if !o.Op.Kind.IsRead() {
-		value = o.Op.Value
-	}
-	if o.Result.Version == "" {
-		delete(c.seen, o.Op.Key)
-	} else {
-		c.seen[o.Op.Key] = seen{value, o.Result.Version}
+	for i, step := range o.Steps() {
+		r := o.Answer(i)
+		if !step.IsRead() {
+			r.Value = step.Value
+		}
+		if r.Version == "" || step.Kind == target.Delete {
+			delete(c.seen, step.Key)
+		} else {
+			c.seen[step.Key] = seen{r.Value, r.Version}
+		}
 	}
 }

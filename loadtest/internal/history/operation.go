@@ -55,14 +55,14 @@ func (o *Operation) Answer(i int) target.Result {
 }
 
 // whole reports whether all Ops of an operation are executed atomically.
-func (o *Operation) whole() bool { return o.Op.Kind == target.Batch || o.Op.Kind == target.ScanPrefix }
+func (o *Operation) whole() bool { return o.Op.Kind.IsAtomic() || o.Op.Kind == target.ScanPrefix }
 
-// Unit returns the unit that an operation belongs to. This is its key, or the
-// {tag} of keys that are written together. Units are independent of one
-// another.
+// Unit returns the unit that an operation belongs to. This is its key, or what the
+// keys of a group share: a {tag}, or the text before a #. Units are independent of
+// one another.
 func (o *Operation) Unit() string {
 	key := o.Op.Key
-	if o.Op.Kind == target.Batch && len(o.Op.Ops) > 0 {
+	if o.Op.Kind.IsAtomic() && len(o.Op.Ops) > 0 {
 		key = o.Op.Ops[0].Key
 	}
 	return UnitOf(key)
@@ -75,5 +75,6 @@ func UnitOf(key string) string {
 			return key[begin : begin+length+2]
 		}
 	}
-	return key
+	name, _, _ := strings.Cut(key, memberMark)
+	return name
 }

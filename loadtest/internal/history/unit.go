@@ -16,10 +16,12 @@ const (
 	unknownPerUnit = 6
 )
 
-// unit is a key that clients use, or a group of keys that share a tag.
+// unit is a key that clients use, or a group of keys.
 type unit struct {
 	name                     string
 	begun, underWay, unknown int
+	// keys are those of a group in several partitions.
+	keys []string
 	// busy is true once an operation may have had an effect.
 	busy bool
 }
@@ -46,6 +48,7 @@ func newUnits(w workload, cfg Config) *units {
 // add creates a unit. Call it with mu held.
 func (us *units) add() *unit {
 	u := &unit{name: fmt.Sprintf("%s/%s/%d", us.prefix, us.workload.name, len(us.all))}
+	u.keys = spread(u.name, us.workload.partitions)
 	us.all = append(us.all, u)
 	return u
 }

@@ -17,16 +17,21 @@ type workload struct {
 	next func(c *client, u *unit) Operation
 	// last returns the operation that reads the complete unit.
 	last func(u *unit) target.Op
+	// partitions is the number of partitions that the keys of a unit are spread over. It
+	// is 0 for a single key, and for keys with a tag.
+	partitions int
 }
 
 var workloads = []workload{
-	{"register", []target.Kind{target.Get, target.Set, target.Delete}, register, getAll},
-	{"cas", []target.Kind{target.Get, target.Set, target.CompareAndSet}, compareAndSet, getAll},
-	{"create", []target.Kind{target.Get, target.Create, target.Delete}, create, getAll},
-	{"counter", []target.Kind{target.Get, target.Increment}, counter, getAll},
-	{"list", []target.Kind{target.Get, target.Append}, list, getAll},
-	{"batch", []target.Kind{target.Get, target.Set, target.Delete, target.Batch}, batch, getBatch},
-	{"scan", []target.Kind{target.Get, target.Set, target.Delete, target.Batch, target.ScanPrefix}, scan, scanAll},
+	{"register", []target.Kind{target.Get, target.Set, target.Delete}, register, getAll, 0},
+	{"cas", []target.Kind{target.Get, target.Set, target.CompareAndSet}, compareAndSet, getAll, 0},
+	{"create", []target.Kind{target.Get, target.Create, target.Delete}, create, getAll, 0},
+	{"counter", []target.Kind{target.Get, target.Increment}, counter, getAll, 0},
+	{"list", []target.Kind{target.Get, target.Append}, list, getAll, 0},
+	{"batch", []target.Kind{target.Get, target.Set, target.Delete, target.Batch}, batch, getBatch, 0},
+	{"scan", []target.Kind{target.Get, target.Set, target.Delete, target.Batch, target.ScanPrefix}, scan, scanAll, 0},
+	{Bank, []target.Kind{target.Transaction, target.Update}, bank, getSpread, 8},
+	{Transactions, []target.Kind{target.Get, target.Set, target.Delete, target.Transaction, target.Update}, transactions, getSpread, 3},
 }
 
 func getAll(u *unit) target.Op { return target.Op{Kind: target.Get, Key: u.name} }

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -25,6 +24,7 @@ const (
 // Valkey is a Valkey cluster of three primaries with two replicas each. Every
 // server syncs its log before it responds.
 type Valkey struct {
+	processes
 	// servers begins with the primaries.
 	servers []*valkeyServer
 }
@@ -53,7 +53,7 @@ func (v *Valkey) start(ctx context.Context, binary, dir string) error {
 		if err != nil {
 			return err
 		}
-		v.servers = append(v.servers, s)
+		v.servers, v.processes = append(v.servers, s), append(v.processes, s.process)
 	}
 	for _, step := range []func(ctx context.Context, i int) error{v.listens, v.meet, v.takeRole, v.inSync} {
 		for i, s := range v.servers {
@@ -170,28 +170,10 @@ func (v *Valkey) inSync(ctx context.Context, i int) error {
 // Addr returns the address of a primary.
 func (v *Valkey) Addr() string { return v.servers[0].addr() }
 
-// PIDs returns the process IDs of all servers.
-func (v *Valkey) PIDs() []int {
-	var pids []int
-	for _, s := range v.servers {
-		pids = append(pids, s.process.pid())
-	}
-	return pids
-}
-
 // Close kills the servers and waits until they have ended. Data and logs are kept.
 func (v *Valkey) Close() {
 	for _, s := range v.servers {
 		_ = s.admin.Close()
-		if s.process.running() {
-			// The process group includes a child that rewrites the log.
-			_ = syscall.Kill(-s.process.pid(), syscall.SIGKILL)
-		}
 	}
-	for _, s := range v.servers {
-		select {
-		case <-s.process.done:
-		case <-time.After(endsWithin):
-		}
-	}
+	v.processes.Close()
 }

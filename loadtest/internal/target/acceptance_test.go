@@ -275,6 +275,11 @@ func accept(t *testing.T, target Target) {
 		}
 		get(t, base+"b", "xyz")
 	})
+	for _, kind := range []Kind{Transaction, Update} {
+		if target.Supports(kind) {
+			t.Run(string(kind), func(t *testing.T) { acceptTransactions(t, target, kind) })
+		}
+	}
 	t.Run("many at once", func(t *testing.T) {
 		k := key("k")
 		var clients sync.WaitGroup

@@ -3,20 +3,24 @@ package target
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 // goClient uses the store through one Go client, which all callers share.
-type goClient struct{ client *client.Client }
+type goClient struct {
+	client  *client.Client
+	timeout time.Duration
+}
 
 func newClient(o Options) (*goClient, error) {
-	c, err := client.New(client.Config{Endpoints: o.Endpoints, Timeout: o.Timeout, Token: o.Login.Token, JoinToken: o.Login.JoinToken})
+	c, err := client.New(client.Config{Endpoints: o.Endpoints, Timeout: o.Timeout, Token: o.Login.Token, JoinToken: o.Login.JoinToken, RequestIDs: o.RequestIDs})
 	if err != nil {
 		return nil, err
 	}
-	return &goClient{c}, nil
+	return &goClient{c, o.Timeout}, nil
 }
 
 func (t *goClient) Supports(k Kind) bool { return k != Scan }
@@ -28,7 +32,7 @@ func (t *goClient) Close() error {
 
 func (t *goClient) Do(ctx context.Context, op Op) (Result, error) {
 	r, err := t.do(ctx, op)
-	if err != nil && (op.Kind.IsRead() || client.IsCertain(err)) {
+	if err != nil && (op.IsRead() || client.IsCertain(err)) {
 		err = failed(err)
 	}
 	return r, err
@@ -55,7 +59,9 @@ func (t *goClient) do(ctx context.Context, op Op) (Result, error) {
 		}
 		results, err := c.MGet(ctx, keys...)
 		return Result{Results: resultsOf(op.Ops, results)}, err
-	case Batch:
+	case Update:
+		return t.update(ctx, op)
+	case Batch, Transaction:
 		commands, err := commandsOf(op.Ops)
 		if err != nil {
 			return Result{}, err
@@ -73,6 +79,45 @@ func (t *goClient) do(ctx context.Context, op Op) (Result, error) {
 	default:
 		return Result{}, unsupported(op.Kind)
 	}
+}
+
+// update executes an [Update] with the client's Update or View, which retry conflicts.
+func (t *goClient) update(ctx context.Context, op Op) (r Result, err error) {
+	ctx, cancel := context.WithTimeout(ctx, t.timeout)
+	defer cancel()
+	run := t.client.Update
+	if op.IsRead() {
+		run = t.client.View
+	}
+	err = run(ctx, func(tx *client.Tx) (err error) {
+		r, err = attempt(tx, op)
+		return err
+	})
+	if err != nil && !errors.Is(err, api.ErrOutcomeUnknown) {
+		return Result{}, failed(err)
+	}
+	return r, err
+}
+
+// attempt executes the steps of an Update in tx.
+func attempt(tx *client.Tx, op Op) (Result, error) {
+	var read []Result
+	for _, key := range op.readSet() {
+		v, err := tx.Get(key)
+		if err != nil && !errors.Is(err, api.ErrNotFound) {
+			return Result{}, err
+		}
+		read = append(read, Result{Found: err == nil, Value: v.Data})
+	}
+	r, writes, err := op.evaluate(read)
+	for _, w := range writes {
+		if w.Kind == Delete {
+			err = errors.Join(err, tx.Delete(w.Key))
+		} else {
+			err = errors.Join(err, tx.Set(w.Key, w.Value))
+		}
+	}
+	return r, err
 }
 
 // commandsOf returns the operations of a batch as commands.

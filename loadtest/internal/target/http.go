@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -61,8 +62,11 @@ func (t *httpTarget) Close() error {
 func (t *httpTarget) Do(ctx context.Context, op Op) (Result, error) {
 	ctx, cancel := context.WithTimeout(ctx, t.timeout)
 	defer cancel()
-	if op.Kind == ScanPrefix {
+	switch op.Kind {
+	case ScanPrefix:
 		return t.scan(ctx, op)
+	case Update:
+		return t.update(ctx, op)
 	}
 	request, err := requestOf(op)
 	if err != nil {
@@ -72,10 +76,23 @@ func (t *httpTarget) Do(ctx context.Context, op Op) (Result, error) {
 	if err == nil {
 		return answer.result(op)
 	}
-	if op.Kind.IsRead() {
+	if op.IsRead() {
 		err = failed(err)
 	}
 	return Result{}, err
+}
+
+// commit executes a batch whose results are not needed.
+func (t *httpTarget) commit(ctx context.Context, commands []api.Command) error {
+	body, err := json.Marshal(api.Batch{Commands: commands})
+	if err != nil {
+		return failed(err)
+	}
+	answer, err := t.send(ctx, httpRequest{method: http.MethodPost, path: api.PathBatch, body: body})
+	if err != nil || answer.status == http.StatusOK {
+		return err
+	}
+	return answer.failure()
 }
 
 // httpRequest is an operation as an HTTP request.
@@ -115,7 +132,7 @@ func requestOf(op Op) (httpRequest, error) {
 			keys.Keys[i] = []byte(o.Key)
 		}
 		r.method, r.path, body = http.MethodPost, api.PathMGet, keys
-	case Batch:
+	case Batch, Transaction:
 		r.method, r.path = http.MethodPost, api.PathBatch
 		b := api.Batch{}
 		b.Commands, err = commandsOf(op.Ops)
@@ -210,7 +227,7 @@ func (a httpAnswer) result(op Op) (Result, error) {
 			return Result{}, fmt.Errorf("the answer is not a result: %w", err)
 		}
 		return resultOf(op, r), nil
-	case a.status == http.StatusOK && (op.Kind == MGet || op.Kind == Batch):
+	case a.status == http.StatusOK && (op.Kind == MGet || op.Kind.IsAtomic()):
 		var r api.BatchAnswer
 		if err := json.Unmarshal(a.body, &r); err != nil {
 			return Result{}, fmt.Errorf("the answer is not a list of results: %w", err)
@@ -220,19 +237,27 @@ func (a httpAnswer) result(op Op) (Result, error) {
 		}
 		return Result{Results: resultsOf(op.Ops, r.Results)}, nil
 	}
-	var e api.ErrorBody
-	err := fmt.Errorf("HTTP %d: %.200q", a.status, a.body)
-	if json.Unmarshal(a.body, &e) == nil && e.Error != nil {
-		err = fmt.Errorf("HTTP %d: %w", a.status, e.Error)
-		switch {
-		case e.Error.Code == api.CodeNotFound && op.Kind == Get:
-			return Result{}, nil
-		case e.Error.Code == api.CodeConditionFailed:
-			return Result{}, nil
-		}
-	}
-	if op.Kind.IsRead() || client.IsCertain(err) {
+	err := a.failure()
+	switch {
+	case errors.Is(err, api.ErrNotFound) && op.Kind == Get:
+		return Result{}, nil
+	case errors.Is(err, api.ErrConditionFailed) && !op.Kind.IsAtomic():
+		return Result{}, nil
+	case op.IsRead():
 		err = failed(err)
 	}
 	return Result{}, err
+}
+
+// failure returns the error of an unsuccessful response.
+func (a httpAnswer) failure() error {
+	var e api.ErrorBody
+	if json.Unmarshal(a.body, &e) != nil || e.Error == nil {
+		return fmt.Errorf("HTTP %d: %.200q", a.status, a.body)
+	}
+	err := fmt.Errorf("HTTP %d: %w", a.status, e.Error)
+	if client.IsCertain(err) {
+		return failed(err)
+	}
+	return err
 }

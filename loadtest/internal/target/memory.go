@@ -87,7 +87,7 @@ func (m *Memory) execute(op Op) (Result, error) {
 	case Append:
 		value := slices.Concat(before.value, op.Value)
 		return Result{Number: int64(len(value)), Version: m.put(op.Key, value)}, nil
-	case MGet, Batch:
+	case MGet, Batch, Transaction, Update:
 		return m.each(op)
 	case Scan:
 		return m.scan(op), nil
@@ -107,24 +107,33 @@ func (m *Memory) put(key string, value []byte) (version string) {
 
 // each executes all parts of an operation, or none of them if one fails.
 func (m *Memory) each(op Op) (Result, error) {
-	undo := m.values
-	if op.Kind == Batch {
-		m.values = maps.Clone(m.values)
+	undo := map[string]versioned{}
+	for _, part := range op.Ops {
+		undo[part.Key] = m.values[part.Key]
 	}
 	r := Result{Results: make([]Result, len(op.Ops))}
 	for i, part := range op.Ops {
 		var err error
-		if op.Kind == Batch && !part.inBatch() {
+		if op.Kind.IsAtomic() && !part.inBatch() {
 			err = failedf("%w in a batch: %s", ErrUnsupported, part.Kind)
 		} else {
 			r.Results[i], err = m.execute(part)
 		}
 		if err != nil {
-			m.values = undo
+			m.restore(undo)
 			return Result{}, err
 		}
 	}
 	return r, nil
+}
+
+// restore gives keys their earlier state. A key without a version was absent.
+func (m *Memory) restore(before map[string]versioned) {
+	for key, v := range before {
+		if m.values[key] = v; v.version == "" {
+			delete(m.values, key)
+		}
+	}
 }
 
 func (m *Memory) scan(op Op) Result {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 // Options configure the access to a store.
@@ -22,6 +23,9 @@ type Options struct {
 	Connections int
 	// Login is for clusters that only let users in. Their Redis ports need the token of a user.
 	Login identity.Login
+	// RequestIDs selects the writes that the Go client sends with a request ID. The other
+	// protocols send none.
+	RequestIDs client.RequestIDs
 }
 
 // The protocols that [Open] supports.

@@ -84,7 +84,7 @@ func (s *server) Close() error { return s.redis.Close() }
 
 func (s *server) Supports(k Kind) bool {
 	switch k {
-	case Get, Set, Delete, Create, Increment, Append, MGet, Batch:
+	case Get, Set, Delete, Create, Increment, Append, MGet, Batch, Transaction, Update:
 		return true
 	case CompareAndSet:
 		return s.ifEqual
@@ -108,13 +108,8 @@ func (s *server) do(ctx context.Context, op Op) (Result, error) {
 	switch op.Kind {
 	case MGet:
 		return s.pipeline(ctx, op.Ops, s.redis.Pipelined)
-	case Batch:
-		for _, part := range op.Ops {
-			if !part.inBatch() {
-				return Result{}, failedf("%w in a batch: %s", ErrUnsupported, part.Kind)
-			}
-		}
-		return s.pipeline(ctx, op.Ops, s.redis.TxPipelined)
+	case Batch, Transaction, Update:
+		return s.transaction(ctx, op)
 	default:
 		answer, err := s.redis.Do(ctx, wordsOf(op)...).Result()
 		if err := ignoreNil(err); err != nil {
@@ -211,9 +206,9 @@ func classify(op Op, err error) error {
 	reply := redis.Error(nil)
 	answered := errors.As(err, &reply)
 	switch {
-	case op.Kind.IsRead(), errors.Is(err, errNotConnected), errors.Is(err, redis.ErrPoolTimeout):
+	case op.IsRead(), errors.Is(err, errNotConnected), errors.Is(err, redis.ErrPoolTimeout):
 		return failed(err)
-	case answered && op.Kind == Batch:
+	case answered && op.Kind.IsAtomic():
 		if beforeExec(err.Error()) {
 			return failed(err)
 		}

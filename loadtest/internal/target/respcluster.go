@@ -194,8 +194,10 @@ func (c *cluster) at(addr string) *server {
 }
 
 // Supports implements [Target]. A cluster supports what each of its servers
-// supports.
-func (c *cluster) Supports(k Kind) bool { return (&server{ifEqual: c.ifEqual}).Supports(k) }
+// supports, except for transactions across slots.
+func (c *cluster) Supports(k Kind) bool {
+	return k != Transaction && k != Update && (&server{ifEqual: c.ifEqual}).Supports(k)
+}
 
 func (c *cluster) Do(ctx context.Context, op Op) (Result, error) {
 	switch {

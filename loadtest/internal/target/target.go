@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 )
 
 // Kind is the kind of an [Op].
@@ -37,6 +38,12 @@ const (
 	// Batch executes the gets, sets, deletes, increments and appends in Ops
 	// atomically. Their keys must share a {tag}.
 	Batch Kind = "batch"
+	// Transaction is like Batch, but its keys may be in any partitions.
+	Transaction Kind = "transaction"
+	// Update is like Transaction, but the client executes Ops itself. It reads the keys, and
+	// then writes on the condition that they are unchanged. If the client does not retry
+	// a conflict, the outcome is [Failed].
+	Update Kind = "update"
 	// Scan reads up to Limit keys in key order, starting at Key.
 	Scan Kind = "scan"
 	// ScanPrefix reads all keys that begin with Key, as of one moment. Key must
@@ -44,11 +51,15 @@ const (
 	ScanPrefix Kind = "scan-prefix"
 )
 
-var kinds = []Kind{Get, Set, Delete, Create, CompareAndSet, Increment, Append, MGet, Batch, Scan, ScanPrefix}
+var kinds = []Kind{Get, Set, Delete, Create, CompareAndSet, Increment, Append, MGet, Batch, Transaction, Update, Scan, ScanPrefix}
 
 // IsRead reports whether operations of this kind have no effect. It returns
 // false for a batch, even if that only reads.
 func (k Kind) IsRead() bool { return k == Get || k == MGet || k == Scan || k == ScanPrefix }
+
+// IsAtomic reports whether operations of this kind execute their Ops atomically, with one
+// result for each.
+func (k Kind) IsAtomic() bool { return k == Batch || k == Transaction || k == Update }
 
 // Op is one operation.
 type Op struct {
@@ -63,8 +74,16 @@ type Op struct {
 	Version string
 	// Limit belongs to Scan.
 	Limit int
-	// Ops belong to MGet, Batch and ScanPrefix.
+	// Ops belong to MGet, Batch, Transaction, Update and ScanPrefix.
 	Ops []Op
+}
+
+// IsRead reports whether the operation has no effect.
+func (op Op) IsRead() bool { return op.Kind.IsRead() || op.Kind.IsAtomic() && op.only(Get) }
+
+// only reports whether the operation has Ops, and all are of one kind.
+func (op Op) only(k Kind) bool {
+	return len(op.Ops) > 0 && !slices.ContainsFunc(op.Ops, func(step Op) bool { return step.Kind != k })
 }
 
 // Result is the answer to an Op that was executed.
