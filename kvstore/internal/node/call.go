@@ -44,6 +44,9 @@ type Caller struct {
 	Forwarded bool
 	// Rights are nil if the caller may do everything.
 	Rights command.Rights
+	// Early, if set, may get the answer to a transaction while its last writes are under way.
+	// [Router.Do] returns the same answer afterwards.
+	Early func([]message.Reply, error)
 	// Database is the database of the requests that name none.
 	Database int
 

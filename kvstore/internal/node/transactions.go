@@ -38,7 +38,7 @@ func (c *call) coordinate(home *replica) ([]message.Reply, error) {
 	return table.Coordinate(&steps{c.router, c.by, c.deadline, home}, &c.request, func(key []byte) uint32 {
 		part, _ := c.router.Partition(key) // the node has a map
 		return uint32(part)
-	})
+	}, c.by.Early)
 }
 
 // steps implements [txn.Cluster].

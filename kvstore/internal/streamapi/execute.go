@@ -39,11 +39,29 @@ func (c *client) Execute(t *task.Task, r *stream.Request) {
 	if r.NoForward {
 		by.Elsewhere = node.Refuse
 	}
+	var answered *bool
+	if !c.ofNode && len(r.Commands) > 1 {
+		answered = answerEarly(by, r)
+	}
 	replies, err := c.execute(by, r)
+	if answered != nil && *answered {
+		return
+	}
 	if err == nil && !txn.IsStep(r.Request) && r.Congested(message.Size(replies...)) && !slices.ContainsFunc(r.Commands, func(a message.Args) bool { return command.Lookup(a[0]).Writes() }) {
 		err = errCongested
 	}
 	r.Answer(t, replies, err)
+}
+
+// answerEarly lets a transaction answer at its commit. The client's next request then shares the
+// writes to the disks with the end of this one.
+func answerEarly(by *node.Caller, r *stream.Request) (answered *bool) {
+	answered = new(bool)
+	by.Early = func(replies []message.Reply, err error) {
+		*answered = true
+		r.Answer(by.Task, replies, err)
+	}
+	return answered
 }
 
 func (c *client) execute(by *node.Caller, r *stream.Request) (_ []message.Reply, err error) {

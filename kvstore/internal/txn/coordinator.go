@@ -22,6 +22,7 @@ type coordinator struct {
 	table   *Table
 	cluster Cluster
 	request *command.Request
+	early   func([]message.Reply, error)
 	// parts are in ascending order. The last one is the home.
 	parts []part
 }
@@ -38,8 +39,11 @@ var errRetry = errors.New("the keys are contended")
 // Coordinate executes a request whose home, the highest partition of its keys, is that of the
 // table. The errors are those of the commands and of the steps. Only that of [Decide] can mean that
 // the request may have been executed.
-func (t *Table) Coordinate(cluster Cluster, r *command.Request, partitionOf func(key []byte) uint32) ([]message.Reply, error) {
-	c := coordinator{table: t, cluster: cluster, request: r}
+//
+// early may be nil. Otherwise a write passes its result to it after the commit, before the other
+// partitions have finished.
+func (t *Table) Coordinate(cluster Cluster, r *command.Request, partitionOf func(key []byte) uint32, early func([]message.Reply, error)) ([]message.Reply, error) {
+	c := coordinator{table: t, cluster: cluster, request: r, early: early}
 	wants := r.Wants()
 	if err := checkSize(wants); err != nil {
 		return nil, err
@@ -167,6 +171,9 @@ func (c *coordinator) transact(lock func(ID) ([]*Step, error)) ([]message.Reply,
 	decide := c.decide(id, locks)
 	switch {
 	case decide.answered:
+		if c.early != nil && c.request.Writes {
+			c.early(decide.replies, decide.Err)
+		}
 		c.finish(id, locks, decide.shares)
 	case !decide.appended:
 		c.finish(id, locks, nil)

@@ -145,12 +145,32 @@ func (s *Source) prefixesOf(req changesRequest, m *clusterkit.Map) (*prefixes, e
 	return set, nil
 }
 
+// awaitTransactions lets a new watch begin after the transactions that are committed but still
+// write. It gives up soon, because the watch then only reports a change from just before its start.
+func awaitTransactions(ctx context.Context, n Node, req changesRequest) {
+	type settler interface {
+		Settle(ctx context.Context, prefix []byte) (clock, epoch uint64, err error)
+	}
+	ctx, cancel := context.WithTimeout(ctx, changesWait/4)
+	defer cancel()
+	for _, f := range req.After {
+		if r := n.Replica(uint32(f.Partition)); r != nil && f.At == (partition.Position{}) && !f.Tail {
+			if state, ok := r.State().(settler); ok {
+				_, _, _ = state.Settle(ctx, req.Prefix)
+			}
+		}
+	}
+}
+
 // changes returns the changes after some positions in the partitions that this node has. If
 // there are none, it waits for some. A position of zero asks for the current one.
 func changes(ctx context.Context, n Node, req changesRequest) ([]changesAnswer, error) {
 	wanted, err := n.Source().prefixesOf(req, n.Map())
 	if err != nil {
 		return nil, err
+	}
+	if req.Feed == nil {
+		awaitTransactions(ctx, n, req)
 	}
 	ctx, cancel := context.WithTimeout(ctx, changesWait)
 	defer cancel()
