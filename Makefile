@@ -52,14 +52,14 @@ COMPAT_PACKAGES = $(shell grep -rl '^func TestCompat' --include='*_test.go' . | 
 compat: ## check that the data and programs of every release work with this tree (two minutes; needs the git history)
 	$(GO) test -tags compat -count=1 -shuffle=on -p 4 -parallel 4 -run '^TestCompat' $(COMPAT_PACKAGES)
 
-schedules: ## simulate a thousand random schedules of the replication protocol
+schedules: ## simulate a thousand random schedules of the replication protocol, and 200 of transactions
 	$(GO) test ./kvstore/internal/sim
 
 SETS ?= 10
 documented: ## test the store from the documentation with every fault, SETS=10 times (fifteen minutes)
 	$(GO) test -race ./clusterkit/clustertest -run TestDocumentedStore -count $(SETS) -v -timeout 0
 
-planted: ## break one rule at a time, and record which check finds it and how soon (three minutes)
+planted: ## break one rule at a time, and record which check finds it and how soon (six minutes)
 	$(GO) test -tags planted ./clusterkit -run Planted
 	$(GO) test -tags planted ./kvstore/internal/sim -run Planted -timeout 30m -table PLANTED.md
 
@@ -112,7 +112,7 @@ compare: build ## compare the speed of clients, TLS, Valkey and etcd (ten minute
 
 SEEDS ?= 100000
 SEED ?= 1
-sim: ## run many random schedules of both protocols (SEEDS=100000 SEED=1)
+sim: ## run many random schedules of the control plane, replication and transactions (SEEDS=100000 SEED=1)
 	$(GO) test ./clusterkit -run TestSchedules -v -timeout 0 -seeds $(SEEDS) -seed $(SEED)
 	$(GO) test ./kvstore/internal/sim -run TestSchedules -count=1 -v -timeout 0 -seeds $(SEEDS) -seed $(SEED)
 

@@ -28,7 +28,9 @@ type Rule struct {
 	Broken string
 	// Harmless says that no check can notice, as internal/engine/DESIGN.md argues.
 	Harmless bool
-	Edits    []Edit
+	// Transactions says that only schedules with several partitions can notice.
+	Transactions bool
+	Edits        []Edit
 }
 
 // Edit replaces a text that occurs exactly once in a file. File is relative to

@@ -23,7 +23,7 @@ var NextRelease = []Edit{
 	{entries, "	dst = append(dst, version)\n", "	format, mark := byte(version), byte(0)\n\tif e.Next {\n\t\tformat, mark = version+1, 16\n\t}\n\tdst = append(dst, format)\n"},
 	{entries, "byte(o.Kind))\n", "byte(o.Kind)|mark)\n"},
 	{entries, "b[0] != version {", "b[0] != version && b[0] != version+1 {"},
-	{entries, "o.Kind = Kind(b[0])", "o.Kind = Kind(b[0] &^ 16)"},
+	{entries, "b[0] &^ hasVersion", "b[0] &^ hasVersion &^ 16"},
 }
 
 const (

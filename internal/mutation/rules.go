@@ -36,7 +36,10 @@ func onceEvaluated(change string) Edit {
 }
 
 // Rules are all rules that tests break.
-var Rules = []Rule{
+var Rules = append(partitionRules, transactionRules()...)
+
+// partitionRules are the rules of one partition.
+var partitionRules = []Rule{
 	// The protocol between replicas.
 	{
 		Name: "ack-before-fsync", Broken: "replicas answer before the disk has the entries",

@@ -7,10 +7,12 @@ import (
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
 func equal(a, b Op) bool {
-	return a.Kind == b.Kind && bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) && a.Expires == b.Expires
+	return a.Kind == b.Kind && bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) && a.Expires == b.Expires && a.Version == b.Version
 }
 
 func TestEncodingIsStable(t *testing.T) {
@@ -21,6 +23,20 @@ func TestEncodingIsStable(t *testing.T) {
 	want := "\x02\xac\x02\x01\x01k\x05\x05value\x02\x04gone"
 	if string(got) != want {
 		t.Errorf("Append = %q, want %q: entries of older logs would no longer decode", got, want)
+	}
+}
+
+func TestOperationWithItsOwnVersion(t *testing.T) {
+	own, entry := partition.Position{Epoch: 3, LSN: 300}, partition.Position{Epoch: 4, LSN: 400}
+	o := Op{Kind: Set, Key: []byte("k"), Value: []byte("v"), Version: own}
+	if got, want := Append(nil, Entry{Ops: []Op{o}}), "\x02\x00\x81\x01k\x00\x01v\x03\xac\x02"; string(got) != want {
+		t.Errorf("Append = %q, want %q", got, want)
+	}
+	if got := o.VersionIn(entry); got != own {
+		t.Errorf("it writes version %v, want its own", got)
+	}
+	if got := new(Op).VersionIn(entry); got != entry {
+		t.Errorf("an operation without one writes version %v, want that of the entry", got)
 	}
 }
 
@@ -50,6 +66,9 @@ func TestDecodeRejects(t *testing.T) {
 		"overlong length":       "\x02\x00\x02\x81\x00k",
 		"overlong clock":        "\x02\x80\x00\x02\x01k",
 		"length beyond 64 bits": "\x02\x00\x02\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01k",
+		"no own version":        "\x02\x00\x82\x01k",
+		"own version cut short": "\x02\x00\x82\x01k\x01",
+		"own version of zero":   "\x02\x00\x82\x01k\x00\x00",
 		"trailing bytes":        "\x02\x00\x02\x01k\x00",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -85,6 +104,9 @@ func TestRoundTrip(t *testing.T) {
 				o.Kind, o.Value = Set, rapid.SliceOfN(rapid.Byte(), 0, 300).Draw(t, "value")
 				o.Expires = rapid.Uint64().Draw(t, "expires")
 			}
+			if rapid.Bool().Draw(t, "versioned") {
+				o.Version = partition.Position{Epoch: rapid.Uint64().Draw(t, "epoch"), LSN: rapid.Uint64().Draw(t, "lsn")}
+			}
 			return o
 		}), 1, -1).Draw(t, "ops")
 		encoded := Append(nil, e)
@@ -113,6 +135,7 @@ func TestRoundTrip(t *testing.T) {
 
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte(nil))
+	f.Add([]byte("\x02\x00\x82\x01k\x03\x07"))
 	f.Add(Append(nil, Entry{Clock: 1, Ops: []Op{{Kind: Set, Key: []byte("key"), Value: []byte("value"), Expires: 2}, {Kind: Delete, Key: []byte("key")}}}))
 	f.Add([]byte("\x02\x00\x02\xff\xff\xff\xff\x0f"))
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -201,13 +201,17 @@ func (n *node) take(op *operation, answer func([]api.Result, error)) {
 	}
 }
 
-// target chooses the node for the next attempt: the primary, a node that
-// believes it is the primary, or any node.
+// target chooses the node for the next attempt.
 func (c *client) target() *node {
-	w := c.w
 	if c.op.stale {
-		return pick(w, w.nodes...)
+		return pick(c.w, c.w.nodes...)
 	}
+	return c.w.guessPrimary()
+}
+
+// guessPrimary returns the primary, a node that believes it is the primary, or
+// any node.
+func (w *world) guessPrimary() *node {
 	switch draw := w.rng.IntN(20); {
 	case draw < 1:
 		return pick(w, w.nodes...)

@@ -17,4 +17,17 @@
 //   - An acknowledged write is missing at the end.
 //   - The healed cluster does not serve, or its replicas are not equal.
 //   - The history of a group of keys is not linearizable, or cannot be decided.
+//
+// # Transactions
+//
+// With [Options.Partitions], several such partitions share one timeline, and
+// their primaries run package txn. Coroutines stand for the goroutines of the
+// server. Steps are lost, delayed and repeated, also in whole sequences. Ticks
+// come at any rate, and faults lie in wait for each phase of each step. In some
+// runs every primary believes in its lease, which must not harm any write. Other
+// runs have no faults and many clients, to show that every request gets its turn.
+//
+// Clients transfer amounts, read and write several keys, repeat requests, reserve
+// keys, scan, and take backups. The checks from [Serializability] on belong to
+// these runs.
 package sim

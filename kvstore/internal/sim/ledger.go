@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"slices"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -15,6 +16,8 @@ type ledger []committed
 
 type committed struct {
 	partition.Entry
+	// when is the time of the first commit.
+	when    time.Duration
 	clock   uint64
 	effects []effect
 }
@@ -56,7 +59,7 @@ func (w *world) decode(n *node, e partition.Entry) committed {
 	if err != nil {
 		w.violate(Agreement, "%s commits %d.%d: %v", n.name, e.Epoch, e.LSN, err)
 	}
-	c := committed{Entry: e, clock: decoded.Clock, effects: make([]effect, len(decoded.Ops))}
+	c := committed{Entry: e, when: w.now, clock: decoded.Clock, effects: make([]effect, len(decoded.Ops))}
 	for i, o := range decoded.Ops {
 		c.effects[i] = effect{string(o.Key), command.ItemOf(o, e.Position())}
 	}

@@ -79,22 +79,28 @@ func (w *world) steps(s state, o *operation) (next []state) {
 // have ended as it did.
 func (w *world) apply(before state, o *operation) (after state, ok bool) {
 	after = before
+	executed, ok := w.change(after[:], o)
+	if !executed {
+		return before, ok
+	}
+	return after, ok
+}
+
+// change is like apply, for any number of cells. The caller drops the changed
+// cells unless the operation is executed.
+func (w *world) change(cells []cell, o *operation) (executed, ok bool) {
 	for i := range o.steps {
 		s := &o.steps[i]
-		c := &after[s.cell]
+		c := &cells[s.cell]
 		if !s.met(c.value) {
-			return before, o.outcome != succeeded
+			return false, o.outcome != succeeded
 		}
-		var r *api.Result
-		if o.outcome == succeeded {
-			r = &o.results[i]
-			if !s.answered(c.value, r) {
-				return before, false
-			}
+		if o.outcome == succeeded && !s.answered(c.value, &o.results[i]) {
+			return false, false
 		}
 		w.effect(s, c, o)
 	}
-	return after, o.outcome != refused
+	return true, o.outcome != refused
 }
 
 // met reports whether the condition of a step is met.

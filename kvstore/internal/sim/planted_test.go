@@ -3,6 +3,7 @@
 package sim
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -39,8 +40,8 @@ func TestPlanted(t *testing.T) {
 	}
 	text := "# Broken rules, and what finds them\n\n" +
 		"Written by `make planted`. Each row breaks one rule, and runs the schedules of the seeds 1, 2, 3, ... until a check fails. " +
-		"[rules.go](../../../internal/mutation/rules.go) has the rules, [world.go](world.go) the checks.\n\n" +
-		"The simulator runs the real packages `partition` and `execute`, with a control plane, nodes and clients of its own. " +
+		"[rules.go](../../../internal/mutation/rules.go) and [transactions.go](../../../internal/mutation/transactions.go) have the rules, [world.go](world.go) the checks.\n\n" +
+		"The simulator runs the real packages `partition`, `execute` and `txn`, with a control plane, nodes and clients of its own. " +
 		"An edit of the simulator shows that the checks notice such a fault. It does not show that the real code keeps the rule. " +
 		"An edit of `engine` takes effect only in [real clusters](../../../loadtest/CONVICTED.md).\n\n" +
 		"| broken rule | edits | found by | after seeds |\n|---|---|---|---|\n" + rows.String()
@@ -74,19 +75,22 @@ func convict(t *testing.T, r mutation.Rule) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seeds := enough
-	if r.Harmless {
-		seeds = harmless
+	n, test := cmp.Or(*seeds, enough), "^TestSchedules$"
+	if r.Transactions {
+		test = "^TestSchedulesOfTransactions$"
 	}
-	out, err := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", overlay, ".", "-run", "^TestSchedules$", "-seeds", fmt.Sprint(seeds)).CombinedOutput()
+	if r.Harmless {
+		n = harmless
+	}
+	out, err := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-overlay", overlay, ".", "-run", test, "-seeds", fmt.Sprint(n)).CombinedOutput()
 	found := failure.FindSubmatch(out)
 	switch {
 	case r.Harmless && err == nil:
-		return fmt.Sprintf("| %s | %s | nothing: argued to be harmless in [DESIGN.md](../../../internal/engine/DESIGN.md) | %d |\n", r.Broken, edited(r), seeds)
+		return fmt.Sprintf("| %s | %s | nothing: argued to be harmless in [DESIGN.md](../../../internal/engine/DESIGN.md) | %d |\n", r.Broken, edited(r), n)
 	case r.Harmless:
 		t.Errorf("argued to be harmless, but:\n%s", out)
 	case err == nil:
-		t.Errorf("not detected by %d seeds", seeds)
+		t.Errorf("not detected by %d seeds", n)
 	case found == nil:
 		t.Errorf("%v\n%s", err, out)
 	default:

@@ -1,9 +1,9 @@
 package sim
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"runtime"
 	"runtime/debug"
@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	seeds = flag.Uint64("seeds", defaultSeeds, "number of schedules to run")
+	seeds = flag.Uint64("seeds", 0, "number of schedules to run; 0 is the default of each test")
 	first = flag.Uint64("seed", 1, "seed of the first schedule")
 	show  = flag.Bool("show", false, "print what happens in the first schedule")
 )
@@ -42,9 +42,21 @@ func options(seed uint64) Options {
 	return opt
 }
 
+// transactionOptions is like options, for several partitions with transactions.
+func transactionOptions(seed uint64) Options {
+	opt := Options{Seed: seed, Partitions: 3, Nodes: 2, MinInSync: 1, Faults: 3 * time.Second, Clients: 5}
+	if seed%3 == 0 {
+		opt.Nodes, opt.MinInSync = 3, 2
+	}
+	if seed%5 == 0 {
+		opt.Partitions = 4
+	}
+	return opt
+}
+
 // runAll runs n schedules on all processors. It stops early when found returns
 // true.
-func runAll(from, n uint64, change func(*Options), found func(seed uint64, r Result) bool) {
+func runAll(from, n uint64, options func(seed uint64) Options, found func(seed uint64, r Result) bool) {
 	var (
 		mu   sync.Mutex
 		stop bool
@@ -62,9 +74,7 @@ func runAll(from, n uint64, change func(*Options), found func(seed uint64, r Res
 				}
 				next++
 				mu.Unlock()
-				opt := options(seed)
-				change(&opt)
-				r := Run(opt)
+				r := Run(options(seed))
 				mu.Lock()
 				stop = found(seed, r) || stop
 				mu.Unlock()
@@ -79,14 +89,37 @@ func runAll(from, n uint64, change func(*Options), found func(seed uint64, r Res
 //
 //	go test ./kvstore/internal/sim -run TestSchedules -seeds 1 -seed N -show
 func TestSchedules(t *testing.T) {
+	n := cmp.Or(*seeds, defaultSeeds)
+	total := runSchedules(t, n, options)
+	t.Attr("shown", fmt.Sprintf("%d random schedules of the replication protocol, with crashes, cuts and lost disks, lost nothing", n))
+	if n >= 50 {
+		demand(t, total, 0, transactions)
+	}
+}
+
+// TestSchedulesOfTransactions is like TestSchedules, for several partitions.
+func TestSchedulesOfTransactions(t *testing.T) {
+	n := cmp.Or(*seeds, defaultSeeds/5)
+	total := runSchedules(t, n, transactionOptions)
+	t.Attr("shown", fmt.Sprintf("%d random schedules of transactions across partitions were atomic and strictly serializable", n))
+	if n >= 50 {
+		demand(t, total, transactions, numCounts)
+	}
+}
+
+// runSchedules runs n schedules, and ends the test if one fails.
+func runSchedules(t *testing.T, n uint64, options func(seed uint64) Options) Counts {
+	t.Helper()
 	start := time.Now()
 	var total Counts
 	var failed uint64
 	var violation string
-	runAll(*first, *seeds, func(o *Options) {
-		if *show && o.Seed == *first {
+	runAll(*first, n, func(seed uint64) Options {
+		o := options(seed)
+		if *show && seed == *first {
 			o.Trace = os.Stdout
 		}
+		return o
 	}, func(seed uint64, r Result) bool {
 		if r.Violation != "" && (violation == "" || seed < failed) {
 			failed, violation = seed, r.Violation
@@ -99,13 +132,15 @@ func TestSchedules(t *testing.T) {
 	if violation != "" {
 		t.Fatalf("seed %d: %s", failed, violation)
 	}
-	t.Logf("%d seeds from %d, %.0f seeds/s: %v", *seeds, *first, float64(*seeds)/time.Since(start).Seconds(), total)
-	t.Attr("shown", fmt.Sprintf("%d random schedules of the replication protocol, with crashes, cuts and lost disks, lost nothing", *seeds))
-	if *seeds < 50 {
-		return
-	}
-	for i, n := range total {
-		if n == 0 {
+	t.Logf("%d seeds from %d, %.0f seeds/s: %v", n, *first, float64(n)/time.Since(start).Seconds(), total)
+	return total
+}
+
+// demand checks that each kind of event in a range has occurred.
+func demand(t *testing.T, total Counts, from, to count) {
+	t.Helper()
+	for i := from; i < to; i++ {
+		if total[i] == 0 {
 			t.Errorf("the schedules had no %s: they prove less than they should", countNames[i])
 		}
 	}
@@ -122,12 +157,17 @@ func TestReplay(t *testing.T) {
 			t.Errorf("seeds %d and %d have the same schedule", seed, seed+100)
 		}
 	}
+	for seed := range uint64(3) {
+		if a, b := Run(transactionOptions(seed)), Run(transactionOptions(seed)); a != b {
+			t.Errorf("seed %d with transactions: %+v and then %+v", seed, a, b)
+		}
+	}
 }
 
 // TestFinalReads stops all nodes before the final reads, and checks that the
 // run fails.
 func TestFinalReads(t *testing.T) {
-	w := &world{opt: options(1), rng: rand.New(rand.NewPCG(1, 1)), serving: map[uint64]*node{}}
+	w := newWorld(newTimeline(options(1)))
 	w.run()
 	w.queue.events = nil // the control plane does not notice
 	for _, n := range w.nodes {

@@ -60,6 +60,24 @@ const (
 	rises
 	falls
 	releases
+
+	// Only runs with transactions have the counts from here on.
+	transactions
+	freeReads
+	lockedReads
+	busyLocks
+	waits
+	undecided
+	recoveries
+	inquiries
+	idleFinishes
+	sameAnswers
+	reservations
+	backups
+	brokenPauses
+	equalMarks
+	barriers
+	ambushes
 	numCounts
 )
 
@@ -68,12 +86,18 @@ var countNames = [numCounts]string{
 	"epochs", "snapshots", "wiped disks", "forgetful logs", "lost logs", "restored disks", "hand-overs", "confirmed reads", "in-sync changes", "abdications",
 	"equal copies", "damaged copies", "replaced copies", "losses noticed",
 	"scans", "rises of min-in-sync", "falls of min-in-sync", "released copies",
+	"committed transactions", "reads without locks", "reads with locks", "busy locks", "waits for keys", "decisions of unknown outcome",
+	"recovered effects", "inquiries", "repeated finishes", "equal answers", "reservations", "backups", "broken pauses", "equal marks",
+	"scans behind a barrier", "ambushes",
 }
 
 func (c Counts) String() string {
 	var s strings.Builder
 	for i, n := range c {
-		if i > 0 {
+		if n == 0 {
+			continue
+		}
+		if s.Len() > 0 {
 			s.WriteString(", ")
 		}
 		fmt.Fprintf(&s, "%d %s", n, countNames[i])

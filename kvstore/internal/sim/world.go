@@ -10,6 +10,9 @@ import (
 // Options configure a run.
 type Options struct {
 	Seed uint64
+	// Partitions, unless 0, is the number of partitions that run transactions.
+	// Each has nodes of its own.
+	Partitions int
 	// Nodes is the number of nodes. MinInSync is the minimum number of in-sync
 	// members, as in the control plane.
 	Nodes, MinInSync int
@@ -36,13 +39,23 @@ type Result struct {
 	Counts Counts
 }
 
-// world is a cluster in simulated time.
+// timeline is the simulated time of a run. All its partitions share it.
+type timeline struct {
+	opt    Options
+	rng    *rand.Rand
+	now    time.Duration
+	queue  queue
+	result Result
+}
+
+func newTimeline(opt Options) *timeline {
+	return &timeline{opt: opt, rng: rand.New(rand.NewPCG(opt.Seed, 0x9e3779b97f4a7c15)), result: Result{Hash: hashStart}}
+}
+
+// world is one partition in simulated time.
 type world struct {
-	opt     Options
-	rng     *rand.Rand
+	*timeline
 	plan    plan
-	now     time.Duration
-	queue   queue
 	network network
 	control *control
 	nodes   []*node
@@ -54,10 +67,11 @@ type world struct {
 	healing bool
 	// away is the node that stays away after the cluster has healed, or nil. apart
 	// is true if that node runs, but reaches only the control plane.
-	away   *node
-	apart  bool
-	result Result
+	away  *node
+	apart bool
 }
+
+func newWorld(t *timeline) *world { return &world{timeline: t, serving: map[uint64]*node{}} }
 
 // Check names a property that every run must have.
 type Check string
@@ -86,6 +100,24 @@ const (
 	Versions Check = "versions"
 	// Rest: messages do not cause an ever growing number of further messages.
 	Rest Check = "rest"
+
+	// Serializability: the history of all keys is strictly serializable.
+	Serializability Check = "serializability"
+	// Atomicity: the committed logs have all writes of a request once, or none.
+	Atomicity Check = "atomicity"
+	// Expiry: a value is deleted for its age only when it has expired and is not locked.
+	Expiry Check = "expiry"
+	// Repetition: a request with an ID always gets the same answer.
+	Repetition Check = "repetition"
+	// Backups: snapshots between transactions have no part of one, and those with
+	// equal marks have the same transactions.
+	Backups Check = "backups"
+	// Release: in a healed cluster, no intent or decision lasts three seconds, and
+	// all keys can be written.
+	Release Check = "release"
+	// Progress: without faults, no request times out, misses a wake-up, or is
+	// passed by a later lock.
+	Progress Check = "progress"
 )
 
 // violation is the panic value that ends a run. Run recovers it.
@@ -100,8 +132,7 @@ func (w *world) violate(check Check, format string, args ...any) {
 
 // Run simulates one schedule and checks the result.
 func Run(opt Options) (res Result) {
-	w := &world{opt: opt, rng: rand.New(rand.NewPCG(opt.Seed, 0x9e3779b97f4a7c15)), serving: map[uint64]*node{}}
-	w.result.Hash = hashStart
+	w := newWorld(newTimeline(opt))
 	defer func() {
 		if r := recover(); r != nil {
 			v, ok := r.(violation)
@@ -112,13 +143,16 @@ func Run(opt Options) (res Result) {
 		}
 		res = w.result
 	}()
-	w.run()
+	if opt.Partitions > 0 {
+		newCluster(w).run()
+	} else {
+		w.run()
+	}
 	return w.result
 }
 
-func (w *world) run() {
-	w.plan = w.drawPlan()
-	w.units = w.drawUnits()
+// boot starts the control plane and the nodes.
+func (w *world) boot() {
 	w.control = newControl(w)
 	for i := range w.opt.Nodes {
 		w.nodes = append(w.nodes, newNode(w, i))
@@ -127,6 +161,12 @@ func (w *world) run() {
 	for _, n := range w.nodes {
 		n.start()
 	}
+}
+
+func (w *world) run() {
+	w.plan = w.drawPlan()
+	w.units = w.drawUnits()
+	w.boot()
 	for i := range w.opt.Clients {
 		c := newClient(w, i)
 		w.clients = append(w.clients, c)

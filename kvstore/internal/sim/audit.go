@@ -1,0 +1,281 @@
+package sim
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
+)
+
+// This file has the checks of a run with transactions.
+
+// attempt is an execution of an operation that changes keys. It counts if the home commits its entry.
+type attempt struct {
+	op   *operation
+	home uint32
+	at   partition.Position
+	// writes are what the commands have set in all partitions, before package txn saw it.
+	writes  []write
+	results []api.Result
+}
+
+// place is the position of an entry in the log of a partition.
+type place struct {
+	part uint32
+	at   partition.Position
+}
+
+// write is a value of a client's key. No two operations write the same one. The key is encoded.
+type write struct{ key, value string }
+
+func (w write) partition() uint32 { return partitionOf([]byte(w.key[1:])) }
+
+func writesOf(ops []op.Op) (writes []write) {
+	for _, o := range ops {
+		if _, ok := command.ClientKey(o.Key); ok && o.Kind == op.Set {
+			writes = append(writes, write{string(o.Key), string(o.Value)})
+		}
+	}
+	return writes
+}
+
+func (w *world) isAway(m partition.Member) bool { return w.nodes[nodeOf(m)] == w.away }
+
+// record is an intent or a decision.
+type record struct {
+	part int
+	key  string
+	at   partition.Position
+}
+
+// records returns the committed intents and decisions. Decision slot 0 is not a decision.
+func (c *cluster) records() (all []record) {
+	for i, p := range c.parts {
+		for key, item := range p.leader().items {
+			if (key[0] == txn.IntentSpace || key[0] == txn.DecisionSpace) && len(item.Data) > 0 {
+				all = append(all, record{i, key, item.Version})
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b record) int { return cmp.Or(a.part-b.part, cmp.Compare(a.key, b.key)) })
+	return all
+}
+
+// awaitRelease runs the healed cluster until a last transaction has used all keys, and no client or
+// record is left. The age of a record counts from the time at which all partitions accept writes.
+func (c *cluster) awaitRelease() {
+	const promised, enough = 3 * time.Second, 30 * time.Second
+	ready, used := c.now, false
+	for end := c.now + enough; ; c.runUntil(c.now + 50*time.Millisecond) {
+		unready := c.unready()
+		if c.now >= end {
+			c.violate(Release, "healed, but %s", cmp.Or(unready, "transactions do not end"))
+		}
+		if unready != "" {
+			ready = c.now
+			continue
+		}
+		records := c.records()
+		for _, r := range records {
+			if since := max(ready, c.parts[r.part].ledger[r.at.LSN-1].when); !c.trouble.calm && c.now > since+promised {
+				c.violate(Release, "partition %d has had the record %x since %v", r.part, r.key, since)
+			}
+		}
+		switch {
+		case c.busy > 0:
+		case !used:
+			used = true
+			c.employ(newTeller(c, 0).useEverything)
+		case len(records) == 0:
+			return
+		}
+	}
+}
+
+func (c *cluster) checkTransactions() {
+	c.attempts = slices.DeleteFunc(c.attempts, func(a *attempt) bool {
+		return !c.parts[a.home].ledger.hasAny([]partition.Position{a.at})
+	})
+	executed := map[*operation]*attempt{}
+	for _, a := range c.attempts {
+		switch {
+		case executed[a.op] != nil:
+			c.violate(Atomicity, "%v is executed twice", a.op)
+		case a.op.outcome == notExecuted, a.op.outcome == refused:
+			c.violate(Certainty, "%v is executed", a.op)
+		case slices.ContainsFunc(a.op.steps, func(s step) bool { return partitionOf(s.Key) != a.home }):
+			c.count(transactions)
+		}
+		executed[a.op] = a
+	}
+	c.checkCleanups()
+	lsns := c.checkLogs()
+	if !c.trouble.falseLeases {
+		c.checkBackups(lsns)
+	}
+	c.checkVersions()
+	c.checkOrder(executed)
+}
+
+// checkCleanups checks that a value is only deleted by a client, or when it has expired and
+// no intent has its key.
+func (c *cluster) checkCleanups() {
+	for i, p := range c.parts {
+		state := items{}
+		for _, e := range p.ledger {
+			for _, f := range e.effects {
+				key, ofClient := command.ClientKey([]byte(f.key))
+				switch was := state[f.key]; {
+				case !ofClient || !c.cleanups[place{uint32(i), e.Position()}]:
+				case was.Found && !was.Expired(e.clock):
+					c.violate(Expiry, "lsn %d deletes %q, which has not expired", e.LSN, key)
+				case state.locks(key):
+					c.violate(Expiry, "lsn %d deletes %q, which is locked", e.LSN, key)
+				}
+			}
+			state.take(e.effects)
+		}
+	}
+}
+
+// locks reports whether an intent has a key.
+func (i items) locks(key []byte) bool {
+	for name, item := range i {
+		if name[0] != txn.IntentSpace {
+			continue
+		}
+		if intent, err := txn.DecodeIntent(item.Data); err != nil || hasKey(intent.Keys, key) {
+			return true
+		}
+	}
+	return false
+}
+
+func hasKey(keys [][]byte, key []byte) bool {
+	return slices.ContainsFunc(keys, func(other []byte) bool { return bytes.Equal(other, key) })
+}
+
+// checkLogs checks that the committed logs have the writes of the committed attempts, each once, and
+// no others. It returns the LSN of each.
+func (c *cluster) checkLogs() map[write]uint64 {
+	lsns := map[write]uint64{}
+	for _, p := range c.parts {
+		for _, e := range p.ledger {
+			for _, f := range e.effects {
+				if _, ok := command.ClientKey([]byte(f.key)); !ok || !f.item.Found {
+					continue
+				}
+				w := write{f.key, string(f.item.Data)}
+				if lsns[w] != 0 {
+					c.violate(Atomicity, "%q is written at lsn %d and at %d", w, lsns[w], e.LSN)
+				}
+				lsns[w] = e.LSN
+			}
+		}
+	}
+	unexplained := maps.Clone(lsns)
+	for _, a := range c.attempts {
+		for _, w := range a.writes {
+			if lsns[w] == 0 {
+				c.violate(Atomicity, "%v is committed without %q", a.op, w)
+			}
+			delete(unexplained, w)
+		}
+	}
+	if len(unexplained) > 0 {
+		c.violate(Atomicity, "the logs have writes of no committed request: %v", unexplained)
+	}
+	return lsns
+}
+
+// checkBackups checks the snapshots against the transactions that write outside their home.
+func (c *cluster) checkBackups(lsns map[write]uint64) {
+	marked := map[string][]*attempt{}
+	for _, b := range c.backups {
+		var contained []*attempt
+		for _, a := range c.attempts {
+			decided, remote := a.at.LSN <= b.lsns[a.home], false
+			for _, w := range a.writes {
+				if remote = remote || w.partition() != a.home; decided != (lsns[w] <= b.lsns[w.partition()]) {
+					c.violate(Backups, "the snapshots at %v have a part of %v", b.lsns, a.op)
+				}
+			}
+			if decided && remote {
+				contained = append(contained, a)
+			}
+		}
+		if earlier, ok := marked[b.mark]; ok {
+			if c.count(equalMarks); !slices.Equal(earlier, contained) {
+				c.violate(Backups, "snapshots with one mark have %d and %d transactions", len(earlier), len(contained))
+			}
+		}
+		marked[b.mark] = contained
+	}
+}
+
+// checkOrder checks that the history is strictly serializable. The logs say what has become of an
+// operation of unknown outcome. A scan counts as one read of each key.
+func (c *cluster) checkOrder(executed map[*operation]*attempt) {
+	var ops []porcupine.Operation
+	add := func(o *operation) {
+		ops = append(ops, porcupine.Operation{ClientId: len(ops), Input: o, Call: int64(o.call), Return: int64(o.end)})
+	}
+	for _, o := range c.history {
+		switch a := executed[o]; {
+		case a != nil && o.outcome == unknown:
+			o.outcome, o.results, o.end = succeeded, a.results, c.parts[a.home].ledger[a.at.LSN-1].when
+			add(o)
+		case o.outcome >= unknown, a == nil && c.trouble.falseLeases:
+		case o.scan:
+			for i := range o.steps {
+				add(&operation{steps: o.steps[i : i+1], results: o.results[i : i+1], call: o.call, end: o.end})
+			}
+		default:
+			add(o)
+		}
+	}
+	model := porcupine.Model{
+		Init: func() any { return cells{} },
+		Step: func(s, input, _ any) (bool, any) { return c.explain(s.(cells), input.(*operation), 0) },
+	}
+	if r := porcupine.CheckOperationsTimeout(model, ops, time.Minute); r != porcupine.Ok {
+		c.print(c.keys)
+		c.violate(Serializability, "history of %d operations: %s", len(ops), r)
+	}
+}
+
+// cells is the modelled state of all keys.
+type cells [maxPartitions * keysEach]cell
+
+// explain reports whether an operation can have ended as it did, and returns the state after it. The
+// values of its steps from the given one on may have expired. They do so only if the answer or the
+// time demands it, because they can still expire later.
+func (c *cluster) explain(before cells, o *operation, from int) (bool, cells) {
+	for i := from; i < len(o.steps); i++ {
+		v := &before[o.steps[i].cell]
+		if v.must == 0 || o.end < v.may {
+			continue
+		}
+		if o.call < v.must {
+			if ok, after := c.explain(before, o, i+1); ok {
+				return true, after
+			}
+		}
+		*v = cell{}
+	}
+	after := before
+	executed, ok := c.change(after[:], o)
+	if !executed {
+		return ok, before
+	}
+	return ok, after
+}

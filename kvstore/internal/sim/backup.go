@@ -1,0 +1,57 @@
+package sim
+
+import (
+	"strconv"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
+)
+
+// backup is the result of [txn.Between]: its mark, and the LSN of a snapshot of each partition.
+type backup struct {
+	mark string
+	lsns []uint64
+}
+
+// takeBackups takes one backup after another until the cluster heals.
+func (c *cluster) takeBackups(t *task) {
+	for i := 0; !c.healing; i++ {
+		c.backUp(t, strconv.Itoa(i))
+		t.delay(c.between(0, pick(c.world, time.Millisecond, 100*time.Millisecond)))
+	}
+}
+
+// backUp takes the snapshots in any order, and at different times.
+func (c *cluster) backUp(t *task, name string) {
+	lsns, opened := make([]uint64, len(c.parts)), false
+	mark, err := txn.Between(&sender{task: t, deadline: c.now + c.trouble.timeout}, len(c.parts), name, func() error {
+		for _, part := range c.rng.Perm(len(c.parts)) {
+			t.delay(c.between(0, pick(c.world, time.Millisecond, time.Millisecond, 50*time.Millisecond)))
+			replies, err := t.ask(uint32(part), c.trouble.patience, false, snapshotLSN)
+			if err != nil {
+				return err
+			}
+			lsns[part] = uint64(replies[0].Result.Number)
+		}
+		opened = true
+		return nil
+	})
+	switch {
+	case err == nil:
+		c.count(backups)
+		c.backups = append(c.backups, backup{mark, lsns})
+	case c.trouble.calm && c.trouble.reserving == 0: // reservations can outlast a pause
+		c.violate(Progress, "without faults, a backup ends with: %v", err)
+	case opened:
+		c.count(brokenPauses)
+	}
+}
+
+// snapshotLSN answers with the LSN of a snapshot. It waits at no barrier, because the pause alone
+// must keep transactions whole.
+func snapshotLSN(t *task, p *primary, deadline time.Duration) ([]message.Reply, error) {
+	_, lsn, err := p.snapshot(t, p.servingEpoch(), deadline)
+	return message.FromResults([]api.Result{{Number: int64(lsn)}}), err
+}

@@ -1,0 +1,155 @@
+package sim
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
+)
+
+// handler serves a message on a node, until a deadline.
+type handler func(t *task, p *primary, deadline time.Duration) ([]message.Reply, error)
+
+// ask sends a message to a node that may be the primary of a partition, and returns its answer, or
+// errLost. The network delivers the message twice only if it is repeatable.
+func (t *task) ask(part uint32, timeout time.Duration, repeatable bool, serve handler) (replies []message.Reply, err error) {
+	c, n := t.c, t.c.parts[part].leader()
+	if !c.healing && c.chance(c.trouble.astray) {
+		n = n.w.guessPrimary()
+	}
+	if !n.up {
+		return nil, errNotServing
+	}
+	answered := false
+	c.transmit(n, repeatable, func() {
+		c.spawn(n, func(there *task) {
+			r, e := serve(there, c.primaryOn(n), c.now+timeout)
+			c.transmit(t.node, false, func() {
+				if !answered {
+					replies, err, answered = r, e, true
+					t.wake()
+				}
+			})
+		})
+	})
+	// The margin lets the node report its own timeout.
+	if !t.await(c.now+timeout+5*time.Millisecond, func() bool { return answered }) {
+		return nil, errLost
+	}
+	return replies, err
+}
+
+// transmit delivers a message to a node, or to a client if to is nil. A copy may come much later.
+func (c *cluster) transmit(to *node, repeatable bool, do func()) {
+	deliver := func(d time.Duration) { c.queue.push(event{at: c.now + d, node: to, do: do}) }
+	if !c.healing {
+		if repeatable && c.chance(c.trouble.repeat) {
+			deliver(c.someTime())
+		}
+		switch {
+		case c.chance(c.trouble.loss), to != nil && c.now < c.cutUntil[slices.Index(c.parts, to.w)]:
+			return
+		case c.chance(c.trouble.late):
+			deliver(c.someTime())
+			return
+		}
+	}
+	deliver(c.between(50*time.Microsecond, time.Millisecond))
+}
+
+// sender implements [txn.Cluster] for a task, like the type steps of package node.
+type sender struct {
+	task     *task
+	deadline time.Duration
+	// home executes the local steps.
+	home *primary
+	// op is the request that is coordinated, and locked is set when it has asked for a lock.
+	op     *operation
+	locked bool
+	// sent are the messages so far.
+	sent []envelope
+}
+
+// envelope is an encoded step.
+type envelope struct {
+	part uint32
+	step message.Request
+}
+
+func (e envelope) serve(t *task, p *primary, deadline time.Duration) ([]message.Reply, error) {
+	step, err := txn.ParseStep(e.step)
+	if err != nil {
+		t.c.violate(Start, "the step %q cannot be parsed: %v", e.step.Commands, err)
+	}
+	return p.execute(t, step.Request, step, nil, deadline)
+}
+
+// echo sometimes delivers copies of all messages so far, in their order. Single late copies rarely
+// add up to a sequence that means something.
+func (s *sender) echo() {
+	c, sent := s.task.c, s.sent
+	likely := c.trouble.echo
+	if s.home == nil && c.trouble.repeat > 0 { // backups are few
+		likely = 0.5
+	}
+	if c.healing || len(sent) == 0 || !c.chance(likely) {
+		return
+	}
+	delivered := false
+	c.spawn(nil, func(t *task) {
+		for _, e := range sent {
+			_, _ = t.ask(e.part, 10*time.Millisecond, false, e.serve) // no sender waits for a copy
+		}
+		delivered = true
+		s.task.wake()
+	})
+	s.task.await(c.now+pick(c.world, c.someTime(), time.Second), func() bool { return delivered })
+}
+
+func (s *sender) Do(steps ...*txn.Step) {
+	if len(steps) == 0 {
+		return
+	}
+	s.echo()
+	left := len(steps) - 1
+	for _, step := range steps[1:] {
+		s.task.c.spawn(s.task.node, func(t *task) {
+			step.Answered(s.send(t, step))
+			left--
+			s.task.wake()
+		})
+	}
+	steps[0].Answered(s.send(s.task, steps[0]))
+	s.task.await(forever, func() bool { return left == 0 })
+	s.task.preempt()
+}
+
+// send executes a step, and repeats it as its kind allows.
+func (s *sender) send(t *task, step *txn.Step) ([]message.Reply, error) {
+	c, deadline := t.c, s.deadline
+	switch {
+	case step.Kind.Local():
+		return s.home.execute(t, step.Request, step, s.op, deadline)
+	case step.Kind == txn.Finish || step.Kind == txn.Resume:
+		deadline = c.now + c.trouble.patience
+	case step.Kind == txn.Lock || step.Kind == txn.TryLock:
+		s.locked = true
+	}
+	if step.Kind == txn.Finish && s.op == nil && step.Partition != s.home.part {
+		c.count(recoveries)
+	}
+	e := envelope{step.Partition, step.Message()}
+	s.sent = append(s.sent, e)
+	for {
+		replies, err := t.ask(e.part, min(deadline-c.now, c.trouble.patience), true, e.serve)
+		if !errors.Is(err, errLost) && !errors.Is(err, errNotServing) {
+			return replies, err
+		}
+		if step.Kind.Optional() || c.now >= deadline {
+			return nil, errNotServing
+		}
+		t.delay(c.between(time.Millisecond, 50*time.Millisecond))
+	}
+}
