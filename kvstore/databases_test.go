@@ -64,7 +64,7 @@ func (d databaseWorld) user(u api.User) databaseUser {
 	d.t.Cleanup(c.Close)
 	conn, err := tls.Dial("tcp", d.redisAddr, &tls.Config{InsecureSkipVerify: true})
 	must(d.t, err)
-	d.t.Cleanup(func() { conn.Close() })
+	d.t.Cleanup(func() { _ = conn.Close() })
 	user := databaseUser{c, &wire{d.t, conn, bufio.NewReader(conn)}, identity.Login{Token: token}}
 	user.expect("AUTH "+token, "OK")
 	return user

@@ -320,7 +320,8 @@ func (c *comparison) align() {
 
 // The scripts use every command of the store.
 func TestScriptsCoverAllCommands(t *testing.T) {
-	used := map[string]bool{"quit": true}
+	// redis_lua_test.go compares the commands for Lua.
+	used := map[string]bool{"quit": true, "eval": true, "eval_ro": true, "evalsha": true, "evalsha_ro": true, "script": true}
 	for _, s := range steps(strings.Join(slices.Concat(formsOnKeys, otherRedisForms), ";")) {
 		used[s.name()] = true
 	}

@@ -172,7 +172,7 @@ func TestScriptsHaveTheRightsOfTheirCaller(t *testing.T) {
 		c := redis.NewClient(&redis.Options{Addr: w.redisAddr, Password: token, Dialer: func(ctx context.Context, _, addr string) (net.Conn, error) {
 			return identity.Login{Token: token}.DialTLS(ctx, new(net.Dialer), addr)
 		}})
-		t.Cleanup(func() { c.Close() })
+		t.Cleanup(func() { _ = c.Close() })
 		return c
 	}
 	writer, reader := login(api.RoleReadWrite), login(api.RoleReadOnly)

@@ -221,9 +221,9 @@ func TestAnswersRememberedByRelease1001d72(t *testing.T) {
 		if !reflect.DeepEqual(results, tc.results) || !reflect.DeepEqual(err, tc.err) || len(s) != 1 {
 			t.Errorf("%s is recalled as %+v, %#v", tc.stored, results, err)
 		}
-		// A node of that release may become the primary, so this one writes the same bytes.
+		// A node of that release may become the primary, so this one only adds a field, which that one ignores.
 		s = keyspace{"\x00old": {Found: true, Data: []byte("\xffv"), Expires: 1500, Version: partition.Position{Epoch: 1, LSN: 4}}}
-		if _, err := s.batch(1000, at, b); string(s[key].Data) != tc.stored {
+		if _, err := s.batch(1000, at, b); !strings.HasPrefix(string(s[key].Data), strings.TrimSuffix(tc.stored, "}")+`,"of":`) {
 			t.Errorf("remembered %s, want %s; %v", s[key].Data, tc.stored, err)
 		}
 	}

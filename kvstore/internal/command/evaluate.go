@@ -67,15 +67,16 @@ func (tx *Tx) Evaluate(r *Request, now Time, source Source, dst []message.Reply)
 	case err != nil:
 		return Outcome{}, err
 	case before.Found && !before.Expired(now.Clock):
-		return recall(before)
+		return recall(r, before)
 	}
 	// Outcomes without effects are remembered too. An earlier attempt of this request
 	// may still be in flight, and it must get the same answer.
 	o := tx.run(r, dst)
-	remember := op.Op{Kind: op.Set, Key: r.memory, Value: o.memory(), Expires: now.Clock + api.RememberedFor}
+	remember := op.Op{Kind: op.Set, Key: r.memory, Value: o.memory(r), Expires: now.Clock + api.RememberedFor}
 	if size := tx.written + cost(remember); o.Refused == nil && size > maxEntry {
-		o = tx.refuse(errEntry(size))
-		remember.Value = o.memory()
+		o = tx.refuse(api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes with the answer that is stored for its request ID, at most %d are allowed: "+
+			"use smaller batches, and head in place of get", size, maxEntry))
+		remember.Value = o.memory(r)
 	}
 	o.Ops = append(o.Ops, remember)
 	return o, tx.failure

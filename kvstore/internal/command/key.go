@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
@@ -69,6 +70,8 @@ type memory struct {
 	Results []storedResult `json:"results,omitempty"`
 	Written []int          `json:"written,omitempty"`
 	Refused *api.Error     `json:"refused,omitempty"`
+	// Of is the fingerprint of the request. Release 1001d72 neither writes nor reads it.
+	Of uint32 `json:"of,omitempty"`
 }
 
 // storedResult is an api.Result without its JSON methods. Its value is always
@@ -76,11 +79,22 @@ type memory struct {
 // value.
 type storedResult api.Result
 
-func (o *Outcome) memory() []byte {
-	m := memory{Refused: o.Refused}
-	for i, r := range o.Replies {
-		m.Results = append(m.Results, storedResult(*r.Result))
-		if len(m.Written) < len(o.unversioned) && o.unversioned[len(m.Written)] == r.Result {
+// fingerprint covers the operations and keys. Values, times and conditions may differ in a repetition.
+func (r *Request) fingerprint() uint32 {
+	b := []byte{byte(r.Database)}
+	for _, args := range r.Commands {
+		b = message.AppendBytes(message.AppendBytes(b, args[0]), args[1])
+	}
+	return crc32.ChecksumIEEE(b)
+}
+
+var errReusedID = refuse("id: this request ID was used for a batch with other operations or keys, and this one was not executed: use a new seq")
+
+func (o *Outcome) memory(r *Request) []byte {
+	m := memory{Refused: o.Refused, Of: r.fingerprint()}
+	for i, reply := range o.Replies {
+		m.Results = append(m.Results, storedResult(*reply.Result))
+		if len(m.Written) < len(o.unversioned) && o.unversioned[len(m.Written)] == reply.Result {
 			m.Written = append(m.Written, i)
 		}
 	}
@@ -93,10 +107,13 @@ func (o *Outcome) memory() []byte {
 
 // recall decodes the remembered outcome in item. Its versions are those of the
 // entry that executed the batch.
-func recall(item Item) (Outcome, error) {
+func recall(r *Request, item Item) (Outcome, error) {
 	var m memory
 	if err := json.Unmarshal(item.Data, &m); err != nil {
 		return Outcome{}, fmt.Errorf("recall the answer to an earlier request: %w", err)
+	}
+	if m.Of != 0 && m.Of != r.fingerprint() || m.Refused == nil && len(m.Results) != len(r.Commands) {
+		return Outcome{Refused: errReusedID}, nil
 	}
 	for _, i := range m.Written {
 		if i < 0 || i >= len(m.Results) {

@@ -88,7 +88,15 @@ func opGet(tx *Tx, c api.Command, r *api.Result) error {
 
 func opCheck(tx *Tx, c api.Command, r *api.Result) error {
 	item := tx.Get(c.Key)
-	if !item.Found || !bytes.Equal(item.Data, c.Value) {
+	_, isLock := LockName(c.Key)
+	switch {
+	case !item.Found && isLock && tx.space != userSpace:
+		return api.Errorf(api.CodeConditionFailed, "the key %q has no value in this database: locks are in database 0", c.Key)
+	case !item.Found && isLock:
+		return api.Errorf(api.CodeConditionFailed, "the key %q has no value: the lock has expired or was released", c.Key)
+	case !item.Found:
+		return api.Errorf(api.CodeConditionFailed, "the key %q has no value", c.Key)
+	case !bytes.Equal(item.Data, c.Value):
 		return api.Errorf(api.CodeConditionFailed, "the key %q has another value", c.Key)
 	}
 	tx.describe(r, c.Key, item)

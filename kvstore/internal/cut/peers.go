@@ -88,7 +88,7 @@ func (s *Service) post(ctx context.Context, to *clusterkit.Node, path string, re
 	if err != nil {
 		return err
 	}
-	resp, body, err := s.client.Do(req, maxBody)
+	resp, body, err := s.client.Do(req, maxBody) //nolint:bodyclose // Do closes it
 	switch {
 	case err != nil:
 		return fmt.Errorf("the node %s does not answer", to.ID)

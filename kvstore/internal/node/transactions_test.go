@@ -71,6 +71,20 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 		}
 	})
 
+	t.Run("a request ID that is used for other keys is refused", func(t *testing.T) {
+		id, one, other := &api.RequestID{Client: "reused"}, keysApart(a, "one"), keysApart(a, "other")
+		set := func(key string) api.Command { return api.Command{Op: api.OpSet, Key: []byte(key), Value: []byte("v")} }
+		if _, err := a.batch(id, set(one[0]), set(one[2])); err != nil {
+			t.Fatal(err)
+		}
+		for _, commands := range [][]api.Command{{set(other[0]), set(other[2])}, {set(one[2])}} {
+			if _, err := a.batch(id, commands...); !errors.Is(err, api.ErrBadRequest) {
+				t.Errorf("%d commands: %v", len(commands), err)
+			}
+		}
+		a.wantAbsent(other[0])
+	})
+
 	t.Run("a thousand keys, and too much", func(t *testing.T) {
 		mset, r := "MSET", a.redis()
 		for i := range 1000 {

@@ -45,7 +45,7 @@ func TestCompatDatabasesNeedAnUpgrade(t *testing.T) {
 		c := startOneUpgraded(t, ctx, r)
 		for i, want := range map[int]error{0: api.ErrBadRequest, 2: api.ErrConflict} {
 			cl := clientOf(t, c, i)
-			for _, key := range strings.Fields("a b c d e f g h") {
+			for key := range strings.FieldsSeq("a b c d e f g h") {
 				if _, err := cl.Database(1).Set(ctx, key, nil); !errors.Is(err, want) {
 					t.Errorf("node %d: set: %v", i, err)
 				}

@@ -55,8 +55,8 @@ func newModel(t *testing.T, seed uint64) *model {
 		m.commit()
 	}
 	server := &http.Server{Handler: m}
-	go server.Serve(m)
-	t.Cleanup(func() { server.Close() })
+	go func() { _ = server.Serve(m) }()
+	t.Cleanup(func() { _ = server.Close() })
 	return m
 }
 
@@ -285,11 +285,11 @@ func TestRepeatedBackupKeepsTheFilesThatFit(t *testing.T) {
 				t.Fatal(err)
 			}
 			second := string(m.place) + "/" + manifest.Files[1].Name
-			os.Rename(second, second+".away")
+			_ = os.Rename(second, second+".away")
 			if _, err := m.backup(time.Hour); !errors.Is(err, os.ErrNotExist) {
 				t.Fatal(err)
 			}
-			os.Rename(second+".away", second)
+			_ = os.Rename(second+".away", second)
 			m.fault = func(path string) error { return fmt.Errorf("the merge needs no %s", path) }
 			m.finish(0)
 		},
