@@ -81,6 +81,17 @@ return {select(2, pcall(error, "text")), select(2, pcall(function() error("here"
 return {xpcall(function() error("x", 0) end, function(e) return e .. "!" end)}
 
 -- The language
+local function f(t, ...) local x, y = 5, 6 x = t.missing and y y = (...) return {x == nil, y} end return f({}, 7, 8)
+local function f(a) local b = 7 a = a .. "x" .. b return {a, b} end return f(1)
+local function f(k, a) local b, c = 7, 8 a = {a, b} a = (unpack({a})) a = a[k] return {a, b, c} end return f(1, 2)
+local tostring = function(v) return "x" .. tostring(v) end return tostring(1)
+do local a, b, c = 1, 1, 1 end for k, v in next, {5} do for i in next, {6} do return {k, v, i} end end
+local function f() return 51, 52 end local y = 1 local a, b = {1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21,22,23,24,25,26,27,28,29,30,31,32,33,34,35,36,37,38,39,40,41,42,43,44,45,46,47,48,49,50, f()}, {1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17,18,19,20,21,22,23,24,25,26,27,28,29,30,31,32,33,34,35,36,37,38,39,40,41,42,43,44,45,46,47,48,49,50, x = y + 1} return {#a, a[1], b[1], b.x}
+local t = {[20261226] = 5, [404] = 1} t[1234567] = 6 local s = 0 for k, v in pairs(t) do s = s + k + v t[k] = nil end return {s, #t, next(t) == nil}
+local t = setmetatable({}, {__index = {[5e6] = 1}}) t[6e6] = 2 return {t[5e6], rawget(t, 6e6), table.maxn(t), table.concat(t, "", 6e6, 6e6), unpack(t, 6e6, 6e6)}
+local t = {[66] = 0} t[70] = 1 t[70] = nil for i = 100, 1, -1 do t[i] = i end local n = 0 for _ in pairs(t) do n = n + 1 end return {n, #t, t}
+local t = {1, 2, 3, x = 1} for k in pairs(t) do if k == 3 then table.remove(t) table.remove(t) elseif k == "x" then return 1 end end
+local n = 0 for i = 1, 100 do pcall(pcall, pcall, pcall, function() n = n + 1 end) end return {n, math.log10(1e15)}
 local a, b = 1, 2 a, b = b, a return {a, b}
 local t, i = {1, 2}, 1 t[1], t[2], i = t[2], t[1], 5 t[i], i = i, 1 return {t[1], t[2], t[5], i}
 local function two() return 1, 2 end local t = {} t.a, t.b, t.c = two() t.d = two() return {t.a, t.b, t.c == nil, t.d, "x" .. two(), two()}

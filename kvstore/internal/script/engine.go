@@ -46,7 +46,7 @@ type Engine struct {
 	log      *slog.Logger
 	programs *programs
 	replies  *replies
-	// suspect has the limits of short. It is for scripts whose last run was long, because many runs
+	// suspect has the limits of short. It is for new scripts and those whose last run was long. Many runs
 	// up to those limits would hold up the other tasks of a round.
 	short, suspect, long lane
 }

@@ -68,7 +68,7 @@ func TestEndlessLoopWritesNothing(t *testing.T) {
 
 func TestShortScriptsPassLongOnes(t *testing.T) {
 	p := newPrimary()
-	p.engine.short.time = time.Minute
+	p.engine.short.time, p.engine.suspect.time = time.Minute, time.Minute
 	for range cap(p.engine.long.idle) {
 		<-p.engine.long.idle
 	}
@@ -78,6 +78,19 @@ func TestShortScriptsPassLongOnes(t *testing.T) {
 	p.timeout = time.Millisecond
 	if o, err := p.eval(`while true do end`); err != nil || o.Refused != errBusy {
 		t.Errorf("the outcome of a long script is %+v, %v", o, err)
+	}
+}
+
+// Endless loops with different sources would otherwise hold up the short scripts.
+func TestNewScriptsLeaveTheShortLaneFree(t *testing.T) {
+	p := newPrimary()
+	p.engine.suspect.time, p.engine.short.idle = time.Minute, nil
+	if o, err := p.eval(`return 1`); err != nil || o.Refused != nil {
+		t.Errorf("the outcome of the first run is %+v, %v", o, err)
+	}
+	p.timeout = time.Millisecond
+	if o, err := p.eval(`return 1`); err != nil || o.Refused != errBusy {
+		t.Errorf("the second run has not waited for the short lane: %+v, %v", o, err)
 	}
 }
 

@@ -27,7 +27,7 @@ type program struct {
 	digest string
 	// readOnly is set by the flag no-writes.
 	readOnly bool
-	// wasLong is set if the last run has passed the limits of a short script.
+	// wasLong is set if the last run has passed the limits of a short script, and before the first run.
 	wasLong atomic.Bool
 }
 
@@ -58,6 +58,7 @@ func (c compiler) compile(t *task.Task, deadline time.Time, source []byte) (*pro
 	}
 	defer func() { turn <- struct{}{} }()
 	p, text := &program{digest: digestOf(source)}, string(source)
+	p.wasLong.Store(true)
 	var err error
 	if strings.HasPrefix(text, "#!") {
 		line, _, _ := strings.Cut(text, "\n")

@@ -12,7 +12,7 @@ import (
 const (
 	maxResults = 8000
 	// maxProtected limits how calls of pcall nest. Each level has a stack of its own, and those after
-	// freeThreads are charged.
+	// freeThreads are charged once in a run.
 	maxProtected = 16
 	freeThreads  = 3
 	threadBytes  = 2 << 20
@@ -31,14 +31,19 @@ func borrowed(open lua.LGFunction, names ...string) Library {
 	return some
 }
 
-var borrowedBase = borrowed(lua.OpenBase, "getmetatable", "next", "rawequal", "rawget", "select", "type")
+var borrowedBase = borrowed(lua.OpenBase, "getmetatable", "rawequal", "select", "type")
 
 // base returns the global functions.
 func (m *Machine) base() Library {
-	next := m.state.NewFunction(borrowedBase["next"])
+	next := m.state.NewFunction(func(l *lua.LState) int {
+		if key, value := m.next(l.CheckTable(1), l.Get(2)); key != lua.LNil {
+			return push(l, key, value)
+		}
+		return push(l, lua.LNil)
+	})
 	following := m.state.NewFunction(func(l *lua.LState) int {
 		i := integer(l, 2) + 1
-		if v := l.CheckTable(1).RawGetInt(i); v != lua.LNil {
+		if v := rawGet(l.CheckTable(1), lua.LNumber(i)); v != lua.LNil {
 			return push(l, lua.LNumber(i), v)
 		}
 		return 0
@@ -47,6 +52,8 @@ func (m *Machine) base() Library {
 		"pairs":          func(l *lua.LState) int { return push(l, next, l.CheckTable(1), lua.LNil) },
 		"ipairs":         func(l *lua.LState) int { return push(l, following, l.CheckTable(1), lua.LNumber(0)) },
 		"collectgarbage": func(l *lua.LState) int { return push(l, lua.LNumber(0)) },
+		"next":           next.GFunction,
+		"rawget":         func(l *lua.LState) int { return push(l, rawGet(l.CheckTable(1), l.CheckAny(2))) },
 		"rawset": func(l *lua.LState) int {
 			m.rawSet(l, l.CheckTable(1), l.CheckAny(2), l.CheckAny(3))
 			return push(l, l.Get(1))
@@ -80,6 +87,13 @@ func (m *Machine) raise(l *lua.LState) int {
 	return 0
 }
 
+// untracedCall calls its first argument with the others.
+var untracedCall = &lua.LFunction{IsG: true, GFunction: func(l *lua.LState) int {
+	defer skipTraceback()
+	l.Call(l.GetTop()-1, lua.MultRet)
+	return l.GetTop()
+}}
+
 // protected calls the function on the stack with all values above it. It leaves the results on the
 // stack, or returns false and the error. The function runs on another thread, because an error in
 // gopher-lua detaches all closures of its thread from their variables.
@@ -87,8 +101,9 @@ func (m *Machine) protected(l *lua.LState) (failure lua.LValue, ok bool) {
 	switch {
 	case m.depth == maxProtected:
 		Raise(l, "stack overflow")
-	case m.depth >= freeThreads:
+	case m.depth >= m.paidThreads:
 		m.Charge(threadBytes)
+		m.paidThreads++
 	}
 	if m.depth == len(m.threads) {
 		thread, cancel := m.state.NewThread()
@@ -96,9 +111,10 @@ func (m *Machine) protected(l *lua.LState) (failure lua.LValue, ok bool) {
 		thread.SetContext(meter{context.Background(), m})
 		m.threads = append(m.threads, thread)
 	}
-	thread, args := m.threads[m.depth], l.GetTop()-1
+	thread, args := m.threads[m.depth], l.GetTop()
 	thread.SetTop(0)
-	l.XMoveTo(thread, 1+args)
+	thread.Push(untracedCall)
+	l.XMoveTo(thread, args)
 	m.depth++
 	err := thread.PCall(args, lua.MultRet, nil)
 	if m.depth--; m.aborted != nil {
@@ -199,7 +215,7 @@ func (m *Machine) unpack(l *lua.LState) int {
 	}
 	for i := first; i <= last; i++ {
 		m.Step(1)
-		l.Push(t.RawGet(lua.LNumber(i)))
+		l.Push(rawGet(t, lua.LNumber(i)))
 	}
 	return max(0, last-first+1)
 }

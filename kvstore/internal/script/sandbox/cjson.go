@@ -62,7 +62,7 @@ func (b *buffer) addJSONTable(l *lua.LState, t *lua.LTable, depth int) {
 	if length > 0 {
 		for i, separator := 1, "["; i <= length; i, separator = i+1, "," {
 			b.add(separator)
-			b.addJSON(l, t.RawGetInt(i), depth)
+			b.addJSON(l, rawGet(t, lua.LNumber(i)), depth)
 		}
 		b.addByte(']')
 		return

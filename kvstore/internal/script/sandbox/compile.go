@@ -21,6 +21,9 @@ const (
 	maxFunctions = 500
 )
 
+// maxItems is the longest list in a constructor that gopher-lua compiles correctly.
+const maxItems = 25_000
+
 // The memory of a compiled program, for each function and for each instruction.
 const (
 	functionBytes    = 5 << 10
@@ -53,7 +56,7 @@ func Compile(name, source string) (p *Program, err error) {
 	} else if err != nil {
 		return nil, err
 	}
-	var r rewriter
+	r := rewriter{scope: newScope(nil)}
 	proto, err := lua.Compile(r.block(chunk), name)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", name, err)
@@ -72,13 +75,18 @@ func finish(f *lua.FunctionProto) int {
 	return size
 }
 
-// rewriter replaces the operations that allocate with calls of the hooks:
+// rewriter replaces the operations that allocate with calls of the hooks. It also avoids the forms
+// that gopher-lua compiles wrongly.
 //
 //	a .. b .. c      (concat)(a, b, c)
 //	t[k] = v         (set)(t, k, v)
-//	{[k] = v, f()}   (table)({[(key)(k)] = v, (rest)(f())}, 2)
+//	t[k]             (get)(t, k)
+//	{[k] = v, f()}   (table)({[(key)(k)] = v}, 1, 0, f())
 //	function() end   (closure)(function() end)
-type rewriter struct{ depth, functions int }
+type rewriter struct {
+	depth, functions int
+	scope            *scope
+}
 
 // at gives a new node the lines of another one.
 func at[T ast.PositionHolder](from ast.PositionHolder, node T) T {
@@ -123,6 +131,7 @@ func (r *rewriter) leave() { r.depth-- }
 func (r *rewriter) block(statements []ast.Stmt) (rewritten []ast.Stmt) {
 	for _, s := range statements {
 		if name, f := localFunction(s); f != nil {
+			r.scope.declare(name)
 			r.expression(f)
 			rewritten = append(rewritten, s, at(s, &ast.FuncCallStmt{Expr: hook(hookClosure, s, at(s, &ast.IdentExpr{Value: name}))}))
 		} else {
@@ -137,16 +146,20 @@ func (r *rewriter) statement(s ast.Stmt) ast.Stmt {
 	defer r.leave()
 	switch s := s.(type) {
 	case *ast.AssignStmt:
-		return assignment(s, r.list(s.Lhs), r.list(s.Rhs))
+		for _, target := range s.Lhs {
+			r.target(target)
+		}
+		return assignment(s, s.Lhs, r.list(s.Rhs))
 	case *ast.FuncDefStmt:
 		target := s.Name.Func
 		if target == nil {
 			target = at(s, &ast.AttrGetExpr{Object: s.Name.Receiver, Key: at(s, &ast.StringExpr{Value: s.Name.Method})})
 			s.Func.ParList.Names = slices.Insert(s.Func.ParList.Names, 0, "self")
 		}
-		return assign(s, r.expression(target), r.expression(s.Func))
+		return assign(s, r.target(target), r.expression(s.Func))
 	case *ast.LocalAssignStmt:
 		r.list(s.Exprs)
+		r.scope.declare(s.Names...)
 	case *ast.FuncCallStmt:
 		s.Expr = r.expression(s.Expr)
 	case *ast.DoBlockStmt:
@@ -154,13 +167,14 @@ func (r *rewriter) statement(s ast.Stmt) ast.Stmt {
 	case *ast.WhileStmt:
 		s.Condition, s.Stmts = r.expression(s.Condition), r.block(s.Stmts)
 	case *ast.RepeatStmt:
-		s.Condition, s.Stmts = r.expression(s.Condition), r.block(s.Stmts)
+		s.Stmts, s.Condition = r.block(s.Stmts), r.expression(s.Condition)
 	case *ast.IfStmt:
 		s.Condition, s.Then, s.Else = r.expression(s.Condition), r.block(s.Then), r.block(s.Else)
 	case *ast.NumberForStmt:
+		r.scope.declare(s.Name)
 		s.Init, s.Limit, s.Step, s.Stmts = r.bound(s.Init), r.bound(s.Limit), r.bound(s.Step), r.block(s.Stmts)
 	case *ast.GenericForStmt:
-		s.Exprs, s.Stmts = r.list(s.Exprs), r.block(s.Stmts)
+		return r.iteration(s)
 	case *ast.ReturnStmt:
 		r.list(s.Exprs)
 	case *ast.BreakStmt:
@@ -171,13 +185,45 @@ func (r *rewriter) statement(s ast.Stmt) ast.Stmt {
 }
 
 // localFunction returns the parts of "local function f", or nil. The compiler lets that function see
-// its own name only if no call is around it, so the hook must follow.
+// its own name only if no call is around it, so the hook must follow. The parser gives
+// "local f = function" no last line.
 func localFunction(s ast.Stmt) (string, *ast.FunctionExpr) {
-	if s, ok := s.(*ast.LocalAssignStmt); ok && len(s.Names) == 1 && len(s.Exprs) == 1 {
+	if s, ok := s.(*ast.LocalAssignStmt); ok && len(s.Names) == 1 && len(s.Exprs) == 1 && s.LastLine() != 0 {
 		f, _ := s.Exprs[0].(*ast.FunctionExpr)
 		return s.Names[0], f
 	}
 	return "", nil
+}
+
+// iteration evaluates the three values of a loop into variables. The compiler would adjust them to the
+// number of the loop's names.
+func (r *rewriter) iteration(s *ast.GenericForStmt) ast.Stmt {
+	variables := at(s, &ast.LocalAssignStmt{Names: []string{"(iterator)", "(state)", "(control)"}, Exprs: r.list(s.Exprs)})
+	r.scope.declare(s.Names...)
+	s.Exprs, s.Stmts = nil, r.block(s.Stmts)
+	for _, name := range variables.Names {
+		s.Exprs = append(s.Exprs, at(s, &ast.IdentExpr{Value: name}))
+	}
+	return at(s, &ast.DoBlockStmt{Stmts: []ast.Stmt{variables, s}})
+}
+
+// target rewrites the parts of what is assigned to.
+func (r *rewriter) target(e ast.Expr) ast.Expr {
+	if field, ok := e.(*ast.AttrGetExpr); ok {
+		field.Object, field.Key = r.expression(field.Object), r.expression(field.Key)
+		return field
+	}
+	return r.expression(e)
+}
+
+// isPlain reports whether a key is a constant that cannot be [sparse].
+func isPlain(key ast.Expr) bool {
+	if e, ok := key.(*ast.NumberExpr); ok {
+		n, _ := parseNumber(e.Value)
+		return n <= denseKeys
+	}
+	_, ok := key.(*ast.StringExpr)
+	return ok
 }
 
 // bound rewrites a bound of a loop, which may be a string in Lua 5.1.
@@ -195,9 +241,22 @@ func assign(from ast.Stmt, target, value ast.Expr) ast.Stmt {
 	return at(from, &ast.AssignStmt{Lhs: []ast.Expr{target}, Rhs: []ast.Expr{value}})
 }
 
+// needsVariable reports whether gopher-lua may compile the assignment of a value to an existing
+// variable wrongly. "x = t.missing and y" would keep x, and a hook would overwrite other variables.
+func needsVariable(value ast.Expr) bool {
+	switch value := value.(type) {
+	case *ast.LogicalOpExpr, *ast.Comma3Expr:
+		return true
+	case *ast.FuncCallExpr:
+		return value.AdjustRet
+	default:
+		return false
+	}
+}
+
 // assignment evaluates all tables, keys and values into variables before it assigns any.
 func assignment(s ast.Stmt, targets, values []ast.Expr) ast.Stmt {
-	if len(targets) == 1 && len(values) == 1 {
+	if len(targets) == 1 && len(values) == 1 && !needsVariable(values[0]) {
 		return assign(s, targets[0], values[0])
 	}
 	variables := at(s, &ast.LocalAssignStmt{})
@@ -248,14 +307,21 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 		if r.functions++; r.functions > maxFunctions {
 			panic(fmt.Sprintf("%d: the script has more than %d functions", e.Line(), maxFunctions))
 		}
+		r.scope = newScope(r.scope)
+		r.scope.declare(e.ParList.Names...)
 		e.Stmts = r.block(e.Stmts)
+		r.scope = r.scope.outer
 		return hook(hookClosure, e, e)
 	case *ast.NumberExpr: // gopher-lua would read 010 as octal
 		if n, ok := parseNumber(e.Value); ok && !math.IsInf(n, 0) {
 			e.Value = strconv.FormatFloat(n, 'e', -1, 64)
 		}
+	case *ast.IdentExpr:
+		r.scope.use(e.Value, e.Line())
 	case *ast.AttrGetExpr:
-		e.Object, e.Key = r.expression(e.Object), r.expression(e.Key)
+		if r.target(e); !isPlain(e.Key) {
+			return hook(hookGet, e, e.Object, single(e.Key))
+		}
 	case *ast.FuncCallExpr:
 		e.Func, e.Receiver, e.Args = r.expression(e.Func), r.expression(e.Receiver), r.list(e.Args)
 	case *ast.LogicalOpExpr:
@@ -276,23 +342,33 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 
 // table rewrites a constructor. The source and the stack bound its size, except for computed keys.
 func (r *rewriter) table(e *ast.TableExpr) ast.Expr {
-	size, keys := len(e.Fields), 0
+	var keyed, items []*ast.Field
+	var rest []ast.Expr
 	for i, f := range e.Fields {
 		many := isMany(f.Value)
-		if f.Value = r.expression(f.Value); f.Key == nil {
-			if many && i == size-1 {
-				f.Value = at(e, &ast.FuncCallExpr{Func: at(e, &ast.IdentExpr{Value: hookRest}), Args: []ast.Expr{f.Value}})
+		switch f.Value = r.expression(f.Value); {
+		case f.Key != nil:
+			if _, constant := single(f.Key).(*ast.StringExpr); !constant {
+				f.Key = hook(hookKey, f.Key, r.expression(f.Key))
 			}
-			continue
+			single(f.Value)
+			keyed = append(keyed, f)
+		case many && i == len(e.Fields)-1:
+			rest, e.Fields = []ast.Expr{f.Value}, e.Fields[:i]
+		default:
+			single(f.Value)
+			items = append(items, f)
 		}
-		keys++
-		if _, constant := single(f.Key).(*ast.StringExpr); !constant {
-			f.Key = hook(hookKey, f.Key, r.expression(f.Key))
-		}
-		single(f.Value)
 	}
-	if keys == 0 { // without this field, the first key would allocate room for 32
+	if len(items) > maxItems {
+		panic(fmt.Sprintf("%d: a constructor has more than %d items: pass data as arguments", e.Line(), maxItems))
+	}
+	if len(items) >= lua.FieldsPerFlush { // a key after a full batch of items would overwrite the first
+		e.Fields = slices.Concat(keyed, items)
+	}
+	if len(keyed) == 0 { // without this field, the first key would allocate room for 32
 		e.Fields = slices.Insert(e.Fields, 0, &ast.Field{Key: at(e, &ast.StringExpr{}), Value: at(e, &ast.NilExpr{})})
 	}
-	return hook(hookTable, e, e, at(e, &ast.NumberExpr{Value: strconv.Itoa(size)}))
+	count := func(fields []*ast.Field) ast.Expr { return at(e, &ast.NumberExpr{Value: strconv.Itoa(len(fields))}) }
+	return hook(hookTable, e, append([]ast.Expr{e, count(keyed), count(items)}, rest...)...)
 }

@@ -1,7 +1,6 @@
 package sandbox
 
 import (
-	"math"
 	"unsafe"
 
 	lua "github.com/yuin/gopher-lua"
@@ -13,7 +12,7 @@ const (
 	hookSet     = "(set)"
 	hookTable   = "(table)"
 	hookKey     = "(key)"
-	hookRest    = "(rest)"
+	hookGet     = "(get)"
 	hookClosure = "(closure)"
 	hookBound   = "(bound)"
 )
@@ -33,19 +32,14 @@ func (m *Machine) hooks() Library {
 	return Library{
 		hookConcat: m.concat,
 		hookSet:    m.assign,
-		hookTable: func(l *lua.LState) int {
-			m.Charge(tableBytes + l.CheckInt(2)*fieldBytes)
-			return push(l, l.Get(1))
-		},
-		hookRest: func(l *lua.LState) int {
-			m.Charge(l.GetTop() * slotBytes)
-			for i := range l.GetTop() {
-				l.Replace(i+1, detached(l.Get(i+1)))
-			}
-			return l.GetTop()
-		},
+		hookGet:    func(l *lua.LState) int { return push(l, get(l, l.Get(1), l.Get(2))) },
+		hookTable:  m.construct,
 		hookKey: func(l *lua.LState) int {
-			m.Charge(index(l.Get(1)) * slotBytes)
+			i := index(l.Get(1))
+			if i > denseKeys {
+				return push(l, sparse{lua.LNumber(i)})
+			}
+			m.Charge(i * slotBytes)
 			return 1
 		},
 		hookClosure: func(l *lua.LState) int {
@@ -62,12 +56,23 @@ func (m *Machine) hooks() Library {
 	}
 }
 
-// index returns a key that gopher-lua stores in an array without gaps, or 0 for other keys.
-func index(key lua.LValue) int {
-	if n, ok := key.(lua.LNumber); ok && n > 0 && n < lua.LNumber(lua.MaxArrayIndex) && float64(n) == math.Trunc(float64(n)) {
-		return int(n)
+// construct finishes a constructor. It takes the table, the numbers of its keys and of its items, and
+// further items.
+func (m *Machine) construct(l *lua.LState) int {
+	const fixed = 3
+	t, keys, items := l.CheckTable(1), l.CheckInt(2), l.CheckInt(3)
+	m.Charge(tableBytes + (keys+items)*fieldBytes + (l.GetTop()-fixed)*slotBytes)
+	for i := fixed + 1; i <= l.GetTop(); i++ {
+		items++
+		t.RawSetInt(items, detached(l.Get(i)))
 	}
-	return 0
+	if keys > 0 {
+		for i := denseKeys + 1; i <= items; i++ { // an item replaces the field with its key
+			t.RawSetH(sparse{lua.LNumber(i)}, lua.LNil)
+		}
+		m.extend(t, t.Len())
+	}
+	return push(l, t)
 }
 
 // Table returns a new table, with room for a list of this length.
@@ -90,23 +95,6 @@ func (m *Machine) writable(l *lua.LState, t *lua.LTable) *lua.LTable {
 	return t
 }
 
-// rawSet sets a field without metamethods.
-func (m *Machine) rawSet(l *lua.LState, t *lua.LTable, key, value lua.LValue) {
-	switch i := index(key); {
-	case key != lua.LNil && m.writable(l, t).RawGet(key) != lua.LNil:
-	case key != lua.LNil && value == lua.LNil:
-		return
-	case i == 0:
-		m.Charge(fieldBytes)
-	case i == 1 || t.RawGetInt(i-1) != lua.LNil:
-		m.Charge(slotBytes)
-	default:
-		m.Step(i / bytesPerStep)
-		m.Charge(max(1, i-t.Len()) * slotBytes)
-	}
-	l.RawSet(t, detached(key), detached(value))
-}
-
 // detached moves a number out of its block.
 func detached(v lua.LValue) lua.LValue {
 	if n, ok := v.(lua.LNumber); ok {
@@ -124,7 +112,7 @@ func (m *Machine) assign(l *lua.LState) int {
 			return Raise(l, "attempt to index a %s value", target.Type())
 		}
 		target = lua.LNil
-		if meta, ok := t.Metatable.(*lua.LTable); ok && t.RawGet(key) == lua.LNil {
+		if meta, ok := t.Metatable.(*lua.LTable); ok && rawGet(t, key) == lua.LNil {
 			target = meta.RawGetString("__newindex")
 		}
 		switch target.Type() {

@@ -12,6 +12,7 @@ package sandbox
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"regexp"
 	"time"
@@ -48,6 +49,8 @@ const (
 	maxStack = 1 << 14
 	// stepsPerClock is the number of steps between two looks at the clock.
 	stepsPerClock = 128
+	// bytesPerClock shortens that interval for a program that has long strings.
+	bytesPerClock = 4 << 20
 	// bytesPerStep is how much a step copies or searches.
 	bytesPerStep = 256
 	// wornAfter is the sum of allocations after which a machine should be replaced.
@@ -68,11 +71,14 @@ type Machine struct {
 	allocated int
 
 	// The other fields belong to the current run.
-	left      Limits
-	unclocked int
-	aborted   error
-	line      int
-	random    rand.PCG
+	left Limits
+	// unclocked counts the steps since the last look at the clock, up to interval.
+	unclocked, interval int
+	// paidThreads is the number of threads that need no charge.
+	paidThreads int
+	aborted     error
+	line        int
+	random      rand.PCG
 	// joined is the memory of the last long result of the operator "..".
 	joined []byte
 }
@@ -133,8 +139,10 @@ func (m *Machine) Worn() bool { return m.allocated > wornAfter }
 // [*Failure], [ErrTime], [ErrMemory], or what was passed to [Machine.Abort].
 func (m *Machine) Run(limits Limits, seed uint64, f func()) error {
 	m.left, m.unclocked, m.aborted, m.line, m.depth = limits, 0, nil, 0, 0
+	m.interval, m.paidThreads = stepsPerClock, freeThreads
 	m.random.Seed(seed, 0)
 	m.state.Push(m.state.NewFunction(func(l *lua.LState) int {
+		defer skipTraceback()
 		l.Panic = m.raiseWithLine
 		f()
 		return 0
@@ -148,6 +156,21 @@ func (m *Machine) Run(limits Limits, seed uint64, f func()) error {
 		m.allocated += wornAfter + 1
 	}
 	return &Failure{raised(err), m.line}
+}
+
+// skipTraceback is deferred below each PCall, and passes an error on with a traceback. gopher-lua
+// would otherwise build one, with a line for each tail call that the program has made.
+func skipTraceback() {
+	value := recover()
+	if value == nil {
+		return
+	}
+	e, ok := value.(*lua.ApiError)
+	if !ok {
+		e = &lua.ApiError{Type: lua.ApiErrorPanic, Object: lua.LString(fmt.Sprint(value))}
+	}
+	e.StackTrace = "no traceback"
+	panic(e)
 }
 
 // raiseWithLine raises the error on the stack. A handler for PCall would need room on that stack.
@@ -181,12 +204,15 @@ func (m *Machine) Charge(bytes int) {
 		m.Abort(ErrMemory)
 	}
 	m.left.Memory -= bytes
+	if bytes > bytesPerClock/stepsPerClock { // one instruction can compare or hash all of this value
+		m.interval = min(m.interval, bytesPerClock/bytes)
+	}
 	m.Step(bytes / bytesPerStep / 8)
 }
 
 // Step counts work, or aborts the run.
 func (m *Machine) Step(n int) {
-	if m.unclocked += n; m.unclocked < stepsPerClock {
+	if m.unclocked += n; m.unclocked < m.interval {
 		return
 	}
 	m.left.Steps -= m.unclocked

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"math"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -50,9 +51,11 @@ func TestMemoryIsLimited(t *testing.T) {
 		`keep[i] = i + 0.5`,
 		`keep[-i] = i + 0.5`,
 		`keep["k" .. i] = true`,
-		`keep[6e7] = 1`,
-		`rawset(keep, 6e7, 1)`,
-		`table.insert(keep, 6e7, 1)`,
+		`keep[i * 1000] = 1`,
+		`rawset(keep, 6e7 - i, 1)`,
+		`table.insert(keep, i * 1000, 1)`,
+		`keep[i * 1000] = 1 keep[i * 1000] = nil`,
+		`keep[i] = {[64] = 1}`,
 		`table.insert(keep, s)`,
 		`keep[i] = {[6e7] = 1}`,
 		`keep[i], s = {}, s`,
@@ -140,11 +143,47 @@ func TestProgramsLeaveNothingBehind(t *testing.T) {
 	}
 }
 
+func TestErrorAfterTailCallsTakesNoMemory(t *testing.T) {
+	const loop = `local function f(n) if n > 0 then return f(1) end end `
+	for _, source := range []string{loop + `f(1)`, loop + `pcall(f, 1)`} {
+		m := New()
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := run(t, m, Limits{Steps: 200_000, Memory: 1 << 20}, source)
+		runtime.ReadMemStats(&after)
+		if taken := after.TotalAlloc - before.TotalAlloc; !errors.Is(err, ErrTime) || taken > 1<<20 {
+			t.Errorf("%s: %d bytes were allocated, and the error is %v", source, taken, err)
+		}
+	}
+}
+
+func TestDeadlineHoldsAfterEachStepOnLongStrings(t *testing.T) {
+	m, reached := New(), false
+	err := m.Run(Limits{Steps: math.MaxInt, Memory: MaxString, Deadline: time.Now().Add(time.Hour)}, 1, func() {
+		m.Charge(MaxString)
+		m.left.Deadline = time.Now()
+		m.Step(1)
+		reached = true
+	})
+	if reached || !errors.Is(err, ErrTime) {
+		t.Errorf("the run has passed its deadline, and the error is %v", err)
+	}
+}
+
 func TestCompilerRefusesLargePrograms(t *testing.T) {
+	names := func(prefix string) string {
+		list := make([]string, 150)
+		for i := range list {
+			list[i] = prefix + strconv.Itoa(i)
+		}
+		return strings.Join(list, ",")
+	}
 	for want, source := range map[string]string{
 		"at most 65536":           strings.Repeat(" ", MaxSource+1),
 		"too many syntax levels":  "return " + strings.Repeat("{", 2000) + strings.Repeat("}", 2000),
 		"more than 500 functions": strings.Repeat("f(function() end) ", maxFunctions+1),
+		"more than 25000 items":   "return {" + strings.Repeat("1,", maxItems+1) + "}",
+		"more than 255 upvalues":  "local " + names("a") + " return function() local " + names("b") + " return function() f(" + names("a") + ") f(" + names("b") + ") end end",
 		"test:2: syntax error":    "\nreturn )",
 	} {
 		if _, err := Compile("test", source); err == nil || !strings.Contains(err.Error(), want) {

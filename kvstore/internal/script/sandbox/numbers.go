@@ -35,7 +35,7 @@ func operand(l *lua.LState, i int) float64 {
 }
 
 var borrowedMath = borrowed(lua.OpenMath, "abs", "acos", "asin", "atan", "atan2", "ceil", "cos", "cosh", "deg", "exp", "floor", "fmod",
-	"frexp", "ldexp", "log", "log10", "max", "min", "modf", "pow", "rad", "sin", "sinh", "sqrt", "tan", "tanh")
+	"frexp", "ldexp", "log", "max", "min", "modf", "pow", "rad", "sin", "sinh", "sqrt", "tan", "tanh")
 
 func (m *Machine) installMath() {
 	functions := Library{"random": m.randomNumber, "randomseed": func(l *lua.LState) int {
@@ -52,10 +52,19 @@ func (m *Machine) installMath() {
 			return f(l)
 		}
 	}
+	functions["log10"] = func(l *lua.LState) int { return push(l, lua.LNumber(log10(number(l, 1)))) }
 	functions["mod"] = functions["fmod"]
 	library := m.Install("math", functions)
 	library.RawSetString("pi", lua.LNumber(math.Pi))
 	library.RawSetString("huge", lua.LNumber(math.Inf(1)))
+}
+
+// log10 is exact for powers of ten, which that of Go is not.
+func log10(n float64) float64 {
+	if exponent := math.Round(math.Log10(n)); n > 0 && !math.IsInf(n, 0) && math.Pow10(int(exponent)) == n {
+		return exponent
+	}
+	return math.Log10(n)
 }
 
 func (m *Machine) randomNumber(l *lua.LState) int {

@@ -71,7 +71,7 @@ func (x *matcher) replace(b *buffer, with lua.LValue) {
 	l, value := x.state, lua.LNil
 	switch with.Type() {
 	case lua.LTTable:
-		value = l.GetTable(with, x.capture(0))
+		value = get(l, with, x.capture(0))
 	case lua.LTFunction:
 		l.Push(with)
 		l.Call(x.push(1), 1)

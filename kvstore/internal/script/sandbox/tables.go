@@ -29,9 +29,9 @@ func (m *Machine) concatList(l *lua.LState) int {
 	}
 	for i, last := optional(l, 3, 1), optional(l, 4, t.Len()); i <= last; i++ {
 		m.Step(1)
-		text, ok := toText(t.RawGetInt(i))
+		text, ok := toText(rawGet(t, lua.LNumber(i)))
 		if !ok {
-			return Raise(l, "invalid value (%s) at index %d in table for 'concat'", t.RawGetInt(i).Type(), i)
+			return Raise(l, "invalid value (%s) at index %d in table for 'concat'", rawGet(t, lua.LNumber(i)).Type(), i)
 		}
 		if b.add(text); i < last {
 			b.add(separator)
@@ -49,7 +49,7 @@ func (m *Machine) insert(l *lua.LState) int {
 		end := position
 		for position = integer(l, 2); end > position; end-- {
 			m.Step(1)
-			m.rawSet(l, t, lua.LNumber(end), t.RawGetInt(end-1))
+			m.rawSet(l, t, lua.LNumber(end), rawGet(t, lua.LNumber(end-1)))
 		}
 	default:
 		return Raise(l, "wrong number of arguments to 'insert'")

@@ -167,7 +167,7 @@ func optional(l *lua.LState, i, fallback int) int {
 
 // Each calls f for the fields of a table, in the order of pairs.
 func (m *Machine) Each(t *lua.LTable, f func(key, value lua.LValue)) {
-	for key, value := t.Next(lua.LNil); key != lua.LNil; key, value = t.Next(key) {
+	for key, value := m.next(t, lua.LNil); key != lua.LNil; key, value = m.next(t, key) {
 		m.Step(1)
 		f(key, value)
 	}
