@@ -26,6 +26,7 @@ func TestRedisClientsOnThreeNodes(t *testing.T) {
 		"many keys of one tag":      func(t *testing.T, plain []*redis.Client) { testManyKeys(t, plain[0], "{tag}") },
 		"many keys of all slots":    func(t *testing.T, plain []*redis.Client) { testManyKeys(t, plain[0], "") },
 		"large values":              testLargeValues,
+		"a long transaction":        testLongTransaction,
 		"floats on a contended key": testContendedFloat,
 		"cursors on other nodes":    testCursorsOnOtherNodes,
 		"each key once":             testEachKeyOnce,
@@ -115,6 +116,18 @@ func testLargeValues(t *testing.T, plain []*redis.Client) {
 			}
 		}
 	}
+}
+
+// redis-py sends every pipeline as a transaction, so MULTI takes more than a batch does.
+func testLongTransaction(t *testing.T, plain []*redis.Client) {
+	ctx, keys, value := t.Context(), numbered("", 1500), strings.Repeat("v", 800)
+	p := plain[0].TxPipeline()
+	for _, key := range keys {
+		p.Set(ctx, key, value, time.Hour)
+	}
+	_, err := p.Exec(ctx)
+	must(t, err)
+	wantNumber(t, plain[1].Exists(ctx, keys...), len(keys))
 }
 
 func testContendedFloat(t *testing.T, plain []*redis.Client) {

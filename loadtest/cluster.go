@@ -25,7 +25,7 @@ const (
 // tooSlow returns the cause for a context that times out after d.
 func tooSlow(d time.Duration) error { return fmt.Errorf("it took longer than %v", d) }
 
-func clusterCommand(stdout, stderr io.Writer) *cobra.Command {
+func clusterCommand(getenv func(string) string, stdout, stderr io.Writer) *cobra.Command {
 	var (
 		options localcluster.Options
 		dir     string
@@ -33,6 +33,7 @@ func clusterCommand(stdout, stderr io.Writer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cluster",
 		Short: "Run a cluster on this machine until Ctrl-C",
+		Long:  "Run a cluster on this machine until Ctrl-C. The nodes get ALLOW_FLUSH from the environment.",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := checkCluster(options); err != nil {
@@ -41,6 +42,9 @@ func clusterCommand(stdout, stderr io.Writer) *cobra.Command {
 			var err error
 			if options.Binary, err = findBinary(options.Binary); err != nil {
 				return &exitError{exitUsage, err}
+			}
+			if allow := getenv("ALLOW_FLUSH"); allow != "" {
+				options.Env = []string{"ALLOW_FLUSH=" + allow}
 			}
 			options.Log = slog.New(slog.NewTextHandler(stderr, nil))
 			return inDir(cmd.Context(), dir, func(dir string) error {

@@ -48,7 +48,7 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdout,
 		SilenceUsage:     true,
 		PersistentPreRun: func(*cobra.Command, []string) { started = true },
 	}
-	root.AddCommand(runCommand(getenv, stdout, stderr), clusterCommand(stdout, stderr), demoCommand(stdout), faultsCommand(stdout), checkCommand(stdout), compareCommand(stdout, stderr))
+	root.AddCommand(runCommand(getenv, stdout, stderr), clusterCommand(getenv, stdout, stderr), demoCommand(stdout), faultsCommand(stdout), checkCommand(stdout), compareCommand(stdout, stderr))
 	notation.ApplyAll(root)
 	root.SetVersionTemplate("loadtest {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
 // Each line contains a command and its response. The commands are executed in
@@ -396,18 +398,19 @@ func TestErrorsOfTheStore(t *testing.T) {
 func TestMemoryOfTransactions(t *testing.T) {
 	server, addr := serve(t, polledConns, newStore(), nil)
 	c := dial(t, addr)
-	const size = api.MaxBatchBytes/2 + 1
+	const size, tooLarge = command.MaxRequestBytes / 3, "-" + string(errTransactionSize)
 	c.want("MULTI", "+OK")
-	c.want("ECHO "+strings.Repeat("x", size), "+QUEUED")
+	for range 3 {
+		c.want("ECHO "+strings.Repeat("x", size), "+QUEUED")
+	}
 	eventually(t, "the queued answer counts as memory", func() bool { return server.memory.Load() >= size })
-	c.want("ECHO "+strings.Repeat("x", size), "-ERR the transaction is too large")
+	c.want("ECHO x", tooLarge)
 	c.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
 
 	c.want("MULTI", "+OK")
-	for range api.MaxBatchCommands {
-		c.want("PING", "+QUEUED")
-	}
-	c.want("PING", "-ERR the transaction is too large")
+	c.want("DEL"+strings.Repeat(" k", message.MaxItems-4), "+QUEUED")
+	c.want("PING", "+QUEUED")
+	c.want("PING", tooLarge)
 	c.want("DISCARD", "+OK")
 
 	key := strings.Repeat("k", api.MaxKeyBytes)

@@ -10,7 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
-const errTransactionSize = refusal("ERR the transaction is too large")
+const errTransactionSize = refusal("ERR the transaction is too large: split it, or use a pipeline without MULTI")
 
 var queued = message.Word("QUEUED")
 
@@ -50,7 +50,7 @@ func (c *client) watch(a args) (reply, error) {
 		return reply{}, refusal("ERR WATCH inside MULTI is not allowed")
 	}
 	if len(c.watched)/2+len(a)-1 > api.MaxBatchCommands {
-		return reply{}, refusal("ERR too many keys are watched")
+		return reply{}, refusal(fmt.Sprintf("ERR too many keys are watched: at most %d are allowed, and these were not added", api.MaxBatchCommands))
 	}
 	a = clone(append(args{[]byte(command.Stamp)}, a[1:]...))
 	stamps, err := c.server.opts.Store.Spread(&c.caller, a, c.hold)
@@ -74,7 +74,7 @@ func (c *client) enqueue(cmd *row, a args) error {
 	switch {
 	case cmd.lists():
 		return refusal(fmt.Sprintf("ERR '%s' is not supported in a transaction", cmd.Name))
-	case len(t.commands) == api.MaxBatchCommands || t.bytes+sizeOf(a[1:]) > api.MaxBatchBytes || t.args+len(a) > message.MaxItems:
+	case t.bytes+sizeOf(a[1:]) > command.MaxRequestBytes || len(t.commands)+t.args+len(a) >= message.MaxItems:
 		return errTransactionSize
 	}
 	c.loadEarly(cmd, a)
