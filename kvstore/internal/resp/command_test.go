@@ -418,7 +418,7 @@ func TestMemoryOfTransactions(t *testing.T) {
 		c.want("WATCH "+key, "+OK")
 	}
 	eventually(t, "the watched keys count as memory", func() bool { return server.memory.Load() >= api.MaxBatchCommands*api.MaxKeyBytes })
-	c.want("WATCH k", "-ERR too many keys are watched")
+	c.want("WATCH k", "-ERR too many keys are watched: at most 1024 are allowed, and these were not added")
 	c.want("UNWATCH", "+OK")
 	c.want("WATCH k", "+OK")
 }
