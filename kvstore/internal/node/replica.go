@@ -27,6 +27,8 @@ type replica struct {
 	pending  execute.Pending
 	latches  latches
 	txns     transactions
+	// decoded is the memory for the operations of a small entry in Commit.
+	decoded [4]op.Op
 }
 
 func newReplica(n *Node, r *engine.Replica) *replica {
@@ -53,8 +55,9 @@ func (n *Node) replica(id uint32) *replica {
 // and queues them for the storage.
 func (r *replica) Commit(entries []partition.Entry) {
 	applier, limits := r.node.applier, r.node.storage.Limits()
+	defer clear(r.decoded[:])
 	for _, e := range entries {
-		decoded, err := op.Decode(e.Data)
+		decoded, err := op.DecodeInto(r.decoded[:], e.Data)
 		if err != nil {
 			r.Fail(err)
 			return

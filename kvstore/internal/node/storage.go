@@ -100,7 +100,8 @@ func (s engineStorage) Resume(partition uint32) (engine.Loader, error) {
 }
 
 func (s engineStorage) Check(entry []byte) error {
-	decoded, err := op.Decode(entry)
+	var few [4]op.Op
+	decoded, err := op.DecodeInto(few[:], entry)
 	if err != nil {
 		return err
 	}

@@ -35,7 +35,13 @@ func (c *call) coordinate(home *replica) ([]message.Reply, error) {
 		c.by.Task.Leave()
 		defer c.by.Task.Return()
 	}
-	return table.Coordinate(&steps{c.router, c.by, c.deadline, home}, &c.request, func(key []byte) uint32 {
+	s, _ := coordinators.Get().(*steps)
+	s.router, s.by, s.deadline, s.home = c.router, c.by, c.deadline, home
+	defer func() {
+		*s = steps{}
+		coordinators.Put(s)
+	}()
+	return table.Coordinate(s, &c.request, func(key []byte) uint32 {
 		part, _ := c.router.Partition(key) // the node has a map
 		return uint32(part)
 	}, c.by.Early)
@@ -48,17 +54,26 @@ type steps struct {
 	deadline time.Time
 	// home executes the local steps.
 	home *replica
+
+	// uncancelled sends the steps that must go on if the client disconnects.
+	uncancelled Caller
+	// one is the memory for a single step.
+	one [1]call
 }
 
+var coordinators = sync.Pool{New: func() any { return new(steps) }}
+
 func (s *steps) Do(all ...*txn.Step) {
-	calls, now := make([]call, len(all)), time.Now()
-	// Keys stay locked if a client's disconnection cancels the step that frees them.
-	uncancelled := &Caller{Context: s.router.host.running, Task: s.by.Task}
+	calls, now := s.one[:], time.Now()
+	if len(all) > 1 {
+		calls = make([]call, len(all))
+	}
+	s.uncancelled.Context, s.uncancelled.Task = s.router.host.running, s.by.Task
 	for i, step := range all {
 		c := &calls[i]
 		*c = call{router: s.router, by: s.by, step: step, start: now, deadline: s.deadline, part: int(step.Partition)}
 		if step.Kind == txn.Finish || step.Kind == txn.Resume {
-			c.by, c.deadline = uncancelled, now.Add(readTimeout)
+			c.by, c.deadline = &s.uncancelled, now.Add(readTimeout)
 		}
 		if step.Kind.Local() {
 			c.here.step = step
@@ -142,7 +157,7 @@ func (rt *Router) recoverPartition(ctx context.Context, r *replica) {
 	committed := r.Committed()
 	r.Unlock()
 	if err == nil {
-		table.Recover(&steps{rt, by, time.Now().Add(readTimeout), r}, committed)
+		table.Recover(&steps{router: rt, by: by, deadline: time.Now().Add(readTimeout), home: r}, committed)
 	}
 }
 
@@ -159,7 +174,8 @@ func (rt *Router) BetweenTransactions(ctx context.Context, f func(context.Contex
 	}
 	by := Request{}.caller(ctx)
 	defer by.Task.Close()
-	return txn.Between(&steps{rt, by, time.Now().Add(engine.RouteTimeout), nil}, len(m.Partitions), rand.Text(), func() error { return f(ctx) })
+	s := &steps{router: rt, by: by, deadline: time.Now().Add(engine.RouteTimeout)}
+	return txn.Between(s, len(m.Partitions), rand.Text(), func() error { return f(ctx) })
 }
 
 // stuckTransactions returns how many transactions have kept keys of this node's primaries locked

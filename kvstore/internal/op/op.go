@@ -122,7 +122,7 @@ func Append(dst []byte, e Entry) []byte {
 // values of e.Ops point into that buffer, so that the caller can reuse the
 // memory that held them before.
 func Own(e Entry) []byte {
-	b := Append(make([]byte, 0, size(e)), e)
+	b := Append(make([]byte, 0, Size(e)), e)
 	if len(b) == 0 {
 		return b
 	}
@@ -133,8 +133,8 @@ func Own(e Entry) []byte {
 	return b
 }
 
-// size returns the length of the encoding of e.
-func size(e Entry) int {
+// Size returns the length of the encoding of e.
+func Size(e Entry) int {
 	if len(e.Ops) == 0 {
 		return 0
 	}
@@ -157,7 +157,10 @@ func uvarintLen(n uint64) int { return (bits.Len64(n|1) + 6) / 7 }
 // Decode returns the entry encoded in b, which is empty if b is. Keys and
 // values point into b. Decode validates b before it allocates memory, so
 // invalid input cannot exhaust it. Errors wrap [ErrInvalid].
-func Decode(b []byte) (Entry, error) {
+func Decode(b []byte) (Entry, error) { return DecodeInto(nil, b) }
+
+// DecodeInto is like [Decode], but uses the memory of ops if the operations fit.
+func DecodeInto(ops []Op, b []byte) (Entry, error) {
 	if len(b) == 0 {
 		return Entry{}, nil
 	}
@@ -177,7 +180,10 @@ func Decode(b []byte) (Entry, error) {
 			return Entry{}, fmt.Errorf("%w: operation %d: %w", ErrInvalid, count, err)
 		}
 	}
-	ops := make([]Op, count)
+	if cap(ops) < count {
+		ops = make([]Op, count)
+	}
+	ops = ops[:count]
 	for i := range ops {
 		ops[i], body, _ = next(body)
 	}

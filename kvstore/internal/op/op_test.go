@@ -120,7 +120,7 @@ func TestRoundTrip(t *testing.T) {
 
 		own := Entry{Clock: e.Clock, Ops: slices.Clone(e.Ops)}
 		b := Own(own)
-		if !bytes.Equal(b, encoded) || len(b) != cap(b) && len(b) != size(e) {
+		if !bytes.Equal(b, encoded) || len(b) != cap(b) && len(b) != Size(e) {
 			t.Fatalf("its own encoding is %x, want %x", b, encoded)
 		}
 		for _, o := range e.Ops {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
@@ -50,7 +51,7 @@ type Intent struct {
 }
 
 func (i *Intent) encode() []byte {
-	b := appendNumbers(appendID(nil, i.ID), uint64(len(i.Keys)))
+	b := appendNumbers(appendID(make([]byte, 0, 48), i.ID), uint64(len(i.Keys)))
 	for _, key := range i.Keys {
 		b = message.AppendBytes(b, key)
 	}
@@ -75,7 +76,7 @@ type share struct {
 }
 
 func encodeDecision(id ID, shares []share) []byte {
-	b := appendNumbers(appendID(nil, id), uint64(len(shares)))
+	b := appendNumbers(appendID(make([]byte, 0, 64), id), uint64(len(shares)))
 	for _, s := range shares {
 		b = appendEffects(appendNumbers(b, uint64(s.partition), s.intent.Epoch, s.intent.LSN), s.effects)
 	}
@@ -102,7 +103,9 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 }
 
 func appendEffects(b []byte, effects []op.Op) []byte {
-	return message.AppendBytes(b, op.Append(nil, op.Entry{Ops: effects}))
+	e := op.Entry{Ops: effects}
+	size := op.Size(e)
+	return op.Append(slices.Grow(appendNumbers(b, uint64(size)), size), e)
 }
 
 func appendID(b []byte, id ID) []byte { return appendNumbers(b, uint64(id.Home), id.Epoch, id.Seq) }
