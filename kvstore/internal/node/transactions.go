@@ -68,11 +68,11 @@ func (s *steps) Do(all ...*txn.Step) {
 	if len(all) > 1 {
 		calls = make([]call, len(all))
 	}
-	s.uncancelled.Context, s.uncancelled.Task = s.router.host.running, s.by.Task
 	for i, step := range all {
 		c := &calls[i]
 		*c = call{router: s.router, by: s.by, step: step, start: now, deadline: s.deadline, part: int(step.Partition)}
 		if step.Kind == txn.Finish || step.Kind == txn.Resume {
+			s.uncancelled = Caller{Context: s.router.host.running, Task: s.by.Task}
 			c.by, c.deadline = &s.uncancelled, now.Add(readTimeout)
 		}
 		if step.Kind.Local() {

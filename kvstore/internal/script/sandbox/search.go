@@ -68,7 +68,8 @@ func (m *Machine) substitute(l *lua.LState) int {
 
 // replace adds what replaces the last match.
 func (x *matcher) replace(b *buffer, with lua.LValue) {
-	l, value := x.state, lua.LNil
+	l := x.state
+	var value lua.LValue
 	switch with.Type() {
 	case lua.LTTable:
 		value = get(l, with, x.capture(0))
