@@ -2,7 +2,7 @@ GO ?= go
 GOLANGCI_LINT = $(GO) run -race=false github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 TESTFLAGS ?= -race -shuffle=on -timeout 15m
 
-.PHONY: help build demo cluster test test-long test-without-race compat schedules documented planted convict faults faults-long faults-smoke compose-test redis-suites dist dist-test lint check bench compare sim soak failover-bench migration-bench objects-bench watch-bench fuzz clean
+.PHONY: help build demo cluster test test-long test-without-race test-repeats compat schedules documented planted convict faults faults-long faults-smoke compose-test redis-suites dist dist-test lint check bench compare sim soak failover-bench migration-bench objects-bench watch-bench fuzz clean
 
 help: ## list all targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -32,14 +32,16 @@ LONGEST_PACKAGES = ./kvstore/internal/node ./clusterkit
 WITHOUT_RACE := TestMovesSurviveKillsAtEveryStep|TestAddressesChangeInAnyOrder|TestNodesBeyondFiveReplaceLostVoters
 # These move hundreds of megabytes.
 WITHOUT_RACE := $(WITHOUT_RACE)|TestDeletionsFreeAFullDisk|TestNothingIsReclaimedWithoutSpace|TestSpaceComesBackFrom|TestSpaceOfDroppedDataComesBack
-# These repeat with more cases what make test runs with it.
-WITHOUT_RACE := $(WITHOUT_RACE)|TestStoreAgainstModel|TestDocumentedStoreLosesNothing|TestNothingIsLostOrExecutedTwice|GetsItsVerdict|TestRecordsOfAnySize
+WITHOUT_RACE := $(WITHOUT_RACE)|TestCompactionThatCannotCreateTablesLosesNothing|TestLoadsResumeAfterACrashAtAnyStep
 WITHOUT_RACE_PACKAGES = $(shell grep -rlE '^func .*($(WITHOUT_RACE))' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
-# In these it would only slow down the client that fills the nodes, which are other processes.
+# These only repeat with more cases what make test runs. CI has no time for that.
+REPEATS := TestStoreAgainstModel|TestDocumentedStoreLosesNothing|TestNothingIsLostOrExecutedTwice|GetsItsVerdict|TestRecordsOfAnySize
+REPEATS := $(REPEATS)|TestWhilePrimaryNeverTwiceAtOnce|TestLongListsAreRefusedInLittleMemory|TestPrimaryKilled
+# In these the race detector would only slow down the client that fills the nodes, which are other processes.
 E2E_WITHOUT_RACE = TestFullNodeIsDrained|TestFailedTable|TestFileFaults|InTheMiddleOfACopy|TestOldDataLeaveTheDisk|TestTargetDiskFull
 test-long: ## run the tests that make test skips or shortens; CI runs both (twenty minutes)
-	@$(GO) test $(TESTFLAGS) -json -p 4 -run '^($(SLOW_TESTS))$$' -skip '$(WITHOUT_RACE)' $(LONGEST_PACKAGES) $(filter-out $(LONGEST_PACKAGES) ./loadtest/internal/e2e,$(SLOW_PACKAGES)) | $(GO) run ./internal/testreport
-	@$(GO) test $(TESTFLAGS) -json -parallel 3 -run '^($(SLOW_TESTS))$$' -skip '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
+	@$(GO) test $(TESTFLAGS) -json -p 4 -run '^($(SLOW_TESTS))$$' -skip '$(WITHOUT_RACE)|$(REPEATS)' $(LONGEST_PACKAGES) $(filter-out $(LONGEST_PACKAGES) ./loadtest/internal/e2e,$(SLOW_PACKAGES)) | $(GO) run ./internal/testreport
+	@$(GO) test $(TESTFLAGS) -json -parallel 3 -run '^($(SLOW_TESTS))$$' -skip '$(E2E_WITHOUT_RACE)|$(REPEATS)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
 	@$(GO) test -shuffle=on -json -parallel 2 -run '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
 	@# The faults mostly wait, so the other tests run beside them.
 	$(MAKE) -j 2 faults-smoke test-without-race
@@ -47,6 +49,9 @@ test-long: ## run the tests that make test skips or shortens; CI runs both (twen
 test-without-race: build
 	$(GO) test -shuffle=on -p 3 -run '$(WITHOUT_RACE)' $(WITHOUT_RACE_PACKAGES)
 	$(MAKE) -j 1 schedules compose-test
+
+test-repeats: ## run with more cases the tests that make test shortens most; CI does not (three minutes)
+	$(GO) test -shuffle=on -p 3 -run '$(REPEATS)' $$(grep -rlE '^func .*($(REPEATS))' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
 
 COMPAT_PACKAGES = $(shell grep -rl '^func TestCompat' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
 compat: ## check that the data and programs of every release work with this tree (two minutes; needs the git history)
