@@ -50,7 +50,7 @@ test-without-race: build
 	$(GO) test -shuffle=on -p 3 -run '$(WITHOUT_RACE)' $(WITHOUT_RACE_PACKAGES)
 	$(MAKE) -j 1 schedules compose-test
 
-test-repeats: ## run with more cases the tests that make test shortens most; CI does not (three minutes)
+test-repeats: ## run with more cases the tests that make test shortens most; CI does not
 	$(GO) test -shuffle=on -p 3 -run '$(REPEATS)' $$(grep -rlE '^func .*($(REPEATS))' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
 
 COMPAT_PACKAGES = $(shell grep -rl '^func TestCompat' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
@@ -64,7 +64,7 @@ SETS ?= 10
 documented: ## test the store from the documentation with every fault, SETS=10 times (fifteen minutes)
 	$(GO) test -race ./clusterkit/clustertest -run TestDocumentedStore -count $(SETS) -v -timeout 0
 
-planted: ## break one rule at a time, and record which check finds it and how soon (six minutes)
+planted: ## break one rule at a time, and record which check finds it and how soon (about five minutes)
 	$(GO) test -tags planted ./clusterkit -run Planted
 	$(GO) test -tags planted ./kvstore/internal/sim -run Planted -timeout 30m -table PLANTED.md
 

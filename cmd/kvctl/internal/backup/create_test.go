@@ -183,7 +183,7 @@ func (m *model) interrupt() {
 	}
 }
 
-// finish completes the backup, and demands that it has copied so many partitions again.
+// finish completes the backup, and checks the number of partitions that it has copied again.
 func (m *model) finish(again int) {
 	m.t.Helper()
 	if warnings, err := m.backup(time.Hour); err != nil || len(warnings) != again {
