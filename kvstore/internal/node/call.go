@@ -212,6 +212,10 @@ func (c *call) end() ([]message.Reply, error) {
 
 // home returns the highest partition of the keys. Its primary executes the request.
 func (c *call) home() (home int, err error) {
+	m := c.router.node.Map()
+	if m == nil { // a script may have no key that would report this
+		return -1, ErrNoMap(c.router.node.cluster)
+	}
 	several := false
 	for i, key := range c.request.Keys {
 		part, err := c.router.Partition(key)
@@ -223,7 +227,7 @@ func (c *call) home() (home int, err error) {
 	switch c.coordinated = several || c.request.Reserves; {
 	case several && c.request.Calls:
 		return -1, api.Errorf(api.CodeBadRequest, "commands: the keys of a call must have the same {tag}")
-	case several && c.router.node.Map().Protocol < protocol.Transactions:
+	case several && m.Protocol < protocol.Transactions:
 		return -1, errOnePartition
 	case c.elsewhere == Redirect && !inOneSlot(c.request.Keys): // MOVED names only one
 		c.elsewhere = Forward
