@@ -38,7 +38,7 @@ func TestCompatGoAPI(t *testing.T) {
 		requireShapes(t, old, today)
 	})
 	// Many types of this release have moved behind aliases, which apidiff reports as breaks.
-	t.Run(release.Protocol0, func(t *testing.T) {
+	t.Run(release.All[0].Number, func(t *testing.T) {
 		requireShapes(t, importable(t, release.Source(t, release.Protocol0), keptOfProtocol0...), today)
 	})
 }

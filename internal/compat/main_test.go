@@ -78,7 +78,7 @@ func forEach(t *testing.T, releases []release.Release, test func(t *testing.T, c
 		t.Fatal("there is no release to compare with")
 	}
 	for _, r := range releases {
-		t.Run(r.Commit, func(t *testing.T) { test(t, r.Commit) })
+		t.Run(r.Number, func(t *testing.T) { test(t, r.Commit) })
 	}
 }
 

@@ -15,22 +15,25 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/mutation"
 )
 
-// The commits of the releases, named after their protocol versions.
+// The commits of the first releases with each protocol version.
 const (
 	Protocol0 = "d6d9e75"
 	Protocol1 = "1001d72"
+	Protocol2 = "a5935e3"
 )
 
 // Release is a commit whose data and whose users' programs must keep working.
 type Release struct {
+	Number   string // as in the manual
 	Commit   string
 	Protocol int // the latest protocol version that it knows
 }
 
 // All lists the releases, oldest first.
 var All = []Release{
-	{Protocol0, 0},
-	{Protocol1, 1},
+	{"0.0.1", Protocol0, 0},
+	{"0.1.0", Protocol1, 1},
+	{"0.2.0", Protocol2, 2},
 }
 
 // Since returns the releases with the given protocol version or a later one.
