@@ -268,7 +268,7 @@ func (ck *ClusterKit) joiner(ctx context.Context) *joiner {
 		http:  ck.http,
 		addrs: ck.candidates(ctx),
 		request: joinRequest{
-			Protocol: protocol.Latest, OldestProtocol: protocol.Oldest, Converts: true,
+			Protocol: protocol.Latest, OldestProtocol: protocol.OldestPeer, Converts: true,
 			NodeID: self.ID, Store: ck.dir.Identity().Store, RaftAddr: self.RaftAddr, HTTPAddr: self.IP,
 			ClusterName: ck.opts.wanted.ClusterName, PartitionCount: ck.opts.wanted.PartitionCount, Hash: ck.opts.wanted.Hash,
 			ClusterUUID: ck.dir.Identity().ClusterUUID, Bootstrap: ck.founder.candidate(),

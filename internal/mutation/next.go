@@ -10,7 +10,7 @@ import (
 // knows one more protocol version. In this version, each message between replicas begins
 // with another byte, and the entries of the key-value store are encoded differently.
 var NextRelease = []Edit{
-	{versions, fmt.Sprintf("Oldest = %d", protocol.Oldest), fmt.Sprintf("Oldest = %d", protocol.Latest)},
+	{versions, fmt.Sprintf("OldestPeer = %d", protocol.OldestPeer), fmt.Sprintf("OldestPeer = %d", protocol.Latest)},
 	{versions, fmt.Sprintf("Latest = %d", protocol.Latest), fmt.Sprintf("Latest = %d", protocol.Latest+1)},
 
 	{frames, "m *partition.Message) []byte {", "m *partition.Message) []byte {\n\tif buf[headerBytes] == protocol.Latest {\n\t\tbuf = append(buf, 42)\n\t}"},

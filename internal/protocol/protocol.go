@@ -4,21 +4,27 @@
 //
 // To change what a node writes, on its disk or for other nodes:
 //
-//   - Raise [Latest], and set [Oldest] to the version before, if this release has not done
-//     so yet.
+//   - Raise [Latest], and set [OldestPeer] to the version before, if this release has not done
+//     so yet. Leave [OldestData] as it is.
 //   - Write the new format only when the cluster uses the new version: see Protocol of
 //     clusterkit's Map. Before that, nodes may run the old program, or return to it.
-//   - Read both formats. A disk can contain the old one for years, so its decoder stays
-//     until a release has rewritten all such data.
+//   - Keep the decoder of every format that a release has stored, and the effect of every
+//     Raft command. A disk or a backup can contain them for years. Only the code that talks
+//     to programs before [OldestPeer] can go.
 package protocol
 
 import "fmt"
 
-// The versions that this program knows.
-const (
-	Oldest = 1
-	Latest = 2
-)
+// Latest is the latest version that this program knows.
+const Latest = 2
+
+// OldestPeer is the oldest version in which this program serves requests and replicates. A
+// cluster with an older one needs a stop of all nodes, and then skips to [Latest].
+const OldestPeer = 1
+
+// OldestData is the oldest version whose data this program opens. It never rises, because the
+// data of every release must open in every later one.
+const OldestData = 0
 
 // MinInSyncChanges is the first version in which the MinInSync of a cluster can change.
 const MinInSyncChanges = 2
@@ -65,8 +71,13 @@ func Check(cluster, oldest, latest int) error {
 	case cluster > latest:
 		return fmt.Errorf("the cluster uses protocol version %d, and this program knows only versions up to %d: start the newer program that the other nodes run", cluster, latest)
 	case cluster < oldest:
-		return fmt.Errorf("the cluster uses protocol version %d, and this program needs at least version %d: first upgrade all nodes to a release in between", cluster, oldest)
+		return fmt.Errorf("the cluster uses protocol version %d, and this program needs at least version %d: "+
+			"stop all nodes and start this program on each, or first upgrade all nodes to a release in between", cluster, oldest)
 	default:
 		return nil
 	}
 }
+
+// CheckData returns an error if this program cannot open what a cluster with the given
+// version has stored.
+func CheckData(version int) error { return Check(version, OldestData, Latest) }

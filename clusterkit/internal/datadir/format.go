@@ -49,7 +49,7 @@ func Read(path string) (Identity, error) {
 	if err := json.Unmarshal(data, &id); err != nil {
 		return Identity{}, fault.DataDir("%q is damaged: %w: restore it, or start with an empty directory", name, err)
 	}
-	if err := protocol.Check(id.Protocol, protocol.Oldest, protocol.Latest); err != nil && id.Protocol != 0 {
+	if err := protocol.CheckData(id.Protocol); err != nil {
 		return Identity{}, fault.DataDir("%q: %w", path, err)
 	}
 	if id.Store == "" {

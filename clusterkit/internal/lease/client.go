@@ -154,7 +154,7 @@ func (s *Client) open(ctx context.Context, t *LocalSession) error {
 	}
 	s.Incarnation.Store(node.Incarnation)
 	known := s.Dir.Identity().Processes
-	verdict, err := s.Propose(ctx, state.Register{Node: node, DropCopies: s.DropCopies, Known: known, OldestProtocol: protocol.Oldest})
+	verdict, err := s.Propose(ctx, state.Register{Node: node, DropCopies: s.DropCopies, Known: known, OldestProtocol: protocol.OldestPeer})
 	if t.Registered(verdict, err); !t.Open {
 		return err
 	}

@@ -58,7 +58,7 @@ func checkProtocol(m *topology.Map) error {
 	if m == nil {
 		return nil
 	}
-	if err := protocol.Check(m.Protocol, 0, protocol.Latest); err != nil {
+	if err := protocol.CheckData(m.Protocol); err != nil {
 		return fmt.Errorf("%w: %w", fault.ErrProtocol, err)
 	}
 	return nil

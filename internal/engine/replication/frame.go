@@ -97,8 +97,8 @@ func readFrame(r io.Reader) ([]byte, error) {
 	if sum := crc32.Checksum(frame, castagnoli); sum != binary.LittleEndian.Uint32(header[4:]) {
 		return nil, Reject(BadChecksum, "the checksum does not match")
 	}
-	if v := int(frame[0]); v < protocol.Oldest || v > protocol.Latest {
-		return nil, Reject(UnknownVersion, "protocol version %d, this program knows %d to %d", v, protocol.Oldest, protocol.Latest)
+	if v := int(frame[0]); v < protocol.OldestPeer || v > protocol.Latest {
+		return nil, Reject(UnknownVersion, "protocol version %d, this program knows %d to %d", v, protocol.OldestPeer, protocol.Latest)
 	}
 	return frame, nil
 }

@@ -183,7 +183,7 @@ func badFrames() map[string]badFrame {
 	return map[string]badFrame{
 		"damaged":                {BadChecksum, damaged},
 		"a later version":        {UnknownVersion, sealed(protocol.Latest+1, 0)},
-		"an earlier version":     {UnknownVersion, sealed(protocol.Oldest-1, 0)},
+		"an earlier version":     {UnknownVersion, sealed(protocol.OldestPeer-1, 0)},
 		"no body":                {BadLength, make([]byte, headerBytes)},
 		"body too large":         {BadLength, huge},
 		"fields missing":         {Malformed, sealed(protocol.Latest, 1, 1)},

@@ -48,7 +48,7 @@ func TestRequestsAcrossDatabasesAndPartitions(t *testing.T) {
 	})
 
 	t.Run("before protocol 2 there is only database 0", func(*testing.T) {
-		c.update(func(m *clusterkit.Map) { m.Protocol = protocol.Oldest })
+		c.update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
 		in("a", 1).want("conflict", "SET k v")
 		for _, command := range []string{"MOVE k 1", "COPY k k DB 1", "db.select 1"} {
 			in("a", 0).want("conflict", "SET k v", command)

@@ -110,7 +110,7 @@ func (p *process) start() {
 	p.cluster.update(func(m *clusterkit.Map) {
 		m.Nodes = slices.Clone(m.Nodes)
 		if m.Node(p.id).Protocol = protocol.Latest; p.released {
-			m.Node(p.id).Protocol = protocol.Oldest
+			m.Node(p.id).Protocol = protocol.OldestPeer
 		}
 	})
 	p.cluster.open(p.id, p.addr, session)

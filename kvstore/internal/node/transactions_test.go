@@ -154,7 +154,7 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 	})
 
 	t.Run("before protocol 2 they are refused", func(t *testing.T) {
-		c.update(func(m *clusterkit.Map) { m.Protocol = protocol.Oldest })
+		c.update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
 		defer c.update(func(m *clusterkit.Map) { m.Protocol = protocol.Latest })
 		k := keysApart(a, "old")
 		_, err := a.batch(nil, api.Command{Op: api.OpDelete, Key: []byte(k[0])}, api.Command{Op: api.OpDelete, Key: []byte(k[1])})

@@ -12,7 +12,7 @@ import (
 
 // TestCompatCapacityOfAReleaseIsUnknown asks a node of today about a node of a release.
 func TestCompatCapacityOfAReleaseIsUnknown(t *testing.T) {
-	eachRelease(t, 1, func(t *testing.T, r release.Release) {
+	eachPeerWithout(t, 2, func(t *testing.T, r release.Release) {
 		c := newCluster(t, 2, "PARTITION_COUNT=4", "REPLICATION_FACTOR=2")
 		c.Install(0, release.Build(t, r.Commit, "cmd/kvnode"))
 		ctx := within(t, 2*time.Minute)

@@ -18,7 +18,7 @@ import (
 
 // The kvctl of a release restores a new backup only if all its keys are in database 0.
 func TestCompatReleaseMergesNoDatabases(t *testing.T) {
-	eachRelease(t, protocol.Oldest, func(t *testing.T, r release.Release) {
+	eachPeerWithout(t, protocol.Databases, func(t *testing.T, r release.Release) {
 		ctx := within(t, 3*time.Minute)
 		c, b := startCluster(t, ctx, 1, "PARTITION_COUNT=2"), backups{t, ctx, nil}
 		for database, want := range []string{"1 keys restored", "has format 2"} {
@@ -27,7 +27,7 @@ func TestCompatReleaseMergesNoDatabases(t *testing.T) {
 			b.run(c, "backup", dir)
 			b.run(c, "del", "k")
 			out, _ := exec.CommandContext(ctx, programsOf(t, r).kvctl, "restore", dir, "--endpoints", c.Endpoints()[0]).CombinedOutput()
-			if r.Protocol < protocol.Databases && !strings.Contains(string(out), want) {
+			if !strings.Contains(string(out), want) {
 				t.Errorf("with a key in database %d: %s", database, out)
 			}
 		}
@@ -37,10 +37,7 @@ func TestCompatReleaseMergesNoDatabases(t *testing.T) {
 // While old nodes run, no write for another database reaches database 0, and no user gets a list of
 // databases that they would ignore.
 func TestCompatDatabasesNeedAnUpgrade(t *testing.T) {
-	eachRelease(t, protocol.Oldest, func(t *testing.T, r release.Release) {
-		if r.Protocol >= protocol.Databases {
-			t.Skip("this release has databases")
-		}
+	eachPeerWithout(t, protocol.Databases, func(t *testing.T, r release.Release) {
 		ctx := within(t, 3*time.Minute)
 		c := startOneUpgraded(t, ctx, r)
 		for i, want := range map[int]error{0: api.ErrBadRequest, 2: api.ErrConflict} {

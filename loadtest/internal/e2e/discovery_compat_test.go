@@ -15,7 +15,7 @@ import (
 // TestCompatWatchesAcrossReleases continues the cursor of each program on the other one, while
 // both have primaries.
 func TestCompatWatchesAcrossReleases(t *testing.T) {
-	eachRelease(t, protocol.Oldest, func(t *testing.T, r release.Release) {
+	eachRelease(t, protocol.OldestPeer, func(t *testing.T, r release.Release) {
 		const keys = 32
 		ctx, c := within(t, 2*time.Minute), newCluster(t, 3)
 		c.Install(0, release.Build(t, r.Commit, "cmd/kvnode"))

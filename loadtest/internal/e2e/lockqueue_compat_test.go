@@ -8,13 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/release"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
 // TestCompatLocks lets the clients and nodes of both releases share a lock. Node 0 is upgraded.
 func TestCompatLocks(t *testing.T) {
-	eachRelease(t, 1, func(t *testing.T, r release.Release) {
+	eachPeerWithout(t, protocol.LockQueues, func(t *testing.T, r release.Release) {
 		ctx, old := within(t, 3*time.Minute), programsOf(t, r)
 		c, err := localcluster.New(localcluster.Options{Binary: old.kvnode, Nodes: 3, Dir: t.TempDir(), Env: []string{"PARTITION_COUNT=6"}})
 		must(t, "cluster", err)

@@ -5,13 +5,12 @@ package e2e
 import (
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/release"
 )
 
 func TestCompatSurvivorIsRecovered(t *testing.T) {
 	t.Parallel()
-	for _, r := range release.Since(protocol.Oldest) {
-		t.Run(r.Commit, func(t *testing.T) { recoverOneOfThree(t, release.Build(t, r.Commit, "cmd/kvnode")) })
+	for _, r := range release.Since(1) {
+		t.Run(r.Number, func(t *testing.T) { recoverOneOfThree(t, release.Build(t, r.Commit, "cmd/kvnode")) })
 	}
 }

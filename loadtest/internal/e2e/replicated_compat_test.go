@@ -109,7 +109,7 @@ func startFilledCaches(t *testing.T, binary string) ([]*cacheNode, cacheContents
 }
 
 func TestCompatCacheRollingUpgrade(t *testing.T) {
-	eachRelease(t, protocol.Oldest, func(t *testing.T, r release.Release) {
+	eachRelease(t, protocol.OldestPeer, func(t *testing.T, r release.Release) {
 		old, today := release.Build(t, r.Commit, "examples/cache"), goBuild(t, "../../../examples/cache")
 		nodes, contents := startFilledCaches(t, old)
 		staysLinearizable(t, contents.store, 50*time.Millisecond, func(answered func(int)) {

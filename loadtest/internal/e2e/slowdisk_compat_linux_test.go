@@ -16,7 +16,7 @@ import (
 // A node of the release would hand partitions back to a slow node. So the slow one only warns
 // until the upgrade is complete.
 func TestCompatSlowDiskStepsAsideAfterTheUpgrade(t *testing.T) {
-	eachRelease(t, protocol.Oldest, func(t *testing.T, r release.Release) {
+	eachPeerWithout(t, protocol.SlowDisks, func(t *testing.T, r release.Release) {
 		old := release.Build(t, r.Commit, "cmd/kvnode")
 		ctx := within(t, 3*time.Minute)
 		d := newDelayable(t, ctx, 3, "PARTITION_COUNT=6")

@@ -31,10 +31,7 @@ func startOneUpgraded(t *testing.T, ctx context.Context, r release.Release) *loc
 
 // Old nodes, as the endpoint or as a primary, refuse ranges with the fix and delete nothing.
 func TestCompatRangesNeedAnUpgrade(t *testing.T) {
-	eachRelease(t, protocol.Oldest, func(t *testing.T, r release.Release) {
-		if r.Protocol >= protocol.Ranges {
-			t.Skip("this release has ranges")
-		}
+	eachPeerWithout(t, protocol.Ranges, func(t *testing.T, r release.Release) {
 		ctx := within(t, 3*time.Minute)
 		c := startOneUpgraded(t, ctx, r)
 		const keys = 100

@@ -19,13 +19,32 @@ import (
 
 // eachRelease runs a parallel subtest for each release since a protocol version.
 func eachRelease(t *testing.T, since int, test func(*testing.T, release.Release)) {
-	t.Parallel()
 	releases := release.Since(since)
 	if len(releases) == 0 {
 		t.Fatalf("no release knows protocol version %d: add the last release to release.All", since)
 	}
+	inParallel(t, releases, test)
+}
+
+// eachPeerWithout runs a parallel subtest for each release that can run beside this tree, and
+// lacks the features of a protocol version.
+func eachPeerWithout(t *testing.T, version int, test func(*testing.T, release.Release)) {
+	var releases []release.Release
+	for _, r := range release.Since(protocol.OldestPeer) {
+		if r.Protocol < version {
+			releases = append(releases, r)
+		}
+	}
+	if len(releases) == 0 {
+		t.Fatalf("all peers know protocol version %d: delete this test, and the code for older peers", version)
+	}
+	inParallel(t, releases, test)
+}
+
+func inParallel(t *testing.T, releases []release.Release, test func(*testing.T, release.Release)) {
+	t.Parallel()
 	for _, r := range releases {
-		t.Run(r.Commit, func(t *testing.T) {
+		t.Run(r.Number, func(t *testing.T) {
 			t.Parallel()
 			test(t, r)
 		})
@@ -40,7 +59,7 @@ func programsOf(t *testing.T, r release.Release) programs {
 const countersSource = "testdata/counters/main.go"
 
 func TestCompatRollingUpgrade(t *testing.T) {
-	eachRelease(t, protocol.Oldest, func(t *testing.T, r release.Release) {
+	eachRelease(t, protocol.OldestPeer, func(t *testing.T, r release.Release) {
 		rollingUpgrade(t, programsOf(t, r), todaysPrograms(), release.BuildAgainst(t, r.Commit, countersSource))
 	})
 }
@@ -108,7 +127,7 @@ func TestCompatFullStop(t *testing.T) {
 // TestCompatPartitionsMoveBetweenReleases moves the only copy of each partition to a node of
 // today that has just joined, and back.
 func TestCompatPartitionsMoveBetweenReleases(t *testing.T) {
-	eachRelease(t, protocol.Oldest, func(t *testing.T, r release.Release) {
+	eachRelease(t, protocol.OldestPeer, func(t *testing.T, r release.Release) {
 		c, data := newCluster(t, 1, "PARTITION_COUNT=2"), dataset{}
 		c.Install(0, release.Build(t, r.Commit, "cmd/kvnode"))
 		ctx := within(t, 2*time.Minute)
