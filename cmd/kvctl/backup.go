@@ -14,13 +14,14 @@ import (
 
 func (k *kvctl) backupCommand() *cobra.Command {
 	var rate string
-	var users, split bool
+	var users, split, resume bool
 	cmd := &cobra.Command{
 		Use:   "backup DIRECTORY|s3://BUCKET/PREFIX",
-		Short: "Copy all keys to a directory or a bucket; repeat the command to continue after an interruption",
+		Short: "Copy all keys to a directory or a bucket",
 		Long: `Copy all keys to a directory or a bucket, while the cluster is in use.
-The backup has each transaction wholly or not at all. Repeat the command to continue after an
-interruption.
+The backup has every write from before the command began, and each transaction wholly or not at all.
+It replaces an interrupted backup in the same place, and never a complete one. --continue finishes
+an interrupted backup instead, whose partitions may lack the writes since they were copied.
 
 Buckets of all services with the interface of S3 work. The credentials and the region are those of
 AWS's tools, such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION. AWS_ENDPOINT_URL
@@ -40,16 +41,15 @@ or AWS_ENDPOINT_URL_S3 names another service.`,
 				return usage(err)
 			}
 			return k.withBackup(cmd.Context(), func(c backup.Cluster) error {
-				if backup.TimersRun(cmd.Context(), c.Client) {
-					fmt.Fprintf(k.stderr, "warning: the cluster has objects, and the backup may lack or repeat the calls between them that arrive meanwhile: to prevent that, set the key %s two seconds before, and delete it afterwards\n", api.TimersPausedKey)
-				}
-				return backup.Create(cmd.Context(), c, place, backup.Options{BytesPerSecond: bytesPerSecond, Users: users, SplitTransactions: split, Warn: k.environment().Warn, Progress: func(m backup.Manifest) {
+				k.warnOfTimers(cmd.Context(), c, "backup")
+				return backup.Create(cmd.Context(), c, place, backup.Options{BytesPerSecond: bytesPerSecond, Continue: resume, Users: users, SplitTransactions: split, Warn: k.environment().Warn, Progress: func(m backup.Manifest) {
 					fmt.Fprintf(k.stdout, "%d of %d partitions, %d keys\n", len(m.Files), m.Partitions, m.Keys())
 				}})
 			})
 		},
 	}
 	cmd.Flags().StringVar(&rate, "rate", "0", "maximum number of bytes to copy per second, like 20MiB, at least 64KiB; 0: unlimited")
+	cmd.Flags().BoolVar(&resume, "continue", false, "keep the partitions of an interrupted backup, which may lack the writes since they were copied")
 	cmd.Flags().BoolVar(&users, "users", false, "also copy the users, with their rights and the hashes of their tokens; needs the role admin")
 	cmd.Flags().BoolVar(&split, "split-transactions", false, "accept half a transaction in the backup, for a cluster that cannot finish its transactions or that writes too much")
 	cmd.AddCommand(&cobra.Command{
@@ -65,7 +65,12 @@ or AWS_ENDPOINT_URL_S3 names another service.`,
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(k.stdout, "The backup is complete. It has %d keys in %d partitions, from %s.\n", m.Keys(), m.Partitions, m.Files[0].Taken.Local().Format("2006-01-02 15:04:05"))
+			verdict := "The backup is complete."
+			if gaps := m.Gaps(); gaps != "" {
+				k.environment().Warn(gaps)
+				verdict = "The files of the backup are intact, but it may lack data."
+			}
+			fmt.Fprintf(k.stdout, "%s It has %d keys in %d partitions, from %s.\n", verdict, m.Keys(), m.Partitions, backup.LocalTime(m.Taken()))
 			if m.Users != nil {
 				fmt.Fprintf(k.stdout, "It has %d users.\n", m.Users.Count)
 			}
@@ -121,14 +126,30 @@ func (k *kvctl) placeToRead(name string) (backup.Place, error) {
 	return backup.PlaceAt(name, k.getenv)
 }
 
-// withBackup calls do with the cluster. --timeout limits each request.
+// warnOfTimers warns if objects may call each other during a backup or an export.
+func (k *kvctl) warnOfTimers(ctx context.Context, c backup.Cluster, result string) {
+	if backup.TimersRun(ctx, c.Client) {
+		fmt.Fprintf(k.stderr, "warning: the cluster has objects, and the %s may lack or repeat the calls between them that arrive meanwhile: to prevent that, set the key %s two seconds before, and delete it afterwards\n", result, api.TimersPausedKey)
+	}
+}
+
+// withBackup is withCluster for a backup or a restore.
 func (k *kvctl) withBackup(ctx context.Context, do func(backup.Cluster) error) error {
+	err := k.withCluster(ctx, do)
+	if errors.Is(err, api.ErrForbidden) {
+		return fmt.Errorf("a backup needs a user with rights for all keys, and --users the role admin: %w", err)
+	}
+	return err
+}
+
+// withCluster calls do with the cluster. --timeout limits each request.
+func (k *kvctl) withCluster(ctx context.Context, do func(backup.Cluster) error) error {
 	c, err := k.newClient(k.timeout)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	err = k.asAdmin(ctx, func(_ context.Context, a *admin) error {
+	return k.asAdmin(ctx, func(_ context.Context, a *admin) error {
 		authority, err := a.login.Fingerprint()
 		if err != nil {
 			return err
@@ -140,8 +161,4 @@ func (k *kvctl) withBackup(ctx context.Context, do func(backup.Cluster) error) e
 			})
 		}})
 	})
-	if errors.Is(err, api.ErrForbidden) {
-		return fmt.Errorf("a backup needs a user with rights for all keys, and --users the role admin: %w", err)
-	}
-	return err
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/atomicfile"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/backup"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/exchange"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
 func (k *kvctl) exportCommand() *cobra.Command {
@@ -26,6 +26,9 @@ func (k *kvctl) exportCommand() *cobra.Command {
 		Use:   "export [FILE]",
 		Short: "Print all keys with their values and expiry, as JSON Lines or CSV",
 		Long: `Print all keys with their values and expiry, as JSON Lines or CSV. kvctl import reads both.
+
+The export has each transaction wholly or not at all, like a backup. For that, it keeps a compressed
+copy of the keys in TMPDIR until it has read them all. If it cannot do that, it warns.
 
 FILE is replaced only when the export is complete. In CSV, rows with binary data or with text that
 a spreadsheet would run as a formula are percent-encoded, and say so in the column "escaped".
@@ -39,6 +42,7 @@ Users and held locks are not exported. --timeout limits each request.`,
 	}
 	cmd.Flags().Var(&keyFlag{value: &ex.prefix}, "prefix", "export only the keys with this prefix")
 	cmd.Flags().StringVar(&ex.format, "format", "", "jsonl or csv (default: csv if FILE ends with .csv, otherwise jsonl)")
+	cmd.Flags().BoolVar(&ex.split, "split-transactions", false, "print the keys as they arrive, without a copy in TMPDIR; the export may have half a transaction")
 	cmd.Flags().BoolVar(&ex.report.verbose, "verbose", false, "name all locks that are skipped, not only the first")
 	return cmd
 }
@@ -47,6 +51,7 @@ Users and held locks are not exported. --timeout limits each request.`,
 type exporter struct {
 	*kvctl
 	prefix, format string
+	split          bool
 	report         keyReport
 	keys           int
 }
@@ -56,20 +61,8 @@ func (ex *exporter) run(ctx context.Context, file string) error {
 	if err != nil {
 		return usage(err)
 	}
-	c, err := ex.newClient(ex.timeout)
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	err = ex.create(file, func(w io.Writer) error {
-		cluster, databases, err := ex.survey(ctx, c)
-		others := !ex.database.given && slices.ContainsFunc(databases, func(n int) bool { return n != 0 })
-		return exchange.Write(w, format, others, func(use func(bulk.Record) error) error {
-			for i := 0; err == nil && i < len(databases); i++ {
-				err = ex.scan(ctx, cluster, databases[i], !isTerminal(w), use)
-			}
-			return err
-		})
+	err = ex.withCluster(ctx, func(c backup.Cluster) error {
+		return ex.create(file, func(w io.Writer) error { return ex.write(ctx, c, w, format) })
 	})
 	ex.report.finish()
 	switch {
@@ -120,33 +113,30 @@ func (ex *exporter) create(file string, write func(io.Writer) error) error {
 	return atomicfile.Write(file, write)
 }
 
-// survey returns the databases to export.
-func (ex *exporter) survey(ctx context.Context, c *client.Client) (cluster *bulk.Cluster, databases []int, err error) {
-	if cluster, err = ex.connectBulk(ctx, c); err != nil {
-		return nil, nil, err
+// write writes the keys of the cluster in a format.
+func (ex *exporter) write(ctx context.Context, c backup.Cluster, w io.Writer, format exchange.Format) error {
+	source, err := ex.openSource(ctx, c)
+	if err != nil {
+		return exchange.Write(w, format, false, func(func(bulk.Record) error) error { return err })
 	}
-	if ex.report.begin("exporting", 0); ex.database.given {
-		return cluster, []int{ex.database.number}, nil
-	}
-	first, err := cluster.FirstKeys(ctx, ex.prefix)
-	for _, r := range first {
-		databases = append(databases, r.Database)
-	}
-	return cluster, databases, err
-}
-
-func (ex *exporter) scan(ctx context.Context, cluster *bulk.Cluster, database int, showProgress bool, use func(bulk.Record) error) error {
-	return cluster.Scan(ctx, database, ex.prefix, func(r bulk.Record) error {
-		if r.IsLock() { // an import would revive it without its holder
-			ex.report.name(outcomeTopics[bulk.Locked], r)
-			return nil
-		}
-		if ex.keys++; showProgress {
-			ex.report.advance()
-		}
-		if ex.database.given {
-			r.Database = 0
-		}
-		return use(r)
+	defer source.Close()
+	showProgress := !isTerminal(w)
+	ex.report.clear()
+	ex.report.begin("exporting", 0)
+	return exchange.Write(w, format, source.HasDatabases() && !ex.database.given, func(use func(bulk.Record) error) error {
+		return source.Scan(ctx, func(r bulk.Record) error {
+			if r.IsLock() { // an import would revive it without its holder
+				ex.report.name(outcomeTopics[bulk.Locked], r)
+				return nil
+			}
+			ex.keys++
+			if showProgress {
+				ex.report.advance()
+			}
+			if ex.database.given {
+				r.Database = 0
+			}
+			return use(r)
+		})
 	})
 }

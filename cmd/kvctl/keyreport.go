@@ -80,6 +80,13 @@ func (p *keyReport) say(line string) {
 	fmt.Fprintln(p.to, line)
 }
 
+// clear removes the progress line from a terminal.
+func (p *keyReport) clear() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.erase()
+}
+
 // name lists a key under a topic.
 func (p *keyReport) name(topic string, r bulk.Record) {
 	if p.verbose {

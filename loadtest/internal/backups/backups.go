@@ -70,6 +70,9 @@ func (s *Series) Run(ctx context.Context) {
 func (s *Series) Take(ctx context.Context) {
 	dir := filepath.Join(s.Dir, fmt.Sprint("backup-", s.Complete+1))
 	cmd := exec.CommandContext(ctx, s.Kvctl, "backup", dir, "--endpoints", strings.Join(s.Endpoints(), ","))
+	if s.continues {
+		cmd.Args = append(cmd.Args, "--continue")
+	}
 	cmd.Env = []string{} // the login of the user is for another cluster
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr

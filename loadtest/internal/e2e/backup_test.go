@@ -147,7 +147,7 @@ func TestBackupThatCannotBeUsed(t *testing.T) {
 	before, _, _ := bytes.Cut(described, []byte("    {\n      \"name\": \""+filepath.Base(file)))
 	must(t, "interrupt", os.WriteFile(manifest, append(bytes.TrimRight(before, ", \n"), "]}"...), 0o600))
 	b.refused(c, "only 2 of 4 partitions", "restore", "--continue", dir)
-	if out := b.run(c, "backup", dir); !strings.HasPrefix(out, "3 of 4 partitions") {
+	if out := b.run(c, "backup", dir, "--continue"); !strings.HasPrefix(out, "3 of 4 partitions") {
 		t.Errorf("continued: %q", out)
 	}
 	b.run(c, "backup", "verify", dir)

@@ -19,7 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-// TestBackupKeepsTheTotalOfTransfers kills a backup after its first partitions, and repeats it while
+// TestBackupKeepsTheTotalOfTransfers kills a backup after its first partitions, and continues it while
 // a node is killed. Transfers between partitions go on all the time.
 func TestBackupKeepsTheTotalOfTransfers(t *testing.T) {
 	t.Parallel()
@@ -61,7 +61,7 @@ func TestBackupKeepsTheTotalOfTransfers(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "backup")
 	// begin starts a backup, and returns when it has finished the given partition.
 	begin := func(partition int, rate string) (*exec.Cmd, *strings.Builder) {
-		cmd, said := exec.CommandContext(ctx, kvctl, "backup", dir, "--rate", rate, "--timeout", "2m", "--endpoints", strings.Join(from.Endpoints(), ",")), new(strings.Builder)
+		cmd, said := exec.CommandContext(ctx, kvctl, "backup", dir, "--continue", "--rate", rate, "--timeout", "2m", "--endpoints", strings.Join(from.Endpoints(), ",")), new(strings.Builder)
 		cmd.Stdout, cmd.Stderr = said, said
 		must(t, "start the backup", cmd.Start())
 		until(t, ctx, "the backup has made progress", func() bool {

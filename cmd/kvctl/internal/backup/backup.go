@@ -7,11 +7,13 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/internal/setting"
@@ -23,6 +25,8 @@ const (
 	// formatWithDatabases, which releases refuse, because they would merge the databases.
 	format, formatWithDatabases = 1, 2
 	manifestName                = "manifest.json"
+	// maxManifestBytes is enough for the files of many days of changes.
+	maxManifestBytes = 64 << 20
 	// MinRate is the minimum of bytes per second. With less, the nodes would end a snapshot
 	// before the next page of it is read.
 	MinRate = 64 << 10
@@ -37,16 +41,45 @@ type Manifest struct {
 	// Mark is the [api.Cut.Mark] that all files fit. It is empty if the cluster had no transactions
 	// across partitions, or if an earlier release made the backup.
 	Mark string `json:"mark,omitempty"`
+	// SplitTransactions is set if the user has accepted half a transaction.
+	SplitTransactions bool `json:"split_transactions,omitempty"`
 	// Files are the partitions that are complete, in their order.
 	Files []File `json:"files"`
 	// Epoch is the highest epoch of any partition at the end of the backup. The tokens of locks
-	// follow from it. It is 0 in backups of release 1001d72.
+	// follow from it. It is 0 in backups of release 0.1.0.
 	Epoch uint64 `json:"epoch,omitempty"`
 	// Users describes the file with the users, if the backup has them.
 	Users *UsersFile `json:"users,omitempty"`
 	// Unfinished is set until the backup is complete.
 	Unfinished *Unfinished `json:"unfinished,omitempty"`
+
+	// sum is the checksum of the text that the manifest was read from.
+	sum string
 }
+
+func (m *Manifest) encode() ([]byte, error) {
+	text, err := json.MarshalIndent(m, "", "  ")
+	return append(text, '\n'), err
+}
+
+// isEmpty reports whether the backup has no file yet.
+func (m *Manifest) isEmpty() bool {
+	return len(m.Files) == 0 && m.Users == nil && (m.Unfinished == nil || m.Unfinished.Last == nil && len(m.Unfinished.Changes) == 0)
+}
+
+// Taken returns the time of the oldest file. The backup has every write from before it.
+func (m *Manifest) Taken() time.Time {
+	var oldest time.Time
+	for _, f := range m.Files {
+		if oldest.IsZero() || f.Taken.Before(oldest) {
+			oldest = f.Taken
+		}
+	}
+	return oldest
+}
+
+// LocalTime formats a time of a backup for its user.
+func LocalTime(t time.Time) string { return t.Local().Format(time.DateTime) }
 
 // Keys returns the number of keys in the files.
 func (m *Manifest) Keys() (n int) {
@@ -81,7 +114,7 @@ func verify(ctx context.Context, from Place, withUsers bool) (Manifest, error) {
 		return m, err
 	}
 	if len(m.Files) != m.Partitions {
-		return m, fmt.Errorf("%s has only %d of %d partitions: the backup was interrupted; repeat the command that made it to finish it", from, len(m.Files), m.Partitions)
+		return m, fmt.Errorf("%s has only %d of %d partitions: the backup was interrupted; repeat the command that made it, with --continue to keep these partitions", from, len(m.Files), m.Partitions)
 	}
 	for _, f := range m.Files {
 		if err := readFile(ctx, from, f, func(bulk.Record) error { return nil }); err != nil {
@@ -97,12 +130,12 @@ func verify(ctx context.Context, from Place, withUsers bool) (Manifest, error) {
 }
 
 func readManifest(ctx context.Context, from Place) (m Manifest, err error) {
-	r, err := from.open(ctx, manifestName)
+	text, err := readAll(ctx, from, manifestName, maxManifestBytes)
 	if err != nil {
 		return m, err
 	}
-	defer func() { _ = r.Close() }()
-	if err := json.NewDecoder(setting.Decode(r)).Decode(&m); err != nil {
+	m.sum = checksum(text)
+	if err := json.NewDecoder(setting.Decode(bytes.NewReader(text))).Decode(&m); err != nil {
 		return m, fmt.Errorf("%s in %s is damaged: %w", manifestName, from, err)
 	}
 	if m.Format != format && m.Format != formatWithDatabases {

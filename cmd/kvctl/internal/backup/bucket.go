@@ -4,17 +4,14 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"io/fs"
 	"path"
 	"strings"
-
-	"github.com/minio/minio-go/v7"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/s3"
 )
 
 type bucket struct {
-	client       *minio.Client
+	client       *s3.Client
 	name, prefix string
 }
 
@@ -29,40 +26,39 @@ func bucketAt(url string, getenv func(string) string) (b bucket, err error) {
 
 func (b bucket) String() string { return "s3://" + path.Join(b.name, b.prefix) }
 
-// partSize is the amount of memory for an upload, and with 10,000 parts it limits the size of a
-// file to 320 GB.
-const partSize = 32 << 20
+func (b bucket) key(name string) string { return path.Join(b.prefix, name) }
 
 func (b bucket) create(ctx context.Context, name string, write func(io.Writer) error) error {
-	r, w := io.Pipe()
-	written := make(chan struct{})
-	go func() {
-		defer close(written)
-		_ = w.CloseWithError(write(w)) // nil ends the upload
-	}()
-	_, err := b.client.PutObject(ctx, b.name, path.Join(b.prefix, name), r, -1, minio.PutObjectOptions{PartSize: partSize})
-	_ = r.CloseWithError(err)
-	<-written
-	if err != nil {
+	if err := b.client.Put(ctx, b.name, b.key(name), write); err != nil {
 		return fmt.Errorf("write %s/%s: %w", b, name, err)
 	}
 	return nil
 }
 
 func (b bucket) open(ctx context.Context, name string) (io.ReadCloser, error) {
-	o, err := b.client.GetObject(ctx, b.name, path.Join(b.prefix, name), minio.GetObjectOptions{})
-	if err != nil {
-		return nil, err
-	}
-	if _, err := o.Stat(); err != nil {
-		if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
-			err = fs.ErrNotExist
-		}
-		return nil, fmt.Errorf("read %s/%s: %w", b, name, err)
-	}
-	return o, nil
+	return b.client.Get(ctx, b.name, b.key(name))
 }
 
 func (b bucket) remove(ctx context.Context, name string) error {
-	return b.client.RemoveObject(ctx, b.name, path.Join(b.prefix, name), minio.RemoveObjectOptions{})
+	return b.client.Delete(ctx, b.name, b.key(name))
+}
+
+// probeName is the file with which [bucket.createIfMissing] tries its rights.
+const probeName = "access-check"
+
+// createIfMissing stores a file for which open has returned [s3.ErrMissingOrDenied], unless it exists.
+// Not all services obey a conditional write. So it first shows that it could read an existing file.
+func (b bucket) createIfMissing(ctx context.Context, name string, content []byte) error {
+	if err := b.create(ctx, probeName, writing([]byte("kvctl has checked that it can read this place.\n"))); err != nil {
+		return err
+	}
+	err := checkExists(ctx, b, probeName)
+	_ = b.remove(ctx, probeName) // a policy may forbid that, and the file does no harm
+	if err != nil {
+		return fmt.Errorf("%s may have a backup already, so kvctl must be able to read there: %w", b, err)
+	}
+	if err := b.client.PutIfMissing(ctx, b.name, b.key(name), content); err != nil {
+		return fmt.Errorf("write %s/%s: %w", b, name, err)
+	}
+	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"net/http"
 	"slices"
 	"time"
@@ -19,6 +18,8 @@ import (
 type Options struct {
 	// BytesPerSecond is MinRate or more, or 0 for no limit. It does not limit the changes.
 	BytesPerSecond int64
+	// Continue keeps the files of an interrupted backup, which may lack later writes.
+	Continue bool
 	// Users adds the users, with the hashes of their tokens.
 	Users bool
 	// SplitTransactions takes no cut, so the backup may have half a transaction.
@@ -29,19 +30,24 @@ type Options struct {
 	Warn func(message string)
 }
 
-// run is one call of [Create].
+// run is one call of [Create] or [TakeCopy].
 type run struct {
 	Options
 	cluster Cluster
 	source  *bulk.Cluster
 	to      Place
 	limit   *rate.Limiter
+	// keys selects what the run copies, and advance is called for each of them.
+	keys    bulk.Selection
+	advance func()
 
 	// The manifest has all files here, and no Unfinished. [run.save] puts both together.
 	manifest   Manifest
 	unfinished Unfinished
 	// saved is the checksum of the manifest in the place.
 	saved string
+	// obsolete are the files of an interrupted backup that the run does not keep.
+	obsolete []string
 	// upgraded is set once source is from a time when the cluster had transactions.
 	upgraded bool
 	// copying is the partition that is being copied, or -1.
@@ -51,15 +57,20 @@ type run struct {
 	follower
 }
 
-// Create writes a backup, or continues one that was interrupted.
+// Create writes a backup that has every write from before the call. It replaces an interrupted
+// backup in the place, unless [Options.Continue] is set.
 //
 // It copies one partition after the other. If no transaction across partitions commits meanwhile,
 // that is the backup. Otherwise it follows the logs of the copied partitions, ends at an [api.Cut],
 // and merges the changes into the files. If a log does not reach back far enough, it copies that
 // partition again.
 func Create(ctx context.Context, c Cluster, to Place, o Options) error {
-	r, err := begin(ctx, c, to, o)
+	source, err := bulk.Connect(ctx, c.Client)
 	if err != nil {
+		return err
+	}
+	r := newRun(c, source, to, o)
+	if err := r.begin(ctx); err != nil {
 		return err
 	}
 	if o.Users {
@@ -67,10 +78,51 @@ func Create(ctx context.Context, c Cluster, to Place, o Options) error {
 			return err
 		}
 	}
+	err = r.complete(ctx)
+	if errors.Is(err, errNoCut) {
+		return fmt.Errorf("%w; if the cluster cannot finish its transactions, --split-transactions makes a backup that may have half of one", err)
+	}
+	if err != nil {
+		return err
+	}
+	o.Progress(r.manifest)
+	return nil
+}
+
+// newRun returns a run that has no files yet.
+func newRun(c Cluster, source *bulk.Cluster, to Place, o Options) *run {
+	r := &run{
+		Options: o, cluster: c, source: source, to: to, limit: rate.NewLimiter(rate.Inf, 0),
+		keys: bulk.Selection{Database: api.AllDatabases}, advance: func() {},
+		copying: -1, copies: make([]int, source.Partitions),
+	}
+	if o.BytesPerSecond > 0 {
+		r.limit = rate.NewLimiter(rate.Limit(o.BytesPerSecond), int(max(o.BytesPerSecond, api.MaxKeyBytes+api.MaxValueBytes)))
+	}
+	r.reset()
+	return r
+}
+
+// reset forgets all files.
+func (r *run) reset() {
+	r.manifest = Manifest{Format: format, Cluster: r.source.UUID, Partitions: r.source.Partitions}
+	r.unfinished = Unfinished{Logs: make([]Log, r.source.Partitions)}
+	r.follower = newFollower(r.unfinished.Logs)
+}
+
+// complete does all that the backup still needs.
+func (r *run) complete(ctx context.Context) error {
 	if !r.unfinished.AtCut {
-		if err := r.copyAll(ctx); err != nil {
+		if _, err := r.takeCut(ctx); err != nil {
 			return err
 		}
+	}
+	// The interrupted backup stays if the cluster refuses the cut.
+	if err := r.removeObsolete(ctx); err != nil {
+		return err
+	}
+	if err := r.copyAll(ctx); err != nil {
+		return err
 	}
 	if err := r.mergeAll(ctx); err != nil {
 		return err
@@ -78,52 +130,22 @@ func Create(ctx context.Context, c Cluster, to Place, o Options) error {
 	if err := r.write(ctx, r.manifest); err != nil {
 		return err
 	}
-	r.remove(ctx, r.unfinished.Changes...)
-	o.Progress(r.manifest)
+	for _, f := range r.unfinished.Changes {
+		r.remove(ctx, f.Name)
+	}
+	r.unfinished.Changes = nil
+	// Another backup may have begun in the place, at the very moment of a write to the manifest.
+	if err := r.checkFiles(ctx); err != nil {
+		return fmt.Errorf("the backup was written, but %w: check it with kvctl backup verify", err)
+	}
 	return nil
 }
 
-// begin returns a run that continues what the place has.
-func begin(ctx context.Context, c Cluster, to Place, o Options) (*run, error) {
-	source, err := bulk.Connect(ctx, c.Client)
-	if err != nil {
-		return nil, err
-	}
-	r := &run{Options: o, cluster: c, source: source, to: to, limit: rate.NewLimiter(rate.Inf, 0), copying: -1, copies: make([]int, source.Partitions)}
-	if o.BytesPerSecond > 0 {
-		r.limit = rate.NewLimiter(rate.Limit(o.BytesPerSecond), int(max(o.BytesPerSecond, api.MaxKeyBytes+api.MaxValueBytes)))
-	}
-	m, err := readManifest(ctx, to)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		m = Manifest{Format: format, Cluster: source.UUID, Partitions: source.Partitions}
-	case err != nil:
-		return nil, err
-	case m.Cluster != source.UUID || m.Partitions != source.Partitions:
-		return nil, fmt.Errorf("%s has a backup of another cluster, %s: choose another place", to, m.Cluster)
-	case len(m.Files) == m.Partitions:
-		return nil, fmt.Errorf("%s has a complete backup: choose another place", to)
-	}
-	if err := r.load(ctx, m); err != nil {
-		return nil, err
-	}
-	if o.SplitTransactions && !r.unfinished.AtCut {
-		r.manifest.Mark, r.unfinished.Following = "", false
-		for p := range r.unfinished.Logs {
-			r.unfinished.Logs[p] = Log{First: len(r.unfinished.Changes)}
-		}
-	}
-	r.follower = newFollower(r.unfinished.Logs)
-	return r, nil
-}
-
-// copyAll ends when all files, together with their changes, hold each transaction wholly or not at all.
+// copyAll follows the first [run.takeCut]. It ends when all files, together with their changes, hold
+// each transaction wholly or not at all.
 func (r *run) copyAll(ctx context.Context) error {
 	tick := time.NewTicker(followEvery)
 	defer tick.Stop()
-	if _, err := r.takeCut(ctx); err != nil {
-		return err
-	}
 	for !r.unfinished.AtCut {
 		for p := r.missing(); p >= 0; p = r.missing() {
 			if err := r.copyPartition(ctx, p, tick.C); err != nil {
@@ -150,6 +172,8 @@ func (r *run) missing() int {
 	}
 }
 
+var errNoCut = errors.New("the cluster gives no cut")
+
 // takeCut asks for a cut. The run begins to follow the logs if its mark shows a transaction.
 func (r *run) takeCut(ctx context.Context) (cut api.Cut, err error) {
 	if r.SplitTransactions {
@@ -158,7 +182,7 @@ func (r *run) takeCut(ctx context.Context) (cut api.Cut, err error) {
 	err = r.cluster.Call(ctx, http.MethodGet, api.PathCut, nil, &cut)
 	switch {
 	case errors.Is(err, api.ErrUnavailable) && ctx.Err() == nil:
-		return cut, fmt.Errorf("%w; if the cluster cannot finish its transactions, --split-transactions makes a backup that may have half of one", err)
+		return cut, fmt.Errorf("%w: %w", errNoCut, err)
 	case err != nil && !errors.Is(err, api.ErrNotFound): // a release lacks the route, and the transactions
 		return cut, err
 	case len(r.manifest.Files) == 0 && r.copying < 0:
@@ -214,7 +238,7 @@ func (r *run) writeAndKeepUp(ctx context.Context, p int, tick <-chan time.Time) 
 	source, written := r.source, make(chan struct{})
 	go func() {
 		defer close(written)
-		f, err = writePartition(ctx, source, r.to, p, r.limit)
+		f, err = r.writePartition(ctx, source, p)
 	}()
 	for {
 		select {
@@ -230,15 +254,16 @@ func (r *run) writeAndKeepUp(ctx context.Context, p int, tick <-chan time.Time) 
 	}
 }
 
-// writePartition writes a snapshot of a partition to a new file.
-func writePartition(ctx context.Context, c *bulk.Cluster, to Place, partition int, limit *rate.Limiter) (f File, err error) {
+// writePartition writes a snapshot of a partition to a new file. It uses only fields that never change.
+func (r *run) writePartition(ctx context.Context, source *bulk.Cluster, partition int) (f File, err error) {
 	for range bulk.SnapshotAttempts {
-		f, err = writeLines(ctx, to, partitionName(partition), c.Now(), func(yield func(bulk.JSON, error) bool) {
-			for r, err := range c.Snapshot(ctx, partition, "") {
+		f, err = writeLines(ctx, r.to, partitionName(partition), source.Now(), func(yield func(bulk.JSON, error) bool) {
+			for record, err := range source.Snapshot(ctx, partition, r.keys) {
 				if err == nil {
-					err = limit.WaitN(ctx, len(r.Key)+len(r.Value))
+					r.advance()
+					err = r.limit.WaitN(ctx, len(record.Key)+len(record.Value))
 				}
-				if !yield(r.JSON(), err) {
+				if !yield(record.JSON(), err) {
 					return
 				}
 			}
@@ -270,6 +295,8 @@ func (r *run) reachCut(ctx context.Context) (err error) {
 	if r.manifest.Epoch, err = highestEpoch(ctx, r.cluster); err != nil {
 		return err
 	}
-	r.manifest.Mark, r.unfinished.AtCut = cut.Mark, true
+	r.manifest.Mark = cut.Mark
+	r.manifest.SplitTransactions = r.SplitTransactions
+	r.unfinished.AtCut = true
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"net/url"
 	"os"
 	"slices"
 	"strconv"
@@ -32,6 +33,8 @@ type model struct {
 	t     *testing.T
 	place directory
 	conns chan net.Conn
+	// protocol is what the status reports.
+	protocol int
 
 	mu     sync.Mutex
 	random *rand.Rand
@@ -45,12 +48,14 @@ type model struct {
 	atCut map[string]string
 	scans int
 	split bool
+	// resume is [Options.Continue].
+	resume bool
 	// fault is called before each request, and may make it fail.
 	fault func(path string) error
 }
 
 func newModel(t *testing.T, seed uint64) *model {
-	m := &model{t: t, place: directory(t.TempDir()), conns: make(chan net.Conn), random: rand.New(rand.NewPCG(seed, 0)), fault: func(string) error { return nil }}
+	m := &model{t: t, resume: true, place: directory(t.TempDir()), conns: make(chan net.Conn), random: rand.New(rand.NewPCG(seed, 0)), fault: func(string) error { return nil }}
 	for range 10 {
 		m.commit()
 	}
@@ -96,7 +101,7 @@ func (m *model) state(partitions ...[]api.Change) map[string]string {
 func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.URL.Path {
 	case "/cluster":
-		fmt.Fprintf(w, `{"leader":"n1","config":{"partition_count":%d}}`, modelPartitions)
+		fmt.Fprintf(w, `{"leader":"n1","protocol":%d,"config":{"partition_count":%d}}`, m.protocol, modelPartitions)
 	case api.PathScan:
 		m.mu.Lock()
 		if m.scans++; m.busy {
@@ -105,7 +110,9 @@ func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p, _ := strconv.Atoi(r.URL.Query().Get(api.QueryPartition))
 		var page api.ScanAnswer
 		for key, value := range m.state(m.logs[p]) {
-			page.Items = append(page.Items, api.ScanItem{Database: int(key[0]), Key: []byte(key[1:]), Value: append([]byte{}, value...)})
+			if isScanned(r.URL.Query(), key) {
+				page.Items = append(page.Items, api.ScanItem{Database: int(key[0]), Key: []byte(key[1:]), Value: append([]byte{}, value...)})
+			}
 		}
 		m.mu.Unlock()
 		select {
@@ -116,6 +123,14 @@ func (m *model) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		io.WriteString(w, `{}`)
 	}
+}
+
+// isScanned reports whether a scan returns a key of [model.state]. Without a database in the query, it has all.
+func isScanned(query url.Values, key string) bool {
+	if database, err := strconv.Atoi(query.Get(api.QueryDatabase)); err == nil && database != int(key[0]) {
+		return false
+	}
+	return strings.HasPrefix(key[1:], query.Get(api.QueryPrefix))
 }
 
 // call answers the routes for cuts and changes. An answer has a few changes of one partition.
@@ -156,8 +171,8 @@ func (m *model) call(ctx context.Context, _, path string, body, answer any) erro
 	return nil
 }
 
-// backup runs Create for at most the given time, and returns its warnings.
-func (m *model) backup(limit time.Duration) (warnings []string, err error) {
+// cluster returns a connection to the model. The caller closes its client.
+func (m *model) cluster() Cluster {
 	c, err := client.New(client.Config{Endpoints: []string{"model:1"}, ReadTimeout: time.Minute, Dial: func(context.Context, string, string) (net.Conn, error) {
 		ours, theirs := net.Pipe()
 		m.conns <- theirs
@@ -166,11 +181,17 @@ func (m *model) backup(limit time.Duration) (warnings []string, err error) {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	defer c.Close()
+	return Cluster{Client: c, Call: m.call}
+}
+
+// backup runs Create for at most the given time, and returns its warnings.
+func (m *model) backup(limit time.Duration) (warnings []string, err error) {
+	c := m.cluster()
+	defer c.Client.Close()
 	ctx, cancel := context.WithCancel(m.t.Context())
 	defer cancel()
 	defer time.AfterFunc(limit, cancel).Stop()
-	err = Create(ctx, Cluster{Client: c, Call: m.call}, m.place, Options{SplitTransactions: m.split, Progress: func(Manifest) {}, Warn: func(w string) { warnings = append(warnings, w) }})
+	err = Create(ctx, c, m.place, Options{Continue: m.resume, SplitTransactions: m.split, Progress: func(Manifest) {}, Warn: func(w string) { warnings = append(warnings, w) }})
 	synctest.Wait()
 	return warnings, err
 }
@@ -240,7 +261,7 @@ func TestBackupHasTheStateOfOneCutDespiteFaults(t *testing.T) {
 	}
 }
 
-func TestRepeatedBackupKeepsTheFilesThatFit(t *testing.T) {
+func TestContinuedBackupKeepsTheFilesThatFit(t *testing.T) {
 	for name, story := range map[string]func(*testing.T, *model){
 		"without transactions, it needs no log": func(_ *testing.T, m *model) {
 			m.interrupt()
@@ -271,7 +292,7 @@ func TestRepeatedBackupKeepsTheFilesThatFit(t *testing.T) {
 			m.interrupt()
 			manifest, err := readManifest(t.Context(), m.place)
 			manifest.Mark, manifest.Unfinished = "", nil
-			if err := errors.Join(err, (&run{to: m.place}).write(t.Context(), manifest)); err != nil {
+			if err := errors.Join(err, (&run{to: m.place, saved: manifest.sum}).write(t.Context(), manifest)); err != nil {
 				t.Fatal(err)
 			}
 			m.commit()
@@ -285,7 +306,10 @@ func TestRepeatedBackupKeepsTheFilesThatFit(t *testing.T) {
 				t.Fatal(err)
 			}
 			second := string(m.place) + "/" + manifest.Files[1].Name
-			_ = os.Rename(second, second+".away")
+			m.fault = func(string) error {
+				_ = os.Rename(second, second+".away") // only the first request finds it
+				return nil
+			}
 			if _, err := m.backup(time.Hour); !errors.Is(err, os.ErrNotExist) {
 				t.Fatal(err)
 			}
@@ -332,29 +356,18 @@ func TestRepeatedBackupKeepsTheFilesThatFit(t *testing.T) {
 
 func TestChangesKeepTheirOrderInTheTemporaryFile(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	b, want := byPartition{parts: map[int][]part{}}, map[int]string{}
-	defer b.close()
+	s := newStreams[int](3)
+	defer s.close()
+	want := map[int]string{}
 	for i, p := range []int{0, 0, 1, 1, 1, 0, 1, 1} {
-		key := strconv.Itoa(i)
-		want[p] += key
-		err := b.add(change{Partition: p, JSON: bulk.JSON{Key: &key}})
-		if i%3 == 0 {
-			err = errors.Join(err, b.spill())
-		}
-		if err != nil {
+		want[p] += strconv.Itoa(i)
+		if err := s.add(p, []byte(strconv.Itoa(i))); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for p, keys := range want {
-		got := ""
-		for c, err := range b.of(p) {
-			if err != nil {
-				t.Fatal(err)
-			}
-			got += *c.Key
-		}
-		if got != keys {
-			t.Errorf("partition %d has %q, want %q", p, got, keys)
+	for p, changes := range want {
+		if got, err := io.ReadAll(s.reader(p)); err != nil || string(got) != changes {
+			t.Errorf("partition %d has %q, %v, want %q", p, got, err, changes)
 		}
 	}
 }

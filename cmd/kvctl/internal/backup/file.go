@@ -35,6 +35,8 @@ const fileEnding = ".ndjson.zst"
 
 func partitionName(partition int) string { return fmt.Sprintf("partition-%d", partition) }
 
+func checksum(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
+
 // writeLines writes a new file whose name begins with stem.
 func writeLines[Line interface{ Record() bulk.Record }](ctx context.Context, to Place, stem string, now time.Time, all iter.Seq2[Line, error]) (File, error) {
 	// The random part keeps a file apart from the one that it replaces, and from those of
@@ -72,19 +74,19 @@ func readFile(ctx context.Context, from Place, f File, use func(bulk.Record) err
 
 // readLines calls use for each line of a file, and then compares the file with the manifest.
 func readLines[Line any](ctx context.Context, from Place, f File, use func(Line) error) error {
-	r, err := from.open(ctx, f.Name)
+	r, err := openFile(ctx, from, f.Name)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = r.Close() }()
+	defer r.close()
 	sum := sha256.New()
 	file := bufio.NewReader(io.TeeReader(r, sum))
 	keys, err := decompress(file, use)
 	if err != nil {
-		return fmt.Errorf("%s in %s: %w", f.Name, from, err)
+		return cmp.Or(r.failure, fmt.Errorf("%s in %s: %w", f.Name, from, err))
 	}
 	if _, err := io.Copy(io.Discard, file); err != nil {
-		return fmt.Errorf("%s in %s: %w", f.Name, from, err)
+		return err
 	}
 	if found := hex.EncodeToString(sum.Sum(nil)); found != f.SHA256 || keys != f.Keys {
 		return fmt.Errorf("%s in %s is damaged: it has %d keys and the checksum %s, and the manifest says %d and %s", f.Name, from, keys, found, f.Keys, f.SHA256)

@@ -148,6 +148,9 @@ func (r *run) add(l api.LogChanges) {
 	}
 	for _, c := range l.Changes {
 		record := bulk.Record{Database: c.Database, Key: string(c.Key), Value: c.Value}
+		if !r.keys.Has(record) {
+			continue
+		}
 		if c.TTL != 0 {
 			record.Expires = now.Add(time.Duration(c.TTL) * time.Millisecond).Truncate(time.Millisecond)
 		}

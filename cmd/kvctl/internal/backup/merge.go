@@ -1,14 +1,11 @@
 package backup
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"io"
 	"iter"
-	"os"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 )
@@ -21,27 +18,16 @@ func (r *run) mergeAll(ctx context.Context) error {
 	if err := r.save(ctx); err != nil {
 		return err
 	}
-	sorted := byPartition{parts: map[int][]part{}}
-	defer sorted.close()
-	for i, f := range r.unfinished.Changes {
-		err := readLines(ctx, r.to, f, func(c change) error {
-			if c.Partition < 0 || c.Partition >= r.manifest.Partitions {
-				return fmt.Errorf("it is damaged: there is no partition %d", c.Partition)
-			}
-			if i < r.unfinished.Logs[c.Partition].First {
-				return nil
-			}
-			return sorted.add(c)
-		})
-		if err != nil {
-			return err
-		}
+	changes := newStreams[int](flushBytes)
+	defer changes.close()
+	if err := r.sortChanges(ctx, changes); err != nil {
+		return err
 	}
-	for p, old := range r.manifest.Files {
-		if len(sorted.parts[p]) == 0 {
+	for p := range r.manifest.Files {
+		if len(changes.parts[p]) == 0 {
 			continue
 		}
-		f, err := writeLines(ctx, r.to, partitionName(p), r.source.Now(), merged(lines[bulk.JSON](ctx, r.to, old), sorted.of(p)))
+		f, err := writeLines(ctx, r.to, partitionName(p), r.source.Now(), r.linesAtCut(ctx, p, changes))
 		if err != nil {
 			return err
 		}
@@ -52,6 +38,40 @@ func (r *run) mergeAll(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// sortChanges adds each change that is not merged yet to the stream of its partition.
+func (r *run) sortChanges(ctx context.Context, byPartition *streams[int]) error {
+	for i, f := range r.unfinished.Changes {
+		err := readLines(ctx, r.to, f, func(c change) error {
+			if c.Partition < 0 || c.Partition >= r.manifest.Partitions {
+				return fmt.Errorf("it is damaged: there is no partition %d", c.Partition)
+			}
+			if i < r.unfinished.Logs[c.Partition].First {
+				return nil
+			}
+			line, err := json.Marshal(c)
+			if err != nil {
+				return err
+			}
+			return byPartition.add(c.Partition, line)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// linesAtCut returns the file of a partition with its sorted changes applied.
+func (r *run) linesAtCut(ctx context.Context, p int, byPartition *streams[int]) iter.Seq2[bulk.JSON, error] {
+	records := lines[bulk.JSON](ctx, r.to, r.manifest.Files[p])
+	if len(byPartition.parts[p]) == 0 {
+		return records
+	}
+	return merged(records, func(yield func(change, error) bool) {
+		decoded[change](byPartition.reader(p))(yield)
+	})
 }
 
 // merged returns the records without a change, and then the last value of each changed key.
@@ -78,72 +98,5 @@ func merged(records iter.Seq2[bulk.JSON, error], changes iter.Seq2[change, error
 				return
 			}
 		}
-	}
-}
-
-// byPartition holds changes so that those of one partition can be read in their order. The first
-// ones are in a temporary file, and the last flushBytes in memory.
-type byPartition struct {
-	file     *os.File
-	fileSize int64
-	tail     []byte
-	parts    map[int][]part
-}
-
-// part is a sequence of encoded changes, either in the file or in the tail.
-type part struct{ from, to int64 }
-
-func (b *byPartition) add(c change) error {
-	line, err := json.Marshal(c)
-	if err != nil {
-		return err
-	}
-	from, parts := b.fileSize+int64(len(b.tail)), b.parts[c.Partition]
-	if len(parts) == 0 || parts[len(parts)-1].to != from || len(b.tail) == 0 {
-		parts = append(parts, part{from: from})
-	}
-	parts[len(parts)-1].to = from + int64(len(line))
-	b.parts[c.Partition] = parts
-	if b.tail = append(b.tail, line...); len(b.tail) < flushBytes {
-		return nil
-	}
-	if err := b.spill(); err != nil {
-		return fmt.Errorf("cannot keep a temporary copy of the changes: %w: set TMPDIR to a directory with enough room, and repeat the command", err)
-	}
-	return nil
-}
-
-// spill moves the tail to the file.
-func (b *byPartition) spill() (err error) {
-	if b.file == nil {
-		if b.file, err = os.CreateTemp("", "kvctl-backup-"); err != nil {
-			return err
-		}
-		_ = os.Remove(b.file.Name()) // so that even a killed process leaves no data behind
-	}
-	n, err := b.file.Write(b.tail)
-	b.fileSize, b.tail = b.fileSize+int64(n), b.tail[:0]
-	return err
-}
-
-// of returns the changes of a partition.
-func (b *byPartition) of(partition int) iter.Seq2[change, error] {
-	return func(yield func(change, error) bool) {
-		var readers []io.Reader
-		for _, p := range b.parts[partition] {
-			if p.from < b.fileSize {
-				readers = append(readers, io.NewSectionReader(b.file, p.from, p.to-p.from))
-			} else {
-				readers = append(readers, bytes.NewReader(b.tail[p.from-b.fileSize:p.to-b.fileSize]))
-			}
-		}
-		decoded[change](io.MultiReader(readers...))(yield)
-	}
-}
-
-func (b *byPartition) close() {
-	if b.file != nil {
-		_ = b.file.Close()
-		_ = os.Remove(b.file.Name()) // for Windows, which cannot remove an open file
 	}
 }

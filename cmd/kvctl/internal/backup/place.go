@@ -23,6 +23,14 @@ type Place interface {
 	String() string
 }
 
+// writing returns the argument of [Place.create] for a file with this content.
+func writing(content []byte) func(io.Writer) error {
+	return func(w io.Writer) error {
+		_, err := w.Write(content)
+		return err
+	}
+}
+
 // PlaceAt returns a directory, or a part of a bucket if the name is like s3://bucket/prefix.
 func PlaceAt(name string, getenv func(string) string) (Place, error) {
 	if strings.HasPrefix(name, "s3://") {

@@ -35,6 +35,9 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	if err != nil {
 		return done, err
 	}
+	if gaps := m.Gaps(); gaps != "" {
+		o.Warn(gaps)
+	}
 	if o.Users && m.Users == nil {
 		return done, fmt.Errorf("%s has no users, because it was made without --users: leave out --users, and create them with kvctl user create", from)
 	}

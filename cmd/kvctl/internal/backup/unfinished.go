@@ -2,19 +2,16 @@ package backup
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
+	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// Unfinished is what a repeated command needs to continue a backup.
+// Unfinished is what [Options.Continue] needs to continue a backup.
 type Unfinished struct {
 	// Last is the file of the last partition. It joins [Manifest.Files] only at the end, because
 	// all releases take a manifest with all files for complete.
@@ -39,7 +36,8 @@ type Log struct {
 }
 
 // load takes the state of the run from a manifest. One of a release has no positions in the logs.
-func (r *run) load(ctx context.Context, m Manifest) (err error) {
+func (r *run) load(m Manifest) error {
+	r.unfinished = Unfinished{}
 	if m.Unfinished != nil {
 		r.unfinished, m.Unfinished = *m.Unfinished, nil
 	}
@@ -50,19 +48,24 @@ func (r *run) load(ctx context.Context, m Manifest) (err error) {
 	if len(u.Logs) > len(m.Files) || u.AtCut && len(m.Files) != m.Partitions {
 		return fmt.Errorf(`%s in %s is damaged: "unfinished" does not fit its files: choose another place`, manifestName, r.to)
 	}
-	for _, f := range slices.Concat(m.Files, u.Changes) {
-		if !strings.HasSuffix(f.Name, fileEnding) || strings.ContainsAny(f.Name, `/\`) { // the run may delete it
-			return fmt.Errorf("%s in %s is damaged: %q is not a file of a backup: choose another place", manifestName, r.to, f.Name)
-		}
-	}
 	u.Logs = append(u.Logs, make([]Log, m.Partitions-len(u.Logs))...)
 	r.manifest = m
-	r.saved, err = manifestSum(ctx, r.to)
-	return err
+	for _, name := range r.fileNames() {
+		if !ownName.MatchString(name) { // the run may delete it
+			return fmt.Errorf("%s in %s is damaged: %q is not a file of a backup: choose another place", manifestName, r.to, name)
+		}
+	}
+	return nil
 }
+
+// ownName matches the names of the files with keys, changes and users.
+var ownName = regexp.MustCompile(`^([^/\\]*` + regexp.QuoteMeta(fileEnding) + `|users-\w+\.json)$`)
 
 // save writes the manifest of the unfinished backup.
 func (r *run) save(ctx context.Context) error {
+	if _, temporary := r.to.(temporaryPlace); temporary {
+		return nil // no later run can continue it
+	}
 	m, u := r.manifest, r.unfinished
 	u.Logs = slices.Clone(u.Logs[:len(m.Files)])
 	if r.copying >= 0 && r.copying < len(u.Logs) {
@@ -75,42 +78,33 @@ func (r *run) save(ctx context.Context) error {
 	return r.write(ctx, m)
 }
 
-// write replaces the manifest. A run that follows the logs deletes files, so it must be the only one.
+// write replaces the manifest. A run deletes files, so it must be the only one in its place.
 func (r *run) write(ctx context.Context, m Manifest) error {
-	if r.unfinished.Following {
-		if sum, err := manifestSum(ctx, r.to); err != nil {
-			return err
-		} else if sum != r.saved {
-			return fmt.Errorf("another backup is writing to %s: wait for it, or choose another place", r.to)
-		}
+	sum, err := manifestSum(ctx, r.to)
+	if err != nil {
+		return err
+	}
+	if sum != r.saved {
+		return fmt.Errorf("another backup is writing to %s: wait for it, or choose another place", r.to)
 	}
 	if slices.ContainsFunc(r.manifest.Files, func(f File) bool { return f.Databases }) || m.Users != nil && m.Users.Databases {
 		m.Format = formatWithDatabases
 	}
-	text, err := json.MarshalIndent(m, "", "  ")
+	text, err := m.encode()
 	if err != nil {
 		return err
 	}
-	text = append(text, '\n')
-	r.saved = fmt.Sprintf("%x", sha256.Sum256(text))
-	return r.to.create(ctx, manifestName, func(w io.Writer) error {
-		_, err := w.Write(text)
-		return err
-	})
+	r.saved = checksum(text)
+	return r.to.create(ctx, manifestName, writing(text))
 }
 
 // manifestSum returns the checksum of the manifest in a place, or "" if it has none.
 func manifestSum(ctx context.Context, in Place) (string, error) {
-	file, err := in.open(ctx, manifestName)
+	text, err := readAll(ctx, in, manifestName, maxManifestBytes)
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
-	} else if err != nil {
-		return "", err
 	}
-	defer func() { _ = file.Close() }()
-	sum := sha256.New()
-	_, err = io.Copy(sum, file)
-	return fmt.Sprintf("%x", sum.Sum(nil)), err
+	return checksum(text), err
 }
 
 // replace gives a partition a new file, and deletes the old one.
@@ -120,15 +114,14 @@ func (r *run) replace(ctx context.Context, partition int, f File) error {
 	if err := r.save(ctx); err != nil {
 		return err
 	}
-	r.remove(ctx, old)
+	r.remove(ctx, old.Name)
 	return nil
 }
 
-// remove deletes files that the manifest no longer names. The backup is valid without that.
-func (r *run) remove(ctx context.Context, files ...File) {
-	for _, f := range files {
-		if err := r.to.remove(ctx, f.Name); err != nil {
-			r.Warn(fmt.Sprintf("%s in %s is not part of the backup any more, delete it: %v", f.Name, r.to, err))
-		}
+// remove deletes a file that the manifest no longer names. The backup is valid without that.
+func (r *run) remove(ctx context.Context, name string) {
+	err := r.to.remove(ctx, name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		r.Warn(fmt.Sprintf("%s in %s is not part of the backup any more, delete it: %v", name, r.to, err))
 	}
 }

@@ -2,10 +2,8 @@ package backup
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"net/url"
@@ -63,31 +61,23 @@ func writeUsers(ctx context.Context, c Cluster, to Place) (*UsersFile, error) {
 		return nil, err
 	}
 	// With the checksum in the name, a continued backup never replaces a file that the manifest names.
-	sum := fmt.Sprintf("%x", sha256.Sum256(content))
+	sum := checksum(content)
 	f := &UsersFile{Name: "users-" + sum[:16] + ".json", Count: len(all), SHA256: sum}
 	for _, account := range all {
 		var user api.User
 		f.Databases = f.Databases || json.Unmarshal([]byte(account), &user) == nil && len(user.Databases) > 0
 	}
-	return f, to.create(ctx, f.Name, func(w io.Writer) error {
-		_, err := w.Write(content)
-		return err
-	})
+	return f, to.create(ctx, f.Name, writing(content))
 }
 
 func readUsers(ctx context.Context, from Place, f UsersFile) (u users, err error) {
-	r, err := from.open(ctx, f.Name)
+	content, err := readAll(ctx, from, f.Name, maxUsersBytes)
 	if err != nil {
 		return u, err
 	}
-	defer func() { _ = r.Close() }()
-	content, err := io.ReadAll(io.LimitReader(r, maxUsersBytes))
-	if err != nil {
-		return u, fmt.Errorf("%s in %s: %w", f.Name, from, err)
-	}
 	// An editor or a transfer as text may have changed the encoding and the ends of lines.
 	content = []byte(strings.TrimSpace(setting.Text(content)))
-	if found := fmt.Sprintf("%x", sha256.Sum256(content)); found != f.SHA256 {
+	if found := checksum(content); found != f.SHA256 {
 		return u, fmt.Errorf("%s in %s is damaged: it has the checksum %s, and the manifest says %s", f.Name, from, found, f.SHA256)
 	}
 	return u, json.Unmarshal(content, &u)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
@@ -43,10 +44,25 @@ func Connect(ctx context.Context, c *client.Client) (*Cluster, error) {
 // would be omitted as expired.
 func (c *Cluster) Now() time.Time { return c.remote.Add(time.Since(c.local)).UTC() }
 
-// Snapshot returns the keys of a partition that have the prefix, as of one moment. They are sorted by
-// database, and then by key. It ends with [api.ErrSnapshotGone] if the partition moves in the meantime.
-func (c *Cluster) Snapshot(ctx context.Context, partition int, prefix string) Records {
-	return c.snapshot(ctx, 0, prefix, client.ScanOptions{Partition: &partition, AllDatabases: c.HasDatabases})
+// Selection chooses keys.
+type Selection struct {
+	// Database may be [api.AllDatabases].
+	Database int
+	Prefix   string
+}
+
+// Has reports whether the key of a record is selected.
+func (s Selection) Has(r Record) bool {
+	return (s.Database == api.AllDatabases || s.Database == r.Database) && strings.HasPrefix(r.Key, s.Prefix)
+}
+
+// Snapshot returns the selected keys of a partition, as of one moment. They are sorted by database,
+// and then by key. It ends with [api.ErrSnapshotGone] if the partition moves in the meantime.
+func (c *Cluster) Snapshot(ctx context.Context, partition int, keys Selection) Records {
+	if keys.Database == api.AllDatabases {
+		return c.snapshot(ctx, 0, keys.Prefix, client.ScanOptions{Partition: &partition, AllDatabases: c.HasDatabases})
+	}
+	return c.snapshot(ctx, keys.Database, keys.Prefix, client.ScanOptions{Partition: &partition})
 }
 
 func (c *Cluster) snapshot(ctx context.Context, database int, prefix string, o client.ScanOptions) Records {

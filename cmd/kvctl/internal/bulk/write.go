@@ -154,7 +154,7 @@ func (w *writer) write(ctx context.Context, records []Record) (err error) {
 		err = w.compare(ctx, records, plan)
 	}
 	// A program that embeds the store may have chosen another hash. The keys of a batch are then
-	// not in one partition, which a cluster with a node of release 1001d72 refuses.
+	// not in one partition, which a cluster with a node of release 0.1.0 refuses.
 	if half := len(records) / 2; half > 0 && errors.Is(err, api.ErrBadRequest) {
 		if err := w.write(ctx, records[:half]); err != nil {
 			return err

@@ -16,8 +16,11 @@ import (
 // section has the values by their keys in lower case. A key that is indented below s3 is "s3.KEY".
 type section map[string]value
 
+const defaultProfile = "default"
+
 // profile is the part of AWS's files that AWS_PROFILE names.
 type profile struct {
+	name                value
 	credentials, config section
 	// all are the sections of the configuration file.
 	all map[string]section
@@ -32,12 +35,23 @@ func readProfile(getenv func(string) string) (p profile, err error) {
 	if err != nil {
 		return p, err
 	}
-	name := cmp.Or(getenv("AWS_PROFILE"), "default")
+	variable := func(name string) value { return valueOf(setting.FromEnv(getenv, name).Value, name) }
+	p.name = cmp.Or(variable("AWS_PROFILE"), variable("AWS_DEFAULT_PROFILE"), value{text: defaultProfile})
+	name := p.name.text
 	p.credentials = credentials[name]
 	if p.config = p.all["profile "+name]; p.config == nil {
 		p.config = p.all[name]
 	}
 	return p, nil
+}
+
+// checkExists returns an error if the user has named a profile that no file has. Without it, the
+// backup would go to another service, or with other credentials.
+func (p profile) checkExists() error {
+	if p.name.text == defaultProfile || p.credentials != nil || p.config != nil {
+		return nil
+	}
+	return fmt.Errorf("%s is %q, and no readable file has this profile: correct the name, or check ~/.aws, AWS_CONFIG_FILE and AWS_SHARED_CREDENTIALS_FILE", p.name.source, p.name.text)
 }
 
 func (p profile) get(key string) value { return cmp.Or(p.credentials[key], p.config[key]) }

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"net/http"
-	"net/url"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -14,18 +13,25 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/setting"
 )
 
+// Client reads and writes objects.
+type Client struct {
+	minio *minio.Client
+	// path is the path of the endpoint, or "".
+	path string
+}
+
 // NewClient returns a client with the settings in the environment and in the profile. It sends no
 // request.
-func NewClient(getenv func(string) string) (*minio.Client, error) {
+func NewClient(getenv func(string) string) (*Client, error) {
 	s, err := readSettings(getenv)
 	if err != nil {
 		return nil, err
 	}
-	u, err := url.Parse(s.endpoint.text)
-	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, fmt.Errorf("%s is %q: use a URL, like https://s3.example.org", s.endpoint.source, s.endpoint.text)
+	endpoint, err := parseEndpoint(s.endpoint)
+	if err != nil {
+		return nil, err
 	}
-	secure := u.Scheme == "https"
+	secure := endpoint.Scheme == "https"
 	transport, err := minio.DefaultTransport(secure)
 	if err == nil && secure && s.bundle.text != "" {
 		err = trust(transport, s.bundle)
@@ -33,11 +39,21 @@ func NewClient(getenv func(string) string) (*minio.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	providers := []credentials.Provider{&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}}
-	if s.roles {
-		providers = append(providers, &credentials.IAM{})
+	source, err := chooseSource(getenv, s)
+	if err != nil {
+		return nil, err
 	}
-	return minio.New(u.Host, &minio.Options{Creds: credentials.NewChainCredentials(providers), Secure: secure, Region: s.region.text, Transport: transport})
+	source.client = &http.Client{Transport: transport}
+	options := &minio.Options{Creds: credentials.New(source), Secure: secure, Region: s.region.text, Transport: transport}
+	if endpoint.Path != "" {
+		options.BucketLookup = minio.BucketLookupPath
+		options.Transport = pathTransport{path: endpoint.Path, credentials: options.Creds, next: transport}
+	}
+	client, err := minio.New(endpoint.Host, options)
+	if err != nil {
+		return nil, err
+	}
+	return &Client{minio: client, path: endpoint.Path}, nil
 }
 
 // trust replaces the root certificates with those in a file.

@@ -19,6 +19,9 @@ func valueOf(text, source string) value {
 
 type settings struct {
 	endpoint, region, bundle value
+	profile                  profile
+	// podRole is the variable that gives a pod or a container its role, if there is one.
+	podRole value
 	// roles is false if no role of a pod, container or machine may give the credentials.
 	roles bool
 }
@@ -42,9 +45,10 @@ func readSettings(environment func(string) string) (s settings, err error) {
 	}
 	s.region = cmp.Or(getenv("AWS_REGION"), getenv("AWS_DEFAULT_REGION"), p.get("region"))
 	s.bundle = cmp.Or(getenv("AWS_CA_BUNDLE"), p.get("ca_bundle"))
-	// The last variable turns off only the role of the machine.
-	s.roles = cmp.Or(getenv("AWS_WEB_IDENTITY_TOKEN_FILE"), getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI")) != value{} ||
-		!isTrue(getenv("AWS_EC2_METADATA_DISABLED"))
+	s.profile = p
+	s.podRole = cmp.Or(getenv("AWS_WEB_IDENTITY_TOKEN_FILE"), getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"), getenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"))
+	// This variable turns off only the role of the machine.
+	s.roles = s.podRole.text != "" || !isTrue(getenv("AWS_EC2_METADATA_DISABLED"))
 	return s, nil
 }
 
