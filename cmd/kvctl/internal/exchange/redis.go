@@ -52,7 +52,7 @@ func ParseRedis(address, password string, timeout time.Duration) (*Redis, error)
 	}
 	o.Username, o.Password = unescaped(user), cmp.Or(unescaped(secret), password)
 	o.Protocol, o.DisableIdentity, o.ContextTimeoutEnabled = 2, true, true
-	// After a new connection, the server may have restarted, and the cursor of a scan would miss keys.
+	// A failed command is not repeated, because a scan cannot continue on a new connection.
 	o.MaxRetries, o.DialerRetries, o.DialTimeout, o.ReadTimeout = -1, 1, timeout, timeout
 	return &Redis{scheme, *o, namesDatabase.MatchString(rest[at+1:])}, nil
 }
@@ -79,10 +79,11 @@ var silenceRedis = sync.OnceFunc(logging.Disable)
 
 // Read passes all strings to the sink, and skips keys of other types. Each has the number of its
 // database, which may be one that the cluster lacks. Their expiry counts from now, which is the clock of the destination.
+// After an error, the caller must discard what the sink has received.
 func (r *Redis) Read(ctx context.Context, now func() time.Time, to Sink) error {
 	silenceRedis()
-	server := redisServer{redis.NewClient(new(r.options)), now, to}
-	defer func() { _ = server.Close() }()
+	server := newRedisServer(r.options, now, to)
+	defer server.close()
 	clustered, err := server.inCluster(ctx)
 	switch {
 	case err != nil:
@@ -97,29 +98,23 @@ func (r *Redis) Read(ctx context.Context, now func() time.Time, to Sink) error {
 	case redis.IsAuthError(err), strings.Contains(err.Error(), "AUTH"): // the answer may quote the password
 		return errors.New("the server refuses the login: check the user and the password, in redis://USER:PASSWORD@HOST or REDISCLI_AUTH")
 	case isCutOff(err):
-		return fmt.Errorf("the connection ended (%w): check that the server runs, and use rediss:// if and only if it has TLS", err)
+		return fmt.Errorf("the connection ended (%w): after a restart or failover, repeat the command; otherwise check that the server runs, and use rediss:// if and only if it has TLS", err)
 	}
 	return err
 }
 
 func isCutOff(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || os.IsTimeout(err)
-}
-
-// redisServer reads the keys of one server.
-type redisServer struct {
-	*redis.Client
-	now  func() time.Time
-	sink Sink
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) || os.IsTimeout(err)
 }
 
 var keyspaceLine = regexp.MustCompile(`(?m)^db(\d+):keys=(\d+)`)
 
 // readServer reads the databases of one server.
-func (r *Redis) readServer(ctx context.Context, s redisServer) error {
-	info := s.Info(ctx).Val() // empty if the user may only read keys
-	if strings.Contains(info, "master_link_status:down") {
-		return errors.New("this is a replica without a link to its primary, and may lack keys: import from the primary")
+func (r *Redis) readServer(ctx context.Context, s *redisServer) error {
+	info, err := s.pinIdentity(ctx)
+	if err != nil {
+		return err
 	}
 	if info == "" && !r.OneDatabase {
 		s.sink.Note("the server refuses INFO, so only database 0 is imported; end the URL with the number of another one to import it")
@@ -128,16 +123,14 @@ func (r *Redis) readServer(ctx context.Context, s redisServer) error {
 		return err
 	}
 	for _, m := range keyspaceLine.FindAllStringSubmatch(info, -1) {
-		options := r.options
-		options.Addr, options.TLSConfig = s.Options().Addr, s.Options().TLSConfig
-		switch options.DB, _ = strconv.Atoi(m[1]); {
-		case options.DB == r.options.DB:
+		database, _ := strconv.Atoi(m[1])
+		switch {
+		case database == r.options.DB:
 		case r.OneDatabase:
 			s.sink.Note(fmt.Sprintf("database %s is not imported (keys: %s); end the URL with /%[1]s to import it", m[1], m[2]))
 		default:
-			other := redisServer{redis.NewClient(&options), s.now, s.sink}
-			if err := cmp.Or(other.scan(ctx), other.Close()); err != nil {
-				return fmt.Errorf("database %d: %w", options.DB, err)
+			if err := s.scanDatabase(ctx, database); err != nil {
+				return fmt.Errorf("database %d: %w", database, err)
 			}
 		}
 	}
@@ -145,30 +138,46 @@ func (r *Redis) readServer(ctx context.Context, s redisServer) error {
 }
 
 // record returns the record of a key in the selected database.
-func (s redisServer) record(key string, value []byte) bulk.Record {
-	return bulk.Record{Database: s.Options().DB, Key: key, Value: value}
+func (s *redisServer) record(key string, value []byte) bulk.Record {
+	return bulk.Record{Database: s.database, Key: key, Value: value}
 }
 
-func (s redisServer) scan(ctx context.Context) error {
-	for cursor := uint64(0); ; {
-		keys, next, err := s.Scan(ctx, cursor, "", redisScanKeys).Result()
-		if err == nil {
-			err = s.readKeys(ctx, keys)
-		}
-		if cursor = next; err != nil || cursor == 0 {
+func (s *redisServer) scanDatabase(ctx context.Context, database int) error {
+	if err := s.Select(ctx, database).Err(); err != nil {
+		return err
+	}
+	s.database = database
+	return s.scan(ctx)
+}
+
+// scan reads the selected database.
+func (s *redisServer) scan(ctx context.Context) error {
+	var cursor uint64
+	for {
+		pipe := s.Pipeline()
+		page := pipe.Scan(ctx, cursor, "", redisScanKeys)
+		if err := s.execute(ctx, pipe); err != nil {
 			return err
 		}
+		keys, next := page.Val()
+		if err := s.readKeys(ctx, keys); err != nil {
+			return err
+		}
+		if next == 0 {
+			return nil
+		}
+		cursor = next
 	}
 }
 
 // readKeys asks for types and sizes first, because a string of Redis may have 512 MiB.
-func (s redisServer) readKeys(ctx context.Context, keys []string) error {
+func (s *redisServer) readKeys(ctx context.Context, keys []string) error {
 	pipe := s.Pipeline()
 	types, sizes := make([]*redis.StatusCmd, len(keys)), make([]*redis.IntCmd, len(keys))
 	for i, key := range keys {
 		types[i], sizes[i] = pipe.Type(ctx, key), pipe.StrLen(ctx, key)
 	}
-	if err := execute(ctx, pipe); err != nil {
+	if err := s.execute(ctx, pipe); err != nil {
 		return err
 	}
 	var wanted []string
@@ -193,14 +202,14 @@ func (s redisServer) readKeys(ctx context.Context, keys []string) error {
 	return s.fetch(ctx, wanted)
 }
 
-func (s redisServer) fetch(ctx context.Context, keys []string) error {
+func (s *redisServer) fetch(ctx context.Context, keys []string) error {
 	const noKey = -2 // an answer of PTTL
 	pipe := s.Pipeline()
 	values, ttls := make([]*redis.StringCmd, len(keys)), make([]*redis.Cmd, len(keys))
 	for i, key := range keys {
 		values[i], ttls[i] = pipe.Get(ctx, key), pipe.Do(ctx, "pttl", key) // PTTL may overflow a Duration
 	}
-	if err := execute(ctx, pipe); err != nil {
+	if err := s.execute(ctx, pipe); err != nil {
 		return err
 	}
 	now := s.now()
@@ -218,23 +227,6 @@ func (s redisServer) fetch(ctx context.Context, keys []string) error {
 		}
 		if err := addOrSkip(s.sink, r); err != nil {
 			return err
-		}
-	}
-	return nil
-}
-
-// execute runs a pipeline. A key that is missing or not a string is no error.
-func execute(ctx context.Context, pipe redis.Pipeliner) error {
-	failed := func(err error) bool {
-		return err != nil && !errors.Is(err, redis.Nil) && !redis.HasErrorPrefix(err, "WRONGTYPE")
-	}
-	commands, err := pipe.Exec(ctx)
-	if failed(err) {
-		return err
-	}
-	for _, c := range commands {
-		if failed(c.Err()) {
-			return c.Err()
 		}
 	}
 	return nil

@@ -18,11 +18,21 @@ import (
 
 const redisSlots = 16384
 
-var errResharding = errors.New("slots of the Redis Cluster are moving, so keys could be missed: repeat the command when the resharding or failover has ended")
+// The fields of a line of CLUSTER NODES.
+const (
+	addrField      = 1
+	flagsField     = 2
+	firstSlotField = 8
+)
+
+var (
+	errResharding = errors.New("slots of the Redis Cluster are moving, so keys could be missed: repeat the command when the resharding or failover has ended")
+	errOtherNode  = errors.New("the address of a primary leads to another node, so keys would be missed: check the addresses in CLUSTER NODES")
+)
 
 // inCluster reports whether the server is a node of a Redis Cluster. Every user may send HELLO, but
 // servers before Redis 6 only know INFO.
-func (s redisServer) inCluster(ctx context.Context) (bool, error) {
+func (s *redisServer) inCluster(ctx context.Context) (bool, error) {
 	hello, err := s.Do(ctx, "hello", 2).Slice()
 	if _, refused := errors.AsType[redis.Error](err); !refused {
 		return slices.Contains(hello, "cluster"), err
@@ -32,9 +42,13 @@ func (s redisServer) inCluster(ctx context.Context) (bool, error) {
 }
 
 // readCluster reads every primary. A scan covers one node only, so a key could escape it by moving.
-// The slots must therefore be at rest, and on the same nodes, before and after.
-func (r *Redis) readCluster(ctx context.Context, seed redisServer) error {
-	before, err := seed.primaries(ctx)
+// The slots must therefore be at rest, and on the same nodes, at every page of every scan.
+func (r *Redis) readCluster(ctx context.Context, seed *redisServer) error {
+	nodes, err := seed.ClusterNodes(ctx).Result()
+	if err != nil {
+		return fmt.Errorf("cannot list the nodes of the Redis Cluster: %w", err)
+	}
+	before, err := parsePrimaries(nodes, r.options.Addr)
 	if err != nil {
 		return err
 	}
@@ -46,40 +60,53 @@ func (r *Redis) readCluster(ctx context.Context, seed redisServer) error {
 			options.TLSConfig = options.TLSConfig.Clone()
 			options.TLSConfig.ServerName = host
 		}
-		primary := redisServer{redis.NewClient(&options), seed.now, seed.sink}
+		primary := newRedisServer(options, seed.now, seed.sink)
+		primary.pinSlots(addr, before)
 		err := r.readServer(ctx, primary)
-		if err == nil {
-			err = primary.checkSlots(ctx, before)
-		}
-		if err := cmp.Or(err, primary.Close()); err != nil {
+		primary.close()
+		if err != nil {
 			return fmt.Errorf("primary %s of the Redis Cluster: %w", bulk.Quote(addr), err)
 		}
 	}
 	return nil
 }
 
-// checkSlots returns an error if the server knows of slots that are moving or have moved. Only the
-// two nodes of a move know of it before it ends.
-func (s redisServer) checkSlots(ctx context.Context, before map[string]string) error {
-	now, err := s.primaries(ctx)
-	if err == nil && !maps.Equal(now, before) {
-		return errResharding
+// pinSlots adds the check that the server is the primary with this address, and knows of no slots
+// that are moving or have moved. Only the two nodes of a move know of it before it ends.
+func (s *redisServer) pinSlots(addr string, before map[string]string) {
+	verify := func(answer *redis.Cmd) error {
+		nodes, err := answer.Text()
+		if err != nil {
+			return err
+		}
+		current, err := parsePrimaries(nodes, addr)
+		switch {
+		case err != nil:
+			return err
+		case !maps.Equal(current, before):
+			return errResharding
+		case ownSlots(nodes) != before[addr]:
+			return errOtherNode
+		}
+		return nil
 	}
-	return err
+	s.checks = append(s.checks, redisCheck{command: []any{"cluster", "nodes"}, verify: verify})
 }
 
-func (s redisServer) primaries(ctx context.Context) (map[string]string, error) {
-	nodes, err := s.ClusterNodes(ctx).Result()
-	if err != nil {
-		return nil, fmt.Errorf("cannot list the nodes of the Redis Cluster: %w", err)
+// ownSlots returns the slots of the server that gave this answer to CLUSTER NODES.
+func ownSlots(nodes string) string {
+	for line := range strings.Lines(nodes) {
+		fields := strings.Fields(line)
+		if len(fields) > firstSlotField && strings.Contains(fields[flagsField], "myself") {
+			return strings.Join(fields[firstSlotField:], " ")
+		}
 	}
-	return parsePrimaries(nodes, s.Options().Addr)
+	return ""
 }
 
 // parsePrimaries returns the slots of each primary by its address, given the answer of the server
 // self to CLUSTER NODES.
 func parsePrimaries(nodes, self string) (map[string]string, error) {
-	const addrField, firstSlotField = 1, 8
 	primaries, covered := map[string]string{}, 0
 	for line := range strings.Lines(nodes) {
 		fields := strings.Fields(line)
@@ -100,6 +127,9 @@ func parsePrimaries(nodes, self string) (map[string]string, error) {
 			addr = net.JoinHostPort(strings.Trim(addr[:colon], "[]"), addr[colon+1:])
 		} else {
 			addr = self // a single node does not know its own address
+		}
+		if _, taken := primaries[addr]; taken {
+			return nil, errOtherNode
 		}
 		primaries[addr] = strings.Join(fields[firstSlotField:], " ")
 	}
