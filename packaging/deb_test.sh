@@ -46,7 +46,10 @@ run dpkg -i /kvnode.deb
 run sh -c 'printf "BOOTSTRAP=true # the first node\nREPLICATION_FACTOR=\"1\" # and the only one\n" >>/etc/default/kvnode'
 run systemctl enable --now kvnode
 until_ok run kvctl set greeting hello
-[ "$(run stat -c %u "/proc/$(run systemctl show -P MainPID kvnode)")" -ne 0 ] || { say "the service runs as root"; exit 1; }
+pid=$(run systemctl show -P MainPID kvnode)
+[ "$(run stat -c %u "/proc/$pid")" -ne 0 ] || { say "the service runs as root"; exit 1; }
+# The files in that directory belong to root only if the process has forbidden core dumps.
+[ "$(run stat -c %u "/proc/$pid/status")" -eq 0 ] || { say "the service can dump its core"; exit 1; }
 run systemctl kill --signal=KILL kvnode
 until_ok run kvctl get greeting
 grep -qx hello "$dir/out"

@@ -145,6 +145,8 @@ func (n *Node) environment() []string {
 		"RESP_CLUSTER_ADDR=" + n.RESPClusterAddr,
 		"RAFT_ADDR=" + n.RaftAddr,
 		"DATA_DIR=" + n.DataDir,
+		// Without this, only root could shift the node's clock or inject faults into its files.
+		"GOTRACEBACK=crash",
 	}
 	if n.PprofAddr != "" {
 		env = append(env, "PPROF_ADDR="+n.PprofAddr)
