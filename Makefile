@@ -88,7 +88,7 @@ faults-smoke: build ## inject every fault once, briefly, if this machine support
 	bin/loadtest faults --hold 1s --hold-max 2s --seed $(SEED) --at-most 3m --max-unavailable 1m
 	bin/loadtest faults --target resp --faults kill:primary,pause:primary --hold 2s --hold-max 2s --seed $(SEED) --max-unavailable 1m
 
-compose-test: ## kill a node of a Docker cluster; skipped without Docker
+compose-test: ## run docker compose up, kill a node, and run the load tester; skipped without Docker
 	docker/compose_test.sh
 
 redis-suites: ## run test suites for Redis servers from SUITES=dir (one minute)

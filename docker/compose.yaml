@@ -25,12 +25,15 @@
 # token to a volume that all three share, and they accept only nodes that know it.
 # Clients need no credentials (ANONYMOUS), because the ports are published on
 # loopback only. compose.secure.yaml is the same cluster with users.
+#
+# The image is built here, and no registry has it. To run one from your own registry:
+#
+#   KVNODE_IMAGE=REGISTRY/kvnode:1 docker compose up --pull missing
 
 x-node: &node
-  image: ${KVNODE_IMAGE:-clusterkit/kvnode}
-  build:
-    context: ..
-    dockerfile: docker/Dockerfile
+  # A name without a host would belong to an account on Docker Hub.
+  image: ${KVNODE_IMAGE:-localhost/kvnode}
+  pull_policy: never
   restart: unless-stopped
   stop_grace_period: 30s
   read_only: true
@@ -54,6 +57,11 @@ services:
   # other nodes instead, because they know the existing cluster.
   node-1:
     <<: *node
+    # This builds the image for all nodes. Compose fails if several services build one name.
+    build:
+      context: ..
+      dockerfile: docker/Dockerfile
+      args: [GO_IMAGE]
     environment:
       <<: *environment
       NODE_ID: node-1

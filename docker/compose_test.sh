@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
-# Starts the cluster of compose.yaml, kills a node, writes, restarts the node
-# and checks that no data is lost. Then it starts the cluster of
-# compose.secure.yaml, and creates a user. The image contains binaries that are compiled
-# here, so the test needs no registry. It removes everything at the end, also
-# after a failure.
+# Runs "docker compose up" at the root, which compiles the image in Docker. It kills a node,
+# and checks that no data is lost. It also starts the cluster of compose.secure.yaml. At last,
+# it starts the first cluster again on its volumes, and runs the load tester against it.
 #
+# The test contacts no registry. It removes its containers, volumes and the image of kvnode,
+# also after a failure. The image of Go stays for the next run: see go_image.sh.
+#
+#   COMPOSE                    the command, by default "docker compose", or else docker-compose
+#   GO_IMAGE                   the image that compiles, by default the one that go_image.sh prints
 #   PROJECT                    name of containers, volumes and image
 #   NODE_1_PORT, _2_, _3_      ports on the loopback interface, by default 18080 to 18082
 #   REDIS_1_PORT, _2_, _3_     ports for Redis clients, by default 17001 to 17003
@@ -17,10 +20,12 @@ if ! docker info >/dev/null 2>&1; then
 	echo "skipped: no Docker engine"
 	exit 0
 fi
-if docker compose version >/dev/null 2>&1; then
-	compose="docker compose"
+if [ -n "${COMPOSE:-}" ]; then
+	program=$COMPOSE
+elif docker compose version >/dev/null 2>&1; then
+	program="docker compose"
 elif docker-compose version >/dev/null 2>&1; then
-	compose="docker-compose"
+	program="docker-compose"
 else
 	echo "compose_test: there is a Docker engine, but neither docker compose nor docker-compose: install one" >&2
 	exit 1
@@ -28,16 +33,23 @@ fi
 
 project=${PROJECT:-clusterkit-test-$$}
 wait=${WAIT:-60}
-export KVNODE_IMAGE=$project PARTITION_COUNT=16 REPLICATION_FACTOR=3 MIN_IN_SYNC=2
+export KVNODE_IMAGE=localhost/$project PARTITION_COUNT=16 REPLICATION_FACTOR=3 MIN_IN_SYNC=2
 export NODE_1_PORT=${NODE_1_PORT:-18080} NODE_2_PORT=${NODE_2_PORT:-18081} NODE_3_PORT=${NODE_3_PORT:-18082}
 export REDIS_1_PORT=${REDIS_1_PORT:-17001} REDIS_2_PORT=${REDIS_2_PORT:-17002} REDIS_3_PORT=${REDIS_3_PORT:-17003}
 export REDIS_CLUSTER_1_PORT=${REDIS_CLUSTER_1_PORT:-17101} REDIS_CLUSTER_2_PORT=${REDIS_CLUSTER_2_PORT:-17102} REDIS_CLUSTER_3_PORT=${REDIS_CLUSTER_3_PORT:-17103}
-docker_compose="$compose -p $project"
-compose="$docker_compose -f docker/compose.yaml"
+compose="$program -p $project"
+secure="$program -p $project-secure -f docker/compose.secure.yaml"
 dir=$(mktemp -d)
 export XDG_CONFIG_HOME=$dir # for kvctl login
 
 say() { echo "compose_test: $*"; }
+
+# quietly shows the output of a command only if it fails.
+quietly() {
+	"$@" >"$dir/output" 2>&1 && return
+	cat "$dir/output"
+	return 1
+}
 
 finish() {
 	status=$?
@@ -45,8 +57,10 @@ finish() {
 	if [ "$status" -ne 0 ]; then
 		say "failed; the last log lines of the cluster:"
 		$compose logs --no-color --tail=40 || true
+		$secure logs --no-color --tail=40 || true
 	fi
-	$compose down -v --remove-orphans >"$dir/down" 2>&1 || cat "$dir/down"
+	quietly $compose down -v --remove-orphans || true
+	quietly $secure down -v --remove-orphans || true
 	docker rmi -f "$KVNODE_IMAGE" >/dev/null 2>&1 || true
 	rm -rf "$dir"
 	exit "$status"
@@ -70,6 +84,14 @@ expect() {
 		say "$1 is '$got', want '$2'"
 		return 1
 	fi
+}
+
+# expect_all reads the keys of the first cluster through each node.
+expect_all() {
+	for node in "$one" "$two" "$three"; do
+		for i in {1..10}; do KVCTL_ENDPOINTS=$node expect "key-$i" "first $i"; done
+		for i in {11..30}; do KVCTL_ENDPOINTS=$node expect "key-$i" "second $i"; done
+	done
 }
 
 # in_sync succeeds when all nodes are alive and every partition has three copies
@@ -98,17 +120,32 @@ operate() {
 	[ "$(kvctl --endpoints "$two" migration throttle | grep -c '^node-[123] ')" -eq 3 ]
 }
 
-say "build"
-mkdir -p "$dir/context/image/data" "$dir/context/image/token"
-cp LICENSE "$dir/context/"
-CGO_ENABLED=0 GOOS=linux GOARCH=$(docker version --format '{{.Server.Arch}}') \
-	go build -o "$dir/context/image/" ./cmd/kvnode ./cmd/kvctl
-go build -o bin/kvctl ./cmd/kvctl
-docker build --target host -t "$KVNODE_IMAGE" -f docker/Dockerfile "$dir/context" >"$dir/build" 2>&1 ||
-	{ cat "$dir/build"; exit 1; }
+# check_images checks what Compose makes of a file, for a user who sets no variable. Only some
+# engines refuse two builds of one name, and a failed pull is only a warning.
+check_images() {
+	env -u KVNODE_IMAGE $program -f "$1" config >"$dir/config"
+	if [ "$(grep -c '^    build:' "$dir/config")" -ne 1 ]; then
+		say "$1: exactly one service must build the image"
+		return 1
+	fi
+	for line in 'image: localhost/kvnode' 'pull_policy: never'; do
+		if [ "$(grep -cx "    $line" "$dir/config")" -ne 3 ]; then
+			say "$1: each of the three services must have '$line'"
+			return 1
+		fi
+	done
+}
 
-say "start three nodes"
-$compose up -d --no-build >"$dir/up" 2>&1 || { cat "$dir/up"; exit 1; }
+say "check the files with $($program version | sed -n 1p)"
+for file in compose.yaml docker/compose.yaml docker/compose.secure.yaml; do
+	check_images "$file"
+done
+quietly make build
+GO_IMAGE=${GO_IMAGE:-$(docker/go_image.sh)}
+export GO_IMAGE
+
+say "build on $GO_IMAGE, and start three nodes"
+quietly $compose up -d
 one=127.0.0.1:$NODE_1_PORT two=127.0.0.1:$NODE_2_PORT three=127.0.0.1:$NODE_3_PORT
 export KVCTL_ENDPOINTS=$one,$two,$three
 await_in_sync
@@ -118,10 +155,10 @@ for i in {1..20}; do put "key-$i" "first $i"; done
 for i in {1..20}; do expect "key-$i" "first $i"; done
 operate
 
-say "the file at the root finds the same containers, and has nothing to change"
+say "the file in docker/ finds the same containers, and has nothing to change"
 containers=$($compose ps -q | sort)
-$docker_compose up -d --no-build >"$dir/up" 2>&1 || { cat "$dir/up"; exit 1; }
-[ "$($docker_compose ps -q | sort)" = "$containers" ]
+quietly $compose -f docker/compose.yaml up -d
+[ "$($compose -f docker/compose.yaml ps -q | sort)" = "$containers" ]
 grep -qx COMPOSE_PROJECT_NAME=docker .env # the same holds without -p
 
 say "write through the Redis port"
@@ -152,25 +189,32 @@ KVCTL_ENDPOINTS=$one,$two,$three
 await_in_sync
 
 say "read everything through each node"
-for KVCTL_ENDPOINTS in "$one" "$two" "$three"; do
-	for i in {1..10}; do expect "key-$i" "first $i"; done
-	for i in {11..30}; do expect "key-$i" "second $i"; done
-done
+expect_all
 
 say "start a cluster with users"
-$compose down -v >"$dir/down" 2>&1
-compose="$docker_compose -f docker/compose.secure.yaml"
-$compose up -d --no-build >"$dir/up" 2>&1 || { cat "$dir/up"; exit 1; }
-KVCTL_ENDPOINTS=$one,$two,$three
-$compose exec -T node-1 /kvctl --timeout "${wait}s" cluster wait
+quietly $compose down
+quietly $secure up -d
+$secure exec -T node-1 /kvctl --timeout "${wait}s" cluster wait
 if kvctl set key value 2>"$dir/refused"; then
 	say "a client without a token can write"
 	exit 1
 fi
-$compose exec -T node-1 /kvctl user create tester --role admin | kvctl login
+$secure exec -T node-1 /kvctl user create tester --role admin | kvctl login
 await_in_sync
 put key secret
 expect key secret
 operate
+quietly $secure down -v
+export XDG_CONFIG_HOME=$dir/anonymous # without that login
+
+say "start the first cluster again, in new containers on its volumes"
+quietly $compose up -d
+await_in_sync
+expect_all
+$compose exec -T node-1 /kvctl --timeout "${wait}s" set greeting hello
+expect greeting hello
+
+say "run the load tester"
+bin/loadtest run --clients 8 --keys 1000 --warmup 1s --duration 5s
 
 say "passed: nothing was lost"

@@ -87,7 +87,7 @@ spec:
       containers:
         - name: kvnode
           # Built with docker/Dockerfile. Use the name that it has in your registry.
-          image: clusterkit/kvnode
+          image: localhost/kvnode
           env:
             - name: NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
