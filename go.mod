@@ -2,6 +2,9 @@ module github.com/skshohagmiah/clusterkit
 
 go 1.26.0
 
+// The oldest Go for releases. It does not apply to programs that import this module.
+toolchain go1.26.8
+
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
 	github.com/KimMachineGun/automemlimit v1.0.2

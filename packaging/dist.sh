@@ -5,6 +5,16 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+# The binaries contain the standard library, so an old patch of Go would ship its known faults.
+# Go fetches the toolchain of go.mod by itself, unless GOTOOLCHAIN forbids that.
+oldest=$(sed -n 's/^toolchain //p' go.mod)
+toolchain=$(go env GOVERSION)
+if ! printf '%s\n' "${oldest:?go.mod has no toolchain line}" "$toolchain" | sort -C -V; then
+	echo "dist: this is $toolchain, and a release needs $oldest or later: install the newest patch of Go, or set GOTOOLCHAIN=auto" >&2
+	exit 1
+fi
+echo "dist: building with $toolchain"
+
 version=${VERSION:-$(git describe --tags --match 'v*' 2>/dev/null || echo "v0.0.0-$(git rev-parse --short=12 HEAD)")}
 version=${version#v}
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
@@ -51,8 +61,8 @@ for arch in ${ARCHS:-amd64 arm64}; do
 		mkdir -p "$context/image/data" "$context/image/token"
 		cp LICENSE "$context"
 		cp "$work/$name/kvnode" "$work/$name/kvctl" "$context/image"
-		docker build --quiet --platform "linux/$arch" --target host -t "clusterkit/kvnode:$version-$arch" -f docker/Dockerfile "$context" >/dev/null
-		docker save "clusterkit/kvnode:$version-$arch" | gzip -n >"$dist/kvnode_${version}_image_$arch.tar.gz"
+		docker build --quiet --platform "linux/$arch" --target host -t "localhost/kvnode:$version-$arch" -f docker/Dockerfile "$context" >/dev/null
+		docker save "localhost/kvnode:$version-$arch" | gzip -n >"$dist/kvnode_${version}_image_$arch.tar.gz"
 	fi
 done
 cd "$dist"

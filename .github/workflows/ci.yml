@@ -13,5 +13,6 @@ jobs:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0} # the linters and make compat need the released commits
       - uses: actions/setup-go@v5
-        with: {go-version-file: go.mod}
+        with: {go-version: 1.26.x, check-latest: true} # the newest patch; go.mod names the oldest
+      - run: docker pull golang:1.26 # the compose test then builds on the image that users get
       - run: .ci/run

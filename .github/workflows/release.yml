@@ -12,7 +12,8 @@ jobs:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0}
       - uses: actions/setup-go@v5
-        with: {go-version-file: go.mod}
+        with: {go-version: 1.26.x, check-latest: true} # the newest patch; go.mod names the oldest
+      - run: docker pull golang:1.26 # the compose test then builds on the image that users get
       - run: .ci/run
       - run: make dist
       - run: gh release create "$GITHUB_REF_NAME" bin/dist/* --title "$GITHUB_REF_NAME" --notes "See CHANGELOG.md"
