@@ -167,7 +167,7 @@ func TestImports(t *testing.T) {
 	}{
 		{"badger", []string{badger}, []string{module + "/kvstore/internal/storage"}, true},
 		{"raft", []string{raft, "github.com/hashicorp/raft-boltdb"}, []string{module + "/clusterkit"}, true},
-		{"flags and signals", []string{"flag", cobra, "os/signal"}, append(programs, module+"/internal/notation"), false},
+		{"flags and signals", []string{"flag", cobra, "os/signal"}, append(programs, module+"/internal/notation", module+"/internal/logqueue"), false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			users := 0

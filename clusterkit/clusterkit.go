@@ -22,6 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
@@ -39,6 +40,8 @@ type ClusterKit struct {
 	clock     Clock
 	log       *slog.Logger
 	api       *api
+	// logs holds the lines of log until Options.Logger has written them.
+	logs *logqueue.Queue
 
 	state       *state.Machine
 	watch       *state.Watchers
@@ -128,6 +131,7 @@ func NewClusterKit(o Options) (*ClusterKit, error) {
 		err = ck.metrics.register()
 	}
 	if err != nil {
+		ck.logs.Close()
 		return nil, errors.Join(err, dir.Close())
 	}
 	return ck, nil
@@ -156,7 +160,8 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.ctx, ck.cancel = context.WithCancel(context.Background())
 	ck.starting, ck.abortStart = context.WithCancel(ck.ctx)
 	ck.inCluster, ck.leave = context.WithCancel(ck.ctx)
-	ck.log = opts.Logger.With("node", opts.NodeID)
+	ck.logs = logqueue.Open(opts.Logger)
+	ck.log = ck.logs.Logger(opts.Logger).With("node", opts.NodeID)
 	ck.metrics = &metrics{ck: ck, seen: newMapCounters(ck.joined)}
 	ck.state = &state.Machine{Published: ck.published, Failed: ck.fail}
 	ck.watch = state.NewWatchers(ck.state.Map)

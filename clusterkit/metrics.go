@@ -38,6 +38,7 @@ var (
 	metricCommitted  = desc("raft_commit_index", "Index of the last entry that this node knows to be committed.")
 	metricContact    = desc("raft_last_contact_seconds", "Time since this node last heard from the Raft leader, 0 on the leader itself.")
 	metricServers    = desc("raft_servers", "Raft servers, by whether they vote.", "suffrage")
+	metricDropped    = desc("log_lines_dropped_total", "Log lines that were lost, because the log was not read in time or could not be written.")
 )
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
@@ -50,6 +51,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 		metricMapVersion, metricNodes, metricDraining, metricPartitions, metricHealth, metricForced, metricMoves, metricPaused, metricCopies,
 		metricLease, metricLeaseLeft, metricRenewals,
 		metricLeader, metricTerm, metricApplied, metricCommitted, metricContact, metricServers,
+		metricDropped,
 	} {
 		ch <- d
 	}
@@ -73,6 +75,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	m.ck.api.Requests.Collect(ch)
 	s := scrape(ch)
 	s.session(m.ck)
+	s.counter(metricDropped, m.ck.logs.Dropped())
 	if r := m.ck.addressBook.Raft.Load(); r != nil {
 		s.raft(r)
 	}
@@ -195,4 +198,8 @@ func (m *metrics) register() error {
 	return nil
 }
 
-func (m *metrics) unregister() { m.ck.opts.Registerer.Unregister(m) }
+// unregister is the last step of a stop. It first waits for the queued log lines.
+func (m *metrics) unregister() {
+	m.ck.logs.Close()
+	m.ck.opts.Registerer.Unregister(m)
+}

@@ -155,7 +155,10 @@ type Options struct {
 	// controls access to the API. Neither address needs it with a custom Network.
 	Insecure bool
 
-	// Logger receives the log messages. Default: [slog.Default].
+	// Logger receives the log messages, in order and from a goroutine of the node. So a logger
+	// that blocks holds up nothing: the node keeps the newest 10,000 lines or 4 MiB, and counts
+	// the others as dropped. [ClusterKit.Stop] waits for the queued lines unless the logger has
+	// stalled. The process survives SIGPIPE while the node writes a line. Default: [slog.Default].
 	Logger *slog.Logger
 	// Registerer receives the metrics, whose names start with "clusterkit_". Default: a
 	// registry of this node's own.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"slices"
@@ -88,6 +89,7 @@ func (p *ports) transport(ck *ClusterKit, log hclog.Logger) *raftnode.Transport 
 // serve answers on both ports.
 func (p *ports) serve(ck *ClusterKit) {
 	p.control = &http.Server{Handler: controlHandler(ck.controller, ck.process, ck.handleAnnouncement, ck.processEnded), ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: idleTimeout}
+	p.control.ErrorLog = slog.NewLogLogger(ck.log.Handler(), slog.LevelWarn)
 	p.wg.Go(func() { _ = p.control.Serve(p.streams.Requests()) })
 	if p.apiListener == nil {
 		return
@@ -95,6 +97,7 @@ func (p *ports) serve(ck *ClusterKit) {
 	p.api = &http.Server{
 		Handler: ck.Handler(), ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: idleTimeout,
 		ConnState: connlimit.New(connlimit.PerPort()).ConnState,
+		ErrorLog:  p.control.ErrorLog,
 	}
 	l := ck.SecureHTTP(p.api, p.apiListener)
 	p.wg.Go(func() { _ = p.api.Serve(l) })

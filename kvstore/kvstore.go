@@ -35,6 +35,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/durable"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
+	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/cut"
@@ -89,7 +90,8 @@ type Options struct {
 	SlowRequest time.Duration
 	// LogRetainBytes is how much log is kept for replicas that return.
 	LogRetainBytes int64
-	// Logger defaults to slog.Default, and for a [Store] to the logger of its ClusterKit.
+	// Logger defaults to slog.Default, and for a [Store] to the logger of its ClusterKit. Its
+	// lines pass through the queue of [clusterkit.Options.Logger], so it may block.
 	Logger *slog.Logger
 	// Registerer receives the metrics, which begin with "kvstore_". Default: a registry of
 	// this node, and for a [Store] that of its ClusterKit, so that GET /metrics returns them.
@@ -162,6 +164,16 @@ func Open(ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 // OpenContext is like [Open]. The context can interrupt the conversion of data from release
 // d6d9e75, which takes minutes for a large store. It has no effect on the open node.
 func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, error) {
+	logs := logqueue.Of(ck.Logger())
+	o.Logger = logs.Logger(cmp.Or(o.Logger, slog.Default()))
+	n, err := open(ctx, ck, o)
+	if err != nil {
+		logs.Flush()
+	}
+	return n, err
+}
+
+func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 	o = o.withDefaults(ck)
 	warnings, err := checkSetup(ck, o)
 	if err != nil {
@@ -176,7 +188,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 		return nil, err
 	}
 	if ck.Converted() {
-		c := protocol0.Conversion{Dir: dir, StoreID: ck.Self().Store, FS: durable.OS, Logger: cmp.Or(o.Logger, slog.Default())}
+		c := protocol0.Conversion{Dir: dir, StoreID: ck.Self().Store, FS: durable.OS, Logger: o.Logger}
 		if err := c.Run(ctx); err != nil {
 			return nil, fmt.Errorf("cannot convert %q from release d6d9e75: %w", dir, err)
 		}
@@ -191,7 +203,7 @@ func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*No
 	}
 	ck.HandlePartitionChange(store.Migrate)
 	ck.HandleWarnings(func() []string { return slices.Concat(ck.Warnings(), store.SlowWarnings(), store.SlowPeerWarnings()) })
-	n := &Node{ck: ck, log: cmp.Or(o.Logger, slog.Default()), node: store, router: node.NewRouter(store), users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 3)}
+	n := &Node{ck: ck, log: o.Logger, node: store, router: node.NewRouter(store), users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 3)}
 	n.application = new(application)
 	n.hosts = &knownHosts{names: hostNames, own: ownHosts(ck)}
 	n.keys = keyspace.New(store, n.router)

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -257,6 +258,7 @@ func (s *Store) Wait(ctx context.Context) error {
 		s.mu.Unlock()
 	}
 	if err := s.node.Failure(); err != nil {
+		logqueue.Of(s.node.log).FlushBriefly()
 		return err
 	}
 	return errors.Join(cause, s.Close())

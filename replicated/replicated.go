@@ -42,6 +42,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
+	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 )
 
 // StateMachine is the state of one partition. It receives the commands for the keys
@@ -109,7 +110,8 @@ type Options struct {
 	// partition have stopped and no version of the program can repeat their commands.
 	AcceptChangedAnswers bool
 	// Logger receives the log messages. Default: the logger of the ClusterKit with
-	// [Open], and [slog.Default] with [Attach].
+	// [Open], and [slog.Default] with [Attach]. Its lines pass through the queue of
+	// [clusterkit.Options.Logger], so it may block.
 	Logger *slog.Logger
 	// Registerer receives the metrics, whose names start with "replicated_". Default:
 	// that of the ClusterKit with [Open], so that GET /metrics returns them, and a new
@@ -172,10 +174,12 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 	if o.Registerer == nil {
 		o.Registerer = prometheus.NewRegistry()
 	}
-	s := &Store[S]{ck: ck, log: cmp.Or(o.Logger, slog.Default()), closed: make(chan struct{})}
+	logs := logqueue.Of(ck.Logger())
+	s := &Store[S]{ck: ck, log: logs.Logger(cmp.Or(o.Logger, slog.Default())), closed: make(chan struct{})}
 	dir := filepath.Join(dataDir, "replicated")
 	var err error
 	if s.machines, err = openMachines(filepath.Join(dir, "state"), program[S]{create, o.AcceptChangedAnswers}, ck, s.log); err != nil {
+		logs.Flush()
 		return nil, err
 	}
 	s.node, err = engine.Open(engine.Options{
@@ -186,6 +190,7 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 	})
 	if err != nil {
 		s.machines.close()
+		logs.Flush()
 		return nil, err
 	}
 	s.machines.node, s.machines.client = s.node, s.node.NewClient()
@@ -273,6 +278,7 @@ func (s *Store[S]) Run(ctx context.Context) error {
 		}
 		return s.Close() // which another goroutine has called
 	case <-s.node.Failed():
+		logqueue.Of(s.log).FlushBriefly()
 		return s.node.Failure() // nothing is closed, so that the other nodes take over at once
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"regexp"
 	"syscall"
 
@@ -33,15 +32,16 @@ func (u usageError) Unwrap() error { return u.error }
 
 // run runs the program and returns its exit code. Tests call it instead of main.
 func run(ctx context.Context, args []string, getenv func(string) string, stdout, stderr io.Writer) int {
-	root := newCommand(args, getenv, stderr)
+	out := newOutputs(stdout, stderr)
+	root := newCommand(args, getenv, out)
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
 	err := root.ExecuteContext(ctx)
+	out.finish(err)
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintf(stderr, "kvnode: %s\n", inSettingNames(err.Error()))
 	if errors.Is(err, syscall.EADDRINUSE) || errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return exitError // a restart may help, for example when the network is up after a reboot
 	}
@@ -56,7 +56,7 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdout,
 	return exitError
 }
 
-func newCommand(args []string, getenv func(string) string, stderr io.Writer) *cobra.Command {
+func newCommand(args []string, getenv func(string) string, out *outputs) *cobra.Command {
 	cfg, from := defaults(), sources{}
 	root := &cobra.Command{
 		Use:           "kvnode",
@@ -76,8 +76,9 @@ func newCommand(args []string, getenv func(string) string, stderr io.Writer) *co
 			}
 			r := &reloader{args: args, getenv: getenv, cfg: cfg, flags: cmd.Flags()}
 			r.level.Set(cfg.LogLevel)
-			log := slog.New(slog.NewTextHandler(stderr, &slog.HandlerOptions{Level: &r.level}))
-			return serve(cmd.Context(), cfg, r, cmd.OutOrStdout(), log)
+			restore := out.captureStandardLog()
+			defer restore()
+			return serve(cmd.Context(), cfg, r, out.queuedStdout(), out.logger(&r.level))
 		},
 	}
 	cfg.register(root.PersistentFlags())
@@ -106,7 +107,7 @@ func newCommand(args []string, getenv func(string) string, stderr io.Writer) *co
 			}
 			err := cfg.check(cmd.Flags().Changed)
 			for _, warning := range cfg.warnings(false) {
-				fmt.Fprintln(stderr, "kvnode: warning:", warning)
+				fmt.Fprintln(cmd.ErrOrStderr(), "kvnode: warning:", warning)
 			}
 			return err
 		},

@@ -21,6 +21,12 @@ import (
 // enoughFiles are the file descriptors that 100 GiB of data and some clients need.
 const enoughFiles = 16384
 
+// diskFailure is an error after which the node was not stopped. Its session prevents a failover
+// until the process ends.
+type diskFailure struct{ error }
+
+func (d diskFailure) Unwrap() error { return d.error }
+
 // serve runs the node until the context ends or the node fails.
 func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log *slog.Logger) error {
 	reloads := make(chan os.Signal, 1) // a signal during the start waits here
@@ -117,6 +123,8 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 // during the start and a removal from the cluster are normal stops.
 func outcome(err error, store *kvstore.Store, log *slog.Logger) error {
 	switch {
+	case err != nil && store.Node().Failure() != nil:
+		return diskFailure{err}
 	case errors.Is(err, clusterkit.ErrLeft):
 		log.Info("this node has left the cluster, stopping")
 		return store.Close()

@@ -12,6 +12,8 @@ import (
 	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 )
 
 // roleVariable is the environment variable that tells a new process of this program what it
@@ -70,7 +72,9 @@ func Main() {
 		if err == nil {
 			os.Exit(code)
 		}
-		fmt.Fprintf(os.Stderr, "no companion process, so other nodes take over later after a crash: %v\n", err)
+		logs := logqueue.New()
+		fmt.Fprintf(logs.Writer(os.Stderr), "no companion process, so other nodes take over later after a crash: %v\n", err)
+		logs.Close()
 	}
 }
 
