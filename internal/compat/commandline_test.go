@@ -33,9 +33,12 @@ var samples = map[string]string{
 func flagsIn(help string) (flags []flag) {
 	for _, m := range flagLine.FindAllStringSubmatch(help, -1) {
 		value, ok := samples[m[3]]
-		if m[2] == "log-level" { // the first release shows no type for it
+		switch {
+		case m[2] == "log-level": // the first release shows no type for it
 			value = "warn"
-		} else if !ok {
+		case m[2] == "db", m[2] == "databases":
+			value = "15"
+		case !ok:
 			value = "100"
 		}
 		flags = append(flags, flag{short: m[1], name: m[2], value: value})
