@@ -2,21 +2,71 @@
 package version
 
 import (
+	"regexp"
 	"runtime/debug"
 	"strings"
 )
 
-// String returns the version of the module, with the commit that the program was built from.
+// Next is the number of the release that this tree will become.
+const Next = "0.3.0"
+
+const module = "github.com/skshohagmiah/clusterkit"
+
+// commitDigits is the length of a commit in a version.
+const commitDigits = 12
+
+// pseudoVersion matches the end of the version that Go gives a commit without a tag.
+var pseudoVersion = regexp.MustCompile(`\d{14}-([0-9a-f]{12})(\+dirty)?$`)
+
+// String returns the version of the program, with the commit that it was built from. A program
+// of this module has the number of its tag, or else [Next] with the suffix "-dev". An
+// application that contains the library has the version of its own module.
 func String() string {
 	info, ok := debug.ReadBuildInfo()
-	if !ok || info.Main.Version == "" {
+	if !ok {
 		return "unknown"
 	}
+	return describe(info)
+}
+
+func describe(info *debug.BuildInfo) string {
 	version := info.Main.Version
+	commit := commitOf(info)
+	if info.Main.Path == module {
+		version = number(version)
+	}
+	switch {
+	case version == "":
+		return "unknown"
+	case strings.Contains(version, commit):
+		return version
+	default:
+		return version + " (" + commit + ")"
+	}
+}
+
+// number returns the release number for a version that Go has given this module.
+func number(version string) string {
+	tag, isVersion := strings.CutPrefix(version, "v")
+	switch {
+	case isVersion && !pseudoVersion.MatchString(version):
+		return tag
+	case strings.HasSuffix(version, "+dirty"):
+		return Next + "-dev+dirty"
+	default:
+		return Next + "-dev"
+	}
+}
+
+// commitOf returns the commit of a build, or "" if it is unknown.
+func commitOf(info *debug.BuildInfo) string {
 	for _, s := range info.Settings {
-		if s.Key == "vcs.revision" && len(s.Value) >= 12 && !strings.Contains(version, s.Value[:12]) {
-			version += " (" + s.Value[:12] + ")"
+		if s.Key == "vcs.revision" && len(s.Value) >= commitDigits {
+			return s.Value[:commitDigits]
 		}
 	}
-	return version
+	if match := pseudoVersion.FindStringSubmatch(info.Main.Version); match != nil {
+		return match[1]
+	}
+	return ""
 }
