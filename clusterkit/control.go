@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
 // The control calls are HTTP on the control streams: POST, JSON both ways.
@@ -24,6 +25,7 @@ const (
 
 	pathAnnounce = "/announce"
 	pathProcess  = "/process"
+	pathProtocol = "/protocol"
 
 	// proposeTimeout limits a call whose context has no deadline.
 	proposeTimeout = 5 * time.Second
@@ -82,6 +84,7 @@ func controlHandler(api leaderAPI, process string, handleAnnouncement func(conte
 		writeControl(w, resp)
 	})
 	mux.HandleFunc("POST "+pathProcess, func(w http.ResponseWriter, _ *http.Request) { writeControl(w, process) })
+	mux.HandleFunc("POST "+pathProtocol, func(w http.ResponseWriter, _ *http.Request) { writeControl(w, protocol.Latest) })
 	mux.HandleFunc("POST "+companion.Path, func(w http.ResponseWriter, r *http.Request) {
 		var report companion.Report
 		if readControl(w, r, &report) {

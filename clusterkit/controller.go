@@ -114,6 +114,9 @@ func (c *controller) leadOnce(ctx context.Context) error {
 			return fmt.Errorf("create the cluster: %w", err)
 		}
 	}
+	if err := c.skipOldProtocol(ctx); err != nil {
+		return err
+	}
 	sm := lease.NewManager(term, c.clock, c.state, c.proposer.apply, !c.managed, c.log)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()

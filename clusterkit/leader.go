@@ -134,6 +134,9 @@ func (c *controller) applyEncoded(ctx context.Context, encoded []byte) (state.Re
 func (c *controller) precheck(ctx context.Context, proposed state.Command) error {
 	switch proposed := proposed.(type) {
 	case state.Register:
+		if c.maySkipProtocol() {
+			return fmt.Errorf("%w: the leader has not settled the protocol version yet", ErrNoLeader)
+		}
 		if proposed.DropCopies && !c.knowsOthers(proposed.Node) {
 			return fmt.Errorf("%w: the leader does not know yet which nodes are up", ErrNoLeader)
 		}

@@ -11,6 +11,7 @@
 //   - Keep the decoder of every format that a release has stored, and the effect of every
 //     Raft command. A disk or a backup can contain them for years. Only the code that talks
 //     to programs before [OldestPeer] can go.
+//   - Run "make compat". It opens the data of every release.
 package protocol
 
 import "fmt"

@@ -19,6 +19,9 @@ import (
 // MaxBody limits a request and a response.
 const MaxBody = 4 << 20
 
+// ErrNoSuchCall is returned when the program of the peer lacks the path of a call.
+var ErrNoSuchCall = errors.New("its program does not know this call")
+
 // Client sends requests to other nodes. It reuses connections.
 type Client struct {
 	http    *http.Client
@@ -98,6 +101,9 @@ func (c *Client) Call(ctx context.Context, peer, path string, request, response 
 		return fmt.Errorf("%w: %s: %w", fault.ErrUnknown, peer, err)
 	}
 	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusNotFound {
+		return fmt.Errorf("%w: %s answered %s: %w", fault.ErrUnknown, peer, resp.Status, ErrNoSuchCall)
+	}
 	if resp.StatusCode != http.StatusOK {
 		return fmt.Errorf("%w: %s answered %s", fault.ErrUnknown, peer, resp.Status)
 	}

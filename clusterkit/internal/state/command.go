@@ -78,6 +78,7 @@ const (
 	kindRaiseProtocol
 	kindMinInSync
 	kindRaiseEpochs
+	kindSkipToProtocol
 )
 
 // commandFormat is the first byte of every encoded command. A node that reads an
@@ -148,6 +149,8 @@ func Decode(data []byte) (Command, error) {
 		return decodeBody[SetMinInSync](data[2:])
 	case kindRaiseEpochs:
 		return decodeBody[RaiseEpochs](data[2:])
+	case kindSkipToProtocol:
+		return decodeBody[SkipToProtocol](data[2:])
 	default:
 		return nil, fmt.Errorf("decode command: unknown kind %d: upgrade this node", kind)
 	}
