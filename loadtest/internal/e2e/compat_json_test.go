@@ -19,7 +19,7 @@ import (
 func TestCompatLegacyJSON(t *testing.T) {
 	t.Parallel()
 	t.Run("converted", func(t *testing.T) { legacyJSON(t, true) })
-	t.Run("beside 1001d72", func(t *testing.T) { legacyJSON(t, false) })
+	t.Run("beside 0.1.0", func(t *testing.T) { legacyJSON(t, false) })
 }
 
 // legacyJSON runs each kvctl with each value of LEGACY_JSON, on a node that has joined another.

@@ -19,7 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
-// crashedOldNode returns a single killed node of release d6d9e75, with keys in tables and in its log.
+// crashedOldNode returns a single killed node of release 0.0.1, with keys in tables and in its log.
 func crashedOldNode(t *testing.T, place localcluster.Place) *oldCluster {
 	t.Helper()
 	c, err := localcluster.New(localcluster.Options{

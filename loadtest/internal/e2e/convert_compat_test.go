@@ -5,6 +5,7 @@ package e2e
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -22,7 +23,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
-// oldCluster is a cluster that release d6d9e75 has created.
+// oldCluster is a cluster that a release has created.
 type oldCluster struct {
 	*localcluster.Cluster
 	t    *testing.T
@@ -31,14 +32,24 @@ type oldCluster struct {
 	data dataset
 }
 
-var fullStops = map[string]func(*localcluster.Cluster, context.Context) error{
+// fullStop ends all nodes of a cluster.
+type fullStop func(*localcluster.Cluster, context.Context) error
+
+var fullStops = map[string]fullStop{
 	"SIGTERM": (*localcluster.Cluster).StopAll,
 	"SIGKILL": (*localcluster.Cluster).KillAll,
 }
 
+// startOld starts release 0.0.1, and stores keys.
 func startOld(t *testing.T, c *localcluster.Cluster) *oldCluster {
 	t.Helper()
-	o := &oldCluster{Cluster: c, t: t, old: release.Build(t, release.Protocol0, "cmd/kvnode"), ctx: within(t, 4*time.Minute), data: dataset{}}
+	return startFilled(t, c, release.Build(t, release.Protocol0, "cmd/kvnode"))
+}
+
+// startFilled starts a kvnode of any release, and stores keys.
+func startFilled(t *testing.T, c *localcluster.Cluster, binary string) *oldCluster {
+	t.Helper()
+	o := &oldCluster{Cluster: c, t: t, old: binary, ctx: within(t, 4*time.Minute), data: dataset{}}
 	o.startAll(o.old)
 	o.grow()
 	return o
@@ -79,14 +90,14 @@ func (o *oldCluster) grow() {
 		key, ttl, began := fmt.Sprint(prefix, i), time.Duration(i%3)*time.Hour, time.Now()
 		stored := datum{value: bytes.Repeat(fmt.Appendf(nil, "<value %d>", len(o.data)), size/8+1)[:size]}
 		untilExecuted(o.t, o.ctx, "write", func() error {
-			p := rdb.Pipeline()
-			p.Set(o.ctx, key, "overwritten", time.Minute)
-			p.Set(o.ctx, key, stored.value, ttl)
-			p.Set(o.ctx, key+"expired", "gone", time.Millisecond)
-			p.Set(o.ctx, key+"deleted", "gone", 0)
-			p.Del(o.ctx, key+"deleted")
-			_, err := p.Exec(o.ctx)
-			return err
+			// No pipeline: the client would repeat its refused commands after the others.
+			return errors.Join(
+				rdb.Set(o.ctx, key, "overwritten", time.Minute).Err(),
+				rdb.Set(o.ctx, key, stored.value, ttl).Err(),
+				rdb.Set(o.ctx, key+"expired", "gone", time.Millisecond).Err(),
+				rdb.Set(o.ctx, key+"deleted", "gone", 0).Err(),
+				rdb.Del(o.ctx, key+"deleted").Err(),
+			)
 		})
 		got, err := cl.Get(o.ctx, key)
 		must(o.t, "get", err)

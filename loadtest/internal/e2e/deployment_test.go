@@ -33,7 +33,8 @@ type deployment struct {
 	ctx   context.Context
 	kvctl string
 	owner *client.Client
-	data  dataset
+	// data has the keys of each database that is in use.
+	data map[int]dataset
 	// members is the first result of membership.
 	members string
 	tokens  struct{ join, writer, reader, rotated, deleted string }
@@ -41,7 +42,11 @@ type deployment struct {
 
 func startDeployment(t *testing.T, p programs) *deployment {
 	t.Helper()
-	d := &deployment{t: t, ctx: within(t, 8*time.Minute), kvctl: p.kvctl, data: dataset{}}
+	d := &deployment{t: t, ctx: within(t, 8*time.Minute), kvctl: p.kvctl, data: map[int]dataset{0: {}}}
+	if p.protocol >= protocol.Databases {
+		d.data[1] = dataset{}
+		d.data[15] = dataset{}
+	}
 	d.Cluster, d.tokens.join = startSecure(t, d.ctx, p.kvnode)
 	var err error
 	d.owner, err = client.New(client.Config{Endpoints: d.Endpoints(), JoinToken: d.tokens.join, Timeout: requestTimeout, RequestIDs: client.OnAllWrites})
@@ -54,8 +59,16 @@ func startDeployment(t *testing.T, p programs) *deployment {
 	d.tokens.deleted = d.ctl("user", "create", "former", "--role", "admin")
 	d.ctl("user", "delete", "former")
 	d.members = d.membership()
-	d.data.grow(t, d.ctx, d.owner)
+	d.grow()
 	return d
+}
+
+// grow stores more keys in each database.
+func (d *deployment) grow() {
+	d.t.Helper()
+	for database, data := range d.data {
+		data.grow(d.t, d.ctx, d.owner.Database(database))
+	}
 }
 
 // ctl runs kvctl with the join token, and returns its standard output.
@@ -104,12 +117,14 @@ func (d *deployment) check() {
 	if got := d.membership(); got != d.members {
 		d.t.Fatalf("the cluster was\n%sand is now\n%s", d.members, got)
 	}
-	d.data.check(d.t, d.ctx, d.owner)
+	for database, data := range d.data {
+		data.check(d.t, d.ctx, d.owner.Database(database))
+	}
 	d.ctl("partition", "verify", "--all")
 	for _, n := range d.Nodes() {
 		d.checkRights(n)
 	}
-	d.data.grow(d.t, d.ctx, d.owner)
+	d.grow()
 }
 
 func (d *deployment) checkRights(n *localcluster.Node) {

@@ -29,7 +29,12 @@ func plainRedis(t *testing.T, o redis.Options) *redis.Client {
 func (d *deployment) checkRedis() {
 	d.t.Helper()
 	for _, n := range d.Nodes() {
-		cl := plainRedis(d.t, redis.Options{Addr: n.RESPAddr, Password: d.tokens.writer, TLSConfig: &tls.Config{InsecureSkipVerify: true}})
+		cl := redis.NewClient(&redis.Options{
+			Addr: n.RESPAddr, Password: d.tokens.writer, TLSConfig: &tls.Config{InsecureSkipVerify: true},
+			MaxRetries: -1, ReadTimeout: 30 * time.Second,
+		})
+		// Not at the end of the test: closing a TLS connection to a node that has ended can fail.
+		defer func() { must(d.t, "close", cl.Close()) }()
 		for i := range 12 {
 			key := fmt.Sprintf("app/{%d}%d", i, rand.Uint64())
 			var all []redis.Cmder

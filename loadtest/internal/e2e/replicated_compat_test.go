@@ -134,14 +134,20 @@ func TestCompatCacheFullStop(t *testing.T) {
 		for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 			t.Run(signal.String(), func(t *testing.T) {
 				t.Parallel()
-				nodes, contents := startFilledCaches(t, release.Build(t, r.Commit, "examples/cache"))
-				replaceProgram(today, signal, nodes...)
-				contents.check()
-				contents.grow()
-				contents.check()
+				upgradeStoppedCaches(t, r, signal, today)
 			})
 		}
 	})
+}
+
+// upgradeStoppedCaches ends all nodes of the examples/cache of a release, and starts another
+// build on their data.
+func upgradeStoppedCaches(t *testing.T, r release.Release, signal syscall.Signal, binary string) {
+	nodes, contents := startFilledCaches(t, release.Build(t, r.Commit, "examples/cache"))
+	replaceProgram(binary, signal, nodes...)
+	contents.check()
+	contents.grow()
+	contents.check()
 }
 
 // TestCompatUpdateOnceKeepsItsAnswers covers what examples/cache does not store: the IDs,

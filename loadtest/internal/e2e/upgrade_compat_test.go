@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"bytes"
-	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/release"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
 // eachRelease runs a parallel subtest for each release since a protocol version.
@@ -71,6 +69,17 @@ var eagerRaftSnapshots = mutation.Edit{
 	New:  "c.SnapshotThreshold, c.SnapshotInterval = 1, 200*time.Millisecond",
 }
 
+// editedNodeOf builds the kvnode of a release with the edits of all tests, so that they share
+// one compilation. No edit changes a format.
+func editedNodeOf(t *testing.T, r release.Release) string {
+	t.Helper()
+	edits := []mutation.Edit{eagerRaftSnapshots}
+	if r.Protocol >= protocol.Transactions {
+		edits = append(edits, stallingCoordinator...)
+	}
+	return release.BuildEdited(t, r.Commit, "cmd/kvnode", edits...)
+}
+
 // awaitRaftSnapshots waits until every node has a Raft snapshot that includes users.
 func (d *deployment) awaitRaftSnapshots() {
 	d.t.Helper()
@@ -90,38 +99,41 @@ func (d *deployment) awaitRaftSnapshots() {
 // program fails to read.
 func TestCompatFullStop(t *testing.T) {
 	eachRelease(t, 1, func(t *testing.T, r release.Release) {
-		old, counters := programsOf(t, r), release.BuildAgainst(t, r.Commit, countersSource)
-		eager := old
-		eager.kvnode = release.BuildEdited(t, r.Commit, "cmd/kvnode", eagerRaftSnapshots)
-		for name, stop := range map[string]func(*localcluster.Cluster, context.Context) error{
-			"SIGTERM": (*localcluster.Cluster).StopAll,
-			"SIGKILL": (*localcluster.Cluster).KillAll,
-		} {
+		for name, stop := range fullStops {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
-				d := startDeployment(t, eager)
-				start := func(binary string) {
-					for i := range d.Nodes() {
-						d.Install(i, binary)
-						must(t, "restart", d.Restart(d.ctx, i))
-					}
-					d.settle()
-				}
-				d.awaitRaftSnapshots()
-				// A clean stop moves the first keys into tables. Later ones may be only in the log.
-				must(t, "stop", d.StopAll(d.ctx))
-				start(old.kvnode)
-				load := d.startCounters(counters, time.Hour)
-				d.data.grow(t, d.ctx, d.owner)
-				must(t, "stop", stop(d.Cluster, d.ctx))
-				start(kvnode)
-				d.awaitProtocol(protocol.Latest)
-				d.check()
-				load.check()
-				load.finish()
+				upgradeAfterFullStop(t, r, stop, todaysPrograms())
 			})
 		}
 	})
+}
+
+// upgradeAfterFullStop stops a cluster of a release under load, and starts other programs on
+// its data.
+func upgradeAfterFullStop(t *testing.T, r release.Release, stop fullStop, to programs) {
+	old := programsOf(t, r)
+	edited := old
+	edited.kvnode = editedNodeOf(t, r)
+	d := startDeployment(t, edited)
+	start := func(binary string) {
+		for i := range d.Nodes() {
+			d.Install(i, binary)
+			must(t, "restart", d.Restart(d.ctx, i))
+		}
+		d.settle()
+	}
+	d.awaitRaftSnapshots()
+	// A clean stop moves the first keys into tables. Later ones may be only in the log.
+	must(t, "stop", d.StopAll(d.ctx))
+	start(old.kvnode)
+	load := d.startLoad(release.BuildAgainst(t, r.Commit, countersSource), time.Hour)
+	d.grow()
+	must(t, "stop", stop(d.Cluster, d.ctx))
+	start(to.kvnode)
+	d.awaitProtocol(to.protocol)
+	d.check()
+	load.check()
+	load.finish()
 }
 
 // TestCompatPartitionsMoveBetweenReleases moves the only copy of each partition to a node of
@@ -153,23 +165,32 @@ func TestCompatPartitionsMoveBetweenReleases(t *testing.T) {
 }
 
 func TestCompatBackupIsRestored(t *testing.T) {
-	eachRelease(t, 1, func(t *testing.T, r release.Release) {
-		old, dir := startDeployment(t, programsOf(t, r)), t.TempDir()
-		began := time.Now()
-		old.ctl("backup", dir)
-		old.Close()
-		c := startCluster(t, old.ctx, 1, "PARTITION_COUNT=3")
-		ctl(t, old.ctx, c, "backup", "verify", dir)
-		ctl(t, old.ctx, c, "restore", dir)
-		// A backup has no versions, and the latency of its requests moves the expiry.
-		took := time.Since(began)
-		for key, want := range old.data {
+	eachRelease(t, 1, func(t *testing.T, r release.Release) { restoreBackupOf(t, r, todaysPrograms()) })
+}
+
+// restoreBackupOf makes a backup with the programs of a release, and restores it with others.
+func restoreBackupOf(t *testing.T, r release.Release, to programs) {
+	old, dir := startDeployment(t, programsOf(t, r)), t.TempDir()
+	began := time.Now()
+	old.ctl("backup", dir)
+	old.Close()
+	c := newCluster(t, 1, "PARTITION_COUNT=3")
+	c.Install(0, to.kvnode)
+	must(t, "start", c.Restart(old.ctx, 0))
+	must(t, "wait", c.WaitInSync(old.ctx))
+	restored := &deployment{Cluster: c, t: t, ctx: old.ctx, kvctl: to.kvctl}
+	restored.ctl("backup", "verify", dir)
+	restored.ctl("restore", dir)
+	// A backup has no versions, and the latency of its requests moves the expiry.
+	took := time.Since(began)
+	for database, data := range old.data {
+		for key, want := range data {
 			want.version = ""
 			if !want.latest.IsZero() {
 				want.earliest, want.latest = want.earliest.Add(-took), want.latest.Add(took)
 			}
-			old.data[key] = want
+			data[key] = want
 		}
-		old.data.check(t, old.ctx, clientOf(t, c, 0))
-	})
+		data.check(t, old.ctx, clientOf(t, c, 0).Database(database))
+	}
 }

@@ -62,11 +62,11 @@ var upgradeSteps = []struct {
 }
 
 // rollingUpgrade takes three nodes through upgradeSteps while counters, a build of
-// testdata/counters, uses them. What was stored at any step stays as it was.
+// testdata/counters, and transactions use them. What was stored at any step stays as it was.
 func rollingUpgrade(t *testing.T, from, to programs, counters string) {
 	c := startDeployment(t, from)
 	ctx, old := c.ctx, from.kvnode
-	load := c.startCounters(counters, 30*time.Second)
+	load := c.startLoad(counters, 30*time.Second)
 	restart := func(i int, signal syscall.Signal, binary string) {
 		t.Helper()
 		t.Logf("%s is %v, and returns as %s", c.Nodes()[i].ID, signal, binary)
@@ -76,7 +76,7 @@ func rollingUpgrade(t *testing.T, from, to programs, counters string) {
 		}
 		must(t, "stop", end(ctx, i))
 		// The node misses some writes. The client also settles on another node, which matters
-		// because release 1001d72 refuses valid tokens while it starts.
+		// because release 0.1.0 refuses valid tokens while it starts.
 		load.check()
 		c.Install(i, binary)
 		must(t, "restart", c.Restart(ctx, i))
@@ -115,7 +115,7 @@ func rollingUpgrade(t *testing.T, from, to programs, counters string) {
 	// The old program can neither return nor join.
 	must(t, "stop", c.Stop(ctx, 0))
 	c.Install(0, old)
-	refusal := regexp.MustCompile("start the newer program|use a matching version") // the second is that of 1001d72
+	refusal := regexp.MustCompile("start the newer program|use a matching version") // the second is that of 0.1.0
 	if err := c.Restart(ctx, 0); err == nil || !refusal.MatchString(err.Error()) {
 		t.Errorf("the old program starts with the data of the next version: %v", err)
 	}

@@ -5,7 +5,7 @@
 // The arguments are the endpoints. It answers each line of input with a line of output, after
 // more writes have succeeded. It stops at the end of its input.
 //
-// Tests build it against each release, so it may use only the API of release 1001d72.
+// Tests build it against each release, so it may use only the API of release 0.1.0.
 package main
 
 import (

@@ -31,7 +31,7 @@ func main() {
 		at, err := store.UpdateOnce(r.Context(), r.PathValue("id"), nil, r.PathValue("id"))
 		replicated.WriteHTTP(w, at, err)
 	})
-	// Tests also build this file against release 1001d72, which has no Warnings.
+	// Tests also build this file against release 0.1.0, which has no Warnings.
 	if s, ok := any(store).(interface{ Warnings() []string }); ok {
 		store.HandleFunc("GET /warnings", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, s.Warnings()) })
 	}

@@ -1,0 +1,114 @@
+//go:build compat
+
+package e2e
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/mutation"
+	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/release"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+const coordinatorFile = "kvstore/internal/txn/coordinator.go"
+
+// stallingCoordinator makes a transaction hang for good after all participants have committed
+// their intents. It hangs before its decision if its keys end in "undecided", and after the
+// commit of the decision if they end in "committed".
+var stallingCoordinator = []mutation.Edit{
+	{File: coordinatorFile, Old: "\tdecide := c.decide(id, locks)\n", New: "\tc.stall(\"undecided\")\n\tdecide := c.decide(id, locks)\n"},
+	{File: coordinatorFile, Old: "\tcase decide.answered:\n", New: "\tcase decide.answered:\n\t\tc.stall(\"committed\")\n"},
+	{File: coordinatorFile, Old: "\t\"slices\"\n", New: "\t\"slices\"\n\t\"strings\"\n"},
+	{File: coordinatorFile, Old: "func (c *coordinator) others()", New: `func (c *coordinator) stall(stage string) {
+	if key := string(c.parts[0].wants[0].Key); strings.HasSuffix(key, stage) && c.request.Writes {
+		println("stalled: " + key[strings.Index(key, "db"):][:4] + stage)
+		select {}
+	}
+}
+
+func (c *coordinator) others()`},
+}
+
+// stalledTransaction overwrites keys of several partitions in one database.
+type stalledTransaction struct {
+	database int
+	stage    string // see stallingCoordinator
+}
+
+func (s stalledTransaction) keys() (keys []string) {
+	for i := range 8 {
+		keys = append(keys, fmt.Sprintf("db%02d/%d/%s", s.database, i, s.stage))
+	}
+	return keys
+}
+
+// set writes a value to all keys in one transaction.
+func (s stalledTransaction) set(ctx context.Context, cl *client.Client, value string) error {
+	var commands []api.Command
+	for _, key := range s.keys() {
+		commands = append(commands, api.Command{Op: api.OpSet, Key: []byte(key), Value: []byte(value)})
+	}
+	_, err := cl.Database(s.database).Batch(ctx, commands...)
+	return err
+}
+
+func (s stalledTransaction) expect(t *testing.T, ctx context.Context, cl *client.Client, want string) {
+	t.Helper()
+	for _, key := range s.keys() {
+		got, err := cl.Database(s.database).Get(ctx, key)
+		must(t, "get "+key, err)
+		if string(got.Data) != want {
+			t.Errorf("%s is %q, want %q", key, got.Data, want)
+		}
+	}
+}
+
+func TestCompatTransactionsInFlight(t *testing.T) {
+	eachRelease(t, protocol.Transactions, func(t *testing.T, r release.Release) { upgradeWithIntents(t, r, kvnode) })
+}
+
+// upgradeWithIntents kills all nodes of a release while their logs have intents, with and
+// without a decision. The other kvnode must complete the first kind, and drop the second.
+func upgradeWithIntents(t *testing.T, r release.Release, binary string) {
+	o := startFilled(t, newCluster(t, 3, "PARTITION_COUNT=4"), editedNodeOf(t, r))
+	ctl(t, o.ctx, o.Cluster, "cluster", "wait", "--for", "balanced")
+	transactions := []stalledTransaction{{0, "undecided"}, {0, "committed"}, {7, "undecided"}, {7, "committed"}}
+	cl := clientOf(t, o.Cluster, 0)
+	waiting, giveUp := context.WithCancel(o.ctx)
+	var clients sync.WaitGroup
+	defer clients.Wait()
+	defer giveUp()
+	for _, s := range transactions {
+		for _, key := range s.keys() {
+			_, err := cl.Database(s.database).Set(o.ctx, key, []byte("before"))
+			must(t, "set", err)
+		}
+	}
+	for _, s := range transactions {
+		own := clientOf(t, o.Cluster, 0) // a stalled request holds up its connection
+		clients.Go(func() { _ = s.set(waiting, own, "after") })
+		line := fmt.Sprintf("stalled: db%02d%s", s.database, s.stage)
+		until(t, o.ctx, "a node logs "+line, func() bool { return o.logged(line) > 0 })
+	}
+	must(t, "kill", o.KillAll(o.ctx))
+	giveUp()
+	clients.Wait()
+
+	o.startAll(binary)
+	cl = clientOf(t, o.Cluster, 0)
+	for _, s := range transactions {
+		want := "before"
+		if s.stage == "committed" {
+			want = "after"
+		}
+		s.expect(t, o.ctx, cl, want)
+		must(t, "write the keys again", s.set(o.ctx, cl, "later"))
+		s.expect(t, o.ctx, cl, "later")
+	}
+	o.check()
+}
