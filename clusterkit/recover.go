@@ -97,7 +97,7 @@ func checkRecoverable(path string, id datadir.Identity) error {
 	case id.Forking != "":
 		return errPartlyForked(path, id)
 	case id.IsProtocol0():
-		return fault.DataDir("%q has the format of release d6d9e75: start this program on it once, which converts it, then stop the node and recover it", path)
+		return fault.DataDir("%q has the format of release 0.0.1: start this program on it once, which converts it, then stop the node and recover it", path)
 	}
 	_, err := datadir.Inspect(path, id.NodeID)
 	return err

@@ -22,7 +22,7 @@ func CheckDataDir(path string) error {
 	return err
 }
 
-// Converted reports whether the cluster began with release d6d9e75, whose data directories
+// Converted reports whether the cluster began with release 0.0.1, whose data directories
 // [ClusterKit.Start] converts. A node that joins knows this before it has a map.
 func (ck *ClusterKit) Converted() bool { return ck.dir.Converted() }
 
@@ -36,7 +36,7 @@ func (ck *ClusterKit) greetingName() string {
 	return name
 }
 
-// checkConversion returns an error if a directory of release d6d9e75 cannot be converted, or
+// checkConversion returns an error if a directory of release 0.0.1 cannot be converted, or
 // if that release still runs on another node. It writes nothing, so the old program can return.
 func (ck *ClusterKit) checkConversion() error {
 	if !protocol0.Pending(ck.dir.Identity()) {
@@ -61,7 +61,7 @@ func (ck *ClusterKit) checkConversion() error {
 	return asked.Wait()
 }
 
-// plainDialer connects without TLS, which release d6d9e75 does not have.
+// plainDialer connects without TLS, which release 0.0.1 does not have.
 type plainDialer struct{ ck *ClusterKit }
 
 func (d plainDialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
@@ -69,14 +69,14 @@ func (d plainDialer) DialContext(ctx context.Context, network, addr string) (net
 }
 
 func errOldRelease(node string) error {
-	return fmt.Errorf("%w: %s runs release d6d9e75, which cannot work with this program: "+
+	return fmt.Errorf("%w: %s runs release 0.0.1, which cannot work with this program: "+
 		"stop all nodes, then start the new program on each, with its old data (see docs/upgrade.md)", fault.ErrProtocol, node)
 }
 
 // convert brings the control plane's files into today's format.
 func (ck *ClusterKit) convert() error {
 	if id := ck.dir.Identity(); id.IsProtocol0() {
-		ck.log.Info("converting the Raft log of release d6d9e75", "dir", ck.dir.Path)
+		ck.log.Info("converting the Raft log of release 0.0.1", "dir", ck.dir.Path)
 	}
 	return protocol0.Convert(ck.dir)
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // legacyChoice explains the setting that a converted cluster needs.
-const legacyChoice = "this cluster was converted from release d6d9e75, so it refuses JSON of clients that name no API version: " +
-	"on every node, set LEGACY_JSON=true if these clients use base64 for keys and values (release d6d9e75), or LEGACY_JSON=false if they use text (release 1001d72)"
+const legacyChoice = "this cluster was converted from release 0.0.1, so it refuses JSON of clients that name no API version: " +
+	"on every node, set LEGACY_JSON=true if these clients use base64 for keys and values (release 0.0.1), or LEGACY_JSON=false if they use text (release 0.1.0)"
 
 // SetLegacyJSON changes [Options.LegacyJSON].
 func (n *Node) SetLegacyJSON(legacy *bool) {
@@ -30,7 +30,7 @@ func (n *Node) assumeLegacy(r *http.Request) (bool, error) {
 	case !n.ck.Converted() && n.forwardedWithoutVersion(r): // a converted cluster has no such nodes
 		return false, nil
 	case setting != nil && *setting && startsTextBackup(r):
-		return false, api.Errorf(api.CodeBadRequest, "this client of release 1001d72 expects text, but the node has LEGACY_JSON=true: upgrade the client, or send the header %s", api.HeaderAPIVersion)
+		return false, api.Errorf(api.CodeBadRequest, "this client of release 0.1.0 expects text, but the node has LEGACY_JSON=true: upgrade the client, or send the header %s", api.HeaderAPIVersion)
 	case setting != nil:
 		return *setting, nil
 	case m == nil:
@@ -43,7 +43,7 @@ func (n *Node) assumeLegacy(r *http.Request) (bool, error) {
 	}
 }
 
-// forwardedWithoutVersion reports whether a node of release 1001d72 has forwarded the
+// forwardedWithoutVersion reports whether a node of release 0.1.0 has forwarded the
 // request, which then has text. Clients can set [api.HeaderNoForward] too, and without a
 // token they all count as nodes. So the other headers must match that release as well.
 func (n *Node) forwardedWithoutVersion(r *http.Request) bool {
@@ -53,8 +53,8 @@ func (n *Node) forwardedWithoutVersion(r *http.Request) bool {
 		h.Get("Content-Type") == "" && likeOurPrograms(r)
 }
 
-// startsTextBackup recognizes the Go client of release 1001d72 when it scans one partition,
-// which that of d6d9e75 cannot do. Its backup would store base64 as the data, without an error.
+// startsTextBackup recognizes the Go client of release 0.1.0 when it scans one partition,
+// which that of 0.0.1 cannot do. Its backup would store base64 as the data, without an error.
 func startsTextBackup(r *http.Request) bool {
 	return r.URL.Path == api.PathScan && r.URL.Query().Has(api.QueryPartition) &&
 		r.Header.Get("Accept-Encoding") == "" && likeOurPrograms(r)

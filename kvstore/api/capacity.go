@@ -37,7 +37,7 @@ type NodeState struct {
 	// Answers reports whether the node has answered within a second. Nodes that the
 	// majority has declared dead are not asked.
 	Answers bool `json:"answers"`
-	// Resources is nil if the node does not answer, or runs release 1001d72.
+	// Resources is nil if the node does not answer, or runs release 0.1.0.
 	Resources *Resources `json:"resources,omitempty"`
 }
 

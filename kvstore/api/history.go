@@ -15,7 +15,7 @@ type History struct {
 	Samples []Sample `json:"samples"`
 	Events  []Event  `json:"events"`
 	// Cluster is set if the samples cover all nodes. Missing are the nodes that did not answer,
-	// or run release 1001d72. The samples lack some or all of the requests to them.
+	// or run release 0.1.0. The samples lack some or all of the requests to them.
 	Cluster bool     `json:"cluster,omitempty"`
 	Missing []string `json:"missing,omitempty"`
 }

@@ -9,7 +9,7 @@ const PathPartitionStates = "/v1/partitions"
 // PartitionStates reports for each partition whether it accepts writes, and what it holds.
 type PartitionStates struct {
 	Partitions []PartitionState `json:"partitions"`
-	// Nodes is empty if the node that was asked runs release 1001d72.
+	// Nodes is empty if the node that was asked runs release 0.1.0.
 	Nodes []NodeState `json:"nodes,omitempty"`
 	// Warnings are those of all nodes that answered.
 	Warnings []Warning `json:"warnings,omitempty"`
@@ -31,7 +31,7 @@ type PartitionState struct {
 	Primary string `json:"primary"`
 	// Blocked is the reason why the partition accepts no writes, or "" if it does.
 	Blocked string `json:"blocked,omitempty"`
-	// Usage is nil if the primary does not answer, runs release 1001d72, or still counts its
+	// Usage is nil if the primary does not answer, runs release 0.1.0, or still counts its
 	// keys after a start.
 	Usage *Usage `json:"usage,omitempty"`
 }

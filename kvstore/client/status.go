@@ -60,7 +60,7 @@ type Node struct {
 	// Zone is the failure domain of the node, or "".
 	Zone string `json:"zone,omitempty"`
 	// Answers reports whether the node has answered the one that gave the status. It is nil if
-	// that one runs release 1001d72.
+	// that one runs release 0.1.0.
 	Answers *bool `json:"answers,omitempty"`
 	// Resources is nil if the figures of the node are unknown.
 	Resources *api.Resources `json:"resources,omitempty"`
@@ -120,7 +120,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		return nil, fmt.Errorf("cluster status: %w", err)
 	}
 	var states api.PartitionStates
-	// Release d6d9e75 lacks this route, and its status is needed before an upgrade.
+	// Release 0.0.1 lacks this route, and its status is needed before an upgrade.
 	if err := c.getJSON(ctx, api.PathPartitionStates, &states); err != nil && !isMissingRoute(err) {
 		return nil, fmt.Errorf("cluster status: %w", err)
 	}

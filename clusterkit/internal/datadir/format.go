@@ -16,7 +16,7 @@ import (
 // the format is the protocol version.
 const firstFormat = 1
 
-// convertedFile exists on every node of a cluster that began with release d6d9e75. It is no
+// convertedFile exists on every node of a cluster that began with release 0.0.1. It is no
 // field of the identity, because earlier releases drop fields that they do not know.
 const convertedFile = "clusterkit-converted"
 
@@ -70,13 +70,13 @@ func checkFormat(file string, named json.RawMessage) error {
 	}
 }
 
-// IsProtocol0 reports whether release d6d9e75 has written this identity for a member of a
+// IsProtocol0 reports whether release 0.0.1 has written this identity for a member of a
 // cluster. Later releases name the same format, but also record the protocol and processes.
 func (id *Identity) IsProtocol0() bool {
 	return id.ClusterUUID != "" && id.Protocol == 0 && len(id.Processes) == 0
 }
 
-// Converted reports whether the node's cluster began with release d6d9e75.
+// Converted reports whether the node's cluster began with release 0.0.1.
 func (d *Dir) Converted() bool { return d.converted.Load() }
 
 func (d *Dir) loadConverted() error {
@@ -88,10 +88,10 @@ func (d *Dir) loadConverted() error {
 	return nil
 }
 
-// MarkConverted records that the node's cluster began with release d6d9e75.
+// MarkConverted records that the node's cluster began with release 0.0.1.
 func (d *Dir) MarkConverted() error {
 	name := filepath.Join(d.Path, convertedFile)
-	if err := ReplaceFile(name, []byte("This cluster began with release d6d9e75. The node needs this file.\n")); err != nil {
+	if err := ReplaceFile(name, []byte("This cluster began with release 0.0.1. The node needs this file.\n")); err != nil {
 		return fault.DataDir("%q cannot be written: %w: check free space and access", name, err)
 	}
 	d.converted.Store(true)

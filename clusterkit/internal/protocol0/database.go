@@ -36,7 +36,7 @@ func readDatabase(dir string) (db database, err error) {
 			err = fmt.Errorf("it is damaged: %v", cause)
 		}
 		if err != nil {
-			err = fault.DataDir("%q of release d6d9e75 cannot be read: %w: give this user access, restore the directory, or join again with an empty one", path, err)
+			err = fault.DataDir("%q of release 0.0.1 cannot be read: %w: give this user access, restore the directory, or join again with an empty one", path, err)
 		}
 	}()
 	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{ReadOnly: true, Timeout: 2 * time.Second}})

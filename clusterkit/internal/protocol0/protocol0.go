@@ -1,4 +1,4 @@
-// Package protocol0 converts the control plane's files of release d6d9e75 to protocol 1.
+// Package protocol0 converts the control plane's files of release 0.0.1 to protocol 1.
 //
 // That release has no checksums in raft.db, and its history names neither protocol versions nor
 // processes. Every node edits its history in the same way, and keeps indexes, terms and votes.
@@ -64,7 +64,7 @@ func Convert(dir *datadir.Dir) error {
 		m, err = convertSnapshots(dir.RaftDir())
 	}
 	if err != nil {
-		return fault.DataDir("%q of release d6d9e75 cannot be converted: %w: nothing is lost; check free space and access, and start this program again", dir.RaftDir(), err)
+		return fault.DataDir("%q of release 0.0.1 cannot be converted: %w: nothing is lost; check free space and access, and start this program again", dir.RaftDir(), err)
 	}
 	if err := dir.MarkConverted(); err != nil {
 		return err

@@ -7,11 +7,11 @@ import (
 )
 
 // ConvertedSuffix follows the UUID in the greetings of a cluster that was converted from release
-// d6d9e75. That release checks no protocol version, but it refuses other clusters.
+// 0.0.1. That release checks no protocol version, but it refuses other clusters.
 const ConvertedSuffix = "/converted-from-d6d9e75"
 
 // ErrUnconverted is returned when a converted node connects to a peer that is not converted.
-var ErrUnconverted = errors.New("the node still runs release d6d9e75, or cannot run in a cluster that was converted from it")
+var ErrUnconverted = errors.New("the node still runs release 0.0.1, or cannot run in a cluster that was converted from it")
 
 // refused returns the error for a peer's refusal of the greeting.
 func (g greeting) refused(reason string) error {
