@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/internal/certwatch"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/protocol"
@@ -59,6 +60,8 @@ type ClusterKit struct {
 	addresses   addresses.File
 	// identity is nil without a Token.
 	identity *identity.Keyring
+	// certificates is nil unless clients see a certificate of Options.GetCertificate.
+	certificates *certwatch.Watcher
 	// http is used for nodes of which only the HTTP address is known.
 	http *http.Client
 	// forwards holds the connections of Forward.
@@ -155,13 +158,16 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 		if ck.identity, err = identity.NewKeyring(opts.NodeID, opts.hosts(), opts.Token); err != nil {
 			return nil, err
 		}
-		ck.identity.GetCertificate = opts.GetCertificate
 	}
 	ck.ctx, ck.cancel = context.WithCancel(context.Background())
 	ck.starting, ck.abortStart = context.WithCancel(ck.ctx)
 	ck.inCluster, ck.leave = context.WithCancel(ck.ctx)
 	ck.logs = logqueue.Open(opts.Logger)
 	ck.log = ck.logs.Logger(opts.Logger).With("node", opts.NodeID)
+	if ck.identity != nil && opts.GetCertificate != nil {
+		ck.certificates = certwatch.New(opts.GetCertificate, opts.hostNames.With(opts.advertiseHTTP), ck.log)
+		ck.identity.GetCertificate = ck.certificates.GetCertificate
+	}
 	ck.metrics = &metrics{ck: ck, seen: newMapCounters(ck.joined)}
 	ck.state = &state.Machine{Published: ck.published, Failed: ck.fail}
 	ck.watch = state.NewWatchers(ck.state.Map)
@@ -326,6 +332,9 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	ck.wg.Go(func() { ck.addresses.Follow(maps) })
 	ck.wg.Go(ck.recordProtocol)
 	ck.session.Start(ck.inCluster, ck.fail)
+	if ck.certificates != nil {
+		ck.wg.Go(func() { ck.certificates.Run(ck.ctx) })
+	}
 	if ck.opts.Companion {
 		ck.wg.Go(ck.runCompanion)
 	}

@@ -2,6 +2,7 @@ package clusterkit
 
 import (
 	"errors"
+	"math"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -10,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
+	"github.com/skshohagmiah/clusterkit/internal/certwatch"
 )
 
 // metrics are those of one node. What is not counted is read at the moment of
@@ -39,6 +41,9 @@ var (
 	metricContact    = desc("raft_last_contact_seconds", "Time since this node last heard from the Raft leader, 0 on the leader itself.")
 	metricServers    = desc("raft_servers", "Raft servers, by whether they vote.", "suffrage")
 	metricDropped    = desc("log_lines_dropped_total", "Log lines that were lost, because the log was not read in time or could not be written.")
+
+	metricCertificateExpiry  = desc("certificate_expiry_timestamp_seconds", "Earliest end of a certificate in the chain for clients. It is +Inf if none expires, as with the cluster's own authority.")
+	metricCertificateProblem = desc("certificate_problem", "1 while the certificate for clients has this problem.", "problem")
 )
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
@@ -51,7 +56,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 		metricMapVersion, metricNodes, metricDraining, metricPartitions, metricHealth, metricForced, metricMoves, metricPaused, metricCopies,
 		metricLease, metricLeaseLeft, metricRenewals,
 		metricLeader, metricTerm, metricApplied, metricCommitted, metricContact, metricServers,
-		metricDropped,
+		metricDropped, metricCertificateExpiry, metricCertificateProblem,
 	} {
 		ch <- d
 	}
@@ -76,6 +81,7 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	s := scrape(ch)
 	s.session(m.ck)
 	s.counter(metricDropped, m.ck.logs.Dropped())
+	s.certificates(m.ck.certificates.Report())
 	if r := m.ck.addressBook.Raft.Load(); r != nil {
 		s.raft(r)
 	}
@@ -94,6 +100,17 @@ func (s scrape) session(ck *ClusterKit) {
 	s.gauge(metricLeaseLeft, ck.leaseLeft().Seconds())
 	s.counter(metricRenewals, ck.session.Renewals.Load(), "ok")
 	s.counter(metricRenewals, ck.session.Failures.Load(), "error")
+}
+
+func (s scrape) certificates(r certwatch.Report) {
+	expiry := math.Inf(1)
+	if !r.Expiry.IsZero() {
+		expiry = float64(r.Expiry.Unix())
+	}
+	s.gauge(metricCertificateExpiry, expiry)
+	for _, kind := range certwatch.Kinds() {
+		s.gauge(metricCertificateProblem, boolMetric(r.Has(kind)), string(kind))
+	}
 }
 
 // leaseLeft is 0 where this node holds no lease.

@@ -145,6 +145,10 @@ type Options struct {
 	// GetCertificate returns the certificate that clients see on HTTPAddr, as in
 	// [tls.Config]. It needs a Token. Default: a certificate that only clients with the
 	// fingerprint of the cluster's authority trust.
+	//
+	// The node also calls it every five seconds, without a server name and for the names of the
+	// node and its clients. [ClusterKit.Warnings], the log and the metrics then report a
+	// certificate that expires soon or cannot be used.
 	GetCertificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 	// Insecure allows addresses other than loopback without a Token. Any client that
 	// reaches them can then change the cluster. With a Token, it only lets clients use

@@ -6,10 +6,14 @@ import (
 	"strings"
 )
 
-// Warnings returns the options of this node that do not fit its cluster, each with its fix.
-// It also reports signs that the node has created a second cluster. It returns none until
-// the node has joined.
+// Warnings returns the problems of [Options.GetCertificate], each with its fix. Once the node has
+// joined, it also returns the options that do not fit the cluster, and signs that the node has
+// created a second cluster.
 func (ck *ClusterKit) Warnings() []string {
+	return append(ck.clusterWarnings(), ck.certificates.Report().Warnings()...)
+}
+
+func (ck *ClusterKit) clusterWarnings() []string {
 	m := ck.Map()
 	if m == nil || !ck.joined(m) {
 		return nil

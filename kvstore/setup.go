@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/certwatch"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/hostport"
 )
@@ -146,7 +147,7 @@ func (n *Node) followWarnings(source func() []string) {
 		defer cancel()
 		logged := map[string]bool{}
 		for range n.ck.Watch(ctx) {
-			for _, warning := range source() {
+			for _, warning := range certwatch.Unlogged(source()) {
 				if !logged[warning] {
 					n.log.Warn(warning)
 				}

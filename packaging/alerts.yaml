@@ -26,6 +26,28 @@ groups:
         expr: kvstore_disk_free_bytes < (kvstore_disk_low_bytes + kvstore_disk_reserve_bytes) / 2
         labels: {severity: page}
         annotations: {summary: "{{ $labels.instance }} is about to refuse writes: {{ $value | humanize1024 }}B of disk space are left"}
+      # Prometheus refuses an expired certificate too, so the second part uses the last scrape.
+      - alert: CertificateInvalid
+        expr: >-
+          max by (instance) (clusterkit_certificate_problem{problem="invalid"} == 1
+          or (last_over_time(clusterkit_certificate_expiry_timestamp_seconds[1d]) < time() and on (instance) up == 0))
+        for: 1m
+        labels: {severity: page}
+        annotations: {summary: "Clients refuse the certificate of {{ $labels.instance }}"}
+      - alert: CertificateExpiresSoon
+        expr: clusterkit_certificate_problem{problem="expiring"} == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations: {summary: "The certificate of {{ $labels.instance }} expires soon"}
+      - alert: CertificateNotRenewed
+        expr: clusterkit_certificate_problem{problem="not_renewed"} == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} cannot use its certificate files"}
+      - alert: LogLinesDropped
+        expr: increase(clusterkit_log_lines_dropped_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} loses lines of its log"}
       - alert: DiskLow
         expr: kvstore_disk_free_bytes < kvstore_disk_low_bytes
         for: 2m

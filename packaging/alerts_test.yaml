@@ -28,3 +28,51 @@ tests:
         exp_alerts:
           - exp_labels: {instance: a, severity: page}
             exp_annotations: {summary: "a is about to refuse writes: 8.754GiB of disk space are left"}
+  # The certificate of a expires after 30 minutes, and its scrapes fail from then on. Node b gets
+  # a wrong key after 10 minutes. Node c uses the cluster's authority, and is down after 30 minutes.
+  # Node d has a certificate that is not valid yet.
+  - interval: 1m
+    input_series:
+      - {series: 'clusterkit_certificate_problem{instance="a",problem="expiring"}', values: 0x9 1x19 stale}
+      - {series: 'clusterkit_certificate_expiry_timestamp_seconds{instance="a"}', values: 1800x29 stale}
+      - {series: 'up{instance="a"}', values: 1x29 0x30}
+      - {series: 'clusterkit_certificate_problem{instance="b",problem="not_renewed"}', values: 0x9 1x50}
+      - {series: 'clusterkit_certificate_expiry_timestamp_seconds{instance="c"}', values: +Inf stale}
+      - {series: 'up{instance="c"}', values: 1x29 0x30}
+      - {series: 'clusterkit_certificate_problem{instance="d",problem="invalid"}', values: 1x5 0x55}
+    alert_rule_test:
+      - {alertname: CertificateExpiresSoon, eval_time: 9m}
+      - alertname: CertificateExpiresSoon
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {instance: a, problem: expiring, severity: ticket}
+            exp_annotations: {summary: "The certificate of a expires soon"}
+      - {alertname: CertificateNotRenewed, eval_time: 12m}
+      - alertname: CertificateNotRenewed
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {instance: b, problem: not_renewed, severity: ticket}
+            exp_annotations: {summary: "b cannot use its certificate files"}
+      - alertname: CertificateInvalid
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {instance: d, severity: page}
+            exp_annotations: {summary: "Clients refuse the certificate of d"}
+      - {alertname: CertificateInvalid, eval_time: 29m}
+      - alertname: CertificateInvalid
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {instance: a, severity: page}
+            exp_annotations: {summary: "Clients refuse the certificate of a"}
+  # Node a drops log lines after 10 minutes.
+  - interval: 1m
+    input_series:
+      - {series: 'clusterkit_log_lines_dropped_total{instance="a"}', values: 0x9 40x90}
+    alert_rule_test:
+      - {alertname: LogLinesDropped, eval_time: 9m}
+      - alertname: LogLinesDropped
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {instance: a, severity: ticket}
+            exp_annotations: {summary: "a loses lines of its log"}
+      - {alertname: LogLinesDropped, eval_time: 80m}

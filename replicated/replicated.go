@@ -40,6 +40,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/certwatch"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/logqueue"
@@ -252,7 +253,7 @@ func (s *Store[S]) logWarnings(ctx context.Context) {
 			return
 		case <-time.After(time.Second):
 		}
-		for _, warning := range s.ck.Warnings() {
+		for _, warning := range certwatch.Unlogged(s.ck.Warnings()) {
 			if !logged[warning] {
 				logged[warning] = true
 				s.log.Warn(warning)

@@ -106,7 +106,7 @@ func newCommand(args []string, getenv func(string) string, out *outputs) *cobra.
 				return err
 			}
 			err := cfg.check(cmd.Flags().Changed)
-			for _, warning := range cfg.warnings(false) {
+			for _, warning := range append(cfg.warnings(false), cfg.certificateWarnings()...) {
 				fmt.Fprintln(cmd.ErrOrStderr(), "kvnode: warning:", warning)
 			}
 			return err

@@ -47,6 +47,9 @@ type config struct {
 	first   bool
 	needsID string
 
+	// certificate is nil without a TLS_CERT_FILE that could be loaded.
+	certificate *certificate
+
 	literals *literals
 	// ineffective has a warning for each setting that does less than it seems to.
 	ineffective []string
@@ -174,9 +177,11 @@ func (c *config) validate(set func(flag string) bool) error {
 		return err
 	}
 	if c.TLSCertFile != "" || c.TLSKeyFile != "" {
-		if _, err := (&certificate{cert: c.TLSCertFile, key: c.TLSKeyFile}).get(nil); err != nil {
+		files := &certificate{cert: c.TLSCertFile, key: c.TLSKeyFile}
+		if err := files.load(); err != nil {
 			return fmt.Errorf("TLS_CERT_FILE and TLS_KEY_FILE: %w", err)
 		}
+		c.certificate = files
 	}
 	if err := c.validatePprof(); err != nil {
 		return err
@@ -257,8 +262,8 @@ func (c *config) options(log *slog.Logger) clusterkit.Options {
 		},
 		Token: c.JoinToken, Insecure: c.Insecure, Companion: c.Companion, Logger: log,
 	}
-	if c.TLSCertFile != "" {
-		o.GetCertificate = (&certificate{cert: c.TLSCertFile, key: c.TLSKeyFile}).get
+	if c.certificate != nil {
+		o.GetCertificate = c.certificate.get
 	}
 	return kvstore.ControlOptions(o, c.storeOptions())
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/certwatch"
 )
 
 // overridden returns warnings about settings that have no effect. The caller has not
@@ -99,7 +100,7 @@ func logNew(log *slog.Logger, logged, current []string) []string {
 // followWarnings logs each warning when it appears, until the context ends.
 func followWarnings(ctx context.Context, log *slog.Logger, logged []string, current func() []string) {
 	for {
-		logged = logNew(log, logged, current())
+		logged = logNew(log, logged, certwatch.Unlogged(current()))
 		select {
 		case <-ctx.Done():
 			return
