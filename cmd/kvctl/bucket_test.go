@@ -36,7 +36,7 @@ func (u bucketUser) expect(code int, text, command string) string {
 	u.t.Helper()
 	getenv := func(name string) string {
 		if name == "HOME" || strings.HasPrefix(name, "AWS_") {
-			return os.Getenv(name)
+			return os.Getenv(name) //nolint:forbidigo // minio-go reads the same variables from the process
 		}
 		return ""
 	}
@@ -136,7 +136,7 @@ func (s *fakeS3) breakDownloads(breaks func(*http.Request) bool) {
 		maps.Copy(w.Header(), whole.Header())
 		w.WriteHeader(whole.Code)
 		w.Write(whole.Body.Next(whole.Body.Len() / 2))
-		http.NewResponseController(w).Flush()
+		_ = http.NewResponseController(w).Flush()
 		panic(http.ErrAbortHandler)
 	})
 }

@@ -74,7 +74,7 @@ func (s source) RetrieveWithCredContext(caller *credentials.CredContext) (creden
 		return credentials.Value{SignerType: credentials.SignatureAnonymous}, nil
 	default:
 		// Without %w, a missing token file cannot pass for a missing object.
-		return credentials.Value{}, fmt.Errorf("no credentials from %s: %v", s.name, err)
+		return credentials.Value{}, fmt.Errorf("no credentials from %s: %s", s.name, err.Error())
 	}
 }
 

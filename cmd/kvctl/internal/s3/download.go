@@ -63,7 +63,7 @@ func (d *download) connect() error {
 	return nil
 }
 
-// Read must not be called again after an error.
+// Read must not be called again after an error. Its errors wrap no cause, because that may be [io.EOF].
 func (d *download) Read(p []byte) (int, error) {
 	for attempt := 1; ; attempt++ {
 		n, err := d.readAnswer(p)
@@ -74,14 +74,14 @@ func (d *download) Read(p []byte) (int, error) {
 		case d.offset == d.object.Size, d.object.Size < 0 && errors.Is(err, io.EOF):
 			return 0, io.EOF
 		case attempt == downloadAttempts:
-			return 0, fmt.Errorf("the download broke %d times after %d bytes: %v: check the network, and repeat the command", attempt, d.offset, err)
+			return 0, fmt.Errorf("the download broke %d times after %d bytes: %s: check the network, and repeat the command", attempt, d.offset, err.Error())
 		}
 		_ = d.Close()
 		if err := d.backOff(attempt); err != nil {
 			return 0, err
 		}
 		if err := d.connect(); err != nil {
-			return 0, fmt.Errorf("the download broke after %d bytes, and could not be resumed: %w", d.offset, err)
+			return 0, fmt.Errorf("the download broke after %d bytes, and could not be resumed: %s", d.offset, err.Error())
 		}
 	}
 }
