@@ -20,7 +20,7 @@ const (
 	// Beyond these limits of Redis, the connection ends.
 	maxRedisArgs = 1 << 20
 	maxRedisBulk = 512 << 20
-	// maxLine limits the length of a header and of an inline command.
+	// maxLine limits the length of a header.
 	maxLine = 1 << 10
 )
 
@@ -70,31 +70,8 @@ func newReader(src io.Reader, limit int) *reader {
 // have to be read first. The arguments are valid until the next call of fill. The
 // error is errTooLarge or a protocolError.
 func (r *reader) next() (args [][]byte, err error) {
-	for {
-		if r.missing == 0 {
-			header, ok, err := r.line()
-			if !ok || err != nil {
-				return nil, err
-			}
-			if len(header) == 0 || header[0] != '*' {
-				if args := r.inline(header); len(args) > 0 {
-					return args, nil
-				} else if bytes.ContainsAny(header, `"'`) {
-					return nil, protocolError("quotes are only understood in commands of the form *N")
-				}
-				continue
-			}
-			n, ok := number(header[1:])
-			if !ok || n > maxRedisArgs {
-				return nil, protocolError("invalid multibulk length")
-			}
-			if n <= 0 {
-				r.take()
-				continue
-			}
-			r.missing = int(n)
-		}
-		if ok, err := r.arguments(); !ok || err != nil {
+	for r.missing > 0 || r.more() {
+		if ok, err := r.command(); !ok || err != nil {
 			return nil, err
 		}
 		if r.dropping {
@@ -106,8 +83,32 @@ func (r *reader) next() (args [][]byte, err error) {
 			r.args = append(r.args, r.buf[r.start+r.marks[i]:r.start+r.marks[i+1]:r.start+r.marks[i+1]])
 		}
 		r.take()
-		return r.args, nil
+		if len(r.args) > 0 {
+			return r.args, nil
+		}
 	}
+	return nil, nil
+}
+
+// command parses the command at start, which may have no arguments. ok is false if it has not
+// arrived completely.
+func (r *reader) command() (ok bool, err error) {
+	if r.missing > 0 {
+		return r.arguments()
+	}
+	if r.buf[r.start] != '*' {
+		return r.inline()
+	}
+	header, ok, err := r.line()
+	if !ok || err != nil {
+		return false, err
+	}
+	n, ok := number(header[1:])
+	if !ok || n > maxRedisArgs {
+		return false, protocolError("invalid multibulk length")
+	}
+	r.missing = int(max(n, 0))
+	return r.arguments()
 }
 
 // more reports whether anything has arrived after the last command.
@@ -178,19 +179,6 @@ func (r *reader) line() (line []byte, ok bool, err error) {
 	}
 	r.pos += n + 1
 	return bytes.TrimSuffix(rest[:n], []byte("\r")), true, nil
-}
-
-// inline parses an inline command, whose arguments are separated by spaces. People
-// type such commands by hand.
-func (r *reader) inline(line []byte) [][]byte {
-	r.args = r.args[:0]
-	if !bytes.ContainsAny(line, `"'`) {
-		for arg := range bytes.FieldsFuncSeq(line, func(c rune) bool { return c == ' ' || c == '\t' || c == '\r' }) {
-			r.args = append(r.args, arg)
-		}
-	}
-	r.take()
-	return r.args
 }
 
 // number parses a decimal number of the protocol.

@@ -50,7 +50,6 @@ func TestReader(t *testing.T) {
 		{"values too long together", "*17\r\n" + strings.Repeat(bulk(huge[:maxCommand/16]), 16) + bulk("k") + "*1\r\n$1\r\na\r\n", []string{"too large", `["a"]`}},
 		{"many arguments", "*20000\r\n" + strings.Repeat(bulk("k"), 20000), []string{fmt.Sprintf("%q", slices.Repeat([]string{"k"}, 20000))}},
 
-		{"quotes", "SET k \"a b\"\r\n", []string{"Protocol error: quotes are only understood in commands of the form *N"}},
 		{"number of arguments", "*x\r\n", []string{"Protocol error: invalid multibulk length"}},
 		{"more than Redis takes", "*2000000000\r\n", []string{"Protocol error: invalid multibulk length"}},
 		{"more than a number", "*99999999999999999999\r\n", []string{"Protocol error: invalid multibulk length"}},
@@ -109,6 +108,7 @@ func TestReaderReturnsLargeBuffers(t *testing.T) {
 // The commands do not depend on how they are split into packets.
 func FuzzReader(f *testing.F) {
 	f.Add([]byte("*2\r\n$3\r\nGET\r\n$1\r\nk\r\nPING\r\n*1\r\n$3\r\nab"), uint8(3))
+	f.Add([]byte("SET 'a b' k\"\\x41\\n\"\r\n\nGET \"k"), uint8(2))
 	f.Add([]byte("*1\r\n$-7\r\n"), uint8(1))
 	f.Add([]byte("*3\r\n$9223372036854775807\r\n"), uint8(7))
 	f.Add([]byte("*2\r\n$2000000\r\nabc"), uint8(2))
