@@ -22,6 +22,15 @@ func (x exchange) is(names ...string) bool { return slices.Contains(names, x.nam
 
 func (x exchange) refused(prefix string) bool { return strings.HasPrefix(x.ours.raw, "-"+prefix) }
 
+// fails reports whether the store's reply is an error with this text, or a list that begins with one.
+func (x exchange) fails(text string) bool {
+	first := x.ours
+	if len(first.items) > 0 {
+		first = first.items[0]
+	}
+	return first.raw[0] == '-' && strings.Contains(first.text, text)
+}
+
 // uses reports whether any argument in the script fulfils a condition.
 func (x exchange) uses(f func(arg string) bool) bool {
 	return slices.ContainsFunc(x.script, func(s step) bool { return slices.ContainsFunc(s.args, f) })
@@ -70,7 +79,7 @@ var differences = []difference{{
 	example: "MULTI;SET {a}k x;DBSIZE;EXEC",
 	effect:  undone,
 	excuses: func(x exchange) bool {
-		return x.queued && x.is("keys", "scan", "dbsize", "randomkey", "flushall", "flushdb") && x.refused("ERR '"+x.name()+"' is not supported in a transaction")
+		return x.queued && x.is("keys", "scan", "dbsize", "randomkey", "flushall", "flushdb") && x.fails("UNSUPPORTED '"+x.name()+"' is not supported in a transaction")
 	},
 }, {
 	doc:     "**`HELLO` in a transaction** sets the protocol for the whole reply of `EXEC`.",
@@ -94,13 +103,13 @@ var differences = []difference{{
 	example: "SET  x",
 	effect:  otherData,
 	excuses: func(x exchange) bool {
-		return x.refused("ERR key: must not be empty") && x.uses(func(arg string) bool { return arg == "" })
+		return x.fails("key: must not be empty") && x.uses(func(arg string) bool { return arg == "" })
 	},
 }, {
 	doc:     "**Sizes.** Keys, values, commands and transactions have lower [limits](limits.md).",
 	example: "SETRANGE {a}k 1048575 x",
 	effect:  otherData,
-	excuses: func(x exchange) bool { return x.refused("ERR value: it would have") && x.usesNumberAbove(1_000_000) },
+	excuses: func(x exchange) bool { return x.fails("LIMIT value: it would have") && x.usesNumberAbove(1_000_000) },
 }, {
 	doc:     "**Expiry** beyond 100 years is shortened to 100 years.",
 	example: "SET {a}k x EX 99999999999999;TTL {a}k",
@@ -143,10 +152,10 @@ var differences = []difference{{
 		return sameType(x.ours, x.theirs) && (x.is("info", "command", "config") || x.is("client") && x.args[1] == "ID")
 	},
 }, {
-	doc:     "**Other commands** and subcommands than those above are unknown. There are no other data types, and no publish/subscribe.",
+	doc:     "**Other commands** and subcommands than those above [fail](#what-redis-would-execute). There are no other data types, and no publish/subscribe.",
 	example: "LLEN {a}none",
 	effect:  otherData,
-	excuses: func(x exchange) bool { return x.is("llen") && x.refused("ERR unknown command") },
+	excuses: func(x exchange) bool { return x.is("llen") && x.fails("UNSUPPORTED unknown command") },
 }}
 
 func TestDocsListTheDifferencesFromRedis(t *testing.T) {

@@ -69,21 +69,21 @@ func wantError(t *testing.T, err error, prefix string) {
 func testFailedScripts(t *testing.T, plain []*redis.Client) {
 	c, ctx := plain[0], t.Context()
 	for rest, want := range map[string]string{
-		`redis.call("move", KEYS[1], 1)`:                                 "ERR This Redis command is not allowed",
+		`redis.call("move", KEYS[1], 1)`:                                 "UNSUPPORTED This Redis command is not allowed",
 		`error("no")`:                                                    "ERR user_script:1: no",
-		`local s = "x" while true do s = s .. s end`:                     "ERR the script needs more than 32 MiB",
-		`redis.pcall("set", KEYS[1], ("x"):rep(2^20))`:                   "ERR value: 1048576 bytes",
-		`return ("x"):rep(5e6)`:                                          "ERR the reply of the script is too large",
-		`local t = {} t[1] = t return t`:                                 "ERR the reply of the script is too large",
-		`local t = {("x"):rep(7000):byte(1, -1)} return {t, t, t, t, t}`: "ERR the reply of the script is too large",
-		`for i = 1, 2000 do redis.call("get", "{k}" .. i) end`:           "ERR the script uses more than 1024 keys",
+		`local s = "x" while true do s = s .. s end`:                     "LIMIT the script needs more than 32 MiB",
+		`redis.pcall("set", KEYS[1], ("x"):rep(2^20))`:                   "LIMIT value: 1048576 bytes",
+		`return ("x"):rep(5e6)`:                                          "LIMIT the reply of the script is too large",
+		`local t = {} t[1] = t return t`:                                 "LIMIT the reply of the script is too large",
+		`local t = {("x"):rep(7000):byte(1, -1)} return {t, t, t, t, t}`: "LIMIT the reply of the script is too large",
+		`for i = 1, 2000 do redis.call("get", "{k}" .. i) end`:           "LIMIT the script uses more than 1024 keys",
 	} {
 		_, err := c.TxPipelined(ctx, func(p redis.Pipeliner) error {
 			p.Set(ctx, "{k}before", 1, 0)
 			p.Eval(ctx, `redis.call("set", KEYS[1], 1) `+rest, []string{"own"})
 			return nil
 		})
-		if err == nil || !strings.HasPrefix(err.Error(), "ERR the script did not end") { // on an overloaded machine
+		if err == nil || !strings.HasPrefix(err.Error(), "LIMIT the script did not end") { // on an overloaded machine
 			wantError(t, err, want)
 		}
 		wantNumber(t, c.Exists(ctx, "{k}before", "own"), 0)

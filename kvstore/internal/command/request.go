@@ -174,11 +174,13 @@ func Sweep(keys [][]byte) Request {
 	return r
 }
 
+var errEmptyKey = refuse("key: must not be empty")
+
 // CheckKey returns an error if a key is empty or too long.
 func CheckKey(key []byte) error {
 	switch {
 	case len(key) == 0:
-		return refuse("key: must not be empty")
+		return errEmptyKey
 	case len(key) > api.MaxKeyBytes:
 		return api.Errorf(api.CodeTooLarge, "key: %d bytes, at most %d are allowed", len(key), api.MaxKeyBytes)
 	default:

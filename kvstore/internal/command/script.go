@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -194,12 +195,16 @@ func (s *Script) Call(a args) (reply, error) {
 		return message.Word("PONG"), nil
 	case spec == nil && len(a) == 2 && (Is(a[0], "ECHO") || Is(a[0], "PING")):
 		return message.Value(a[1]), nil
+	case spec == nil && RedisHas(a[0]):
+		return failed(fmt.Sprintf(Unsupported+"Unknown Redis command called from script: scripts on this server have no '%s'", a[0])), nil
 	case spec == nil || bytes.ContainsRune(a[0], '.'):
 		return failed("ERR Unknown Redis command called from script"), nil
 	case !spec.Takes(len(a)):
 		return failed("ERR Wrong number of args calling Redis command from script"), nil
-	case spec.Keys.Counted, leavesDatabase(spec, a):
+	case spec.Keys.Counted:
 		return failed("ERR This Redis command is not allowed from script"), nil
+	case leavesDatabase(spec, a):
+		return failed(Unsupported + "This Redis command is not allowed from script: a script stays in its database"), nil
 	case spec.Writes() && s.ReadOnly:
 		return failed(ReadOnlyText), nil
 	}

@@ -118,6 +118,8 @@ func parseOptions(a args, untimed string) (o options, err error) {
 			o.get = true
 		case Is(a[0], untimed) && o.time == nil:
 			o.untimed = true
+		case isSetCondition(a[0]):
+			return o, errSetCondition
 		default:
 			return o, ErrSyntax
 		}

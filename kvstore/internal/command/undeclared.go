@@ -28,7 +28,7 @@ const MaxUndeclared = 1024
 
 const reasonUndeclared = "undeclared_keys"
 
-var errManyUndeclared = ScriptError("ERR the script uses more than %d keys that it has not declared: pass them in KEYS", MaxUndeclared)
+var errManyUndeclared = ScriptError(Limit+"the script uses more than %d keys that it has not declared: pass them in KEYS", MaxUndeclared)
 
 func isRepetition(spec *Spec) bool { return spec.Name == repeat || spec.Name == repeatReadOnly }
 

@@ -57,7 +57,13 @@ func (c *client) logIn(name, token string) error {
 	if name == "default" { // what clients send that only know a password
 		name = ""
 	}
-	session, err := authenticate(name, token)
+	var session Session
+	var err error
+	// A node that has just started knows no users, or cannot confirm them yet.
+	c.await(time.Now().Add(c.caller.Timeout), func() bool {
+		session, err = authenticate(name, token)
+		return !errors.Is(err, api.ErrUnavailable)
+	})
 	if errors.Is(err, api.ErrUnavailable) {
 		return err
 	}

@@ -48,6 +48,8 @@ type client struct {
 	watched args
 	// version3 is set for clients that use version 3 of the protocol.
 	version3 bool
+	// introduced is set after HELLO or CLIENT SETINFO.
+	introduced bool
 	// clustered is set for a cluster client. Its layout is from the map with mapVersion.
 	clustered  bool
 	arrival    arrival
@@ -101,11 +103,11 @@ func (c *client) next() bool {
 	a, err := c.in.next()
 	switch {
 	case a != nil:
-		c.executeTracked(a)
+		c.executeWithMap(a)
 	case err == nil:
 		return false
 	case errors.As(err, new(protocolError)):
-		c.queue(answer{err: refusal("ERR " + err.Error())})
+		c.queue(answer{err: refusalOfInput(err)})
 		c.quit = true
 	default:
 		c.reject(err)
@@ -155,6 +157,10 @@ func (c *client) send(a answer) {
 	}
 	if writes != nil {
 		writes.End(a.reply)
+	}
+	if redisWouldExecute(a.reply) {
+		c.logRefusal(a.reply)
+		a.reply = c.noticeable(a)
 	}
 	if a.reply.Items != nil { // the client may not read them for a while
 		c.held = max(c.held, message.Size(a.reply))

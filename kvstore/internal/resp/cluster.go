@@ -79,13 +79,18 @@ func (c *client) cluster(a args) (reply, error) {
 	switch strings.ToLower(string(a[1])) {
 	case "keyslot":
 		return message.Number(slotOf(a[2])), nil
-	case "myid":
-		return message.Value(idOf(viewOf(m, c.server.opts.Node, c.arrival).self)), nil
 	case "info":
 		return text(clusterState(m)), nil
 	}
+	if m == nil { // a client would remember an empty list of slots, and not ask another node
+		return reply{}, errNoMap
+	}
+	v := viewOf(m, c.server.opts.Node, c.arrival)
+	if command.Is(a[1], "MYID") {
+		return message.Value(idOf(v.self)), nil
+	}
 	c.clustered = true
-	switch v := viewOf(m, c.server.opts.Node, c.arrival); {
+	switch {
 	case command.Is(a[1], "SLOTS"):
 		return v.slots(), nil
 	case command.Is(a[1], "SHARDS"):
@@ -105,9 +110,6 @@ type view struct {
 }
 
 func viewOf(m *clusterkit.Map, self string, a arrival) view {
-	if m == nil {
-		return view{self: self}
-	}
 	v := view{layoutFor(m, self, a), self, m.Version, m.Nodes, ranges(m)}
 	if own := m.Node(self); v.asOne { // the client can reach another node with each connection, so all give one ID
 		v.self = m.ClusterUUID

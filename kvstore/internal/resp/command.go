@@ -98,6 +98,9 @@ func (r *row) checkArgs(a args) error {
 	spec := &r.Spec
 	if r.run != nil && len(a) > 1 && subcommands[r.Name] != nil {
 		arity := command.Find(subcommands[r.Name], a[1])
+		if arity == nil && command.RedisHas(fmt.Appendf(nil, "%s|%s", r.Name, excerpt(a[1], 128))) {
+			return errUnsupported("subcommand", excerpt(a[1], 128))
+		}
 		if arity == nil {
 			return refusal(fmt.Sprintf("ERR unknown subcommand '%s'. Try %s HELP.", excerpt(a[1], 128), strings.ToUpper(r.Name)))
 		}

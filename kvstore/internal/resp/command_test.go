@@ -170,7 +170,7 @@ func TestCommands(t *testing.T) {
 			GETRANGE k -100 -90 | "a"
 			SUBSTR k 0 0       | "a"
 			SETRANGE k -1 x    | -ERR offset is out of range
-			SETRANGE k 1048575 x | -ERR value: it would have 1048576 bytes, at most 1048575 are allowed
+			SETRANGE k 1048575 x | -LIMIT value: it would have 1048576 bytes, at most 1048575 are allowed
 			SETBIT b 1 1       | :0
 			SETBIT b 7 1       | :0
 			GET b              | "A"
@@ -273,7 +273,7 @@ func TestCommands(t *testing.T) {
 			MULTI              | +OK
 			SET {a}n 1 NX      | +QUEUED
 			SET                | -ERR wrong number of arguments for 'set' command
-			DBSIZE             | -ERR 'dbsize' is not supported in a transaction
+			DBSIZE             | -UNSUPPORTED 'dbsize' is not supported in a transaction
 			WATCH {a}n         | -ERR WATCH inside MULTI is not allowed
 			EXEC               | -EXECABORT Transaction discarded because of previous errors.
 			WATCH {a}n {a}new  | +OK
@@ -306,7 +306,7 @@ func TestCommands(t *testing.T) {
 			CLIENT SETNAME me  | +OK
 			CLIENT GETNAME     | "me"
 			CLIENT ID          | :1
-			CLIENT KILL        | -ERR unknown subcommand 'KILL'. Try CLIENT HELP.
+			CLIENT KILL        | -UNSUPPORTED unknown subcommand 'KILL': Redis has it, but this server does not
 			HELLO 4            | -NOPROTO unsupported protocol version
 			HELLO 2 AUTH a b   | -ERR AUTH is not needed: this node lets clients in without credentials
 			HELLO 2 SETNAME you | ["server" "redis" "version" "7.4.0" "proto" :2 "id" :1 "mode" "cluster" "role" "master" "modules" []]
@@ -314,16 +314,16 @@ func TestCommands(t *testing.T) {
 			COMMAND INFO get mset none | [["get" :2 [+readonly +fast] :1 :1 :1 [] [] [["flags" [+RO] "begin_search" ["type" "index" "spec" ["index" :1]] "find_keys" ["type" "range" "spec" ["lastkey" :0 "keystep" :1 "limit" :0]]]] []] ["mset" :-3 [+write +denyoom +fast] :1 :-1 :2 [] [] [["flags" [+RW] "begin_search" ["type" "index" "spec" ["index" :1]] "find_keys" ["type" "range" "spec" ["lastkey" :-1 "keystep" :2 "limit" :0]]]] []] nil]
 			COMMAND DOCS       | []
 			COMMAND LIST       | -ERR unknown subcommand 'LIST'. Try COMMAND HELP.
-			SORT k             | -ERR unknown command 'SORT', with args beginning with: 'k'
+			SORT k             | -UNSUPPORTED unknown command 'SORT': Redis has it, but this server does not
 			CONFIG GET max*y   | ["maxmemory" "0" "maxmemory-policy" "noeviction"]
-			CONFIG SET a b     | -ERR unknown subcommand 'SET'. Try CONFIG HELP.
+			CONFIG SET a b     | -UNSUPPORTED unknown subcommand 'SET': Redis has it, but this server does not
 			LONGERTHANANYCOMMANDIS | -ERR unknown command 'LONGERTHANANYCOMMANDIS', with args beginning with:
 			GET                | -ERR wrong number of arguments for 'get' command`,
 		"cluster": `
 			CLUSTER KEYSLOT {a}x | :15495
 			CLUSTER MYID       | "86f7e437faa5a7fce15d1ddcb9eaeaea377667b8"
 			CLUSTER SLOTS      | [[:0 :8191 ["10.0.0.1" :7001 "86f7e437faa5a7fce15d1ddcb9eaeaea377667b8"]] [:8192 :12287 ["10.0.0.2" :7002 "e9d71f5ee7c92d6dc9e92ffdad17b8bd49418f98"]]]
-			CLUSTER FAILOVER   | -ERR unknown subcommand 'FAILOVER'. Try CLUSTER HELP.`,
+			CLUSTER FAILOVER   | -CLUSTERDOWN UNSUPPORTED unknown subcommand 'FAILOVER': Redis has it, but this server does not`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			var commands, answers []string
@@ -418,7 +418,7 @@ func TestMemoryOfTransactions(t *testing.T) {
 		c.want("WATCH "+key, "+OK")
 	}
 	eventually(t, "the watched keys count as memory", func() bool { return server.memory.Load() >= api.MaxBatchCommands*api.MaxKeyBytes })
-	c.want("WATCH k", "-ERR too many keys are watched: at most 1024 are allowed, and these were not added")
+	c.want("WATCH k", "-LIMIT too many keys are watched: at most 1024 are allowed, and these were not added")
 	c.want("UNWATCH", "+OK")
 	c.want("WATCH k", "+OK")
 }
@@ -439,18 +439,6 @@ func TestTransactionsOfAnotherPrimary(t *testing.T) {
 	c.want("MULTI", "+OK")
 	c.want("SET "+key+" v", fmt.Sprintf("-MOVED %d 10.0.0.2:7002", clusterkit.Slot(key)))
 	c.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
-}
-
-func TestClusterWithoutAMap(t *testing.T) {
-	_, addr := serve(t, polledConns, newStore(), func(o *Options) { o.Map = func() *clusterkit.Map { return nil } })
-	c := dial(t, addr)
-	c.want("CLUSTER SLOTS", "[]")
-	c.want("CLUSTER SHARDS", "[]")
-	c.want("CLUSTER NODES", `""`)
-	c.send("CLUSTER INFO")
-	if got := c.receive(); !strings.Contains(got, "cluster_state:fail") {
-		t.Errorf("CLUSTER INFO: %s", got)
-	}
 }
 
 func TestClusterCommands(t *testing.T) {
@@ -508,7 +496,7 @@ func TestFlushAll(t *testing.T) {
 	_, addr := serve(t, polledConns, newStore(), nil)
 	c := dial(t, addr)
 	c.want("SET k v", "+OK")
-	c.want("FLUSHALL", "-ERR FLUSHALL is disabled: start the nodes with ALLOW_FLUSH=true")
+	c.want("FLUSHALL", "-UNSUPPORTED FLUSHALL is disabled: start the nodes with ALLOW_FLUSH=true")
 	c.want("KEYS *", `["k"]`)
 
 	each(t, func(t *testing.T, listen listener) {

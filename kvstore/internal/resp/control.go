@@ -47,6 +47,7 @@ func (c *client) now(args) (reply, error) {
 
 // hello implements HELLO [version [AUTH user token] [SETNAME name]].
 func (c *client) hello(a args) (_ reply, err error) {
+	c.introduced = true
 	rest, proto := a[1:], int64(2)
 	if len(rest) > 0 {
 		if proto, err = command.Integer(rest[0]); err != nil {
@@ -82,6 +83,7 @@ func (c *client) hello(a args) (_ reply, err error) {
 func (c *client) self(a args) (reply, error) {
 	switch sub := a[1]; {
 	case command.Is(sub, "SETINFO"):
+		c.introduced = true
 		c.learnLibrary(a[2], a[3])
 		return message.OK, nil
 	case command.Is(sub, "SETNAME"):

@@ -97,7 +97,7 @@ func (c *client) deleteAll(a args, database int) (reply, error) {
 	case len(a) > 2 || len(a) == 2 && !command.Is(a[1], "SYNC") && !command.Is(a[1], "ASYNC"):
 		return reply{}, command.ErrSyntax
 	case !c.server.opts.AllowFlush:
-		return reply{}, refusal("ERR " + strings.ToUpper(string(a[0])) + " is disabled: start the nodes with ALLOW_FLUSH=true")
+		return reply{}, refusal(command.Unsupported + strings.ToUpper(string(a[0])) + " is disabled: start the nodes with ALLOW_FLUSH=true")
 	}
 	return message.OK, c.withView(func(ctx context.Context, k Keyspace, v keyspace.View) error {
 		v.Database = database

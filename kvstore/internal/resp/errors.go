@@ -18,7 +18,24 @@ func (r refusal) Error() string { return string(r) }
 
 const errCrossSlot = refusal("CROSSSLOT Keys in request don't hash to the same slot")
 
+// errUnsupported returns the error for a command of Redis that this server lacks. kind is "command" or
+// "subcommand". Libraries with a fallback look for the words of Redis, so these follow the code.
+func errUnsupported(kind string, name []byte) refusal {
+	return refusal(fmt.Sprintf(command.Unsupported+"unknown %s '%s': Redis has it, but this server does not", kind, name))
+}
+
+// refusalOfInput returns the last answer to a client that has sent a [protocolError].
+func refusalOfInput(err error) refusal {
+	if errors.As(err, new(tooManyArgs)) {
+		return refusal(fmt.Sprintf(command.Limit+"%v: at most %d arguments are allowed", err, maxArgs))
+	}
+	return refusal("ERR " + err.Error())
+}
+
 func errUnknown(a args) refusal {
+	if command.RedisHas(a[0]) {
+		return errUnsupported("command", a[0])
+	}
 	var begin []byte
 	for _, arg := range a[1:] {
 		if len(begin) < 128 {
@@ -36,8 +53,10 @@ func excerpt(arg []byte, limit int) []byte {
 
 // failure returns the reply for an error of a request for a key.
 func (c *client) failure(err error, key []byte) reply {
-	return reply{Kind: message.Error, Bytes: []byte(c.wording(err, key))}
+	return errorReply(c.wording(err, key))
 }
+
+func errorReply(text string) reply { return reply{Kind: message.Error, Bytes: []byte(text)} }
 
 // wording converts an error to a Redis error message. Clients retry MOVED and
 // CLUSTERDOWN automatically, so these codes are only used if nothing was executed.

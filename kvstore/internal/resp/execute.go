@@ -51,8 +51,7 @@ func (c *client) execute(a args) {
 	case !inSlot(cmd, a, cmd.FirstKey(a)) && c.needsOneSlot():
 		err = errCrossSlot
 	default:
-		c.single[0] = a
-		err = c.submit(c.single[:], answer{key: cmd.FirstKey(a)})
+		err = c.submitAlone(cmd, a)
 	}
 	if err != errSubmitted { //nolint:errorlint // it is never wrapped
 		c.queue(answer{reply: r, err: err})
@@ -85,6 +84,15 @@ func (c *client) reject(err error) {
 		c.transaction.broken = true
 	}
 	c.queue(answer{err: err})
+}
+
+// submitAlone is [client.submit] for a command outside a transaction.
+func (c *client) submitAlone(cmd *row, a args) error {
+	if err := checkRead(cmd, a); err != nil {
+		return err
+	}
+	c.single[0] = a
+	return c.submit(c.single[:], answer{key: cmd.FirstKey(a)})
 }
 
 // submit passes commands to the store, and queues their answer. In a pipeline, it returns as soon as

@@ -24,7 +24,7 @@ func admitAll(string, string) (Session, error) { return admin{}, nil }
 // A client must authenticate within loginTimeout. Afterwards, only the idle timeout applies.
 func TestLoginTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		server := New(Options{Store: newStore(), Authenticate: admitAll})
+		server := New(Options{Store: newStore(), Map: testMap, Authenticate: admitAll})
 		connect := func() *talker {
 			here, there := net.Pipe()
 			server.admit(there, Port{})
@@ -45,6 +45,8 @@ func TestLoginTimeout(t *testing.T) {
 func TestLoginThatCannotBeCheckedIsNoWrongPassword(t *testing.T) {
 	server := New(Options{
 		Store:        newStore(),
+		Map:          testMap,
+		Timeout:      pollInterval,
 		Authenticate: func(string, string) (Session, error) { return nil, api.Errorf(api.CodeUnavailable, "later") },
 	})
 	here, there := net.Pipe()

@@ -2,12 +2,14 @@ package resp
 
 import (
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
 // argBytes is about the memory of an argument without its content.
 const argBytes = 48
 
-const errNoMemory = refusal("ERR the answer does not fit into the memory for clients: ask for fewer keys, or use SCAN")
+const errNoMemory = refusal(command.Limit + "the answer does not fit into the memory for clients: ask for fewer keys, or use SCAN")
 
 // memory returns the memory that the client uses, in bytes.
 func (c *client) memory() int {

@@ -87,7 +87,7 @@ func TestIdleClientKeepsLittle(t *testing.T) {
 		c.send("MGET k k other", "GET k")
 		c.receive()
 		c.receive()
-		c.want("DEL"+strings.Repeat(" ", 100_000), "-ERR key: must not be empty")
+		c.want("DEL"+strings.Repeat(" ", 100_000), "-UNSUPPORTED key: must not be empty")
 		fmt.Fprint(c.conn, strings.Repeat("TTL k\r\n", maxAnswers))
 		for range maxAnswers {
 			c.receive()

@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"fmt"
 	"io"
+	"math"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 )
 
 const (
@@ -17,8 +19,8 @@ const (
 	// command is read and discarded, so that the client gets an error and can continue.
 	maxCommand = 16 << 20
 	maxArg     = api.MaxBatchBytes
-	// Beyond these limits of Redis, the connection ends.
-	maxRedisArgs = 1 << 20
+	// Beyond these limits, the connection ends.
+	maxArgs      = 1 << 20
 	maxRedisBulk = 512 << 20
 	// maxLine limits the length of a header.
 	maxLine = 1 << 10
@@ -26,13 +28,20 @@ const (
 
 // errTooLarge is the error for a command that is too large. The reader has skipped
 // the command.
-const errTooLarge = refusal("ERR the command is too large")
+const errTooLarge = refusal(command.Limit + "the command is too large")
 
 // protocolError is the error for invalid input. The connection must be closed,
 // because the start of the next command is unknown.
 type protocolError string
 
 func (e protocolError) Error() string { return "Protocol error: " + string(e) }
+
+const errArgCount = protocolError("invalid multibulk length")
+
+// tooManyArgs is the error for a number of arguments that only Redis accepts.
+type tooManyArgs struct{ protocolError }
+
+func (e tooManyArgs) Unwrap() error { return e.protocolError }
 
 // reader splits the input from a client into commands. It allocates memory only for
 // data that have arrived, and not for sizes that a header announces.
@@ -71,7 +80,7 @@ func newReader(src io.Reader, limit int) *reader {
 // error is errTooLarge or a protocolError.
 func (r *reader) next() (args [][]byte, err error) {
 	for r.missing > 0 || r.more() {
-		if ok, err := r.command(); !ok || err != nil {
+		if ok, err := r.parse(); !ok || err != nil {
 			return nil, err
 		}
 		if r.dropping {
@@ -90,9 +99,9 @@ func (r *reader) next() (args [][]byte, err error) {
 	return nil, nil
 }
 
-// command parses the command at start, which may have no arguments. ok is false if it has not
+// parse parses the command at start, which may have no arguments. ok is false if it has not
 // arrived completely.
-func (r *reader) command() (ok bool, err error) {
+func (r *reader) parse() (ok bool, err error) {
 	if r.missing > 0 {
 		return r.arguments()
 	}
@@ -104,8 +113,11 @@ func (r *reader) command() (ok bool, err error) {
 		return false, err
 	}
 	n, ok := number(header[1:])
-	if !ok || n > maxRedisArgs {
-		return false, protocolError("invalid multibulk length")
+	if !ok || n > math.MaxInt32 {
+		return false, errArgCount
+	}
+	if n > maxArgs {
+		return false, tooManyArgs{errArgCount}
 	}
 	r.missing = int(max(n, 0))
 	return r.arguments()

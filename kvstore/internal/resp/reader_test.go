@@ -76,7 +76,7 @@ func TestReader(t *testing.T) {
 // A header does not make the reader allocate memory before the announced data
 // arrive.
 func TestReaderAllocatesWhatHasArrived(t *testing.T) {
-	r := newReader(strings.NewReader(fmt.Sprintf("*%d\r\n$%d\r\nabc", maxRedisArgs, maxRedisBulk)), maxCommand)
+	r := newReader(strings.NewReader(fmt.Sprintf("*%d\r\n$%d\r\nabc", maxArgs, maxRedisBulk)), maxCommand)
 	for {
 		if args, err := r.next(); args != nil || err != nil {
 			t.Fatalf("%q, %v", args, err)

@@ -22,6 +22,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
@@ -126,6 +128,8 @@ type Server struct {
 	tracker  *tracking.Tracker
 	// memory is the memory that clients use, in bytes.
 	memory atomic.Int64
+	// refusalLog limits the lines about commands that Redis would have executed.
+	refusalLog rate.Sometimes
 
 	// ctx is cancelled when Shutdown closes the remaining connections.
 	ctx    context.Context
@@ -164,6 +168,7 @@ func New(o Options) *Server {
 		o.Logger = slog.Default()
 	}
 	s := &Server{opts: o, commands: commandTable(), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
+	s.refusalLog.Interval = time.Minute
 	s.tracker = tracking.New(o.Writes, o.Map)
 	s.scripts = withScripts(o.Store)
 	s.opts.Store = s.scripts

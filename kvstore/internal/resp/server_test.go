@@ -227,8 +227,8 @@ func TestAnswersThatFillNoBuffer(t *testing.T) {
 				t.Fatalf("an answer of %d bytes", len(got))
 			}
 		}
-		c.want("SET k "+value+"v", "-ERR value: 1048576 bytes, at most 1048575 are allowed")
-		c.want("SET k "+value+value, "-ERR the command is too large")
+		c.want("SET k "+value+"v", "-LIMIT value: 1048576 bytes, at most 1048575 are allowed")
+		c.want("SET k "+value+value, "-LIMIT the command is too large")
 		c.want("PING", "+PONG")
 	})
 }
@@ -597,7 +597,7 @@ func TestVisits(t *testing.T) {
 		{"GET k", bulk(string(make([]byte, writeAt))), 10, 11},
 	} {
 		conn := &recording{in: strings.NewReader(strings.Repeat(encode(tc.command), tc.count))}
-		c := &client{server: New(Options{Store: s})}
+		c := &client{server: New(Options{Store: s, Map: testMap})}
 		c.conn = &socket{Conn: conn, raw: conn, client: c}
 		c.in, c.counted = newReader(c.conn, maxCommand), c.server.conns.Add(conn)
 		group, rounds := task.NewGroup(func() {}), 0

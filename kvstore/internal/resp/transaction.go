@@ -10,7 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
-const errTransactionSize = refusal("ERR the transaction is too large: split it, or use a pipeline without MULTI")
+const errTransactionSize = refusal(command.Limit + "the transaction is too large: split it, or use a pipeline without MULTI")
 
 var queued = message.Word("QUEUED")
 
@@ -50,7 +50,7 @@ func (c *client) watch(a args) (reply, error) {
 		return reply{}, refusal("ERR WATCH inside MULTI is not allowed")
 	}
 	if len(c.watched)/2+len(a)-1 > api.MaxBatchCommands {
-		return reply{}, refusal(fmt.Sprintf("ERR too many keys are watched: at most %d are allowed, and these were not added", api.MaxBatchCommands))
+		return reply{}, refusal(fmt.Sprintf(command.Limit+"too many keys are watched: at most %d are allowed, and these were not added", api.MaxBatchCommands))
 	}
 	a = clone(append(args{[]byte(command.Stamp)}, a[1:]...))
 	stamps, err := c.server.opts.Store.Spread(&c.caller, a, c.hold)
@@ -73,7 +73,7 @@ func (c *client) enqueue(cmd *row, a args) error {
 	t := c.transaction
 	switch {
 	case cmd.lists():
-		return refusal(fmt.Sprintf("ERR '%s' is not supported in a transaction", cmd.Name))
+		return refusal(fmt.Sprintf(command.Unsupported+"'%s' is not supported in a transaction", cmd.Name))
 	case t.bytes+sizeOf(a[1:]) > command.MaxRequestBytes || len(t.commands)+t.args+len(a) >= message.MaxItems:
 		return errTransactionSize
 	}

@@ -1,0 +1,72 @@
+package command
+
+import (
+	"bytes"
+	"strings"
+)
+
+// redisCommands has the commands of Redis 8 and Valkey that a program may count on, other than those
+// in the table. A name that is missing here is unknown, in the words of Redis.
+//
+// That is intended for the commands by which clients find out what kind of server they have, and for
+// reports that hosted servers often lack: SENTINEL, ROLE, MODULE, MEMORY, SLOWLOG, LATENCY, LASTSAVE
+// and DEBUG, and most subcommands of CLIENT, CLUSTER and COMMAND.
+var redisCommands = setOf(
+	// Strings and keys
+	"bitfield bitfield_ro bitop bitpos delex delifeq digest lcs msetex",
+	"dump migrate object restore restore-asking sort sort_ro swapdb",
+	// Hashes
+	"hdel hexists hexpire hexpireat hexpiretime hget hgetall hgetdel hgetex hincrby hincrbyfloat himport hkeys hlen hmget hmset",
+	"hpersist hpexpire hpexpireat hpexpiretime hpttl hrandfield hscan hset hsetex hsetnx hstrlen httl hvals",
+	// Lists
+	"blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem lset ltrim",
+	"rpop rpoplpush rpush rpushx",
+	// Sets
+	"sadd scard sdiff sdiffstore sinter sintercard sinterstore sismember smembers smismember smove spop srandmember srem",
+	"sscan sunion sunionstore",
+	// Sorted sets
+	"bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore zlexcount zmpop",
+	"zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem zremrangebylex",
+	"zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore",
+	// Streams
+	"xack xackdel xadd xautoclaim xclaim xdel xdelex xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim",
+	// Other data types
+	"geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore",
+	"pfadd pfcount pfdebug pfmerge",
+	"vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
+	// Publish/subscribe
+	"psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe unsubscribe",
+	// Functions, and the control of the server
+	"fcall fcall_ro function script|debug",
+	"acl bgrewriteaof bgsave failover monitor psync replicaof reset save shutdown slaveof sync wait waitaof",
+	"client|kill client|pause client|reply client|unblock client|unpause config|resetstat config|rewrite config|set",
+	"cluster|addslots cluster|addslotsrange cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots",
+	"cluster|forget cluster|meet cluster|replicate cluster|reset cluster|setslot",
+	// The Redis port has these, but scripts do not.
+	"cluster command dbsize flushall flushdb info keys randomkey scan select",
+)
+
+func setOf(lines ...string) map[string]bool {
+	set := map[string]bool{}
+	for name := range strings.FieldsSeq(strings.Join(lines, " ")) {
+		set[name] = true
+	}
+	return set
+}
+
+// RedisHas reports whether Redis would execute a command that is unknown here. The name of a subcommand
+// follows that of its command and "|". A name with a dot belongs to a module, as JSON.SET does.
+func RedisHas(name []byte) bool {
+	const longest = 64
+	if len(name) > longest {
+		return false
+	}
+	return bytes.ContainsRune(name, '.') || redisCommands[string(bytes.ToLower(name))]
+}
+
+var errSetCondition = refuse("syntax error: SET has no IFEQ, IFNE, IFDEQ or IFDNE on this server: use WATCH or a script")
+
+// isSetCondition reports whether an option of SET is one of later versions of Redis and Valkey.
+func isSetCondition(option []byte) bool {
+	return Is(option, "IFEQ") || Is(option, "IFNE") || Is(option, "IFDEQ") || Is(option, "IFDNE")
+}
