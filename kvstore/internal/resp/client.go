@@ -42,6 +42,12 @@ type client struct {
 	out     []byte
 	// quit ends the connection after the answers. broken is set when none can be sent.
 	quit, broken bool
+	// malformed is set after a protocolError.
+	malformed bool
+	// overflowed is set when a pipeline has not fit into the memory. skipped counts its commands that
+	// were dropped and have no answer yet.
+	overflowed bool
+	skipped    int
 
 	transaction *transaction
 	// watched has pairs of a key and its stamp.
@@ -76,14 +82,20 @@ type answer struct {
 // serve serves the connection until it ends.
 func (c *client) serve() {
 	for {
-		for n := 1; !c.quit && !c.broken && c.next(); n++ {
+		for n := 1; !c.quit && !c.broken && !c.overflowed && c.next(); n++ {
 			if c.push(); n%visit == 0 {
 				c.caller.Task.Yield()
 			}
 		}
 		c.settle()
 		c.push()
-		if c.flush(); c.quit || c.broken {
+		c.flush()
+		if c.overflowed {
+			c.refuseRest()
+		} else if c.malformed {
+			c.skipRest()
+		}
+		if c.quit || c.broken {
 			return
 		}
 		if c.single[0] = nil; cap(c.answers) > keptAnswers {
@@ -107,8 +119,9 @@ func (c *client) next() bool {
 	case err == nil:
 		return false
 	case errors.As(err, new(protocolError)):
-		c.queue(answer{err: refusalOfInput(err)})
 		c.quit = true
+		c.malformed = true
+		c.queue(answer{err: refusalOfInput(err)})
 	default:
 		c.reject(err)
 	}
@@ -194,7 +207,7 @@ func (c *client) complete(a answer, replies []reply, err error) answer {
 // flush sends the encoded answers.
 func (c *client) flush() {
 	if len(c.out) > 0 && !c.broken {
-		if _, err := c.conn.Write(c.out); err != nil {
+		if err := c.write(c.out); err != nil {
 			c.broken = true
 			c.conn.raw.Close() // TLS would wait to send its last message
 		}
@@ -202,4 +215,19 @@ func (c *client) flush() {
 	if c.out = c.out[:0]; cap(c.out) > writeAt {
 		c.out = nil
 	}
+}
+
+// write returns when the connection has taken all of b.
+func (c *client) write(b []byte) error {
+	c.conn.account(time.Now())
+	defer c.conn.endWait()
+	if _, err := c.conn.Write(b); err != nil {
+		return err
+	}
+	return c.sendUnsent()
+}
+
+// warn logs a problem with this client.
+func (c *client) warn(text string, attributes ...any) {
+	c.server.opts.Logger.With("client", c.id, "address", c.conn.RemoteAddr().String()).Warn(text, attributes...)
 }

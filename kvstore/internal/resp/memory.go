@@ -14,6 +14,7 @@ const errNoMemory = refusal(command.Limit + "the answer does not fit into the me
 // memory returns the memory that the client uses, in bytes.
 func (c *client) memory() int {
 	n := len(c.in.buf) + cap(c.in.marks)*argBytes/2 + cap(c.out) + c.held + len(c.name) + sizeOf(c.watched)
+	n += c.conn.backlog.memory() + cap(c.conn.outbox.unsent)
 	if c.transaction != nil {
 		n += c.transaction.bytes + c.transaction.args*argBytes
 	}

@@ -223,7 +223,16 @@ func (r *reader) release() {
 }
 
 // fill reads more data from the connection. All arguments become invalid.
-func (r *reader) fill() error {
+func (r *reader) fill() error { return r.fillFrom(r.src) }
+
+// detach leaves the memory of the last arguments to the caller, so that they stay valid.
+func (r *reader) detach() {
+	r.buf = bytes.Clone(r.buf)
+	r.args = nil
+}
+
+// fillFrom is like fill, for data that were read from the connection earlier.
+func (r *reader) fillFrom(src io.Reader) error {
 	switch {
 	case r.start == r.end:
 		r.start, r.end = 0, 0
@@ -235,7 +244,7 @@ func (r *reader) fill() error {
 		r.end = copy(buf, r.buf[r.start:r.end])
 		r.buf, r.start = buf, 0
 	}
-	n, err := r.src.Read(r.buf[r.end:])
+	n, err := src.Read(r.buf[r.end:])
 	r.end += n
 	if n > 0 {
 		return nil

@@ -104,13 +104,14 @@ type Options struct {
 	MaxClients int
 	// MaxMemory is the maximum memory for the commands and answers of all clients,
 	// in bytes. Above it, the server closes clients that do not read their answers
-	// or do not complete a large command. Default 256 MiB.
+	// or do not complete a large command. Pipelines that wait for their client to
+	// read may fill seven eighths of it. Default 256 MiB.
 	MaxMemory int64
 	// IdleTimeout is how long a client may stay connected without sending anything.
 	// Default 15 minutes.
 	IdleTimeout time.Duration
-	// WriteTimeout is how long a client may go without reading its answers. Default
-	// 30 s.
+	// WriteTimeout is how long a client may go without reading its answers or
+	// continuing its pipeline. Default 30 s.
 	WriteTimeout time.Duration
 	// Recovered is called with the value of a panic, by the deferred function that has
 	// recovered it. It returns the error for the client. It is required.
@@ -235,12 +236,9 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	s.nextID++
 	c := &client{server: s, id: s.nextID, clustered: port.Cluster, arrival: s.arrivalOf(conn)}
 	raw, start := s.loops.Take(conn)
-	c.conn = &socket{Conn: raw, raw: raw, client: c, idleTimeout: s.opts.IdleTimeout}
+	c.conn = newSocket(c, raw, port.Secure)
 	c.in = newReader(c.conn, maxCommand)
 	c.caller = node.Caller{Context: s.ctx, Timeout: s.opts.Timeout}
-	if port.Secure != nil {
-		c.conn.Conn = port.Secure(raw)
-	}
 	if s.opts.Authenticate != nil {
 		c.conn.idleTimeout, c.in.limit = min(loginTimeout, s.opts.IdleTimeout), readBuffer
 	}

@@ -598,7 +598,7 @@ func TestVisits(t *testing.T) {
 	} {
 		conn := &recording{in: strings.NewReader(strings.Repeat(encode(tc.command), tc.count))}
 		c := &client{server: New(Options{Store: s, Map: testMap})}
-		c.conn = &socket{Conn: conn, raw: conn, client: c}
+		c.conn = newSocket(c, conn, nil)
 		c.in, c.counted = newReader(c.conn, maxCommand), c.server.conns.Add(conn)
 		group, rounds := task.NewGroup(func() {}), 0
 		group.Go(func(t *task.Task) {

@@ -18,11 +18,14 @@ type socket struct {
 	net.Conn
 	client *client
 	// raw is the connection below TLS. Other goroutines close that, because it never blocks.
-	raw         net.Conn
+	raw net.Conn
+	// outbox lies between raw and TLS. backlog has the input that was read while answers waited there.
+	outbox      outbox
+	backlog     backlog
 	idleTimeout time.Duration
-	// The times at which the deadlines were last set. One is used for many reads or writes.
-	readDeadline, writeDeadline time.Time
-	stopping                    atomic.Bool
+	// readDeadline is when the deadline was last set. One is used for many reads.
+	readDeadline time.Time
+	stopping     atomic.Bool
 
 	mu sync.Mutex
 	// bytes is the client's share of Server.memory.
@@ -32,6 +35,16 @@ type socket struct {
 	released bool
 	// interrupted is set while the next read should return errInterrupted. It changes under mu.
 	interrupted atomic.Bool
+}
+
+// newSocket returns the socket of a client. secure adds TLS, unless it is nil.
+func newSocket(c *client, raw net.Conn, secure func(net.Conn) net.Conn) *socket {
+	s := &socket{client: c, raw: raw, outbox: outbox{Conn: raw}, idleTimeout: c.server.opts.IdleTimeout}
+	s.Conn = &s.outbox
+	if secure != nil {
+		s.Conn = secure(&s.outbox)
+	}
+	return s
 }
 
 func (s *socket) Read(b []byte) (int, error) {
@@ -50,11 +63,22 @@ func (s *socket) Read(b []byte) (int, error) {
 	if s.resume() {
 		return 0, errInterrupted
 	}
+	if !s.backlog.empty() {
+		s.client.caller.Task.Yield() // as a read of the connection does
+		return s.backlog.Read(b)
+	}
 	n, err := s.Conn.Read(b)
 	if n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && s.resume() {
 		return 0, errInterrupted
 	}
 	return n, err
+}
+
+// receive adds to the backlog what arrives within a time, and reports whether that was anything.
+func (s *socket) receive(wait time.Duration) bool {
+	s.readDeadline = time.Time{}
+	_ = s.raw.SetReadDeadline(time.Now().Add(wait)) // it fails only if the connection is closed
+	return s.backlog.readFrom(s.Conn)
 }
 
 // interrupt ends the current or the next read. Any goroutine may call it.
@@ -77,16 +101,10 @@ func (s *socket) resume() bool {
 	return true
 }
 
+// Write sends answers. It leaves those in the outbox that the client does not read in time.
 func (s *socket) Write(b []byte) (int, error) {
-	now, timeout := time.Now(), s.client.server.opts.WriteTimeout
-	s.account(now)
-	defer s.endWait()
-	if now.Sub(s.writeDeadline) > timeout/8 {
-		s.writeDeadline = now
-		if err := s.raw.SetWriteDeadline(now.Add(timeout)); err != nil {
-			return 0, err
-		}
-	}
+	s.outbox.answering = true
+	defer func() { s.outbox.answering = false }()
 	return s.Conn.Write(b)
 }
 

@@ -43,8 +43,7 @@ func (c *client) noticeable(a answer) reply {
 // logRefusal tells the operator, because some libraries hide every error, as the cache of Rails does.
 func (c *client) logRefusal(refused reply) {
 	c.server.refusalLog.Do(func() {
-		c.server.opts.Logger.Warn("refusing a command that Redis would execute: check that the program notices the error",
-			"client", c.id, "address", c.conn.RemoteAddr().String(), "err", string(excerpt(refused.Bytes, maxLine)))
+		c.warn("refusing a command that Redis would execute: check that the program notices the error", "err", string(excerpt(refused.Bytes, maxLine)))
 	})
 }
 
