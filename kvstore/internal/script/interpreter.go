@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	lua "github.com/yuin/gopher-lua"
 	"golang.org/x/time/rate"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/script/number"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/script/sandbox"
 )
 
@@ -20,8 +20,6 @@ const (
 	callSteps = 32
 	// maxText limits the text of an error, and of a line in the log.
 	maxText = 1 << 10
-	// exactDigits is the precision that keeps all bits of a number.
-	exactDigits = 17
 )
 
 // interpreter is a machine with the library redis.
@@ -37,10 +35,10 @@ type interpreter struct {
 // logged limits the lines that the scripts of this process write.
 var logged = rate.NewLimiter(rate.Every(time.Second), 10)
 
-var constants = map[string]lua.LValue{
-	"LOG_DEBUG": lua.LNumber(0), "LOG_VERBOSE": lua.LNumber(1), "LOG_NOTICE": lua.LNumber(2), "LOG_WARNING": lua.LNumber(3),
-	"REPL_NONE": lua.LNumber(0), "REPL_AOF": lua.LNumber(1), "REPL_SLAVE": lua.LNumber(2), "REPL_REPLICA": lua.LNumber(2), "REPL_ALL": lua.LNumber(3),
-	"REDIS_VERSION": lua.LString("7.0.0"), "REDIS_VERSION_NUM": lua.LNumber(0x070000),
+var constants = map[string]sandbox.Value{
+	"LOG_DEBUG": sandbox.Number(0), "LOG_VERBOSE": sandbox.Number(1), "LOG_NOTICE": sandbox.Number(2), "LOG_WARNING": sandbox.Number(3),
+	"REPL_NONE": sandbox.Number(0), "REPL_AOF": sandbox.Number(1), "REPL_SLAVE": sandbox.Number(2), "REPL_REPLICA": sandbox.Number(2), "REPL_ALL": sandbox.Number(3),
+	"REDIS_VERSION": sandbox.String("7.4.0"), "REDIS_VERSION_NUM": sandbox.Number(0x070400),
 }
 
 func newInterpreter(log *slog.Logger) *interpreter {
@@ -49,11 +47,11 @@ func newInterpreter(log *slog.Logger) *interpreter {
 		"call": in.call, "pcall": in.protectedCall, "error_reply": in.errorReply, "status_reply": in.statusReply,
 		"sha1hex": in.digest, "log": in.writeLog, "setresp": in.setVersion,
 		// Effects are always replicated.
-		"replicate_commands": func(l *lua.LState) int { return result(l, lua.LTrue) },
-		"set_repl":           func(*lua.LState) int { return 0 },
+		"replicate_commands": func(f *sandbox.Frame) int { return f.Push(sandbox.Bool(true)) },
+		"set_repl":           func(*sandbox.Frame) int { return 0 },
 	})
 	for name, value := range constants {
-		redis.RawSetString(name, value)
+		in.Set(redis, sandbox.String(name), value)
 	}
 	in.SetGlobal("server", redis) // its name in Valkey
 	return in
@@ -79,7 +77,7 @@ func (in *interpreter) run(limits sandbox.Limits, p *program, s *command.Script)
 func uncaught(f *sandbox.Failure, p *program) error {
 	text, ok := field(f.Value, "err")
 	if !ok {
-		text = "ERR " + excerpt(f.Value.String())
+		text = "ERR " + excerpt(f.Error())
 	}
 	e := command.ScriptError("%s script: %s, on @%s:%d.", excerpt(text), p.digest, chunkName, f.Line)
 	if text == command.ReadOnlyText && !p.readOnly {
@@ -90,27 +88,22 @@ func uncaught(f *sandbox.Failure, p *program) error {
 
 func excerpt(text string) string { return text[:min(len(text), maxText)] }
 
-func result(l *lua.LState, v lua.LValue) int {
-	l.Push(v)
-	return 1
-}
-
 // fail raises an error as the library redis does. It does not return.
-func (in *interpreter) fail(l *lua.LState, text string) {
-	l.Error(in.tagged("err", lua.LString(text)), 0)
+func (in *interpreter) fail(text string) {
+	in.Throw(in.tagged("err", sandbox.String(text)))
 }
 
-func (in *interpreter) call(l *lua.LState) int {
-	r := in.execute(l)
+func (in *interpreter) call(f *sandbox.Frame) int {
+	r := in.execute(f)
 	if r.Kind == message.Error {
-		in.fail(l, string(r.Bytes))
+		in.fail(string(r.Bytes))
 	}
-	return result(l, in.value(&r))
+	return f.Push(in.value(&r))
 }
 
-func (in *interpreter) protectedCall(l *lua.LState) int {
-	r := in.execute(l)
-	return result(l, in.value(&r))
+func (in *interpreter) protectedCall(f *sandbox.Frame) int {
+	r := in.execute(f)
+	return f.Push(in.value(&r))
 }
 
 func failure(text string) message.Reply {
@@ -118,15 +111,15 @@ func failure(text string) message.Reply {
 }
 
 // execute executes the command in the arguments.
-func (in *interpreter) execute(l *lua.LState) message.Reply {
-	if l.GetTop() == 0 {
+func (in *interpreter) execute(f *sandbox.Frame) message.Reply {
+	if f.Count() == 0 {
 		return failure("ERR Please specify at least one argument for this redis lib call")
 	}
-	args, size := make(message.Args, l.GetTop()), 0
+	args, size := make(message.Args, f.Count()), 0
 	for i := range args {
-		text, ok := l.Get(i + 1).(lua.LString)
-		if n, isNumber := l.Get(i + 1).(lua.LNumber); isNumber {
-			text = lua.LString(sandbox.FormatNumber(float64(n), exactDigits))
+		text, ok := f.Get(i + 1).(sandbox.String)
+		if n, isNumber := f.Get(i + 1).(sandbox.Number); isNumber {
+			text = sandbox.String(number.Argument(float64(n)))
 		} else if !ok {
 			return failure("ERR Lua redis lib command arguments must be strings or integers")
 		}
@@ -147,59 +140,57 @@ func (in *interpreter) execute(l *lua.LState) message.Reply {
 
 const wrongArguments = "ERR wrong number or type of arguments"
 
-func (in *interpreter) errorReply(l *lua.LState) int {
-	text, ok := l.Get(1).(lua.LString)
-	if !ok || l.GetTop() != 1 {
+func (in *interpreter) errorReply(f *sandbox.Frame) int {
+	text, ok := f.Get(1).(sandbox.String)
+	if !ok || f.Count() != 1 {
 		text = wrongArguments
 	}
 	coded := strings.TrimPrefix(excerpt(string(text)), "-")
 	if !strings.Contains(coded, " ") {
 		coded = "ERR " + coded
 	}
-	return result(l, in.tagged("err", in.String([]byte(strings.TrimRight(coded, "\r\n")))))
+	return f.Push(in.tagged("err", in.String([]byte(strings.TrimRight(coded, "\r\n")))))
 }
 
-func (in *interpreter) statusReply(l *lua.LState) int {
-	if l.Get(1).Type() != lua.LTString || l.GetTop() != 1 {
-		return result(l, in.tagged("err", lua.LString(wrongArguments)))
+func (in *interpreter) statusReply(f *sandbox.Frame) int {
+	if _, ok := f.Get(1).(sandbox.String); !ok || f.Count() != 1 {
+		return f.Push(in.tagged("err", sandbox.String(wrongArguments)))
 	}
-	return result(l, in.tagged("ok", l.Get(1)))
+	return f.Push(in.tagged("ok", f.Get(1)))
 }
 
-func (in *interpreter) digest(l *lua.LState) int {
-	if l.GetTop() != 1 {
-		in.fail(l, "ERR wrong number of arguments")
+func (in *interpreter) digest(f *sandbox.Frame) int {
+	if f.Count() != 1 {
+		in.fail("ERR wrong number of arguments")
 	}
-	text := ""
-	if lua.LVCanConvToString(l.Get(1)) {
-		text = sandbox.Text(l, 1)
-	}
+	text, _ := sandbox.ToText(f.Get(1)) // other values count as empty
 	in.Charge(len(text))
-	return result(l, in.String([]byte(digestOf([]byte(text)))))
+	return f.Push(in.String([]byte(digestOf([]byte(text)))))
 }
 
-func (in *interpreter) setVersion(l *lua.LState) int {
-	version := lua.LVAsNumber(l.Get(1))
+func (in *interpreter) setVersion(f *sandbox.Frame) int {
+	version, _ := sandbox.ToNumber(f.Get(1))
 	if version != 2 && version != 3 {
-		in.fail(l, "ERR RESP version must be 2 or 3.")
+		in.fail("ERR RESP version must be 2 or 3.")
 	}
 	in.version3 = version == 3
 	return 0
 }
 
-func (in *interpreter) writeLog(l *lua.LState) int {
+func (in *interpreter) writeLog(f *sandbox.Frame) int {
 	levels := []slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
-	switch n, ok := l.Get(1).(lua.LNumber); {
-	case l.GetTop() < 2:
-		in.fail(l, "ERR redis.log() requires two arguments or more.")
+	switch n, ok := f.Get(1).(sandbox.Number); {
+	case f.Count() < 2:
+		in.fail("ERR redis.log() requires two arguments or more.")
 	case !ok:
-		in.fail(l, "ERR First argument must be a number (log level).")
+		in.fail("ERR First argument must be a number (log level).")
 	case int(n) < 0 || int(n) >= len(levels):
-		in.fail(l, "ERR Invalid debug level.")
+		in.fail("ERR Invalid debug level.")
 	case in.log.Enabled(context.Background(), levels[int(n)]) && logged.Allow():
 		line := ""
-		for i := 2; i <= l.GetTop() && len(line) < maxText; i++ {
-			line += " " + excerpt(lua.LVAsString(l.Get(i)))
+		for i := 2; i <= f.Count() && len(line) < maxText; i++ {
+			text, _ := sandbox.ToText(f.Get(i))
+			line += " " + excerpt(text)
 		}
 		in.log.Log(context.Background(), levels[int(n)], "message of a script", "text", excerpt(line[1:]))
 	}

@@ -1,221 +1,272 @@
 package sandbox
 
 import (
-	"context"
-	"maps"
+	"errors"
 	"strconv"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/script/number"
 )
 
-const (
-	maxResults = 8000
-	// maxProtected limits how calls of pcall nest. Each level has a stack of its own, and those after
-	// freeThreads are charged once in a run.
-	maxProtected = 16
-	freeThreads  = 3
-	threadBytes  = 2 << 20
-)
-
-// borrowed returns functions of a library of gopher-lua that neither allocate nor loop.
-func borrowed(open lua.LGFunction, names ...string) Library {
-	l := lua.NewState(lua.Options{SkipOpenLibs: true, CallStackSize: 4, RegistrySize: 128})
-	all, _ := call(l, l.NewFunction(open)).(*lua.LTable)
-	some := Library{}
-	for _, name := range names {
-		if f, ok := all.RawGetString(name).(*lua.LFunction); ok {
-			some[name] = f.GFunction
-		}
-	}
-	return some
-}
-
-var borrowedBase = borrowed(lua.OpenBase, "getmetatable", "rawequal", "select", "type")
+// maxResults limits the results of a native function.
+const maxResults = 8000
 
 // base returns the global functions.
 func (m *Machine) base() Library {
-	next := m.state.NewFunction(func(l *lua.LState) int {
-		if key, value := m.next(l.CheckTable(1), l.Get(2)); key != lua.LNil {
-			return push(l, key, value)
-		}
-		return push(l, lua.LNil)
-	})
-	following := m.state.NewFunction(func(l *lua.LState) int {
-		i := integer(l, 2) + 1
-		if v := rawGet(l.CheckTable(1), lua.LNumber(i)); v != lua.LNil {
-			return push(l, lua.LNumber(i), v)
-		}
-		return 0
-	})
-	functions := Library{
-		"pairs":          func(l *lua.LState) int { return push(l, next, l.CheckTable(1), lua.LNil) },
-		"ipairs":         func(l *lua.LState) int { return push(l, following, l.CheckTable(1), lua.LNumber(0)) },
-		"collectgarbage": func(l *lua.LState) int { return push(l, lua.LNumber(0)) },
-		"next":           next.GFunction,
-		"rawget":         func(l *lua.LState) int { return push(l, rawGet(l.CheckTable(1), l.CheckAny(2))) },
-		"rawset": func(l *lua.LState) int {
-			m.rawSet(l, l.CheckTable(1), l.CheckAny(2), l.CheckAny(3))
-			return push(l, l.Get(1))
-		},
-		"assert": m.assert, "error": m.raise, "pcall": m.pcall, "xpcall": m.xpcall, "loadstring": m.loadString,
-		"setmetatable": m.setMetatable, "tonumber": convertToNumber, "tostring": m.convertToString, "unpack": m.unpack,
-	}
-	maps.Copy(functions, borrowedBase)
-	return functions
-}
-
-func (m *Machine) assert(l *lua.LState) int {
-	switch {
-	case lua.LVAsBool(l.CheckAny(1)):
-		return l.GetTop()
-	case l.Get(2) == lua.LNil:
-		return Raise(l, "assertion failed!")
-	default:
-		m.Charge(2 * len(Text(l, 2)))
-		return Raise(l, "%s", Text(l, 2))
+	next := &Function{native: m.nextField}
+	following := &Function{native: nextItem}
+	return Library{
+		"pairs":          func(f *Frame) int { return f.Push(next, f.table(), nil) },
+		"ipairs":         func(f *Frame) int { return f.Push(following, f.table(), Number(0)) },
+		"collectgarbage": func(f *Frame) int { return f.Push(Number(0)) },
+		"type":           func(f *Frame) int { return f.Push(String(typeOf(f.value(1)))) },
+		"rawequal":       func(f *Frame) int { return f.Push(Bool(f.value(1) == f.value(2))) },
+		"rawget":         func(f *Frame) int { return f.Push(f.table().Get(f.value(2))) },
+		"rawset":         m.rawSet,
+		"next":           m.nextField,
+		"assert":         assert,
+		"error":          m.raise,
+		"pcall":          m.pcall,
+		"xpcall":         m.xpcall,
+		"loadstring":     m.loadString,
+		"getmetatable":   m.getMetatable,
+		"setmetatable":   m.setMetatable,
+		"tonumber":       convertToNumber,
+		"tostring":       m.convertToString,
+		"select":         selectArguments,
+		"unpack":         m.unpack,
 	}
 }
 
-// raise implements error. All levels above 0 add the current line.
-func (m *Machine) raise(l *lua.LState) int {
-	if text, ok := toText(l.Get(1)); ok {
-		m.Charge(2 * len(text))
-		l.Error(lua.LString(text), min(optional(l, 2, 1), currentLine(l), 1))
+func (m *Machine) nextField(f *Frame) int {
+	e := m.next(f.table(), f.Get(2))
+	if e.key == nil {
+		return f.Push(nil)
 	}
-	l.Error(l.Get(1), 0)
+	return f.Push(e.key, e.value)
+}
+
+// nextItem is the iterator of ipairs.
+func nextItem(f *Frame) int {
+	i := f.integer(2) + 1
+	if v := f.table().Item(i); v != nil {
+		return f.Push(Number(i), v)
+	}
 	return 0
 }
 
-// untracedCall calls its first argument with the others.
-var untracedCall = &lua.LFunction{IsG: true, GFunction: func(l *lua.LState) int {
-	defer skipTraceback()
-	l.Call(l.GetTop()-1, lua.MultRet)
-	return l.GetTop()
-}}
+func (m *Machine) rawSet(f *Frame) int {
+	t, key, value := f.table(), f.value(2), f.value(3)
+	m.checkWritable(t)
+	m.Set(t, key, value)
+	return f.Push(t)
+}
 
-// protected calls the function on the stack with all values above it. It leaves the results on the
-// stack, or returns false and the error. The function runs on another thread, because an error in
-// gopher-lua detaches all closures of its thread from their variables.
-func (m *Machine) protected(l *lua.LState) (failure lua.LValue, ok bool) {
+func assert(f *Frame) int {
 	switch {
-	case m.depth == maxProtected:
-		Raise(l, "stack overflow")
-	case m.depth >= m.paidThreads:
-		m.Charge(threadBytes)
-		m.paidThreads++
+	case isTrue(f.value(1)):
+		return f.Count()
+	case f.Get(2) == nil:
+		return f.Raise("assertion failed!")
+	default:
+		return f.Raise("%s", f.Text(2))
 	}
-	if m.depth == len(m.threads) {
-		thread, cancel := m.state.NewThread()
-		cancel()
-		thread.SetContext(meter{context.Background(), m})
-		m.threads = append(m.threads, thread)
+}
+
+// raise implements error.
+func (m *Machine) raise(f *Frame) int {
+	level := f.optional(2, 1)
+	if text, ok := ToText(f.Get(1)); ok && level > 0 {
+		m.throwText(level, text)
 	}
-	thread, args := m.threads[m.depth], l.GetTop()
-	thread.SetTop(0)
-	thread.Push(untracedCall)
-	l.XMoveTo(thread, args)
-	m.depth++
-	err := thread.PCall(args, lua.MultRet, nil)
-	if m.depth--; m.aborted != nil {
-		m.Abort(m.aborted)
+	m.Throw(f.Get(1))
+	return 0
+}
+
+// try calls the first argument with the others. If that succeeds, the frame has true and the results.
+func (m *Machine) try(f *Frame) *Failure {
+	failure := m.protect(func() { m.invoke(f.base, origin{}) })
+	if failure != nil {
+		m.setTop(f.base)
+		return failure
 	}
-	if isPanic(err) {
-		panic(err)
-	} else if err != nil {
-		failure = raised(err)
-		m.Step(stepsPerClock)
-		m.Charge(stringBytes + len(lua.LVAsString(failure)))
-		return failure, false
-	}
-	l.Push(lua.LTrue)
-	thread.XMoveTo(l, thread.GetTop())
-	return nil, true
+	m.push(nil)
+	copy(m.stack[f.base+1:], m.stack[f.base:])
+	m.stack[f.base] = Bool(true)
+	return nil
 }
 
 // pcall returns the text of an error of redis.call, as in Redis 7.
-func (m *Machine) pcall(l *lua.LState) int {
-	l.CheckAny(1)
-	failure, ok := m.protected(l)
-	if ok {
-		return l.GetTop()
+func (m *Machine) pcall(f *Frame) int {
+	f.value(1)
+	failure := m.try(f)
+	if failure == nil {
+		return f.Count()
 	}
-	if t, ok := failure.(*lua.LTable); ok && t.RawGetString("err").Type() == lua.LTString {
-		failure = t.RawGetString("err")
+	if t, ok := failure.Value.(*Table); ok {
+		text := m.get(t, String("err"), origin{})
+		if isText(text) {
+			return f.Push(Bool(false), text)
+		}
+		return f.Push(Bool(false), t, text) // Redis leaves the field behind as a third result
 	}
-	return push(l, lua.LFalse, failure)
+	return f.Push(Bool(false), failure.Value)
 }
 
-func (m *Machine) xpcall(l *lua.LState) int {
-	handler := l.CheckAny(2)
-	l.SetTop(1)
-	if failure, ok := m.protected(l); !ok {
-		return push(l, lua.LFalse, call(l, handler, failure))
+// xpcall also passes the errors of the handler to the handler.
+func (m *Machine) xpcall(f *Frame) int {
+	const maxAttempts = 200
+	handler, isFunction := f.value(2).(*Function)
+	m.setTop(f.base + 1)
+	failure := m.try(f)
+	if failure == nil {
+		return f.Count()
 	}
-	return l.GetTop()
+	for attempt := 0; isFunction && attempt < maxAttempts; attempt++ {
+		f.Push(handler, failure.Value)
+		failure = m.try(f)
+		if failure == nil {
+			return f.Push(Bool(false), f.Get(2))
+		}
+	}
+	return f.Push(Bool(false), String("error in error handling"))
 }
 
-func (m *Machine) loadString(l *lua.LState) int {
+func (m *Machine) loadString(f *Frame) int {
 	const compilerFactor = 256
-	source := Text(l, 1)
+	source := f.Text(1)
+	name := source
+	if f.Get(2) != nil {
+		name = f.Text(2)
+	}
 	m.Charge(functionBytes + min(len(source), MaxSource)*compilerFactor)
 	m.Step(len(source) * stepsPerClock / 8)
-	p, err := Compile("string", source)
+	p, err := Compile(chunkName(name), source)
 	if err != nil {
-		return push(l, lua.LNil, lua.LString(err.Error()))
+		return f.Push(nil, String(err.Error()))
 	}
 	m.Charge(p.Size)
-	return push(l, m.function(p))
+	return f.Push(&Function{prototype: p.main})
 }
 
-func (m *Machine) setMetatable(l *lua.LState) int {
-	t := m.writable(l, l.CheckTable(1))
-	l.CheckTypes(2, lua.LTNil, lua.LTTable)
-	if l.GetMetaField(t, "__metatable") != lua.LNil {
-		return Raise(l, "cannot change a protected metatable")
+// chunkName returns what stands before the line in the errors of a loaded string.
+func chunkName(name string) string {
+	const maxName, maxExcerpt = 59, 43
+	if strings.HasPrefix(name, "=") || strings.HasPrefix(name, "@") {
+		return name[1:min(len(name), 1+maxName)]
 	}
-	t.Metatable = l.Get(2)
-	return push(l, t)
+	excerpt := name[:min(len(name), maxExcerpt)]
+	if end := strings.IndexAny(excerpt, "\r\n"); end >= 0 {
+		excerpt = excerpt[:end]
+	}
+	if len(excerpt) < len(name) {
+		excerpt += "..."
+	}
+	return `[string "` + excerpt + `"]`
 }
 
-func convertToNumber(l *lua.LState) int {
-	base := optional(l, 2, 10)
+func (m *Machine) getMetatable(f *Frame) int {
+	metatable := m.metatable(f.value(1))
+	if metatable == nil {
+		return f.Push(nil)
+	}
+	if substitute := metatable.Get(String("__metatable")); substitute != nil {
+		return f.Push(substitute)
+	}
+	return f.Push(metatable)
+}
+
+func (m *Machine) setMetatable(f *Frame) int {
+	t := f.table()
+	metatable, isTable := f.Get(2).(*Table)
+	if f.Count() < 2 || (!isTable && f.Get(2) != nil) {
+		f.badArgument(2, "nil or table expected")
+	}
+	if m.metamethod(t, String("__metatable")) != nil {
+		return f.Raise("cannot change a protected metatable")
+	}
+	m.checkWritable(t)
+	t.metatable = metatable
+	return f.Push(t)
+}
+
+func convertToNumber(f *Frame) int {
+	var n float64
+	var ok bool
+	base := f.optional(2, 10)
 	if base == 10 {
-		if n, ok := toNumber(l.CheckAny(1)); ok {
-			return push(l, lua.LNumber(n))
+		n, ok = ToNumber(f.value(1))
+	} else {
+		digits := f.Text(1)
+		if base < 2 || base > 36 {
+			f.badArgument(2, "base out of range")
 		}
-		return push(l, lua.LNil)
+		n, ok = parseUnsigned(digits, base)
 	}
-	if base < 2 || base > 36 {
-		l.ArgError(2, "base out of range")
+	if !ok {
+		return f.Push(nil)
 	}
-	digits := strings.TrimSpace(Text(l, 1))
+	return f.Push(Number(n))
+}
+
+// parseUnsigned accepts what strtoul of C does, between spaces. A negative number wraps around.
+func parseUnsigned(s string, base int) (float64, bool) {
+	const maxLength = 1 << 10
+	if len(s) > maxLength {
+		return 0, false
+	}
+	s, _, _ = strings.Cut(s, "\x00")
+	digits, negative := strings.CutPrefix(strings.ToLower(strings.Trim(s, number.Spaces)), "-")
+	if !negative {
+		digits = strings.TrimPrefix(digits, "+")
+	}
 	if base == 16 {
-		digits = strings.TrimPrefix(strings.TrimPrefix(digits, "0x"), "0X")
+		digits = strings.TrimPrefix(digits, "0x")
 	}
-	if n, err := strconv.ParseUint(digits[:min(len(digits), 128)], base, 64); err == nil {
-		return push(l, lua.LNumber(n))
+	n, err := strconv.ParseUint(digits, base, 64)
+	if errors.Is(err, strconv.ErrRange) { // n is the maximum, and the rest is unchecked
+		return float64(n), strings.Trim(digits, "0123456789abcdefghijklmnopqrstuvwxyz"[:base]) == ""
 	}
-	return push(l, lua.LNil)
+	if negative {
+		n = -n
+	}
+	return float64(n), err == nil
 }
 
-func (m *Machine) convertToString(l *lua.LState) int {
+func (m *Machine) convertToString(f *Frame) int {
+	v := f.value(1)
+	if method := m.metamethod(v, String("__tostring")); method != nil {
+		return f.Push(m.call(method, v))
+	}
 	m.Charge(stringBytes)
-	if text, ok := toText(l.CheckAny(1)); ok {
-		return push(l, lua.LString(text))
-	}
-	return push(l, l.ToStringMeta(l.Get(1)))
+	return f.Push(String(Describe(v)))
 }
 
-func (m *Machine) unpack(l *lua.LState) int {
-	t := l.CheckTable(1)
-	first, last := optional(l, 2, 1), optional(l, 3, t.Len())
+// selectArguments implements select. Its results are the last of its arguments.
+func selectArguments(f *Frame) int {
+	count := f.Count() - 1
+	if s, ok := f.Get(1).(String); ok && strings.HasPrefix(string(s), "#") {
+		return f.Push(Number(count))
+	}
+	first := f.integer(1)
+	if first < 0 {
+		first += count + 1
+	}
+	if first < 1 {
+		f.badArgument(1, "index out of range")
+	}
+	return max(0, count-first+1)
+}
+
+func (m *Machine) unpack(f *Frame) int {
+	t := f.table()
+	first, last := f.optional(2, 1), f.optional(3, t.length())
 	if last-first >= maxResults {
-		return Raise(l, "too many results to unpack")
+		return f.Raise("too many results to unpack")
 	}
 	for i := first; i <= last; i++ {
 		m.Step(1)
-		l.Push(rawGet(t, lua.LNumber(i)))
+		f.Push(t.Item(i))
 	}
 	return max(0, last-first+1)
 }

@@ -3,11 +3,10 @@ package sandbox
 import (
 	"encoding/json"
 	"fmt"
-	"math"
 	"regexp"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/script/number"
 )
 
 // The library cjson passes bytes that are not UTF-8 through, which the decoders of Go would replace.
@@ -24,77 +23,77 @@ var jsonEscapes = func() (escapes [256]string) {
 	return escapes
 }()
 
-func (m *Machine) encodeJSON(l *lua.LState) int {
+func (m *Machine) encodeJSON(f *Frame) int {
 	b := buffer{machine: m}
-	b.addJSON(l, l.CheckAny(1), 1)
-	return push(l, b.value())
+	b.addJSON(f, f.value(1), 1)
+	return f.Push(b.value())
 }
 
-func (b *buffer) addJSON(l *lua.LState, v lua.LValue, depth int) {
+func (b *buffer) addJSON(f *Frame, v Value, depth int) {
 	b.machine.Step(1)
 	switch v := v.(type) {
-	case *lua.LNilType, *lua.LUserData:
+	case nil, null:
 		b.add("null")
-	case lua.LBool:
-		b.add(v.String())
-	case lua.LString:
+	case Bool:
+		b.add(Describe(v))
+	case String:
 		b.quote(string(v), &jsonEscapes)
-	case lua.LNumber:
-		if n := float64(v); math.IsInf(n, 0) || math.IsNaN(n) {
-			Raise(l, "Cannot serialise number: must not be NaN or Inf")
+	case Number:
+		if !number.IsFinite(float64(v)) {
+			f.Raise("Cannot serialise number: must not be NaN or Inf")
 		}
-		b.add(FormatNumber(float64(v), luaDigits))
-	case *lua.LTable:
+		b.add(number.Text(float64(v)))
+	case *Table:
 		if depth > maxJSONDepth {
-			Raise(l, "Cannot serialise, excessive nesting (%d)", depth)
+			f.Raise("Cannot serialise, excessive nesting (%d)", depth)
 		}
-		b.addJSONTable(l, v, depth+1)
+		b.addJSONTable(f, v, depth+1)
 	default:
-		Raise(l, "Cannot serialise %s: type not supported", v.Type())
+		f.Raise("Cannot serialise %s: type not supported", typeOf(v))
 	}
 }
 
-func (b *buffer) addJSONTable(l *lua.LState, t *lua.LTable, depth int) {
+func (b *buffer) addJSONTable(f *Frame, t *Table, depth int) {
 	fields, length := b.machine.shape(t)
 	if length > max(10, 2*fields) {
-		Raise(l, "Cannot serialise table: excessively sparse array")
+		f.Raise("Cannot serialise table: excessively sparse array")
 	}
 	if length > 0 {
 		for i, separator := 1, "["; i <= length; i, separator = i+1, "," {
 			b.add(separator)
-			b.addJSON(l, rawGet(t, lua.LNumber(i)), depth)
+			b.addJSON(f, t.Item(i), depth)
 		}
 		b.addByte(']')
 		return
 	}
 	b.addByte('{')
 	separator := ""
-	b.machine.Each(t, func(key, value lua.LValue) {
-		name, ok := toText(key)
+	b.machine.Each(t, func(key, value Value) {
+		name, ok := ToText(key)
 		if !ok {
-			Raise(l, "Cannot serialise %s: table key must be a number or string", key.Type())
+			f.Raise("Cannot serialise %s: table key must be a number or string", typeOf(key))
 		}
 		b.add(separator)
 		b.quote(name, &jsonEscapes)
 		b.addByte(':')
-		b.addJSON(l, value, depth)
+		b.addJSON(f, value, depth)
 		separator = ","
 	})
 	b.addByte('}')
 }
 
-func (m *Machine) decodeJSON(l *lua.LState) int {
-	d := jsonDecoder{machine: m, state: l, text: Text(l, 1)}
+func (m *Machine) decodeJSON(f *Frame) int {
+	d := jsonDecoder{machine: m, frame: f, text: f.Text(1)}
 	v := d.value(1)
 	if d.skipSpace(); d.at < len(d.text) {
 		d.fail("the end")
 	}
-	return push(l, v)
+	return f.Push(v)
 }
 
 type jsonDecoder struct {
 	machine *Machine
-	state   *lua.LState
+	frame   *Frame
 	text    string
 	at      int
 }
@@ -104,7 +103,7 @@ func (d *jsonDecoder) fail(expected string) {
 	if d.at >= len(d.text) {
 		found = "T_END"
 	}
-	Raise(d.state, "Expected %s but found %s at character %d", expected, found, min(d.at, len(d.text))+1)
+	d.frame.Raise("Expected %s but found %s at character %d", expected, found, min(d.at, len(d.text))+1)
 }
 
 func (d *jsonDecoder) skipSpace() {
@@ -126,49 +125,49 @@ func (d *jsonDecoder) need(token, name string) {
 	}
 }
 
-func (d *jsonDecoder) value(depth int) lua.LValue {
+func (d *jsonDecoder) value(depth int) Value {
 	switch d.machine.Step(2); {
 	case d.take(`"`):
 		return d.quoted()
 	case d.take("["):
-		return d.table(depth, "]", "comma or array end", func(n int) lua.LValue { return lua.LNumber(n) })
+		return d.table(depth, "]", "comma or array end", func(n int) Value { return Number(n) })
 	case d.take("{"):
-		return d.table(depth, "}", "comma or object end", func(int) lua.LValue {
+		return d.table(depth, "}", "comma or object end", func(int) Value {
 			d.need(`"`, "object key string")
 			name := d.quoted()
 			d.need(":", "colon")
 			return name
 		})
 	case d.take("true"):
-		return lua.LTrue
+		return Bool(true)
 	case d.take("false"):
-		return lua.LFalse
+		return Bool(false)
 	case d.take("null"):
-		return d.machine.null
+		return null{}
 	}
 	word := d.text[d.at:]
 	if end := strings.IndexAny(word, ",]} \t\r\n"); end >= 0 {
 		word = word[:end]
 	}
-	n, ok := parseNumber(word)
+	n, ok := number.Parse(word)
 	if !ok {
 		d.fail("value")
 	}
 	d.at += len(word)
-	return lua.LNumber(n)
+	return Number(n)
 }
 
 // table reads the rest of an array or an object. key reads or returns the key of the nth value.
-func (d *jsonDecoder) table(depth int, end, expected string, key func(n int) lua.LValue) lua.LValue {
+func (d *jsonDecoder) table(depth int, end, expected string, key func(n int) Value) Value {
 	if depth > maxJSONDepth {
-		Raise(d.state, "Found too many nested data structures (%d) at character %d", depth, d.at)
+		d.frame.Raise("Found too many nested data structures (%d) at character %d", depth, d.at)
 	}
-	t := d.machine.Table(0)
+	t := d.machine.Table(0, 0)
 	for n := 1; !d.take(end); n++ {
 		if n > 1 {
 			d.need(",", expected)
 		}
-		d.machine.rawSet(d.state, t, key(n), d.value(depth+1))
+		d.machine.Set(t, key(n), d.value(depth+1))
 	}
 	return t
 }
@@ -177,7 +176,7 @@ func (d *jsonDecoder) table(depth int, end, expected string, key func(n int) lua
 var jsonEscape = regexp.MustCompile(`^\\(?:["\\/bfnrt]|u[dD][89abAB][[:xdigit:]]{2}\\u[[:xdigit:]]{4}|u[[:xdigit:]]{4})`)
 
 // quoted reads the rest of a string.
-func (d *jsonDecoder) quoted() lua.LValue {
+func (d *jsonDecoder) quoted() Value {
 	for b := (buffer{machine: d.machine}); ; {
 		n := strings.IndexAny(d.text[d.at:], `"\`)
 		if n < 0 {

@@ -8,11 +8,9 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	lua "github.com/yuin/gopher-lua"
 )
 
-func run(t *testing.T, m *Machine, limits Limits, source string) (result lua.LValue, err error) {
+func run(t *testing.T, m *Machine, limits Limits, source string) (result Value, err error) {
 	t.Helper()
 	p, err := Compile("test", source)
 	if err != nil {
@@ -73,9 +71,9 @@ func TestMemoryIsLimited(t *testing.T) {
 		`xpcall(function() s = s .. s end, function() end)`,
 	} {
 		m := New()
-		var kept lua.LValue
-		m.Install("test", Library{"keep": func(l *lua.LState) int {
-			kept = l.Get(1)
+		var kept Value
+		m.Install("test", Library{"keep": func(f *Frame) int {
+			kept = f.Get(1)
 			return 0
 		}})
 		before := heap()
@@ -91,7 +89,7 @@ func TestMemoryIsLimited(t *testing.T) {
 
 func TestAppendingTakesLinearMemory(t *testing.T) {
 	v, err := run(t, New(), Limits{Steps: 1e6, Memory: 1 << 20}, `local s = "" for i = 1, 5000 do s = s .. "0123456789" end return #s`)
-	if v != lua.LNumber(50_000) {
+	if v != Number(50_000) {
 		t.Errorf("got %v, %v", v, err)
 	}
 }
@@ -137,7 +135,7 @@ func TestProgramsLeaveNothingBehind(t *testing.T) {
 		if _, err := run(t, m, limits, source); !errors.As(err, new(*Failure)) {
 			t.Errorf("%s: %v", source, err)
 		}
-		if v, err := run(t, m, limits, `return rawget(_G, "x") or #_G .. type(1) .. select(2, pcall(string.len, "ab")) .. ("a"):len()`); v != lua.LString("0number21") {
+		if v, err := run(t, m, limits, `return rawget(_G, "x") or #_G .. type(1) .. select(2, pcall(string.len, "ab")) .. ("a"):len()`); v != String("0number21") {
 			t.Errorf("after %s: %v, %v", source, v, err)
 		}
 	}
@@ -182,7 +180,7 @@ func TestCompilerRefusesLargePrograms(t *testing.T) {
 		"at most 65536":           strings.Repeat(" ", MaxSource+1),
 		"too many syntax levels":  "return " + strings.Repeat("{", 2000) + strings.Repeat("}", 2000),
 		"more than 500 functions": strings.Repeat("f(function() end) ", maxFunctions+1),
-		"more than 25000 items":   "return {" + strings.Repeat("1,", maxItems+1) + "}",
+		"more than 200 local":     "local " + names("a") + " local " + names("b"),
 		"more than 255 upvalues":  "local " + names("a") + " return function() local " + names("b") + " return function() f(" + names("a") + ") f(" + names("b") + ") end end",
 		"test:2: syntax error":    "\nreturn )",
 	} {

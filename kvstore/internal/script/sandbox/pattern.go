@@ -1,10 +1,6 @@
 package sandbox
 
-import (
-	"strings"
-
-	lua "github.com/yuin/gopher-lua"
-)
+import "strings"
 
 const (
 	maxCaptures     = 32
@@ -16,7 +12,7 @@ const (
 // matcher matches a pattern of Lua by backtracking, and counts its steps.
 type matcher struct {
 	machine          *Machine
-	state            *lua.LState
+	frame            *Frame
 	subject, pattern string
 	anchored         bool
 	// start and end are those of the last match.
@@ -27,9 +23,10 @@ type matcher struct {
 type capture struct{ start, end int }
 
 // matcher returns a matcher for the first two arguments.
-func (m *Machine) matcher(l *lua.LState) *matcher {
-	pattern, anchored := strings.CutPrefix(Text(l, 2), "^")
-	return &matcher{machine: m, state: l, subject: Text(l, 1), pattern: pattern, anchored: anchored}
+func (m *Machine) matcher(f *Frame) *matcher {
+	subject := f.Text(1)
+	pattern, anchored := strings.CutPrefix(f.Text(2), "^")
+	return &matcher{machine: m, frame: f, subject: subject, pattern: pattern, anchored: anchored}
 }
 
 // search finds the first match that starts at an index or after it.
@@ -49,7 +46,7 @@ func (x *matcher) after() int { return max(x.end, x.start+1) }
 // matches reports whether the rest of the pattern matches at an index, and sets end if so.
 func (x *matcher) matches(i int, p string, depth int) bool {
 	if depth > maxBacktracking {
-		Raise(x.state, "pattern too complex")
+		x.frame.Raise("pattern too complex")
 	}
 	for ok := true; ok; {
 		x.machine.Step(1)
@@ -80,7 +77,7 @@ func (x *matcher) matches(i int, p string, depth int) bool {
 func (x *matcher) open(i int, p string, depth int) bool {
 	c, n := capture{i, unclosed}, len(x.captures)
 	if n == maxCaptures {
-		Raise(x.state, "too many captures")
+		x.frame.Raise("too many captures")
 	}
 	if rest, empty := strings.CutPrefix(p, ")"); empty {
 		c.end, p = position, rest
@@ -98,7 +95,7 @@ func (x *matcher) close(i int, p string, depth int) bool {
 		n--
 	}
 	if n < 0 {
-		Raise(x.state, "invalid pattern capture")
+		x.frame.Raise("invalid pattern capture")
 	}
 	if x.captures[n].end = i; x.matches(i, p, depth) {
 		return true
@@ -113,7 +110,7 @@ func (x *matcher) special(i int, p string) (int, string, bool) {
 	switch p[1] {
 	case 'b':
 		if len(p) < 4 {
-			Raise(x.state, "unbalanced pattern")
+			x.frame.Raise("unbalanced pattern")
 		}
 		for n, level := 1, 1; n < len(rest) && rest[0] == p[2]; n++ {
 			switch x.machine.Step(1); rest[n] {
@@ -128,14 +125,14 @@ func (x *matcher) special(i int, p string) (int, string, bool) {
 		return i, p, false
 	case 'f':
 		if !strings.HasPrefix(p[2:], "[") {
-			Raise(x.state, "missing '[' after '%s' in pattern", "%f")
+			x.frame.Raise("missing '[' after '%s' in pattern", "%f")
 		}
 		set := x.class(p[2:])
 		return i, p[2+len(set):], !inSet(x.byteAt(i-1), set) && inSet(x.byteAt(i), set)
 	default:
 		n := int(p[1]) - '1'
 		if n < 0 || n >= len(x.captures) || x.captures[n].end < 0 {
-			Raise(x.state, "invalid capture index")
+			x.frame.Raise("invalid capture index")
 		}
 		text := x.subject[x.captures[n].start:x.captures[n].end]
 		x.machine.Step(len(text) / bytesPerStep)
@@ -182,7 +179,7 @@ func (x *matcher) class(p string) string {
 	switch p[0] {
 	case '%':
 		if len(p) == 1 {
-			Raise(x.state, "malformed pattern (ends with '%s')", "%")
+			x.frame.Raise("malformed pattern (ends with '%s')", "%")
 		}
 		return p[:2]
 	case '[':
@@ -195,7 +192,7 @@ func (x *matcher) class(p string) string {
 				return p[:n+1]
 			}
 		}
-		Raise(x.state, "malformed pattern (missing ']')")
+		x.frame.Raise("malformed pattern (missing ']')")
 	}
 	return p[:1]
 }
@@ -255,27 +252,27 @@ func inClass(c, letter byte) bool {
 }
 
 // capture returns a capture of the last match. Without captures, the first is the whole match.
-func (x *matcher) capture(n int) lua.LValue {
+func (x *matcher) capture(n int) Value {
 	c := capture{x.start, x.end}
 	if n < len(x.captures) {
 		c = x.captures[n]
 	} else if n > 0 {
-		Raise(x.state, "invalid capture index")
+		x.frame.Raise("invalid capture index")
 	}
 	switch c.end {
 	case unclosed:
-		Raise(x.state, "unfinished capture")
+		x.frame.Raise("unfinished capture")
 	case position:
-		return lua.LNumber(c.start + 1)
+		return Number(c.start + 1)
 	}
-	return lua.LString(x.subject[c.start:c.end])
+	return String(x.subject[c.start:c.end])
 }
 
 // push pushes the captures, but at least this many, and returns their number.
 func (x *matcher) push(least int) int {
 	count := max(least, len(x.captures))
 	for n := range count {
-		x.state.Push(x.capture(n))
+		x.frame.Push(x.capture(n))
 	}
 	return count
 }

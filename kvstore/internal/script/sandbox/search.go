@@ -1,93 +1,97 @@
 package sandbox
 
-import (
-	"strings"
-
-	lua "github.com/yuin/gopher-lua"
-)
+import "strings"
 
 // These are the functions of the library string that take a pattern.
 
-// origin returns the index at which find and match begin.
-func origin(l *lua.LState, subject string) int {
-	return max(0, min(len(subject), absolute(optional(l, 3, 1), subject)-1))
+// matcherBytes is the memory of the iterator of gmatch.
+const matcherBytes = 768
+
+// searchStart returns the index at which find and match begin.
+func searchStart(f *Frame, subject string) int {
+	return max(0, min(len(subject), absolute(f.optional(3, 1), subject)-1))
 }
 
-func (m *Machine) find(l *lua.LState) int {
-	x, pattern := m.matcher(l), Text(l, 2)
-	from := origin(l, x.subject)
-	if lua.LVAsBool(l.Get(4)) || !strings.ContainsAny(pattern, "^$*+?.([%-") {
+func (m *Machine) find(f *Frame) int {
+	x, pattern := m.matcher(f), f.Text(2)
+	from := searchStart(f, x.subject)
+	if isTrue(f.Get(4)) || !strings.ContainsAny(pattern, "^$*+?.([%-") {
 		m.Step((len(x.subject) + len(pattern)) / bytesPerStep)
 		if i := strings.Index(x.subject[from:], pattern); i >= 0 {
-			return push(l, lua.LNumber(from+i+1), lua.LNumber(from+i+len(pattern)))
+			return f.Push(Number(from+i+1), Number(from+i+len(pattern)))
 		}
 	} else if x.search(from) {
-		return push(l, lua.LNumber(x.start+1), lua.LNumber(x.end)) + x.push(0)
+		return f.Push(Number(x.start+1), Number(x.end)) + x.push(0)
 	}
-	return push(l, lua.LNil)
+	return f.Push(nil)
 }
 
-func (m *Machine) match(l *lua.LState) int {
-	if x := m.matcher(l); x.search(origin(l, x.subject)) {
+func (m *Machine) match(f *Frame) int {
+	if x := m.matcher(f); x.search(searchStart(f, x.subject)) {
 		return x.push(1)
 	}
-	return push(l, lua.LNil)
+	return f.Push(nil)
 }
 
 // matchAll implements gmatch, whose pattern has no anchor.
-func (m *Machine) matchAll(l *lua.LState) int {
-	m.Charge(tableBytes)
-	x, from := m.matcher(l), 0
-	x.pattern, x.anchored = Text(l, 2), false
-	return push(l, l.NewFunction(func(l *lua.LState) int {
-		if x.state = l; !x.search(from) {
+func (m *Machine) matchAll(f *Frame) int {
+	m.Charge(matcherBytes)
+	x, from := m.matcher(f), 0
+	x.pattern, x.anchored = f.Text(2), false
+	return f.Push(&Function{native: func(f *Frame) int {
+		if x.frame = f; !x.search(from) {
 			return 0
 		}
 		from = x.after()
 		return x.push(1)
-	}))
+	}})
 }
 
 // substitute implements gsub.
-func (m *Machine) substitute(l *lua.LState) int {
-	x, b := m.matcher(l), buffer{machine: m}
-	l.CheckTypes(3, lua.LTString, lua.LTNumber, lua.LTTable, lua.LTFunction)
-	limit := optional(l, 4, len(x.subject)+1)
+func (m *Machine) substitute(f *Frame) int {
+	x, b := m.matcher(f), buffer{machine: m}
+	limit := f.optional(4, len(x.subject)+1)
+	switch f.Get(3).(type) {
+	case String, Number, *Table, *Function:
+	default:
+		f.badArgument(3, "string/function/table expected")
+	}
 	if x.anchored {
 		limit = min(limit, 1)
 	}
 	count, copied := 0, 0
 	for from := 0; count < limit && x.search(from); from = x.after() {
 		b.add(x.subject[copied:x.start])
-		x.replace(&b, l.Get(3))
+		x.replace(&b, f.Get(3))
 		count, copied = count+1, x.end
 	}
 	b.add(x.subject[copied:])
-	return push(l, b.value(), lua.LNumber(count))
+	return f.Push(b.value(), Number(count))
 }
 
 // replace adds what replaces the last match.
-func (x *matcher) replace(b *buffer, with lua.LValue) {
-	l := x.state
-	var value lua.LValue
-	switch with.Type() {
-	case lua.LTTable:
-		value = get(l, with, x.capture(0))
-	case lua.LTFunction:
-		l.Push(with)
-		l.Call(x.push(1), 1)
-		value = l.Get(-1)
-		l.Pop(1)
+func (x *matcher) replace(b *buffer, with Value) {
+	m := x.machine
+	var value Value
+	switch with.(type) {
+	case *Table:
+		value = m.get(with, x.capture(0), origin{})
+	case *Function:
+		at := len(m.stack)
+		m.push(with)
+		x.push(1)
+		m.invoke(at, origin{})
+		value = m.take(at)
 	default:
-		template, _ := toText(with)
+		template, _ := ToText(with)
 		x.expand(b, template)
 		return
 	}
-	text, ok := toText(value)
-	if lua.LVIsFalse(value) {
+	text, ok := ToText(value)
+	if !isTrue(value) {
 		text = x.subject[x.start:x.end]
 	} else if !ok {
-		Raise(l, "invalid replacement value (a %s)", value.Type())
+		x.frame.Raise("invalid replacement value (a %s)", typeOf(value))
 	}
 	b.add(text)
 }
@@ -103,7 +107,7 @@ func (x *matcher) expand(b *buffer, template string) {
 		case rest[0] == '0':
 			b.add(x.subject[x.start:x.end])
 		case inClass(rest[0], 'd'):
-			text, _ := toText(x.capture(int(rest[0] - '1')))
+			text, _ := ToText(x.capture(int(rest[0] - '1')))
 			b.add(text)
 		default:
 			b.addByte(rest[0])

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	lua "github.com/yuin/gopher-lua"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/script/number"
 )
 
 // field is an item in a format of the library struct.
@@ -25,28 +25,28 @@ var fieldSizes = map[byte]int{
 }
 
 // fields returns the fields of the format in the first argument.
-func (m *Machine) fields(l *lua.LState) iter.Seq[field] {
+func (m *Machine) fields(f *Frame) iter.Seq[field] {
 	return func(yield func(field) bool) {
-		f := field{align: 1}
-		for format := Text(l, 1); format != ""; {
+		item := field{align: 1}
+		for format := f.Text(1); format != ""; {
 			m.Step(1)
-			f.letter, format = format[0], format[1:]
-			size, known := fieldSizes[f.letter]
-			if rest := strings.TrimLeft(format, "0123456789"); len(rest) < len(format) && strings.IndexByte("iIc!", f.letter) >= 0 {
+			item.letter, format = format[0], format[1:]
+			size, known := fieldSizes[item.letter]
+			if rest := strings.TrimLeft(format, "0123456789"); len(rest) < len(format) && strings.IndexByte("iIc!", item.letter) >= 0 {
 				n, err := strconv.ParseInt(format[:len(format)-len(rest)], 10, 30)
-				size, format, known = int(n), rest, err == nil && (f.letter == 'c' || n > 0 && n <= 8)
+				size, format, known = int(n), rest, err == nil && (item.letter == 'c' || n > 0 && n <= 8)
 			}
 			if !known {
-				l.ArgError(1, "invalid format option '"+string(f.letter)+"'")
+				f.badArgument(1, "invalid format option '"+string(item.letter)+"'")
 			}
-			switch f.size = size; f.letter {
+			switch item.size = size; item.letter {
 			case ' ':
 			case '!':
-				f.align = size
+				item.align = size
 			case '<', '>', '=':
-				f.bigEndian = f.letter == '>'
+				item.bigEndian = item.letter == '>'
 			default:
-				if !yield(f) {
+				if !yield(item) {
 					return
 				}
 			}
@@ -55,121 +55,119 @@ func (m *Machine) fields(l *lua.LState) iter.Seq[field] {
 }
 
 // padding returns the number of bytes before the field, if the last one ends at this offset.
-func (f field) padding(offset int) int {
-	if f.letter == 'c' || f.size == 0 {
+func (item field) padding(offset int) int {
+	if item.letter == 'c' || item.size == 0 {
 		return 0
 	}
-	unit := min(f.size, f.align)
+	unit := min(item.size, item.align)
 	return (unit - offset%unit) % unit
 }
 
-func (f field) encode(n float64) string {
-	bits := uint64(Truncate(n))
-	switch {
-	case f.letter == 'f':
+func (item field) encode(n float64) string {
+	bits := number.Unsigned(n)
+	switch item.letter {
+	case 'f':
 		bits = uint64(math.Float32bits(float32(n)))
-	case f.letter == 'd':
+	case 'd':
 		bits = math.Float64bits(n)
-	case n >= math.MaxInt64 && n < math.MaxUint64:
-		bits = uint64(n)
 	}
-	b := binary.LittleEndian.AppendUint64(nil, bits)[:f.size]
-	if f.bigEndian {
+	b := binary.LittleEndian.AppendUint64(nil, bits)[:item.size]
+	if item.bigEndian {
 		slices.Reverse(b)
 	}
 	return string(b)
 }
 
-func (f field) decode(data string) lua.LNumber {
+func (item field) decode(data string) Number {
 	var b [8]byte
-	if copy(b[:], data); f.bigEndian {
-		slices.Reverse(b[:f.size])
+	if copy(b[:], data); item.bigEndian {
+		slices.Reverse(b[:item.size])
 	}
-	switch bits, unused := binary.LittleEndian.Uint64(b[:]), 64-8*f.size; {
-	case f.letter == 'f':
-		return lua.LNumber(math.Float32frombits(uint32(bits)))
-	case f.letter == 'd':
-		return lua.LNumber(math.Float64frombits(bits))
-	case inClass(f.letter, 'l'):
-		return lua.LNumber(int64(bits<<unused) >> unused)
+	switch bits, unused := binary.LittleEndian.Uint64(b[:]), 64-8*item.size; {
+	case item.letter == 'f':
+		return Number(math.Float32frombits(uint32(bits)))
+	case item.letter == 'd':
+		return Number(math.Float64frombits(bits))
+	case inClass(item.letter, 'l'):
+		return Number(int64(bits<<unused) >> unused)
 	default:
-		return lua.LNumber(bits)
+		return Number(bits)
 	}
 }
 
-func (m *Machine) packStruct(l *lua.LState) int {
+func (m *Machine) packStruct(f *Frame) int {
 	b, arg := buffer{machine: m}, 1
-	for f := range m.fields(l) {
-		for range f.padding(len(b.bytes)) {
+	for item := range m.fields(f) {
+		for range item.padding(len(b.bytes)) {
 			b.addByte(0)
 		}
-		switch arg++; f.letter {
+		switch arg++; item.letter {
 		case 'x':
 			b.addByte(0)
 			arg--
 		case 's':
-			b.add(Text(l, arg))
+			b.add(f.Text(arg))
 			b.addByte(0)
 		case 'c':
-			s := Text(l, arg)
-			if len(s) < f.size {
-				l.ArgError(arg, "string too short")
-			} else if f.size > 0 {
-				s = s[:f.size]
+			s := f.Text(arg)
+			if len(s) < item.size {
+				f.badArgument(arg, "string too short")
+			} else if item.size > 0 {
+				s = s[:item.size]
 			}
 			b.add(s)
 		default:
-			b.add(f.encode(number(l, arg)))
+			b.add(item.encode(f.number(arg)))
 		}
 	}
-	return push(l, b.value())
+	return f.Push(b.value())
 }
 
-func (m *Machine) unpackStruct(l *lua.LState) int {
-	data, offset, args := Text(l, 2), optional(l, 3, 1)-1, l.GetTop()
+func (m *Machine) unpackStruct(f *Frame) int {
+	data, offset, args := f.Text(2), f.optional(3, 1)-1, f.Count()
 	if offset < 0 {
-		l.ArgError(3, "offset must be 1 or greater")
+		f.badArgument(3, "offset must be 1 or greater")
 	}
-	for f := range m.fields(l) {
-		offset += f.padding(offset)
+	for item := range m.fields(f) {
+		offset += item.padding(offset)
 		switch {
-		case f.letter == 's':
-			f.size = 1 + strings.IndexByte(data[min(offset, len(data)):], 0)
-			if m.Step(f.size / bytesPerStep); f.size == 0 {
-				return Raise(l, "unfinished string in data")
+		case item.letter == 's':
+			item.size = 1 + strings.IndexByte(data[min(offset, len(data)):], 0)
+			if m.Step(item.size / bytesPerStep); item.size == 0 {
+				return f.Raise("unfinished string in data")
 			}
-		case f.size == 0: // the value before is the length
-			if l.GetTop() == args || l.Get(-1).Type() != lua.LTNumber {
-				return Raise(l, "format 'c0' needs a previous size")
+		case item.size == 0: // the value before is the length
+			if _, ok := f.Get(f.Count()).(Number); !ok || f.Count() == args {
+				return f.Raise("format 'c0' needs a previous size")
 			}
-			f.size = integer(l, l.GetTop())
-			l.Pop(1)
+			item.size = f.integer(f.Count())
+			m.setTop(len(m.stack) - 1)
 		}
-		if f.size < 0 || offset+f.size > len(data) {
-			l.ArgError(2, "data string too short")
+		if item.size < 0 || offset+item.size > len(data) {
+			f.badArgument(2, "data string too short")
 		}
-		switch value := data[offset : offset+f.size]; f.letter {
+		switch value := data[offset : offset+item.size]; item.letter {
 		case 'x':
 		case 's':
-			l.Push(lua.LString(value[:f.size-1]))
+			f.Push(String(value[:item.size-1]))
 		case 'c':
-			l.Push(lua.LString(value))
+			f.Push(String(value))
 		default:
-			l.Push(f.decode(value))
+			f.Push(item.decode(value))
 		}
-		offset += f.size
+		offset += item.size
 	}
-	l.Push(lua.LNumber(offset + 1))
-	return l.GetTop() - args
+	f.Push(Number(offset + 1))
+	return f.Count() - args
 }
 
-func (m *Machine) sizeOfStruct(l *lua.LState) int {
+func (m *Machine) sizeOfStruct(f *Frame) int {
 	size := 0
-	for f := range m.fields(l) {
-		if f.size == 0 {
-			l.ArgError(1, "options 'c0' and 's' have no fixed size")
+	for item := range m.fields(f) {
+		if item.size == 0 {
+			f.badArgument(1, "options 'c0' and 's' have no fixed size")
 		}
-		size += f.padding(size) + f.size
+		size += item.padding(size) + item.size
 	}
-	return push(l, lua.LNumber(size))
+	return f.Push(Number(size))
 }

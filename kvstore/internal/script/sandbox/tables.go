@@ -1,102 +1,180 @@
 package sandbox
 
-import (
-	"sort"
-
-	lua "github.com/yuin/gopher-lua"
-)
-
 // tables returns the library table.
 func (m *Machine) tables() Library {
 	return Library{
 		"concat": m.concatList, "insert": m.insert, "remove": m.remove, "sort": m.sort,
-		"getn": func(l *lua.LState) int { return push(l, lua.LNumber(l.CheckTable(1).Len())) },
-		"maxn": func(l *lua.LState) int {
-			var highest lua.LNumber
-			m.Each(l.CheckTable(1), func(key, _ lua.LValue) {
-				n, _ := key.(lua.LNumber)
-				highest = max(highest, n)
+		"getn": func(f *Frame) int { return f.Push(Number(f.table().length())) },
+		"maxn": func(f *Frame) int {
+			var highest Number
+			m.Each(f.table(), func(key, _ Value) {
+				if n, ok := key.(Number); ok && n > highest {
+					highest = n
+				}
 			})
-			return push(l, highest)
+			return f.Push(highest)
 		},
 	}
 }
 
-func (m *Machine) concatList(l *lua.LState) int {
-	t, separator, b := l.CheckTable(1), "", buffer{machine: m}
-	if l.Get(2) != lua.LNil {
-		separator = Text(l, 2)
+func (m *Machine) concatList(f *Frame) int {
+	separator := ""
+	if f.Get(2) != nil {
+		separator = f.Text(2)
 	}
-	for i, last := optional(l, 3, 1), optional(l, 4, t.Len()); i <= last; i++ {
+	t := f.table()
+	first, last := f.optional(3, 1), f.optional(4, t.length())
+	b := buffer{machine: m}
+	for i := first; i <= last; i++ {
 		m.Step(1)
-		text, ok := toText(rawGet(t, lua.LNumber(i)))
+		text, ok := ToText(t.Item(i))
 		if !ok {
-			return Raise(l, "invalid value (%s) at index %d in table for 'concat'", rawGet(t, lua.LNumber(i)).Type(), i)
+			return f.Raise("invalid value (%s) at index %d in table for 'concat'", typeOf(t.Item(i)), i)
 		}
-		if b.add(text); i < last {
+		b.add(text)
+		if i < last {
 			b.add(separator)
 		}
 	}
-	return push(l, b.value())
+	return f.Push(b.value())
 }
 
-func (m *Machine) insert(l *lua.LState) int {
-	t := l.CheckTable(1)
-	position := t.Len() + 1
-	switch l.GetTop() {
+func (m *Machine) insert(f *Frame) int {
+	t := f.table()
+	m.checkWritable(t)
+	end := t.length() + 1
+	position := end
+	switch f.Count() {
 	case 2:
 	case 3:
-		end := position
-		for position = integer(l, 2); end > position; end-- {
-			m.Step(1)
-			m.rawSet(l, t, lua.LNumber(end), rawGet(t, lua.LNumber(end-1)))
-		}
+		position = f.integer(2)
 	default:
-		return Raise(l, "wrong number of arguments to 'insert'")
+		return f.Raise("wrong number of arguments to 'insert'")
 	}
-	m.rawSet(l, t, lua.LNumber(position), l.Get(-1))
+	for i := end; i > position; i-- {
+		m.Step(1)
+		m.SetItem(t, i, t.Item(i-1))
+	}
+	m.SetItem(t, position, f.Get(f.Count()))
 	return 0
 }
 
-func (m *Machine) remove(l *lua.LState) int {
-	t := m.writable(l, l.CheckTable(1))
-	length := t.Len()
-	position := optional(l, 2, length)
-	if position < 1 || position > length {
+func (m *Machine) remove(f *Frame) int {
+	t := f.table()
+	m.checkWritable(t)
+	last := t.length()
+	position := f.optional(2, last)
+	if position < 1 || position > last {
 		return 0
 	}
-	m.Step((length - position) / 16)
-	return push(l, t.Remove(position))
+	removed := t.Item(position)
+	// A queue removes its first item again and again, so the part in the list moves at once.
+	if listed := min(last, len(t.list)); position < listed {
+		m.Step((listed - position) / scannedPerStep)
+		copy(t.list[position-1:], t.list[position:listed])
+		position = listed
+	}
+	for i := position; i < last; i++ {
+		m.Step(1)
+		m.SetItem(t, i, t.Item(i+1))
+	}
+	m.SetItem(t, last, nil)
+	return f.Push(removed)
 }
 
-func (m *Machine) sort(l *lua.LState) int {
-	t := m.writable(l, l.CheckTable(1))
-	sort.Sort(sorter{m, l, t, l.OptFunction(2, nil), t.Len()})
+func (m *Machine) sort(f *Frame) int {
+	s := sorter{machine: m, frame: f, list: f.table()}
+	m.checkWritable(s.list)
+	if f.Get(2) != nil {
+		s.order = f.callback(2)
+	}
+	s.sort(1, s.list.length())
 	return 0
 }
 
-// sorter sorts a list in place. less may be nil.
+// sorter is a quicksort with the median of three as its pivot. It compares the same pairs as Lua 5.1,
+// so that equal items end in the same order as in Redis.
 type sorter struct {
 	machine *Machine
-	state   *lua.LState
-	list    *lua.LTable
-	less    *lua.LFunction
-	length  int
+	frame   *Frame
+	list    *Table
+	// order is nil for the operator <.
+	order *Function
 }
 
-func (s sorter) Len() int { return s.length }
-
-func (s sorter) Less(i, j int) bool {
+func (s *sorter) less(a, b Value) bool {
 	s.machine.Step(1)
-	a, b := s.list.RawGetInt(i+1), s.list.RawGetInt(j+1)
-	if s.less == nil {
-		return s.state.LessThan(a, b)
+	if s.order == nil {
+		return s.machine.less(a, b)
 	}
-	return lua.LVAsBool(call(s.state, s.less, a, b))
+	return isTrue(s.machine.call(s.order, a, b))
 }
 
-func (s sorter) Swap(i, j int) {
-	a, b := s.list.RawGetInt(i+1), s.list.RawGetInt(j+1)
-	s.list.RawSetInt(i+1, b)
-	s.list.RawSetInt(j+1, a)
+func (s *sorter) swap(i, j int) {
+	a, b := s.list.Item(i), s.list.Item(j)
+	s.machine.SetItem(s.list, i, b)
+	s.machine.SetItem(s.list, j, a)
+}
+
+// arrange swaps two items if the second is less, and reports whether it did.
+func (s *sorter) arrange(i, j int) bool {
+	reversed := s.less(s.list.Item(j), s.list.Item(i))
+	if reversed {
+		s.swap(i, j)
+	}
+	return reversed
+}
+
+// sort sorts the items from first to last. It recurses only into the smaller part.
+func (s *sorter) sort(first, last int) {
+	for first < last {
+		s.arrange(first, last)
+		if last-first == 1 {
+			return
+		}
+		middle := (first + last) / 2
+		if !s.arrange(first, middle) {
+			s.arrange(middle, last)
+		}
+		if last-first == 2 {
+			return
+		}
+		split := s.partition(first, middle, last)
+		if split-first < last-split {
+			s.sort(first, split-1)
+			first = split + 1
+		} else {
+			s.sort(split+1, last)
+			last = split - 1
+		}
+	}
+}
+
+// partition moves the item in the middle to its final place, and returns that. No item before it is
+// greater, and none after it is less.
+func (s *sorter) partition(first, middle, last int) int {
+	pivot := s.list.Item(middle)
+	s.swap(middle, last-1)
+	up, down := first+1, last-2
+	for {
+		for ; s.less(s.list.Item(up), pivot); up++ {
+			s.require(up <= last)
+		}
+		for ; s.less(pivot, s.list.Item(down)); down-- {
+			s.require(down >= first)
+		}
+		if down < up {
+			s.swap(last-1, up)
+			return up
+		}
+		s.swap(up, down)
+		up++
+		down--
+	}
+}
+
+func (s *sorter) require(inRange bool) {
+	if !inRange {
+		s.frame.Raise("invalid order function for sorting")
+	}
 }
