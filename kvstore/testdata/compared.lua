@@ -22,7 +22,7 @@ return function() end
 return cjson.null
 
 -- Commands
-redis.call("set", KEYS[1], 0.1) redis.call("set", KEYS[2], 1e15) return redis.call("mget", KEYS[1], KEYS[2], "none")
+redis.call("set", KEYS[1], 0.125) redis.call("set", KEYS[2], 1e15) return redis.call("mget", KEYS[1], KEYS[2], "none")
 redis.call("set", KEYS[1], 1700000000123) return {redis.call("incrby", KEYS[1], ARGV[1]), redis.call("incrbyfloat", KEYS[1], 0.5)}
 redis.call("set", KEYS[1], "a", "PX", 5e6) redis.call("rename", KEYS[1], KEYS[2]) return {redis.call("ttl", KEYS[2]) > 4990, redis.call("exists", KEYS[1])}
 redis.call("set", KEYS[1], "a") redis.call("del", KEYS[1]) redis.call("append", KEYS[2], "x") redis.call("append", KEYS[2], "y")

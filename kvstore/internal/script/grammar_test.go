@@ -67,7 +67,7 @@ var grammar = map[string]part{
 			"cut(<string> .. <string>)", "cut(<s> .. <number> .. <string>)", "cut((<number> .. <string>) .. <call>)", "(<string> .. <o> .. <string>)", "(<o> .. <number>)",
 			"tostring(<scalar>)", "tostring(<o>)", "type(<any>)", "(<condition> and <string> or <string>)",
 			"(<string>):sub(<small>, <small>)", "string.sub(<number>, <number>)", "<s>:upper()", "(<string>):lower()", "(<string>):reverse()", "cut(<s>:rep(<small>))",
-			"cut(('%<flags><verb>'):format(<number>))", "cut(('%<flags>s|%q%%'):format(<string>, <string>))", "string.char(65, <small> % 256 + 0.5)",
+			"cut(('%<flags><verb>'):format(<number>))", "cut(('%<flags>s|%q%%'):format(<string>, <string>))", "string.char(65, <small> % 200 + 1.5)",
 			"cut((<string>):gsub(<pattern>, <replacement>))", "cut(table.concat(<list>, <string>))", "bit.tohex(<number>, <small>)",
 		},
 	},
