@@ -17,6 +17,8 @@ type Cluster interface {
 	// next session. The incarnation is 0 before the process has opened a
 	// session.
 	Self() clusterkit.Node
+	// Returning reports whether the node was a member before this process started.
+	Returning() bool
 	HoldsLease() bool
 	CheckMajority() error
 

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"fmt"
-	"path/filepath"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
@@ -16,9 +15,13 @@ type LogEnd struct {
 	Promise uint64
 }
 
-// LogEnds reads the log of a stopped node, and changes nothing. dir is [Options.Dir].
+// LogEnds reads the log of a stopped node, and changes nothing. dir is [Options.Dir]. It refuses a log
+// that has lost its end, because the other copies may be gone.
 func LogEnds(dir string) (map[uint32]LogEnd, error) {
-	found, err := wal.Inspect(filepath.Join(dir, "log"))
+	o := logOptions(dir)
+	o.MustExist = true
+	o.LastCopy = true
+	found, err := wal.Inspect(o)
 	if err != nil {
 		return nil, err
 	}
@@ -37,5 +40,5 @@ func LogEnds(dir string) (map[uint32]LogEnd, error) {
 // the entries of each partition through the LSN in after. The last entries may not be committed, but
 // they will be if the node becomes their primary. dir is [Options.Dir].
 func ReplayLog(dir string, after map[uint32]uint64, visit func(partition uint32, entry []byte) error) error {
-	return wal.Replay(filepath.Join(dir, "log"), after, func(id uint32, e wal.Entry) error { return visit(id, e.Data) })
+	return wal.Replay(logOptions(dir).Dir, after, func(id uint32, e wal.Entry) error { return visit(id, e.Data) })
 }

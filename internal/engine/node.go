@@ -11,7 +11,6 @@ import (
 	"net"
 	"net/http"
 	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -207,7 +206,7 @@ func (n *Node) recover(opts Options) error {
 	if err := os.MkdirAll(opts.Dir, 0o750); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	log, rec, err := wal.Open(wal.Options{Dir: filepath.Join(opts.Dir, "log"), RetainBytes: opts.LogRetainBytes, FS: opts.LogFS, Logger: n.log})
+	log, rec, err := n.openLog(opts)
 	if err != nil {
 		return err
 	}

@@ -83,6 +83,7 @@ func (n *Node) follow(m *clusterkit.Map) {
 	if !n.present(m) {
 		return
 	}
+	n.commitLog.log.SetReplicated(n.isReplicated(m)) // before a replica commits alone
 	n.peers.follow(m)
 	n.timekeeper.follow(m)
 	for i := range m.Partitions {

@@ -23,6 +23,9 @@ func (l *Log) Append(batch []Record) error {
 	}
 	g := &l.group
 	err := g.segment.file.WriteSync(g.buf, g.offset)
+	if err == nil {
+		err = l.highWater.advance(l.identity, g)
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err != nil {

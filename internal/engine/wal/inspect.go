@@ -1,25 +1,23 @@
 package wal
 
-import (
-	"errors"
-	"io/fs"
-)
+import "errors"
 
-// Inspect returns what [Open] would find in a directory, and changes nothing. A missing
-// directory is an empty log.
-func Inspect(dir string) (*Recovery, error) {
-	opts, err := Options{Dir: dir}.withDefaults()
+// Inspect returns what [Open] would find, and changes nothing. A missing directory is an
+// empty log.
+func Inspect(opts Options) (*Recovery, error) {
+	opts, err := opts.withDefaults()
 	if err != nil {
 		return nil, err
 	}
-	r, leftovers, err := readDir(opts)
-	if errors.Is(err, fs.ErrNotExist) {
-		return &Recovery{}, nil
-	}
+	r, err := readDir(opts)
 	if err != nil {
 		return nil, err
 	}
-	return r.report(), r.close(leftovers)
+	check, err := r.checkEnd()
+	if err := errors.Join(err, r.close()); err != nil {
+		return nil, err
+	}
+	return r.report(check), nil
 }
 
 // replayBytes is how much [Replay] reads at a time.
@@ -32,11 +30,11 @@ func Replay(dir string, after map[uint32]uint64, visit func(partition uint32, e 
 	if err != nil {
 		return err
 	}
-	r, leftovers, err := readDir(opts)
+	r, err := readDir(opts)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, r.close(leftovers)) }()
+	defer func() { err = errors.Join(err, r.close()) }()
 	l := &Log{opts: opts, partitions: r.partitions, segments: r.segments}
 	for id, x := range r.partitions {
 		for next := max(after[id], x.base.LSN) + 1; next <= x.last().LSN; {

@@ -9,7 +9,8 @@
 // The order of records in the files decides. An entry with an LSN that its
 // partition already holds replaces that entry and all entries above it, whatever
 // their epochs. [Open] cuts off a tail that was being written during a crash. It
-// refuses any other damage with [ErrCorrupt].
+// refuses any other damage with [ErrCorrupt]. A high-water mark in another file tells
+// such a tail from one that was acknowledged: see [Options.HighWaterFile].
 //
 // Segments are files of a fixed size. They are filled with zeros before they are
 // used, and reused under a new name instead of being deleted. So a durable write
@@ -54,7 +55,7 @@ var (
 	// ErrTruncated is returned by [Log.Read] if the log no longer holds the
 	// requested entry.
 	ErrTruncated = errors.New("wal: entry no longer held")
-	// ErrCorrupt is wrapped by every [CorruptError].
+	// ErrCorrupt is wrapped by every [CorruptError] and [LossError].
 	ErrCorrupt = errors.New("wal: corrupt")
 )
 
@@ -85,6 +86,15 @@ type Options struct {
 	// Dir is the directory of the segments, which must hold nothing else. It is
 	// created if absent.
 	Dir string
+	// HighWaterFile names a file outside Dir, in which the log records how far it has
+	// reached. With it, Open notices acknowledged entries that are missing at the end.
+	// Default none: Open takes all damage at the end for a torn write.
+	HighWaterFile string
+	// MustExist says that the log has been opened before. If Dir and HighWaterFile are both
+	// missing, Open then reports a loss.
+	MustExist bool
+	// LastCopy overrules [Log.SetReplicated]: no other node has the entries any more.
+	LastCopy bool
 	// SegmentBytes is the size of a segment file. The minimum is 4 KiB, and the
 	// size is rounded up to a multiple of that. It may change between two calls of
 	// Open. A batch may take at most half of it. Default 16 MiB.
@@ -134,7 +144,8 @@ func setDefault(field *int64, value int64) {
 
 // Log is an open log. Its methods may be called concurrently.
 type Log struct {
-	opts Options
+	opts      Options
+	highWater *highWaterFile
 
 	// appending is locked during Append. It protects group and ends.
 	appending sync.Mutex
@@ -184,22 +195,28 @@ type Log struct {
 
 // Open opens the log in opts.Dir, or creates it, and returns its contents. It reads
 // and verifies all segments. It cuts off an incomplete group at the end, which was
-// never acknowledged. Any other damage makes Open return a [*CorruptError] and
-// leave the files unchanged.
+// never acknowledged. Any other damage makes Open return a [*CorruptError] or a
+// [*LossError], and leave the files unchanged. [Recovery.Loss] describes the exception.
 func Open(opts Options) (*Log, *Recovery, error) {
 	opts, err := opts.withDefaults()
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := opts.FS.MkdirAll(opts.Dir); err != nil {
-		return nil, nil, fmt.Errorf("wal: create %s: %w", opts.Dir, err)
-	}
-	found, err := recoverDir(opts)
+	found, err := readDir(opts)
 	if err != nil {
 		return nil, nil, err
 	}
+	check, err := found.checkEnd()
+	if err != nil {
+		return nil, nil, errors.Join(err, found.close())
+	}
+	mark, err := found.repair(check)
+	if err != nil {
+		return nil, nil, errors.Join(err, found.close())
+	}
 	l := &Log{
 		opts:        opts,
+		highWater:   mark,
 		identity:    found.identity,
 		ends:        make(map[uint32]ends),
 		partitions:  found.partitions,
@@ -222,7 +239,7 @@ func Open(opts Options) (*Log, *Recovery, error) {
 	}
 	l.wakeRecycler()
 	l.running.Go(l.recycleSegments)
-	return l, found.report(), nil
+	return l, found.report(check), nil
 }
 
 // Close waits until calls of Append and Read have ended, and closes the files. If the log has failed, it returns that error. A second Close
@@ -250,7 +267,7 @@ func (l *Log) Close() error {
 	if l.next != nil {
 		files = append(files, l.next)
 	}
-	err := l.failed
+	err := errors.Join(l.failed, l.highWater.close())
 	for _, s := range files {
 		err = errors.Join(err, s.file.Close())
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
 	"slices"
 
@@ -19,6 +20,11 @@ type Recovery struct {
 	// Torn is true if the last group was incomplete and has been cut off. It was
 	// never acknowledged.
 	Torn bool
+	// Loss says why acknowledged entries must be missing at the end of the log, or is "".
+	// Open accepts that if other nodes have them, or an operator has agreed.
+	Loss string
+	// KeptIn is the directory with copies of the files that Open has cut after a loss.
+	KeptIn string
 }
 
 // Recovered is the contents of the log for one partition. Use [Log.Read] to read
@@ -43,6 +49,10 @@ type recovery struct {
 	// headed are the partitions whose base comes from a head and not from a reset.
 	headed   map[uint32]bool
 	segments []*segment
+	// leftovers are the files without valid groups.
+	leftovers []*segment
+	// dirMissing is true if the directory of the log does not exist.
+	dirMissing bool
 	// identity is the identity of the log, or 0 before the first group. seq is the
 	// number of the last group, and known the number of partitions after it.
 	identity uint64
@@ -59,8 +69,11 @@ type recovery struct {
 	buf       []byte
 }
 
-func (r *recovery) report() *Recovery {
-	out := &Recovery{Partitions: make(map[uint32]Recovered, len(r.partitions)), Torn: r.torn}
+func (r *recovery) report(check endCheck) *Recovery {
+	out := &Recovery{Partitions: make(map[uint32]Recovered, len(r.partitions)), Torn: r.torn, Loss: check.loss}
+	if check.loss != "" {
+		out.KeptIn = r.opts.Dir + keptSuffix
+	}
 	for id, x := range r.partitions {
 		out.Partitions[id] = Recovered{
 			State:  slices.Clone(x.state),
@@ -73,51 +86,58 @@ func (r *recovery) report() *Recovery {
 	return out
 }
 
-// recoverDir reads the segments in opts.Dir. It removes the files without valid
-// groups, and cuts off everything after the last valid group. It changes no file if
-// the log is corrupt.
-func recoverDir(opts Options) (*recovery, error) {
-	r, leftovers, err := readDir(opts)
-	if err != nil {
-		return nil, err
-	}
-	if err := r.cut(leftovers); err != nil {
-		return nil, fmt.Errorf("wal: cut the leftovers off %s: %w", opts.Dir, err)
-	}
-	return r, nil
-}
-
-// readDir opens and reads the segments in opts.Dir. leftovers are those without valid groups.
-func readDir(opts Options) (r *recovery, leftovers []*segment, err error) {
-	r = &recovery{opts: opts, partitions: make(map[uint32]*index), headed: make(map[uint32]bool)}
+// readDir opens and reads the segments in opts.Dir, and changes nothing.
+func readDir(opts Options) (*recovery, error) {
+	r := &recovery{opts: opts, partitions: make(map[uint32]*index), headed: make(map[uint32]bool)}
 	seqs, err := listSegments(opts)
-	if err != nil {
-		return nil, nil, err
+	r.dirMissing = errors.Is(err, fs.ErrNotExist)
+	if err != nil && !r.dirMissing {
+		return nil, err
 	}
 	for _, seq := range seqs {
 		s, err := openSegment(opts, seq)
 		if err == nil {
 			var groups int
 			if groups, err = r.read(s); groups == 0 {
-				leftovers = append(leftovers, s)
+				r.leftovers = append(r.leftovers, s)
 			} else {
 				r.segments = append(r.segments, s)
 			}
 		}
 		if err != nil {
-			return nil, nil, errors.Join(err, r.close(leftovers))
+			return nil, errors.Join(err, r.close())
 		}
 	}
-	r.buf = nil
-	return r, leftovers, nil
+	return r, nil
 }
 
 // close closes the files that readDir has opened.
-func (r *recovery) close(leftovers []*segment) (err error) {
-	for _, s := range slices.Concat(r.segments, leftovers) {
+func (r *recovery) close() (err error) {
+	for _, s := range slices.Concat(r.segments, r.leftovers) {
 		err = errors.Join(err, s.file.Close())
 	}
 	return err
+}
+
+// repair prepares the log for writes. It removes the files without valid groups, and cuts off
+// everything after the last valid group.
+func (r *recovery) repair(check endCheck) (*highWaterFile, error) {
+	if err := r.opts.FS.MkdirAll(r.opts.Dir); err != nil {
+		return nil, fmt.Errorf("wal: create %s: %w", r.opts.Dir, err)
+	}
+	if check.loss != "" {
+		if err := r.keepDamaged(); err != nil {
+			return nil, fmt.Errorf("wal: keep the damaged files of %s: %w", r.opts.Dir, err)
+		}
+	}
+	if err := r.cut(); err != nil {
+		return nil, fmt.Errorf("wal: cut the leftovers off %s: %w", r.opts.Dir, err)
+	}
+	mark, err := r.restartHighWater(check)
+	if err != nil {
+		return nil, fmt.Errorf("wal: write the high-water mark: %w", err)
+	}
+	return mark, nil
 }
 
 // listSegments returns the numbers of the segment files in ascending order.
@@ -151,15 +171,24 @@ func openSegment(opts Options, seq uint32) (*segment, error) {
 	return s, nil
 }
 
-// read adds the groups of s to the indexes and returns their number. s must be
-// newer than all segments read before.
-func (r *recovery) read(s *segment) (groups int, err error) {
+// load returns the content of s. It is valid until the next call.
+func (r *recovery) load(s *segment) ([]byte, error) {
 	if int64(cap(r.buf)) < s.size {
 		r.buf = make([]byte, s.size)
 	}
 	image := r.buf[:s.size]
 	if _, err := s.file.ReadAt(image, 0); err != nil && !errors.Is(err, io.EOF) {
-		return 0, fmt.Errorf("wal: read %s: %w", s.name, err)
+		return nil, fmt.Errorf("wal: read %s: %w", s.name, err)
+	}
+	return image, nil
+}
+
+// read adds the groups of s to the indexes and returns their number. s must be
+// newer than all segments read before.
+func (r *recovery) read(s *segment) (groups int, err error) {
+	image, err := r.load(s)
+	if err != nil {
+		return 0, err
 	}
 	var offset int64
 	for !r.ended {
@@ -341,12 +370,14 @@ func (r *recovery) lowerBase(rec *located) {
 
 // cut removes everything after the last valid group, so that it can never be read
 // as a part of the log. The log continues in a new file.
-func (r *recovery) cut(leftovers []*segment) error {
+func (r *recovery) cut() error {
 	if r.torn {
 		r.opts.Logger.Warn("the last group of the log was incomplete and is cut off",
 			"file", r.end.File, "offset", r.end.Offset)
 	}
-	for _, s := range leftovers {
+	for len(r.leftovers) > 0 {
+		s := r.leftovers[0]
+		r.leftovers = r.leftovers[1:]
 		if err := errors.Join(s.file.Close(), r.opts.FS.Remove(s.name)); err != nil {
 			return err
 		}

@@ -100,6 +100,12 @@ func (l *Log) wakeRecycler() {
 // one, so that commits do not have to.
 func (l *Log) recycleSegments() {
 	for {
+		if err := l.highWater.syncIfDue(); err != nil {
+			l.mu.Lock()
+			l.fail("sync the high-water mark", err)
+			l.mu.Unlock()
+			return
+		}
 		var again <-chan time.Time
 		if err := l.recycleOnce(); err != nil {
 			if !errors.Is(err, ErrNoSpace) {

@@ -213,6 +213,9 @@ func (h *handle) Self() clusterkit.Node {
 
 func (h *handle) HoldsLease() bool { return !h.expired.Load() }
 
+// Returning is false, because tests start nodes with empty disks in a cluster that exists.
+func (h *handle) Returning() bool { return false }
+
 func (*handle) CheckMajority() error { return nil }
 
 // AvoidSlowNodes does nothing, because this control plane has no leader.

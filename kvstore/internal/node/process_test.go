@@ -33,7 +33,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/streamapi"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// Badger leaves these two behind when it refuses a damaged directory.
+	goleak.VerifyTestMain(m,
+		goleak.IgnoreTopFunction("github.com/dgraph-io/badger/v4.(*DB).monitorCache"),
+		goleak.IgnoreTopFunction("github.com/dgraph-io/ristretto/v2/z.(*AllocatorPool).freeupAllocators"))
+}
 
 // testTimeout is how long a test waits for something that must happen.
 const testTimeout = time.Minute

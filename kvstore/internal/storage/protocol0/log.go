@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/durable"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
@@ -123,11 +124,29 @@ func recordHeaderOf(dir string) (int, error) {
 	return 0, err
 }
 
+// checkReadable refuses a log that was written to and has no intact record. It would be converted
+// to an empty one. A log that was never written to has at most its first segment.
+func checkReadable(dir string, names []string) error {
+	header, err := recordHeaderOf(dir)
+	if err != nil {
+		return err
+	}
+	if header == 0 && slices.ContainsFunc(names, func(name string) bool { return name != firstSegment }) {
+		return fmt.Errorf("%s is damaged (it has no intact record): restore the data directory, or join again with an empty one", dir)
+	}
+	return nil
+}
+
+const firstSegment = "00000001.wal"
+
 // convertLog writes the new log, and checks that it opens.
 func (c Conversion) convertLog(ctx context.Context) error {
 	from, to := c.live(logDir), c.staged(logDir)
 	names, err := segments(from)
 	if err = cmp.Or(err, c.FS.MkdirAll(to)); err != nil {
+		return err
+	}
+	if err := checkReadable(from, names); err != nil {
 		return err
 	}
 	for _, name := range names {
