@@ -182,6 +182,7 @@ func Open(opts Options) (*Node, error) {
 	if err := n.metrics.register(n, registerer); err != nil {
 		return nil, errors.Join(err, n.Node.Close(), store.Close())
 	}
+	n.AddWarnings(store.Warnings)
 	n.history.Node = n.id
 	ctx, cancel := context.WithCancel(context.Background())
 	n.cancel = cancel

@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 
@@ -169,6 +170,30 @@ func (s *Store) iterate(o badger.IteratorOptions) (*badger.Txn, *badger.Iterator
 			return nil, nil, err
 		}
 	}
+}
+
+// Warnings returns the problems of the store that the developer of the program should fix.
+func (s *Store) Warnings() []string {
+	err := s.guard.Problem()
+	if err == nil {
+		return nil
+	}
+	return []string{fmt.Sprintf("compactions are not checked with this version of Badger (%v), so one that fails can lose keys of this copy: "+
+		"build the program with the version of github.com/dgraph-io/badger/v4 that ClusterKit requires", err)}
+}
+
+// checkValuesHaveKeys returns an error if the value log has files and Badger has none. The
+// store would take all values for unused, and delete them.
+func checkValuesHaveKeys(dir string) error {
+	manifest := filepath.Join(dir, badger.ManifestFilename)
+	if _, err := os.Stat(manifest); !errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	values, _ := os.ReadDir(filepath.Join(dir, "values")) // the value log reports what it cannot read
+	if len(values) == 0 {
+		return nil
+	}
+	return fmt.Errorf("storage: %s is missing: put Badger's files back, or remove the whole data directory so that the node copies its data from the others", manifest)
 }
 
 // guardCompactions lets Badger compact, with the checks of the guard.

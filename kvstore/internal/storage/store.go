@@ -278,6 +278,9 @@ func Open(opts Options) (_ *Store, err error) {
 	if err := prepareDir(opts); err != nil {
 		return nil, err
 	}
+	if err := checkValuesHaveKeys(opts.Dir); err != nil {
+		return nil, err
+	}
 	compactions := guard.New(opts.Dir, opts.Logger)
 	if err := compactions.CheckManifest(); err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
@@ -316,6 +319,9 @@ func Open(opts Options) (_ *Store, err error) {
 		paddingLimit: rate.NewLimiter(paddingBytesPerSecond, inlineLimit),
 		scrubLimit:   rate.NewLimiter(rate.Inf, scrubStep),
 		verifyLimit:  rate.NewLimiter(verifyBytesPerSecond, scrubStep),
+	}
+	for _, warning := range s.Warnings() {
+		opts.Logger.Error(warning)
 	}
 	s.SetCollectRate(opts.CollectPerSecond)
 	if opts.ScrubBytesPerSecond > 0 {

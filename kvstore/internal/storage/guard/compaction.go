@@ -14,6 +14,8 @@ type compaction struct {
 	compactor int
 	owner     *Owner
 	begin     sync.Once
+	// finishing is set when the check begins, and ended is closed when readers may go on.
+	finishing atomic.Bool
 	ended     chan struct{}
 
 	// entries is the number of entries that belong into the new tables.

@@ -14,6 +14,9 @@
 // Readers call [Guard.Check] after they have read, so they never use the state between the
 // loss and its repair. If the process ends in that state, the marker makes the next one
 // verify its keys before it serves them.
+//
+// A self-test finds the messages by which the guard follows a compaction. If this version of
+// Badger lacks them, the guard does nothing, and [Guard.Problem] says so.
 package guard
 
 import (
@@ -37,6 +40,8 @@ const (
 	restoreTimeout = time.Minute
 	// markRetry is the delay before the marker is written again.
 	markRetry = 100 * time.Millisecond
+	// stallTimeout is how long a compaction may build no table after a warning of Badger.
+	stallTimeout = time.Minute
 )
 
 // Era counts how often lost keys were restored.
@@ -57,6 +62,10 @@ type Guard struct {
 	dir    string
 	log    *slog.Logger
 	marker marker
+	// formats and problem are the result of the self-test.
+	formats      formats
+	problem      error
+	stallTimeout time.Duration
 
 	mu sync.Mutex
 	// idle is signalled when another compaction may begin.
@@ -74,11 +83,15 @@ type Guard struct {
 
 // New returns the guard for the database in dir, which must not be open yet.
 func New(dir string, log *slog.Logger) *Guard {
-	g := &Guard{dir: dir, log: log}
+	g := &Guard{dir: dir, log: log, stallTimeout: stallTimeout}
+	g.formats, g.problem = learnedFormats()
 	g.idle.L = &g.mu
 	g.marker.open(dir)
 	return g
 }
+
+// Problem returns why the guard cannot check compactions with this version of Badger, or nil.
+func (g *Guard) Problem() error { return g.problem }
 
 // Pause waits for the running compaction, and holds later ones back until [Guard.Resume].
 // It reports whether a compaction was not checked, also one of an earlier process. The
@@ -181,6 +194,14 @@ func (g *Guard) finished(compactor int) {
 	c := g.running.Load()
 	if c == nil || c.compactor != compactor {
 		return // it built no table
+	}
+	g.finish(c)
+}
+
+// finish checks the running compaction, and lets the next one begin.
+func (g *Guard) finish(c *compaction) {
+	if c.finishing.Swap(true) {
+		return
 	}
 	end := sync.OnceFunc(func() { close(c.ended) })
 	if c.before.Load() == nil {

@@ -34,7 +34,7 @@ type world struct {
 }
 
 func (w *world) Debugf(format string, args ...any) {
-	if strings.HasPrefix(format, compactionDone) && w.beforeCheck != nil {
+	if format == w.formats.compactionDone && w.beforeCheck != nil {
 		w.beforeCheck()
 	}
 	w.Guard.Debugf(format, args...)

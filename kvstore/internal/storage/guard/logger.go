@@ -5,37 +5,61 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"time"
 )
 
-// The beginnings of the messages that the guard depends on. The tests of this package fail
-// with a version of Badger that has other ones.
-const (
-	tableBuilt       = "[%d] LOG Compact. Added %d keys."
-	compactionDone   = "[Compactor: %d] Compaction for level: %d DONE"
-	compactionFailed = "[Compactor: %d] LOG Compact FAILED"
-	flushFailed      = "error flushing memtable"
-)
+// flushFailed begins the only message that the guard knows by its text. If Badger rewords it,
+// [Guard.CheckManifest] refuses a directory that it could have repaired.
+const flushFailed = "error flushing memtable"
 
 // Debugf follows the compactions, and logs nothing.
 func (g *Guard) Debugf(format string, args ...any) {
-	switch {
-	case strings.HasPrefix(format, tableBuilt):
-		g.building(args[0].(int), args[1].(uint64))
-	case strings.HasPrefix(format, compactionDone):
-		g.finished(args[0].(int))
+	compactor, ok := argument[int](args, 0)
+	if !ok || g.problem != nil {
+		return
+	}
+	switch format {
+	case g.formats.tableBuilt:
+		entries, _ := argument[uint64](args, 1)
+		g.building(compactor, entries)
+	case g.formats.compactionDone:
+		g.finished(compactor)
 	}
 }
 
 // Infof logs at debug level, because these messages describe internals.
 func (g *Guard) Infof(format string, args ...any) { g.print(slog.LevelDebug, format, args) }
 
-// Warningf logs a warning.
+// Warningf logs a warning. One whose arguments are a compactor and an error ends its compaction.
 func (g *Guard) Warningf(format string, args ...any) {
 	g.print(slog.LevelWarn, format, args)
-	if strings.HasPrefix(format, compactionFailed) {
-		g.mark(doubtfulManifest)
-		g.finished(args[0].(int))
+	compactor, hasCompactor := argument[int](args, 0)
+	_, hasError := argument[error](args, 1)
+	if !hasCompactor || !hasError {
+		g.suspectFailure()
+		return
 	}
+	g.mark(doubtfulManifest)
+	g.finished(compactor)
+}
+
+// suspectFailure ends the running compaction if it makes no progress after a warning. The
+// self-test cannot make a compaction fail, so Badger may report that in an unknown way. The other
+// compactions, and soon all writes, would then wait without end.
+func (g *Guard) suspectFailure() {
+	c := g.running.Load()
+	if c == nil {
+		return
+	}
+	entries := c.entries.Load()
+	time.AfterFunc(g.stallTimeout, func() {
+		if c.finishing.Load() || c.entries.Load() != entries {
+			return
+		}
+		g.log.Error("a compaction has not ended after a warning; the next start verifies all keys", "dir", g.dir)
+		g.mark(uncheckedCompaction)
+		g.finish(c)
+	})
 }
 
 // Errorf logs an error.

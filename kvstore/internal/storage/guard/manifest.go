@@ -20,8 +20,8 @@ import (
 const putBack = "put the file back, or remove the whole data directory so that the node copies its data from the others"
 
 // CheckManifest compares Badger's list of tables with the files, before Badger opens. It
-// returns an error if a table is missing or cut off, or if the list is missing: Badger would
-// then delete all tables.
+// returns an error if a table is missing or cut off, or if the list is missing or lacks its
+// end: Badger would then delete tables.
 //
 // One case is repaired. If Badger cannot sync the list, it deletes the tables that it has
 // just added to it, and writes them again under other numbers. With the marker present,
@@ -48,6 +48,7 @@ func (g *Guard) CheckManifest() (err error) {
 		return fmt.Errorf("%s cannot be read: %w; if that persists, %s", path, err, putBack)
 	}
 	var changes pb.ManifestChangeSet
+	var newest uint64
 	for id := range manifest.Tables {
 		name := table.NewFilename(id, g.dir)
 		switch info, err := os.Stat(name); {
@@ -56,6 +57,7 @@ func (g *Guard) CheckManifest() (err error) {
 			if err != nil {
 				return fmt.Errorf("%w; if that persists, %s", err, putBack)
 			}
+			newest = max(newest, t.MaxVersion())
 			_ = t.Close(-1) // it was only read
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return err
@@ -67,7 +69,7 @@ func (g *Guard) CheckManifest() (err error) {
 		}
 	}
 	if len(changes.Changes) == 0 {
-		return nil
+		return g.checkUnlisted(files, manifest, newest)
 	}
 	return appendChanges(file, end, &changes)
 }
