@@ -31,10 +31,15 @@ func (s *checkedStore) verify(snapshots raft.SnapshotStore) error {
 	if err != nil {
 		return err
 	}
+	newest, err := snapshots.List()
+	if err != nil {
+		return err
+	}
 	for _, key := range []string{currentTerm, "LastVoteTerm", "LastVoteCand"} {
 		_, err := s.readValue([]byte(key))
 		switch absent := errors.Is(err, raftboltdb.ErrKeyNotFound); {
-		case absent && key == currentTerm && first > 0:
+		case absent && key == currentTerm && (first > 0 || len(newest) > 0):
+			// Raft writes its term first. With a snapshot alone, it would go on from an earlier state.
 			return s.damaged("%s is missing", key)
 		case err != nil && !absent:
 			return err
@@ -44,10 +49,6 @@ func (s *checkedStore) verify(snapshots raft.SnapshotStore) error {
 		return nil
 	}
 	last, err := s.LastIndex()
-	if err != nil {
-		return err
-	}
-	newest, err := snapshots.List()
 	if err != nil {
 		return err
 	}

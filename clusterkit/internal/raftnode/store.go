@@ -72,8 +72,8 @@ func OpenStoreReadOnly(dir string) (*Store, error) {
 
 func openFiles(dir string, readOnly bool, failed func(error), log hclog.Logger) (*Store, error) {
 	path := filepath.Join(dir, "raft.db")
-	if isCutOff(path) {
-		return nil, fault.DataDir("%q lacks its end: restore the directory, or start with an empty directory", path)
+	if err := checkPages(path); err != nil {
+		return nil, fault.DataDir("%q %w: restore the directory, or start with an empty directory", path, err)
 	}
 	bolt, err := raftboltdb.New(raftboltdb.Options{
 		Path: path,
@@ -101,25 +101,6 @@ func openFiles(dir string, readOnly bool, failed func(error), log hclog.Logger) 
 		return nil, errors.Join(err, bolt.Close())
 	}
 	return &Store{bolt: bolt, checked: checked, logs: cache, stable: watchedStable{db, writes}, snapshots: snapshots, writes: writes}, nil
-}
-
-// isCutOff reports whether a database is shorter than its header says. Opening it for writes
-// would crash the process. Other errors are left to that call.
-func isCutOff(path string) (cut bool) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return false
-	}
-	db, err := bbolt.Open(path, 0, &bbolt.Options{ReadOnly: true, Timeout: boltOpenTimeout})
-	if err != nil {
-		return false
-	}
-	defer func() { _ = db.Close() }() // it was only read
-	err = db.View(func(tx *bbolt.Tx) error {
-		cut = info.Size() < tx.Size()
-		return nil
-	})
-	return err == nil && cut
 }
 
 const checkDisk = "check the disk, its free space, this user's access and the limit of open files, and start the node again"
