@@ -145,7 +145,10 @@ func (s *Store) count(ctx context.Context, it *badger.Iterator, g generation, wr
 		}
 	})
 	if err != nil {
-		return false, err
+		return false, fmt.Errorf("%w: %w", errLostWrites, err)
+	}
+	if written != nil && found.Count == written.Count && found.Digest != written.Digest {
+		return true, s.judgeDigest(it, g, found, *written)
 	}
 	if written != nil && found != *written {
 		return true, s.compare(g, found, *written)

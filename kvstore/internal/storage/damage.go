@@ -59,7 +59,7 @@ func (s *Store) notice(g generation, err error) error {
 	}
 	d := s.damaged[g.partition]
 	d.cause = cmp.Or(d.cause, err)
-	if errors.Is(err, errIncomplete) {
+	if errors.Is(err, errIncomplete) && !errors.Is(d.incomplete, errLostWrites) {
 		d.incomplete = err
 	}
 	s.damaged[g.partition] = d
