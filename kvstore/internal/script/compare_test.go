@@ -14,11 +14,12 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
 )
 
 var (
-	programCount = flag.Uint64("programs", 150, "number of random programs to compare with Redis")
+	programCount = flag.Uint64("programs", 500, "number of random programs to compare with Redis")
 	firstSeed    = flag.Uint64("seed", 1, "seed of the first random program")
 )
 
@@ -92,6 +93,7 @@ func linesOf(r message.Reply) (lines []string) {
 
 // A failure names a seed. To see that program, add -seed N -programs 1 -v.
 func TestRandomProgramsLikeRedis(t *testing.T) {
+	short.Skip(t)
 	const maxFailures = 10
 	theirs, ours := startRedis(t), newPatientPrimary()
 	var failures, completed, lines uint64

@@ -22,7 +22,7 @@ func TestStackIsCharged(t *testing.T) {
 		nested := strings.Repeat(form[0], 100) + "f()" + strings.Repeat(form[1], 100)
 		before := stackInUse()
 		_, err := run(t, m, Limits{Steps: 1e6, Memory: limit}, "local function f() test.measure() local v = "+nested+" end f()")
-		if peak > before+limit {
+		if peak > before+limit*3/2 { // frames are larger with the race detector
 			t.Errorf("%s: the stack has grown by %d bytes, and the error is %v", form[0], peak-before, err)
 		}
 	}
