@@ -19,9 +19,7 @@ func TestRefusedCommandsLeaveNoTrace(t *testing.T) {
 		b.refuse("debit-and-panic 300", "panicked: no such account")
 		b.refuse("debit-and-refuse 200", "no such account")
 		b.expect(1000)
-		if !strings.Contains(b.log.String(), "bank_test.go") {
-			t.Error("the log lacks the stack of the panic")
-		}
+		b.Eventually("the stack of the panic in the log", func() bool { return strings.Contains(b.log.String(), "bank_test.go") })
 		b.warns(b.WaitPrimary("key"), "bank.Balance")
 		b.deploy(rules{}, b.kill, b.ids()...)
 		b.expect(1000)

@@ -383,9 +383,7 @@ func TestSlowRequestsAreLogged(t *testing.T) {
 		t.Fatal(err)
 	}
 	resp.Body.Close()
-	if !strings.Contains(log.String(), `msg="slow request" op=get partition=`) {
-		t.Errorf("the request is not in the log:\n%s", log.String())
-	}
+	awaitLog(t, log, `msg="slow request" op=get partition=`, 1)
 }
 
 // A page of another site can make a browser send a request to a node.

@@ -32,6 +32,11 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	reloads := make(chan os.Signal, 1) // a signal during the start waits here
 	signal.Notify(reloads, syscall.SIGHUP)
 	defer signal.Stop(reloads)
+	// With this channel, no write to a broken stdout or stderr ends the node, even if it bypasses
+	// the queues. These then need not switch the signal for each line.
+	brokenPipes := make(chan os.Signal, 1)
+	signal.Notify(brokenPipes, syscall.SIGPIPE)
+	defer signal.Stop(brokenPipes)
 	logged := logNew(log, nil, cfg.warnings(false))
 	// Listen before writing anything, because a used port is the most common
 	// mistake.

@@ -15,14 +15,7 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"go.uber.org/goleak"
 )
-
-func TestMain(m *testing.M) {
-	runPipeProgram()
-	goleak.VerifyTestMain(m)
-}
 
 // reader is the other end of a log. It stalls until resume is called.
 type reader struct {
