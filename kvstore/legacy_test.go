@@ -130,9 +130,10 @@ func TestP99MultipleIsAcceptedWithoutEffect(t *testing.T) {
 	t.Parallel()
 	w := start(t, "")
 	w.expect("PUT "+api.PathThrottle, `{"p99_multiple":3}`, 204, "")
-	if got := w.node.Migrations().Throttle.Override; got != nil || !strings.Contains(w.logged(), "p99_multiple has no effect") {
-		t.Errorf("the throttle is %v, and the log has %s", got, w.logged())
+	if got := w.node.Migrations().Throttle.Override; got != nil {
+		t.Errorf("the throttle is %v", got)
 	}
+	nodehttp.Await(t, "a warning in the log", func() bool { return strings.Contains(w.logged(), "p99_multiple has no effect") })
 	w.setMetadata("kvstore/migration", `{"bytes_per_second":1048576,"p99_multiple":3}`)
 	w.expect("PUT "+api.PathThrottle, `{"copies":5,"p99_multiple":2}`, 204, "")
 	nodehttp.Await(t, "both limits", func() bool {

@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/short"
 )
 
@@ -31,9 +32,10 @@ func TestPanicFailsOnlyItsRequest(t *testing.T) {
 	if status, text := w.send(anonymous, "GET /late", nil); status != 0 {
 		t.Errorf("a part looks like a whole response: %d %s", status, text)
 	}
-	if n := w.metric("kvstore_request_panics_total"); n != 2 || !strings.Contains(w.logged(), "requests_test.go") {
-		t.Errorf("%v panics were counted, and the log has: %s", n, w.logged())
+	if n := w.metric("kvstore_request_panics_total"); n != 2 {
+		t.Errorf("%v panics were counted", n)
 	}
+	nodehttp.Await(t, "the stack in the log", func() bool { return strings.Contains(w.logged(), "requests_test.go") })
 }
 
 func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
