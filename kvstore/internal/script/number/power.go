@@ -22,6 +22,8 @@ func Mod(a, b float64) float64 {
 func Pow(x, y float64) float64 {
 	rough := math.Pow(x, y)
 	switch {
+	case math.IsNaN(x) && math.Abs(math.Mod(y, 2)) == 1:
+		return math.Abs(x) // the C library drops the sign only for odd exponents
 	case math.IsNaN(rough) && math.IsNaN(x+y):
 		return x + y
 	case math.IsNaN(rough):

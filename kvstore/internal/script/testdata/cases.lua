@@ -30,6 +30,7 @@ return {tostring(math.sqrt(-1)), tostring(select(2, math.modf(1/0))), tostring(m
 return {tostring(tonumber("-ff", 16)), tonumber("+11", 2), bit.tobit(2^53 + 2)} --> 1.844674407371e+19 3 1
 return string.format("%+x|%#x|%#.0f|%#g|%+G|%08.3d|%.0d|", 255, 0, 1, 0.5, 1/0, 7, 0) --> ff|0|1.|0.500000|+INF|     007||
 return {bit.bnot(math.sqrt(-1)), bit.tobit(math.acos(2))} --> -1 0
+local nan = 0/0 return {tostring(nan ^ -5), tostring(nan ^ 2), tostring(nan ^ 0)} --> nan -nan 1
 math.randomseed(42) return {math.random(1000), math.random(1000)} --> 745 343
 
 -- Tables
