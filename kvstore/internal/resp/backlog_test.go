@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
 	"io"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -144,20 +147,29 @@ func TestPipelineBeyondTheMemoryForClients(t *testing.T) {
 	})
 }
 
-// A client that reads while it sends may send more than the memory for clients.
-func TestPipelineOfAClientThatReadsLate(t *testing.T) {
-	const rounds, most = 3000, 1 << 20
-	value := strings.Repeat("v", 1000)
-	edit := func(o *Options) { o.MaxMemory = most }
-	eachNarrow(t, edit, func(t *testing.T, server *Server, c *talker) {
-		pipeline := strings.Repeat(encode("ECHO "+value), rounds)
-		var sending sync.WaitGroup
-		sending.Go(func() { fmt.Fprint(c.conn, pipeline) })
-		defer sending.Wait()
-		defer c.conn.Close()
-		eventually(t, "the server has read ahead", func() bool { return server.memory.Load() > most/2 })
-		for range rounds {
+// A client that reads while it sends may send more than the memory for clients, however slow it is.
+func TestPipelineOfAClientThatReadsSlowly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const rounds, most = 3000, 1 << 20
+		server := New(Options{Store: newStore(), Map: testMap, MaxMemory: most})
+		here, there := net.Pipe()
+		server.admit(there, Port{})
+		defer server.loops.Wait()
+		defer here.Close()
+		c := &talker{t, here, bufio.NewReader(here)}
+
+		value := strings.Repeat("v", 1000)
+		go fmt.Fprint(here, strings.Repeat(encode("ECHO "+value), rounds))
+		var peak int64
+		for round := range rounds {
+			if round%20 == 0 {
+				time.Sleep(overflowAfter / 2)
+			}
+			peak = max(peak, server.memory.Load())
 			c.expect(bulk(value))
+		}
+		if peak < most/2 || peak > most {
+			t.Errorf("the client has used up to %d bytes", peak)
 		}
 	})
 }
