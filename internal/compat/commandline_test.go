@@ -138,7 +138,7 @@ func variablesIn(t *testing.T, dir string) (names []string) {
 	t.Helper()
 	must(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		if filepath.Ext(path) == ".go" && !strings.HasSuffix(path, "_test.go") {
-			names = append(names, find(`(?:etenv\(|Var += )"([A-Z_]+)"`, readFile(t, path))...)
+			names = append(names, find(`(?:etenv\(|variable\(|Var += )"([A-Z_]+)"`, readFile(t, path))...)
 		}
 		return err
 	}))
