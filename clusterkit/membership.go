@@ -45,52 +45,6 @@ func (ck *ClusterKit) SetWeight(ctx context.Context, nodeID string, weight int) 
 	return ck.change(ctx, "set the weight of "+nodeID, state.SetWeight{Node: nodeID, Weight: weight})
 }
 
-// Remove permanently removes a node. Its data directory can never join again. A running
-// node must have no copies. A node that is down is removed with its copies, which are
-// immediately made again on other nodes. Remove is refused if the node has the last
-// complete copy of a partition. It succeeds if the node was already removed. The node
-// is given as in [ClusterKit.Drain].
-func (ck *ClusterKit) Remove(ctx context.Context, node string) error {
-	_, err := ck.changeNode(ctx, "remove", node, removal)
-	return err
-}
-
-func removal(id, raftID string) state.Command { return state.Remove{Node: id, RaftID: raftID} }
-
-// Decommission drains a node, waits until it has no copies, and removes it. If the
-// context ends before that, or no leader can be reached, the error matches
-// [ErrDraining]. The node then continues to drain, and the call may be repeated. The
-// node is given as in [ClusterKit.Drain]. With a node ID, the call affects only the
-// node that has the ID when the drain starts.
-func (ck *ClusterKit) Decommission(ctx context.Context, node string) error {
-	raftID, err := ck.changeNode(ctx, "drain", node, drainOf(true))
-	id := raftnode.NodeIDOf(raftID)
-	if errors.Is(err, ErrNoNode) || errors.Is(err, ErrStale) && raftID != "" {
-		// It may have been removed by an earlier call. One that joins under the ID
-		// now is another.
-		return ck.change(ctx, "remove "+node, removal(id, raftID))
-	}
-	if err != nil {
-		return err
-	}
-	copies := 0
-	for m := range ck.Watch(ctx) {
-		if n := m.Node(id); n != nil && n.RaftID == raftID {
-			if copies = state.CopiesOn(m, id); copies > 0 {
-				continue
-			}
-		}
-		switch err := ck.Remove(ctx, raftID); {
-		case errors.Is(err, ErrNoLeader):
-			return fmt.Errorf("decommission %s: %w: %w", node, ErrDraining, err)
-		case !errors.Is(err, ErrRefused) || m.Node(id) == nil:
-			return err
-		}
-		// A copy was assigned to the node before the leader knew about the drain.
-	}
-	return fmt.Errorf("decommission %s: it still holds %d copies: %w: %w", node, copies, ErrDraining, ck.ended(ctx))
-}
-
 // ended returns why a watch has ended.
 func (ck *ClusterKit) ended(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
@@ -111,9 +65,6 @@ func (ck *ClusterKit) changeNode(ctx context.Context, verb, node string, of func
 	if err := ck.running(); err != nil {
 		return "", fmt.Errorf("%s: %w", operation, err)
 	}
-	if ck.Map() == nil {
-		return "", fmt.Errorf("%s: %w: this node has no map yet", operation, ErrNoLeader)
-	}
 	ctx, cancel := bounded(ctx)
 	defer cancel()
 	stale, tried := error(nil), ""
@@ -133,26 +84,10 @@ func (ck *ClusterKit) changeNode(ctx context.Context, verb, node string, of func
 	if stale != nil {
 		return "", stale
 	}
+	if ck.Map() == nil {
+		return "", fmt.Errorf("%s: %w: this node has no map yet", operation, ErrNoLeader)
+	}
 	return "", fmt.Errorf("%s: %w: %w", operation, ErrNoLeader, ck.ended(ctx))
-}
-
-// Leave decommissions this node and stops it. [ClusterKit.Err] then returns [ErrLeft].
-func (ck *ClusterKit) Leave(ctx context.Context) error {
-	if err := ck.depart(ctx); err != nil {
-		return err
-	}
-	return ck.Shutdown(ctx)
-}
-
-// depart decommissions this node and closes Done, so that the application stops it.
-func (ck *ClusterKit) depart(ctx context.Context) error {
-	ck.departing.Store(true)
-	if err := ck.Decommission(ctx, ck.serverID()); err != nil {
-		ck.departing.Store(false)
-		return err
-	}
-	ck.end(ErrLeft)
-	return nil
 }
 
 // SetReplicationFactor changes the number of copies of each partition. Copies are then

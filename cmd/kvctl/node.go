@@ -285,6 +285,9 @@ func (a *admin) decommission(ctx context.Context, progress io.Writer, id string)
 			Copies int `json:"copies"`
 		}
 		status, err := a.call(ctx, http.MethodPost, nodePath(meant.RaftID)+"/decommission?timeout=5s", nil, &left)
+		if err != nil && ctx.Err() != nil && told == 0 {
+			return api.Errorf(api.CodeUnavailable, "%s holds no copies, but the cluster still needs its vote: keep it running, and repeat the command", id)
+		}
 		if err != nil && ctx.Err() != nil && told >= 0 {
 			return api.Errorf(api.CodeUnavailable, "%s still holds %d copies, and its drain continues: repeat the command, or see kvctl migration ls", id, told)
 		}
@@ -293,7 +296,14 @@ func (a *admin) decommission(ctx context.Context, progress io.Writer, id string)
 		}
 		if left.Copies != told || time.Since(toldAt) >= noticeEvery {
 			told, toldAt = left.Copies, time.Now()
-			fmt.Fprintf(progress, "%s still holds %d copies\n", id, left.Copies)
+			fmt.Fprintln(progress, decommissionProgress(id, left.Copies))
 		}
 	}
+}
+
+func decommissionProgress(id string, copies int) string {
+	if copies == 0 {
+		return id + " holds no copies, but the cluster still needs its vote: keep it running"
+	}
+	return fmt.Sprintf("%s still holds %d copies", id, copies)
 }

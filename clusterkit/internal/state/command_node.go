@@ -124,6 +124,18 @@ func (c Remove) did(m *topology.Map, gone topology.RemovedNode) bool {
 	return gone.RaftID == c.RaftID || gone.ID == c.Node && m.Node(c.Node) == nil
 }
 
+// Servers returns the Raft IDs of the removed nodes that the command means. There are none
+// while the map does not show the removal.
+func (c Remove) Servers(m *topology.Map) []string {
+	var servers []string
+	for _, gone := range m.Removed {
+		if c.did(m, gone) {
+			servers = append(servers, gone.RaftID)
+		}
+	}
+	return servers
+}
+
 // someOf lists the first three names.
 func someOf(names []string) string {
 	const shown = 3
