@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -57,6 +58,7 @@ const (
 func (ck *ClusterKit) announce() {
 	warned := raftnode.NewRecentMessages()
 	var inUse lease.Conflict
+	rejoin := rejoiner{ck: ck, warned: warned}
 	for delay := minAnnounceDelay; ck.inCluster.Err() == nil; delay = min(2*delay, maxAnnounceDelay) {
 		if ck.HoldsLease() || ck.dir.Identity().ClusterUUID == "" {
 			delay, inUse = minAnnounceDelay, lease.Conflict{}
@@ -86,6 +88,9 @@ func (ck *ClusterKit) announce() {
 				ck.log.Debug("cannot announce the address of this node", "error", err)
 			}
 		}
+		if conflict == nil && delay == maxAnnounceDelay {
+			conflict = rejoin.try(ck.inCluster)
+		}
 		if inUse.Outlasts(conflict, ck.leaseDuration()) {
 			ck.fail(fmt.Errorf("%w: %w", ErrJoinRefused, conflict))
 			return
@@ -104,6 +109,7 @@ func (ck *ClusterKit) announceOnce(ctx context.Context) []error {
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	var errs []error
+	var vacant atomic.Bool
 	tell := func(whom string, call func(*announceResponse) error) {
 		wg.Go(func() {
 			var answer announceResponse
@@ -113,6 +119,9 @@ func (ck *ClusterKit) announceOnce(ctx context.Context) []error {
 			}
 			for _, a := range answer.Known {
 				ck.addressBook.Record(a)
+			}
+			if answer.Vacant {
+				vacant.Store(true)
 			}
 			if err != nil {
 				mu.Lock()
@@ -146,7 +155,9 @@ func (ck *ClusterKit) announceOnce(ctx context.Context) []error {
 		}
 	}
 	wg.Wait()
-	ck.rollCall.Store(newRollCall(servers, answered))
+	result := newRollCall(servers, answered)
+	result.vacant = vacant.Load()
+	ck.rollCall.Store(result)
 	return errs
 }
 
@@ -179,7 +190,7 @@ func (ck *ClusterKit) handleAnnouncement(ctx context.Context, req announceReques
 	case ck.addressBook.Raft.Load() == nil || ck.stopping.Load():
 		return announceResponse{}, fmt.Errorf("%w: this node is not running", ErrNoLeader)
 	}
-	if m := ck.Map(); m != nil && voters.WasRemoved(m, server) && !ck.addressBook.Votes(server) {
+	if ck.mayEnd(ctx, server) {
 		return announceResponse{}, errRemoved(server)
 	}
 	if err := ck.checkClaim(ctx, req.Claim); err != nil {

@@ -22,3 +22,13 @@ func (ck *ClusterKit) TakeSnapshot() error {
 	}
 	return r.Snapshot().Error()
 }
+
+// HasServer reports whether this node's Raft configuration has the server.
+func (ck *ClusterKit) HasServer(raftID string) bool {
+	for _, server := range ck.addressBook.Servers() {
+		if string(server.ID) == raftID {
+			return true
+		}
+	}
+	return false
+}

@@ -263,16 +263,16 @@ func askNode(ctx context.Context, client *http.Client, addr, path string, reques
 }
 
 func (ck *ClusterKit) joiner(ctx context.Context) *joiner {
+	return &joiner{http: ck.http, addrs: ck.candidates(ctx), request: ck.joinRequest()}
+}
+
+func (ck *ClusterKit) joinRequest() joinRequest {
 	self := ck.Self()
-	return &joiner{
-		http:  ck.http,
-		addrs: ck.candidates(ctx),
-		request: joinRequest{
-			Protocol: protocol.Latest, OldestProtocol: protocol.OldestPeer, Converts: true,
-			NodeID: self.ID, Store: ck.dir.Identity().Store, RaftAddr: self.RaftAddr, HTTPAddr: self.IP,
-			ClusterName: ck.opts.wanted.ClusterName, PartitionCount: ck.opts.wanted.PartitionCount, Hash: ck.opts.wanted.Hash,
-			ClusterUUID: ck.dir.Identity().ClusterUUID, Bootstrap: ck.founder.candidate(),
-		},
+	return joinRequest{
+		Protocol: protocol.Latest, OldestProtocol: protocol.OldestPeer, Converts: true,
+		NodeID: self.ID, Store: ck.dir.Identity().Store, RaftAddr: self.RaftAddr, HTTPAddr: self.IP,
+		ClusterName: ck.opts.wanted.ClusterName, PartitionCount: ck.opts.wanted.PartitionCount, Hash: ck.opts.wanted.Hash,
+		ClusterUUID: ck.dir.Identity().ClusterUUID, Bootstrap: ck.founder.candidate(),
 	}
 }
 

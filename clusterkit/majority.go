@@ -12,7 +12,12 @@ import (
 
 // rollCall has the IDs of the voters that have answered one announcement of this node, and of
 // the others. This node counts as answering if it votes.
-type rollCall struct{ answering, silent []string }
+type rollCall struct {
+	answering, silent []string
+	// vacant is true if a node with a lease has answered that no other process holds this
+	// node's session.
+	vacant bool
+}
 
 func newRollCall(voters []raft.ServerID, answered []bool) *rollCall {
 	var r rollCall

@@ -126,6 +126,8 @@ type Streams struct {
 	sought time.Time
 	// claimed is when another cluster last asked for this very data directory.
 	claimed time.Time
+	// replaced is when this node's own cluster last asked for another data directory with its ID.
+	replaced time.Time
 }
 
 // NewStreams accepts connections on the listener until [Streams.Close]. self is the Raft ID
@@ -211,6 +213,11 @@ func (s *Streams) check(g greeting) error {
 			s.sought = time.Now()
 			s.mu.Unlock()
 		}
+		if cluster != "" && g.cluster == cluster && NodeIDOf(g.target) == NodeIDOf(s.self) {
+			s.mu.Lock()
+			s.replaced = time.Now()
+			s.mu.Unlock()
+		}
 		return fmt.Errorf("this is %s, not %s", s.self, g.target)
 	case cluster == "":
 		return fmt.Errorf("%s has not joined a cluster yet", s.self)
@@ -242,6 +249,14 @@ func (s *Streams) ClaimedByAnotherCluster() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return time.Since(s.claimed) < 30*time.Second
+}
+
+// SoughtWithAnotherDirectory reports whether a node of this cluster has recently expected this
+// node's ID on this port, but with another data directory.
+func (s *Streams) SoughtWithAnotherDirectory() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.replaced) < 30*time.Second
 }
 
 // Dial connects to a peer, "serverID@host:port". Names are resolved each time.
