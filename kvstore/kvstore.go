@@ -39,6 +39,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/cut"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/lock"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
@@ -212,7 +213,7 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 	conns := connlimit.New(connlimit.PerPort())
 	n.streams = streamapi.New(store, n.router, conns, ck.FromNode)
 	n.http = &http.Server{
-		Handler:           n.recoverPanics(n.announceEnd(leaveRoom(conns, ck.FromNode, n.application.before(n.admit(n.routes()))))),
+		Handler:           n.recoverPanics(n.announceEnd(leaveRoom(conns, ck.FromNode, n.application.before(httpapi.AwaitStart(n.router, n.admit(n.routes())))))),
 		ConnState:         conns.ConnState,
 		ConnContext:       conns.ConnContext,
 		ReadHeaderTimeout: readHeaderTimeout,
@@ -224,7 +225,7 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 	n.http.RegisterOnShutdown(n.router.EndWatches)
 	n.http.RegisterOnShutdown(n.locks.EndWaits)
 	redis := resp.Options{
-		Node: ck.GetMyNodeID(), Map: ck.Map, Now: store.TimeOfDay, Logger: n.log, Recovered: store.Recovered,
+		Node: ck.GetMyNodeID(), Map: ck.Map, Starting: n.router.Starting, Now: store.TimeOfDay, Logger: n.log, Recovered: store.Recovered,
 		Store: n.router, Keyspace: n.keys, Capacity: n.router, AllowFlush: o.AllowFlush,
 		Advertised: o.RedisAdvertiseAddr != "", GatewayHost: hostNames.First(), Writes: n.router,
 	}

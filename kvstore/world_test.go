@@ -19,6 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -86,6 +87,14 @@ func startThree(t *testing.T) (nodes []*world) {
 // launch completes the options, and starts a node without waiting for its cluster.
 func launch(t *testing.T, o clusterkit.Options) *world {
 	t.Helper()
+	w := prepare(t, o)
+	must(t, w.ck.StartInBackground())
+	return w
+}
+
+// prepare returns a node that serves its ports, and whose ClusterKit has not started.
+func prepare(t *testing.T, o clusterkit.Options) *world {
+	t.Helper()
 	web, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	redis, err := net.Listen("tcp", "127.0.0.1:0")
@@ -107,7 +116,6 @@ func launch(t *testing.T, o clusterkit.Options) *world {
 	})
 	w.ServeHTTP(web)
 	w.ServeRedis(redis)
-	must(t, ck.StartInBackground())
 	return w
 }
 
@@ -125,6 +133,7 @@ func (w *world) metric(name string) float64 {
 }
 
 func (w *world) logged() string {
+	logqueue.Of(w.log).Flush()
 	text, err := os.ReadFile(w.logFile)
 	must(w.t, err)
 	return string(text)

@@ -159,7 +159,7 @@ func applyClientTimeout(next http.Handler) http.Handler {
 			return
 		}
 		timeout := time.Duration(ms) * time.Millisecond
-		ctx, cancel := context.WithTimeout(r.Context(), timeout-min(timeout/8, answerMargin))
+		ctx, cancel := context.WithTimeout(r.Context(), withoutMargin(timeout))
 		defer cancel()
 		next.ServeHTTP(w, r.WithContext(ctx))
 	})

@@ -42,7 +42,9 @@ type Router struct {
 	scanner   scan.Scanner
 	watcher   *watch.Watcher
 	host      Host
-	recovery  sync.WaitGroup
+	// started is closed when requests no longer wait for the node's first map.
+	started    chan struct{}
+	background sync.WaitGroup
 }
 
 // NewRouter returns the router of a node.
@@ -52,7 +54,9 @@ func NewRouter(n *Node) *Router {
 	rt.host.open(rt)
 	rt.streams.Dial, rt.streams.Header = n.dial, http.Header{api.HeaderNoForward: {"1"}}
 	rt.streams.MinPause, rt.streams.MaxPause = 10*time.Millisecond, 50*time.Millisecond
-	rt.recovery.Go(func() { rt.recoverTransactions(rt.host.running) })
+	rt.started = make(chan struct{})
+	rt.background.Go(func() { rt.followStart(rt.host.running) })
+	rt.background.Go(func() { rt.recoverTransactions(rt.host.running) })
 	return rt
 }
 
@@ -60,7 +64,7 @@ func NewRouter(n *Node) *Router {
 func (rt *Router) Close() {
 	rt.EndWatches()
 	rt.host.close()
-	rt.recovery.Wait()
+	rt.background.Wait()
 	rt.streams.Close()
 	rt.forward.client.Close()
 }

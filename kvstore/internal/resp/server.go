@@ -73,7 +73,9 @@ type Options struct {
 	Node string
 	// Map returns the latest cluster map, or nil if there is none yet. Its hash
 	// must be [clusterkit.HashCRC16Slots].
-	Map      func() *clusterkit.Map
+	Map func() *clusterkit.Map
+	// Starting, if set, reports that the map may still be an old one from the replay of the Raft log.
+	Starting func() bool
 	Store    Store
 	Keyspace Keyspace
 	// Writes reports the writes of the cluster to clients that cache.

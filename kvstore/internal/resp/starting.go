@@ -29,7 +29,13 @@ func (c *client) executeWithMap(a args) {
 	c.executeTracked(a)
 }
 
-func (s *Server) hasMap() bool { return s.opts.Map() != nil }
+// hasMap reports whether the node has a map by which it can answer.
+func (s *Server) hasMap() bool {
+	if s.opts.Starting != nil && s.opts.Starting() {
+		return false
+	}
+	return s.opts.Map() != nil
+}
 
 // needsMap reports whether the answer to a command depends on the map. Health checks do not wait:
 // PING, INFO and CLUSTER INFO.
