@@ -215,8 +215,4 @@ func (m *metrics) register() error {
 	return nil
 }
 
-// unregister is the last step of a stop. It first waits for the queued log lines.
-func (m *metrics) unregister() {
-	m.ck.logs.Close()
-	m.ck.opts.Registerer.Unregister(m)
-}
+func (m *metrics) unregister() { m.ck.opts.Registerer.Unregister(m) }
