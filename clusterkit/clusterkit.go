@@ -172,7 +172,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.state = &state.Machine{Published: ck.published, Failed: ck.fail}
 	ck.watch = state.NewWatchers(ck.state.Map)
 	ck.addressBook, ck.addresses = &addresses.Book{State: ck.state}, addresses.NewFile(opts.DataDir, ck.log)
-	ck.http = &http.Client{Transport: &http.Transport{DialContext: ck.DialContext, DisableKeepAlives: true}}
+	ck.http = &http.Client{Transport: &http.Transport{DialContext: anyNode{ck}.DialContext, DisableKeepAlives: true}}
 	ck.forwards = newForwards(ck)
 	ck.proposer = &proposer{pending: &ck.pendingApplies}
 	ck.hooks = hooks.NewRunner(opts.NodeID, ck.storeID, ck.joined, ck.log)

@@ -197,7 +197,7 @@ func newForwards(ck *ClusterKit) *http.Transport {
 		DialContext: func(ctx context.Context, protocol, addr string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, forwardDialTimeout)
 			defer cancel()
-			return ck.DialContext(ctx, protocol, addr)
+			return ck.dialNode(ctx, protocol, addr, ck.opts.ExternalHTTP)
 		},
 		ResponseHeaderTimeout: forwardHeaderTimeout,
 		MaxIdleConnsPerHost:   maxIdleForwards,

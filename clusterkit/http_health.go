@@ -82,7 +82,10 @@ type healthAnswer struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-func (a *api) healthDetailed(w *httpapi.Responder, _ *http.Request) error {
+func (a *api) healthDetailed(w *httpapi.Responder, r *http.Request) error {
+	if r.Header.Get(identifyHeader) != "" {
+		return w.JSON(http.StatusOK, a.ck.nameplate())
+	}
 	health := healthAnswer{Status: "ok", Node: a.ck.Self(), HoldsLease: a.ck.HoldsLease(), Copies: a.ck.ownCopies()}
 	health.Leader, _ = a.ck.leaderNode()
 	health.Ready, health.Warnings = health.HoldsLease, a.ck.healthWarnings()

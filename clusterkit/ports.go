@@ -55,7 +55,7 @@ func listen(ck *ClusterKit) (*ports, error) {
 	if ck.identity != nil {
 		raftListener = ck.identity.Members(raftListener)
 	}
-	p.streams = raftnode.NewStreams(ck, raftListener, connlimit.New(connlimit.PerPort()), ck.serverID(), ck.self.Load().RaftAddr, ck.greetingName, ck.addressBook.Forget)
+	p.streams = raftnode.NewStreams(anyNode{ck}, raftListener, connlimit.New(connlimit.PerPort()), ck.serverID(), ck.self.Load().RaftAddr, ck.greetingName, ck.addressBook.Forget)
 	p.client = raftnode.NewClient(p.streams)
 	return p, nil
 }

@@ -111,7 +111,7 @@ func (ck *ClusterKit) neededNodesAnswer() bool {
 			var health struct {
 				ClusterUUID string `json:"cluster_uuid"`
 			}
-			err := getJSON(ctx, ck.DialContext, addr, "/health/detailed", &health)
+			err := getJSON(ctx, anyNode{ck}.DialContext, addr, "/health/detailed", &health)
 			if health.ClusterUUID != "" {
 				exists.Store(true)
 			}

@@ -15,18 +15,17 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/identity"
 )
 
-// DialContext connects to another node over [Options.Network], with TLS if there is a
-// [Options.Token]. Applications use it for their own requests between nodes:
-//
-//	client := &http.Client{Transport: &http.Transport{DialContext: ck.DialContext}}
-//
-// The URLs begin with http:// in both cases.
-func (ck *ClusterKit) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := ck.dial(ctx, network, address)
+// anyNode connects to whichever process has the address, with TLS if there is a Token. It is
+// for the protocols that check the other side themselves, and that must work with an old map.
+type anyNode struct{ ck *ClusterKit }
+
+// DialContext is like [net.Dialer.DialContext].
+func (d anyNode) DialContext(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := d.ck.dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
-	return ck.secure(ctx, conn, address)
+	return d.ck.secure(ctx, conn, address)
 }
 
 // dial connects without TLS. A fork sends nothing to the hosts of its original.

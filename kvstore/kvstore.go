@@ -195,7 +195,7 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 		}
 	}
 	store, err := node.Open(node.Options{
-		Dir: dir, Cluster: ck, Dial: ck.DialContext, ScrubBytesPerSecond: o.ScrubBytesPerSecond,
+		Dir: dir, Cluster: ck, Dial: ck.DialNode, ScrubBytesPerSecond: o.ScrubBytesPerSecond,
 		Migration: migration.Settings(o.Migration), CollectPerSecond: o.CleanupKeysPerSecond, LogRetainBytes: o.LogRetainBytes,
 		SlowRequest: o.SlowRequest, Logger: o.Logger, Registerer: o.Registerer,
 	})

@@ -184,7 +184,7 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 		return nil, err
 	}
 	s.node, err = engine.Open(engine.Options{
-		Dir: dir, Cluster: ck, Storage: s.machines, Dial: ck.DialContext, Logger: s.log,
+		Dir: dir, Cluster: ck, Storage: s.machines, Dial: ck.DialNode, Logger: s.log,
 		Clock: s.machines.clock, ClockTracksDay: true, MayLead: s.machines.unfit.mayLead,
 		Registerer: prometheus.WrapRegistererWithPrefix("replicated_", o.Registerer),
 		Migration:  func(*clusterkit.Map) migration.Settings { return limits }, LogRetainBytes: retainLogBytes,

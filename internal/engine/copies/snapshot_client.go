@@ -45,6 +45,10 @@ func (s *source) ask(ctx context.Context, method string, query url.Values) (*htt
 	if n == nil || n.Store != s.peer.Store {
 		return nil, fmt.Errorf("%w: %s has left the cluster, or has another disk", errSnapshotGone, s.peer.Node)
 	}
+	if !n.Alive {
+		// Another node may have its address by now.
+		return nil, fmt.Errorf("%w: %s is down", errUnreachable, s.peer.Node)
+	}
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+n.IP+SnapshotPath+"?"+query.Encode(), http.NoBody)
 	if err != nil {
 		return nil, err

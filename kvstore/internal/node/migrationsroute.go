@@ -29,7 +29,7 @@ func (rt *Router) MigrationsOf(ctx context.Context, id string) (of api.Migration
 	ctx, cancel := context.WithTimeout(ctx, migrationsTimeout)
 	defer cancel()
 	body, err := rt.forward.do(ctx, http.MethodGet, n.IP, api.PathMigrations, nil)
-	if err != nil || json.Unmarshal(body, &of) != nil {
+	if err != nil || json.Unmarshal(body, &of) != nil || of.Node != id {
 		return api.Migrations{}, api.Errorf(api.CodeUnavailable, "%s gets no answer from %s at %s", rt.node.id, id, n.IP)
 	}
 	return of, nil
