@@ -4,7 +4,7 @@
 # it starts the first cluster again on its volumes, and runs the load tester against it.
 #
 # The test contacts no registry. It removes its containers, volumes and the image of kvnode,
-# also after a failure. The image of Go stays for the next run: see go_image.sh.
+# also after a failure. The image of Go (see go_image.sh) and the build cache of Docker stay.
 #
 #   COMPOSE                    the command, by default "docker compose", or else docker-compose
 #   GO_IMAGE                   the image that compiles, by default the one that go_image.sh prints
@@ -43,6 +43,8 @@ dir=$(mktemp -d)
 export XDG_CONFIG_HOME=$dir # for kvctl login
 
 say() { echo "compose_test: $*"; }
+
+is_compose_1() { [[ $($program version --short) == 1.* ]]; }
 
 # quietly shows the output of a command only if it fails.
 quietly() {
@@ -128,7 +130,10 @@ check_images() {
 		say "$1: exactly one service must build the image"
 		return 1
 	fi
-	for line in 'image: localhost/kvnode' 'pull_policy: never'; do
+	local lines=('image: localhost/kvnode')
+	# Compose 1 has no such policy, and does not pull an image that it builds.
+	is_compose_1 || lines+=('pull_policy: never')
+	for line in "${lines[@]}"; do
 		if [ "$(grep -cx "    $line" "$dir/config")" -ne 3 ]; then
 			say "$1: each of the three services must have '$line'"
 			return 1
@@ -158,7 +163,10 @@ operate
 say "the file in docker/ finds the same containers, and has nothing to change"
 containers=$($compose ps -q | sort)
 quietly $compose -f docker/compose.yaml up -d
-[ "$($compose -f docker/compose.yaml ps -q | sort)" = "$containers" ]
+# Compose 1 loses pull_policy in "extends". It sees a change, and makes new containers on the volumes.
+is_compose_1 || [ "$($compose -f docker/compose.yaml ps -q | sort)" = "$containers" ]
+await_in_sync
+expect key-1 "first 1"
 grep -qx COMPOSE_PROJECT_NAME=docker .env # the same holds without -p
 
 say "write through the Redis port"

@@ -22,7 +22,7 @@ func init() {
 // wantsCoreDump reports whether GOTRACEBACK asks for core dumps, and the hard limit allows them.
 // The systemd service sets the variable only to get SIGABRT, and says so with LimitCORE=0.
 func wantsCoreDump() bool {
-	if os.Getenv("GOTRACEBACK") != "crash" {
+	if os.Getenv("GOTRACEBACK") != "crash" { //nolint:forbidigo // this runs before main
 		return false
 	}
 	var limit unix.Rlimit
