@@ -114,7 +114,7 @@ func (c *compiler) folded(node ast.Expr) *expression {
 	case *ast.TableExpr:
 		return c.constructor(e)
 	case *ast.LogicalOpExpr:
-		return c.logical(e)
+		return c.logical(e, c.expression)
 	case *ast.RelationalOpExpr:
 		return c.comparison(e)
 	case *ast.ArithmeticOpExpr:
@@ -247,18 +247,33 @@ func (c *compiler) closure(e *ast.FunctionExpr) *expression {
 	}}
 }
 
+// condition compiles an expression of which only the truth is used. Lua keeps no constant for its end.
+func (c *compiler) condition(node ast.Expr) *expression {
+	e, ok := node.(*ast.LogicalOpExpr)
+	if !ok {
+		return c.folded(node)
+	}
+	c.enter(node)
+	defer c.leave()
+	return c.logical(e, c.condition)
+}
+
 // logical compiles "and" and "or".
-func (c *compiler) logical(e *ast.LogicalOpExpr) *expression {
+func (c *compiler) logical(e *ast.LogicalOpExpr, compileRight func(ast.Expr) *expression) *expression {
 	// The left operand is the result if its truth is this one.
 	decisive := e.Operator == "or"
-	left := c.folded(e.Lhs)
+	compileLeft := c.condition
+	if decisive {
+		compileLeft = c.folded
+	}
+	left := compileLeft(e.Lhs)
 	if left.isConstant && isTrue(left.value(nil)) != decisive {
 		right := c.folded(e.Rhs)
 		right.pushAll = nil
 		return right
 	}
 	left = c.keep(left)
-	right := c.expression(e.Rhs)
+	right := compileRight(e.Rhs)
 	return &expression{value: func(f *Frame) Value {
 		f.machine.Step(1)
 		if v := left.value(f); isTrue(v) == decisive {
@@ -342,7 +357,7 @@ func (c *compiler) minus(e *ast.UnaryMinusOpExpr) *expression {
 }
 
 func (c *compiler) not(e *ast.UnaryNotOpExpr) *expression {
-	operand := c.folded(e.Expr)
+	operand := c.condition(e.Expr)
 	if operand.isConstant {
 		return constant(Bool(!isTrue(operand.value(nil))))
 	}

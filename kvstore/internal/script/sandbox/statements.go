@@ -139,7 +139,7 @@ func (c *compiler) branches(s *ast.IfStmt) statement {
 		if !ok {
 			break
 		}
-		branches = append(branches, branch{c.folded(next.Condition), c.block(next.Then)})
+		branches = append(branches, branch{c.condition(next.Condition), c.block(next.Then)})
 		rest = next.Else
 	}
 	otherwise := c.block(rest)
@@ -164,7 +164,7 @@ func (c *compiler) loopBody(nodes []ast.Stmt) statement {
 
 func (c *compiler) whileLoop(s *ast.WhileStmt) statement {
 	defer c.forget(len(c.function.locals))
-	condition := c.folded(s.Condition)
+	condition := c.condition(s.Condition)
 	body := c.loopBody(s.Stmts)
 	return func(f *Frame) flow {
 		for isTrue(condition.value(f)) {
@@ -179,7 +179,7 @@ func (c *compiler) whileLoop(s *ast.WhileStmt) statement {
 func (c *compiler) repeatLoop(s *ast.RepeatStmt) statement {
 	defer c.forget(len(c.function.locals))
 	body := c.loopBody(s.Stmts)
-	condition := c.folded(s.Condition)
+	condition := c.condition(s.Condition)
 	return func(f *Frame) flow {
 		for {
 			if next := body(f); next != proceed {

@@ -25,6 +25,7 @@ return {tostring(5 % math.huge), tostring(2^63 % 10), tostring(-6 % 3), tostring
 return {tostring(10^308 == 1e308), tostring(10^-5 == 1e-5), string.format("%.17g", 1.1^100), string.format("%.17g", math.exp(1))} --> true true 13780.612339822381 2.7182818284590451
 return {tostring(math.log(8) / math.log(2) == 3), tostring(math.log10(1e15) == 15), tostring(math.log10(0.001) == -3)} --> true true true
 return {tostring(-0), tostring(0)} --> -0 -0
+local x = 1 if x and 0 then return tostring(-0) end --> -0
 local zero = 0 return {tostring(-zero), tostring(-0)} --> -0 0
 return {tostring(math.sqrt(-1)), tostring(select(2, math.modf(1/0))), tostring(math.max(0/0, 1)), tostring(tonumber("-nan"))} --> -nan 0 -nan -nan
 return {tostring(tonumber("-ff", 16)), tonumber("+11", 2), bit.tobit(2^53 + 2)} --> 1.844674407371e+19 3 1
