@@ -20,7 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
 )
 
-var damageSeeds = flag.Uint64("damage-seeds", 60, "number of damaged disks in TestDamageNeverHidesWritesOfTheLastCopy")
+var damageSeeds = flag.Uint64("damage-seeds", 70, "number of damaged disks in TestDamageNeverHidesWritesOfTheLastCopy")
 
 // lastCopy is the disk of a cluster's only node, with what that node has acknowledged.
 type lastCopy struct {

@@ -88,7 +88,8 @@ func translate(err error) error {
 
 // identify checks that the directory belongs to Options.StoreID. It writes the
 // identity to a new directory.
-func (s *Store) identify() error {
+func (s *Store) identify() (err error) {
+	defer recovered(&err, debug.SetPanicOnFault(true))
 	return s.update(func(txn *badger.Txn) error {
 		item, err := txn.Get(identityKey())
 		if errors.Is(err, badger.ErrKeyNotFound) {

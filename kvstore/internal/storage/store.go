@@ -328,10 +328,14 @@ func Open(opts Options) (_ *Store, err error) {
 		s.scrubLimit.SetLimit(rate.Limit(opts.ScrubBytesPerSecond))
 	}
 	s.unchecked = s.guard.Pause()
-	if err := s.identify(); err != nil {
-		return nil, errors.Join(err, s.closeFiles())
+	err = s.identify()
+	if err == nil {
+		err = s.survey()
 	}
-	if err := s.survey(); err != nil {
+	if errors.Is(err, ErrCorrupt) {
+		err = fmt.Errorf("%w; a table in %s is damaged: put it back, or remove the whole data directory so that the node copies its data from the others", err, opts.Dir)
+	}
+	if err != nil {
 		return nil, errors.Join(err, s.closeFiles())
 	}
 	s.publish(true)
