@@ -116,6 +116,9 @@ func prepareDir(o Options) error {
 	if err != nil {
 		return fmt.Errorf("storage: list %s: %w", o.Dir, err)
 	}
+	if err := checkDiscardFile(o.Dir); err != nil {
+		return err
+	}
 	need := int64(newFilesBytes)
 	for _, f := range files {
 		info, err := f.Info()
@@ -146,6 +149,19 @@ func prepareDir(o Options) error {
 			ErrNoSpace, o.Dir, need, free)
 	}
 	return nil
+}
+
+// checkDiscardFile returns an error if Badger's file DISCARD exists and cannot be opened. Badger
+// would end the process.
+func checkDiscardFile(dir string) error {
+	file, err := os.OpenFile(filepath.Join(dir, "DISCARD"), os.O_RDWR, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("storage: %w: give this user access, or remove the file, which has no data", err)
+	}
+	return file.Close()
 }
 
 // update commits the writes of f. What f reads is not checked, see [guard.Guard.Check].
