@@ -106,7 +106,12 @@ func TestRandomProgramsLikeRedis(t *testing.T) {
 		if err != nil {
 			t.Fatalf("seed %d: Redis fails: %v", seed, err)
 		}
-		if difference := firstDifference(ours.result(prelude+program), want); difference != "" {
+		got := ours.result(prelude + program)
+		if got[0] == errMemory.Error() { // Redis has no such limit
+			t.Logf("seed %d: %s", seed, got[0])
+			continue
+		}
+		if difference := firstDifference(got, want); difference != "" {
 			t.Errorf("seed %d: %s", seed, difference)
 			failures++
 		}
