@@ -55,7 +55,7 @@ test-repeats: ## run with more cases the tests that make test shortens most; CI 
 
 COMPAT_PACKAGES = $(shell grep -rl '^func TestCompat' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
 compat: ## check that the data and programs of every release work with this tree (two minutes; needs the git history)
-	$(GO) test -tags compat -count=1 -shuffle=on -p 4 -parallel 4 -run '^TestCompat' $(COMPAT_PACKAGES)
+	$(GO) test -tags compat -count=1 -shuffle=on -timeout 20m -p 4 -parallel 4 -run '^TestCompat' $(COMPAT_PACKAGES)
 
 schedules: ## simulate a thousand random schedules of the replication protocol, and 200 of transactions
 	$(GO) test ./kvstore/internal/sim

@@ -108,7 +108,7 @@ type ClusterKit struct {
 
 // NewClusterKit validates the options and locks the data directory. It does not start
 // or listen yet; [ClusterKit.Start] does. The errors match [ErrOptions], [ErrDataDir]
-// or [ErrNoCluster], and [ErrJoinRefused] while other nodes run release d6d9e75.
+// or [ErrNoCluster], and [ErrJoinRefused] while other nodes run release 0.0.1.
 // Always stop the returned ClusterKit, even if it was never started.
 func NewClusterKit(o Options) (*ClusterKit, error) {
 	opts, err := o.resolve()

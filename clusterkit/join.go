@@ -150,7 +150,7 @@ func (c *controller) admit(ctx context.Context, req joinRequest) (joinResponse, 
 	}
 	if c.converted() && !req.Converts {
 		// Not ErrProtocol, whose code release d6d9e75 does not know.
-		return joinResponse{}, fmt.Errorf("%w: the cluster was converted from release d6d9e75: start the newer program that the other nodes run", ErrJoinRefused)
+		return joinResponse{}, fmt.Errorf("%w: the cluster was converted from release 0.0.1: start the newer program that the other nodes run", ErrJoinRefused)
 	}
 	admitted := joinResponse{ClusterUUID: m.ClusterUUID, Protocol: m.Protocol, Config: m.Config, Converted: c.converted()}
 	id := raft.ServerID(raftnode.ServerID(req.NodeID, req.Store))

@@ -16,7 +16,7 @@ func wantRefusedStart(t *testing.T, c *testCluster, id, file string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer ck.Stop()
+	defer func() { _ = ck.Stop() }() // it repeats the error of Start
 	if err := ck.Start(); !errors.Is(err, ErrDataDir) || !strings.Contains(err.Error(), file) {
 		t.Errorf("the node starts with %v", err)
 	}

@@ -98,8 +98,8 @@ type Options struct {
 	// this node, and for a [Store] that of its ClusterKit, so that GET /metrics returns them.
 	Registerer prometheus.Registerer
 	// LegacyJSON is the encoding of keys and values in the JSON of clients that send no
-	// [api.HeaderAPIVersion]: base64 as in release d6d9e75 if true, and text if false. With
-	// nil it is text, but a cluster that was converted from d6d9e75 refuses such requests.
+	// [api.HeaderAPIVersion]: base64 as in release 0.0.1 if true, and text if false. With
+	// nil it is text, but a cluster that was converted from 0.0.1 refuses such requests.
 	LegacyJSON *bool
 }
 
@@ -163,7 +163,7 @@ func Open(ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 }
 
 // OpenContext is like [Open]. The context can interrupt the conversion of data from release
-// d6d9e75, which takes minutes for a large store. It has no effect on the open node.
+// 0.0.1, which takes minutes for a large store. It has no effect on the open node.
 func OpenContext(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, error) {
 	logs := logqueue.Of(ck.Logger())
 	o.Logger = logs.Logger(cmp.Or(o.Logger, slog.Default()))
@@ -191,7 +191,7 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 	if ck.Converted() {
 		c := protocol0.Conversion{Dir: dir, StoreID: ck.Self().Store, FS: durable.OS, Logger: o.Logger}
 		if err := c.Run(ctx); err != nil {
-			return nil, fmt.Errorf("cannot convert %q from release d6d9e75: %w", dir, err)
+			return nil, fmt.Errorf("cannot convert %q from release 0.0.1: %w", dir, err)
 		}
 	}
 	store, err := node.Open(node.Options{

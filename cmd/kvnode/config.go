@@ -105,7 +105,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.TextVar(&c.LogLevel, "log-level", &c.LogLevel, "lowest `level` to log: debug, info, warn or error")
 	notation.Apply(f, "log-retain-bytes", "migration-bytes-per-second", "scrub-bytes-per-second")
 	// This flag reads its own text, which can be empty.
-	f.VarPF(&c.LegacyJSON, "legacy-json", "", "keys and values in the JSON of clients that name no API version: true is base64 as in release d6d9e75, false is text. Unset is text, but a cluster converted from d6d9e75 refuses such requests").NoOptDefVal = "true"
+	f.VarPF(&c.LegacyJSON, "legacy-json", "", "keys and values in the JSON of clients that name no API version: true is base64 as in release 0.0.1, false is text. Unset is text, but a cluster converted from 0.0.1 refuses such requests").NoOptDefVal = "true"
 }
 
 // cleanAddresses removes the schemes, slashes and blanks that come with pasting.

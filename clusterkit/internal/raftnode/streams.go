@@ -222,7 +222,7 @@ func (s *Streams) check(g greeting) error {
 	case cluster == "":
 		return fmt.Errorf("%s has not joined a cluster yet", s.self)
 	case g.cluster+ConvertedSuffix == cluster:
-		return errors.New("the cluster was converted from release d6d9e75: start the program that its other nodes run")
+		return errors.New("the cluster was converted from release 0.0.1: start the program that its other nodes run")
 	case g.cluster != cluster:
 		if g.cluster != "" {
 			s.mu.Lock()

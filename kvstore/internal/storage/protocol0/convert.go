@@ -63,7 +63,7 @@ func (c Conversion) Run(ctx context.Context) error {
 	if err := c.exchange(); err != nil {
 		return fmt.Errorf("%w; nothing is lost, and the next start of this program finishes the conversion", err)
 	}
-	c.Logger.Info("converted the store of release d6d9e75", "took", time.Since(began).Round(time.Millisecond))
+	c.Logger.Info("converted the store of release 0.0.1", "took", time.Since(began).Round(time.Millisecond))
 	return nil
 }
 
@@ -83,7 +83,7 @@ func (c Conversion) stage(ctx context.Context) error {
 	if err := errors.Join(c.checkMovable(logDir), c.checkMovable(dataDir)); err != nil {
 		return err
 	}
-	c.Logger.Info("converting the store of release d6d9e75", "dir", c.Dir, "mib", c.size()>>20)
+	c.Logger.Info("converting the store of release 0.0.1", "dir", c.Dir, "mib", c.size()>>20)
 	if err := c.convertLog(ctx); err != nil {
 		return err
 	}
