@@ -57,8 +57,6 @@ func Main() {
 	switch {
 	case role == asCompanion:
 		signal.Ignore(os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-		// The name for ps and pkill.
-		_ = os.WriteFile("/proc/self/comm", []byte("companion"), 0)
 		saveMemory()
 		Follow(os.NewFile(pipeFD, "pipe"))
 		os.Exit(0)
