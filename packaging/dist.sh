@@ -15,7 +15,8 @@ if ! printf '%s\n' "${oldest:?go.mod has no toolchain line}" "$toolchain" | sort
 fi
 echo "dist: building with $toolchain"
 
-version=${VERSION:-$(git describe --tags --match 'v*' 2>/dev/null || echo "v0.0.0-$(git rev-parse --short=12 HEAD)")}
+next=$(sed -n 's/^const Next = "\(.*\)"$/\1/p' internal/version/version.go)
+version=${VERSION:-$(git describe --tags --match 'v*' 2>/dev/null || echo "v$next-dev.$(git rev-parse --short=12 HEAD)")}
 version=${version#v}
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
