@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
@@ -22,9 +23,11 @@ func (v *volumes) options(o *clusterkit.Options) {
 // startUnmounted restarts a node without its volume, and kills it when Raft has forgotten the volume.
 func (v *volumes) startUnmounted(c *clustertest.Cluster, id string) {
 	c.Kill(id)
+	c.WaitFor("the end of the session", func(m *clusterkit.Map) bool { return !m.Node(id).Alive })
 	v.unmounted = id
 	c.Restart(id)
 	c.WaitReady()
+	<-time.After(10 * time.Second) // in which partitions can move
 	v.unmounted = ""
 	c.Kill(id)
 }
@@ -58,6 +61,7 @@ func TestNodeRejoinsAfterAStartWithoutItsVolume(t *testing.T) {
 func TestOnlyCopiesReturnWithTheVolume(t *testing.T) {
 	var v volumes
 	config := withOneCopy(3)
+	config.Cluster.PartitionCount = 16
 	config.Options = v.options
 	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
 		v.startUnmounted(c, "node-2")

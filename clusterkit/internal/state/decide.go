@@ -24,6 +24,8 @@ func Placeable(m *topology.Map, deadSince map[string]time.Duration, now, delay t
 		place := placement.Node{ID: n.ID, Weight: n.Weight, Zone: n.Zone}
 		since, dead := deadSince[n.ID]
 		switch {
+		case lacksOnlyCopies(m, n):
+			lost = append(lost, place)
 		case !dead && n.Draining:
 			drained = append(drained, place)
 		case !dead, !n.Draining && now < since+delay && !urgent[n.ID]:
@@ -38,6 +40,23 @@ func Placeable(m *topology.Map, deadSince map[string]time.Duration, now, delay t
 	}
 	slices.SortFunc(nodes, func(a, b placement.Node) int { return strings.Compare(a.ID, b.ID) })
 	return nodes
+}
+
+// lacksOnlyCopies reports whether a cluster without replicas waits for another store of the node.
+// The node may run without its volume. Partitions that moved to it would vanish when the volume is
+// mounted, so it gets none until that store returns or an operator accepts its loss.
+func lacksOnlyCopies(m *topology.Map, n *topology.Node) bool {
+	if m.Config.ReplicationFactor > 1 {
+		return false
+	}
+	for i := range m.Partitions {
+		for _, c := range m.Partitions[i].InSync {
+			if c.Node == n.ID && c.Store != n.Store {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // underReplicated returns the dead nodes with a copy of a partition that has fewer than
