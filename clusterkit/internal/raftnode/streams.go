@@ -208,7 +208,8 @@ func (s *Streams) greet(conn *trackedConn) {
 func (s *Streams) check(g greeting) error {
 	switch cluster := s.cluster(); {
 	case g.target != s.self:
-		if cluster != "" && g.cluster != "" && g.cluster != cluster && NodeIDOf(g.target) == NodeIDOf(s.self) {
+		// A control call may come from the companion of a cluster that has ended.
+		if g.kind == StreamRaft && cluster != "" && g.cluster != "" && g.cluster != cluster && NodeIDOf(g.target) == NodeIDOf(s.self) {
 			s.mu.Lock()
 			s.sought = time.Now()
 			s.mu.Unlock()
