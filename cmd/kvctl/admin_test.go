@@ -109,7 +109,7 @@ func TestAdministration(t *testing.T) {
 		{"partition verify partition-9", map[string]string{
 			"POST /v1/partitions/partition-9/verify": `404 {"error":{"code":"not_found","message":"there is no partition"}}`,
 		}, exitNotFound, nil, "there is no partition"},
-		{"partition verify --all", map[string]string{"GET /cluster": `200 {"leader":"n1"}`, "GET /v1/partitions": `200 {"partitions":[]}`, "GET /partitions": `200 {"partitions":[]}`}, exitOK, nil, ""},
+		{"partition verify --all", map[string]string{"GET /cluster": `200 {"leader":"n1"}`, "GET /v1/partitions": `200 {"partitions":[]}`, "GET /partitions": `200 {"partitions":[]}`}, exitError, nil, "lists no partitions"},
 		{"partition verify", nil, exitUsage, nil, "use one partition, like partition-5, or --all"},
 		{"partition verify partition-0 --all", nil, exitUsage, nil, "use one partition, like partition-5, or --all"},
 		{"migration pause", map[string]string{"POST /moves/pause": "204"}, exitOK, nil, ""},
@@ -162,6 +162,18 @@ func TestAdministrationAsksTheNextNode(t *testing.T) {
 	}
 	if got := kvctlRun(t, "", "--endpoints", answering(t, api.CodeForbidden), "node", "drain", "n1"); got.code != exitAuthentication {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestWebServerConfirmsNoChangeOfANode(t *testing.T) {
+	web := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, "{}")
+	})
+	for _, command := range []string{"node decommission n1", "node remove n1", "node drain n1", "node weight n1 2", "partition verify --all"} {
+		got := kvctlRun(t, "", append([]string{"--endpoints", web}, strings.Fields(command)...)...)
+		if got.code == exitOK || !strings.Contains(got.stderr, "address of a node") {
+			t.Errorf("%s: %+v", command, got)
+		}
 	}
 }
 

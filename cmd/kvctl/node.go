@@ -211,6 +211,15 @@ func (k *kvctl) nodeDescribeCommand() *cobra.Command {
 
 func nodePath(id string) string { return "/nodes/" + url.PathEscape(id) }
 
+// confirmed returns an error unless the answer is that of a node that has made a change. Other
+// servers answer 200 to anything.
+func confirmed(status int, err error) error {
+	if err == nil && status != http.StatusNoContent {
+		return fmt.Errorf("the answer has status %d, and confirms no change: is --endpoints the HTTP address of a node?", status)
+	}
+	return err
+}
+
 // onNodeCommand returns a command that sends one request about a node.
 func (k *kvctl) onNodeCommand(name, short, method, suffix string) *cobra.Command {
 	return &cobra.Command{
@@ -219,8 +228,7 @@ func (k *kvctl) onNodeCommand(name, short, method, suffix string) *cobra.Command
 		Args:  named("NODE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
-				_, err := a.call(ctx, method, nodePath(args[0])+suffix, nil, nil)
-				return err
+				return confirmed(a.call(ctx, method, nodePath(args[0])+suffix, nil, nil))
 			})
 		},
 	}
@@ -242,8 +250,7 @@ func (k *kvctl) weightCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error {
 			weight, _ := notation.Int[int](args[1])
 			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
-				_, err := a.call(ctx, http.MethodPut, nodePath(args[0])+"/weight", map[string]int{"weight": weight}, nil)
-				return err
+				return confirmed(a.call(ctx, http.MethodPut, nodePath(args[0])+"/weight", map[string]int{"weight": weight}, nil))
 			})
 		},
 	}
@@ -292,7 +299,7 @@ func (a *admin) decommission(ctx context.Context, progress io.Writer, id string)
 			return api.Errorf(api.CodeUnavailable, "%s still holds %d copies, and its drain continues: repeat the command, or see kvctl migration ls", id, told)
 		}
 		if err != nil || status != http.StatusAccepted {
-			return err
+			return confirmed(status, err)
 		}
 		if left.Copies != told || time.Since(toldAt) >= noticeEvery {
 			told, toldAt = left.Copies, time.Now()

@@ -55,6 +55,9 @@ again.`,
 				if err != nil {
 					return err
 				}
+				if len(status.Partitions) == 0 {
+					return errors.New("the answer lists no partitions: is --endpoints the HTTP address of a node?")
+				}
 				for _, p := range status.Partitions {
 					args = append(args, p.ID)
 				}
