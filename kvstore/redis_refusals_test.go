@@ -27,6 +27,9 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 		{"UNSUPPORTED Unknown Redis command", eval(`redis.call("rpush", KEYS[1], "job")`)},
 		{"UNSUPPORTED Unknown Redis command", eval(`return redis.pcall("keys", "*")`)},
 		{"UNSUPPORTED This Redis command", eval(`redis.call("move", KEYS[1], 1)`)},
+		{"UNSUPPORTED ", eval(`return coroutine.wrap(function() end)`)},
+		{"UNSUPPORTED ", eval(`return cmsgpack.unpack_one("")`)},
+		{"UNSUPPORTED ", eval(`cjson.encode_sparse_array(true)`)},
 
 		{"LIMIT key", []string{"SET", longKey, "v"}},
 		{"LIMIT value", []string{"SET", "k", largest + "v"}},
@@ -51,6 +54,7 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 		{"ERR key", []string{"GET", ""}},
 		{"ERR key", []string{"EXISTS", longKey}},
 		{"ERR Unknown Redis command", eval(`redis.call("nonsense")`)},
+		{"ERR ", eval(`table.nonsense()`)},
 		{"ERR user_script:1: the script ", eval(`error("the script fails")`)},
 	} {
 		if got := c.do([]step{{args: tc.args}})[0].raw; !strings.HasPrefix(got, "-"+tc.want) {

@@ -21,6 +21,12 @@ const (
 // compiler. They arrive with the code ERR, also from primaries of earlier releases.
 var scriptLimit = regexp.MustCompile(`^ERR (the script |the reply of the script |Error compiling script.*( at most | has more than )\d)`)
 
+// scriptLack matches the errors of a script that has used a part of Redis's Lua libraries that this
+// server lacks. These parts stay nil, so that a script can test for them.
+var scriptLack = regexp.MustCompile(`^ERR .*(` +
+	`nonexistent global variable '(coroutine|load|getfenv|setfenv|gcinfo|os)'|` +
+	`attempt to call field '(foreachi?|unpack_(one|limit)|acl_check_cmd|(en|de)code_[a-z_]+)' \(a nil value\))`)
+
 // Wording returns the error with which a command has refused its arguments or its keys, in the words
 // of Redis.
 func Wording(err error) string {
@@ -36,6 +42,9 @@ func Wording(err error) string {
 	case ReasonScript, ReasonReadOnly:
 		if scriptLimit.MatchString(e.Message) {
 			return Limit + strings.TrimPrefix(e.Message, "ERR ")
+		}
+		if scriptLack.MatchString(e.Message) {
+			return Unsupported + strings.TrimPrefix(e.Message, "ERR ")
 		}
 		return e.Message
 	default:
