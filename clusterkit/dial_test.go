@@ -93,7 +93,9 @@ func TestOnlyTheIntendedNodeGetsARequest(t *testing.T) {
 	fork := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		json.NewEncoder(w).Encode(map[string]any{"node": intended.Self(), "cluster_uuid": "of the fork"})
 	})
-	webServer := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "It works!") })
+	webServer := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, "It works!")
+	})
 
 	for _, c := range []struct {
 		name    string

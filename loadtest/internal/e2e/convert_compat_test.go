@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -72,12 +73,13 @@ func (o *oldCluster) startAll(binary string) {
 }
 
 // refuses starts a node, which must end with the reason.
-func (o *oldCluster) refuses(i int, binary, reason string) {
+func (o *oldCluster) refuses(i int, binary string, reasons ...string) {
 	o.t.Helper()
 	_ = o.start(i, binary) // the node ends before or after it answers
 	must(o.t, "wait for the end", o.AwaitEnd(within(o.t, time.Minute), i))
-	if log := o.Nodes()[i].LogTail(); !strings.Contains(lastLine(log), reason) {
-		o.t.Fatalf("the node has not ended with %q:\n%s", reason, log)
+	log := o.Nodes()[i].LogTail()
+	if !slices.ContainsFunc(reasons, func(reason string) bool { return strings.Contains(lastLine(log), reason) }) {
+		o.t.Fatalf("the node has not ended with one of %q:\n%s", reasons, log)
 	}
 }
 

@@ -72,7 +72,8 @@ func upgradeWithoutANode(t *testing.T, r release.Release, next programs) {
 	o.grow()
 	o.data.check(t, o.ctx, clientOf(t, o.Cluster, 0))
 	if r.Protocol == 1 {
-		o.refuses(2, o.old, "upgrade this node")
+		// The Raft log or the leader's answer ends the node, whichever comes first.
+		o.refuses(2, o.old, "upgrade this node", "start the newer program")
 	}
 
 	o.startAll(next.kvnode)

@@ -50,7 +50,7 @@ func expectNoRequestInUnrelatedCluster(t *testing.T, unrelatedProgram string) {
 
 	for _, line := range []string{"PUT " + api.PathKV + key, "GET " + api.PathKV + key, "POST " + api.PathLocks + key + "?ttl=1m"} {
 		method, path, _ := strings.Cut(line, " ")
-		got := request(t, ctx, method, "http://"+survivor.HTTPAddr+path, strings.NewReader("{}"))
+		got := request(t, ctx, method, "http://"+survivor.HTTPAddr+path, nil)
 		if got.status != http.StatusServiceUnavailable {
 			t.Errorf("%s: %d %s", line, got.status, got.body)
 		}
