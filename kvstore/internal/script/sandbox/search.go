@@ -39,7 +39,8 @@ func (m *Machine) matchAll(f *Frame) int {
 	x, from := m.matcher(f), 0
 	x.pattern, x.anchored = f.Text(2), false
 	return f.Push(&Function{native: func(f *Frame) int {
-		if x.frame = f; !x.search(from) {
+		x.frame = f
+		if !x.search(from) {
 			return 0
 		}
 		from = x.after()

@@ -39,7 +39,8 @@ func (m *Machine) fields(f *Frame) iter.Seq[field] {
 			if !known {
 				f.badArgument(1, "invalid format option '"+string(item.letter)+"'")
 			}
-			switch item.size = size; item.letter {
+			item.size = size
+			switch item.letter {
 			case ' ':
 			case '!':
 				item.align = size
