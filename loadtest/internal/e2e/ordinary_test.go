@@ -26,6 +26,7 @@ func expectNoRequestInUnrelatedCluster(t *testing.T, unrelatedProgram string) {
 	ctx := within(t, 3*time.Minute)
 	c := startCluster(t, ctx, 3)
 	survivor, dead := c.Nodes()[0], c.Nodes()[1]
+	nodehttp.AwaitSettled(t, survivor.HTTPAddr, 3)
 	must(t, "pause", c.Pause(2))
 	must(t, "kill", c.Kill9(ctx, 1))
 	must(t, "kill", c.Kill9(ctx, 2))
