@@ -87,7 +87,11 @@ func TestConsole(t *testing.T) {
 	must(t, "kill", c.Kill9(ctx, 0))
 	sees(t, page, "#summary", "node-1 is down")
 	sees(t, page, "#node-node-1", "DOWN")
-	sees(t, page, "#cluster", "seen through "+c.Nodes()[1].HTTPAddr)
+	until(t, ctx, "the page names the survivor that it asks", func() bool {
+		text, err := chromedp.Run(page, chromedp.Evaluate[string](`document.querySelector("#cluster").innerText`))
+		must(t, "read #cluster", err)
+		return strings.Contains(text, "seen through "+c.Nodes()[1].HTTPAddr) || strings.Contains(text, "seen through "+c.Nodes()[2].HTTPAddr)
+	})
 	picture(t, page, "console-failover.png")
 	must(t, "restart", c.Restart(ctx, 0))
 	sees(t, page, "#summary", healthy)
