@@ -24,7 +24,7 @@ var scriptLimit = regexp.MustCompile(`^ERR (the script |the reply of the script 
 // scriptLack matches the errors of a script that has used a part of Redis's Lua libraries that this
 // server lacks. These parts stay nil, so that a script can test for them.
 var scriptLack = regexp.MustCompile(`^ERR .*(` +
-	`nonexistent global variable '(coroutine|load|getfenv|setfenv|gcinfo|os)'|` +
+	`nonexistent global variable '(coroutine|load|getfenv|setfenv|gcinfo)'|` +
 	`attempt to call field '(foreachi?|unpack_(one|limit)|acl_check_cmd|(en|de)code_[a-z_]+)' \(a nil value\))`)
 
 // Wording returns the error with which a command has refused its arguments or its keys, in the words
