@@ -53,13 +53,14 @@ func (c *control) pause(paused bool) {
 func TestCopiesGoOnWhereTheyWere(t *testing.T) {
 	short.Skip(t)
 	c, nodes := withoutLogOf(t, largeItems, large)
-	var given atomic.Int64
-	nodes["a"].spoil = func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			next.ServeHTTP(&countingWriter{w, &given}, r)
-		})
-	}
+	// Both have the data, and either can be the source.
+	givenBy := map[string]*atomic.Int64{"a": {}, "b": {}}
 	for _, id := range []string{"a", "b"} {
+		nodes[id].spoil = func(next http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				next.ServeHTTP(&countingWriter{w, givenBy[id]}, r)
+			})
+		}
 		nodes[id].start()
 	}
 	slowly(t, nodes["a"], 1<<20)
@@ -74,7 +75,11 @@ func TestCopiesGoOnWhereTheyWere(t *testing.T) {
 		return durable > largeItems*largeBytes/2
 	})
 	paused := only(target)
-	if paused.Phase != "waiting" || paused.Source != "a" || paused.Total < largeItems*largeBytes || paused.Bytes >= paused.Total {
+	given := givenBy[paused.Source]
+	if given == nil || given.Load() < largeItems*largeBytes/2 {
+		t.Fatalf("the copy is shown with a source that has not sent it: %+v", paused)
+	}
+	if paused.Phase != "waiting" || paused.Total < largeItems*largeBytes || paused.Bytes >= paused.Total {
 		t.Errorf("the copy is shown as %+v", paused)
 	}
 
