@@ -38,10 +38,10 @@ linters:
     depguard:
       rules:
         badger:
-          files: ["$all", "!**/kvstore/internal/storage/**"]
+          files: ["$all", "!**/kvstore/internal/disk/storage/**"]
           deny:
             - pkg: github.com/dgraph-io/badger
-              desc: only kvstore/internal/storage may import Badger
+              desc: only kvstore/internal/disk/storage may import Badger
         raft:
           files: ["$all", "!**/clusterkit/**"]
           deny:

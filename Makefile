@@ -20,14 +20,14 @@ test: ## run the most important tests with the race detector (about five minutes
 	@# GOFLAGS also applies to the kvnode binaries that tests build. -p 4 is more
 	@# than the processors, because many tests only wait for elections and leases.
 	@# The programs are built first, or go test and the first test would both compile them.
-	@export GOFLAGS="$(GOFLAGS) -race" && $(GO) build ./cmd/... && $(GO) test -short -p 4 -shuffle=on -json ./... | $(GO) run ./internal/testreport
+	@export GOFLAGS="$(GOFLAGS) -race" && $(GO) build ./cmd/... && $(GO) test -short -p 4 -shuffle=on -json ./... | $(GO) run ./internal/testkit/testreport
 
 # The tests that -short skips or shortens, and their packages.
 SLOW = short\.Skip|testing\.Short|rapid\.Check
 SLOW_TESTS = $(shell awk '/^func / { split($$2, name, /[^A-Za-z0-9]/) } /$(SLOW)/ { print name[1] }' $$(find . -name '*_test.go') | sort -u | paste -sd '|')
 SLOW_PACKAGES = $(shell grep -rlE '$(SLOW)' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
 # These begin first, so that they do not run alone at the end.
-LONGEST_PACKAGES = ./kvstore/internal/node ./clusterkit
+LONGEST_PACKAGES = ./kvstore/internal/core/node ./clusterkit
 # The race detector makes these ten times as slow, and crashed once while they ran.
 WITHOUT_RACE := TestMovesSurviveKillsAtEveryStep|TestAddressesChangeInAnyOrder|TestNodesBeyondFiveReplaceLostVoters
 # These move hundreds of megabytes.
@@ -40,9 +40,9 @@ REPEATS := $(REPEATS)|TestWhilePrimaryNeverTwiceAtOnce|TestLongListsAreRefusedIn
 # In these the race detector would only slow down the client that fills the nodes, which are other processes.
 E2E_WITHOUT_RACE = TestFullNodeIsDrained|TestFailedTable|TestFileFaults|InTheMiddleOfACopy|TestOldDataLeaveTheDisk|TestTargetDiskFull
 test-long: ## run the tests that make test skips or shortens; CI runs both (twenty minutes)
-	@$(GO) test $(TESTFLAGS) -json -p 4 -run '^($(SLOW_TESTS))$$' -skip '$(WITHOUT_RACE)|$(REPEATS)' $(LONGEST_PACKAGES) $(filter-out $(LONGEST_PACKAGES) ./loadtest/internal/e2e,$(SLOW_PACKAGES)) | $(GO) run ./internal/testreport
-	@$(GO) test $(TESTFLAGS) -json -parallel 3 -run '^($(SLOW_TESTS))$$' -skip '$(E2E_WITHOUT_RACE)|$(REPEATS)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
-	@$(GO) test -shuffle=on -json -parallel 2 -run '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testreport
+	@$(GO) test $(TESTFLAGS) -json -p 4 -run '^($(SLOW_TESTS))$$' -skip '$(WITHOUT_RACE)|$(REPEATS)' $(LONGEST_PACKAGES) $(filter-out $(LONGEST_PACKAGES) ./loadtest/internal/e2e,$(SLOW_PACKAGES)) | $(GO) run ./internal/testkit/testreport
+	@$(GO) test $(TESTFLAGS) -json -parallel 3 -run '^($(SLOW_TESTS))$$' -skip '$(E2E_WITHOUT_RACE)|$(REPEATS)' ./loadtest/internal/e2e | $(GO) run ./internal/testkit/testreport
+	@$(GO) test -shuffle=on -json -parallel 2 -run '$(E2E_WITHOUT_RACE)' ./loadtest/internal/e2e | $(GO) run ./internal/testkit/testreport
 	@# The faults mostly wait, so the other tests run beside them.
 	$(MAKE) -j 2 faults-smoke test-without-race
 
@@ -133,8 +133,8 @@ HANDOVERS ?= 50
 migration-bench: ## measure hand-overs, the latency during copies, and the speed of copies (seven minutes, HANDOVERS=50)
 	$(GO) test ./loadtest/internal/e2e -run 'TestHandOvers|TestForegroundDuringCopies' -v -timeout 0 -figures -handovers $(HANDOVERS)
 	@for round in 1 2 3; do \
-		$(GO) test ./kvstore/internal/storage -run '^$$' -bench 'BadgerAlone' -benchtime 5x && \
-		$(GO) test ./kvstore/internal/node -run '^$$' -bench 'Copy$$' -benchtime 5x || exit 1; \
+		$(GO) test ./kvstore/internal/disk/storage -run '^$$' -bench 'BadgerAlone' -benchtime 5x && \
+		$(GO) test ./kvstore/internal/core/node -run '^$$' -bench 'Copy$$' -benchtime 5x || exit 1; \
 	done
 
 objects-bench: ## compare calls of objects with SETs, and the memory for a million of each (ten minutes)

@@ -67,7 +67,7 @@ func TestDependencies(t *testing.T) {
 	packages := builds(t)
 	client := []string{
 		module + "/kvstore/client", module + "/kvstore/api", module + "/clusterkit/topology", module + "/clusterkit/internal/placement",
-		module + "/kvstore/internal/stream", module + "/kvstore/internal/message", module + "/kvstore/internal/task",
+		module + "/kvstore/internal/wire/stream", module + "/kvstore/internal/wire/message", module + "/kvstore/internal/wire/task",
 	}
 	for _, tc := range []struct {
 		tree string
@@ -96,12 +96,12 @@ func TestDependencies(t *testing.T) {
 			not:  []string{raft, badger, module + "/clusterkit", module + "/kvstore"},
 			but:  client,
 		},
-		{tree: module + "/kvstore/internal/command", not: []string{module + "/kvstore/internal/task", module + "/kvstore/internal/loop", module + "/kvstore/internal/resp"}},
+		{tree: module + "/kvstore/internal/core/command", not: []string{module + "/kvstore/internal/wire/task", module + "/kvstore/internal/serve/loop", module + "/kvstore/internal/serve/resp"}},
 		{tree: module + "/kvstore/api", not: []string{module}},
 		{tree: module + "/internal/engine/partition", not: []string{module, "net", "log"}, but: []string{module + "/internal/engine/partition"}},
-		{tree: module + "/internal/durable", not: []string{module}},
-		{tree: module + "/internal/engine/wal", not: []string{module}, but: []string{module + "/internal/durable", module + "/internal/engine/partition"}},
-		{tree: module + "/kvstore/internal/valuelog", not: []string{module}, but: []string{module + "/internal/durable"}},
+		{tree: module + "/internal/base/durable", not: []string{module}},
+		{tree: module + "/internal/engine/wal", not: []string{module}, but: []string{module + "/internal/base/durable", module + "/internal/engine/partition"}},
+		{tree: module + "/kvstore/internal/disk/valuelog", not: []string{module}, but: []string{module + "/internal/base/durable"}},
 		{tree: module + "/internal/engine/migration", not: []string{module}, but: []string{module + "/internal/engine/migration"}},
 		{
 			tree: module + "/internal/engine/copies",
@@ -129,7 +129,7 @@ func TestDependencies(t *testing.T) {
 	}
 	// If the list had only direct dependencies, the checks above would prove
 	// little.
-	for _, dep := range []string{badger + "/v4", raft, module + "/kvstore/internal/storage"} {
+	for _, dep := range []string{badger + "/v4", raft, module + "/kvstore/internal/disk/storage"} {
 		if !slices.Contains(packages[module+"/cmd/kvnode"].Deps, dep) {
 			t.Errorf("kvnode does not seem to depend on %s; is the list complete?", dep)
 		}
@@ -165,9 +165,9 @@ func TestImports(t *testing.T) {
 		allowed []string
 		tests   bool
 	}{
-		{"badger", []string{badger}, []string{module + "/kvstore/internal/storage"}, true},
+		{"badger", []string{badger}, []string{module + "/kvstore/internal/disk/storage"}, true},
 		{"raft", []string{raft, "github.com/hashicorp/raft-boltdb"}, []string{module + "/clusterkit"}, true},
-		{"flags and signals", []string{"flag", cobra, "os/signal"}, append(programs, module+"/internal/notation", module+"/internal/logqueue"), false},
+		{"flags and signals", []string{"flag", cobra, "os/signal"}, append(programs, module+"/internal/cli/notation", module+"/internal/base/logqueue"), false},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			users := 0

@@ -11,7 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/internal/certwatch/certtest"
+	"github.com/skshohagmiah/clusterkit/internal/base/certwatch/certtest"
 )
 
 const expiryMetric = "clusterkit_certificate_expiry_timestamp_seconds"

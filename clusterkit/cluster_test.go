@@ -14,7 +14,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 )
 
 // testWait limits every wait for a condition. No test waits for it to expire.

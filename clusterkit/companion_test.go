@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
-	"github.com/skshohagmiah/clusterkit/internal/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // proofOf returns what the companion of a running node would send if the node ended.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/internal/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 )
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)

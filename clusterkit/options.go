@@ -20,8 +20,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
-	"github.com/skshohagmiah/clusterkit/internal/hostport"
-	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 )
 
 // Options configure one node. NodeID, HTTPAddr, RaftAddr and DataDir are required.

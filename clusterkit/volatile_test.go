@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // copyLog records the calls of a hook.

@@ -11,14 +11,14 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/hostport"
-	"github.com/skshohagmiah/clusterkit/internal/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/console"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/console"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 )
 
 // admit decides whether the sender of a request may do what it asks for. Other nodes may

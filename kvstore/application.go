@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 )
 
 // ownPaths are the first elements of all paths of the store and its ClusterKit.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 )
 
 func TestHostNamesOfBothOptionsApply(t *testing.T) {

@@ -10,18 +10,18 @@ import (
 	"github.com/gorilla/mux"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/body"
-	"github.com/skshohagmiah/clusterkit/internal/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/body"
+	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/console"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/cut"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/lock"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/stream"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/streamapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/backup"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/console"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 )
 
 // peerTimeout limits the time in which another node reads an answer.
@@ -104,7 +104,7 @@ func (n *Node) routes() http.Handler {
 	})
 	peers.PathPrefix(keyspace.Path).Handler(n.keys.Handler())
 	peers.Handle(lock.Path, n.locks)
-	peers.PathPrefix(cut.Path).Handler(n.cuts.Handler())
+	peers.PathPrefix(backup.Path).Handler(n.cuts.Handler())
 	peers.PathPrefix(engine.Path).Handler(n.node.Handler())
 	r.Handle(stream.Path, n.streams)
 	httpapi.Register(r, access.Store{Router: n.router})

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/offline"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/offline"
 )
 
 // Intent is the part of an unfinished transaction in one partition. It locks keys until the home of

@@ -32,20 +32,20 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/connlimit"
-	"github.com/skshohagmiah/clusterkit/internal/durable"
+	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
-	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/cut"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/keyspace"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/lock"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/resp"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/storage/protocol0"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/streamapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/protocol0"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/backup"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
 )
 
 // RedisService is the name in [clusterkit.Node.Services] under which nodes publish their
@@ -133,7 +133,7 @@ type Node struct {
 	router *node.Router
 	keys   *keyspace.Keyspace
 	locks  *lock.Locks
-	cuts   *cut.Service
+	cuts   *backup.Service
 	users  *access.Users
 	// anonymous lets clients in without credentials.
 	anonymous bool
@@ -209,7 +209,7 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 	n.hosts = &knownHosts{names: hostNames, own: ownHosts(ck)}
 	n.keys = keyspace.New(store, n.router)
 	n.locks = lock.New(store, n.router)
-	n.cuts = cut.New(store, n.router)
+	n.cuts = backup.New(store, n.router)
 	conns := connlimit.New(connlimit.PerPort())
 	n.streams = streamapi.New(store, n.router, conns, ck.FromNode)
 	n.http = &http.Server{

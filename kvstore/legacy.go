@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
 )
 
 // legacyChoice explains the setting that a converted cluster needs.

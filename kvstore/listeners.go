@@ -5,7 +5,7 @@ import (
 	"net"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 )
 
 // Listeners are the open ports of a [Store], for [Store.Serve].

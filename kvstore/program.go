@@ -1,6 +1,6 @@
 package kvstore
 
-import "github.com/skshohagmiah/clusterkit/kvstore/internal/node"
+import "github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
 
 func init() {
 	node.HostOf = func(kvstoreNode any) *node.Host {

@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 )
 
 // serveUser serves a request for as long as its user has the rights. It does not interrupt a

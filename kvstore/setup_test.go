@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 )
 
 func TestOpenRefusesWhatCannotWorkAndWarnsOfTheRest(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/skshohagmiah/clusterkit/internal/notation"
-	"github.com/skshohagmiah/clusterkit/internal/version"
+	"github.com/skshohagmiah/clusterkit/internal/base/version"
+	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 )
 
 // Exit codes.

@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/internal/connect"
-	"github.com/skshohagmiah/clusterkit/internal/version"
+	"github.com/skshohagmiah/clusterkit/internal/base/version"
+	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/report"

@@ -15,7 +15,7 @@ if ! printf '%s\n' "${oldest:?go.mod has no toolchain line}" "$toolchain" | sort
 fi
 echo "dist: building with $toolchain"
 
-next=$(sed -n 's/^const Next = "\(.*\)"$/\1/p' internal/version/version.go)
+next=$(sed -n 's/^const Next = "\(.*\)"$/\1/p' internal/base/version/version.go)
 version=${VERSION:-$(git describe --tags --match 'v*' 2>/dev/null || echo "v$next-dev.$(git rev-parse --short=12 HEAD)")}
 version=${version#v}
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)

@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
 const (

@@ -40,10 +40,10 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
-	"github.com/skshohagmiah/clusterkit/internal/logqueue"
 )
 
 // StateMachine is the state of one partition. It receives the commands for the keys

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 )
 
 func TestBackupNeverTakesAURLForADirectory(t *testing.T) {

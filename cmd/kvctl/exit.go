@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/skshohagmiah/clusterkit/internal/connect"
+	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

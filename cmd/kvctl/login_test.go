@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/connect"
-	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
 )
 
 func TestTokenFileIsReadAsTheClusterReadsIt(t *testing.T) {

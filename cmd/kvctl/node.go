@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/internal/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

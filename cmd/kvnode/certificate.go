@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/certwatch"
-	"github.com/skshohagmiah/clusterkit/internal/setting"
+	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
 )
 
 const certificateSetting = "TLS_CERT_FILE"

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/skshohagmiah/clusterkit/internal/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 

@@ -18,7 +18,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/skshohagmiah/clusterkit/internal/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 )
 
 // TestMain runs the program instead of the tests if the binary is started under its name.

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/release"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
 func TestCompatUpgradedNodeKeepsItsValues(t *testing.T) {

@@ -3,7 +3,7 @@ package main
 import (
 	"strconv"
 
-	"github.com/skshohagmiah/clusterkit/internal/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 )
 
 // optionalBool is a flag that is true, false or unset. The empty text means unset.

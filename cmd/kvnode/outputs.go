@@ -7,7 +7,7 @@ import (
 	"log"
 	"log/slog"
 
-	"github.com/skshohagmiah/clusterkit/internal/logqueue"
+	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 )
 
 // outputs keeps the readers of stdout and stderr from holding up or ending the node. Each has

@@ -16,7 +16,7 @@ import (
 	"github.com/agnivade/levenshtein"
 	"github.com/spf13/pflag"
 
-	"github.com/skshohagmiah/clusterkit/internal/setting"
+	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
 )
 
 // tokenSetting has no flag.

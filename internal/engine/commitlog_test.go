@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
 // oneEach is the source of a sender. It has one message for each time that a partition

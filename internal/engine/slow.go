@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
 // diskPath is the HTTP path to which a node posts ?node=b&state=slow while it compares its

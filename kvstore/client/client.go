@@ -38,7 +38,7 @@ import (
 	"strconv"
 	"time"
 
-	secured "github.com/skshohagmiah/clusterkit/internal/identity"
+	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/hashicorp/go-retryablehttp"
 
-	secured "github.com/skshohagmiah/clusterkit/internal/identity"
-	"github.com/skshohagmiah/clusterkit/internal/stall"
+	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	secured "github.com/skshohagmiah/clusterkit/internal/identity"
+	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/stream"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/codec"
+	"github.com/skshohagmiah/clusterkit/kvstore/objects/internal/codec"
 )
 
 // The errors of calls. Use [errors.Is]. After all but ErrOutcomeUnknown, the call has had no effect.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/codec"
+	"github.com/skshohagmiah/clusterkit/kvstore/objects/internal/codec"
 )
 
 // None is the argument or the result of a method that has none.

@@ -17,7 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
 func TestOpenNamesEveryWrongDefinitionAndWritesNothing(t *testing.T) {

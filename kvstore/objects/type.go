@@ -8,7 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/codec"
+	"github.com/skshohagmiah/clusterkit/kvstore/objects/internal/codec"
 )
 
 // Type is all objects whose value is a T. Each has an ID, which is any text. The methods of a Type

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/logqueue"
+	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 )
 
 // roleVariable is the environment variable that tells a new process of this program what it

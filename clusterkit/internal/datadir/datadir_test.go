@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // TestIdentityIsReadDuringAWrite reads the identity during an update, as every

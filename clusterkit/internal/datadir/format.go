@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // firstFormat is the format of a directory until its cluster uses protocol 2. From then on,

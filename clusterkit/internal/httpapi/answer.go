@@ -12,7 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
-	"github.com/skshohagmiah/clusterkit/internal/body"
+	"github.com/skshohagmiah/clusterkit/internal/base/body"
 )
 
 // answerTimeout is how long a client may take to receive the response.

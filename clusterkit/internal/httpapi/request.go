@@ -16,7 +16,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
-	"github.com/skshohagmiah/clusterkit/internal/body"
+	"github.com/skshohagmiah/clusterkit/internal/base/body"
 )
 
 // MaxBody limits the body of a request. It is slightly larger than the JSON of the

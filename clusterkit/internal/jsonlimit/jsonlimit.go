@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"io"
 
-	"github.com/skshohagmiah/clusterkit/internal/body"
+	"github.com/skshohagmiah/clusterkit/internal/base/body"
 )
 
 // MaxElements limits the elements of a list or an object. It leaves room for the longest

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 )
 
 // streamKind is the protocol on a connection after its greeting.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // RaiseEpochs begins the epoch Min in every partition whose epoch is lower. The primaries stay,

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // RecoveredProcess is the process of every node in a recovered map. The data directories

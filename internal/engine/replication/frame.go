@@ -7,9 +7,9 @@ import (
 	"iter"
 	"math"
 
-	"github.com/skshohagmiah/clusterkit/internal/body"
+	"github.com/skshohagmiah/clusterkit/internal/base/body"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
 )
 
 // A frame has this format:

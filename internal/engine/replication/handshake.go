@@ -11,7 +11,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 )
 
 // Path is the HTTP path on which a node accepts replication connections.

@@ -30,7 +30,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/skshohagmiah/clusterkit/internal/durable"
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 )
 
 var (

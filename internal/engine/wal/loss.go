@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/durable"
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 )
 
 // Damage in the middle of the log shows in the groups after it. Damage at the end leaves no

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/skshohagmiah/clusterkit/internal/durable"
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 )
 
 // memFS is an in-memory file system that knows what would survive a crash.

@@ -1,6 +1,6 @@
 package wal
 
-import "github.com/skshohagmiah/clusterkit/internal/durable"
+import "github.com/skshohagmiah/clusterkit/internal/base/durable"
 
 // Probe makes a durable write like the smallest [Log.Append], so that the caller can time the
 // disk. It writes zeros where the next group will be, and so adds nothing to the log. The

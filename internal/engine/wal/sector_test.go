@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/durable"
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 )
 
 func largeSectors(fs *memFS) *memFS {

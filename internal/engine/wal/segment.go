@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/durable"
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 )
 
 const segmentSuffix = ".wal"

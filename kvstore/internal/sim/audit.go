@@ -11,9 +11,9 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
 // This file has the checks of a run with transactions.
@@ -39,9 +39,9 @@ type write struct{ key, value string }
 
 func (w write) partition() uint32 { return partitionOf([]byte(w.key[1:])) }
 
-func writesOf(ops []op.Op) (writes []write) {
+func writesOf(ops []effect.Effect) (writes []write) {
 	for _, o := range ops {
-		if _, ok := command.ClientKey(o.Key); ok && o.Kind == op.Set {
+		if _, ok := command.ClientKey(o.Key); ok && o.Kind == effect.Set {
 			writes = append(writes, write{string(o.Key), string(o.Value)})
 		}
 	}

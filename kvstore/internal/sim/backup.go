@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // backup is the result of [txn.Between]: its mark, and the LSN of a snapshot of each partition.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
 const (

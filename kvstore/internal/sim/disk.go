@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
 // disk is what a node keeps across a crash: its log up to the last fsync, and

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
 // ledger has every entry that any replica has committed. The entry with LSN n
@@ -19,16 +19,16 @@ type committed struct {
 	// when is the time of the first commit.
 	when    time.Duration
 	clock   uint64
-	effects []effect
+	effects []keyState
 }
 
-// effect is the state of a key after an entry.
-type effect struct {
+// keyState is the state of a key after an entry.
+type keyState struct {
 	key  string
 	item command.Item
 }
 
-func (i items) take(effects []effect) {
+func (i items) take(effects []keyState) {
 	for _, e := range effects {
 		if e.item.Found {
 			i[e.key] = e.item
@@ -55,13 +55,13 @@ func (w *world) commits(n *node, e partition.Entry) *committed {
 }
 
 func (w *world) decode(n *node, e partition.Entry) committed {
-	decoded, err := op.Decode(e.Data)
+	decoded, err := effect.Decode(e.Data)
 	if err != nil {
 		w.violate(Agreement, "%s commits %d.%d: %v", n.name, e.Epoch, e.LSN, err)
 	}
-	c := committed{Entry: e, when: w.now, clock: decoded.Clock, effects: make([]effect, len(decoded.Ops))}
-	for i, o := range decoded.Ops {
-		c.effects[i] = effect{string(o.Key), command.ItemOf(o, e.Position())}
+	c := committed{Entry: e, when: w.now, clock: decoded.Clock, effects: make([]keyState, len(decoded.Effects))}
+	for i, o := range decoded.Effects {
+		c.effects[i] = keyState{string(o.Key), command.ItemOf(o, e.Position())}
 	}
 	return c
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
 )
 
 // node is a simulated node: the state that survives a crash, and a process that

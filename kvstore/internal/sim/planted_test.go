@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/mutation"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 )
 
 var table = flag.String("table", "", "file to write the table of broken rules to")
@@ -40,7 +40,7 @@ func TestPlanted(t *testing.T) {
 	}
 	text := "# Broken rules, and what finds them\n\n" +
 		"Written by `make planted`. Each row breaks one rule, and runs the schedules of the seeds 1, 2, 3, ... until a check fails. " +
-		"[rules.go](../../../internal/mutation/rules.go) and [transactions.go](../../../internal/mutation/transactions.go) have the rules, [world.go](world.go) the checks.\n\n" +
+		"[rules.go](../../../internal/testkit/mutation/rules.go) and [transactions.go](../../../internal/testkit/mutation/transactions.go) have the rules, [world.go](world.go) the checks.\n\n" +
 		"The simulator runs the real packages `partition`, `execute` and `txn`, with a control plane, nodes and clients of its own. " +
 		"An edit of the simulator shows that the checks notice such a fault. It does not show that the real code keeps the rule. " +
 		"An edit of `engine` takes effect only in [real clusters](../../../loadtest/CONVICTED.md).\n\n" +

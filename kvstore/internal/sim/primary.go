@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // lookAround is how often a waiting request looks at its node's role.
@@ -264,29 +264,29 @@ func (p *primary) evaluate(t *task, table *txn.Table, r *command.Request, step *
 		}
 		t.preempt()
 		t.ambush(step, beforeAppend)
-		if x.After == 0 && len(x.Ops()) == 0 && step == nil {
+		if x.After == 0 && len(x.Effects()) == 0 && step == nil {
 			return x, nil
 		}
 		if p.servingEpoch() != table.Epoch() {
 			return x, errNotServing
 		}
-		writes := writesOf(x.Ops())
+		writes := writesOf(x.Effects())
 		if step != nil {
 			table.Effects(step, &x)
 			p.noteStep(step, &x)
 		}
-		if len(x.Ops()) == 0 {
+		if len(x.Effects()) == 0 {
 			return x, nil
 		}
 		if x.Outdated(p.expiryNow()) {
 			continue
 		}
-		at, err := p.replica.Propose(op.Own(op.Entry{Clock: p.expiryNow(), Ops: x.Ops()}))
+		at, err := p.replica.Propose(effect.Own(effect.Entry{Clock: p.expiryNow(), Effects: x.Effects()}))
 		if err != nil {
 			return x, errNotServing
 		}
 		p.pending.Appended(&x, at)
-		for _, w := range writesOf(x.Ops()) {
+		for _, w := range writesOf(x.Effects()) {
 			p.sets[w.key]++
 		}
 		if step != nil {
@@ -302,11 +302,11 @@ func (p *primary) evaluate(t *task, table *txn.Table, r *command.Request, step *
 }
 
 func (p *primary) noteStep(step *txn.Step, x *execute.Execution) {
-	p.c.note("step", p.id, uint64(p.part), uint64(step.Kind), uint64(len(x.Ops())))
+	p.c.note("step", p.id, uint64(p.part), uint64(step.Kind), uint64(len(x.Effects())))
 	switch {
 	case step.Kind == txn.Inquire:
 		p.c.count(inquiries)
-	case step.Kind == txn.Finish && len(x.Ops()) == 0:
+	case step.Kind == txn.Finish && len(x.Effects()) == 0:
 		p.c.count(idleFinishes)
 	}
 }

@@ -6,10 +6,10 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/execute"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/op"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 var (
@@ -104,8 +104,8 @@ func (req *request) evaluate() {
 	if err != nil {
 		n.w.violate(Start, "%s cannot evaluate %+v: %v", n.name, req.op.batch, err)
 	}
-	if len(x.Ops()) > 0 {
-		pos, err := n.replica.Propose(op.Append(nil, op.Entry{Clock: clock, Ops: x.Ops()}))
+	if len(x.Effects()) > 0 {
+		pos, err := n.replica.Propose(effect.Append(nil, effect.Entry{Clock: clock, Effects: x.Effects()}))
 		if err != nil {
 			req.answer(nil, errNotServing)
 			return

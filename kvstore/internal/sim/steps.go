@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // handler serves a message on a node, until a deadline.

@@ -70,7 +70,7 @@ func TestConvict(t *testing.T) {
 	}
 	text := "# Wrong stores, and what finds them\n\n" +
 		"Written by `make convict`. Each row is a store of real processes under load and faults, round after round, each with a history that is read back and checked, until a check fails. " +
-		"[rules.go](../internal/mutation/rules.go) has the rules that are broken.\n\n" +
+		"[rules.go](../internal/testkit/mutation/rules.go) has the rules that are broken.\n\n" +
 		"| what is wrong | faults | found | in round | after seconds |\n|---|---|---|---|---|\n" + rows.String()
 	if err := os.WriteFile(*table, []byte(text), 0o644); err != nil {
 		t.Error(err)

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/mutation"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/driver"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"

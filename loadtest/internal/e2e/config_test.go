@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // config is the environment of a node.

@@ -6,9 +6,9 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/mutation"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/release"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
 // TestCompatNextProtocol builds the programs of the next protocol version by the recipe of

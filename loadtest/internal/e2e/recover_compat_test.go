@@ -5,7 +5,7 @@ package e2e
 import (
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/release"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
 func TestCompatSurvivorIsRecovered(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // Nodes that join can start before the node that creates the cluster. SIGTERM

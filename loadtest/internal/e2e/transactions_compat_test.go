@@ -8,14 +8,14 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/mutation"
-	"github.com/skshohagmiah/clusterkit/internal/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/release"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-const coordinatorFile = "kvstore/internal/txn/coordinator.go"
+const coordinatorFile = "kvstore/internal/core/txn/coordinator.go"
 
 // stallingCoordinator makes a transaction hang for good after all participants have committed
 // their intents. It hangs before its decision if its keys end in "undecided", and after the

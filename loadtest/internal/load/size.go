@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 )
 
 // Size is a distribution of value sizes, in bytes. It is a [pflag.Value]. The

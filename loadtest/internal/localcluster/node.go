@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 

@@ -8,7 +8,7 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
-	"github.com/skshohagmiah/clusterkit/internal/setting"
+	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/atomicfile"
-	"github.com/skshohagmiah/clusterkit/internal/notation"
+	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 )
 
 // Place is where the files of a backup are.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/setting"
+	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

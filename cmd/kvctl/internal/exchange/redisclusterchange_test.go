@@ -5,8 +5,8 @@ import (
 	"net"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // The keys of these tests are in one slot, which belongs to the first primary.

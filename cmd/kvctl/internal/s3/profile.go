@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/skshohagmiah/clusterkit/internal/setting"
+	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
 )
 
 // section has the values by their keys in lower case. A key that is indented below s3 is "s3.KEY".

@@ -10,7 +10,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	_ "golang.org/x/crypto/x509roots/fallback" // for systems without root certificates, such as the image
 
-	"github.com/skshohagmiah/clusterkit/internal/setting"
+	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
 )
 
 // Client reads and writes objects.

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/internal/setting"
+	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
 )
 
 // value is a setting, and where it comes from. It is zero if the setting is not set.

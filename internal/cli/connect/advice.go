@@ -1,0 +1,57 @@
+package connect
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/stall"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// Unauthenticated reports whether err means that the token is missing or wrong.
+func Unauthenticated(err error) bool {
+	// A failed handshake counts only with a node. A bucket has a certificate too.
+	return errors.Is(err, api.ErrUnauthenticated) || errors.Is(err, api.ErrUnavailable) && identity.IsMismatch(err)
+}
+
+// Advice returns what the user can do about the error of a command, or "" if the error is not
+// about reaching the cluster.
+func (e Environment) Advice(err error, endpoints []string) string {
+	at := strings.Join(endpoints, ", ")
+	switch {
+	case strings.Contains(err.Error(), "malformed HTTP"):
+		return "This port does not speak HTTP. Use the HTTP port of a node, which is 8080 by default."
+	case Unauthenticated(err):
+		return e.tokenAdvice() + e.rotationAdvice(err)
+	case !errors.Is(err, api.ErrUnavailable) && !errors.Is(err, api.ErrOutcomeUnknown):
+		return ""
+	case stall.NotConnected(err):
+		return fmt.Sprintf("No node listens at %s. Start one with kvnode or docker compose up, or name others with --endpoints or %s.", at, EndpointsVar)
+	default:
+		return fmt.Sprintf("Check that the nodes at %s are running. kvctl status shows which nodes and partitions are down.", at)
+	}
+}
+
+func (e Environment) tokenAdvice() string {
+	const logIn = "Use kvctl login or " + TokenVar + " with the token of a user, which kvctl user create prints."
+	switch source := e.source(); source {
+	case "":
+		return logIn + " For the first user, set " + JoinTokenVar + " to the token of the cluster."
+	case savedSource:
+		return logIn + " A token is saved already: for a cluster without users, remove it with kvctl logout."
+	default:
+		return fmt.Sprintf("%s %s is set, and comes before a saved token: correct it, or unset it.", logIn, source)
+	}
+}
+
+// rotationAdvice returns a further line of advice if the token of a user names another authority
+// than that of the node.
+func (e Environment) rotationAdvice(err error) string {
+	if source := e.source(); source != TokenVar && source != savedSource || !errors.As(err, new(x509.UnknownAuthorityError)) {
+		return ""
+	}
+	return "\nIf the token of the cluster was replaced, each user needs a new token: run kvctl user rotate NAME with the new " + JoinTokenVar + "."
+}

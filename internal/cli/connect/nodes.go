@@ -1,0 +1,39 @@
+package connect
+
+import (
+	"context"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+)
+
+// Nodes are the HTTP endpoints of a command, with its timeout.
+type Nodes struct {
+	Endpoints []string
+	Timeout   time.Duration
+}
+
+// Accepted returns the first of the logins that a node accepts. It asks all endpoints at once.
+func (n Nodes) Accepted(ctx context.Context, logins ...identity.Login) (identity.Login, bool) {
+	ctx, cancel := context.WithTimeout(ctx, n.Timeout/3) // a node may hang
+	defer cancel()
+	found := make(chan identity.Login, len(n.Endpoints))
+	var asking sync.WaitGroup
+	for _, addr := range n.Endpoints {
+		asking.Go(func() {
+			for _, login := range logins {
+				if status, _ := login.Try(ctx, addr); status == http.StatusOK {
+					found <- login
+					cancel()
+					return
+				}
+			}
+		})
+	}
+	asking.Wait()
+	close(found)
+	login, ok := <-found
+	return login, ok
+}

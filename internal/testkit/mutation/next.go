@@ -1,0 +1,33 @@
+package mutation
+
+import (
+	"fmt"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+)
+
+// NextRelease turns this tree into the next release, for tests of upgrades. That release
+// knows one more protocol version. In this version, each message between replicas begins
+// with another byte, and the entries of the key-value store are encoded differently.
+var NextRelease = []Edit{
+	{versions, fmt.Sprintf("OldestPeer = %d", protocol.OldestPeer), fmt.Sprintf("OldestPeer = %d", protocol.Latest)},
+	{versions, fmt.Sprintf("Latest = %d", protocol.Latest), fmt.Sprintf("Latest = %d", protocol.Latest+1)},
+
+	{frames, "m *partition.Message) []byte {", "m *partition.Message) []byte {\n\tif buf[headerBytes] == protocol.Latest {\n\t\tbuf = append(buf, 42)\n\t}"},
+	{frames, "decoder{rest: body[1:]}", "decoder{rest: body[1:], next: body[0] == protocol.Latest}"},
+	{frames, "	failed bool\n", "	failed bool\n\tnext bool\n"},
+	{frames, "	part := d.uvarint()\n", "	if d.next && d.uvarint() != 42 {\n\t\td.failed = true\n\t}\n\tpart := d.uvarint()\n"},
+
+	{"kvstore/internal/core/node/execute.go", "effect.Entry{Clock: r.node", fmt.Sprintf("effect.Entry{Next: r.node.cluster.Map().Protocol > %d, Clock: r.node", protocol.Latest)},
+	{entries, "	Clock uint64\n", "	Clock uint64\n\tNext bool\n"},
+	{entries, "	dst = append(dst, version)\n", "	format, mark := byte(version), byte(0)\n\tif e.Next {\n\t\tformat, mark = version+1, 16\n\t}\n\tdst = append(dst, format)\n"},
+	{entries, "byte(o.Kind))\n", "byte(o.Kind)|mark)\n"},
+	{entries, "b[0] != version {", "b[0] != version && b[0] != version+1 {"},
+	{entries, "b[0] &^ hasVersion", "b[0] &^ hasVersion &^ 16"},
+}
+
+const (
+	versions = "internal/base/protocol/protocol.go"
+	frames   = "internal/engine/replication/frame.go"
+	entries  = "kvstore/internal/wire/effect/effect.go"
+)

@@ -1,0 +1,258 @@
+package mutation
+
+// Where the rules are kept.
+const (
+	abdicate   = "internal/engine/partition/abdicate.go"
+	follower   = "internal/engine/partition/follower.go"
+	membership = "internal/engine/partition/membership.go"
+	primary    = "internal/engine/partition/primary.go"
+	reads      = "internal/engine/partition/reads.go"
+	replica    = "internal/engine/partition/replica.go"
+	verify     = "internal/engine/partition/verify.go"
+	write      = "internal/engine/partition/write.go"
+	execution  = "kvstore/internal/core/execute/execution.go"
+
+	// The simulator has a control plane, nodes and clients of its own.
+	simClient   = "kvstore/internal/sim/client.go"
+	simControl  = "kvstore/internal/sim/control.go"
+	simNode     = "kvstore/internal/sim/node.go"
+	simScan     = "kvstore/internal/sim/scan.go"
+	simServe    = "kvstore/internal/sim/serve.go"
+	simWorkload = "kvstore/internal/sim/workload.go"
+)
+
+// onlyLock has the clients of every schedule use the lock, whose values expire.
+var onlyLock = Edit{simWorkload, "return kinds[:2]", `for _, u := range kinds {
+		if u.name == "lock" {
+			return []*unit{u}
+		}
+	}
+	return nil`}
+
+// onceEvaluated changes the execution x of each batch b before the primary answers.
+func onceEvaluated(change string) Edit {
+	const evaluate = "committed command.Source, dst []message.Reply) "
+	return Edit{execution, evaluate + "(Execution, error) {", evaluate + "(x Execution, err error) {\n\tdefer func() { " + change + " }()"}
+}
+
+// Rules are all rules that tests break.
+var Rules = append(partitionRules, transactionRules()...)
+
+// partitionRules are the rules of one partition.
+var partitionRules = []Rule{
+	// The protocol between replicas.
+	{
+		Name: "ack-before-fsync", Broken: "replicas answer before the disk has the entries",
+		Edits: []Edit{
+			{follower, "if len(r.writes) == 0 {", "if true {"},
+			{primary, "through = min(through, r.synced)", ""},
+		},
+	},
+	{
+		Name: "ack-end-of-log", Broken: "an answer says where the log ends, not how far the request reached",
+		Edits: []Edit{{follower, "m.Durable = req.Prev.LSN + uint64(len(req.Entries))", "m.Durable = r.log.last"}},
+	},
+	{
+		Name: "accept-lower-epochs", Broken: "entries of a deposed primary are accepted",
+		Edits: []Edit{{follower, "m.Epoch < known {", "false {"}},
+	},
+	{
+		Name: "promise-volatile", Broken: "promises are not written", Harmless: true,
+		Edits: []Edit{{write, "Write{State: s,", "Write{State: State{Incarnation: s.Incarnation},"}},
+	},
+	{
+		Name: "activate-lower-epochs", Broken: "a replica leads an epoch below its promise",
+		Edits: []Edit{{replica, "v.Epoch > r.state.Promise", "v.Epoch != r.state.Promise"}},
+	},
+	{
+		Name: "serve-early", Broken: "a primary serves before its no-op is committed",
+		Edits: []Edit{{primary, "r.role == Recovering && r.commit >= r.noop", "r.role == Recovering"}},
+	},
+	{
+		Name: "suffix-not-reconciled", Broken: "entries are appended to a log that ends differently",
+		Edits: []Edit{{follower, "if prev.LSN > r.log.last || differs {", "if prev.LSN > r.log.last {"}},
+	},
+	{
+		Name: "truncate-on-repeat", Broken: "a repeated message drops the entries above it",
+		Edits: []Edit{{follower, "r.matched = max(r.matched, through)", `if len(entries) == 0 && through < r.log.last && through >= r.commit {
+		r.truncate(through + 1)
+	}
+	r.matched = max(r.matched, through)`}},
+	},
+	{
+		Name: "truncate-to-commit", Broken: "a new epoch drops what is not known to be committed",
+		Edits: []Edit{
+			{follower, "r.writeState(", "r.truncate(r.commit + 1)\n\t\tr.writeState("},
+			{replica, "r.noop = 0\n", "r.noop = 0\n\tr.truncate(r.commit + 1)\n"},
+		},
+	},
+	{
+		Name: "commit-unclamped", Broken: "the commit mark is followed beyond what is known to match",
+		Edits: []Edit{{follower, "min(r.leaderCommit, r.matched, r.synced)", "min(r.leaderCommit, r.log.last)"}},
+	},
+	{
+		Name: "record-high-commit", Broken: "the log records entries as committed that are not yet",
+		Edits: []Edit{{write, "Commit: r.commit}", "Commit: r.log.last}"}},
+	},
+	{
+		Name: "ignore-proposals", Broken: "members of a proposal in flight do not count",
+		Edits: []Edit{{primary, "	for _, p := range r.peers {\n\t\tif p.joined {", "	return\n\tfor _, p := range r.peers {\n\t\tif p.joined {"}},
+	},
+	{
+		Name: "forget-proposal", Broken: "a proposal is dropped at its timeout",
+		Edits: []Edit{{membership, "if r.now-r.proposedAt >= proposeAgain {", `if r.now-r.proposedAt >= proposeAgain {
+			r.proposal = nil
+			for _, p := range r.peers {
+				p.leave()
+			}
+			r.tryCommit()
+			return`}},
+	},
+	{
+		Name: "shrink-early", Broken: "a removal counts before it is committed",
+		Edits: []Edit{{primary, "for _, m := range r.view.InSync {", `for _, m := range r.view.InSync {
+		if r.proposal != nil && !r.proposed(m) {
+			continue
+		}`}},
+	},
+	{
+		Name: "join-early", Broken: "a learner is proposed before it has everything",
+		Edits: []Edit{{membership, "p.match >= p.joinLSN && r.equal(p)", "true"}},
+	},
+	{
+		Name: "join-unverified", Broken: "a learner is proposed without comparison of digests",
+		Edits: []Edit{{verify, "if c.equal {", "if true {"}},
+	},
+	{
+		Name: "stay-unreached", Broken: "a primary that reaches no peer keeps the role",
+		Edits: []Edit{{abdicate, "if r.now < r.mayAbdicate {", "if true {"}},
+	},
+	{
+		Name: "no-additions-in-recovery", Broken: "a primary that recovers adds no members",
+		Edits: []Edit{{membership, "if r.role != Recovering && r.role != Serving ||", "if r.role != Serving ||"}},
+	},
+	{
+		Name: "ignore-min-in-sync", Broken: "entries are committed below min-in-sync",
+		Edits: []Edit{{replica, "r.view = v\n", "r.view = v\n\tr.view.MinInSync = 1\n"}},
+	},
+	{
+		Name: "skip-survey", Broken: "a primary that has just started does not ask for longer logs",
+		Edits: []Edit{{replica, "if r.proven {\n\t\tr.open()", "if true {\n\t\tr.open()"}},
+	},
+	{
+		Name: "ignore-loss", Broken: "a replica that lacks acknowledged entries stays in sync",
+		Edits: []Edit{{follower, "if m.Durable > r.log.last || differs && prev.LSN <= m.Durable {", "if false {"}},
+	},
+	{
+		Name: "confirm-by-majority", Broken: "a read is confirmed by a majority only",
+		Edits: []Edit{{reads, "len(c.missing) == 0", "len(c.missing) <= (len(r.view.InSync)-1)/2"}},
+	},
+
+	// The control plane.
+	{
+		Name: "renew-deposed", Broken: "a deposed session is renewed",
+		Edits: []Edit{{simControl, "s.incarnation != incarnation || !s.open", "s.incarnation != incarnation"}},
+	},
+	{
+		Name: "depose-live", Broken: "a primary is deposed while its lease runs",
+		Edits: []Edit{{simControl, "s.renewed+leaseWait", "s.renewed+lease/2"}},
+	},
+	{
+		Name: "elect-anyone", Broken: "a member that is not in-sync is elected",
+		Edits: []Edit{{simControl, "for _, m := range c.view.InSync {\n\t\tif c.present(m) {\n\t\t\tcandidates", "for _, m := range c.view.Members {\n\t\tif c.present(m) {\n\t\t\tcandidates"}},
+	},
+	{
+		Name: "transfer-to-anyone", Broken: "a hand-over goes to a member that is not in-sync any more",
+		Edits: []Edit{{simControl, "if slices.Contains(c.view.InSync, t.To) && c.present(t.To) {\n\t\tc.lead(t.To)", "if true {\n\t\tc.lead(c.view.Members[nodeOf(t.To)])"}},
+	},
+	{
+		Name: "keep-wiped-member", Broken: "a lost disk keeps its place in the in-sync set",
+		Edits: []Edit{{simControl, "c.view.InSync = slices.Delete(c.view.InSync, i, i+1)", "c.view.InSync[i] = member"}},
+	},
+
+	// The answers to clients.
+	{
+		Name: "read-without-lease", Broken: "reads need neither lease nor confirmation",
+		Edits: []Edit{
+			{simServe, "if n.leased(req.epoch) {", "if true {"},
+			{"internal/engine/replica.go", "Leased(epoch uint64) bool {", "Leased(epoch uint64) bool {\n\treturn true"},
+		},
+	},
+	{
+		Name: "lease-of-any-epoch", Broken: "a lease covers an epoch that the map has left",
+		Edits: []Edit{{simServe, "n.view.Epoch == epoch && ", ""}},
+	},
+	{
+		Name: "lease-before-read", Broken: "the lease is checked before the value is taken, but within the request", Harmless: true,
+		Edits: []Edit{
+			{simServe, "type request struct {", "type request struct {\n\tcovered bool"},
+			{simServe, "n.soon(req.evaluate)", "req.covered = n.leased(req.epoch)\n\tn.soon(req.evaluate)"},
+			{simServe, "if n.leased(req.epoch) {", "if req.covered || n.leased(req.epoch) {"},
+		},
+	},
+	{
+		Name: "lease-before-request", Broken: "the lease is checked before the read: what the request before has found counts",
+		Edits: []Edit{
+			{simNode, "type node struct {", "type node struct {\n\twasLeased uint64"},
+			{simServe, "if n.leased(req.epoch) {", `before := n.wasLeased
+	if n.wasLeased = 0; n.leased(req.epoch) {
+		n.wasLeased = req.epoch
+	}
+	if before == req.epoch {`},
+		},
+	},
+	{
+		Name: "answer-uncommitted", Broken: "a read, or a failed condition, is answered from uncommitted state",
+		Edits: []Edit{onceEvaluated("if b.ID == nil && len(x.outcome.Effects) == 0 { x.After = 0 }")},
+	},
+	{
+		Name: "repeat-uncommitted", Broken: "a repetition is answered while the first is not committed",
+		Edits: []Edit{onceEvaluated("if b.ID != nil && len(x.outcome.Effects) == 0 { x.After = 0 }")},
+	},
+	{
+		Name: "expire-locally", Broken: "expiry is decided by a clock, without the replicated delete",
+		Edits: []Edit{onlyLock, onceEvaluated("if b.ID == nil && !x.outcome.Changes { x.outcome.Effects = nil }")},
+	},
+	{
+		Name: "show-late", Broken: "a stale read shows what a later linearizable one does not",
+		Edits: []Edit{
+			{simNode, "	n.show(entries)\n\tn.backlog = append(n.backlog, entries...)", `	n.backlog = append(n.backlog, entries...)
+	if role, _ := n.replica.Role(); role == partition.Follower {
+		n.showBacklog()
+	}`},
+			{simNode, "func (n *node) storeNow() {", `func (n *node) showBacklog() {
+	for _, e := range n.backlog {
+		if e.LSN > n.committed {
+			n.show([]partition.Entry{e})
+		}
+	}
+}
+
+func (n *node) storeNow() {
+	n.showBacklog()`},
+		},
+	},
+	{
+		Name: "scan-present", Broken: "later pages of a scan show newer values than the first",
+		Edits: []Edit{{simScan, "item := s.snapshot[i]", `item := s.snapshot[i]
+	if i > 0 {
+		item = n.items[string(command.UserKey(s.op.steps[i].Key))]
+	}`}},
+	},
+	{
+		Name: "scan-uncovered", Broken: "a scan needs neither lease nor confirmation",
+		Edits: []Edit{{simScan, "n.soon(req.cover)", "n.soon(func() { req.answer(nil, nil) })"}},
+	},
+	{
+		Name: "scan-unsettled", Broken: "a scan does not wait for what was appended before it read the clock",
+		Edits: []Edit{{simScan, "last > n.committed {", "false {"}},
+	},
+	{
+		Name: "scan-hides-expired", Broken: "a scan leaves out expired values without the replicated delete",
+		Edits: []Edit{onlyLock, {simScan, "s.expire(command.Version(item.Version))", "s.read(command.Item{})"}},
+	},
+	{
+		Name: "retry-unknown", Broken: "a write of unknown outcome is sent again",
+		Edits: []Edit{{simClient, "if op.batch.ID != nil {", "if true {"}},
+	},
+}

@@ -1,0 +1,119 @@
+package mutation
+
+const (
+	txnCoordinator = "kvstore/internal/core/txn/coordinator.go"
+	txnPause       = "kvstore/internal/core/txn/pause.go"
+	txnQueue       = "kvstore/internal/core/txn/queue.go"
+	txnRecovery    = "kvstore/internal/core/txn/recovery.go"
+	txnTable       = "kvstore/internal/core/txn/table.go"
+)
+
+// transactionRules returns the rules of the section "Transactions" of kvstore/DESIGN.md, in its order.
+func transactionRules() []Rule {
+	rule := func(name, broken string, edits ...Edit) Rule {
+		return Rule{Name: "txn-" + name, Broken: broken, Transactions: true, Edits: edits}
+	}
+	const locked = "case t.locked[string(key)] != nil:"
+	return []Rule{
+		// The commit and the recovery.
+		rule("read-locked", "a read does not wait for an intent",
+			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && (w.Request.Writes || len(w.Request.Commands) == 0):"}),
+		rule("write-locked", "a write of one partition does not wait for an intent",
+			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && (kind != 0 || !w.Request.Writes):"}),
+		rule("decide-locked", "a transaction does not wait for intents in its home",
+			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && kind != Decide:"}),
+		rule("expire-locked", "expiry does not wait for an intent",
+			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && (kind != 0 || len(w.Request.Commands) > 0):"}),
+		rule("relock-expires", "a repeated Lock deletes a locked value that has expired",
+			Edit{txnQueue, "KeepsExpired = t.intentOf(w.Step) != nil", "KeepsExpired = false"}),
+		rule("scan-locked", "a scan does not wait for intents",
+			Edit{txnQueue, "if b.intents == nil {", "if true {"}),
+		rule("decide-late", "a transaction is decided in a later epoch",
+			Edit{txnQueue, "kind.Local() && s.id.Epoch != t.epoch,", "kind.Local() && s.id.Epoch != t.epoch && kind != Decide,"}),
+		rule("finish-uncommitted", "a coordinator sends the effects of a decision that may not be committed",
+			Edit{txnCoordinator, "case decide.answered:", "case decide.answered, decide.appended:"}),
+		rule("recover-uncommitted", "recovery sends the effects of a decision that is not committed",
+			Edit{txnRecovery, " && d.at.LSN <= committed", ""}),
+		rule("release-undecided", "a coordinator releases the keys that it has only read before its entry is committed",
+			Edit{txnCoordinator, "case !decide.appended:", "case !decide.appended, len(decide.shares) == 0:"}),
+		rule("release-running", "a participant releases the intent of a transaction that is running",
+			Edit{txnTable, "s.yes = !t.isRunning(s.id) && ", "s.yes = "}),
+		rule("release-decided", "a participant releases an intent for which a decision has effects",
+			Edit{txnTable, " && !t.owes(s.id, s.at)", ""}),
+		rule("release-unanswered", "a participant releases an intent when its home does not answer",
+			Edit{txnRecovery, "s.Err == nil && s.yes", "(s.Err != nil || s.yes)"}),
+		rule("inquire-deposed", "a primary of an earlier epoch answers for a transaction",
+			Edit{txnQueue, "kind == Inquire && s.id.Epoch > t.epoch,", ""}),
+		rule("finish-deposed", "a primary of an earlier epoch confirms a Finish",
+			Edit{txnQueue, "kind == Finish && s.at.Epoch > t.epoch:", "false:"}),
+		rule("inquire-uncommitted", "a home answers for a transaction before its entry is committed",
+			Edit{txnTable, "x.After = t.last // the keys", "// the keys"}),
+		rule("confirm-uncommitted", "a repeated Finish is confirmed before the first is committed",
+			Edit{txnTable, "x.After = t.last // an earlier", "// an earlier"}),
+		rule("lock-uncommitted", "a repeated Lock is confirmed before the first is committed",
+			Edit{txnTable, "max(x.After, t.last)", "x.After"}),
+		rule("finish-by-id", "a Finish names its transaction, and not the position of its intent",
+			Edit{txnTable, "i != nil && i.at == s.at", "i != nil && i.ID == s.id"}),
+		rule("finish-twice", "a Finish applies its effects without its intent",
+			Edit{txnTable, "if slot < 0 {", "if slot < 0 {\nops = slices.Clone(s.effects)"}),
+		rule("finish-unplaced", "a read does not wait for a Finish that is appended",
+			Edit{txnTable, "p.Placed(at.LSN)", ""}),
+		rule("forget-early", "a decision is deleted although a Finish has failed",
+			Edit{txnRecovery, "step.Kind != Finish || step.Err != nil", "step.Kind != Finish"}),
+		rule("no-recovery", "the effects of a stopped coordinator are not sent again",
+			Edit{txnRecovery, "if t.isAbandoned(d) &&", "if false &&"}),
+		rule("no-inquiry", "a participant does not ask about old intents",
+			Edit{txnRecovery, "if t.isOld(i) {", "if false {"}),
+
+		// The table of a new primary.
+		rule("load-no-intents", "a new primary does not load the intents",
+			Edit{txnTable, "t.lock(slot, i, at)", "_ = i"}),
+		rule("load-no-decisions", "a new primary does not load the decisions",
+			Edit{txnTable, "t.decide(slot, d)", ""}),
+		rule("load-no-mark", "a new primary forgets the position of the last deleted decision",
+			Edit{txnTable, "t.noteDecision(at)", ""}),
+
+		// The order of locks, and the queues.
+		rule("lock-any-order", "some transactions take their locks in descending order",
+			Edit{txnCoordinator, "budget := command.MaxAnswerBytes\n\tfor _, p := range c.others() {", `budget, parts := command.MaxAnswerBytes, slices.Clone(c.others())
+	if id.Seq%2 == 0 {
+		slices.Reverse(parts)
+	}
+	for _, p := range parts {`}),
+		rule("wait-at-once", "the locks that are taken at once wait",
+			Edit{txnQueue, "case kind == TryLock:", "case false:"}),
+		rule("jump-queue", "a lock passes earlier requests",
+			Edit{txnQueue, ", holds && len(queue) > 0 && queue[0] != w:", ", queue == nil && false:"}),
+		rule("wake-no-successor", "a request that leaves a queue does not wake the next one",
+			Edit{txnQueue, "queue[0].Wake()", ""}),
+		rule("wake-first-only", "a free key wakes only its first request",
+			Edit{txnQueue, "if i == 0 || ", "if i == 0 || false && (false || "},
+			Edit{txnQueue, "|| len(t.reserved) > 0 {\n\t\t\tw.Wake()", "|| len(t.reserved) > 0) {\n\t\t\tw.Wake()"}),
+		rule("reserve-forever", "a reservation does not end",
+			Edit{txnRecovery, "return r.until <= t.ticks", "return false"}),
+
+		// Reads without locks, and versions.
+		rule("read-unvalidated", "a read without locks does not check the versions again",
+			Edit{txnCoordinator, "return a.Version == b.Version && a.Absence == b.Absence", "return true"}),
+		rule("read-absent-again", "a read without locks misses that a key was set and deleted again",
+			Edit{txnCoordinator, " && a.Absence == b.Absence", ""}),
+		rule("read-expired", "a read without locks hides an expired value that is not deleted",
+			Edit{txnCoordinator, "if len(decide.shares) > 0 {", "if false {"}),
+		rule("version-of-finish", "the values of a participant get another version than the client",
+			Edit{txnTable, "o.Version = remote.Version", ""}),
+
+		// The pause for a backup.
+		rule("pause-ignored", "a paused home begins transactions",
+			Edit{txnCoordinator, "if len(t.pauses) == 0 {", "if true {"}),
+		rule("drain-running", "a pause does not wait for running transactions",
+			Edit{txnPause, "len(t.running) == 0 && ", ""}),
+		rule("drain-decided", "a pause does not wait for the effects of decisions",
+			Edit{txnPause, "d != nil && !d.spent()", "false"}),
+		rule("pause-unconfirmed", "snapshots count although a pause has ended",
+			Edit{txnPause, "if !s.yes", "if false && !s.yes"}),
+		rule("pause-revived", "late copies of its steps revive a pause that has ended",
+			Edit{txnPause, "p.serial == drained", "p.drained"}),
+		rule("mark-constant", "the mark of a backup ignores decisions",
+			Edit{txnPause, "s.at.Epoch, s.at.LSN)", "s.at.Epoch)"}),
+	}
+}

@@ -1,0 +1,226 @@
+// Package command has the commands of the store. Each is one function over a transaction, and
+// one row of the table in this file. Routing, rights, the need for disk space, metrics and the
+// answer to COMMAND follow from that row.
+//
+// From a request and the state of its keys, the package computes the replies for the client and
+// the effects for the log. It uses no clock and no I/O. Only the primary runs commands; the other
+// replicas apply the effects.
+package command
+
+import (
+	"bytes"
+	"iter"
+	"maps"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// Spec describes a command.
+type Spec struct {
+	Name string
+	// Arity is the number of arguments, with the name. If it is negative, its absolute value is
+	// the minimum.
+	Arity int
+	// Op is the operation that the command counts as: for rights, disk space and metrics.
+	Op   api.Op
+	Keys Keys
+	// Run executes the command. It may only use its keys. An error undoes the whole request.
+	Run func(tx *Tx, args message.Args) (message.Reply, error)
+}
+
+// Keys are the positions of the keys among the arguments. A negative Last counts from the end.
+type Keys struct {
+	First, Last, Step int
+	// Apart is set if the command does the same for each key, and replies with a list or a sum.
+	// It can then be divided among partitions.
+	Apart bool
+	// Counted is set if the keys follow their number instead, which is the second argument.
+	Counted bool
+}
+
+// The arguments of most commands.
+var (
+	oneKey   = Keys{First: 1, Last: 1, Step: 1}
+	twoKeys  = Keys{First: 1, Last: 2, Step: 1}
+	eachKey  = Keys{First: 1, Last: -1, Step: 1, Apart: true}
+	keyPairs = Keys{First: 1, Last: -1, Step: 2}
+	counted  = Keys{Counted: true}
+)
+
+// The commands behind WATCH. Stamp replies with a word for the state of each key. Unchanged takes
+// pairs of a key and its word, and fails with [api.ErrConditionFailed] if a key was written since.
+const (
+	Stamp     = "watch.stamp"
+	Unchanged = "watch.unchanged"
+)
+
+var table = index([]Spec{
+	operation(api.OpGet, opGet),
+	{headName, message.OperationArgs, api.OpGet, oneKey, opHead},
+	operation(api.OpSet, opSet),
+	operation(api.OpDelete, opDelete),
+	operation(api.OpIncrement, opIncrement),
+	operation(api.OpAppend, opAppend),
+	operation(api.OpExpire, opExpire),
+	operation(api.OpCheck, opCheck),
+	operation(api.OpReserve, opReserve),
+	{Stamp, -2, api.OpGet, eachKey, stamp},
+	{Unchanged, -3, api.OpGet, keyPairs, unchanged},
+	{Select, 2, api.OpGet, Keys{}, selectDatabase},
+	{Call, 6, OpCall, oneKey, call},
+	{Deliver, 4, OpCall, twoKeys, deliver},
+	{repeat, -4, OpScript, counted, eval},
+	{repeatReadOnly, -4, api.OpGet, counted, eval},
+
+	{"eval", -3, OpScript, counted, eval},
+	{"eval_ro", -3, api.OpGet, counted, eval},
+	{"evalsha", -3, OpScript, counted, noScript},
+	{"evalsha_ro", -3, api.OpGet, counted, noScript},
+
+	{"get", 2, api.OpGet, oneKey, get},
+	{"mget", -2, api.OpGet, eachKey, mget},
+	{"getex", -2, api.OpExpire, oneKey, getEx},
+	{"getdel", 2, api.OpDelete, oneKey, getDel},
+	{"getset", 3, api.OpSet, oneKey, getSet},
+	{"set", -3, api.OpSet, oneKey, set},
+	{"setnx", 3, api.OpSet, oneKey, msetNX},
+	{"setex", 4, api.OpSet, oneKey, setEx(inSeconds)},
+	{"psetex", 4, api.OpSet, oneKey, setEx(inMillis)},
+	{"mset", -3, api.OpSet, keyPairs, mset},
+	{"msetnx", -3, api.OpSet, keyPairs, msetNX},
+
+	{"strlen", 2, api.OpGet, oneKey, strlen},
+	{"append", 3, api.OpAppend, oneKey, appendValue},
+	{"getrange", 4, api.OpGet, oneKey, getRange},
+	{"substr", 4, api.OpGet, oneKey, getRange},
+	{"setrange", 4, api.OpSet, oneKey, setRange},
+	{"getbit", 3, api.OpGet, oneKey, getBit},
+	{"setbit", 4, api.OpSet, oneKey, setBit},
+	{"bitcount", -2, api.OpGet, oneKey, bitCount},
+
+	{"incr", 2, api.OpIncrement, oneKey, incrBy(1)},
+	{"decr", 2, api.OpIncrement, oneKey, incrBy(-1)},
+	{"incrby", 3, api.OpIncrement, oneKey, incrBy(1)},
+	{"decrby", 3, api.OpIncrement, oneKey, incrBy(-1)},
+	{"incrbyfloat", 3, api.OpIncrement, oneKey, incrByFloat},
+
+	{"ttl", 2, api.OpGet, oneKey, tellExpiry(inSeconds)},
+	{"pttl", 2, api.OpGet, oneKey, tellExpiry(inMillis)},
+	{"expiretime", 2, api.OpGet, oneKey, tellExpiry(atSeconds)},
+	{"pexpiretime", 2, api.OpGet, oneKey, tellExpiry(atMillis)},
+	{"expire", -3, api.OpExpire, oneKey, expire(inSeconds)},
+	{"pexpire", -3, api.OpExpire, oneKey, expire(inMillis)},
+	{"expireat", -3, api.OpExpire, oneKey, expire(atSeconds)},
+	{"pexpireat", -3, api.OpExpire, oneKey, expire(atMillis)},
+	{"persist", 2, api.OpExpire, oneKey, persist},
+
+	{"exists", -2, api.OpGet, eachKey, exists},
+	{"touch", -2, api.OpGet, eachKey, exists},
+	{"type", 2, api.OpGet, oneKey, typeOf},
+	{"del", -2, api.OpDelete, eachKey, del},
+	{"unlink", -2, api.OpDelete, eachKey, del},
+	{"rename", 3, api.OpSet, twoKeys, rename},
+	{"renamenx", 3, api.OpSet, twoKeys, renameNX},
+	{"copy", -3, api.OpSet, twoKeys, copyKey},
+	{"move", 3, api.OpSet, oneKey, moveKey},
+})
+
+func index(rows []Spec) map[string]*Spec {
+	byName := make(map[string]*Spec, len(rows))
+	for i := range rows {
+		byName[rows[i].Name] = &rows[i]
+	}
+	return byName
+}
+
+// All returns all commands, in any order.
+func All() iter.Seq[*Spec] { return maps.Values(table) }
+
+// Lookup returns the command with this name in any case, or nil.
+func Lookup(name []byte) *Spec { return Find(table, name) }
+
+// Find looks a name up in a table whose names are in lower case.
+func Find[T any](table map[string]*T, name []byte) *T {
+	var lower [16]byte
+	if len(name) > len(lower) {
+		return nil
+	}
+	for i, b := range name {
+		if 'A' <= b && b <= 'Z' {
+			b += 'a' - 'A'
+		}
+		lower[i] = b
+	}
+	return table[string(lower[:len(name)])]
+}
+
+// Is reports whether an argument is a word of ASCII letters, in any case.
+func Is(arg []byte, word string) bool {
+	return len(arg) == len(word) && bytes.EqualFold(arg, []byte(word))
+}
+
+// Takes reports whether the command can have this number of arguments.
+func (s *Spec) Takes(args int) bool { return args == s.Arity || s.Arity < 0 && args >= -s.Arity }
+
+// Writes reports whether the command may change a key.
+func (s *Spec) Writes() bool { return s.Op != api.OpGet && s.Op != "" }
+
+// KeysOf returns the keys among the arguments, whose number the command must take.
+func (s *Spec) KeysOf(args message.Args) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		if s.Keys.Counted {
+			eachCounted(args, yield)
+			return
+		}
+		last := s.Keys.Last
+		if last < 0 {
+			last += len(args)
+		}
+		for i := s.Keys.First; i > 0 && i <= last; i += s.Keys.Step {
+			if !yield(args[i]) {
+				return
+			}
+		}
+	}
+}
+
+// Rights are what a client may do. The errors are of package api.
+type Rights interface {
+	Check(role api.Role) error
+	CheckKey(role api.Role, key []byte) error
+	CheckDatabase(database int) error
+}
+
+// Allow returns an error unless the rights cover the command, and the database that it names, if
+// any. nil stands for all rights.
+func (s *Spec) Allow(rights Rights, args message.Args) error {
+	role := api.RoleReadOnly
+	if s.Writes() {
+		role = api.RoleReadWrite
+	}
+	if rights == nil {
+		return nil
+	}
+	if database, _, ok := s.Target(args); ok {
+		if err := rights.CheckDatabase(database); err != nil {
+			return err
+		}
+	}
+	switch {
+	case s.Op == OpCall: // a method can reach any object through a timer
+		return rights.Check(api.RoleAdmin)
+	case s.Keys == Keys{}, s.Keys.Counted && s.FirstKey(args) == nil:
+		return rights.Check(role)
+	case s.Op == api.OpCheck:
+		if name, ok := LockName(args[s.Keys.First]); ok {
+			return AllowLock(rights, role, string(name))
+		}
+	}
+	for key := range s.KeysOf(args) {
+		if err := rights.CheckKey(role, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}

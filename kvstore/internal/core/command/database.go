@@ -1,0 +1,166 @@
+package command
+
+import (
+	"bytes"
+	"math"
+	"strconv"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// A request begins in one database. These commands reach the others. A key has the same partition
+// in all of them.
+
+// Select takes the number of the database for the following commands of its request.
+const Select = "db.select"
+
+// SelectArgs returns the command [Select] for a database.
+func SelectArgs(database int) message.Args {
+	return message.Args{[]byte(Select), strconv.AppendInt(nil, int64(database), 10)}
+}
+
+var errSameKey = refuse("source and destination objects are the same")
+
+// Database parses the number of a database. Its errors are those of Redis.
+func Database(arg []byte) (int, error) {
+	switch n, err := Integer(arg); {
+	case err != nil:
+		return 0, err
+	case n != int64(int32(n)):
+		return 0, refuse("value is out of range, value must between %d and %d", math.MinInt32, math.MaxInt32)
+	case n < 0 || n >= api.Databases:
+		return 0, refuse("DB index is out of range")
+	default:
+		return int(n), nil
+	}
+}
+
+// ErrOnlyDatabase0 is returned for other databases while a cluster uses a version before
+// [protocol.Databases].
+var ErrOnlyDatabase0 = api.Errorf(api.CodeConflict, "db: the cluster has only database 0 until it uses protocol version %d: upgrade all nodes first", protocol.Databases)
+
+// Target returns the database that the arguments name, and the key that the command uses there, if
+// any. ok is false if they name none, or if the command will refuse them.
+func (s *Spec) Target(args message.Args) (database int, key []byte, ok bool) {
+	var err error
+	switch s.Name {
+	case Select:
+		database, err = Database(args[1])
+	case "move":
+		key = args[1]
+		database, err = Database(args[2])
+	case "copy":
+		key = args[2]
+		database, _, err = copyOptions(args)
+	default:
+		return 0, nil, false
+	}
+	return database, key, err == nil && database >= 0
+}
+
+// storedKeys yields the keys of each command as [StoredKey] encodes them, and how much it may read.
+func (r *Request) storedKeys(yield func(stored []byte, depth Depth) bool) {
+	database := r.Database
+	for _, args := range r.Commands {
+		spec := Lookup(args[0])
+		depth := spec.depth(args)
+		for key := range spec.KeysOf(args) {
+			if !yield(StoredKey(database, key), depth) {
+				return
+			}
+		}
+		switch target, key, ok := spec.Target(args); {
+		case ok && spec.Name == Select:
+			database = target
+		case ok && !yield(StoredKey(target, key), Head):
+			return
+		}
+	}
+}
+
+// addDatabase records the databases of a command. It checks the rights to the request's own database
+// only if the first command uses it. [Spec.Allow] covers those that commands name.
+func (r *Request) addDatabase(spec *Spec, args message.Args, first bool, rights Rights) error {
+	if target, _, ok := spec.Target(args); ok && target != 0 {
+		r.OtherDatabases = true
+	}
+	switch {
+	case spec.Op == OpCall && r.Database != 0:
+		return refuse("db: objects are only in database 0")
+	case first && rights != nil && spec.Name != Select:
+		return rights.CheckDatabase(r.Database)
+	default:
+		return nil
+	}
+}
+
+func selectDatabase(tx *Tx, a args) (reply, error) {
+	database, err := Database(a[1])
+	if err == nil {
+		tx.space = SpaceOf(database)
+	}
+	return message.OK, err
+}
+
+// duplicate gives a key in some space the value and expiry of another key, and reports whether it did.
+func (tx *Tx) duplicate(from []byte, space byte, to []byte, replace bool) bool {
+	if !tx.Head(from).Found || space == tx.space && bytes.Equal(from, to) || !replace && tx.read(tx.entry(space, to), false).Found {
+		return false
+	}
+	item, selected := tx.Get(from), tx.space
+	tx.space = space
+	tx.Put(to, item.Data, item.Expires)
+	tx.space = selected
+	return true
+}
+
+// moveKey implements MOVE key db.
+func moveKey(tx *Tx, a args) (reply, error) {
+	database, err := Database(a[2])
+	if err != nil {
+		return reply{}, err
+	}
+	if SpaceOf(database) == tx.space {
+		return reply{}, errSameKey
+	}
+	moved := tx.duplicate(a[1], SpaceOf(database), a[1], false)
+	if moved {
+		tx.Delete(a[1])
+	}
+	return message.Flag(moved), nil
+}
+
+// copyKey implements COPY source destination [DB db] [REPLACE].
+func copyKey(tx *Tx, a args) (reply, error) {
+	database, replace, err := copyOptions(a)
+	if err != nil {
+		return reply{}, err
+	}
+	space := tx.space
+	if database >= 0 {
+		space = SpaceOf(database)
+	}
+	if space == tx.space && bytes.Equal(a[1], a[2]) {
+		return reply{}, errSameKey
+	}
+	return message.Flag(tx.duplicate(a[1], space, a[2], replace)), nil
+}
+
+// copyOptions parses the options of COPY. The database is -1 if they name none.
+func copyOptions(a args) (database int, replace bool, err error) {
+	database = -1
+	for rest := a[3:]; len(rest) > 0 && err == nil; rest = rest[1:] {
+		switch {
+		case Is(rest[0], "REPLACE"):
+			replace = true
+		case Is(rest[0], "DB") && len(rest) > 1:
+			rest = rest[1:]
+			database, err = Database(rest[0])
+		default:
+			err = ErrSyntax
+		}
+	}
+	return database, replace, err
+}

@@ -1,0 +1,136 @@
+package command
+
+import (
+	"bytes"
+	"math"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// Commands compute with dates, in milliseconds since 1970. Items have times on the cluster's clock.
+
+// unit is how a command states a time.
+type unit struct {
+	millis   int64
+	absolute bool
+}
+
+var (
+	inSeconds, inMillis = unit{1000, false}, unit{1, false}
+	atSeconds, atMillis = unit{1000, true}, unit{1, true}
+
+	units = map[string]*unit{"ex": &inSeconds, "px": &inMillis, "exat": &atSeconds, "pxat": &atMillis}
+)
+
+func (tx *Tx) dateOf(clock uint64) int64 { return int64(clock) + tx.now.DayOffset }
+
+// origin returns the date from which the unit counts.
+func (tx *Tx) origin(u unit) int64 {
+	if u.absolute {
+		return 0
+	}
+	return tx.dateOf(tx.now.Clock)
+}
+
+// after returns the expiry for a time to live, where 0 means none.
+func (tx *Tx) after(ttl int64) uint64 {
+	if ttl == 0 {
+		return 0
+	}
+	return tx.now.Clock + uint64(min(ttl, api.MaxTTL))
+}
+
+// left returns the milliseconds until a date, or 0 if it has passed.
+func (tx *Tx) left(date int64) int64 {
+	now := tx.dateOf(tx.now.Clock)
+	return max(date, now) - now
+}
+
+func errExpire(name []byte) error {
+	return refuse("invalid expire time in '%s' command", bytes.ToLower(name))
+}
+
+// date parses a time in the command with this name.
+func (tx *Tx) date(name, arg []byte, u unit) (int64, error) {
+	n, err := Integer(arg)
+	if n > (math.MaxInt64-tx.origin(u))/u.millis || n < math.MinInt64/u.millis {
+		return 0, errExpire(name)
+	}
+	return tx.origin(u) + n*u.millis, err
+}
+
+// positiveDate is like date, and refuses an argument that is not positive.
+func (tx *Tx) positiveDate(name, arg []byte, u unit) (int64, error) {
+	date, err := tx.date(name, arg, u)
+	if err == nil && date <= tx.origin(u) {
+		return 0, errExpire(name)
+	}
+	return date, err
+}
+
+// putUntil gives a key a value until a date, or deletes the key if that has passed.
+func (tx *Tx) putUntil(key, value []byte, date int64) {
+	if ttl := tx.left(date); ttl > 0 {
+		tx.Put(key, value, tx.after(ttl))
+	} else {
+		tx.Delete(key)
+	}
+}
+
+// expire implements EXPIRE key time [NX | XX | GT | LT] and its variants.
+func expire(u unit) func(*Tx, args) (reply, error) {
+	return func(tx *Tx, a args) (reply, error) {
+		var nx, xx, gt, lt bool
+		options := map[string]*bool{"nx": &nx, "xx": &xx, "gt": &gt, "lt": &lt}
+		for _, name := range a[3:] {
+			option := Find(options, name)
+			if option == nil {
+				return reply{}, refuse("Unsupported option %.128s", name)
+			}
+			*option = true
+		}
+		date, err := tx.date(a[0], a[2], u)
+		switch {
+		case nx && (xx || gt || lt):
+			return reply{}, refuse("NX and XX, GT or LT options at the same time are not compatible")
+		case gt && lt:
+			return reply{}, refuse("GT and LT options at the same time are not compatible")
+		case err != nil:
+			return reply{}, err
+		}
+		item := tx.Head(a[1])
+		expires, before := item.Expires != 0, tx.dateOf(item.Expires)
+		switch {
+		case !item.Found, nx && expires, xx && !expires, gt && (!expires || date <= before), lt && expires && date >= before:
+			return message.Flag(false), nil
+		case tx.left(date) == 0:
+			tx.Delete(a[1])
+		default:
+			tx.Edit(a[1], tx.Get(a[1]).Data, tx.after(tx.left(date)))
+		}
+		return message.Flag(true), nil
+	}
+}
+
+func persist(tx *Tx, a args) (reply, error) {
+	expires := tx.Head(a[1]).Expires != 0
+	if expires {
+		tx.Edit(a[1], tx.Get(a[1]).Data, 0)
+	}
+	return message.Flag(expires), nil
+}
+
+// tellExpiry implements TTL and its variants: -2 if the key is absent, and -1 if it never expires.
+func tellExpiry(u unit) func(*Tx, args) (reply, error) {
+	return func(tx *Tx, a args) (reply, error) {
+		switch item := tx.Head(a[1]); {
+		case !item.Found:
+			return message.Number(-2), nil
+		case item.Expires == 0:
+			return message.Number(-1), nil
+		default:
+			return message.Number((tx.dateOf(item.Expires) - tx.origin(u) + u.millis/2) / u.millis), nil
+		}
+	}
+}

@@ -1,0 +1,139 @@
+package command
+
+import (
+	"math/bits"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// These commands read and write a part of a value.
+
+var errBitOffset = refuse("bit offset is not an integer or out of range")
+
+func strlen(tx *Tx, a args) (reply, error) {
+	item := tx.Head(a[1])
+	return message.Number(len(item.Data) + item.Unread), nil
+}
+
+// overwritten returns a copy of the value with a part at the offset. Zeros fill a gap.
+func overwritten[N int | int64](value []byte, offset N, part []byte) ([]byte, error) {
+	if offset > N(api.MaxValueBytes-len(part)) {
+		return nil, api.Errorf(api.CodeTooLarge, "value: it would have %d bytes, at most %d are allowed", uint64(offset)+uint64(len(part)), api.MaxValueBytes)
+	}
+	result := make([]byte, max(len(value), int(offset)+len(part)))
+	copy(result, value)
+	copy(result[offset:], part)
+	return result, nil
+}
+
+// overwrite stores the result of [overwritten], and replies with its length.
+func (tx *Tx) overwrite(key []byte, item Item, offset int64, part []byte) (reply, error) {
+	value, err := overwritten(item.Data, offset, part)
+	if err == nil {
+		tx.Edit(key, value, item.Expires)
+	}
+	return message.Number(len(value)), err
+}
+
+func appendValue(tx *Tx, a args) (reply, error) {
+	item := tx.Get(a[1])
+	return tx.overwrite(a[1], item, int64(len(item.Data)), a[2])
+}
+
+func setRange(tx *Tx, a args) (reply, error) {
+	offset, err := Integer(a[2])
+	switch {
+	case err != nil:
+		return reply{}, err
+	case offset < 0:
+		return reply{}, refuse("offset is out of range")
+	case len(a[3]) == 0:
+		return strlen(tx, a)
+	}
+	return tx.overwrite(a[1], tx.Get(a[1]), offset, a[3])
+}
+
+// span parses a range with inclusive ends, in which negative numbers count from the end. It
+// returns indexes. to is -1 after an error, or if both ends are negative and in the wrong order.
+func span(start, end []byte, length int) (from, to int64, err error) {
+	first, err := Integer(start)
+	if err != nil {
+		return 0, -1, err
+	}
+	last, err := Integer(end)
+	if err != nil || last < first && first < 0 {
+		return 0, -1, err
+	}
+	n := int64(length)
+	if first < 0 {
+		first = max(0, first+n)
+	}
+	if last < 0 {
+		last = max(0, last+n)
+	}
+	to = min(last, n-1) + 1
+	return min(first, to), to, nil
+}
+
+func getRange(tx *Tx, a args) (reply, error) {
+	value := tx.Get(a[1]).Data
+	from, to, err := span(a[2], a[3], len(value))
+	return message.Value(value[from:max(0, to)]), err
+}
+
+// bitAt returns the position of a bit in a value, and the byte that has it.
+func bitAt(value, arg []byte) (index int64, mask, b byte, err error) {
+	offset, err := Integer(arg)
+	if err != nil || offset < 0 || offset >= 1<<32 {
+		return 0, 0, 0, errBitOffset
+	}
+	if offset/8 < int64(len(value)) {
+		b = value[offset/8]
+	}
+	return offset / 8, 0x80 >> (offset % 8), b, nil
+}
+
+func getBit(tx *Tx, a args) (reply, error) {
+	_, mask, b, err := bitAt(tx.Get(a[1]).Data, a[2])
+	return message.Flag(b&mask != 0), err
+}
+
+func setBit(tx *Tx, a args) (reply, error) {
+	item := tx.Get(a[1])
+	index, mask, b, err := bitAt(item.Data, a[2])
+	before, after := b&mask != 0, string(a[3]) == "1"
+	switch {
+	case err != nil:
+	case !after && string(a[3]) != "0":
+		err = refuse("bit is not an integer or out of range")
+	case before != after:
+		_, err = tx.overwrite(a[1], item, index, []byte{b ^ mask})
+	case index >= int64(len(item.Data)):
+		_, err = tx.overwrite(a[1], item, index, []byte{b})
+	}
+	return message.Flag(before), err
+}
+
+// bitCount implements BITCOUNT key [start end [BYTE | BIT]].
+func bitCount(tx *Tx, a args) (_ reply, err error) {
+	item := tx.Get(a[1])
+	from, to := int64(0), 8*int64(len(item.Data))
+	switch {
+	case !item.Found, len(a) == 2:
+	case len(a) == 5 && Is(a[4], "BIT"):
+		from, to, err = span(a[2], a[3], 8*len(item.Data))
+	case len(a) == 4, len(a) == 5:
+		from, to, err = span(a[2], a[3], len(item.Data))
+		if from, to = 8*from, 8*to; to >= 0 && len(a) == 5 && !Is(a[4], "BYTE") {
+			err = ErrSyntax
+		}
+	default:
+		err = ErrSyntax
+	}
+	count := 0
+	for i := from / 8; 8*i < to; i++ {
+		count += bits.OnesCount8(item.Data[i] & (0xff >> max(0, from-8*i)) & (0xff << max(0, 8*i+8-to)))
+	}
+	return message.Number(count), err
+}

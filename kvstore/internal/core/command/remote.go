@@ -1,0 +1,166 @@
+package command
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// A request may have keys of other partitions. Their primaries run a [Fetch] for what the request
+// [Request.Wants], and the commands then see the result as [Request.Remote].
+
+// Depth is how much of a key a request may read.
+type Depth uint8
+
+// The depths. Their numbers are sent to other nodes.
+const (
+	// Blind is for a key that is only written.
+	Blind Depth = iota
+	// Head is everything but the value.
+	Head
+	// Whole includes the value.
+	Whole
+)
+
+// State is what a request wants to know of a key, and the result of fetching that.
+type State struct {
+	// Key is encoded for the log.
+	Key   []byte
+	Depth Depth
+	// Skipped is set if the value was not fetched, because the request has too many bytes already.
+	Skipped bool
+	Item
+	// Absence is the result of [Source.Absence] if the key is absent.
+	Absence string
+}
+
+// Remote is a key of another partition.
+type Remote struct {
+	Partition uint32
+	// Version is the version that a write gives to the key.
+	Version partition.Position
+	// States has one state for each key space in which the request uses the name.
+	States []*State
+}
+
+// Wants returns the keys of the request, each once, with the depth to which it may read them.
+func (r *Request) Wants() []State {
+	states, index := make([]State, 0, len(r.Keys)), make(map[string]int, len(r.Keys))
+	for key, depth := range r.storedKeys {
+		if i, known := index[string(key)]; known {
+			states[i].Depth = max(states[i].Depth, depth)
+		} else {
+			index[string(key)], states = len(states), append(states, State{Key: key, Depth: depth})
+		}
+	}
+	return states
+}
+
+// depth returns at least how much the command reads. Whole is always right, but costs more.
+func (s *Spec) depth(a args) Depth {
+	if isOperation(a) && s.Name != headName {
+		c, _ := message.Operation(a) // it was checked
+		return depthOf(s.Op, &c)
+	}
+	switch s.Name {
+	case "mset", "setex", "psetex":
+		return Blind
+	case "set":
+		if len(a) == 3 {
+			return Blind
+		} else if !slices.ContainsFunc(a[3:], func(option []byte) bool { return Is(option, "GET") }) {
+			return Head
+		}
+	case "msetnx", "setnx", "del", "unlink", "exists", "touch", "type", Stamp, Unchanged, headName:
+		return Head
+	}
+	return Whole
+}
+
+// Fetch returns a request that fills in the states, and deletes the values that have expired. It
+// skips values beyond a budget of bytes.
+func Fetch(states []State, budget int) Request {
+	r := Request{fetch: states, budget: budget, Keys: make([][]byte, len(states))}
+	for i := range states {
+		r.Keys[i] = states[i].Key[1:]
+	}
+	return r
+}
+
+// fetchAll executes a [Fetch].
+func (tx *Tx) fetchAll(states []State, budget int) {
+	for i := range states {
+		s := &states[i]
+		if s.Depth == Blind {
+			continue
+		}
+		e, value := tx.entry(s.Key[0], s.Key[1:]), s.Depth == Whole && budget >= 0
+		tx.loaded = 0 // the budget is the limit
+		if s.Item, s.Absence = tx.read(e, value), ""; !s.Found {
+			s.Absence = tx.source.Absence(s.Key)
+		}
+		if value {
+			budget -= len(s.Data)
+		}
+		if s.Skipped = s.Depth == Whole && s.Found && budget < 0; s.Skipped || s.Depth == Head {
+			s.Data, s.Unread = nil, s.Unread+len(s.Data)
+		}
+	}
+}
+
+// state returns the fetched state of a key, or nil if the key is in this partition.
+func (tx *Tx) state(e *entry) *State {
+	remote := tx.remoteOf(e)
+	if remote == nil {
+		return nil
+	}
+	for _, s := range remote.States {
+		if s.Key[0] == e.key[0] {
+			return s
+		}
+	}
+	return &State{}
+}
+
+func (tx *Tx) remoteOf(e *entry) *Remote {
+	if tx.remote == nil {
+		return nil
+	}
+	_, name, _ := SplitKey(e.key)
+	return tx.remote[string(name)]
+}
+
+// load returns the state that a key had before the request.
+func (tx *Tx) load(e *entry, value bool) (Item, error) {
+	switch s := tx.state(e); {
+	case s == nil:
+		return tx.source.Item(e.key, Want{Value: value, Latest: tx.latest})
+	case s.Depth == Blind, s.Depth == Head && value:
+		return Item{}, fmt.Errorf("the command reads more of %q than was fetched", e.key[1:])
+	case s.Skipped && value:
+		tx.refusal = errLoaded()
+		return Item{}, nil
+	default:
+		return s.Item, nil
+	}
+}
+
+// absence returns the word for an absent key.
+func (tx *Tx) absence(e *entry) string {
+	if s := tx.state(e); s != nil {
+		return s.Absence
+	}
+	return tx.source.Absence(e.key)
+}
+
+// version gives a result the version that the request writes to a key, now or when it is known.
+func (tx *Tx) version(r *api.Result, key []byte) {
+	if remote := tx.remote[string(key)]; remote != nil {
+		r.Version = Version(remote.Version)
+	} else {
+		tx.unversioned = append(tx.unversioned, r)
+	}
+}

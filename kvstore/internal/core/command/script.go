@@ -1,0 +1,250 @@
+package command
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// OpScript is the operation of a script that may write.
+const OpScript api.Op = "script"
+
+// Scripts runs the scripts of a request.
+type Scripts interface {
+	// Run returns the reply of a script. An error undoes the request.
+	Run(s *Script) (message.Reply, error)
+	// Admit returns an error if the partition of a key has no room for the operation.
+	Admit(o api.Op, key []byte) error
+}
+
+// Script is a script in a transaction. Its commands run in a transaction of their own, whose
+// effects pass to the request when the script has returned.
+type Script struct {
+	Source     []byte
+	Keys, Args message.Args
+	// Seed decides the random numbers. If it is 0, [Scripts.Run] sets it.
+	Seed uint64
+	// ReadOnly refuses commands that write. [Scripts.Run] may set it.
+	ReadOnly bool
+	// MaxItems limits the items of the reply, at all levels together.
+	MaxItems int
+
+	outer *Tx
+	inner Tx
+	keys  keyUse
+}
+
+// These values of the detail "reason" mark errors of scripts. The message of both begins with an
+// error code of Redis.
+const (
+	ReasonScript = "script"
+	// ReasonReadOnly is for a script that has failed after it tried to write and could not.
+	ReasonReadOnly = "script_read_only"
+)
+
+// ScriptError returns the error of a script. The text begins with an error code of Redis.
+func ScriptError(format string, args ...any) *api.Error {
+	return refuse(format, args...).With("reason", ReasonScript)
+}
+
+// ErrNoScript is returned for a digest whose script the client's node does not know.
+var ErrNoScript = ScriptError("NOSCRIPT No matching script. Please use EVAL.")
+
+// ReadOnlyText is the error of a command that writes in a script that may not.
+const ReadOnlyText = "ERR Write commands are not allowed from read-only scripts."
+
+// noScript runs EVALSHA. The client's node replaces that with EVAL if it knows the script.
+func noScript(*Tx, args) (reply, error) { return reply{}, ErrNoScript }
+
+// countedKeys returns the keys of a script, which follow their number.
+func countedKeys(a args) (args, error) {
+	switch n, err := Integer(a[2]); {
+	case err != nil:
+		return nil, err
+	case n < 0:
+		return nil, refuse("Number of keys can't be negative")
+	case n > int64(len(a)-3):
+		return nil, refuse("Number of keys can't be greater than number of args")
+	default:
+		return a[3 : 3+n], nil
+	}
+}
+
+// eachCounted yields the keys of a script. Clients pass empty ones for those that it does not use.
+func eachCounted(a args, yield func([]byte) bool) {
+	keys, _ := countedKeys(a) // the command reports the error
+	for _, key := range keys {
+		if len(key) > 0 && !yield(key) {
+			return
+		}
+	}
+}
+
+// FirstKey returns the first key of a command, or nil if it has none, as a script may.
+func (s *Spec) FirstKey(a args) []byte {
+	for key := range s.KeysOf(a) {
+		return key
+	}
+	return nil
+}
+
+// eval implements EVAL source numkeys [key ...] [arg ...], and its variants.
+func eval(tx *Tx, a args) (reply, error) {
+	spec := lookup(a[0])
+	keys, err := countedKeys(a)
+	if err != nil {
+		return reply{}, err
+	}
+	s := &Script{Source: a[1], Keys: keys, Args: a[3+len(keys):], ReadOnly: !spec.Writes(), outer: tx, keys: keyUse{few: keys}}
+	if isRepetition(spec) && !s.takeRepetition() {
+		return reply{}, ErrSyntax
+	}
+	if tx.request.Scripts == nil {
+		return reply{}, refuse("this node runs no scripts")
+	}
+	if tx.replyItems == 0 { // other commands reply with at most one item for each argument
+		for _, other := range tx.request.Commands {
+			tx.replyItems += len(other)
+		}
+	}
+	// Two reads of one key must not see a commit between them.
+	tx.latest, s.MaxItems = true, message.MaxItems-tx.replyItems
+	r, err := tx.request.Scripts.Run(s)
+	switch {
+	case tx.failure != nil:
+	case len(s.keys.missing) > 0:
+		tx.failure = s.errUndeclared(slices.IndexFunc(tx.request.Commands, func(other args) bool { return &other[0] == &a[0] }))
+	case err == nil:
+		tx.replyItems += countItems(r)
+		s.keep()
+	}
+	return r, err
+}
+
+// lookup is [Lookup]. The functions in the table cannot name that, because it refers to the table.
+var lookup func(name []byte) *Spec
+
+func init() { lookup = Lookup }
+
+func countItems(r reply) int {
+	n := len(r.Items)
+	for _, item := range r.Items {
+		n += countItems(item)
+	}
+	return n
+}
+
+// Begin begins a run of the script, and drops the effects of an earlier one.
+func (s *Script) Begin() {
+	s.inner = Tx{source: (*outerView)(s), now: s.outer.now}
+}
+
+// Written returns the memory of the effects so far.
+func (s *Script) Written() int { return s.inner.written }
+
+// keep passes the last state of each written key to the request.
+func (s *Script) keep() {
+	for _, o := range s.inner.effects {
+		last := s.inner.entry(o.Key[0], o.Key[1:])
+		switch {
+		case !last.known:
+		case last.Found:
+			s.outer.Put(o.Key[1:], last.Data, last.Expires)
+		default:
+			s.outer.Delete(o.Key[1:])
+		}
+		last.known = false
+	}
+}
+
+// outerView is the [Source] of a script: the selected database, as the request sees it.
+type outerView Script
+
+func (s *outerView) Item(stored []byte, want Want) (item Item, err error) {
+	switch key := stored[1:]; {
+	case s.keys.lacks(key):
+	case want.Value:
+		item = s.outer.Get(key)
+	default:
+		item = s.outer.Head(key)
+	}
+	if s.outer.refusal != nil {
+		return Item{}, s.outer.refusal
+	}
+	return item, s.outer.failure
+}
+
+func (*outerView) Absence([]byte) string { return "" }
+
+func failed(text string) reply { return reply{Kind: message.Error, Bytes: []byte(text)} }
+
+// Call executes a command for the script, which does not change the arguments afterwards. A command
+// that fails replies with a [message.Error]. An error must end the script.
+func (s *Script) Call(a args) (reply, error) {
+	spec := lookup(a[0])
+	switch {
+	case spec == nil && len(a) == 1 && Is(a[0], "TIME"):
+		date := s.inner.dateOf(s.inner.now.Clock)
+		return message.List(message.Value(strconv.FormatInt(date/1000, 10)), message.Value(strconv.FormatInt(date%1000*1000, 10))), nil
+	case spec == nil && len(a) == 1 && Is(a[0], "PING"):
+		return message.Word("PONG"), nil
+	case spec == nil && len(a) == 2 && (Is(a[0], "ECHO") || Is(a[0], "PING")):
+		return message.Value(a[1]), nil
+	case spec == nil && RedisHas(a[0]):
+		return failed(fmt.Sprintf(Unsupported+"Unknown Redis command called from script: scripts on this server have no '%s'", a[0])), nil
+	case spec == nil || bytes.ContainsRune(a[0], '.'):
+		return failed("ERR Unknown Redis command called from script"), nil
+	case !spec.Takes(len(a)):
+		return failed("ERR Wrong number of args calling Redis command from script"), nil
+	case spec.Keys.Counted:
+		return failed("ERR This Redis command is not allowed from script"), nil
+	case leavesDatabase(spec, a):
+		return failed(Unsupported + "This Redis command is not allowed from script: a script stays in its database"), nil
+	case spec.Writes() && s.ReadOnly:
+		return failed(ReadOnlyText), nil
+	}
+	for key := range spec.KeysOf(a) {
+		if err := CheckKey(key); err != nil {
+			return failed(Wording(err)), nil
+		}
+		if err := s.keys.use(key); err != nil {
+			return reply{}, err
+		}
+	}
+	return s.run(spec, a)
+}
+
+// leavesDatabase reports whether a command names a database. Only the client's node knows the rights
+// to it.
+func leavesDatabase(spec *Spec, a args) bool {
+	_, _, names := spec.Target(a)
+	return names
+}
+
+func (s *Script) run(spec *Spec, a args) (reply, error) {
+	tx := &s.inner
+	effects := len(tx.effects)
+	r, err := spec.Run(tx, a)
+	switch {
+	case tx.failure != nil:
+		return reply{}, tx.failure
+	case tx.refusal != nil:
+		return reply{}, tx.refusal
+	case err != nil:
+		return failed(Wording(err)), nil
+	}
+	for _, o := range tx.effects[effects:] {
+		if o.Kind != effect.Set {
+			continue
+		}
+		if s.outer.failure = s.outer.request.Scripts.Admit(spec.Op, o.Key[1:]); s.outer.failure != nil {
+			return reply{}, s.outer.failure
+		}
+	}
+	return r, nil
+}

@@ -1,0 +1,158 @@
+package command
+
+import (
+	"bytes"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// These commands read and write whole values.
+
+type (
+	args  = message.Args
+	reply = message.Reply
+)
+
+func valueOf(item Item) reply {
+	if !item.Found {
+		return reply{}
+	}
+	return message.Value(item.Data)
+}
+
+func get(tx *Tx, a args) (reply, error) { return valueOf(tx.Get(a[1])), nil }
+
+func mget(tx *Tx, a args) (reply, error) {
+	values := make([]reply, len(a)-1)
+	for i, key := range a[1:] {
+		values[i] = valueOf(tx.Get(key))
+	}
+	return message.List(values...), nil
+}
+
+func getDel(tx *Tx, a args) (reply, error) {
+	item := tx.Get(a[1])
+	if item.Found {
+		tx.Delete(a[1])
+	}
+	return valueOf(item), nil
+}
+
+func getSet(tx *Tx, a args) (reply, error) {
+	item := tx.Get(a[1])
+	tx.Put(a[1], a[2], 0)
+	return valueOf(item), nil
+}
+
+// getEx implements GETEX key [EX s | PX ms | EXAT s | PXAT ms | PERSIST].
+func getEx(tx *Tx, a args) (reply, error) {
+	o, err := parseOptions(a[2:], "PERSIST")
+	if err != nil || o.nx || o.xx || o.get {
+		return reply{}, ErrSyntax
+	}
+	item := tx.Get(a[1])
+	switch {
+	case !item.Found:
+	case o.time != nil:
+		var date int64
+		if date, err = tx.positiveDate(a[0], o.time, o.unit); err == nil {
+			tx.putUntil(a[1], item.Data, date)
+		}
+	case o.untimed && item.Expires != 0:
+		tx.Edit(a[1], item.Data, 0)
+	}
+	return valueOf(item), err
+}
+
+// set implements SET key value [NX | XX] [GET] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL].
+func set(tx *Tx, a args) (reply, error) {
+	o, err := parseOptions(a[3:], "KEEPTTL")
+	var date int64
+	if err == nil && o.time != nil {
+		date, err = tx.positiveDate(a[0], o.time, o.unit)
+	}
+	if err != nil {
+		return reply{}, err
+	}
+	var before Item
+	done, skipped := message.OK, reply{}
+	if o.get {
+		before = tx.Get(a[1])
+		done, skipped = valueOf(before), valueOf(before)
+	} else if o.nx || o.xx || o.untimed {
+		before = tx.Head(a[1])
+	}
+	switch {
+	case o.nx && before.Found, o.xx && !before.Found:
+		return skipped, nil
+	case o.time != nil:
+		tx.putUntil(a[1], a[2], date)
+	case o.untimed:
+		tx.Put(a[1], a[2], before.Expires)
+	default:
+		tx.Put(a[1], a[2], 0)
+	}
+	return done, nil
+}
+
+// options are those of SET and GETEX.
+type options struct {
+	nx, xx, get bool
+	// untimed is the option that excludes a time: KEEPTTL or PERSIST.
+	untimed bool
+	time    []byte
+	unit    unit
+}
+
+func parseOptions(a args, untimed string) (o options, err error) {
+	for ; len(a) > 0; a = a[1:] {
+		switch u := Find(units, a[0]); {
+		case u != nil && len(a) > 1 && !o.untimed && (o.time == nil || *u == o.unit):
+			a = a[1:]
+			o.time, o.unit = append([]byte{}, a[0]...), *u
+		case Is(a[0], "NX") && !o.xx:
+			o.nx = true
+		case Is(a[0], "XX") && !o.nx:
+			o.xx = true
+		case Is(a[0], "GET"):
+			o.get = true
+		case Is(a[0], untimed) && o.time == nil:
+			o.untimed = true
+		case isSetCondition(a[0]):
+			return o, errSetCondition
+		default:
+			return o, ErrSyntax
+		}
+	}
+	return o, nil
+}
+
+func setEx(u unit) func(*Tx, args) (reply, error) {
+	return func(tx *Tx, a args) (reply, error) {
+		date, err := tx.positiveDate(a[0], a[2], u)
+		if err == nil {
+			tx.putUntil(a[1], a[3], date)
+		}
+		return message.OK, err
+	}
+}
+
+func mset(tx *Tx, a args) (reply, error) {
+	if len(a)%2 == 0 {
+		return reply{}, ErrArity(string(bytes.ToLower(a[0])))
+	}
+	for i := 1; i < len(a); i += 2 {
+		tx.Put(a[i], a[i+1], 0)
+	}
+	return message.OK, nil
+}
+
+func msetNX(tx *Tx, a args) (reply, error) {
+	for i := 1; i < len(a) && len(a)%2 == 1; i += 2 {
+		if tx.Head(a[i]).Found {
+			return message.Flag(false), nil
+		}
+	}
+	_, err := mset(tx, a)
+	return message.Flag(true), err
+}

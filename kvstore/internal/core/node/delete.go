@@ -1,0 +1,73 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+const (
+	// deletionsAtOnce is how many partitions [Router.DeleteKeys] writes to at a time. They share
+	// the writes to the disks.
+	deletionsAtOnce = 64
+	// deleteAttempts is how often it waits for a primary. Deletions can outrun the storage, and
+	// the primary then holds them back.
+	deleteAttempts = 10
+)
+
+// DeleteKeys deletes keys of any partitions, and returns how many of them had a value. It is not
+// atomic. After an error, the number is that of the keys that are known to be deleted. The error
+// is [api.ErrOutcomeUnknown] if there may be more. req.Key is ignored.
+func (rt *Router) DeleteKeys(ctx context.Context, req Request, keys [][]byte) (deleted int64, failure error) {
+	parts, err := rt.divide(keys)
+	if err != nil {
+		return 0, err
+	}
+	var mu sync.Mutex
+	var running errgroup.Group
+	running.SetLimit(deletionsAtOnce)
+	for _, p := range parts {
+		running.Go(func() error {
+			mu.Lock()
+			failed := failure != nil
+			mu.Unlock()
+			if failed {
+				return nil
+			}
+			n, err := rt.deletePart(ctx, req, p.keys)
+			mu.Lock()
+			defer mu.Unlock()
+			if deleted += n; failure == nil || errors.Is(err, api.ErrOutcomeUnknown) {
+				failure = err
+			}
+			return nil
+		})
+	}
+	_ = running.Wait() // the error is in failure
+	return deleted, failure
+}
+
+func (rt *Router) deletePart(ctx context.Context, req Request, keys [][]byte) (deleted int64, err error) {
+	defer rt.node.recoverRequest(func(panicked error) { err = panicked })
+	by := req.caller(ctx)
+	defer by.Task.Close()
+	for attempt := 1; ; attempt++ {
+		replies, err := rt.Do(by, message.Request{Commands: []message.Args{append(message.Args{[]byte("del")}, keys...)}})
+		if err == nil {
+			return replies[0].Int, nil
+		}
+		// An attempt that the deadline cuts off has an unknown outcome.
+		deadline, timed := ctx.Deadline()
+		late := ctx.Err() != nil || timed && time.Until(deadline) < 2*engine.RouteTimeout
+		if !errors.Is(err, api.ErrUnavailable) || attempt == deleteAttempts || late {
+			return 0, err
+		}
+	}
+}

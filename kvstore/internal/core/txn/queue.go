@@ -1,0 +1,244 @@
+package txn
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+)
+
+// ErrOtherEpoch is returned for a step that this primary must not execute. Nothing was executed.
+var ErrOtherEpoch = errors.New("the step belongs to another primary")
+
+// Waiter is a request or a step that is about to be evaluated. The caller sets the exported fields.
+type Waiter struct {
+	Request *command.Request
+	// Step is nil for a request of a client on the keys of one partition.
+	Step *Step
+	// Wake is called when [Table.Enter] may succeed. It must not block, or use the table.
+	Wake func()
+
+	queued bool
+}
+
+// reservation gives the request with one ID priority on a key, until a tick.
+type reservation struct {
+	owner string
+	until uint64
+}
+
+// Free reports whether no key is locked or reserved. A request without a step then needs no
+// [Table.Enter]. The caller holds the latches of its keys.
+func (t *Table) Free() bool { return !t.contended.Load() }
+
+// Enter reports whether the waiter may be evaluated now. The caller holds the latches of its keys.
+// If not, the waiter keeps its place in the queues until Enter succeeds or the caller calls
+// [Table.Leave]. The error is [ErrBusy] or [ErrOtherEpoch].
+func (t *Table) Enter(w *Waiter) (bool, error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	kind, owner := w.describe()
+	if err := t.check(kind, w.Step); err != nil {
+		return false, err
+	}
+	switch {
+	case kind == Await && len(t.pauses) > 0, kind == Drain && !t.drain(owner):
+		t.watch(w)
+		return false, nil
+	case !t.blocked(w, kind, owner):
+	case kind == TryLock:
+		return false, ErrBusy
+	default:
+		t.enqueue(w)
+		return false, nil
+	}
+	t.leave(w)
+	if kind == Lock || kind == TryLock {
+		// A Finish takes no latches, so a deletion by a repeated step could follow its effects.
+		w.Request.KeepsExpired = t.intentOf(w.Step) != nil
+	}
+	switch {
+	case kind == Pause:
+		t.pause(owner)
+	case kind == Reserve:
+		t.reserve(w.Request.Keys, owner)
+	case owner != "" && len(t.reserved) > 0:
+		t.unreserve(func(r reservation) bool { return r.owner == owner })
+	}
+	return true, nil
+}
+
+// describe returns the kind of the step, or 0, and the owner of the reservations that the waiter may use.
+func (w *Waiter) describe() (Kind, string) {
+	switch {
+	case w.Step == nil:
+		return 0, w.Request.Owner()
+	case w.Step.Kind == Decide:
+		return Decide, w.Request.Owner()
+	default:
+		return w.Step.Kind, w.Step.owner
+	}
+}
+
+// check refuses the steps about which this table may not know everything.
+func (t *Table) check(kind Kind, s *Step) error {
+	switch {
+	case kind.Local() && s.id.Epoch != t.epoch,
+		kind == Inquire && s.id.Epoch > t.epoch,
+		kind == Finish && s.at.Epoch > t.epoch:
+		return ErrOtherEpoch
+	default:
+		return nil
+	}
+}
+
+// blocked reports whether a waiter has to wait for one of its keys. Waiters that will hold their
+// keys take turns. The others cannot delay them, and pass whenever the keys are free.
+func (t *Table) blocked(w *Waiter, kind Kind, owner string) bool {
+	holds := kind == Lock || kind == TryLock || kind == Reserve
+	if holds && t.intentOf(w.Step) != nil {
+		return false
+	}
+	for _, key := range w.Request.Keys {
+		r, reserved := t.reserved[string(key)]
+		switch queue := t.queues[string(key)]; {
+		case t.locked[string(key)] != nil:
+			return true
+		case reserved && r.owner == owner: // the queue waits for the owner
+		case reserved && (holds || w.Request.Writes), holds && len(queue) > 0 && queue[0] != w:
+			return true
+		}
+	}
+	return false
+}
+
+func (t *Table) enqueue(w *Waiter) {
+	if w.queued {
+		return
+	}
+	w.queued = true
+	for _, key := range w.Request.Keys {
+		if queue := t.queues[string(key)]; len(queue) == 0 || queue[len(queue)-1] != w {
+			t.queues[string(key)] = append(queue, w)
+		}
+	}
+}
+
+func (t *Table) watch(w *Waiter) {
+	if !slices.Contains(t.watchers, w) {
+		t.watchers = append(t.watchers, w)
+	}
+}
+
+// Leave removes a waiter that gives up.
+func (t *Table) Leave(w *Waiter) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.leave(w)
+}
+
+func (t *Table) leave(w *Waiter) {
+	is := func(other *Waiter) bool { return other == w }
+	if t.watchers = slices.DeleteFunc(t.watchers, is); !w.queued {
+		return
+	}
+	w.queued = false
+	for _, key := range w.Request.Keys {
+		queue := t.queues[string(key)]
+		first := len(queue) > 0 && queue[0] == w
+		if queue = slices.DeleteFunc(queue, is); len(queue) == 0 {
+			delete(t.queues, string(key))
+		} else if t.queues[string(key)] = queue; first {
+			queue[0].Wake()
+		}
+	}
+}
+
+// wake wakes the waiters that may use a key which has become free.
+func (t *Table) wake(key []byte) {
+	for i, w := range t.queues[string(key)] {
+		if i == 0 || w.Step == nil || w.Step.Kind != Lock || len(t.reserved) > 0 {
+			w.Wake()
+		}
+	}
+}
+
+// changed is called when an intent, a reservation, a transaction or a pause has ended.
+func (t *Table) changed() {
+	t.contended.Store(len(t.locked)+len(t.reserved) > 0)
+	for _, w := range t.watchers {
+		w.Wake()
+	}
+}
+
+func (t *Table) reserve(keys [][]byte, owner string) {
+	for _, key := range keys {
+		t.reserved[string(key)] = reservation{owner, t.ticks + reserveTicks}
+	}
+	t.contended.Store(true)
+}
+
+// hasReserved reports whether a request has reserved one of its keys in this partition.
+func (t *Table) hasReserved(r *command.Request) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.reserved) == 0 || r.ID == nil {
+		return false
+	}
+	owner := r.Owner()
+	return slices.ContainsFunc(r.Keys, func(key []byte) bool { return t.reserved[string(key)].owner == owner })
+}
+
+// unreserve ends some reservations. It wakes the waiters in the order of the keys, so that a
+// simulation can be repeated.
+func (t *Table) unreserve(ends func(reservation) bool) {
+	var keys []string
+	for key, r := range t.reserved {
+		if ends(r) {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	for _, key := range keys {
+		delete(t.reserved, key)
+		t.wake([]byte(key))
+	}
+	t.changed()
+}
+
+// Barrier lets a scan wait for the transactions that have keys locked. One of them may be committed
+// already, and the scan must not miss its writes.
+type Barrier struct {
+	table   *Table
+	intents []*intent
+	waiter  Waiter
+}
+
+// Barrier returns a barrier for the present intents on keys that match, or nil if there are none.
+// wake is called when [Barrier.Passed] may have changed. The caller closes the barrier.
+func (t *Table) Barrier(matches func(key []byte) bool, wake func()) *Barrier {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	b := &Barrier{table: t, waiter: Waiter{Wake: wake}}
+	for _, i := range t.intents {
+		if i != nil && slices.ContainsFunc(i.Keys, matches) {
+			b.intents = append(b.intents, i)
+		}
+	}
+	if b.intents == nil {
+		return nil
+	}
+	t.watch(&b.waiter)
+	return b
+}
+
+// Passed reports whether the log has a Finish for each of the intents. The scan must still wait
+// until the log is committed.
+func (b *Barrier) Passed() bool {
+	b.table.mu.Lock()
+	defer b.table.mu.Unlock()
+	return !slices.ContainsFunc(b.intents, func(i *intent) bool { return slices.Contains(b.table.intents, i) })
+}
+
+// Close ends the calls of wake.
+func (b *Barrier) Close() { b.table.Leave(&b.waiter) }

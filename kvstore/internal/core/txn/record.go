@@ -1,0 +1,117 @@
+package txn
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// Intents and decisions are values in key spaces of their own, so they are replicated, copied and
+// compared like all others. The rest of the key is the number of a slot. A primary uses few slots
+// again and again, so most records never reach the storage.
+//
+//	intent   = ID | list of keys
+//	decision = ID | list of (partition | position of the intent | effects)
+//
+// The version of the empty value in decision slot 0 is the position of the last deleted decision.
+const (
+	IntentSpace   = 3
+	DecisionSpace = 4
+)
+
+func recordKey(space byte, slot uint32) []byte {
+	return binary.BigEndian.AppendUint32([]byte{space}, slot)
+}
+
+func slotOf(key []byte) (uint32, error) {
+	if len(key) != 5 {
+		return 0, fmt.Errorf("the key %q has no slot", key)
+	}
+	return binary.BigEndian.Uint32(key[1:]), nil
+}
+
+// ID names one attempt of a transaction. Only the primary of Home in Epoch can commit it.
+type ID struct {
+	Home       uint32
+	Epoch, Seq uint64
+}
+
+func (id ID) String() string { return fmt.Sprintf("%d.%d.%d", id.Home, id.Epoch, id.Seq) }
+
+// Intent locks keys of one partition for a transaction.
+type Intent struct {
+	ID ID
+	// Keys are the names that clients use. The lock covers them in all key spaces.
+	Keys [][]byte
+}
+
+func (i *Intent) encode() []byte {
+	b := appendNumbers(appendID(make([]byte, 0, 48), i.ID), uint64(len(i.Keys)))
+	for _, key := range i.Keys {
+		b = message.AppendBytes(b, key)
+	}
+	return b
+}
+
+// DecodeIntent decodes a value of [IntentSpace]. The result shares its memory.
+func DecodeIntent(b []byte) (Intent, error) {
+	d := message.NewDecoder(b)
+	i := Intent{ID: readID(&d)}
+	for range d.Count() {
+		i.Keys = append(i.Keys, d.Bytes())
+	}
+	return i, d.End()
+}
+
+// share is what a committed transaction writes in one other partition.
+type share struct {
+	partition uint32
+	intent    partition.Position
+	effects   []effect.Effect
+}
+
+func encodeDecision(id ID, shares []share) []byte {
+	b := appendNumbers(appendID(make([]byte, 0, 64), id), uint64(len(shares)))
+	for _, s := range shares {
+		b = appendEffects(appendNumbers(b, uint64(s.partition), s.intent.Epoch, s.intent.LSN), s.effects)
+	}
+	return b
+}
+
+func decodeDecision(b []byte) (id ID, shares []share, err error) {
+	d := message.NewDecoder(b)
+	id = readID(&d)
+	for range d.Count() {
+		s := share{partition: uint32(d.Unsigned()), intent: readPosition(&d)}
+		entry, invalid := effect.Decode(d.Bytes())
+		s.effects, err = entry.Effects, errors.Join(err, invalid)
+		shares = append(shares, s)
+	}
+	return id, shares, errors.Join(err, d.End())
+}
+
+func appendNumbers(b []byte, numbers ...uint64) []byte {
+	for _, n := range numbers {
+		b = binary.AppendUvarint(b, n)
+	}
+	return b
+}
+
+func appendEffects(b []byte, effects []effect.Effect) []byte {
+	e := effect.Entry{Effects: effects}
+	size := effect.Size(e)
+	return effect.Append(slices.Grow(appendNumbers(b, uint64(size)), size), e)
+}
+
+func appendID(b []byte, id ID) []byte { return appendNumbers(b, uint64(id.Home), id.Epoch, id.Seq) }
+
+func readID(d *message.Decoder) ID { return ID{uint32(d.Unsigned()), d.Unsigned(), d.Unsigned()} }
+
+func readPosition(d *message.Decoder) partition.Position {
+	return partition.Position{Epoch: d.Unsigned(), LSN: d.Unsigned()}
+}

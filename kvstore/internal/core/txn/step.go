@@ -1,0 +1,198 @@
+package txn
+
+import (
+	"errors"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// Kind is what a [Step] does.
+type Kind uint8
+
+// The kinds. Their numbers are sent to other nodes. Each of these steps can be repeated.
+const (
+	// Read fetches keys when no transaction has them locked.
+	Read Kind = iota + 1
+	// Lock waits for its turn, stores an intent, and fetches the keys.
+	Lock
+	// TryLock is like Lock, but fails with [ErrBusy] instead of waiting.
+	TryLock
+	// Finish applies the effects, if any, and deletes the intent. Without the intent, it does nothing.
+	Finish
+	// Inquire asks the home whether an intent can be deleted without effects.
+	Inquire
+	// Reserve makes other writers of the keys wait for a while.
+	Reserve
+	// Pause keeps a home from beginning transactions for a while. Drain waits until those that it
+	// has begun have finished. Resume ends the pause, and reports whether it has lasted.
+	Pause
+	Drain
+	Resume
+
+	// The next kinds never leave the primary of their table, and are not repeated.
+
+	// Await waits until no pause is left.
+	Await
+	// Decide executes the request of the client, and commits the transaction.
+	Decide
+	// Forget deletes the decisions that are no longer needed.
+	Forget
+)
+
+// Local reports whether the step must run on the primary and in the epoch of the table that made it.
+func (k Kind) Local() bool { return k >= Await }
+
+// Waits reports whether the step may have to wait for other transactions.
+func (k Kind) Waits() bool {
+	return k == Lock || k == Reserve || k == Drain || k == Await || k == Decide
+}
+
+// Optional reports whether the sender has another way to go on if the step fails. It then makes
+// one attempt, and does not wait for a failover.
+func (k Kind) Optional() bool { return k == TryLock || k == Finish || k == Inquire || k == Resume }
+
+// ErrBusy is the answer to a [TryLock] that would have to wait.
+var ErrBusy = api.Errorf(api.CodeConditionFailed, "another transaction uses the keys")
+
+// Step is one request of the protocol to the primary of a partition.
+type Step struct {
+	Kind      Kind
+	Partition uint32
+	// Request is what the primary evaluates. It also says which keys to latch, and how much disk
+	// space is needed.
+	Request *command.Request
+	// Err is the outcome that [Cluster.Do] reports.
+	Err error
+
+	id ID
+	// owner is the request ID to which reservations belong, or the name of a pause.
+	owner string
+	// states are the keys to fetch, within a budget of bytes.
+	states []command.State
+	budget int
+	// at is the position of the intent. In the answer to Drain and in Resume, it is the serial of the
+	// pause. In the answer to Resume, it is the position of the last decision.
+	at      partition.Position
+	effects []effect.Effect
+	// yes is the answer to Inquire and Resume.
+	yes bool
+
+	// slots are those of the records that the step writes or deletes.
+	slots []uint32
+	// These fields are the outcome of Decide. shares are the effects for other partitions. appended
+	// is set if the home has logged anything, and answered if that is committed.
+	shares             []share
+	appended, answered bool
+	replies            []message.Reply
+}
+
+// newStep returns a step for some keys. needs is the request whose disk space the step needs, or nil.
+func newStep(kind Kind, part uint32, id ID, states []command.State, budget int, needs *command.Request) *Step {
+	r := command.Fetch(states, budget)
+	if needs != nil {
+		r.Writes, r.Adds, r.Rewrites = true, needs.Adds, needs.Rewrites
+	}
+	return &Step{Kind: kind, Partition: part, Request: &r, id: id, states: states, budget: budget}
+}
+
+// Name is the name of the command that carries a step to another node.
+const Name = "txn.step"
+
+// IsStep reports whether a request is the result of [Step.Message].
+func IsStep(r message.Request) bool {
+	return len(r.Commands) == 1 && len(r.Commands[0]) == 2 && string(r.Commands[0][0]) == Name
+}
+
+// Message encodes the step for another node.
+func (s *Step) Message() message.Request {
+	b := appendID(append(make([]byte, 0, 128), byte(s.Kind), flag(s.Request.Writes), flag(s.Request.Adds), flag(s.Request.Rewrites)), s.id)
+	b = message.AppendBytes(appendNumbers(b, uint64(s.Partition), s.at.Epoch, s.at.LSN, uint64(max(0, s.budget))), s.owner)
+	b = appendNumbers(appendEffects(b, s.effects), uint64(len(s.states)))
+	for i := range s.states {
+		b = message.AppendBytes(append(b, byte(s.states[i].Depth)), s.states[i].Key)
+	}
+	return message.Request{Commands: []message.Args{{[]byte(Name), b}}}
+}
+
+// ParseStep is the inverse of [Step.Message]. The step shares the memory of the request.
+func ParseStep(r message.Request) (*Step, error) {
+	d := message.NewDecoder(r.Commands[0][1])
+	kind, writes, adds, rewrites, id := Kind(d.Byte()), d.Byte() != 0, d.Byte() != 0, d.Byte() != 0, readID(&d)
+	part, at, budget, owner := uint32(d.Unsigned()), readPosition(&d), int(min(d.Unsigned(), command.MaxAnswerBytes)), d.Bytes()
+	entry, err := effect.Decode(d.Bytes())
+	states := make([]command.State, d.Count())
+	valid := kind >= Read && !kind.Local()
+	for i := range states {
+		states[i] = command.State{Depth: command.Depth(d.Byte()), Key: d.Bytes()}
+		valid = valid && ofClient(states[i].Key)
+	}
+	for _, o := range entry.Effects {
+		valid = valid && ofClient(o.Key)
+	}
+	if errors.Join(err, d.End()) != nil || !valid {
+		return nil, api.Errorf(api.CodeBadRequest, "commands: %s: %v", Name, message.ErrInvalid)
+	}
+	s := newStep(kind, part, id, states, budget, nil)
+	s.Request.Writes, s.Request.Adds, s.Request.Rewrites = writes, adds, rewrites
+	s.at, s.owner, s.effects = at, string(owner), entry.Effects
+	return s, nil
+}
+
+// Within reports whether the step names only partitions of a cluster with this many.
+func (s *Step) Within(partitions int) bool { return int(max(s.Partition, s.id.Home)) < partitions }
+
+func ofClient(key []byte) bool {
+	_, _, ok := command.SplitKey(key)
+	return ok
+}
+
+// Answer returns the answer to the step. The primary calls it when the execution may be answered:
+// its entry is committed, or the lease has covered it.
+func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
+	if s.Kind == Decide {
+		s.answered = true
+		return x.Answer()
+	}
+	b := appendNumbers(append(make([]byte, 0, 64), flag(s.yes)), s.at.Epoch, s.at.LSN)
+	for i := range s.states {
+		if k := &s.states[i]; k.Depth != command.Blind {
+			b = appendNumbers(append(b, flag(k.Found), flag(k.Skipped)), uint64(k.Unread), k.Expires, k.Version.Epoch, k.Version.LSN)
+			b = message.AppendBytes(message.AppendBytes(b, k.Absence), k.Data)
+		}
+	}
+	return []message.Reply{message.Value(b)}, nil
+}
+
+// Answered records the result of [Step.Answer], or the error that took its place.
+func (s *Step) Answered(replies []message.Reply, err error) {
+	if s.Err = err; err != nil {
+		return
+	}
+	if s.Kind == Decide {
+		s.replies = replies
+		return
+	}
+	d := message.NewDecoder(replies[0].Bytes)
+	s.yes, s.at = d.Byte() != 0, readPosition(&d)
+	for i := range s.states {
+		if k := &s.states[i]; k.Depth != command.Blind {
+			k.Found, k.Skipped, k.Unread, k.Expires = d.Byte() != 0, d.Byte() != 0, int(d.Unsigned()), d.Unsigned()
+			k.Version, k.Absence, k.Data = readPosition(&d), string(d.Bytes()), d.Bytes()
+		}
+	}
+	if err := d.End(); err != nil {
+		s.Err = api.Errorf(api.CodeUnavailable, "the answer of partition-%d: %v", s.Partition, err)
+	}
+}
+
+func flag(set bool) byte {
+	if set {
+		return 1
+	}
+	return 0
+}

@@ -1,0 +1,275 @@
+package txn
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+)
+
+// Table has the transactions of one partition, as its primary knows them in one epoch. It shows
+// everything that the primary has appended, committed or not. It is safe for concurrent use.
+type Table struct {
+	partition uint32
+	epoch     uint64
+	// contended is set while a key is locked or reserved. Otherwise requests need not take mu.
+	contended atomic.Bool
+
+	mu sync.Mutex
+	// ticks counts the calls of Tick.
+	ticks uint64
+	// last is the LSN of the last entry of a step.
+	last uint64
+
+	// The partition as a participant. intents are by slot, and locked and reserved by key.
+	intents  []*intent
+	locked   map[string]*intent
+	reserved map[string]reservation
+	queues   map[string][]*Waiter
+	// watchers wait for something else than keys.
+	watchers []*Waiter
+
+	// The partition as a home. running has the Seq of each transaction whose coordinator is at work.
+	seq     uint64
+	running map[uint64]bool
+	// decisions are by slot. The first slot is never used.
+	decisions []*decision
+	// decided is the position of the last decision, and decidedTick the tick at which it was made.
+	decided     partition.Position
+	decidedTick uint64
+	// pauses are by name. paused counts them all.
+	pauses map[string]*pause
+	paused uint64
+}
+
+// intent is an [Intent] in the log.
+type intent struct {
+	Intent
+	at   partition.Position
+	tick uint64
+}
+
+// decision is the record of a committed transaction. It is spent when no shares are left. The next
+// decision then takes its slot.
+type decision struct {
+	id     ID
+	at     partition.Position
+	shares []share
+}
+
+func (d *decision) spent() bool { return d != nil && len(d.shares) == 0 }
+
+// NewTable returns the table of a primary that has begun to serve. The caller passes all committed
+// records to [Table.Load] before it uses the table.
+func NewTable(part uint32, epoch uint64) *Table {
+	return &Table{
+		partition: part, epoch: epoch, decisions: make([]*decision, 1), locked: map[string]*intent{},
+		reserved: map[string]reservation{}, queues: map[string][]*Waiter{}, running: map[uint64]bool{}, pauses: map[string]*pause{},
+	}
+}
+
+// Epoch returns the epoch for which the table is valid.
+func (t *Table) Epoch() uint64 { return t.epoch }
+
+// Load adds a value of [IntentSpace] or [DecisionSpace], with its version.
+func (t *Table) Load(key, value []byte, at partition.Position) error {
+	slot, err := slotOf(key)
+	switch {
+	case err != nil:
+	case key[0] == IntentSpace:
+		var i Intent
+		if i, err = DecodeIntent(bytes.Clone(value)); err == nil {
+			t.lock(slot, i, at)
+		}
+	case slot == 0:
+		t.noteDecision(at)
+	default:
+		d := &decision{at: at}
+		d.id, d.shares, err = decodeDecision(bytes.Clone(value))
+		t.decide(slot, d)
+	}
+	if err != nil {
+		return fmt.Errorf("the record %x of a transaction: %w", key, err)
+	}
+	return nil
+}
+
+// Effects completes the evaluation of a step with the records to write. The table does not have
+// them yet, so the caller may still give up. The caller holds the lock of the log until [Table.Appended].
+func (t *Table) Effects(s *Step, x *execute.Execution) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	effects := x.Effects()
+	s.slots = nil
+	switch s.Kind {
+	case Lock, TryLock:
+		if own := t.intentOf(s); own != nil {
+			s.at, x.After = own.at, max(x.After, t.last)
+			break
+		}
+		s.slots = []uint32{free(t.intents, 0, func(i *intent) bool { return i == nil })}
+		effects = append(effects, effect.Effect{Kind: effect.Set, Key: recordKey(IntentSpace, s.slots[0]), Value: (&Intent{s.id, s.Request.Keys}).encode()})
+	case Finish:
+		slot := slices.IndexFunc(t.intents, func(i *intent) bool { return i != nil && i.at == s.at })
+		if slot < 0 {
+			x.After = t.last // an earlier Finish may not be committed yet
+			break
+		}
+		s.slots = []uint32{uint32(slot)}
+		effects = append(slices.Clip(s.effects), effect.Effect{Kind: effect.Delete, Key: recordKey(IntentSpace, uint32(slot))})
+	case Inquire:
+		s.yes = !t.isRunning(s.id) && !t.owes(s.id, s.at)
+		x.After = t.last // the keys that a transaction has only read stay locked until its commit
+	case Drain:
+		s.at = t.drainedPause(s.owner)
+	case Resume:
+		s.yes, s.at = t.resume(s.owner, s.at), t.decided
+	case Decide:
+		effects = t.decisionEffects(s, effects)
+	case Forget:
+		effects = t.forgetEffects(s)
+	default:
+	}
+	x.SetEffects(effects)
+}
+
+// decisionEffects replaces the effects for other partitions by the decision that has them.
+func (t *Table) decisionEffects(s *Step, all []effect.Effect) (own []effect.Effect) {
+	s.shares = nil
+	for _, o := range all {
+		_, name, _ := command.SplitKey(o.Key)
+		remote := s.Request.Remote[string(name)]
+		if remote == nil {
+			own = append(own, o)
+			continue
+		}
+		i := slices.IndexFunc(s.shares, func(s share) bool { return s.partition == remote.Partition })
+		if i < 0 {
+			i, s.shares = len(s.shares), append(s.shares, share{partition: remote.Partition, intent: remote.Version})
+		}
+		o.Version = remote.Version
+		s.shares[i].effects = append(s.shares[i].effects, o)
+	}
+	if len(s.shares) == 0 || !t.isRunning(s.id) { // a reader has no locks, and starts again with them
+		return own
+	}
+	s.slots = []uint32{free(t.decisions, 1, func(d *decision) bool { return d == nil || d.spent() })}
+	record := encodeDecision(s.id, s.shares)
+	// The decision may outlive the memory of the request.
+	_, s.shares, _ = decodeDecision(record)
+	return append(own, effect.Effect{Kind: effect.Set, Key: recordKey(DecisionSpace, s.slots[0]), Value: record})
+}
+
+func (t *Table) forgetEffects(s *Step) (effects []effect.Effect) {
+	for slot, d := range t.decisions {
+		if d.spent() && len(effects) < maxForgotten {
+			s.slots = append(s.slots, uint32(slot))
+			effects = append(effects, effect.Effect{Kind: effect.Delete, Key: recordKey(DecisionSpace, uint32(slot))})
+		}
+	}
+	if len(effects) == 0 {
+		return nil
+	}
+	return append(effects, effect.Effect{Kind: effect.Set, Key: recordKey(DecisionSpace, 0), Version: t.decided})
+}
+
+// maxForgotten limits the deletions in one entry.
+const maxForgotten = 1024
+
+// Appended records that the effects of a step are in the log, and in p.
+func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.last, s.appended = at.LSN, true
+	for _, slot := range s.slots {
+		switch s.Kind {
+		case Lock, TryLock:
+			keys := make([][]byte, len(s.Request.Keys))
+			for i, key := range s.Request.Keys {
+				keys[i] = bytes.Clone(key)
+			}
+			s.at = at
+			t.lock(slot, Intent{s.id, keys}, at)
+		case Finish:
+			if len(s.effects) > 0 {
+				p.Placed(at.LSN) // the transaction is committed, so no read may miss its writes
+			}
+			t.unlock(slot)
+		case Decide:
+			t.decide(slot, &decision{s.id, at, slices.Clone(s.shares)})
+		case Forget:
+			t.decisions[slot] = nil
+		default:
+		}
+	}
+}
+
+func (t *Table) lock(slot uint32, i Intent, at partition.Position) {
+	held := &intent{i, at, t.ticks}
+	t.intents = put(t.intents, slot, held)
+	for _, key := range i.Keys {
+		t.locked[string(key)] = held
+	}
+	t.contended.Store(true)
+}
+
+func (t *Table) unlock(slot uint32) {
+	for _, key := range t.intents[slot].Keys {
+		delete(t.locked, string(key))
+		t.wake(key)
+	}
+	t.intents[slot] = nil
+	t.changed()
+}
+
+func (t *Table) decide(slot uint32, d *decision) {
+	t.decisions = put(t.decisions, slot, d)
+	t.noteDecision(d.at)
+}
+
+func (t *Table) noteDecision(at partition.Position) {
+	if t.decidedTick = t.ticks; at.LSN > t.decided.LSN {
+		t.decided = at
+	}
+}
+
+// intentOf returns the intent that an earlier attempt of the same step has stored, or nil.
+func (t *Table) intentOf(s *Step) *intent {
+	if len(s.Request.Keys) > 0 {
+		if i := t.locked[string(s.Request.Keys[0])]; i != nil && i.ID == s.id {
+			return i
+		}
+	}
+	return nil
+}
+
+func (t *Table) isRunning(id ID) bool { return id.Epoch == t.epoch && t.running[id.Seq] }
+
+// owes reports whether a decision has effects for an intent.
+func (t *Table) owes(id ID, intent partition.Position) bool {
+	return slices.ContainsFunc(t.decisions, func(d *decision) bool {
+		return d != nil && d.id == id && slices.ContainsFunc(d.shares, func(s share) bool { return s.intent == intent })
+	})
+}
+
+// free returns the lowest slot from first on that is unused.
+func free[T any](slots []T, first int, unused func(T) bool) uint32 {
+	if i := slices.IndexFunc(slots[first:], unused); i >= 0 {
+		return uint32(first + i)
+	}
+	return uint32(len(slots))
+}
+
+func put[T any](slots []*T, slot uint32, record *T) []*T {
+	for len(slots) <= int(slot) {
+		slots = append(slots, nil)
+	}
+	slots[slot] = record
+	return slots
+}

@@ -1,0 +1,51 @@
+// Package offline reads the data directory of a stopped node, and changes nothing.
+package offline
+
+import (
+	"bytes"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+)
+
+// Key is a key of a partition, as it is encoded for the log.
+type Key struct {
+	Partition uint32
+	Encoded   string
+}
+
+// Read returns the values in some key spaces, as they are after the last entry of the log. The
+// storage lacks the recent writes, so Read takes these from the log. dir is the directory of the store.
+func Read(dir string, spaces ...byte) (map[Key][]byte, error) {
+	values := map[Key][]byte{}
+	checkpoints, err := storage.Inspect(filepath.Join(dir, "data"), spaces, func(partition uint32, key, value []byte) {
+		values[Key{partition, string(key)}] = value
+	})
+	if err != nil {
+		return nil, err
+	}
+	stored := map[uint32]uint64{}
+	for partition, c := range checkpoints {
+		stored[partition] = c.LSN
+	}
+	return values, engine.ReplayLog(dir, stored, func(partition uint32, entry []byte) error {
+		decoded, err := effect.Decode(entry)
+		if err != nil {
+			return fmt.Errorf("the log of partition-%d: %w", partition, err)
+		}
+		for _, o := range decoded.Effects {
+			switch {
+			case !slices.Contains(spaces, o.Key[0]):
+			case o.Kind == effect.Delete:
+				delete(values, Key{partition, string(o.Key)})
+			default:
+				values[Key{partition, string(o.Key)}] = bytes.Clone(o.Value)
+			}
+		}
+		return nil
+	})
+}

@@ -1,0 +1,354 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"runtime/debug"
+
+	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/guard"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+)
+
+// Write is one operation, with the position of the log entry that contains it.
+type Write struct {
+	Op         effect.Effect
+	Epoch, LSN uint64
+}
+
+// Batch is a sequence of committed entries of one partition.
+type Batch struct {
+	Partition uint32
+	// Through is the position of the last entry, which may contain no write.
+	Through partition.Position
+	// Writes are the operations of all entries. Those on the same key are in log order,
+	// and may be missing if later ones replace them.
+	Writes []Write
+	// Then, unless nil, receives the checkpoint that the partition has after the
+	// batch. Apply sets it before it commits, so the checkpoint only counts if the
+	// batch has been applied.
+	Then *Checkpoint
+}
+
+// Apply writes the batches to disk, in few large transactions. When it returns,
+// reads see all of them. Concurrent calls run one after another. Apply keeps no
+// reference to the batches.
+//
+// A transaction contains whole batches, with the checkpoints after them. After a crash
+// or an error, some of the first batches may have been applied, as [Store.Checkpoint]
+// shows. The caller must not pass those again. The first batch of a partition without
+// data creates its data.
+//
+// Apply returns [ErrTooLarge] for a batch above [Store.Limits]. That error and
+// [ErrNoSpace] leave the store usable. If a commit fails, the
+// store stops with [ErrFailed]. Apply overwrites damaged data and reports the
+// damage, see [Store.Damaged]. It does not notice damage to recently written keys,
+// because it does not read those. It returns [ErrCorrupt] only for a partition
+// whose checkpoint is lost.
+func (s *Store) Apply(batches []Batch) error {
+	if err := s.begin(); err != nil {
+		return err
+	}
+	defer s.users.Done()
+	for i := range batches {
+		if err := checkPartition(batches[i].Partition); err != nil {
+			return err
+		}
+		if err := s.withoutCheckpoint(batches[i].Partition); err != nil {
+			return err
+		}
+	}
+	if err := s.checkSpace(); err != nil {
+		return err
+	}
+	s.writeLock <- struct{}{}
+	defer func() { <-s.writeLock }()
+	for len(batches) > 0 {
+		n, err := s.applySome(batches)
+		if err == nil {
+			batches = batches[n:]
+		} else if !errors.Is(err, ErrOutdated) {
+			return err
+		}
+	}
+	return nil
+}
+
+// applySome commits the first n batches, as many as fit into one transaction.
+func (s *Store) applySome(batches []Batch) (n int, err error) {
+	p := s.newPacker()
+	defer p.discard()
+	for ; n < len(batches); n++ {
+		if added, err := p.addBatch(&batches[n]); err != nil {
+			return 0, err
+		} else if !added {
+			break
+		}
+	}
+	return n, p.commit()
+}
+
+// packer fills transactions with entries. Its user must hold store.writeLock.
+type packer struct {
+	store *Store
+	era   guard.Era
+	txn   *badger.Txn
+	// bytes and count are the size of the transaction. checkpoints are the ones
+	// that it will write.
+	bytes       int64
+	count       int
+	checkpoints map[uint32]Checkpoint
+	uncommitted bool
+	// usage is the change in the usage of each generation.
+	usage map[generation]Usages
+	// added are the large values that the transaction uses, and replaced the ones
+	// that it no longer uses.
+	added, replaced []valuelog.Location
+	hasher
+}
+
+func (s *Store) newPacker() *packer {
+	return &packer{store: s, era: s.guard.Era(), txn: s.db.NewTransaction(true), checkpoints: make(map[uint32]Checkpoint), usage: make(map[generation]Usages)}
+}
+
+// discard drops the uncommitted transaction.
+func (p *packer) discard() {
+	if p.uncommitted {
+		p.store.recent.clear() // recent describes the data after the dropped transaction
+		p.store.unuse(p.added)
+	}
+	p.txn.Discard()
+}
+
+// entryOverhead is an upper bound of what Badger adds to the size of an entry's key
+// and value.
+const entryOverhead = 16
+
+// Cost returns an upper bound of the space that an operation takes in a transaction.
+func Cost(key, value int) int64 {
+	return int64(itemPrefix + key + entryOverhead + storedSize(value))
+}
+
+// Limits are the largest size and number of operations of a [Batch]. The size is the
+// sum of [Cost].
+type Limits struct {
+	Bytes int64
+	Count int
+}
+
+// Limits returns the limits of a batch.
+func (s *Store) Limits() Limits {
+	return Limits{s.db.MaxBatchSize()*9/10 - checkpointCost, int(s.db.MaxBatchCount()*9/10) - 1}
+}
+
+// CheckEntry returns [ErrTooLarge] if an entry with these operations is larger than
+// any that the store accepts. Large values count as a whole, so that entries are
+// limited in memory as well.
+func (s *Store) CheckEntry(effects []effect.Effect) error {
+	bytes := int64(0)
+	for i := range effects {
+		bytes += int64(itemPrefix + len(effects[i].Key) + entryOverhead + valueHeader + len(effects[i].Value))
+	}
+	return s.checkSize(bytes, len(effects))
+}
+
+// checkSize returns ErrTooLarge if the size exceeds that of a batch.
+func (s *Store) checkSize(bytes int64, count int) error {
+	if l := s.Limits(); bytes > l.Bytes || count > l.Count {
+		return fmt.Errorf("%w: %d bytes in %d keys, the limits are %d and %d", ErrTooLarge, bytes, count, l.Bytes, l.Count)
+	}
+	return nil
+}
+
+// checkpointCost is the size of a checkpoint in a transaction.
+const checkpointCost = 4 + 1 + 4 + checkpointBytes + entryOverhead
+
+// addBatch adds b to the transaction, if there is room.
+func (p *packer) addBatch(b *Batch) (added bool, err error) {
+	bytes, count := int64(0), len(b.Writes)
+	for i := range b.Writes {
+		bytes += Cost(len(b.Writes[i].Op.Key), len(b.Writes[i].Op.Value))
+	}
+	if err := p.store.checkSize(bytes, count); err != nil {
+		return false, fmt.Errorf("partition %d: %w", b.Partition, err)
+	}
+	bytes, count = bytes+checkpointCost, count+1
+	if l := p.store.Limits(); len(p.checkpoints) > 0 && (p.bytes+bytes > l.Bytes || p.count+count > l.Count) {
+		return false, nil
+	}
+	p.bytes, p.count = p.bytes+bytes, p.count+count
+	c := p.checkpoint(b.Partition)
+	g := generation{b.Partition, c.Generation}
+	for i := range b.Writes {
+		if err := p.write(g, &c.Sum, &b.Writes[i]); err != nil {
+			return false, err
+		}
+	}
+	c.Position = b.Through
+	p.checkpoints[b.Partition] = c
+	if b.Then != nil {
+		*b.Then = c
+	}
+	return true, nil
+}
+
+// checkpoint returns the partition's checkpoint as the transaction sees it.
+func (p *packer) checkpoint(partition uint32) Checkpoint {
+	if c, ok := p.checkpoints[partition]; ok {
+		return c
+	}
+	if c, ok := p.store.Checkpoint(partition); ok {
+		return c
+	}
+	return Checkpoint{Generation: p.store.newGeneration()}
+}
+
+func (s *Store) newGeneration() uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.nextGeneration++
+	return s.nextGeneration
+}
+
+// write adds w to the transaction and updates the partition's sum.
+func (p *packer) write(g generation, sum *Sum, w *Write) error {
+	key := g.key(w.Op.Key)
+	id := p.store.recent.fingerprint(key)
+	old, err := p.old(g, id, w.Op.Key)
+	if err != nil {
+		return fmt.Errorf("key %q of partition %d: %w", w.Op.Key, g.partition, err)
+	}
+	if old.found {
+		sum.remove(old.hash)
+	}
+	p.uncommitted = true
+	var left current
+	switch w.Op.Kind {
+	case effect.Set:
+		b, err := p.encode(g, w.Op.Key, Value{w.Op.Value, w.Epoch, w.LSN, w.Op.Expires})
+		if err != nil {
+			return err
+		}
+		left = p.describe(b, w.Op.Key)
+		sum.add(left.hash)
+		err = p.txn.Set(key, b)
+		if err != nil {
+			return fmt.Errorf("storage: apply entry %d of partition %d: %w", w.LSN, g.partition, err)
+		}
+	case effect.Delete:
+		if !old.found {
+			return nil
+		}
+		if err := p.txn.Delete(key); err != nil {
+			return fmt.Errorf("storage: apply entry %d of partition %d: %w", w.LSN, g.partition, err)
+		}
+	default:
+		return fmt.Errorf("storage: unknown operation %v", w.Op.Kind)
+	}
+	if old.at.Length > 0 {
+		p.replaced = append(p.replaced, old.at)
+	}
+	p.usage[g] = p.store.counting(p.store.counting(p.usage[g], 1, left.shape(w.Op.Key)), -1, old.shape(w.Op.Key))
+	p.store.recent.put(id, left)
+	return nil
+}
+
+// encode returns the stored form of v. It adds a large value to the value log.
+func (p *packer) encode(g generation, key []byte, v Value) (stored, error) {
+	b, err := appendValue(make([]byte, 0, storedSize(len(v.Data))), p.store.writer, g, key, v, valueCRC(g.partition, key, v))
+	if err != nil {
+		return nil, p.store.valueError(err)
+	}
+	if at := stored(b).location(); at.Length > 0 {
+		p.added = append(p.added, at)
+	}
+	return b, nil
+}
+
+// current describes the present item of a key, or its absence.
+type current struct {
+	hash  uint64
+	at    valuelog.Location // of a large value
+	found bool
+	// expires is set if the value has an expiry, and smallBytes is the size of a small value.
+	expires    bool
+	smallBytes uint8
+}
+
+func (h *hasher) describe(b stored, key []byte) current {
+	item := current{hash: h.hash(b, key), at: b.location(), found: true, expires: b.withoutData().Expires != 0}
+	if item.at.Length == 0 {
+		item.smallBytes = uint8(len(b) - valueHeader)
+	}
+	return item
+}
+
+// old returns the current item of the key, as the transaction sees it. id is the
+// fingerprint of the key.
+func (p *packer) old(g generation, id fingerprint, key []byte) (current, error) {
+	if item, known := p.store.recent.get(id); known {
+		return item, nil
+	}
+	item, err := p.read(g, key)
+	if errors.Is(err, ErrCorrupt) {
+		_ = p.store.notice(g, err)
+		return current{found: true}, nil
+	}
+	return item, err
+}
+
+func (p *packer) read(g generation, key []byte) (old current, err error) {
+	defer recovered(&err, debug.SetPanicOnFault(true))
+	item, err := p.txn.Get(g.key(key))
+	if errors.Is(err, badger.ErrKeyNotFound) {
+		return current{}, nil
+	}
+	if err != nil {
+		return current{}, err
+	}
+	err = item.Value(func(b []byte) error {
+		if err := stored(b).check(); err != nil {
+			return err
+		}
+		old = p.describe(b, key)
+		return nil
+	})
+	return old, err
+}
+
+// commit makes the transaction durable and visible to reads. It returns [ErrOutdated] if
+// what the transaction has read may be wrong.
+func (p *packer) commit() error {
+	if err := p.store.guard.Check(p.era); err != nil {
+		return err
+	}
+	for partition, c := range p.checkpoints {
+		if err := p.txn.Set(checkpointKey(partition), c.encode()); err != nil {
+			return p.store.fail("write a checkpoint", err)
+		}
+	}
+	if err := p.store.writer.Flush(); err != nil {
+		return p.store.valueError(err)
+	}
+	if err := p.store.guard.Write(p.txn.Commit); err != nil {
+		p.added = nil // they may be in use
+		return p.store.fail("commit", err)
+	}
+	p.uncommitted = false
+	s := p.store
+	s.mu.Lock()
+	before := len(s.checkpoints)
+	maps.Copy(s.checkpoints, p.checkpoints)
+	begun := len(s.checkpoints) > before
+	for g, change := range p.usage {
+		s.addUsage(g, change)
+	}
+	s.mu.Unlock()
+	s.publish(begun)
+	s.unuse(p.replaced)
+	return nil
+}

@@ -1,0 +1,86 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+
+	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
+)
+
+// Inspect calls visit for each item of a closed store whose key begins with one of the bytes in
+// spaces, and returns the checkpoints. It changes nothing in dir. visit may keep its arguments.
+func Inspect(dir string, spaces []byte, visit func(partition uint32, key, value []byte)) (_ map[uint32]Checkpoint, err error) {
+	defer recovered(&err, debug.SetPanicOnFault(true))
+	// After a crash, Badger opens a directory only to write. So it gets another one.
+	shadow, err := os.MkdirTemp("", "kvstore-inspect-")
+	if err != nil {
+		return nil, fmt.Errorf("storage: %w: set TMPDIR to a directory that can be written", err)
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(shadow)) }()
+	if err := fillShadow(shadow, dir); err != nil {
+		return nil, fmt.Errorf("storage: %w", err)
+	}
+	// Only a compaction would change the tables behind the links.
+	o := badgerOptions(Options{Dir: shadow, MemTableBytes: defaultMemTableBytes})
+	o.NumCompactors, o.NumLevelZeroTablesStall = 0, math.MaxInt
+	s := &Store{checkpoints: map[uint32]Checkpoint{}, damaged: map[uint32]damage{}}
+	if s.db, err = badger.Open(o); err != nil {
+		return nil, fmt.Errorf("storage: open %s: %w", dir, err)
+	}
+	defer func() { err = errors.Join(err, s.db.Close()) }()
+	if s.values, err = valuelog.Open(valuelog.Options{Dir: filepath.Join(dir, "values")}); err != nil {
+		return nil, fmt.Errorf("storage: %w", err)
+	}
+	defer func() { err = errors.Join(err, s.values.Close()) }()
+
+	return s.checkpoints, s.db.View(func(txn *badger.Txn) error {
+		it := txn.NewIterator(badger.IteratorOptions{})
+		defer it.Close()
+		if err := s.surveyCheckpoints(txn, it); err != nil {
+			return err
+		}
+		for partition, c := range s.checkpoints {
+			g := generation{partition, c.Generation}
+			for _, space := range spaces {
+				prefix := g.key([]byte{space})
+				for it.Seek(prefix); it.ValidForPrefix(prefix); it.Next() {
+					v, err := s.readItem(it.Item(), g)
+					if err != nil {
+						return err
+					}
+					visit(partition, it.Item().KeyCopy(nil)[itemPrefix:], v.Data)
+				}
+			}
+		}
+		return nil
+	})
+}
+
+// fillShadow gives shadow links to the tables of dir, and copies of the files that Badger changes.
+func fillShadow(shadow, dir string) error {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return err
+	}
+	files, err := os.ReadDir(dir)
+	for i := 0; i < len(files) && err == nil; i++ {
+		name := files[i].Name()
+		from, to := filepath.Join(dir, name), filepath.Join(shadow, name)
+		switch kind := filepath.Ext(name); {
+		case kind == ".sst":
+			err = os.Symlink(from, to)
+		case kind == ".mem" || name == badger.ManifestFilename:
+			var content []byte
+			if content, err = os.ReadFile(from); len(content) > 0 && err == nil { // see prepareDir
+				err = os.WriteFile(to, content, 0o600)
+			}
+		}
+	}
+	return err
+}

@@ -1,0 +1,480 @@
+// Package storage keeps the committed data of a node's partitions in Badger. It is
+// the only package that imports Badger.
+//
+// The store receives only committed operations, so it never has to undo any. It
+// writes them in large transactions, together with the partition's [Checkpoint]. So
+// the data and the log position that they correspond to become durable together.
+// After a crash, the log is replayed from the checkpoint.
+//
+// The data of a partition are stored under a generation, a number that the store
+// never reuses. A reload ([Store.Load]) fills a new generation and switches to it
+// in one transaction. The old generation is deleted in the background at a limited
+// rate.
+//
+// Badger does not detect all damage: a key with a flipped bit looks absent.
+// Therefore every value has a checksum that covers its key. Every checkpoint has
+// the number of keys and a digest of all items, which a [Snapshot] verifies at its
+// end. A background goroutine verifies all data in this way, at a low rate.
+// [Store.Damaged] reports damaged partitions. The other partitions are not
+// affected.
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"path/filepath"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+	"github.com/dgraph-io/badger/v4"
+	"golang.org/x/time/rate"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/guard"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
+)
+
+var (
+	// ErrFailed is wrapped by every error after a write has failed. The data of
+	// that write may or may not be durable, which only a new [Open] can tell.
+	ErrFailed = errors.New("storage: failed, nothing more is written")
+	// ErrCloseTimeout is returned by [Store.Close] if Badger does not close in
+	// time. No data are lost that the log still holds.
+	ErrCloseTimeout = errors.New("storage: Badger does not close: check that its directory is writable")
+	// ErrClosed is returned by methods of a closed store.
+	ErrClosed = errors.New("storage: closed")
+	// ErrNotFound is returned when the key does not exist or the partition has no
+	// data.
+	ErrNotFound = errors.New("storage: not found")
+	// ErrCorrupt is returned when data on disk are damaged. The partition must be
+	// copied from another replica.
+	ErrCorrupt = errors.New("storage: corrupt")
+	// ErrNoSpace is returned when free space is below [Options.ReserveBytes].
+	// Nothing was written, and the call may be repeated.
+	ErrNoSpace = errors.New("storage: free disk space is below the reserve")
+	// ErrTooLarge is returned for an entry or an item that does not fit into one
+	// transaction. Nothing was written.
+	ErrTooLarge = errors.New("storage: too large for one transaction")
+	// ErrOutdated is returned by a [ReadSnapshot] that cannot be read any more, because
+	// Badger's tables were repaired. A new one can.
+	ErrOutdated = guard.ErrOutdated
+	// ErrOtherStore is returned by [Open] if the directory belongs to another
+	// store.
+	ErrOtherStore = errors.New("storage: the directory belongs to another store")
+)
+
+const (
+	defaultMemTableBytes    = 16 << 20
+	minMemTableBytes        = 8 << 20
+	defaultReserveBytes     = 128 << 20
+	defaultCollectPerSecond = 20_000
+	defaultReclaimDelay     = 20 * time.Second
+
+	defaultScrubBytesPerSecond = 4 << 20
+	defaultScrubEvery          = 24 * time.Hour
+)
+
+// Options configure a [Store]. Dir and StoreID are required. For other fields, the
+// zero value selects the default.
+type Options struct {
+	// Dir is the directory for Badger's files, which must hold nothing else. It is
+	// created if absent.
+	Dir string
+	// StoreID is the identity of the disk. It is written to a new directory. Open
+	// rejects a directory with a different identity.
+	StoreID string
+	// MemTableBytes is the size of a Badger memtable. There are at most three, and
+	// each allocates about a third more than its size. Badger also holds buffers of
+	// a similar size for tables that are being built. Data are cached by the
+	// operating system only.
+	//
+	// An entry may take at most 13.5 % of MemTableBytes. Keys count twice, and each
+	// operation adds about 60 bytes. That limits a batch of commands, or with the
+	// minimum of 8 MiB, a value to just below 1 MiB. Default 16 MiB.
+	MemTableBytes int64
+	// ReserveBytes is the minimum free space of the file system. Below it, writes
+	// are refused. Badger writes through mapped files, so a full disk would kill
+	// the process. Choose less than the free space at which the node refuses
+	// writes. Negative means no reserve. Default 128 MiB.
+	ReserveBytes int64
+	// ValueFileBytes is the maximum size of the files for large values, which are those of 64
+	// bytes or more. Default 128 MiB.
+	ValueFileBytes int64
+	// Free returns the free space of the file system that contains a directory, in
+	// bytes. Default: ask the operating system.
+	Free func(dir string) (uint64, error)
+	// CollectPerSecond is the maximum number of garbage keys to delete per second.
+	// Default 20000.
+	CollectPerSecond int
+	// ReclaimDelay is the minimum time between the last deletion of garbage and the
+	// attempt to reclaim its disk space, which rewrites all tables. Up to twice as
+	// much is added at random. Default 20 seconds.
+	ReclaimDelay time.Duration
+	// ScrubBytesPerSecond is the rate at which all data are verified in the
+	// background. Negative disables that, and only [Store.Scrub] verifies data.
+	// Default 4 MiB.
+	ScrubBytesPerSecond int
+	// ScrubEvery is the interval between the starts of two verifications. Default
+	// 24 hours.
+	ScrubEvery time.Duration
+	// CountBelow selects the keys that [Usages] describe: those that sort below it.
+	CountBelow []byte
+	// OnDamage is called when the data of a partition are found to be damaged, once
+	// until the data are replaced. It is not called for damage that was recorded
+	// before Open: see [Store.DamagedPartitions]. All calls come from one
+	// goroutine. Default none.
+	OnDamage func(partition uint32, cause error)
+	// Logger receives the messages of the store and of Badger. Default none.
+	Logger *slog.Logger
+}
+
+func (o Options) withDefaults() (Options, error) {
+	if o.Dir == "" {
+		return o, errors.New("storage: Options.Dir is empty: set the data directory")
+	}
+	if o.StoreID == "" {
+		return o, errors.New("storage: Options.StoreID is empty: set the identity of the store")
+	}
+	if o.MemTableBytes == 0 {
+		o.MemTableBytes = defaultMemTableBytes
+	}
+	if o.MemTableBytes < minMemTableBytes || o.MemTableBytes > 1<<30 {
+		return o, fmt.Errorf("storage: Options.MemTableBytes is %d: choose 8 MiB to 1 GiB", o.MemTableBytes)
+	}
+	if o.ReserveBytes == 0 {
+		o.ReserveBytes = defaultReserveBytes
+	}
+	if o.Free == nil {
+		o.Free = durable.OS.Free
+	}
+	if o.CollectPerSecond == 0 {
+		o.CollectPerSecond = defaultCollectPerSecond
+	}
+	if o.CollectPerSecond < 0 {
+		return o, fmt.Errorf("storage: Options.CollectPerSecond is %d: it must be positive", o.CollectPerSecond)
+	}
+	if o.ReclaimDelay == 0 {
+		o.ReclaimDelay = defaultReclaimDelay
+	}
+	if o.ReclaimDelay < 0 {
+		return o, fmt.Errorf("storage: Options.ReclaimDelay is %v: it must be positive", o.ReclaimDelay)
+	}
+	if o.ScrubBytesPerSecond == 0 {
+		o.ScrubBytesPerSecond = defaultScrubBytesPerSecond
+	}
+	if o.ScrubEvery == 0 {
+		o.ScrubEvery = defaultScrubEvery
+	}
+	if o.ScrubEvery < 0 {
+		return o, fmt.Errorf("storage: Options.ScrubEvery is %v: it must be positive", o.ScrubEvery)
+	}
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	return o, nil
+}
+
+// Store is an open store. Its methods may be called concurrently.
+type Store struct {
+	opts  Options
+	db    *badger.DB
+	guard *guard.Guard
+	view  atomic.Pointer[view]
+	// unchecked is set if a compaction before the start may have lost keys.
+	unchecked bool
+
+	// writeLock is a lock for changes to checkpoints, which is held during commits. A
+	// goroutine holds it while its token is in the channel. Reads do not need it.
+	writeLock chan struct{}
+	recent    *recent
+
+	mu             sync.Mutex
+	failed         error
+	closing        bool
+	checkpoints    map[uint32]Checkpoint
+	nextGeneration uint64
+	garbage        []generation
+	damaged        map[uint32]damage
+	// tallies have the usage of the generations that are current or being loaded.
+	tallies map[generation]tally
+	// loads are the unfinished loads, by partition.
+	loads map[uint32]*load
+	// readers has each open Snapshot and ReadSnapshot. opened counts all that were
+	// ever opened.
+	readers map[any]reader
+	opened  uint64
+	// deletedAt is the value of opened at the last deletion of garbage. collecting
+	// is true while garbage is being deleted.
+	deletedAt  uint64
+	collecting bool
+	// users counts the calls in progress, the open snapshots and the open loaders.
+	users sync.WaitGroup
+
+	// values are the large values. The holder of writeLock uses the writer.
+	values *valuelog.Log
+	writer *valuelog.Writer
+
+	// The background goroutines, and the channels that wake them.
+	stop       context.CancelFunc
+	background sync.WaitGroup
+	collect    chan struct{}
+	noticed    chan struct{}
+	unused     chan struct{}
+	// counted is closed after the census, and broken when the store has failed.
+	counted, broken chan struct{}
+
+	collectLimit      *rate.Limiter
+	paddingLimit      *rate.Limiter
+	deleted, reclaims atomic.Uint64
+	// unreclaimed are the deleted generations that may still take space, and
+	// deletedBytes is about how much they take. Only the collector uses them.
+	unreclaimed  []generation
+	deletedBytes int64
+	flattening   sync.WaitGroup
+	// passed counts the deleted keys that iterators have returned since the tables were rewritten.
+	passed atomic.Uint64
+
+	scrubLimit       *rate.Limiter
+	verifyLimit      *rate.Limiter
+	scrubbed, passes atomic.Uint64
+
+	// closed is closed after Badger is. Close waits for it, for at most
+	// closeTimeout.
+	closed       chan struct{}
+	closeTimeout time.Duration
+}
+
+// closeTimeout is the default limit for closing Badger. It leaves ample time to
+// write the memtables to a busy disk.
+const closeTimeout = 15 * time.Second
+
+// pageCache returns how much memory the page cache can have: half of what the container, or
+// else the machine, has.
+func pageCache() int64 {
+	memory, err := memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)()
+	if err != nil {
+		return 0
+	}
+	return int64(memory / 2)
+}
+
+// Open opens the store in opts.Dir, or creates it. It returns [ErrOtherStore] if
+// the directory belongs to another store, and [ErrNoSpace] if opening it could fill
+// the disk.
+//
+// If the checkpoint of a partition is damaged or missing, the partition counts as
+// damaged, see [Store.Damaged]. Generations that a crash left behind are deleted in
+// the background.
+func Open(opts Options) (_ *Store, err error) {
+	opts, err = opts.withDefaults()
+	if err != nil {
+		return nil, err
+	}
+	if err := prepareDir(opts); err != nil {
+		return nil, err
+	}
+	if err := checkValuesHaveKeys(opts.Dir); err != nil {
+		return nil, err
+	}
+	compactions := guard.New(opts.Dir, opts.Logger)
+	if err := compactions.CheckManifest(); err != nil {
+		return nil, fmt.Errorf("storage: %w", err)
+	}
+	values, err := valuelog.Open(valuelog.Options{Dir: filepath.Join(opts.Dir, "values"), FileBytes: opts.ValueFileBytes, CacheBytes: pageCache()})
+	if err != nil {
+		return nil, fmt.Errorf("storage: %w", err)
+	}
+	db, err := badger.Open(badgerOptions(opts).WithLogger(compactions))
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("storage: open %s: %w", opts.Dir, err), values.Close())
+	}
+	s := &Store{
+		opts:      opts,
+		db:        db,
+		guard:     compactions,
+		values:    values,
+		writer:    values.NewWriter(),
+		writeLock: make(chan struct{}, 1),
+		recent:    newRecent(recentSets),
+		damaged:   make(map[uint32]damage),
+		loads:     make(map[uint32]*load),
+		tallies:   make(map[generation]tally),
+
+		readers: make(map[any]reader),
+		counted: make(chan struct{}),
+		broken:  make(chan struct{}),
+		collect: make(chan struct{}, 1),
+		noticed: make(chan struct{}, 1),
+		unused:  make(chan struct{}, 1),
+		closed:  make(chan struct{}),
+
+		closeTimeout: closeTimeout,
+
+		collectLimit: rate.NewLimiter(0, collectBatch),
+		paddingLimit: rate.NewLimiter(paddingBytesPerSecond, inlineLimit),
+		scrubLimit:   rate.NewLimiter(rate.Inf, scrubStep),
+		verifyLimit:  rate.NewLimiter(verifyBytesPerSecond, scrubStep),
+	}
+	for _, warning := range s.Warnings() {
+		opts.Logger.Error(warning)
+	}
+	s.SetCollectRate(opts.CollectPerSecond)
+	if opts.ScrubBytesPerSecond > 0 {
+		s.scrubLimit.SetLimit(rate.Limit(opts.ScrubBytesPerSecond))
+	}
+	s.unchecked = s.guard.Pause()
+	err = s.identify()
+	if err == nil {
+		err = s.survey()
+	}
+	if errors.Is(err, ErrCorrupt) {
+		err = fmt.Errorf("%w; a table in %s is damaged: put it back, or remove the whole data directory so that the node copies its data from the others", err, opts.Dir)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.closeFiles())
+	}
+	s.publish(true)
+	ctx, cancel := context.WithCancel(context.Background())
+	s.stop = cancel
+	s.takeCensus(ctx)
+	s.guardCompactions()
+	s.background.Go(func() { s.collectGarbage(ctx) })
+	s.background.Go(func() { s.scrubAgain(ctx) })
+	s.background.Go(func() { s.reportDamage(ctx) })
+	s.background.Go(func() { s.collectValues(ctx) })
+	return s, nil
+}
+
+// Close waits for calls in progress and for all open snapshots and loaders, and then
+// closes Badger. If the store has failed, Close returns that error. A second Close
+// returns [ErrClosed].
+//
+// If Badger does not close in time, for example because its directory is not
+// writable, Close returns [ErrCloseTimeout], and Badger keeps trying in the
+// background. If there is too little space for Badger's memtables, Close leaves
+// Badger open until the process ends, and returns [ErrNoSpace].
+func (s *Store) Close() error {
+	s.mu.Lock()
+	if s.closing {
+		s.mu.Unlock()
+		return ErrClosed
+	}
+	s.closing = true
+	failed := s.failed
+	s.mu.Unlock()
+
+	s.stop()
+	s.background.Wait()
+	s.users.Wait()
+	last := s.view.Swap(nil)
+	last.release()
+	<-last.gone
+	free, err := s.Free()
+	if err == nil && free < maxMemtables*uint64(s.opts.MemTableBytes) {
+		return errors.Join(failed, fmt.Errorf("%w: %d bytes are free in %s; the memtables stay there for the next start, and nothing is lost",
+			ErrNoSpace, free, s.opts.Dir))
+	}
+	go func() {
+		defer close(s.closed)
+		s.flattening.Wait()
+		err = s.closeFiles()
+	}()
+	timeout := time.NewTimer(s.closeTimeout)
+	defer timeout.Stop()
+	select {
+	case <-s.closed:
+		return errors.Join(failed, err)
+	case <-timeout.C:
+		return errors.Join(failed, ErrCloseTimeout)
+	}
+}
+
+// begin registers a call or an object that uses Badger. Close waits for it until
+// the caller calls s.users.Done.
+func (s *Store) begin() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.failed != nil {
+		return s.failed
+	}
+	if s.closing {
+		return ErrClosed
+	}
+	s.users.Add(1)
+	return nil
+}
+
+// fail stops the store for good and returns the error to report.
+func (s *Store) fail(doing string, err error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.failed == nil {
+		s.failed = fmt.Errorf("%w: %s: %w", ErrFailed, doing, err)
+		s.opts.Logger.Error("the store failed; the node must stop and recover it", "dir", s.opts.Dir, "error", s.failed)
+		close(s.broken)
+	}
+	return s.failed
+}
+
+// AwaitFailure returns the error with which the store has failed, also in the background.
+// It returns nil if the context ends first.
+func (s *Store) AwaitFailure(ctx context.Context) error {
+	select {
+	case <-s.broken:
+		return s.failed
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+// Checkpoint returns the checkpoint of a partition. ok is false if there is none.
+func (s *Store) Checkpoint(partition uint32) (c Checkpoint, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	c, ok = s.checkpoints[partition]
+	return c, ok
+}
+
+// Checkpoints returns the checkpoints of all partitions with data.
+func (s *Store) Checkpoints() map[uint32]Checkpoint {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return maps.Clone(s.checkpoints)
+}
+
+func signal(slot chan struct{}) {
+	select {
+	case slot <- struct{}{}:
+	default:
+	}
+}
+
+// Free returns the free space of the store's file system, in bytes.
+func (s *Store) Free() (uint64, error) {
+	free, err := s.opts.Free(s.opts.Dir)
+	if err != nil {
+		return 0, fmt.Errorf("storage: free space of %s: %w", s.opts.Dir, err)
+	}
+	return free, nil
+}
+
+// checkSpace returns ErrNoSpace if free space is below the reserve.
+func (s *Store) checkSpace() error {
+	if s.opts.ReserveBytes < 0 {
+		return nil
+	}
+	free, err := s.Free()
+	if err != nil {
+		return err
+	}
+	if free < uint64(s.opts.ReserveBytes) {
+		return fmt.Errorf("%w: %d bytes are free in %s, the reserve is %d: free space or lower Options.ReserveBytes",
+			ErrNoSpace, free, s.opts.Dir, s.opts.ReserveBytes)
+	}
+	return nil
+}

@@ -1,0 +1,222 @@
+package valuelog
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+)
+
+// Use records that the value at the location is in use. The log knows that already for
+// values that were added since it was opened. Use reports whether the location exists.
+func (l *Log) Use(at Location) (exists bool) { return l.change(at, true) }
+
+// Unuse records that the value at the location is not in use any more. Both calls can
+// come in any order, while the values are being counted. Afterwards, Unuse ignores a value
+// that is not in use, so that damaged keys cannot release the values of others.
+func (l *Log) Unuse(at Location) { l.change(at, false) }
+
+func (l *Log) change(at Location, use bool) (exists bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	f := l.files[at.File]
+	if f == nil {
+		l.missing[at.File] = true
+		return false
+	}
+	word, bit := f.start(at)
+	switch {
+	case use:
+		f.used += int64(at.Length)
+	case l.counting || *word&bit != 0:
+		f.used -= int64(at.Length)
+	default:
+		bit = 0
+	}
+	*word ^= bit
+	return int64(at.Offset)+int64(at.Length) <= f.size
+}
+
+// start returns the bit for the record at the location.
+func (f *file) start(at Location) (word *uint64, bit uint64) {
+	bits, n := &f.short, int(at.Offset/MinValue)
+	if at.Length >= longRecord {
+		bits, n = &f.long, int(at.Offset/longRecord)
+	}
+	if missing := n/64 + 1 - len(*bits); missing > 0 {
+		*bits = append(*bits, make([]uint64, missing)...)
+	}
+	return &(*bits)[n/64], 1 << (n % 64)
+}
+
+// unused reports whether the file is complete, and has no value in use.
+func (f *file) unused() bool {
+	set := func(word uint64) bool { return word != 0 }
+	return f.written && f.used <= 0 && !slices.ContainsFunc(f.short, set) && !slices.ContainsFunc(f.long, set)
+}
+
+// uses reports whether the record at the location is in use.
+func (l *Log) uses(f *file, at Location) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	word, bit := f.start(at)
+	return *word&bit != 0
+}
+
+// Counted reports that the caller has called Use for all values that were in use when
+// the log was opened.
+func (l *Log) Counted() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.counting = false
+}
+
+// Newest returns the number of the newest file. Later files have higher numbers.
+func (l *Log) Newest() uint32 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.last
+}
+
+// Unused returns the files without a value in use. The caller removes them when
+// nothing reads them any more.
+func (l *Log) Unused() []uint32 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var all []uint32
+	for number, f := range l.files {
+		if !l.counting && f.unused() {
+			all = append(all, number)
+		}
+	}
+	return all
+}
+
+// Remove deletes a file.
+func (l *Log) Remove(number uint32) error {
+	l.mu.Lock()
+	f := l.files[number]
+	if f != nil {
+		l.size -= f.size
+		delete(l.files, number)
+	}
+	l.mu.Unlock()
+	if f == nil {
+		return nil
+	}
+	return errors.Join(durable.OS.Remove(f.name), f.Close())
+}
+
+// UnusedBytes returns the size of the files that [Log.Unused] returns.
+func (l *Log) UnusedBytes() (size int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, f := range l.files {
+		if !l.counting && f.unused() {
+			size += f.size
+		}
+	}
+	return size
+}
+
+// UsedBytes returns the size of the records in use in a file.
+func (l *Log) UsedBytes(number uint32) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if f := l.files[number]; f != nil {
+		return f.used
+	}
+	return 0
+}
+
+// Pressure says how urgently disk space is needed.
+type Pressure int
+
+const (
+	// Ample lets the files take twice the space of their values together.
+	Ample Pressure = iota
+	// Scarce lets each file take twice the space of its values.
+	Scarce
+	// Tight lets a tenth of each file be unused.
+	Tight
+)
+
+// minFileBytes is the size of the files of a log with few values.
+const minFileBytes = 16 << 20
+
+// fileBytes returns the size of a new file. Space is freed and kept in whole files, so a
+// file takes at most an eighth of the values. The caller holds l.mu.
+func (l *Log) fileBytes() int64 {
+	return min(max(l.used()/8, minFileBytes), l.opts.FileBytes)
+}
+
+func (l *Log) used() (used int64) {
+	for _, f := range l.files {
+		used += f.used
+	}
+	return used
+}
+
+// Sparse returns a file whose remaining values should be moved to another one: the file
+// with the smallest share of values in use, if that is too small for the pressure. A file
+// below a quarter of the usual size counts as that large, so that small files are merged.
+//
+// While space is ample, there is no such file before all files together take more than
+// twice the space of their values, and half a file more. So values that change often
+// become unused before they are moved.
+func (l *Log) Sparse(pressure Pressure) (number uint32, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var size int64
+	usual, least := l.fileBytes(), 0.5
+	if pressure == Tight {
+		least = 0.9
+	}
+	for n, f := range l.files {
+		if f.written && f.used <= 0 {
+			size += f.size // it is removed when no snapshot shows its values
+			continue
+		}
+		nominal := max(f.size, usual/4)
+		size += nominal
+		if share := float64(f.used) / float64(nominal); f.written && share < least && (f.kept == 0 || f.used < f.kept/2) {
+			number, least, ok = n, share, true
+		}
+	}
+	return number, ok && !l.counting && (pressure != Ample || size > 2*l.used()+l.opts.FileBytes/2)
+}
+
+// leastUnused is the size of a file without used values that is worth deleting.
+const leastUnused = 1 << 20
+
+// Wasteful reports whether a file that a Writer still adds to consists mostly of unused
+// values, or to a tenth if space is tight. Its space only comes back after [Writer.Close].
+// Small files do not count, because each new one costs time.
+func (l *Log) Wasteful(pressure Pressure) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, f := range l.files {
+		unused := f.size - f.used
+		if !f.written && (unused > max(f.used, l.opts.FileBytes/4) || unused >= leastUnused && (f.used <= 0 || pressure == Tight && unused > f.size/10)) {
+			return true
+		}
+	}
+	return false
+}
+
+// Kept records that the remaining values of a file cannot be moved now. The file counts
+// as sparse again when less than half of them are in use.
+func (l *Log) Kept(number uint32) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if f := l.files[number]; f != nil {
+		f.kept = f.used
+	}
+}
+
+// Sizes returns the size of all files, and of the records in use.
+func (l *Log) Sizes() (size, used int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.size, l.used()
+}

@@ -1,0 +1,167 @@
+package valuelog
+
+import (
+	"fmt"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+)
+
+// Writer adds values to the log, in files that no other Writer uses. Only one
+// goroutine may use it at a time.
+type Writer struct {
+	log    *Log
+	file   *file
+	number uint32
+	// limit is the size from which the file takes no more records.
+	limit int64
+	// buf has the bytes of the file from offset on that are not written yet. Those
+	// before durable are on disk.
+	buf             []byte
+	offset, durable int64
+	// short is set if a record in buf is shorter than longRecord.
+	short bool
+}
+
+// NewWriter returns a Writer, which creates a file when the first value is added.
+func (l *Log) NewWriter() *Writer { return &Writer{log: l} }
+
+// Add adds a value of at least [MinValue] bytes, which counts as in use. It may be read
+// after Flush.
+func (w *Writer) Add(key, value []byte) (Location, error) {
+	length := recordHeader + int64(len(key)) + int64(len(value))
+	if w.file != nil && w.position()+length > w.limit {
+		if err := w.Close(); err != nil {
+			return Location{}, err
+		}
+	}
+	if w.file == nil {
+		if err := w.create(); err != nil {
+			return Location{}, err
+		}
+	}
+	if rest := untilBlock(w.position()); rest < recordHeader {
+		if err := w.write(make([]byte, rest)); err != nil {
+			return Location{}, err
+		}
+	}
+	at := Location{w.number, uint32(w.position()), uint32(length)}
+	w.short = w.short || length < longRecord
+	header := appendHeader(make([]byte, 0, recordHeader+len(key)), key, len(value))
+	if err := w.write(header); err != nil {
+		return Location{}, err
+	}
+	if err := w.write(value); err != nil {
+		return Location{}, err
+	}
+	w.log.Use(at)
+	return at, nil
+}
+
+func (w *Writer) position() int64 { return w.offset + int64(len(w.buf)) }
+
+func (w *Writer) create() error {
+	l := w.log
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for l.missing[l.last+1] {
+		l.last++
+	}
+	w.limit = l.fileBytes()
+	f, err := l.open(l.last+1, true)
+	if err == nil {
+		err = durable.OS.SyncDir(l.opts.Dir)
+		f.written = err != nil // so that it is removed
+	}
+	if err != nil {
+		return fmt.Errorf("valuelog: %w", err)
+	}
+	w.file, w.number, w.offset, w.durable = f, l.last, 0, 0
+	if w.buf == nil {
+		w.buf = durable.Buffer(writeBytes)
+	}
+	return nil
+}
+
+// write appends b to the buffer, and writes the buffer to the file whenever it is
+// full.
+func (w *Writer) write(b []byte) error {
+	for len(b) > 0 {
+		n := min(len(b), writeBytes-len(w.buf))
+		w.buf, b = append(w.buf, b[:n]...), b[n:]
+		if len(w.buf) == writeBytes {
+			if err := w.writeBuffer(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// writeBuffer writes buf to the file. Only long records bypass the page cache. For short
+// ones, it is cheaper to keep them there than to read each from the disk.
+func (w *Writer) writeBuffer() error {
+	var err error
+	if w.short {
+		_, err = w.file.WriteAt(w.buf, w.offset)
+	} else {
+		err = w.file.WriteDirect(w.buf, w.offset)
+	}
+	w.short = false
+	w.offset += int64(len(w.buf))
+	w.buf = w.buf[:0]
+	return w.ended(err)
+}
+
+// ended ends the file if writing has failed, because the Writer cannot know what it
+// contains.
+func (w *Writer) ended(err error) error {
+	if err != nil {
+		err = fmt.Errorf("valuelog: write %s: %w", w.file.name, err)
+		w.end()
+	}
+	return err
+}
+
+// Flush makes all added values durable. If Add or Flush fails, the values that were
+// added since the last successful Flush are lost. The Writer can still be used.
+func (w *Writer) Flush() error {
+	if w.file == nil || w.position() == w.durable {
+		return nil
+	}
+	if len(w.buf) > 0 {
+		if rest := untilBlock(int64(len(w.buf))); rest < blockBytes {
+			w.buf = append(w.buf, make([]byte, rest)...)
+		}
+		if err := w.writeBuffer(); err != nil {
+			return err
+		}
+	}
+	if err := w.ended(w.file.Sync()); err != nil {
+		return err
+	}
+	w.durable = w.offset
+	w.log.mu.Lock()
+	defer w.log.mu.Unlock()
+	w.log.resize(w.file, w.durable)
+	return nil
+}
+
+// Close flushes the Writer and ends its file. A later Add creates another one.
+func (w *Writer) Close() error {
+	if w.file == nil {
+		return nil
+	}
+	if err := w.Flush(); err != nil {
+		return err
+	}
+	w.end()
+	return nil
+}
+
+// end ends the file.
+func (w *Writer) end() {
+	w.log.mu.Lock()
+	defer w.log.mu.Unlock()
+	w.file.written = true
+	w.file, w.buf = nil, w.buf[:0]
+}

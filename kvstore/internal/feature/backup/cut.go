@@ -1,0 +1,140 @@
+// Package backup lets a backup keep transactions whole. A cut is a position in the log of each
+// partition, at which no transaction is half done. A backup copies each partition at another
+// moment, and then applies the changes in its log up to one cut.
+//
+// The nodes keep nothing for a backup. So any node serves any of its requests, also after a failover.
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// Node is the node on which a [Service] runs.
+type Node interface {
+	ID() string
+	Map() *clusterkit.Map
+	// Replica returns the node's replica of a partition, or nil. Its state is a scan.Replica.
+	Replica(id uint32) *engine.Replica
+	Route(ctx context.Context, part int) engine.Route
+	Retries(ctx context.Context) engine.Retries
+	NewClient() *engine.Client
+	// Clock reads the clock by which values expire.
+	Clock() uint64
+}
+
+// Transactions can pause the transactions across partitions.
+type Transactions interface {
+	// BetweenTransactions calls f while none of them is half done, and returns the [api.Cut.Mark].
+	BetweenTransactions(ctx context.Context, f func(context.Context) error) (mark string, err error)
+}
+
+// Service serves the cuts and changes of one node. Its errors are those of package api.
+type Service struct {
+	node         Node
+	transactions Transactions
+	client       *engine.Client
+	pacer        *pacer
+}
+
+// New returns the service of a node. The caller must close it.
+func New(n Node, t Transactions) *Service {
+	return &Service{node: n, transactions: t, client: n.NewClient(), pacer: newPacer()}
+}
+
+// Close closes idle connections to other nodes. All requests must have ended.
+func (s *Service) Close() { s.client.Close() }
+
+// cutTimeout is how long a request waits for a cut.
+const cutTimeout = 5 * time.Second
+
+var errNoMap = api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
+
+// Cut returns a cut that was taken during the call. The primary of the first partition takes all
+// cuts, so that one [pacer] limits the pauses of the whole cluster.
+func (s *Service) Cut(ctx context.Context) (c api.Cut, err error) {
+	ctx, cancel := context.WithTimeout(ctx, cutTimeout)
+	defer cancel()
+	m := s.node.Map()
+	if m == nil {
+		return c, errNoMap
+	}
+	if m.Protocol < protocol.Transactions {
+		return c, s.confirmOldProtocol(ctx)
+	}
+	route := s.node.Route(ctx, 0)
+	for route.Next() {
+		if route.Replica != nil {
+			c, err = s.cutHere(ctx)
+		} else {
+			err = s.post(ctx, route.Primary, cutPath, true, &c)
+		}
+		if err == nil {
+			return c, nil
+		}
+		route.Again(&engine.NotExecuted{Cause: err})
+	}
+	return api.Cut{}, api.Errorf(api.CodeUnavailable, "no cut between transactions was taken: %v", route.Err())
+}
+
+// cutHere takes a cut, or shares one with other callers.
+func (s *Service) cutHere(ctx context.Context) (api.Cut, error) {
+	// Transactions must not wait for a primary that is already known to be missing.
+	if _, _, err := s.heads(ctx); err != nil {
+		return api.Cut{}, err
+	}
+	return s.pacer.do(ctx, func() (c api.Cut, err error) {
+		c.Mark, err = s.transactions.BetweenTransactions(ctx, func(ctx context.Context) (err error) {
+			c.Positions, _, err = s.heads(ctx)
+			return err
+		})
+		return c, err
+	})
+}
+
+// confirmOldProtocol returns nil if no transaction across partitions has committed yet. The map of
+// this node cannot show that, because it may be outdated.
+func (s *Service) confirmOldProtocol(ctx context.Context) error {
+	retries := s.node.Retries(ctx)
+	for retries.Next() {
+		_, newest, err := s.heads(ctx)
+		switch {
+		case errors.Is(err, errOldProgram), err == nil && newest < protocol.Transactions:
+			return nil
+		case err == nil:
+			return api.Errorf(api.CodeUnavailable, "the cluster is changing its protocol: retry")
+		}
+		retries.Again(&engine.NotExecuted{Cause: err})
+	}
+	return api.Errorf(api.CodeUnavailable, "%v", retries.Err())
+}
+
+// heads returns the last committed position of each partition, and the newest protocol in the
+// maps of their primaries.
+func (s *Service) heads(ctx context.Context) (positions []api.LogPosition, newest int, err error) {
+	m := s.node.Map()
+	ranges := make([]api.LogRange, len(m.Partitions))
+	for i := range ranges {
+		ranges[i].Partition = i
+	}
+	answers, err := s.ask(ctx, byPrimary(m, ranges))
+	positions = make([]api.LogPosition, len(ranges))
+	for _, a := range answers {
+		newest = max(newest, a.Protocol)
+		for _, l := range a.Logs {
+			positions[l.Partition] = l.Reached
+		}
+	}
+	if i := slices.Index(positions, api.LogPosition{}); i >= 0 && err == nil {
+		err = fmt.Errorf("%s has no primary that serves", m.Partitions[i].ID)
+	}
+	return positions, newest, err
+}

@@ -1,0 +1,54 @@
+package backup
+
+import (
+	"context"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// After a cut, transactions run restFactor times as long as it took, within these bounds.
+const (
+	restFactor       = 9
+	minRest, maxRest = 100 * time.Millisecond, 3 * time.Second
+)
+
+// pacer takes one cut at a time, and rests between them. So no client can stall transactions by
+// asking for cuts. Callers that wait together share a cut, so none starves the others.
+type pacer struct {
+	// turn has one slot, and guards the other fields.
+	turn chan struct{}
+	// last is the last cut that has succeeded, and begun is when it began.
+	last  api.Cut
+	begun time.Time
+	// next is when the rest ends.
+	next time.Time
+}
+
+func newPacer() *pacer { return &pacer{turn: make(chan struct{}, 1)} }
+
+// do returns the result of a call of take, or of another caller's, that began after do.
+func (p *pacer) do(ctx context.Context, take func() (api.Cut, error)) (api.Cut, error) {
+	asked := time.Now()
+	select {
+	case p.turn <- struct{}{}:
+		defer func() { <-p.turn }()
+	case <-ctx.Done():
+		return api.Cut{}, ctx.Err()
+	}
+	if p.begun.After(asked) {
+		return p.last, nil
+	}
+	select {
+	case <-time.After(time.Until(p.next)):
+	case <-ctx.Done():
+		return api.Cut{}, ctx.Err()
+	}
+	begun := time.Now()
+	c, err := take()
+	p.next = time.Now().Add(min(max(minRest, restFactor*time.Since(begun)), maxRest))
+	if err == nil {
+		p.last, p.begun = c, begun
+	}
+	return c, err
+}

@@ -1,0 +1,139 @@
+// Package keyspace lists and counts the keys of the whole cluster, for the Redis commands
+// SCAN, KEYS, DBSIZE, RANDOMKEY and FLUSHALL. Each partition is read at its own instant.
+package keyspace
+
+import (
+	"cmp"
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
+)
+
+// One call of [Keyspace.Scan] stops after about maxScanKeys keys or maxScanBytes bytes of keys,
+// whatever its count. Empty pages also take time, so it reads at most as many pages as its
+// count, or minScanPages if that is more.
+const (
+	maxScanKeys  = 100_000
+	maxScanBytes = 4 << 20
+	minScanPages = 256
+)
+
+// randomAmong is the number of keys among which [Keyspace.Random] chooses.
+const randomAmong = 100
+
+// View selects the keys that a client sees.
+type View struct {
+	// Local selects only the partitions whose primary is this node.
+	Local bool
+	// Database is the selected one. [Keyspace.Each] also takes [api.AllDatabases].
+	Database int
+	// Prefixes are the user's rights. Without any, the user sees all keys.
+	Prefixes []string
+	// Timeout limits each request to the store. Default [engine.RouteTimeout].
+	Timeout time.Duration
+}
+
+func (v View) limit(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, cmp.Or(v.Timeout, engine.RouteTimeout))
+}
+
+// Node is the node on which a [Keyspace] runs.
+type Node interface {
+	ID() string
+	Map() *clusterkit.Map
+	// PartitionOfPrefix returns the partition of all keys with the prefix, or -1 if they may be
+	// in any. It returns an error if the node has no map.
+	PartitionOfPrefix(prefix []byte) (int, error)
+	// CountKeys returns the number of keys of a database in each partition that the node serves, or
+	// -1 for a partition that must be counted by a scan.
+	CountKeys(ctx context.Context, database int) map[int]int64
+	Retries(ctx context.Context) engine.Retries
+	NewClient() *engine.Client
+}
+
+// Store reads pages of keys from any partition.
+type Store interface {
+	Scan(ctx context.Context, req scan.Request) (api.ScanAnswer, error)
+}
+
+// Keyspace serves one node. Its methods may be called concurrently, and return errors of
+// package api. An empty or nil pattern matches no key.
+type Keyspace struct {
+	node    Node
+	store   Store
+	client  *engine.Client
+	cursors cursors
+}
+
+// New returns the keyspace of a node. Other nodes must reach its [Keyspace.Handler].
+func New(n Node, store Store) *Keyspace {
+	return &Keyspace{node: n, store: store, client: n.NewClient()}
+}
+
+// Close closes idle connections to other nodes.
+func (k *Keyspace) Close() { k.client.Close() }
+
+// Scan reads about count keys, and returns those that match the pattern. A scan begins with
+// the cursor 0, and is complete when next is 0. It returns every key that exists all the time
+// at least once. Cursors are below 2^53, and work on every node. If no node remembers a
+// cursor, the scan repeats the partition that it was in.
+func (k *Keyspace) Scan(ctx context.Context, v View, cursor uint64, pattern []byte, count int) (keys [][]byte, next uint64, err error) {
+	w, err := k.walk(v, pattern)
+	if err != nil {
+		return nil, 0, err
+	}
+	k.resume(ctx, w, cursor)
+	count = min(max(count, 1), maxScanKeys)
+	for pages := max(count, minScanPages); w.more(); pages-- {
+		if pages == 0 || w.keys >= count || w.bytes >= maxScanBytes {
+			return keys, k.suspend(w), nil
+		}
+		page, err := w.page(ctx, min(count-w.keys, api.MaxScanItems))
+		if err != nil {
+			return nil, 0, err
+		}
+		for _, item := range page {
+			keys = append(keys, item.Key)
+		}
+	}
+	return keys, 0, nil
+}
+
+// Each calls f with all keys that match the pattern, each once, until f returns an error.
+// A page has 1 to [api.MaxScanItems] keys of one partition, and f may keep it.
+func (k *Keyspace) Each(ctx context.Context, v View, pattern []byte, f func(page []api.ScanItem) error) error {
+	w, err := k.walk(v, pattern)
+	for err == nil && w.more() {
+		var page []api.ScanItem
+		if page, err = w.page(ctx, api.MaxScanItems); len(page) > 0 {
+			err = f(page)
+		}
+	}
+	return err
+}
+
+// Random returns one of the first keys of a random partition, or nil if there is no key.
+func (k *Keyspace) Random(ctx context.Context, v View) ([]byte, error) {
+	w, err := k.walk(v, everything)
+	if err != nil {
+		return nil, err
+	}
+	rand.Shuffle(len(w.prefixes), func(i, j int) { w.prefixes[i], w.prefixes[j] = w.prefixes[j], w.prefixes[i] })
+	for _, part := range rand.Perm(len(w.partitions)) {
+		for w.only(part); w.more(); {
+			page, err := w.page(ctx, randomAmong)
+			if err != nil {
+				return nil, err
+			}
+			if len(page) > 0 {
+				return page[rand.IntN(len(page))].Key, nil
+			}
+		}
+	}
+	return nil, nil
+}

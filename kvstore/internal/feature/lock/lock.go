@@ -1,0 +1,125 @@
+// Package lock implements locks with fencing tokens, and the queues of their waiters.
+//
+// A lock is a key that expires. Conditional writes of this key alone exclude other holders, and
+// their versions are the tokens. The primary of the key also keeps a queue in memory, which only
+// says when a waiter may try these writes. So a lost or wrong queue changes only the order.
+package lock
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+)
+
+// idlePeerConns is the number of unused connections that a node keeps to another.
+const idlePeerConns = 64
+
+// Locks serves the locks of the cluster on one node. Its errors are of package api.
+type Locks struct {
+	node     *node.Node
+	router   *node.Router
+	queues   *queues
+	openings openings
+	// peers has no limit of connections, because a waiter that waited for one would be passed over.
+	peers *http.Transport
+	// waiting counts the questions that wait, on this node or for another.
+	waiting atomic.Int64
+
+	// open ends with EndWaits, and running with Close.
+	open, running  context.Context
+	endWaits, stop context.CancelFunc
+	// inUse is held for reading by each request that can outlast its connection.
+	inUse     sync.RWMutex
+	following sync.WaitGroup
+}
+
+// New returns the locks of a node. The caller closes them before the router.
+func New(n *node.Node, router *node.Router) *Locks {
+	// Each waiter takes a connection, and the holder needs one to release the lock.
+	l := &Locks{node: n, router: router, queues: newQueues(connlimit.PerPort() * 3 / 4)}
+	l.peers = &http.Transport{DialContext: n.Dial, DisableCompression: true, MaxIdleConnsPerHost: idlePeerConns, IdleConnTimeout: time.Minute}
+	l.openings.byPartition = map[uint32]opening{}
+	l.running, l.stop = context.WithCancel(context.Background())
+	l.open, l.endWaits = context.WithCancel(l.running)
+	l.following.Go(func() { l.openings.follow(l.running, n.Changed) })
+	n.OnLockWritten(l.queues.written)
+	return l
+}
+
+// EndWaits ends all waits, now and in the future. Clients continue them on other nodes.
+func (l *Locks) EndWaits() { l.endWaits() }
+
+// Close interrupts the requests, and waits for them.
+func (l *Locks) Close() {
+	l.stop()
+	l.inUse.Lock()
+	defer l.inUse.Unlock()
+	l.following.Wait()
+	l.peers.CloseIdleConnections()
+}
+
+// enter locks l.inUse for reading, unless l is closed.
+func (l *Locks) enter() bool {
+	if l.inUse.RLock(); l.running.Err() == nil {
+		return true
+	}
+	l.inUse.RUnlock()
+	return false
+}
+
+// Get returns a lock that is held, or [api.ErrNotFound].
+func (l *Locks) Get(ctx context.Context, name string) (api.Lock, error) {
+	v, err := l.router.Get(ctx, node.Request{Key: key(name)})
+	token, notToken := strconv.ParseUint(string(v.Value), 10, 64)
+	if errors.Is(err, api.ErrNotFound) || err == nil && notToken != nil {
+		return api.Lock{}, api.Errorf(api.CodeNotFound, "the lock %q is free", name)
+	}
+	if err != nil {
+		return api.Lock{}, err
+	}
+	queue, err := l.ask(ctx, question{Action: actionCount, Name: []byte(name)})
+	return api.Lock{Name: name, Token: token, TTL: v.TTL, Waiters: queue.Waiters}, err
+}
+
+// Renew sets the time to live of a lock, in milliseconds, if the token still holds it.
+func (l *Locks) Renew(ctx context.Context, name string, token uint64, ttl int64, id *api.RequestID) error {
+	return l.ifHeld(ctx, name, token, id, api.Command{Op: api.OpExpire, TTL: ttl})
+}
+
+// Release releases a lock if the token still holds it.
+func (l *Locks) Release(ctx context.Context, name string, token uint64, id *api.RequestID) error {
+	return l.ifHeld(ctx, name, token, id, api.Command{Op: api.OpDelete})
+}
+
+func (l *Locks) ifHeld(ctx context.Context, name string, token uint64, id *api.RequestID, c api.Command) error {
+	c.Key = key(name)
+	_, err := l.execute(ctx, id, check(name, token), c)
+	if errors.Is(err, api.ErrConditionFailed) {
+		return api.Errorf(api.CodeConditionFailed, "the lock %q is no longer held with this token", name)
+	}
+	return err
+}
+
+// execute executes commands as a batch, and returns the result of the first one.
+func (l *Locks) execute(ctx context.Context, id *api.RequestID, commands ...api.Command) (api.Result, error) {
+	results, err := l.router.Execute(ctx, node.Request{}, api.Batch{ID: id, Commands: commands})
+	if err != nil {
+		return api.Result{}, err
+	}
+	return results[0], nil
+}
+
+func key(name string) []byte { return []byte(api.LockKey(name)) }
+
+// check returns a command that fails unless the token holds the lock.
+func check(name string, token uint64) api.Command {
+	return api.Command{Op: api.OpCheck, Key: key(name), Value: strconv.AppendUint(nil, token, 10)}
+}

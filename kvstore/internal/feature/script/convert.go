@@ -1,0 +1,155 @@
+package script
+
+import (
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/number"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// This file converts between replies and the values of Lua, by the rules of Redis 7.
+
+func (in *interpreter) list(items message.Args) sandbox.Value {
+	t := in.Table(len(items), 0)
+	for i, item := range items {
+		in.SetItem(t, i+1, in.String(item))
+	}
+	return t
+}
+
+// tagged returns a table with one field, which stands for a kind of reply.
+func (in *interpreter) tagged(name string, v sandbox.Value) sandbox.Value {
+	t := in.Table(0, 1)
+	in.Set(t, sandbox.String(name), v)
+	return t
+}
+
+// field returns a string in a table.
+func field(table sandbox.Value, name string) (string, bool) {
+	t, ok := table.(*sandbox.Table)
+	if !ok {
+		return "", false
+	}
+	text, ok := t.Get(sandbox.String(name)).(sandbox.String)
+	return string(text), ok
+}
+
+// value converts the reply of a command.
+func (in *interpreter) value(r *message.Reply) sandbox.Value {
+	switch r.Kind {
+	case message.Integer:
+		return sandbox.Number(r.Int)
+	case message.Bulk:
+		return in.String(r.Bytes)
+	case message.Status:
+		return in.tagged("ok", in.String(r.Bytes))
+	case message.Error:
+		return in.tagged("err", in.String(r.Bytes))
+	case message.Array:
+		t := in.Table(len(r.Items), 0)
+		for i := range r.Items {
+			in.SetItem(t, i+1, in.value(&r.Items[i]))
+		}
+		return t
+	}
+	if in.version3 {
+		return nil
+	}
+	return sandbox.Bool(false)
+}
+
+// answer converts the result of a script.
+func (in *interpreter) answer(v sandbox.Value) message.Reply {
+	a := answer{in, api.MaxAnswerBytes, in.script.MaxItems}
+	return a.reply(v, message.MaxDepth)
+}
+
+// answer has the room that is left for a reply.
+type answer struct {
+	*interpreter
+	bytes, items int
+}
+
+var errAnswer = command.ScriptError("ERR the reply of the script is too large, so it has written nothing: return at most %d bytes and %d items, in %d levels",
+	api.MaxAnswerBytes, message.MaxItems, message.MaxDepth)
+
+func (a *answer) text(kind message.Kind, text string) message.Reply {
+	if a.bytes -= len(text); a.bytes < 0 {
+		a.Abort(errAnswer)
+	}
+	a.Charge(len(text))
+	r := message.Reply{Kind: kind, Bytes: []byte(text)}
+	if kind != message.Bulk && kind != message.Text { // the others are single lines
+		for i, c := range r.Bytes {
+			if c == '\r' || c == '\n' {
+				r.Bytes[i] = ' '
+			}
+		}
+	}
+	return r
+}
+
+func (a *answer) reply(v sandbox.Value, levels int) message.Reply {
+	switch v := v.(type) {
+	case sandbox.String:
+		return a.text(message.Bulk, string(v))
+	case sandbox.Number:
+		return message.Number(number.Truncate(float64(v)))
+	case sandbox.Bool:
+		if a.version3 {
+			return message.Reply{Kind: message.Boolean, Int: message.Flag(bool(v)).Int}
+		} else if v {
+			return message.Number(1)
+		}
+	case *sandbox.Table:
+		return a.table(v, levels)
+	}
+	return message.Reply{}
+}
+
+func (a *answer) table(t *sandbox.Table, levels int) message.Reply {
+	if text, ok := field(t, "err"); ok {
+		return a.text(message.Error, strings.TrimPrefix(text, "-"))
+	}
+	if text, ok := field(t, "ok"); ok {
+		return a.text(message.Status, text)
+	}
+	if n, ok := t.Get(sandbox.String("double")).(sandbox.Number); ok {
+		return a.text(message.Double, number.Double(float64(n)))
+	}
+	if text, ok := field(t, "big_number"); ok {
+		return a.text(message.BigNumber, text)
+	}
+	if text, ok := field(t.Get(sandbox.String("verbatim_string")), "string"); ok {
+		return a.text(message.Text, text)
+	}
+	if levels == 0 {
+		a.Abort(errAnswer)
+	}
+	r := message.List()
+	add := func(v sandbox.Value) {
+		if a.items--; a.items < 0 {
+			a.Abort(errAnswer)
+		}
+		a.Charge(2 * message.Size(message.Reply{}))
+		r.Items = append(r.Items, a.reply(v, levels-1))
+	}
+	if fields, ok := t.Get(sandbox.String("map")).(*sandbox.Table); ok {
+		r.Kind = message.Map
+		a.Each(fields, func(key, value sandbox.Value) {
+			add(key)
+			add(value)
+		})
+	} else if members, ok := t.Get(sandbox.String("set")).(*sandbox.Table); ok {
+		r.Kind = message.Set
+		a.Each(members, func(key, _ sandbox.Value) { add(key) })
+	} else {
+		for i := 1; t.Item(i) != nil; i++ {
+			add(t.Item(i))
+		}
+	}
+	return r
+}

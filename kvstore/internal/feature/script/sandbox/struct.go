@@ -1,0 +1,174 @@
+package sandbox
+
+import (
+	"encoding/binary"
+	"iter"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/number"
+)
+
+// field is an item in a format of the library struct.
+type field struct {
+	letter      byte
+	size, align int
+	bigEndian   bool
+}
+
+// fieldSizes has the default size for each letter.
+var fieldSizes = map[byte]int{
+	'b': 1, 'B': 1, 'h': 2, 'H': 2, 'i': 4, 'I': 4, 'l': 8, 'L': 8, 'T': 8, 'f': 4, 'd': 8, 'x': 1, 'c': 1, 's': 0,
+	'!': 8, '<': 0, '>': 0, '=': 0, ' ': 0,
+}
+
+// fields returns the fields of the format in the first argument.
+func (m *Machine) fields(f *Frame) iter.Seq[field] {
+	return func(yield func(field) bool) {
+		item := field{align: 1}
+		for format := f.Text(1); format != ""; {
+			m.Step(1)
+			item.letter, format = format[0], format[1:]
+			size, known := fieldSizes[item.letter]
+			if rest := strings.TrimLeft(format, "0123456789"); len(rest) < len(format) && strings.IndexByte("iIc!", item.letter) >= 0 {
+				n, err := strconv.ParseInt(format[:len(format)-len(rest)], 10, 30)
+				size, format, known = int(n), rest, err == nil && (item.letter == 'c' || n > 0 && n <= 8)
+			}
+			if !known {
+				f.badArgument(1, "invalid format option '"+string(item.letter)+"'")
+			}
+			item.size = size
+			switch item.letter {
+			case ' ':
+			case '!':
+				item.align = size
+			case '<', '>', '=':
+				item.bigEndian = item.letter == '>'
+			default:
+				if !yield(item) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// padding returns the number of bytes before the field, if the last one ends at this offset.
+func (item field) padding(offset int) int {
+	if item.letter == 'c' || item.size == 0 {
+		return 0
+	}
+	unit := min(item.size, item.align)
+	return (unit - offset%unit) % unit
+}
+
+func (item field) encode(n float64) string {
+	bits := number.Unsigned(n)
+	switch item.letter {
+	case 'f':
+		bits = uint64(math.Float32bits(float32(n)))
+	case 'd':
+		bits = math.Float64bits(n)
+	}
+	b := binary.LittleEndian.AppendUint64(nil, bits)[:item.size]
+	if item.bigEndian {
+		slices.Reverse(b)
+	}
+	return string(b)
+}
+
+func (item field) decode(data string) Number {
+	var b [8]byte
+	if copy(b[:], data); item.bigEndian {
+		slices.Reverse(b[:item.size])
+	}
+	switch bits, unused := binary.LittleEndian.Uint64(b[:]), 64-8*item.size; {
+	case item.letter == 'f':
+		return Number(math.Float32frombits(uint32(bits)))
+	case item.letter == 'd':
+		return Number(math.Float64frombits(bits))
+	case inClass(item.letter, 'l'):
+		return Number(int64(bits<<unused) >> unused)
+	default:
+		return Number(bits)
+	}
+}
+
+func (m *Machine) packStruct(f *Frame) int {
+	b, arg := buffer{machine: m}, 1
+	for item := range m.fields(f) {
+		for range item.padding(len(b.bytes)) {
+			b.addByte(0)
+		}
+		switch arg++; item.letter {
+		case 'x':
+			b.addByte(0)
+			arg--
+		case 's':
+			b.add(f.Text(arg))
+			b.addByte(0)
+		case 'c':
+			s := f.Text(arg)
+			if len(s) < item.size {
+				f.badArgument(arg, "string too short")
+			} else if item.size > 0 {
+				s = s[:item.size]
+			}
+			b.add(s)
+		default:
+			b.add(item.encode(f.number(arg)))
+		}
+	}
+	return f.Push(b.value())
+}
+
+func (m *Machine) unpackStruct(f *Frame) int {
+	data, offset, args := f.Text(2), f.optional(3, 1)-1, f.Count()
+	if offset < 0 {
+		f.badArgument(3, "offset must be 1 or greater")
+	}
+	for item := range m.fields(f) {
+		offset += item.padding(offset)
+		switch {
+		case item.letter == 's':
+			item.size = 1 + strings.IndexByte(data[min(offset, len(data)):], 0)
+			if m.Step(item.size / bytesPerStep); item.size == 0 {
+				return f.Raise("unfinished string in data")
+			}
+		case item.size == 0: // the value before is the length
+			if _, ok := f.Get(f.Count()).(Number); !ok || f.Count() == args {
+				return f.Raise("format 'c0' needs a previous size")
+			}
+			item.size = f.integer(f.Count())
+			m.setTop(len(m.stack) - 1)
+		}
+		if item.size < 0 || offset+item.size > len(data) {
+			f.badArgument(2, "data string too short")
+		}
+		switch value := data[offset : offset+item.size]; item.letter {
+		case 'x':
+		case 's':
+			f.Push(String(value[:item.size-1]))
+		case 'c':
+			f.Push(String(value))
+		default:
+			f.Push(item.decode(value))
+		}
+		offset += item.size
+	}
+	f.Push(Number(offset + 1))
+	return f.Count() - args
+}
+
+func (m *Machine) sizeOfStruct(f *Frame) int {
+	size := 0
+	for item := range m.fields(f) {
+		if item.size == 0 {
+			f.badArgument(1, "options 'c0' and 's' have no fixed size")
+		}
+		size += item.padding(size) + item.size
+	}
+	return f.Push(Number(size))
+}

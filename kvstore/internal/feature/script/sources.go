@@ -1,0 +1,64 @@
+package script
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// sourceBytes limits the scripts of SCRIPT LOAD, and also those of EVAL.
+const sourceBytes = 8 << 20
+
+// Sources has the scripts that the clients of one node have sent, by their digests. Requests carry
+// the source, so a primary need not know it. It is safe for concurrent use.
+type Sources struct {
+	compiler compiler
+	// Clients that put values into their scripts would otherwise displace the loaded ones.
+	loaded, evaluated cache[[]byte]
+}
+
+// NewSources returns an empty set.
+func NewSources() *Sources {
+	return &Sources{newCompiler(), cache[[]byte]{limit: sourceBytes}, cache[[]byte]{limit: sourceBytes}}
+}
+
+// Load adds a script if it compiles, and returns its digest.
+func (s *Sources) Load(t *task.Task, deadline time.Time, source []byte) (digest string, err error) {
+	digest = digestOf(source)
+	if _, known := s.loaded.get([]byte(digest)); !known {
+		if _, err = s.compiler.compile(t, deadline, source); err == nil {
+			s.loaded.add(digest, bytes.Clone(source), len(source))
+		}
+	}
+	return digest, err
+}
+
+// Remember adds a script that a client is about to run.
+func (s *Sources) Remember(source []byte) {
+	if len(source) > sandbox.MaxSource {
+		return
+	}
+	digest := digestOf(source)
+	if _, known := s.Find([]byte(digest)); !known {
+		s.evaluated.add(digest, bytes.Clone(source), len(source))
+	}
+}
+
+// Find returns the script with a digest in any case. The caller must not change it.
+func (s *Sources) Find(digest []byte) (source []byte, ok bool) {
+	if bytes.ContainsAny(digest, "ABCDEF") {
+		digest = bytes.ToLower(digest)
+	}
+	if source, ok = s.loaded.get(digest); ok {
+		return source, true
+	}
+	return s.evaluated.get(digest)
+}
+
+// Flush removes all scripts.
+func (s *Sources) Flush() {
+	s.loaded.clear()
+	s.evaluated.clear()
+}

@@ -1,0 +1,109 @@
+// Package capacity measures what a node holds and what it has left: the keys and bytes of its
+// partitions, and its disk and memory. The metrics, the status and Redis's INFO all show these
+// figures. They are measured on request, so writes do not pay for them.
+package capacity
+
+import (
+	"fmt"
+	"runtime/metrics"
+	"sync/atomic"
+	"time"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/version"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// A disk is low if a tenth of it is left for writes, but at least minMargin and at most maxMargin.
+const (
+	minMargin = 256 << 20
+	maxMargin = 20 << 30
+)
+
+// The size of the files is reused for filesAge, or for filesRest times as long as it took to
+// add them up.
+const (
+	filesAge  = time.Second
+	filesRest = 50
+)
+
+// Machine measures the process and the disk of a node. Its methods may be called concurrently.
+type Machine struct {
+	dirs        []string
+	started     time.Time
+	version     string
+	memoryLimit int64
+	files       atomic.Pointer[files]
+}
+
+// files is the space that the files of a node take.
+type files struct {
+	bytes      int64
+	validUntil time.Time
+}
+
+// NewMachine returns the machine of a node that starts now, and has its files in dirs.
+func NewMachine(dirs ...string) *Machine {
+	limit, _ := memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)() // 0 means unknown
+	return &Machine{dirs: dirs, started: time.Now(), version: version.String(), memoryLimit: int64(limit)}
+}
+
+// Resources returns the current figures.
+func (m *Machine) Resources() api.Resources {
+	own, resident := processMemory()
+	return api.Resources{
+		Version: m.version, UptimeSeconds: int64(time.Since(m.started).Seconds()),
+		MemoryBytes: own, ResidentBytes: resident, MemoryLimitBytes: m.memoryLimit, Disk: m.disk(),
+	}
+}
+
+// disk describes the fullest of the file systems, because that one stops the writes.
+func (m *Machine) disk() (fullest *api.Disk) {
+	for _, dir := range m.dirs {
+		free, total, err := fileSystem(dir)
+		if err != nil {
+			return nil
+		}
+		if fullest == nil || free < fullest.FreeBytes {
+			fullest = &api.Disk{FreeBytes: free, TotalBytes: total, LowBytes: lowBytes(total), ReserveBytes: engine.WriteReserve}
+		}
+	}
+	if fullest != nil {
+		fullest.UsedBytes = m.usedBytes()
+	}
+	return fullest
+}
+
+func lowBytes(total int64) int64 {
+	return engine.WriteReserve + min(max(total/10, minMargin), maxMargin)
+}
+
+func (m *Machine) usedBytes() (bytes int64) {
+	start := time.Now()
+	if known := m.files.Load(); known != nil && start.Before(known.validUntil) {
+		return known.bytes
+	}
+	for _, dir := range m.dirs {
+		bytes += allocatedBytes(dir)
+	}
+	m.files.Store(&files{bytes, start.Add(max(filesAge, filesRest*time.Since(start)))})
+	return bytes
+}
+
+// Warning returns the warning about a disk that is low but still accepts data, or "".
+func Warning(d *api.Disk) string {
+	if d == nil || !d.Low() {
+		return ""
+	}
+	return fmt.Sprintf("the disk is filling up: %d of %d MiB are free, and writes stop at %d MiB: delete data, enlarge the disk or add a node",
+		d.FreeBytes>>20, d.TotalBytes>>20, d.ReserveBytes>>20)
+}
+
+// runtimeMemory returns the memory that Go has taken from the operating system and not returned.
+func runtimeMemory() int64 {
+	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
+	metrics.Read(samples)
+	return int64(samples[0].Value.Uint64() - samples[1].Value.Uint64())
+}

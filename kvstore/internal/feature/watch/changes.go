@@ -1,0 +1,353 @@
+package watch
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/body"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+)
+
+const (
+	// Path is where other nodes ask for changes.
+	Path = engine.Path + "changes"
+	// changesWait is how long a node waits for changes before it answers without any.
+	changesWait = time.Second
+	// answerTimeout is how long a node may take beyond changesWait.
+	answerTimeout = time.Second
+	// changesPause is how long a node collects changes after a commit. Without it, each commit
+	// would wake the request of every node. It doubles up to maxChangesPause while no change matches.
+	changesPause, maxChangesPause = 2 * time.Millisecond, 8 * time.Millisecond
+	// maxChangesBytes is the size at which a node stops adding changes to an answer.
+	maxChangesBytes = 1 << 20
+	// changeOverhead is about the size of a change in an answer, beyond key and value.
+	changeOverhead = 128
+	// maxChangesJSON limits the size of an answer. The last entry may exceed
+	// maxChangesBytes, and JSON can double its size.
+	maxChangesJSON = 16 << 20
+	// maxPrefixes limits the prefixes of a request, and maxPrefixBytes each of them. A node that
+	// watches more asks for shorter ones, and drops the changes that it does not need.
+	maxPrefixes, maxPrefixBytes = 1 << 14, 128
+	// maxChangesRequest is more than the size of a request within these limits.
+	maxChangesRequest = 4 << 20
+)
+
+// changesRequest asks a node for the changes after some positions. Release 1001d72 knows only
+// Prefix and After.
+type changesRequest struct {
+	Prefix []byte     `json:"prefix"`
+	After  []progress `json:"after"`
+	// Now asks for an answer without waiting for changes.
+	Now bool `json:"now,omitempty"`
+	// Feed is set if the request is for all watches of a node. It narrows Prefix.
+	Feed *feedFilter `json:"feed,omitempty"`
+}
+
+// feedFilter names the prefixes that a node watches.
+type feedFilter struct {
+	Node string `json:"node"`
+	ID   uint64 `json:"id"`
+	// Prefixes is left out once a request with this ID has succeeded.
+	Prefixes [][]byte `json:"prefixes,omitempty"`
+	// Empty is set if the node has only tails.
+	Empty bool `json:"empty,omitempty"`
+}
+
+// progress is how far the changes of a partition were read.
+type progress struct {
+	Partition int                `json:"partition"`
+	At        partition.Position `json:"at"`
+	// Tail also asks for the names of all written keys, whatever their prefixes.
+	Tail bool `json:"tail,omitempty"`
+}
+
+// changesAnswer has the changes of one partition between two positions.
+type changesAnswer struct {
+	Partition int                `json:"partition"`
+	From      partition.Position `json:"from"`
+	To        partition.Position `json:"to"`
+	// Gone is set if the log no longer continues from From.
+	Gone    bool         `json:"gone,omitempty"`
+	Changes []api.Change `json:"changes,omitempty"`
+	// Logged is the size of all entries between the positions.
+	Logged int `json:"logged,omitempty"`
+	// Tail is set if the request has asked for it.
+	Tail *tailAnswer `json:"tail,omitempty"`
+}
+
+// Source answers the requests for changes on a primary. The zero value is ready to use.
+type Source struct {
+	mu sync.Mutex
+	// filters has the last filter of each node. The map is replaced and never changed.
+	filters atomic.Pointer[map[string]knownFilter]
+}
+
+type knownFilter struct {
+	id uint64
+	*prefixes
+}
+
+func (s *Source) known() map[string]knownFilter {
+	if filters := s.filters.Load(); filters != nil {
+		return *filters
+	}
+	return nil
+}
+
+// Watched returns the longest prefix of a key that a node has asked for.
+func (s *Source) Watched(key []byte) (prefix string, ok bool) {
+	for _, f := range s.known() {
+		if i := f.longest(key); i >= 0 && len(f.sorted[i]) >= len(prefix) {
+			prefix, ok = f.sorted[i], true
+		}
+	}
+	return prefix, ok
+}
+
+// prefixesOf returns the prefixes that a request asks for, and remembers those of a feed.
+func (s *Source) prefixesOf(req changesRequest, m *clusterkit.Map) (*prefixes, error) {
+	if req.Feed == nil {
+		return newPrefixes([]string{string(req.Prefix)}), nil
+	}
+	if f, ok := s.known()[req.Feed.Node]; ok && f.id == req.Feed.ID {
+		return f.prefixes, nil
+	}
+	if len(req.Feed.Prefixes) == 0 && !req.Feed.Empty {
+		return nil, errors.New("feed.prefixes: this node does not know them: send them again")
+	}
+	list := make([]string, len(req.Feed.Prefixes))
+	for i, prefix := range req.Feed.Prefixes {
+		list[i] = string(prefix)
+	}
+	set := newPrefixes(list)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	filters := map[string]knownFilter{}
+	maps.Copy(filters, s.known())
+	filters[req.Feed.Node] = knownFilter{req.Feed.ID, set}
+	maps.DeleteFunc(filters, func(id string, _ knownFilter) bool { return m == nil || m.Node(id) == nil })
+	s.filters.Store(&filters)
+	return set, nil
+}
+
+// awaitTransactions lets a new watch begin after the transactions that are committed but still
+// write. It gives up soon, because the watch then only reports a change from just before its start.
+func awaitTransactions(ctx context.Context, n Node, req changesRequest) {
+	type settler interface {
+		Settle(ctx context.Context, prefix []byte) (clock, epoch uint64, err error)
+	}
+	ctx, cancel := context.WithTimeout(ctx, changesWait/4)
+	defer cancel()
+	for _, f := range req.After {
+		if r := n.Replica(uint32(f.Partition)); r != nil && f.At == (partition.Position{}) && !f.Tail {
+			if state, ok := r.State().(settler); ok {
+				_, _, _ = state.Settle(ctx, req.Prefix)
+			}
+		}
+	}
+}
+
+// changes returns the changes after some positions in the partitions that this node has. If
+// there are none, it waits for some. A position of zero asks for the current one.
+func changes(ctx context.Context, n Node, req changesRequest) ([]changesAnswer, error) {
+	wanted, err := n.Source().prefixesOf(req, n.Map())
+	if err != nil {
+		return nil, err
+	}
+	if req.Feed == nil {
+		awaitTransactions(ctx, n, req)
+	}
+	ctx, cancel := context.WithTimeout(ctx, changesWait)
+	defer cancel()
+	from, changed := req.After, n.Changed()
+	at, logged := make([]partition.Position, len(from)), make([]int, len(from))
+	for i := range from {
+		at[i] = from[i].At
+	}
+	answers := make([]changesAnswer, 0, len(from))
+	for delay := changesPause; ; {
+		committed := n.NextCommit()
+		size, urgent, more := 0, false, false
+		answers = answers[:0]
+		for i, f := range from {
+			r := n.Replica(uint32(f.Partition))
+			// A primary that does not serve may not know the last commits of its predecessor.
+			if r == nil || f.At == (partition.Position{}) && r.Serving() == 0 {
+				if req.Feed != nil {
+					continue // the other partitions need not wait
+				}
+				return nil, engine.ErrNotServing
+			}
+			answer := changesAnswer{Partition: f.Partition, From: f.At, To: at[i]}
+			var head partition.Position
+			if f.Tail {
+				answer.Tail, head = &tailAnswer{}, r.Head()
+			}
+			if f.At == (partition.Position{}) {
+				answer.To, urgent = r.Head(), true
+			} else if size < maxChangesBytes {
+				entries, err := r.After(at[i])
+				if errors.Is(err, engine.ErrHistoryGone) {
+					answer.Gone, urgent = true, true
+				} else if err != nil {
+					return nil, err
+				}
+				more = more || len(entries) > 0
+				for _, e := range entries {
+					added, err := answer.add(e, wanted)
+					if err != nil {
+						return nil, err
+					}
+					size += added
+					logged[i] += len(e.Data)
+				}
+				at[i] = answer.To
+			}
+			answer.Logged = logged[i]
+			urgent = urgent || len(answer.Changes) > 0
+			if f.Tail {
+				epoch := r.Serving()
+				answer.Tail.Current = answer.To.LSN >= head.LSN && epoch != 0 && r.Leased(epoch)
+				urgent = urgent || len(answer.Tail.Written) > 0
+			}
+			if answer.To != f.At || answer.Gone || f.Tail {
+				answers = append(answers, answer)
+			}
+		}
+		if urgent || ctx.Err() != nil || req.Now && size < maxChangesBytes {
+			return answers, nil
+		}
+		if more {
+			continue
+		}
+		select {
+		case <-committed:
+		case <-changed:
+			// The next primary may have copied a snapshot, and lack the log before it. So the
+			// caller gets the positions now.
+			cancel()
+		case <-ctx.Done():
+		}
+		pause(ctx, delay)
+		delay = min(2*delay, maxChangesPause)
+	}
+}
+
+// add adds an entry to the answer, and returns how much it counts toward maxChangesBytes. The
+// changes share no memory with the entry, because a slow watch would keep all of it.
+func (a *changesAnswer) add(e partition.Entry, wanted *prefixes) (size int, err error) {
+	decoded, err := effect.Decode(e.Data)
+	if err != nil {
+		return 0, err
+	}
+	if a.To, size = e.Position(), len(e.Data); a.Tail != nil {
+		size += a.Tail.add(a.To, decoded)
+	}
+	for _, o := range decoded.Effects {
+		database, key, ok := command.SplitKey(o.Key)
+		if !ok || wanted.longest(key) < 0 {
+			continue
+		}
+		c := api.Change{Database: database, Key: bytes.Clone(key), Value: bytes.Clone(o.Value), Deleted: o.Kind == effect.Delete, Version: command.Version(o.VersionIn(e.Position()))}
+		if o.Version.LSN != 0 {
+			c.Entry = e.LSN
+		}
+		if o.Expires != 0 {
+			c.TTL = int64(max(1, o.Expires-min(o.Expires, decoded.Clock)))
+		}
+		a.Changes, size = append(a.Changes, c), size+changeOverhead
+	}
+	return size, nil
+}
+
+// ServeChanges answers a POST request of another node to [Path].
+func ServeChanges(n Node, w http.ResponseWriter, r *http.Request) {
+	req, err := readChangesRequest(http.MaxBytesReader(w, r.Body, maxChangesRequest))
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	answers, err := changes(r.Context(), n, req)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	encoded, err := api.Marshal(answers)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusInternalServerError)
+		return
+	}
+	_, _ = w.Write(encoded) // it fails only if the node has disconnected
+}
+
+func readChangesRequest(r io.Reader) (req changesRequest, err error) {
+	text, err := io.ReadAll(r)
+	if err != nil {
+		return req, err
+	}
+	if err := body.CheckLists(text, maxPrefixes); err != nil {
+		return req, err
+	}
+	err = json.Unmarshal(text, &req)
+	return req, err
+}
+
+// fetch returns the changes of some partitions from a node.
+func (wr *Watcher) fetch(ctx context.Context, id string, req changesRequest) (answers []changesAnswer, err error) {
+	if id == wr.node.ID() {
+		return changes(ctx, wr.node, req)
+	}
+	from := wr.node.Map().Node(id)
+	if from == nil {
+		return nil, engine.ErrNotServing
+	}
+	if from.Protocol >= protocol.Feeds {
+		return wr.remoteChanges(ctx, from.IP, req)
+	}
+	old := changesRequest{Prefix: req.Prefix, After: req.After}
+	if !req.Now {
+		return wr.remoteChanges(ctx, from.IP, old)
+	}
+	// Release 1001d72 answers at once if it is also asked for a current position.
+	old.After = append(slices.Clip(old.After), progress{Partition: old.After[0].Partition})
+	answers, err = wr.remoteChanges(ctx, from.IP, old)
+	return answers[:max(0, len(answers)-1)], err
+}
+
+// remoteChanges asks another node.
+func (wr *Watcher) remoteChanges(ctx context.Context, addr string, req changesRequest) (answers []changesAnswer, err error) {
+	request, err := api.Marshal(req)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, changesWait+answerTimeout)
+	defer cancel()
+	post, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+Path, bytes.NewReader(request))
+	if err != nil {
+		return nil, err
+	}
+	resp, body, err := wr.client.Do(post, maxChangesJSON)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode != http.StatusOK {
+		return nil, errors.New(string(bytes.TrimSpace(body)))
+	}
+	err = json.Unmarshal(body, &answers)
+	return answers, err
+}

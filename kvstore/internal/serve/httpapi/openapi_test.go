@@ -1,0 +1,95 @@
+package httpapi_test
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gorilla/mux"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+)
+
+type document struct {
+	Paths map[string]map[string]struct {
+		OperationID string
+	}
+	Components map[string]map[string]any
+}
+
+// TestDescription compares the OpenAPI description with the routes, in both directions.
+func TestDescription(t *testing.T) {
+	r := mux.NewRouter().UseEncodedPath().SkipClean(true)
+	store := &fakeStore{asked: make(chan asked, 1)}
+	httpapi.Register(r, store)
+	httpapi.RegisterLocks(r, nil)
+	httpapi.RegisterRanges(r, nil)
+	httpapi.RegisterBackup(r, nil)
+	httpapi.RegisterUsers(r, nil)
+	httpapi.RegisterMigrations(r, nil, nil)
+	httpapi.RegisterVerify(r, nil)
+	httpapi.RegisterPartitions(r, nil)
+	httpapi.RegisterHistory(r, nil)
+	httpapi.RegisterOpenAPI(r, clusterkit.OpenAPI())
+
+	w := httptest.NewRecorder()
+	r.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/openapi.json", nil))
+	var doc document
+	if err := json.Unmarshal(w.Body.Bytes(), &doc); err != nil {
+		t.Fatal(err)
+	}
+	if doc.Paths["/cluster"] == nil {
+		t.Error("the endpoints of the control plane are missing")
+	}
+	for _, ref := range regexp.MustCompile(`"#/components/(\w+)/(\w+)"`).FindAllStringSubmatch(w.Body.String(), -1) {
+		if doc.Components[ref[1]][ref[2]] == nil {
+			t.Errorf("%s is not defined", ref[0])
+		}
+	}
+
+	// A key or a name at the end of a path may contain slashes, so its route is a prefix.
+	trailing := regexp.MustCompile(`\{\w+\}$`)
+	described, ids := map[string]bool{}, map[string]bool{}
+	for path, operations := range doc.Paths {
+		for method, operation := range operations {
+			if ids[operation.OperationID] {
+				t.Errorf("two operations are called %s", operation.OperationID)
+			}
+			ids[operation.OperationID] = true
+			if !strings.HasPrefix(path, "/v1/") {
+				continue
+			}
+			described[strings.ToUpper(method)+" "+trailing.ReplaceAllString(path, "")] = true
+		}
+	}
+	served := map[string]bool{}
+	err := r.Walk(func(route *mux.Route, _ *mux.Router, _ []*mux.Route) error {
+		path, _ := route.GetPathTemplate()
+		methods, _ := route.GetMethods()
+		for _, method := range methods {
+			if method != http.MethodHead && strings.HasPrefix(path, "/v1/") {
+				served[method+" "+trailing.ReplaceAllString(path, "")] = true
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, route := range slices.Sorted(maps.Keys(served)) {
+		if !described[route] {
+			t.Errorf("%s is not described", route)
+		}
+	}
+	for _, route := range slices.Sorted(maps.Keys(described)) {
+		if !served[route] {
+			t.Errorf("%s is described, but there is no such route", route)
+		}
+	}
+}

@@ -1,0 +1,26 @@
+package httpapi_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/gorilla/mux"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+)
+
+func TestRangeDeletionRefusesTheHeadersOfOtherWrites(t *testing.T) {
+	router := mux.NewRouter()
+	httpapi.RegisterRanges(router, nil) // a request that reaches the store panics
+	for name, value := range map[string]string{"If-Match": `"1.7"`, "If-None-Match": "*", api.HeaderClient: "c", api.HeaderSeq: "1"} {
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodDelete, api.PathKeys+"?prefix=a", nil)
+		r.Header.Set(name, value)
+		router.ServeHTTP(w, r)
+		if w.Code != http.StatusBadRequest || !strings.Contains(w.Body.String(), name) {
+			t.Errorf("with %s: %d %s", name, w.Code, w.Body)
+		}
+	}
+}

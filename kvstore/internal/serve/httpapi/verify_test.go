@@ -1,0 +1,46 @@
+package httpapi_test
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/gorilla/mux"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+)
+
+// verified contains the partitions that were compared.
+type verified []string
+
+func (v *verified) Verify(_ context.Context, partition string, _ bool) (api.Verification, error) {
+	*v = append(*v, partition)
+	return api.Verification{Partition: partition}, nil
+}
+
+func TestVerify(t *testing.T) {
+	var asked verified
+	r := mux.NewRouter()
+	httpapi.RegisterVerify(r, &asked)
+	for _, tc := range []struct {
+		query, body string
+		status      int
+		answer      string
+	}{
+		{"", "", 200, `"partition":"partition-1"`},
+		{"?rate=1", "", 400, "query rate: "},
+		{"", "{}", 400, "body: "},
+	} {
+		w := httptest.NewRecorder()
+		r.ServeHTTP(w, httptest.NewRequest(http.MethodPost, api.PathPartitions+"partition-1"+api.Verify+tc.query, strings.NewReader(tc.body)))
+		if w.Code != tc.status || !strings.Contains(w.Body.String(), tc.answer) {
+			t.Errorf("%q %q: %d %s, want %d %s", tc.query, tc.body, w.Code, w.Body, tc.status, tc.answer)
+		}
+	}
+	if len(asked) != 1 {
+		t.Errorf("compared %q", asked)
+	}
+}

@@ -1,0 +1,164 @@
+package loop
+
+import (
+	"errors"
+	"io"
+	"net"
+	"os"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"golang.org/x/sys/unix"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// conn is a socket whose task sleeps where a goroutine would block.
+type conn struct {
+	fd            int
+	local, remote net.Addr
+	task          atomic.Pointer[task.Task]
+	// readable is false when all received data have been read. hungUp is set when the peer sends no more.
+	readable, hungUp atomic.Bool
+
+	mu                    sync.Mutex
+	readUntil, writeUntil time.Time
+	closed                bool
+}
+
+// duplicate returns another descriptor for a connection, or -1 if it has none.
+func duplicate(c net.Conn) int {
+	own := -1
+	if s, ok := c.(syscall.Conn); ok {
+		if raw, err := s.SyscallConn(); err == nil {
+			_ = raw.Control(func(fd uintptr) { own, _ = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) }) // -1 after an error
+		}
+	}
+	return own
+}
+
+// note records an event of epoll.
+func (c *conn) note(events uint32) {
+	const over = unix.EPOLLRDHUP | unix.EPOLLHUP | unix.EPOLLERR
+	if events&over != 0 {
+		c.hungUp.Store(true)
+	}
+	if events&(unix.EPOLLIN|over) != 0 {
+		c.readable.Store(true)
+	}
+}
+
+func (c *conn) wake() {
+	if t := c.task.Load(); t != nil {
+		t.Wake()
+	}
+}
+
+// sleep waits for the next event, or returns an error if there is no time left for that.
+func (c *conn) sleep(deadline *time.Time) error {
+	c.mu.Lock()
+	until, closed := *deadline, c.closed
+	c.mu.Unlock()
+	switch {
+	case closed:
+		return net.ErrClosed
+	case !until.IsZero() && time.Until(until) <= 0:
+		return os.ErrDeadlineExceeded
+	}
+	c.task.Load().Sleep(until)
+	return nil
+}
+
+// transfer reads or writes with a raw system call. An ordinary one would inform
+// Go's scheduler, which is only useful for calls that may block.
+func (c *conn) transfer(call uintptr, b []byte) (int, error) {
+	for {
+		switch n, _, errno := unix.RawSyscall(call, uintptr(c.fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b))); errno {
+		case 0:
+			return int(n), nil
+		case unix.EINTR:
+		default:
+			return 0, errno
+		}
+	}
+}
+
+// Read reads at most once in a round, so that a fast sender does not keep the loop to itself.
+func (c *conn) Read(b []byte) (int, error) {
+	if c.readable.Load() {
+		c.task.Load().Yield()
+	}
+	for len(b) > 0 {
+		if !c.readable.Swap(false) {
+			if err := c.sleep(&c.readUntil); err != nil {
+				return 0, err
+			}
+			continue
+		}
+		n, err := c.transfer(unix.SYS_READ, b)
+		// The end of the stream may have been reported together with these data.
+		if n == len(b) || c.hungUp.Load() {
+			c.readable.Store(true)
+		}
+		if n == 0 && err == nil {
+			return 0, io.EOF
+		}
+		if !errors.Is(err, unix.EAGAIN) {
+			return n, err
+		}
+	}
+	return 0, nil
+}
+
+func (c *conn) Write(b []byte) (sent int, err error) {
+	for sent < len(b) && err == nil {
+		var n int
+		if n, err = c.transfer(unix.SYS_WRITE, b[sent:]); errors.Is(err, unix.EAGAIN) {
+			err = c.sleep(&c.writeUntil)
+		}
+		sent += n
+	}
+	return sent, err
+}
+
+// Close shuts the socket down. Its descriptor stays until the task has ended.
+func (c *conn) Close() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		return net.ErrClosed
+	}
+	c.closed = true
+	return unix.Shutdown(c.fd, unix.SHUT_RDWR)
+}
+
+func (c *conn) release() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
+	_ = unix.Close(c.fd) // a socket loses no data by that
+}
+
+func (c *conn) setDeadline(deadline *time.Time, t time.Time) error {
+	c.mu.Lock()
+	earlier := deadline.IsZero() || t.Before(*deadline)
+	*deadline = t
+	c.mu.Unlock()
+	if earlier {
+		c.wake()
+	}
+	return nil
+}
+
+func (c *conn) SetReadDeadline(t time.Time) error  { return c.setDeadline(&c.readUntil, t) }
+func (c *conn) SetWriteDeadline(t time.Time) error { return c.setDeadline(&c.writeUntil, t) }
+
+func (c *conn) SetDeadline(t time.Time) error {
+	return errors.Join(c.SetReadDeadline(t), c.SetWriteDeadline(t))
+}
+
+func (c *conn) LocalAddr() net.Addr  { return c.local }
+func (c *conn) RemoteAddr() net.Addr { return c.remote }

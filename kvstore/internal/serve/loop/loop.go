@@ -1,0 +1,59 @@
+// Package loop serves connections as tasks. On Linux, an event loop runs the tasks of many
+// connections in rounds. Code above the socket sees a [net.Conn] on every system.
+package loop
+
+import (
+	"net"
+	"runtime"
+	"sync"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// Loops are the event loops of a server. The zero value has none, and gives each connection a
+// goroutine. One goroutine at a time may call the methods.
+type Loops struct {
+	loops   []*loop
+	next    int
+	running sync.WaitGroup
+}
+
+// Start starts one loop for every two processors. The other processors replicate and store what
+// the clients write.
+func (ls *Loops) Start() error {
+	for range max(1, runtime.GOMAXPROCS(0)/2) {
+		l, err := newLoop()
+		if l == nil {
+			return err
+		}
+		ls.loops = append(ls.loops, l)
+		ls.running.Go(l.run)
+	}
+	return nil
+}
+
+// Take takes over a connection. The caller uses the result in its place, and calls start once.
+// start runs a function as the task of the connection. Only that task may read and write. Any
+// goroutine may set deadlines or close the connection.
+func (ls *Loops) Take(conn net.Conn) (_ net.Conn, start func(func(*task.Task))) {
+	if ls.next++; len(ls.loops) > 0 {
+		if polled, start := ls.loops[ls.next%len(ls.loops)].take(conn); polled != nil {
+			return polled, start
+		}
+	}
+	return conn, func(serve func(*task.Task)) {
+		ls.running.Go(func() {
+			t := task.New()
+			defer t.Close()
+			serve(t)
+		})
+	}
+}
+
+// Wait waits until all tasks have returned, and ends the loops.
+func (ls *Loops) Wait() {
+	for _, l := range ls.loops {
+		l.stop()
+	}
+	ls.running.Wait()
+}

@@ -1,0 +1,80 @@
+package resp
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+const errNoAuth = refusal("NOAUTH Authentication required: send AUTH with the token of a user")
+
+// http are words at the beginning of HTTP requests. A web page can make a browser send such
+// a request here, with commands in its body.
+var http = []string{"post", "put", "delete", "options", "host:"}
+
+// check returns an error if the command is invalid or the client may not execute it.
+func (c *client) check(cmd *row, a args) error {
+	switch {
+	case cmd == nil && slices.ContainsFunc(http, func(word string) bool { return command.Is(a[0], word) }):
+		c.quit = true
+		return refusal("ERR this port does not speak HTTP")
+	case cmd == nil:
+		return errUnknown(a)
+	}
+	switch err := cmd.checkArgs(a); {
+	case err != nil || c.server.opts.Authenticate == nil || cmd.traits&open != 0:
+		return err
+	case c.session == nil:
+		return errNoAuth
+	case cmd.run == nil && c.transaction == nil, cmd.Keys.Counted:
+		return nil // the store checks the rights
+	default:
+		return cmd.Allow(c.session, a)
+	}
+}
+
+// auth implements AUTH with a token, or with the name of a user and its token.
+func (c *client) auth(a args) (reply, error) {
+	if len(a) > 3 {
+		return reply{}, command.ErrSyntax
+	}
+	name := ""
+	if len(a) == 3 {
+		name = string(a[1])
+	}
+	return message.OK, c.logIn(name, string(a[len(a)-1]))
+}
+
+func (c *client) logIn(name, token string) error {
+	authenticate := c.server.opts.Authenticate
+	if authenticate == nil {
+		return refusal("ERR AUTH is not needed: this node lets clients in without credentials")
+	}
+	if name == "default" { // what clients send that only know a password
+		name = ""
+	}
+	var session Session
+	var err error
+	// A node that has just started knows no users, or cannot confirm them yet.
+	c.await(time.Now().Add(c.caller.Timeout), func() bool {
+		session, err = authenticate(name, token)
+		return !errors.Is(err, api.ErrUnavailable)
+	})
+	if errors.Is(err, api.ErrUnavailable) {
+		return err
+	}
+	if err != nil {
+		return refusal("WRONGPASS " + err.Error())
+	}
+	c.session, c.caller.Rights, c.in.limit = session, session, maxCommand
+	if c.tracking != nil {
+		c.tracking.SetRights(session)
+	}
+	// The next read replaces the deadline for the login.
+	c.conn.idleTimeout, c.conn.readDeadline = c.server.opts.IdleTimeout, time.Time{}
+	return nil
+}

@@ -1,0 +1,233 @@
+package resp
+
+import (
+	"errors"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+const (
+	// maxAnswers is the maximum number of commands of one client that are in progress.
+	maxAnswers = 1024
+	// keptAnswers is how many of them an idle client keeps room for.
+	keptAnswers = 256
+	// maxHeld limits the memory of their answers. The last one may exceed it.
+	maxHeld = 8 << 20
+	// writeAt is the size at which collected answers are sent. A larger buffer is not kept.
+	writeAt = 64 << 10
+	// visit is the number of commands of one client that are executed before other clients are served.
+	visit = 128
+)
+
+// client is the state of one connection. Its task reads all commands that have arrived, starts them
+// in order, and answers them together.
+type client struct {
+	server  *Server
+	conn    *socket
+	counted *connlimit.Conn
+	id      int64
+	name    string
+	in      *reader
+	caller  node.Caller
+	// single is the memory for a request of one command.
+	single [1]args
+
+	// answers wait for earlier ones or for the store, and held is their memory. out is encoded.
+	answers []answer
+	held    int
+	out     []byte
+	// quit ends the connection after the answers. broken is set when none can be sent.
+	quit, broken bool
+	// malformed is set after a protocolError.
+	malformed bool
+	// overflowed is set when a pipeline has not fit into the memory. skipped counts its commands that
+	// were dropped and have no answer yet.
+	overflowed bool
+	skipped    int
+
+	transaction *transaction
+	// watched has pairs of a key and its stamp.
+	watched args
+	// version3 is set for clients that use version 3 of the protocol.
+	version3 bool
+	// introduced is set after HELLO or CLIENT SETINFO.
+	introduced bool
+	// clustered is set for a cluster client. Its layout is from the map with mapVersion.
+	clustered  bool
+	arrival    arrival
+	layout     layout
+	mapVersion uint64
+	// session has the rights of the client, after AUTH.
+	session Session
+	// tracking is nil unless CLIENT TRACKING is on.
+	tracking *tracked
+}
+
+// answer is a reply or an error. If placed is set, it is not known yet.
+type answer struct {
+	reply  reply
+	err    error
+	placed node.Placed
+	// key is that of the request, and exec its transaction.
+	key  []byte
+	exec *transaction
+	// writes is set if tracking needs the outcome.
+	writes *tracking.Writes
+}
+
+// serve serves the connection until it ends.
+func (c *client) serve() {
+	for {
+		for n := 1; !c.quit && !c.broken && !c.overflowed && c.next(); n++ {
+			if c.push(); n%visit == 0 {
+				c.caller.Task.Yield()
+			}
+		}
+		c.settle()
+		c.push()
+		c.flush()
+		if c.overflowed {
+			c.refuseRest()
+		} else if c.malformed {
+			c.skipRest()
+		}
+		if c.quit || c.broken {
+			return
+		}
+		if c.single[0] = nil; cap(c.answers) > keptAnswers {
+			c.answers = nil
+		}
+		c.in.release()
+		c.counted.SetIdle(time.Now())
+		if err := c.in.fill(); err != nil && !errors.Is(err, errInterrupted) {
+			return
+		}
+		c.counted.SetBusy()
+	}
+}
+
+// next executes the next command. It returns false if none has arrived completely.
+func (c *client) next() bool {
+	a, err := c.in.next()
+	switch {
+	case a != nil:
+		c.executeWithMap(a)
+	case err == nil:
+		return false
+	case errors.As(err, new(protocolError)):
+		c.quit = true
+		c.malformed = true
+		c.queue(answer{err: refusalOfInput(err)})
+	default:
+		c.reject(err)
+	}
+	return true
+}
+
+// queue sends an answer after the earlier ones.
+func (c *client) queue(a answer) {
+	if t := c.tracking; t != nil {
+		a.writes, t.writes = t.writes, nil
+	}
+	if len(c.answers) == 0 && (a.placed == nil || a.placed.Done()) {
+		c.send(a)
+		c.held = 0
+		return
+	}
+	if c.answers, c.held = append(c.answers, a), c.held+message.Size(a.reply); a.placed != nil {
+		c.held += a.placed.Size()
+	}
+	if len(c.answers) >= maxAnswers || c.held >= maxHeld {
+		c.settle()
+	}
+}
+
+// settle waits for all commands in progress, and answers them.
+func (c *client) settle() {
+	if len(c.answers) == 0 {
+		return
+	}
+	c.server.opts.Store.EndPipeline(&c.caller)
+	for i, a := range c.answers {
+		c.answers[i] = answer{}
+		c.send(a)
+	}
+	c.answers, c.held = c.answers[:0], 0
+}
+
+// send waits for an answer, and encodes it.
+func (c *client) send(a answer) {
+	writes := a.writes
+	if a.placed != nil {
+		a = c.wait(a)
+	}
+	if a.err != nil {
+		a.reply = c.failure(a.err, a.key)
+	}
+	if writes != nil {
+		writes.End(a.reply)
+	}
+	if redisWouldExecute(a.reply) {
+		c.logRefusal(a.reply)
+		a.reply = c.noticeable(a)
+	}
+	if a.reply.Items != nil { // the client may not read them for a while
+		c.held = max(c.held, message.Size(a.reply))
+	}
+	c.encode(&a.reply)
+}
+
+// wait returns the answer of the store. A panic fails only this answer.
+func (c *client) wait(a answer) (known answer) {
+	defer func() {
+		if value := recover(); value != nil {
+			known = answer{err: c.server.opts.Recovered(value)}
+		}
+	}()
+	replies, err := a.placed.Wait()
+	return c.complete(a, replies, err)
+}
+
+// complete adds what the store has returned to an answer.
+func (c *client) complete(a answer, replies []reply, err error) answer {
+	switch a.placed, a.err = nil, err; {
+	case a.exec != nil:
+		a.reply, a.err = c.executed(a.exec, replies, err)
+	case err == nil:
+		a.reply = replies[0]
+	}
+	clear(replies) // an idle client keeps no value in memory
+	return a
+}
+
+// flush sends the encoded answers.
+func (c *client) flush() {
+	if len(c.out) > 0 && !c.broken {
+		if err := c.write(c.out); err != nil {
+			c.broken = true
+			c.conn.raw.Close() // TLS would wait to send its last message
+		}
+	}
+	if c.out = c.out[:0]; cap(c.out) > writeAt {
+		c.out = nil
+	}
+}
+
+// write returns when the connection has taken all of b.
+func (c *client) write(b []byte) error {
+	c.conn.account(time.Now())
+	defer c.conn.endWait()
+	if _, err := c.conn.Write(b); err != nil {
+		return err
+	}
+	return c.sendUnsent()
+}
+
+// warn logs a problem with this client.
+func (c *client) warn(text string, attributes ...any) {
+	c.server.opts.Logger.With("client", c.id, "address", c.conn.RemoteAddr().String()).Warn(text, attributes...)
+}

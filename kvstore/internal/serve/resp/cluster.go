@@ -1,0 +1,200 @@
+package resp
+
+import (
+	"crypto/sha1"
+	"encoding/hex"
+	"fmt"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// slots is the number of slots.
+const slots = clusterkit.MaxPartitions
+
+// slotRange is a range of slots with the same primary, from first to last
+// inclusive.
+type slotRange struct {
+	first, last int
+	primary     *clusterkit.Node
+}
+
+// ranges returns the slots that have a primary, in order. Adjacent slots with the
+// same primary form one range.
+func ranges(m *clusterkit.Map) (all []slotRange) {
+	if m == nil {
+		return nil
+	}
+	for i := range m.Partitions {
+		n := m.Node(m.Partitions[i].Primary)
+		if n == nil {
+			continue
+		}
+		first, last := firstSlot(i, len(m.Partitions)), firstSlot(i+1, len(m.Partitions))-1
+		if k := len(all) - 1; k >= 0 && all[k].primary == n && all[k].last == first-1 {
+			all[k].last = last
+		} else {
+			all = append(all, slotRange{first, last, n})
+		}
+	}
+	return all
+}
+
+// firstSlot returns the lowest slot of a partition. The partition of a slot is slot
+// * count / 16384.
+func firstSlot(partition, count int) int { return (partition*slots + count - 1) / count }
+
+// idOf converts the ID of a node to the format that Redis uses, 40 hexadecimal
+// digits.
+func idOf(node string) string {
+	sum := sha1.Sum([]byte(node))
+	return hex.EncodeToString(sum[:])
+}
+
+// knowsSlots reports whether the client asks each node itself. For others, this node acts as the
+// whole cluster.
+func (c *client) knowsSlots() bool { return c.clustered && !c.layout.asOne }
+
+// elsewhere returns an error if the client has to send commands for the key to another
+// node.
+func (c *client) elsewhere(key []byte) error {
+	m := c.server.opts.Map()
+	if m == nil || c.caller.Elsewhere != node.Redirect {
+		return nil
+	}
+	primary := m.Partitions[slotOf(key)*len(m.Partitions)/slots].Primary
+	if primary == "" || primary == c.server.opts.Node {
+		return nil
+	}
+	return refusal(c.wording(api.ErrNotPrimary.With("primary", primary), key))
+}
+
+// cluster implements CLUSTER.
+func (c *client) cluster(a args) (reply, error) {
+	m := c.server.opts.Map()
+	switch strings.ToLower(string(a[1])) {
+	case "keyslot":
+		return message.Number(slotOf(a[2])), nil
+	case "info":
+		return text(clusterState(m)), nil
+	}
+	if m == nil { // a client would remember an empty list of slots, and not ask another node
+		return reply{}, errNoMap
+	}
+	v := viewOf(m, c.server.opts.Node, c.arrival)
+	if command.Is(a[1], "MYID") {
+		return message.Value(idOf(v.self)), nil
+	}
+	c.clustered = true
+	switch {
+	case command.Is(a[1], "SLOTS"):
+		return v.slots(), nil
+	case command.Is(a[1], "SHARDS"):
+		return v.shards(), nil
+	default:
+		return text(v.nodeLines()), nil
+	}
+}
+
+// view is what CLUSTER tells one client.
+type view struct {
+	layout
+	self    string
+	version uint64
+	nodes   []clusterkit.Node
+	ranges  []slotRange
+}
+
+func viewOf(m *clusterkit.Map, self string, a arrival) view {
+	v := view{layoutFor(m, self, a), self, m.Version, m.Nodes, ranges(m)}
+	if own := m.Node(self); v.asOne { // the client can reach another node with each connection, so all give one ID
+		v.self = m.ClusterUUID
+		v.nodes = []clusterkit.Node{{ID: v.self, Alive: true, Services: own.Services}}
+		v.ranges = []slotRange{{0, slots - 1, &v.nodes[0]}}
+	}
+	return v
+}
+
+// slots lists only primaries, because other replicas do not serve clients.
+func (v view) slots() reply {
+	all := message.List()
+	for _, r := range v.ranges {
+		e := v.endpoint(r.primary)
+		all.Items = append(all.Items, replyOf(r.first, r.last, replyOf(e.host, e.port, idOf(r.primary.ID))))
+	}
+	return all
+}
+
+func (v view) shards() reply {
+	shards := message.List()
+	for i := range v.nodes {
+		n := &v.nodes[i]
+		var own []any
+		for _, r := range rangesOf(v.ranges, n) {
+			own = append(own, r.first, r.last)
+		}
+		e := v.endpoint(n)
+		health := "online"
+		if !n.Alive {
+			health = "failed"
+		}
+		shards.Items = append(shards.Items, mapOf("slots", replyOf(own...), "nodes", replyOf(
+			mapOf("id", idOf(n.ID), "port", e.port, "ip", e.host, "endpoint", e.host, "role", "master", "replication-offset", 0, "health", health))))
+	}
+	return shards
+}
+
+func rangesOf(all []slotRange, n *clusterkit.Node) (own []slotRange) {
+	for _, r := range all {
+		if r.primary == n {
+			own = append(own, r)
+		}
+	}
+	return own
+}
+
+// nodeLines returns the answer to CLUSTER NODES: one line for each node, with the
+// slots that it serves.
+func (v view) nodeLines() string {
+	var b strings.Builder
+	for i := range v.nodes {
+		n := &v.nodes[i]
+		flags, link := "master", "connected"
+		if n.ID == v.self {
+			flags = "myself,master"
+		}
+		if !n.Alive {
+			flags, link = flags+",fail", "disconnected"
+		}
+		fmt.Fprintf(&b, "%s %s@0 %s - 0 0 %d %s", idOf(n.ID), v.endpoint(n), flags, v.version, link)
+		for _, r := range rangesOf(v.ranges, n) {
+			fmt.Fprintf(&b, " %d-%d", r.first, r.last)
+		}
+		b.WriteByte('\n')
+	}
+	return b.String()
+}
+
+func clusterState(m *clusterkit.Map) string {
+	state, served, failed, serving, nodes := "ok", 0, 0, map[string]bool{}, 0
+	if m != nil {
+		nodes = len(m.Nodes)
+	}
+	for _, r := range ranges(m) {
+		if n := r.last - r.first + 1; r.primary.Alive {
+			served += n
+			serving[r.primary.ID] = true
+		} else {
+			failed += n
+		}
+	}
+	if served < slots {
+		state = "fail"
+	}
+	return fmt.Sprintf("cluster_enabled:1\r\ncluster_state:%s\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%d\r\ncluster_slots_pfail:0\r\ncluster_slots_fail:%d\r\ncluster_known_nodes:%d\r\ncluster_size:%d\r\n",
+		state, served+failed, served, failed, nodes, len(serving))
+}

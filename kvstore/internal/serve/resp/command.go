@@ -1,0 +1,139 @@
+package resp
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+type (
+	args  = message.Args
+	reply = message.Reply
+)
+
+// row is a command of Redis. Those on keys come from the table of package command, and have no run.
+type row struct {
+	command.Spec
+	// run executes a command that is about the connection, the cluster, or all keys.
+	run    func(c *client, a args) (reply, error)
+	traits traits
+}
+
+type traits int
+
+const (
+	// open commands may be sent before AUTH.
+	open traits = 1 << iota
+	// immediate commands are not queued in a transaction.
+	immediate
+	// overtakes marks commands that need not wait for the answers to earlier ones.
+	overtakes
+)
+
+func own(name string, arity int, op api.Op, run func(*client, args) (reply, error), t traits) row {
+	return row{command.Spec{Name: name, Arity: arity, Op: op}, run, t}
+}
+
+// commandTable returns all commands by name.
+func commandTable() map[string]*row {
+	rows := []row{
+		own("scan", -2, api.OpGet, (*client).scan, 0),
+		own("keys", 2, api.OpGet, (*client).keys, 0),
+		own("dbsize", 1, api.OpGet, (*client).dbSize, 0),
+		own("randomkey", 1, api.OpGet, (*client).randomKey, 0),
+		own("flushall", -1, api.OpDelete, (*client).flushAll, 0),
+		own("flushdb", -1, api.OpDelete, (*client).flushDB, 0),
+
+		own("multi", 1, "", (*client).multi, immediate|overtakes),
+		own("exec", 1, "", (*client).exec, immediate|overtakes),
+		own("discard", 1, "", (*client).discard, immediate|overtakes),
+		{command.Spec{Name: "watch", Arity: -2, Keys: command.Keys{First: 1, Last: -1, Step: 1}}, (*client).watch, immediate},
+		own("unwatch", 1, "", (*client).unwatch, overtakes),
+
+		own("ping", -1, "", (*client).ping, overtakes),
+		own("echo", 2, "", (*client).echo, overtakes),
+		own("time", 1, "", (*client).now, 0),
+		own("script", -2, "", (*client).script, 0),
+		own("config", -2, "", (*client).config, 0),
+		own("quit", -1, "", (*client).bye, open|immediate),
+		own("auth", -2, "", (*client).auth, open),
+		own("hello", -1, "", (*client).hello, open),
+		own("client", -2, "", (*client).self, overtakes),
+		own("command", -1, "", (*client).describe, 0),
+		own("select", 2, "", (*client).selectDB, 0),
+		own("readonly", 1, "", (*client).readMode, 0),
+		own("readwrite", 1, "", (*client).readMode, 0),
+		own("info", -1, "", (*client).info, 0),
+		own("cluster", -2, "", (*client).cluster, 0),
+	}
+	for spec := range command.All() {
+		if !strings.Contains(spec.Name, ".") {
+			rows = append(rows, row{Spec: *spec})
+		}
+	}
+	table := map[string]*row{}
+	for i := range rows {
+		table[rows[i].Name] = &rows[i]
+	}
+	return table
+}
+
+// subcommands has the arity of each subcommand, by command.
+var subcommands = map[string]map[string]*int{
+	"client": {
+		"setinfo": new(4), "setname": new(3), "getname": new(2), "id": new(2), "no-touch": new(3),
+		"tracking": new(-3), "caching": new(3), "trackinginfo": new(2), "getredir": new(2),
+	},
+	"cluster": {"keyslot": new(3), "myid": new(2), "slots": new(2), "shards": new(2), "nodes": new(2), "info": new(2)},
+	"command": {"count": new(2), "info": new(-2), "docs": new(-2), "getkeys": new(-3)},
+	"config":  {"get": new(-3)},
+	"script":  scriptSubcommands,
+}
+
+// checkArgs returns an error for an unknown subcommand, or a wrong number of arguments.
+func (r *row) checkArgs(a args) error {
+	spec := &r.Spec
+	if r.run != nil && len(a) > 1 && subcommands[r.Name] != nil {
+		arity := command.Find(subcommands[r.Name], a[1])
+		if arity == nil && command.RedisHas(fmt.Appendf(nil, "%s|%s", r.Name, excerpt(a[1], 128))) {
+			return errUnsupported("subcommand", excerpt(a[1], 128))
+		}
+		if arity == nil {
+			return refusal(fmt.Sprintf("ERR unknown subcommand '%s'. Try %s HELP.", excerpt(a[1], 128), strings.ToUpper(r.Name)))
+		}
+		spec = &command.Spec{Name: r.Name + "|" + strings.ToLower(string(a[1])), Arity: *arity}
+	}
+	if !spec.Takes(len(a)) {
+		return command.ErrArity(spec.Name)
+	}
+	return nil
+}
+
+// lists reports whether the command works on all keys.
+func (r *row) lists() bool { return r.run != nil && r.Op != "" }
+
+// describe returns what COMMAND says about a command.
+func (r *row) describe() reply {
+	flags := "readonly fast"
+	switch {
+	case r.Keys.Counted && r.Writes():
+		flags = "noscript movablekeys"
+	case r.Keys.Counted:
+		flags = "readonly noscript movablekeys"
+	case r.Writes():
+		flags = "write denyoom fast"
+	case r.lists():
+		flags = "readonly"
+	case r.run != nil:
+		flags = "loading stale fast"
+	}
+	set := reply{Kind: message.Set}
+	for flag := range strings.FieldsSeq(flags) {
+		set.Items = append(set.Items, message.Word(flag))
+	}
+	// Clients expect all ten fields of Redis 7. Categories, tips and subcommands are empty.
+	return replyOf(r.Name, r.Arity, set, r.Keys.First, r.Keys.Last, r.Keys.Step, setOf(), setOf(), r.keySpecs(), setOf())
+}

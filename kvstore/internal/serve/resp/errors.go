@@ -1,0 +1,90 @@
+package resp
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// refusal is an error for a command in the words of Redis. Its first word is the
+// error code.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }
+
+const errCrossSlot = refusal("CROSSSLOT Keys in request don't hash to the same slot")
+
+// errUnsupported returns the error for a command of Redis that this server lacks. kind is "command" or
+// "subcommand". Libraries with a fallback look for the words of Redis, so these follow the code.
+func errUnsupported(kind string, name []byte) refusal {
+	return refusal(fmt.Sprintf(command.Unsupported+"unknown %s '%s': Redis has it, but this server does not", kind, name))
+}
+
+// refusalOfInput returns the last answer to a client that has sent a [protocolError].
+func refusalOfInput(err error) refusal {
+	if errors.As(err, new(tooManyArgs)) {
+		return refusal(fmt.Sprintf(command.Limit+"%v: at most %d arguments are allowed", err, maxArgs))
+	}
+	return refusal("ERR " + err.Error())
+}
+
+func errUnknown(a args) refusal {
+	if command.RedisHas(a[0]) {
+		return errUnsupported("command", a[0])
+	}
+	var begin []byte
+	for _, arg := range a[1:] {
+		if len(begin) < 128 {
+			begin = fmt.Appendf(begin, "'%s' ", excerpt(arg, 128-len(begin)))
+		}
+	}
+	return refusal(fmt.Sprintf("ERR unknown command '%s', with args beginning with: %s", excerpt(a[0], 128), begin))
+}
+
+// excerpt returns the part of an argument that Redis quotes in an error.
+func excerpt(arg []byte, limit int) []byte {
+	arg, _, _ = bytes.Cut(arg[:min(len(arg), limit)], []byte{0})
+	return arg
+}
+
+// failure returns the reply for an error of a request for a key.
+func (c *client) failure(err error, key []byte) reply {
+	return errorReply(c.wording(err, key))
+}
+
+func errorReply(text string) reply { return reply{Kind: message.Error, Bytes: []byte(text)} }
+
+// wording converts an error to a Redis error message. Clients retry MOVED and
+// CLUSTERDOWN automatically, so these codes are only used if nothing was executed.
+// If a write may have been executed, the code is UNKNOWN, which no client retries.
+func (c *client) wording(err error, key []byte) string {
+	if r := refusal(""); errors.As(err, &r) {
+		return string(r)
+	}
+	e := (*api.Error)(nil)
+	if !errors.As(err, &e) {
+		return "UNKNOWN internal error: " + err.Error()
+	}
+	switch e.Code {
+	case api.CodeOutcomeUnknown:
+		return "UNKNOWN " + e.Message
+	case api.CodeUnavailable:
+		return "CLUSTERDOWN " + e.Message
+	case api.CodeNotPrimary:
+		id := e.Details["primary"]
+		if to := c.layout.endpoint(c.server.opts.Map().Node(id)); to.port != 0 {
+			return fmt.Sprintf("MOVED %d %s", slotOf(key), to)
+		}
+		return fmt.Sprintf("CLUSTERDOWN the primary %s does not speak this protocol: set RESP_ADDR on all nodes", id)
+	case api.CodeUnauthenticated:
+		return "NOAUTH " + e.Message
+	case api.CodeForbidden:
+		return "NOPERM " + e.Message
+	default:
+		return command.Wording(e)
+	}
+}

@@ -1,0 +1,124 @@
+package resp
+
+import (
+	"errors"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// errSubmitted is returned by a command that has queued its answer itself.
+var errSubmitted = errors.New("the answer is queued")
+
+// execute executes or starts a command, and queues its answer. A panic fails only the command.
+func (c *client) execute(a args) {
+	defer func() {
+		if value := recover(); value != nil {
+			c.reject(c.server.opts.Recovered(value))
+		}
+	}()
+	cmd := command.Find(c.server.commands, a[0])
+	if err := c.check(cmd, a); err != nil {
+		if cmd != nil && cmd.Name == "exec" {
+			c.transaction, c.watched = nil, nil
+			err = refusal("EXECABORT Transaction discarded because of: " + err.Error())
+		}
+		c.reject(err)
+		return
+	}
+	if c.clustered {
+		c.followMap()
+	}
+	var r reply
+	var err error
+	switch {
+	case c.transaction != nil && cmd.traits&immediate == 0:
+		if r, err = queued, c.enqueue(cmd, a); err != nil {
+			c.transaction.broken = true
+		}
+	case cmd.run != nil:
+		if cmd.traits&overtakes == 0 {
+			c.settle()
+		}
+		r, err = cmd.run(c, a)
+	case cmd.Keys.Apart && (node.IsLarge(a) || !inSlot(cmd, a, a[1])):
+		c.settle()
+		r, err = c.eachKey(a)
+	case !inSlot(cmd, a, cmd.FirstKey(a)) && c.needsOneSlot():
+		err = errCrossSlot
+	default:
+		err = c.submitAlone(cmd, a)
+	}
+	if err != errSubmitted { //nolint:errorlint // it is never wrapped
+		c.queue(answer{reply: r, err: err})
+	}
+}
+
+// eachKey executes a command whose keys are [command.Keys.Apart]: atomically if it can, and
+// otherwise in parts.
+func (c *client) eachKey(a args) (reply, error) {
+	store := c.server.opts.Store
+	if !node.IsLarge(a) && !c.needsOneSlot() {
+		replies, err := store.Do(&c.caller, message.Request{Commands: []args{a}})
+		if !errors.Is(err, api.ErrTooLarge) {
+			done := c.complete(answer{}, replies, err)
+			return done.reply, done.err
+		}
+	}
+	return store.Spread(&c.caller, a, c.hold)
+}
+
+// needsOneSlot reports whether the cluster is in an upgrade, and has no transactions yet.
+func (c *client) needsOneSlot() bool {
+	m := c.server.opts.Map()
+	return m != nil && m.Protocol < protocol.Transactions
+}
+
+// reject answers a command that was refused before it started.
+func (c *client) reject(err error) {
+	if c.transaction != nil {
+		c.transaction.broken = true
+	}
+	c.queue(answer{err: err})
+}
+
+// submitAlone is [client.submit] for a command outside a transaction.
+func (c *client) submitAlone(cmd *row, a args) error {
+	if err := checkRead(cmd, a); err != nil {
+		return err
+	}
+	c.single[0] = a
+	return c.submit(c.single[:], answer{key: cmd.FirstKey(a)})
+}
+
+// submit passes commands to the store, and queues their answer. In a pipeline, it returns as soon as
+// the next command may start.
+func (c *client) submit(commands []args, a answer) error {
+	store, request := c.server.opts.Store, message.Request{Commands: commands}
+	if c.in.more() || len(c.answers) > 0 {
+		a.placed = store.Place(&c.caller, request)
+	} else {
+		replies, err := store.Do(&c.caller, request)
+		a = c.complete(a, replies, err)
+	}
+	c.queue(a)
+	return errSubmitted
+}
+
+// inSlot reports whether the keys of a command are in the slot of a key. The store only
+// requires that they are in one partition, but whether they are depends on the
+// number of partitions.
+func inSlot(cmd *row, a args, of []byte) bool {
+	for key := range cmd.KeysOf(a) {
+		if string(key) != string(of) && slotOf(key) != slotOf(of) {
+			return false
+		}
+	}
+	return true
+}
+
+func slotOf(key []byte) int { return clusterkit.Slot(string(key)) }

@@ -1,0 +1,131 @@
+package resp
+
+import (
+	"cmp"
+	"context"
+	"strconv"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// Keyspace lists keys. [keyspace.Keyspace] implements it, and describes the methods.
+type Keyspace interface {
+	Scan(ctx context.Context, v keyspace.View, cursor uint64, pattern []byte, count int) (keys [][]byte, next uint64, err error)
+	Each(ctx context.Context, v keyspace.View, pattern []byte, f func(page []api.ScanItem) error) error
+	Count(ctx context.Context, v keyspace.View) (int64, error)
+	Random(ctx context.Context, v keyspace.View) ([]byte, error)
+}
+
+// scanPage is the default number of keys that SCAN reads. Redis reads ten, but here each
+// page costs a request to the store.
+const scanPage = 100
+
+var everything = []byte("*")
+
+// list is like withView, but needs the rights to the selected database.
+func (c *client) list(f func(context.Context, Keyspace, keyspace.View) error) error {
+	if err := c.checkDatabase(c.caller.Database); err != nil {
+		return err
+	}
+	return c.withView(f)
+}
+
+// withView calls f with the keys that the client sees. A cluster client asks every node, so it only
+// gets the keys of this node's partitions.
+func (c *client) withView(f func(context.Context, Keyspace, keyspace.View) error) error {
+	c.caller.Task.Leave()
+	defer c.caller.Task.Return()
+	view := keyspace.View{Database: c.caller.Database, Local: c.knowsSlots(), Timeout: c.caller.Timeout}
+	if c.session != nil {
+		view.Prefixes = c.session.Prefixes()
+	}
+	err := f(c.caller.Context, c.server.opts.Keyspace, view)
+	if err == nil && c.session != nil {
+		err = c.session.Check(api.RoleReadOnly) // the user may have been deleted meanwhile
+	}
+	return err
+}
+
+func valuesOf(keys [][]byte) (values []reply) {
+	for _, key := range keys {
+		values = append(values, message.Value(key))
+	}
+	return values
+}
+
+// scan implements SCAN cursor [MATCH pattern] [COUNT count] [TYPE type].
+func (c *client) scan(a args) (reply, error) {
+	digits := cmp.Or(string(a[1]), "0") // Redis accepts an empty cursor, and a sign
+	if digits[0] == '+' || digits[0] == '-' {
+		digits = digits[1:]
+	}
+	cursor, err := strconv.ParseUint(digits, 10, 64)
+	if err != nil {
+		return reply{}, refusal("ERR invalid cursor")
+	}
+	pattern, count, strings := everything, int64(scanPage), true
+	for rest := a[2:]; len(rest) > 0; rest = rest[2:] {
+		switch {
+		case len(rest) < 2:
+			return reply{}, command.ErrSyntax
+		case command.Is(rest[0], "MATCH"):
+			pattern = rest[1]
+		case command.Is(rest[0], "COUNT"):
+			if count, err = command.Integer(rest[1]); err != nil {
+				return reply{}, err
+			} else if count < 1 {
+				return reply{}, command.ErrSyntax
+			}
+		case command.Is(rest[0], "TYPE"):
+			strings = command.Is(rest[1], "string")
+		default:
+			return reply{}, command.ErrSyntax
+		}
+	}
+	if !strings {
+		return replyOf("0", message.List()), nil
+	}
+	var keys [][]byte
+	err = c.list(func(ctx context.Context, k Keyspace, v keyspace.View) (err error) {
+		keys, cursor, err = k.Scan(ctx, v, cursor, pattern, int(min(count, 1<<30)))
+		return err
+	})
+	return replyOf(strconv.FormatUint(cursor, 10), message.List(valuesOf(keys)...)), err
+}
+
+func (c *client) keys(a args) (reply, error) {
+	all := message.List()
+	err := c.list(func(ctx context.Context, k Keyspace, v keyspace.View) error {
+		return k.Each(ctx, v, a[1], func(page []api.ScanItem) error {
+			before := len(all.Items)
+			for _, item := range page {
+				all.Items = append(all.Items, message.Value(item.Key))
+			}
+			return c.hold(message.Size(all.Items[before:]...))
+		})
+	})
+	return all, err
+}
+
+func (c *client) dbSize(args) (reply, error) {
+	var count int64
+	err := c.list(func(ctx context.Context, k Keyspace, v keyspace.View) (err error) {
+		count, err = k.Count(ctx, v)
+		return err
+	})
+	return message.Number(count), err
+}
+
+func (c *client) randomKey(args) (r reply, err error) {
+	err = c.list(func(ctx context.Context, k Keyspace, v keyspace.View) error {
+		key, err := k.Random(ctx, v)
+		if key != nil {
+			r = message.Value(key)
+		}
+		return err
+	})
+	return r, err
+}

@@ -1,0 +1,105 @@
+package resp
+
+import (
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+)
+
+// argBytes is about the memory of an argument without its content.
+const argBytes = 48
+
+const errNoMemory = refusal(command.Limit + "the answer does not fit into the memory for clients: ask for fewer keys, or use SCAN")
+
+// memory returns the memory that the client uses, in bytes.
+func (c *client) memory() int {
+	n := len(c.in.buf) + cap(c.in.marks)*argBytes/2 + cap(c.out) + c.held + len(c.name) + sizeOf(c.watched)
+	n += c.conn.backlog.memory() + cap(c.conn.outbox.unsent)
+	if c.transaction != nil {
+		n += c.transaction.bytes + c.transaction.args*argBytes
+	}
+	return n
+}
+
+func sizeOf(a args) (n int) {
+	for _, arg := range a {
+		n += len(arg)
+	}
+	return n
+}
+
+// hold counts a part of an answer that is being collected. It returns an error if all clients
+// together then use too much memory.
+func (c *client) hold(bytes int) error {
+	c.held += bytes
+	if c.conn.account(time.Time{}); c.held > maxHeld && c.server.overLimit() {
+		return errNoMemory
+	}
+	return nil
+}
+
+// account records the memory of the client, and since when the server waits for it.
+func (s *socket) account(since time.Time) {
+	server, bytes := s.client.server, s.client.memory()
+	s.mu.Lock()
+	if !s.released && bytes != s.bytes {
+		server.memory.Add(int64(bytes - s.bytes))
+		s.bytes = bytes
+	}
+	s.since = since
+	s.mu.Unlock()
+	if bytes > keptBuffer && server.overLimit() {
+		server.relieve()
+	}
+}
+
+func (s *socket) endWait() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.since = time.Time{}
+}
+
+// stalled reports whether the server waits for a client that holds much memory, and since when.
+func (s *socket) stalled() (since time.Time, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.since, !s.since.IsZero() && s.bytes > keptBuffer
+}
+
+// release stops counting the client.
+func (s *socket) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.client.server.memory.Add(-int64(s.bytes))
+	s.bytes, s.released = 0, true
+}
+
+func (s *Server) overLimit() bool { return s.memory.Load() > s.opts.MaxMemory }
+
+// relieve closes clients while all of them together use too much memory. It starts with the client
+// that has made the server wait longest.
+func (s *Server) relieve() {
+	for conn := s.releaseSlowest(); conn != nil; conn = s.releaseSlowest() {
+		conn.raw.Close()
+		s.opts.Logger.Warn("closing a RESP client to free memory: it does not read its answers, or does not complete a command", "client", conn.client.id)
+	}
+}
+
+// releaseSlowest returns the next connection that relieve closes, or nil.
+func (s *Server) releaseSlowest() (slowest *socket) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.overLimit() {
+		return nil
+	}
+	var earliest time.Time
+	for c := range s.clients {
+		if since, ok := c.conn.stalled(); ok && (slowest == nil || since.Before(earliest)) {
+			slowest, earliest = c.conn, since
+		}
+	}
+	if slowest != nil {
+		slowest.release()
+	}
+	return slowest
+}

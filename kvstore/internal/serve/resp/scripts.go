@@ -1,0 +1,222 @@
+package resp
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"hash/maphash"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+var scriptSubcommands = map[string]*int{"load": new(3), "exists": new(-3), "flush": new(-2), "kill": new(2), "help": new(2)}
+
+// script implements SCRIPT, for the scripts that this node knows.
+func (c *client) script(a args) (reply, error) {
+	sources := c.server.scripts.sources
+	switch strings.ToLower(string(a[1])) {
+	case "load":
+		digest, err := sources.Load(c.caller.Task, time.Now().Add(c.server.opts.Timeout), a[2])
+		return message.Value(digest), err
+	case "exists":
+		known := message.List()
+		for _, digest := range a[2:] {
+			_, ok := sources.Find(digest)
+			known.Items = append(known.Items, message.Flag(ok))
+		}
+		return known, nil
+	case "flush":
+		if len(a) > 3 || len(a) == 3 && !command.Is(a[2], "SYNC") && !command.Is(a[2], "ASYNC") {
+			return reply{}, refusal("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
+		}
+		if err := mayWrite(&c.caller); err != nil {
+			return reply{}, err
+		}
+		sources.Flush()
+		return message.OK, nil
+	case "kill": // scripts end by their limits
+		return reply{}, refusal("NOTBUSY No scripts in execution right now.")
+	default:
+		return message.List(message.Word("SCRIPT LOAD <script> | EXISTS <sha1> [<sha1> ...] | FLUSH [ASYNC|SYNC] | KILL | HELP")), nil
+	}
+}
+
+// loadEarly loads the script of a SCRIPT LOAD in a transaction, so that later commands of the
+// transaction can use it. EXEC reports the error.
+func (c *client) loadEarly(cmd *row, a args) {
+	if cmd.Name == "script" && command.Is(a[1], "LOAD") {
+		_, _ = c.script(a)
+	}
+}
+
+func mayWrite(by *node.Caller) error {
+	if by.Rights == nil {
+		return nil
+	}
+	return by.Rights.Check(api.RoleReadWrite)
+}
+
+const (
+	// maxAttempts limits how often a request runs while its scripts use new keys.
+	maxAttempts = 64
+	// freeAttempts is the number of attempts that do not take turns.
+	freeAttempts = 2
+)
+
+// scripts is a [Store] that prepares the scripts in requests, and repeats a request whose script has
+// used undeclared keys. Only this node knows the client's rights and the scripts that it has loaded.
+type scripts struct {
+	Store
+	sources *script.Sources
+	// turns have one slot each. Scripts that name a key by a counter would otherwise keep
+	// invalidating each other's attempts.
+	turns [64]chan struct{}
+	seed  maphash.Seed
+}
+
+func withScripts(store Store) *scripts {
+	s := &scripts{Store: store, sources: script.NewSources(), seed: maphash.MakeSeed()}
+	for i := range s.turns {
+		s.turns[i] = make(chan struct{}, 1)
+	}
+	return s
+}
+
+func isScript(a args) bool {
+	return len(a) > 2 && len(a[0]) >= len("eval") && command.Is(a[0][:len("eval")], "eval")
+}
+
+func (s *scripts) Do(by *node.Caller, r message.Request) ([]reply, error) {
+	if !slices.ContainsFunc(r.Commands, isScript) {
+		return s.Store.Do(by, r)
+	}
+	return s.execute(by, r, func(r message.Request) ([]reply, error) { return s.Store.Do(by, r) })
+}
+
+// Place relies on the store to report undeclared keys before it places a request.
+func (s *scripts) Place(by *node.Caller, r message.Request) node.Placed {
+	if !slices.ContainsFunc(r.Commands, isScript) {
+		return s.Store.Place(by, r)
+	}
+	var pending node.Placed
+	replies, err := s.execute(by, r, func(r message.Request) ([]reply, error) {
+		placed := s.Store.Place(by, r)
+		if placed.Done() {
+			return placed.Wait()
+		}
+		pending = placed
+		return nil, nil
+	})
+	if pending != nil {
+		return placedScript{pending, by}
+	}
+	return ended{replies, err}
+}
+
+// execute makes attempts until the scripts have all their keys.
+func (s *scripts) execute(by *node.Caller, r message.Request, attempt func(message.Request) ([]reply, error)) (replies []reply, err error) {
+	defer func(elsewhere node.Elsewhere, timeout time.Duration) { by.Elsewhere, by.Timeout = elsewhere, timeout }(by.Elsewhere, by.Timeout)
+	if r.Commands, err = s.prepare(by, r.Commands); err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(r.Commands, func(a args) bool { return command.Lookup(a[0]).FirstKey(a) != nil }) {
+		by.Elsewhere = node.Forward // MOVED needs a key
+	}
+	deadline, source := time.Now().Add(by.Timeout), r.Commands[slices.IndexFunc(r.Commands, isScript)][1]
+	for n := 1; ; n++ {
+		if replies, err = attempt(r); err == nil {
+			return replies, nil
+		}
+		next, final := command.Repeat(r.Commands, err, by.Rights)
+		if final != nil {
+			return nil, explain(by, final)
+		}
+		if n == freeAttempts {
+			defer s.takeTurn(by, deadline, source)()
+		}
+		// A cluster client would return to the primary of the declared keys.
+		r.Commands, by.Elsewhere, by.Timeout = next, node.Forward, time.Until(deadline)
+		if n == maxAttempts || by.Timeout <= 0 {
+			return nil, err
+		}
+	}
+}
+
+// takeTurn waits until no other request repeats this script, or until the deadline.
+func (s *scripts) takeTurn(by *node.Caller, deadline time.Time, source []byte) (release func()) {
+	by.Task.Leave()
+	defer by.Task.Return()
+	ctx, cancel := context.WithDeadline(by.Context, deadline)
+	defer cancel()
+	turn := s.turns[maphash.Bytes(s.seed, source)%uint64(len(s.turns))]
+	select {
+	case turn <- struct{}{}:
+		return func() { <-turn }
+	case <-ctx.Done():
+		return func() {}
+	}
+}
+
+// prepare returns commands in which each script has its source. The scripts of a client that may
+// not write become read-only.
+func (s *scripts) prepare(by *node.Caller, commands []args) ([]args, error) {
+	commands = slices.Clone(commands)
+	for i, a := range commands {
+		if !isScript(a) {
+			continue
+		}
+		spec, a := command.Lookup(a[0]), slices.Clone(a)
+		found := true
+		if strings.HasPrefix(spec.Name, "evalsha") {
+			a[1], found = s.sources.Find(a[1])
+		} else {
+			s.sources.Remember(a[1])
+		}
+		if !found {
+			return nil, command.ErrNoScript
+		}
+		if a[0] = eval; !spec.Writes() || errors.Is(mayWrite(by), api.ErrForbidden) {
+			a[0] = evalReadOnly
+		}
+		commands[i] = a
+	}
+	return commands, nil
+}
+
+var eval, evalReadOnly = []byte("eval"), []byte("eval_ro")
+
+// explain names the client's role as the reason, if that has made a script read-only.
+func explain(by *node.Caller, err error) error {
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Details["reason"] == command.ReasonReadOnly {
+		return cmp.Or(mayWrite(by), err)
+	}
+	return err
+}
+
+// placedScript is a request with scripts that has its place.
+type placedScript struct {
+	node.Placed
+	by *node.Caller
+}
+
+func (p placedScript) Wait() ([]reply, error) {
+	replies, err := p.Placed.Wait()
+	return replies, explain(p.by, err)
+}
+
+// ended is a request of a pipeline that has its answer.
+type ended struct {
+	replies []reply
+	err     error
+}
+
+func (e ended) Done() bool             { return true }
+func (e ended) Size() int              { return message.Size(e.replies...) }
+func (e ended) Wait() ([]reply, error) { return e.replies, e.err }

@@ -1,0 +1,306 @@
+// Package resp serves the key-value store to Redis clients, in versions 2 and 3 of their
+// protocol. There are 16384 slots for keys, and the primary of a partition serves its slots.
+// A client that has asked for the slots gets MOVED, if it can follow it. For all others, the
+// nodes forward the commands.
+//
+// The store has stronger guarantees than Redis, which leads to these differences:
+//
+//   - Reads are linearizable and come from primaries only. READONLY has no effect.
+//   - A transaction is executed as a whole or not at all. An error of one command
+//     is the error of EXEC.
+//   - If it is unknown whether a write was executed, the answer is the error
+//     UNKNOWN. Clients retry CLUSTERDOWN and MOVED automatically, so these errors
+//     are only sent if nothing was executed.
+package resp
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/loop"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// The keys in [clusterkit.Node.Services] for the addresses of a node's Redis ports.
+const (
+	Service = "resp"
+	// ClusterService is the port that cluster clients are told, if the node has one for them.
+	ClusterService = "resp-cluster"
+)
+
+// Store executes commands. [node.Router] implements it, and describes the methods.
+type Store interface {
+	Do(by *node.Caller, r message.Request) ([]message.Reply, error)
+	Place(by *node.Caller, r message.Request) node.Placed
+	EndPipeline(by *node.Caller)
+	Spread(by *node.Caller, args message.Args, hold func(bytes int) error) (message.Reply, error)
+}
+
+// Session has the rights of a client.
+type Session interface {
+	command.Rights
+	tracking.Rights
+	// Prefixes returns the prefixes of the keys that the client may use, or nil for all keys.
+	Prefixes() []string
+}
+
+// Port is a port for clients.
+type Port struct {
+	net.Listener
+	// Secure, if set, adds TLS to a connection.
+	Secure func(net.Conn) net.Conn
+	// Cluster is set if all clients of the port know the slots. On other ports, a client does after
+	// it has asked for them.
+	Cluster bool
+}
+
+// Options configure a [Server].
+type Options struct {
+	// Node is the ID of this node.
+	Node string
+	// Map returns the latest cluster map, or nil if there is none yet. Its hash
+	// must be [clusterkit.HashCRC16Slots].
+	Map func() *clusterkit.Map
+	// Starting, if set, reports that the map may still be an old one from the replay of the Raft log.
+	Starting func() bool
+	Store    Store
+	Keyspace Keyspace
+	// Writes reports the writes of the cluster to clients that cache.
+	Writes tracking.Source
+	// Capacity has the figures for INFO. It may be nil.
+	Capacity Capacity
+	// Now returns the time of day of the cluster, or the zero time until it is known.
+	// Default [time.Now].
+	Now func() time.Time
+	// Advertised is set if the operator has chosen the published addresses for clients. Otherwise,
+	// clients that cannot use them get other hosts.
+	Advertised bool
+	// GatewayHost is the host for clients that come from the default gateway and send no name with
+	// TLS. It may be empty.
+	GatewayHost string
+	// AllowFlush allows FLUSHALL and FLUSHDB.
+	AllowFlush bool
+	// Authenticate returns the session for the token of a user. name may be empty. If it is
+	// nil, clients have all rights.
+	Authenticate func(name, token string) (Session, error)
+	// Timeout limits the time for a command. It should be less than the timeout of
+	// the clients, because they repeat commands that are not answered. go-redis
+	// does so after three seconds. Default 2.5 s.
+	Timeout time.Duration
+	// MaxClients is the maximum number of open connections. If it is reached, a new
+	// connection replaces the longest idle one. It is refused if none is idle.
+	// Default [connlimit.PerPort].
+	MaxClients int
+	// MaxMemory is the maximum memory for the commands and answers of all clients,
+	// in bytes. Above it, the server closes clients that do not read their answers
+	// or do not complete a large command. Pipelines that wait for their client to
+	// read may fill seven eighths of it. Default 256 MiB.
+	MaxMemory int64
+	// IdleTimeout is how long a client may stay connected without sending anything.
+	// Default 15 minutes.
+	IdleTimeout time.Duration
+	// WriteTimeout is how long a client may go without reading its answers or
+	// continuing its pipeline. Default 30 s.
+	WriteTimeout time.Duration
+	// Recovered is called with the value of a panic, by the deferred function that has
+	// recovered it. It returns the error for the client. It is required.
+	Recovered func(value any) error
+	// Logger receives the messages of the server. Default slog.Default.
+	Logger *slog.Logger
+}
+
+// Server serves Redis clients.
+type Server struct {
+	opts     Options
+	commands map[string]*row
+	scripts  *scripts
+	conns    *connlimit.Limit
+	tracker  *tracking.Tracker
+	// memory is the memory that clients use, in bytes.
+	memory atomic.Int64
+	// refusalLog limits the lines about commands that Redis would have executed.
+	refusalLog rate.Sometimes
+
+	// ctx is cancelled when Shutdown closes the remaining connections.
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	mu      sync.Mutex
+	ports   []Port
+	clients map[*client]struct{}
+	loops   loop.Loops
+	nextID  int64
+	closing bool
+	wg      sync.WaitGroup
+}
+
+// New returns a server. Call [Server.Serve] to start it.
+func New(o Options) *Server {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	if o.Timeout == 0 {
+		o.Timeout = 2500 * time.Millisecond
+	}
+	if o.MaxClients == 0 {
+		o.MaxClients = connlimit.PerPort()
+	}
+	if o.MaxMemory == 0 {
+		o.MaxMemory = 256 << 20
+	}
+	if o.IdleTimeout == 0 {
+		o.IdleTimeout = 15 * time.Minute
+	}
+	if o.WriteTimeout == 0 {
+		o.WriteTimeout = 30 * time.Second
+	}
+	if o.Logger == nil {
+		o.Logger = slog.Default()
+	}
+	s := &Server{opts: o, commands: commandTable(), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
+	s.refusalLog.Interval = time.Minute
+	s.tracker = tracking.New(o.Writes, o.Map)
+	s.scripts = withScripts(o.Store)
+	s.opts.Store = s.scripts
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	return s
+}
+
+// loginTimeout is how long a client may wait before it authenticates.
+const loginTimeout = 10 * time.Second
+
+// acceptAgain is how long Serve waits after a temporary error of Accept, such as a
+// lack of file descriptors.
+const acceptAgain = 100 * time.Millisecond
+
+// Serve accepts clients until the listener fails or [Server.Shutdown] is called. It
+// returns nil after Shutdown. It closes the listener.
+func (s *Server) Serve(l Port) error {
+	s.mu.Lock()
+	if s.closing {
+		s.mu.Unlock()
+		return l.Close()
+	}
+	if len(s.ports) == 0 {
+		if err := s.loops.Start(); err != nil {
+			s.opts.Logger.Warn("cannot start an event loop: RESP clients get goroutines, which is slower", "err", err)
+		}
+	}
+	s.ports = append(s.ports, l)
+	s.wg.Add(1)
+	s.mu.Unlock()
+	defer s.wg.Done()
+	defer l.Close()
+	for {
+		conn, err := l.Accept()
+		if err == nil {
+			s.admit(conn, l)
+			continue
+		}
+		if errors.Is(err, net.ErrClosed) {
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			if s.closing {
+				return nil
+			}
+			return err
+		}
+		s.opts.Logger.Warn("cannot accept a RESP client", "err", err)
+		select {
+		case <-time.After(acceptAgain):
+		case <-s.ctx.Done():
+			return nil
+		}
+	}
+}
+
+// admit starts to serve a new connection, or refuses it if there are too many.
+func (s *Server) admit(conn net.Conn, port Port) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing {
+		conn.Close()
+		return
+	}
+	s.nextID++
+	c := &client{server: s, id: s.nextID, clustered: port.Cluster, arrival: s.arrivalOf(conn)}
+	raw, start := s.loops.Take(conn)
+	c.conn = newSocket(c, raw, port.Secure)
+	c.in = newReader(c.conn, maxCommand)
+	c.caller = node.Caller{Context: s.ctx, Timeout: s.opts.Timeout}
+	if s.opts.Authenticate != nil {
+		c.conn.idleTimeout, c.in.limit = min(loginTimeout, s.opts.IdleTimeout), readBuffer
+	}
+	if s.conns.MakeRoom() {
+		c.counted = s.conns.Add(raw)
+		s.clients[c] = struct{}{}
+	}
+	start(func(t *task.Task) {
+		defer c.conn.Close()
+		if c.caller.Task = t; c.counted == nil {
+			_ = raw.SetDeadline(time.Now().Add(time.Second)) // with TLS, the write waits for the client
+			_, _ = c.conn.Conn.Write([]byte("-ERR max number of clients reached\r\n"))
+			return
+		}
+		defer s.forget(c)
+		if port.Secure != nil { // a read of nothing completes the handshake, which computes for long
+			t.Leave()
+			_, _ = c.conn.Read(nil) // the next read returns the same error
+			c.learnName()
+			t.Return()
+		}
+		c.serve()
+	})
+}
+
+func (s *Server) forget(c *client) {
+	c.stopTracking()
+	c.counted.Remove()
+	c.conn.release()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.clients, c)
+}
+
+// Shutdown stops accepting connections and commands, and waits until all commands
+// in progress are answered. If ctx ends first, it closes the remaining connections
+// and returns the error of ctx.
+func (s *Server) Shutdown(ctx context.Context) error {
+	s.mu.Lock()
+	s.closing = true
+	for _, port := range s.ports {
+		_ = port.Close() // Serve may have closed it
+	}
+	for c := range s.clients {
+		c.conn.stop()
+	}
+	s.mu.Unlock()
+	defer s.cancel()
+	defer s.tracker.Close()
+	inTime := context.AfterFunc(ctx, func() {
+		s.cancel()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		for c := range s.clients {
+			c.conn.raw.Close()
+		}
+	})
+	s.wg.Wait()
+	if s.loops.Wait(); !inTime() {
+		return ctx.Err()
+	}
+	return nil
+}

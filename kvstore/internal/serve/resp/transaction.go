@@ -1,0 +1,171 @@
+package resp
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+const errTransactionSize = refusal(command.Limit + "the transaction is too large: split it, or use a pipeline without MULTI")
+
+var queued = message.Word("QUEUED")
+
+// transaction holds the commands that a client has queued between MULTI and EXEC. Those on keys
+// become one request.
+type transaction struct {
+	commands []args
+	// key is the first key, and decides the slot.
+	key []byte
+	// args and bytes are the size of the commands.
+	args, bytes int
+	// broken: a command was refused, so EXEC will fail.
+	broken bool
+	// plan is set by EXEC.
+	plan plan
+}
+
+func (c *client) multi(args) (reply, error) {
+	if c.transaction != nil {
+		return reply{}, refusal("ERR MULTI calls can not be nested")
+	}
+	c.transaction = &transaction{}
+	return message.OK, nil
+}
+
+func (c *client) discard(a args) (reply, error) {
+	if c.transaction == nil {
+		return reply{}, refusal("ERR DISCARD without MULTI")
+	}
+	c.transaction = nil
+	return c.unwatch(a)
+}
+
+// watch implements WATCH. It remembers the stamps of the keys, which EXEC has checked.
+func (c *client) watch(a args) (reply, error) {
+	if c.transaction != nil {
+		return reply{}, refusal("ERR WATCH inside MULTI is not allowed")
+	}
+	if len(c.watched)/2+len(a)-1 > api.MaxBatchCommands {
+		return reply{}, refusal(fmt.Sprintf(command.Limit+"too many keys are watched: at most %d are allowed, and these were not added", api.MaxBatchCommands))
+	}
+	a = clone(append(args{[]byte(command.Stamp)}, a[1:]...))
+	stamps, err := c.server.opts.Store.Spread(&c.caller, a, c.hold)
+	if err != nil {
+		return reply{}, err
+	}
+	for i, stamp := range stamps.Items {
+		c.watched = append(c.watched, a[1+i], stampIn(c.caller.Database, stamp.Bytes))
+	}
+	return message.OK, nil
+}
+
+func (c *client) unwatch(args) (reply, error) {
+	c.watched = nil
+	return message.OK, nil
+}
+
+// enqueue adds a command to the transaction.
+func (c *client) enqueue(cmd *row, a args) error {
+	t := c.transaction
+	switch {
+	case cmd.lists():
+		return refusal(fmt.Sprintf(command.Unsupported+"'%s' is not supported in a transaction", cmd.Name))
+	case t.bytes+sizeOf(a[1:]) > command.MaxRequestBytes || len(t.commands)+t.args+len(a) >= message.MaxItems:
+		return errTransactionSize
+	}
+	c.loadEarly(cmd, a)
+	if a = clone(a); cmd.run == nil && cmd.FirstKey(a) != nil {
+		if t.key == nil {
+			t.key = cmd.FirstKey(a)
+		}
+		if c.needsOneSlot() && !inSlot(cmd, a, t.key) {
+			return errCrossSlot
+		}
+		if err := c.elsewhere(t.key); err != nil {
+			return err
+		}
+	}
+	t.commands, t.args, t.bytes = append(t.commands, a), t.args+len(a), t.bytes+sizeOf(a[1:])
+	return nil
+}
+
+// clone copies the arguments, because the originals are only valid until the next
+// read.
+func clone(a args) args {
+	memory, own := make([]byte, 0, sizeOf(a)), make(args, len(a))
+	for i, arg := range a {
+		begin := len(memory)
+		memory = append(memory, arg...)
+		own[i] = memory[begin:len(memory):len(memory)]
+	}
+	return own
+}
+
+func (c *client) exec(args) (reply, error) {
+	t, watched := c.transaction, c.watched
+	if t == nil {
+		return reply{}, refusal("ERR EXEC without MULTI")
+	}
+	if c.transaction, c.watched = nil, nil; t.broken {
+		return reply{}, refusal("EXECABORT Transaction discarded because of previous errors.")
+	}
+	t.plan = c.planOf(t.commands, watched)
+	commands, changesConnection := t.plan.commands, len(t.plan.answered) < len(t.commands)
+	if len(watched) > 0 {
+		if t.key == nil {
+			t.key = watched[0]
+		}
+		for pair := range slices.Chunk(watched, 2) {
+			if c.needsOneSlot() && slotOf(pair[0]) != slotOf(t.key) {
+				return reply{}, errCrossSlot
+			}
+		}
+	}
+	if changesConnection {
+		c.settle()
+		defer c.settle()
+	}
+	if len(commands) == 0 {
+		return c.executed(t, nil, nil)
+	}
+	return reply{}, c.submit(commands, answer{key: t.key, exec: t})
+}
+
+// isOwn returns the row of a valid command that the store does not execute, or nil.
+func (c *client) isOwn(a args) *row {
+	if cmd := command.Find(c.server.commands, a[0]); cmd.run != nil {
+		return cmd
+	}
+	return nil
+}
+
+// executed returns the reply to EXEC from the answer of the store. It runs the other commands now.
+func (c *client) executed(t *transaction, replies []reply, err error) (reply, error) {
+	if errors.Is(err, api.ErrConditionFailed) {
+		return reply{Kind: message.NilArray}, nil
+	} else if err != nil {
+		return reply{}, err
+	}
+	all, answered := make([]reply, len(t.commands)), t.plan.answered
+	for i, a := range t.commands {
+		if c.isOwn(a) == nil {
+			all[i], answered = replies[answered[0]], answered[1:]
+		}
+	}
+	size := 0
+	for i, a := range t.commands {
+		if cmd := c.isOwn(a); cmd != nil && size > maxHeld {
+			all[i] = c.failure(errTransactionSize, nil)
+		} else if cmd != nil {
+			if all[i], err = cmd.run(c, a); err != nil {
+				all[i] = c.failure(err, nil)
+			}
+			size += message.Size(all[i])
+		}
+	}
+	return message.List(all...), nil
+}

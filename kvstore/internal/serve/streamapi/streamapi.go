@@ -1,0 +1,149 @@
+// Package streamapi serves the store to the streams of Go clients and other nodes.
+package streamapi
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// Server is the handler for [stream.Path].
+type Server struct {
+	node     *node.Node
+	router   *node.Router
+	conns    *connlimit.Limit
+	fromNode func(*http.Request) bool
+	budget   budget
+	unsent   atomic.Int64
+
+	// Clients are asked to leave when draining ends, and other nodes when stopping ends. The
+	// remaining streams are closed when running ends.
+	draining, stopping, running context.Context
+	drain, stop, kill           context.CancelFunc
+	mu                          sync.Mutex
+	serving                     sync.WaitGroup
+}
+
+// New returns a server whose streams count towards conns. fromNode recognizes other nodes.
+func New(n *node.Node, router *node.Router, conns *connlimit.Limit, fromNode func(*http.Request) bool) *Server {
+	s := &Server{node: n, router: router, conns: conns, fromNode: fromNode}
+	s.running, s.kill = context.WithCancel(context.Background())
+	s.stopping, s.stop = context.WithCancel(s.running)
+	s.draining, s.drain = context.WithCancel(s.stopping)
+	return s
+}
+
+// Offer tells the clients that ask for it that this node has streams.
+func Offer(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(stream.HeaderOffer) != "" {
+			w.Header().Set(stream.HeaderOffer, stream.Protocol)
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// ServeHTTP serves a stream until it ends.
+func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	ofNode, welcome := r.Header.Get(api.HeaderNoForward) != "" && s.fromNode(r), s.draining
+	if ofNode {
+		welcome = s.stopping
+	}
+	m := s.node.Map()
+	switch {
+	case r.Method != http.MethodGet || r.Header.Get("Upgrade") != stream.Protocol:
+		httpapi.Fail(w, api.Errorf(api.CodeBadRequest, "header Upgrade: this route is for the Go client, which sends GET with %s", stream.Protocol))
+		return
+	case m == nil || !s.enter(welcome):
+		httpapi.Fail(w, api.Errorf(api.CodeUnavailable, "this node is starting or stopping: retry, or use another node"))
+		return
+	}
+	defer s.serving.Done()
+	conn, err := stream.Accept(w, stream.Identity{Cluster: m.ClusterUUID, Node: s.node.ID()})
+	if err != nil {
+		return // the connection is broken
+	}
+	c := &client{server: s, request: r, ofNode: ofNode, session: access.From(r.Context()), served: stream.NewServed(conn, &s.unsent), counted: s.conns.Add(conn)}
+	defer c.counted.Remove()
+	c.counted.SetBusy()
+	defer context.AfterFunc(welcome, c.served.Goodbye)()
+	defer context.AfterFunc(s.running, func() { conn.Close() })()
+	if err := c.served.Serve(c); !errors.Is(err, net.ErrClosed) {
+		s.node.Logger().Debug("a stream has ended", "from", r.RemoteAddr, "err", err)
+	}
+}
+
+func (s *Server) enter(welcome context.Context) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if welcome.Err() != nil {
+		return false
+	}
+	s.serving.Add(1)
+	return true
+}
+
+// Drain asks the clients to use other nodes. Their requests are still answered.
+func (s *Server) Drain() { s.drain() }
+
+// Shutdown asks the other nodes to leave too, and waits until all streams have ended. It closes
+// them when the context ends.
+func (s *Server) Shutdown(ctx context.Context) {
+	s.mu.Lock()
+	s.stop()
+	s.mu.Unlock()
+	defer s.kill()
+	defer context.AfterFunc(ctx, s.kill)()
+	s.serving.Wait()
+}
+
+// client is one stream. It implements [stream.Handler].
+type client struct {
+	server  *Server
+	request *http.Request
+	ofNode  bool
+	session *access.Session
+	served  *stream.Served
+	counted *connlimit.Conn
+}
+
+func (c *client) Ping(version uint64, idle bool) *stream.Routes {
+	if !idle || c.ofNode {
+		c.counted.SetBusy()
+	} else {
+		c.counted.SetIdle(time.Now())
+	}
+	if c.session.Check(api.RoleReadOnly) != nil || identity.Outdated(c.request) {
+		c.served.Goodbye()
+		return nil
+	}
+	m := c.server.node.Map()
+	if m.Version <= version {
+		return nil
+	}
+	routes := &stream.Routes{Version: m.Version, Cluster: m.ClusterUUID, Hash: m.Config.Hash}
+	for _, n := range m.Nodes {
+		routes.Nodes = append(routes.Nodes, stream.Node{ID: n.ID, Addr: n.IP, Alive: n.Alive})
+	}
+	for _, p := range m.Partitions {
+		routes.Primaries = append(routes.Primaries, slices.IndexFunc(m.Nodes, func(n clusterkit.Node) bool { return n.ID == p.Primary }))
+	}
+	return routes
+}
+
+func (c *client) EndPipeline(t *task.Task) { c.server.router.EndPipeline(&node.Caller{Task: t}) }

@@ -1,0 +1,177 @@
+package stream
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+const (
+	// readTimeout ends a connection whose client does not even ping.
+	readTimeout = 2 * time.Minute
+	// roundRequests is how many requests start in one round at most.
+	roundRequests = 128
+	// maxUnsent limits the large answers that wait for all clients together.
+	maxUnsent = 256 << 20
+)
+
+// Handler serves the client of one stream.
+type Handler interface {
+	// Execute executes a request, as a task, and calls its Answer.
+	Execute(t *task.Task, r *Request)
+	// EndPipeline is called after [Conn.EndPipeline].
+	EndPipeline(t *task.Task)
+	// Ping returns the routes if they are newer than a version. Clients ping four times a second.
+	// idle is set if no request is under way, or has arrived since the last call.
+	Ping(version uint64, idle bool) *Routes
+}
+
+// Served is the node's end of a stream.
+type Served struct {
+	out     writer
+	writers sync.WaitGroup
+}
+
+// NewServed returns a stream for a connection from [Accept]. All streams of a node share unsent.
+func NewServed(conn net.Conn, unsent *atomic.Int64) *Served {
+	return &Served{out: writer{conn: conn, total: unsent}}
+}
+
+// Request is a request that has arrived on a stream.
+type Request struct {
+	message.Request
+	Options
+	// Size is that of the encoded request.
+	Size   int
+	stream *Served
+	id     uint64
+}
+
+// Placed reports that a pipelined request has its place in the log, and the size of its answer.
+func (r *Request) Placed(t *task.Task, size int) {
+	r.stream.out.add(kindPlaced, r.id, func(b []byte) []byte { return le.AppendUint32(b, uint32(size)) })
+	t.Defer(r.stream)
+}
+
+// Answer sends the replies or the error.
+func (r *Request) Answer(t *task.Task, replies []message.Reply, err error) {
+	r.stream.out.add(kindAnswer, r.id, func(b []byte) []byte { return message.AppendAnswer(b, replies, err) })
+	t.Defer(r.stream)
+}
+
+// Congested reports whether an answer of this size would add to too many that the client has not
+// read. A stream may take as much memory as is left for the others.
+func (r *Request) Congested(size int) bool {
+	out := &r.stream.out
+	return size > frameBytes && out.unsent.Load() > maxUnsent-out.total.Load()
+}
+
+// Flush sends the queued messages. It blocks if the client does not read, which stops its requests.
+func (s *Served) Flush() {
+	if claimed, small := s.out.claim(); claimed && (!small || s.out.write()) {
+		s.writers.Go(s.out.drain)
+	}
+}
+
+// Serve serves the stream until it ends, and waits for its requests. Each request is a task. It
+// starts on the goroutine that has read it, and continues on a second one if it has to wait.
+func (s *Served) Serve(h Handler) error {
+	woken, ended := make(chan struct{}, 1), make(chan error, 1)
+	alert := func() {
+		select {
+		case woken <- struct{}{}:
+		default:
+		}
+	}
+	tasks := task.NewGroup(alert)
+	go func() {
+		ended <- s.receive(h, tasks)
+		alert()
+	}()
+	var round task.Round
+	for range woken {
+		tasks.Run(&round)
+		if len(ended) > 0 {
+			if live, _ := tasks.Len(); live == 0 {
+				break
+			}
+		}
+	}
+	tasks.Close()
+	s.out.conn.Close()
+	s.writers.Wait()
+	return <-ended
+}
+
+func (s *Served) receive(h Handler, tasks *task.Group) error {
+	in := reader{Reader: bufio.NewReaderSize(s.out.conn, frameBytes+headerBytes), limit: maxRequestBytes}
+	var round task.Round
+	for begun, idle := 0, true; ; {
+		if waits := !in.complete(); waits || begun >= roundRequests {
+			tasks.Run(&round)
+			s.Flush()
+			begun = 0
+			_ = s.out.conn.SetReadDeadline(time.Now().Add(readTimeout)) // if it fails, so does the read
+		}
+		k, id, body, err := in.next()
+		if err != nil {
+			return err
+		}
+		switch begun++; k {
+		case 0:
+		case kindRequest:
+			r, err := s.decode(id, body)
+			if err != nil {
+				return err
+			}
+			idle = false
+			tasks.Go(func(t *task.Task) { h.Execute(t, r) })
+		case kindFlush:
+			tasks.Go(h.EndPipeline)
+		case kindPing:
+			live, _ := tasks.Len()
+			s.pong(h.Ping(id, idle && live == 0))
+			idle = true
+		default:
+			return fmt.Errorf("a frame has the unknown kind %d", k)
+		}
+	}
+}
+
+func (s *Served) decode(id uint64, body []byte) (r *Request, err error) {
+	if len(body) < 5 {
+		return nil, errors.New("a request is cut short")
+	}
+	r = &Request{Size: len(body), stream: s, id: id, Options: Options{
+		NoForward: body[0]&flagNoForward != 0, Pipelined: body[0]&flagPipelined != 0,
+		Timeout: time.Duration(le.Uint32(body[1:])) * time.Millisecond,
+	}}
+	r.Request, err = message.DecodeRequest(body[5:])
+	return r, err
+}
+
+func (s *Served) pong(routes *Routes) {
+	s.out.add(kindPong, 0, func(b []byte) []byte {
+		if routes == nil || s.out.unsent.Load() > 0 { // they can wait, and must not pile up
+			return b
+		}
+		text, _ := json.Marshal(routes) // plain data can always be encoded
+		return append(b, text...)
+	})
+}
+
+// Goodbye asks the client to close the stream after its last answer. It may block like Flush.
+func (s *Served) Goodbye() {
+	s.out.add(kindGoodbye, 0, nil)
+	if claimed, _ := s.out.claim(); claimed {
+		s.out.drain()
+	}
+}
