@@ -171,7 +171,7 @@ func TestWaitingForLocks(t *testing.T) {
 			waiting, cancel := context.WithCancel(ctx)
 			got := make(chan api.Lock)
 			go func() {
-				l, err := w.locks.Acquire(waiting, lock.Request{Name: "gone", TTL: api.MaxLockTTL, Wait: time.Hour})
+				l, err := w.locks.Acquire(waiting, lock.Claim{Name: "gone", TTL: api.MaxLockTTL, Wait: time.Hour})
 				if err != nil {
 					l.Token = 0
 				}

@@ -193,11 +193,11 @@ func (c *copying) look() bool {
 // standing returns whether the copy must wait because moves are paused, and
 // whether it is urgent. It is urgent if the partition accepts no writes without
 // it.
-func (c *copying) standing() migration.Request {
+func (c *copying) standing() migration.Applicant {
 	m := c.manager.node.Map()
 	p := &m.Partitions[c.partition]
 	urgent := Complete(m, p) < m.Config.MinInSync
-	return migration.Request{Urgent: urgent, Paused: m.Paused && !urgent}
+	return migration.Applicant{Urgent: urgent, Paused: m.Paused && !urgent}
 }
 
 func (c *copying) note(f func(*migration.Facts)) {

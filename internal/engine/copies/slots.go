@@ -73,7 +73,7 @@ func (s *slots) grant(t *throttle) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	limit := t.copies()
-	requests := make([]migration.Request, len(s.queue))
+	requests := make([]migration.Applicant, len(s.queue))
 	for i, req := range s.queue {
 		requests[i] = req.copying.standing()
 	}

@@ -92,8 +92,8 @@ func (f Facts) Phase() (phase Phase, waiting string) {
 	}
 }
 
-// Request is a copy that needs a slot.
-type Request struct {
+// Applicant is a copy that needs a slot.
+type Applicant struct {
 	// Paused copies get no slot. Urgent copies belong to partitions that have too
 	// few replicas to accept writes, so they start at once, even above the limit.
 	Paused, Urgent bool
@@ -101,7 +101,7 @@ type Request struct {
 
 // Admit returns the indexes of the requests to start now, given limit slots of
 // which taken are in use. Urgent requests always start.
-func Admit(requests []Request, limit, taken int) []int {
+func Admit(requests []Applicant, limit, taken int) []int {
 	var admitted []int
 	for i, r := range requests {
 		if r.Urgent {

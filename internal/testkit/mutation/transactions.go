@@ -17,13 +17,13 @@ func transactionRules() []Rule {
 	return []Rule{
 		// The commit and the recovery.
 		rule("read-locked", "a read does not wait for an intent",
-			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && (w.Request.Writes || len(w.Request.Commands) == 0):"}),
+			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && (w.Plan.Writes || len(w.Plan.Commands) == 0):"}),
 		rule("write-locked", "a write of one partition does not wait for an intent",
-			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && (kind != 0 || !w.Request.Writes):"}),
+			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && (kind != 0 || !w.Plan.Writes):"}),
 		rule("decide-locked", "a transaction does not wait for intents in its home",
 			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && kind != Decide:"}),
 		rule("expire-locked", "expiry does not wait for an intent",
-			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && (kind != 0 || len(w.Request.Commands) > 0):"}),
+			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && (kind != 0 || len(w.Plan.Commands) > 0):"}),
 		rule("relock-expires", "a repeated Lock deletes a locked value that has expired",
 			Edit{txnQueue, "KeepsExpired = t.intentOf(w.Step) != nil", "KeepsExpired = false"}),
 		rule("scan-locked", "a scan does not wait for intents",

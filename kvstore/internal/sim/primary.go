@@ -91,7 +91,7 @@ func (p *primary) tick() {
 
 // serve executes the request of a client.
 func (p *primary) serve(t *task, o *operation, deadline time.Duration) (replies []message.Reply, err error) {
-	var r command.Request
+	var r command.Plan
 	if err := r.Parse(message.FromBatch(o.batch), nil); err != nil {
 		p.c.violate(Start, "%+v is invalid: %v", o.batch, err)
 	}
@@ -136,7 +136,7 @@ func (p *primary) serve(t *task, o *operation, deadline time.Duration) (replies 
 
 // execute executes a request on the keys of this partition, or a step. o is the operation of the
 // client whose commands the request has, or nil.
-func (p *primary) execute(t *task, r *command.Request, step *txn.Step, o *operation, deadline time.Duration) ([]message.Reply, error) {
+func (p *primary) execute(t *task, r *command.Plan, step *txn.Step, o *operation, deadline time.Duration) ([]message.Reply, error) {
 	table := p.transactions()
 	if table == nil {
 		return nil, errNotServing
@@ -166,9 +166,9 @@ func (p *primary) execute(t *task, r *command.Request, step *txn.Step, o *operat
 }
 
 // enter waits until the table lets a request in. Without an error, the caller has the latches.
-func (p *primary) enter(t *task, table *txn.Table, r *command.Request, step *txn.Step, deadline time.Duration) error {
+func (p *primary) enter(t *task, table *txn.Table, r *command.Plan, step *txn.Step, deadline time.Duration) error {
 	c, woken := p.c, true
-	w := &txn.Waiter{Request: r, Step: step, Wake: func() {
+	w := &txn.Waiter{Plan: r, Step: step, Wake: func() {
 		woken = true
 		t.wake()
 	}}
@@ -215,7 +215,7 @@ func (p *primary) checkTurn(w *txn.Waiter, woken bool) {
 		return
 	}
 	if !woken {
-		c.violate(Progress, "partition %d: a request for %q was not woken", p.part, w.Request.Keys)
+		c.violate(Progress, "partition %d: a request for %q was not woken", p.part, w.Plan.Keys)
 	}
 	if w.Step == nil || w.Step.Kind != txn.Lock && w.Step.Kind != txn.TryLock || c.trouble.reserving > 0 {
 		return
@@ -224,15 +224,15 @@ func (p *primary) checkTurn(w *txn.Waiter, woken bool) {
 		if earlier == w {
 			return
 		}
-		for _, key := range earlier.Request.Keys {
-			if hasKey(w.Request.Keys, key) {
+		for _, key := range earlier.Plan.Keys {
+			if hasKey(w.Plan.Keys, key) {
 				c.violate(Progress, "partition %d: a lock passes an earlier request for %q", p.part, key)
 			}
 		}
 	}
 }
 
-func (p *primary) latch(t *task, r *command.Request, deadline time.Duration) bool {
+func (p *primary) latch(t *task, r *command.Plan, deadline time.Duration) bool {
 	keys := r.Touched()
 	for slices.ContainsFunc(keys, func(key []byte) bool { return p.latched[string(key)] }) {
 		if p.blocked = append(p.blocked, t); !t.sleep(deadline) {
@@ -245,7 +245,7 @@ func (p *primary) latch(t *task, r *command.Request, deadline time.Duration) boo
 	return true
 }
 
-func (p *primary) unlatch(r *command.Request) {
+func (p *primary) unlatch(r *command.Plan) {
 	for _, key := range r.Touched() {
 		delete(p.latched, string(key))
 	}
@@ -256,7 +256,7 @@ func (p *primary) unlatch(r *command.Request) {
 }
 
 // evaluate evaluates a request and appends its effects.
-func (p *primary) evaluate(t *task, table *txn.Table, r *command.Request, step *txn.Step, o *operation) (execute.Execution, error) {
+func (p *primary) evaluate(t *task, table *txn.Table, r *command.Plan, step *txn.Step, o *operation) (execute.Execution, error) {
 	for {
 		x, err := new(execute.Evaluator).Evaluate(r, command.Time{Clock: p.expiryNow()}, &p.pending, p, nil)
 		if err != nil {

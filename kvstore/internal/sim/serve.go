@@ -95,7 +95,7 @@ func (n *node) execute(op *operation, answer func([]api.Result, error)) {
 func (req *request) evaluate() {
 	n := req.node
 	clock := n.expiryNow()
-	var b command.Request
+	var b command.Plan
 	var x execute.Execution
 	err := b.Parse(message.FromBatch(req.op.batch), nil)
 	if err == nil {

@@ -83,7 +83,7 @@ func (e envelope) serve(t *task, p *primary, deadline time.Duration) ([]message.
 	if err != nil {
 		t.c.violate(Start, "the step %q cannot be parsed: %v", e.step.Commands, err)
 	}
-	return p.execute(t, step.Request, step, nil, deadline)
+	return p.execute(t, step.Plan, step, nil, deadline)
 }
 
 // echo sometimes delivers copies of all messages so far, in their order. Single late copies rarely
@@ -131,7 +131,7 @@ func (s *sender) send(t *task, step *txn.Step) ([]message.Reply, error) {
 	c, deadline := t.c, s.deadline
 	switch {
 	case step.Kind.Local():
-		return s.home.execute(t, step.Request, step, s.op, deadline)
+		return s.home.execute(t, step.Plan, step, s.op, deadline)
 	case step.Kind == txn.Finish || step.Kind == txn.Resume:
 		deadline = c.now + c.trouble.patience
 	case step.Kind == txn.Lock || step.Kind == txn.TryLock:

@@ -26,7 +26,7 @@ func (l Locks) Get(ctx context.Context, name string) (api.Lock, error) {
 }
 
 // Acquire checks the rights before the client joins the queue.
-func (l Locks) Acquire(ctx context.Context, req lock.Request) (api.Lock, error) {
+func (l Locks) Acquire(ctx context.Context, req lock.Claim) (api.Lock, error) {
 	if err := From(ctx).CheckLock(api.RoleReadWrite, req.Name); err != nil {
 		return api.Lock{}, err
 	}

@@ -32,7 +32,7 @@ func (s Store) Execute(ctx context.Context, req node.Request, b api.Batch) ([]ap
 }
 
 // Scan returns an error unless the user may read all keys with the prefix.
-func (s Store) Scan(ctx context.Context, req scan.Request) (api.ScanAnswer, error) {
+func (s Store) Scan(ctx context.Context, req scan.Query) (api.ScanAnswer, error) {
 	prefix, err := req.KeyPrefix()
 	if err == nil {
 		err = From(ctx).CheckPrefix(api.RoleReadOnly, req.KeyDatabase(), prefix)
@@ -44,7 +44,7 @@ func (s Store) Scan(ctx context.Context, req scan.Request) (api.ScanAnswer, erro
 }
 
 // Watch checks the prefix, like Scan.
-func (s Store) Watch(ctx context.Context, req watch.Request, emit func(api.WatchEvent) error) error {
+func (s Store) Watch(ctx context.Context, req watch.Subscription, emit func(api.WatchEvent) error) error {
 	session := From(ctx)
 	if err := session.CheckPrefix(api.RoleReadOnly, req.Database, req.Prefix); err != nil {
 		return err

@@ -74,7 +74,7 @@ func (e Effects) Check() error {
 func callerKey(caller []byte) []byte { return append([]byte{callerSpace}, caller...) }
 
 // addCall checks a command that runs a method.
-func (r *Request) addCall(args message.Args) error {
+func (r *Plan) addCall(args message.Args) error {
 	r.Calls = true
 	switch {
 	case len(r.Commands) > 1:

@@ -61,7 +61,7 @@ func (s *Spec) Target(args message.Args) (database int, key []byte, ok bool) {
 }
 
 // storedKeys yields the keys of each command as [StoredKey] encodes them, and how much it may read.
-func (r *Request) storedKeys(yield func(stored []byte, depth Depth) bool) {
+func (r *Plan) storedKeys(yield func(stored []byte, depth Depth) bool) {
 	database := r.Database
 	for _, args := range r.Commands {
 		spec := Lookup(args[0])
@@ -82,7 +82,7 @@ func (r *Request) storedKeys(yield func(stored []byte, depth Depth) bool) {
 
 // addDatabase records the databases of a command. It checks the rights to the request's own database
 // only if the first command uses it. [Spec.Allow] covers those that commands name.
-func (r *Request) addDatabase(spec *Spec, args message.Args, first bool, rights Rights) error {
+func (r *Plan) addDatabase(spec *Spec, args message.Args, first bool, rights Rights) error {
 	if target, _, ok := spec.Target(args); ok && target != 0 {
 		r.OtherDatabases = true
 	}

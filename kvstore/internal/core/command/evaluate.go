@@ -51,7 +51,7 @@ func (o *Outcome) Written(at partition.Position) {
 // Evaluate computes what a request does, and appends its replies to dst. It reads only keys on
 // which the result depends. Errors are those of the source, and an error if a remembered answer
 // cannot be decoded.
-func (tx *Tx) Evaluate(r *Request, now Time, source Source, dst []message.Reply) (Outcome, error) {
+func (tx *Tx) Evaluate(r *Plan, now Time, source Source, dst []message.Reply) (Outcome, error) {
 	*tx = Tx{request: r, source: source, methods: r.Methods, remote: r.Remote, now: now, latest: r.Writes || len(r.Keys) > 1 || r.sweep != nil || r.fetch != nil, validUntil: math.MaxUint64}
 	tx.keepsExpired = r.KeepsExpired
 	tx.space = SpaceOf(r.Database)
@@ -83,7 +83,7 @@ func (tx *Tx) Evaluate(r *Request, now Time, source Source, dst []message.Reply)
 }
 
 // run runs the commands. It checks the limits after each, before copies of values add up.
-func (tx *Tx) run(r *Request, replies []message.Reply) Outcome {
+func (tx *Tx) run(r *Plan, replies []message.Reply) Outcome {
 	answer, maxAnswer := 0, MaxAnswerBytes
 	if r.Operations {
 		maxAnswer = api.MaxAnswerBytes

@@ -80,7 +80,7 @@ type memory struct {
 type storedResult api.Result
 
 // fingerprint covers the operations and keys. Values, times and conditions may differ in a repetition.
-func (r *Request) fingerprint() uint32 {
+func (r *Plan) fingerprint() uint32 {
 	b := []byte{byte(r.Database)}
 	for _, args := range r.Commands {
 		b = message.AppendBytes(message.AppendBytes(b, args[0]), args[1])
@@ -90,7 +90,7 @@ func (r *Request) fingerprint() uint32 {
 
 var errReusedID = refuse("id: this request ID was used for a batch with other operations or keys, and this one was not executed: use a new seq")
 
-func (o *Outcome) memory(r *Request) []byte {
+func (o *Outcome) memory(r *Plan) []byte {
 	m := memory{Refused: o.Refused, Of: r.fingerprint()}
 	for i, reply := range o.Replies {
 		m.Results = append(m.Results, storedResult(*reply.Result))
@@ -107,7 +107,7 @@ func (o *Outcome) memory(r *Request) []byte {
 
 // recall decodes the remembered outcome in item. Its versions are those of the
 // entry that executed the batch.
-func recall(r *Request, item Item) (Outcome, error) {
+func recall(r *Plan, item Item) (Outcome, error) {
 	var m memory
 	if err := json.Unmarshal(item.Data, &m); err != nil {
 		return Outcome{}, fmt.Errorf("recall the answer to an earlier request: %w", err)

@@ -49,13 +49,13 @@ func opReserve(*Tx, api.Command, *api.Result) error {
 	return refuse("op: reserve needs a primary with transactions")
 }
 
-// Reserved returns the replies to a request that [Request.Reserves].
-func (r *Request) Reserved() []message.Reply {
+// Reserved returns the replies to a request that [Plan.Reserves].
+func (r *Plan) Reserved() []message.Reply {
 	return message.FromResults(make([]api.Result, len(r.Commands)))
 }
 
 // Owner returns the name under which the request reserves keys and uses reservations, or "".
-func (r *Request) Owner() string {
+func (r *Plan) Owner() string {
 	if r.ID == nil {
 		return ""
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // A request may have keys of other partitions. Their primaries run a [Fetch] for what the request
-// [Request.Wants], and the commands then see the result as [Request.Remote].
+// [Plan.Wants], and the commands then see the result as [Plan.Remote].
 
 // Depth is how much of a key a request may read.
 type Depth uint8
@@ -47,7 +47,7 @@ type Remote struct {
 }
 
 // Wants returns the keys of the request, each once, with the depth to which it may read them.
-func (r *Request) Wants() []State {
+func (r *Plan) Wants() []State {
 	states, index := make([]State, 0, len(r.Keys)), make(map[string]int, len(r.Keys))
 	for key, depth := range r.storedKeys {
 		if i, known := index[string(key)]; known {
@@ -82,8 +82,8 @@ func (s *Spec) depth(a args) Depth {
 
 // Fetch returns a request that fills in the states, and deletes the values that have expired. It
 // skips values beyond a budget of bytes.
-func Fetch(states []State, budget int) Request {
-	r := Request{fetch: states, budget: budget, Keys: make([][]byte, len(states))}
+func Fetch(states []State, budget int) Plan {
+	r := Plan{fetch: states, budget: budget, Keys: make([][]byte, len(states))}
 	for i := range states {
 		r.Keys[i] = states[i].Key[1:]
 	}

@@ -14,8 +14,8 @@ import (
 // MaxRequestBytes limits the arguments of a request.
 const MaxRequestBytes = 3 << 20
 
-// Request is a request that has passed the checks which need no stored data.
-type Request struct {
+// Plan is a request that has passed the checks which need no stored data.
+type Plan struct {
 	message.Request
 	// Keys are the keys of all commands, perhaps with repetitions.
 	Keys [][]byte
@@ -51,8 +51,8 @@ type Request struct {
 }
 
 // Parse makes r the checked form of m, or returns the first error. It reuses the memory of r.
-func (r *Request) Parse(m message.Request, rights Rights) error {
-	*r = Request{Request: m, Keys: r.Keys[:0], Label: "batch", Operations: true, OtherDatabases: m.Database != 0}
+func (r *Plan) Parse(m message.Request, rights Rights) error {
+	*r = Plan{Request: m, Keys: r.Keys[:0], Label: "batch", Operations: true, OtherDatabases: m.Database != 0}
 	if m.Database < 0 || m.Database >= api.Databases {
 		return refuse("db: %d is out of range: use 0 to %d", m.Database, api.Databases-1)
 	}
@@ -95,7 +95,7 @@ func (r *Request) Parse(m message.Request, rights Rights) error {
 }
 
 // add checks one command.
-func (r *Request) add(args message.Args, first bool, rights Rights) error {
+func (r *Plan) add(args message.Args, first bool, rights Rights) error {
 	if len(args) == 0 {
 		return refuse("commands: one is empty")
 	}
@@ -153,7 +153,7 @@ func blame(err error, command, commands int) error {
 }
 
 // Touched returns the keys that no other request may use while this one runs.
-func (r *Request) Touched() [][]byte {
+func (r *Plan) Touched() [][]byte {
 	switch {
 	case r.memory != nil:
 		return append(slices.Clip(r.Keys), r.memory[1:])
@@ -166,8 +166,8 @@ func (r *Request) Touched() [][]byte {
 
 // Sweep returns a request that deletes those keys that have expired. The keys are encoded for the
 // log, and may be those of remembered answers.
-func Sweep(keys [][]byte) Request {
-	r := Request{sweep: keys}
+func Sweep(keys [][]byte) Plan {
+	r := Plan{sweep: keys}
 	for _, key := range keys {
 		r.Keys = append(r.Keys, key[1:])
 	}

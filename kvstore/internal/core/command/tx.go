@@ -81,7 +81,7 @@ type Tx struct {
 	remote  map[string]*Remote
 	now     Time
 	latest  bool
-	// keepsExpired is [Request.KeepsExpired].
+	// keepsExpired is [Plan.KeepsExpired].
 	keepsExpired bool
 	// space is that of the selected database.
 	space byte
@@ -103,7 +103,7 @@ type Tx struct {
 	failure error
 	refusal *api.Error
 	// request is what is evaluated. replyItems bounds the items of its replies, once a script has run.
-	request    *Request
+	request    *Plan
 	replyItems int
 }
 

@@ -54,7 +54,7 @@ type Evaluator struct {
 // replies to dst. If the execution has Effects, the caller must append them, and call
 // [Pending.Appended], before another batch with one of its keys is evaluated. Errors are those of
 // committed, and an error if a remembered answer cannot be decoded.
-func (e *Evaluator) Evaluate(b *command.Request, now command.Time, p *Pending, committed command.Source, dst []message.Reply) (Execution, error) {
+func (e *Evaluator) Evaluate(b *command.Plan, now command.Time, p *Pending, committed command.Source, dst []message.Reply) (Execution, error) {
 	e.pending, e.Source, e.clock, e.saw = p, committed, now.Clock, 0
 	outcome, err := e.tx.Evaluate(b, now, e, dst)
 	return Execution{After: e.saw, outcome: outcome}, err

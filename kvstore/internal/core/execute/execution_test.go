@@ -33,7 +33,7 @@ func (p *primary) Item(key []byte, _ command.Want) (command.Item, error) {
 func (*primary) Absence([]byte) string { return "" }
 
 func evaluate(p *execute.Pending, b api.Batch, clock uint64, committed command.Source) (execute.Execution, error) {
-	var r command.Request
+	var r command.Plan
 	if err := r.Parse(message.FromBatch(b), nil); err != nil {
 		return execute.Execution{}, err
 	}

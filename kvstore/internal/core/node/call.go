@@ -75,7 +75,7 @@ func (by *Caller) sleep(deadline time.Time) bool {
 type call struct {
 	router  *Router
 	by      *Caller
-	request command.Request
+	request command.Plan
 	// step is set for a step of a transaction. coordinated is set for a request that needs such steps.
 	step        *txn.Step
 	coordinated bool
@@ -102,7 +102,7 @@ type call struct {
 // caller's next request.
 func (rt *Router) Do(by *Caller, r message.Request) ([]message.Reply, error) {
 	c := &by.call
-	defer func() { c.request, c.key, c.here, c.there.call = command.Request{}, [1][]byte{}, execution{}, nil }()
+	defer func() { c.request, c.key, c.here, c.there.call = command.Plan{}, [1][]byte{}, execution{}, nil }()
 	c.open(rt, by, r, by.Elsewhere)
 	c.begin()
 	return c.finish()

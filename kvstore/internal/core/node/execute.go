@@ -51,7 +51,7 @@ var errOutdated = errors.New("the evaluation is outdated")
 // begin evaluates a request and appends its effects. It holds the latches of the keys for that, and
 // the lock of the replica only to append. The latches are free before the commit, so writes of one
 // key share an fsync.
-func (x *execution) begin(r *replica, by *Caller, req *command.Request, deadline time.Time, pipelined bool, replies []message.Reply) error {
+func (x *execution) begin(r *replica, by *Caller, req *command.Plan, deadline time.Time, pipelined bool, replies []message.Reply) error {
 	if x.epoch = r.Serving(); x.epoch == 0 {
 		return engine.ErrNotServing
 	}
@@ -107,8 +107,8 @@ func (x *execution) begin(r *replica, by *Caller, req *command.Request, deadline
 
 // enter waits until no transaction has the keys of a request locked. It releases the latches
 // meanwhile, and returns those that it holds in the end.
-func (r *replica) enter(table *txn.Table, by *Caller, req *command.Request, step *txn.Step, deadline time.Time, held []uint64) ([]uint64, error) {
-	w := &txn.Waiter{Request: req, Step: step, Wake: by.Task.Wake}
+func (r *replica) enter(table *txn.Table, by *Caller, req *command.Plan, step *txn.Step, deadline time.Time, held []uint64) ([]uint64, error) {
+	w := &txn.Waiter{Plan: req, Step: step, Wake: by.Task.Wake}
 	defer table.Leave(w)
 	for {
 		switch ok, err := table.Enter(w); {
@@ -226,7 +226,7 @@ func errUnacknowledged(part uint32) error {
 }
 
 // admit returns an error if the request writes and the partition accepts no such write now.
-func (r *replica) admit(req *command.Request) error {
+func (r *replica) admit(req *command.Plan) error {
 	need := engine.ForDeletions
 	switch {
 	case !req.Writes:

@@ -66,7 +66,7 @@ func (p expiryPartition) Unstored(key []byte) bool {
 }
 
 func (p expiryPartition) Delete(ctx context.Context, keys [][]byte) (wait func() error) {
-	if err := p.admit(&command.Request{Writes: true}); err != nil {
+	if err := p.admit(&command.Plan{Writes: true}); err != nil {
 		return func() error { return err }
 	}
 	var waits []func() error

@@ -17,7 +17,7 @@ func TestExpiredValuesAreDeleted(t *testing.T) {
 	c := newControl(1, "a", "b", "c")
 	nodes := startAll(t, c, "a", "b", "c")
 	deleted, done := map[string]bool{}, errors.New("all are deleted")
-	err := nodes["b"].router.Watch(within(t), watch.Request{}, func(e api.WatchEvent) error {
+	err := nodes["b"].router.Watch(within(t), watch.Subscription{}, func(e api.WatchEvent) error {
 		if e.Number == 1 {
 			b := api.Batch{}
 			for i := range keys {

@@ -73,13 +73,13 @@ func (rt *Router) Ask(ctx context.Context, addr, path string) ([]byte, error) {
 }
 
 // Scan is [scan.Scanner.Scan], and counts the request.
-func (rt *Router) Scan(ctx context.Context, req scan.Request) (_ api.ScanAnswer, err error) {
+func (rt *Router) Scan(ctx context.Context, req scan.Query) (_ api.ScanAnswer, err error) {
 	defer func(start time.Time) { rt.node.observe("scan", req.Partition, req.NoForward, start, err) }(time.Now())
 	return rt.scanner.Scan(ctx, req)
 }
 
 // Watch is [watch.Watcher.Watch].
-func (rt *Router) Watch(ctx context.Context, req watch.Request, emit func(api.WatchEvent) error) error {
+func (rt *Router) Watch(ctx context.Context, req watch.Subscription, emit func(api.WatchEvent) error) error {
 	return rt.watcher.Watch(ctx, req, emit)
 }
 

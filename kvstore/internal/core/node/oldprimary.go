@@ -112,7 +112,7 @@ func (o *oldPrimary) contended(commands []message.Args) (_ []message.Reply, ok b
 
 // evaluate runs the commands on this node, and sends their effects on the condition that no key has
 // changed since it was read.
-func (o *oldPrimary) evaluate(r *command.Request, now command.Time) ([]message.Reply, error) {
+func (o *oldPrimary) evaluate(r *command.Plan, now command.Time) ([]message.Reply, error) {
 	o.keys, o.clock = r.Keys, now.Clock
 	outcome, err := new(command.Tx).Evaluate(r, now, o, nil)
 	switch {

@@ -17,7 +17,7 @@ import (
 )
 
 // sortedInTurns reads a sorted scan, with each page from the next node.
-func sortedInTurns(t *testing.T, nodes []*process, req scan.Request) (items []api.ScanItem) {
+func sortedInTurns(t *testing.T, nodes []*process, req scan.Query) (items []api.ScanItem) {
 	t.Helper()
 	req.Sorted, req.Partition = true, -1
 	for i := 0; i == 0 || req.Cursor != ""; i++ {
@@ -63,7 +63,7 @@ func TestSortedScansAgreeWithAModel(t *testing.T) {
 			}
 		}
 		for range 15 {
-			req := scan.Request{Prefix: word(0, 1), Start: word(0, 2), End: word(0, 3), Reverse: rng.IntN(2) == 0, KeysOnly: rng.IntN(3) == 0, Limit: 1 + rng.IntN(9)}
+			req := scan.Query{Prefix: word(0, 1), Start: word(0, 2), End: word(0, 3), Reverse: rng.IntN(2) == 0, KeysOnly: rng.IntN(3) == 0, Limit: 1 + rng.IntN(9)}
 			if len(req.End) > 0 && bytes.Compare(req.Start, req.End) > 0 {
 				req.Start, req.End = req.End, req.Start
 			}
@@ -95,7 +95,7 @@ func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 	a := nodes[0]
 	count := func(prefix string) int64 {
 		t.Helper()
-		answer, err := keyrange.Count(within(t), a.router, keyrange.Request{Prefix: []byte(prefix)})
+		answer, err := keyrange.Count(within(t), a.router, keyrange.Range{Prefix: []byte(prefix)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -104,7 +104,7 @@ func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 	for i, size := range []int{api.MaxValueBytes, 1, 600 << 10, 600 << 10} {
 		a.set(fmt.Sprint("large/", i), strings.Repeat("v", size))
 	}
-	if items := sortedInTurns(t, nodes, scan.Request{Limit: 100}); len(items) != 4 || len(items[0].Value) != api.MaxValueBytes {
+	if items := sortedInTurns(t, nodes, scan.Query{Limit: 100}); len(items) != 4 || len(items[0].Value) != api.MaxValueBytes {
 		t.Errorf("%d of 4 large values", len(items))
 	}
 	if _, err := a.repeat(api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte("gone"), TTL: 1}}}, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil {
@@ -126,7 +126,7 @@ func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 		}
 	}
 	c.elect(t, "b")
-	if items := sortedInTurns(t, nodes, scan.Request{Prefix: []byte("many/"), Limit: 500}); len(items) != 1600 ||
+	if items := sortedInTurns(t, nodes, scan.Query{Prefix: []byte("many/"), Limit: 500}); len(items) != 1600 ||
 		!slices.IsSortedFunc(items, func(a, b api.ScanItem) int { return bytes.Compare(a.Key, b.Key) }) {
 		t.Errorf("%d of 1600 keys, or they are not sorted", len(items))
 	}
@@ -135,7 +135,7 @@ func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 		p.disk.leave(200 << 20)
 	}
 	eventually(t, "the disks are full", func() bool { return nodes[1].node.DiskFull() })
-	if answer, err := keyrange.Delete(within(t), a.router, keyrange.Request{Prefix: []byte("many/")}, false); err != nil || answer.Deleted != 1600 || count("") != 4 {
+	if answer, err := keyrange.Delete(within(t), a.router, keyrange.Range{Prefix: []byte("many/")}, false); err != nil || answer.Deleted != 1600 || count("") != 4 {
 		t.Errorf("on full disks: %+v, %v", answer, err)
 	}
 }
@@ -143,13 +143,13 @@ func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 func TestSortedScanNamesAnOldPrimary(t *testing.T) {
 	t.Parallel()
 	_, nodes := startKeyspace(t, "b")
-	_, err := nodes[0].router.Scan(within(t), scan.Request{Sorted: true, Partition: -1})
+	_, err := nodes[0].router.Scan(within(t), scan.Query{Sorted: true, Partition: -1})
 	if !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "node b") {
 		t.Errorf("with an old primary: %v", err)
 	}
 	// The slot of this tag is in the first partition, so the scan needs only its primary.
 	nodes[0].set("{b}key", "v")
-	if items := sortedInTurns(t, nodes[:1], scan.Request{Start: []byte("{b}a"), End: []byte("{b}z"), Limit: 5}); len(items) != 1 {
+	if items := sortedInTurns(t, nodes[:1], scan.Query{Start: []byte("{b}a"), End: []byte("{b}z"), Limit: 5}); len(items) != 1 {
 		t.Errorf("with a tag: %v", items)
 	}
 }

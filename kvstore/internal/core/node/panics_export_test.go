@@ -12,7 +12,7 @@ import (
 // without an outbox. So a get panics in its evaluation, and a set while it is appended.
 func (n *Node) EvaluateFaultily(c api.Command) (err error) {
 	defer n.recoverRequest(func(recovered error) { err = recovered })
-	var req command.Request
+	var req command.Plan
 	if err := req.Parse(message.FromBatch(api.Batch{Commands: []api.Command{c}}), nil); err != nil {
 		return err
 	}

@@ -11,7 +11,7 @@ import (
 func TestPanicInAGoroutineOfARequest(t *testing.T) {
 	a := startAll(t, newControl(1, "a", "b", "c"), "a", "b", "c")["a"]
 	a.set("k", "v")
-	err := a.router.Watch(within(t), watch.Request{}, func(e api.WatchEvent) error {
+	err := a.router.Watch(within(t), watch.Subscription{}, func(e api.WatchEvent) error {
 		if e.Number > 1 {
 			panic("bug")
 		}

@@ -18,7 +18,7 @@ import (
 
 // scan reads all pages and returns the items by key. It checks that the keys of
 // each snapshot are in order.
-func (p *process) scan(req scan.Request) (found map[string]string, pages int, err error) {
+func (p *process) scan(req scan.Query) (found map[string]string, pages int, err error) {
 	p.t.Helper()
 	found = map[string]string{}
 	last := map[string]string{}
@@ -53,7 +53,7 @@ func (p *process) scan(req scan.Request) (found map[string]string, pages int, er
 	}
 }
 
-func (p *process) wantScan(req scan.Request, want map[string]string) (pages int) {
+func (p *process) wantScan(req scan.Query, want map[string]string) (pages int) {
 	p.t.Helper()
 	found, pages, err := p.scan(req)
 	if err != nil || !maps.Equal(found, want) {
@@ -62,12 +62,12 @@ func (p *process) wantScan(req scan.Request, want map[string]string) (pages int)
 	return pages
 }
 
-func all(prefix string) scan.Request {
-	return scan.Request{Prefix: []byte(prefix), Partition: -1}
+func all(prefix string) scan.Query {
+	return scan.Query{Prefix: []byte(prefix), Partition: -1}
 }
 
 // keys is like all, without the values. want is the answer if the scan finds the items.
-func keys(prefix string, items map[string]string) (req scan.Request, want map[string]string) {
+func keys(prefix string, items map[string]string) (req scan.Query, want map[string]string) {
 	req, want = all(prefix), map[string]string{}
 	req.KeysOnly = true
 	for key := range items {
@@ -77,7 +77,7 @@ func keys(prefix string, items map[string]string) (req scan.Request, want map[st
 }
 
 // all2 is like all, with two items per page.
-func all2(prefix string) scan.Request {
+func all2(prefix string) scan.Query {
 	req := all(prefix)
 	req.Limit = 2
 	return req
@@ -123,7 +123,7 @@ func TestScan(t *testing.T) {
 		}
 		parts := map[string]string{}
 		for part := range 4 {
-			of, _, err := p.scan(scan.Request{Prefix: []byte("k/"), Partition: part})
+			of, _, err := p.scan(scan.Query{Prefix: []byte("k/"), Partition: part})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -382,20 +382,20 @@ func TestScansThatAreRefused(t *testing.T) {
 	turned := []byte(good.Cursor)
 	turned[20] ^= 'a' ^ 'b' // a different character, which may be outside the alphabet
 	for name, tt := range map[string]struct {
-		change func(*scan.Request)
+		change func(*scan.Query)
 		err    error
 	}{
-		"a long prefix":              {func(r *scan.Request) { r.Prefix = bytes.Repeat([]byte("k"), api.MaxKeyBytes+1) }, api.ErrTooLarge},
-		"a partition that is none":   {func(r *scan.Request) { r.Partition = 4 }, api.ErrBadRequest},
-		"a limit that is none":       {func(r *scan.Request) { r.Limit = api.MaxScanItems + 1 }, api.ErrBadRequest},
-		"a negative limit":           {func(r *scan.Request) { r.Limit = -1 }, api.ErrBadRequest},
-		"no cursor of this cluster":  {func(r *scan.Request) { r.Cursor = "AAAA" }, api.ErrBadRequest},
-		"a cursor with a bit turned": {func(r *scan.Request) { r.Cursor = string(turned) }, api.ErrBadRequest},
-		"a cursor that is cut":       {func(r *scan.Request) { r.Cursor = good.Cursor[:len(good.Cursor)-3] }, api.ErrBadRequest},
-		"a long cursor":              {func(r *scan.Request) { r.Cursor = strings.Repeat("A", api.MaxCursorBytes+1) }, api.ErrBadRequest},
-		"another prefix":             {func(r *scan.Request) { r.Cursor, r.Prefix = good.Cursor, []byte("x") }, api.ErrBadRequest},
-		"another partition":          {func(r *scan.Request) { r.Cursor, r.Partition = good.Cursor, 1 }, api.ErrBadRequest},
-		"another primary":            {func(r *scan.Request) { r.NoForward, r.Partition = true, 1 }, api.ErrNotPrimary},
+		"a long prefix":              {func(r *scan.Query) { r.Prefix = bytes.Repeat([]byte("k"), api.MaxKeyBytes+1) }, api.ErrTooLarge},
+		"a partition that is none":   {func(r *scan.Query) { r.Partition = 4 }, api.ErrBadRequest},
+		"a limit that is none":       {func(r *scan.Query) { r.Limit = api.MaxScanItems + 1 }, api.ErrBadRequest},
+		"a negative limit":           {func(r *scan.Query) { r.Limit = -1 }, api.ErrBadRequest},
+		"no cursor of this cluster":  {func(r *scan.Query) { r.Cursor = "AAAA" }, api.ErrBadRequest},
+		"a cursor with a bit turned": {func(r *scan.Query) { r.Cursor = string(turned) }, api.ErrBadRequest},
+		"a cursor that is cut":       {func(r *scan.Query) { r.Cursor = good.Cursor[:len(good.Cursor)-3] }, api.ErrBadRequest},
+		"a long cursor":              {func(r *scan.Query) { r.Cursor = strings.Repeat("A", api.MaxCursorBytes+1) }, api.ErrBadRequest},
+		"another prefix":             {func(r *scan.Query) { r.Cursor, r.Prefix = good.Cursor, []byte("x") }, api.ErrBadRequest},
+		"another partition":          {func(r *scan.Query) { r.Cursor, r.Partition = good.Cursor, 1 }, api.ErrBadRequest},
+		"another primary":            {func(r *scan.Query) { r.NoForward, r.Partition = true, 1 }, api.ErrNotPrimary},
 	} {
 		req := all2("k")
 		tt.change(&req)

@@ -77,10 +77,10 @@ func (s *steps) Do(all ...*txn.Step) {
 		}
 		if step.Kind.Local() {
 			c.here.step = step
-			c.err = c.here.begin(s.home, c.by, step.Request, c.deadline, false, nil)
+			c.err = c.here.begin(s.home, c.by, step.Plan, c.deadline, false, nil)
 			continue
 		}
-		c.request, c.route = *step.Request, s.router.node.Route(c.by.Context, c.part)
+		c.request, c.route = *step.Plan, s.router.node.Route(c.by.Context, c.part)
 		c.route.Task, c.route.Deadline = s.by.Task, now
 		if !step.Kind.Optional() {
 			c.route.Deadline = now.Add(min(engine.RouteTimeout, c.deadline.Sub(now)))
@@ -109,7 +109,7 @@ func (c *call) parseStep(r message.Request) (part int, err error) {
 	if !c.step.Within(len(m.Partitions)) {
 		return -1, api.Errorf(api.CodeBadRequest, "commands: the step names a partition that does not exist")
 	}
-	c.request = *c.step.Request
+	c.request = *c.step.Plan
 	return int(c.step.Partition), nil
 }
 

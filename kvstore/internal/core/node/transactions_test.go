@@ -212,7 +212,7 @@ func TestDecisionOutlivesCoordinatorAndParticipant(t *testing.T) {
 	scanned := make(chan string, 1)
 	go func() {
 		for ctx := within(t); ; {
-			page, err := nodes["b"].router.Scan(ctx, scan.Request{Partition: 1})
+			page, err := nodes["b"].router.Scan(ctx, scan.Query{Partition: 1})
 			if err == nil || ctx.Err() != nil {
 				scanned <- string(page.Items[0].Value)
 				return
@@ -220,7 +220,7 @@ func TestDecisionOutlivesCoordinatorAndParticipant(t *testing.T) {
 		}
 	}()
 	eventually(t, "the metric shows the transaction", func() bool { return nodes["a"].node.StuckTransactions() == 1 })
-	if _, err := nodes["b"].router.Scan(within(t), scan.Request{Partition: 1, Prefix: []byte("other")}); err != nil {
+	if _, err := nodes["b"].router.Scan(within(t), scan.Query{Partition: 1, Prefix: []byte("other")}); err != nil {
 		t.Errorf("a scan of other keys: %v", err)
 	}
 	c.depose("c")

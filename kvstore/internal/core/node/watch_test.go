@@ -23,7 +23,7 @@ type follower struct {
 }
 
 // follow returns when the watch has begun. It then takes no events until gate is closed.
-func (p *process) follow(ctx context.Context, wg *sync.WaitGroup, req watch.Request, gate <-chan struct{}) *follower {
+func (p *process) follow(ctx context.Context, wg *sync.WaitGroup, req watch.Subscription, gate <-chan struct{}) *follower {
 	p.t.Helper()
 	f, begun, finished := &follower{values: map[string][]string{}, done: make(chan error, 1)}, make(chan struct{}), errors.New("finished")
 	wg.Go(func() {
@@ -82,14 +82,14 @@ func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
 	wake := sync.OnceFunc(func() { close(slow) })
 	defer wake()
 
-	all := watch.Request{Prefix: []byte("app/")}
+	all := watch.Subscription{Prefix: []byte("app/")}
 	sleeper := nodes[0].follow(ctx, &wg, all, slow)
 	began := map[*follower]int{sleeper: 0}
 	for round := range rounds {
 		p := nodes[round%3]
-		p.follow(ctx, &wg, watch.Request{Prefix: fmt.Appendf(nil, "other/%d", round)}, open)
-		began[p.follow(ctx, &wg, watch.Request{Prefix: []byte("app/key"[:1+round%7])}, open)] = round
-		began[p.follow(ctx, &wg, watch.Request{Prefix: all.Prefix, Cursor: sleeper.first}, open)] = 0
+		p.follow(ctx, &wg, watch.Subscription{Prefix: fmt.Appendf(nil, "other/%d", round)}, open)
+		began[p.follow(ctx, &wg, watch.Subscription{Prefix: []byte("app/key"[:1+round%7])}, open)] = round
+		began[p.follow(ctx, &wg, watch.Subscription{Prefix: all.Prefix, Cursor: sleeper.first}, open)] = 0
 		if round%4 == 3 {
 			c.elect(t, nodes[round/4].id)
 		}

@@ -21,7 +21,7 @@ type Cluster interface {
 type coordinator struct {
 	table   *Table
 	cluster Cluster
-	request *command.Request
+	request *command.Plan
 	early   func([]message.Reply, error)
 	// parts are in ascending order. The last one is the home.
 	parts []part
@@ -42,7 +42,7 @@ var errRetry = errors.New("the keys are contended")
 //
 // early may be nil. Otherwise a write passes its result to it after the commit, before the other
 // partitions have finished.
-func (t *Table) Coordinate(cluster Cluster, r *command.Request, partitionOf func(key []byte) uint32, early func([]message.Reply, error)) ([]message.Reply, error) {
+func (t *Table) Coordinate(cluster Cluster, r *command.Plan, partitionOf func(key []byte) uint32, early func([]message.Reply, error)) ([]message.Reply, error) {
 	c := coordinator{table: t, cluster: cluster, request: r, early: early}
 	wants := r.Wants()
 	if err := checkSize(wants); err != nil {
@@ -217,7 +217,7 @@ func (c *coordinator) decide(id ID, fetches []*Step) *Step {
 			r.Remote[name].States = append(r.Remote[name].States, &s.states[i])
 		}
 	}
-	s := &Step{Kind: Decide, Partition: c.table.partition, Request: &r, id: id}
+	s := &Step{Kind: Decide, Partition: c.table.partition, Plan: &r, id: id}
 	c.cluster.Do(s)
 	return s
 }

@@ -33,7 +33,7 @@ func same(a, b any) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
 
 // sent returns the fields of a step that its receiver needs.
 func sent(s *Step) []any {
-	r := s.Request
+	r := s.Plan
 	return []any{s.Kind, s.Partition, s.id, s.owner, s.states, s.budget, s.at, s.effects, r.Keys, r.Writes, r.Adds, r.Rewrites}
 }
 
@@ -48,7 +48,7 @@ func TestStepArrivesWholeOrIsRefused(t *testing.T) {
 			states = append(states, command.State{Key: key, Depth: command.Depth(rapid.IntRange(0, int(command.Whole)).Draw(t, "depth"))})
 		}
 		kind, budget := Kind(rapid.IntRange(int(Read), int(Forget)).Draw(t, "kind")), rapid.IntRange(0, command.MaxAnswerBytes).Draw(t, "budget")
-		needs := &command.Request{Adds: rapid.Bool().Draw(t, "adds"), Rewrites: rapid.Bool().Draw(t, "rewrites")}
+		needs := &command.Plan{Adds: rapid.Bool().Draw(t, "adds"), Rewrites: rapid.Bool().Draw(t, "rewrites")}
 		s := newStep(kind, rapid.Uint32().Draw(t, "partition"), anyID.Draw(t, "id"), states, budget, needs)
 		s.at, s.owner, s.effects = anyPosition.Draw(t, "at"), rapid.String().Draw(t, "owner"), anyEffects.Draw(t, "effects")
 

@@ -12,7 +12,7 @@ var ErrOtherEpoch = errors.New("the step belongs to another primary")
 
 // Waiter is a request or a step that is about to be evaluated. The caller sets the exported fields.
 type Waiter struct {
-	Request *command.Request
+	Plan *command.Plan
 	// Step is nil for a request of a client on the keys of one partition.
 	Step *Step
 	// Wake is called when [Table.Enter] may succeed. It must not block, or use the table.
@@ -55,13 +55,13 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 	t.leave(w)
 	if kind == Lock || kind == TryLock {
 		// A Finish takes no latches, so a deletion by a repeated step could follow its effects.
-		w.Request.KeepsExpired = t.intentOf(w.Step) != nil
+		w.Plan.KeepsExpired = t.intentOf(w.Step) != nil
 	}
 	switch {
 	case kind == Pause:
 		t.pause(owner)
 	case kind == Reserve:
-		t.reserve(w.Request.Keys, owner)
+		t.reserve(w.Plan.Keys, owner)
 	case owner != "" && len(t.reserved) > 0:
 		t.unreserve(func(r reservation) bool { return r.owner == owner })
 	}
@@ -72,9 +72,9 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 func (w *Waiter) describe() (Kind, string) {
 	switch {
 	case w.Step == nil:
-		return 0, w.Request.Owner()
+		return 0, w.Plan.Owner()
 	case w.Step.Kind == Decide:
-		return Decide, w.Request.Owner()
+		return Decide, w.Plan.Owner()
 	default:
 		return w.Step.Kind, w.Step.owner
 	}
@@ -99,13 +99,13 @@ func (t *Table) blocked(w *Waiter, kind Kind, owner string) bool {
 	if holds && t.intentOf(w.Step) != nil {
 		return false
 	}
-	for _, key := range w.Request.Keys {
+	for _, key := range w.Plan.Keys {
 		r, reserved := t.reserved[string(key)]
 		switch queue := t.queues[string(key)]; {
 		case t.locked[string(key)] != nil:
 			return true
 		case reserved && r.owner == owner: // the queue waits for the owner
-		case reserved && (holds || w.Request.Writes), holds && len(queue) > 0 && queue[0] != w:
+		case reserved && (holds || w.Plan.Writes), holds && len(queue) > 0 && queue[0] != w:
 			return true
 		}
 	}
@@ -117,7 +117,7 @@ func (t *Table) enqueue(w *Waiter) {
 		return
 	}
 	w.queued = true
-	for _, key := range w.Request.Keys {
+	for _, key := range w.Plan.Keys {
 		if queue := t.queues[string(key)]; len(queue) == 0 || queue[len(queue)-1] != w {
 			t.queues[string(key)] = append(queue, w)
 		}
@@ -143,7 +143,7 @@ func (t *Table) leave(w *Waiter) {
 		return
 	}
 	w.queued = false
-	for _, key := range w.Request.Keys {
+	for _, key := range w.Plan.Keys {
 		queue := t.queues[string(key)]
 		first := len(queue) > 0 && queue[0] == w
 		if queue = slices.DeleteFunc(queue, is); len(queue) == 0 {
@@ -179,7 +179,7 @@ func (t *Table) reserve(keys [][]byte, owner string) {
 }
 
 // hasReserved reports whether a request has reserved one of its keys in this partition.
-func (t *Table) hasReserved(r *command.Request) bool {
+func (t *Table) hasReserved(r *command.Plan) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.reserved) == 0 || r.ID == nil {

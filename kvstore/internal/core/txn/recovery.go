@@ -60,7 +60,7 @@ func (t *Table) Recover(cluster Cluster, committed uint64) {
 		}
 	}
 	if t.shouldForget() {
-		steps = append(steps, newStep(Forget, t.partition, ID{Epoch: t.epoch}, nil, 0, new(command.Request)))
+		steps = append(steps, newStep(Forget, t.partition, ID{Epoch: t.epoch}, nil, 0, new(command.Plan)))
 	}
 	t.mu.Unlock()
 	t.finish(cluster, steps)

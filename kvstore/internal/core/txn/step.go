@@ -63,9 +63,9 @@ var ErrBusy = api.Errorf(api.CodeConditionFailed, "another transaction uses the 
 type Step struct {
 	Kind      Kind
 	Partition uint32
-	// Request is what the primary evaluates. It also says which keys to latch, and how much disk
+	// Plan is what the primary evaluates. It also says which keys to latch, and how much disk
 	// space is needed.
-	Request *command.Request
+	Plan *command.Plan
 	// Err is the outcome that [Cluster.Do] reports.
 	Err error
 
@@ -92,12 +92,12 @@ type Step struct {
 }
 
 // newStep returns a step for some keys. needs is the request whose disk space the step needs, or nil.
-func newStep(kind Kind, part uint32, id ID, states []command.State, budget int, needs *command.Request) *Step {
+func newStep(kind Kind, part uint32, id ID, states []command.State, budget int, needs *command.Plan) *Step {
 	r := command.Fetch(states, budget)
 	if needs != nil {
 		r.Writes, r.Adds, r.Rewrites = true, needs.Adds, needs.Rewrites
 	}
-	return &Step{Kind: kind, Partition: part, Request: &r, id: id, states: states, budget: budget}
+	return &Step{Kind: kind, Partition: part, Plan: &r, id: id, states: states, budget: budget}
 }
 
 // Name is the name of the command that carries a step to another node.
@@ -110,7 +110,7 @@ func IsStep(r message.Request) bool {
 
 // Message encodes the step for another node.
 func (s *Step) Message() message.Request {
-	b := appendID(append(make([]byte, 0, 128), byte(s.Kind), flag(s.Request.Writes), flag(s.Request.Adds), flag(s.Request.Rewrites)), s.id)
+	b := appendID(append(make([]byte, 0, 128), byte(s.Kind), flag(s.Plan.Writes), flag(s.Plan.Adds), flag(s.Plan.Rewrites)), s.id)
 	b = message.AppendBytes(appendNumbers(b, uint64(s.Partition), s.at.Epoch, s.at.LSN, uint64(max(0, s.budget))), s.owner)
 	b = appendNumbers(appendEffects(b, s.effects), uint64(len(s.states)))
 	for i := range s.states {
@@ -138,7 +138,7 @@ func ParseStep(r message.Request) (*Step, error) {
 		return nil, api.Errorf(api.CodeBadRequest, "commands: %s: %v", Name, message.ErrInvalid)
 	}
 	s := newStep(kind, part, id, states, budget, nil)
-	s.Request.Writes, s.Request.Adds, s.Request.Rewrites = writes, adds, rewrites
+	s.Plan.Writes, s.Plan.Adds, s.Plan.Rewrites = writes, adds, rewrites
 	s.at, s.owner, s.effects = at, string(owner), entry.Effects
 	return s, nil
 }

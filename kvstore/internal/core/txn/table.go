@@ -114,7 +114,7 @@ func (t *Table) Effects(s *Step, x *execute.Execution) {
 			break
 		}
 		s.slots = []uint32{free(t.intents, 0, func(i *intent) bool { return i == nil })}
-		effects = append(effects, effect.Effect{Kind: effect.Set, Key: recordKey(IntentSpace, s.slots[0]), Value: (&Intent{s.id, s.Request.Keys}).encode()})
+		effects = append(effects, effect.Effect{Kind: effect.Set, Key: recordKey(IntentSpace, s.slots[0]), Value: (&Intent{s.id, s.Plan.Keys}).encode()})
 	case Finish:
 		slot := slices.IndexFunc(t.intents, func(i *intent) bool { return i != nil && i.at == s.at })
 		if slot < 0 {
@@ -144,7 +144,7 @@ func (t *Table) decisionEffects(s *Step, all []effect.Effect) (own []effect.Effe
 	s.shares = nil
 	for _, o := range all {
 		_, name, _ := command.SplitKey(o.Key)
-		remote := s.Request.Remote[string(name)]
+		remote := s.Plan.Remote[string(name)]
 		if remote == nil {
 			own = append(own, o)
 			continue
@@ -190,8 +190,8 @@ func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
 	for _, slot := range s.slots {
 		switch s.Kind {
 		case Lock, TryLock:
-			keys := make([][]byte, len(s.Request.Keys))
-			for i, key := range s.Request.Keys {
+			keys := make([][]byte, len(s.Plan.Keys))
+			for i, key := range s.Plan.Keys {
 				keys[i] = bytes.Clone(key)
 			}
 			s.at = at
@@ -241,8 +241,8 @@ func (t *Table) noteDecision(at partition.Position) {
 
 // intentOf returns the intent that an earlier attempt of the same step has stored, or nil.
 func (t *Table) intentOf(s *Step) *intent {
-	if len(s.Request.Keys) > 0 {
-		if i := t.locked[string(s.Request.Keys[0])]; i != nil && i.ID == s.id {
+	if len(s.Plan.Keys) > 0 {
+		if i := t.locked[string(s.Plan.Keys[0])]; i != nil && i.ID == s.id {
 			return i
 		}
 	}

@@ -16,12 +16,12 @@ import (
 
 // Store reads and deletes keys. [access.Store] implements it.
 type Store interface {
-	Scan(ctx context.Context, req scan.Request) (api.ScanAnswer, error)
+	Scan(ctx context.Context, req scan.Query) (api.ScanAnswer, error)
 	DeleteKeys(ctx context.Context, req node.Request, keys [][]byte) (int64, error)
 }
 
-// Request selects keys, like a [scan.Request].
-type Request struct {
+// Range selects keys, like a [scan.Query].
+type Range struct {
 	Prefix, Start, End []byte
 	Database           int
 	Cursor             string
@@ -31,12 +31,12 @@ type Request struct {
 	Limit int
 }
 
-func (req Request) scan() scan.Request {
-	return scan.Request{Database: req.Database, Prefix: req.Prefix, Start: req.Start, End: req.End, Cursor: req.Cursor, Partition: -1, Sorted: true, KeysOnly: true}
+func (req Range) scan() scan.Query {
+	return scan.Query{Database: req.Database, Prefix: req.Prefix, Start: req.Start, End: req.End, Cursor: req.Cursor, Partition: -1, Sorted: true, KeysOnly: true}
 }
 
 // Count returns the number of keys.
-func Count(ctx context.Context, store Store, req Request) (answer api.CountAnswer, err error) {
+func Count(ctx context.Context, store Store, req Range) (answer api.CountAnswer, err error) {
 	answer.Count, answer.Cursor, err = walk(ctx, store, req, func(items []api.ScanItem) (int64, error) { return int64(len(items)), nil })
 	return answer, err
 }
@@ -44,7 +44,7 @@ func Count(ctx context.Context, store Store, req Request) (answer api.CountAnswe
 // Delete deletes the keys in ascending order, or only counts them in a dry run. It refuses a request
 // that has neither a prefix nor both bounds. If it fails after a deletion, the error is
 // [api.ErrOutcomeUnknown], because every other error says that nothing was executed.
-func Delete(ctx context.Context, store Store, req Request, dryRun bool) (answer api.DeleteAnswer, err error) {
+func Delete(ctx context.Context, store Store, req Range, dryRun bool) (answer api.DeleteAnswer, err error) {
 	if len(req.Prefix) == 0 && (len(req.Start) == 0 || len(req.End) == 0) {
 		return answer, api.Errorf(api.CodeBadRequest, "prefix: it is missing, and nothing was deleted: give a prefix, or both start and end")
 	}
@@ -79,7 +79,7 @@ func Delete(ctx context.Context, store Store, req Request, dryRun bool) (answer 
 
 // walk passes the pages to f, and sums the keys that f has handled. The pages grow, so that a short
 // timeout is enough for the first.
-func walk(ctx context.Context, store Store, req Request, f func([]api.ScanItem) (int64, error)) (keys int64, cursor string, err error) {
+func walk(ctx context.Context, store Store, req Range, f func([]api.ScanItem) (int64, error)) (keys int64, cursor string, err error) {
 	began, next := time.Now(), req.scan()
 	deadline, timed := ctx.Deadline()
 	for size := api.MaxScanItems; ; size = min(2*size, scan.MaxSortedItems) {

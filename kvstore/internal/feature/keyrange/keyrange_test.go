@@ -13,7 +13,7 @@ import (
 // failing has endless keys, and becomes unavailable after it has deleted some.
 type failing struct{ deletes int }
 
-func (*failing) Scan(_ context.Context, req scan.Request) (api.ScanAnswer, error) {
+func (*failing) Scan(_ context.Context, req scan.Query) (api.ScanAnswer, error) {
 	return api.ScanAnswer{Items: make([]api.ScanItem, req.Limit), Cursor: req.Resume()}, nil
 }
 
@@ -26,7 +26,7 @@ func (f *failing) DeleteKeys(_ context.Context, _ node.Request, keys [][]byte) (
 }
 
 func TestInterruptedDeletionSaysWhatItDid(t *testing.T) {
-	req := Request{Prefix: []byte("a")}
+	req := Range{Prefix: []byte("a")}
 	if _, err := Delete(t.Context(), &failing{}, req, false); !errors.Is(err, api.ErrUnavailable) {
 		t.Errorf("before any deletion: %v", err)
 	}

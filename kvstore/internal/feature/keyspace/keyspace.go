@@ -58,7 +58,7 @@ type Node interface {
 
 // Store reads pages of keys from any partition.
 type Store interface {
-	Scan(ctx context.Context, req scan.Request) (api.ScanAnswer, error)
+	Scan(ctx context.Context, req scan.Query) (api.ScanAnswer, error)
 }
 
 // Keyspace serves one node. Its methods may be called concurrently, and return errors of

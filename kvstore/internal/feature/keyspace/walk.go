@@ -115,7 +115,7 @@ func (w *walk) page(ctx context.Context, limit int) (keys []api.ScanItem, err er
 	}
 	ctx, cancel := w.view.limit(ctx)
 	defer cancel()
-	answer, err := w.store.Scan(ctx, scan.Request{
+	answer, err := w.store.Scan(ctx, scan.Query{
 		Partition: w.at.Partition, Prefix: []byte(w.prefixes[w.at.Prefix].text), Cursor: w.at.Cursor,
 		Database: w.view.Database, Limit: limit, Newer: true, KeysOnly: true,
 	})

@@ -18,8 +18,8 @@ const (
 	retryPause = 20 * time.Millisecond
 )
 
-// Request asks for a lock.
-type Request struct {
+// Claim asks for a lock.
+type Claim struct {
 	Name string
 	// TTL is the time to live from the grant on, in milliseconds.
 	TTL int64
@@ -34,7 +34,7 @@ type Request struct {
 
 // Acquire takes a lock after all earlier waiters. The error is [api.ErrConditionFailed] if the wait
 // ends first. The errors of a waiter have its ticket in the details.
-func (l *Locks) Acquire(ctx context.Context, req Request) (api.Lock, error) {
+func (l *Locks) Acquire(ctx context.Context, req Claim) (api.Lock, error) {
 	if err := command.CheckKey(key(req.Name)); err != nil {
 		return api.Lock{}, err
 	}
@@ -64,7 +64,7 @@ func (l *Locks) Acquire(ctx context.Context, req Request) (api.Lock, error) {
 }
 
 // try takes a lock that is free and has no waiters.
-func (l *Locks) try(ctx context.Context, req Request) (api.Lock, error) {
+func (l *Locks) try(ctx context.Context, req Claim) (api.Lock, error) {
 	a, err := l.ask(ctx, question{Action: actionTry, Name: []byte(req.Name)})
 	if err != nil {
 		return api.Lock{}, err
@@ -77,7 +77,7 @@ func (l *Locks) try(ctx context.Context, req Request) (api.Lock, error) {
 }
 
 // wait waits for turns until one gives it the lock. It keeps w up to date.
-func (l *Locks) wait(ctx context.Context, req Request, w *waiter) (api.Lock, error) {
+func (l *Locks) wait(ctx context.Context, req Claim, w *waiter) (api.Lock, error) {
 	end := time.Now().Add(req.Wait)
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(end) {
 		end = deadline.Add(-time.Until(deadline) / 8) // the queue has to answer in time

@@ -23,7 +23,7 @@ const (
 // take takes a free lock. Its first write determines the token, and the second one stores it.
 // Without the turn, it succeeds only as the repetition of a request that had it. wrote reports
 // whether the first write has succeeded, now or earlier.
-func (l *Locks) take(ctx context.Context, req Request, turn bool) (_ api.Lock, wrote bool, err error) {
+func (l *Locks) take(ctx context.Context, req Claim, turn bool) (_ api.Lock, wrote bool, err error) {
 	// The writes go on if the client disconnects, so that this node knows what to release.
 	deadline := time.Now().Add(takeTimeout)
 	if d, ok := ctx.Deadline(); ok && d.Before(deadline) {

@@ -10,7 +10,7 @@ import (
 // The prefix of a cursor counts, and not that of the request.
 func TestKeyPrefixOfACursor(t *testing.T) {
 	c := cursor{prefix: []byte("a/"), from: []byte("a/5")}
-	got, err := Request{Prefix: []byte("b/"), Cursor: c.encode()}.KeyPrefix()
+	got, err := Query{Prefix: []byte("b/"), Cursor: c.encode()}.KeyPrefix()
 	if err != nil || string(got) != "a/" {
 		t.Errorf("%q, %v", got, err)
 	}

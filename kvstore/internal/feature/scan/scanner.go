@@ -44,8 +44,8 @@ type Scanner struct {
 	Ask func(ctx context.Context, addr, path string) ([]byte, error)
 }
 
-// Request asks for one page of a scan.
-type Request struct {
+// Query asks for one page of a scan.
+type Query struct {
 	// Prefix selects the keys. Partition is the only partition to scan. If it
 	// is -1, all partitions that may have such keys are scanned one after
 	// another.
@@ -76,10 +76,10 @@ type Request struct {
 }
 
 // IsSorted reports whether the request starts or continues a sorted scan.
-func (req Request) IsSorted() bool { return req.Sorted || IsSorted(req.Cursor) }
+func (req Query) IsSorted() bool { return req.Sorted || IsSorted(req.Cursor) }
 
 // KeyPrefix returns the prefix of all keys that the scan can return.
-func (req Request) KeyPrefix() ([]byte, error) {
+func (req Query) KeyPrefix() ([]byte, error) {
 	if req.IsSorted() {
 		s, err := req.span()
 		if s.empty() && !bytes.HasPrefix(s.lo, req.Prefix) {
@@ -99,7 +99,7 @@ func (req Request) KeyPrefix() ([]byte, error) {
 
 // KeyDatabase returns the database of the keys that the scan can return, or [api.AllDatabases].
 // The result for an invalid cursor has no meaning.
-func (req Request) KeyDatabase() int {
+func (req Query) KeyDatabase() int {
 	switch {
 	case req.Cursor == "":
 		return req.Database
@@ -128,7 +128,7 @@ func errPartition(partition, count int) error {
 //
 // A sorted scan keeps no snapshot. Each key of its page, and each absent one, has a state that was
 // current at some instant between the request and its answer.
-func (sc *Scanner) Scan(ctx context.Context, req Request) (answer api.ScanAnswer, err error) {
+func (sc *Scanner) Scan(ctx context.Context, req Query) (answer api.ScanAnswer, err error) {
 	if req.Limit == 0 {
 		req.Limit = api.DefaultScanItems
 	}
@@ -160,7 +160,7 @@ func (sc *Scanner) Scan(ctx context.Context, req Request) (answer api.ScanAnswer
 }
 
 // beginScan returns the cursor at which the request starts or continues.
-func (sc *Scanner) beginScan(req Request) (cursor, error) {
+func (sc *Scanner) beginScan(req Query) (cursor, error) {
 	tagged, err := sc.Node.PartitionOfPrefix(req.Prefix)
 	if err != nil {
 		return cursor{}, err
@@ -188,7 +188,7 @@ func (sc *Scanner) beginScan(req Request) (cursor, error) {
 }
 
 // scanOnce reads one page from the cursor's partition.
-func (sc *Scanner) scanOnce(ctx context.Context, req Request, c cursor) (answer api.ScanAnswer, err error) {
+func (sc *Scanner) scanOnce(ctx context.Context, req Query, c cursor) (answer api.ScanAnswer, err error) {
 	if c.scan != 0 {
 		answer, err = sc.scanOn(ctx, req, c)
 		if !errors.Is(err, api.ErrSnapshotGone) || !req.Newer {
@@ -214,7 +214,7 @@ func (sc *Scanner) scanOnce(ctx context.Context, req Request, c cursor) (answer 
 }
 
 // scanHere takes a snapshot and reads its first page.
-func (sc *Scanner) scanHere(ctx context.Context, r Replica, req Request, c cursor) (api.ScanAnswer, error) {
+func (sc *Scanner) scanHere(ctx context.Context, r Replica, req Query, c cursor) (api.ScanAnswer, error) {
 	s, err := begin(ctx, r, c.scope(), c.prefix)
 	if err != nil {
 		return api.ScanAnswer{}, err
@@ -233,7 +233,7 @@ func (sc *Scanner) scanHere(ctx context.Context, r Replica, req Request, c curso
 }
 
 // scanOn reads a page from an existing snapshot.
-func (sc *Scanner) scanOn(ctx context.Context, req Request, c cursor) (answer api.ScanAnswer, err error) {
+func (sc *Scanner) scanOn(ctx context.Context, req Query, c cursor) (answer api.ScanAnswer, err error) {
 	if c.node == sc.Node.ID() {
 		s, done := sc.Kept.use(c.scan, c.position(), time.Now())
 		if s == nil || s.replica.ID() != c.partition {
@@ -267,7 +267,7 @@ func (sc *Scanner) scanOn(ctx context.Context, req Request, c cursor) (answer ap
 
 // pageOf reads a page and sets the cursor of the next one. ended is true if it
 // was the last page of this snapshot.
-func (sc *Scanner) pageOf(ctx context.Context, s *scan, req Request, c cursor) (answer api.ScanAnswer, ended bool, err error) {
+func (sc *Scanner) pageOf(ctx context.Context, s *scan, req Query, c cursor) (answer api.ScanAnswer, ended bool, err error) {
 	if !bytes.Equal(s.prefix, c.prefix) || s.database != c.scope() {
 		return answer, false, api.Errorf(api.CodeBadRequest, "cursor: its snapshot belongs to another prefix or database")
 	}
@@ -289,7 +289,7 @@ func (sc *Scanner) pageOf(ctx context.Context, s *scan, req Request, c cursor) (
 }
 
 // forward requests the page at the cursor from another node.
-func (sc *Scanner) forward(ctx context.Context, addr string, req Request, c cursor) (answer api.ScanAnswer, err error) {
+func (sc *Scanner) forward(ctx context.Context, addr string, req Query, c cursor) (answer api.ScanAnswer, err error) {
 	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
 	defer cancel()
 	query := url.Values{api.QueryCursor: {c.encode()}, api.QueryLimit: {strconv.Itoa(req.Limit)}, api.QueryNewer: {strconv.FormatBool(req.Newer)}}

@@ -18,7 +18,7 @@ import (
 // has the request merges the runs of all primaries. Nothing stays open between requests.
 
 const (
-	// MaxSortedItems is the greatest [Request.Limit] of a sorted scan. Clients get smaller pages.
+	// MaxSortedItems is the greatest [Query.Limit] of a sorted scan. Clients get smaller pages.
 	MaxSortedItems = 16 << 10
 	// pageTime is how long a node asks for further runs before it returns a short page. It takes
 	// at most a third of the client's time.
@@ -26,7 +26,7 @@ const (
 )
 
 // sorted returns one page of a sorted scan.
-func (sc *Scanner) sorted(ctx context.Context, req Request) (api.ScanAnswer, error) {
+func (sc *Scanner) sorted(ctx context.Context, req Query) (api.ScanAnswer, error) {
 	s, err := req.span()
 	if err != nil {
 		return api.ScanAnswer{}, err

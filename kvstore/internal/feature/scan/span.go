@@ -22,7 +22,7 @@ type span struct {
 }
 
 // span returns what a sorted request has to read.
-func (req Request) span() (span, error) {
+func (req Query) span() (span, error) {
 	for _, bound := range []struct {
 		name string
 		key  []byte
@@ -58,7 +58,7 @@ func (req Request) span() (span, error) {
 }
 
 // Resume returns a cursor that repeats a valid request of a sorted scan.
-func (req Request) Resume() string {
+func (req Query) Resume() string {
 	s, _ := req.span()
 	return s.encode()
 }

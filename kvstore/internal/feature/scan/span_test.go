@@ -29,7 +29,7 @@ func TestSpanHasTheKeysOfItsRequest(t *testing.T) {
 	for _, prefix := range words(2) {
 		for _, start := range words(2) {
 			for _, end := range words(2) {
-				req := Request{Prefix: prefix, Start: start, End: end, Sorted: true, Partition: -1}
+				req := Query{Prefix: prefix, Start: start, End: end, Sorted: true, Partition: -1}
 				s, err := req.span()
 				if swapped := len(end) > 0 && bytes.Compare(start, end) > 0; swapped != (err != nil) {
 					t.Fatalf("%+v: %v", req, err)
@@ -57,18 +57,18 @@ func TestSortedCursor(t *testing.T) {
 	text := span{lo: []byte("a1"), hi: []byte("a5"), partition: -1}.encode()
 	unsorted := (&cursor{prefix: []byte("a"), from: []byte("a")}).encode()
 	for name, tc := range map[string]struct {
-		req Request
+		req Query
 		ok  bool
 	}{
-		"alone":             {Request{Cursor: text}, true},
-		"with its query":    {Request{Cursor: text, Prefix: []byte("a"), End: []byte("a5")}, true},
-		"the longest":       {Request{Cursor: span{lo: longest, hi: longest}.after(longest).encode()}, true},
-		"another prefix":    {Request{Cursor: text, Prefix: []byte("b")}, false},
-		"a lower end":       {Request{Cursor: text, End: []byte("a4")}, false},
-		"another direction": {Request{Cursor: text, Reverse: true}, false},
-		"truncated":         {Request{Cursor: text[:len(text)-4]}, false},
-		"not sorted":        {Request{Cursor: unsorted, Sorted: true}, false},
-		"too long":          {Request{Cursor: text + strings.Repeat("A", 2*maxSpan)}, false},
+		"alone":             {Query{Cursor: text}, true},
+		"with its query":    {Query{Cursor: text, Prefix: []byte("a"), End: []byte("a5")}, true},
+		"the longest":       {Query{Cursor: span{lo: longest, hi: longest}.after(longest).encode()}, true},
+		"another prefix":    {Query{Cursor: text, Prefix: []byte("b")}, false},
+		"a lower end":       {Query{Cursor: text, End: []byte("a4")}, false},
+		"another direction": {Query{Cursor: text, Reverse: true}, false},
+		"truncated":         {Query{Cursor: text[:len(text)-4]}, false},
+		"not sorted":        {Query{Cursor: unsorted, Sorted: true}, false},
+		"too long":          {Query{Cursor: text + strings.Repeat("A", 2*maxSpan)}, false},
 	} {
 		tc.req.Partition = -1
 		if _, err := tc.req.span(); !tc.req.IsSorted() || tc.ok != (err == nil) || !tc.ok && !errors.Is(err, api.ErrBadRequest) {

@@ -43,7 +43,7 @@ type keptScan struct {
 	*scan
 	taken time.Time
 	// replaceable is set if the scan can continue with a newer snapshot
-	// ([Request.Newer]). Many such scans are never continued, for example those
+	// ([Query.Newer]). Many such scans are never continued, for example those
 	// for RANDOMKEY.
 	replaceable bool
 	// from is where the last new page began, and asked is when it was read.

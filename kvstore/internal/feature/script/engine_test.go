@@ -40,7 +40,7 @@ func (*primary) Item([]byte, command.Want) (command.Item, error) {
 func (*primary) Absence([]byte) string { return "" }
 
 func (p *primary) eval(source string) (command.Outcome, error) {
-	var r command.Request
+	var r command.Plan
 	if err := r.Parse(message.Request{Commands: []message.Args{{[]byte("eval"), []byte(source), []byte("1"), []byte("k")}}}, nil); err != nil {
 		return command.Outcome{}, err
 	}

@@ -82,8 +82,8 @@ func (wr *Watcher) Close() {
 	wr.client.Close()
 }
 
-// Request selects the keys of a watch.
-type Request struct {
+// Subscription selects the keys of a watch.
+type Subscription struct {
 	Prefix []byte
 	// Database may be [api.AllDatabases].
 	Database int
@@ -112,7 +112,7 @@ type watch struct {
 // matches [api.ErrHistoryGone] if the changes after the cursor are no longer known.
 //
 // Watches share the keys and values of their events, so emit must not change them.
-func (wr *Watcher) Watch(ctx context.Context, req Request, emit func(api.WatchEvent) error) (err error) {
+func (wr *Watcher) Watch(ctx context.Context, req Subscription, emit func(api.WatchEvent) error) (err error) {
 	defer wr.recoverAs(&err)
 	ctx, end := context.WithCancel(ctx)
 	defer end()

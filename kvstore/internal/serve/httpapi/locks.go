@@ -18,7 +18,7 @@ import (
 // Locks executes the requests for locks. access.Locks implements it.
 type Locks interface {
 	Get(ctx context.Context, name string) (api.Lock, error)
-	Acquire(ctx context.Context, req lock.Request) (api.Lock, error)
+	Acquire(ctx context.Context, req lock.Claim) (api.Lock, error)
 	Withdraw(ctx context.Context, name string, ticket lock.Ticket, id *api.RequestID) error
 	Renew(ctx context.Context, name string, token uint64, ttl int64, id *api.RequestID) error
 	Release(ctx context.Context, name string, token uint64, id *api.RequestID) error
@@ -61,7 +61,7 @@ type locks struct{ store Locks }
 
 func (l locks) acquire(w http.ResponseWriter, r *http.Request, name string) (_ *api.Lock, err error) {
 	query := r.URL.Query()
-	req := lock.Request{Name: name, Returns: query.Has(api.QueryTicket)}
+	req := lock.Claim{Name: name, Returns: query.Has(api.QueryTicket)}
 	if req.TTL, err = lockTTL(r); err != nil {
 		return nil, err
 	}

@@ -23,10 +23,10 @@ func rangeParameters(others ...string) []string {
 
 // RegisterRanges adds the routes that count and delete the keys in a range.
 func RegisterRanges(r *mux.Router, store keyrange.Store) {
-	route(r, api.PathCount, http.MethodGet, checkParameters(serveRange(func(r *http.Request, req keyrange.Request) (any, error) {
+	route(r, api.PathCount, http.MethodGet, checkParameters(serveRange(func(r *http.Request, req keyrange.Range) (any, error) {
 		return keyrange.Count(r.Context(), store, req)
 	}), rangeParameters()...))
-	route(r, api.PathKeys, http.MethodDelete, checkParameters(serveRange(func(r *http.Request, req keyrange.Request) (any, error) {
+	route(r, api.PathKeys, http.MethodDelete, checkParameters(serveRange(func(r *http.Request, req keyrange.Range) (any, error) {
 		query := r.URL.Query()
 		dryRun, err := boolean(query, api.QueryDryRun, false)
 		if err != nil {
@@ -56,7 +56,7 @@ func checkDeletion(query url.Values, h http.Header) error {
 }
 
 // serveRange returns a handler for work that takes as long as its range needs.
-func serveRange(work func(*http.Request, keyrange.Request) (any, error)) http.HandlerFunc {
+func serveRange(work func(*http.Request, keyrange.Range) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		req, err := rangeRequest(r.URL.Query(), math.MaxInt)
 		if err != nil {
@@ -72,7 +72,7 @@ func serveRange(work func(*http.Request, keyrange.Request) (any, error)) http.Ha
 }
 
 // rangeRequest reads the [rangeParameters].
-func rangeRequest(query url.Values, maxLimit int) (req keyrange.Request, err error) {
+func rangeRequest(query url.Values, maxLimit int) (req keyrange.Range, err error) {
 	req.Cursor = query.Get(api.QueryCursor)
 	if req.Database, err = database(query); err != nil {
 		return req, err

@@ -34,7 +34,7 @@ func (s server) scan(w http.ResponseWriter, r *http.Request) {
 
 // stream sends the items of all pages, one in each line. The limit is that of a page, but in a
 // sorted scan that of all pages.
-func (s server) stream(w http.ResponseWriter, r *http.Request, req scan.Request) {
+func (s server) stream(w http.ResponseWriter, r *http.Request, req scan.Query) {
 	pageItems, left := cmp.Or(req.Limit, api.MaxScanItems), math.MaxInt
 	if req.Sorted {
 		pageItems, left = sortedStreamItems, cmp.Or(req.Limit, left)
@@ -78,13 +78,13 @@ func writeLine(w http.ResponseWriter, v any) {
 }
 
 // scanRequest reads the query of a scan.
-func scanRequest(query url.Values) (req scan.Request, stream bool, err error) {
+func scanRequest(query url.Values) (req scan.Query, stream bool, err error) {
 	flag := func(name string, ifAbsent bool) bool {
 		value, invalid := boolean(query, name, ifAbsent)
 		err = cmp.Or(err, invalid)
 		return value
 	}
-	req = scan.Request{Partition: -1, Cursor: query.Get(api.QueryCursor), Newer: flag(api.QueryNewer, false), KeysOnly: !flag(api.QueryValues, true), Reverse: flag(api.QueryReverse, false)}
+	req = scan.Query{Partition: -1, Cursor: query.Get(api.QueryCursor), Newer: flag(api.QueryNewer, false), KeysOnly: !flag(api.QueryValues, true), Reverse: flag(api.QueryReverse, false)}
 	needsOrder := req.Reverse || scan.IsSorted(req.Cursor) ||
 		slices.ContainsFunc([]string{api.QueryStart, api.QueryEnd}, func(name string) bool { return query.Has(name) || query.Has(name+api.Base64Suffix) })
 	req.Sorted, stream = flag(api.QuerySorted, needsOrder || query.Has(api.QueryReverse)), flag(api.QueryStream, false)

@@ -12,7 +12,7 @@ import (
 
 func TestScan(t *testing.T) {
 	base, store := start(t, nil)
-	for query, want := range map[string]scan.Request{
+	for query, want := range map[string]scan.Query{
 		"":                                {Partition: -1},
 		"?prefix=a%2Fb%00%FF%26&limit=12": {Prefix: []byte("a/b\x00\xff&"), Partition: -1, Limit: 12},
 		"?partition=0":                    {},

@@ -39,8 +39,8 @@ type Store interface {
 	Get(ctx context.Context, req node.Request) (api.Result, error)
 	MGet(ctx context.Context, req node.Request, keys [][]byte) ([]api.Result, error)
 	Execute(ctx context.Context, req node.Request, b api.Batch) ([]api.Result, error)
-	Scan(ctx context.Context, req scan.Request) (api.ScanAnswer, error)
-	Watch(ctx context.Context, req watch.Request, emit func(api.WatchEvent) error) error
+	Scan(ctx context.Context, req scan.Query) (api.ScanAnswer, error)
+	Watch(ctx context.Context, req watch.Subscription, emit func(api.WatchEvent) error) error
 }
 
 // Register adds the routes for keys. The router must have UseEncodedPath and

@@ -47,7 +47,7 @@ type asked struct {
 	value  []byte
 	batch  api.Batch
 	keys   [][]byte
-	scan   scan.Request
+	scan   scan.Query
 }
 
 func (f *fakeStore) Get(_ context.Context, req node.Request) (api.Result, error) {
@@ -65,7 +65,7 @@ func (f *fakeStore) Execute(_ context.Context, req node.Request, b api.Batch) ([
 	return []api.Result{{Found: true, Value: f.value, Version: command.Version(f.version)}}, f.err
 }
 
-func (f *fakeStore) Scan(_ context.Context, req scan.Request) (api.ScanAnswer, error) {
+func (f *fakeStore) Scan(_ context.Context, req scan.Query) (api.ScanAnswer, error) {
 	f.asked <- asked{method: "scan", scan: req}
 	item := api.ScanItem{Key: []byte("key\xff"), Value: f.value, Version: command.Version(f.version), TTL: f.ttl}
 	answer := api.ScanAnswer{Items: []api.ScanItem{item}, Cursor: "next", Partition: 3, Snapshot: "s"}
@@ -487,7 +487,7 @@ func TestHeadersOfABatch(t *testing.T) {
 	}
 }
 
-func (f *fakeStore) Watch(_ context.Context, _ watch.Request, emit func(api.WatchEvent) error) error {
+func (f *fakeStore) Watch(_ context.Context, _ watch.Subscription, emit func(api.WatchEvent) error) error {
 	if f.err != nil {
 		return f.err
 	}

@@ -19,7 +19,7 @@ func (s server) watch(w http.ResponseWriter, r *http.Request) {
 		Fail(w, err)
 		return
 	}
-	req := watch.Request{
+	req := watch.Subscription{
 		Database: db,
 		Prefix:   []byte(query.Get(api.QueryPrefix)),
 		Cursor:   cmp.Or(r.Header.Get("Last-Event-ID"), query.Get(api.QueryCursor)),

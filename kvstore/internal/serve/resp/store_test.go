@@ -81,7 +81,7 @@ func (s *store) Absence(key []byte) string {
 
 func (s *store) execute(by *node.Caller, m message.Request) ([]reply, error) {
 	s.begun.Add(1)
-	var r command.Request
+	var r command.Plan
 	if err := r.Parse(m, by.Rights); err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ var (
 	callers = sync.Pool{New: func() any { return new(node.Caller) }}
 )
 
-func (c *client) Execute(t *task.Task, r *stream.Request) {
+func (c *client) Execute(t *task.Task, r *stream.Incoming) {
 	c.counted.SetBusy()
 	by, _ := callers.Get().(*node.Caller)
 	defer callers.Put(by)
@@ -55,7 +55,7 @@ func (c *client) Execute(t *task.Task, r *stream.Request) {
 
 // answerEarly lets a transaction answer at its commit. The client's next request then shares the
 // writes to the disks with the end of this one.
-func answerEarly(by *node.Caller, r *stream.Request) (answered *bool) {
+func answerEarly(by *node.Caller, r *stream.Incoming) (answered *bool) {
 	answered = new(bool)
 	by.Early = func(replies []message.Reply, err error) {
 		*answered = true
@@ -64,7 +64,7 @@ func answerEarly(by *node.Caller, r *stream.Request) (answered *bool) {
 	return answered
 }
 
-func (c *client) execute(by *node.Caller, r *stream.Request) (_ []message.Reply, err error) {
+func (c *client) execute(by *node.Caller, r *stream.Incoming) (_ []message.Reply, err error) {
 	s := c.server
 	defer func() {
 		if value := recover(); value != nil {

@@ -26,7 +26,7 @@ const (
 // Handler serves the client of one stream.
 type Handler interface {
 	// Execute executes a request, as a task, and calls its Answer.
-	Execute(t *task.Task, r *Request)
+	Execute(t *task.Task, r *Incoming)
 	// EndPipeline is called after [Conn.EndPipeline].
 	EndPipeline(t *task.Task)
 	// Ping returns the routes if they are newer than a version. Clients ping four times a second.
@@ -45,8 +45,8 @@ func NewServed(conn net.Conn, unsent *atomic.Int64) *Served {
 	return &Served{out: writer{conn: conn, total: unsent}}
 }
 
-// Request is a request that has arrived on a stream.
-type Request struct {
+// Incoming is a request that has arrived on a stream.
+type Incoming struct {
 	message.Request
 	Options
 	// Size is that of the encoded request.
@@ -56,20 +56,20 @@ type Request struct {
 }
 
 // Placed reports that a pipelined request has its place in the log, and the size of its answer.
-func (r *Request) Placed(t *task.Task, size int) {
+func (r *Incoming) Placed(t *task.Task, size int) {
 	r.stream.out.add(kindPlaced, r.id, func(b []byte) []byte { return le.AppendUint32(b, uint32(size)) })
 	t.Defer(r.stream)
 }
 
 // Answer sends the replies or the error.
-func (r *Request) Answer(t *task.Task, replies []message.Reply, err error) {
+func (r *Incoming) Answer(t *task.Task, replies []message.Reply, err error) {
 	r.stream.out.add(kindAnswer, r.id, func(b []byte) []byte { return message.AppendAnswer(b, replies, err) })
 	t.Defer(r.stream)
 }
 
 // Congested reports whether an answer of this size would add to too many that the client has not
 // read. A stream may take as much memory as is left for the others.
-func (r *Request) Congested(size int) bool {
+func (r *Incoming) Congested(size int) bool {
 	out := &r.stream.out
 	return size > frameBytes && out.unsent.Load() > maxUnsent-out.total.Load()
 }
@@ -146,11 +146,11 @@ func (s *Served) receive(h Handler, tasks *task.Group) error {
 	}
 }
 
-func (s *Served) decode(id uint64, body []byte) (r *Request, err error) {
+func (s *Served) decode(id uint64, body []byte) (r *Incoming, err error) {
 	if len(body) < 5 {
 		return nil, errors.New("a request is cut short")
 	}
-	r = &Request{Size: len(body), stream: s, id: id, Options: Options{
+	r = &Incoming{Size: len(body), stream: s, id: id, Options: Options{
 		NoForward: body[0]&flagNoForward != 0, Pipelined: body[0]&flagPipelined != 0,
 		Timeout: time.Duration(le.Uint32(body[1:])) * time.Millisecond,
 	}}

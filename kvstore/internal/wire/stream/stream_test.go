@@ -39,7 +39,7 @@ type echoNode struct {
 	hang sync.Mutex
 }
 
-func (n *echoNode) Execute(t *task.Task, r *Request) {
+func (n *echoNode) Execute(t *task.Task, r *Incoming) {
 	arg := r.Commands[0][0]
 	if r.Pipelined {
 		r.Placed(t, len(arg))
