@@ -18,7 +18,7 @@ var (
 	// ErrNotServing is returned when this replica cannot execute the request now.
 	// Nothing was executed. The caller retries, because the map may soon name
 	// another primary.
-	ErrNotServing = errors.New("this replica is not serving the partition")
+	ErrNotServing = partition.ErrNotServing
 	// ErrOutcomeUnknown is returned for an entry that was appended, and that the
 	// next primary may or may not commit.
 	ErrOutcomeUnknown = errors.New("the outcome is unknown")

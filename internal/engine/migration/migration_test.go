@@ -49,21 +49,21 @@ func TestPhases(t *testing.T) {
 }
 
 func TestAdmission(t *testing.T) {
-	plain, urgent, paused := Request{}, Request{Urgent: true}, Request{Paused: true}
+	plain, urgent, paused := Applicant{}, Applicant{Urgent: true}, Applicant{Paused: true}
 	for _, tc := range []struct {
-		requests     []Request
+		requests     []Applicant
 		limit, taken int
 		want         []int
 	}{
 		{nil, 2, 0, nil},
-		{[]Request{plain, plain, plain}, 2, 0, []int{0, 1}},
-		{[]Request{plain, plain, plain}, 2, 1, []int{0}},
-		{[]Request{plain}, 2, 2, nil},
-		{[]Request{plain}, 1, 3, nil}, // the limit was lowered
-		{[]Request{paused, plain}, 1, 0, []int{1}},
-		{[]Request{plain, plain, urgent}, 2, 0, []int{2, 0}},
-		{[]Request{plain, urgent, urgent}, 1, 1, []int{1, 2}},
-		{[]Request{{Paused: true, Urgent: true}}, 1, 1, []int{0}},
+		{[]Applicant{plain, plain, plain}, 2, 0, []int{0, 1}},
+		{[]Applicant{plain, plain, plain}, 2, 1, []int{0}},
+		{[]Applicant{plain}, 2, 2, nil},
+		{[]Applicant{plain}, 1, 3, nil}, // the limit was lowered
+		{[]Applicant{paused, plain}, 1, 0, []int{1}},
+		{[]Applicant{plain, plain, urgent}, 2, 0, []int{2, 0}},
+		{[]Applicant{plain, urgent, urgent}, 1, 1, []int{1, 2}},
+		{[]Applicant{{Paused: true, Urgent: true}}, 1, 1, []int{0}},
 	} {
 		if got := Admit(tc.requests, tc.limit, tc.taken); !slices.Equal(got, tc.want) {
 			t.Errorf("of %+v, with %d of %d slots taken, %v are admitted, want %v", tc.requests, tc.taken, tc.limit, got, tc.want)

@@ -5,7 +5,7 @@ import "errors"
 // ErrNotServing is returned when the replica cannot accept the request. It is not
 // the primary, or it is recovering, handing over, or waiting for missing in-sync
 // members. Nothing was appended.
-var ErrNotServing = errors.New("partition: not serving")
+var ErrNotServing = errors.New("this replica is not serving the partition")
 
 // Propose appends data as the next entry of the log. The write is done when
 // [Output.Committed] contains an entry with the returned position. If the role ends

@@ -1,0 +1,37 @@
+package primary
+
+import (
+	"errors"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// ErrNotServing is returned if this node is not the primary. Nothing was executed, so the caller
+// may try again, here or on another node. All other errors of this package are of package api.
+var ErrNotServing = partition.ErrNotServing
+
+// errTimedOut is returned if the time was up before the commit.
+var errTimedOut = errors.New("timed out")
+
+// ErrLate returns the error for a request whose time was up before its evaluation.
+func ErrLate(partition int) error {
+	return api.Errorf(api.CodeUnavailable, "partition-%d: the request timed out before it could start, and was not executed", partition)
+}
+
+func errLocked(partition uint32) error {
+	return api.Errorf(api.CodeUnavailable, "partition-%d: a transaction has kept the keys locked for too long, and the request was not executed: "+
+		"retry, and check that all partitions have a primary", partition)
+}
+
+func errUnacknowledged(partition uint32) error {
+	return api.Errorf(api.CodeUnavailable, "partition-%d: a write that this request depends on was not acknowledged by every in-sync replica in time", partition)
+}
+
+// errOutcomeUnknown returns the error for a write that is in the log, and was not seen to commit.
+func errOutcomeUnknown(partition uint32, cause error) error {
+	if errors.Is(cause, errTimedOut) {
+		return api.Errorf(api.CodeOutcomeUnknown, "the write was not acknowledged by every in-sync replica in time; it may still be executed")
+	}
+	return api.Errorf(api.CodeOutcomeUnknown, "the primary of partition-%d changed while the write was being replicated; it may or may not have been executed", partition)
+}
