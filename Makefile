@@ -75,7 +75,7 @@ FAULTS ?= all
 MAX_UNAVAILABLE ?= 5s
 TARGET ?= client
 # The documentation shows the table of the default target.
-FAULTS_TABLE = $(if $(filter client,$(TARGET)),docs/faults.md,bin/faults-$(TARGET).md)
+FAULTS_TABLE = $(if $(filter client,$(TARGET)),docs/internals/faults.md,bin/faults-$(TARGET).md)
 faults: build ## inject every fault three times under load, with all checks (ten minutes, FAULTS=all TARGET=client)
 	mkdir -p docs
 	bin/loadtest faults --target $(TARGET) --faults $(FAULTS) --rounds 3 --seed $(SEED) --max-unavailable $(MAX_UNAVAILABLE) --html bin/faults.html --json bin/faults.json --table $(FAULTS_TABLE)

@@ -70,7 +70,7 @@ func (d plainDialer) DialContext(ctx context.Context, network, addr string) (net
 
 func errOldRelease(node string) error {
 	return fmt.Errorf("%w: %s runs release 0.0.1, which cannot work with this program: "+
-		"stop all nodes, then start the new program on each, with its old data (see docs/upgrade.md)", fault.ErrProtocol, node)
+		"stop all nodes, then start the new program on each, with its old data (see docs/operate/upgrade.md)", fault.ErrProtocol, node)
 }
 
 // convert brings the control plane's files into today's format.

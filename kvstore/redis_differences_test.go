@@ -45,7 +45,7 @@ func (x exchange) usesNumberAbove(limit int64) bool {
 
 // difference is a way in which the store is meant to differ from Redis.
 type difference struct {
-	// doc is the item in docs/redis.md.
+	// doc is the item in docs/reference/redis.md.
 	doc string
 	// example is a script that shows the difference.
 	example string
@@ -125,7 +125,7 @@ var differences = []difference{{
 			(x.args[1] != "0" || x.ours.items[0].text != "0" || x.theirs.items[0].text != "0")
 	},
 }, {
-	doc:     "**Cluster mode** is always on, with 16 [databases](databases.md). `CLUSTER` works on a single node too.",
+	doc:     "**Cluster mode** is always on, with 16 [databases](../use/databases.md). `CLUSTER` works on a single node too.",
 	example: "CLUSTER MYID",
 	excuses: func(x exchange) bool {
 		return x.is("cluster") && x.ours.raw[0] != '-' && x.theirs.text == noCluster
@@ -159,7 +159,7 @@ var differences = []difference{{
 }}
 
 func TestDocsListTheDifferencesFromRedis(t *testing.T) {
-	page, err := os.ReadFile("../docs/redis.md")
+	page, err := os.ReadFile("../docs/reference/redis.md")
 	must(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## Differences from Redis\n")
 	section, _, _ = strings.Cut(section, "\n## ")
@@ -173,6 +173,6 @@ func TestDocsListTheDifferencesFromRedis(t *testing.T) {
 		want += "- " + d.doc + "\n"
 	}
 	if listed != want {
-		t.Errorf("the section \"Differences from Redis\" of docs/redis.md must list:\n%s", want)
+		t.Errorf("the section \"Differences from Redis\" of docs/reference/redis.md must list:\n%s", want)
 	}
 }

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/alerts.md says for each of them what to do.
+# Alert rules for Prometheus. docs/operate/alerts.md says for each of them what to do.
 groups:
   - name: clusterkit
     rules:

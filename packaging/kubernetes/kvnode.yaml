@@ -1,4 +1,4 @@
-# Three nodes of the key-value store, in the current namespace. docs/kubernetes.md says what to
+# Three nodes of the key-value store, in the current namespace. docs/operate/kubernetes.md says what to
 # do before and after "kubectl apply -f kvnode.yaml".
 
 # The nodes find each other by the names that this service gives to the pods.
@@ -150,7 +150,7 @@ spec:
             # hook, it gets SIGTERM and hands its partitions over.
             preStop:
               exec: {command: [/kvctl, cluster, wait, --timeout, 1m]}
-          # The memory includes the page cache: see docs/performance.md#memory.
+          # The memory includes the page cache: see docs/internals/performance.md#memory.
           resources:
             requests: {cpu: "1", memory: 2Gi}
             limits: {memory: 2Gi}

@@ -107,6 +107,6 @@ func (e Environment) keepsLiteral(nodes Nodes, token setting.Reading) bool {
 	if login, _ := nodes.Accepted(context.Background(), logins...); login.JoinToken != token.Literal {
 		return false
 	}
-	e.Warn("a comment, quotes or invisible characters are part of the token of this cluster: replace it as docs/upgrade.md describes")
+	e.Warn("a comment, quotes or invisible characters are part of the token of this cluster: replace it as docs/operate/upgrade.md describes")
 	return true
 }

@@ -20,7 +20,7 @@ func TestLimitsAreThoseOfTheCode(t *testing.T) {
 		second, minute, hour float64 = 1000, 60 * 1000, 3600 * 1000
 		year                         = 365 * 24 * hour
 	)
-	table := strings.ReplaceAll(prose(t, repository, "docs/limits.md"), ",", "")
+	table := strings.ReplaceAll(prose(t, repository, "docs/reference/limits.md"), ",", "")
 	for _, row := range []string{
 		fmt.Sprintf("key | %d bytes", api.MaxKeyBytes),
 		fmt.Sprintf("value | %d bytes", api.MaxValueBytes),
@@ -45,7 +45,7 @@ func TestLimitsAreThoseOfTheCode(t *testing.T) {
 		fmt.Sprintf("data of a command in `replicated` | %g MiB", replicated.MaxDataBytes/mib),
 	} {
 		if !strings.Contains(table, "\n| "+row+" |") {
-			t.Errorf("docs/limits.md lacks the row %q", row)
+			t.Errorf("docs/reference/limits.md lacks the row %q", row)
 		}
 	}
 }

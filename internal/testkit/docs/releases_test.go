@@ -11,7 +11,7 @@ import (
 )
 
 // releasesPage has the table of the releases.
-const releasesPage = "docs/upgrade.md"
+const releasesPage = "docs/operate/upgrade.md"
 
 // rowOf returns the beginning of a release's row in that table.
 func rowOf(r release.Release) string { return fmt.Sprintf("| %s | %s |", r.Number, r.Commit) }

@@ -55,7 +55,10 @@ func TestCommandsOfTheDocumentation(t *testing.T) {
 		"localhost:8080", c.Nodes()[0].HTTPAddr, "localhost:8081", c.Nodes()[1].HTTPAddr, "localhost:8082", c.Nodes()[2].HTTPAddr)
 	_, noCurl := exec.LookPath("curl")
 	run, dir := 0, t.TempDir()
-	for _, page := range []string{"kvctl", "http", "scans", "locks", "transactions", "migration", "backup", "alerts", "operate", "upgrade"} {
+	for _, page := range []string{
+		"reference/kvctl", "reference/http", "use/scans", "use/locks", "use/transactions",
+		"operate/migration", "operate/backup", "operate/alerts", "operate/cluster", "operate/upgrade",
+	} {
 	commands:
 		for _, command := range commandsIn(t, "../../../docs/"+page+".md") {
 			for _, other := range notHere {
@@ -78,7 +81,7 @@ func TestCommandsOfTheDocumentation(t *testing.T) {
 	if run < 15 {
 		t.Errorf("only %d commands were found", run)
 	}
-	runProgramOf(t, ctx, "../../../docs/transactions.md", addresses)
+	runProgramOf(t, ctx, "../../../docs/use/transactions.md", addresses)
 }
 
 // runProgramOf runs the Go program of a document. It must print what the comments of its Println calls say.

@@ -38,13 +38,13 @@ func TestAlertsAndDashboard(t *testing.T) {
 			t.Errorf("no node has %s", use[0])
 		}
 	}
-	alerts, explained := regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(rules, -1), read("docs/alerts.md")
+	alerts, explained := regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(rules, -1), read("docs/operate/alerts.md")
 	if len(alerts) == 0 {
 		t.Error("no alerts were found")
 	}
 	for _, alert := range alerts {
 		if !strings.Contains(explained, "\n## "+alert[1]+"\n") {
-			t.Errorf("docs/alerts.md does not explain %s", alert[1])
+			t.Errorf("docs/operate/alerts.md does not explain %s", alert[1])
 		}
 	}
 }
