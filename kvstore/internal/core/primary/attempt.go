@@ -48,16 +48,16 @@ func (a *Attempt) Begin() error {
 
 	// 1. Latch the keys, so that no other request evaluates them now.
 	var few [2]latch
-	latches := latchesOf(a.Plan.Touched(), few[:0])
-	if !a.Partition.latches.acquire(a.Task, latches) {
+	latches := a.Partition.latches.of(a.Plan.Touched(), few[:])
+	if !latches.acquire(a.Task) {
 		return ErrLate(int(a.Partition.id))
 	}
+	defer latches.release()
 
 	// 2. Wait until no transaction has locked them.
-	if err := a.awaitIntents(table, latches); err != nil {
+	if err := a.awaitIntents(table, &latches); err != nil {
 		return err
 	}
-	defer a.Partition.latches.release(latches)
 
 	evaluator := newEvaluator(a)
 	defer evaluator.close()
@@ -104,7 +104,7 @@ func (a *Attempt) Finish() ([]message.Reply, error) {
 
 // awaitIntents returns when no transaction has locked the keys. The caller holds the latches, and
 // still does if there is no error. They are free while the request waits.
-func (a *Attempt) awaitIntents(table *txn.Table, latches []latch) error {
+func (a *Attempt) awaitIntents(table *txn.Table, latches *latchSet) error {
 	if a.Step == nil && table.Free() {
 		return nil
 	}
@@ -115,7 +115,7 @@ func (a *Attempt) awaitIntents(table *txn.Table, latches []latch) error {
 		if entered {
 			return nil
 		}
-		a.Partition.latches.release(latches)
+		latches.release()
 		if errors.Is(err, txn.ErrOtherEpoch) {
 			return ErrNotServing
 		}
@@ -128,7 +128,7 @@ func (a *Attempt) awaitIntents(table *txn.Table, latches []latch) error {
 		if a.Log.Serving() != a.epoch {
 			return ErrNotServing
 		}
-		if !a.Partition.latches.acquire(a.Task, latches) {
+		if !latches.acquire(a.Task) {
 			return ErrLate(int(a.Partition.id))
 		}
 	}

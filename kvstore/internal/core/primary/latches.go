@@ -3,41 +3,58 @@ package primary
 import (
 	"slices"
 	"sync"
-
-	"github.com/cespare/xxhash/v2"
 )
 
 // latch stands for a key. It is the key's hash, so two keys rarely share one, which does no harm.
 type latch uint64
 
-// latchesOf appends the latches of some keys to dst. They are sorted, because taking them in one
-// order prevents deadlocks.
-func latchesOf(keys [][]byte, dst []latch) []latch {
-	for _, key := range keys {
-		dst = append(dst, latch(xxhash.Sum64(key)))
-	}
-	slices.Sort(dst)
-	return slices.Compact(dst)
-}
-
-// latches let one request at a time use a key. The zero value is ready to use.
+// latches let one request at a time use a key. They are held for an evaluation, never for a commit.
 type latches struct {
+	hash func(key []byte) uint64
+
 	mu sync.Mutex
 	// held has an entry for each latch that is taken, with the tasks that wait for it.
 	held map[latch][]Waker
 }
 
-// acquire takes all of the latches. If the time is up before that, it takes none and returns false.
-func (l *latches) acquire(task Task, wanted []latch) bool {
-	for i, next := range wanted {
-		for !l.try(next, task.Waker()) {
+// latchSet has the latches of one request. The request holds all of them or none.
+type latchSet struct {
+	all *latches
+	// wanted is sorted, because taking latches in one order prevents deadlocks.
+	wanted []latch
+	taken  bool
+}
+
+// of returns the latches of some keys, without taking them. It may use the memory of buffer.
+func (l *latches) of(keys [][]byte, buffer []latch) latchSet {
+	wanted := buffer[:0]
+	for _, key := range keys {
+		wanted = append(wanted, latch(l.hash(key)))
+	}
+	slices.Sort(wanted)
+	return latchSet{all: l, wanted: slices.Compact(wanted)}
+}
+
+// acquire takes the latches. It returns false if the time is up before that.
+func (s *latchSet) acquire(task Task) bool {
+	for i, next := range s.wanted {
+		for !s.all.try(next, task.Waker()) {
 			if !task.Sleep() {
-				l.release(wanted[:i])
+				s.all.release(s.wanted[:i])
 				return false
 			}
 		}
 	}
+	s.taken = true
 	return true
+}
+
+// release frees the latches if the request holds them.
+func (s *latchSet) release() {
+	if s.taken {
+		s.all.release(s.wanted)
+		s.taken = false
+	}
 }
 
 // try takes a latch, or has the task woken when it is released.
@@ -47,9 +64,6 @@ func (l *latches) try(wanted latch, task Waker) bool {
 	waiting, taken := l.held[wanted]
 	if taken && !slices.Contains(waiting, task) {
 		waiting = append(waiting, task)
-	}
-	if l.held == nil {
-		l.held = map[latch][]Waker{}
 	}
 	l.held[wanted] = waiting
 	return !taken

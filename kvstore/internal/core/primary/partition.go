@@ -27,8 +27,13 @@ type Partition struct {
 }
 
 // NewPartition returns the state for a partition. All partitions of a node share their absences.
-func NewPartition(id uint32, absences *Absences) *Partition {
-	return &Partition{id: id, absences: absences}
+// hash decides which keys share a latch, so clients must not be able to predict it.
+func NewPartition(id uint32, absences *Absences, hash func(key []byte) uint64) *Partition {
+	return &Partition{
+		id:       id,
+		latches:  latches{hash: hash, held: map[latch][]Waker{}},
+		absences: absences,
+	}
 }
 
 // Committed records that the committed keys now have the writes through lsn.
