@@ -125,7 +125,7 @@ func (a *admin) call(ctx context.Context, method, path string, body, to any) (st
 
 // retry calls try with one endpoint after the other, while it returns [errAskAgain].
 func (a *admin) retry(ctx context.Context, try func(addr string) error) error {
-	failed := stall.Begin()
+	failed := stall.Begin[*api.Error]()
 	for attempts := 1; ; attempts++ {
 		addr := a.endpoint()
 		err := try(addr)

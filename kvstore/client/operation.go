@@ -58,7 +58,7 @@ type operation struct {
 	// cause is the most informative failure so far, and says is its weight.
 	cause error
 	says  weight
-	stall stall.Stall
+	stall stall.Stall[*api.Error]
 	// began is the start of the first attempt.
 	began time.Time
 }
@@ -84,7 +84,7 @@ func (c *Client) write(ctx context.Context, method, path string, body []byte, op
 
 func (c *Client) do(ctx context.Context, r retrier, method, path string, body []byte, op *operation) (*answer, error) {
 	if op.began.IsZero() {
-		op.began, op.stall = time.Now(), stall.Begin()
+		op.began, op.stall = time.Now(), stall.Begin[*api.Error]()
 	}
 	ctx, cancel := context.WithDeadline(ctx, op.began.Add(op.timeout(c.timeout+op.wait)))
 	defer cancel()

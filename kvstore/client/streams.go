@@ -203,7 +203,7 @@ func (c *Client) overStream(ctx context.Context, op *operation, key string, comm
 	if run(ctx, end, !op.write || op.id != nil, &x); x.err == nil {
 		return x.results, true, nil
 	}
-	op.addr, op.stall = conn.Addr, stall.BeginAt(op.began)
+	op.addr, op.stall = conn.Addr, stall.BeginAt[*api.Error](op.began)
 	failed := attempt{write: op.write, sent: !errors.Is(x.err, stream.ErrNotSent), err: x.err}
 	if e, ok := errors.AsType[*api.Error](x.err); ok {
 		failed.answer, failed.err = &answer{apiErr: e}, nil
@@ -248,7 +248,7 @@ func (c *Client) mgetOverStreams(ctx context.Context, op *operation, keys []stri
 		return nil
 	}
 	run(ctx, c.attemptEnd(ctx, op), true, all...)
-	op.stall = stall.BeginAt(op.began)
+	op.stall = stall.BeginAt[*api.Error](op.began)
 	results, size := make([]api.Result, len(keys)), 0
 	for i, x := range of {
 		if x.err != nil {

@@ -55,13 +55,13 @@ type Change struct {
 // nodes no longer accept the token, with an error that matches [api.ErrUnauthenticated].
 func (c *Client) Watch(ctx context.Context, prefix, cursor string) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
-		w := watcher{client: c, prefix: prefix, cursor: cursor, yield: yield, heard: time.Now(), stall: stall.Begin()}
+		w := watcher{client: c, prefix: prefix, cursor: cursor, yield: yield, heard: time.Now(), stall: stall.Begin[*api.Error]()}
 		for {
 			before := w.number
 			place, addr := c.endpoints.pick()
 			err := w.connect(ctx, place, addr)
 			if w.number != before {
-				w.heard, w.stall = time.Now(), stall.Begin()
+				w.heard, w.stall = time.Now(), stall.Begin[*api.Error]()
 			}
 			if w.done {
 				return
@@ -95,7 +95,7 @@ type watcher struct {
 	heard time.Time
 	// rejections counts the consecutive attempts that ended with a [rejection].
 	rejections int
-	stall      stall.Stall
+	stall      stall.Stall[*api.Error]
 }
 
 // rejection is a failure that another attempt at the same endpoint would repeat.

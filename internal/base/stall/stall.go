@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 // maxAttempt is the most that one attempt adds to a stall. A verification or a watch may work
 // for minutes before it fails.
 const maxAttempt = 6 * time.Second
 
-// Stall is a series of failed attempts. It is not safe for concurrent use.
-type Stall struct {
+// Stall is a series of failed attempts. Answer is the type of the errors that a node sends. These
+// say more than a failure to reach it. A Stall is not safe for concurrent use.
+type Stall[Answer error] struct {
 	// Duration is the time that the attempts and the pauses between them took.
 	Duration time.Duration
 	// Cause is the recent failure that says most about the cluster. An endpoint without a node
@@ -27,24 +27,26 @@ type Stall struct {
 }
 
 // Begin returns an empty stall. Call it before the first attempt.
-func Begin() Stall { return BeginAt(time.Now()) }
+func Begin[Answer error]() Stall[Answer] { return BeginAt[Answer](time.Now()) }
 
 // BeginAt is like [Begin], if the first attempt has begun earlier.
-func BeginAt(t time.Time) Stall { return Stall{updated: t} }
+func BeginAt[Answer error](t time.Time) Stall[Answer] { return Stall[Answer]{updated: t} }
 
 // Add records a failed attempt.
-func (s *Stall) Add(endpoint string, err error) {
+func (s *Stall[Answer]) Add(endpoint string, err error) {
 	now := time.Now()
 	s.Duration += min(now.Sub(s.updated), maxAttempt)
 	s.updated = now
-	if s.Cause == nil || endpoint == s.endpoint || weight(err) > weight(s.Cause) {
-		s.Cause, s.endpoint = err, endpoint
+	if s.Cause == nil || endpoint == s.endpoint || weight[Answer](err) > weight[Answer](s.Cause) {
+		s.Cause = err
+		s.endpoint = endpoint
 	}
 }
 
-func weight(err error) int {
+// weight ranks a failure by how much it says about the cluster.
+func weight[Answer error](err error) int {
 	switch {
-	case errors.As(err, new(*api.Error)):
+	case errors.As(err, new(Answer)):
 		return 3
 	case identity.IsMismatch(err):
 		return 2

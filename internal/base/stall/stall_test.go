@@ -7,20 +7,23 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
+type answer string
+
+func (a answer) Error() string { return string(a) }
+
 func TestAnAnswerIsTheCauseUntilItsNodeIsGone(t *testing.T) {
+	unavailable := answer("unavailable")
 	refused := &net.OpError{Op: "dial", Err: errors.New("refused")}
-	s := Begin()
+	s := Begin[answer]()
 	for i, step := range []struct {
 		endpoint  string
 		err, want error
 	}{
 		{"a", refused, refused},
-		{"b", api.ErrUnavailable, api.ErrUnavailable},
-		{"a", io.EOF, api.ErrUnavailable},
+		{"b", unavailable, unavailable},
+		{"a", io.EOF, unavailable},
 		{"b", refused, refused},
 	} {
 		if s.Add(step.endpoint, step.err); !errors.Is(s.Cause, step.want) {
@@ -31,7 +34,7 @@ func TestAnAnswerIsTheCauseUntilItsNodeIsGone(t *testing.T) {
 
 func TestLongWorkIsNoStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := Begin()
+		s := Begin[answer]()
 		for _, attempt := range []time.Duration{time.Second, time.Hour} {
 			<-time.After(attempt)
 			s.Add("a", io.EOF)
