@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/atomicfile"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/backup"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/exchange"
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -110,7 +110,7 @@ func (ex *exporter) create(file string, write func(io.Writer) error) error {
 	if target, err := filepath.EvalSymlinks(file); err == nil {
 		file = target
 	}
-	return atomicfile.Write(file, write)
+	return durable.ReplaceFile(file, write)
 }
 
 // write writes the keys of the cluster in a format.

@@ -1,31 +1,19 @@
 package main
 
 import (
-	"errors"
+	"io"
 	"os"
 	"path/filepath"
-
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 )
 
-// createFile durably creates a file that only this user can read. publish gives the complete
-// file its name: [os.Rename] replaces an existing file, and [os.Link] fails for one.
-func createFile(name, content string, publish func(from, to string) error) error {
-	dir := filepath.Dir(name)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+// saveFile writes a file that only this user can read, and creates its directory. save is
+// ReplaceFile or CreateFile of package durable.
+func saveFile(name, content string, save func(string, func(io.Writer) error) error) error {
+	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return err
 	}
-	unfinished, err := os.CreateTemp(dir, filepath.Base(name))
-	if err != nil {
+	return save(name, func(w io.Writer) error {
+		_, err := io.WriteString(w, content)
 		return err
-	}
-	defer func() { _ = os.Remove(unfinished.Name()) }() // what is left does no harm
-	_, err = unfinished.WriteString(content)
-	if err = errors.Join(err, unfinished.Sync(), unfinished.Close()); err != nil {
-		return err
-	}
-	if err := publish(unfinished.Name(), name); err != nil {
-		return err
-	}
-	return durable.OS.SyncDir(dir)
+	})
 }

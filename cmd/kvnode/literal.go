@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
@@ -230,7 +231,7 @@ func (l *literals) record() error {
 		return nil
 	}
 	// Rename, because not every file system of a data directory has links.
-	return createFile(filepath.Join(l.dir, literalsFile), content, os.Rename)
+	return saveFile(filepath.Join(l.dir, literalsFile), content, durable.ReplaceFile)
 }
 
 // warn sets the warning about a setting. "" removes it.

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"syscall"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
 )
@@ -71,7 +71,7 @@ func (c *config) createToken() error {
 	if !c.createsToken {
 		return nil
 	}
-	err := createFile(c.JoinTokenFile, c.JoinToken+"\n", os.Link)
+	err := saveFile(c.JoinTokenFile, c.JoinToken+"\n", durable.CreateFile)
 	if errors.Is(err, fs.ErrExist) {
 		c.JoinToken, err = c.readToken()
 	}

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/atomicfile"
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 )
 
@@ -67,7 +67,7 @@ func (d directory) create(_ context.Context, name string, write func(io.Writer) 
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
 		return err
 	}
-	return atomicfile.Write(filepath.Join(string(d), name), write)
+	return durable.ReplaceFile(filepath.Join(string(d), name), write)
 }
 
 func (d directory) open(_ context.Context, name string) (io.ReadCloser, error) {
