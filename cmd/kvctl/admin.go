@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -140,10 +141,7 @@ func (a *admin) retry(ctx context.Context, try func(addr string) error) error {
 			return unavailable{failed.Cause}
 		}
 		if attempts%len(a.endpoints) == 0 {
-			select {
-			case <-ctx.Done():
-			case <-time.After(adminRetry):
-			}
+			_ = sleep.For(ctx, adminRetry) // the next attempt reports the end of the context
 		}
 	}
 }

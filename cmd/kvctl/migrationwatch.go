@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -53,10 +54,8 @@ func (a *admin) watchMigrations(ctx context.Context, show func(*migrations) erro
 		case !a.shouldRetry(client.Retry{Stalled: time.Since(lastMove), Cause: err}):
 			return err // a node that does not answer may still be copying
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(watchEvery):
+		if err := sleep.For(ctx, watchEvery); err != nil {
+			return err
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -83,12 +84,10 @@ func every(ctx context.Context, pause time.Duration, do func(context.Context)) (
 	var running sync.WaitGroup
 	running.Go(func() {
 		for {
-			select {
-			case <-ctx.Done():
+			if sleep.For(ctx, pause) != nil {
 				return
-			case <-time.After(pause):
-				do(ctx)
 			}
+			do(ctx)
 		}
 	})
 	return func() {

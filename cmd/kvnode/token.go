@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
 )
 
@@ -82,10 +83,8 @@ func (c *config) createToken() error {
 func (c *config) followToken(ctx context.Context, ck *clusterkit.ClusterKit, log *slog.Logger) {
 	current, seen := c.JoinToken, ""
 	for {
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, rereadToken) != nil {
 			return
-		case <-time.After(rereadToken):
 		}
 		r, err := setting.FromTokenFile(c.JoinTokenFile)
 		if err != nil || r.Literal == "" || r.Literal == seen {

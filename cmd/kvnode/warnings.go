@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
 // overridden returns warnings about settings that have no effect. The caller has not
@@ -101,10 +102,8 @@ func logNew(log *slog.Logger, logged, current []string) []string {
 func followWarnings(ctx context.Context, log *slog.Logger, logged []string, current func() []string) {
 	for {
 		logged = logNew(log, logged, certwatch.Unlogged(current()))
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, time.Second) != nil {
 			return
-		case <-time.After(time.Second):
 		}
 	}
 }

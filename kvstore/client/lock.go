@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -103,10 +104,8 @@ func (l *Lock) renew(ttl time.Duration) {
 		// A renewal is due when two thirds of the time remain, however long the last one took.
 		expires := l.Expires()
 		remaining := time.Until(expires)
-		select {
-		case <-l.ctx.Done():
+		if sleep.For(l.ctx, min(max(remaining-2*ttl/3, ttl/20), remaining)) != nil {
 			return
-		case <-time.After(min(max(remaining-2*ttl/3, ttl/20), remaining)):
 		}
 		began := time.Now()
 		if !began.Before(expires) {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -163,9 +164,7 @@ func (w *lockWaiter) post(ctx context.Context, ttl, wait time.Duration) (api.Loc
 // loses its power leaves its connections open.
 func (c *Client) awaitSilence(ctx context.Context, place uint64, addr string) {
 	for {
-		select {
-		case <-time.After(lockProbe):
-		case <-ctx.Done():
+		if sleep.For(ctx, lockProbe) != nil {
 			return
 		}
 		for failures := 0; !c.endpoints.answeredRecently(place); failures++ {

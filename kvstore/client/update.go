@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -85,11 +86,7 @@ func pauseAfter(ctx context.Context, conflicts int) error {
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < pause+minWriteTime {
 		return context.DeadlineExceeded
 	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(pause):
-	}
-	return ctx.Err()
+	return sleep.For(ctx, pause)
 }
 
 // attempt reads the expected keys, runs fn once, and commits. If changed is not nil, it is a key with

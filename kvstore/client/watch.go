@@ -14,6 +14,7 @@ import (
 	"time"
 
 	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -71,10 +72,7 @@ func (c *Client) Watch(ctx context.Context, prefix, cursor string) iter.Seq2[Eve
 				yield(Event{}, fmt.Errorf("watch %s: %w", quote(prefix), err))
 				return
 			}
-			select {
-			case <-ctx.Done():
-			case <-time.After(watchRetry):
-			}
+			_ = sleep.For(ctx, watchRetry) // the next attempt reports the end of the context
 		}
 	}
 }

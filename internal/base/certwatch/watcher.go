@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
 const (
@@ -85,10 +87,8 @@ func (w *Watcher) Report() Report {
 func (w *Watcher) Run(ctx context.Context) {
 	for {
 		w.check(ctx)
-		select {
-		case <-ctx.Done():
+		if sleep.For(ctx, checkInterval) != nil {
 			return
-		case <-time.After(checkInterval):
 		}
 	}
 }

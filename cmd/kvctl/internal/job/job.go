@@ -18,6 +18,8 @@ import (
 	"os/signal"
 	"syscall"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
 const (
@@ -74,10 +76,8 @@ func (j Job) Run(ctx context.Context) (Result, error) {
 		if stop, _ := j.remaining(); stop > j.TTL/5 {
 			return j.run(ctx, signals)
 		}
-		select {
-		case <-j.Lease.Context().Done():
+		if sleep.For(j.Lease.Context(), poll) != nil {
 			return Result{Stopped: Expiring}, nil
-		case <-time.After(poll):
 		}
 	}
 	return Result{Stopped: Signaled}, nil

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
 const (
@@ -104,10 +106,7 @@ func (d *download) readAnswer(p []byte) (int, error) {
 // backOff waits after an attempt. The first one is repeated at once.
 func (d *download) backOff(attempt int) error {
 	if attempt > 1 {
-		select {
-		case <-time.After(downloadBackoff << (attempt - 2)):
-		case <-d.ctx.Done():
-		}
+		return sleep.For(d.ctx, downloadBackoff<<(attempt-2))
 	}
 	return d.ctx.Err()
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 )
 
@@ -148,12 +149,7 @@ func (s *Store) moveValues(ctx context.Context, file uint32) error {
 		if err != nil {
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(moveRest * took):
-			return nil
-		}
+		return sleep.For(ctx, moveRest*took)
 	})
 	if err == nil || errors.Is(err, valuelog.ErrCorrupt) {
 		if _, err := move(); err != nil {

@@ -1,0 +1,23 @@
+package sleep
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestTheContextCutsASleepShort(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := For(ctx, time.Second); err != nil || time.Since(began) != time.Second {
+			t.Errorf("a short sleep: %v after %v", err, time.Since(began))
+		}
+		if err := For(ctx, time.Hour); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != time.Minute {
+			t.Errorf("a long sleep: %v after %v", err, time.Since(began))
+		}
+	})
+}
