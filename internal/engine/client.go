@@ -9,7 +9,11 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
+
+// NotExecuted is [peer.NotExecuted].
+type NotExecuted = peer.NotExecuted
 
 // Client sends requests to other nodes.
 type Client struct{ http *http.Client }

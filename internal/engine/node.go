@@ -25,6 +25,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 // Options configures a [Node].
@@ -73,6 +74,8 @@ type Node struct {
 	self    replication.Peer
 	started time.Time
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
+	// client makes all calls to other nodes.
+	client *peer.Client
 
 	mayLead    func(partition uint32, node string) bool
 	storage    Storage
@@ -165,6 +168,7 @@ func Open(opts Options) (*Node, error) {
 		cancel:   cancel,
 	}
 	n.config = partition.DefaultConfig(n.self.Node, n.self.Store)
+	n.client = peer.NewClient(opts.Dial, n.clusterUUID)
 	n.metrics = newMetrics()
 	n.peers = newPeers(n)
 	n.proposals = newProposals(n)
@@ -469,7 +473,11 @@ func (n *Node) endGoroutines() {
 	n.peers.close()
 	n.copies.Close()
 	n.comparisons.close()
+	n.client.Close()
 }
+
+// Peers returns the client for all calls of this node to other nodes. The node closes it.
+func (n *Node) Peers() *peer.Client { return n.client }
 
 // Path is the prefix of the HTTP paths that other nodes use. Applications mount
 // [Node.Handler] there.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 var (
@@ -21,7 +22,7 @@ var (
 	ErrNotServing = partition.ErrNotServing
 	// ErrOutcomeUnknown is returned for an entry that was appended, and that the
 	// next primary may or may not commit.
-	ErrOutcomeUnknown = errors.New("the outcome is unknown")
+	ErrOutcomeUnknown = peer.ErrOutcomeUnknown
 	// ErrUnconfirmed is returned by [Replica.Confirm] if the other replicas did
 	// not answer in time.
 	ErrUnconfirmed = errors.New("the lease has run out and the replicas did not confirm the primary in time")

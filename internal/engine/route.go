@@ -20,13 +20,6 @@ const (
 	maxRetryDelay = 50 * time.Millisecond
 )
 
-// NotExecuted wraps an error that proves that another node has executed nothing,
-// so that the request can be repeated.
-type NotExecuted struct{ Cause error }
-
-func (e *NotExecuted) Error() string { return e.Cause.Error() }
-func (e *NotExecuted) Unwrap() error { return e.Cause }
-
 // Unavailable is the error of a request that could not be executed in time.
 // Nothing was executed.
 type Unavailable struct{ Reason string }

@@ -1,0 +1,155 @@
+package peer
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"sync/atomic"
+)
+
+// Call sends a question to the node at addr, once, and returns its answer. The package comment
+// lists the errors. With an error, the answer is the zero value.
+func (e *Endpoint[Q, A]) Call(ctx context.Context, c *Client, addr string, question Q) (A, error) {
+	var none A
+	stream, err := e.send(ctx, c, addr, question)
+	if err != nil {
+		return none, err
+	}
+	defer stream.Close()
+
+	limit := cmp.Or(e.MaxAnswerBytes, DefaultMaxBytes)
+	body, err := io.ReadAll(io.LimitReader(stream, limit+1))
+	switch {
+	case err != nil:
+		return none, e.unanswered(err)
+	case int64(len(body)) > limit:
+		return none, e.unanswered(fmt.Errorf("%w: more than %d bytes", ErrTooLarge, limit))
+	case !stream.succeeded():
+		return none, e.refused(stream, body)
+	case e.Answer.Decode == nil:
+		return none, nil
+	}
+	answer, err := e.Answer.Decode(body)
+	if err != nil {
+		return none, e.unanswered(fmt.Errorf("%w: %w", ErrMalformed, err))
+	}
+	return answer, nil
+}
+
+// Open is like [Endpoint.Call], but leaves reading the answer to the caller, which must close the
+// stream. MaxAnswerBytes limits only the text of a refusal.
+func (e *Endpoint[Q, A]) Open(ctx context.Context, c *Client, addr string, question Q) (*Stream, error) {
+	stream, err := e.send(ctx, c, addr, question)
+	if err != nil {
+		return nil, err
+	}
+	if stream.succeeded() {
+		return stream, nil
+	}
+	defer stream.Close()
+	text, _ := io.ReadAll(io.LimitReader(stream, cmp.Or(e.MaxAnswerBytes, DefaultMaxBytes))) // the status says enough
+	return nil, e.refused(stream, text)
+}
+
+// Stream is an answer whose body is still arriving.
+type Stream struct {
+	Status int
+	Header http.Header
+	// Length is the announced size of the body, or -1.
+	Length int64
+
+	body   io.ReadCloser
+	cancel context.CancelFunc
+}
+
+// Read reads the body.
+func (s *Stream) Read(p []byte) (int, error) { return s.body.Read(p) }
+
+// Close ends the call. Its connection is reused if the whole body has been read.
+func (s *Stream) Close() {
+	s.body.Close()
+	s.cancel()
+}
+
+func (s *Stream) succeeded() bool { return s.Status/100 == 2 }
+
+// send sends the question, and waits for the status of the answer.
+func (e *Endpoint[Q, A]) send(ctx context.Context, c *Client, addr string, question Q) (*Stream, error) {
+	ctx, cancel := e.withTimeout(ctx)
+	// net/http does not replay a POST without an idempotency key, except when
+	// nothing of it was written.
+	var sent atomic.Bool
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+		GetConn:      func(string) { sent.Store(false) },
+		WroteHeaders: func() { sent.Store(true) },
+	})
+	req, err := e.newRequest(ctx, addr, c.cluster(), question)
+	if err != nil {
+		cancel()
+		return nil, &NotExecuted{err}
+	}
+	resp, err := c.lanes[e.Lane].Do(req) //nolint:bodyclose // the stream closes it
+	if err != nil {
+		cancel()
+		if !sent.Load() {
+			return nil, &NotExecuted{err}
+		}
+		return nil, e.unanswered(err)
+	}
+	return &Stream{
+		Status: resp.StatusCode,
+		Header: resp.Header,
+		Length: resp.ContentLength,
+		body:   resp.Body,
+		cancel: cancel,
+	}, nil
+}
+
+func (e *Endpoint[Q, A]) newRequest(ctx context.Context, addr, cluster string, question Q) (*http.Request, error) {
+	target := e.Path
+	if e.URL != nil {
+		target = e.URL(question)
+	}
+	var body []byte
+	if e.Question.Encode != nil {
+		encoded, err := e.Question.Encode(question)
+		if err != nil {
+			return nil, err
+		}
+		body = encoded
+	}
+	// The scheme is http also with TLS, which the dial function adds.
+	req, err := http.NewRequestWithContext(ctx, e.Method, "http://"+addr+target, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	if cluster != "" {
+		req.Header.Set(ClusterHeader, cluster)
+	}
+	if e.Header != nil {
+		e.Header(ctx, req.Header)
+	}
+	return req, nil
+}
+
+// unanswered returns the error of a call that was sent, and got no usable answer.
+func (e *Endpoint[Q, A]) unanswered(cause error) error {
+	if e.ReadOnly || e.Method == http.MethodGet {
+		return &NotExecuted{cause}
+	}
+	return errors.Join(ErrOutcomeUnknown, cause)
+}
+
+// refused returns the error of a call whose answer is no success.
+func (e *Endpoint[Q, A]) refused(answer *Stream, body []byte) error {
+	refusal := &Refusal{Status: answer.Status, Header: answer.Header, Body: body}
+	if e.DecodeError != nil {
+		return e.DecodeError(refusal)
+	}
+	return refusal
+}
