@@ -13,17 +13,17 @@ func transactionRules() []Rule {
 	rule := func(name, broken string, edits ...Edit) Rule {
 		return Rule{Name: "txn-" + name, Broken: broken, Transactions: true, Edits: edits}
 	}
-	const locked = "case t.locked[string(key)] != nil:"
+	const locked = "if t.locked[string(key)] != nil {"
 	return []Rule{
 		// The commit and the recovery.
 		rule("read-locked", "a read does not wait for an intent",
-			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && (w.Plan.Writes || len(w.Plan.Commands) == 0):"}),
+			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && (w.Plan.Writes || len(w.Plan.Commands) == 0) {"}),
 		rule("write-locked", "a write of one partition does not wait for an intent",
-			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && (kind != 0 || !w.Plan.Writes):"}),
+			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && (kind != noStep || !w.Plan.Writes) {"}),
 		rule("decide-locked", "a transaction does not wait for intents in its home",
-			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && kind != Decide:"}),
+			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && kind != Decide {"}),
 		rule("expire-locked", "expiry does not wait for an intent",
-			Edit{txnQueue, locked, "case t.locked[string(key)] != nil && (kind != 0 || len(w.Plan.Commands) > 0):"}),
+			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && (kind != noStep || len(w.Plan.Commands) > 0) {"}),
 		rule("relock-expires", "a repeated Lock deletes a locked value that has expired",
 			Edit{txnQueue, "KeepsExpired = t.intentOf(w.Step) != nil", "KeepsExpired = false"}),
 		rule("scan-locked", "a scan does not wait for intents",
@@ -55,7 +55,7 @@ func transactionRules() []Rule {
 		rule("finish-by-id", "a Finish names its transaction, and not the position of its intent",
 			Edit{txnTable, "i != nil && i.at == s.at", "i != nil && i.ID == s.id"}),
 		rule("finish-twice", "a Finish applies its effects without its intent",
-			Edit{txnTable, "if slot < 0 {", "if slot < 0 {\nops = slices.Clone(s.effects)"}),
+			Edit{txnTable, "if slot < 0 {", "if slot < 0 {\nx.SetEffects(slices.Clone(s.effects))"}),
 		rule("finish-unplaced", "a read does not wait for a Finish that is appended",
 			Edit{txnTable, "p.Placed(at.LSN)", ""}),
 		rule("forget-early", "a decision is deleted although a Finish has failed",
@@ -69,7 +69,7 @@ func transactionRules() []Rule {
 		rule("load-no-intents", "a new primary does not load the intents",
 			Edit{txnTable, "t.lock(slot, i, at)", "_ = i"}),
 		rule("load-no-decisions", "a new primary does not load the decisions",
-			Edit{txnTable, "t.decide(slot, d)", ""}),
+			Edit{txnTable, "t.decide(slot, d)", "_ = d"}),
 		rule("load-no-mark", "a new primary forgets the position of the last deleted decision",
 			Edit{txnTable, "t.noteDecision(at)", ""}),
 
@@ -81,14 +81,13 @@ func transactionRules() []Rule {
 	}
 	for _, p := range parts {`}),
 		rule("wait-at-once", "the locks that are taken at once wait",
-			Edit{txnQueue, "case kind == TryLock:", "case false:"}),
+			Edit{txnQueue, "if kind == TryLock {", "if false {"}),
 		rule("jump-queue", "a lock passes earlier requests",
-			Edit{txnQueue, ", holds && len(queue) > 0 && queue[0] != w:", ", queue == nil && false:"}),
+			Edit{txnQueue, "holds && len(queue) > 0 && queue[0] != w", "queue == nil && false"}),
 		rule("wake-no-successor", "a request that leaves a queue does not wake the next one",
 			Edit{txnQueue, "queue[0].Wake()", ""}),
 		rule("wake-first-only", "a free key wakes only its first request",
-			Edit{txnQueue, "if i == 0 || ", "if i == 0 || false && (false || "},
-			Edit{txnQueue, "|| len(t.reserved) > 0 {\n\t\t\tw.Wake()", "|| len(t.reserved) > 0) {\n\t\t\tw.Wake()"}),
+			Edit{txnQueue, "if i == 0 || mayPass {", "if i == 0 || mayPass && false {"}),
 		rule("reserve-forever", "a reservation does not end",
 			Edit{txnRecovery, "return r.until <= t.ticks", "return false"}),
 
@@ -100,20 +99,20 @@ func transactionRules() []Rule {
 		rule("read-expired", "a read without locks hides an expired value that is not deleted",
 			Edit{txnCoordinator, "if len(decide.shares) > 0 {", "if false {"}),
 		rule("version-of-finish", "the values of a participant get another version than the client",
-			Edit{txnTable, "o.Version = remote.Version", ""}),
+			Edit{txnTable, "e.Version = remote.Version", ""}),
 
 		// The pause for a backup.
 		rule("pause-ignored", "a paused home begins transactions",
-			Edit{txnCoordinator, "if len(t.pauses) == 0 {", "if true {"}),
+			Edit{txnCoordinator, "if len(t.pauses) > 0 {", "if false {"}),
 		rule("drain-running", "a pause does not wait for running transactions",
 			Edit{txnPause, "len(t.running) == 0 && ", ""}),
 		rule("drain-decided", "a pause does not wait for the effects of decisions",
-			Edit{txnPause, "d != nil && !d.spent()", "false"}),
+			Edit{txnPause, "(*decision).unfinished", "func(*decision) bool { return false }"}),
 		rule("pause-unconfirmed", "snapshots count although a pause has ended",
 			Edit{txnPause, "if !s.yes", "if false && !s.yes"}),
 		rule("pause-revived", "late copies of its steps revive a pause that has ended",
 			Edit{txnPause, "p.serial == drained", "p.drained"}),
 		rule("mark-constant", "the mark of a backup ignores decisions",
-			Edit{txnPause, "s.at.Epoch, s.at.LSN)", "s.at.Epoch)"}),
+			Edit{txnPause, "appendPosition(decided, s.at)", "appendPosition(decided, partition.Position{Epoch: s.at.Epoch})"}),
 	}
 }

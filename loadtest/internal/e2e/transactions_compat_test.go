@@ -15,7 +15,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-const coordinatorFile = "kvstore/internal/core/txn/coordinator.go"
+// coordinatorFile is the path in the earlier releases, to which the edits apply.
+const coordinatorFile = "kvstore/internal/txn/coordinator.go"
 
 // stallingCoordinator makes a transaction hang for good after all participants have committed
 // their intents. It hangs before its decision if its keys end in "undecided", and after the

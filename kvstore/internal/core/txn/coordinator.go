@@ -17,11 +17,11 @@ type Cluster interface {
 	Do(steps ...*Step)
 }
 
-// coordinator executes one request on the primary of its home.
+// coordinator executes one plan on the primary of its home.
 type coordinator struct {
 	table   *Table
 	cluster Cluster
-	request *command.Plan
+	plan    *command.Plan
 	early   func([]message.Reply, error)
 	// parts are in ascending order. The last one is the home.
 	parts []part
@@ -42,34 +42,59 @@ var errRetry = errors.New("the keys are contended")
 //
 // early may be nil. Otherwise a write passes its result to it after the commit, before the other
 // partitions have finished.
-func (t *Table) Coordinate(cluster Cluster, r *command.Plan, partitionOf func(key []byte) uint32, early func([]message.Reply, error)) ([]message.Reply, error) {
-	c := coordinator{table: t, cluster: cluster, request: r, early: early}
-	wants := r.Wants()
+func (t *Table) Coordinate(
+	cluster Cluster,
+	plan *command.Plan,
+	partitionOf func(key []byte) uint32,
+	early func([]message.Reply, error),
+) ([]message.Reply, error) {
+	wants := plan.Wants()
 	if err := checkSize(wants); err != nil {
 		return nil, err
 	}
-	for _, want := range wants {
-		id := partitionOf(want.Key[1:])
-		i, found := slices.BinarySearchFunc(c.parts, id, func(p part, id uint32) int { return cmp.Compare(p.partition, id) })
-		if !found {
-			c.parts = slices.Insert(c.parts, i, part{partition: id})
-		}
-		c.parts[i].wants = append(c.parts[i].wants, want)
+	c := coordinator{
+		table:   t,
+		cluster: cluster,
+		plan:    plan,
+		early:   early,
+		parts:   divide(wants, partitionOf),
 	}
-	var replies []message.Reply
-	err := errRetry
-	switch {
-	case r.Reserves:
+	if plan.Reserves {
 		return c.reserve()
-	case !r.Writes:
-		replies, err = c.read()
-	case len(c.others()) > 1 && !t.hasReserved(r): // a failed try would use up the reservations
-		replies, err = c.transact(c.tryLocks)
 	}
+	replies, err := c.tryFast()
 	if errors.Is(err, errRetry) {
 		return c.transact(c.lockInOrder)
 	}
 	return replies, err
+}
+
+// divide groups keys by their partitions, in ascending order.
+func divide(wants []command.State, partitionOf func(key []byte) uint32) []part {
+	compare := func(p part, id uint32) int { return cmp.Compare(p.partition, id) }
+	var parts []part
+	for _, want := range wants {
+		id := partitionOf(want.Key[1:])
+		i, found := slices.BinarySearchFunc(parts, id, compare)
+		if !found {
+			parts = slices.Insert(parts, i, part{partition: id})
+		}
+		parts[i].wants = append(parts[i].wants, want)
+	}
+	return parts
+}
+
+// tryFast executes the plan by a method that asks all partitions at once. It returns errRetry if
+// the keys are contended, or if no such method fits.
+func (c *coordinator) tryFast() ([]message.Reply, error) {
+	if !c.plan.Writes {
+		return c.read()
+	}
+	// One lock is as fast in order, and a failed try would use up the reservations.
+	if len(c.others()) <= 1 || c.table.hasReserved(c.plan) {
+		return nil, errRetry
+	}
+	return c.transact(c.tryLocks)
 }
 
 // maxKeys and maxKeyBytes limit the different keys of a transaction, so that a participant can
@@ -91,16 +116,17 @@ func checkSize(wants []command.State) error {
 	return nil
 }
 
+// others returns the parts without that of the home.
 func (c *coordinator) others() []part { return c.parts[:len(c.parts)-1] }
 
 // step returns a step that fetches the keys of a part.
 func (c *coordinator) step(kind Kind, id ID, p part, budget int) *Step {
-	request := c.request
+	needs := c.plan
 	if kind == Read {
-		request = nil
+		needs = nil
 	}
-	s := newStep(kind, p.partition, id, slices.Clone(p.wants), budget, request)
-	s.owner = c.request.Owner() // a read ends a reservation too
+	s := newStep(kind, p.partition, id, slices.Clone(p.wants), budget, needs)
+	s.owner = c.plan.Owner() // a read ends a reservation too
 	return s
 }
 
@@ -117,20 +143,42 @@ func (c *coordinator) fetchAtOnce(kind Kind, id ID) []*Step {
 // read executes a request without locks. The result counts if no key of another partition has
 // changed from before the evaluation until after it.
 func (c *coordinator) read() ([]message.Reply, error) {
-	before := c.fetchAtOnce(Read, ID{})
-	for i, s := range before {
-		if s.Err == nil && s.skipped() {
-			before[i] = c.step(Read, ID{}, c.parts[i], command.MaxAnswerBytes-fetched(before)+s.fetched())
-			c.cluster.Do(before[i])
-		}
-		if err := before[i].Err; err != nil {
-			return nil, err
-		}
+	reads, err := c.readOthers()
+	if err != nil {
+		return nil, err
 	}
-	decide := c.decide(ID{Home: c.table.partition, Epoch: c.table.epoch}, before)
+	decide := c.decide(ID{Home: c.table.partition, Epoch: c.table.epoch}, reads)
 	if !decide.answered {
 		return nil, decide.Err
 	}
+	if err := c.validate(reads); err != nil {
+		return nil, err
+	}
+	if len(decide.shares) > 0 { // a value has expired meanwhile, and must be deleted first
+		return nil, errRetry
+	}
+	return decide.replies, decide.Err
+}
+
+// readOthers fetches the keys of the other partitions. It asks a partition again, with the unused
+// budget of the others, if its share of the budget was too small.
+func (c *coordinator) readOthers() ([]*Step, error) {
+	reads := c.fetchAtOnce(Read, ID{})
+	for i, s := range reads {
+		if s.Err == nil && s.skipped() {
+			budget := command.MaxAnswerBytes - fetched(reads) + s.fetched()
+			reads[i] = c.step(Read, ID{}, c.parts[i], budget)
+			c.cluster.Do(reads[i])
+		}
+		if err := reads[i].Err; err != nil {
+			return nil, err
+		}
+	}
+	return reads, nil
+}
+
+// validate fetches the versions of the keys again. It returns errRetry if one has changed.
+func (c *coordinator) validate(before []*Step) error {
 	after := make([]*Step, len(before))
 	for i, s := range before {
 		heads := make([]command.State, len(s.states))
@@ -142,16 +190,13 @@ func (c *coordinator) read() ([]message.Reply, error) {
 	c.cluster.Do(after...)
 	for i, s := range after {
 		if s.Err != nil {
-			return nil, s.Err
+			return s.Err
 		}
 		if !slices.EqualFunc(s.states, before[i].states, unchanged) {
-			return nil, errRetry
+			return errRetry
 		}
 	}
-	if len(decide.shares) > 0 { // a value has expired meanwhile, and must be deleted first
-		return nil, errRetry
-	}
-	return decide.replies, decide.Err
+	return nil
 }
 
 func unchanged(a, b command.State) bool { return a.Version == b.Version && a.Absence == b.Absence }
@@ -171,7 +216,7 @@ func (c *coordinator) transact(lock func(ID) ([]*Step, error)) ([]message.Reply,
 	decide := c.decide(id, locks)
 	switch {
 	case decide.answered:
-		if c.early != nil && c.request.Writes {
+		if c.early != nil && c.plan.Writes {
 			c.early(decide.replies, decide.Err)
 		}
 		c.finish(id, locks, decide.shares)
@@ -196,28 +241,32 @@ func (c *coordinator) lockInOrder(id ID) (locks []*Step, err error) {
 	budget := command.MaxAnswerBytes
 	for _, p := range c.others() {
 		s := c.step(Lock, id, p, budget)
-		if c.cluster.Do(s); s.Err != nil {
+		c.cluster.Do(s)
+		if s.Err != nil {
 			return locks, s.Err
 		}
-		locks, budget = append(locks, s), budget-s.fetched()
+		locks = append(locks, s)
+		budget -= s.fetched()
 	}
 	return locks, nil
 }
 
 // decide executes the request on the home, with the keys that some steps have fetched.
 func (c *coordinator) decide(id ID, fetches []*Step) *Step {
-	r := *c.request
-	r.Remote = make(map[string]*command.Remote, len(r.Keys))
+	plan := *c.plan
+	plan.Remote = make(map[string]*command.Remote, len(plan.Keys))
 	for _, s := range fetches {
 		for i := range s.states {
 			name := string(s.states[i].Key[1:])
-			if r.Remote[name] == nil {
-				r.Remote[name] = &command.Remote{Partition: s.Partition, Version: s.at}
+			remote := plan.Remote[name]
+			if remote == nil {
+				remote = &command.Remote{Partition: s.Partition, Version: s.at}
+				plan.Remote[name] = remote
 			}
-			r.Remote[name].States = append(r.Remote[name].States, &s.states[i])
+			remote.States = append(remote.States, &s.states[i])
 		}
 	}
-	s := &Step{Kind: Decide, Partition: c.table.partition, Plan: &r, id: id}
+	s := &Step{Kind: Decide, Partition: c.table.partition, Plan: &plan, id: id}
 	c.cluster.Do(s)
 	return s
 }
@@ -230,7 +279,7 @@ func (c *coordinator) finish(id ID, locks []*Step, shares []share) {
 			continue
 		}
 		s := share{partition: lock.Partition, intent: lock.at}
-		if i := slices.IndexFunc(shares, func(s share) bool { return s.partition == lock.Partition }); i >= 0 {
+		if i := indexOfShare(shares, lock.Partition); i >= 0 {
 			s = shares[i]
 		}
 		steps = append(steps, s.finish(id))
@@ -244,15 +293,17 @@ func (c *coordinator) reserve() ([]message.Reply, error) {
 	steps := make([]*Step, len(c.parts))
 	for i, p := range c.parts {
 		steps[i] = newStep(Reserve, p.partition, ID{}, p.wants, 0, nil)
-		steps[i].owner = c.request.Owner()
-		if c.cluster.Do(steps[i]); steps[i].Err != nil {
+		steps[i].owner = c.plan.Owner()
+		c.cluster.Do(steps[i])
+		if steps[i].Err != nil {
 			return nil, steps[i].Err
 		}
 	}
 	c.cluster.Do(steps[:len(steps)-1]...)
-	return c.request.Reserved(), nil
+	return c.plan.Reserved(), nil
 }
 
+// skipped reports whether the answer lacks a value that did not fit into the budget.
 func (s *Step) skipped() bool {
 	return slices.ContainsFunc(s.states, func(s command.State) bool { return s.Skipped })
 }
@@ -274,22 +325,31 @@ func fetched(steps []*Step) (bytes int) {
 
 // begin registers a new attempt, after any pause.
 func (t *Table) begin(cluster Cluster) (ID, error) {
-	id := ID{Home: t.partition, Epoch: t.epoch}
 	for {
-		t.mu.Lock()
-		if len(t.pauses) == 0 {
-			t.seq++
-			id.Seq, t.running[t.seq] = t.seq, true
-		}
-		t.mu.Unlock()
-		if id.Seq != 0 {
+		id, ok := t.tryBegin()
+		if ok {
 			return id, nil
 		}
-		s := newStep(Await, t.partition, id, nil, 0, nil)
-		if cluster.Do(s); s.Err != nil {
-			return id, s.Err
+		await := newStep(Await, t.partition, id, nil, 0, nil)
+		cluster.Do(await)
+		if await.Err != nil {
+			return id, await.Err
 		}
 	}
+}
+
+// tryBegin registers a new attempt, unless the home is paused. The ID has no Seq then.
+func (t *Table) tryBegin() (id ID, ok bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	id = ID{Home: t.partition, Epoch: t.epoch}
+	if len(t.pauses) > 0 {
+		return id, false
+	}
+	t.seq++
+	id.Seq = t.seq
+	t.running[id.Seq] = true
+	return id, true
 }
 
 // end records that an attempt will append nothing more.

@@ -15,25 +15,13 @@ import (
 // written outside its home between them. After an error, what f has read may contain parts of
 // transactions.
 func Between(cluster Cluster, partitions int, name string, f func() error) (mark string, err error) {
-	serials := make([]partition.Position, partitions)
-	all := func(kind Kind) (steps []*Step, err error) {
-		for p := range partitions {
-			s := newStep(kind, uint32(p), ID{}, nil, 0, nil)
-			s.owner, s.at, steps = name, serials[p], append(steps, s)
-		}
-		cluster.Do(steps...)
-		for p, s := range steps {
-			serials[p], err = s.at, cmp.Or(err, s.Err)
-		}
-		return steps, err
+	all := pauser{cluster: cluster, name: name, serials: make([]partition.Position, partitions)}
+	err = all.pauseAndDrain()
+	if err == nil {
+		err = f()
 	}
-	if _, err = all(Pause); err == nil {
-		if _, err = all(Drain); err == nil {
-			err = f()
-		}
-	}
-	resumed, failure := all(Resume)
-	if err = cmp.Or(err, failure); err != nil {
+	resumed, resumeErr := all.send(Resume)
+	if err := cmp.Or(err, resumeErr); err != nil {
 		return "", err
 	}
 	var decided []byte
@@ -41,10 +29,42 @@ func Between(cluster Cluster, partitions int, name string, f func() error) (mark
 		if !s.yes {
 			return "", api.Errorf(api.CodeUnavailable, "partition-%d: its transactions did not stay paused: retry", s.Partition)
 		}
-		decided = appendNumbers(decided, s.at.Epoch, s.at.LSN)
+		decided = appendPosition(decided, s.at)
 	}
 	sum := sha256.Sum256(decided)
 	return hex.EncodeToString(sum[:16]), nil
+}
+
+// pauser sends the steps of one pause to all partitions.
+type pauser struct {
+	cluster Cluster
+	name    string
+	// serials has the position in each partition's last answer, which the next step carries back.
+	serials []partition.Position
+}
+
+func (p *pauser) pauseAndDrain() error {
+	if _, err := p.send(Pause); err != nil {
+		return err
+	}
+	_, err := p.send(Drain)
+	return err
+}
+
+// send executes a step in each partition, and returns the first error.
+func (p *pauser) send(kind Kind) (steps []*Step, err error) {
+	for part, serial := range p.serials {
+		s := newStep(kind, uint32(part), ID{}, nil, 0, nil)
+		s.owner = p.name
+		s.at = serial
+		steps = append(steps, s)
+	}
+	p.cluster.Do(steps...)
+	for part, s := range steps {
+		p.serials[part] = s.at
+		err = cmp.Or(err, s.Err)
+	}
+	return steps, err
 }
 
 // pause is a time in which a home begins no transaction.
@@ -52,26 +72,32 @@ type pause struct {
 	// serial has the epoch and the number of the pause. A late copy of a step can begin another
 	// pause with the same name.
 	serial partition.Position
-	until  uint64
+	// until is the tick at which the pause ends by itself.
+	until uint64
 	// drained is set when all earlier transactions have finished.
 	drained bool
 }
 
 // pause begins a pause, unless a repeated step has done so.
 func (t *Table) pause(name string) {
-	if t.pauses[name] == nil {
-		t.paused++
-		t.pauses[name] = &pause{serial: partition.Position{Epoch: t.epoch, LSN: t.paused}, until: t.ticks + pauseTicks}
+	if t.pauses[name] != nil {
+		return
+	}
+	t.paused++
+	t.pauses[name] = &pause{
+		serial: partition.Position{Epoch: t.epoch, LSN: t.paused},
+		until:  t.ticks + pauseTicks,
 	}
 }
 
 // drain reports whether a [Drain] may end: because the home is quiet, or because the pause is over.
 func (t *Table) drain(name string) bool {
 	p := t.pauses[name]
-	if p != nil {
-		p.drained = len(t.running) == 0 && !slices.ContainsFunc(t.decisions, func(d *decision) bool { return d != nil && !d.spent() })
+	if p == nil {
+		return true
 	}
-	return p == nil || p.drained
+	p.drained = len(t.running) == 0 && !slices.ContainsFunc(t.decisions, (*decision).unfinished)
+	return p.drained
 }
 
 // drainedPause returns the serial of a pause, or zero unless it lasts and is drained.

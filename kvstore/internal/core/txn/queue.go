@@ -18,6 +18,7 @@ type Waiter struct {
 	// Wake is called when [Table.Enter] may succeed. It must not block, or use the table.
 	Wake func()
 
+	// queued is set exactly while the waiter is in the queue of each of its keys.
 	queued bool
 }
 
@@ -41,14 +42,14 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 	if err := t.check(kind, w.Step); err != nil {
 		return false, err
 	}
-	switch {
-	case kind == Await && len(t.pauses) > 0, kind == Drain && !t.drain(owner):
+	if t.waitsForPause(kind, owner) {
 		t.watch(w)
 		return false, nil
-	case !t.blocked(w, kind, owner):
-	case kind == TryLock:
-		return false, ErrBusy
-	default:
+	}
+	if t.blocked(w, kind, owner) {
+		if kind == TryLock {
+			return false, ErrBusy
+		}
 		t.enqueue(w)
 		return false, nil
 	}
@@ -68,11 +69,23 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 	return true, nil
 }
 
-// describe returns the kind of the step, or 0, and the owner of the reservations that the waiter may use.
+// waitsForPause reports whether a step waits for the pauses to end, or for its own to drain.
+func (t *Table) waitsForPause(kind Kind, name string) bool {
+	switch kind {
+	case Await:
+		return len(t.pauses) > 0
+	case Drain:
+		return !t.drain(name)
+	default:
+		return false
+	}
+}
+
+// describe returns the kind of the step, and the owner of the reservations that the waiter may use.
 func (w *Waiter) describe() (Kind, string) {
 	switch {
 	case w.Step == nil:
-		return 0, w.Plan.Owner()
+		return noStep, w.Plan.Owner()
 	case w.Step.Kind == Decide:
 		return Decide, w.Plan.Owner()
 	default:
@@ -100,12 +113,18 @@ func (t *Table) blocked(w *Waiter, kind Kind, owner string) bool {
 		return false
 	}
 	for _, key := range w.Plan.Keys {
-		r, reserved := t.reserved[string(key)]
-		switch queue := t.queues[string(key)]; {
-		case t.locked[string(key)] != nil:
+		if t.locked[string(key)] != nil {
 			return true
-		case reserved && r.owner == owner: // the queue waits for the owner
-		case reserved && (holds || w.Plan.Writes), holds && len(queue) > 0 && queue[0] != w:
+		}
+		r, reserved := t.reserved[string(key)]
+		if reserved && r.owner == owner {
+			continue // the queue waits for the owner
+		}
+		if reserved && (holds || w.Plan.Writes) {
+			return true
+		}
+		queue := t.queues[string(key)]
+		if holds && len(queue) > 0 && queue[0] != w {
 			return true
 		}
 	}
@@ -138,17 +157,22 @@ func (t *Table) Leave(w *Waiter) {
 }
 
 func (t *Table) leave(w *Waiter) {
-	is := func(other *Waiter) bool { return other == w }
-	if t.watchers = slices.DeleteFunc(t.watchers, is); !w.queued {
+	isLeaving := func(other *Waiter) bool { return other == w }
+	t.watchers = slices.DeleteFunc(t.watchers, isLeaving)
+	if !w.queued {
 		return
 	}
 	w.queued = false
 	for _, key := range w.Plan.Keys {
 		queue := t.queues[string(key)]
-		first := len(queue) > 0 && queue[0] == w
-		if queue = slices.DeleteFunc(queue, is); len(queue) == 0 {
+		wasFirst := len(queue) > 0 && queue[0] == w
+		queue = slices.DeleteFunc(queue, isLeaving)
+		if len(queue) == 0 {
 			delete(t.queues, string(key))
-		} else if t.queues[string(key)] = queue; first {
+			continue
+		}
+		t.queues[string(key)] = queue
+		if wasFirst {
 			queue[0].Wake()
 		}
 	}
@@ -157,7 +181,9 @@ func (t *Table) leave(w *Waiter) {
 // wake wakes the waiters that may use a key which has become free.
 func (t *Table) wake(key []byte) {
 	for i, w := range t.queues[string(key)] {
-		if i == 0 || w.Step == nil || w.Step.Kind != Lock || len(t.reserved) > 0 {
+		// A Lock waits for its turn, unless its owner has reserved the key.
+		mayPass := w.Step == nil || w.Step.Kind != Lock || len(t.reserved) > 0
+		if i == 0 || mayPass {
 			w.Wake()
 		}
 	}
@@ -173,20 +199,20 @@ func (t *Table) changed() {
 
 func (t *Table) reserve(keys [][]byte, owner string) {
 	for _, key := range keys {
-		t.reserved[string(key)] = reservation{owner, t.ticks + reserveTicks}
+		t.reserved[string(key)] = reservation{owner: owner, until: t.ticks + reserveTicks}
 	}
 	t.contended.Store(true)
 }
 
 // hasReserved reports whether a request has reserved one of its keys in this partition.
-func (t *Table) hasReserved(r *command.Plan) bool {
+func (t *Table) hasReserved(plan *command.Plan) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.reserved) == 0 || r.ID == nil {
+	if len(t.reserved) == 0 || plan.ID == nil {
 		return false
 	}
-	owner := r.Owner()
-	return slices.ContainsFunc(r.Keys, func(key []byte) bool { return t.reserved[string(key)].owner == owner })
+	owner := plan.Owner()
+	return slices.ContainsFunc(plan.Keys, func(key []byte) bool { return t.reserved[string(key)].owner == owner })
 }
 
 // unreserve ends some reservations. It wakes the waiters in the order of the keys, so that a

@@ -51,7 +51,9 @@ type Intent struct {
 }
 
 func (i *Intent) encode() []byte {
-	b := appendNumbers(appendID(make([]byte, 0, 48), i.ID), uint64(len(i.Keys)))
+	b := make([]byte, 0, 48)
+	b = appendID(b, i.ID)
+	b = binary.AppendUvarint(b, uint64(len(i.Keys)))
 	for _, key := range i.Keys {
 		b = message.AppendBytes(b, key)
 	}
@@ -75,10 +77,19 @@ type share struct {
 	effects   []effect.Effect
 }
 
+// indexOfShare returns the index of a partition's share, or -1.
+func indexOfShare(shares []share, part uint32) int {
+	return slices.IndexFunc(shares, func(s share) bool { return s.partition == part })
+}
+
 func encodeDecision(id ID, shares []share) []byte {
-	b := appendNumbers(appendID(make([]byte, 0, 64), id), uint64(len(shares)))
+	b := make([]byte, 0, 64)
+	b = appendID(b, id)
+	b = binary.AppendUvarint(b, uint64(len(shares)))
 	for _, s := range shares {
-		b = appendEffects(appendNumbers(b, uint64(s.partition), s.intent.Epoch, s.intent.LSN), s.effects)
+		b = binary.AppendUvarint(b, uint64(s.partition))
+		b = appendPosition(b, s.intent)
+		b = appendEffects(b, s.effects)
 	}
 	return b
 }
@@ -87,30 +98,37 @@ func decodeDecision(b []byte) (id ID, shares []share, err error) {
 	d := message.NewDecoder(b)
 	id = readID(&d)
 	for range d.Count() {
-		s := share{partition: uint32(d.Unsigned()), intent: readPosition(&d)}
-		entry, invalid := effect.Decode(d.Bytes())
-		s.effects, err = entry.Effects, errors.Join(err, invalid)
-		shares = append(shares, s)
+		part := uint32(d.Unsigned())
+		intent := readPosition(&d)
+		entry, entryErr := effect.Decode(d.Bytes())
+		err = errors.Join(err, entryErr)
+		shares = append(shares, share{partition: part, intent: intent, effects: entry.Effects})
 	}
 	return id, shares, errors.Join(err, d.End())
 }
 
-func appendNumbers(b []byte, numbers ...uint64) []byte {
-	for _, n := range numbers {
-		b = binary.AppendUvarint(b, n)
-	}
-	return b
-}
-
 func appendEffects(b []byte, effects []effect.Effect) []byte {
-	e := effect.Entry{Effects: effects}
-	size := effect.Size(e)
-	return effect.Append(slices.Grow(appendNumbers(b, uint64(size)), size), e)
+	entry := effect.Entry{Effects: effects}
+	size := effect.Size(entry)
+	b = binary.AppendUvarint(b, uint64(size))
+	b = slices.Grow(b, size)
+	return effect.Append(b, entry)
 }
 
-func appendID(b []byte, id ID) []byte { return appendNumbers(b, uint64(id.Home), id.Epoch, id.Seq) }
+func appendID(b []byte, id ID) []byte {
+	b = binary.AppendUvarint(b, uint64(id.Home))
+	b = binary.AppendUvarint(b, id.Epoch)
+	return binary.AppendUvarint(b, id.Seq)
+}
 
-func readID(d *message.Decoder) ID { return ID{uint32(d.Unsigned()), d.Unsigned(), d.Unsigned()} }
+func readID(d *message.Decoder) ID {
+	return ID{Home: uint32(d.Unsigned()), Epoch: d.Unsigned(), Seq: d.Unsigned()}
+}
+
+func appendPosition(b []byte, at partition.Position) []byte {
+	b = binary.AppendUvarint(b, at.Epoch)
+	return binary.AppendUvarint(b, at.LSN)
+}
 
 func readPosition(d *message.Decoder) partition.Position {
 	return partition.Position{Epoch: d.Unsigned(), LSN: d.Unsigned()}

@@ -16,7 +16,8 @@ const (
 	// inquireTicks is the age from which a primary asks the home about an intent.
 	inquireTicks = 2
 	// forgetTicks is how long spent decisions wait for a new one to overwrite them.
-	forgetTicks  = 5
+	forgetTicks = 5
+	// reserveTicks and pauseTicks are how long a reservation and a pause last at most.
 	reserveTicks = 11
 	pauseTicks   = 20
 )
@@ -25,16 +26,20 @@ const (
 func (t *Table) Tick() (due bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ticks++; len(t.pauses)+len(t.reserved) > 0 {
+	t.ticks++
+	if len(t.pauses)+len(t.reserved) > 0 {
 		maps.DeleteFunc(t.pauses, func(_ string, p *pause) bool { return p.until <= t.ticks })
 		t.unreserve(func(r reservation) bool { return r.until <= t.ticks })
 	}
-	return slices.ContainsFunc(t.intents, t.isOld) || slices.ContainsFunc(t.decisions, t.isAbandoned) || t.shouldForget()
+	return slices.ContainsFunc(t.intents, t.isOld) ||
+		slices.ContainsFunc(t.decisions, t.isAbandoned) ||
+		t.shouldForget()
 }
 
 func (t *Table) isOld(i *intent) bool { return i != nil && i.tick+inquireTicks <= t.ticks }
 
-func (t *Table) isAbandoned(d *decision) bool { return d != nil && !d.spent() && !t.isRunning(d.id) }
+// isAbandoned reports whether a decision has shares that no coordinator will send.
+func (t *Table) isAbandoned(d *decision) bool { return d.unfinished() && !t.isRunning(d.id) }
 
 func (t *Table) shouldForget() bool {
 	return t.decidedTick+forgetTicks <= t.ticks && slices.ContainsFunc(t.decisions, (*decision).spent)
@@ -44,8 +49,25 @@ func (t *Table) shouldForget() bool {
 // its decisions. As a participant, it releases the intents for which no decision can come. committed
 // is the LSN through which the log is committed.
 func (t *Table) Recover(cluster Cluster, committed uint64) {
-	var steps []*Step
+	steps := t.recoverySteps(committed)
+	t.finish(cluster, steps)
+
+	var releases []*Step
+	for _, s := range steps {
+		if s.Kind == Inquire && s.Err == nil && s.yes {
+			nothing := share{partition: t.partition, intent: s.at}
+			releases = append(releases, nothing.finish(s.id))
+		}
+	}
+	cluster.Do(releases...)
+}
+
+// recoverySteps returns a Finish for each abandoned share, an Inquire for each old intent, and a
+// Forget if one is due.
+func (t *Table) recoverySteps(committed uint64) []*Step {
 	t.mu.Lock()
+	defer t.mu.Unlock()
+	var steps []*Step
 	for _, d := range t.decisions {
 		if t.isAbandoned(d) && d.at.LSN <= committed {
 			for _, s := range d.shares {
@@ -55,29 +77,23 @@ func (t *Table) Recover(cluster Cluster, committed uint64) {
 	}
 	for _, i := range t.intents {
 		if t.isOld(i) {
-			s := newStep(Inquire, i.ID.Home, i.ID, nil, 0, nil)
-			s.at, steps = i.at, append(steps, s)
+			inquire := newStep(Inquire, i.ID.Home, i.ID, nil, 0, nil)
+			inquire.at = i.at
+			steps = append(steps, inquire)
 		}
 	}
 	if t.shouldForget() {
-		steps = append(steps, newStep(Forget, t.partition, ID{Epoch: t.epoch}, nil, 0, new(command.Plan)))
+		forget := newStep(Forget, t.partition, ID{Epoch: t.epoch}, nil, 0, new(command.Plan))
+		steps = append(steps, forget)
 	}
-	t.mu.Unlock()
-	t.finish(cluster, steps)
-
-	var releases []*Step
-	for _, s := range steps {
-		if s.Kind == Inquire && s.Err == nil && s.yes {
-			releases = append(releases, share{partition: t.partition, intent: s.at}.finish(s.id))
-		}
-	}
-	cluster.Do(releases...)
+	return steps
 }
 
 // finish returns the step that applies the share. It needs no disk space, because it cannot be refused.
 func (s share) finish(id ID) *Step {
 	step := newStep(Finish, s.partition, id, nil, 0, nil)
-	step.at, step.effects = s.intent, s.effects
+	step.at = s.intent
+	step.effects = s.effects
 	return step
 }
 
@@ -90,12 +106,21 @@ func (t *Table) finish(cluster Cluster, steps []*Step) {
 		if step.Kind != Finish || step.Err != nil {
 			continue
 		}
-		if i := slices.IndexFunc(t.decisions, func(d *decision) bool { return d != nil && d.id == step.id }); i >= 0 {
-			d := t.decisions[i]
+		if d := t.decisionOf(step.id); d != nil {
 			d.shares = slices.DeleteFunc(d.shares, func(s share) bool { return s.partition == step.Partition })
 		}
 	}
 	t.changed()
+}
+
+// decisionOf returns the decision of a transaction, or nil.
+func (t *Table) decisionOf(id ID) *decision {
+	for _, d := range t.decisions {
+		if d != nil && d.id == id {
+			return d
+		}
+	}
+	return nil
 }
 
 // Stuck returns the number of intents that are older than a second.

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"encoding/binary"
 	"errors"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
@@ -13,6 +14,9 @@ import (
 
 // Kind is what a [Step] does.
 type Kind uint8
+
+// noStep stands for a client's request on the keys of one partition, which needs no step.
+const noStep Kind = 0
 
 // The kinds. Their numbers are sent to other nodes. Each of these steps can be repeated.
 const (
@@ -59,7 +63,12 @@ func (k Kind) Optional() bool { return k == TryLock || k == Finish || k == Inqui
 // ErrBusy is the answer to a [TryLock] that would have to wait.
 var ErrBusy = api.Errorf(api.CodeConditionFailed, "another transaction uses the keys")
 
-// Step is one request of the protocol to the primary of a partition.
+// Step is one request of the protocol to the primary of a partition. It also receives the answer.
+//
+// Invariants:
+//   - Plan is never nil. For [Decide] it is the client's plan, and otherwise a [command.Fetch] of states.
+//   - The fields of the answer are valid only after [Step.Answered], and only if Err is nil.
+//   - A step that is not [Kind.Local] may be executed twice, and has its effects at most once.
 type Step struct {
 	Kind      Kind
 	Partition uint32
@@ -91,13 +100,22 @@ type Step struct {
 	replies            []message.Reply
 }
 
-// newStep returns a step for some keys. needs is the request whose disk space the step needs, or nil.
+// newStep returns a step for some keys. needs is the plan whose disk space the step needs, or nil.
 func newStep(kind Kind, part uint32, id ID, states []command.State, budget int, needs *command.Plan) *Step {
-	r := command.Fetch(states, budget)
+	plan := command.Fetch(states, budget)
 	if needs != nil {
-		r.Writes, r.Adds, r.Rewrites = true, needs.Adds, needs.Rewrites
+		plan.Writes = true
+		plan.Adds = needs.Adds
+		plan.Rewrites = needs.Rewrites
 	}
-	return &Step{Kind: kind, Partition: part, Plan: &r, id: id, states: states, budget: budget}
+	return &Step{
+		Kind:      kind,
+		Partition: part,
+		Plan:      &plan,
+		id:        id,
+		states:    states,
+		budget:    budget,
+	}
 }
 
 // Name is the name of the command that carries a step to another node.
@@ -110,11 +128,18 @@ func IsStep(r message.Request) bool {
 
 // Message encodes the step for another node.
 func (s *Step) Message() message.Request {
-	b := appendID(append(make([]byte, 0, 128), byte(s.Kind), flag(s.Plan.Writes), flag(s.Plan.Adds), flag(s.Plan.Rewrites)), s.id)
-	b = message.AppendBytes(appendNumbers(b, uint64(s.Partition), s.at.Epoch, s.at.LSN, uint64(max(0, s.budget))), s.owner)
-	b = appendNumbers(appendEffects(b, s.effects), uint64(len(s.states)))
+	b := make([]byte, 0, 128)
+	b = append(b, byte(s.Kind), flag(s.Plan.Writes), flag(s.Plan.Adds), flag(s.Plan.Rewrites))
+	b = appendID(b, s.id)
+	b = binary.AppendUvarint(b, uint64(s.Partition))
+	b = appendPosition(b, s.at)
+	b = binary.AppendUvarint(b, uint64(max(0, s.budget)))
+	b = message.AppendBytes(b, s.owner)
+	b = appendEffects(b, s.effects)
+	b = binary.AppendUvarint(b, uint64(len(s.states)))
 	for i := range s.states {
-		b = message.AppendBytes(append(b, byte(s.states[i].Depth)), s.states[i].Key)
+		b = append(b, byte(s.states[i].Depth))
+		b = message.AppendBytes(b, s.states[i].Key)
 	}
 	return message.Request{Commands: []message.Args{{[]byte(Name), b}}}
 }
@@ -122,33 +147,50 @@ func (s *Step) Message() message.Request {
 // ParseStep is the inverse of [Step.Message]. The step shares the memory of the request.
 func ParseStep(r message.Request) (*Step, error) {
 	d := message.NewDecoder(r.Commands[0][1])
-	kind, writes, adds, rewrites, id := Kind(d.Byte()), d.Byte() != 0, d.Byte() != 0, d.Byte() != 0, readID(&d)
-	part, at, budget, owner := uint32(d.Unsigned()), readPosition(&d), int(min(d.Unsigned(), command.MaxAnswerBytes)), d.Bytes()
+	kind := Kind(d.Byte())
+	writes := d.Byte() != 0
+	adds := d.Byte() != 0
+	rewrites := d.Byte() != 0
+	id := readID(&d)
+	part := uint32(d.Unsigned())
+	at := readPosition(&d)
+	budget := int(min(d.Unsigned(), command.MaxAnswerBytes))
+	owner := d.Bytes()
 	entry, err := effect.Decode(d.Bytes())
 	states := make([]command.State, d.Count())
-	valid := kind >= Read && !kind.Local()
 	for i := range states {
-		states[i] = command.State{Depth: command.Depth(d.Byte()), Key: d.Bytes()}
-		valid = valid && ofClient(states[i].Key)
+		states[i].Depth = command.Depth(d.Byte())
+		states[i].Key = d.Bytes()
 	}
-	for _, o := range entry.Effects {
-		valid = valid && ofClient(o.Key)
-	}
-	if errors.Join(err, d.End()) != nil || !valid {
+	if errors.Join(err, d.End()) != nil || kind == noStep || kind.Local() || !onlyClientKeys(states, entry.Effects) {
 		return nil, api.Errorf(api.CodeBadRequest, "commands: %s: %v", Name, message.ErrInvalid)
 	}
 	s := newStep(kind, part, id, states, budget, nil)
-	s.Plan.Writes, s.Plan.Adds, s.Plan.Rewrites = writes, adds, rewrites
-	s.at, s.owner, s.effects = at, string(owner), entry.Effects
+	s.Plan.Writes = writes
+	s.Plan.Adds = adds
+	s.Plan.Rewrites = rewrites
+	s.at = at
+	s.owner = string(owner)
+	s.effects = entry.Effects
 	return s, nil
 }
 
 // Within reports whether the step names only partitions of a cluster with this many.
 func (s *Step) Within(partitions int) bool { return int(max(s.Partition, s.id.Home)) < partitions }
 
-func ofClient(key []byte) bool {
-	_, _, ok := command.SplitKey(key)
-	return ok
+// onlyClientKeys reports whether a step reads and writes only the keys of clients, and no records.
+func onlyClientKeys(states []command.State, effects []effect.Effect) bool {
+	for i := range states {
+		if _, _, ok := command.SplitKey(states[i].Key); !ok {
+			return false
+		}
+	}
+	for i := range effects {
+		if _, _, ok := command.SplitKey(effects[i].Key); !ok {
+			return false
+		}
+	}
+	return true
 }
 
 // Answer returns the answer to the step. The primary calls it when the execution may be answered:
@@ -158,11 +200,12 @@ func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 		s.answered = true
 		return x.Answer()
 	}
-	b := appendNumbers(append(make([]byte, 0, 64), flag(s.yes)), s.at.Epoch, s.at.LSN)
+	b := make([]byte, 0, 64)
+	b = append(b, flag(s.yes))
+	b = appendPosition(b, s.at)
 	for i := range s.states {
-		if k := &s.states[i]; k.Depth != command.Blind {
-			b = appendNumbers(append(b, flag(k.Found), flag(k.Skipped)), uint64(k.Unread), k.Expires, k.Version.Epoch, k.Version.LSN)
-			b = message.AppendBytes(message.AppendBytes(b, k.Absence), k.Data)
+		if s.states[i].Depth != command.Blind {
+			b = appendState(b, &s.states[i])
 		}
 	}
 	return []message.Reply{message.Value(b)}, nil
@@ -170,7 +213,8 @@ func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 
 // Answered records the result of [Step.Answer], or the error that took its place.
 func (s *Step) Answered(replies []message.Reply, err error) {
-	if s.Err = err; err != nil {
+	s.Err = err
+	if err != nil {
 		return
 	}
 	if s.Kind == Decide {
@@ -178,16 +222,36 @@ func (s *Step) Answered(replies []message.Reply, err error) {
 		return
 	}
 	d := message.NewDecoder(replies[0].Bytes)
-	s.yes, s.at = d.Byte() != 0, readPosition(&d)
+	s.yes = d.Byte() != 0
+	s.at = readPosition(&d)
 	for i := range s.states {
-		if k := &s.states[i]; k.Depth != command.Blind {
-			k.Found, k.Skipped, k.Unread, k.Expires = d.Byte() != 0, d.Byte() != 0, int(d.Unsigned()), d.Unsigned()
-			k.Version, k.Absence, k.Data = readPosition(&d), string(d.Bytes()), d.Bytes()
+		if s.states[i].Depth != command.Blind {
+			readState(&d, &s.states[i])
 		}
 	}
 	if err := d.End(); err != nil {
 		s.Err = api.Errorf(api.CodeUnavailable, "the answer of partition-%d: %v", s.Partition, err)
 	}
+}
+
+// appendState appends what a step has fetched of one key.
+func appendState(b []byte, state *command.State) []byte {
+	b = append(b, flag(state.Found), flag(state.Skipped))
+	b = binary.AppendUvarint(b, uint64(state.Unread))
+	b = binary.AppendUvarint(b, state.Expires)
+	b = appendPosition(b, state.Version)
+	b = message.AppendBytes(b, state.Absence)
+	return message.AppendBytes(b, state.Data)
+}
+
+func readState(d *message.Decoder, state *command.State) {
+	state.Found = d.Byte() != 0
+	state.Skipped = d.Byte() != 0
+	state.Unread = int(d.Unsigned())
+	state.Expires = d.Unsigned()
+	state.Version = readPosition(d)
+	state.Absence = string(d.Bytes())
+	state.Data = d.Bytes()
 }
 
 func flag(set bool) byte {

@@ -15,6 +15,14 @@ import (
 
 // Table has the transactions of one partition, as its primary knows them in one epoch. It shows
 // everything that the primary has appended, committed or not. It is safe for concurrent use.
+//
+// Invariants, whenever mu is free:
+//   - locked[key] == i exactly if i is in intents and has the key. So no two intents share a key.
+//   - contended is set if locked or reserved has an entry.
+//   - No queue is empty, and each has its waiters in the order of their arrival.
+//   - A free slot of intents or decisions is nil. decisions[0] is always nil.
+//   - A decision keeps a share until its partition has confirmed the Finish.
+//   - No transaction begins while pauses has an entry.
 type Table struct {
 	partition uint32
 	epoch     uint64
@@ -38,7 +46,7 @@ type Table struct {
 	// The partition as a home. running has the Seq of each transaction whose coordinator is at work.
 	seq     uint64
 	running map[uint64]bool
-	// decisions are by slot. The first slot is never used.
+	// decisions are by slot.
 	decisions []*decision
 	// decided is the position of the last decision, and decidedTick the tick at which it was made.
 	decided     partition.Position
@@ -51,7 +59,8 @@ type Table struct {
 // intent is an [Intent] in the log.
 type intent struct {
 	Intent
-	at   partition.Position
+	at partition.Position
+	// tick is when this primary has learned of the intent.
 	tick uint64
 }
 
@@ -63,14 +72,22 @@ type decision struct {
 	shares []share
 }
 
-func (d *decision) spent() bool { return d != nil && len(d.shares) == 0 }
+// spent and unfinished are both false for a free slot.
+func (d *decision) spent() bool      { return d != nil && len(d.shares) == 0 }
+func (d *decision) unfinished() bool { return d != nil && len(d.shares) > 0 }
 
 // NewTable returns the table of a primary that has begun to serve. The caller passes all committed
 // records to [Table.Load] before it uses the table.
 func NewTable(part uint32, epoch uint64) *Table {
 	return &Table{
-		partition: part, epoch: epoch, decisions: make([]*decision, 1), locked: map[string]*intent{},
-		reserved: map[string]reservation{}, queues: map[string][]*Waiter{}, running: map[uint64]bool{}, pauses: map[string]*pause{},
+		partition: part,
+		epoch:     epoch,
+		locked:    map[string]*intent{},
+		reserved:  map[string]reservation{},
+		queues:    map[string][]*Waiter{},
+		running:   map[uint64]bool{},
+		decisions: make([]*decision, 1),
+		pauses:    map[string]*pause{},
 	}
 }
 
@@ -79,23 +96,33 @@ func (t *Table) Epoch() uint64 { return t.epoch }
 
 // Load adds a value of [IntentSpace] or [DecisionSpace], with its version.
 func (t *Table) Load(key, value []byte, at partition.Position) error {
+	if err := t.load(key, value, at); err != nil {
+		return fmt.Errorf("the record %x of a transaction: %w", key, err)
+	}
+	return nil
+}
+
+func (t *Table) load(key, value []byte, at partition.Position) error {
 	slot, err := slotOf(key)
+	if err != nil {
+		return err
+	}
 	switch {
-	case err != nil:
 	case key[0] == IntentSpace:
-		var i Intent
-		if i, err = DecodeIntent(bytes.Clone(value)); err == nil {
-			t.lock(slot, i, at)
+		i, err := DecodeIntent(bytes.Clone(value))
+		if err != nil {
+			return err
 		}
+		t.lock(slot, i, at)
 	case slot == 0:
 		t.noteDecision(at)
 	default:
-		d := &decision{at: at}
-		d.id, d.shares, err = decodeDecision(bytes.Clone(value))
+		id, shares, err := decodeDecision(bytes.Clone(value))
+		if err != nil {
+			return err
+		}
+		d := &decision{id: id, at: at, shares: shares}
 		t.decide(slot, d)
-	}
-	if err != nil {
-		return fmt.Errorf("the record %x of a transaction: %w", key, err)
 	}
 	return nil
 }
@@ -105,67 +132,84 @@ func (t *Table) Load(key, value []byte, at partition.Position) error {
 func (t *Table) Effects(s *Step, x *execute.Execution) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	effects := x.Effects()
 	s.slots = nil
 	switch s.Kind {
 	case Lock, TryLock:
-		if own := t.intentOf(s); own != nil {
-			s.at, x.After = own.at, max(x.After, t.last)
-			break
-		}
-		s.slots = []uint32{free(t.intents, 0, func(i *intent) bool { return i == nil })}
-		effects = append(effects, effect.Effect{Kind: effect.Set, Key: recordKey(IntentSpace, s.slots[0]), Value: (&Intent{s.id, s.Plan.Keys}).encode()})
+		t.addIntent(s, x)
 	case Finish:
-		slot := slices.IndexFunc(t.intents, func(i *intent) bool { return i != nil && i.at == s.at })
-		if slot < 0 {
-			x.After = t.last // an earlier Finish may not be committed yet
-			break
-		}
-		s.slots = []uint32{uint32(slot)}
-		effects = append(slices.Clip(s.effects), effect.Effect{Kind: effect.Delete, Key: recordKey(IntentSpace, uint32(slot))})
+		t.removeIntent(s, x)
 	case Inquire:
 		s.yes = !t.isRunning(s.id) && !t.owes(s.id, s.at)
 		x.After = t.last // the keys that a transaction has only read stay locked until its commit
 	case Drain:
 		s.at = t.drainedPause(s.owner)
 	case Resume:
-		s.yes, s.at = t.resume(s.owner, s.at), t.decided
+		s.yes = t.resume(s.owner, s.at)
+		s.at = t.decided
 	case Decide:
-		effects = t.decisionEffects(s, effects)
+		x.SetEffects(t.decisionEffects(s, x.Effects()))
 	case Forget:
-		effects = t.forgetEffects(s)
+		x.SetEffects(t.forgetEffects(s))
 	default:
 	}
-	x.SetEffects(effects)
+}
+
+// addIntent makes a Lock write its intent, unless an earlier attempt of the step has done so.
+func (t *Table) addIntent(s *Step, x *execute.Execution) {
+	if stored := t.intentOf(s); stored != nil {
+		s.at = stored.at
+		x.After = max(x.After, t.last)
+		return
+	}
+	slot := free(t.intents, 0, func(i *intent) bool { return i == nil })
+	s.slots = []uint32{slot}
+	record := Intent{ID: s.id, Keys: s.Plan.Keys}
+	set := effect.Effect{Kind: effect.Set, Key: recordKey(IntentSpace, slot), Value: record.encode()}
+	x.SetEffects(append(x.Effects(), set))
+}
+
+// removeIntent makes a Finish write its effects and delete its intent, unless the intent is gone.
+func (t *Table) removeIntent(s *Step, x *execute.Execution) {
+	slot := slices.IndexFunc(t.intents, func(i *intent) bool { return i != nil && i.at == s.at })
+	if slot < 0 {
+		x.After = t.last // an earlier Finish may not be committed yet
+		return
+	}
+	s.slots = []uint32{uint32(slot)}
+	deletion := effect.Effect{Kind: effect.Delete, Key: recordKey(IntentSpace, uint32(slot))}
+	x.SetEffects(append(slices.Clip(s.effects), deletion))
 }
 
 // decisionEffects replaces the effects for other partitions by the decision that has them.
-func (t *Table) decisionEffects(s *Step, all []effect.Effect) (own []effect.Effect) {
+func (t *Table) decisionEffects(s *Step, all []effect.Effect) (local []effect.Effect) {
 	s.shares = nil
-	for _, o := range all {
-		_, name, _ := command.SplitKey(o.Key)
+	for _, e := range all {
+		_, name, _ := command.SplitKey(e.Key)
 		remote := s.Plan.Remote[string(name)]
 		if remote == nil {
-			own = append(own, o)
+			local = append(local, e)
 			continue
 		}
-		i := slices.IndexFunc(s.shares, func(s share) bool { return s.partition == remote.Partition })
+		i := indexOfShare(s.shares, remote.Partition)
 		if i < 0 {
-			i, s.shares = len(s.shares), append(s.shares, share{partition: remote.Partition, intent: remote.Version})
+			i = len(s.shares)
+			s.shares = append(s.shares, share{partition: remote.Partition, intent: remote.Version})
 		}
-		o.Version = remote.Version
-		s.shares[i].effects = append(s.shares[i].effects, o)
+		e.Version = remote.Version
+		s.shares[i].effects = append(s.shares[i].effects, e)
 	}
 	if len(s.shares) == 0 || !t.isRunning(s.id) { // a reader has no locks, and starts again with them
-		return own
+		return local
 	}
-	s.slots = []uint32{free(t.decisions, 1, func(d *decision) bool { return d == nil || d.spent() })}
+	slot := free(t.decisions, 1, func(d *decision) bool { return !d.unfinished() })
+	s.slots = []uint32{slot}
 	record := encodeDecision(s.id, s.shares)
 	// The decision may outlive the memory of the request.
 	_, s.shares, _ = decodeDecision(record)
-	return append(own, effect.Effect{Kind: effect.Set, Key: recordKey(DecisionSpace, s.slots[0]), Value: record})
+	return append(local, effect.Effect{Kind: effect.Set, Key: recordKey(DecisionSpace, slot), Value: record})
 }
 
+// forgetEffects deletes spent decisions, and keeps the position of the last one in slot 0.
 func (t *Table) forgetEffects(s *Step) (effects []effect.Effect) {
 	for slot, d := range t.decisions {
 		if d.spent() && len(effects) < maxForgotten {
@@ -186,7 +230,8 @@ const maxForgotten = 1024
 func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.last, s.appended = at.LSN, true
+	t.last = at.LSN
+	s.appended = true
 	for _, slot := range s.slots {
 		switch s.Kind {
 		case Lock, TryLock:
@@ -195,14 +240,14 @@ func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
 				keys[i] = bytes.Clone(key)
 			}
 			s.at = at
-			t.lock(slot, Intent{s.id, keys}, at)
+			t.lock(slot, Intent{ID: s.id, Keys: keys}, at)
 		case Finish:
 			if len(s.effects) > 0 {
 				p.Placed(at.LSN) // the transaction is committed, so no read may miss its writes
 			}
 			t.unlock(slot)
 		case Decide:
-			t.decide(slot, &decision{s.id, at, slices.Clone(s.shares)})
+			t.decide(slot, &decision{id: s.id, at: at, shares: slices.Clone(s.shares)})
 		case Forget:
 			t.decisions[slot] = nil
 		default:
@@ -211,7 +256,7 @@ func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
 }
 
 func (t *Table) lock(slot uint32, i Intent, at partition.Position) {
-	held := &intent{i, at, t.ticks}
+	held := &intent{Intent: i, at: at, tick: t.ticks}
 	t.intents = put(t.intents, slot, held)
 	for _, key := range i.Keys {
 		t.locked[string(key)] = held
@@ -234,28 +279,30 @@ func (t *Table) decide(slot uint32, d *decision) {
 }
 
 func (t *Table) noteDecision(at partition.Position) {
-	if t.decidedTick = t.ticks; at.LSN > t.decided.LSN {
+	t.decidedTick = t.ticks
+	if at.LSN > t.decided.LSN {
 		t.decided = at
 	}
 }
 
 // intentOf returns the intent that an earlier attempt of the same step has stored, or nil.
 func (t *Table) intentOf(s *Step) *intent {
-	if len(s.Plan.Keys) > 0 {
-		if i := t.locked[string(s.Plan.Keys[0])]; i != nil && i.ID == s.id {
-			return i
-		}
+	if len(s.Plan.Keys) == 0 {
+		return nil
 	}
-	return nil
+	held := t.locked[string(s.Plan.Keys[0])]
+	if held == nil || held.ID != s.id {
+		return nil
+	}
+	return held
 }
 
 func (t *Table) isRunning(id ID) bool { return id.Epoch == t.epoch && t.running[id.Seq] }
 
 // owes reports whether a decision has effects for an intent.
 func (t *Table) owes(id ID, intent partition.Position) bool {
-	return slices.ContainsFunc(t.decisions, func(d *decision) bool {
-		return d != nil && d.id == id && slices.ContainsFunc(d.shares, func(s share) bool { return s.intent == intent })
-	})
+	d := t.decisionOf(id)
+	return d != nil && slices.ContainsFunc(d.shares, func(s share) bool { return s.intent == intent })
 }
 
 // free returns the lowest slot from first on that is unused.
@@ -266,6 +313,7 @@ func free[T any](slots []T, first int, unused func(T) bool) uint32 {
 	return uint32(len(slots))
 }
 
+// put stores a record in a slot, and adds free slots before it if necessary.
 func put[T any](slots []*T, slot uint32, record *T) []*T {
 	for len(slots) <= int(slot) {
 		slots = append(slots, nil)
