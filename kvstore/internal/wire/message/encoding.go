@@ -24,7 +24,8 @@ var ErrInvalid = errors.New("the message is damaged or has too many items")
 
 // AppendBytes appends bytes with their length.
 func AppendBytes[T ~string | ~[]byte](dst []byte, b T) []byte {
-	return append(appendCount(dst, len(b)), b...)
+	dst = appendCount(dst, len(b))
+	return append(dst, b...)
 }
 
 func appendCount(dst []byte, n int) []byte { return binary.AppendUvarint(dst, uint64(n)) }
@@ -37,13 +38,15 @@ const (
 
 // AppendRequest appends the encoding of a request.
 func AppendRequest(dst []byte, r Request) []byte {
-	flags := len(dst)
-	if dst = append(dst, 0); r.ID != nil {
-		dst[flags] |= hasID
-		dst = binary.AppendUvarint(AppendBytes(dst, r.ID.Client), r.ID.Seq)
+	flagsAt := len(dst)
+	dst = append(dst, 0)
+	if r.ID != nil {
+		dst[flagsAt] |= hasID
+		dst = AppendBytes(dst, r.ID.Client)
+		dst = binary.AppendUvarint(dst, r.ID.Seq)
 	}
 	if r.Database != 0 {
-		dst[flags] |= hasDatabase
+		dst[flagsAt] |= hasDatabase
 		dst = binary.AppendVarint(dst, int64(r.Database))
 	}
 	dst = appendCount(dst, len(r.Commands))
@@ -90,25 +93,34 @@ func DecodeRequest(b []byte) (r Request, err error) {
 	return r, d.End()
 }
 
+// The first byte of an answer says what follows.
+const (
+	answerReplies = 0
+	answerError   = 1
+)
+
 // AppendAnswer appends the encoding of the replies, or of the error if there is one. An error
 // that is not of package api leaves the outcome unknown.
 func AppendAnswer(dst []byte, replies []Reply, err error) []byte {
 	if err == nil {
-		return appendReplies(append(dst, 0), replies)
+		dst = append(dst, answerReplies)
+		return appendReplies(dst, replies)
 	}
 	e, ok := errors.AsType[*api.Error](err)
 	if !ok {
 		e = api.Errorf(api.CodeOutcomeUnknown, "internal error: %v", err)
 	}
 	text, _ := json.Marshal(e) // plain data can always be encoded
-	return append(append(dst, 1), text...)
+	dst = append(dst, answerError)
+	return append(dst, text...)
 }
 
 func appendReplies(dst []byte, replies []Reply) []byte {
 	dst = appendCount(dst, len(replies))
 	for i := range replies {
 		r := &replies[i]
-		switch dst = append(dst, byte(r.Kind)); r.Kind {
+		dst = append(dst, byte(r.Kind))
+		switch r.Kind {
 		case Status, Bulk, Text, Error, Double, BigNumber:
 			dst = AppendBytes(dst, r.Bytes)
 		case Integer, Boolean:
@@ -116,19 +128,29 @@ func appendReplies(dst []byte, replies []Reply) []byte {
 		case Array, Map, Set:
 			dst = appendReplies(dst, r.Items)
 		case Result:
-			dst = append(dst, byte(Flag(r.Result.Found).Int))
-			dst = binary.AppendVarint(binary.AppendVarint(dst, r.Result.Number), r.Result.TTL)
-			dst = AppendBytes(AppendBytes(dst, r.Result.Version), r.Result.Value)
+			dst = appendResult(dst, r.Result)
 		}
 	}
 	return dst
+}
+
+func appendResult(dst []byte, r *api.Result) []byte {
+	var found byte
+	if r.Found {
+		found = 1
+	}
+	dst = append(dst, found)
+	dst = binary.AppendVarint(dst, r.Number)
+	dst = binary.AppendVarint(dst, r.TTL)
+	dst = AppendBytes(dst, r.Version)
+	return AppendBytes(dst, r.Value)
 }
 
 // DecodeAnswer decodes replies, which share memory with b. The error is the [*api.Error] in the
 // answer, or [ErrInvalid].
 func DecodeAnswer(b []byte) ([]Reply, error) {
 	d := NewDecoder(b)
-	if d.Byte() == 0 {
+	if d.Byte() == answerReplies {
 		replies := d.replies(1 + MaxDepth)
 		return replies, d.End()
 	}
@@ -144,7 +166,9 @@ const MaxDepth = 15
 
 // Decoder reads the fields of a message. After a failure it returns zero values.
 type Decoder struct {
-	rest   []byte
+	// rest is what has not been read. It is empty after a failure.
+	rest []byte
+	// items is the sum of all counts so far, and at most MaxItems.
 	items  int
 	failed bool
 }
@@ -152,7 +176,10 @@ type Decoder struct {
 // NewDecoder returns a decoder whose results share memory with b.
 func NewDecoder(b []byte) Decoder { return Decoder{rest: b} }
 
-func (d *Decoder) fail() { d.rest, d.failed = nil, true }
+func (d *Decoder) fail() {
+	d.rest = nil
+	d.failed = true
+}
 
 // End returns [ErrInvalid] if a field was invalid, or if bytes are left.
 func (d *Decoder) End() error {
@@ -196,6 +223,7 @@ func (d *Decoder) Unsigned() uint64 {
 	return n
 }
 
+// signed reads what [binary.AppendVarint] has appended, which has the sign in the lowest bit.
 func (d *Decoder) signed() int64 {
 	n := d.Unsigned()
 	return int64(n>>1) ^ -int64(n&1)
@@ -219,8 +247,9 @@ func (d *Decoder) replies(depth int) []Reply {
 	replies := make([]Reply, d.Count())
 	for i := range replies {
 		r := &replies[i]
-		switch r.Kind = Kind(d.Byte()); r.Kind {
-		case Nil:
+		r.Kind = Kind(d.Byte())
+		switch r.Kind {
+		case Nil: // it has no fields
 		case Status, Bulk, Text, Error, Double, BigNumber:
 			r.Bytes = d.Bytes()
 		case Integer, Boolean:
@@ -228,10 +257,20 @@ func (d *Decoder) replies(depth int) []Reply {
 		case Array, Map, Set:
 			r.Items = d.replies(depth - 1)
 		case Result:
-			r.Result = &api.Result{Found: d.Byte() != 0, Number: d.signed(), TTL: d.signed(), Version: string(d.Bytes()), Value: d.Bytes()}
+			r.Result = d.result()
 		default:
 			d.fail()
 		}
 	}
 	return replies
+}
+
+func (d *Decoder) result() *api.Result {
+	return &api.Result{
+		Found:   d.Byte() != 0,
+		Number:  d.signed(),
+		TTL:     d.signed(),
+		Version: string(d.Bytes()),
+		Value:   d.Bytes(),
+	}
 }

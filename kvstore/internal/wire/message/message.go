@@ -9,7 +9,8 @@ import (
 // Args are the name of a command and its arguments.
 type Args = [][]byte
 
-// Request is a list of commands that are executed atomically.
+// Request is a list of commands that are executed atomically. Its answer is an error, or one [Reply]
+// for each command.
 type Request struct {
 	// ID, if set, makes the primary remember its answer. Only operations can have one.
 	ID       *api.RequestID
@@ -53,8 +54,8 @@ const (
 	BigNumber
 )
 
-// Reply is what a command returns. It may share memory with the request and with the store,
-// so its receiver must not change it.
+// Reply is what a command returns. Kind says which one of the other fields is set, if any. A reply
+// may share memory with the request and with the store, so its receiver must not change it.
 type Reply struct {
 	Kind   Kind
 	Int    int64
@@ -93,7 +94,8 @@ const replyBytes = 72
 func Size(replies ...Reply) (n int) {
 	for i := range replies {
 		r := &replies[i]
-		if n += replyBytes + len(r.Bytes) + Size(r.Items...); r.Result != nil {
+		n += replyBytes + len(r.Bytes) + Size(r.Items...)
+		if r.Result != nil {
 			n += len(r.Result.Value)
 		}
 	}

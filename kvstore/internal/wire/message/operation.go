@@ -24,20 +24,30 @@ const (
 func FromBatch(b api.Batch) Request {
 	r := Request{ID: b.ID, Commands: make([]Args, len(b.Commands))}
 	for i := range b.Commands {
-		c := &b.Commands[i]
-		buf := append(append(make([]byte, 0, 32), OperationPrefix...), c.Op...)
-		name, flags := len(buf), byte(0)
-		if c.KeepTTL {
-			flags |= flagKeepTTL
-		}
-		if c.Report {
-			flags |= flagReport
-		}
-		buf = binary.AppendVarint(binary.AppendVarint(append(buf, flags), c.Delta), c.TTL)
-		buf = AppendBytes(AppendBytes(buf, c.If), c.Version)
-		r.Commands[i] = Args{buf[:name], c.Key, c.Value, buf[name:]}
+		r.Commands[i] = operationArgs(&b.Commands[i])
 	}
 	return r
+}
+
+// operationArgs encodes an operation. Its name and its binary fields share one allocation.
+func operationArgs(c *api.Command) Args {
+	var flags byte
+	if c.KeepTTL {
+		flags |= flagKeepTTL
+	}
+	if c.Report {
+		flags |= flagReport
+	}
+	buf := make([]byte, 0, 32)
+	buf = append(buf, OperationPrefix...)
+	buf = append(buf, c.Op...)
+	nameEnd := len(buf)
+	buf = append(buf, flags)
+	buf = binary.AppendVarint(buf, c.Delta)
+	buf = binary.AppendVarint(buf, c.TTL)
+	buf = AppendBytes(buf, c.If)
+	buf = AppendBytes(buf, c.Version)
+	return Args{buf[:nameEnd], c.Key, c.Value, buf[nameEnd:]}
 }
 
 // Operation returns the command that [FromBatch] has translated to args, but without its Op.
@@ -45,8 +55,14 @@ func Operation(args Args) (api.Command, error) {
 	d := NewDecoder(args[3])
 	flags := d.Byte()
 	c := api.Command{
-		Key: args[1], Value: args[2], KeepTTL: flags&flagKeepTTL != 0, Report: flags&flagReport != 0,
-		Delta: d.signed(), TTL: d.signed(), If: api.Condition(d.Bytes()), Version: string(d.Bytes()),
+		Key:     args[1],
+		Value:   args[2],
+		KeepTTL: flags&flagKeepTTL != 0,
+		Report:  flags&flagReport != 0,
+		Delta:   d.signed(),
+		TTL:     d.signed(),
+		If:      api.Condition(d.Bytes()),
+		Version: string(d.Bytes()),
 	}
 	return c, d.End()
 }

@@ -49,32 +49,65 @@ const (
 	flagPipelined
 )
 
+// optionsBytes is the size of encoded options: the flags, and the timeout in milliseconds.
+const optionsBytes = 1 + 4
+
+func appendOptions(b []byte, o Options) []byte {
+	var flags byte
+	if o.NoForward {
+		flags |= flagNoForward
+	}
+	if o.Pipelined {
+		flags |= flagPipelined
+	}
+	millis := min(max(1, o.Timeout.Milliseconds()), math.MaxUint32)
+	b = append(b, flags)
+	return le.AppendUint32(b, uint32(millis))
+}
+
+func decodeOptions(b []byte) Options {
+	return Options{
+		NoForward: b[0]&flagNoForward != 0,
+		Pipelined: b[0]&flagPipelined != 0,
+		Timeout:   time.Duration(le.Uint32(b[1:])) * time.Millisecond,
+	}
+}
+
 // Waker waits for a call. The stream calls Wake when the call makes progress. Wake must not block.
 type Waker interface{ Wake() }
 
 // Conn is the client's end of a stream. It is safe for concurrent use.
+//
+// Invariants:
+//   - A call is in calls from Send until it is done or abandoned. Its waker is woken only in that time.
+//   - Once retired is set, it stays set and calls only shrinks. The connection closes when it is empty.
+//   - When the connection breaks, each call in calls ends with [ErrLost]. None is sent again.
+//   - Only the goroutine that has the writer's claim writes to the socket.
 type Conn struct {
 	Identity
 	// Addr is the address that was dialled.
 	Addr string
 	out  writer
 	pool *Pool
+	// seed is set if Addr is one of [Pool.Seeds].
 	seed bool
 	// write wakes the goroutine that writes, and closed ends it.
 	write  chan struct{}
 	closed chan struct{}
-	// heard is when the last frame arrived, as the time since epoch.
+	// heard is when the last frame arrived, as the time since started.
 	heard   atomic.Int64
 	retired atomic.Bool
 
 	mu    sync.Mutex
 	calls map[uint64]*Call
-	last  uint64
+	// lastID is the ID of the latest call.
+	lastID uint64
 	// unanswered is the size of the requests that the node may not have read.
 	unanswered int
 }
 
-var epoch = time.Now()
+// started lets an atomic integer hold a time of the monotonic clock.
+var started = time.Now()
 
 // Call is a request that was sent. The zero value is ready to use.
 type Call struct {
@@ -90,13 +123,20 @@ type Call struct {
 }
 
 func newConn(conn net.Conn, id Identity, pool *Pool) *Conn {
-	c := &Conn{Identity: id, out: writer{conn: conn}, pool: pool, write: make(chan struct{}, 1), closed: make(chan struct{}), calls: map[uint64]*Call{}}
-	c.heard.Store(int64(time.Since(epoch)))
+	c := &Conn{
+		Identity: id,
+		out:      writer{conn: conn},
+		pool:     pool,
+		write:    make(chan struct{}, 1),
+		closed:   make(chan struct{}),
+		calls:    map[uint64]*Call{},
+	}
+	c.heard.Store(int64(time.Since(started)))
 	return c
 }
 
 // Silent reports whether the node has stopped answering.
-func (c *Conn) Silent() bool { return time.Since(epoch)-time.Duration(c.heard.Load()) > maxSilence }
+func (c *Conn) Silent() bool { return time.Since(started)-time.Duration(c.heard.Load()) > maxSilence }
 
 // Usable reports whether the connection takes new requests.
 func (c *Conn) Usable() bool { return !c.retired.Load() && !c.Silent() }
@@ -110,20 +150,13 @@ func (c *Conn) Send(call *Call, r message.Request, o Options, w Waker) error {
 		c.mu.Unlock()
 		return ErrNotSent
 	}
-	c.last++
-	*call = Call{conn: c, id: c.last, bytes: size, waker: w}
+	c.lastID++
+	*call = Call{conn: c, id: c.lastID, bytes: size, waker: w}
 	c.calls[call.id] = call
 	c.unanswered += size
 	c.mu.Unlock()
 	c.out.add(kindRequest, call.id, func(b []byte) []byte {
-		flags := byte(0)
-		if o.NoForward {
-			flags |= flagNoForward
-		}
-		if o.Pipelined {
-			flags |= flagPipelined
-		}
-		b = le.AppendUint32(append(b, flags), uint32(min(max(1, o.Timeout.Milliseconds()), math.MaxUint32)))
+		b = appendOptions(b, o)
 		return message.AppendRequest(b, r)
 	})
 	return nil
@@ -140,15 +173,23 @@ func (c *Conn) Flush() { c.flush(math.MaxInt) }
 // callers may be about to send more, so it leaves the write to a goroutine that waits for them.
 func (c *Conn) Kick() { c.flush(1) }
 
-func (c *Conn) flush(calls int) {
-	if claimed, small := c.out.claim(); claimed {
-		c.mu.Lock()
-		itself := small && len(c.calls) <= calls && c.unanswered <= socketBytes
-		c.mu.Unlock()
-		if !itself || c.out.write() {
-			c.write <- struct{}{} // only the goroutine with the claim sends, so there is room
+// flush writes on the caller's goroutine if that cannot block, and at most maxCalls are under way.
+// Otherwise it hands the write to the goroutine of the connection.
+func (c *Conn) flush(maxCalls int) {
+	claimed, small := c.out.claim()
+	if !claimed {
+		return
+	}
+	c.mu.Lock()
+	inline := small && len(c.calls) <= maxCalls && c.unanswered <= socketBytes
+	c.mu.Unlock()
+	if inline {
+		more := c.out.write()
+		if !more {
+			return
 		}
 	}
+	c.write <- struct{}{} // only the goroutine with the claim sends, so there is room
 }
 
 // Placed returns the size of the answer once the request has its place in the log.
@@ -185,7 +226,8 @@ func (c *Conn) finish(call *Call, answer []byte, err error) {
 	delete(c.calls, call.id)
 	c.unanswered -= call.bytes
 	w := call.waker
-	call.answer, call.err = answer, err
+	call.answer = answer
+	call.err = err
 	call.done.Store(true)
 	w.Wake()
 }
@@ -224,6 +266,7 @@ func (c *Conn) run() {
 	others.Wait()
 }
 
+// send writes what flush hands over.
 func (c *Conn) send() {
 	for {
 		select {
@@ -236,6 +279,7 @@ func (c *Conn) send() {
 	}
 }
 
+// receive reads frames until the connection fails.
 func (c *Conn) receive() error {
 	in := reader{Reader: bufio.NewReaderSize(c.out.conn, 2*frameBytes), limit: maxAnswerBytes}
 	for {
@@ -243,23 +287,16 @@ func (c *Conn) receive() error {
 		if err != nil {
 			return err
 		}
-		if !in.complete() {
-			c.heard.Store(int64(time.Since(epoch)))
+		if !in.complete() { // once for all frames that have arrived together
+			c.heard.Store(int64(time.Since(started)))
 		}
 		switch k {
-		case kindAnswer, kindPlaced:
-			c.mu.Lock()
-			if call := c.calls[id]; call != nil && k == kindAnswer {
-				c.finish(call, body, nil)
-			} else if call != nil && len(body) == 4 {
-				call.placed.Store(1 + int64(le.Uint32(body)))
-				call.waker.Wake()
-			}
-			c.mu.Unlock()
+		case kindAnswer:
+			c.receiveAnswer(id, body)
+		case kindPlaced:
+			c.receivePlaced(id, body)
 		case kindPong:
-			if routes := new(Routes); len(body) > 0 && json.Unmarshal(body, routes) == nil {
-				c.pool.learn(c, routes)
-			}
+			c.receivePong(body)
 		case kindGoodbye:
 			c.retired.Store(true)
 		}
@@ -269,25 +306,57 @@ func (c *Conn) receive() error {
 	}
 }
 
+func (c *Conn) receiveAnswer(id uint64, body []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if call := c.calls[id]; call != nil {
+		c.finish(call, body, nil)
+	}
+}
+
+func (c *Conn) receivePlaced(id uint64, body []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if call := c.calls[id]; call != nil && len(body) == 4 {
+		call.placed.Store(1 + int64(le.Uint32(body)))
+		call.waker.Wake()
+	}
+}
+
+func (c *Conn) receivePong(body []byte) {
+	if len(body) == 0 {
+		return
+	}
+	routes := new(Routes)
+	if err := json.Unmarshal(body, routes); err == nil {
+		c.pool.learn(c, routes)
+	}
+}
+
 // watch pings the node, and retires the connection when it is idle or the node is silent.
 func (c *Conn) watch() {
 	tick := time.NewTicker(pingEvery)
 	defer tick.Stop()
-	for last, used := uint64(0), time.Now(); ; {
+	var seenID uint64
+	usedAt := time.Now()
+	for {
 		c.mu.Lock()
-		if c.last != last {
-			last, used = c.last, time.Now()
+		if c.lastID != seenID {
+			seenID = c.lastID
+			usedAt = time.Now()
 		}
 		c.mu.Unlock()
-		if c.Silent() {
-			if c.retire(); c.pool.isDown(c.Node) {
+		switch {
+		case c.Silent():
+			c.retire()
+			if c.pool.isDown(c.Node) {
 				c.close()
 			}
-		} else if c.retired.Load() || time.Since(used) > maxIdle {
+		case c.retired.Load(), time.Since(usedAt) > maxIdle:
 			c.retire()
 		}
 		c.out.add(kindPing, c.pool.routesVersion(c), nil)
-		c.flush(-1)
+		c.flush(-1) // never on this goroutine, which must not block
 		select {
 		case <-c.closed:
 			return

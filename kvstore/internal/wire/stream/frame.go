@@ -22,6 +22,9 @@ import (
 // kind is the type of a frame. Package protocol says how to add one.
 type kind byte
 
+// incomplete is what [reader.next] returns for a part that does not end its message. It is never sent.
+const incomplete kind = 0
+
 const (
 	// kindRequest has flags (1), the timeout in milliseconds (4), and a request of package message.
 	kindRequest kind = iota + 1
@@ -60,20 +63,24 @@ var le = binary.LittleEndian
 // reader splits a connection into messages. It allocates memory only for data that have arrived.
 type reader struct {
 	*bufio.Reader
+	// limit is the size of the largest message.
 	limit int
+	// large has the parts of a large message that have arrived so far.
 	large []byte
 }
 
-// next reads a frame. The kind is 0 if that does not complete a message. The caller owns the body.
+// next reads a frame. The kind is [incomplete] if that does not end a message. The caller owns the body.
 func (r *reader) next() (k kind, id uint64, body []byte, err error) {
 	header, err := r.Peek(headerBytes)
 	if err != nil {
 		return 0, 0, nil, err
 	}
-	k, id = kind(header[0]), le.Uint64(header[1:])
+	k = kind(header[0])
+	id = le.Uint64(header[1:])
 	size := int(le.Uint32(header[9:]))
 	if k&inParts != 0 {
-		body, r.large = r.large, nil
+		body = r.large
+		r.large = nil
 	}
 	if size > frameBytes || len(body)+size > r.limit {
 		return 0, 0, nil, fmt.Errorf("a message of %d bytes is too large", len(body)+size)
@@ -88,7 +95,7 @@ func (r *reader) next() (k kind, id uint64, body []byte, err error) {
 	}
 	if k&unfinished != 0 {
 		r.large = body
-		return 0, 0, nil, nil
+		return incomplete, 0, nil, nil
 	}
 	return k &^ inParts, id, body, nil
 }
@@ -107,13 +114,16 @@ type writer struct {
 	unsent atomic.Int64
 	total  *atomic.Int64
 
-	mu           sync.Mutex
-	small, spare []byte
-	large        []largeMessage
+	mu sync.Mutex
+	// small has the frames of the queued small messages. spare is the buffer of the last write.
+	small []byte
+	spare []byte
+	large []largeMessage
 	// writing is set while a goroutine writes. It ends only when nothing is left.
 	writing bool
 }
 
+// largeMessage is a queued message that needs several frames. rest is what has not been framed yet.
 type largeMessage struct {
 	kind kind
 	id   uint64
@@ -123,7 +133,10 @@ type largeMessage struct {
 var scratch = sync.Pool{New: func() any { return new([]byte) }}
 
 func appendFrame(dst []byte, k kind, id uint64, body []byte) []byte {
-	return append(le.AppendUint32(le.AppendUint64(append(dst, byte(k)), id), uint32(len(body))), body...)
+	dst = append(dst, byte(k))
+	dst = le.AppendUint64(dst, id)
+	dst = le.AppendUint32(dst, uint32(len(body)))
+	return append(dst, body...)
 }
 
 // add queues a message, whose body encode appends to its argument.
@@ -137,15 +150,18 @@ func (w *writer) add(k kind, id uint64, encode func([]byte) []byte) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(body) > frameBytes {
-		w.large, *buf = append(w.large, largeMessage{k, id, body}), nil
+		w.large = append(w.large, largeMessage{kind: k, id: id, rest: body})
 		w.count(len(body))
+		*buf = nil // the message keeps the memory
 	} else {
-		w.small, *buf = appendFrame(w.small, k, id, body), body
+		w.small = appendFrame(w.small, k, id, body)
+		*buf = body
 	}
 }
 
 func (w *writer) count(bytes int) {
-	if w.unsent.Add(int64(bytes)); w.total != nil {
+	w.unsent.Add(int64(bytes))
+	if w.total != nil {
 		w.total.Add(int64(bytes))
 	}
 }
@@ -166,21 +182,7 @@ const partsAtOnce = 4
 // write writes the small messages and some parts. It reports whether more is left, which the caller
 // must write too.
 func (w *writer) write() (more bool) {
-	w.mu.Lock()
-	out := w.small
-	w.small = w.spare[:0]
-	for i := 0; i < partsAtOnce && len(w.large) > 0; i++ {
-		m := &w.large[0]
-		k, part := m.kind|inParts, m.rest[:min(frameBytes, len(m.rest))]
-		if m.rest = m.rest[len(part):]; len(m.rest) > 0 {
-			k |= unfinished
-		}
-		out = appendFrame(out, k, m.id, part)
-		if w.count(-len(part)); len(m.rest) == 0 {
-			w.large[0], w.large = largeMessage{}, w.large[1:]
-		}
-	}
-	w.mu.Unlock()
+	out := w.takeFrames()
 	_ = w.conn.SetWriteDeadline(time.Now().Add(writeTimeout)) // if it fails, so does Write
 	if _, err := w.conn.Write(out); err != nil {
 		w.conn.Close()
@@ -188,13 +190,46 @@ func (w *writer) write() (more bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.writing = len(w.small)+len(w.large) > 0
-	if w.spare = out; !w.writing && cap(out) > 2*frameBytes {
-		w.spare = nil
+	w.spare = out
+	if !w.writing && cap(out) > 2*frameBytes {
+		w.spare = nil // an idle connection keeps no large buffer
 	}
 	return w.writing
 }
 
+// takeFrames removes the frames for one write from the queues.
+func (w *writer) takeFrames() []byte {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	out := w.small
+	w.small = w.spare[:0]
+	for i := 0; i < partsAtOnce && len(w.large) > 0; i++ {
+		out = w.appendPart(out)
+	}
+	return out
+}
+
+// appendPart appends the next frame of the first large message. The caller holds the lock.
+func (w *writer) appendPart(out []byte) []byte {
+	m := &w.large[0]
+	part := m.rest[:min(frameBytes, len(m.rest))]
+	m.rest = m.rest[len(part):]
+	w.count(-len(part))
+	if len(m.rest) > 0 {
+		return appendFrame(out, m.kind|inParts|unfinished, m.id, part)
+	}
+	out = appendFrame(out, m.kind|inParts, m.id, part)
+	w.large[0] = largeMessage{}
+	w.large = w.large[1:]
+	return out
+}
+
+// drain writes until nothing is left. The caller has the claim.
 func (w *writer) drain() {
-	for w.write() {
+	for {
+		more := w.write()
+		if !more {
+			return
+		}
 	}
 }

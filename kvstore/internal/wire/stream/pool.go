@@ -27,88 +27,119 @@ type Pool struct {
 
 	routes atomic.Pointer[Routes]
 	mu     sync.RWMutex
-	peers  map[string]*peer
+	links  map[string]*link
 }
 
-// peer is the state of one address. cancel is set while it is dialled, and dialled is closed after
-// that.
-type peer struct {
-	conn    *Conn
+// link is the state of one address. At most one of conn and cancel is set.
+type link struct {
+	conn *Conn
+	// cancel is set while the address is dialled, and dialled is closed after that.
 	cancel  context.CancelFunc
 	dialled chan struct{}
-	err     error
+	// err is why there is no usable stream.
+	err error
 	// hangs is set from the silence of a stream until the next one opens.
 	hangs bool
-	pause time.Duration
-	next  time.Time
+	// pause is the present backoff, and nextDial is when it ends.
+	pause    time.Duration
+	nextDial time.Time
 }
+
+func (l *link) usable() bool { return l != nil && l.conn != nil && l.conn.Usable() }
 
 // Get returns a usable stream. If there is none, it begins to open one, and returns why.
 func (p *Pool) Get(addr string) (*Conn, error) {
-	p.mu.RLock()
-	if at := p.peers[addr]; at != nil && at.conn != nil && at.conn.Usable() {
-		defer p.mu.RUnlock()
-		return at.conn, nil
+	if c := p.usableConn(addr); c != nil {
+		return c, nil
 	}
-	p.mu.RUnlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	at := p.peers[addr]
-	if at == nil {
-		if p.peers == nil {
-			p.peers = map[string]*peer{}
+	l := p.links[addr]
+	if l.usable() {
+		return l.conn, nil
+	}
+	if l == nil {
+		if p.links == nil {
+			p.links = map[string]*link{}
 		}
-		at = &peer{err: errConnecting}
-		p.peers[addr] = at
+		l = &link{err: errConnecting}
+		p.links[addr] = l
 	}
-	if at.conn != nil && at.conn.Usable() {
-		return at.conn, nil
+	if l.cancel == nil && time.Now().After(l.nextDial) {
+		p.reconnect(addr, l)
 	}
-	if at.cancel == nil && time.Now().After(at.next) {
-		if at.conn != nil {
-			at.hangs = at.conn.Silent()
-			at.conn.retired.Store(true)
-		}
-		ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
-		at.conn, at.cancel, at.dialled = nil, cancel, make(chan struct{})
-		go p.connect(ctx, addr, at)
+	return nil, l.err
+}
+
+// usableConn returns the stream to an address, or nil unless it is usable.
+func (p *Pool) usableConn(addr string) *Conn {
+	p.mu.RLock()
+	defer p.mu.RUnlock()
+	if l := p.links[addr]; l.usable() {
+		return l.conn
 	}
-	return nil, at.err
+	return nil
+}
+
+// reconnect retires the stream of a link, and begins to open another. The caller holds the lock.
+func (p *Pool) reconnect(addr string, l *link) {
+	if l.conn != nil {
+		l.hangs = l.conn.Silent()
+		l.conn.retired.Store(true)
+		l.conn = nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
+	l.cancel = cancel
+	l.dialled = make(chan struct{})
+	go p.connect(ctx, addr, l)
 }
 
 // Hangs reports whether the node at an address has stopped answering on its stream.
 func (p *Pool) Hangs(addr string) bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
-	at := p.peers[addr]
-	return at != nil && (at.hangs || at.conn != nil && at.conn.Silent())
+	l := p.links[addr]
+	return l != nil && (l.hangs || l.conn != nil && l.conn.Silent())
 }
 
 // connect opens a stream and serves it.
-func (p *Pool) connect(ctx context.Context, addr string, at *peer) {
-	var c *Conn
-	conn, err := p.Dial(ctx, "tcp", addr)
-	if err == nil {
-		var id Identity
-		if id, err = upgrade(ctx, conn, addr, p.Header); err == nil {
-			c = newConn(conn, id, p)
-			c.Addr, c.seed = addr, slices.Contains(p.Seeds, addr)
-		} else {
-			conn.Close()
-		}
-	}
+func (p *Pool) connect(ctx context.Context, addr string, l *link) {
+	c, err := p.open(ctx, addr)
 	p.mu.Lock()
-	if at.cancel(); err == nil {
-		at.err, at.pause, at.hangs = ErrNotSent, p.MinPause, false
+	l.cancel()
+	l.cancel = nil
+	l.conn = c
+	if err == nil {
+		l.err = ErrNotSent
+		l.pause = p.MinPause
+		l.hangs = false
 	} else {
-		at.err, at.pause = err, min(max(2*at.pause, p.MinPause), p.MaxPause)
+		l.err = err
+		l.pause = min(max(2*l.pause, p.MinPause), p.MaxPause)
 	}
-	at.conn, at.cancel, at.next = c, nil, time.Now().Add(at.pause)
-	close(at.dialled)
+	l.nextDial = time.Now().Add(l.pause)
+	close(l.dialled)
 	p.mu.Unlock()
 	if c != nil {
 		c.run()
 	}
+}
+
+// open dials an address, and upgrades the connection to a stream.
+func (p *Pool) open(ctx context.Context, addr string) (*Conn, error) {
+	conn, err := p.Dial(ctx, "tcp", addr)
+	if err != nil {
+		return nil, err
+	}
+	id, err := upgrade(ctx, conn, addr, p.Header)
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	c := newConn(conn, id, p)
+	c.Addr = addr
+	c.seed = slices.Contains(p.Seeds, addr)
+	return c, nil
 }
 
 // Routes returns the newest routes that a node has sent, or nil.
@@ -116,7 +147,8 @@ func (p *Pool) Routes() *Routes { return p.routes.Load() }
 
 // routesVersion returns the version above which the routes of a node are wanted.
 func (p *Pool) routesVersion(from *Conn) uint64 {
-	switch r := p.Routes(); {
+	r := p.Routes()
+	switch {
 	case r != nil && r.Cluster == from.Cluster:
 		return r.Version
 	case from.seed:
@@ -126,8 +158,11 @@ func (p *Pool) routesVersion(from *Conn) uint64 {
 	}
 }
 
+// learn keeps the routes that a node has sent, if they are valid and wanted.
 func (p *Pool) learn(from *Conn, r *Routes) {
-	if old := p.Routes(); r.Version > p.routesVersion(from) && len(r.Primaries) > 0 && slices.Max(r.Primaries) < len(r.Nodes) {
+	old := p.Routes()
+	valid := len(r.Primaries) > 0 && slices.Max(r.Primaries) < len(r.Nodes)
+	if valid && r.Version > p.routesVersion(from) {
 		p.routes.CompareAndSwap(old, r)
 	}
 }
@@ -142,17 +177,22 @@ func (p *Pool) isDown(node string) bool {
 // used again.
 func (p *Pool) Close() {
 	p.mu.Lock()
-	peers := p.peers
-	p.peers = nil
-	for _, at := range peers {
-		if at.cancel != nil {
-			at.cancel()
+	links := p.links
+	p.links = nil
+	for _, l := range links {
+		if l.cancel != nil {
+			l.cancel()
 		}
 	}
 	p.mu.Unlock()
-	for _, at := range peers {
-		if <-at.dialled; at.conn != nil && at.conn.retire() {
-			<-at.conn.closed
+	for _, l := range links {
+		<-l.dialled
+		if l.conn == nil {
+			continue
+		}
+		closed := l.conn.retire()
+		if closed {
+			<-l.conn.closed
 		}
 	}
 }

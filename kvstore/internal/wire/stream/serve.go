@@ -76,15 +76,24 @@ func (r *Incoming) Congested(size int) bool {
 
 // Flush sends the queued messages. It blocks if the client does not read, which stops its requests.
 func (s *Served) Flush() {
-	if claimed, small := s.out.claim(); claimed && (!small || s.out.write()) {
-		s.writers.Go(s.out.drain)
+	claimed, small := s.out.claim()
+	if !claimed {
+		return
 	}
+	if small {
+		more := s.out.write()
+		if !more {
+			return
+		}
+	}
+	s.writers.Go(s.out.drain)
 }
 
 // Serve serves the stream until it ends, and waits for its requests. Each request is a task. It
 // starts on the goroutine that has read it, and continues on a second one if it has to wait.
 func (s *Served) Serve(h Handler) error {
-	woken, ended := make(chan struct{}, 1), make(chan error, 1)
+	woken := make(chan struct{}, 1)
+	ended := make(chan error, 1)
 	alert := func() {
 		select {
 		case woken <- struct{}{}:
@@ -111,11 +120,14 @@ func (s *Served) Serve(h Handler) error {
 	return <-ended
 }
 
+// receive starts a task for each request. It runs a round whenever it would have to wait for the client.
 func (s *Served) receive(h Handler, tasks *task.Group) error {
 	in := reader{Reader: bufio.NewReaderSize(s.out.conn, frameBytes+headerBytes), limit: maxRequestBytes}
 	var round task.Round
-	for begun, idle := 0, true; ; {
-		if waits := !in.complete(); waits || begun >= roundRequests {
+	begun := 0   // frames since the last round
+	idle := true // no request since the last ping
+	for {
+		if !in.complete() || begun >= roundRequests {
 			tasks.Run(&round)
 			s.Flush()
 			begun = 0
@@ -125,8 +137,10 @@ func (s *Served) receive(h Handler, tasks *task.Group) error {
 		if err != nil {
 			return err
 		}
-		switch begun++; k {
-		case 0:
+		begun++
+		switch k {
+		case incomplete:
+			continue
 		case kindRequest:
 			r, err := s.decode(id, body)
 			if err != nil {
@@ -146,16 +160,21 @@ func (s *Served) receive(h Handler, tasks *task.Group) error {
 	}
 }
 
-func (s *Served) decode(id uint64, body []byte) (r *Incoming, err error) {
-	if len(body) < 5 {
+func (s *Served) decode(id uint64, body []byte) (*Incoming, error) {
+	if len(body) < optionsBytes {
 		return nil, errors.New("a request is cut short")
 	}
-	r = &Incoming{Size: len(body), stream: s, id: id, Options: Options{
-		NoForward: body[0]&flagNoForward != 0, Pipelined: body[0]&flagPipelined != 0,
-		Timeout: time.Duration(le.Uint32(body[1:])) * time.Millisecond,
-	}}
-	r.Request, err = message.DecodeRequest(body[5:])
-	return r, err
+	request, err := message.DecodeRequest(body[optionsBytes:])
+	if err != nil {
+		return nil, err
+	}
+	return &Incoming{
+		Request: request,
+		Options: decodeOptions(body),
+		Size:    len(body),
+		stream:  s,
+		id:      id,
+	}, nil
 }
 
 func (s *Served) pong(routes *Routes) {
@@ -171,7 +190,8 @@ func (s *Served) pong(routes *Routes) {
 // Goodbye asks the client to close the stream after its last answer. It may block like Flush.
 func (s *Served) Goodbye() {
 	s.out.add(kindGoodbye, 0, nil)
-	if claimed, _ := s.out.claim(); claimed {
+	claimed, _ := s.out.claim()
+	if claimed {
 		s.out.drain()
 	}
 }

@@ -10,12 +10,21 @@ import (
 const maxSpare = 256
 
 // Group is a set of tasks that run in rounds. Its methods may be called concurrently.
+//
+// Invariants:
+//   - A task is in ready at most once, and a round removes it before it runs. So several goroutines
+//     can run rounds at the same time.
+//   - live counts the tasks whose function has not returned. Spare ones do not count.
+//   - len(spare) <= maxSpare.
 type Group struct {
 	alert func()
 
-	mu           sync.Mutex
-	ready, spare []*Task
-	live         int
+	mu sync.Mutex
+	// ready are the tasks of the next round.
+	ready []*Task
+	// spare are finished coroutines, which Go uses again.
+	spare []*Task
+	live  int
 }
 
 // NewGroup returns a group that calls alert when another round is needed. alert must not block.
@@ -27,7 +36,8 @@ func (g *Group) Go(run func(*Task)) {
 	defer g.mu.Unlock()
 	var t *Task
 	if last := len(g.spare) - 1; last >= 0 {
-		t, g.spare = g.spare[last], g.spare[:last]
+		t = g.spare[last]
+		g.spare = g.spare[:last]
 	} else {
 		t = &Task{group: g, signal: make(chan struct{}, 1)}
 		t.resume, t.stop = iter.Pull(t.main)
@@ -37,10 +47,13 @@ func (g *Group) Go(run func(*Task)) {
 	g.live++
 }
 
+// main is the coroutine. It runs one function after the other, until it is resumed without one.
 func (t *Task) main(yield func(pause) bool) {
-	for t.yield = yield; t.run != nil; yield(done) {
+	t.yield = yield
+	for t.run != nil {
 		t.run(t)
 		t.run = nil
+		yield(done)
 	}
 }
 
@@ -76,40 +89,41 @@ type Round struct {
 // reports whether there was anything.
 func (g *Group) Run(r *Round) (flushed bool) {
 	g.mu.Lock()
-	r.tasks, g.ready = g.ready, r.tasks[:0]
+	empty := r.tasks[:0]
+	r.tasks = g.ready
+	g.ready = empty
 	g.mu.Unlock()
 	for _, t := range r.tasks {
 		why, _ := t.resume()
-		for _, f := range t.flushers {
-			if !slices.Contains(r.flushers, f) {
-				r.flushers = append(r.flushers, f)
-			}
-		}
-		clear(t.flushers)
-		t.flushers = t.flushers[:0]
+		r.takeFlushers(t)
 		g.paused(t, why)
 	}
 	for _, f := range r.flushers {
 		f.Flush()
 	}
+	flushed = len(r.flushers) > 0
 	clear(r.tasks)
 	clear(r.flushers)
-	flushed, r.flushers = len(r.flushers) > 0, r.flushers[:0]
+	r.flushers = r.flushers[:0]
 	return flushed
 }
 
+// takeFlushers moves what a task has deferred to the round, which keeps each flusher once.
+func (r *Round) takeFlushers(t *Task) {
+	for _, f := range t.flushers {
+		if !slices.Contains(r.flushers, f) {
+			r.flushers = append(r.flushers, f)
+		}
+	}
+	clear(t.flushers)
+	t.flushers = t.flushers[:0]
+}
+
+// paused puts a task that has given up its goroutine into its next state.
 func (g *Group) paused(t *Task, why pause) {
 	switch why {
 	case sleeping:
-		t.mu.Lock()
-		woken := len(t.signal) > 0
-		if t.parked = !woken; woken {
-			<-t.signal
-		}
-		t.mu.Unlock()
-		if woken {
-			g.enqueue(t)
-		}
+		g.park(t)
 	case ready:
 		g.enqueue(t)
 	case leaving:
@@ -118,13 +132,33 @@ func (g *Group) paused(t *Task, why pause) {
 			g.paused(t, why)
 		}()
 	case done:
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		if g.live--; len(g.spare) < maxSpare {
-			g.spare = append(g.spare, t)
-		} else {
-			t.end()
-		}
+		g.recycle(t)
+	}
+}
+
+// park lets a task sleep until Wake, unless that was called since its last sleep.
+func (g *Group) park(t *Task) {
+	t.mu.Lock()
+	woken := len(t.signal) > 0
+	t.parked = !woken
+	if woken {
+		<-t.signal
+	}
+	t.mu.Unlock()
+	if woken {
+		g.enqueue(t)
+	}
+}
+
+// recycle keeps the coroutine of a finished task, or ends it if there are enough.
+func (g *Group) recycle(t *Task) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.live--
+	if len(g.spare) < maxSpare {
+		g.spare = append(g.spare, t)
+	} else {
+		t.end()
 	}
 }
 

@@ -19,15 +19,22 @@ type Flusher interface{ Flush() }
 
 // Task is a function of a [Group], or an ordinary goroutine. Any goroutine may call Wake. Only the
 // task itself calls the other methods.
+//
+// Invariants:
+//   - While away == 0, the task shares its goroutine with its group, and must not block.
+//   - A task of a group is in one state: running in a round, ready, parked, away, or spare.
+//   - No Wake is lost. It makes a parked task ready, and otherwise leaves a token in signal.
 type Task struct {
 	group *Group
 	// resume continues the coroutine until it calls yield, and stop ends it.
 	resume func() (pause, bool)
 	yield  func(pause) bool
 	stop   func()
-	run    func(*Task)
+	// run is the function of the task. It is nil while the coroutine is spare.
+	run func(*Task)
 	// away counts the calls of Leave without Return. It is always positive without a group.
-	away     int
+	away int
+	// flushers are the arguments of Defer since the last pause.
 	flushers []Flusher
 
 	mu sync.Mutex
@@ -35,6 +42,7 @@ type Task struct {
 	parked bool
 	signal chan struct{}
 
+	// timer calls Wake at the time alarm, if armed is set.
 	timer *time.Timer
 	alarm time.Time
 	armed atomic.Bool
@@ -57,7 +65,8 @@ func New() *Task { return &Task{away: 1, signal: make(chan struct{}, 1)} }
 func (t *Task) Wake() {
 	t.mu.Lock()
 	parked := t.parked
-	if t.parked = false; !parked {
+	t.parked = false
+	if !parked {
 		select {
 		case t.signal <- struct{}{}:
 		default:
@@ -72,20 +81,28 @@ func (t *Task) Wake() {
 // Sleep waits for Wake or until a time, which is never if it is zero. It may return earlier, so the
 // caller checks its condition in a loop.
 func (t *Task) Sleep(until time.Time) {
-	// An earlier alarm stays. So a busy task rarely touches its timer.
-	if !until.IsZero() && (!t.armed.Load() || until.Before(t.alarm)) {
-		t.alarm = until
-		t.armed.Store(true)
-		if t.timer == nil {
-			t.timer = time.AfterFunc(time.Until(until), t.ring)
-		} else {
-			t.timer.Reset(time.Until(until))
-		}
+	if !until.IsZero() {
+		t.setAlarm(until)
 	}
 	if t.away > 0 {
 		<-t.signal
 	} else {
 		t.yield(sleeping)
+	}
+}
+
+// setAlarm makes the timer wake the task no later than at a time. An earlier alarm stays, so a busy
+// task rarely touches its timer.
+func (t *Task) setAlarm(at time.Time) {
+	if t.armed.Load() && !at.Before(t.alarm) {
+		return
+	}
+	t.alarm = at
+	t.armed.Store(true)
+	if t.timer == nil {
+		t.timer = time.AfterFunc(time.Until(at), t.ring)
+	} else {
+		t.timer.Reset(time.Until(at))
 	}
 }
 
@@ -103,14 +120,16 @@ func (t *Task) Yield() {
 
 // Leave moves the task to a goroutine of its own, where it may block. Calls may be nested.
 func (t *Task) Leave() {
-	if t.away++; t.away == 1 {
+	t.away++
+	if t.away == 1 {
 		t.yield(leaving)
 	}
 }
 
 // Return undoes Leave.
 func (t *Task) Return() {
-	if t.away--; t.away == 0 {
+	t.away--
+	if t.away == 0 {
 		t.yield(ready)
 	}
 }
