@@ -139,35 +139,35 @@ func (a *App) reach(typ, id string) (*runtime, string, error) {
 }
 
 // run runs a method on this node, which is the primary. It implements [node.Program].
-func (rt *runtime) run(ctx context.Context, in command.Invocation) (command.Effects, error) {
+func (rt *runtime) run(ctx context.Context, in command.Invocation) (command.MethodResult, error) {
 	if in.Timer != "" {
 		// The receipt was absent, and it outlasts the timer. So if the timer still exists now, this
 		// call has not arrived before, however late this attempt is.
 		t, err := rt.readTimer(ctx, in.Timer)
 		if errors.Is(err, api.ErrNotFound) {
-			return command.Effects{}, nil
+			return command.MethodResult{}, nil
 		}
 		if err := cmp.Or(err, rt.checkPause(ctx)); err != nil {
-			return command.Effects{}, err
+			return command.MethodResult{}, err
 		}
 		in.Method, in.Arg = t.Method, t.Arg
 	}
 	typ, id := splitObjectKey(in.Key)
 	m := rt.app.methods[typ][in.Method]
 	if m == nil {
-		return command.Effects{}, incompatible("the program on %s has no method %q for the type %q: call it when all nodes run a version that has it", rt.host.ID(), in.Method, typ)
+		return command.MethodResult{}, incompatible("the program on %s has no method %q for the type %q: call it when all nodes run a version that has it", rt.host.ID(), in.Method, typ)
 	}
 	c := &Call{rt: rt, ctx: ctx, key: in.Key, id: id, exists: in.Value != nil}
 	c.due, _ = dueOf([]byte(in.Timer))
 	result, err := c.run(m, typ, in)
-	effects := command.Effects{Answer: append([]byte{answerResult}, result...), Writes: c.writes}
+	effects := command.MethodResult{Answer: append([]byte{answerResult}, result...), Writes: c.writes}
 	switch refused, ok := errors.AsType[*refusal](err); {
 	case ok && in.Timer == "":
-		return command.Effects{Answer: refused.answer()}, nil
+		return command.MethodResult{Answer: refused.answer()}, nil
 	case ok: // the node must not take an error of the method for one of its own
-		return command.Effects{}, errors.New(refused.Text)
+		return command.MethodResult{}, errors.New(refused.Text)
 	case err != nil:
-		return command.Effects{}, err
+		return command.MethodResult{}, err
 	default:
 		return effects, effects.Check()
 	}

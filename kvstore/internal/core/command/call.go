@@ -37,8 +37,8 @@ type Invocation struct {
 	Arg           []byte
 }
 
-// Effects are what a method has done.
-type Effects struct {
+// MethodResult is what a method has done.
+type MethodResult struct {
 	Answer []byte
 	// Writes may have other keys than that of the invocation. These are new, and in the same partition.
 	Writes []Write
@@ -51,10 +51,10 @@ type Write struct {
 }
 
 // Methods runs a method. After an error, the command has had no effect.
-type Methods func(Invocation) (Effects, error)
+type Methods func(Invocation) (MethodResult, error)
 
 // Check returns an error if the effects do not fit into a log entry.
-func (e Effects) Check() error {
+func (e MethodResult) Check() error {
 	const rememberedBytes = 4 * api.MaxKeyBytes // a receipt, or the key of a caller
 	size, largest := len(e.Answer)+rememberedBytes, len(e.Answer)+binary.MaxVarintLen64
 	for _, w := range e.Writes {

@@ -19,7 +19,7 @@ import (
 // Program is the code of an application that runs inside a node. Package objects is one.
 type Program struct {
 	// Run runs a method, on a goroutine of its own. When the context ends, the node drops the result.
-	Run func(ctx context.Context, in command.Invocation) (command.Effects, error)
+	Run func(ctx context.Context, in command.Invocation) (command.MethodResult, error)
 	// Written receives each key that a committed entry sets. It must not block, nor keep the key.
 	Written func(partition int, key []byte)
 }
@@ -107,10 +107,10 @@ func (n *Node) methods(by *Caller, deadline time.Time) command.Methods {
 	if p == nil {
 		return nil
 	}
-	return func(in command.Invocation) (command.Effects, error) {
+	return func(in command.Invocation) (command.MethodResult, error) {
 		ctx, cancel := context.WithCancel(context.Background())
 		defer cancel()
-		var effects command.Effects
+		var effects command.MethodResult
 		var err error = api.Errorf(api.CodeBadRequest, "the method has ended its goroutine instead of returning")
 		done, t := make(chan struct{}), by.Task
 		go func() { // nothing waits for a method that hangs, because it has only its copy of the value
@@ -126,9 +126,9 @@ func (n *Node) methods(by *Caller, deadline time.Time) command.Methods {
 			}
 		}
 		if time.Now().Before(deadline) {
-			return command.Effects{}, api.Errorf(api.CodeUnavailable, "the call on %q was cancelled, so it has no effect", in.Key)
+			return command.MethodResult{}, api.Errorf(api.CodeUnavailable, "the call on %q was cancelled, so it has no effect", in.Key)
 		}
-		return command.Effects{}, api.Errorf(api.CodeTimeout, "the method on %q did not return in time, so it has no effect", in.Key)
+		return command.MethodResult{}, api.Errorf(api.CodeTimeout, "the method on %q did not return in time, so it has no effect", in.Key)
 	}
 }
 
