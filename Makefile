@@ -16,7 +16,7 @@ demo: build ## kill a node of a cluster under load, and check that no write is l
 cluster: build ## run a three-node cluster in the foreground
 	bin/loadtest cluster
 
-test: ## run the most important tests with the race detector (about five minutes)
+test: ## run the most important tests with the race detector (about eight minutes on two cores, more at first)
 	@# GOFLAGS also applies to the kvnode binaries that tests build. -p 4 is more
 	@# than the processors, because many tests only wait for elections and leases.
 	@# The programs are built first, or go test and the first test would both compile them.
@@ -54,7 +54,7 @@ test-repeats: ## run with more cases the tests that make test shortens most; CI 
 	$(GO) test -shuffle=on -p 3 -run '$(REPEATS)' $$(grep -rlE '^func .*($(REPEATS))' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
 
 COMPAT_PACKAGES = $(shell grep -rl '^func TestCompat' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
-compat: ## check that the data and programs of every release work with this tree (two minutes; needs the git history)
+compat: ## check that the data and programs of every release work with this tree (about eight minutes on two cores, more at first; needs the git history)
 	$(GO) test -tags compat -count=1 -shuffle=on -timeout 20m -p 4 -parallel 4 -run '^TestCompat' $(COMPAT_PACKAGES)
 
 schedules: ## simulate a thousand random schedules of the replication protocol, and 200 of transactions
@@ -77,7 +77,6 @@ TARGET ?= client
 # The documentation shows the table of the default target.
 FAULTS_TABLE = $(if $(filter client,$(TARGET)),docs/internals/faults.md,bin/faults-$(TARGET).md)
 faults: build ## inject every fault three times under load, with all checks (ten minutes, FAULTS=all TARGET=client)
-	mkdir -p docs
 	bin/loadtest faults --target $(TARGET) --faults $(FAULTS) --rounds 3 --seed $(SEED) --max-unavailable $(MAX_UNAVAILABLE) --html bin/faults.html --json bin/faults.json --table $(FAULTS_TABLE)
 
 ROUNDS ?= 20
