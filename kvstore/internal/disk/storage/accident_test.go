@@ -13,6 +13,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 func check(t testing.TB, err error) {
@@ -32,15 +33,15 @@ func filesOf(t testing.TB, dir, pattern string) []string {
 }
 
 // vanish removes a key from Badger behind the store's back.
-func vanish(t *testing.T, s *Store, g generation, key string) {
+func vanish(t *testing.T, s *Store, g layout.Generation, key string) {
 	t.Helper()
-	check(t, s.db.Update(func(txn *badger.Txn) error { return txn.Delete(g.key([]byte(key))) }))
+	check(t, s.db.Update(func(txn *badger.Txn) error { return txn.Delete(g.Key([]byte(key))) }))
 	s.republish()
 }
 
-func currentGeneration(s *Store, partition uint32) generation {
+func currentGeneration(s *Store, partition uint32) layout.Generation {
 	c, _ := s.Checkpoint(partition)
-	return generation{partition, c.Generation}
+	return layout.Generation{Partition: partition, Number: c.Generation}
 }
 
 func longKey(i int) string { return fmt.Sprintf("%06d%s", i*7919%100_000, strings.Repeat("k", 4000)) }
@@ -77,7 +78,7 @@ func TestCompactionThatCannotCreateTablesLosesNothing(t *testing.T) {
 	}
 	again := 0
 	eventually(t, "level zero is compacted", func() bool {
-		s.recent.clear() // so that the writes read the tables
+		s.recent.Clear() // so that the writes read the tables
 		mustApply(t, s, batch(1, set(1, longKey(again), fmt.Sprint(again))))
 		again = (again + 1) % keys
 		return s.db.Levels()[6].NumTables > 0
@@ -222,7 +223,7 @@ func TestDeletionsFreeAFullDisk(t *testing.T) {
 		size       func(*Store) int64
 	}{
 		"large values": {3000, 0, 4000, func(s *Store) int64 { size, _ := s.values.Sizes(); return size }},
-		"tables":       {18_000, 4000, 1, func(s *Store) int64 { t := s.tableSpace(); return t.live + t.dead }},
+		"tables":       {18_000, 4000, 1, func(s *Store) int64 { return s.tableSpace().Size() }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := mustOpen(t, Options{Dir: t.TempDir(), MemTableBytes: minMemTableBytes, Free: func(string) (uint64, error) { return 380 << 20, nil }})

@@ -10,6 +10,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/guard"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/recent"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
@@ -55,7 +57,7 @@ func (s *Store) Apply(batches []Batch) error {
 	}
 	defer s.users.Done()
 	for i := range batches {
-		if err := checkPartition(batches[i].Partition); err != nil {
+		if err := layout.CheckPartition(batches[i].Partition); err != nil {
 			return err
 		}
 		if err := s.withoutCheckpoint(batches[i].Partition); err != nil {
@@ -104,21 +106,23 @@ type packer struct {
 	checkpoints map[uint32]Checkpoint
 	uncommitted bool
 	// usage is the change in the usage of each generation.
-	usage map[generation]Usages
+	usage map[layout.Generation]Usages
 	// added are the large values that the transaction uses, and replaced the ones
 	// that it no longer uses.
 	added, replaced []valuelog.Location
-	hasher
+	hasher          layout.Hasher
+	// peeked is the buffer for the key in peek.
+	peeked []byte
 }
 
 func (s *Store) newPacker() *packer {
-	return &packer{store: s, era: s.guard.Era(), txn: s.db.NewTransaction(true), checkpoints: make(map[uint32]Checkpoint), usage: make(map[generation]Usages)}
+	return &packer{store: s, era: s.guard.Era(), txn: s.db.NewTransaction(true), checkpoints: make(map[uint32]Checkpoint), usage: make(map[layout.Generation]Usages)}
 }
 
 // discard drops the uncommitted transaction.
 func (p *packer) discard() {
 	if p.uncommitted {
-		p.store.recent.clear() // recent describes the data after the dropped transaction
+		p.store.recent.Clear() // recent describes the data after the dropped transaction
 		p.store.unuse(p.added)
 	}
 	p.txn.Discard()
@@ -130,7 +134,7 @@ const entryOverhead = 16
 
 // Cost returns an upper bound of the space that an operation takes in a transaction.
 func Cost(key, value int) int64 {
-	return int64(itemPrefix + key + entryOverhead + storedSize(value))
+	return int64(layout.ItemPrefix + key + entryOverhead + layout.StoredSize(value))
 }
 
 // Limits are the largest size and number of operations of a [Batch]. The size is the
@@ -151,7 +155,7 @@ func (s *Store) Limits() Limits {
 func (s *Store) CheckEntry(effects []effect.Effect) error {
 	bytes := int64(0)
 	for i := range effects {
-		bytes += int64(itemPrefix + len(effects[i].Key) + entryOverhead + valueHeader + len(effects[i].Value))
+		bytes += int64(layout.ItemPrefix + len(effects[i].Key) + entryOverhead + layout.ValueHeader + len(effects[i].Value))
 	}
 	return s.checkSize(bytes, len(effects))
 }
@@ -182,7 +186,7 @@ func (p *packer) addBatch(b *Batch) (added bool, err error) {
 	}
 	p.bytes, p.count = p.bytes+bytes, p.count+count
 	c := p.checkpoint(b.Partition)
-	g := generation{b.Partition, c.Generation}
+	g := layout.Generation{Partition: b.Partition, Number: c.Generation}
 	for i := range b.Writes {
 		if err := p.write(g, &c.Sum, &b.Writes[i]); err != nil {
 			return false, err
@@ -215,12 +219,12 @@ func (s *Store) newGeneration() uint64 {
 }
 
 // write adds w to the transaction and updates the partition's sum.
-func (p *packer) write(g generation, sum *Sum, w *Write) error {
-	key := g.key(w.Op.Key)
-	id := p.store.recent.fingerprint(key)
+func (p *packer) write(g layout.Generation, sum *Sum, w *Write) error {
+	key := g.Key(w.Op.Key)
+	id := p.store.recent.Fingerprint(key)
 	old, err := p.old(g, id, w.Op.Key)
 	if err != nil {
-		return fmt.Errorf("key %q of partition %d: %w", w.Op.Key, g.partition, err)
+		return fmt.Errorf("key %q of partition %d: %w", w.Op.Key, g.Partition, err)
 	}
 	if old.found {
 		sum.remove(old.hash)
@@ -229,22 +233,22 @@ func (p *packer) write(g generation, sum *Sum, w *Write) error {
 	var left current
 	switch w.Op.Kind {
 	case effect.Set:
-		b, err := p.encode(g, w.Op.Key, Value{w.Op.Value, w.Epoch, w.LSN, w.Op.Expires})
+		b, err := p.encode(g, w.Op.Key, Value{Data: w.Op.Value, Epoch: w.Epoch, LSN: w.LSN, Expires: w.Op.Expires})
 		if err != nil {
 			return err
 		}
-		left = p.describe(b, w.Op.Key)
+		left = describe(&p.hasher, b, w.Op.Key)
 		sum.add(left.hash)
 		err = p.txn.Set(key, b)
 		if err != nil {
-			return fmt.Errorf("storage: apply entry %d of partition %d: %w", w.LSN, g.partition, err)
+			return fmt.Errorf("storage: apply entry %d of partition %d: %w", w.LSN, g.Partition, err)
 		}
 	case effect.Delete:
 		if !old.found {
 			return nil
 		}
 		if err := p.txn.Delete(key); err != nil {
-			return fmt.Errorf("storage: apply entry %d of partition %d: %w", w.LSN, g.partition, err)
+			return fmt.Errorf("storage: apply entry %d of partition %d: %w", w.LSN, g.Partition, err)
 		}
 	default:
 		return fmt.Errorf("storage: unknown operation %v", w.Op.Kind)
@@ -253,17 +257,17 @@ func (p *packer) write(g generation, sum *Sum, w *Write) error {
 		p.replaced = append(p.replaced, old.at)
 	}
 	p.usage[g] = p.store.counting(p.store.counting(p.usage[g], 1, left.shape(w.Op.Key)), -1, old.shape(w.Op.Key))
-	p.store.recent.put(id, left)
+	p.store.recent.Put(id, left)
 	return nil
 }
 
 // encode returns the stored form of v. It adds a large value to the value log.
-func (p *packer) encode(g generation, key []byte, v Value) (stored, error) {
-	b, err := appendValue(make([]byte, 0, storedSize(len(v.Data))), p.store.writer, g, key, v, valueCRC(g.partition, key, v))
+func (p *packer) encode(g layout.Generation, key []byte, v Value) (layout.Stored, error) {
+	b, err := layout.AppendValue(make([]byte, 0, layout.StoredSize(len(v.Data))), p.store.writer, g, key, v, layout.ValueCRC(g.Partition, key, v))
 	if err != nil {
 		return nil, p.store.valueError(err)
 	}
-	if at := stored(b).location(); at.Length > 0 {
+	if at := layout.Stored(b).Location(); at.Length > 0 {
 		p.added = append(p.added, at)
 	}
 	return b, nil
@@ -279,18 +283,18 @@ type current struct {
 	smallBytes uint8
 }
 
-func (h *hasher) describe(b stored, key []byte) current {
-	item := current{hash: h.hash(b, key), at: b.location(), found: true, expires: b.withoutData().Expires != 0}
+func describe(h *layout.Hasher, b layout.Stored, key []byte) current {
+	item := current{hash: h.Hash(b, key), at: b.Location(), found: true, expires: b.WithoutData().Expires != 0}
 	if item.at.Length == 0 {
-		item.smallBytes = uint8(len(b) - valueHeader)
+		item.smallBytes = uint8(len(b) - layout.ValueHeader)
 	}
 	return item
 }
 
 // old returns the current item of the key, as the transaction sees it. id is the
 // fingerprint of the key.
-func (p *packer) old(g generation, id fingerprint, key []byte) (current, error) {
-	if item, known := p.store.recent.get(id); known {
+func (p *packer) old(g layout.Generation, id recent.Fingerprint, key []byte) (current, error) {
+	if item, known := p.store.recent.Get(id); known {
 		return item, nil
 	}
 	item, err := p.read(g, key)
@@ -301,9 +305,9 @@ func (p *packer) old(g generation, id fingerprint, key []byte) (current, error) 
 	return item, err
 }
 
-func (p *packer) read(g generation, key []byte) (old current, err error) {
+func (p *packer) read(g layout.Generation, key []byte) (old current, err error) {
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	item, err := p.txn.Get(g.key(key))
+	item, err := p.txn.Get(g.Key(key))
 	if errors.Is(err, badger.ErrKeyNotFound) {
 		return current{}, nil
 	}
@@ -311,10 +315,10 @@ func (p *packer) read(g generation, key []byte) (old current, err error) {
 		return current{}, err
 	}
 	err = item.Value(func(b []byte) error {
-		if err := stored(b).check(); err != nil {
+		if err := layout.Stored(b).Check(); err != nil {
 			return err
 		}
-		old = p.describe(b, key)
+		old = describe(&p.hasher, b, key)
 		return nil
 	})
 	return old, err
@@ -327,7 +331,7 @@ func (p *packer) commit() error {
 		return err
 	}
 	for partition, c := range p.checkpoints {
-		if err := p.txn.Set(checkpointKey(partition), c.encode()); err != nil {
+		if err := p.txn.Set(layout.CheckpointKey(partition), c.encode()); err != nil {
 			return p.store.fail("write a checkpoint", err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/measure"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -80,7 +81,7 @@ func BenchmarkBadgerAlone(b *testing.B) {
 				target := mustOpen(b, Options{Dir: b.TempDir(), ScrubBytesPerSecond: -1})
 				b.StartTimer()
 				txn := source.db.NewTransaction(false)
-				it := txn.NewIterator(badger.IteratorOptions{Prefix: generation{partition: 1}.appendPrefix(nil)[:4]})
+				it := txn.NewIterator(badger.IteratorOptions{Prefix: layout.Generation{Partition: 1}.AppendPrefix(nil)[:4]})
 				wb := target.db.NewWriteBatch()
 				for it.Rewind(); it.Valid(); it.Next() {
 					v, err := it.Item().ValueCopy(nil)

@@ -6,9 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 var (
@@ -22,7 +25,7 @@ var (
 
 // compare returns errIncomplete if the items that were found in g are not those that were
 // written.
-func (s *Store) compare(g generation, found, written Sum) error {
+func (s *Store) compare(g layout.Generation, found, written Sum) error {
 	damage := errIncomplete
 	switch {
 	case found == written:
@@ -31,23 +34,23 @@ func (s *Store) compare(g generation, found, written Sum) error {
 		damage = errLostWrites
 	}
 	return fmt.Errorf("%w: the %d items of partition %d are not the %d that were written: its data must be copied again",
-		damage, found.Count, g.partition, written.Count)
+		damage, found.Count, g.Partition, written.Count)
 }
 
 // headers calls f for the items of g that are not below from, and below to unless that is
 // nil. It reads no large values.
-func (g generation) headers(ctx context.Context, it *badger.Iterator, from, to []byte, f func(key []byte, item current)) (err error) {
+func headers(ctx context.Context, g layout.Generation, it *badger.Iterator, from, to []byte, f func(key []byte, item current)) (err error) {
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	var h hasher
-	prefix := g.appendPrefix(nil)
-	for it.Seek(g.key(from)); it.ValidForPrefix(prefix); it.Next() {
-		key := it.Item().Key()[itemPrefix:]
+	var h layout.Hasher
+	prefix := g.AppendPrefix(nil)
+	for it.Seek(g.Key(from)); it.ValidForPrefix(prefix); it.Next() {
+		key := it.Item().Key()[layout.ItemPrefix:]
 		if to != nil && bytes.Compare(key, to) >= 0 {
 			break
 		}
 		err := it.Item().Value(func(b []byte) error {
-			if stored(b).intact() {
-				f(key, h.describe(b, key))
+			if layout.Stored(b).Intact() {
+				f(key, describe(&h, b, key))
 			} else {
 				f(key, current{found: true})
 			}
@@ -86,7 +89,7 @@ func (s *Store) takeCensus(ctx context.Context) {
 // compares them with the checkpoints, finds their [Usage], and tells the value log which
 // values are in use. It closes s.counted at its end. Nothing else may use the store during the call.
 func (s *Store) startCensus(ctx context.Context) {
-	written := map[generation]*Sum{} // nil if the sum is unknown
+	written := map[layout.Generation]*Sum{} // nil if the sum is unknown
 	for _, g := range s.garbage {
 		written[g] = nil
 	}
@@ -96,11 +99,11 @@ func (s *Store) startCensus(ctx context.Context) {
 		}
 	}
 	for partition, c := range s.checkpoints {
-		written[generation{partition, c.Generation}] = &c.Sum
+		written[layout.Generation{Partition: partition, Number: c.Generation}] = &c.Sum
 	}
 	loads := maps.Clone(s.loads)
 	for partition, l := range loads {
-		written[generation{partition, l.generation}] = new(l.loaded.Sum)
+		written[layout.Generation{Partition: partition, Number: l.generation}] = new(l.loaded.Sum)
 	}
 	for g, sum := range written {
 		if sum != nil {
@@ -120,8 +123,8 @@ func (s *Store) startCensus(ctx context.Context) {
 				return
 			}
 			all = all && counted
-			if l := loads[g.partition]; damage != nil && l != nil && l.generation == g.number {
-				_ = s.discardLoad(g.partition) // the store itself reports its failure
+			if l := loads[g.Partition]; damage != nil && l != nil && l.generation == g.Number {
+				_ = s.discardLoad(g.Partition) // the store itself reports its failure
 			}
 			_ = s.notice(g, damage)
 		}
@@ -134,14 +137,14 @@ func (s *Store) startCensus(ctx context.Context) {
 }
 
 // count is the census of one generation. counted is false if not all its keys can be read.
-func (s *Store) count(ctx context.Context, it *badger.Iterator, g generation, written *Sum) (counted bool, damage error) {
+func (s *Store) count(ctx context.Context, it *badger.Iterator, g layout.Generation, written *Sum) (counted bool, damage error) {
 	var found Sum
 	var usage Usages
-	err := g.headers(ctx, it, nil, nil, func(key []byte, item current) {
+	err := headers(ctx, g, it, nil, nil, func(key []byte, item current) {
 		usage = s.counting(usage, 1, item.shape(key))
 		found.add(item.hash)
 		if at := item.at; at.Length > 0 && !s.values.Use(at) && damage == nil {
-			damage = fmt.Errorf("%w: partition %d has values in file %x, which is missing or too short", ErrCorrupt, g.partition, at.File)
+			damage = fmt.Errorf("%w: partition %d has values in file %x, which is missing or too short", ErrCorrupt, g.Partition, at.File)
 		}
 	})
 	if err != nil {
@@ -159,4 +162,39 @@ func (s *Store) count(ctx context.Context, it *badger.Iterator, g generation, wr
 		s.tallies[g] = tally{Usages: t.plus(usage)}
 	}
 	return true, damage
+}
+
+// judgeDigest returns the damage of a generation whose count matches, and whose digest does not.
+//
+// If damage hides an entry of a table, Badger returns the entry before it from another table. The
+// count of the keys then still matches, and only the digest differs. A flipped bit in the header of
+// one value has the same signs, but leaves all other keys usable. judgeDigest tells the two apart.
+func (s *Store) judgeDigest(it *badger.Iterator, g layout.Generation, found, written Sum) error {
+	damage := s.compare(g, found, written)
+	// A write to the damaged key leaves the digest wrong, so the milder verdict of an earlier
+	// process stays. Only its text is on disk.
+	earlier := s.Damaged(g.Partition)
+	if earlier != nil && strings.Contains(earlier.Error(), errIncomplete.Error()+":") {
+		return damage
+	}
+	explained, err := flippedBitExplains(g, it, written.Digest-found.Digest)
+	if explained && err == nil {
+		return damage
+	}
+	return fmt.Errorf("%w: the digest of partition %d differs: its data must be copied again", errLostWrites, g.Partition)
+}
+
+// flippedBitExplains reports whether the digest lacks this difference because of one bit in the
+// header of a small value.
+func flippedBitExplains(g layout.Generation, it *badger.Iterator, difference uint64) (explained bool, err error) {
+	defer recovered(&err, debug.SetPanicOnFault(true))
+	prefix := g.AppendPrefix(nil)
+	for it.Seek(prefix); it.ValidForPrefix(prefix) && !explained && err == nil; it.Next() {
+		key := it.Item().Key()[layout.ItemPrefix:]
+		err = it.Item().Value(func(b []byte) error {
+			explained = g.FailsChecksum(key, b) && layout.FlipChangesHashBy(key, b, difference)
+			return nil
+		})
+	}
+	return explained, err
 }

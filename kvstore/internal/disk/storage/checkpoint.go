@@ -8,9 +8,10 @@ import (
 	"math"
 	"runtime/debug"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // Sum summarizes a set of items, independently of their order. Replicas that have
@@ -66,7 +67,7 @@ func decodeCheckpoint(b []byte) (Checkpoint, error) {
 
 // readCheckpoint returns the partition's checkpoint as txn sees it, or ErrNotFound.
 func readCheckpoint(txn *badger.Txn, partition uint32) (Checkpoint, error) {
-	item, err := txn.Get(checkpointKey(partition))
+	item, err := txn.Get(layout.CheckpointKey(partition))
 	if err != nil {
 		return Checkpoint{}, fmt.Errorf("checkpoint of partition %d: %w", partition, translate(err))
 	}
@@ -91,9 +92,9 @@ func translate(err error) error {
 func (s *Store) identify() (err error) {
 	defer recovered(&err, debug.SetPanicOnFault(true))
 	return s.update(func(txn *badger.Txn) error {
-		item, err := txn.Get(identityKey())
+		item, err := txn.Get(layout.IdentityKey())
 		if errors.Is(err, badger.ErrKeyNotFound) {
-			return txn.Set(identityKey(), append([]byte{layoutVersion}, s.opts.StoreID...))
+			return txn.Set(layout.IdentityKey(), append([]byte{layoutVersion}, s.opts.StoreID...))
 		}
 		if err != nil {
 			return fmt.Errorf("storage: identity of %s: %w", s.opts.Dir, err)
@@ -130,41 +131,41 @@ func (s *Store) survey() (err error) {
 		if err := s.surveyLoads(it); err != nil {
 			return err
 		}
-		known := make(map[generation]bool)
+		known := make(map[layout.Generation]bool)
 		for partition, c := range s.checkpoints {
-			known[generation{partition, c.Generation}] = true
+			known[layout.Generation{Partition: partition, Number: c.Generation}] = true
 		}
-		prefix := garbagePrefix()
+		prefix := layout.GarbagePrefix()
 		for it.Seek(prefix); it.ValidForPrefix(prefix); it.Next() {
-			g, _ := parseGeneration(it.Item().Key()[len(prefix):])
+			g, _ := layout.ParseGeneration(it.Item().Key()[len(prefix):])
 			known[g] = true
-			if l := s.loads[g.partition]; l == nil || l.generation != g.number {
+			if l := s.loads[g.Partition]; l == nil || l.generation != g.Number {
 				s.garbage = append(s.garbage, g)
 			}
 		}
 		for it.Rewind(); it.Valid(); it.Seek(after(it.Item().Key())) {
-			g, ok := parseGeneration(it.Item().Key())
+			g, ok := layout.ParseGeneration(it.Item().Key())
 			if !ok {
 				break
 			}
 			switch {
 			case known[g]:
-			case g.number < s.checkpoints[g.partition].Generation:
+			case g.Number < s.checkpoints[g.Partition].Generation:
 				s.garbage = append(s.garbage, g)
 			default:
-				s.lose(g.partition, fmt.Errorf("%w: there are items of partition %d without its checkpoint", ErrCorrupt, g.partition), g.number)
+				s.lose(g.Partition, fmt.Errorf("%w: there are items of partition %d without its checkpoint", ErrCorrupt, g.Partition), g.Number)
 			}
 			known[g] = true
 		}
 		for g := range known {
-			s.nextGeneration = max(s.nextGeneration, g.number)
+			s.nextGeneration = max(s.nextGeneration, g.Number)
 		}
 		return nil
 	})
 }
 
 func (s *Store) surveyCheckpoints(txn *badger.Txn, it *badger.Iterator) error {
-	prefix := checkpointPrefix()
+	prefix := layout.CheckpointPrefix()
 	for it.Seek(prefix); it.ValidForPrefix(prefix); it.Next() {
 		key := it.Item().Key()[len(prefix):]
 		if len(key) != 4 {
@@ -190,5 +191,5 @@ func after(key []byte) []byte {
 	if number == math.MaxUint64 {
 		return binary.BigEndian.AppendUint32(nil, binary.BigEndian.Uint32(key)+1)
 	}
-	return generation{binary.BigEndian.Uint32(key), number + 1}.appendPrefix(nil)
+	return layout.Generation{Partition: binary.BigEndian.Uint32(key), Number: number + 1}.AppendPrefix(nil)
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"golang.org/x/time/rate"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/shrink"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 )
 
@@ -47,7 +49,7 @@ func (s *Store) SetCollectRate(keysPerSecond int) {
 }
 
 // discard tells the collector to delete g, which no checkpoint refers to any more.
-func (s *Store) discard(g generation) {
+func (s *Store) discard(g layout.Generation) {
 	s.mu.Lock()
 	s.garbage = append(s.garbage, g)
 	s.mu.Unlock()
@@ -60,7 +62,7 @@ func (s *Store) discard(g generation) {
 func (s *Store) collectGarbage(ctx context.Context) {
 	var reclaim <-chan time.Time // fires when it is time to reclaim space
 	fruitless := 0               // unsuccessful attempts in a row
-	var shrink shrinker
+	var rewrites shrink.Schedule
 	for {
 		if g, ok := s.nextGarbage(); ok {
 			if err := s.deleteGeneration(ctx, g); err != nil {
@@ -73,17 +75,17 @@ func (s *Store) collectGarbage(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-s.collect:
-		case now := <-time.After(spaceInterval):
+		case now := <-time.After(shrink.Interval):
 			if reclaim != nil {
 				continue // that rewrites the tables, too
 			}
-			if before := s.tableSpace(); shrink.due(s, now, before) {
+			if before := s.tableSpace(); rewrites.Due(s.shrinkState(now, before)) {
 				if s.shrinkTables(ctx) != nil {
 					return
 				}
 				after := s.tableSpace()
-				shrink.tried(time.Now(), before, after)
-				s.opts.Logger.Info("rewrote the tables without deleted and replaced keys", "before", before.live+before.dead, "after", after.live+after.dead)
+				rewrites.Tried(time.Now(), before, after)
+				s.opts.Logger.Info("rewrote the tables without deleted and replaced keys", "before", before.Size(), "after", after.Size())
 			}
 		case <-reclaim:
 			reclaim = nil
@@ -105,19 +107,19 @@ func (s *Store) collectGarbage(ctx context.Context) {
 	}
 }
 
-func (s *Store) nextGarbage() (g generation, ok bool) {
+func (s *Store) nextGarbage() (g layout.Generation, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.collecting = len(s.garbage) > 0
 	if !s.collecting {
-		return generation{}, false
+		return layout.Generation{}, false
 	}
 	g, s.garbage = s.garbage[0], s.garbage[1:]
 	return g, true
 }
 
 // deleteGeneration deletes all items of g, and then its mark.
-func (s *Store) deleteGeneration(ctx context.Context, g generation) error {
+func (s *Store) deleteGeneration(ctx context.Context, g layout.Generation) error {
 	deleted, size, err := s.deleteKeys(ctx, g, false)
 	if err != nil {
 		return err
@@ -125,12 +127,12 @@ func (s *Store) deleteGeneration(ctx context.Context, g generation) error {
 	s.deleted.Add(uint64(deleted))
 	s.unreclaimed = append(s.unreclaimed, g)
 	s.deletedBytes += size
-	if err := s.update(func(txn *badger.Txn) error { return txn.Delete(g.mark()) }); err != nil {
+	if err := s.update(func(txn *badger.Txn) error { return txn.Delete(g.Mark()) }); err != nil {
 		return s.fail("delete garbage", err)
 	}
 	s.gone()
 	if deleted > 0 {
-		s.opts.Logger.Info("garbage deleted", "partition", g.partition, "generation", g.number, "keys", deleted)
+		s.opts.Logger.Info("garbage deleted", "partition", g.Partition, "generation", g.Number, "keys", deleted)
 	}
 	return nil
 }
@@ -138,8 +140,8 @@ func (s *Store) deleteGeneration(ctx context.Context, g generation) error {
 // deleteKeys deletes all keys of g. With again set, it also deletes keys a second
 // time that are already deleted but still take space. It returns the number of keys
 // and the approximate size of the keys and values.
-func (s *Store) deleteKeys(ctx context.Context, g generation, again bool) (deleted int, size int64, err error) {
-	prefix := g.appendPrefix(nil)
+func (s *Store) deleteKeys(ctx context.Context, g layout.Generation, again bool) (deleted int, size int64, err error) {
+	prefix := g.AppendPrefix(nil)
 	for from := prefix; ; {
 		keys, large, takes, err := s.keysFrom(prefix, from, again)
 		if len(keys) == 0 {
@@ -195,8 +197,8 @@ func (s *Store) keysFrom(prefix, from []byte, all bool) (keys [][]byte, large []
 			continue
 		}
 		_ = it.Item().Value(func(b []byte) error { // an unreadable value is counted at the next start
-			if stored(b).check() == nil && stored(b).location().Length > 0 {
-				large = append(large, stored(b).location())
+			if layout.Stored(b).Check() == nil && layout.Stored(b).Location().Length > 0 {
+				large = append(large, layout.Stored(b).Location())
 			}
 			return nil
 		})

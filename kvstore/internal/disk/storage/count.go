@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"runtime/debug"
 	"slices"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // Usage describes some keys of a partition. It is only kept in memory: the census finds it at each
@@ -58,7 +60,7 @@ type Shape struct {
 func (c current) shape(key []byte) Shape {
 	size := int(c.smallBytes)
 	if c.at.Length > 0 {
-		size = c.at.ValueBytes(itemPrefix + len(key))
+		size = c.at.ValueBytes(layout.ItemPrefix + len(key))
 	}
 	return Shape{Key: key, ValueBytes: size, Exists: c.found, Expires: c.expires}
 }
@@ -83,7 +85,7 @@ type tally struct {
 }
 
 // addUsage changes the usage of a generation. The caller holds s.mu.
-func (s *Store) addUsage(g generation, change Usages) {
+func (s *Store) addUsage(g layout.Generation, change Usages) {
 	t := s.tallies[g]
 	s.tallies[g] = tally{t.plus(change), t.partial}
 }
@@ -95,7 +97,7 @@ func (s *Store) Usage(partition uint32) (u Usages, lsn uint64, known bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c, stored := s.checkpoints[partition]
-	t, d := s.tallies[generation{partition, c.Generation}], s.damaged[partition]
+	t, d := s.tallies[layout.Generation{Partition: partition, Number: c.Generation}], s.damaged[partition]
 	return slices.Clone(t.Usages), c.LSN, !t.partial && d.incomplete == nil && (stored || d.cause == nil)
 }
 
@@ -124,7 +126,7 @@ func (s *Store) UsageWith(ctx context.Context, partition uint32, changed []Shape
 		if u = s.counting(u, 1, k); !stored {
 			continue
 		}
-		old, err := p.peek(ctx, generation{partition, c.Generation}, k.Key)
+		old, err := p.peek(ctx, layout.Generation{Partition: partition, Number: c.Generation}, k.Key)
 		if err != nil {
 			return nil, err
 		}
@@ -134,10 +136,10 @@ func (s *Store) UsageWith(ctx context.Context, partition uint32, changed []Shape
 }
 
 // peek returns the current item of a key, and keeps it in the cache of recent items.
-func (p *packer) peek(ctx context.Context, g generation, key []byte) (current, error) {
-	p.buf = append(g.appendPrefix(p.buf[:0]), key...)
-	id := p.store.recent.fingerprint(p.buf)
-	if item, known := p.store.recent.get(id); known {
+func (p *packer) peek(ctx context.Context, g layout.Generation, key []byte) (current, error) {
+	p.peeked = append(g.AppendPrefix(p.peeked[:0]), key...)
+	id := p.store.recent.Fingerprint(p.peeked)
+	if item, known := p.store.recent.Get(id); known {
 		return item, nil
 	}
 	if err := ctx.Err(); err != nil {
@@ -148,7 +150,7 @@ func (p *packer) peek(ctx context.Context, g generation, key []byte) (current, e
 		err = p.store.guard.Check(p.era) // a failed compaction may have hidden the key
 	}
 	if err == nil {
-		p.store.recent.put(id, item)
+		p.store.recent.Put(id, item)
 	}
 	return item, err
 }
@@ -186,7 +188,7 @@ func (s *Store) Count(ctx context.Context, partition uint32, space byte) (_ int6
 	if space == 0 {
 		keys, step, from, below = int64(c.Sum.Count), -1, below, nil
 	}
-	if err := r.generation.headers(ctx, it, from, below, func([]byte, current) { keys += step }); err != nil {
+	if err := headers(ctx, r.generation, it, from, below, func([]byte, current) { keys += step }); err != nil {
 		return 0, err
 	}
 	return keys, nil

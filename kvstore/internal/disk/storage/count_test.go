@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // usageModel has the last write of each key.
@@ -13,7 +15,7 @@ type usageModel map[string]Write
 func (m usageModel) write(rng *rand.Rand, lsn uint64) (writes []Write, shapes []Shape) {
 	for _, letter := range rng.Perm(26)[:10] {
 		key := string(rune(letter%4)) + strings.Repeat(string(rune('a'+letter)), 1+letter%3)
-		w := set(lsn, key, strings.Repeat("v", []int{0, 1, largeValue - 1, largeValue, 5000}[rng.IntN(5)]))
+		w := set(lsn, key, strings.Repeat("v", []int{0, 1, layout.LargeValue - 1, layout.LargeValue, 5000}[rng.IntN(5)]))
 		w.Op.Expires = rng.Uint64N(2)
 		exists := rng.IntN(3) > 0
 		if m[key] = w; !exists {
@@ -82,7 +84,7 @@ func TestCount(t *testing.T) {
 	}
 
 	s.mu.Lock()
-	s.tallies[generation{0, s.checkpoints[0].Generation}] = tally{partial: true}
+	s.tallies[layout.Generation{Partition: 0, Number: s.checkpoints[0].Generation}] = tally{partial: true}
 	s.mu.Unlock()
 	if _, _, known := s.Usage(0); known {
 		t.Fatal("the usage is known during the census")

@@ -6,8 +6,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"runtime/debug"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // damage describes why the data of a partition are damaged.
@@ -48,21 +51,21 @@ func (s *Store) DamagedPartitions() map[uint32]error {
 
 // notice records damage if err, which reading g has returned, is ErrCorrupt. It
 // returns err unchanged.
-func (s *Store) notice(g generation, err error) error {
+func (s *Store) notice(g layout.Generation, err error) error {
 	if !errors.Is(err, ErrCorrupt) {
 		return err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.checkpoints[g.partition].Generation != g.number {
+	if s.checkpoints[g.Partition].Generation != g.Number {
 		return err
 	}
-	d := s.damaged[g.partition]
+	d := s.damaged[g.Partition]
 	d.cause = cmp.Or(d.cause, err)
 	if errors.Is(err, errIncomplete) && !errors.Is(d.incomplete, errLostWrites) {
 		d.incomplete = err
 	}
-	s.damaged[g.partition] = d
+	s.damaged[g.Partition] = d
 	if !d.marked {
 		signal(s.noticed)
 	}
@@ -79,7 +82,7 @@ func (s *Store) incomplete(partition uint32) error {
 // MarkCorrupt marks a generation of the partition's data as damaged, because they
 // differ from the other replicas. It has no effect if the data have been replaced.
 func (s *Store) MarkCorrupt(partition uint32, number uint64, why string) {
-	_ = s.notice(generation{partition, number}, fmt.Errorf("%w: %s", ErrCorrupt, why))
+	_ = s.notice(layout.Generation{Partition: partition, Number: number}, fmt.Errorf("%w: %s", ErrCorrupt, why))
 }
 
 // recordDamage writes newly noticed damage to disk, and then calls OnDamage for it.
@@ -112,7 +115,7 @@ func (s *Store) mark(partition uint32) (cause error, err error) {
 		return nil, nil
 	}
 	err = s.update(func(txn *badger.Txn) error {
-		return txn.Set(damageKey(partition), []byte(d.cause.Error()))
+		return txn.Set(layout.DamageKey(partition), []byte(d.cause.Error()))
 	})
 	if err != nil {
 		return nil, s.fail("mark damaged data", err)
@@ -127,13 +130,13 @@ func (s *Store) mark(partition uint32) (cause error, err error) {
 
 // held returns all generations that contain data of the partition. The caller holds
 // s.mu.
-func (s *Store) held(partition uint32) []generation {
-	var all []generation
+func (s *Store) held(partition uint32) []layout.Generation {
+	var all []layout.Generation
 	if c, ok := s.checkpoints[partition]; ok {
-		all = append(all, generation{partition, c.Generation})
+		all = append(all, layout.Generation{Partition: partition, Number: c.Generation})
 	}
 	for _, number := range s.damaged[partition].lost {
-		all = append(all, generation{partition, number})
+		all = append(all, layout.Generation{Partition: partition, Number: number})
 	}
 	return all
 }
@@ -155,7 +158,7 @@ const misreadByProtocol0 = "storage: corrupt: the rest of key "
 
 // surveyDamage reads the marks of damage that earlier processes wrote.
 func (s *Store) surveyDamage(it *badger.Iterator) error {
-	prefix := damagePrefix()
+	prefix := layout.DamagePrefix()
 	for it.Seek(prefix); it.ValidForPrefix(prefix); it.Next() {
 		key := it.Item().Key()[len(prefix):]
 		if len(key) != 4 {
@@ -185,4 +188,19 @@ func (s *Store) lose(partition uint32, cause error, generations ...uint64) {
 	d.lost = append(d.lost, generations...)
 	s.damaged[partition] = d
 	signal(s.noticed)
+}
+
+func mismatch(g layout.Generation, key []byte) error {
+	return fmt.Errorf("%w: the checksum of key %q of partition %d does not match", ErrCorrupt, key, g.Partition)
+}
+
+// recovered turns a panic into ErrCorrupt. Badger does not validate the content of
+// a block, so damage can make it panic. It also reads from mapped files, where an
+// unreadable disk sector causes a fault. Use it in a defer statement with
+// debug.SetPanicOnFault(true) as the argument; it restores the old setting.
+func recovered(err *error, faults bool) {
+	debug.SetPanicOnFault(faults)
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("%w: badger: %v", ErrCorrupt, p)
+	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 func TestDamagedValueIsDetected(t *testing.T) {
@@ -19,15 +20,15 @@ func TestDamagedValueIsDetected(t *testing.T) {
 		"data":     func(b []byte) []byte { b[len(b)-1] ^= 1; return b },
 		"version":  func(b []byte) []byte { b[3] ^= 1; return b },
 		"format":   func(b []byte) []byte { b[0] = 7; return b },
-		"location": func(b []byte) []byte { b[0] = formatLarge; return b },
-		"cut":      func(b []byte) []byte { return b[:valueHeader-1] },
+		"location": func(b []byte) []byte { b[0] = layout.FormatLarge; return b },
+		"cut":      func(b []byte) []byte { return b[:layout.ValueHeader-1] },
 		"empty":    func([]byte) []byte { return nil },
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := mustOpen(t, Options{Dir: t.TempDir()})
 			mustApply(t, s, batch(1, set(1, "key", "value")))
 			c, _ := s.Checkpoint(1)
-			key := generation{1, c.Generation}.key([]byte("key"))
+			key := layout.Generation{Partition: 1, Number: c.Generation}.Key([]byte("key"))
 			err := s.db.Update(func(txn *badger.Txn) error {
 				item, err := txn.Get(key)
 				if err != nil {
@@ -69,9 +70,9 @@ func TestValueUnderAnotherKeyIsDetected(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir()})
 	mustApply(t, s, batch(1, set(1, "key", "value")))
 	c, _ := s.Checkpoint(1)
-	g := generation{1, c.Generation}
+	g := layout.Generation{Partition: 1, Number: c.Generation}
 	err := s.db.Update(func(txn *badger.Txn) error {
-		return txn.Set(g.key([]byte("other")), small(t, "key", Value{Data: []byte("value"), Epoch: 1, LSN: 1}))
+		return txn.Set(g.Key([]byte("other")), small(t, "key", Value{Data: []byte("value"), Epoch: 1, LSN: 1}))
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -84,7 +85,7 @@ func TestValueUnderAnotherKeyIsDetected(t *testing.T) {
 
 // small returns the stored form of a small value in partition 1.
 func small(t testing.TB, key string, v Value) []byte {
-	b, err := appendValue(nil, nil, generation{partition: 1}, []byte(key), v, valueCRC(1, []byte(key), v))
+	b, err := layout.AppendValue(nil, nil, layout.Generation{Partition: 1}, []byte(key), v, layout.ValueCRC(1, []byte(key), v))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -252,11 +253,11 @@ func TestCrashLeavesACheckpointedPrefix(t *testing.T) {
 // partition is still served, and the first one can be loaded again or dropped.
 func TestLostCheckpoint(t *testing.T) {
 	for name, damage := range map[string]func(txn *badger.Txn, c Checkpoint) error{
-		"missing": func(txn *badger.Txn, _ Checkpoint) error { return txn.Delete(checkpointKey(1)) },
+		"missing": func(txn *badger.Txn, _ Checkpoint) error { return txn.Delete(layout.CheckpointKey(1)) },
 		"damaged": func(txn *badger.Txn, c Checkpoint) error {
 			b := c.encode()
 			b[9] ^= 1
-			return txn.Set(checkpointKey(1), b)
+			return txn.Set(layout.CheckpointKey(1), b)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

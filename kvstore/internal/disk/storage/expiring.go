@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // Expiries calls f with each key of a partition and its [Value.Expires], in order, until f
@@ -26,7 +28,7 @@ func (s *Store) Expiries(partition uint32, from, to []byte, f func(key []byte, e
 	}
 	defer recovered(&err, debug.SetPanicOnFault(true))
 	// An ordinary iterator would pass all deleted keys after the end, in search of the next item.
-	it := r.view.txn.NewIterator(badger.IteratorOptions{Prefix: r.generation.key(nil), AllVersions: true})
+	it := r.view.txn.NewIterator(badger.IteratorOptions{Prefix: r.generation.Key(nil), AllVersions: true})
 	defer it.Close()
 	if err := s.checkView(r.view); err != nil {
 		return err
@@ -34,14 +36,14 @@ func (s *Store) Expiries(partition uint32, from, to []byte, f func(key []byte, e
 	var last []byte
 	var expires uint64
 	read := func(b []byte) error {
-		if expires = 0; stored(b).intact() { // the next verification reports damage
+		if expires = 0; layout.Stored(b).Intact() { // the next verification reports damage
 			expires = binary.LittleEndian.Uint64(b[17:])
 		}
 		return nil
 	}
-	for it.Seek(r.generation.key(from)); it.Valid(); it.Next() {
+	for it.Seek(r.generation.Key(from)); it.Valid(); it.Next() {
 		item := it.Item()
-		key := item.Key()[itemPrefix:]
+		key := item.Key()[layout.ItemPrefix:]
 		if len(to) > 0 && bytes.Compare(key, to) >= 0 {
 			return nil
 		}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 )
 
@@ -36,40 +37,40 @@ func FuzzStored(f *testing.F) {
 	for _, data := range []string{"", "value"} {
 		f.Add(small(f, "key", Value{Data: []byte(data), Epoch: 2, LSN: 3, Expires: 4}))
 	}
-	f.Add(appendLocation(append([]byte{formatLarge}, make([]byte, valueHeader-1)...), valuelog.Location{File: 1, Offset: 2, Length: 3}))
+	f.Add(layout.AppendLocation(append([]byte{layout.FormatLarge}, make([]byte, layout.ValueHeader-1)...), valuelog.Location{File: 1, Offset: 2, Length: 3}))
 	values, err := valuelog.Open(valuelog.Options{Dir: f.TempDir()})
 	if err != nil {
 		f.Fatal(err)
 	}
 	s := &Store{values: values}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if len(b) >= valueHeader && b[0] == formatSmall {
-			v := Value{b[valueHeader:], binary.LittleEndian.Uint64(b[1:]), binary.LittleEndian.Uint64(b[9:]), binary.LittleEndian.Uint64(b[17:])}
-			binary.LittleEndian.PutUint32(b[valueHeader-4:], valueCRC(1, key, v))
+		if len(b) >= layout.ValueHeader && b[0] == layout.FormatSmall {
+			v := Value{Data: b[layout.ValueHeader:], Epoch: binary.LittleEndian.Uint64(b[1:]), LSN: binary.LittleEndian.Uint64(b[9:]), Expires: binary.LittleEndian.Uint64(b[17:])}
+			binary.LittleEndian.PutUint32(b[layout.ValueHeader-4:], layout.ValueCRC(1, key, v))
 		}
-		v, err := s.read(generation{partition: 1}, key, b)
+		v, err := s.read(layout.Generation{Partition: 1}, key, b)
 		if err != nil {
 			if !errors.Is(err, ErrCorrupt) {
 				t.Errorf("%v, want ErrCorrupt", err)
 			}
 			return
 		}
-		new(hasher).describe(b, key)
-		if again := small(t, "key", v); len(v.Data) < largeValue && !bytes.Equal(again, b) {
+		describe(new(layout.Hasher), b, key)
+		if again := small(t, "key", v); len(v.Data) < layout.LargeValue && !bytes.Equal(again, b) {
 			t.Errorf("%x decodes, but encodes again as %x", b, again)
 		}
 	})
 }
 
 func FuzzParseGeneration(f *testing.F) {
-	f.Add(generation{1, 2}.key([]byte("key")))
-	f.Add(checkpointKey(7))
+	f.Add(layout.Generation{Partition: 1, Number: 2}.Key([]byte("key")))
+	f.Add(layout.CheckpointKey(7))
 	f.Fuzz(func(t *testing.T, key []byte) {
-		g, ok := parseGeneration(key)
+		g, ok := layout.ParseGeneration(key)
 		if !ok {
 			return
 		}
-		if next := after(key); bytes.Compare(next, g.appendPrefix(nil)) <= 0 {
+		if next := after(key); bytes.Compare(next, g.AppendPrefix(nil)) <= 0 {
 			t.Errorf("after %x of %+v comes %x", key, g, next)
 		}
 	})

@@ -5,6 +5,8 @@ import (
 	"iter"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // Imported is an item from a store of another format, with the checksum that it had there.
@@ -36,19 +38,19 @@ func (s *Store) Import(partition uint32, c Checkpoint, items iter.Seq2[Imported,
 		if err != nil {
 			return nil, err
 		}
-		if damage == nil && item.CRC != valueCRC(partition, item.Key, item.Value) {
-			damage = l.generation.mismatch(item.Key)
+		if damage == nil && item.CRC != layout.ValueCRC(partition, item.Key, item.Value) {
+			damage = mismatch(l.generation, item.Key)
 		}
 	}
 	if err := l.Flush(); err != nil {
 		return nil, err
 	}
 	defer l.end()
-	c.Generation = l.generation.number
+	c.Generation = l.generation.Number
 	return cmp.Or(damage, s.compare(l.generation, l.loaded.Sum, c.Sum)), s.replace(partition, &c, l.load)
 }
 
 // ImportDamage marks a partition as damaged from the next [Open] on, with or without data.
 func (s *Store) ImportDamage(partition uint32, cause error) error {
-	return s.update(func(txn *badger.Txn) error { return txn.Set(damageKey(partition), []byte(cause.Error())) })
+	return s.update(func(txn *badger.Txn) error { return txn.Set(layout.DamageKey(partition), []byte(cause.Error())) })
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 )
 
@@ -46,15 +47,15 @@ func Inspect(dir string, spaces []byte, visit func(partition uint32, key, value 
 			return err
 		}
 		for partition, c := range s.checkpoints {
-			g := generation{partition, c.Generation}
+			g := layout.Generation{Partition: partition, Number: c.Generation}
 			for _, space := range spaces {
-				prefix := g.key([]byte{space})
+				prefix := g.Key([]byte{space})
 				for it.Seek(prefix); it.ValidForPrefix(prefix); it.Next() {
 					v, err := s.readItem(it.Item(), g)
 					if err != nil {
 						return err
 					}
-					visit(partition, it.Item().KeyCopy(nil)[itemPrefix:], v.Data)
+					visit(partition, it.Item().KeyCopy(nil)[layout.ItemPrefix:], v.Data)
 				}
 			}
 		}

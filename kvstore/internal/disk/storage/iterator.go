@@ -6,6 +6,8 @@ import (
 	"runtime/debug"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // Iterator reads a range of keys of one partition from a snapshot, in either direction. It also
@@ -28,7 +30,7 @@ type Entry struct {
 	Deleted bool
 	// Size is the size of the data.
 	Size   int
-	stored stored
+	stored layout.Stored
 }
 
 // Iterate returns an iterator over the keys from one key to below another. It returns
@@ -41,7 +43,7 @@ func (s *Store) Iterate(partition uint32, from, below []byte, reverse bool) (_ *
 	if err != nil {
 		return nil, err
 	}
-	i := &Iterator{snapshot: r, from: r.generation.key(from), below: r.generation.key(below), reverse: reverse}
+	i := &Iterator{snapshot: r, from: r.generation.Key(from), below: r.generation.Key(below), reverse: reverse}
 	if r.empty {
 		return i, nil
 	}
@@ -57,7 +59,7 @@ func (i *Iterator) seek() (err error) {
 	r := i.snapshot
 	// Without AllVersions, one step passes any number of deleted keys, in reverse even those of
 	// other partitions.
-	i.it = r.view.txn.NewIterator(badger.IteratorOptions{Prefix: r.generation.key(nil), Reverse: i.reverse, AllVersions: true})
+	i.it = r.view.txn.NewIterator(badger.IteratorOptions{Prefix: r.generation.Key(nil), Reverse: i.reverse, AllVersions: true})
 	if err := r.store.checkView(r.view); err != nil {
 		return err
 	}
@@ -97,15 +99,15 @@ func (i *Iterator) next() (e Entry, err error) {
 			}
 		}
 	}
-	if e.Key = key[itemPrefix:]; e.Deleted {
+	if e.Key = key[layout.ItemPrefix:]; e.Deleted {
 		i.passed++
 		return e, nil
 	}
-	if err := e.stored.check(); err != nil {
-		return Entry{}, fmt.Errorf("key %q of partition %d: %w", e.Key, i.snapshot.generation.partition, err)
+	if err := e.stored.Check(); err != nil {
+		return Entry{}, fmt.Errorf("key %q of partition %d: %w", e.Key, i.snapshot.generation.Partition, err)
 	}
-	e.Value, e.Size = e.stored.withoutData(), len(e.stored)-valueHeader
-	if at := e.stored.location(); at.Length > 0 {
+	e.Value, e.Size = e.stored.WithoutData(), len(e.stored)-layout.ValueHeader
+	if at := e.stored.Location(); at.Length > 0 {
 		e.Size = at.ValueBytes(len(key))
 	}
 	return e, nil

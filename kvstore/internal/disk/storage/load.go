@@ -8,6 +8,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 )
 
@@ -29,13 +30,13 @@ var (
 // Other methods of the store may be called meanwhile.
 type Loader struct {
 	store      *Store
-	generation generation
+	generation layout.Generation
 	load       *load
 	loaded     Loaded
 	// usage is that of the items which the store has not counted yet.
-	usage Usages
-	hasher
-	ended bool
+	usage  Usages
+	hasher layout.Hasher
+	ended  bool
 
 	// The uncommitted transaction, its size, and the memory of its keys and values.
 	txn         *badger.Txn
@@ -61,7 +62,7 @@ const commitsInflight = 2
 // garbage on disk until they are committed. The caller must end the load with
 // Commit, Suspend or Abort.
 func (s *Store) Load(partition uint32, o Origin) (*Loader, error) {
-	if err := checkPartition(partition); err != nil {
+	if err := layout.CheckPartition(partition); err != nil {
 		return nil, err
 	}
 	if err := s.begin(); err != nil {
@@ -94,10 +95,10 @@ func (s *Store) beginLoad(partition uint32, o Origin) (*load, error) {
 	s.loads[partition] = l
 	s.mu.Unlock()
 	err = s.update(func(txn *badger.Txn) error {
-		if err := txn.Set(loadKey(partition), l.encode()); err != nil {
+		if err := txn.Set(layout.LoadKey(partition), l.encode()); err != nil {
 			return err
 		}
-		return txn.Set(generation{partition, l.generation}.mark(), nil)
+		return txn.Set(layout.Generation{Partition: partition, Number: l.generation}.Mark(), nil)
 	})
 	if err != nil {
 		return nil, s.fail("begin a load", err)
@@ -126,7 +127,7 @@ func (s *Store) newLoader(partition uint32, l *load) *Loader {
 	loaded := l.loaded
 	loaded.Last = bytes.Clone(loaded.Last)
 	return &Loader{
-		store: s, generation: generation{partition, l.generation}, load: l, loaded: loaded,
+		store: s, generation: layout.Generation{Partition: partition, Number: l.generation}, load: l, loaded: loaded,
 		writer: s.values.NewWriter(), inflight: make(chan struct{}, commitsInflight), free: make(chan []byte, commitsInflight+1),
 	}
 }
@@ -155,7 +156,7 @@ func (l *Loader) Add(items []Item) error {
 	}
 	for i := range items {
 		item := &items[i]
-		if err := l.add(item, valueCRC(l.generation.partition, item.Key, item.Value)); err != nil {
+		if err := l.add(item, layout.ValueCRC(l.generation.Partition, item.Key, item.Value)); err != nil {
 			return err
 		}
 	}
@@ -168,7 +169,7 @@ func (l *Loader) add(item *Item, crc uint32) error {
 	if len(item.Key) == 0 || bytes.Compare(item.Key, l.loaded.Last) <= 0 {
 		return fmt.Errorf("%w: key %q after %q", ErrOrder, item.Key, l.loaded.Last)
 	}
-	cost := int64(itemPrefix + 2*len(item.Key) + entryOverhead + storedSize(len(item.Data)))
+	cost := int64(layout.ItemPrefix + 2*len(item.Key) + entryOverhead + layout.StoredSize(len(item.Data)))
 	if limit := s.db.MaxBatchSize()*9/10 - loadRecordCost; cost >= limit {
 		return fmt.Errorf("%w: key %q with %d bytes, the limit is %d: raise Options.MemTableBytes",
 			ErrTooLarge, item.Key, cost, limit)
@@ -220,16 +221,16 @@ func (l *Loader) set(item *Item, crc uint32) error {
 		}
 	}
 	start := len(l.memory)
-	memory, err := appendValue(l.memory, l.writer, l.generation, item.Key, item.Value, crc)
+	memory, err := layout.AppendValue(l.memory, l.writer, l.generation, item.Key, item.Value, crc)
 	if err != nil {
 		return l.lose(err)
 	}
-	value := stored(memory[start:len(memory):len(memory)])
-	if at := value.location(); at.Length > 0 {
+	value := layout.Stored(memory[start:len(memory):len(memory)])
+	if at := value.Location(); at.Length > 0 {
 		l.added = append(l.added, at)
 	}
-	l.memory = append(l.generation.appendPrefix(memory), item.Key...)
-	l.loaded.Sum.add(l.hash(value, item.Key))
+	l.memory = append(l.generation.AppendPrefix(memory), item.Key...)
+	l.loaded.Sum.add(l.hasher.Hash(value, item.Key))
 	return l.txn.Set(l.memory[len(memory):len(l.memory):len(l.memory)], value)
 }
 
@@ -247,7 +248,7 @@ func (l *Loader) commit() error {
 	l.txn, l.memory, l.size, l.count, l.added = nil, nil, 0, 0, nil
 	record := l.load.loadRecord
 	record.loaded = l.loaded
-	if err := txn.Set(loadKey(l.generation.partition), record.encode()); err != nil {
+	if err := txn.Set(layout.LoadKey(l.generation.Partition), record.encode()); err != nil {
 		txn.Discard()
 		return s.fail("load", err)
 	}
@@ -318,14 +319,14 @@ func (l *Loader) Commit() error {
 	err := l.Flush()
 	if want, got := l.load.origin.Sum, l.loaded.Sum; err == nil && want != got {
 		err = fmt.Errorf("%w: the copy of partition %d has %d items with digest %x, its source %d with %x",
-			ErrCorrupt, l.generation.partition, got.Count, got.Digest, want.Count, want.Digest)
+			ErrCorrupt, l.generation.Partition, got.Count, got.Digest, want.Count, want.Digest)
 	}
 	if err != nil {
 		l.Abort()
 		return err
 	}
 	defer l.end()
-	return l.store.replace(l.generation.partition, &Checkpoint{l.generation.number, l.load.origin.Base, l.loaded.Sum}, l.load)
+	return l.store.replace(l.generation.Partition, &Checkpoint{l.generation.Number, l.load.origin.Base, l.loaded.Sum}, l.load)
 }
 
 // Suspend makes the added items durable and ends this loader, so that
@@ -372,6 +373,6 @@ func (l *Loader) Abort() {
 	}
 	_ = l.writer.Close() // the values are not used
 	l.settle()
-	_ = l.store.forgetLoad(l.generation.partition, l.load) // the store itself reports its failure
+	_ = l.store.forgetLoad(l.generation.Partition, l.load) // the store itself reports its failure
 	l.store.users.Done()
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // fill applies n keys to a partition.
@@ -26,7 +27,7 @@ func fill(t testing.TB, s *Store, partition uint32, n int) {
 func rawKeys(s *Store, partition uint32) int {
 	txn := s.db.NewTransaction(false)
 	defer txn.Discard()
-	it := txn.NewIterator(badger.IteratorOptions{Prefix: generation{partition: partition}.appendPrefix(nil)[:4]})
+	it := txn.NewIterator(badger.IteratorOptions{Prefix: layout.Generation{Partition: partition}.AppendPrefix(nil)[:4]})
 	defer it.Close()
 	n := 0
 	for it.Rewind(); it.Valid(); it.Next() {
@@ -141,7 +142,7 @@ func TestLoadRefusesDisorder(t *testing.T) {
 			}
 			defer l.Abort()
 			for i, key := range keys {
-				err = l.Add([]Item{{[]byte(key), Value{Data: []byte("v"), Epoch: 1, LSN: 1}}})
+				err = l.Add([]Item{{Key: []byte(key), Value: Value{Data: []byte("v"), Epoch: 1, LSN: 1}}})
 				if (err != nil) != (i == len(keys)-1) {
 					t.Fatalf("Add(%q) = %v", key, err)
 				}

@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"hash/crc32"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // Origin describes the snapshot that a load copies. After a restart, it shows
@@ -113,7 +114,7 @@ type load struct {
 // surveyLoads reads the records of unfinished loads. If a record cannot be read,
 // its load is deleted, because its data are marked as garbage.
 func (s *Store) surveyLoads(it *badger.Iterator) error {
-	prefix := loadPrefix()
+	prefix := layout.LoadPrefix()
 	for it.Seek(prefix); it.ValidForPrefix(prefix); it.Next() {
 		key := it.Item().Key()[len(prefix):]
 		if len(key) != 4 {
@@ -179,7 +180,7 @@ func (s *Store) discardLoad(partition uint32) error {
 // forgetLoad deletes the record of a load that the caller has claimed. Its items
 // become garbage.
 func (s *Store) forgetLoad(partition uint32, l *load) error {
-	err := s.update(func(txn *badger.Txn) error { return txn.Delete(loadKey(partition)) })
+	err := s.update(func(txn *badger.Txn) error { return txn.Delete(layout.LoadKey(partition)) })
 	if err != nil {
 		return s.fail("forget a load", err)
 	}
@@ -188,6 +189,6 @@ func (s *Store) forgetLoad(partition uint32, l *load) error {
 		delete(s.loads, partition)
 	}
 	s.mu.Unlock()
-	s.discard(generation{partition, l.generation})
+	s.discard(layout.Generation{Partition: partition, Number: l.generation})
 	return nil
 }

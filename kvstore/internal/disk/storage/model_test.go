@@ -13,6 +13,8 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/recent"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -74,7 +76,7 @@ func TestStoreAgainstModel(t *testing.T) {
 		}
 		defer func() { _ = s.Close() }()
 		if rapid.Bool().Draw(t, "forgets") {
-			s.recent = newRecent(1)
+			s.recent = recent.New[current](1)
 		}
 
 		model := map[uint32]*modelPartition{}
@@ -98,7 +100,7 @@ func TestStoreAgainstModel(t *testing.T) {
 						if rapid.IntRange(0, 2).Draw(t, "set") > 0 {
 							w.Op.Kind, w.Op.Value = effect.Set, []byte(rapid.StringN(0, 20, 40).Draw(t, "value"))
 							if rapid.Bool().Draw(t, "large") {
-								w.Op.Value = bytes.Repeat(append(w.Op.Value, 'x'), largeValue)[:largeValue+len(w.Op.Value)]
+								w.Op.Value = bytes.Repeat(append(w.Op.Value, 'x'), layout.LargeValue)[:layout.LargeValue+len(w.Op.Value)]
 							}
 							w.Op.Expires = rapid.Uint64().Draw(t, "expires")
 							p.values[string(w.Op.Key)] = Value{Data: w.Op.Value, Epoch: 1, LSN: w.LSN, Expires: w.Op.Expires}
@@ -127,9 +129,9 @@ func TestStoreAgainstModel(t *testing.T) {
 					if rapid.Bool().Draw(t, "keep") {
 						values[k] = Value{Data: []byte("loaded"), Epoch: 5, LSN: 5}
 						if rapid.Bool().Draw(t, "large") {
-							values[k] = Value{Data: bytes.Repeat([]byte("loaded"), largeValue), Epoch: 5, LSN: 5}
+							values[k] = Value{Data: bytes.Repeat([]byte("loaded"), layout.LargeValue), Epoch: 5, LSN: 5}
 						}
-						if err := l.Add([]Item{{[]byte(k), values[k]}}); err != nil {
+						if err := l.Add([]Item{{Key: []byte(k), Value: values[k]}}); err != nil {
 							t.Fatal(err)
 						}
 					}

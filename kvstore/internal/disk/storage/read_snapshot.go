@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // ReadSnapshot is a read-only view of a partition at one point in time. It can be read
@@ -18,7 +20,7 @@ import (
 type ReadSnapshot struct {
 	store      *Store
 	view       *view
-	generation generation
+	generation layout.Generation
 	empty      bool
 
 	// mu guards the progress of CheckKeys: found is the sum of the items below checked.
@@ -37,7 +39,7 @@ func (s *Store) ReadSnapshot(partition uint32) (*ReadSnapshot, error) {
 	defer s.opening(r)()
 	r.view = s.acquire() // not nil: the store waits for Done before it closes
 	number, ok := r.view.generations[partition]
-	r.generation, r.empty = generation{partition, number}, !ok
+	r.generation, r.empty = layout.Generation{Partition: partition, Number: number}, !ok
 	return r, nil
 }
 
@@ -66,16 +68,16 @@ func (r *ReadSnapshot) Items(prefix, from []byte, keysOnly bool, f func(Item) bo
 	if keysOnly {
 		read = readHeader
 	}
-	for it.Seek(r.generation.key(from)); it.Valid(); it.Next() {
+	for it.Seek(r.generation.Key(from)); it.Valid(); it.Next() {
 		v, err := read(it.Item(), r.generation)
 		if err != nil {
 			return err
 		}
-		if !f(Item{bytes.Clone(it.Item().Key()[itemPrefix:]), v}) {
+		if !f(Item{Key: bytes.Clone(it.Item().Key()[layout.ItemPrefix:]), Value: v}) {
 			return nil
 		}
 	}
-	return r.store.incomplete(r.generation.partition)
+	return r.store.incomplete(r.generation.Partition)
 }
 
 // Incomplete reports whether [ReadSnapshot.Items] has returned all items, but the partition lacks some.
@@ -83,7 +85,7 @@ func Incomplete(err error) bool { return errors.Is(err, errIncomplete) }
 
 // iterator returns an iterator over the keys with the prefix, or [ErrOutdated].
 func (r *ReadSnapshot) iterator(prefix []byte) (*badger.Iterator, error) {
-	it := r.view.txn.NewIterator(badger.IteratorOptions{Prefix: r.generation.key(prefix)})
+	it := r.view.txn.NewIterator(badger.IteratorOptions{Prefix: r.generation.Key(prefix)})
 	if err := r.store.checkView(r.view); err != nil {
 		it.Close()
 		return nil, err
@@ -102,18 +104,18 @@ func (r *ReadSnapshot) CheckKeys(ctx context.Context, below []byte) (err error) 
 	defer r.mu.Unlock()
 	defer func() { err = r.store.notice(r.generation, err) }()
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	c, unreadable := readCheckpoint(r.view.txn, r.generation.partition)
+	c, unreadable := readCheckpoint(r.view.txn, r.generation.Partition)
 	it, err := r.iterator(nil)
 	if err != nil {
 		return err
 	}
 	defer it.Close()
 	if errors.Is(unreadable, ErrNotFound) {
-		return fmt.Errorf("%w: the checkpoint of partition %d is missing", errIncomplete, r.generation.partition)
+		return fmt.Errorf("%w: the checkpoint of partition %d is missing", errIncomplete, r.generation.Partition)
 	} else if unreadable != nil {
 		return unreadable
 	}
-	err = r.generation.headers(ctx, it, r.checked, below, func(key []byte, item current) {
+	err = headers(ctx, r.generation, it, r.checked, below, func(key []byte, item current) {
 		r.found.add(item.hash)
 		r.checked = append(append(r.checked[:0], key...), 0)
 	})
@@ -124,12 +126,12 @@ func (r *ReadSnapshot) CheckKeys(ctx context.Context, below []byte) (err error) 
 }
 
 // readHeader returns the value of an item without its data, and does not verify it.
-func readHeader(item *badger.Item, g generation) (v Value, err error) {
+func readHeader(item *badger.Item, g layout.Generation) (v Value, err error) {
 	err = item.Value(func(b []byte) error {
-		if err := stored(b).check(); err != nil {
-			return fmt.Errorf("key %q of partition %d: %w", item.Key()[itemPrefix:], g.partition, err)
+		if err := layout.Stored(b).Check(); err != nil {
+			return fmt.Errorf("key %q of partition %d: %w", item.Key()[layout.ItemPrefix:], g.Partition, err)
 		}
-		v = stored(b).withoutData()
+		v = layout.Stored(b).WithoutData()
 		return nil
 	})
 	return v, err

@@ -5,42 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"pgregory.net/rapid"
 )
-
-func TestRecentForgetsButIsNeverWrong(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		r, last := newRecent(2), map[string]current{}
-		for i := range rapid.IntRange(1, 60).Draw(t, "puts") {
-			key := fmt.Sprint(rapid.IntRange(1, 20).Draw(t, "key"))
-			last[key] = current{found: true, hash: uint64(i)}
-			r.put(r.fingerprint([]byte(key)), last[key])
-			if item, known := r.get(r.fingerprint([]byte(key))); !known || item != last[key] {
-				t.Fatalf("%s is %+v, %t, right after it was written", key, item, known)
-			}
-		}
-		kept := 0
-		for key, want := range last {
-			item, known := r.get(r.fingerprint([]byte(key)))
-			if known && item != want {
-				t.Fatalf("%s is %+v, want %+v", key, item, want)
-			}
-			if known {
-				kept++
-			}
-		}
-		if all := len(r.sets) * len(r.sets[0]); kept > all || len(last) >= all*2 && kept < len(r.sets[0]) {
-			t.Fatalf("%d of %d keys are kept", kept, len(last))
-		}
-		r.clear()
-		for key := range last {
-			if _, known := r.get(r.fingerprint([]byte(key))); known {
-				t.Fatalf("%s is known after the cache was cleared", key)
-			}
-		}
-	})
-}
 
 // A failed transaction must not leave values in the cache of recent writes.
 func TestApplyThatFailsLeavesNoTrace(t *testing.T) {

@@ -11,16 +11,12 @@ import (
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/shrink"
 )
 
 const (
-	// reclaimBytes and reclaimShare define when it is worth reclaiming space: when
-	// more than reclaimBytes have been deleted, and more than 1/reclaimShare of all
-	// tables. For example, a node gives away a quarter of its data when a cluster
-	// grows from three nodes to four, and a sixteenth when it grows from fifteen to
-	// sixteen.
-	reclaimBytes = 32 << 20
-	reclaimShare = 16
 	// paddingBytesPerSecond is the rate at which writeOut fills memtables.
 	paddingBytesPerSecond = 8 << 20
 	// maxDoublings limits the delay between attempts to reclaim space, to somewhat
@@ -40,11 +36,7 @@ func (s *Store) worthReclaiming() bool {
 	for _, level := range s.db.Levels() {
 		tables += level.Size
 	}
-	return aLot(s.deletedBytes, tables)
-}
-
-func aLot(deleted, tables int64) bool {
-	return deleted >= reclaimBytes && deleted > tables/reclaimShare
+	return shrink.WorthReclaiming(s.deletedBytes, tables)
 }
 
 // reclaimDelay returns how long to wait after the last deletion before reclaiming
@@ -188,7 +180,7 @@ func (s *Store) republish() {
 // key repeatedly. Badger begins the next memtable with the write after the one that
 // has filled it. That write is a deletion, so no padding stays in the new file.
 func (s *Store) writeOut(ctx context.Context) error {
-	key, padding := ownKey('p'), make([]byte, inlineLimit-1)
+	key, padding := layout.OwnKey('p'), make([]byte, inlineLimit-1)
 	version, memtable := s.db.MaxVersion(), s.newestMemtable()
 	for written := int64(0); written <= s.opts.MemTableBytes && s.newestMemtable() == memtable; written += inlineLimit {
 		if err := s.paddingLimit.WaitN(ctx, inlineLimit); err != nil {

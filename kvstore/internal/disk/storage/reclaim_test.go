@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 func diskUsage(t testing.TB, dir string) (size int64) {
@@ -111,10 +112,10 @@ func TestSpaceComesBackFromFewTables(t *testing.T) {
 // Badger, and returns their number. Long keys make that faster.
 func fillTables(t *testing.T, s *Store, partition uint32, mib int) int {
 	t.Helper()
-	value, tail, n := strings.Repeat("v", largeValue-1), strings.Repeat("k", 6*largeValue), 0
+	value, tail, n := strings.Repeat("v", layout.LargeValue-1), strings.Repeat("k", 6*layout.LargeValue), 0
 	for range 4 * mib { // a transaction has a maximum number of writes
 		var writes []Write
-		for range (1 << 18) / (8 * largeValue) {
+		for range (1 << 18) / (8 * layout.LargeValue) {
 			n++
 			writes = append(writes, set(uint64(n), fmt.Sprintf("%06d%s", n, tail), value))
 		}
@@ -188,25 +189,6 @@ func TestReclaimingBacksOff(t *testing.T) {
 	for fruitless, want := range map[int]time.Duration{0: time.Second, 1: 2 * time.Second, 6: 64 * time.Second, 70: 64 * time.Second} {
 		if got := s.reclaimDelay(fruitless); got != want {
 			t.Errorf("after %d attempts: %v, want %v", fruitless, got, want)
-		}
-	}
-}
-
-func TestWorthReclaiming(t *testing.T) {
-	const mib = 1 << 20
-	for _, tc := range []struct {
-		deleted, tables int64
-		want            bool
-	}{
-		{0, 0, false},
-		{31 * mib, 40 * mib, false},
-		{32 * mib, 40 * mib, true},
-		{40 * mib, 160 * mib, true}, // a node that gives away a quarter of its data
-		{40 * mib, 1024 * mib, false},
-		{65 * mib, 1024 * mib, true},
-	} {
-		if got := aLot(tc.deleted, tc.tables); got != tc.want {
-			t.Errorf("%d MiB of %d: %t", tc.deleted/mib, tc.tables/mib, got)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"maps"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // Drop deletes the data of a partition, and its unfinished load. The data become
@@ -35,25 +37,25 @@ func (s *Store) replace(partition uint32, c *Checkpoint, l *load) error {
 	}
 	err := s.update(func(txn *badger.Txn) error {
 		for _, g := range garbage {
-			if err := txn.Set(g.mark(), nil); err != nil {
+			if err := txn.Set(g.Mark(), nil); err != nil {
 				return err
 			}
 		}
 		if damaged {
-			if err := txn.Delete(damageKey(partition)); err != nil {
+			if err := txn.Delete(layout.DamageKey(partition)); err != nil {
 				return err
 			}
 		}
 		if c == nil {
-			return txn.Delete(checkpointKey(partition))
+			return txn.Delete(layout.CheckpointKey(partition))
 		}
-		if err := txn.Delete(generation{partition, c.Generation}.mark()); err != nil {
+		if err := txn.Delete(layout.Generation{Partition: partition, Number: c.Generation}.Mark()); err != nil {
 			return err
 		}
-		if err := txn.Delete(loadKey(partition)); err != nil {
+		if err := txn.Delete(layout.LoadKey(partition)); err != nil {
 			return err
 		}
-		return txn.Set(checkpointKey(partition), c.encode())
+		return txn.Set(layout.CheckpointKey(partition), c.encode())
 	})
 	if err != nil {
 		return s.fail("switch generations", err)
@@ -65,8 +67,8 @@ func (s *Store) replace(partition uint32, c *Checkpoint, l *load) error {
 		s.checkpoints[partition] = *c
 	}
 	delete(s.damaged, partition)
-	maps.DeleteFunc(s.tallies, func(g generation, _ tally) bool {
-		return g.partition == partition && (c == nil || g.number != c.Generation)
+	maps.DeleteFunc(s.tallies, func(g layout.Generation, _ tally) bool {
+		return g.Partition == partition && (c == nil || g.Number != c.Generation)
 	})
 	if l != nil && s.loads[partition] == l {
 		delete(s.loads, partition)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // origin returns the origin of the loads in these tests.
@@ -143,7 +144,7 @@ func TestALoadNeedsOneFileForLargeValues(t *testing.T) {
 	}
 	defer l.Abort()
 	for i := range 5 {
-		items := []Item{{fmt.Append(nil, i), Value{Data: make([]byte, largeValue), Epoch: 1, LSN: 1}}}
+		items := []Item{{Key: fmt.Append(nil, i), Value: Value{Data: make([]byte, layout.LargeValue), Epoch: 1, LSN: 1}}}
 		if err := errors.Join(l.Add(items), l.Flush()); err != nil {
 			t.Fatal(err)
 		}
@@ -156,7 +157,7 @@ func TestALoadNeedsOneFileForLargeValues(t *testing.T) {
 
 func TestOneLoadPerPartition(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir()})
-	one := []Item{{[]byte("a"), Value{Data: []byte("x"), Epoch: 1, LSN: 1}}}
+	one := []Item{{Key: []byte("a"), Value: Value{Data: []byte("x"), Epoch: 1, LSN: 1}}}
 	l, err := s.Load(1, Origin{Pin: "first"})
 	if err != nil {
 		t.Fatal(err)
@@ -213,7 +214,7 @@ func TestCopiesWithAWrongDigestAreRefused(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Add([]Item{{[]byte("a"), Value{Data: []byte("x"), Epoch: 1, LSN: 1}}}); err != nil {
+	if err := l.Add([]Item{{Key: []byte("a"), Value: Value{Data: []byte("x"), Epoch: 1, LSN: 1}}}); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.Commit(); !errors.Is(err, ErrCorrupt) {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 const (
@@ -120,8 +122,8 @@ const leastRead = 1 << 10
 
 // readCost returns about how many bytes were read for an item.
 func readCost(i Item) int {
-	n := len(i.Key) + storedSize(len(i.Data))
-	if len(i.Data) >= largeValue {
+	n := len(i.Key) + layout.StoredSize(len(i.Data))
+	if len(i.Data) >= layout.LargeValue {
 		n += max(len(i.Key)+len(i.Data), leastRead)
 	}
 	return n

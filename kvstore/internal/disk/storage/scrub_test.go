@@ -6,9 +6,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // spoil changes a byte of a value in Badger's files.
@@ -18,7 +19,7 @@ func spoil(t *testing.T, s *Store, partition uint32, key string) {
 	if !ok {
 		t.Fatalf("there are no data of partition %d", partition)
 	}
-	at := generation{partition, c.Generation}.key([]byte(key))
+	at := layout.Generation{Partition: partition, Number: c.Generation}.Key([]byte(key))
 	err := s.db.Update(func(txn *badger.Txn) error {
 		item, err := txn.Get(at)
 		if err != nil {
@@ -95,7 +96,7 @@ func TestScrubFindsDamageInUnreadData(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Add([]Item{{[]byte("a"), Value{Data: []byte("value"), Epoch: 1, LSN: 1}}}); err != nil {
+	if err := l.Add([]Item{{Key: []byte("a"), Value: Value{Data: []byte("value"), Epoch: 1, LSN: 1}}}); err != nil {
 		t.Fatal(err)
 	}
 	wantDamaged(t, s, 1, 2)
@@ -157,12 +158,12 @@ func TestDamagedValuesAreWrittenOver(t *testing.T) {
 	mustApply(t, s, batch(1, set(1, "a", "1"), set(1, "b", "1"), set(1, "c", "1")))
 	c, _ := s.Checkpoint(1)
 	for _, key := range []string{"a", "b"} {
-		at := generation{1, c.Generation}.key([]byte(key))
+		at := layout.Generation{Partition: 1, Number: c.Generation}.Key([]byte(key))
 		if err := s.db.Update(func(txn *badger.Txn) error { return txn.Set(at, []byte("not a value")) }); err != nil {
 			t.Fatal(err)
 		}
 	}
-	s.recent.clear() // otherwise recent values are not read from Badger before they are overwritten
+	s.recent.Clear() // otherwise recent values are not read from Badger before they are overwritten
 	mustApply(t, s, batch(1, set(2, "a", "2"), del(2, "b")))
 	wantDamaged(t, s, 1)
 	wantValue(t, s, 1, "a", "2")

@@ -9,34 +9,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/shrink"
 )
-
-func TestTablesShrinkInAPause(t *testing.T) {
-	const never = 0
-	for name, tc := range map[string]struct {
-		live, dead, growth int64 // MiB; growth is added to dead at each sample
-		want               time.Duration
-	}{
-		"all is deleted":               {0, 100, 0, shortPause},
-		"all was overwritten":          {100, 100, 0, longPause},
-		"a few writes go on":           {1000, 1000, 1, longPause},
-		"many writes go on":            {100, 100, 10, never},
-		"a small gain":                 {0, 7, 0, never},
-		"a small part of a huge store": {100_000, 10_000, 0, never},
-	} {
-		var p pause
-		got, began := time.Duration(never), time.Now()
-		for passed := time.Duration(0); passed <= 2*longPause && got == never; passed += spaceInterval {
-			if p = p.observe(began.Add(passed), tableSpace{live: tc.live << 20, dead: tc.dead << 20}, 0); p.worthShrinking(began.Add(passed)) {
-				got = passed
-			}
-			tc.dead += tc.growth
-		}
-		if got != tc.want {
-			t.Errorf("%s: after %v, want %v", name, got, tc.want)
-		}
-	}
-}
 
 // The store is reopened after the deletions, so it can know of them only from its tables.
 func TestSpaceOfDeletedKeysComesBack(t *testing.T) {
@@ -58,15 +32,15 @@ func TestSpaceOfDeletedKeysComesBack(t *testing.T) {
 	s = mustOpen(t, opts)
 	s.paddingLimit.SetLimit(1 << 30)
 
-	var shrink shrinker
+	var rewrites shrink.Schedule
 	now, tables := time.Now(), s.tableSpace()
 	snapshot, err := s.ReadSnapshot(1)
 	check(t, err)
-	if shrink.due(s, now, tables) || shrink.due(s, now.Add(longPause), tables) {
+	if rewrites.Due(s.shrinkState(now, tables)) || rewrites.Due(s.shrinkState(now.Add(shrink.LongPause), tables)) {
 		t.Error("a rewrite is due under an open snapshot")
 	}
 	snapshot.Close()
-	eventually(t, "a rewrite is due", func() bool { return shrink.due(s, now.Add(shortPause), tables) })
+	eventually(t, "a rewrite is due", func() bool { return rewrites.Due(s.shrinkState(now.Add(shrink.ShortPause), tables)) })
 	check(t, s.shrinkTables(t.Context()))
 	eventually(t, "the tables and the memtable are small", func() bool {
 		files, _ := filepath.Glob(filepath.Join(opts.Dir, "*")) // the pattern is valid
@@ -85,9 +59,9 @@ func TestScansOverDeletedKeysCauseARewrite(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir(), Free: func(string) (uint64, error) { return 1 << 40, nil }})
 	mustApply(t, s, batch(1, set(1, "a", "1"), set(2, "b", "2")))
 	mustApply(t, s, batch(1, del(3, "b")))
-	var shrink shrinker
-	s.passed.Store(passCost * leastEntries)
-	if shrink.due(s, time.Now(), s.tableSpace()) {
+	var rewrites shrink.Schedule
+	s.passed.Store(shrink.Tables{}.RewriteCost())
+	if rewrites.Due(s.shrinkState(time.Now(), s.tableSpace())) {
 		t.Error("a rewrite is due too early")
 	}
 	it, err := s.Iterate(1, nil, []byte("c"), true)
@@ -96,5 +70,5 @@ func TestScansOverDeletedKeysCauseARewrite(t *testing.T) {
 	if it.Close(); err != nil || string(e.Key) != "b" || !e.Deleted {
 		t.Errorf("the last key is %+v, %v", e, err)
 	}
-	eventually(t, "a rewrite is due", func() bool { return shrink.due(s, time.Now(), s.tableSpace()) })
+	eventually(t, "a rewrite is due", func() bool { return rewrites.Due(s.shrinkState(time.Now(), s.tableSpace())) })
 }

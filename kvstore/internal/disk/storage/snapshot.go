@@ -9,24 +9,30 @@ import (
 	"runtime/debug"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/chunk"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // Item is a key and its value.
-type Item struct {
-	Key []byte
-	Value
-}
+type Item = layout.Item
+
+// ErrChunk is returned by [DecodeChunk] if the bytes are not a valid chunk.
+var ErrChunk = chunk.ErrInvalid
+
+// DecodeChunk returns the items of a result of [Snapshot.Next]. Their keys and values point into b.
+func DecodeChunk(b []byte) ([]Item, error) { return chunk.Decode(b) }
 
 // Snapshot reads all items of a partition at one point in time. Only one goroutine
 // may use it. Badger keeps the data of an open Snapshot, so it should not stay open
 // for hours.
 type Snapshot struct {
 	store      *Store
-	generation generation
+	generation layout.Generation
 	checkpoint Checkpoint
 	txn        *badger.Txn
 	it         *badger.Iterator
-	hasher
+	hasher     layout.Hasher
 	// progress is the position after the last chunk, and before the position ahead
 	// of that chunk.
 	progress
@@ -73,8 +79,8 @@ func (s *Snapshot) take(partition uint32) (err error) {
 	era := s.store.guard.Era()
 	s.txn = s.store.db.NewTransaction(false)
 	s.checkpoint, err = readCheckpoint(s.txn, partition)
-	s.generation = generation{partition, s.checkpoint.Generation}
-	s.it = s.txn.NewIterator(badger.IteratorOptions{Prefix: s.generation.appendPrefix(nil)})
+	s.generation = layout.Generation{Partition: partition, Number: s.checkpoint.Generation}
+	s.it = s.txn.NewIterator(badger.IteratorOptions{Prefix: s.generation.AppendPrefix(nil)})
 	if err = cmp.Or(s.store.guard.Check(era), err); err != nil {
 		s.it.Close()
 		s.txn.Discard()
@@ -107,7 +113,7 @@ func (s *Snapshot) After(key []byte) {
 		s.it.Rewind()
 		return
 	}
-	at := s.generation.key(key)
+	at := s.generation.Key(key)
 	if s.it.Seek(at); s.it.Valid() && bytes.Equal(s.it.Item().Key(), at) {
 		s.it.Next()
 	}
@@ -121,47 +127,47 @@ func (s *Snapshot) After(key []byte) {
 // the checkpoint, and otherwise [ErrCorrupt]. It cannot check that if the caller
 // has used [Snapshot.After] to skip items or to repeat more than the last chunk.
 // Then the receiver of the items has to compare them.
-func (s *Snapshot) Next(dst []byte, maxBytes int) (chunk []byte, err error) {
+func (s *Snapshot) Next(dst []byte, maxBytes int) (_ []byte, err error) {
 	if s.err != nil {
 		return dst, s.err
 	}
 	defer func() { s.err = s.store.notice(s.generation, err) }()
 	defer recovered(&err, debug.SetPanicOnFault(true))
 	s.before = progress{s.sum, bytes.Clone(s.last), s.partial}
-	w := beginChunk(dst)
-	err = s.each(func(key []byte, b stored) (bool, error) {
-		if w.count > 0 && len(w.buf)-w.start+len(key)+b.size() > maxBytes {
+	w := chunk.Begin(dst)
+	err = s.each(func(key []byte, b layout.Stored) (bool, error) {
+		if w.Count() > 0 && w.Size()+len(key)+b.Size() > maxBytes {
 			return false, nil
 		}
 		v, err := s.store.read(s.generation, key, b)
 		if err != nil {
 			return false, err
 		}
-		w.add(key, v)
+		w.Add(key, v)
 		s.last = append(s.last[:0], key...)
 		return true, nil
 	})
 	if err != nil {
 		return dst, err
 	}
-	if w.count == 0 {
+	if w.Count() == 0 {
 		return dst, s.end()
 	}
-	return w.end(), nil
+	return w.End(), nil
 }
 
 // each calls f for the next items, until f returns false or an error. It adds the
 // items before that to the sum.
-func (s *Snapshot) each(f func(key []byte, b stored) (bool, error)) error {
+func (s *Snapshot) each(f func(key []byte, b layout.Stored) (bool, error)) error {
 	for more := true; s.it.Valid(); s.it.Next() {
 		item := s.it.Item()
-		key := item.Key()[itemPrefix:]
+		key := item.Key()[layout.ItemPrefix:]
 		err := item.Value(func(b []byte) (err error) {
-			if err := stored(b).check(); err != nil {
-				return fmt.Errorf("key %q of partition %d: %w", key, s.generation.partition, err)
+			if err := layout.Stored(b).Check(); err != nil {
+				return fmt.Errorf("key %q of partition %d: %w", key, s.generation.Partition, err)
 			}
 			if more, err = f(key, b); more && err == nil {
-				s.sum.add(s.hash(b, key))
+				s.sum.add(s.hasher.Hash(b, key))
 			}
 			return err
 		})

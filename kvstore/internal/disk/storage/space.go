@@ -10,55 +10,47 @@ import (
 	"github.com/dgraph-io/badger/v4"
 	"github.com/dgraph-io/badger/v4/y"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/shrink"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
-)
-
-const (
-	// With less free disk space than scarceBytes, the store frees unused space earlier.
-	// With less than tightBytes, it frees nearly all of it.
-	scarceBytes = 1 << 30
-	tightBytes  = 512 << 20
-	// spaceInterval is how often the store looks for space that it should free.
-	spaceInterval = 5 * time.Second
-	// slackBytes is an amount of space that does not count in a comparison.
-	slackBytes = 64 << 20
 )
 
 // pressure returns how urgently disk space is needed.
 func (s *Store) pressure() valuelog.Pressure {
 	switch free, _ := s.Free(); {
-	case free < tightBytes:
+	case free < shrink.TightBytes:
 		return valuelog.Tight
-	case free < scarceBytes:
+	case free < shrink.ScarceBytes:
 		return valuelog.Scarce
 	default:
 		return valuelog.Ample
 	}
 }
 
-// tableSpace estimates how Badger's tables use their bytes.
-type tableSpace struct {
-	// live are the bytes of current items. dead are those of replaced and deleted ones.
-	live, dead int64
-	// levelZero is the size of level zero, and next that of the first level below it that
-	// has tables.
-	levelZero, next int64
-	// entries counts the versions of all keys.
-	entries uint64
-}
-
-func (s *Store) tableSpace() (t tableSpace) {
-	var entries, items uint64
+// tableSpace estimates the dead bytes from the share of entries that are no current item.
+func (s *Store) tableSpace() shrink.Tables {
+	var t shrink.Tables
 	var size int64
-	next := 0
+	nextLevel := 0
 	for _, table := range s.db.Tables() { // sorted by level
-		entries, size = entries+uint64(table.KeyCount), size+int64(table.OnDiskSize)
+		t.Entries += uint64(table.KeyCount)
+		size += int64(table.OnDiskSize)
 		if table.Level == 0 {
-			t.levelZero += int64(table.OnDiskSize)
-		} else if next == 0 || next == table.Level {
-			next, t.next = table.Level, t.next+int64(table.OnDiskSize)
+			t.LevelZero += int64(table.OnDiskSize)
+		} else if nextLevel == 0 || nextLevel == table.Level {
+			nextLevel = table.Level
+			t.NextLevel += int64(table.OnDiskSize)
 		}
 	}
+	if items := s.itemCount(); items < t.Entries {
+		t.Dead = int64(float64(size) * float64(t.Entries-items) / float64(t.Entries))
+	}
+	t.Live = size - t.Dead
+	return t
+}
+
+// itemCount returns the number of items that the store will have after its unfinished loads.
+func (s *Store) itemCount() (items uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range s.checkpoints {
@@ -67,27 +59,23 @@ func (s *Store) tableSpace() (t tableSpace) {
 	for _, l := range s.loads {
 		items += l.origin.Sum.Count
 	}
-	if items < entries {
-		t.dead = int64(float64(size) * float64(entries-items) / float64(entries))
-	}
-	t.live, t.entries = size-t.dead, entries
-	return t
+	return items
 }
 
-// lasting returns the dead bytes that the next compaction of level zero will not free.
-func (t tableSpace) lasting() int64 { return max(0, t.dead-t.levelZero) }
-
-// fits reports whether the free disk space is enough to rewrite all tables.
-func (t tableSpace) fits(free uint64) bool {
-	return free >= uint64(min(t.levelZero+t.next, t.live)+slackBytes)
-}
-
-// mustShrink reports whether to rewrite all tables even while writes go on.
-func (t tableSpace) mustShrink(free uint64) bool {
-	if free < tightBytes {
-		return aLot(t.dead, t.live+t.dead)
+// shrinkState returns the facts that decide whether to rewrite the tables.
+func (s *Store) shrinkState(now time.Time, tables shrink.Tables) shrink.State {
+	s.mu.Lock()
+	opened := s.opened
+	s.mu.Unlock()
+	free, _ := s.Free() // after an error, no rewrite fits
+	return shrink.State{
+		Now:        now,
+		Tables:     tables,
+		Free:       free,
+		Passed:     s.passed.Load(),
+		Opened:     opened,
+		ShownSince: s.shownSince,
 	}
-	return t.lasting() > t.live+2*slackBytes
 }
 
 // Sizes estimates the bytes of the current data, and those that tables and large values take on
@@ -100,7 +88,7 @@ func (s *Store) Sizes() (live, taken int64) {
 	default:
 		used = size // only the census knows
 	}
-	return tables.live + used, tables.live + tables.dead + size
+	return tables.Live + used, tables.Size() + size
 }
 
 // SnapshotsAreCostly reports whether more space holds overwritten data, which open
@@ -108,8 +96,8 @@ func (s *Store) Sizes() (live, taken int64) {
 func (s *Store) SnapshotsAreCostly() bool {
 	tables := s.tableSpace()
 	_, used := s.values.Sizes()
-	kept := s.values.UnusedBytes() + tables.lasting()
-	return kept > used+tables.live+slackBytes || kept > 0 && s.pressure() == valuelog.Tight
+	kept := s.values.UnusedBytes() + tables.Lasting()
+	return kept > used+tables.Live+shrink.SlackBytes || kept > 0 && s.pressure() == valuelog.Tight
 }
 
 // shrinkTables frees the space of deleted and replaced keys, by rewriting all tables.
@@ -136,8 +124,8 @@ func (s *Store) touch(key []byte) (err error) {
 	}
 	s.writeLock <- struct{}{}
 	defer func() { <-s.writeLock }()
-	g, _ := parseGeneration(key)
-	if c, ok := s.Checkpoint(g.partition); !ok || c.Generation != g.number {
+	g, _ := layout.ParseGeneration(key)
+	if c, ok := s.Checkpoint(g.Partition); !ok || c.Generation != g.Number {
 		return nil // writeLock does not cover other keys
 	}
 	defer recovered(&err, debug.SetPanicOnFault(true))

@@ -1,5 +1,5 @@
-// Package storage keeps the committed data of a node's partitions in Badger. It is
-// the only package that imports Badger.
+// Package storage keeps the committed data of a node's partitions in Badger. Only
+// this package and those below it import Badger.
 //
 // The store receives only committed operations, so it never has to undo any. It
 // writes them in large transactions, together with the partition's [Checkpoint]. So
@@ -17,6 +17,10 @@
 // end. A background goroutine verifies all data in this way, at a low rate.
 // [Store.Damaged] reports damaged partitions. The other partitions are not
 // affected.
+//
+// The packages below have the parts that need no open store: layout has the keys and values
+// in Badger, chunk the format of snapshots, recent a cache for writes, and shrink the rules
+// for rewriting tables. guard checks compactions, and protocol0 converts old data.
 package storage
 
 import (
@@ -36,6 +40,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/guard"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/recent"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 )
 
@@ -53,7 +59,7 @@ var (
 	ErrNotFound = errors.New("storage: not found")
 	// ErrCorrupt is returned when data on disk are damaged. The partition must be
 	// copied from another replica.
-	ErrCorrupt = errors.New("storage: corrupt")
+	ErrCorrupt = layout.ErrCorrupt
 	// ErrNoSpace is returned when free space is below [Options.ReserveBytes].
 	// Nothing was written, and the call may be repeated.
 	ErrNoSpace = errors.New("storage: free disk space is below the reserve")
@@ -74,6 +80,10 @@ const (
 	defaultReserveBytes     = 128 << 20
 	defaultCollectPerSecond = 20_000
 	defaultReclaimDelay     = 20 * time.Second
+
+	// recentSets is the size of the cache of recent writes, which then takes 10 MiB and
+	// holds 262,144 keys.
+	recentSets = 1 << 16
 
 	defaultScrubBytesPerSecond = 4 << 20
 	defaultScrubEvery          = 24 * time.Hour
@@ -191,17 +201,18 @@ type Store struct {
 	// writeLock is a lock for changes to checkpoints, which is held during commits. A
 	// goroutine holds it while its token is in the channel. Reads do not need it.
 	writeLock chan struct{}
-	recent    *recent
+	// recent describes the items of recently written keys. Its user holds writeLock.
+	recent *recent.Cache[current]
 
 	mu             sync.Mutex
 	failed         error
 	closing        bool
 	checkpoints    map[uint32]Checkpoint
 	nextGeneration uint64
-	garbage        []generation
+	garbage        []layout.Generation
 	damaged        map[uint32]damage
 	// tallies have the usage of the generations that are current or being loaded.
-	tallies map[generation]tally
+	tallies map[layout.Generation]tally
 	// loads are the unfinished loads, by partition.
 	loads map[uint32]*load
 	// readers has each open Snapshot and ReadSnapshot. opened counts all that were
@@ -233,7 +244,7 @@ type Store struct {
 	deleted, reclaims atomic.Uint64
 	// unreclaimed are the deleted generations that may still take space, and
 	// deletedBytes is about how much they take. Only the collector uses them.
-	unreclaimed  []generation
+	unreclaimed  []layout.Generation
 	deletedBytes int64
 	flattening   sync.WaitGroup
 	// passed counts the deleted keys that iterators have returned since the tables were rewritten.
@@ -300,10 +311,10 @@ func Open(opts Options) (_ *Store, err error) {
 		values:    values,
 		writer:    values.NewWriter(),
 		writeLock: make(chan struct{}, 1),
-		recent:    newRecent(recentSets),
+		recent:    recent.New[current](recentSets),
 		damaged:   make(map[uint32]damage),
 		loads:     make(map[uint32]*load),
-		tallies:   make(map[generation]tally),
+		tallies:   make(map[layout.Generation]tally),
 
 		readers: make(map[any]reader),
 		counted: make(chan struct{}),

@@ -17,6 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -78,12 +79,12 @@ func wantValue(t testing.TB, s *Store, partition uint32, key, want string) {
 
 func TestHeadReadsNoLargeValue(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir()})
-	for i, size := range []int{0, largeValue - 1, largeValue, 100_000} {
+	for i, size := range []int{0, layout.LargeValue - 1, layout.LargeValue, 100_000} {
 		w := set(uint64(i+1), "key", strings.Repeat("v", size))
 		w.Op.Expires = 7
 		mustApply(t, s, batch(0, w))
 		v, got, err := s.Head(0, []byte("key"))
-		if err != nil || got != size || v.LSN != w.LSN || v.Expires != 7 || (v.Data == nil) != (size >= largeValue) || v.Data != nil && !bytes.Equal(v.Data, w.Op.Value) {
+		if err != nil || got != size || v.LSN != w.LSN || v.Expires != 7 || (v.Data == nil) != (size >= layout.LargeValue) || v.Data != nil && !bytes.Equal(v.Data, w.Op.Value) {
 			t.Errorf("a value of %d bytes: %+v, %d, %v", size, v, got, err)
 		}
 	}
@@ -195,7 +196,7 @@ func TestLargestValuesAndKeys(t *testing.T) {
 	s := mustOpen(t, opts)
 	key := string(bytes.Repeat([]byte{0xff}, 4<<10))
 	large := string(bytes.Repeat([]byte("large"), 1<<18))[:1<<20-1]
-	edge := large[:largeValue-1]
+	edge := large[:layout.LargeValue-1]
 	mustApply(t, s, batch(1, set(1, key, large), set(2, "edge", edge), set(3, "beyond", large[:len(edge)+1]), set(4, "shrinks", large), set(5, "goes", large)))
 	mustApply(t, s, batch(1, set(6, "shrinks", "small"), del(7, "goes")))
 	for range 2 {
@@ -354,7 +355,7 @@ func TestNoSpace(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Add([]Item{{[]byte("k"), Value{}}}); !errors.Is(err, ErrNoSpace) {
+	if err := l.Add([]Item{{Key: []byte("k"), Value: Value{}}}); !errors.Is(err, ErrNoSpace) {
 		t.Errorf("Add = %v, want ErrNoSpace", err)
 	}
 	l.Abort()

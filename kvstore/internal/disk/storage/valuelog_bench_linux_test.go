@@ -19,6 +19,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
@@ -42,8 +43,8 @@ func BenchmarkValueLog(b *testing.B) {
 			run("store", func(b *testing.B, dir string) contender {
 				return ownLog{mustOpen(b, Options{Dir: dir, ScrubBytesPerSecond: -1})}
 			})
-			run("vlog", func(b *testing.B, dir string) contender { return openBare(b, dir, largeValue, false) })
-			run("vlog-compacted", func(b *testing.B, dir string) contender { return openBare(b, dir, largeValue, true) })
+			run("vlog", func(b *testing.B, dir string) contender { return openBare(b, dir, layout.LargeValue, false) })
+			run("vlog-compacted", func(b *testing.B, dir string) contender { return openBare(b, dir, layout.LargeValue, true) })
 			run("tables", func(b *testing.B, dir string) contender { return openBare(b, dir, inlineLimit, false) })
 		}
 	}

@@ -14,6 +14,8 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/shrink"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 )
 
@@ -77,7 +79,7 @@ func (s *Store) collectValues(ctx context.Context) {
 		case err != nil && ctx.Err() == nil:
 			s.opts.Logger.Warn("cannot free the space of large values; retrying later", "error", err)
 		}
-		unused, retry := s.unused, time.After(spaceInterval)
+		unused, retry := s.unused, time.After(shrink.Interval)
 		if err != nil {
 			unused, retry = nil, time.After(moveRetry)
 		}
@@ -186,8 +188,8 @@ func (s *Store) move(records []valuelog.Record) (took time.Duration, err error) 
 
 func (p *packer) move(r *valuelog.Record) error {
 	// The collector may delete the items of other generations at any time.
-	g, _ := parseGeneration(r.Key)
-	if c, ok := p.store.Checkpoint(g.partition); !ok || c.Generation != g.number {
+	g, _ := layout.ParseGeneration(r.Key)
+	if c, ok := p.store.Checkpoint(g.Partition); !ok || c.Generation != g.Number {
 		return nil
 	}
 	item, err := p.txn.Get(r.Key)
@@ -201,7 +203,7 @@ func (p *packer) move(r *valuelog.Record) error {
 	if err != nil {
 		return err
 	}
-	if !stored(b).intact() || stored(b).location() != r.At {
+	if !layout.Stored(b).Intact() || layout.Stored(b).Location() != r.At {
 		return nil
 	}
 	p.uncommitted = true
@@ -210,7 +212,7 @@ func (p *packer) move(r *valuelog.Record) error {
 		return p.store.valueError(err)
 	}
 	p.added, p.replaced = append(p.added, at), append(p.replaced, r.At)
-	b = appendLocation(b[:valueHeader], at)
-	p.store.recent.put(p.store.recent.fingerprint(r.Key), p.describe(b, r.Key[itemPrefix:]))
+	b = layout.AppendLocation(b[:layout.ValueHeader], at)
+	p.store.recent.Put(p.store.recent.Fingerprint(r.Key), describe(&p.hasher, b, r.Key[layout.ItemPrefix:]))
 	return p.txn.Set(bytes.Clone(r.Key), b)
 }

@@ -2,12 +2,14 @@ package storage
 
 import (
 	"errors"
+	"fmt"
 	"runtime/debug"
 	"sync/atomic"
 
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/guard"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 )
 
@@ -84,6 +86,9 @@ func (s *Store) generations() map[uint32]uint64 {
 	return live
 }
 
+// Value is the value of a key, with its version and expiry.
+type Value = layout.Value
+
 // Get returns the value of key after the last applied transaction. It returns
 // [ErrNotFound] if the key does not exist, and [ErrCorrupt] if its value is
 // damaged or may have been lost. It waits for writes only while Badger's tables are
@@ -124,7 +129,7 @@ func (s *Store) lookUp(partition uint32, key []byte, readLarge bool) (Value, int
 		if incomplete != nil && errors.Is(err, ErrNotFound) {
 			return Value{}, 0, incomplete
 		}
-		return value, size, s.notice(generation{partition, v.generations[partition]}, err)
+		return value, size, s.notice(layout.Generation{Partition: partition, Number: v.generations[partition]}, err)
 	}
 }
 
@@ -133,9 +138,9 @@ func (s *Store) get(v *view, partition uint32, key []byte, readLarge bool) (_ Va
 	if !ok {
 		return Value{}, 0, ErrNotFound
 	}
-	g := generation{partition, number}
+	g := layout.Generation{Partition: partition, Number: number}
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	item, err := v.txn.Get(g.key(key))
+	item, err := v.txn.Get(g.Key(key))
 	if err != nil {
 		return Value{}, 0, translate(err)
 	}
@@ -143,12 +148,44 @@ func (s *Store) get(v *view, partition uint32, key []byte, readLarge bool) (_ Va
 	if err != nil {
 		return Value{}, 0, err
 	}
-	if !readLarge && stored(b).intact() {
+	if !readLarge && layout.Stored(b).Intact() {
 		// Only a large value has a location. If its size is impossible, read reports the damage.
-		if size = stored(b).location().ValueBytes(len(item.Key())); size >= largeValue {
-			return stored(b).withoutData(), size, nil
+		if size = layout.Stored(b).Location().ValueBytes(len(item.Key())); size >= layout.LargeValue {
+			return layout.Stored(b).WithoutData(), size, nil
 		}
 	}
-	value, err := s.read(g, item.Key()[itemPrefix:], b)
+	value, err := s.read(g, item.Key()[layout.ItemPrefix:], b)
 	return value, len(value.Data), err
+}
+
+// read returns the verified value of key in generation g, whose stored form is b. The
+// data of a small value point into b. The error wraps [valuelog.ErrRemoved] if the
+// value was moved after the caller had read b.
+func (s *Store) read(g layout.Generation, key []byte, b layout.Stored) (Value, error) {
+	if err := b.Check(); err != nil {
+		return Value{}, fmt.Errorf("key %q of partition %d: %w", key, g.Partition, err)
+	}
+	v := b.WithoutData()
+	v.Data = b[layout.ValueHeader:len(b):len(b)]
+	if b[0] == layout.FormatLarge {
+		data, err := s.values.Read(g.Key(key), b.Location())
+		if err != nil {
+			return Value{}, fmt.Errorf("%w: key %q of partition %d: %w", ErrCorrupt, key, g.Partition, err)
+		}
+		v.Data = data
+	}
+	if layout.ValueCRC(g.Partition, key, v) != b.CRC() {
+		return Value{}, mismatch(g, key)
+	}
+	return v, nil
+}
+
+// readItem returns the verified value of an item of generation g. The caller owns
+// the data.
+func (s *Store) readItem(item *badger.Item, g layout.Generation) (Value, error) {
+	b, err := item.ValueCopy(nil)
+	if err != nil {
+		return Value{}, err
+	}
+	return s.read(g, item.Key()[layout.ItemPrefix:], b)
 }

@@ -1,10 +1,13 @@
-package storage
+// Package chunk encodes the items of a snapshot for the way to another replica.
+package chunk
 
 import (
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 // A chunk is the format in which items of a snapshot are sent between replicas:
@@ -21,31 +24,35 @@ const (
 	itemHeader   = 2 + 4 + 8 + 8 + 8
 )
 
-// ErrChunk is returned by [DecodeChunk] if the bytes are not a valid chunk.
-var ErrChunk = errors.New("storage: not an intact chunk")
+// ErrInvalid is returned by [Decode] if the bytes are not a valid chunk.
+var ErrInvalid = errors.New("storage: not an intact chunk")
 
-// AppendChunk appends the items to dst, encoded as a chunk. Keys must be shorter
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Append appends the items to dst, encoded as a chunk. Keys must be shorter
 // than 64 KiB.
-func AppendChunk(dst []byte, items []Item) []byte {
-	w := beginChunk(dst)
+func Append(dst []byte, items []layout.Item) []byte {
+	w := Begin(dst)
 	for i := range items {
-		w.add(items[i].Key, items[i].Value)
+		w.Add(items[i].Key, items[i].Value)
 	}
-	return w.end()
+	return w.End()
 }
 
-// chunkWriter appends a chunk to buf, item by item.
-type chunkWriter struct {
+// Writer appends a chunk to buf, item by item.
+type Writer struct {
 	buf   []byte
 	start int // the offset of the chunk in buf
 	count uint32
 }
 
-func beginChunk(dst []byte) chunkWriter {
-	return chunkWriter{start: len(dst), buf: append(dst, chunkVersion, 0, 0, 0, 0)}
+// Begin starts a chunk at the end of dst.
+func Begin(dst []byte) Writer {
+	return Writer{start: len(dst), buf: append(dst, chunkVersion, 0, 0, 0, 0)}
 }
 
-func (w *chunkWriter) add(key []byte, v Value) {
+// Add appends an item.
+func (w *Writer) Add(key []byte, v layout.Value) {
 	b := binary.LittleEndian.AppendUint16(w.buf, uint16(len(key)))
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(v.Data)))
 	b = binary.LittleEndian.AppendUint64(b, v.Epoch)
@@ -56,55 +63,61 @@ func (w *chunkWriter) add(key []byte, v Value) {
 	w.count++
 }
 
-// end completes the chunk and returns buf.
-func (w *chunkWriter) end() []byte {
+// Count returns the number of items so far.
+func (w *Writer) Count() uint32 { return w.count }
+
+// Size returns the bytes of the chunk so far.
+func (w *Writer) Size() int { return len(w.buf) - w.start }
+
+// End completes the chunk and returns buf.
+func (w *Writer) End() []byte {
 	binary.LittleEndian.PutUint32(w.buf[w.start+1:], w.count)
 	return binary.LittleEndian.AppendUint32(w.buf, crc32.Checksum(w.buf[w.start:], castagnoli))
 }
 
-// DecodeChunk returns the items of a chunk. Their keys and values point into b. It
+// Decode returns the items of a chunk. Their keys and values point into b. It
 // verifies the size and the checksum before it allocates anything. Errors wrap
-// [ErrChunk].
-func DecodeChunk(b []byte) ([]Item, error) {
+// [ErrInvalid].
+func Decode(b []byte) ([]layout.Item, error) {
 	if len(b) < chunkHeader+chunkTrailer {
-		return nil, fmt.Errorf("%w: %d bytes", ErrChunk, len(b))
+		return nil, fmt.Errorf("%w: %d bytes", ErrInvalid, len(b))
 	}
 	if b[0] != chunkVersion {
-		return nil, fmt.Errorf("%w: version %d, this program knows version %d", ErrChunk, b[0], chunkVersion)
+		return nil, fmt.Errorf("%w: version %d, this program knows version %d", ErrInvalid, b[0], chunkVersion)
 	}
 	body := b[:len(b)-chunkTrailer]
 	if crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(b[len(body):]) {
-		return nil, fmt.Errorf("%w: the checksum does not match", ErrChunk)
+		return nil, fmt.Errorf("%w: the checksum does not match", ErrInvalid)
 	}
 	count, body := binary.LittleEndian.Uint32(body[1:]), body[chunkHeader:]
 	if uint64(count)*itemHeader > uint64(len(body)) {
-		return nil, fmt.Errorf("%w: %d items in %d bytes", ErrChunk, count, len(body))
+		return nil, fmt.Errorf("%w: %d items in %d bytes", ErrInvalid, count, len(body))
 	}
-	items := make([]Item, count)
+	items := make([]layout.Item, count)
 	for i := range items {
 		var ok bool
 		if items[i], body, ok = cutItem(body); !ok {
-			return nil, fmt.Errorf("%w: item %d ends early", ErrChunk, i)
+			return nil, fmt.Errorf("%w: item %d ends early", ErrInvalid, i)
 		}
 	}
 	if len(body) > 0 {
-		return nil, fmt.Errorf("%w: %d bytes behind the last item", ErrChunk, len(body))
+		return nil, fmt.Errorf("%w: %d bytes behind the last item", ErrInvalid, len(body))
 	}
 	return items, nil
 }
 
-func cutItem(b []byte) (item Item, rest []byte, ok bool) {
+func cutItem(b []byte) (item layout.Item, rest []byte, ok bool) {
 	if len(b) < itemHeader {
-		return Item{}, nil, false
+		return layout.Item{}, nil, false
 	}
 	keyEnd := itemHeader + uint64(binary.LittleEndian.Uint16(b))
 	end := keyEnd + uint64(binary.LittleEndian.Uint32(b[2:]))
 	if end > uint64(len(b)) {
-		return Item{}, nil, false
+		return layout.Item{}, nil, false
 	}
-	return Item{
+	return layout.Item{
 		Key: b[itemHeader:keyEnd:keyEnd],
-		Value: Value{
+		Value: layout.Value{
 			Data:    b[keyEnd:end:end],
 			Epoch:   binary.LittleEndian.Uint64(b[6:]),
 			LSN:     binary.LittleEndian.Uint64(b[14:]),

@@ -1,0 +1,153 @@
+package layout
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
+)
+
+// ErrCorrupt is returned when data on disk are damaged.
+var ErrCorrupt = errors.New("storage: corrupt")
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Item is a key and its value.
+type Item struct {
+	Key []byte
+	Value
+}
+
+// Value is the value of a key. Its version is the position of the entry that set
+// it.
+type Value struct {
+	Data       []byte
+	Epoch, LSN uint64
+	// Expires is when the value expires, on the partition's clock; 0 means never.
+	// The store only keeps it: expired values stay readable until they are deleted.
+	Expires uint64
+}
+
+// A value is stored in Badger in this format:
+//
+//	format (1) | epoch (8) | LSN (8) | expiry (8) | CRC32C (4) | data
+//
+// The CRC covers the partition, the key, the numbers and the data. The data of a large
+// value are in the value log, and their place is stored instead:
+//
+//	file (4) | offset (4) | length (4)
+const (
+	FormatSmall = 1
+	FormatLarge = 2
+	ValueHeader = 1 + 8 + 8 + 8 + 4
+	// LargeValue is the size from which data are in the value log. Smaller data take
+	// little more space in Badger than their place would.
+	LargeValue = valuelog.MinValue
+)
+
+// ValueCRC returns the checksum that belongs into the header of a value.
+func ValueCRC(partition uint32, key []byte, v Value) uint32 {
+	var b [28]byte
+	binary.LittleEndian.PutUint32(b[:], partition)
+	binary.LittleEndian.PutUint64(b[4:], v.Epoch)
+	binary.LittleEndian.PutUint64(b[12:], v.LSN)
+	binary.LittleEndian.PutUint64(b[20:], v.Expires)
+	crc := crc32.Checksum(b[:], castagnoli)
+	crc = crc32.Update(crc, castagnoli, key)
+	return crc32.Update(crc, castagnoli, v.Data)
+}
+
+// AppendValue appends the stored form of v to dst. It adds the data of a large value
+// to w.
+func AppendValue(dst []byte, w *valuelog.Writer, g Generation, key []byte, v Value, crc uint32) ([]byte, error) {
+	large := len(v.Data) >= LargeValue
+	format := byte(FormatSmall)
+	if large {
+		format = FormatLarge
+	}
+	dst = append(dst, format)
+	dst = binary.LittleEndian.AppendUint64(dst, v.Epoch)
+	dst = binary.LittleEndian.AppendUint64(dst, v.LSN)
+	dst = binary.LittleEndian.AppendUint64(dst, v.Expires)
+	dst = binary.LittleEndian.AppendUint32(dst, crc)
+	if !large {
+		return append(dst, v.Data...), nil
+	}
+	at, err := w.Add(g.Key(key), v.Data)
+	if err != nil {
+		return nil, err
+	}
+	return AppendLocation(dst, at), nil
+}
+
+// AppendLocation appends the place of a large value to its header.
+func AppendLocation(dst []byte, at valuelog.Location) []byte {
+	dst = binary.LittleEndian.AppendUint32(dst, at.File)
+	dst = binary.LittleEndian.AppendUint32(dst, at.Offset)
+	return binary.LittleEndian.AppendUint32(dst, at.Length)
+}
+
+// StoredSize returns the size of the stored form of a value with n bytes of data.
+func StoredSize(n int) int {
+	if n >= LargeValue {
+		return ValueHeader + locationBytes
+	}
+	return ValueHeader + n
+}
+
+// Stored is the stored form of a value, with its header.
+type Stored []byte
+
+// Check returns [ErrCorrupt] unless b has the form of a value. It does not verify the checksum.
+func (b Stored) Check() error {
+	if len(b) < ValueHeader || b[0] != FormatSmall && b[0] != FormatLarge || b[0] == FormatLarge && len(b) != ValueHeader+locationBytes {
+		return fmt.Errorf("%w: not a value", ErrCorrupt)
+	}
+	return nil
+}
+
+// Intact reports whether Check finds no error.
+func (b Stored) Intact() bool { return b.Check() == nil }
+
+const locationBytes = 3 * 4
+
+// Location returns where the data of a large value are. It is empty for others.
+func (b Stored) Location() valuelog.Location {
+	if b[0] != FormatLarge {
+		return valuelog.Location{}
+	}
+	return valuelog.Location{
+		File:   binary.LittleEndian.Uint32(b[ValueHeader:]),
+		Offset: binary.LittleEndian.Uint32(b[ValueHeader+4:]),
+		Length: binary.LittleEndian.Uint32(b[ValueHeader+8:]),
+	}
+}
+
+// WithoutData returns what the header tells about the value.
+func (b Stored) WithoutData() Value {
+	return Value{
+		Epoch:   binary.LittleEndian.Uint64(b[1:]),
+		LSN:     binary.LittleEndian.Uint64(b[9:]),
+		Expires: binary.LittleEndian.Uint64(b[17:]),
+	}
+}
+
+// Size returns about how many bytes the value takes, wherever they are.
+func (b Stored) Size() int { return len(b) + int(b.Location().Length) }
+
+// CRC returns the checksum of the whole value.
+func (b Stored) CRC() uint32 { return binary.LittleEndian.Uint32(b[ValueHeader-4:]) }
+
+// Hasher computes the contribution of an item to the digest of its partition.
+type Hasher struct{ buf []byte }
+
+// Hash returns the contribution of an item. It covers the data through the CRC in
+// the header.
+func (h *Hasher) Hash(b Stored, key []byte) uint64 {
+	h.buf = append(append(h.buf[:0], b[1:ValueHeader]...), key...)
+	return xxhash.Sum64(h.buf)
+}
