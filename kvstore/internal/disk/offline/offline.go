@@ -23,7 +23,7 @@ type Key struct {
 func Read(dir string, spaces ...byte) (map[Key][]byte, error) {
 	values := map[Key][]byte{}
 	checkpoints, err := storage.Inspect(filepath.Join(dir, "data"), spaces, func(partition uint32, key, value []byte) {
-		values[Key{partition, string(key)}] = value
+		values[Key{Partition: partition, Encoded: string(key)}] = value
 	})
 	if err != nil {
 		return nil, err
@@ -32,20 +32,23 @@ func Read(dir string, spaces ...byte) (map[Key][]byte, error) {
 	for partition, c := range checkpoints {
 		stored[partition] = c.LSN
 	}
-	return values, engine.ReplayLog(dir, stored, func(partition uint32, entry []byte) error {
+	err = engine.ReplayLog(dir, stored, func(partition uint32, entry []byte) error {
 		decoded, err := effect.Decode(entry)
 		if err != nil {
 			return fmt.Errorf("the log of partition-%d: %w", partition, err)
 		}
-		for _, o := range decoded.Effects {
-			switch {
-			case !slices.Contains(spaces, o.Key[0]):
-			case o.Kind == effect.Delete:
-				delete(values, Key{partition, string(o.Key)})
-			default:
-				values[Key{partition, string(o.Key)}] = bytes.Clone(o.Value)
+		for _, e := range decoded.Effects {
+			if !slices.Contains(spaces, e.Key[0]) {
+				continue
+			}
+			key := Key{Partition: partition, Encoded: string(e.Key)}
+			if e.Kind == effect.Delete {
+				delete(values, key)
+			} else {
+				values[key] = bytes.Clone(e.Value)
 			}
 		}
 		return nil
 	})
+	return values, err
 }

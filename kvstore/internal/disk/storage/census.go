@@ -26,11 +26,11 @@ var (
 // compare returns errIncomplete if the items that were found in g are not those that were
 // written.
 func (s *Store) compare(g layout.Generation, found, written Sum) error {
-	damage := errIncomplete
-	switch {
-	case found == written:
+	if found == written {
 		return nil
-	case found.Count != written.Count || s.unchecked:
+	}
+	damage := errIncomplete
+	if found.Count != written.Count || s.unchecked {
 		damage = errLostWrites
 	}
 	return fmt.Errorf("%w: the %d items of partition %d are not the %d that were written: its data must be copied again",
@@ -89,22 +89,8 @@ func (s *Store) takeCensus(ctx context.Context) {
 // compares them with the checkpoints, finds their [Usage], and tells the value log which
 // values are in use. It closes s.counted at its end. Nothing else may use the store during the call.
 func (s *Store) startCensus(ctx context.Context) {
-	written := map[layout.Generation]*Sum{} // nil if the sum is unknown
-	for _, g := range s.garbage {
-		written[g] = nil
-	}
-	for partition := range s.damaged {
-		for _, g := range s.held(partition) {
-			written[g] = nil
-		}
-	}
-	for partition, c := range s.checkpoints {
-		written[layout.Generation{Partition: partition, Number: c.Generation}] = &c.Sum
-	}
+	written := s.writtenSums()
 	loads := maps.Clone(s.loads)
-	for partition, l := range loads {
-		written[layout.Generation{Partition: partition, Number: l.generation}] = new(l.loaded.Sum)
-	}
 	for g, sum := range written {
 		if sum != nil {
 			s.tallies[g] = tally{partial: true}
@@ -116,24 +102,47 @@ func (s *Store) startCensus(ctx context.Context) {
 		defer close(s.counted)
 		defer txn.Discard()
 		defer it.Close()
-		all := true
+		allCounted := true
 		for g, sum := range written {
 			counted, damage := s.count(ctx, it, g, sum)
 			if ctx.Err() != nil {
 				return
 			}
-			all = all && counted
+			if !counted {
+				allCounted = false
+			}
 			if l := loads[g.Partition]; damage != nil && l != nil && l.generation == g.Number {
 				_ = s.discardLoad(g.Partition) // the store itself reports its failure
 			}
 			_ = s.notice(g, damage)
 		}
-		if !all {
+		if !allCounted {
 			s.opts.Logger.Warn("cannot count the large values; their space is not freed before the next start")
 			return
 		}
 		s.values.Counted()
 	})
+}
+
+// writtenSums returns all generations of the store, with the sums that their items should have. A
+// sum is nil if it is unknown.
+func (s *Store) writtenSums() map[layout.Generation]*Sum {
+	written := map[layout.Generation]*Sum{}
+	for _, g := range s.garbage {
+		written[g] = nil
+	}
+	for partition := range s.damaged {
+		for _, g := range s.held(partition) {
+			written[g] = nil
+		}
+	}
+	for partition, c := range s.checkpoints {
+		written[layout.Generation{Partition: partition, Number: c.Generation}] = &c.Sum
+	}
+	for partition, l := range s.loads {
+		written[layout.Generation{Partition: partition, Number: l.generation}] = new(l.loaded.Sum)
+	}
+	return written
 }
 
 // count is the census of one generation. counted is false if not all its keys can be read.
@@ -143,8 +152,12 @@ func (s *Store) count(ctx context.Context, it *badger.Iterator, g layout.Generat
 	err := headers(ctx, g, it, nil, nil, func(key []byte, item current) {
 		usage = s.counting(usage, 1, item.shape(key))
 		found.add(item.hash)
-		if at := item.at; at.Length > 0 && !s.values.Use(at) && damage == nil {
-			damage = fmt.Errorf("%w: partition %d has values in file %x, which is missing or too short", ErrCorrupt, g.Partition, at.File)
+		if item.at.Length == 0 {
+			return // a small value
+		}
+		exists := s.values.Use(item.at)
+		if !exists && damage == nil {
+			damage = fmt.Errorf("%w: partition %d has values in file %x, which is missing or too short", ErrCorrupt, g.Partition, item.at.File)
 		}
 	})
 	if err != nil {
@@ -189,12 +202,15 @@ func (s *Store) judgeDigest(it *badger.Iterator, g layout.Generation, found, wri
 func flippedBitExplains(g layout.Generation, it *badger.Iterator, difference uint64) (explained bool, err error) {
 	defer recovered(&err, debug.SetPanicOnFault(true))
 	prefix := g.AppendPrefix(nil)
-	for it.Seek(prefix); it.ValidForPrefix(prefix) && !explained && err == nil; it.Next() {
+	for it.Seek(prefix); it.ValidForPrefix(prefix); it.Next() {
 		key := it.Item().Key()[layout.ItemPrefix:]
 		err = it.Item().Value(func(b []byte) error {
 			explained = g.FailsChecksum(key, b) && layout.FlipChangesHashBy(key, b, difference)
 			return nil
 		})
+		if explained || err != nil {
+			return explained, err
+		}
 	}
-	return explained, err
+	return false, nil
 }

@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 	"slices"
 
+	"github.com/dgraph-io/badger/v4"
+
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
@@ -37,7 +39,9 @@ func (us Usages) add(space int, times int64, v Usage) Usages {
 		us = append(us, make(Usages, space+1-len(us))...)
 	}
 	u := &us[space]
-	u.Keys, u.Expiring, u.Bytes = u.Keys+times*v.Keys, u.Expiring+times*v.Expiring, u.Bytes+times*v.Bytes
+	u.Keys += times * v.Keys
+	u.Expiring += times * v.Expiring
+	u.Bytes += times * v.Bytes
 	return us
 }
 
@@ -87,7 +91,7 @@ type tally struct {
 // addUsage changes the usage of a generation. The caller holds s.mu.
 func (s *Store) addUsage(g layout.Generation, change Usages) {
 	t := s.tallies[g]
-	s.tallies[g] = tally{t.plus(change), t.partial}
+	s.tallies[g] = tally{Usages: t.plus(change), partial: t.partial}
 }
 
 // Usage returns the usage of a partition, and the last entry that it includes. It reads
@@ -97,8 +101,10 @@ func (s *Store) Usage(partition uint32) (u Usages, lsn uint64, known bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c, stored := s.checkpoints[partition]
-	t, d := s.tallies[layout.Generation{Partition: partition, Number: c.Generation}], s.damaged[partition]
-	return slices.Clone(t.Usages), c.LSN, !t.partial && d.incomplete == nil && (stored || d.cause == nil)
+	t := s.tallies[layout.Generation{Partition: partition, Number: c.Generation}]
+	d := s.damaged[partition]
+	mayLackKeys := d.incomplete != nil || (!stored && d.cause != nil)
+	return slices.Clone(t.Usages), c.LSN, !t.partial && !mayLackKeys
 }
 
 // UsageWith returns the usage that a partition would have if some distinct keys had other
@@ -123,7 +129,8 @@ func (s *Store) UsageWith(ctx context.Context, partition uint32, changed []Shape
 	p := s.newPacker()
 	defer p.discard()
 	for _, k := range changed {
-		if u = s.counting(u, 1, k); !stored {
+		u = s.counting(u, 1, k)
+		if !stored {
 			continue
 		}
 		old, err := p.peek(ctx, layout.Generation{Partition: partition, Number: c.Generation}, k.Key)
@@ -146,13 +153,15 @@ func (p *packer) peek(ctx context.Context, g layout.Generation, key []byte) (cur
 		return current{}, err
 	}
 	item, err := p.read(g, key)
-	if err == nil {
-		err = p.store.guard.Check(p.era) // a failed compaction may have hidden the key
+	if err != nil {
+		return current{}, err
 	}
-	if err == nil {
-		p.store.recent.Put(id, item)
+	// A failed compaction may have hidden the key.
+	if err := p.store.guard.Check(p.era); err != nil {
+		return current{}, err
 	}
-	return item, err
+	p.store.recent.Put(id, item)
+	return item, nil
 }
 
 // Count returns [Usage.Keys] of a space after the last applied transaction. Until the census has
@@ -184,11 +193,20 @@ func (s *Store) Count(ctx context.Context, partition uint32, space byte) (_ int6
 		return 0, err
 	}
 	defer it.Close()
-	keys, step, from, below := int64(0), int64(1), []byte{space}, []byte{space + 1}
-	if space == 0 {
-		keys, step, from, below = int64(c.Sum.Count), -1, below, nil
+	if space != 0 {
+		return countKeys(ctx, r.generation, it, []byte{space}, []byte{space + 1})
 	}
-	if err := headers(ctx, r.generation, it, from, below, func([]byte, current) { keys += step }); err != nil {
+	others, err := countKeys(ctx, r.generation, it, []byte{1}, nil)
+	if err != nil {
+		return 0, err
+	}
+	return int64(c.Sum.Count) - others, nil
+}
+
+// countKeys counts the items of g in a range, as [headers] selects them.
+func countKeys(ctx context.Context, g layout.Generation, it *badger.Iterator, from, below []byte) (int64, error) {
+	var keys int64
+	if err := headers(ctx, g, it, from, below, func([]byte, current) { keys++ }); err != nil {
 		return 0, err
 	}
 	return keys, nil

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"iter"
 
 	"github.com/dgraph-io/badger/v4"
@@ -29,13 +28,16 @@ func (s *Store) Import(partition uint32, c Checkpoint, items iter.Seq2[Imported,
 	defer l.Abort()
 	var checkAt uint64
 	for item, err := range items {
-		if err == nil && l.loaded.Bytes >= checkAt {
-			checkAt, err = l.loaded.Bytes+spaceCheckBytes, s.checkSpace()
-		}
-		if err == nil {
-			err = l.add(&item.Item, item.CRC)
-		}
 		if err != nil {
+			return nil, err
+		}
+		if l.loaded.Bytes >= checkAt {
+			if err := s.checkSpace(); err != nil {
+				return nil, err
+			}
+			checkAt = l.loaded.Bytes + spaceCheckBytes
+		}
+		if err := l.add(&item.Item, item.CRC); err != nil {
 			return nil, err
 		}
 		if damage == nil && item.CRC != layout.ValueCRC(partition, item.Key, item.Value) {
@@ -47,7 +49,10 @@ func (s *Store) Import(partition uint32, c Checkpoint, items iter.Seq2[Imported,
 	}
 	defer l.end()
 	c.Generation = l.generation.Number
-	return cmp.Or(damage, s.compare(l.generation, l.loaded.Sum, c.Sum)), s.replace(partition, &c, l.load)
+	if damage == nil {
+		damage = s.compare(l.generation, l.loaded.Sum, c.Sum)
+	}
+	return damage, s.replace(partition, &c, l.load)
 }
 
 // ImportDamage marks a partition as damaged from the next [Open] on, with or without data.

@@ -29,38 +29,50 @@ func Inspect(dir string, spaces []byte, visit func(partition uint32, key, value 
 	}
 	// Only a compaction would change the tables behind the links.
 	o := badgerOptions(Options{Dir: shadow, MemTableBytes: defaultMemTableBytes})
-	o.NumCompactors, o.NumLevelZeroTablesStall = 0, math.MaxInt
+	o.NumCompactors = 0
+	o.NumLevelZeroTablesStall = math.MaxInt
 	s := &Store{checkpoints: map[uint32]Checkpoint{}, damaged: map[uint32]damage{}}
-	if s.db, err = badger.Open(o); err != nil {
+	s.db, err = badger.Open(o)
+	if err != nil {
 		return nil, fmt.Errorf("storage: open %s: %w", dir, err)
 	}
 	defer func() { err = errors.Join(err, s.db.Close()) }()
-	if s.values, err = valuelog.Open(valuelog.Options{Dir: filepath.Join(dir, "values")}); err != nil {
+	s.values, err = valuelog.Open(valuelog.Options{Dir: filepath.Join(dir, "values")})
+	if err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
 	}
 	defer func() { err = errors.Join(err, s.values.Close()) }()
 
-	return s.checkpoints, s.db.View(func(txn *badger.Txn) error {
-		it := txn.NewIterator(badger.IteratorOptions{})
-		defer it.Close()
-		if err := s.surveyCheckpoints(txn, it); err != nil {
-			return err
-		}
-		for partition, c := range s.checkpoints {
-			g := layout.Generation{Partition: partition, Number: c.Generation}
-			for _, space := range spaces {
-				prefix := g.Key([]byte{space})
-				for it.Seek(prefix); it.ValidForPrefix(prefix); it.Next() {
-					v, err := s.readItem(it.Item(), g)
-					if err != nil {
-						return err
-					}
-					visit(partition, it.Item().KeyCopy(nil)[layout.ItemPrefix:], v.Data)
-				}
+	txn := s.db.NewTransaction(false)
+	defer txn.Discard()
+	it := txn.NewIterator(badger.IteratorOptions{})
+	defer it.Close()
+	if err := s.surveyCheckpoints(txn, it); err != nil {
+		return nil, err
+	}
+	for partition, c := range s.checkpoints {
+		g := layout.Generation{Partition: partition, Number: c.Generation}
+		for _, space := range spaces {
+			if err := s.visitSpace(it, g, space, visit); err != nil {
+				return nil, err
 			}
 		}
-		return nil
-	})
+	}
+	return s.checkpoints, nil
+}
+
+// visitSpace calls visit for each item of g whose key begins with the byte space.
+func (s *Store) visitSpace(it *badger.Iterator, g layout.Generation, space byte, visit func(partition uint32, key, value []byte)) error {
+	prefix := g.Key([]byte{space})
+	for it.Seek(prefix); it.ValidForPrefix(prefix); it.Next() {
+		v, err := s.readItem(it.Item(), g)
+		if err != nil {
+			return err
+		}
+		key := it.Item().KeyCopy(nil)[layout.ItemPrefix:]
+		visit(g.Partition, key, v.Data)
+	}
+	return nil
 }
 
 // fillShadow gives shadow links to the tables of dir, and copies of the files that Badger changes.
@@ -70,18 +82,31 @@ func fillShadow(shadow, dir string) error {
 		return err
 	}
 	files, err := os.ReadDir(dir)
-	for i := 0; i < len(files) && err == nil; i++ {
-		name := files[i].Name()
-		from, to := filepath.Join(dir, name), filepath.Join(shadow, name)
+	if err != nil {
+		return err
+	}
+	for _, file := range files {
+		name := file.Name()
+		from := filepath.Join(dir, name)
+		to := filepath.Join(shadow, name)
 		switch kind := filepath.Ext(name); {
 		case kind == ".sst":
 			err = os.Symlink(from, to)
 		case kind == ".mem" || name == badger.ManifestFilename:
-			var content []byte
-			if content, err = os.ReadFile(from); len(content) > 0 && err == nil { // see prepareDir
-				err = os.WriteFile(to, content, 0o600)
-			}
+			err = copyUnlessEmpty(from, to)
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
+}
+
+// copyUnlessEmpty copies a file. Badger cannot open a directory with an empty one: see prepareDir.
+func copyUnlessEmpty(from, to string) error {
+	content, err := os.ReadFile(from)
+	if err != nil || len(content) == 0 {
+		return err
+	}
+	return os.WriteFile(to, content, 0o600)
 }

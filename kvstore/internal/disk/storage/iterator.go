@@ -43,7 +43,12 @@ func (s *Store) Iterate(partition uint32, from, below []byte, reverse bool) (_ *
 	if err != nil {
 		return nil, err
 	}
-	i := &Iterator{snapshot: r, from: r.generation.Key(from), below: r.generation.Key(below), reverse: reverse}
+	i := &Iterator{
+		snapshot: r,
+		from:     r.generation.Key(from),
+		below:    r.generation.Key(below),
+		reverse:  reverse,
+	}
 	if r.empty {
 		return i, nil
 	}
@@ -67,7 +72,8 @@ func (i *Iterator) seek() (err error) {
 		i.it.Seek(i.from)
 		return nil
 	}
-	for i.it.Seek(i.below); i.it.Valid() && bytes.Equal(i.it.Item().Key(), i.below); {
+	i.it.Seek(i.below)
+	for i.at(i.below) { // that key is not in the range
 		i.it.Next()
 	}
 	return nil
@@ -85,32 +91,63 @@ func (i *Iterator) Next() (Entry, error) {
 
 func (i *Iterator) next() (e Entry, err error) {
 	defer recovered(&err, debug.SetPanicOnFault(true))
-	if i.it == nil || !i.it.Valid() || bytes.Compare(i.it.Item().Key(), i.from) < 0 || bytes.Compare(i.it.Item().Key(), i.below) >= 0 {
+	if !i.inRange() {
 		return Entry{}, nil
 	}
 	key := i.it.Item().KeyCopy(nil)
-	for newest := uint64(0); i.it.Valid() && bytes.Equal(i.it.Item().Key(), key); i.it.Next() {
-		if item := i.it.Item(); item.Version() > newest {
-			if newest, e.Deleted = item.Version(), item.IsDeletedOrExpired(); e.Deleted {
-				continue
-			}
-			if e.stored, err = item.ValueCopy(e.stored); err != nil {
-				return Entry{}, err
-			}
-		}
+	e.Key = key[layout.ItemPrefix:]
+	if err := i.readNewest(key, &e); err != nil {
+		return Entry{}, err
 	}
-	if e.Key = key[layout.ItemPrefix:]; e.Deleted {
+	if e.Deleted {
 		i.passed++
 		return e, nil
 	}
 	if err := e.stored.Check(); err != nil {
 		return Entry{}, fmt.Errorf("key %q of partition %d: %w", e.Key, i.snapshot.generation.Partition, err)
 	}
-	e.Value, e.Size = e.stored.WithoutData(), len(e.stored)-layout.ValueHeader
+	e.Value = e.stored.WithoutData()
+	e.Size = len(e.stored) - layout.ValueHeader
 	if at := e.stored.Location(); at.Length > 0 {
 		e.Size = at.ValueBytes(len(key))
 	}
 	return e, nil
+}
+
+// readNewest passes all versions of a key of Badger, and keeps the newest in e. In reverse, that
+// version comes last.
+func (i *Iterator) readNewest(key []byte, e *Entry) (err error) {
+	var newest uint64
+	for ; i.at(key); i.it.Next() {
+		item := i.it.Item()
+		if item.Version() <= newest {
+			continue
+		}
+		newest = item.Version()
+		e.Deleted = item.IsDeletedOrExpired()
+		if e.Deleted {
+			continue
+		}
+		e.stored, err = item.ValueCopy(e.stored)
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// inRange reports whether the iterator is at a key of its range.
+func (i *Iterator) inRange() bool {
+	if i.it == nil || !i.it.Valid() {
+		return false
+	}
+	key := i.it.Item().Key()
+	return bytes.Compare(key, i.from) >= 0 && bytes.Compare(key, i.below) < 0
+}
+
+// at reports whether the iterator is at a version of a key of Badger.
+func (i *Iterator) at(key []byte) bool {
+	return i.it.Valid() && bytes.Equal(i.it.Item().Key(), key)
 }
 
 // Data reads and verifies the data of an entry that is not deleted.

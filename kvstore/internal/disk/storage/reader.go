@@ -22,7 +22,7 @@ func (s *Store) opening(snapshot any) (taken func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.opened++
-	r := reader{s.opened, math.MaxUint32}
+	r := reader{opened: s.opened, newestFile: math.MaxUint32}
 	s.readers[snapshot] = r
 	return func() {
 		r.newestFile = s.values.Newest()

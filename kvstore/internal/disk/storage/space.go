@@ -17,7 +17,8 @@ import (
 
 // pressure returns how urgently disk space is needed.
 func (s *Store) pressure() valuelog.Pressure {
-	switch free, _ := s.Free(); {
+	free, _ := s.Free()
+	switch {
 	case free < shrink.TightBytes:
 		return valuelog.Tight
 	case free < shrink.ScarceBytes:
@@ -97,7 +98,10 @@ func (s *Store) SnapshotsAreCostly() bool {
 	tables := s.tableSpace()
 	_, used := s.values.Sizes()
 	kept := s.values.UnusedBytes() + tables.Lasting()
-	return kept > used+tables.Live+shrink.SlackBytes || kept > 0 && s.pressure() == valuelog.Tight
+	if kept > used+tables.Live+shrink.SlackBytes {
+		return true
+	}
+	return kept > 0 && s.pressure() == valuelog.Tight
 }
 
 // shrinkTables frees the space of deleted and replaced keys, by rewriting all tables.
@@ -106,7 +110,8 @@ func (s *Store) shrinkTables(ctx context.Context) error {
 	for _, table := range s.db.Tables() {
 		if err := s.touch(y.ParseKey(table.Left)); errors.Is(err, ErrFailed) {
 			return err
-		} else if ctx.Err() != nil {
+		}
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}

@@ -25,23 +25,25 @@ func (l *Log) change(at Location, use bool) (exists bool) {
 		return false
 	}
 	word, bit := f.start(at)
+	// The bit is flipped, so that Use and Unuse cancel each other in either order.
 	switch {
 	case use:
 		f.used += int64(at.Length)
+		*word ^= bit
 	case l.counting || *word&bit != 0:
 		f.used -= int64(at.Length)
-	default:
-		bit = 0
+		*word ^= bit
 	}
-	*word ^= bit
 	return int64(at.Offset)+int64(at.Length) <= f.size
 }
 
 // start returns the bit for the record at the location.
 func (f *file) start(at Location) (word *uint64, bit uint64) {
-	bits, n := &f.short, int(at.Offset/MinValue)
+	bits := &f.short
+	n := int(at.Offset / MinValue)
 	if at.Length >= longRecord {
-		bits, n = &f.long, int(at.Offset/longRecord)
+		bits = &f.long
+		n = int(at.Offset / longRecord)
 	}
 	if missing := n/64 + 1 - len(*bits); missing > 0 {
 		*bits = append(*bits, make([]uint64, missing)...)
@@ -167,8 +169,12 @@ func (l *Log) used() (used int64) {
 func (l *Log) Sparse(pressure Pressure) (number uint32, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.counting {
+		return 0, false
+	}
 	var size int64
-	usual, least := l.fileBytes(), 0.5
+	usual := l.fileBytes()
+	least := 0.5
 	if pressure == Tight {
 		least = 0.9
 	}
@@ -179,11 +185,18 @@ func (l *Log) Sparse(pressure Pressure) (number uint32, ok bool) {
 		}
 		nominal := max(f.size, usual/4)
 		size += nominal
-		if share := float64(f.used) / float64(nominal); f.written && share < least && (f.kept == 0 || f.used < f.kept/2) {
-			number, least, ok = n, share, true
+		share := float64(f.used) / float64(nominal)
+		movable := f.written && (f.kept == 0 || f.used < f.kept/2)
+		if movable && share < least {
+			number = n
+			least = share
+			ok = true
 		}
 	}
-	return number, ok && !l.counting && (pressure != Ample || size > 2*l.used()+l.opts.FileBytes/2)
+	if pressure == Ample && size <= 2*l.used()+l.opts.FileBytes/2 {
+		return 0, false
+	}
+	return number, ok
 }
 
 // leastUnused is the size of a file without used values that is worth deleting.
@@ -196,12 +209,25 @@ func (l *Log) Wasteful(pressure Pressure) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, f := range l.files {
-		unused := f.size - f.used
-		if !f.written && (unused > max(f.used, l.opts.FileBytes/4) || unused >= leastUnused && (f.used <= 0 || pressure == Tight && unused > f.size/10)) {
+		if !f.written && l.wastes(f, pressure) {
 			return true
 		}
 	}
 	return false
+}
+
+func (l *Log) wastes(f *file, pressure Pressure) bool {
+	unused := f.size - f.used
+	switch {
+	case unused > max(f.used, l.opts.FileBytes/4):
+		return true
+	case unused < leastUnused:
+		return false
+	case f.used <= 0:
+		return true
+	default:
+		return pressure == Tight && unused > f.size/10
+	}
 }
 
 // Kept records that the remaining values of a file cannot be moved now. The file counts

@@ -69,14 +69,18 @@ func (c *compaction) result() (inputs, outputs []badger.TableInfo, complete bool
 	removed := map[uint64]badger.TableInfo{}
 	var newest, entries uint64
 	for _, t := range *c.before.Load() {
-		removed[t.ID], newest = t, max(newest, t.MaxVersion)
+		removed[t.ID] = t
+		newest = max(newest, t.MaxVersion)
 	}
 	for _, t := range c.owner.DB.Tables() {
 		// A table with newer versions comes from a memtable.
 		if _, old := removed[t.ID]; !old && t.MaxVersion <= newest {
-			outputs, entries = append(outputs, t), entries+uint64(t.KeyCount)
+			outputs = append(outputs, t)
+			entries += uint64(t.KeyCount)
 		}
 		delete(removed, t.ID)
 	}
-	return slices.Collect(maps.Values(removed)), outputs, len(removed) == 0 || entries == c.entries.Load()
+	inputs = slices.Collect(maps.Values(removed))
+	complete = len(inputs) == 0 || entries == c.entries.Load()
+	return inputs, outputs, complete
 }

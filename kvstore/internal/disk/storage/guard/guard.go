@@ -114,7 +114,8 @@ func (g *Guard) Verified() { g.marker.clear(uncheckedCompaction) }
 func (g *Guard) Resume(owner *Owner) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.paused, g.owner = false, owner
+	g.paused = false
+	g.owner = owner
 	g.idle.Broadcast()
 }
 
@@ -177,15 +178,13 @@ func (g *Guard) turn(compactor int) *compaction {
 // mark writes the marker, and retries until it succeeds. While the process cannot write
 // this file, it could not write tables either.
 func (g *Guard) mark(why reason) {
-	for first := true; ; first = false {
-		err := g.marker.set(why)
-		if err == nil {
-			return
-		}
-		if first {
-			g.log.Error("compactions wait until files can be written", "error", err)
-		}
+	err := g.marker.set(why)
+	if err != nil {
+		g.log.Error("compactions wait until files can be written", "error", err)
+	}
+	for err != nil {
 		<-time.After(markRetry)
+		err = g.marker.set(why)
 	}
 }
 

@@ -51,7 +51,8 @@ func (g *Guard) CheckManifest() (err error) {
 	var newest uint64
 	for id := range manifest.Tables {
 		name := table.NewFilename(id, g.dir)
-		switch info, err := os.Stat(name); {
+		info, err := os.Stat(name)
+		switch {
 		case err == nil && info.Size() > 0:
 			t, err := openTable(name)
 			if err != nil {

@@ -54,7 +54,8 @@ func (m *marker) set(why reason) error {
 func (m *marker) clear(why reason) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.reasons &^= why; m.reasons == 0 {
+	m.reasons &^= why
+	if m.reasons == 0 {
 		_ = os.Remove(m.path) // a marker that stays only delays the next start
 	}
 }

@@ -39,7 +39,8 @@ func restore(db *badger.DB, inputs, outputs []badger.TableInfo) (keys int, err e
 	defer batch.Cancel()
 
 	var key []byte
-	for old.Rewind(); old.Valid(); {
+	old.Rewind()
+	for old.Valid() {
 		if bytes.Equal(key, y.ParseKey(old.Key())) {
 			old.Next() // an older entry
 			continue
@@ -51,15 +52,16 @@ func restore(db *badger.DB, inputs, outputs []badger.TableInfo) (keys int, err e
 		}
 		present.Seek(key)
 		found := present.Valid() && bytes.Equal(present.Item().Key(), key)
-		switch entry := old.Value(); {
+		entry := old.Value()
+		switch {
 		case found && present.Item().Version() >= y.ParseTs(old.Key()):
-			continue
+			continue // the database has this entry or a newer one
 		case entry.Meta&deletionBit == 0:
 			err = batch.Set(key, bytes.Clone(entry.Value))
 		case found:
 			err = batch.Delete(key)
 		default:
-			continue
+			continue // the deletion has nothing to hide
 		}
 		if err != nil {
 			return 0, err
@@ -87,7 +89,8 @@ func openTable(name string) (t *table.Table, err error) {
 			err = fmt.Errorf("%s is damaged, or lacks its end", name)
 		}
 	}()
-	if t, err = table.OpenTable(file, table.Options{}); err != nil {
+	t, err = table.OpenTable(file, table.Options{})
+	if err != nil {
 		return nil, fmt.Errorf("%s cannot be read: %w", name, err)
 	}
 	return t, nil
