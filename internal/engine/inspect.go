@@ -35,10 +35,3 @@ func LogEnds(dir string) (map[uint32]LogEnd, error) {
 	}
 	return ends, nil
 }
-
-// ReplayLog calls visit with the entries in the log of a stopped node, and changes nothing. It skips
-// the entries of each partition through the LSN in after. The last entries may not be committed, but
-// they will be if the node becomes their primary. dir is [Options.Dir].
-func ReplayLog(dir string, after map[uint32]uint64, visit func(partition uint32, entry []byte) error) error {
-	return wal.Replay(logOptions(dir).Dir, after, func(id uint32, e wal.Entry) error { return visit(id, e.Data) })
-}

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
@@ -19,7 +19,8 @@ type Key struct {
 }
 
 // Read returns the values in some key spaces, as they are after the last entry of the log. The
-// storage lacks the recent writes, so Read takes these from the log. dir is the directory of the store.
+// storage lacks the recent writes, so Read takes these from the log. Its last entries may not be
+// committed, but they will be if the node becomes their primary. dir is the directory of the store.
 func Read(dir string, spaces ...byte) (map[Key][]byte, error) {
 	values := map[Key][]byte{}
 	checkpoints, err := storage.Inspect(filepath.Join(dir, "data"), spaces, func(partition uint32, key, value []byte) {
@@ -32,8 +33,8 @@ func Read(dir string, spaces ...byte) (map[Key][]byte, error) {
 	for partition, c := range checkpoints {
 		stored[partition] = c.LSN
 	}
-	err = engine.ReplayLog(dir, stored, func(partition uint32, entry []byte) error {
-		decoded, err := effect.Decode(entry)
+	err = wal.Replay(filepath.Join(dir, "log"), stored, func(partition uint32, entry wal.Entry) error {
+		decoded, err := effect.Decode(entry.Data)
 		if err != nil {
 			return fmt.Errorf("the log of partition-%d: %w", partition, err)
 		}
