@@ -119,7 +119,7 @@ func TestEndpointSpeaksNothingElse(t *testing.T) {
 	}
 	defer resp.Body.Close()
 	body, _ := io.ReadAll(resp.Body)
-	if resp.StatusCode != http.StatusForbidden || !bytes.Contains(body, []byte(upgrade)) {
+	if resp.StatusCode != http.StatusForbidden || !bytes.Contains(body, []byte(frames.Name)) {
 		t.Errorf("answered %s: %s", resp.Status, body)
 	}
 }
@@ -200,11 +200,12 @@ func TestConnectionEndsAtABadFrame(t *testing.T) {
 
 // FuzzHandshake sends arbitrary bytes to both ends of a handshake.
 func FuzzHandshake(f *testing.F) {
+	const maxAnswerBytes = 16 << 10
 	header := fmt.Sprintf("%s: %s\r\n%s: alpha\r\n%s: disk-a\r\n%s: beta\r\n%s: disk-b\r\n",
 		headerCluster, cluster, headerFromNode, headerFromStore, headerToNode, headerToStore)
-	f.Add([]byte("POST " + Path + " HTTP/1.1\r\nHost: b\r\nConnection: Upgrade\r\nUpgrade: " + upgrade + "\r\n" + header + "\r\n"))
+	f.Add([]byte("POST " + Path + " HTTP/1.1\r\nHost: b\r\nConnection: Upgrade\r\nUpgrade: " + frames.Name + "\r\n" + header + "\r\n"))
 	f.Add([]byte("POST " + Path + " HTTP/1.1\r\nHost: b\r\nUpgrade: clusterkit-replication/2\r\n" + header + "\r\n"))
-	f.Add([]byte("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + upgrade + "\r\n\r\n"))
+	f.Add([]byte("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + frames.Name + "\r\n\r\n"))
 	f.Add([]byte("HTTP/1.1 403 Forbidden\r\nContent-Length: 99999999999\r\n\r\nthis is node"))
 	f.Add([]byte("HTTP/1.1 101 Switching Protocols\r\nX: " + strings.Repeat("x", maxAnswerBytes)))
 	f.Fuzz(func(t *testing.T, in []byte) {
@@ -215,7 +216,10 @@ func FuzzHandshake(f *testing.F) {
 			}
 		}
 		allowed := uint64(4*maxAnswerBytes + 4*len(in) + 64<<10)
-		if used := allocated(func() { _ = greet(t.Context(), &answering{Reader: bytes.NewReader(in)}, "b:1", cluster, alpha, beta) }); used > allowed {
+		dial := func(context.Context, string, string) (net.Conn, error) {
+			return &answering{Reader: bytes.NewReader(in)}, nil
+		}
+		if used := allocated(func() { _, _ = connect(t.Context(), dial, "b:1", cluster, alpha, beta) }); used > allowed {
 			t.Errorf("an answer of %d bytes made it allocate %d", len(in), used)
 		}
 	})
@@ -256,3 +260,5 @@ func receive[T any](t *testing.T, ch <-chan T) (v T) {
 	}
 	return v
 }
+
+func (*answering) Close() error { return nil }

@@ -1,14 +1,13 @@
 package stream
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
-	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/peer/upgrade"
 )
 
 const (
@@ -22,9 +21,10 @@ const (
 	headerNode    = "Clusterkit-Node"
 	headerCluster = "Clusterkit-Cluster"
 
-	handshakeTimeout  = 3 * time.Second
-	maxHandshakeBytes = 16 << 10
+	handshakeTimeout = upgrade.Timeout
 )
+
+var streams = upgrade.Protocol{Name: Protocol, Method: http.MethodGet, Path: Path}
 
 // Identity names the node at the end of a stream.
 type Identity struct{ Cluster, Node string }
@@ -46,34 +46,17 @@ type Node struct {
 	Alive bool   `json:"alive"`
 }
 
-// upgrade asks the node to turn a new connection into a stream. The node sends nothing after its
+// handshake asks the node to turn a new connection into a stream. The node sends nothing after its
 // response until it gets a frame.
-func upgrade(ctx context.Context, conn net.Conn, addr string, header http.Header) (Identity, error) {
-	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	defer stop()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+Path, http.NoBody)
+func handshake(ctx context.Context, conn net.Conn, addr string, header http.Header) (Identity, error) {
+	answer, err := streams.Open(ctx, conn, addr, header)
+	if refusal, ok := errors.AsType[*upgrade.Refusal](err); ok {
+		return Identity{}, fmt.Errorf("%s opens no stream: %s %s", addr, refusal.Status, refusal.Reason)
+	}
 	if err != nil {
 		return Identity{}, err
 	}
-	req.Header = header.Clone()
-	req.Header.Set("Connection", "Upgrade")
-	req.Header.Set("Upgrade", Protocol)
-	if err := req.Write(conn); err != nil {
-		return Identity{}, err
-	}
-	resp, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxHandshakeBytes)), req)
-	if err != nil {
-		return Identity{}, errors.Join(ctx.Err(), err)
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusSwitchingProtocols || resp.Header.Get("Upgrade") != Protocol {
-		why, _ := io.ReadAll(io.LimitReader(resp.Body, 512))
-		return Identity{}, fmt.Errorf("%s opens no stream: %s %s", addr, resp.Status, why)
-	}
-	if !stop() {
-		return Identity{}, ctx.Err()
-	}
-	return Identity{resp.Header.Get(headerCluster), resp.Header.Get(headerNode)}, nil
+	return Identity{Cluster: answer.Get(headerCluster), Node: answer.Get(headerNode)}, nil
 }
 
 // Accept takes over the connection of a request for [Path], and answers it.
@@ -82,9 +65,7 @@ func Accept(w http.ResponseWriter, self Identity) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	_ = conn.SetDeadline(time.Now().Add(handshakeTimeout)) // if it fails, so does the write
-	if _, err := fmt.Fprintf(conn, "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: %s\r\n%s: %s\r\n%s: %s\r\n\r\n",
-		Protocol, headerCluster, self.Cluster, headerNode, self.Node); err != nil {
+	if err := streams.Confirm(conn, http.Header{headerCluster: {self.Cluster}, headerNode: {self.Node}}); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
 	return conn, nil

@@ -131,7 +131,7 @@ func (p *Pool) open(ctx context.Context, addr string) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	id, err := upgrade(ctx, conn, addr, p.Header)
+	id, err := handshake(ctx, conn, addr, p.Header)
 	if err != nil {
 		conn.Close()
 		return nil, err

@@ -232,7 +232,7 @@ func TestBadFramesEndTheStream(t *testing.T) {
 	} {
 		conn, err := net.Dial("tcp", n.addr)
 		must(t, err)
-		_, err = upgrade(t.Context(), conn, n.addr, http.Header{})
+		_, err = handshake(t.Context(), conn, n.addr, http.Header{})
 		must(t, err)
 		_, _ = conn.Write(frames)
 		if err := <-n.ended; !strings.Contains(err.Error(), want) {
