@@ -72,7 +72,7 @@ linters:
   exclusions:
     rules:
       # Client.Do of the engine has read and closed the body.
-      - path: ^(kvstore/internal/(node/(ask|verify)|watch/changes|keyspace/peers)|replicated/update|internal/engine/timekeeper)\.go$
+      - path: ^(kvstore/internal/(node/(ask|verify)|watch/changes|keyspace/peers))\.go$
         linters: [bodyclose]
         source: client\.Do\(
       # main and TestMain start and end the process.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 // A copy adopts the state of another copy in two cases:
@@ -283,11 +284,11 @@ func (m *machine[S]) fetchFrom(ctx context.Context, node string, q stateRequest)
 	defer cancel()
 	silent := time.AfterFunc(silenceTimeout, cancel)
 	defer silent.Stop()
-	resp, err := m.all.ask(ctx, node, statePath, q)
+	resp, err := m.all.ask(ctx, node, stateCall, q)
 	if err != nil {
 		return got, err
 	}
-	defer resp.Body.Close()
+	defer resp.Close()
 	got.fetched = true
 	got.shape, _ = strconv.ParseUint(resp.Header.Get(shapeHeader), 16, 64) // 0 is another shape
 	f, err := os.OpenFile(m.fetchedFile(), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
@@ -296,7 +297,7 @@ func (m *machine[S]) fetchFrom(ctx context.Context, node string, q stateRequest)
 	}
 	for err == nil {
 		silent.Reset(silenceTimeout)
-		_, err = io.CopyN(f, resp.Body, partBytes)
+		_, err = io.CopyN(f, resp, partBytes)
 	}
 	if errors.Is(err, io.EOF) {
 		got.header, err = verifySnapshot(f)
@@ -305,29 +306,26 @@ func (m *machine[S]) fetchFrom(ctx context.Context, node string, q stateRequest)
 }
 
 // ask sends a request to another node, and returns its answer if that is a success.
-func (a *machines[S]) ask(ctx context.Context, node, path string, q stateRequest) (*http.Response, error) {
+func (a *machines[S]) ask(ctx context.Context, node string, call *peer.Endpoint[stateRequest, peer.None], q stateRequest) (*peer.Stream, error) {
 	cluster := a.ck.Map()
 	to := cluster.Node(node)
 	if to == nil || !to.Alive {
 		return nil, fmt.Errorf("%w: %q is down", errNotYet, node)
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+to.IP+path+"?cluster="+cluster.ClusterUUID, bytes.NewReader(q.encode()))
-	if err != nil {
-		return nil, err
-	}
-	resp, err := a.client.Stream(req)
-	if err != nil {
-		return nil, errors.Join(errNotYet, err)
-	}
-	switch resp.StatusCode {
-	case http.StatusOK:
+	q.cluster = cluster.ClusterUUID
+	resp, err := call.Open(ctx, a.node.Peers(), to.IP, q)
+	if err == nil {
 		return resp, nil
-	case http.StatusConflict:
-		err = errWithheld
-	case http.StatusServiceUnavailable:
-		err = errNotYet
-	default:
-		err = errors.New(resp.Status) // a release without this request
 	}
-	return nil, errors.Join(fmt.Errorf("%s: %w", node, err), resp.Body.Close())
+	refusal, refused := errors.AsType[*peer.Refusal](err)
+	switch {
+	case !refused:
+		return nil, errors.Join(errNotYet, err)
+	case refusal.Status == http.StatusConflict:
+		return nil, fmt.Errorf("%s: %w", node, errWithheld)
+	case refusal.Status == http.StatusServiceUnavailable:
+		return nil, fmt.Errorf("%s: %w", node, errNotYet)
+	default:
+		return nil, fmt.Errorf("%s: %s", node, refusal.StatusLine()) // a release without this request
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 const (
@@ -87,7 +88,7 @@ func (m *machine[S]) serve() {
 func (m *machine[S]) unready(epoch uint64) error {
 	switch {
 	case m.state != nil && m.state.stopped != nil:
-		return &engine.NotExecuted{Cause: &stoppedError{m.replica.ID(), m.state.stopped.cause}}
+		return &peer.NotExecuted{Cause: &stoppedError{m.replica.ID(), m.state.stopped.cause}}
 	case m.settled != epoch:
 		return engine.ErrNotServing
 	default:

@@ -41,9 +41,8 @@ type machines[S StateMachine] struct {
 	log   *slog.Logger
 	clock *engine.Clock
 	ck    *clusterkit.ClusterKit
-	// node and client are set before the ClusterKit starts.
-	node   *engine.Node
-	client *engine.Client
+	// node is set before the ClusterKit starts.
+	node *engine.Node
 
 	problems problems
 	unfit    unfit

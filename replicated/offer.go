@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 const (
@@ -53,11 +54,26 @@ type stateRequest struct {
 	Differs bool `json:"differs,omitempty"`
 	// Unreadable is set if the sender could not take the last snapshot.
 	Unreadable bool `json:"unreadable,omitempty"`
+
+	// cluster is the UUID of the sender's cluster. It travels in the query.
+	cluster string
 }
 
-func (q stateRequest) encode() []byte {
-	b, _ := json.Marshal(q) // these types cannot fail
-	return b
+var (
+	stateCall   = copyCall(statePath, peer.Bulk)
+	settledCall = copyCall(settledPath, peer.Long)
+)
+
+// copyCall returns a call to the copy of a partition on another node. Its answer is read as a stream.
+func copyCall(path string, lane peer.Lane) *peer.Endpoint[stateRequest, peer.None] {
+	return &peer.Endpoint[stateRequest, peer.None]{
+		Method:   http.MethodPost,
+		Path:     path,
+		URL:      func(q stateRequest) string { return path + "?cluster=" + q.cluster },
+		Question: peer.JSON[stateRequest](),
+		Lane:     lane,
+		ReadOnly: true,
+	}
 }
 
 // requested returns the request of another node and the copy that it names. If there is none, it
@@ -174,8 +190,8 @@ func (a *machines[S]) awaitSuccessors(ctx context.Context, ids []uint32) {
 		if p.Primary == a.ck.GetMyNodeID() || !a.unfit.mayLead(id, p.Primary) {
 			continue
 		}
-		if resp, err := a.ask(ctx, p.Primary, settledPath, stateRequest{Partition: id, Epoch: p.Epoch}); err == nil {
-			_ = resp.Body.Close() // it is empty
+		if resp, err := a.ask(ctx, p.Primary, settledCall, stateRequest{Partition: id, Epoch: p.Epoch}); err == nil {
+			resp.Close() // it is empty
 		}
 	}
 }

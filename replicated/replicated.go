@@ -194,7 +194,7 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 		logs.Flush()
 		return nil, err
 	}
-	s.machines.node, s.machines.client = s.node, s.node.NewClient()
+	s.machines.node = s.node
 	s.machines.wg.Go(func() { s.compareAll(s.machines.ctx) })
 	s.node.AddWarnings(ck.Warnings)
 	s.node.AddWarnings(s.machines.problems.warnings)
@@ -202,9 +202,9 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 	s.machines.wg.Go(func() { s.logWarnings(s.machines.ctx) })
 	ck.HandlePartitionChange(s.node.Migrate)
 	ck.HandleFunc(engine.Path, s.nodesOnly(s.node.Handler().ServeHTTP))
-	ck.HandleFunc("POST "+updatePath, s.ownCluster(s.serveUpdate))
-	ck.HandleFunc("POST "+statePath, s.ownCluster(s.machines.serveState))
-	ck.HandleFunc("POST "+settledPath, s.ownCluster(s.machines.serveSettled))
+	ck.HandleFunc(updateCall.Pattern(), s.ownCluster(updateCall.Serve(s.serveUpdate).ServeHTTP))
+	ck.HandleFunc(stateCall.Pattern(), s.ownCluster(s.machines.serveState))
+	ck.HandleFunc(settledCall.Pattern(), s.ownCluster(s.machines.serveSettled))
 	return s, nil
 }
 
@@ -326,7 +326,6 @@ func (s *Store[S]) stop() error {
 	if s.node.Failure() == nil {
 		s.machines.saveAll()
 	}
-	s.machines.client.Close()
 	return errors.Join(s.node.Close(), s.ck.Stop()) // last, because it unlocks the directory
 }
 

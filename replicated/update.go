@@ -1,15 +1,14 @@
 package replicated
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 const (
@@ -146,53 +145,77 @@ func (s *Store[S]) forward(ctx context.Context, to *engine.Route, c entry) (answ
 		return answer{}, err
 	}
 	defer done()
-	url := "http://" + to.Primary.IP + updatePath + "?cluster=" + s.ck.Map().ClusterUUID
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(c.encode()))
-	if err != nil {
-		return answer{}, &engine.NotExecuted{Cause: err}
-	}
-	resp, body, err := s.machines.client.Do(req, maxAnswerBytes+1)
+	data, err := updateCall.Call(ctx, s.node.Peers(), to.Primary.IP, forwarded{cluster: s.ck.Map().ClusterUUID, command: c})
+	refusal, refused := errors.AsType[*peer.Refusal](err)
 	switch {
-	case errors.Is(err, engine.ErrOutcomeUnknown):
-		return answer{}, fmt.Errorf("%w: the primary at %s did not answer", ErrOutcomeUnknown, to.Primary.IP)
-	case err != nil:
-		return answer{}, err
-	case len(body) > maxAnswerBytes:
+	case errors.Is(err, peer.ErrTooLarge):
 		return answer{}, fmt.Errorf("the command was executed, but its answer is longer than %d bytes", maxAnswerBytes)
-	case resp.StatusCode == http.StatusOK:
-		return answer{Data: body}, nil
-	case resp.StatusCode == http.StatusConflict:
-		return answer{Refused: true, Refusal: string(body)}, nil
-	case resp.StatusCode == http.StatusServiceUnavailable, resp.StatusCode == http.StatusBadRequest:
-		return answer{}, &engine.NotExecuted{Cause: errors.New(string(bytes.TrimSpace(body)))}
+	case errors.Is(err, peer.ErrOutcomeUnknown):
+		return answer{}, fmt.Errorf("%w: the primary at %s did not answer", ErrOutcomeUnknown, to.Primary.IP)
+	case !refused:
+		return answer{Data: data}, err
+	case refusal.Status == http.StatusConflict:
+		return answer{Refused: true, Refusal: string(refusal.Body)}, nil
+	case refusal.Status == http.StatusServiceUnavailable, refusal.Status == http.StatusBadRequest:
+		return answer{}, &peer.NotExecuted{Cause: refusal}
 	default:
-		return answer{}, fmt.Errorf("%w: the primary at %s answered %s", ErrOutcomeUnknown, to.Primary.IP, resp.Status)
+		return answer{}, fmt.Errorf("%w: the primary at %s answered %s", ErrOutcomeUnknown, to.Primary.IP, refusal.StatusLine())
 	}
 }
 
-// serveUpdate executes a command that another node has forwarded.
-func (s *Store[S]) serveUpdate(w http.ResponseWriter, r *http.Request) {
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxDataBytes+3*MaxKeyBytes))
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
+// forwarded is a command on its way to the primary. The UUID of the cluster travels in the query.
+type forwarded struct {
+	cluster string
+	command entry
+}
+
+var updateCall = peer.Endpoint[forwarded, []byte]{
+	Method: http.MethodPost,
+	Path:   updatePath,
+	URL:    func(f forwarded) string { return updatePath + "?cluster=" + f.cluster },
+	Question: peer.Encoding[forwarded]{
+		Encode: func(f forwarded) ([]byte, error) { return f.command.encode(), nil },
+		Decode: decodeForwarded,
+	},
+	Answer:           peer.Bytes(),
+	EncodeError:      writeUpdateError,
+	MaxQuestionBytes: MaxDataBytes + 3*MaxKeyBytes,
+	MaxAnswerBytes:   maxAnswerBytes,
+}
+
+func decodeForwarded(body []byte) (forwarded, error) {
 	c, err := decodeEntry(body)
-	if c.outcome = (outcome{}); err == nil {
-		err = c.check()
-	}
 	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
+		return forwarded{}, err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), updateTimeout)
+	c.outcome = outcome{}
+	return forwarded{command: c}, c.check()
+}
+
+// serveUpdate executes a command that another node has forwarded.
+func (s *Store[S]) serveUpdate(ctx context.Context, f forwarded) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, updateTimeout)
 	defer cancel()
-	a, err := s.executeAt(ctx, c, func(_ context.Context, to *engine.Route, _ entry) (answer, error) {
+	a, err := s.executeAt(ctx, f.command, func(_ context.Context, to *engine.Route, _ entry) (answer, error) {
 		return answer{}, fmt.Errorf("%w: %s is the primary now", ErrUnavailable, to.Primary.ID)
 	})
 	if a.Refused {
-		w.WriteHeader(http.StatusConflict)
-		a.Data = []byte(a.Refusal)
+		return nil, peer.Refuse(http.StatusConflict, a.Refusal)
 	}
-	WriteHTTP(w, a.Data, err)
+	return a.Data, err
+}
+
+// writeUpdateError answers a forwarded command that has failed.
+func writeUpdateError(w http.ResponseWriter, err error) {
+	switch peer.StatusOf(err) {
+	case http.StatusConflict:
+		// The text of the application stays as it is.
+		refusal, _ := errors.AsType[*peer.Refusal](err)
+		w.WriteHeader(http.StatusConflict)
+		WriteHTTP(w, refusal.Body, nil)
+	case http.StatusBadRequest:
+		http.Error(w, err.Error(), http.StatusBadRequest)
+	default:
+		WriteHTTP(w, nil, err)
+	}
 }

@@ -20,7 +20,7 @@ type Client struct{ http *http.Client }
 
 // NewClient returns a client that connects to other nodes as this node does.
 func (n *Node) NewClient() *Client {
-	t := n.transport()
+	t := &http.Transport{DialContext: n.client.Dial, DisableCompression: true}
 	// Each port reserves this many connections for other nodes.
 	t.MaxConnsPerHost = connlimit.PerPort() / 8
 	t.MaxIdleConnsPerHost, t.IdleConnTimeout = t.MaxConnsPerHost, time.Minute
@@ -55,7 +55,7 @@ func (c *Client) Do(req *http.Request, maxBytes int64) (resp *http.Response, bod
 	case err == nil:
 		return resp, body, nil
 	case req.Method == http.MethodGet || !sent.Load():
-		return nil, nil, &NotExecuted{err}
+		return nil, nil, &peer.NotExecuted{Cause: err}
 	default:
 		return nil, nil, errors.Join(ErrOutcomeUnknown, err)
 	}

@@ -3,16 +3,15 @@ package engine
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 // CopiesPath is the HTTP path where a node answers questions of other nodes
@@ -20,14 +19,32 @@ import (
 const CopiesPath = "/internal/copies/"
 
 const (
-	digestPath = CopiesPath + "digest"
-	refutePath = CopiesPath + "refute"
-
 	// compareTimeout limits one comparison.
 	compareTimeout = 5 * time.Second
 	maxComparisons = 16
-	maxCopyRequest = 4 << 10
 )
+
+// The calls have no timeout of their own, because a scan reads all data of a copy.
+var (
+	digestCall = peer.Endpoint[digestRequest, digestAnswer]{
+		Method:      http.MethodPost,
+		Path:        CopiesPath + "digest",
+		Question:    peer.JSON[digestRequest](),
+		Answer:      peer.JSON[digestAnswer](),
+		ContentType: "application/json",
+		Lane:        peer.Long,
+		ReadOnly:    true,
+	}
+	refuteCall = peer.Endpoint[refutation, peer.None]{
+		Method:      http.MethodPost,
+		Path:        CopiesPath + "refute",
+		Question:    peer.JSON[refutation](),
+		EmptyStatus: http.StatusNoContent,
+		Lane:        peer.Long,
+	}
+)
+
+var errNoCopy = peer.Refuse(http.StatusNotFound, "there is no such copy here")
 
 // digestRequest asks for the digest of a copy after the entry At.
 type digestRequest struct {
@@ -68,7 +85,6 @@ type comparisons struct {
 	node  *Node
 	ctx   context.Context
 	slots chan struct{}
-	http  *http.Client
 	wg    sync.WaitGroup
 
 	mu sync.Mutex
@@ -82,18 +98,14 @@ type copyKey struct {
 }
 
 func newComparisons(ctx context.Context, n *Node) *comparisons {
-	transport := n.transport()
-	transport.MaxIdleConnsPerHost, transport.IdleConnTimeout = 2, time.Minute
 	return &comparisons{
 		node: n, ctx: ctx, slots: make(chan struct{}, maxComparisons),
-		http:    &http.Client{Transport: transport},
 		refuted: map[copyKey]refutation{},
 	}
 }
 
 func (c *comparisons) close() {
 	c.wg.Wait()
-	c.http.CloseIdleConnections()
 }
 
 // begin compares in a new goroutine. The caller holds the replica's lock.
@@ -130,8 +142,8 @@ func (c *comparisons) compare(r *Replica, v partition.Verify) (partition.Verdict
 	if err != nil {
 		return partition.Undecided, err
 	}
-	var other digestAnswer
-	if err := c.post(ctx, v.Member.Node, digestPath, digestRequest{Partition: r.id, Member: v.Member, At: v.At}, &other); err != nil {
+	other, err := ask(ctx, c, v.Member.Node, &digestCall, digestRequest{Partition: r.id, Member: v.Member, At: v.At})
+	if err != nil {
 		return partition.Undecided, err
 	}
 	got := Sum{Count: other.Count, Digest: other.Digest}
@@ -159,7 +171,7 @@ func (c *comparisons) refuse(part uint32, m partition.Member) {
 	c.wg.Go(func() {
 		ctx, cancel := context.WithTimeout(c.ctx, compareTimeout)
 		defer cancel()
-		if err := c.post(ctx, m.Node, refutePath, about, nil); err != nil {
+		if _, err := ask(ctx, c, m.Node, &refuteCall, about); err != nil {
 			c.node.log.Debug("cannot tell a node to replace its copy", "partition", part, "node", m.Node, "err", err)
 			return
 		}
@@ -169,105 +181,64 @@ func (c *comparisons) refuse(part uint32, m partition.Member) {
 	})
 }
 
-// post sends a question about copies to another node.
-func (c *comparisons) post(ctx context.Context, node, path string, question, answer any) error {
-	m := c.node.cluster.Map()
-	to := m.Node(node)
+// ask sends a question about copies to another node.
+func ask[Q, A any](ctx context.Context, c *comparisons, node string, call *peer.Endpoint[Q, A], question Q) (answer A, err error) {
+	to := c.node.cluster.Map().Node(node)
 	if to == nil {
-		return fmt.Errorf("node %s is not in the map", node)
+		return answer, fmt.Errorf("node %s is not in the map", node)
 	}
-	body, err := json.Marshal(question)
-	if err != nil {
-		return err
+	answer, err = call.Call(ctx, c.node.client, to.IP, question)
+	if refusal, ok := errors.AsType[*peer.Refusal](err); ok {
+		return answer, fmt.Errorf("%s answered %s: %s", to.IP, refusal.StatusLine(), bytes.TrimSpace(refusal.Body))
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+to.IP+path, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	req.Header.Set(clusterHeader, m.ClusterUUID)
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode/100 != 2 {
-		why, _ := io.ReadAll(io.LimitReader(resp.Body, maxCopyRequest))
-		return fmt.Errorf("%s answered %s: %s", to.IP, resp.Status, bytes.TrimSpace(why))
-	}
-	if answer == nil {
-		return nil
-	}
-	return json.NewDecoder(io.LimitReader(resp.Body, maxCopyRequest)).Decode(answer)
+	return answer, err
 }
 
-// serveCopies answers the questions of other nodes under [CopiesPath].
-func (n *Node) serveCopies(w http.ResponseWriter, req *http.Request) {
-	m := n.cluster.Map()
-	if m == nil || req.Header.Get(clusterHeader) != m.ClusterUUID {
-		http.Error(w, "this node is of another cluster, or has not joined one", http.StatusForbidden)
-		return
-	}
-	req.Body = http.MaxBytesReader(w, req.Body, maxCopyRequest)
-	switch req.URL.Path {
-	case digestPath:
-		n.serveDigest(w, req)
-	case refutePath:
-		n.serveRefutation(w, req)
-	default:
+// copiesHandler answers the questions of other nodes under [CopiesPath].
+func (n *Node) copiesHandler() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle(digestCall.Pattern(), digestCall.Serve(n.serveDigest))
+	mux.Handle(refuteCall.Pattern(), refuteCall.Serve(n.serveRefutation))
+	mux.HandleFunc(CopiesPath, func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "there is no such question", http.StatusNotFound)
-	}
+	})
+	return mux
 }
 
-func (n *Node) serveDigest(w http.ResponseWriter, req *http.Request) {
-	var q digestRequest
-	if err := json.NewDecoder(req.Body).Decode(&q); err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
+func (n *Node) serveDigest(ctx context.Context, q digestRequest) (digestAnswer, error) {
 	r := n.copyOf(q.Partition, q.Member)
 	if r == nil {
-		http.Error(w, "there is no such copy here", http.StatusNotFound)
-		return
+		return digestAnswer{}, errNoCopy
 	}
 	n.copies.Compared(q.Partition)
-	a, err := n.digest(req.Context(), r, q)
+	a, err := n.digest(ctx, r, q)
 	switch {
 	case errors.Is(err, ErrCorrupt):
-		http.Error(w, err.Error(), http.StatusConflict)
+		return a, peer.Refuse(http.StatusConflict, err.Error())
 	case errors.Is(err, ErrForgotten):
-		http.Error(w, err.Error(), http.StatusGone)
+		return a, peer.Refuse(http.StatusGone, err.Error())
 	case err != nil:
-		http.Error(w, fmt.Sprintf("there is no digest behind entry %d: %v", q.At, err), http.StatusServiceUnavailable)
+		return a, fmt.Errorf("there is no digest behind entry %d: %w", q.At, err)
 	default:
-		w.Header().Set("Content-Type", "application/json")
-		// If the write fails, the connection is closed, and the other node sees
-		// that.
-		_ = json.NewEncoder(w).Encode(a)
+		return a, nil
 	}
 }
 
 // serveRefutation marks a copy as damaged, so that it is replaced. An in-sync
 // copy is only replaced if the request says that most in-sync copies agree
 // against it.
-func (n *Node) serveRefutation(w http.ResponseWriter, req *http.Request) {
-	var q refutation
-	if err := json.NewDecoder(req.Body).Decode(&q); err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
+func (n *Node) serveRefutation(_ context.Context, q refutation) (peer.None, error) {
 	r := n.copyOf(q.Partition, q.Member)
 	if r == nil {
-		http.Error(w, "there is no such copy here", http.StatusNotFound)
-		return
+		return peer.None{}, errNoCopy
 	}
 	inSync := false
 	r.do(func(sm *partition.Replica) { inSync = slices.Contains(sm.View().InSync, q.Member) })
 	if inSync && !q.InSync {
-		http.Error(w, "the copy is in-sync", http.StatusConflict)
-		return
+		return peer.None{}, peer.Refuse(http.StatusConflict, "the copy is in-sync")
 	}
 	n.storage.MarkCorrupt(q.Partition, q.Generation, q.Why)
-	w.WriteHeader(http.StatusNoContent)
+	return peer.None{}, nil
 }
 
 // copyOf returns the replica that is exactly this member, or nil.

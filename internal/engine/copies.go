@@ -42,7 +42,7 @@ func (n *Node) ChargeCopy(bytes int) time.Duration {
 
 func newCopies(n *Node, limits func(*clusterkit.Map) migration.Settings) *copies.Manager {
 	return copies.New(n.ctx, copies.Options{
-		Node: copyNode{n}, Storage: n.storage, Self: n.self, Transport: n.transport(),
+		Node: copyNode{n}, Storage: n.storage, Self: n.self, Client: n.client,
 		Limits: limits, ReserveBytes: copyReserve, Logger: n.log,
 	})
 }

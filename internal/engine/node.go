@@ -73,7 +73,6 @@ type Node struct {
 	config  partition.Config
 	self    replication.Peer
 	started time.Time
-	dial    func(ctx context.Context, network, address string) (net.Conn, error)
 	// client makes all calls to other nodes.
 	client *peer.Client
 
@@ -154,7 +153,6 @@ func Open(opts Options) (*Node, error) {
 		log:      opts.Logger,
 		self:     replication.Peer{Node: self.ID, Store: self.Store},
 		started:  time.Now(),
-		dial:     opts.Dial,
 		mayLead:  opts.MayLead,
 		storage:  opts.Storage,
 		clock:    opts.Clock,
@@ -179,8 +177,7 @@ func Open(opts Options) (*Node, error) {
 		cancel()
 		return nil, err
 	}
-	diskClient := n.NewClient()
-	n.disks = slowdisk.NewWatch(&n.commitLog.meter, diskPeers{n, diskClient})
+	n.disks = slowdisk.NewWatch(&n.commitLog.meter, diskPeers{n})
 	if err := n.metrics.register(n, opts.Registerer); err != nil {
 		cancel()
 		return nil, errors.Join(err, n.commitLog.log.Close())
@@ -192,10 +189,7 @@ func Open(opts Options) (*Node, error) {
 	n.AddWarnings(n.damageWarnings)
 	n.AddWarnings(n.SlowWarnings)
 	n.wg.Go(func() { n.watchSpace(ctx) })
-	n.wg.Go(func() {
-		defer diskClient.Close()
-		n.disks.Run(ctx)
-	})
+	n.wg.Go(func() { n.disks.Run(ctx) })
 	n.wg.Go(func() { n.stepAside(ctx) })
 	for range proposalWorkers {
 		n.wg.Go(func() { n.proposals.run(ctx) })
@@ -483,22 +477,14 @@ func (n *Node) Peers() *peer.Client { return n.client }
 // [Node.Handler] there.
 const Path = "/internal/"
 
-// clusterHeader names the cluster of the requesting node.
-const clusterHeader = copies.ClusterHeader
-
 // Handler serves the other nodes.
 func (n *Node) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("POST "+replication.Path, n.receiver)
-	mux.HandleFunc("POST "+RoomPath, n.serveRoom)
-	mux.HandleFunc("POST "+diskPath, n.serveDisk)
+	mux.Handle(roomCall.Pattern(), peer.SameCluster(n.clusterUUID, roomCall.Serve(n.serveRoom)))
+	mux.Handle(diskCall.Pattern(), peer.SameCluster(n.clusterUUID, diskCall.Serve(n.serveDisk)))
 	mux.Handle(SnapshotPath, n.copies)
-	mux.HandleFunc("POST "+CopiesPath, n.serveCopies)
-	mux.Handle("GET "+clockPath, n.timekeeper)
+	mux.Handle("POST "+CopiesPath, peer.SameCluster(n.clusterUUID, n.copiesHandler()))
+	mux.Handle(clockCall.Pattern(), clockCall.Serve(n.timekeeper.serve))
 	return mux
-}
-
-// transport returns a transport for HTTP requests to other nodes.
-func (n *Node) transport() *http.Transport {
-	return &http.Transport{DialContext: n.dial, DisableCompression: true}
 }

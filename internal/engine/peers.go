@@ -48,7 +48,7 @@ func (p *peers) follow(m *clusterkit.Map) {
 		}
 		peer := replication.Peer{Node: n.ID, Store: n.Store}
 		if senders[peer] = before[peer]; senders[peer] == nil {
-			senders[peer] = replication.NewSender(p.node.dial, m.ClusterUUID, p.node.self, peer, p.address(peer.Node), p.node, p.node.log)
+			senders[peer] = replication.NewSender(p.node.client.Dial, m.ClusterUUID, p.node.self, peer, p.address(peer.Node), p.node, p.node.log)
 		}
 	}
 	p.publish(senders)

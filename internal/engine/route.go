@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 const (
@@ -88,9 +89,9 @@ func (r *Retries) wait() bool {
 }
 
 // Again reports whether the error proves that nothing was executed: ErrNotServing
-// or [NotExecuted].
+// or [peer.NotExecuted].
 func (r *Retries) Again(err error) bool {
-	if e := (*NotExecuted)(nil); errors.As(err, &e) {
+	if e := (*peer.NotExecuted)(nil); errors.As(err, &e) {
 		r.reason = e.Cause
 		return true
 	}
@@ -167,12 +168,12 @@ func (r *Route) Again(err error) bool {
 // Forwarding returns a context for a write that is forwarded to the primary of an
 // epoch. The context ends soon after the partition has entered a later epoch,
 // because a deposed primary may never answer. The caller calls done when it has
-// the answer. The error is [NotExecuted] if the epoch has ended already.
+// the answer. The error is [peer.NotExecuted] if the epoch has ended already.
 func (n *Node) Forwarding(ctx context.Context, p *clusterkit.Partition) (_ context.Context, done func(), err error) {
 	ctx, done = n.inflight.begin(ctx, p.Index, p.Epoch)
 	if n.cluster.Map().Partitions[p.Index].Epoch != p.Epoch {
 		done()
-		return nil, nil, &NotExecuted{ErrNotServing}
+		return nil, nil, &peer.NotExecuted{Cause: ErrNotServing}
 	}
 	return ctx, done, nil
 }

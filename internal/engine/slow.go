@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -13,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 // diskPath is the HTTP path to which a node posts ?node=b&state=slow while it compares its
@@ -147,52 +147,53 @@ func (n *Node) slowWarning(v slowdisk.Verdict) string {
 }
 
 // diskPeers implements [slowdisk.Cluster].
-type diskPeers struct {
-	node   *Node
-	client *Client
-}
+type diskPeers struct{ node *Node }
 
 func (d diskPeers) Probe(writes int) { d.node.commitLog.probe(writes) }
 
 func (d diskPeers) Peers() (ids []string) {
 	if m := d.node.cluster.Map(); m != nil {
-		for _, peer := range m.Nodes {
-			if peer.Alive && peer.ID != d.node.self.Node {
-				ids = append(ids, peer.ID)
+		for _, other := range m.Nodes {
+			if other.Alive && other.ID != d.node.self.Node {
+				ids = append(ids, other.ID)
 			}
 		}
 	}
 	return ids
 }
 
-func (d diskPeers) Ask(ctx context.Context, node string, own slowdisk.State) (reading slowdisk.Reading, err error) {
-	query := url.Values{"node": {d.node.self.Node}, "state": {string(own)}}.Encode()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+d.node.peers.address(node)()+diskPath+"?"+query, nil)
-	if err != nil {
-		return reading, err
-	}
-	req.Header.Set(clusterHeader, d.node.clusterUUID())
-	resp, body, err := d.client.Do(req, 1<<10) //nolint:bodyclose // Do closes it
-	if err != nil {
-		return reading, err
-	}
-	if resp.StatusCode != http.StatusOK {
-		return reading, fmt.Errorf("%s answered %s", node, resp.Status)
-	}
-	err = json.Unmarshal(body, &reading)
-	return reading, err
+func (d diskPeers) Ask(ctx context.Context, node string, own slowdisk.State) (slowdisk.Reading, error) {
+	addr := d.node.peers.address(node)()
+	return diskCall.Call(ctx, d.node.client, addr, diskReport{node: d.node.self.Node, state: own})
 }
 
-func (n *Node) serveDisk(w http.ResponseWriter, req *http.Request) {
-	m, node := n.cluster.Map(), req.URL.Query().Get("node")
-	state := slowdisk.State(req.URL.Query().Get("state"))
-	switch {
-	case m == nil || req.Header.Get(clusterHeader) != m.ClusterUUID:
-		http.Error(w, "this node is of another cluster, or has not joined one", http.StatusForbidden)
-	case m.Node(node) == nil || node == n.self.Node || state != slowdisk.Fast && state != slowdisk.Suspect && state != slowdisk.Slow:
-		http.Error(w, "node is not another node of the cluster, or state is not fast, suspect or slow", http.StatusBadRequest)
-	default:
-		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(n.disks.Answer(node, state)) // the caller asks again
+// diskReport tells another node what a node thinks of its own disk.
+type diskReport struct {
+	node  string
+	state slowdisk.State
+}
+
+var diskCall = peer.Endpoint[diskReport, slowdisk.Reading]{
+	Method: http.MethodPost,
+	Path:   diskPath,
+	URL: func(report diskReport) string {
+		return diskPath + "?" + url.Values{"node": {report.node}, "state": {string(report.state)}}.Encode()
+	},
+	ParseURL: func(req *http.Request) (diskReport, error) {
+		query := req.URL.Query()
+		return diskReport{node: query.Get("node"), state: slowdisk.State(query.Get("state"))}, nil
+	},
+	Answer:      peer.JSON[slowdisk.Reading](),
+	ContentType: "application/json",
+	Lane:        peer.Control,
+}
+
+// serveDisk answers [diskPeers.Ask]. This node must have a map.
+func (n *Node) serveDisk(_ context.Context, report diskReport) (slowdisk.Reading, error) {
+	fromOtherNode := n.cluster.Map().Node(report.node) != nil && report.node != n.self.Node
+	knownState := report.state == slowdisk.Fast || report.state == slowdisk.Suspect || report.state == slowdisk.Slow
+	if !fromOtherNode || !knownState {
+		return slowdisk.Reading{}, peer.Refuse(http.StatusBadRequest, "node is not another node of the cluster, or state is not fast, suspect or slow")
 	}
+	return n.disks.Answer(report.node, report.state), nil
 }

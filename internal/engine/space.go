@@ -131,8 +131,6 @@ func (n *Node) room() Room { return n.space.rooms()[n.self.Node] }
 func (n *Node) watchSpace(ctx context.Context) {
 	again := time.NewTicker(spaceInterval)
 	defer again.Stop()
-	client := n.NewClient()
-	defer client.Close()
 	for room := ForData; ; {
 		before := room
 		if free, err := n.free(); err == nil { // else the next write finds that the disk fails
@@ -148,7 +146,7 @@ func (n *Node) watchSpace(ctx context.Context) {
 		}
 		n.commitLog.log.SaveSpace(room > ForData)
 		if max(room, before) > ForData {
-			n.reportRoom(ctx, client, room)
+			n.reportRoom(ctx, room)
 		}
 		select {
 		case <-ctx.Done():

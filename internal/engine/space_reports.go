@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 // RoomPath is the HTTP path to which a node posts ?node=b&room=1 as long as its disk is
@@ -54,39 +56,54 @@ func (s *space) record(node string, room Room) {
 	s.current.Store(&next)
 }
 
+// roomReport tells another node the room of a disk.
+type roomReport struct {
+	node string
+	room Room
+}
+
+var errBadReport = peer.Refuse(http.StatusBadRequest, "node is not another node of the cluster, or room is not 0 to 3")
+
+var roomCall = peer.Endpoint[roomReport, peer.None]{
+	Method: http.MethodPost,
+	Path:   RoomPath,
+	URL: func(report roomReport) string {
+		return RoomPath + "?" + url.Values{"node": {report.node}, "room": {strconv.Itoa(int(report.room))}}.Encode()
+	},
+	ParseURL: func(req *http.Request) (roomReport, error) {
+		query := req.URL.Query()
+		room, err := strconv.Atoi(query.Get("room"))
+		if err != nil || Room(room) < ForData || Room(room) > noRoom {
+			return roomReport{}, errBadReport
+		}
+		return roomReport{node: query.Get("node"), room: Room(room)}, nil
+	},
+	Timeout: roomLasts,
+	Lane:    peer.Control,
+}
+
 // reportRoom sends the room of this node to the others, without waiting for them.
-func (n *Node) reportRoom(ctx context.Context, client *Client, room Room) {
+func (n *Node) reportRoom(ctx context.Context, room Room) {
 	m := n.cluster.Map()
 	if m == nil {
 		return
 	}
-	query := url.Values{"node": {n.self.Node}, "room": {strconv.Itoa(int(room))}}.Encode()
+	report := roomReport{node: n.self.Node, room: room}
 	for _, to := range m.Nodes {
 		if !to.Alive || to.ID == n.self.Node {
 			continue
 		}
 		n.wg.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, roomLasts)
-			defer cancel()
-			req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+to.IP+RoomPath+"?"+query, nil)
-			if err != nil {
-				return
-			}
-			req.Header.Set(clusterHeader, m.ClusterUUID)
-			_, _, _ = client.Do(req, 1<<10) //nolint:bodyclose // Do closes it, and the next report follows soon
+			_, _ = roomCall.Call(ctx, n.client, to.IP, report) // the next report follows soon
 		})
 	}
 }
 
-func (n *Node) serveRoom(w http.ResponseWriter, req *http.Request) {
-	m, node := n.cluster.Map(), req.URL.Query().Get("node")
-	room, err := strconv.Atoi(req.URL.Query().Get("room"))
-	switch {
-	case m == nil || req.Header.Get(clusterHeader) != m.ClusterUUID:
-		http.Error(w, "this node is of another cluster, or has not joined one", http.StatusForbidden)
-	case m.Node(node) == nil || node == n.self.Node || err != nil || Room(room) < ForData || Room(room) > noRoom:
-		http.Error(w, "node is not another node of the cluster, or room is not 0 to 3", http.StatusBadRequest)
-	default:
-		n.space.record(node, Room(room))
+// serveRoom records the report of another node. This node must have a map.
+func (n *Node) serveRoom(_ context.Context, report roomReport) (peer.None, error) {
+	if n.cluster.Map().Node(report.node) == nil || report.node == n.self.Node {
+		return peer.None{}, errBadReport
 	}
+	n.space.record(report.node, report.room)
+	return peer.None{}, nil
 }

@@ -2,7 +2,7 @@ package engine
 
 import (
 	"context"
-	"encoding/json"
+	"errors"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -11,12 +11,12 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/clocksync"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 const (
 	// clockPath is where a node shows its clocks to the others.
-	clockPath       = Path + "clock"
-	maxReadingBytes = 4 << 10
+	clockPath = Path + "clock"
 	// clockTimeout limits a request, and so the error of a reading. It is less than
 	// [clocksync.Tolerance].
 	clockTimeout = time.Second
@@ -27,11 +27,22 @@ const (
 	clockPausePerNode = 100 * time.Millisecond
 )
 
+// clockCall reads the clocks of another node. The question is the UUID of the caller's cluster.
+var clockCall = peer.Endpoint[string, clocksync.Reading]{
+	Method:      http.MethodGet,
+	Path:        clockPath,
+	URL:         func(cluster string) string { return clockPath + "?cluster=" + cluster },
+	ParseURL:    func(req *http.Request) (string, error) { return req.URL.Query().Get("cluster"), nil },
+	Answer:      peer.JSON[clocksync.Reading](),
+	ContentType: "application/json",
+	Timeout:     clockTimeout,
+	Lane:        peer.Control,
+}
+
 // timekeeper sets the [Clock] of a node. It reads the clocks of all nodes in rounds, and
 // package clocksync decides.
 type timekeeper struct {
 	node      *Node
-	client    *Client
 	tracksDay bool
 	file      clockFile
 	// loaded is the record that the file had at the start. sinceLoaded continues its time, and
@@ -52,7 +63,7 @@ type timekeeper struct {
 // newTimekeeper returns the timekeeper of a node that has recovered its replicas.
 func newTimekeeper(n *Node, opts Options) *timekeeper {
 	k := &timekeeper{
-		node: n, client: n.NewClient(), tracksDay: opts.ClockTracksDay,
+		node: n, tracksDay: opts.ClockTracksDay,
 		file: clockFile(filepath.Join(opts.Dir, "clock")), wake: make(chan struct{}, 1),
 	}
 	var err error
@@ -85,7 +96,6 @@ func (k *timekeeper) follow(m *clusterkit.Map) {
 
 // run compares the clocks until the context ends.
 func (k *timekeeper) run(ctx context.Context) {
-	defer k.client.Close()
 	select {
 	case <-ctx.Done():
 		return
@@ -120,8 +130,8 @@ type clockAnswer struct {
 func (k *timekeeper) round(ctx context.Context, m *clusterkit.Map) {
 	peers := slices.DeleteFunc(slices.Clone(m.Nodes), func(n clusterkit.Node) bool { return n.ID == k.node.self.Node })
 	results := make(chan *clockAnswer)
-	for _, peer := range peers {
-		go func() { results <- k.ask(ctx, m.ClusterUUID, peer) }()
+	for _, other := range peers {
+		go func() { results <- k.ask(ctx, m.ClusterUUID, other) }()
 	}
 	answers := map[string]*clockAnswer{}
 	for range peers {
@@ -138,39 +148,40 @@ func (k *timekeeper) round(ctx context.Context, m *clusterkit.Map) {
 }
 
 // ask returns the answer of a node, or nil if there is none in time.
-func (k *timekeeper) ask(ctx context.Context, cluster string, peer clusterkit.Node) *clockAnswer {
-	ctx, cancel := context.WithTimeout(ctx, clockTimeout)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+peer.IP+clockPath+"?cluster="+cluster, http.NoBody)
-	if err != nil {
-		return nil
-	}
+func (k *timekeeper) ask(ctx context.Context, cluster string, other clusterkit.Node) *clockAnswer {
 	_, asked := readMachine()
-	resp, body, err := k.client.Do(req, maxReadingBytes)
+	reading, err := clockCall.Call(ctx, k.node.client, other.IP, cluster)
 	machine, at := readMachine()
-	if err != nil || int64(at-asked) > clockTimeout.Microseconds() { // this process may have been paused
+	if int64(at-asked) > clockTimeout.Microseconds() { // this process may have been paused
 		return nil
 	}
-	if date, err := http.ParseTime(resp.Header.Get("Date")); err == nil && resp.StatusCode == http.StatusNotFound {
-		return &clockAnswer{clocksync.LegacyReading(peer.ID, clocksync.Micros(date.UnixMicro()), at-asked, machine.Wall), at}
+	if date, ok := legacyDate(err); ok {
+		return &clockAnswer{clocksync.LegacyReading(other.ID, date, at-asked, machine.Wall), at}
 	}
-	var r clocksync.Reading
-	if resp.StatusCode != http.StatusOK || json.Unmarshal(body, &r) != nil || r.Node != peer.ID {
+	if err != nil || reading.Node != other.ID {
 		return nil
 	}
-	return &clockAnswer{r, at}
+	return &clockAnswer{reading, at}
 }
 
-// ServeHTTP answers [timekeeper.ask].
-func (k *timekeeper) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+// legacyDate returns the time in the answer of a release that lacks the route.
+func legacyDate(err error) (_ clocksync.Micros, ok bool) {
+	refusal, refused := errors.AsType[*peer.Refusal](err)
+	if !refused || refusal.Status != http.StatusNotFound {
+		return 0, false
+	}
+	date, err := http.ParseTime(refusal.Header.Get("Date"))
+	return clocksync.Micros(date.UnixMicro()), err == nil
+}
+
+// serve answers [timekeeper.ask].
+func (k *timekeeper) serve(_ context.Context, cluster string) (clocksync.Reading, error) {
 	// A node without a map answers too. After all nodes were stopped, its clock may be the only
 	// one that contradicts the caller's.
-	if own := k.node.clusterUUID(); own != "" && own != r.URL.Query().Get("cluster") {
-		http.Error(w, "this node belongs to another cluster", http.StatusConflict)
-		return
+	if local := k.node.clusterUUID(); local != "" && local != cluster {
+		return clocksync.Reading{}, peer.Refuse(http.StatusConflict, "this node belongs to another cluster")
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(k.reading(readMachine())) // the caller asks again
+	return k.reading(readMachine()), nil
 }
 
 // reading returns what the clocks of this node show.
@@ -195,10 +206,10 @@ func (k *timekeeper) decide(answers map[string]*clockAnswer, complete bool) {
 		Self: k.reading(machine, at), Members: len(m.Nodes), MinInSync: clockAnswers(m),
 		Complete: complete, Age: at - k.began, TracksDay: k.tracksDay,
 	}
-	for _, peer := range m.Nodes {
-		if a := answers[peer.ID]; a != nil {
+	for _, other := range m.Nodes {
+		if a := answers[other.ID]; a != nil {
 			round.Peers = append(round.Peers, a.After(at-a.at))
-		} else if peer.Alive && peer.ID != n.self.Node {
+		} else if other.Alive && other.ID != n.self.Node {
 			round.Silent++
 		}
 	}

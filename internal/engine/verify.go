@@ -144,7 +144,7 @@ func (c *comparisons) look(ctx context.Context, r *Replica, m partition.Member, 
 	if peerOf(m) == c.node.self {
 		s.answer, s.err = c.node.digest(ctx, r, q)
 	} else {
-		s.err = c.post(ctx, m.Node, digestPath, q, &s.answer)
+		s.answer, s.err = ask(ctx, c, m.Node, &digestCall, q)
 	}
 	return s
 }
@@ -155,7 +155,7 @@ func (c *comparisons) replace(ctx context.Context, part uint32, s sighting, verd
 	why := fmt.Sprintf("it has %d items with digest %x where the primary and most copies agree on others", s.answer.Count, s.answer.Digest)
 	c.node.log.Error("a copy differs from the primary and is replaced", "partition", part, "node", s.member.Node, "why", why)
 	about := refutation{Partition: part, Member: s.member, Generation: s.answer.Generation, InSync: true, Why: why}
-	if err := c.post(ctx, s.member.Node, refutePath, about, nil); err != nil {
+	if _, err := ask(ctx, c, s.member.Node, &refuteCall, about); err != nil {
 		verdict.Replaced, verdict.Detail = false, fmt.Sprintf("its node cannot be told to replace it: %v", err)
 	}
 }

@@ -26,7 +26,7 @@ const (
 	// Long is for calls that wait on the other node, such as long polls. Each gets a connection
 	// at once, so the caller must limit their number.
 	Long
-	// Bulk is like Long, but for large answers.
+	// Bulk is like Short, but for large answers.
 	Bulk
 
 	laneCount
@@ -34,11 +34,8 @@ const (
 
 const (
 	idleTimeout = time.Minute
-	// The number of idle connections to one node in the lanes Long and Bulk.
+	// idleLongConns is the number of idle connections to one node in the lane Long.
 	idleLongConns = 64
-	idleBulkConns = 2
-
-	bulkBufferBytes = 64 << 10
 )
 
 // Client holds the connections of a node to the other nodes. It is safe for concurrent use.
@@ -67,17 +64,13 @@ func newTransport(dial DialFunc, lane Lane) *http.Transport {
 		DisableCompression: true,
 		IdleConnTimeout:    idleTimeout,
 	}
-	switch lane {
-	case Long:
+	if lane == Long {
 		t.MaxIdleConnsPerHost = idleLongConns
-	case Bulk:
-		t.MaxIdleConnsPerHost = idleBulkConns
-		t.ReadBufferSize = bulkBufferBytes
-	default:
-		// Each port reserves this many connections for other nodes.
-		t.MaxConnsPerHost = connlimit.PerPort() / 8
-		t.MaxIdleConnsPerHost = t.MaxConnsPerHost
+		return t
 	}
+	// Each port reserves this many connections for other nodes.
+	t.MaxConnsPerHost = connlimit.PerPort() / 8
+	t.MaxIdleConnsPerHost = t.MaxConnsPerHost
 	return t
 }
 

@@ -47,7 +47,7 @@ type Endpoint[Q, A any] struct {
 	Timeout time.Duration
 	// Lane selects the connections. Default: [Short].
 	Lane Lane
-	// ReadOnly says that the route changes nothing, so that a call without an answer is
+	// ReadOnly says that the route changes no data, so that a call without an answer is
 	// [NotExecuted]. The method GET implies it.
 	ReadOnly bool
 }

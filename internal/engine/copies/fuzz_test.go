@@ -2,8 +2,6 @@ package copies
 
 import (
 	"bytes"
-	"io"
-	"net/http"
 	"runtime"
 	"testing"
 	"time"
@@ -24,7 +22,7 @@ func FuzzReadChunk(f *testing.F) {
 	f.Fuzz(func(t *testing.T, b []byte, length int64) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, _ = s.read(t.Context(), &http.Response{Body: io.NopCloser(bytes.NewReader(b)), ContentLength: length}, nil, stalled)
+		_, _ = s.read(t.Context(), bytes.NewReader(b), length, nil, stalled)
 		runtime.ReadMemStats(&after)
 		if used := after.TotalAlloc - before.TotalAlloc; used > uint64(64*len(b)+256<<10) {
 			t.Errorf("%d bytes made it allocate %d", len(b), used)

@@ -3,13 +3,13 @@ package copies
 import (
 	"context"
 	"log/slog"
-	"net/http"
 	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 // Options configures a [Manager]. All fields are required.
@@ -18,8 +18,8 @@ type Options struct {
 	Storage Storage
 	// Self identifies this node and its disk.
 	Self replication.Peer
-	// Transport connects to other nodes. The manager owns it, and sets its timeouts.
-	Transport *http.Transport
+	// Client calls the other nodes.
+	Client *peer.Client
 	// Limits returns the limits for copies, given the latest map or nil.
 	Limits func(*clusterkit.Map) migration.Settings
 	// ReserveBytes is the disk space that copies leave free, unless they are urgent.
@@ -37,7 +37,7 @@ type Manager struct {
 	// ctx ends when the node stops.
 	ctx context.Context
 
-	http     *http.Client
+	client   *peer.Client
 	metrics  *metrics
 	throttle *throttle
 	slots    slots
@@ -57,10 +57,6 @@ type Manager struct {
 
 // New returns a manager whose copies stop when the context ends.
 func New(ctx context.Context, opts Options) *Manager {
-	t := opts.Transport
-	t.ResponseHeaderTimeout, t.IdleConnTimeout = partTimeout, snapshotIdle
-	// All copies from one source share a few connections.
-	t.MaxIdleConnsPerHost, t.ReadBufferSize = migration.DefaultCopies, 64<<10
 	m := &Manager{
 		node:     opts.Node,
 		storage:  opts.Storage,
@@ -68,7 +64,7 @@ func New(ctx context.Context, opts Options) *Manager {
 		reserve:  opts.ReserveBytes,
 		log:      opts.Logger,
 		ctx:      ctx,
-		http:     &http.Client{Transport: t},
+		client:   opts.Client,
 		metrics:  newMetrics(),
 		throttle: newThrottle(opts.Limits),
 		forced:   map[int]uint64{},
@@ -108,6 +104,5 @@ func (m *Manager) Close() {
 	m.closed = true
 	m.mu.Unlock()
 	m.wg.Wait()
-	m.http.CloseIdleConnections()
 	m.leases.shut()
 }

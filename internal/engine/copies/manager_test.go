@@ -3,7 +3,6 @@ package copies
 import (
 	"io"
 	"log/slog"
-	"net/http"
 	"strconv"
 	"testing"
 
@@ -16,7 +15,7 @@ import (
 func newManager(tb testing.TB, limits migration.Settings) *Manager {
 	tb.Helper()
 	m := New(tb.Context(), Options{
-		Node: fakeNode{}, Storage: fakeStorage{}, Transport: &http.Transport{},
+		Node: fakeNode{}, Storage: fakeStorage{},
 		Limits: always(limits), Logger: slog.New(slog.DiscardHandler),
 	})
 	tb.Cleanup(m.Close)

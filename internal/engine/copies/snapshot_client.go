@@ -1,24 +1,46 @@
 package copies
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 // askTimeout limits requests that the source answers at once.
 const askTimeout = 10 * time.Second
+
+// The calls of [SnapshotPath].
+var (
+	holdCall    = snapshotCall(http.MethodPost, askTimeout, peer.JSON[heldSnapshot]())
+	keepCall    = snapshotCall(http.MethodPut, askTimeout, peer.Encoding[peer.None]{})
+	releaseCall = snapshotCall(http.MethodDelete, askTimeout, peer.Encoding[peer.None]{})
+	// chunkCall has no timeout, because the throttle decides how long a chunk takes.
+	chunkCall = snapshotCall(http.MethodGet, 0, peer.Encoding[peer.None]{})
+)
+
+func snapshotCall[A any](method string, timeout time.Duration, answer peer.Encoding[A]) *peer.Endpoint[url.Values, A] {
+	return &peer.Endpoint[url.Values, A]{
+		Method:  method,
+		Path:    SnapshotPath,
+		URL:     func(query url.Values) string { return SnapshotPath + "?" + query.Encode() },
+		Answer:  answer,
+		Timeout: timeout,
+		// The slots limit the number of copies. One that waited for a connection would count as stalled.
+		Lane:     peer.Long,
+		ReadOnly: true,
+	}
+}
 
 // source is a client for the snapshot of one partition on another node.
 type source struct {
@@ -37,35 +59,27 @@ var (
 	errSpoilt = errors.New("a chunk of the snapshot was damaged in transit")
 )
 
-// ask sends a request. The caller closes the response. The errors wrap
-// errUnreachable, errSnapshotGone, errBusy or errDamagedSource.
-func (s *source) ask(ctx context.Context, method string, query url.Values) (*http.Response, error) {
-	m := s.manager.node.Map()
-	n := m.Node(s.peer.Node)
+// address returns the address of the source. The error wraps errUnreachable or errSnapshotGone.
+func (s *source) address() (string, error) {
+	n := s.manager.node.Map().Node(s.peer.Node)
 	if n == nil || n.Store != s.peer.Store {
-		return nil, fmt.Errorf("%w: %s has left the cluster, or has another disk", errSnapshotGone, s.peer.Node)
+		return "", fmt.Errorf("%w: %s has left the cluster, or has another disk", errSnapshotGone, s.peer.Node)
 	}
 	if !n.Alive {
 		// Another node may have its address by now.
-		return nil, fmt.Errorf("%w: %s is down", errUnreachable, s.peer.Node)
+		return "", fmt.Errorf("%w: %s is down", errUnreachable, s.peer.Node)
 	}
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+n.IP+SnapshotPath+"?"+query.Encode(), http.NoBody)
-	if err != nil {
-		return nil, err
+	return n.IP, nil
+}
+
+// failure wraps the error of a call in errUnreachable, errSnapshotGone, errBusy or errDamagedSource.
+func (s *source) failure(err error) error {
+	refusal, refused := errors.AsType[*peer.Refusal](err)
+	if !refused {
+		return fmt.Errorf("%w: %w", errUnreachable, err)
 	}
-	req.Header.Set(ClusterHeader, m.ClusterUUID)
-	resp, err := s.manager.http.Do(req)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", errUnreachable, err)
-	}
-	switch resp.StatusCode {
-	case http.StatusOK, http.StatusNoContent:
-		return resp, nil
-	}
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, 512))
-	resp.Body.Close()
 	kind := errUnreachable
-	switch resp.StatusCode {
+	switch refusal.Status {
 	case http.StatusGone:
 		kind = errSnapshotGone
 	case http.StatusServiceUnavailable:
@@ -73,7 +87,20 @@ func (s *source) ask(ctx context.Context, method string, query url.Values) (*htt
 	case http.StatusConflict:
 		kind = errDamagedSource
 	}
-	return nil, fmt.Errorf("%w: %s answered %s: %s", kind, s.peer.Node, resp.Status, strings.TrimSpace(string(text)))
+	return fmt.Errorf("%w: %s answered %s: %s", kind, s.peer.Node, refusal.StatusLine(), bytes.TrimSpace(refusal.Body))
+}
+
+// ask calls the source. The errors are those of [source.failure].
+func ask[A any](ctx context.Context, s *source, call *peer.Endpoint[url.Values, A], query url.Values) (answer A, err error) {
+	addr, err := s.address()
+	if err != nil {
+		return answer, err
+	}
+	answer, err = call.Call(ctx, s.manager.client, addr, query)
+	if err != nil {
+		return answer, s.failure(err)
+	}
+	return answer, nil
 }
 
 // present reports whether the source is alive according to the map.
@@ -84,8 +111,6 @@ func (s *source) present() bool {
 
 // hold asks the source to open a snapshot, and returns its origin.
 func (s *source) hold(ctx context.Context, urgent bool) (Origin, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
 	query := url.Values{
 		"partition": {strconv.FormatUint(uint64(s.partition), 10)},
 		"node":      {s.manager.self.Node}, "store": {s.manager.self.Store},
@@ -93,14 +118,9 @@ func (s *source) hold(ctx context.Context, urgent bool) (Origin, error) {
 	if urgent {
 		query.Set("urgent", "true")
 	}
-	resp, err := s.ask(ctx, http.MethodPost, query)
+	h, err := ask(ctx, s, holdCall, query)
 	if err != nil {
 		return Origin{}, err
-	}
-	defer resp.Body.Close()
-	var h heldSnapshot
-	if err := json.NewDecoder(io.LimitReader(resp.Body, 4<<10)).Decode(&h); err != nil {
-		return Origin{}, fmt.Errorf("%w: %w", errUnreachable, err)
 	}
 	return Origin{
 		Node: s.peer.Node, Store: s.peer.Store, Pin: h.Pin,
@@ -115,23 +135,14 @@ func (s *source) keep(ctx context.Context, pin string, taken bool) error {
 	if taken {
 		query.Set("taken", "true")
 	}
-	return s.send(ctx, http.MethodPut, query)
+	_, err := ask(ctx, s, keepCall, query)
+	return err
 }
 
 // release tells the source that the snapshot is no longer needed. If the
 // request is lost, the snapshot times out.
 func (s *source) release(ctx context.Context, pin string) {
-	_ = s.send(ctx, http.MethodDelete, url.Values{"pin": {pin}})
-}
-
-func (s *source) send(ctx context.Context, method string, query url.Values) error {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	resp, err := s.ask(ctx, method, query)
-	if err != nil {
-		return err
-	}
-	return resp.Body.Close()
+	_, _ = ask(ctx, s, releaseCall, url.Values{"pin": {pin}})
 }
 
 // chunk reads the chunk after a cursor into buf. It returns nil at the end. The
@@ -142,18 +153,22 @@ func (s *source) chunk(ctx context.Context, pin string, after, buf []byte) (Chun
 	defer cancel()
 	stalled := time.AfterFunc(partTimeout, cancel)
 	defer stalled.Stop()
-	resp, err := s.ask(ctx, http.MethodGet, url.Values{
+	addr, err := s.address()
+	if err != nil {
+		return nil, buf, err
+	}
+	resp, err := chunkCall.Open(ctx, s.manager.client, addr, url.Values{
 		"pin": {pin}, "after": {base64.RawURLEncoding.EncodeToString(after)},
 		"bytes": {strconv.Itoa(s.manager.throttle.chunkBytes())},
 	})
 	if err != nil {
-		return nil, buf, err
+		return nil, buf, s.failure(err)
 	}
-	defer resp.Body.Close()
-	if resp.StatusCode == http.StatusNoContent {
+	defer resp.Close()
+	if resp.Status == http.StatusNoContent {
 		return nil, buf, nil
 	}
-	buf, err = s.read(ctx, resp, buf[:0], stalled)
+	buf, err = s.read(ctx, resp, resp.Length, buf[:0], stalled)
 	if err != nil {
 		return nil, buf, fmt.Errorf("%w: a chunk was cut short: %w", errUnreachable, err)
 	}
@@ -166,10 +181,10 @@ func (s *source) chunk(ctx context.Context, pin string, after, buf []byte) (Chun
 
 // read reads the response body at the throttled rate for copies. It allocates
 // memory as the data arrive, not by the announced length.
-func (s *source) read(ctx context.Context, resp *http.Response, buf []byte, stalled *time.Timer) ([]byte, error) {
+func (s *source) read(ctx context.Context, body io.Reader, length int64, buf []byte, stalled *time.Timer) ([]byte, error) {
 	throttle := s.manager.throttle
-	if resp.ContentLength > maxChunkBytes {
-		return buf, fmt.Errorf("%d bytes, at most %d are allowed", resp.ContentLength, maxChunkBytes)
+	if length > maxChunkBytes {
+		return buf, fmt.Errorf("%d bytes, at most %d are allowed", length, maxChunkBytes)
 	}
 	for {
 		part := throttle.part()
@@ -177,7 +192,7 @@ func (s *source) read(ctx context.Context, resp *http.Response, buf []byte, stal
 			grown := make([]byte, len(buf), max(2*cap(buf), len(buf)+part))
 			buf = grown[:copy(grown, buf)]
 		}
-		n, err := io.ReadAtLeast(resp.Body, buf[len(buf):len(buf)+part], 1)
+		n, err := io.ReadAtLeast(body, buf[len(buf):len(buf)+part], 1)
 		buf = buf[:len(buf)+n]
 		s.manager.metrics.in.Add(float64(n))
 		s.heard()

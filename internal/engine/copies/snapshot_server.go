@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 // SnapshotPath is the HTTP path where a node serves snapshots of its partitions
@@ -28,9 +29,6 @@ import (
 const SnapshotPath = "/internal/snapshot"
 
 const (
-	// ClusterHeader names the cluster of the requesting node.
-	ClusterHeader = "Clusterkit-Cluster"
-
 	maxChunkBytes = 8 << 20
 	// partTimeout is how long a part of a chunk may take, in addition to the
 	// time that the throttle requires.
@@ -56,7 +54,7 @@ var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
 // ServeHTTP serves snapshots to other nodes at the throttled rate for
 // copies.
 func (m *Manager) ServeHTTP(w http.ResponseWriter, req *http.Request) {
-	if cluster := m.node.Map(); cluster == nil || req.Header.Get(ClusterHeader) != cluster.ClusterUUID {
+	if cluster := m.node.Map(); cluster == nil || req.Header.Get(peer.ClusterHeader) != cluster.ClusterUUID {
 		http.Error(w, "this node is of another cluster, or has not joined one", http.StatusForbidden)
 		return
 	}
