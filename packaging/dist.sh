@@ -29,8 +29,8 @@ trap 'rm -rf "$work"' EXIT
 for arch in ${ARCHS:-amd64 arm64}; do
 	name=clusterkit_${version}_linux_$arch
 	mkdir "$work/$name"
+	packaging/manual.sh "$work/$name" "$(git rev-parse HEAD)"
 	CGO_ENABLED=0 GOOS=linux GOARCH=$arch go build -buildvcs=true -trimpath -ldflags="-s -w" -o "$work/$name/" ./cmd/kvnode ./cmd/kvctl ./loadtest
-	cp -r LICENSE README.md CHANGELOG.md docs "$work/$name"
 	tar -C "$work" --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" -czf "$dist/$name.tar.gz" "$name"
 
 	if command -v dpkg-deb >/dev/null; then

@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# Usage: manual.sh DIR COMMIT
+# Copies the manual into DIR, with the files that it tells operators to use. Links to
+# anything else, such as the code, then lead to that commit of the repository on the web.
+set -euo pipefail
+target=$(cd "${1:?name a directory}" && pwd)
+web=https://github.com/skshohagmiah/clusterkit/blob/${2:?name a commit}
+cd "$(dirname "$0")/.."
+
+mapfile -t files < <(find LICENSE README.md CHANGELOG.md docs \
+	packaging/alerts.yaml packaging/dashboard.json packaging/kubernetes/kvnode.yaml -type f)
+cp --parents "${files[@]}" "$target"
+
+find "${files[@]}" -name '*.md' -print0 | xargs -0 awk -v target="$target" -v web="$web" -v files=" ${files[*]} " '
+	# resolve returns the path in the repository of a link on the current page.
+	function resolve(link,    path) {
+		path = FILENAME
+		sub(/[^\/]*$/, "", path)
+		while (sub(/^\.\.\//, "", link))
+			sub(/[^\/]*\/$/, "", path)
+		return path link
+	}
+	/^ *```/ { inCode = !inCode }
+	{
+		done = ""
+		rest = $0
+		while (!inCode && match(rest, /\]\([A-Za-z0-9_.\/-]+[#)]/)) {
+			link = substr(rest, RSTART + 2, RLENGTH - 3)
+			if (!index(files, " " resolve(link) " "))
+				link = web "/" resolve(link)
+			done = done substr(rest, 1, RSTART + 1) link
+			rest = substr(rest, RSTART + RLENGTH - 1)
+		}
+		print done rest >(target "/" FILENAME)
+	}
+'
