@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
+	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/replicated"
 )
@@ -46,6 +47,19 @@ func TestLimitsAreThoseOfTheCode(t *testing.T) {
 	} {
 		if !strings.Contains(table, "\n| "+row+" |") {
 			t.Errorf("docs/reference/limits.md lacks the row %q", row)
+		}
+	}
+}
+
+func TestDelaysForDeadNodesAreThoseOfTheCode(t *testing.T) {
+	const page = "docs/operate/cluster.md"
+	store := kvstore.ControlOptions(clusterkit.Options{}, kvstore.Options{})
+	for _, row := range []string{
+		fmt.Sprintf("the embedded store and objects | %g minute", store.ReReplicationDelay.Minutes()),
+		fmt.Sprintf("and `replicated` | %g minute", clusterkit.DefaultReReplicationDelay.Minutes()),
+	} {
+		if !strings.Contains(prose(t, repository, page), row) {
+			t.Errorf("%s lacks the row %q", page, row)
 		}
 	}
 }

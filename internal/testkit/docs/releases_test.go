@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -47,4 +48,52 @@ func TestOnlyTheTableNamesTheCommitOfARelease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+var (
+	// oldVersion matches the words for earlier versions, other than the number of a release.
+	oldVersion    = regexp.MustCompile(`(?i)protocol"?:? (version )?\d|\bolder nodes?\b|\b(old|older|earlier) releases?\b`)
+	dottedNumber  = regexp.MustCompile(`\d+(\.\d+)+`)
+	linkToUpgrade = regexp.MustCompile(`\[[^]]*\]\([^)]*upgrade\.md[^)]*\)`)
+)
+
+func TestOnlyTheUpgradePageHasNotesOnOldReleases(t *testing.T) {
+	for _, page := range manual(t) {
+		if page == releasesPage {
+			continue
+		}
+		for i, line := range strings.Split(read(t, repository, page), "\n") {
+			if note := noteOnOldRelease(line); note != "" {
+				t.Errorf("%s:%d: move the note on %q to %s", page, i+1, note, releasesPage)
+			}
+		}
+	}
+}
+
+func TestNotesOnOldReleasesAreFound(t *testing.T) {
+	for line, want := range map[string]string{
+		"a node runs release 0.1.0.":                     "0.1.0",
+		"until the cluster uses protocol 2":              "protocol 2",
+		"Older nodes refuse it":                          "Older nodes",
+		"listen on 127.0.0.1 or 10.0.0.1":                "",
+		"see [backups of 0.1.0](../upgrade.md#releases)": "",
+	} {
+		if got := noteOnOldRelease(line); got != want {
+			t.Errorf("%s: got %q, want %q", line, got, want)
+		}
+	}
+}
+
+// noteOnOldRelease returns the words of a line that name an old release, or "". A link
+// to the upgrade page may name one.
+func noteOnOldRelease(line string) string {
+	line = linkToUpgrade.ReplaceAllString(line, "")
+	for _, number := range dottedNumber.FindAllString(line, -1) {
+		for _, r := range release.All {
+			if number == r.Number {
+				return number
+			}
+		}
+	}
+	return oldVersion.FindString(line)
 }
