@@ -10,6 +10,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/extension"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/number"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -43,6 +44,7 @@ var constants = map[string]sandbox.Value{
 
 func newInterpreter(log *slog.Logger) *interpreter {
 	in := &interpreter{Machine: sandbox.New(), log: log}
+	extension.Install(in.Machine)
 	redis := in.Install("redis", sandbox.Library{
 		"call": in.call, "pcall": in.protectedCall, "error_reply": in.errorReply, "status_reply": in.statusReply,
 		"sha1hex": in.digest, "log": in.writeLog, "setresp": in.setVersion,

@@ -8,6 +8,9 @@ import (
 
 // Native functions use these methods. They count arguments from 1.
 
+// Machine returns the machine that runs the call.
+func (f *Frame) Machine() *Machine { return f.machine }
+
 // Count returns the number of arguments, and of the values that the function has pushed.
 func (f *Frame) Count() int { return len(f.machine.stack) - f.base }
 
@@ -27,8 +30,11 @@ func (f *Frame) Push(values ...Value) int {
 	return len(values)
 }
 
-// badArgument raises an error. It does not return.
-func (f *Frame) badArgument(i int, problem string) {
+// Pop drops the value that the function has pushed last.
+func (f *Frame) Pop() { f.machine.setTop(len(f.machine.stack) - 1) }
+
+// BadArgument raises an error. It does not return.
+func (f *Frame) BadArgument(i int, problem string) {
 	name := f.calledAs.name
 	if name == "" {
 		name = "?"
@@ -45,15 +51,15 @@ func (f *Frame) badArgument(i int, problem string) {
 func (f *Frame) expected(i int, kind string) {
 	got := "no value"
 	if i <= f.Count() {
-		got = typeOf(f.Get(i))
+		got = TypeOf(f.Get(i))
 	}
-	f.badArgument(i, kind+" expected, got "+got)
+	f.BadArgument(i, kind+" expected, got "+got)
 }
 
-// value returns an argument, which may be nil but not missing.
-func (f *Frame) value(i int) Value {
+// Any returns an argument, which may be nil but not missing.
+func (f *Frame) Any(i int) Value {
 	if i > f.Count() {
-		f.badArgument(i, "value expected")
+		f.BadArgument(i, "value expected")
 	}
 	return f.Get(i)
 }
@@ -84,7 +90,8 @@ func (f *Frame) Text(i int) string {
 	return s
 }
 
-func (f *Frame) number(i int) float64 {
+// Number returns an argument that is a number or spells one, or raises an error.
+func (f *Frame) Number(i int) float64 {
 	n, ok := ToNumber(f.Get(i))
 	if !ok {
 		f.expected(i, "number")
@@ -92,15 +99,16 @@ func (f *Frame) number(i int) float64 {
 	return n
 }
 
-// integer returns an argument, within a range in which sums do not overflow.
-func (f *Frame) integer(i int) int {
+// Integer returns an argument, within a range in which sums do not overflow.
+func (f *Frame) Integer(i int) int {
 	const limit = math.MaxInt / 4
-	return int(max(-limit, min(limit, number.Truncate(f.number(i)))))
+	return int(max(-limit, min(limit, number.Truncate(f.Number(i)))))
 }
 
-func (f *Frame) optional(i, fallback int) int {
+// Optional is like [Frame.Integer], but returns fallback for an argument that is nil or missing.
+func (f *Frame) Optional(i, fallback int) int {
 	if f.Get(i) == nil {
 		return fallback
 	}
-	return f.integer(i)
+	return f.Integer(i)
 }

@@ -19,9 +19,9 @@ func (m *Machine) base() Library {
 		"pairs":          func(f *Frame) int { return f.Push(next, f.table(), nil) },
 		"ipairs":         func(f *Frame) int { return f.Push(following, f.table(), Number(0)) },
 		"collectgarbage": func(f *Frame) int { return f.Push(Number(0)) },
-		"type":           func(f *Frame) int { return f.Push(String(typeOf(f.value(1)))) },
-		"rawequal":       func(f *Frame) int { return f.Push(Bool(f.value(1) == f.value(2))) },
-		"rawget":         func(f *Frame) int { return f.Push(f.table().Get(f.value(2))) },
+		"type":           func(f *Frame) int { return f.Push(String(TypeOf(f.Any(1)))) },
+		"rawequal":       func(f *Frame) int { return f.Push(Bool(f.Any(1) == f.Any(2))) },
+		"rawget":         func(f *Frame) int { return f.Push(f.table().Get(f.Any(2))) },
 		"rawset":         m.rawSet,
 		"next":           m.nextField,
 		"assert":         assert,
@@ -48,7 +48,7 @@ func (m *Machine) nextField(f *Frame) int {
 
 // nextItem is the iterator of ipairs.
 func nextItem(f *Frame) int {
-	i := f.integer(2) + 1
+	i := f.Integer(2) + 1
 	if v := f.table().Item(i); v != nil {
 		return f.Push(Number(i), v)
 	}
@@ -56,7 +56,7 @@ func nextItem(f *Frame) int {
 }
 
 func (m *Machine) rawSet(f *Frame) int {
-	t, key, value := f.table(), f.value(2), f.value(3)
+	t, key, value := f.table(), f.Any(2), f.Any(3)
 	m.checkWritable(t)
 	m.Set(t, key, value)
 	return f.Push(t)
@@ -64,7 +64,7 @@ func (m *Machine) rawSet(f *Frame) int {
 
 func assert(f *Frame) int {
 	switch {
-	case isTrue(f.value(1)):
+	case isTrue(f.Any(1)):
 		return f.Count()
 	case f.Get(2) == nil:
 		return f.Raise("assertion failed!")
@@ -75,7 +75,7 @@ func assert(f *Frame) int {
 
 // raise implements error.
 func (m *Machine) raise(f *Frame) int {
-	level := f.optional(2, 1)
+	level := f.Optional(2, 1)
 	if text, ok := ToText(f.Get(1)); ok && level > 0 {
 		m.throwText(level, text)
 	}
@@ -98,7 +98,7 @@ func (m *Machine) try(f *Frame) *Failure {
 
 // pcall returns the text of an error of redis.call, as in Redis 7.
 func (m *Machine) pcall(f *Frame) int {
-	f.value(1)
+	f.Any(1)
 	failure := m.try(f)
 	if failure == nil {
 		return f.Count()
@@ -116,7 +116,7 @@ func (m *Machine) pcall(f *Frame) int {
 // xpcall also passes the errors of the handler to the handler.
 func (m *Machine) xpcall(f *Frame) int {
 	const maxAttempts = 200
-	handler, isFunction := f.value(2).(*Function)
+	handler, isFunction := f.Any(2).(*Function)
 	m.setTop(f.base + 1)
 	failure := m.try(f)
 	if failure == nil {
@@ -166,7 +166,7 @@ func chunkName(name string) string {
 }
 
 func (m *Machine) getMetatable(f *Frame) int {
-	metatable := m.metatable(f.value(1))
+	metatable := m.metatable(f.Any(1))
 	if metatable == nil {
 		return f.Push(nil)
 	}
@@ -180,7 +180,7 @@ func (m *Machine) setMetatable(f *Frame) int {
 	t := f.table()
 	metatable, isTable := f.Get(2).(*Table)
 	if f.Count() < 2 || (!isTable && f.Get(2) != nil) {
-		f.badArgument(2, "nil or table expected")
+		f.BadArgument(2, "nil or table expected")
 	}
 	if m.metamethod(t, String("__metatable")) != nil {
 		return f.Raise("cannot change a protected metatable")
@@ -193,13 +193,13 @@ func (m *Machine) setMetatable(f *Frame) int {
 func convertToNumber(f *Frame) int {
 	var n float64
 	var ok bool
-	base := f.optional(2, 10)
+	base := f.Optional(2, 10)
 	if base == 10 {
-		n, ok = ToNumber(f.value(1))
+		n, ok = ToNumber(f.Any(1))
 	} else {
 		digits := f.Text(1)
 		if base < 2 || base > 36 {
-			f.badArgument(2, "base out of range")
+			f.BadArgument(2, "base out of range")
 		}
 		n, ok = parseUnsigned(digits, base)
 	}
@@ -234,7 +234,7 @@ func parseUnsigned(s string, base int) (float64, bool) {
 }
 
 func (m *Machine) convertToString(f *Frame) int {
-	v := f.value(1)
+	v := f.Any(1)
 	if method := m.metamethod(v, String("__tostring")); method != nil {
 		return f.Push(m.call(method, v))
 	}
@@ -248,19 +248,19 @@ func selectArguments(f *Frame) int {
 	if s, ok := f.Get(1).(String); ok && strings.HasPrefix(string(s), "#") {
 		return f.Push(Number(count))
 	}
-	first := f.integer(1)
+	first := f.Integer(1)
 	if first < 0 {
 		first += count + 1
 	}
 	if first < 1 {
-		f.badArgument(1, "index out of range")
+		f.BadArgument(1, "index out of range")
 	}
 	return max(0, count-first+1)
 }
 
 func (m *Machine) unpack(f *Frame) int {
 	t := f.table()
-	first, last := f.optional(2, 1), f.optional(3, t.length())
+	first, last := f.Optional(2, 1), f.Optional(3, t.length())
 	if last-first >= maxResults {
 		return f.Raise("too many results to unpack")
 	}

@@ -18,58 +18,65 @@ func (m *Machine) chargeString(size int) {
 	m.Charge(size)
 }
 
-// buffer builds a string, and charges its memory. Bytes that were added never change.
-type buffer struct {
+// Buffer builds a string, and charges its memory. Bytes that were added never change.
+type Buffer struct {
 	machine *Machine
-	bytes   []byte
+	// Bytes may be appended to directly, within the room that [Buffer.Grow] has made.
+	Bytes []byte
 }
 
-// grow makes room for n more bytes.
-func (b *buffer) grow(n int) {
-	if need := len(b.bytes) + n; need > cap(b.bytes) {
-		size := max(need, min(2*cap(b.bytes), MaxString), stringBytes)
+// Buffer returns an empty buffer.
+func (m *Machine) Buffer() Buffer { return Buffer{machine: m} }
+
+// Grow makes room for n more bytes.
+func (b *Buffer) Grow(n int) {
+	if need := len(b.Bytes) + n; need > cap(b.Bytes) {
+		size := max(need, min(2*cap(b.Bytes), MaxString), stringBytes)
 		b.machine.chargeString(size)
-		b.bytes = append(make([]byte, 0, size), b.bytes...)
+		b.Bytes = append(make([]byte, 0, size), b.Bytes...)
 	}
 }
 
-func (b *buffer) add(s string) {
-	b.grow(len(s))
-	b.bytes = append(b.bytes, s...)
+// Add appends a string.
+func (b *Buffer) Add(s string) {
+	b.Grow(len(s))
+	b.Bytes = append(b.Bytes, s...)
 }
 
-func (b *buffer) addByte(c byte) {
-	b.grow(1)
-	b.bytes = append(b.bytes, c)
+// AddByte appends a byte.
+func (b *Buffer) AddByte(c byte) {
+	b.Grow(1)
+	b.Bytes = append(b.Bytes, c)
 }
 
-func (b *buffer) value() Value {
-	return String(unsafe.String(unsafe.SliceData(b.bytes), len(b.bytes)))
+// Value returns the string, without a copy.
+func (b *Buffer) Value() Value {
+	return String(unsafe.String(unsafe.SliceData(b.Bytes), len(b.Bytes)))
 }
 
 // join joins strings and numbers. It extends the last long result in place, so that s = s .. x in
 // a loop takes linear memory.
 func (m *Machine) join(parts []Value) Value {
 	const long = 256
-	b := buffer{machine: m}
+	b := Buffer{machine: m}
 	head, _ := ToText(parts[0])
 	if len(head) == len(m.joined) && unsafe.StringData(head) == unsafe.SliceData(m.joined) {
-		b.bytes = m.joined
+		b.Bytes = m.joined
 	} else {
 		size := 0
 		for _, part := range parts {
 			text, _ := part.(String)
 			size += len(text)
 		}
-		b.grow(size)
-		b.add(head)
+		b.Grow(size)
+		b.Add(head)
 	}
 	for _, part := range parts[1:] {
 		text, _ := ToText(part)
-		b.add(text)
+		b.Add(text)
 	}
-	if len(b.bytes) >= long {
-		m.joined = b.bytes
+	if len(b.Bytes) >= long {
+		m.joined = b.Bytes
 	}
-	return b.value()
+	return b.Value()
 }

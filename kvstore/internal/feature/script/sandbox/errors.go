@@ -44,9 +44,9 @@ func (f *Frame) Raise(format string, args ...any) int {
 // failType raises the error of an operation that a value does not support.
 func (m *Machine) failType(operation string, v Value, from origin) {
 	if from.kind == "" {
-		m.fail("attempt to %s a %s value", operation, typeOf(v))
+		m.fail("attempt to %s a %s value", operation, TypeOf(v))
 	}
-	m.fail("attempt to %s %s '%s' (a %s value)", operation, from.kind, from.name, typeOf(v))
+	m.fail("attempt to %s %s '%s' (a %s value)", operation, from.kind, from.name, TypeOf(v))
 }
 
 // origin is the variable or field from which a value came, for errors. It is zero for other values.

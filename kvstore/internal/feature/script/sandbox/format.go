@@ -22,24 +22,24 @@ type directive struct {
 
 // format implements string.format.
 func (m *Machine) format(f *Frame) int {
-	b := buffer{machine: m}
+	b := Buffer{machine: m}
 	rest := f.Text(1)
 	arg := 1
 	for {
 		plain, after, found := strings.Cut(rest, "%")
-		b.add(plain)
+		b.Add(plain)
 		if !found {
-			return f.Push(b.value())
+			return f.Push(b.Value())
 		}
 		m.Step(8)
 		if strings.HasPrefix(after, "%") {
-			b.addByte('%')
+			b.AddByte('%')
 			rest = after[1:]
 			continue
 		}
 		arg++
 		if arg > f.Count() {
-			f.badArgument(arg, "no value")
+			f.BadArgument(arg, "no value")
 		}
 		var d directive
 		d, rest = parseDirective(f, after)
@@ -66,18 +66,18 @@ func parseDirective(f *Frame, text string) (d directive, rest string) {
 
 func (d directive) has(flag string) bool { return strings.Contains(d.flags, flag) }
 
-func (d directive) convert(b *buffer, f *Frame, arg int) {
+func (d directive) convert(b *Buffer, f *Frame, arg int) {
 	switch d.verb {
 	case "d", "i":
-		n := number.Truncate(f.number(arg))
+		n := number.Truncate(f.Number(arg))
 		digits := strings.TrimPrefix(strconv.FormatInt(n, 10), "-")
 		d.pad(b, d.sign(n < 0), d.extend(digits), d.precision < 0)
 	case "o", "u", "x", "X":
-		d.addUnsigned(b, number.Unsigned(f.number(arg)))
+		d.addUnsigned(b, number.Unsigned(f.Number(arg)))
 	case "e", "E", "f", "g", "G":
-		d.addFloat(b, f.number(arg))
+		d.addFloat(b, f.Number(arg))
 	case "c":
-		d.pad(b, "", string([]byte{byte(f.integer(arg))}), false)
+		d.pad(b, "", string([]byte{byte(f.Integer(arg))}), false)
 	case "s":
 		s := f.Text(arg)
 		if d.precision >= 0 {
@@ -85,7 +85,7 @@ func (d directive) convert(b *buffer, f *Frame, arg int) {
 		}
 		d.pad(b, "", s, false)
 	case "q":
-		b.quote(f.Text(arg), &luaEscapes)
+		b.Quote(f.Text(arg), &luaEscapes)
 	default:
 		f.Raise("invalid option '%%%s' to 'format'", d.verb)
 	}
@@ -112,7 +112,7 @@ func (d directive) extend(digits string) string {
 	return strings.Repeat("0", max(0, d.precision-len(digits))) + digits
 }
 
-func (d directive) addUnsigned(b *buffer, n uint64) {
+func (d directive) addUnsigned(b *Buffer, n uint64) {
 	digits := d.extend(fmt.Sprintf("%"+strings.Replace(d.verb, "u", "d", 1), n))
 	prefix := ""
 	if d.has("#") && d.verb == "o" && !strings.HasPrefix(digits, "0") {
@@ -124,7 +124,7 @@ func (d directive) addUnsigned(b *buffer, n uint64) {
 	d.pad(b, prefix, digits, d.precision < 0)
 }
 
-func (d directive) addFloat(b *buffer, n float64) {
+func (d directive) addFloat(b *Buffer, n float64) {
 	if d.precision < 0 {
 		d.precision = 6
 	}
@@ -168,35 +168,35 @@ func withPoint(n float64, verb byte, precision int) string {
 }
 
 // pad adds a text with its sign or prefix, and fills the width.
-func (d directive) pad(b *buffer, prefix, text string, allowsZeros bool) {
+func (d directive) pad(b *Buffer, prefix, text string, allowsZeros bool) {
 	missing := max(0, d.width-len(prefix)-len(text))
 	switch {
 	case d.has("-"):
-		b.add(prefix)
-		b.add(text)
-		b.add(strings.Repeat(" ", missing))
+		b.Add(prefix)
+		b.Add(text)
+		b.Add(strings.Repeat(" ", missing))
 	case d.has("0") && allowsZeros:
-		b.add(prefix + strings.Repeat("0", missing))
-		b.add(text)
+		b.Add(prefix + strings.Repeat("0", missing))
+		b.Add(text)
 	default:
-		b.add(strings.Repeat(" ", missing) + prefix)
-		b.add(text)
+		b.Add(strings.Repeat(" ", missing) + prefix)
+		b.Add(text)
 	}
 }
 
 var luaEscapes = [256]string{'"': `\"`, '\\': `\\`, '\n': "\\\n", '\r': `\r`, 0: `\000`}
 
-// quote adds a string between quotes.
-func (b *buffer) quote(s string, escapes *[256]string) {
+// Quote adds a string between quotes.
+func (b *Buffer) Quote(s string, escapes *[256]string) {
 	b.machine.Step(len(s) / 32)
-	b.grow(len(s) + 2)
-	b.addByte('"')
+	b.Grow(len(s) + 2)
+	b.AddByte('"')
 	for i := range len(s) {
 		if escape := escapes[s[i]]; escape != "" {
-			b.add(escape)
+			b.Add(escape)
 		} else {
-			b.addByte(s[i])
+			b.AddByte(s[i])
 		}
 	}
-	b.addByte('"')
+	b.AddByte('"')
 }

@@ -25,8 +25,8 @@ const (
 	stepsPerClock = 128
 	// bytesPerClock shortens that interval for a program that has long strings.
 	bytesPerClock = 4 << 20
-	// bytesPerStep is how much a step copies or searches.
-	bytesPerStep = 256
+	// BytesPerStep is how much a step copies or searches.
+	BytesPerStep = 256
 )
 
 // The memory of values.
@@ -64,7 +64,7 @@ func (m *Machine) Charge(bytes int) {
 	if bytes > bytesPerClock/stepsPerClock { // one operation can compare or hash all of this value
 		m.interval = min(m.interval, bytesPerClock/bytes)
 	}
-	m.Step(bytes / bytesPerStep / 8)
+	m.Step(bytes / BytesPerStep / 8)
 }
 
 // chargeStack charges the stack of the goroutine if it has not yet had this size in the run.

@@ -1,5 +1,5 @@
-// Package sandbox runs Lua 5.1 within limits of time and memory, with the libraries that Redis
-// gives to scripts.
+// Package sandbox runs Lua 5.1 within limits of time and memory, with those standard libraries
+// that Redis gives to scripts. Package extension has the libraries that Redis adds.
 //
 // The parser is that of gopher-lua. Its compiler and virtual machine are not used, because they
 // compute wrong results for some valid programs and limit no allocation. Instead, [Compile] turns
@@ -65,10 +65,6 @@ func New() *Machine {
 	m.ofStrings = m.library(nil)
 	m.Set(m.ofStrings, String("__index"), m.Install("string", m.strings()))
 	m.Install("table", m.tables())
-	m.Install("bit", m.bits())
-	m.Install("struct", Library{"pack": m.packStruct, "unpack": m.unpackStruct, "size": m.sizeOfStruct})
-	m.Install("cmsgpack", Library{"pack": m.packMessage, "unpack": m.unpackMessage})
-	m.Set(m.Install("cjson", Library{"encode": m.encodeJSON, "decode": m.decodeJSON}), String("null"), null{})
 	m.installMath()
 	return m
 }

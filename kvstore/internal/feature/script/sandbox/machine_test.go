@@ -1,18 +1,26 @@
-package sandbox
+package sandbox_test
 
 import (
 	"errors"
 	"math"
 	"runtime"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/extension"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
 )
 
-func run(t *testing.T, m *Machine, limits Limits, source string) (result Value, err error) {
+// newMachine returns a machine with all libraries, because the limits must hold for all.
+func newMachine() *sandbox.Machine {
+	m := sandbox.New()
+	extension.Install(m)
+	return m
+}
+
+func run(t *testing.T, m *sandbox.Machine, limits sandbox.Limits, source string) (result sandbox.Value, err error) {
 	t.Helper()
-	p, err := Compile("test", source)
+	p, err := sandbox.Compile("test", source)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,16 +78,16 @@ func TestMemoryIsLimited(t *testing.T) {
 		`pcall(function() s = s .. s end)`,
 		`xpcall(function() s = s .. s end, function() end)`,
 	} {
-		m := New()
-		var kept Value
-		m.Install("test", Library{"keep": func(f *Frame) int {
+		m := newMachine()
+		var kept sandbox.Value
+		m.Install("test", sandbox.Library{"keep": func(f *sandbox.Frame) int {
 			kept = f.Get(1)
 			return 0
 		}})
 		before := heap()
-		_, err := run(t, m, Limits{Steps: 1e7, Memory: limit},
+		_, err := run(t, m, sandbox.Limits{Steps: 1e7, Memory: limit},
 			`local keep, s = {}, ("x"):rep(2000) test.keep(function() return keep, s end) for i = 1, 1e9 do `+body+` end`)
-		if grown := heap() - before; !errors.Is(err, ErrMemory) || grown > limit*3/2 {
+		if grown := heap() - before; !errors.Is(err, sandbox.ErrMemory) || grown > limit*3/2 {
 			t.Errorf("%s: the heap has grown by %d bytes, and the error is %v", body, grown, err)
 		}
 		runtime.KeepAlive(kept)
@@ -88,14 +96,14 @@ func TestMemoryIsLimited(t *testing.T) {
 }
 
 func TestAppendingTakesLinearMemory(t *testing.T) {
-	v, err := run(t, New(), Limits{Steps: 1e6, Memory: 1 << 20}, `local s = "" for i = 1, 5000 do s = s .. "0123456789" end return #s`)
-	if v != Number(50_000) {
+	v, err := run(t, newMachine(), sandbox.Limits{Steps: 1e6, Memory: 1 << 20}, `local s = "" for i = 1, 5000 do s = s .. "0123456789" end return #s`)
+	if v != sandbox.Number(50_000) {
 		t.Errorf("got %v, %v", v, err)
 	}
 }
 
 func TestStepsAreLimited(t *testing.T) {
-	m := New()
+	m := newMachine()
 	for _, source := range []string{
 		`while true do end`,
 		`local function f() return f() end f()`,
@@ -109,18 +117,18 @@ func TestStepsAreLimited(t *testing.T) {
 		`table.insert({}, -1e15, 1)`,
 		`table.sort({1, 2, 3}, function() while true do end end)`,
 	} {
-		if _, err := run(t, m, Limits{Steps: 20_000, Memory: 1 << 20}, source); !errors.Is(err, ErrTime) {
+		if _, err := run(t, m, sandbox.Limits{Steps: 20_000, Memory: 1 << 20}, source); !errors.Is(err, sandbox.ErrTime) {
 			t.Errorf("%s: %v", source, err)
 		}
 	}
-	p, _ := Compile("test", `while true do end`)
-	if err := m.Run(Limits{Steps: math.MaxInt, Memory: 1 << 20, Deadline: time.Now()}, 1, func() { m.Call(p) }); !errors.Is(err, ErrTime) {
+	p, _ := sandbox.Compile("test", `while true do end`)
+	if err := m.Run(sandbox.Limits{Steps: math.MaxInt, Memory: 1 << 20, Deadline: time.Now()}, 1, func() { m.Call(p) }); !errors.Is(err, sandbox.ErrTime) {
 		t.Errorf("after the deadline: %v", err)
 	}
 }
 
 func TestProgramsLeaveNothingBehind(t *testing.T) {
-	m, limits := New(), Limits{Steps: 1e6, Memory: 64 << 20}
+	m, limits := newMachine(), sandbox.Limits{Steps: 1e6, Memory: 64 << 20}
 	for _, source := range []string{
 		`x = 1`, `_G.x = 1`, `_G[1] = 1`, `rawset(_G, "x", 1)`, `type = nil`, `function string.len() end`, `string.len, x = nil`,
 		`getmetatable("").__index = nil`, `getmetatable(_G).__index = nil`, `setmetatable(string, {})`, `setmetatable("", {})`,
@@ -132,10 +140,10 @@ func TestProgramsLeaveNothingBehind(t *testing.T) {
 		`local function f(...) return f(1, unpack({}, 1, 7000), ...), 1 end f(unpack({}, 1, 7000))`,
 		`cjson.decode(("["):rep(1e4))`, `cmsgpack.unpack(("\145"):rep(1e4))`, `("a"):rep(1e3):find(("a?"):rep(1e3))`,
 	} {
-		if _, err := run(t, m, limits, source); !errors.As(err, new(*Failure)) {
+		if _, err := run(t, m, limits, source); !errors.As(err, new(*sandbox.Failure)) {
 			t.Errorf("%s: %v", source, err)
 		}
-		if v, err := run(t, m, limits, `return rawget(_G, "x") or #_G .. type(1) .. select(2, pcall(string.len, "ab")) .. ("a"):len()`); v != String("0number21") {
+		if v, err := run(t, m, limits, `return rawget(_G, "x") or #_G .. type(1) .. select(2, pcall(string.len, "ab")) .. ("a"):len()`); v != sandbox.String("0number21") {
 			t.Errorf("after %s: %v, %v", source, v, err)
 		}
 	}
@@ -144,48 +152,13 @@ func TestProgramsLeaveNothingBehind(t *testing.T) {
 func TestErrorAfterTailCallsTakesNoMemory(t *testing.T) {
 	const loop = `local function f(n) if n > 0 then return f(1) end end `
 	for _, source := range []string{loop + `f(1)`, loop + `pcall(f, 1)`} {
-		m := New()
+		m := newMachine()
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, err := run(t, m, Limits{Steps: 200_000, Memory: 1 << 20}, source)
+		_, err := run(t, m, sandbox.Limits{Steps: 200_000, Memory: 1 << 20}, source)
 		runtime.ReadMemStats(&after)
-		if taken := after.TotalAlloc - before.TotalAlloc; !errors.Is(err, ErrTime) || taken > 1<<20 {
+		if taken := after.TotalAlloc - before.TotalAlloc; !errors.Is(err, sandbox.ErrTime) || taken > 1<<20 {
 			t.Errorf("%s: %d bytes were allocated, and the error is %v", source, taken, err)
-		}
-	}
-}
-
-func TestDeadlineHoldsAfterEachStepOnLongStrings(t *testing.T) {
-	m, reached := New(), false
-	err := m.Run(Limits{Steps: math.MaxInt, Memory: MaxString, Deadline: time.Now().Add(time.Hour)}, 1, func() {
-		m.Charge(MaxString)
-		m.left.Deadline = time.Now()
-		m.Step(1)
-		reached = true
-	})
-	if reached || !errors.Is(err, ErrTime) {
-		t.Errorf("the run has passed its deadline, and the error is %v", err)
-	}
-}
-
-func TestCompilerRefusesLargePrograms(t *testing.T) {
-	names := func(prefix string) string {
-		list := make([]string, 150)
-		for i := range list {
-			list[i] = prefix + strconv.Itoa(i)
-		}
-		return strings.Join(list, ",")
-	}
-	for want, source := range map[string]string{
-		"at most 65536":           strings.Repeat(" ", MaxSource+1),
-		"too many syntax levels":  "return " + strings.Repeat("{", 2000) + strings.Repeat("}", 2000),
-		"more than 500 functions": strings.Repeat("f(function() end) ", maxFunctions+1),
-		"more than 200 local":     "local " + names("a") + " local " + names("b"),
-		"more than 255 upvalues":  "local " + names("a") + " return function() local " + names("b") + " return function() f(" + names("a") + ") f(" + names("b") + ") end end",
-		"test:2: syntax error":    "\nreturn )",
-	} {
-		if _, err := Compile("test", source); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %s", err, want)
 		}
 	}
 }

@@ -11,7 +11,7 @@ const radiansPerDegree = math.Pi / 180
 
 func (m *Machine) installMath() {
 	library := m.Install("math", Library{
-		"abs":   func(f *Frame) int { return f.Push(Number(math.Abs(f.number(1)))) },
+		"abs":   func(f *Frame) int { return f.Push(Number(math.Abs(f.Number(1)))) },
 		"ceil":  unary(math.Ceil, number.Invalid),
 		"floor": unary(math.Floor, number.Invalid),
 		"sqrt":  unary(math.Sqrt, number.Invalid),
@@ -30,10 +30,10 @@ func (m *Machine) installMath() {
 		"deg":   unary(func(x float64) float64 { return x / radiansPerDegree }, number.Invalid),
 		"rad":   unary(func(x float64) float64 { return x * radiansPerDegree }, number.Invalid),
 		"atan2": dyadic(math.Atan2),
-		"pow":   func(f *Frame) int { return f.Push(Number(number.Pow(f.number(1), f.number(2)))) },
-		"ldexp": func(f *Frame) int { return f.Push(Number(math.Ldexp(f.number(1), f.integer(2)))) },
+		"pow":   func(f *Frame) int { return f.Push(Number(number.Pow(f.Number(1), f.Number(2)))) },
+		"ldexp": func(f *Frame) int { return f.Push(Number(math.Ldexp(f.Number(1), f.Integer(2)))) },
 		"frexp": func(f *Frame) int {
-			fraction, exponent := math.Frexp(f.number(1))
+			fraction, exponent := math.Frexp(f.Number(1))
 			return f.Push(Number(fraction), Number(exponent))
 		},
 		"fmod":       dyadic(math.Mod),
@@ -51,7 +51,7 @@ func (m *Machine) installMath() {
 // unary returns a function of one number. It passes a NaN on, and returns invalid outside of its domain.
 func unary(compute func(float64) float64, invalid float64) Native {
 	return func(f *Frame) int {
-		x := f.number(1)
+		x := f.Number(1)
 		n := compute(x)
 		if math.IsNaN(x) {
 			n = x
@@ -65,7 +65,7 @@ func unary(compute func(float64) float64, invalid float64) Native {
 // dyadic is [unary] for two numbers.
 func dyadic(compute func(x, y float64) float64) Native {
 	return func(f *Frame) int {
-		x, y := f.number(1), f.number(2)
+		x, y := f.Number(1), f.Number(2)
 		n := compute(x, y)
 		if math.IsNaN(x) || math.IsNaN(y) {
 			n = x + y
@@ -77,7 +77,7 @@ func dyadic(compute func(x, y float64) float64) Native {
 }
 
 func splitFraction(f *Frame) int {
-	n := f.number(1)
+	n := f.Number(1)
 	whole, fraction := math.Modf(n)
 	if math.IsInf(n, 0) {
 		fraction = math.Copysign(0, n)
@@ -88,10 +88,10 @@ func splitFraction(f *Frame) int {
 // extreme returns max or min.
 func (m *Machine) extreme(isBetter func(n, best float64) bool) Native {
 	return func(f *Frame) int {
-		best := f.number(1)
+		best := f.Number(1)
 		for i := 2; i <= f.Count(); i++ {
 			m.Step(1)
-			if n := f.number(i); isBetter(n, best) {
+			if n := f.Number(i); isBetter(n, best) {
 				best = n
 			}
 		}
@@ -122,7 +122,7 @@ func (g *generator) fraction() float64 {
 }
 
 func (m *Machine) seedRandom(f *Frame) int {
-	m.random.rand48 = uint64(uint32(number.Truncate(f.number(1))))<<16 | 0x330E
+	m.random.rand48 = uint64(uint32(number.Truncate(f.Number(1))))<<16 | 0x330E
 	m.random.isSeeded = true
 	return 0
 }
@@ -135,13 +135,13 @@ func (m *Machine) randomNumber(f *Frame) int {
 		return f.Push(Number(fraction))
 	case 1:
 	case 2:
-		low = f.integer(1)
+		low = f.Integer(1)
 	default:
 		return f.Raise("wrong number of arguments")
 	}
-	high := f.integer(f.Count())
+	high := f.Integer(f.Count())
 	if high < low {
-		f.badArgument(f.Count(), "interval is empty")
+		f.BadArgument(f.Count(), "interval is empty")
 	}
 	return f.Push(Number(low + int(fraction*float64(high-low+1))))
 }

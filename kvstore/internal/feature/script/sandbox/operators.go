@@ -205,10 +205,10 @@ func (m *Machine) lessOrEqual(a, b Value) bool {
 }
 
 func (m *Machine) failOrder(a, b Value) {
-	if typeOf(a) == typeOf(b) {
-		m.fail("attempt to compare two %s values", typeOf(a))
+	if TypeOf(a) == TypeOf(b) {
+		m.fail("attempt to compare two %s values", TypeOf(a))
 	}
-	m.fail("attempt to compare %s with %s", typeOf(a), typeOf(b))
+	m.fail("attempt to compare %s with %s", TypeOf(a), TypeOf(b))
 }
 
 // concat takes the operands of a chain of ".." from the stack, and joins them from right to left.

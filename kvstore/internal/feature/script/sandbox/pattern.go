@@ -135,7 +135,7 @@ func (x *matcher) special(i int, p string) (int, string, bool) {
 			x.frame.Raise("invalid capture index")
 		}
 		text := x.subject[x.captures[n].start:x.captures[n].end]
-		x.machine.Step(len(text) / bytesPerStep)
+		x.machine.Step(len(text) / BytesPerStep)
 		return i + len(text), p[2:], strings.HasPrefix(rest, text)
 	}
 }

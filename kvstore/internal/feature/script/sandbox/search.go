@@ -9,14 +9,14 @@ const matcherBytes = 768
 
 // searchStart returns the index at which find and match begin.
 func searchStart(f *Frame, subject string) int {
-	return max(0, min(len(subject), absolute(f.optional(3, 1), subject)-1))
+	return max(0, min(len(subject), absolute(f.Optional(3, 1), subject)-1))
 }
 
 func (m *Machine) find(f *Frame) int {
 	x, pattern := m.matcher(f), f.Text(2)
 	from := searchStart(f, x.subject)
 	if isTrue(f.Get(4)) || !strings.ContainsAny(pattern, "^$*+?.([%-") {
-		m.Step((len(x.subject) + len(pattern)) / bytesPerStep)
+		m.Step((len(x.subject) + len(pattern)) / BytesPerStep)
 		if i := strings.Index(x.subject[from:], pattern); i >= 0 {
 			return f.Push(Number(from+i+1), Number(from+i+len(pattern)))
 		}
@@ -50,28 +50,28 @@ func (m *Machine) matchAll(f *Frame) int {
 
 // substitute implements gsub.
 func (m *Machine) substitute(f *Frame) int {
-	x, b := m.matcher(f), buffer{machine: m}
-	limit := f.optional(4, len(x.subject)+1)
+	x, b := m.matcher(f), Buffer{machine: m}
+	limit := f.Optional(4, len(x.subject)+1)
 	switch f.Get(3).(type) {
 	case String, Number, *Table, *Function:
 	default:
-		f.badArgument(3, "string/function/table expected")
+		f.BadArgument(3, "string/function/table expected")
 	}
 	if x.anchored {
 		limit = min(limit, 1)
 	}
 	count, copied := 0, 0
 	for from := 0; count < limit && x.search(from); from = x.after() {
-		b.add(x.subject[copied:x.start])
+		b.Add(x.subject[copied:x.start])
 		x.replace(&b, f.Get(3))
 		count, copied = count+1, x.end
 	}
-	b.add(x.subject[copied:])
-	return f.Push(b.value(), Number(count))
+	b.Add(x.subject[copied:])
+	return f.Push(b.Value(), Number(count))
 }
 
 // replace adds what replaces the last match.
-func (x *matcher) replace(b *buffer, with Value) {
+func (x *matcher) replace(b *Buffer, with Value) {
 	m := x.machine
 	var value Value
 	switch with.(type) {
@@ -92,26 +92,26 @@ func (x *matcher) replace(b *buffer, with Value) {
 	if !isTrue(value) {
 		text = x.subject[x.start:x.end]
 	} else if !ok {
-		x.frame.Raise("invalid replacement value (a %s)", typeOf(value))
+		x.frame.Raise("invalid replacement value (a %s)", TypeOf(value))
 	}
-	b.add(text)
+	b.Add(text)
 }
 
 // expand adds a template in which %1 stands for a capture.
-func (x *matcher) expand(b *buffer, template string) {
+func (x *matcher) expand(b *Buffer, template string) {
 	for {
 		plain, rest, _ := strings.Cut(template, "%")
-		if b.add(plain); rest == "" {
+		if b.Add(plain); rest == "" {
 			return
 		}
 		switch x.machine.Step(1); {
 		case rest[0] == '0':
-			b.add(x.subject[x.start:x.end])
+			b.Add(x.subject[x.start:x.end])
 		case inClass(rest[0], 'd'):
 			text, _ := ToText(x.capture(int(rest[0] - '1')))
-			b.add(text)
+			b.Add(text)
 		default:
-			b.addByte(rest[0])
+			b.AddByte(rest[0])
 		}
 		template = rest[1:]
 	}

@@ -13,7 +13,7 @@ func (m *Machine) strings() Library {
 		"find": m.find, "match": m.match, "gmatch": m.matchAll, "gfind": m.matchAll, "gsub": m.substitute,
 		"len": func(f *Frame) int { return f.Push(Number(len(f.Text(1)))) },
 		"sub": func(f *Frame) int {
-			return f.Push(String(part(f.Text(1), f.integer(2), f.optional(3, -1))))
+			return f.Push(String(part(f.Text(1), f.Integer(2), f.Optional(3, -1))))
 		},
 		"lower":   m.edit(changeCase('A', 'Z')),
 		"upper":   m.edit(changeCase('a', 'z')),
@@ -41,10 +41,10 @@ func part(s string, first, last int) string {
 // edit returns a function that changes a copy of its argument.
 func (m *Machine) edit(change func([]byte)) Native {
 	return func(f *Frame) int {
-		b := buffer{machine: m}
-		b.add(f.Text(1))
-		change(b.bytes)
-		return f.Push(b.value())
+		b := Buffer{machine: m}
+		b.Add(f.Text(1))
+		change(b.Bytes)
+		return f.Push(b.Value())
 	}
 }
 
@@ -60,8 +60,8 @@ func changeCase(first, last byte) func([]byte) {
 
 func (m *Machine) codes(f *Frame) int {
 	s := f.Text(1)
-	first := absolute(f.optional(2, 1), s)
-	s = part(s, first, f.optional(3, first))
+	first := absolute(f.Optional(2, 1), s)
+	s = part(s, first, f.Optional(3, first))
 	if m.Step(len(s)); len(s) > maxResults {
 		return f.Raise("string slice too long")
 	}
@@ -72,19 +72,19 @@ func (m *Machine) codes(f *Frame) int {
 }
 
 func (m *Machine) characters(f *Frame) int {
-	b := buffer{machine: m}
+	b := Buffer{machine: m}
 	for i := 1; i <= f.Count(); i++ {
-		code := f.integer(i)
+		code := f.Integer(i)
 		if m.Step(1); code < 0 || code > math.MaxUint8 {
-			f.badArgument(i, "invalid value")
+			f.BadArgument(i, "invalid value")
 		}
-		b.addByte(byte(code))
+		b.AddByte(byte(code))
 	}
-	return f.Push(b.value())
+	return f.Push(b.Value())
 }
 
 func (m *Machine) repeat(f *Frame) int {
-	s, count := f.Text(1), max(0, f.integer(2))
+	s, count := f.Text(1), max(0, f.Integer(2))
 	m.chargeString(max(stringBytes, int(min(float64(len(s))*float64(count), MaxString+1))))
 	return f.Push(String(strings.Repeat(s, count)))
 }

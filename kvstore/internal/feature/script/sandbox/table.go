@@ -261,8 +261,8 @@ func (m *Machine) Each(t *Table, visit func(key, value Value)) {
 	}
 }
 
-// shape returns the number of fields, and the highest key if all are positive integers, or else -1.
-func (m *Machine) shape(t *Table) (fields, highest int) {
+// Shape returns the number of fields, and the highest key if all are positive integers, or else -1.
+func (m *Machine) Shape(t *Table) (fields, highest int) {
 	m.Each(t, func(key, _ Value) {
 		fields++
 		if index(key) == 0 || highest < 0 {

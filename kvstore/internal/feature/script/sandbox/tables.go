@@ -23,20 +23,20 @@ func (m *Machine) concatList(f *Frame) int {
 		separator = f.Text(2)
 	}
 	t := f.table()
-	first, last := f.optional(3, 1), f.optional(4, t.length())
-	b := buffer{machine: m}
+	first, last := f.Optional(3, 1), f.Optional(4, t.length())
+	b := Buffer{machine: m}
 	for i := first; i <= last; i++ {
 		m.Step(1)
 		text, ok := ToText(t.Item(i))
 		if !ok {
-			return f.Raise("invalid value (%s) at index %d in table for 'concat'", typeOf(t.Item(i)), i)
+			return f.Raise("invalid value (%s) at index %d in table for 'concat'", TypeOf(t.Item(i)), i)
 		}
-		b.add(text)
+		b.Add(text)
 		if i < last {
-			b.add(separator)
+			b.Add(separator)
 		}
 	}
-	return f.Push(b.value())
+	return f.Push(b.Value())
 }
 
 func (m *Machine) insert(f *Frame) int {
@@ -47,7 +47,7 @@ func (m *Machine) insert(f *Frame) int {
 	switch f.Count() {
 	case 2:
 	case 3:
-		position = f.integer(2)
+		position = f.Integer(2)
 	default:
 		return f.Raise("wrong number of arguments to 'insert'")
 	}
@@ -63,7 +63,7 @@ func (m *Machine) remove(f *Frame) int {
 	t := f.table()
 	m.checkWritable(t)
 	last := t.length()
-	position := f.optional(2, last)
+	position := f.Optional(2, last)
 	if position < 1 || position > last {
 		return 0
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/number"
 )
 
-// Value is a value of Lua: nil, [Bool], [Number], [String], [*Table], [*Function] or cjson.null.
+// Value is a value of Lua: nil, [Bool], [Number], [String], [*Table], [*Function] or [Null].
 // Two values are equal in Go if rawequal says so.
 type Value interface{ typeName() string }
 
@@ -19,8 +19,8 @@ type (
 	Number float64
 	// String has any bytes.
 	String string
-	// null is cjson.null.
-	null struct{}
+	// Null is cjson.null.
+	Null struct{}
 )
 
 // Function is written in Lua and has a prototype, or is native.
@@ -36,11 +36,12 @@ type Native func(f *Frame) int
 func (Bool) typeName() string      { return "boolean" }
 func (Number) typeName() string    { return "number" }
 func (String) typeName() string    { return "string" }
-func (null) typeName() string      { return "userdata" }
+func (Null) typeName() string      { return "userdata" }
 func (*Table) typeName() string    { return "table" }
 func (*Function) typeName() string { return "function" }
 
-func typeOf(v Value) string {
+// TypeOf returns the name of the type of a value, as the function type of Lua does.
+func TypeOf(v Value) string {
 	if v == nil {
 		return "nil"
 	}
@@ -90,7 +91,7 @@ func Describe(v Value) string {
 		return "nil"
 	case Bool:
 		return strconv.FormatBool(bool(v))
-	case null:
+	case Null:
 		return "userdata: (nil)"
 	case *Table, *Function:
 		return fmt.Sprintf("%s: %p", v.typeName(), v)

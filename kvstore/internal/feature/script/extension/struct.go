@@ -1,4 +1,4 @@
-package sandbox
+package extension
 
 import (
 	"encoding/binary"
@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/number"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
 )
 
 // field is an item in a format of the library struct.
@@ -25,11 +26,11 @@ var fieldSizes = map[byte]int{
 }
 
 // fields returns the fields of the format in the first argument.
-func (m *Machine) fields(f *Frame) iter.Seq[field] {
+func fields(f *sandbox.Frame) iter.Seq[field] {
 	return func(yield func(field) bool) {
 		item := field{align: 1}
 		for format := f.Text(1); format != ""; {
-			m.Step(1)
+			f.Machine().Step(1)
 			item.letter, format = format[0], format[1:]
 			size, known := fieldSizes[item.letter]
 			if rest := strings.TrimLeft(format, "0123456789"); len(rest) < len(format) && strings.IndexByte("iIc!", item.letter) >= 0 {
@@ -37,7 +38,7 @@ func (m *Machine) fields(f *Frame) iter.Seq[field] {
 				size, format, known = int(n), rest, err == nil && (item.letter == 'c' || n > 0 && n <= 8)
 			}
 			if !known {
-				f.badArgument(1, "invalid format option '"+string(item.letter)+"'")
+				f.BadArgument(1, "invalid format option '"+string(item.letter)+"'")
 			}
 			item.size = size
 			switch item.letter {
@@ -79,96 +80,96 @@ func (item field) encode(n float64) string {
 	return string(b)
 }
 
-func (item field) decode(data string) Number {
+func (item field) decode(data string) sandbox.Number {
 	var b [8]byte
 	if copy(b[:], data); item.bigEndian {
 		slices.Reverse(b[:item.size])
 	}
 	switch bits, unused := binary.LittleEndian.Uint64(b[:]), 64-8*item.size; {
 	case item.letter == 'f':
-		return Number(math.Float32frombits(uint32(bits)))
+		return sandbox.Number(math.Float32frombits(uint32(bits)))
 	case item.letter == 'd':
-		return Number(math.Float64frombits(bits))
-	case inClass(item.letter, 'l'):
-		return Number(int64(bits<<unused) >> unused)
+		return sandbox.Number(math.Float64frombits(bits))
+	case 'a' <= item.letter && item.letter <= 'z':
+		return sandbox.Number(int64(bits<<unused) >> unused)
 	default:
-		return Number(bits)
+		return sandbox.Number(bits)
 	}
 }
 
-func (m *Machine) packStruct(f *Frame) int {
-	b, arg := buffer{machine: m}, 1
-	for item := range m.fields(f) {
-		for range item.padding(len(b.bytes)) {
-			b.addByte(0)
+func packStruct(f *sandbox.Frame) int {
+	b, arg := f.Machine().Buffer(), 1
+	for item := range fields(f) {
+		for range item.padding(len(b.Bytes)) {
+			b.AddByte(0)
 		}
 		switch arg++; item.letter {
 		case 'x':
-			b.addByte(0)
+			b.AddByte(0)
 			arg--
 		case 's':
-			b.add(f.Text(arg))
-			b.addByte(0)
+			b.Add(f.Text(arg))
+			b.AddByte(0)
 		case 'c':
 			s := f.Text(arg)
 			if len(s) < item.size {
-				f.badArgument(arg, "string too short")
+				f.BadArgument(arg, "string too short")
 			} else if item.size > 0 {
 				s = s[:item.size]
 			}
-			b.add(s)
+			b.Add(s)
 		default:
-			b.add(item.encode(f.number(arg)))
+			b.Add(item.encode(f.Number(arg)))
 		}
 	}
-	return f.Push(b.value())
+	return f.Push(b.Value())
 }
 
-func (m *Machine) unpackStruct(f *Frame) int {
-	data, offset, args := f.Text(2), f.optional(3, 1)-1, f.Count()
+func unpackStruct(f *sandbox.Frame) int {
+	data, offset, args := f.Text(2), f.Optional(3, 1)-1, f.Count()
 	if offset < 0 {
-		f.badArgument(3, "offset must be 1 or greater")
+		f.BadArgument(3, "offset must be 1 or greater")
 	}
-	for item := range m.fields(f) {
+	for item := range fields(f) {
 		offset += item.padding(offset)
 		switch {
 		case item.letter == 's':
 			item.size = 1 + strings.IndexByte(data[min(offset, len(data)):], 0)
-			if m.Step(item.size / bytesPerStep); item.size == 0 {
+			if f.Machine().Step(item.size / sandbox.BytesPerStep); item.size == 0 {
 				return f.Raise("unfinished string in data")
 			}
 		case item.size == 0: // the value before is the length
-			if _, ok := f.Get(f.Count()).(Number); !ok || f.Count() == args {
+			if _, ok := f.Get(f.Count()).(sandbox.Number); !ok || f.Count() == args {
 				return f.Raise("format 'c0' needs a previous size")
 			}
-			item.size = f.integer(f.Count())
-			m.setTop(len(m.stack) - 1)
+			item.size = f.Integer(f.Count())
+			f.Pop()
 		}
 		if item.size < 0 || offset+item.size > len(data) {
-			f.badArgument(2, "data string too short")
+			f.BadArgument(2, "data string too short")
 		}
 		switch value := data[offset : offset+item.size]; item.letter {
 		case 'x':
 		case 's':
-			f.Push(String(value[:item.size-1]))
+			f.Push(sandbox.String(value[:item.size-1]))
 		case 'c':
-			f.Push(String(value))
+			f.Push(sandbox.String(value))
 		default:
 			f.Push(item.decode(value))
 		}
 		offset += item.size
 	}
-	f.Push(Number(offset + 1))
+	f.Push(sandbox.Number(offset + 1))
 	return f.Count() - args
 }
 
-func (m *Machine) sizeOfStruct(f *Frame) int {
+func sizeOfStruct(f *sandbox.Frame) int {
 	size := 0
-	for item := range m.fields(f) {
+	for item := range fields(f) {
 		if item.size == 0 {
-			f.badArgument(1, "options 'c0' and 's' have no fixed size")
+			f.BadArgument(1, "options 'c0' and 's' have no fixed size")
 		}
 		size += item.padding(size) + item.size
 	}
-	return f.Push(Number(size))
+	return f.Push(sandbox.Number(size))
 }

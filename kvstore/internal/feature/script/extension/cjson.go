@@ -1,4 +1,4 @@
-package sandbox
+package extension
 
 import (
 	"encoding/json"
@@ -7,83 +7,88 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/number"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
 )
 
 // The library cjson passes bytes that are not UTF-8 through, which the decoders of Go would replace.
 
-const maxJSONDepth = 1000
-
 var jsonEscapes = func() (escapes [256]string) {
 	escapes = [256]string{'"': `\"`, '\\': `\\`, '/': `\/`, '\b': `\b`, '\f': `\f`, '\n': `\n`, '\r': `\r`, '\t': `\t`}
 	for c := range escapes {
-		if escapes[c] == "" && inClass(byte(c), 'c') {
+		if escapes[c] == "" && (c < ' ' || c == 0x7f) {
 			escapes[c] = fmt.Sprintf(`\u%04x`, c)
 		}
 	}
 	return escapes
 }()
 
-func (m *Machine) encodeJSON(f *Frame) int {
-	b := buffer{machine: m}
-	b.addJSON(f, f.value(1), 1)
-	return f.Push(b.value())
+func encodeJSON(f *sandbox.Frame) int {
+	e := jsonEncoder{Buffer: f.Machine().Buffer(), machine: f.Machine(), frame: f}
+	e.value(f.Any(1), 1)
+	return f.Push(e.Value())
 }
 
-func (b *buffer) addJSON(f *Frame, v Value, depth int) {
-	b.machine.Step(1)
+type jsonEncoder struct {
+	sandbox.Buffer
+	machine *sandbox.Machine
+	frame   *sandbox.Frame
+}
+
+func (e *jsonEncoder) value(v sandbox.Value, depth int) {
+	e.machine.Step(1)
 	switch v := v.(type) {
-	case nil, null:
-		b.add("null")
-	case Bool:
-		b.add(Describe(v))
-	case String:
-		b.quote(string(v), &jsonEscapes)
-	case Number:
+	case nil, sandbox.Null:
+		e.Add("null")
+	case sandbox.Bool:
+		e.Add(sandbox.Describe(v))
+	case sandbox.String:
+		e.Quote(string(v), &jsonEscapes)
+	case sandbox.Number:
 		if !number.IsFinite(float64(v)) {
-			f.Raise("Cannot serialise number: must not be NaN or Inf")
+			e.frame.Raise("Cannot serialise number: must not be NaN or Inf")
 		}
-		b.add(number.Text(float64(v)))
-	case *Table:
-		if depth > maxJSONDepth {
-			f.Raise("Cannot serialise, excessive nesting (%d)", depth)
+		e.Add(number.Text(float64(v)))
+	case *sandbox.Table:
+		if depth > maxDepth {
+			e.frame.Raise("Cannot serialise, excessive nesting (%d)", depth)
 		}
-		b.addJSONTable(f, v, depth+1)
+		e.table(v, depth+1)
 	default:
-		f.Raise("Cannot serialise %s: type not supported", typeOf(v))
+		e.frame.Raise("Cannot serialise %s: type not supported", sandbox.TypeOf(v))
 	}
 }
 
-func (b *buffer) addJSONTable(f *Frame, t *Table, depth int) {
-	fields, length := b.machine.shape(t)
+func (e *jsonEncoder) table(t *sandbox.Table, depth int) {
+	fields, length := e.machine.Shape(t)
 	if length > max(10, 2*fields) {
-		f.Raise("Cannot serialise table: excessively sparse array")
+		e.frame.Raise("Cannot serialise table: excessively sparse array")
 	}
 	if length > 0 {
 		for i, separator := 1, "["; i <= length; i, separator = i+1, "," {
-			b.add(separator)
-			b.addJSON(f, t.Item(i), depth)
+			e.Add(separator)
+			e.value(t.Item(i), depth)
 		}
-		b.addByte(']')
+		e.AddByte(']')
 		return
 	}
-	b.addByte('{')
+	e.AddByte('{')
 	separator := ""
-	b.machine.Each(t, func(key, value Value) {
-		name, ok := ToText(key)
+	e.machine.Each(t, func(key, value sandbox.Value) {
+		name, ok := sandbox.ToText(key)
 		if !ok {
-			f.Raise("Cannot serialise %s: table key must be a number or string", typeOf(key))
+			e.frame.Raise("Cannot serialise %s: table key must be a number or string", sandbox.TypeOf(key))
 		}
-		b.add(separator)
-		b.quote(name, &jsonEscapes)
-		b.addByte(':')
-		b.addJSON(f, value, depth)
+		e.Add(separator)
+		e.Quote(name, &jsonEscapes)
+		e.AddByte(':')
+		e.value(value, depth)
 		separator = ","
 	})
-	b.addByte('}')
+	e.AddByte('}')
 }
 
-func (m *Machine) decodeJSON(f *Frame) int {
-	d := jsonDecoder{machine: m, frame: f, text: f.Text(1)}
+func decodeJSON(f *sandbox.Frame) int {
+	d := jsonDecoder{machine: f.Machine(), frame: f, text: f.Text(1)}
 	v := d.value(1)
 	if d.skipSpace(); d.at < len(d.text) {
 		d.fail("the end")
@@ -92,8 +97,8 @@ func (m *Machine) decodeJSON(f *Frame) int {
 }
 
 type jsonDecoder struct {
-	machine *Machine
-	frame   *Frame
+	machine *sandbox.Machine
+	frame   *sandbox.Frame
 	text    string
 	at      int
 }
@@ -125,25 +130,25 @@ func (d *jsonDecoder) need(token, name string) {
 	}
 }
 
-func (d *jsonDecoder) value(depth int) Value {
+func (d *jsonDecoder) value(depth int) sandbox.Value {
 	switch d.machine.Step(2); {
 	case d.take(`"`):
 		return d.quoted()
 	case d.take("["):
-		return d.table(depth, "]", "comma or array end", func(n int) Value { return Number(n) })
+		return d.table(depth, "]", "comma or array end", func(n int) sandbox.Value { return sandbox.Number(n) })
 	case d.take("{"):
-		return d.table(depth, "}", "comma or object end", func(int) Value {
+		return d.table(depth, "}", "comma or object end", func(int) sandbox.Value {
 			d.need(`"`, "object key string")
 			name := d.quoted()
 			d.need(":", "colon")
 			return name
 		})
 	case d.take("true"):
-		return Bool(true)
+		return sandbox.Bool(true)
 	case d.take("false"):
-		return Bool(false)
+		return sandbox.Bool(false)
 	case d.take("null"):
-		return null{}
+		return sandbox.Null{}
 	}
 	word := d.text[d.at:]
 	if end := strings.IndexAny(word, ",]} \t\r\n"); end >= 0 {
@@ -154,12 +159,12 @@ func (d *jsonDecoder) value(depth int) Value {
 		d.fail("value")
 	}
 	d.at += len(word)
-	return Number(n)
+	return sandbox.Number(n)
 }
 
 // table reads the rest of an array or an object. key reads or returns the key of the nth value.
-func (d *jsonDecoder) table(depth int, end, expected string, key func(n int) Value) Value {
-	if depth > maxJSONDepth {
+func (d *jsonDecoder) table(depth int, end, expected string, key func(n int) sandbox.Value) sandbox.Value {
+	if depth > maxDepth {
 		d.frame.Raise("Found too many nested data structures (%d) at character %d", depth, d.at)
 	}
 	t := d.machine.Table(0, 0)
@@ -176,23 +181,23 @@ func (d *jsonDecoder) table(depth int, end, expected string, key func(n int) Val
 var jsonEscape = regexp.MustCompile(`^\\(?:["\\/bfnrt]|u[dD][89abAB][[:xdigit:]]{2}\\u[[:xdigit:]]{4}|u[[:xdigit:]]{4})`)
 
 // quoted reads the rest of a string.
-func (d *jsonDecoder) quoted() Value {
-	for b := (buffer{machine: d.machine}); ; {
+func (d *jsonDecoder) quoted() sandbox.Value {
+	for b := d.machine.Buffer(); ; {
 		n := strings.IndexAny(d.text[d.at:], `"\`)
 		if n < 0 {
 			d.at = len(d.text)
 			d.fail("value")
 		}
-		b.add(d.text[d.at : d.at+n])
+		b.Add(d.text[d.at : d.at+n])
 		if d.at += n; d.take(`"`) {
-			return b.value()
+			return b.Value()
 		}
 		d.machine.Step(8)
 		escape, text := jsonEscape.FindString(d.text[d.at:min(len(d.text), d.at+len(`\u0000\u0000`))]), ""
 		if escape == "" || json.Unmarshal([]byte(`"`+escape+`"`), &text) != nil {
 			d.fail("value")
 		}
-		b.add(text)
+		b.Add(text)
 		d.at += len(escape)
 	}
 }
