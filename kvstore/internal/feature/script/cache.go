@@ -6,6 +6,8 @@ import (
 )
 
 // cache keeps the values that were used last, up to a size. It is safe for concurrent use.
+//
+// Invariant: index and order have the same entries, and size <= limit is the sum of their sizes.
 type cache[V any] struct {
 	limit int
 
@@ -41,14 +43,16 @@ func (c *cache[V]) get(key []byte) (value V, ok bool) {
 func (c *cache[V]) add(key string, value V, size int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.index == nil {
-		c.index = map[string]*list.Element{}
-	} else if c.index[key] != nil {
+	if c.index[key] != nil {
 		return
 	}
+	if c.index == nil {
+		c.index = map[string]*list.Element{}
+	}
 	size += len(key) + entryBytes
-	c.index[key] = c.order.PushFront(&cached[V]{key, value, size})
-	for c.size += size; c.size > c.limit; {
+	c.index[key] = c.order.PushFront(&cached[V]{key: key, value: value, size: size})
+	c.size += size
+	for c.size > c.limit {
 		oldest, _ := c.order.Remove(c.order.Back()).(*cached[V])
 		delete(c.index, oldest.key)
 		c.size -= oldest.size
@@ -58,6 +62,7 @@ func (c *cache[V]) add(key string, value V, size int) {
 func (c *cache[V]) clear() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.index, c.size = nil, 0
+	c.index = nil
+	c.size = 0
 	c.order.Init()
 }

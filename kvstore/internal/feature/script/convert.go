@@ -63,7 +63,7 @@ func (in *interpreter) value(r *message.Reply) sandbox.Value {
 
 // answer converts the result of a script.
 func (in *interpreter) answer(v sandbox.Value) message.Reply {
-	a := answer{in, api.MaxAnswerBytes, in.script.MaxItems}
+	a := answer{interpreter: in, bytes: api.MaxAnswerBytes, items: in.script.MaxItems}
 	return a.reply(v, message.MaxDepth)
 }
 
@@ -77,7 +77,8 @@ var errAnswer = command.ScriptError("ERR the reply of the script is too large, s
 	api.MaxAnswerBytes, message.MaxItems, message.MaxDepth)
 
 func (a *answer) text(kind message.Kind, text string) message.Reply {
-	if a.bytes -= len(text); a.bytes < 0 {
+	a.bytes -= len(text)
+	if a.bytes < 0 {
 		a.Abort(errAnswer)
 	}
 	a.Charge(len(text))
@@ -101,7 +102,8 @@ func (a *answer) reply(v sandbox.Value, levels int) message.Reply {
 	case sandbox.Bool:
 		if a.version3 {
 			return message.Reply{Kind: message.Boolean, Int: message.Flag(bool(v)).Int}
-		} else if v {
+		}
+		if v {
 			return message.Number(1)
 		}
 	case *sandbox.Table:
@@ -131,7 +133,8 @@ func (a *answer) table(t *sandbox.Table, levels int) message.Reply {
 	}
 	r := message.List()
 	add := func(v sandbox.Value) {
-		if a.items--; a.items < 0 {
+		a.items--
+		if a.items < 0 {
 			a.Abort(errAnswer)
 		}
 		a.Charge(2 * message.Size(message.Reply{}))

@@ -59,7 +59,12 @@ type lane struct {
 }
 
 func newLane(size, steps, memory int, time time.Duration) lane {
-	l := lane{make(chan *interpreter, size), steps, memory, time}
+	l := lane{
+		idle:   make(chan *interpreter, size),
+		steps:  steps,
+		memory: memory,
+		time:   time,
+	}
 	for range size {
 		l.idle <- nil
 	}
@@ -70,10 +75,12 @@ func newLane(size, steps, memory int, time time.Duration) lane {
 func NewEngine(log *slog.Logger) *Engine {
 	longAtOnce := min(2, max(1, runtime.GOMAXPROCS(0)/2))
 	return &Engine{
-		log: log, programs: newPrograms(), replies: newReplies(),
-		suspect: newLane(1, shortSteps, shortMemory, shortTime),
-		short:   newLane(shortAtOnce, shortSteps, shortMemory, shortTime),
-		long:    newLane(longAtOnce, math.MaxInt, MaxMemory, MaxTime),
+		log:      log,
+		programs: newPrograms(),
+		replies:  newReplies(),
+		suspect:  newLane(1, shortSteps, shortMemory, shortTime),
+		short:    newLane(shortAtOnce, shortSteps, shortMemory, shortTime),
+		long:     newLane(longAtOnce, math.MaxInt, MaxMemory, MaxTime),
 	}
 }
 
@@ -84,10 +91,14 @@ func (e *Engine) Run(t *task.Task, deadline time.Time, s *command.Script) (messa
 	if err != nil {
 		return message.Reply{}, err
 	}
-	if s.ReadOnly = s.ReadOnly || p.readOnly; s.Seed == 0 {
+	if p.readOnly {
+		s.ReadOnly = true
+	}
+	if s.Seed == 0 {
 		s.Seed = rand.Uint64() | 1
 	}
-	first, wasLong := &e.short, p.wasLong.Load()
+	first := &e.short
+	wasLong := p.wasLong.Load()
 	if wasLong {
 		first = &e.suspect
 		t.Leave()

@@ -37,17 +37,30 @@ type interpreter struct {
 var logged = rate.NewLimiter(rate.Every(time.Second), 10)
 
 var constants = map[string]sandbox.Value{
-	"LOG_DEBUG": sandbox.Number(0), "LOG_VERBOSE": sandbox.Number(1), "LOG_NOTICE": sandbox.Number(2), "LOG_WARNING": sandbox.Number(3),
-	"REPL_NONE": sandbox.Number(0), "REPL_AOF": sandbox.Number(1), "REPL_SLAVE": sandbox.Number(2), "REPL_REPLICA": sandbox.Number(2), "REPL_ALL": sandbox.Number(3),
-	"REDIS_VERSION": sandbox.String("7.4.0"), "REDIS_VERSION_NUM": sandbox.Number(0x070400),
+	"LOG_DEBUG":         sandbox.Number(0),
+	"LOG_VERBOSE":       sandbox.Number(1),
+	"LOG_NOTICE":        sandbox.Number(2),
+	"LOG_WARNING":       sandbox.Number(3),
+	"REPL_NONE":         sandbox.Number(0),
+	"REPL_AOF":          sandbox.Number(1),
+	"REPL_SLAVE":        sandbox.Number(2),
+	"REPL_REPLICA":      sandbox.Number(2),
+	"REPL_ALL":          sandbox.Number(3),
+	"REDIS_VERSION":     sandbox.String("7.4.0"),
+	"REDIS_VERSION_NUM": sandbox.Number(0x070400),
 }
 
 func newInterpreter(log *slog.Logger) *interpreter {
 	in := &interpreter{Machine: sandbox.New(), log: log}
 	extension.Install(in.Machine)
 	redis := in.Install("redis", sandbox.Library{
-		"call": in.call, "pcall": in.protectedCall, "error_reply": in.errorReply, "status_reply": in.statusReply,
-		"sha1hex": in.digest, "log": in.writeLog, "setresp": in.setVersion,
+		"call":         in.call,
+		"pcall":        in.protectedCall,
+		"error_reply":  in.errorReply,
+		"status_reply": in.statusReply,
+		"sha1hex":      in.digest,
+		"log":          in.writeLog,
+		"setresp":      in.setVersion,
 		// Effects are always replicated.
 		"replicate_commands": func(f *sandbox.Frame) int { return f.Push(sandbox.Bool(true)) },
 		"set_repl":           func(*sandbox.Frame) int { return 0 },
@@ -61,7 +74,8 @@ func newInterpreter(log *slog.Logger) *interpreter {
 
 // run runs a script. Its errors are the limits of the sandbox, or of package api.
 func (in *interpreter) run(limits sandbox.Limits, p *program, s *command.Script) (r message.Reply, err error) {
-	in.script, in.version3 = s, false
+	in.script = s
+	in.version3 = false
 	s.Begin()
 	err = in.Run(limits, s.Seed, func() {
 		in.SetGlobal("KEYS", in.list(s.Keys))
@@ -117,15 +131,20 @@ func (in *interpreter) execute(f *sandbox.Frame) message.Reply {
 	if f.Count() == 0 {
 		return failure("ERR Please specify at least one argument for this redis lib call")
 	}
-	args, size := make(message.Args, f.Count()), 0
+	args := make(message.Args, f.Count())
+	size := 0
 	for i := range args {
-		text, ok := f.Get(i + 1).(sandbox.String)
-		if n, isNumber := f.Get(i + 1).(sandbox.Number); isNumber {
-			text = sandbox.String(number.Argument(float64(n)))
-		} else if !ok {
+		var text string
+		switch v := f.Get(i + 1).(type) {
+		case sandbox.String:
+			text = string(v)
+		case sandbox.Number:
+			text = number.Argument(float64(v))
+		default:
 			return failure("ERR Lua redis lib command arguments must be strings or integers")
 		}
-		if size += len(text); size > command.MaxRequestBytes {
+		size += len(text)
+		if size > command.MaxRequestBytes {
 			in.Abort(command.ScriptError("ERR the script calls a command with more than %d bytes, and has written nothing", command.MaxRequestBytes))
 		}
 		args[i] = []byte(text)
@@ -181,20 +200,24 @@ func (in *interpreter) setVersion(f *sandbox.Frame) int {
 
 func (in *interpreter) writeLog(f *sandbox.Frame) int {
 	levels := []slog.Level{slog.LevelDebug, slog.LevelDebug, slog.LevelInfo, slog.LevelWarn}
-	switch n, ok := f.Get(1).(sandbox.Number); {
+	n, ok := f.Get(1).(sandbox.Number)
+	switch {
 	case f.Count() < 2:
 		in.fail("ERR redis.log() requires two arguments or more.")
 	case !ok:
 		in.fail("ERR First argument must be a number (log level).")
 	case int(n) < 0 || int(n) >= len(levels):
 		in.fail("ERR Invalid debug level.")
-	case in.log.Enabled(context.Background(), levels[int(n)]) && logged.Allow():
-		line := ""
-		for i := 2; i <= f.Count() && len(line) < maxText; i++ {
-			text, _ := sandbox.ToText(f.Get(i))
-			line += " " + excerpt(text)
-		}
-		in.log.Log(context.Background(), levels[int(n)], "message of a script", "text", excerpt(line[1:]))
 	}
+	level := levels[int(n)]
+	if !in.log.Enabled(context.Background(), level) || !logged.Allow() {
+		return 0
+	}
+	line := ""
+	for i := 2; i <= f.Count() && len(line) < maxText; i++ {
+		text, _ := sandbox.ToText(f.Get(i))
+		line += " " + excerpt(text)
+	}
+	in.log.Log(context.Background(), level, "message of a script", "text", excerpt(line[1:]))
 	return 0
 }

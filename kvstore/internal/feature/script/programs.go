@@ -40,7 +40,7 @@ func digestOf(source []byte) string {
 type compiler struct{ small, large chan struct{} }
 
 func newCompiler() compiler {
-	c := compiler{make(chan struct{}, 1), make(chan struct{}, 1)}
+	c := compiler{small: make(chan struct{}, 1), large: make(chan struct{}, 1)}
 	c.small <- struct{}{}
 	c.large <- struct{}{}
 	return c
@@ -57,17 +57,24 @@ func (c compiler) compile(t *task.Task, deadline time.Time, source []byte) (*pro
 		return nil, errBusy
 	}
 	defer func() { turn <- struct{}{} }()
-	p, text := &program{digest: digestOf(source)}, string(source)
+	return newProgram(source)
+}
+
+func newProgram(source []byte) (*program, error) {
+	p := &program{digest: digestOf(source)}
 	p.wasLong.Store(true)
+	text := string(source)
 	var err error
 	if strings.HasPrefix(text, "#!") {
 		line, _, _ := strings.Cut(text, "\n")
-		if p.readOnly, err = parseShebang(line); err != nil {
+		p.readOnly, err = parseShebang(line)
+		if err != nil {
 			return nil, err
 		}
 		text = text[len(line):]
 	}
-	if p.Program, err = sandbox.Compile(chunkName, text); err != nil {
+	p.Program, err = sandbox.Compile(chunkName, text)
+	if err != nil {
 		return nil, command.ScriptError("ERR Error compiling script (new function): %v", err)
 	}
 	return p, nil
@@ -90,6 +97,7 @@ func parseShebang(line string) (readOnly bool, err error) {
 			case "no-writes":
 				readOnly = true
 			case "", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys":
+				// These have no effect.
 			default:
 				return false, command.ScriptError("ERR Unexpected flag in script shebang: %.100s", flag)
 			}
@@ -105,7 +113,7 @@ type programs struct {
 }
 
 func newPrograms() *programs {
-	return &programs{newCompiler(), cache[*program]{limit: programBytes}}
+	return &programs{compiler: newCompiler(), known: cache[*program]{limit: programBytes}}
 }
 
 func (ps *programs) get(t *task.Task, deadline time.Time, source []byte) (*program, error) {
@@ -113,8 +121,9 @@ func (ps *programs) get(t *task.Task, deadline time.Time, source []byte) (*progr
 		return p, nil
 	}
 	p, err := ps.compile(t, deadline, source)
-	if err == nil {
-		ps.known.add(string(source), p, p.Size)
+	if err != nil {
+		return nil, err
 	}
-	return p, err
+	ps.known.add(string(source), p, p.Size)
+	return p, nil
 }

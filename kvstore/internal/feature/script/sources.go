@@ -21,18 +21,24 @@ type Sources struct {
 
 // NewSources returns an empty set.
 func NewSources() *Sources {
-	return &Sources{newCompiler(), cache[[]byte]{limit: sourceBytes}, cache[[]byte]{limit: sourceBytes}}
+	return &Sources{
+		compiler:  newCompiler(),
+		loaded:    cache[[]byte]{limit: sourceBytes},
+		evaluated: cache[[]byte]{limit: sourceBytes},
+	}
 }
 
 // Load adds a script if it compiles, and returns its digest.
 func (s *Sources) Load(t *task.Task, deadline time.Time, source []byte) (digest string, err error) {
 	digest = digestOf(source)
-	if _, known := s.loaded.get([]byte(digest)); !known {
-		if _, err = s.compiler.compile(t, deadline, source); err == nil {
-			s.loaded.add(digest, bytes.Clone(source), len(source))
-		}
+	if _, known := s.loaded.get([]byte(digest)); known {
+		return digest, nil
 	}
-	return digest, err
+	if _, err := s.compiler.compile(t, deadline, source); err != nil {
+		return digest, err
+	}
+	s.loaded.add(digest, bytes.Clone(source), len(source))
+	return digest, nil
 }
 
 // Remember adds a script that a client is about to run.
@@ -51,7 +57,7 @@ func (s *Sources) Find(digest []byte) (source []byte, ok bool) {
 	if bytes.ContainsAny(digest, "ABCDEF") {
 		digest = bytes.ToLower(digest)
 	}
-	if source, ok = s.loaded.get(digest); ok {
+	if source, ok := s.loaded.get(digest); ok {
 		return source, true
 	}
 	return s.evaluated.get(digest)

@@ -64,8 +64,11 @@ func (e *jsonEncoder) table(t *sandbox.Table, depth int) {
 		e.frame.Raise("Cannot serialise table: excessively sparse array")
 	}
 	if length > 0 {
-		for i, separator := 1, "["; i <= length; i, separator = i+1, "," {
-			e.Add(separator)
+		e.AddByte('[')
+		for i := 1; i <= length; i++ {
+			if i > 1 {
+				e.AddByte(',')
+			}
 			e.value(t.Item(i), depth)
 		}
 		e.AddByte(']')
@@ -90,7 +93,8 @@ func (e *jsonEncoder) table(t *sandbox.Table, depth int) {
 func decodeJSON(f *sandbox.Frame) int {
 	d := jsonDecoder{machine: f.Machine(), frame: f, text: f.Text(1)}
 	v := d.value(1)
-	if d.skipSpace(); d.at < len(d.text) {
+	d.skipSpace()
+	if d.at < len(d.text) {
 		d.fail("the end")
 	}
 	return f.Push(v)
@@ -117,7 +121,8 @@ func (d *jsonDecoder) skipSpace() {
 
 // take passes a token if it is next.
 func (d *jsonDecoder) take(token string) bool {
-	if d.skipSpace(); !strings.HasPrefix(d.text[d.at:], token) {
+	d.skipSpace()
+	if !strings.HasPrefix(d.text[d.at:], token) {
 		return false
 	}
 	d.at += len(token)
@@ -131,7 +136,8 @@ func (d *jsonDecoder) need(token, name string) {
 }
 
 func (d *jsonDecoder) value(depth int) sandbox.Value {
-	switch d.machine.Step(2); {
+	d.machine.Step(2)
+	switch {
 	case d.take(`"`):
 		return d.quoted()
 	case d.take("["):
@@ -182,22 +188,35 @@ var jsonEscape = regexp.MustCompile(`^\\(?:["\\/bfnrt]|u[dD][89abAB][[:xdigit:]]
 
 // quoted reads the rest of a string.
 func (d *jsonDecoder) quoted() sandbox.Value {
-	for b := d.machine.Buffer(); ; {
+	b := d.machine.Buffer()
+	for {
 		n := strings.IndexAny(d.text[d.at:], `"\`)
 		if n < 0 {
 			d.at = len(d.text)
 			d.fail("value")
 		}
 		b.Add(d.text[d.at : d.at+n])
-		if d.at += n; d.take(`"`) {
+		d.at += n
+		if d.take(`"`) {
 			return b.Value()
 		}
-		d.machine.Step(8)
-		escape, text := jsonEscape.FindString(d.text[d.at:min(len(d.text), d.at+len(`\u0000\u0000`))]), ""
-		if escape == "" || json.Unmarshal([]byte(`"`+escape+`"`), &text) != nil {
-			d.fail("value")
-		}
-		b.Add(text)
-		d.at += len(escape)
+		b.Add(d.escaped())
 	}
+}
+
+// escaped reads an escape, and returns the text that it stands for.
+func (d *jsonDecoder) escaped() string {
+	const longest = len(`\u0000\u0000`)
+	d.machine.Step(8)
+	end := min(len(d.text), d.at+longest)
+	escape := jsonEscape.FindString(d.text[d.at:end])
+	if escape == "" {
+		d.fail("value")
+	}
+	var text string
+	if err := json.Unmarshal([]byte(`"`+escape+`"`), &text); err != nil {
+		d.fail("value")
+	}
+	d.at += len(escape)
+	return text
 }

@@ -13,7 +13,7 @@ import (
 const maxPackedDepth = 16
 
 func packMessage(f *sandbox.Frame) int {
-	f.Any(1)
+	f.Any(1) // raises an error without arguments
 	p := packer{Buffer: f.Machine().Buffer(), machine: f.Machine()}
 	for i := 1; i <= f.Count(); i++ {
 		p.value(f.Get(i), 0)
@@ -72,8 +72,10 @@ func (p *packer) value(v sandbox.Value, depth int) {
 func unpackMessage(f *sandbox.Frame) (count int) {
 	packed := f.Machine().Buffer()
 	packed.Add(f.Text(1))
-	for u := (unpacker{machine: f.Machine(), frame: f, rest: packed.Bytes}); len(u.rest) > 0; count++ {
+	u := unpacker{machine: f.Machine(), frame: f, rest: packed.Bytes}
+	for len(u.rest) > 0 {
 		f.Push(u.value(0))
+		count++
 	}
 	return count
 }
@@ -95,7 +97,8 @@ func read[T any](u *unpacker, f func([]byte) (T, []byte, error)) T {
 }
 
 func (u *unpacker) value(depth int) sandbox.Value {
-	if u.machine.Step(1); len(u.rest) == 0 {
+	u.machine.Step(1)
+	if len(u.rest) == 0 {
 		u.frame.Raise("Missing bytes in input.")
 	}
 	switch kind := msgp.NextType(u.rest); {

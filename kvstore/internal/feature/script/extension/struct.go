@@ -31,18 +31,16 @@ func fields(f *sandbox.Frame) iter.Seq[field] {
 		item := field{align: 1}
 		for format := f.Text(1); format != ""; {
 			f.Machine().Step(1)
-			item.letter, format = format[0], format[1:]
-			size, known := fieldSizes[item.letter]
-			if rest := strings.TrimLeft(format, "0123456789"); len(rest) < len(format) && strings.IndexByte("iIc!", item.letter) >= 0 {
-				n, err := strconv.ParseInt(format[:len(format)-len(rest)], 10, 30)
-				size, format, known = int(n), rest, err == nil && (item.letter == 'c' || n > 0 && n <= 8)
-			}
-			if !known {
+			item.letter = format[0]
+			size, rest, valid := cutSize(item.letter, format[1:])
+			format = rest
+			if !valid {
 				f.BadArgument(1, "invalid format option '"+string(item.letter)+"'")
 			}
 			item.size = size
 			switch item.letter {
 			case ' ':
+				continue
 			case '!':
 				item.align = size
 			case '<', '>', '=':
@@ -54,6 +52,24 @@ func fields(f *sandbox.Frame) iter.Seq[field] {
 			}
 		}
 	}
+}
+
+// cutSize returns the size for a letter of a format, from the digits after it or by default. rest is
+// the format after these digits.
+func cutSize(letter byte, format string) (size int, rest string, valid bool) {
+	rest = strings.TrimLeft(format, "0123456789")
+	digits := format[:len(format)-len(rest)]
+	takesSize := strings.IndexByte("iIc!", letter) >= 0
+	if digits == "" || !takesSize {
+		size, valid = fieldSizes[letter]
+		return size, format, valid
+	}
+	n, err := strconv.ParseInt(digits, 10, 30)
+	if err != nil {
+		return 0, rest, false
+	}
+	valid = letter == 'c' || (n > 0 && n <= 8)
+	return int(n), rest, valid
 }
 
 // padding returns the number of bytes before the field, if the last one ends at this offset.
@@ -82,15 +98,18 @@ func (item field) encode(n float64) string {
 
 func (item field) decode(data string) sandbox.Number {
 	var b [8]byte
-	if copy(b[:], data); item.bigEndian {
+	copy(b[:], data)
+	if item.bigEndian {
 		slices.Reverse(b[:item.size])
 	}
-	switch bits, unused := binary.LittleEndian.Uint64(b[:]), 64-8*item.size; {
+	bits := binary.LittleEndian.Uint64(b[:])
+	switch {
 	case item.letter == 'f':
 		return sandbox.Number(math.Float32frombits(uint32(bits)))
 	case item.letter == 'd':
 		return sandbox.Number(math.Float64frombits(bits))
-	case 'a' <= item.letter && item.letter <= 'z':
+	case 'a' <= item.letter && item.letter <= 'z': // signed
+		unused := 64 - 8*item.size
 		return sandbox.Number(int64(bits<<unused) >> unused)
 	default:
 		return sandbox.Number(bits)
@@ -98,15 +117,18 @@ func (item field) decode(data string) sandbox.Number {
 }
 
 func packStruct(f *sandbox.Frame) int {
-	b, arg := f.Machine().Buffer(), 1
+	b := f.Machine().Buffer()
+	arg := 1
 	for item := range fields(f) {
 		for range item.padding(len(b.Bytes)) {
 			b.AddByte(0)
 		}
-		switch arg++; item.letter {
-		case 'x':
+		if item.letter == 'x' { // it takes no argument
 			b.AddByte(0)
-			arg--
+			continue
+		}
+		arg++
+		switch item.letter {
 		case 's':
 			b.Add(f.Text(arg))
 			b.AddByte(0)
@@ -126,7 +148,9 @@ func packStruct(f *sandbox.Frame) int {
 }
 
 func unpackStruct(f *sandbox.Frame) int {
-	data, offset, args := f.Text(2), f.Optional(3, 1)-1, f.Count()
+	data := f.Text(2)
+	offset := f.Optional(3, 1) - 1
+	args := f.Count()
 	if offset < 0 {
 		f.BadArgument(3, "offset must be 1 or greater")
 	}
@@ -135,7 +159,8 @@ func unpackStruct(f *sandbox.Frame) int {
 		switch {
 		case item.letter == 's':
 			item.size = 1 + strings.IndexByte(data[min(offset, len(data)):], 0)
-			if f.Machine().Step(item.size / sandbox.BytesPerStep); item.size == 0 {
+			f.Machine().Step(item.size / sandbox.BytesPerStep)
+			if item.size == 0 {
 				return f.Raise("unfinished string in data")
 			}
 		case item.size == 0: // the value before is the length
@@ -148,8 +173,10 @@ func unpackStruct(f *sandbox.Frame) int {
 		if item.size < 0 || offset+item.size > len(data) {
 			f.BadArgument(2, "data string too short")
 		}
-		switch value := data[offset : offset+item.size]; item.letter {
+		value := data[offset : offset+item.size]
+		switch item.letter {
 		case 'x':
+			// Padding has no value.
 		case 's':
 			f.Push(sandbox.String(value[:item.size-1]))
 		case 'c':

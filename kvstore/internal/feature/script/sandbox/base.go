@@ -56,7 +56,9 @@ func nextItem(f *Frame) int {
 }
 
 func (m *Machine) rawSet(f *Frame) int {
-	t, key, value := f.table(), f.Any(2), f.Any(3)
+	t := f.table()
+	key := f.Any(2)
+	value := f.Any(3)
 	m.checkWritable(t)
 	m.Set(t, key, value)
 	return f.Push(t)
@@ -260,7 +262,8 @@ func selectArguments(f *Frame) int {
 
 func (m *Machine) unpack(f *Frame) int {
 	t := f.table()
-	first, last := f.Optional(2, 1), f.Optional(3, t.length())
+	first := f.Optional(2, 1)
+	last := f.Optional(3, t.length())
 	if last-first >= maxResults {
 		return f.Raise("too many results to unpack")
 	}

@@ -58,7 +58,7 @@ func (b *Buffer) Value() Value {
 // a loop takes linear memory.
 func (m *Machine) join(parts []Value) Value {
 	const long = 256
-	b := Buffer{machine: m}
+	b := m.Buffer()
 	head, _ := ToText(parts[0])
 	if len(head) == len(m.joined) && unsafe.StringData(head) == unsafe.SliceData(m.joined) {
 		b.Bytes = m.joined

@@ -137,7 +137,8 @@ func (f *Frame) reserveStack(depth, levels int) {
 
 // run runs the frame's function in Lua, which is at an index of the stack.
 func (f *Frame) run(at int) flow {
-	m, p := f.machine, f.function.prototype
+	m := f.machine
+	p := f.function.prototype
 	f.reserveStack(m.depth-1, p.levels)
 	f.line = p.line
 	f.base = at + 1
@@ -157,7 +158,8 @@ func (f *Frame) run(at int) flow {
 
 // keepVarargs leaves the extra arguments where they are, and copies the others above them.
 func (f *Frame) keepVarargs(p *prototype) {
-	m, first := f.machine, f.base
+	m := f.machine
+	first := f.base
 	m.setTop(max(len(m.stack), first+p.parameters))
 	f.base = len(m.stack)
 	f.varargs = f.base - first - p.parameters

@@ -72,7 +72,8 @@ func Compile(name, source string) (p *Program, err error) {
 	chunk, err := parse.Parse(strings.NewReader(source), name)
 	if e, ok := errors.AsType[*parse.Error](err); ok {
 		if e.Pos.Line == parse.EOF {
-			e.Pos.Line, e.Token = 1+strings.Count(source, "\n"), "<eof>"
+			e.Pos.Line = 1 + strings.Count(source, "\n")
+			e.Token = "<eof>"
 		}
 		return nil, fmt.Errorf("%s:%d: %s near '%.40s'", name, e.Pos.Line, e.Message, e.Token)
 	} else if err != nil {

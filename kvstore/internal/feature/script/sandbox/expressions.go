@@ -155,7 +155,8 @@ func (c *compiler) varargs(e *ast.Comma3Expr) *expression {
 func (c *compiler) name(e *ast.IdentExpr) *expression {
 	v := c.visible[e.Value]
 	if v == nil {
-		key, line := Value(String(e.Value)), e.Line()
+		key := Value(String(e.Value))
+		line := e.Line()
 		return &expression{origin: origin{"global", e.Value}, value: func(f *Frame) Value {
 			f.step(line)
 			return f.machine.get(f.machine.globals, key, origin{})

@@ -22,7 +22,7 @@ type directive struct {
 
 // format implements string.format.
 func (m *Machine) format(f *Frame) int {
-	b := Buffer{machine: m}
+	b := m.Buffer()
 	rest := f.Text(1)
 	arg := 1
 	for {

@@ -6,7 +6,8 @@ const (
 	maxCaptures     = 32
 	maxBacktracking = 200
 	// The ends of captures that have no text.
-	unclosed, position = -1, -2
+	unclosed = -1
+	position = -2
 )
 
 // matcher matches a pattern of Lua by backtracking, and counts its steps.
@@ -64,7 +65,8 @@ func (x *matcher) matches(i int, p string, depth int) bool {
 			i, p, ok = x.special(i, p)
 		default:
 			class := x.class(p)
-			if p = p[len(class):]; p != "" && strings.IndexByte("?*+-", p[0]) >= 0 {
+			p = p[len(class):]
+			if p != "" && strings.IndexByte("?*+-", p[0]) >= 0 {
 				return x.repeated(i, class, p[0], p[1:], depth+1)
 			}
 			ok = x.has(i, class)
@@ -75,14 +77,17 @@ func (x *matcher) matches(i int, p string, depth int) bool {
 }
 
 func (x *matcher) open(i int, p string, depth int) bool {
-	c, n := capture{i, unclosed}, len(x.captures)
+	c := capture{start: i, end: unclosed}
+	n := len(x.captures)
 	if n == maxCaptures {
 		x.frame.Raise("too many captures")
 	}
 	if rest, empty := strings.CutPrefix(p, ")"); empty {
-		c.end, p = position, rest
+		c.end = position
+		p = rest
 	}
-	if x.captures = append(x.captures, c); x.matches(i, p, depth) {
+	x.captures = append(x.captures, c)
+	if x.matches(i, p, depth) {
 		return true
 	}
 	x.captures = x.captures[:n]
@@ -97,7 +102,8 @@ func (x *matcher) close(i int, p string, depth int) bool {
 	if n < 0 {
 		x.frame.Raise("invalid pattern capture")
 	}
-	if x.captures[n].end = i; x.matches(i, p, depth) {
+	x.captures[n].end = i
+	if x.matches(i, p, depth) {
 		return true
 	}
 	x.captures[n].end = unclosed
@@ -112,10 +118,13 @@ func (x *matcher) special(i int, p string) (int, string, bool) {
 		if len(p) < 4 {
 			x.frame.Raise("unbalanced pattern")
 		}
-		for n, level := 1, 1; n < len(rest) && rest[0] == p[2]; n++ {
-			switch x.machine.Step(1); rest[n] {
+		level := 1
+		for n := 1; n < len(rest) && rest[0] == p[2]; n++ {
+			x.machine.Step(1)
+			switch rest[n] {
 			case p[3]:
-				if level--; level == 0 {
+				level--
+				if level == 0 {
 					return i + n + 1, p[4:], true
 				}
 			case p[2]:
@@ -199,7 +208,8 @@ func (x *matcher) class(p string) string {
 
 // has reports whether the byte at an index is in a class.
 func (x *matcher) has(i int, class string) bool {
-	if x.machine.Step(1 + len(class)/16); i >= len(x.subject) {
+	x.machine.Step(1 + len(class)/16)
+	if i >= len(x.subject) {
 		return false
 	}
 	switch c := x.subject[i]; class[0] {
@@ -217,13 +227,19 @@ func (x *matcher) has(i int, class string) bool {
 func inSet(c byte, set string) bool {
 	items, negated := strings.CutPrefix(set[1:len(set)-1], "^")
 	for items != "" {
-		found, size := c == items[0], 1
-		if items[0] == '%' && len(items) > 1 {
-			found, size = inClass(c, items[1]), 2
-		} else if len(items) > 2 && items[1] == '-' {
-			found, size = items[0] <= c && c <= items[2], 3
+		var found bool
+		switch {
+		case items[0] == '%' && len(items) > 1:
+			found = inClass(c, items[1])
+			items = items[2:]
+		case len(items) > 2 && items[1] == '-':
+			found = items[0] <= c && c <= items[2]
+			items = items[3:]
+		default:
+			found = c == items[0]
+			items = items[1:]
 		}
-		if items = items[size:]; found {
+		if found {
 			return !negated
 		}
 	}

@@ -13,7 +13,8 @@ func searchStart(f *Frame, subject string) int {
 }
 
 func (m *Machine) find(f *Frame) int {
-	x, pattern := m.matcher(f), f.Text(2)
+	x := m.matcher(f)
+	pattern := f.Text(2)
 	from := searchStart(f, x.subject)
 	if isTrue(f.Get(4)) || !strings.ContainsAny(pattern, "^$*+?.([%-") {
 		m.Step((len(x.subject) + len(pattern)) / BytesPerStep)
@@ -36,8 +37,10 @@ func (m *Machine) match(f *Frame) int {
 // matchAll implements gmatch, whose pattern has no anchor.
 func (m *Machine) matchAll(f *Frame) int {
 	m.Charge(matcherBytes)
-	x, from := m.matcher(f), 0
-	x.pattern, x.anchored = f.Text(2), false
+	x := m.matcher(f)
+	x.pattern = f.Text(2)
+	x.anchored = false
+	from := 0
 	return f.Push(&Function{native: func(f *Frame) int {
 		x.frame = f
 		if !x.search(from) {
@@ -50,7 +53,8 @@ func (m *Machine) matchAll(f *Frame) int {
 
 // substitute implements gsub.
 func (m *Machine) substitute(f *Frame) int {
-	x, b := m.matcher(f), Buffer{machine: m}
+	x := m.matcher(f)
+	b := m.Buffer()
 	limit := f.Optional(4, len(x.subject)+1)
 	switch f.Get(3).(type) {
 	case String, Number, *Table, *Function:
@@ -60,11 +64,13 @@ func (m *Machine) substitute(f *Frame) int {
 	if x.anchored {
 		limit = min(limit, 1)
 	}
-	count, copied := 0, 0
+	count := 0
+	copied := 0
 	for from := 0; count < limit && x.search(from); from = x.after() {
 		b.Add(x.subject[copied:x.start])
 		x.replace(&b, f.Get(3))
-		count, copied = count+1, x.end
+		count++
+		copied = x.end
 	}
 	b.Add(x.subject[copied:])
 	return f.Push(b.Value(), Number(count))
@@ -101,10 +107,12 @@ func (x *matcher) replace(b *Buffer, with Value) {
 func (x *matcher) expand(b *Buffer, template string) {
 	for {
 		plain, rest, _ := strings.Cut(template, "%")
-		if b.Add(plain); rest == "" {
+		b.Add(plain)
+		if rest == "" {
 			return
 		}
-		switch x.machine.Step(1); {
+		x.machine.Step(1)
+		switch {
 		case rest[0] == '0':
 			b.Add(x.subject[x.start:x.end])
 		case inClass(rest[0], 'd'):

@@ -31,7 +31,8 @@ func absolute(position int, s string) int {
 
 // part returns the bytes between two positions, with both.
 func part(s string, first, last int) string {
-	first, last = max(1, absolute(first, s)), min(len(s), absolute(last, s))
+	first = max(1, absolute(first, s))
+	last = min(len(s), absolute(last, s))
 	if first > last {
 		return ""
 	}
@@ -41,7 +42,7 @@ func part(s string, first, last int) string {
 // edit returns a function that changes a copy of its argument.
 func (m *Machine) edit(change func([]byte)) Native {
 	return func(f *Frame) int {
-		b := Buffer{machine: m}
+		b := m.Buffer()
 		b.Add(f.Text(1))
 		change(b.Bytes)
 		return f.Push(b.Value())
@@ -62,7 +63,8 @@ func (m *Machine) codes(f *Frame) int {
 	s := f.Text(1)
 	first := absolute(f.Optional(2, 1), s)
 	s = part(s, first, f.Optional(3, first))
-	if m.Step(len(s)); len(s) > maxResults {
+	m.Step(len(s))
+	if len(s) > maxResults {
 		return f.Raise("string slice too long")
 	}
 	for i := range len(s) {
@@ -72,10 +74,11 @@ func (m *Machine) codes(f *Frame) int {
 }
 
 func (m *Machine) characters(f *Frame) int {
-	b := Buffer{machine: m}
+	b := m.Buffer()
 	for i := 1; i <= f.Count(); i++ {
 		code := f.Integer(i)
-		if m.Step(1); code < 0 || code > math.MaxUint8 {
+		m.Step(1)
+		if code < 0 || code > math.MaxUint8 {
 			f.BadArgument(i, "invalid value")
 		}
 		b.AddByte(byte(code))
@@ -84,7 +87,8 @@ func (m *Machine) characters(f *Frame) int {
 }
 
 func (m *Machine) repeat(f *Frame) int {
-	s, count := f.Text(1), max(0, f.Integer(2))
+	s := f.Text(1)
+	count := max(0, f.Integer(2))
 	m.chargeString(max(stringBytes, int(min(float64(len(s))*float64(count), MaxString+1))))
 	return f.Push(String(strings.Repeat(s, count)))
 }

@@ -23,8 +23,9 @@ func (m *Machine) concatList(f *Frame) int {
 		separator = f.Text(2)
 	}
 	t := f.table()
-	first, last := f.Optional(3, 1), f.Optional(4, t.length())
-	b := Buffer{machine: m}
+	first := f.Optional(3, 1)
+	last := f.Optional(4, t.length())
+	b := m.Buffer()
 	for i := first; i <= last; i++ {
 		m.Step(1)
 		text, ok := ToText(t.Item(i))
