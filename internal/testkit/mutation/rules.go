@@ -12,7 +12,11 @@ const (
 	write      = "internal/engine/partition/write.go"
 	execution  = "kvstore/internal/core/execute/execution.go"
 
-	// The simulator has a control plane, nodes and clients of its own.
+	primaryAttempt   = "kvstore/internal/core/primary/attempt.go"
+	primaryPartition = "kvstore/internal/core/primary/partition.go"
+	primarySettle    = "kvstore/internal/core/primary/settle.go"
+
+	// The simulator has a control plane, leases, storage, scans and clients of its own.
 	simClient   = "kvstore/internal/sim/client.go"
 	simControl  = "kvstore/internal/sim/control.go"
 	simNode     = "kvstore/internal/sim/node.go"
@@ -34,6 +38,9 @@ func onceEvaluated(change string) Edit {
 	const evaluate = "committed command.Source, dst []message.Reply) "
 	return Edit{execution, evaluate + "(Execution, error) {", evaluate + "(x Execution, err error) {\n\tdefer func() { " + change + " }()"}
 }
+
+// checkLease is the line in which the write procedure checks the lease for a read.
+const checkLease = "a.leased = a.result.IsRead() && a.Log.Leased(a.epoch)"
 
 // Rules are all rules that tests break.
 var Rules = append(partitionRules, transactionRules()...)
@@ -170,11 +177,54 @@ var partitionRules = []Rule{
 		Edits: []Edit{{simControl, "c.view.InSync = slices.Delete(c.view.InSync, i, i+1)", "c.view.InSync[i] = member"}},
 	},
 
+	// The write procedure, in the order of its steps.
+	{
+		Name: "no-latches", Broken: "a request does not latch its keys",
+		Edits: []Edit{{primaryAttempt, "latches.of(a.Plan.Touched(), ", "latches.of(nil, "}},
+	},
+	{
+		Name: "unlatch-early", Broken: "the latches are free between the evaluation and the append",
+		Edits: []Edit{{primaryAttempt, "err = a.append(table)", "latches.release()\n\t\terr = a.append(table)"}},
+	},
+	{
+		Name: "no-wait-for-intents", Broken: "a request of a client does not look for intents", Transactions: true,
+		Edits: []Edit{{primaryAttempt, "a.Step == nil && table.Free()", "a.Step == nil"}},
+	},
+	{
+		Name: "table-of-any-epoch", Broken: "a primary keeps the transactions that it knew in an earlier epoch", Transactions: true,
+		Edits: []Edit{{primaryPartition, "table == nil || table.Epoch() != epoch", "table == nil"}},
+	},
+	{
+		Name: "pending-forgotten", Broken: "an evaluation does not see the writes that wait for their commit",
+		Edits: []Edit{{primaryAttempt, "pending := &a.Partition.pending", "pending := new(execute.Pending)"}},
+	},
+	{
+		Name: "pending-kept", Broken: "a deposed primary keeps its pending writes",
+		Edits: []Edit{{primaryPartition, "p.pending.Clear()", ""}},
+	},
+	{
+		Name: "append-in-any-epoch", Broken: "effects are appended in another epoch than that of their evaluation",
+		Edits: []Edit{{primaryAttempt, "a.Log.Last(a.epoch); err != nil", "a.Log.Last(a.epoch); false"}},
+	},
+	{
+		Name: "append-outdated", Broken: "effects are appended although a value that they depend on has expired",
+		Edits: []Edit{onlyLock, {primaryAttempt, "if result.Outdated(a.Clock.Now()) {", "if false {"}},
+	},
+	{
+		Name: "answer-before-commit", Broken: "a write is answered before its commit",
+		Edits: []Edit{{primaryAttempt, "if a.commit == nil {", "if a.commit == nil || !a.result.IsRead() {"}},
+	},
+	{
+		Name: "unknown-as-not-executed", Broken: "a write whose primary is deposed is reported as not executed",
+		Edits: []Edit{{primaryAttempt, "case a.result.OutcomeUnknown():", "case false:"}},
+	},
+
 	// The answers to clients.
 	{
 		Name: "read-without-lease", Broken: "reads need neither lease nor confirmation",
 		Edits: []Edit{
-			{simServe, "if n.leased(req.epoch) {", "if true {"},
+			{primaryAttempt, checkLease, "a.leased = a.result.IsRead()"},
+			// The features of a server also read without the write procedure.
 			{"internal/engine/replica.go", "Leased(epoch uint64) bool {", "Leased(epoch uint64) bool {\n\treturn true"},
 		},
 	},
@@ -185,20 +235,21 @@ var partitionRules = []Rule{
 	{
 		Name: "lease-before-read", Broken: "the lease is checked before the value is taken, but within the request", Harmless: true,
 		Edits: []Edit{
-			{simServe, "type request struct {", "type request struct {\n\tcovered bool"},
-			{simServe, "n.soon(req.evaluate)", "req.covered = n.leased(req.epoch)\n\tn.soon(req.evaluate)"},
-			{simServe, "if n.leased(req.epoch) {", "if req.covered || n.leased(req.epoch) {"},
+			// With several keys it does harm: the next primary may change them between two reads.
+			{primaryAttempt, "var few [2]latch", "before := len(a.Plan.Touched()) == 1 && a.Log.Leased(a.epoch)\n\tvar few [2]latch"},
+			{primaryAttempt, checkLease, "a.leased = a.result.IsRead() && (before || a.Log.Leased(a.epoch))"},
 		},
 	},
 	{
 		Name: "lease-before-request", Broken: "the lease is checked before the read: what the request before has found counts",
 		Edits: []Edit{
-			{simNode, "type node struct {", "type node struct {\n\twasLeased uint64"},
-			{simServe, "if n.leased(req.epoch) {", `before := n.wasLeased
-	if n.wasLeased = 0; n.leased(req.epoch) {
-		n.wasLeased = req.epoch
-	}
-	if before == req.epoch {`},
+			{primaryPartition, "type Partition struct {", "type Partition struct {\n\twasLeased atomic.Uint64"},
+			{primaryAttempt, checkLease, `if a.result.IsRead() {
+		a.leased = a.Partition.wasLeased.Swap(0) == a.epoch
+		if a.Log.Leased(a.epoch) {
+			a.Partition.wasLeased.Store(a.epoch)
+		}
+	}`},
 		},
 	},
 	{
@@ -234,22 +285,19 @@ func (n *node) storeNow() {
 	},
 	{
 		Name: "scan-present", Broken: "later pages of a scan show newer values than the first",
-		Edits: []Edit{{simScan, "item := s.snapshot[i]", `item := s.snapshot[i]
-	if i > 0 {
-		item = n.items[string(command.UserKey(s.op.steps[i].Key))]
-	}`}},
+		Edits: []Edit{{simScan, "if item.Expired(clock) {", "item = n.items[string(key)]\n\t\tif item.Expired(clock) {"}},
 	},
 	{
 		Name: "scan-uncovered", Broken: "a scan needs neither lease nor confirmation",
-		Edits: []Edit{{simScan, "n.soon(req.cover)", "n.soon(func() { req.answer(nil, nil) })"}},
+		Edits: []Edit{{simScan, "e.Confirm(epoch)", "error(nil)"}},
 	},
 	{
 		Name: "scan-unsettled", Broken: "a scan does not wait for what was appended before it read the clock",
-		Edits: []Edit{{simScan, "last > n.committed {", "false {"}},
+		Edits: []Edit{{primarySettle, "err != nil || committed {", "err != nil || committed || true {"}},
 	},
 	{
 		Name: "scan-hides-expired", Broken: "a scan leaves out expired values without the replicated delete",
-		Edits: []Edit{onlyLock, {simScan, "s.expire(command.Version(item.Version))", "s.read(command.Item{})"}},
+		Edits: []Edit{onlyLock, {simScan, "if !t.expire(", "if false && !t.expire("}},
 	},
 	{
 		Name: "retry-unknown", Broken: "a write of unknown outcome is sent again",

@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // This file has the checks of a run with transactions.
@@ -46,6 +47,66 @@ func writesOf(ops []effect.Effect) (writes []write) {
 		}
 	}
 	return writes
+}
+
+// noteEntry records what the entry that a request has just appended may change. o is the operation
+// whose commands the request has, or nil.
+func (c *cluster) noteEntry(e *env, o *operation) {
+	home := e.node.w.partition
+	result := e.attempt.Result()
+	if o != nil && result.OutcomeUnknown() {
+		replies, _ := result.Answer() // a request that changes keys is not refused
+		c.attempts = append(c.attempts, &attempt{
+			op:      o,
+			home:    home,
+			at:      e.appended,
+			writes:  e.writes,
+			results: message.Results(replies),
+		})
+		return
+	}
+	step := e.attempt.Step
+	if step == nil || step.Kind != txn.Finish && step.Kind != txn.Decide {
+		c.cleanups[place{home, e.appended}] = true
+	}
+}
+
+// noteStep records that a node has completed the effects of a step.
+func (c *cluster) noteStep(n *node, step *txn.Step, effects int) {
+	c.note("step", n.id, uint64(n.w.partition), uint64(step.Kind), uint64(effects))
+	if step.Kind == txn.Inquire {
+		c.count(inquiries)
+	}
+	if step.Kind == txn.Finish && effects == 0 {
+		c.count(idleFinishes)
+	}
+}
+
+// checkTurn checks a request that has just begun in a calm run. The table must have woken it, and a
+// lock must not pass an earlier request, unless it may have a reservation.
+//
+// A calm run delays no task that holds latches. So the earlier requests all wait in the table.
+func (c *cluster) checkTurn(e *env, earlier []*env) {
+	part := e.node.w.partition
+	keys := e.attempt.Plan.Keys
+	if e.waitedForKeys {
+		c.count(waits)
+	}
+	if e.missedWake {
+		c.violate(Progress, "partition %d: a request for %q was not woken", part, keys)
+	}
+	step := e.attempt.Step
+	locks := step != nil && (step.Kind == txn.Lock || step.Kind == txn.TryLock)
+	if !locks || c.trouble.reserving > 0 {
+		return
+	}
+	for _, other := range earlier {
+		for _, key := range other.attempt.Plan.Keys {
+			if hasKey(keys, key) {
+				c.violate(Progress, "partition %d: a lock passes an earlier request for %q", part, key)
+			}
+		}
+	}
 }
 
 func (w *world) isAway(m partition.Member) bool { return w.nodes[nodeOf(m)] == w.away }

@@ -51,7 +51,14 @@ func (c *cluster) backUp(t *task, name string) {
 
 // snapshotLSN answers with the LSN of a snapshot. It waits at no barrier, because the pause alone
 // must keep transactions whole.
-func snapshotLSN(t *task, p *primary, deadline time.Duration) ([]message.Reply, error) {
-	_, lsn, err := p.snapshot(t, p.servingEpoch(), deadline)
-	return message.FromResults([]api.Result{{Number: int64(lsn)}}), err
+func snapshotLSN(t *task, deadline time.Duration) ([]message.Reply, error) {
+	epoch := t.node.servingEpoch()
+	if epoch == 0 {
+		return nil, errNotServing
+	}
+	lsn := t.node.committed
+	if err := newEnv(t.node, t, deadline).Confirm(epoch); err != nil {
+		return nil, err
+	}
+	return message.FromResults([]api.Result{{Number: int64(lsn)}}), nil
 }

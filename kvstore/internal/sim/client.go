@@ -37,7 +37,7 @@ type operation struct {
 	unit  *unit
 	steps []step
 	batch api.Batch
-	// single marks a read of one key that is served without evaluating a batch.
+	// single marks a read of one key that faults follow if its value has expired.
 	// stale marks a read that any node may answer. scan marks a read of all keys
 	// of the unit, one key per page.
 	single, stale, scan bool
@@ -189,16 +189,15 @@ func (c *client) wire(to *node, do func()) {
 
 // take serves a request of a client.
 func (n *node) take(op *operation, answer func([]api.Result, error)) {
-	switch {
-	case op.stale:
+	if op.stale {
 		answer(n.stale(op.steps[0].Key), nil)
-	case op.single:
-		n.get(op, answer)
-	case op.scan:
-		n.scan(op, answer)
-	default:
-		n.execute(op, answer)
+		return
 	}
+	if n.servingEpoch() == 0 { // most attempts during a fault end here, and need no task
+		answer(nil, errNotServing)
+		return
+	}
+	n.spawn(func(t *task) { answer(t.serve(op)) })
 }
 
 // target chooses the node for the next attempt.

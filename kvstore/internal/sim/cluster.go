@@ -23,9 +23,7 @@ type cluster struct {
 	parts   []*world
 	trouble trouble
 	// keys has all keys. The first byte of a key is the digit of its partition.
-	keys      *unit
-	primaries map[*node]*primary
-	tasks     []*task
+	keys *unit
 	// busy is the number of clients that have not ended.
 	busy int
 	// cutUntil has the time until which no message of a transaction reaches a partition.
@@ -83,11 +81,12 @@ const (
 )
 
 func newCluster(w *world) *cluster {
-	c := &cluster{world: w, keys: &unit{name: "cluster"}, primaries: map[*node]*primary{}, cleanups: map[place]bool{}}
+	c := &cluster{world: w, keys: &unit{name: "cluster"}, cleanups: map[place]bool{}}
 	c.trouble = c.drawTrouble()
 	c.plan.apart = pick(w, 0, 20*time.Millisecond, 200*time.Millisecond)
 	for i := range c.opt.Partitions {
 		p := newWorld(c.timeline)
+		p.partition = uint32(i)
 		p.plan = p.drawPlan()
 		p.plan.every, p.plan.lasting, p.plan.apart = 2*p.plan.every, p.plan.lasting/2, c.plan.apart
 		if !c.chance(c.trouble.nemesis) {
@@ -138,11 +137,6 @@ func (c *cluster) someTime() time.Duration {
 }
 
 func (c *cluster) run() {
-	defer func() {
-		for _, t := range c.tasks {
-			t.stop()
-		}
-	}()
 	for _, p := range c.parts {
 		p.boot()
 		c.tick(p, pick(p, 2*time.Millisecond, 20*time.Millisecond, txn.TickEvery, 3*txn.TickEvery))
@@ -223,7 +217,7 @@ func (c *cluster) tick(p *world, every time.Duration) {
 	}
 	for _, n := range p.nodes {
 		if n.up && n.servingEpoch() != 0 && c.now >= n.paused {
-			n.later(0, func() { c.primaryOn(n).tick() })
+			n.later(0, func() { c.tickTable(n) })
 		}
 	}
 	c.after(every, func() { c.tick(p, every) })
@@ -253,7 +247,7 @@ func (c *cluster) depose(n *node) {
 		n.w.cutPair(n.id, other, 3*lease)
 	}
 	if c.chance(0.7) {
-		c.cutUntil[slices.Index(c.parts, n.w)] = c.now + leaseWait + 2*watch
+		c.cutUntil[n.w.partition] = c.now + leaseWait + 2*watch
 	}
 }
 
@@ -272,7 +266,7 @@ func (c *cluster) hit(n *node) {
 	case 5:
 		p.handOver()
 	case 6:
-		c.cutUntil[slices.Index(c.parts, p)] = c.now + d
+		c.cutUntil[p.partition] = c.now + d
 	default:
 		p.strike(n)
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
 )
 
 // node is a simulated node: the state that survives a crash, and a process that
@@ -37,7 +37,6 @@ type node struct {
 	up      bool
 	paused  time.Duration // end of the pause
 	replica *partition.Replica
-	more    bool // the replica was called after the last drain
 
 	unsynced []partition.Write // written, not fsynced
 	syncing  bool
@@ -48,10 +47,14 @@ type node struct {
 	storing   bool
 	marks     map[uint64]uint64 // digests of the storage at empty entries, by LSN
 
-	pending execute.Pending
+	primary *primary.Partition
 	expiry  expiryClock
 	waiting []waiter // sorted by LSN
-	reads   []ticket // sorted by ticket
+	reads   []waiter // sorted by ticket
+	// beginning are the requests within [primary.Attempt.Begin], the earliest one first.
+	beginning []*env
+	// recovering is set while a task recovers transactions.
+	recovering bool
 
 	leaseEnd time.Duration // on the node's clock
 	leaseFor uint64        // session incarnation
@@ -90,7 +93,9 @@ func (n *node) start() {
 	n.backlog, n.storing, n.marks = nil, false, map[uint64]uint64{}
 	n.leaseEnd, n.leaseFor, n.viewOf, n.view, n.stalled = 0, 0, 0, partition.View{}, false
 	n.expiry = n.timeOfDay()
-	n.pending = execute.Pending{}
+	n.primary = primary.NewPartition(w.partition, new(primary.Absences), latchOf)
+	n.beginning = nil
+	n.recovering = false
 	cfg := partition.DefaultConfig(n.name, n.disk.store)
 	cfg.SilentAfter, cfg.SurveyTimeout = 300*time.Millisecond, 5*time.Second
 	cfg.TailBytes, cfg.MaxBatchBytes = 60, 200
@@ -207,23 +212,8 @@ func (n *node) learn(v partition.View, incarnation uint64) {
 	}
 }
 
-// soon runs do at once, or after a delay, like a goroutine that waits to be
-// scheduled.
-func (n *node) soon(do func()) {
-	if n.w.healing || !n.w.chance(n.w.plan.preempt) {
-		do()
-		return
-	}
-	n.later(n.w.between(0, n.w.plan.lasting), do)
-}
-
 // drain carries out the actions that the replica requests.
-func (n *node) drain() {
-	for n.more = true; n.more; {
-		n.more = false
-		n.carryOut(n.replica.Drain())
-	}
-}
+func (n *node) drain() { n.carryOut(n.replica.Drain()) }
 
 func (n *node) carryOut(out partition.Output) {
 	w := n.w
@@ -386,7 +376,7 @@ func (n *node) show(entries []partition.Entry) {
 		c := n.w.commits(n, e)
 		n.observe(c.clock)
 		n.items.take(c.effects)
-		n.pending.Committed(e.LSN)
+		n.primary.Committed(e.LSN)
 		n.answerThrough(e.LSN)
 	}
 }

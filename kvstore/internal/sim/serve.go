@@ -3,44 +3,33 @@ package sim
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 var (
 	// errNotServing: nothing was executed.
-	errNotServing = errors.New("not serving")
+	errNotServing = primary.ErrNotServing
 	// errUnknown: the node lost its role while the write was being replicated.
 	errUnknown = errors.New("outcome unknown")
 )
 
-// request is a request that a node is serving.
-type request struct {
-	node  *node
-	op    *operation
-	epoch uint64 // in which the request began
-	// settled, if set, is called when the awaited entry is committed, instead of
-	// answering.
-	settled func()
-	x       execute.Execution
-	answer  func([]api.Result, error)
-}
-
-// waiter is a request that waits until an entry is committed.
+// waiter is a request that waits for the commit of an LSN, or for the confirmation of a ticket.
 type waiter struct {
-	lsn uint64
-	req *request
+	number uint64
+	answer chan error
+	waker  primary.Waker
 }
 
-// ticket is a request that waits until the replica has confirmed its epoch.
-type ticket struct {
-	number uint64
-	req    *request
+func (w waiter) end(err error) {
+	w.answer <- err
+	w.waker.Wake()
 }
 
 // servingEpoch returns the epoch in which the node serves, or 0 if it does not
@@ -65,139 +54,157 @@ func (n *node) leased(epoch uint64) bool {
 	return n.view.Epoch == epoch && n.servingEpoch() == epoch
 }
 
-// Item returns the committed state of a key.
-func (n *node) Item(key []byte, _ command.Want) (command.Item, error) {
-	return n.items[string(key)], nil
+// parse returns the plan for the batch of an operation.
+func (w *world) parse(o *operation) *command.Plan {
+	plan := new(command.Plan)
+	if err := plan.Parse(message.FromBatch(o.batch), nil); err != nil {
+		w.violate(Start, "%+v is invalid: %v", o.batch, err)
+	}
+	return plan
 }
 
-// Absence is only needed for WATCH, which the clients do not use.
-func (*node) Absence([]byte) string { return "" }
+// execute runs the procedure of package primary on the task's node, for a request on the keys of
+// its partition or for a step. o is the operation of the client whose commands the plan has, or nil.
+func (t *task) execute(plan *command.Plan, step *txn.Step, o *operation, deadline time.Duration) ([]message.Reply, error) {
+	e := newEnv(t.node, t, deadline)
+	e.attempt.Plan = plan
+	e.attempt.Step = step
+	if err := e.begin(o); err != nil {
+		return nil, err
+	}
+	if e.attempt.AwaitsCommit() {
+		t.ambush(step, beforeCommit)
+	}
+	replies, err := e.attempt.Finish()
+	err = e.simplify(err)
+	if !errors.Is(err, errNotServing) && !errors.Is(err, errUnknown) {
+		t.ambush(step, beforeAnswer)
+	}
+	return replies, err
+}
 
-// results returns the answer of an execution.
-func (req *request) results() ([]api.Result, error) {
-	replies, err := req.x.Answer()
+// begin begins the attempt, and tells the checks what it has done. The task does not yield after
+// the append, so a crash cannot hide an entry from them.
+func (e *env) begin(o *operation) error {
+	n, c := e.node, e.task.c
+	n.beginning = append(n.beginning, e)
+	err := e.simplify(e.attempt.Begin())
+	place := slices.Index(n.beginning, e)
+	n.beginning = slices.Delete(n.beginning, place, place+1)
+
+	if errors.Is(err, txn.ErrBusy) {
+		n.w.count(busyLocks)
+		return err
+	}
+	if errors.Is(err, errNotServing) {
+		return err
+	}
+	if err != nil {
+		n.w.violate(Start, "%s cannot evaluate a request for %q: %v", n.name, e.attempt.Plan.Keys, err)
+	}
+
+	if c != nil && c.trouble.calm {
+		c.checkTurn(e, n.beginning[:place])
+	}
+	if e.attempt.Result().IsRead() {
+		return nil
+	}
+	if c != nil {
+		c.noteEntry(e, o)
+	} else if o != nil {
+		o.appended = append(o.appended, e.appended)
+	}
+	return nil
+}
+
+// simplify replaces the errors of package primary by the two that clients tell apart.
+func (e *env) simplify(err error) error {
+	switch {
+	case errors.Is(err, api.ErrOutcomeUnknown):
+		return errUnknown
+	case e.timedOut && errors.Is(err, api.ErrUnavailable):
+		return errNotServing
+	default:
+		return err
+	}
+}
+
+// deleteExpired deletes a value if it has expired. The key is encoded.
+func (t *task) deleteExpired(key []byte, deadline time.Duration) error {
+	sweep := command.Sweep([][]byte{key})
+	_, err := t.execute(&sweep, nil, nil, deadline)
+	return err
+}
+
+// awaitCommit returns a channel that receives the fate of an entry.
+func (n *node) awaitCommit(lsn uint64, waker primary.Waker) <-chan error {
+	at := len(n.waiting)
+	for at > 0 && n.waiting[at-1].number > lsn {
+		at--
+	}
+	answer := make(chan error, 1)
+	n.waiting = slices.Insert(n.waiting, at, waiter{lsn, answer, waker})
+	return answer
+}
+
+// answerThrough continues the requests that wait for entries through lsn.
+func (n *node) answerThrough(lsn uint64) {
+	for len(n.waiting) > 0 && n.waiting[0].number <= lsn {
+		n.waiting[0].end(nil)
+		n.waiting = n.waiting[1:]
+	}
+}
+
+// awaitConfirmation asks the other replicas whether the epoch is still the latest. It returns a
+// channel that receives nil if so.
+func (n *node) awaitConfirmation(epoch uint64, waker primary.Waker) (<-chan error, error) {
+	ticket, err := n.replica.Confirm(epoch)
 	if err != nil {
 		return nil, err
 	}
-	return message.Results(replies), nil
-}
-
-// execute executes a batch.
-func (n *node) execute(op *operation, answer func([]api.Result, error)) {
-	req := &request{node: n, op: op, epoch: n.servingEpoch(), answer: answer}
-	if req.epoch == 0 {
-		answer(nil, errNotServing)
-		return
-	}
-	n.soon(req.evaluate)
-}
-
-func (req *request) evaluate() {
-	n := req.node
-	clock := n.expiryNow()
-	var b command.Plan
-	var x execute.Execution
-	err := b.Parse(message.FromBatch(req.op.batch), nil)
-	if err == nil {
-		x, err = new(execute.Evaluator).Evaluate(&b, command.Time{Clock: clock}, &n.pending, n, nil)
-	}
-	if err != nil {
-		n.w.violate(Start, "%s cannot evaluate %+v: %v", n.name, req.op.batch, err)
-	}
-	if len(x.Effects()) > 0 {
-		pos, err := n.replica.Propose(effect.Append(nil, effect.Entry{Clock: clock, Effects: x.Effects()}))
-		if err != nil {
-			req.answer(nil, errNotServing)
-			return
-		}
-		if n.pending.Appended(&x, pos); pos.LSN%8 == 0 {
-			n.replica.WantReceipts(pos.LSN)
-		}
-		req.op.appended = append(req.op.appended, pos)
-	}
-	if req.x = x; x.After != 0 {
-		n.wait(x.After, req)
-		return
-	}
-	n.soon(req.cover)
-}
-
-func (n *node) wait(lsn uint64, req *request) {
-	at := len(n.waiting)
-	for at > 0 && n.waiting[at-1].lsn > lsn {
-		at--
-	}
-	n.waiting = slices.Insert(n.waiting, at, waiter{lsn, req})
-}
-
-// answerThrough answers or continues the requests that wait for entries through
-// lsn.
-func (n *node) answerThrough(lsn uint64) {
-	for len(n.waiting) > 0 && n.waiting[0].lsn <= lsn {
-		req := n.waiting[0].req
-		n.waiting = n.waiting[1:]
-		if req.settled != nil {
-			n.soon(req.settled)
-		} else if req.x.IsRead() {
-			n.soon(req.cover)
-		} else {
-			req.answer(req.results())
-		}
-	}
-}
-
-// cover answers a read once it is certain that no other node leads the
-// partition.
-func (req *request) cover() {
-	n := req.node
-	if n.leased(req.epoch) {
-		req.answer(req.results())
-		return
-	}
-	number, err := n.replica.Confirm(req.epoch)
-	if err != nil {
-		req.answer(nil, errNotServing)
-		return
-	}
-	n.more = true
-	n.reads = append(n.reads, ticket{number, req})
+	answer := make(chan error, 1)
+	n.reads = append(n.reads, waiter{ticket, answer, waker})
+	return answer, nil
 }
 
 func (n *node) confirmed(c partition.Confirmed) {
 	for len(n.reads) > 0 && n.reads[0].number <= c.Ticket {
-		req := n.reads[0].req
+		read := n.reads[0]
 		n.reads = n.reads[1:]
 		if !c.OK {
-			req.answer(nil, errNotServing)
+			read.end(errNotServing)
 			continue
 		}
 		n.w.count(confirmed)
-		req.answer(req.results())
+		read.end(nil)
 	}
 }
 
-// roleEnded answers all waiting requests with an error. The next primary may or
-// may not commit their writes.
+// roleEnded gives all waiting requests an error. The next primary may or may not
+// commit their writes.
 func (n *node) roleEnded() {
-	n.pending.Clear()
-	waiting := n.waiting
-	n.waiting = nil
-	for _, w := range waiting {
-		if w.req.x.OutcomeUnknown() {
-			w.req.answer(nil, errUnknown)
-		} else {
-			w.req.answer(nil, errNotServing)
-		}
+	n.primary.Deposed()
+	for _, w := range n.waiting {
+		w.end(errNotServing)
 	}
+	n.waiting = nil
 }
 
-// get reads one value.
-func (n *node) get(op *operation, answer func([]api.Result, error)) {
-	if n.servingEpoch() != 0 && n.items[string(command.UserKey(op.steps[0].Key))].Expired(n.expiryNow()) {
+// serve executes the operation of a client in a run of one partition. The client has the timeout.
+func (t *task) serve(op *operation) ([]api.Result, error) {
+	n := t.node
+	if op.scan {
+		return t.scan(op, pageDelay, forever)
+	}
+	if op.single && n.items[string(command.UserKey(op.steps[0].Key))].Expired(n.expiryNow()) {
 		n.w.count(expirations)
 		n.w.ambush(expiring, n)
 	}
-	n.execute(op, answer)
+	replies, err := t.execute(n.w.parse(op), nil, op, forever)
+	if err != nil {
+		return nil, err
+	}
+	return message.Results(replies), nil
 }
 
 // stale returns the node's committed value, even if another node is the

@@ -168,6 +168,7 @@ func TestReplay(t *testing.T) {
 // run fails.
 func TestFinalReads(t *testing.T) {
 	w := newWorld(newTimeline(options(1)))
+	defer w.coroutines.stop()
 	w.run()
 	w.queue.events = nil // the control plane does not notice
 	for _, n := range w.nodes {

@@ -2,15 +2,14 @@ package sim
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// handler serves a message on a node, until a deadline.
-type handler func(t *task, p *primary, deadline time.Duration) ([]message.Reply, error)
+// handler serves a message on the node of a task, until a deadline.
+type handler func(t *task, deadline time.Duration) ([]message.Reply, error)
 
 // ask sends a message to a node that may be the primary of a partition, and returns its answer, or
 // errLost. The network delivers the message twice only if it is repeatable.
@@ -25,7 +24,7 @@ func (t *task) ask(part uint32, timeout time.Duration, repeatable bool, serve ha
 	answered := false
 	c.transmit(n, repeatable, func() {
 		c.spawn(n, func(there *task) {
-			r, e := serve(there, c.primaryOn(n), c.now+timeout)
+			r, e := serve(there, c.now+timeout)
 			c.transmit(t.node, false, func() {
 				if !answered {
 					replies, err, answered = r, e, true
@@ -49,7 +48,7 @@ func (c *cluster) transmit(to *node, repeatable bool, do func()) {
 			deliver(c.someTime())
 		}
 		switch {
-		case c.chance(c.trouble.loss), to != nil && c.now < c.cutUntil[slices.Index(c.parts, to.w)]:
+		case c.chance(c.trouble.loss), to != nil && c.now < c.cutUntil[to.w.partition]:
 			return
 		case c.chance(c.trouble.late):
 			deliver(c.someTime())
@@ -59,12 +58,12 @@ func (c *cluster) transmit(to *node, repeatable bool, do func()) {
 	deliver(c.between(50*time.Microsecond, time.Millisecond))
 }
 
-// sender implements [txn.Cluster] for a task, like the type steps of package node.
+// sender implements [txn.Cluster] for a task.
 type sender struct {
 	task     *task
 	deadline time.Duration
-	// home executes the local steps.
-	home *primary
+	// home is the node of the task, which executes the local steps. It is nil for a backup.
+	home *node
 	// op is the request that is coordinated, and locked is set when it has asked for a lock.
 	op     *operation
 	locked bool
@@ -78,12 +77,12 @@ type envelope struct {
 	step message.Request
 }
 
-func (e envelope) serve(t *task, p *primary, deadline time.Duration) ([]message.Reply, error) {
+func (e envelope) serve(t *task, deadline time.Duration) ([]message.Reply, error) {
 	step, err := txn.ParseStep(e.step)
 	if err != nil {
 		t.c.violate(Start, "the step %q cannot be parsed: %v", e.step.Commands, err)
 	}
-	return p.execute(t, step.Plan, step, nil, deadline)
+	return t.execute(step.Plan, step, nil, deadline)
 }
 
 // echo sometimes delivers copies of all messages so far, in their order. Single late copies rarely
@@ -131,13 +130,13 @@ func (s *sender) send(t *task, step *txn.Step) ([]message.Reply, error) {
 	c, deadline := t.c, s.deadline
 	switch {
 	case step.Kind.Local():
-		return s.home.execute(t, step.Plan, step, s.op, deadline)
+		return t.execute(step.Plan, step, s.op, deadline)
 	case step.Kind == txn.Finish || step.Kind == txn.Resume:
 		deadline = c.now + c.trouble.patience
 	case step.Kind == txn.Lock || step.Kind == txn.TryLock:
 		s.locked = true
 	}
-	if step.Kind == txn.Finish && s.op == nil && step.Partition != s.home.part {
+	if step.Kind == txn.Finish && s.op == nil && step.Partition != s.home.w.partition {
 		c.count(recoveries)
 	}
 	e := envelope{step.Partition, step.Message()}

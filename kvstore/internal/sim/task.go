@@ -5,72 +5,77 @@ import (
 	"time"
 )
 
-// task is a coroutine that stands for a goroutine. It runs only within events,
-// so a schedule with tasks can be replayed.
+// task stands for a goroutine. It runs on a coroutine, and only within events, so a schedule with
+// tasks can be replayed.
 type task struct {
+	w *world
+	// c is nil in a run of one partition.
 	c *cluster
 	// node is where the task runs, or nil for a client. The task ends with the process.
 	node    *node
 	process uint64
 
-	next  func() (struct{}, bool)
-	stop  func()
-	yield func(struct{}) bool
+	// run is the work of the task. It is nil when the task has ended.
+	run       func(*task)
+	coroutine *coroutine
 	// woken is set while an event is due that resumes the task. alarm is the time of its last timer.
 	woken bool
 	alarm time.Duration
 }
 
-// stopped is the panic value that unwinds a task at the end of a run.
-type stopped struct{}
-
 // spawn starts a task on the present process of a node, or outside the nodes if n is nil.
 func (c *cluster) spawn(n *node, run func(*task)) {
-	t := &task{c: c, node: n}
+	t := &task{w: c.world, c: c, node: n, run: run}
 	if n != nil {
 		t.process = n.process
 	}
-	t.next, t.stop = iter.Pull(func(yield func(struct{}) bool) {
-		defer func() {
-			if r := recover(); r != nil && r != (stopped{}) {
-				panic(r)
-			}
-		}()
-		t.yield = yield
-		run(t)
-	})
-	c.tasks = append(c.tasks, t)
 	t.wake()
 }
 
+// spawn starts a task in a run of one partition. The task begins within the present event.
+func (n *node) spawn(run func(*task)) {
+	t := &task{w: n.w, node: n, process: n.process, run: run}
+	t.resume()
+}
+
+// resume runs the task until it sleeps or ends.
+func (t *task) resume() {
+	t.woken = false
+	if t.run == nil {
+		return
+	}
+	if t.coroutine == nil {
+		t.coroutine = t.w.coroutines.assign(func() {
+			t.run(t)
+			t.run = nil
+		})
+	}
+	t.coroutine.resume()
+}
+
 func (t *task) resumeAt(at time.Duration) {
-	t.c.queue.push(event{at: at, node: t.node, process: t.process, do: func() {
-		t.woken = false
-		t.next()
-	}})
+	t.w.queue.push(event{at: at, node: t.node, process: t.process, do: t.resume})
 }
 
 // wake ends the present sleep of the task, or the next one.
 func (t *task) wake() {
 	if !t.woken {
 		t.woken = true
-		t.resumeAt(t.c.now)
+		t.resumeAt(t.w.now)
 	}
 }
 
 // sleep waits until the task is woken, at most until the deadline, and may end earlier. It returns
 // false at once if the time is up.
 func (t *task) sleep(deadline time.Duration) bool {
-	if t.c.now >= deadline {
+	if t.w.now >= deadline {
 		return false
 	}
 	if deadline != forever && deadline != t.alarm {
 		t.alarm = deadline
 		t.resumeAt(deadline)
 	}
-	if !t.yield(struct{}{}) {
-		panic(stopped{})
-	}
+	t.coroutine.suspend()
 	return true
 }
 
@@ -84,11 +89,80 @@ func (t *task) await(deadline time.Duration, done func() bool) bool {
 	return true
 }
 
-func (t *task) delay(d time.Duration) { t.await(t.c.now+d, func() bool { return false }) }
+func (t *task) delay(d time.Duration) { t.await(t.w.now+d, func() bool { return false }) }
 
 // preempt sometimes delays the task, as a scheduler or a slow disk does.
 func (t *task) preempt() {
-	if c := t.c; !c.healing && c.chance(c.trouble.preempt) {
-		t.delay(c.someTime())
+	w := t.w
+	if w.healing {
+		return
+	}
+	if t.c != nil && w.chance(t.c.trouble.preempt) {
+		t.delay(t.c.someTime())
+	}
+	if t.c == nil && w.chance(w.plan.preempt) {
+		t.delay(w.between(0, pick(w, thinking, w.plan.lasting)))
+	}
+}
+
+// coroutines are those of one run. They are used again, because a new one costs more than a request.
+type coroutines struct{ all, idle []*coroutine }
+
+// coroutine runs one function after another.
+type coroutine struct {
+	work  func()
+	next  func() (struct{}, bool)
+	stop  func()
+	yield func(struct{}) bool
+}
+
+// stopped is the panic value that unwinds a coroutine at the end of a run.
+type stopped struct{}
+
+// assign returns a coroutine that calls work when it is resumed. It is invalid once work has returned.
+func (p *coroutines) assign(work func()) *coroutine {
+	if len(p.idle) == 0 {
+		p.add()
+	}
+	last := len(p.idle) - 1
+	c := p.idle[last]
+	p.idle = p.idle[:last]
+	c.work = work
+	return c
+}
+
+func (p *coroutines) add() {
+	c := new(coroutine)
+	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
+		defer func() {
+			if r := recover(); r != nil && r != (stopped{}) {
+				panic(r)
+			}
+		}()
+		c.yield = yield
+		for {
+			c.work()
+			p.idle = append(p.idle, c)
+			c.suspend()
+		}
+	})
+	p.all = append(p.all, c)
+	p.idle = append(p.idle, c)
+}
+
+// stop ends all coroutines. Their deferred calls run, and must not suspend.
+func (p *coroutines) stop() {
+	for _, c := range p.all {
+		c.stop()
+	}
+}
+
+// resume runs the coroutine until it suspends or its work returns. A panic reaches the caller.
+func (c *coroutine) resume() { c.next() }
+
+// suspend returns control to the caller of resume. Only the coroutine itself may call it.
+func (c *coroutine) suspend() {
+	if !c.yield(struct{}{}) {
+		panic(stopped{})
 	}
 }

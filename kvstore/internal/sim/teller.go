@@ -124,11 +124,8 @@ func (l *teller) send(t *task, o *operation, timeout time.Duration) ([]api.Resul
 	for i := range o.steps {
 		o.batch.Commands[i], home = o.steps[i].Command, max(home, partitionOf(o.steps[i].Key))
 	}
-	replies, err := t.ask(home, timeout, o.batch.ID != nil, func(t *task, p *primary, deadline time.Duration) ([]message.Reply, error) {
-		if o.scan {
-			return p.scan(t, o, deadline)
-		}
-		return p.serve(t, o, deadline)
+	replies, err := t.ask(home, timeout, o.batch.ID != nil, func(t *task, deadline time.Duration) ([]message.Reply, error) {
+		return t.serveTeller(o, deadline)
 	})
 	if l.c.trouble.calm && err != nil && !errors.Is(err, api.ErrConditionFailed) {
 		l.c.violate(Progress, "without faults, %+v ends with: %v", o.batch, err)
@@ -210,7 +207,7 @@ func (c *cluster) sweep(t *task) {
 		key := []byte(pick(c.world, c.keys.keys...))
 		if n := c.parts[partitionOf(key)].leader(); n.up && n.items[string(command.UserKey(key))].Expired(n.expiryNow()) {
 			c.count(expirations)
-			c.spawn(n, func(t *task) { _ = c.primaryOn(n).deleteExpired(t, command.UserKey(key), c.now+c.trouble.timeout) }) // a later sweep retries
+			c.spawn(n, func(t *task) { _ = t.deleteExpired(command.UserKey(key), c.now+c.trouble.timeout) }) // a later sweep retries
 		}
 	}
 }

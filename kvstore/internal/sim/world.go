@@ -41,11 +41,12 @@ type Result struct {
 
 // timeline is the simulated time of a run. All its partitions share it.
 type timeline struct {
-	opt    Options
-	rng    *rand.Rand
-	now    time.Duration
-	queue  queue
-	result Result
+	opt        Options
+	rng        *rand.Rand
+	now        time.Duration
+	queue      queue
+	coroutines coroutines
+	result     Result
 }
 
 func newTimeline(opt Options) *timeline {
@@ -55,16 +56,18 @@ func newTimeline(opt Options) *timeline {
 // world is one partition in simulated time.
 type world struct {
 	*timeline
-	plan    plan
-	network network
-	control *control
-	nodes   []*node
-	clients []*client
-	units   []*unit
-	ledger  ledger
-	history []*operation
-	serving map[uint64]*node // by epoch
-	healing bool
+	// partition is the number of the partition in a run with transactions.
+	partition uint32
+	plan      plan
+	network   network
+	control   *control
+	nodes     []*node
+	clients   []*client
+	units     []*unit
+	ledger    ledger
+	history   []*operation
+	serving   map[uint64]*node // by epoch
+	healing   bool
 	// away is the node that stays away after the cluster has healed, or nil. apart
 	// is true if that node runs, but reaches only the control plane.
 	away  *node
@@ -85,7 +88,7 @@ const (
 	Copies Check = "copies"
 	// OnePrimary: no two nodes serve one epoch.
 	OnePrimary Check = "one primary"
-	// Start: a process can always start from what is on its disk.
+	// Start: a process can always start from what is on its disk, and run its requests.
 	Start Check = "start"
 	// Recovery: after all faults have ended, the partition serves, and all members
 	// that are present are in-sync and have all data.
@@ -133,6 +136,7 @@ func (w *world) violate(check Check, format string, args ...any) {
 // Run simulates one schedule and checks the result.
 func Run(opt Options) (res Result) {
 	w := newWorld(newTimeline(opt))
+	defer w.coroutines.stop()
 	defer func() {
 		if r := recover(); r != nil {
 			v, ok := r.(violation)
