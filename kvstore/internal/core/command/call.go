@@ -53,12 +53,14 @@ type Write struct {
 // Methods runs a method. After an error, the command has had no effect.
 type Methods func(Invocation) (MethodResult, error)
 
-// Check returns an error if the effects do not fit into a log entry.
-func (e MethodResult) Check() error {
+// Check returns an error if the result does not fit into a log entry.
+func (r MethodResult) Check() error {
 	const rememberedBytes = 4 * api.MaxKeyBytes // a receipt, or the key of a caller
-	size, largest := len(e.Answer)+rememberedBytes, len(e.Answer)+binary.MaxVarintLen64
-	for _, w := range e.Writes {
-		size, largest = size+cost(effect.Effect{Value: w.Value})+2*len(w.Key), max(largest, len(w.Value))
+	size := len(r.Answer) + rememberedBytes
+	largest := len(r.Answer) + binary.MaxVarintLen64
+	for _, w := range r.Writes {
+		size += cost(effect.Effect{Value: w.Value}) + 2*len(w.Key)
+		largest = max(largest, len(w.Value))
 	}
 	switch {
 	case largest > api.MaxValueBytes:
@@ -74,25 +76,28 @@ func (e MethodResult) Check() error {
 func callerKey(caller []byte) []byte { return append([]byte{callerSpace}, caller...) }
 
 // addCall checks a command that runs a method.
-func (r *Plan) addCall(args message.Args) error {
-	r.Calls = true
+func (p *Plan) addCall(args message.Args) error {
+	p.Calls = true
 	switch {
-	case len(r.Commands) > 1:
+	case len(p.Commands) > 1:
 		return refuse("commands: %s must be the only one", args[0])
 	case string(args[0]) == Deliver:
 		return nil
 	case len(args[2]) == 0 || len(args[2]) > api.MaxClientBytes || len(args[3]) != 8:
 		return refuse("caller: use 1 to %d random bytes, and a big-endian number of 8 bytes", api.MaxClientBytes)
 	}
-	r.caller = callerKey(args[2])
+	p.caller = callerKey(args[2])
 	return nil
 }
 
+// call implements [Call].
 func call(tx *Tx, args message.Args) (message.Reply, error) {
-	key, number := callerKey(args[2]), args[3]
+	key := callerKey(args[2])
+	number := args[3]
 	// Tx.read would let the expiry of an old answer repeat the method.
 	last, err := tx.source.Item(key, Want{Value: true, Latest: true})
-	if tx.failure = err; err != nil {
+	if err != nil {
+		tx.failure = err
 		return message.Reply{}, err
 	}
 	if last.Found && !last.Expired(tx.now.Clock) {
@@ -107,22 +112,29 @@ func call(tx *Tx, args message.Args) (message.Reply, error) {
 	if err != nil {
 		return message.Reply{}, err
 	}
-	remembered := append(bytes.Clone(number), answer...)
-	tx.write(tx.entry(key[0], key[1:]), effect.Effect{Kind: effect.Set, Key: key, Value: remembered, Expires: tx.now.Clock + api.RememberedFor})
+	tx.write(tx.storedEntry(key), effect.Effect{
+		Kind:    effect.Set,
+		Key:     key,
+		Value:   append(bytes.Clone(number), answer...),
+		Expires: tx.now.Clock + api.RememberedFor,
+	})
 	return message.Value(answer), nil
 }
 
 // maxReceipt limits the text of a failure.
 const maxReceipt = 1 << 10
 
+// deliver implements [Deliver].
 func deliver(tx *Tx, args message.Args) (message.Reply, error) {
 	if receipt := tx.Get(args[2]); receipt.Found {
 		return message.Value(receipt.Data), nil
 	}
-	var failure string
-	if _, err := tx.invoke(args[1], Invocation{Timer: string(args[3])}); errors.Is(err, api.ErrUnavailable) {
+	_, err := tx.invoke(args[1], Invocation{Timer: string(args[3])})
+	if errors.Is(err, api.ErrUnavailable) {
 		return message.Reply{}, err
-	} else if err != nil {
+	}
+	var failure string
+	if err != nil {
 		failure = "failed: " + err.Error()
 		failure = strings.ToValidUTF8(failure[:min(len(failure), maxReceipt)], "")
 	}
@@ -139,14 +151,15 @@ func (tx *Tx) invoke(key []byte, in Invocation) (answer []byte, err error) {
 	if tx.methods == nil {
 		return nil, refuse("the primary of %q runs a program without objects: start the application on all nodes", key)
 	}
-	if in.Key = string(key); item.Found {
+	in.Key = string(key)
+	if item.Found {
 		in.Value = append([]byte{}, item.Data...)
 	}
-	effects, err := tx.methods(in)
+	result, err := tx.methods(in)
 	if err != nil {
 		return nil, err
 	}
-	for _, w := range effects.Writes {
+	for _, w := range result.Writes {
 		switch {
 		case w.Value == nil:
 			tx.Delete([]byte(w.Key))
@@ -156,5 +169,5 @@ func (tx *Tx) invoke(key []byte, in Invocation) (answer []byte, err error) {
 			tx.Put([]byte(w.Key), w.Value, 0)
 		}
 	}
-	return effects.Answer, nil
+	return result.Answer, nil
 }

@@ -11,6 +11,7 @@ import (
 	"bytes"
 	"iter"
 	"maps"
+	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -28,6 +29,10 @@ type Spec struct {
 	// Run executes the command. It may only use its keys. An error undoes the whole request.
 	Run func(tx *Tx, args message.Args) (message.Reply, error)
 }
+
+// Internal reports whether only the store itself sends the command. Its name then has a dot, and the
+// Redis port and scripts refuse it.
+func (s *Spec) Internal() bool { return strings.Contains(s.Name, ".") }
 
 // Keys are the positions of the keys among the arguments. A negative Last counts from the end.
 type Keys struct {

@@ -25,7 +25,8 @@ var errSameKey = refuse("source and destination objects are the same")
 
 // Database parses the number of a database. Its errors are those of Redis.
 func Database(arg []byte) (int, error) {
-	switch n, err := Integer(arg); {
+	n, err := Integer(arg)
+	switch {
 	case err != nil:
 		return 0, err
 	case n != int64(int32(n)):
@@ -61,9 +62,9 @@ func (s *Spec) Target(args message.Args) (database int, key []byte, ok bool) {
 }
 
 // storedKeys yields the keys of each command as [StoredKey] encodes them, and how much it may read.
-func (r *Plan) storedKeys(yield func(stored []byte, depth Depth) bool) {
-	database := r.Database
-	for _, args := range r.Commands {
+func (p *Plan) storedKeys(yield func(stored []byte, depth Depth) bool) {
+	database := p.Database
+	for _, args := range p.Commands {
 		spec := Lookup(args[0])
 		depth := spec.depth(args)
 		for key := range spec.KeysOf(args) {
@@ -71,10 +72,15 @@ func (r *Plan) storedKeys(yield func(stored []byte, depth Depth) bool) {
 				return
 			}
 		}
-		switch target, key, ok := spec.Target(args); {
-		case ok && spec.Name == Select:
+		target, key, ok := spec.Target(args)
+		if !ok {
+			continue
+		}
+		if spec.Name == Select {
 			database = target
-		case ok && !yield(StoredKey(target, key), Head):
+			continue
+		}
+		if !yield(StoredKey(target, key), Head) {
 			return
 		}
 	}
@@ -82,15 +88,15 @@ func (r *Plan) storedKeys(yield func(stored []byte, depth Depth) bool) {
 
 // addDatabase records the databases of a command. It checks the rights to the request's own database
 // only if the first command uses it. [Spec.Allow] covers those that commands name.
-func (r *Plan) addDatabase(spec *Spec, args message.Args, first bool, rights Rights) error {
+func (p *Plan) addDatabase(spec *Spec, args message.Args, first bool, rights Rights) error {
 	if target, _, ok := spec.Target(args); ok && target != 0 {
-		r.OtherDatabases = true
+		p.OtherDatabases = true
 	}
 	switch {
-	case spec.Op == OpCall && r.Database != 0:
+	case spec.Op == OpCall && p.Database != 0:
 		return refuse("db: objects are only in database 0")
 	case first && rights != nil && spec.Name != Select:
-		return rights.CheckDatabase(r.Database)
+		return rights.CheckDatabase(p.Database)
 	default:
 		return nil
 	}
@@ -98,18 +104,26 @@ func (r *Plan) addDatabase(spec *Spec, args message.Args, first bool, rights Rig
 
 func selectDatabase(tx *Tx, a args) (reply, error) {
 	database, err := Database(a[1])
-	if err == nil {
-		tx.space = SpaceOf(database)
+	if err != nil {
+		return reply{}, err
 	}
-	return message.OK, err
+	tx.space = SpaceOf(database)
+	return message.OK, nil
 }
 
 // duplicate gives a key in some space the value and expiry of another key, and reports whether it did.
 func (tx *Tx) duplicate(from []byte, space byte, to []byte, replace bool) bool {
-	if !tx.Head(from).Found || space == tx.space && bytes.Equal(from, to) || !replace && tx.read(tx.entry(space, to), false).Found {
+	if !tx.Head(from).Found {
 		return false
 	}
-	item, selected := tx.Get(from), tx.space
+	if space == tx.space && bytes.Equal(from, to) {
+		return false
+	}
+	if !replace && tx.read(tx.entry(space, to), false).Found {
+		return false
+	}
+	item := tx.Get(from)
+	selected := tx.space
 	tx.space = space
 	tx.Put(to, item.Data, item.Expires)
 	tx.space = selected
@@ -145,7 +159,8 @@ func copyKey(tx *Tx, a args) (reply, error) {
 	if space == tx.space && bytes.Equal(a[1], a[2]) {
 		return reply{}, errSameKey
 	}
-	return message.Flag(tx.duplicate(a[1], space, a[2], replace)), nil
+	copied := tx.duplicate(a[1], space, a[2], replace)
+	return message.Flag(copied), nil
 }
 
 // copyOptions parses the options of COPY. The database is -1 if they name none.

@@ -51,67 +51,113 @@ func (o *Outcome) Written(at partition.Position) {
 // Evaluate computes what a request does, and appends its replies to dst. It reads only keys on
 // which the result depends. Errors are those of the source, and an error if a remembered answer
 // cannot be decoded.
-func (tx *Tx) Evaluate(r *Plan, now Time, source Source, dst []message.Reply) (Outcome, error) {
-	*tx = Tx{request: r, source: source, methods: r.Methods, remote: r.Remote, now: now, latest: r.Writes || len(r.Keys) > 1 || r.sweep != nil || r.fetch != nil, validUntil: math.MaxUint64}
-	tx.keepsExpired = r.KeepsExpired
-	tx.space = SpaceOf(r.Database)
-	for _, key := range r.sweep {
-		tx.read(tx.entry(key[0], key[1:]), false)
+func (tx *Tx) Evaluate(plan *Plan, now Time, source Source, dst []message.Reply) (Outcome, error) {
+	*tx = Tx{
+		plan:         plan,
+		source:       source,
+		methods:      plan.Methods,
+		remote:       plan.Remote,
+		now:          now,
+		latest:       !plan.readsOneKey(),
+		keepsExpired: plan.KeepsExpired,
+		space:        SpaceOf(plan.Database),
+		validUntil:   math.MaxUint64,
 	}
-	tx.fetchAll(r.fetch, r.budget)
-	if r.memory == nil {
-		return tx.run(r, dst), tx.failure
+	for _, key := range plan.sweep {
+		tx.read(tx.storedEntry(key), false) // a read deletes an expired value
 	}
-	before, err := source.Item(r.memory, Want{Value: true, Latest: true})
-	switch {
-	case err != nil:
+	tx.fetchAll(plan.fetch, plan.budget)
+	if plan.memory != nil {
+		return tx.runOnce(dst)
+	}
+	outcome := tx.run(dst)
+	return outcome, tx.failure
+}
+
+// readsOneKey reports whether the plan is a client's read of at most one key. See [Want.Latest].
+func (p *Plan) readsOneKey() bool {
+	return !p.Writes && len(p.Keys) <= 1 && p.sweep == nil && p.fetch == nil
+}
+
+// runOnce evaluates a request with an ID. It returns the remembered answer if there is one.
+// Otherwise it runs the commands, and adds an effect that remembers their answer.
+func (tx *Tx) runOnce(dst []message.Reply) (Outcome, error) {
+	plan := tx.plan
+	before, err := tx.source.Item(plan.memory, Want{Value: true, Latest: true})
+	if err != nil {
 		return Outcome{}, err
-	case before.Found && !before.Expired(now.Clock):
-		return recall(r, before)
+	}
+	if before.Found && !before.Expired(tx.now.Clock) {
+		return recall(plan, before)
 	}
 	// Outcomes without effects are remembered too. An earlier attempt of this request
 	// may still be in flight, and it must get the same answer.
-	o := tx.run(r, dst)
-	remember := effect.Effect{Kind: effect.Set, Key: r.memory, Value: o.memory(r), Expires: now.Clock + api.RememberedFor}
-	if size := tx.written + cost(remember); o.Refused == nil && size > maxEntry {
-		o = tx.refuse(api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes with the answer that is stored for its request ID, at most %d are allowed: "+
-			"use smaller batches, and head in place of get", size, maxEntry))
-		remember.Value = o.memory(r)
+	outcome := tx.run(dst)
+	remember := effect.Effect{
+		Kind:    effect.Set,
+		Key:     plan.memory,
+		Value:   outcome.memory(plan),
+		Expires: tx.now.Clock + api.RememberedFor,
 	}
-	o.Effects = append(o.Effects, remember)
-	return o, tx.failure
+	if size := tx.written + cost(remember); outcome.Refused == nil && size > maxEntry {
+		outcome = tx.refuse(errEntryWithAnswer(size))
+		remember.Value = outcome.memory(plan)
+	}
+	outcome.Effects = append(outcome.Effects, remember)
+	return outcome, tx.failure
 }
 
 // run runs the commands. It checks the limits after each, before copies of values add up.
-func (tx *Tx) run(r *Plan, replies []message.Reply) Outcome {
-	answer, maxAnswer := 0, MaxAnswerBytes
-	if r.Operations {
-		maxAnswer = api.MaxAnswerBytes
-	}
-	for i, args := range r.Commands {
+func (tx *Tx) run(replies []message.Reply) Outcome {
+	commands := tx.plan.Commands
+	answerBytes := 0
+	for i, args := range commands {
 		reply, err := Lookup(args[0]).Run(tx, args)
-		if reply.Result != nil {
-			answer += len(reply.Result.Value)
-		} else {
-			answer += message.Size(reply)
-		}
-		switch {
-		case tx.failure != nil:
+		if tx.failure != nil {
 			return Outcome{}
-		case tx.refusal != nil:
+		}
+		if tx.refusal != nil {
 			err = tx.refusal
-		case err != nil:
-		case tx.changes && tx.written > maxEntry:
-			err = errEntry(tx.written)
-		case answer > maxAnswer:
-			err = api.Errorf(api.CodeTooLarge, "commands: the answer would have at least %d bytes, at most %d are allowed: use smaller batches", answer, maxAnswer)
+		}
+		if err == nil {
+			answerBytes += replyBytes(&reply)
+			err = tx.checkLimits(answerBytes)
 		}
 		if err != nil {
-			return tx.refuse(blame(err, i, len(r.Commands)))
+			return tx.refuse(blame(err, i, len(commands)))
 		}
 		replies = append(replies, reply)
 	}
-	return Outcome{Effects: tx.effects, Changes: tx.changes, Replies: replies, ValidUntil: tx.validUntil, unversioned: tx.unversioned}
+	return Outcome{
+		Effects:     tx.effects,
+		Changes:     tx.changes,
+		Replies:     replies,
+		ValidUntil:  tx.validUntil,
+		unversioned: tx.unversioned,
+	}
+}
+
+// replyBytes returns the size with which a reply counts against the limit of the answer.
+func replyBytes(r *message.Reply) int {
+	if r.Result != nil {
+		return len(r.Result.Value)
+	}
+	return message.Size(*r)
+}
+
+// checkLimits returns an error if the log entry or the answer has become too large.
+func (tx *Tx) checkLimits(answerBytes int) error {
+	if tx.changes && tx.written > maxEntry {
+		return errEntry(tx.written)
+	}
+	limit := MaxAnswerBytes
+	if tx.plan.Operations {
+		limit = api.MaxAnswerBytes
+	}
+	if answerBytes > limit {
+		return api.Errorf(api.CodeTooLarge, "commands: the answer would have at least %d bytes, at most %d are allowed: use smaller batches", answerBytes, limit)
+	}
+	return nil
 }
 
 // refuse returns an outcome that only deletes expired items.
@@ -125,4 +171,9 @@ func (tx *Tx) refuse(err error) Outcome {
 
 func errEntry(size int) error {
 	return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes, at most %d are allowed: use smaller batches", size, maxEntry)
+}
+
+func errEntryWithAnswer(size int) error {
+	return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes with the answer that is stored for its request ID, "+
+		"at most %d are allowed: use smaller batches, and head in place of get", size, maxEntry)
 }

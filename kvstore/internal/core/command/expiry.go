@@ -17,8 +17,10 @@ type unit struct {
 }
 
 var (
-	inSeconds, inMillis = unit{1000, false}, unit{1, false}
-	atSeconds, atMillis = unit{1000, true}, unit{1, true}
+	inSeconds = unit{millis: 1000}
+	inMillis  = unit{millis: 1}
+	atSeconds = unit{millis: 1000, absolute: true}
+	atMillis  = unit{millis: 1, absolute: true}
 
 	units = map[string]*unit{"ex": &inSeconds, "px": &inMillis, "exat": &atSeconds, "pxat": &atMillis}
 )
@@ -81,35 +83,65 @@ func (tx *Tx) putUntil(key, value []byte, date int64) {
 // expire implements EXPIRE key time [NX | XX | GT | LT] and its variants.
 func expire(u unit) func(*Tx, args) (reply, error) {
 	return func(tx *Tx, a args) (reply, error) {
-		var nx, xx, gt, lt bool
-		options := map[string]*bool{"nx": &nx, "xx": &xx, "gt": &gt, "lt": &lt}
-		for _, name := range a[3:] {
-			option := Find(options, name)
-			if option == nil {
-				return reply{}, refuse("Unsupported option %.128s", name)
-			}
-			*option = true
+		condition, err := parseExpireCondition(a[3:])
+		if err != nil {
+			return reply{}, err
 		}
 		date, err := tx.date(a[0], a[2], u)
-		switch {
-		case nx && (xx || gt || lt):
-			return reply{}, refuse("NX and XX, GT or LT options at the same time are not compatible")
-		case gt && lt:
-			return reply{}, refuse("GT and LT options at the same time are not compatible")
-		case err != nil:
+		if err != nil {
 			return reply{}, err
 		}
 		item := tx.Head(a[1])
-		expires, before := item.Expires != 0, tx.dateOf(item.Expires)
-		switch {
-		case !item.Found, nx && expires, xx && !expires, gt && (!expires || date <= before), lt && expires && date >= before:
+		if !item.Found || !condition.allows(item.Expires != 0, tx.dateOf(item.Expires), date) {
 			return message.Flag(false), nil
-		case tx.left(date) == 0:
+		}
+		if ttl := tx.left(date); ttl > 0 {
+			tx.Edit(a[1], tx.Get(a[1]).Data, tx.after(ttl))
+		} else {
 			tx.Delete(a[1])
-		default:
-			tx.Edit(a[1], tx.Get(a[1]).Data, tx.after(tx.left(date)))
 		}
 		return message.Flag(true), nil
+	}
+}
+
+// expireCondition has the options of EXPIRE.
+type expireCondition struct{ nx, xx, gt, lt bool }
+
+func parseExpireCondition(options args) (c expireCondition, err error) {
+	for _, option := range options {
+		switch {
+		case Is(option, "NX"):
+			c.nx = true
+		case Is(option, "XX"):
+			c.xx = true
+		case Is(option, "GT"):
+			c.gt = true
+		case Is(option, "LT"):
+			c.lt = true
+		default:
+			return c, refuse("Unsupported option %.128s", option)
+		}
+	}
+	if c.nx && (c.xx || c.gt || c.lt) {
+		return c, refuse("NX and XX, GT or LT options at the same time are not compatible")
+	}
+	if c.gt && c.lt {
+		return c, refuse("GT and LT options at the same time are not compatible")
+	}
+	return c, nil
+}
+
+// allows reports whether a key may get a new date of expiry. Never is later than any date.
+func (c expireCondition) allows(expires bool, current, next int64) bool {
+	switch {
+	case !expires:
+		return !c.xx && !c.gt
+	case c.gt:
+		return next > current
+	case c.lt:
+		return next < current
+	default:
+		return !c.nx
 	}
 }
 
@@ -124,13 +156,16 @@ func persist(tx *Tx, a args) (reply, error) {
 // tellExpiry implements TTL and its variants: -2 if the key is absent, and -1 if it never expires.
 func tellExpiry(u unit) func(*Tx, args) (reply, error) {
 	return func(tx *Tx, a args) (reply, error) {
-		switch item := tx.Head(a[1]); {
+		item := tx.Head(a[1])
+		switch {
 		case !item.Found:
 			return message.Number(-2), nil
 		case item.Expires == 0:
 			return message.Number(-1), nil
 		default:
-			return message.Number((tx.dateOf(item.Expires) - tx.origin(u) + u.millis/2) / u.millis), nil
+			millis := tx.dateOf(item.Expires) - tx.origin(u)
+			rounded := (millis + u.millis/2) / u.millis
+			return message.Number(rounded), nil
 		}
 	}
 }

@@ -14,7 +14,10 @@ func opHead(tx *Tx, args message.Args) (message.Reply, error) {
 		return message.Reply{}, err
 	}
 	item := tx.Head(c.Key)
+	if err := checkCondition(c, item); err != nil {
+		return message.Reply{}, err
+	}
 	r := &api.Result{Found: item.Found}
 	tx.describe(r, c.Key, item)
-	return message.Reply{Kind: message.Result, Result: r}, met(c, item)
+	return message.Reply{Kind: message.Result, Result: r}, nil
 }

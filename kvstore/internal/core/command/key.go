@@ -80,9 +80,9 @@ type memory struct {
 type storedResult api.Result
 
 // fingerprint covers the operations and keys. Values, times and conditions may differ in a repetition.
-func (r *Plan) fingerprint() uint32 {
-	b := []byte{byte(r.Database)}
-	for _, args := range r.Commands {
+func (p *Plan) fingerprint() uint32 {
+	b := []byte{byte(p.Database)}
+	for _, args := range p.Commands {
 		b = message.AppendBytes(message.AppendBytes(b, args[0]), args[1])
 	}
 	return crc32.ChecksumIEEE(b)
@@ -90,8 +90,8 @@ func (r *Plan) fingerprint() uint32 {
 
 var errReusedID = refuse("id: this request ID was used for a batch with other operations or keys, and this one was not executed: use a new seq")
 
-func (o *Outcome) memory(r *Plan) []byte {
-	m := memory{Refused: o.Refused, Of: r.fingerprint()}
+func (o *Outcome) memory(p *Plan) []byte {
+	m := memory{Refused: o.Refused, Of: p.fingerprint()}
 	for i, reply := range o.Replies {
 		m.Results = append(m.Results, storedResult(*reply.Result))
 		if len(m.Written) < len(o.unversioned) && o.unversioned[len(m.Written)] == reply.Result {
@@ -107,12 +107,12 @@ func (o *Outcome) memory(r *Plan) []byte {
 
 // recall decodes the remembered outcome in item. Its versions are those of the
 // entry that executed the batch.
-func recall(r *Plan, item Item) (Outcome, error) {
+func recall(p *Plan, item Item) (Outcome, error) {
 	var m memory
 	if err := json.Unmarshal(item.Data, &m); err != nil {
 		return Outcome{}, fmt.Errorf("recall the answer to an earlier request: %w", err)
 	}
-	if m.Of != 0 && m.Of != r.fingerprint() || m.Refused == nil && len(m.Results) != len(r.Commands) {
+	if m.Of != 0 && m.Of != p.fingerprint() || m.Refused == nil && len(m.Results) != len(p.Commands) {
 		return Outcome{Refused: errReusedID}, nil
 	}
 	for _, i := range m.Written {

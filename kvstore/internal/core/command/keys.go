@@ -39,7 +39,8 @@ func (tx *Tx) move(from, to []byte, replace bool) (moved bool, err error) {
 	if !tx.Head(from).Found {
 		return false, refuse("no such key")
 	}
-	if moved = tx.duplicate(from, tx.space, to, replace); moved {
+	moved = tx.duplicate(from, tx.space, to, replace)
+	if moved {
 		tx.Delete(from)
 	}
 	return moved, nil

@@ -15,6 +15,7 @@ import (
 var (
 	ErrNotInteger = refuse("value is not an integer or out of range")
 	errNotFloat   = refuse("value is not a valid float")
+	errInfinite   = refuse("increment would produce NaN or Infinity")
 )
 
 // Integer parses a number. Like Redis, it refuses a plus sign and leading zeros.
@@ -23,16 +24,24 @@ func Integer(text []byte) (int64, error) {
 		return 0, ErrNotInteger
 	}
 	n, err := strconv.ParseInt(string(text), 10, 64)
-	if err != nil || text[0] == '+' || len(text) > 1 && bytes.TrimPrefix(text, []byte("-"))[0] == '0' {
+	if err != nil {
+		return 0, ErrNotInteger
+	}
+	digits := bytes.TrimPrefix(text, []byte("-"))
+	leadingZero := len(text) > 1 && digits[0] == '0'
+	if text[0] == '+' || leadingZero {
 		return 0, ErrNotInteger
 	}
 	return n, nil
 }
 
 // sum adds delta to the number in an item. An absent key counts as 0.
-func sum(item Item, delta int64, parse func([]byte) (int64, error)) (before int64, err error) {
+func sum(item Item, delta int64, parse func([]byte) (int64, error)) (int64, error) {
+	var before int64
 	if item.Found {
-		if before, err = parse(item.Data); err != nil {
+		var err error
+		before, err = parse(item.Data)
+		if err != nil {
 			return 0, refuse("value: the stored value is not a 64-bit integer, so it cannot be incremented").With("reason", api.ReasonNotANumber)
 		}
 	}
@@ -54,17 +63,20 @@ func Delta(a args, sign int64) (int64, error) {
 	return sign * n, err
 }
 
+// incrBy implements INCR, DECR, INCRBY and DECRBY.
 func incrBy(sign int64) func(*Tx, args) (reply, error) {
 	return func(tx *Tx, a args) (reply, error) {
-		n, err := Delta(a, sign)
+		delta, err := Delta(a, sign)
 		if err != nil {
 			return reply{}, err
 		}
 		item := tx.Get(a[1])
-		if n, err = sum(item, n, Integer); err == nil {
-			tx.Put(a[1], strconv.AppendInt(nil, n, 10), item.Expires)
+		n, err := sum(item, delta, Integer)
+		if err != nil {
+			return reply{}, err
 		}
-		return message.Number(n), err
+		tx.Put(a[1], strconv.AppendInt(nil, n, 10), item.Expires)
+		return message.Number(n), nil
 	}
 }
 
@@ -82,10 +94,11 @@ func parseFloat(text []byte) (*big.Float, error) {
 		return nil, errNotFloat
 	}
 	text = bytes.ToLower(text)
-	digits, base := text, 10
+	digits := text
 	if text[0] == '-' || text[0] == '+' {
 		digits = text[1:]
 	}
+	base := 10
 	switch {
 	case string(digits) == "inf", string(digits) == "infinity":
 		return new(big.Float).SetInf(text[0] == '-'), nil
@@ -105,7 +118,8 @@ func parseFloat(text []byte) (*big.Float, error) {
 }
 
 func incrByFloat(tx *Tx, a args) (reply, error) {
-	item, stored := tx.Get(a[1]), []byte("0")
+	item := tx.Get(a[1])
+	stored := []byte("0")
 	if item.Found {
 		stored = item.Data
 	}
@@ -117,13 +131,25 @@ func incrByFloat(tx *Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	if f.IsInf() || delta.IsInf() || f.Add(f, delta).MantExp(nil) > maxExponent {
-		return reply{}, refuse("increment would produce NaN or Infinity")
+	if f.IsInf() || delta.IsInf() {
+		return reply{}, errInfinite
 	}
-	value := bytes.TrimSuffix(bytes.TrimRight(f.Append(nil, 'f', floatDecimals), "0"), []byte("."))
-	if string(value) == "-0" {
-		value = value[1:]
+	f.Add(f, delta)
+	if f.MantExp(nil) > maxExponent {
+		return reply{}, errInfinite
 	}
+	value := formatFloat(f)
 	tx.Put(a[1], value, item.Expires)
 	return message.Value(value), nil
+}
+
+// formatFloat prints a number without trailing zeros, and zero without a sign.
+func formatFloat(f *big.Float) []byte {
+	text := f.Append(nil, 'f', floatDecimals)
+	text = bytes.TrimRight(text, "0")
+	text = bytes.TrimSuffix(text, []byte("."))
+	if string(text) == "-0" {
+		return text[1:]
+	}
+	return text
 }

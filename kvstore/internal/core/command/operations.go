@@ -12,30 +12,51 @@ import (
 // conditions, and their results have versions.
 var Operations = []api.Op{api.OpGet, api.OpSet, api.OpDelete, api.OpIncrement, api.OpAppend, api.OpExpire, api.OpCheck}
 
-// operation returns the row of an operation. Its condition is met when run is called.
-func operation(name api.Op, run func(tx *Tx, c api.Command, r *api.Result) error) Spec {
-	return Spec{message.OperationPrefix + string(name), message.OperationArgs, name, oneKey, func(tx *Tx, args message.Args) (message.Reply, error) {
-		c, err := message.Operation(args)
-		r := new(api.Result)
-		if depth := depthOf(name, &c); err == nil && depth != Blind {
-			before := tx.read(tx.entry(tx.space, c.Key), depth == Whole)
-			if r.Found, err = before.Found, met(c, before); c.Report {
-				r.Value = before.Data
+// operation returns the row of an operation. run is called only if the condition is met, and with a
+// result that says whether the key was found.
+func operation(op api.Op, run func(tx *Tx, c api.Command, r *api.Result) error) Spec {
+	return Spec{
+		Name:  message.OperationPrefix + string(op),
+		Arity: message.OperationArgs,
+		Op:    op,
+		Keys:  oneKey,
+		Run: func(tx *Tx, a args) (reply, error) {
+			c, err := message.Operation(a)
+			if err != nil {
+				return reply{}, err
 			}
-		}
-		if err == nil {
-			err = run(tx, c, r)
-		}
-		return message.Reply{Kind: message.Result, Result: r}, err
-	}}
+			result := new(api.Result)
+			if err := tx.readBefore(op, &c, result); err != nil {
+				return reply{}, err
+			}
+			if err := run(tx, c, result); err != nil {
+				return reply{}, err
+			}
+			return reply{Kind: message.Result, Result: result}, nil
+		},
+	}
+}
+
+// readBefore reads as much of the key as an operation needs, and checks its condition.
+func (tx *Tx) readBefore(op api.Op, c *api.Command, r *api.Result) error {
+	depth := depthOf(op, c)
+	if depth == Blind {
+		return nil
+	}
+	before := tx.read(tx.entry(tx.space, c.Key), depth == Whole)
+	r.Found = before.Found
+	if c.Report {
+		r.Value = before.Data
+	}
+	return checkCondition(*c, before)
 }
 
 // depthOf returns how much an operation reads of its key.
-func depthOf(name api.Op, c *api.Command) Depth {
+func depthOf(op api.Op, c *api.Command) Depth {
 	switch {
-	case name == api.OpReserve:
+	case op == api.OpReserve:
 		return Blind
-	case c.Report || name != api.OpSet && name != api.OpDelete:
+	case c.Report || op != api.OpSet && op != api.OpDelete:
 		return Whole
 	case c.If != api.IfAny || c.KeepTTL:
 		return Head
@@ -50,24 +71,24 @@ func opReserve(*Tx, api.Command, *api.Result) error {
 }
 
 // Reserved returns the replies to a request that [Plan.Reserves].
-func (r *Plan) Reserved() []message.Reply {
-	return message.FromResults(make([]api.Result, len(r.Commands)))
+func (p *Plan) Reserved() []message.Reply {
+	return message.FromResults(make([]api.Result, len(p.Commands)))
 }
 
 // Owner returns the name under which the request reserves keys and uses reservations, or "".
-func (r *Plan) Owner() string {
-	if r.ID == nil {
+func (p *Plan) Owner() string {
+	if p.ID == nil {
 		return ""
 	}
-	return string(RememberedKey(*r.ID))
+	return string(RememberedKey(*p.ID))
 }
 
 func isOperation(args message.Args) bool {
 	return bytes.HasPrefix(args[0], []byte(message.OperationPrefix))
 }
 
-// met returns an error if the condition of the command is not met.
-func met(c api.Command, item Item) error {
+// checkCondition returns an error if the condition of the command is not met.
+func checkCondition(c api.Command, item Item) error {
 	switch {
 	case c.If == api.IfAbsent && item.Found:
 		return api.Errorf(api.CodeConditionFailed, "the key has a value").With("version", Version(item.Version))
@@ -113,27 +134,35 @@ func opSet(tx *Tx, c api.Command, r *api.Result) error {
 }
 
 func opDelete(tx *Tx, c api.Command, r *api.Result) error {
-	if r.Found || c.If == api.IfAny && !c.Report {
+	blind := c.If == api.IfAny && !c.Report // the key was not read
+	if r.Found || blind {
 		tx.Delete(c.Key)
 	}
 	return nil
 }
 
-func opIncrement(tx *Tx, c api.Command, r *api.Result) (err error) {
+func opIncrement(tx *Tx, c api.Command, r *api.Result) error {
+	parse := func(b []byte) (int64, error) { return strconv.ParseInt(string(b), 10, 64) }
 	item := tx.Get(c.Key)
-	if r.Number, err = sum(item, c.Delta, func(b []byte) (int64, error) { return strconv.ParseInt(string(b), 10, 64) }); err == nil {
-		r.Value = strconv.AppendInt(nil, r.Number, 10)
-		tx.store(r, c.Key, r.Value, item.Expires)
+	n, err := sum(item, c.Delta, parse)
+	if err != nil {
+		return err
 	}
-	return err
+	r.Number = n
+	r.Value = strconv.AppendInt(nil, n, 10)
+	tx.store(r, c.Key, r.Value, item.Expires)
+	return nil
 }
 
-func opAppend(tx *Tx, c api.Command, r *api.Result) (err error) {
+func opAppend(tx *Tx, c api.Command, r *api.Result) error {
 	item := tx.Get(c.Key)
-	if r.Value, err = overwritten(item.Data, len(item.Data), c.Value); err == nil {
-		tx.store(r, c.Key, r.Value, item.Expires)
+	value, err := overwritten(item.Data, len(item.Data), c.Value)
+	if err != nil {
+		return err
 	}
-	return err
+	r.Value = value
+	tx.store(r, c.Key, value, item.Expires)
+	return nil
 }
 
 func opExpire(tx *Tx, c api.Command, r *api.Result) error {
@@ -151,7 +180,8 @@ func (tx *Tx) store(r *api.Result, key, value []byte, expires uint64) {
 
 // describe adds the version and the remaining lifetime of a value to a result.
 func (tx *Tx) describe(r *api.Result, key []byte, item Item) {
-	if r.Version = Version(item.Version); item.Found && r.Version == "" {
+	r.Version = Version(item.Version)
+	if item.Found && r.Version == "" { // this request has written the value
 		tx.version(r, key)
 	}
 	if item.Expires != 0 {
@@ -160,25 +190,26 @@ func (tx *Tx) describe(r *api.Result, key []byte, item Item) {
 }
 
 // checkOperation returns an operation, or the first error in its fields.
-func checkOperation(o api.Op, args message.Args) (c api.Command, err error) {
-	if c, err = message.Operation(args); err != nil {
+func checkOperation(op api.Op, args message.Args) (api.Command, error) {
+	c, err := message.Operation(args)
+	if err != nil {
 		return c, refuse("commands: %v", err)
 	}
 	switch {
 	case c.If != api.IfAny && c.If != api.IfAbsent && c.If != api.IfPresent && c.If != api.IfVersion:
 		err = refuse("if: unknown condition %q: use absent, present or version", c.If)
-	case c.If != api.IfAny && o == api.OpReserve:
+	case c.If != api.IfAny && op == api.OpReserve:
 		err = refuse("if: reserve does not support it")
-	case len(c.Value) > 0 && !o.TakesValue():
-		err = refuse("value: %s does not support it", o)
-	case c.Delta != 0 && o != api.OpIncrement:
-		err = refuse("delta: %s does not support it, only increment does", o)
-	case c.TTL != 0 && o != api.OpSet && o != api.OpExpire:
-		err = refuse("ttl_ms: %s does not support it, only set and expire do", o)
-	case c.KeepTTL && o != api.OpSet:
-		err = refuse("keep_ttl: %s does not support it, only set does", o)
-	case c.Report && o != api.OpSet && o != api.OpDelete:
-		err = refuse("report: %s does not support it, only set and delete do", o)
+	case len(c.Value) > 0 && !op.TakesValue():
+		err = refuse("value: %s does not support it", op)
+	case c.Delta != 0 && op != api.OpIncrement:
+		err = refuse("delta: %s does not support it, only increment does", op)
+	case c.TTL != 0 && op != api.OpSet && op != api.OpExpire:
+		err = refuse("ttl_ms: %s does not support it, only set and expire do", op)
+	case c.KeepTTL && op != api.OpSet:
+		err = refuse("keep_ttl: %s does not support it, only set does", op)
+	case c.Report && op != api.OpSet && op != api.OpDelete:
+		err = refuse("report: %s does not support it, only set and delete do", op)
 	case len(c.Value) > api.MaxValueBytes:
 		err = errValue(len(c.Value))
 	case c.TTL < 0 || c.TTL > api.MaxTTL:

@@ -30,10 +30,11 @@ func overwritten[N int | int64](value []byte, offset N, part []byte) ([]byte, er
 // overwrite stores the result of [overwritten], and replies with its length.
 func (tx *Tx) overwrite(key []byte, item Item, offset int64, part []byte) (reply, error) {
 	value, err := overwritten(item.Data, offset, part)
-	if err == nil {
-		tx.Edit(key, value, item.Expires)
+	if err != nil {
+		return reply{}, err
 	}
-	return message.Number(len(value)), err
+	tx.Edit(key, value, item.Expires)
+	return message.Number(len(value)), nil
 }
 
 func appendValue(tx *Tx, a args) (reply, error) {
@@ -102,38 +103,57 @@ func getBit(tx *Tx, a args) (reply, error) {
 func setBit(tx *Tx, a args) (reply, error) {
 	item := tx.Get(a[1])
 	index, mask, b, err := bitAt(item.Data, a[2])
-	before, after := b&mask != 0, string(a[3]) == "1"
+	if err != nil {
+		return reply{}, err
+	}
+	if string(a[3]) != "0" && string(a[3]) != "1" {
+		return reply{}, refuse("bit is not an integer or out of range")
+	}
+	before := b&mask != 0
+	after := string(a[3]) == "1"
 	switch {
-	case err != nil:
-	case !after && string(a[3]) != "0":
-		err = refuse("bit is not an integer or out of range")
 	case before != after:
 		_, err = tx.overwrite(a[1], item, index, []byte{b ^ mask})
-	case index >= int64(len(item.Data)):
+	case index >= int64(len(item.Data)): // the value grows even for a zero
 		_, err = tx.overwrite(a[1], item, index, []byte{b})
 	}
 	return message.Flag(before), err
 }
 
 // bitCount implements BITCOUNT key [start end [BYTE | BIT]].
-func bitCount(tx *Tx, a args) (_ reply, err error) {
+func bitCount(tx *Tx, a args) (reply, error) {
 	item := tx.Get(a[1])
-	from, to := int64(0), 8*int64(len(item.Data))
-	switch {
-	case !item.Found, len(a) == 2:
-	case len(a) == 5 && Is(a[4], "BIT"):
-		from, to, err = span(a[2], a[3], 8*len(item.Data))
-	case len(a) == 4, len(a) == 5:
-		from, to, err = span(a[2], a[3], len(item.Data))
-		if from, to = 8*from, 8*to; to >= 0 && len(a) == 5 && !Is(a[4], "BYTE") {
-			err = ErrSyntax
-		}
-	default:
-		err = ErrSyntax
+	if !item.Found {
+		return message.Number(0), nil
+	}
+	from, to, err := bitSpan(a[2:], len(item.Data))
+	if err != nil {
+		return reply{}, err
 	}
 	count := 0
 	for i := from / 8; 8*i < to; i++ {
-		count += bits.OnesCount8(item.Data[i] & (0xff >> max(0, from-8*i)) & (0xff << max(0, 8*i+8-to)))
+		b := item.Data[i]
+		b &= 0xff >> max(0, from-8*i) // without the bits before the range
+		b &= 0xff << max(0, 8*i+8-to) // and those after it
+		count += bits.OnesCount8(b)
 	}
-	return message.Number(count), err
+	return message.Number(count), nil
+}
+
+// bitSpan is like [span] for the options of BITCOUNT, and returns indexes of bits.
+func bitSpan(options args, length int) (from, to int64, err error) {
+	switch {
+	case len(options) == 0:
+		return 0, 8 * int64(length), nil
+	case len(options) == 1, len(options) > 3:
+		return 0, 0, ErrSyntax
+	case len(options) == 3 && Is(options[2], "BIT"):
+		return span(options[0], options[1], 8*length)
+	}
+	from, to, err = span(options[0], options[1], length)
+	// Like Redis, it does not look at the unit if the ends are negative and in the wrong order.
+	if to >= 0 && len(options) == 3 && !Is(options[2], "BYTE") {
+		return 0, 0, ErrSyntax
+	}
+	return 8 * from, 8 * to, err
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -14,19 +13,29 @@ import (
 // MaxRequestBytes limits the arguments of a request.
 const MaxRequestBytes = 3 << 20
 
-// Plan is a request that has passed the checks which need no stored data.
+// Plan is a request that has passed the checks which need no stored data, with what follows from the
+// rows of its commands. [Plan.Parse] makes one for a client, and [Fetch] and [Sweep] for the store.
+//
+// Invariants:
+//   - Each command has a row, and a number of arguments that the row takes. The rights cover it.
+//   - Keys has every key that the commands name, and none is empty or too long.
+//   - A plan with an ID has only operations. One that Calls has only that command.
+//   - A plan from Fetch or Sweep has no commands.
+//   - A plan that does not write may still delete values that have expired.
 type Plan struct {
 	message.Request
 	// Keys are the keys of all commands, perhaps with repetitions.
 	Keys [][]byte
 	// Label names the request in metrics.
 	Label string
-	// Writes is set if a command may change a key. Operations is set if all commands are those of
-	// package api.
-	Writes, Operations bool
-	// Adds is set if a command may store more data. Rewrites is set if one may store the same
-	// data again.
-	Adds, Rewrites bool
+	// Writes is set if a command may change a key.
+	Writes bool
+	// Operations is set if all commands are those of package api.
+	Operations bool
+	// Adds is set if a command may store more data.
+	Adds bool
+	// Rewrites is set if a command may store the same data again.
+	Rewrites bool
 	// OtherDatabases is set if a command may use a database other than 0.
 	OtherDatabases bool
 	// Calls is set for a command that runs a method. The primary then sets Methods, if it has any.
@@ -43,78 +52,113 @@ type Plan struct {
 	// fetch and budget are the arguments of [Fetch].
 	fetch  []State
 	budget int
-	// memory is the key of the remembered answer, if there is one. sweep has the keys of [Sweep].
+	// memory is the key of the remembered answer, if there is one.
 	memory []byte
-	sweep  [][]byte
+	// sweep has the keys of [Sweep].
+	sweep [][]byte
 	// caller is the key of the last answer to the caller of [Call].
 	caller []byte
 }
 
-// Parse makes r the checked form of m, or returns the first error. It reuses the memory of r.
-func (r *Plan) Parse(m message.Request, rights Rights) error {
-	*r = Plan{Request: m, Keys: r.Keys[:0], Label: "batch", Operations: true, OtherDatabases: m.Database != 0}
-	if m.Database < 0 || m.Database >= api.Databases {
-		return refuse("db: %d is out of range: use 0 to %d", m.Database, api.Databases-1)
+// Parse makes p the plan of a request, or returns the first error. It reuses the memory of p.
+func (p *Plan) Parse(r message.Request, rights Rights) error {
+	*p = Plan{
+		Request:        r,
+		Keys:           p.Keys[:0],
+		Label:          "batch",
+		Operations:     true,
+		OtherDatabases: r.Database != 0,
 	}
-	if m.ID != nil && (m.ID.Client == "" || len(m.ID.Client) > api.MaxClientBytes) {
-		return refuse("id.client: %d bytes, use 1 to %d random bytes", len(m.ID.Client), api.MaxClientBytes)
+	if r.Database < 0 || r.Database >= api.Databases {
+		return refuse("db: %d is out of range: use 0 to %d", r.Database, api.Databases-1)
 	}
-	size, items := 0, 0
-	for i, args := range m.Commands {
-		if err := r.add(args, i == 0, rights); err != nil {
-			return blame(err, i, len(m.Commands))
+	if r.ID != nil && (r.ID.Client == "" || len(r.ID.Client) > api.MaxClientBytes) {
+		return refuse("id.client: %d bytes, use 1 to %d random bytes", len(r.ID.Client), api.MaxClientBytes)
+	}
+	for i, args := range r.Commands {
+		if err := p.add(args, i == 0, rights); err != nil {
+			return blame(err, i, len(r.Commands))
 		}
-		if items += 1 + len(args); isOperation(args) {
-			args = args[1:3]
+	}
+	if err := p.checkSize(); err != nil {
+		return err
+	}
+	if err := p.checkID(); err != nil {
+		return err
+	}
+	if p.Reserves {
+		p.Writes = false
+	}
+	if r.ID != nil && p.Writes {
+		p.memory = RememberedKey(*r.ID)
+	}
+	return nil
+}
+
+// checkSize returns an error if the request has too many commands, arguments or bytes.
+func (p *Plan) checkSize() error {
+	size, items := 0, 0
+	for _, args := range p.Commands {
+		items += 1 + len(args)
+		if isOperation(args) {
+			args = args[1:3] // only the key and the value count
 		}
 		for _, arg := range args {
 			size += len(arg)
 		}
 	}
 	limit := MaxRequestBytes
-	if r.Operations {
+	if p.Operations {
 		limit = api.MaxBatchBytes
 	}
 	switch {
-	case r.Operations && (len(m.Commands) == 0 || len(m.Commands) > api.MaxBatchCommands):
-		return refuse("commands: there are %d, use 1 to %d", len(m.Commands), api.MaxBatchCommands)
+	case p.Operations && (len(p.Commands) == 0 || len(p.Commands) > api.MaxBatchCommands):
+		return refuse("commands: there are %d, use 1 to %d", len(p.Commands), api.MaxBatchCommands)
 	case size > limit:
 		return api.Errorf(api.CodeTooLarge, "commands: the keys and values have %d bytes, at most %d are allowed", size, limit)
 	case items > message.MaxItems:
 		return api.Errorf(api.CodeTooLarge, "commands: there are %d arguments, at most %d are allowed", items, message.MaxItems)
-	case m.ID != nil && !r.Operations:
+	default:
+		return nil
+	}
+}
+
+// checkID returns an error if the request has an ID that it may not have, or lacks one that it needs.
+func (p *Plan) checkID() error {
+	if p.ID != nil && !p.Operations {
 		return refuse("id: only the operations of a batch can have one")
-	case r.Reserves && (m.ID == nil || slices.ContainsFunc(m.Commands, func(a args) bool { return Lookup(a[0]).Op != api.OpReserve })):
+	}
+	isOther := func(a args) bool { return Lookup(a[0]).Op != api.OpReserve }
+	if p.Reserves && (p.ID == nil || slices.ContainsFunc(p.Commands, isOther)) {
 		return refuse("op: reserve needs a batch with a request ID and no other operations")
-	case r.Reserves:
-		r.Writes = false
-	case m.ID != nil && r.Writes:
-		r.memory = RememberedKey(*m.ID)
 	}
 	return nil
 }
 
-// add checks one command.
-func (r *Plan) add(args message.Args, first bool, rights Rights) error {
+// add checks one command, and adds its keys and its needs to the plan.
+func (p *Plan) add(args message.Args, first bool, rights Rights) error {
 	if len(args) == 0 {
 		return refuse("commands: one is empty")
 	}
 	spec := Lookup(args[0])
-	if len(r.Commands) == 1 {
-		if r.Label = "unknown"; spec != nil {
-			r.Label = string(spec.Op)
+	if len(p.Commands) == 1 {
+		p.Label = "unknown"
+		if spec != nil {
+			p.Label = string(spec.Op)
 		}
 	}
-	switch {
-	case spec == nil, strings.Contains(spec.Name, ".") && string(args[0]) != spec.Name:
-		return refuse("op: unknown operation %.64q: use get, head, set, delete, increment, append, expire, check or reserve", bytes.TrimPrefix(args[0], []byte(message.OperationPrefix)))
-	case !spec.Takes(len(args)):
+	// Only the commands of Redis may be written in any case.
+	if spec == nil || spec.Internal() && string(args[0]) != spec.Name {
+		name := bytes.TrimPrefix(args[0], []byte(message.OperationPrefix))
+		return refuse("op: unknown operation %.64q: use get, head, set, delete, increment, append, expire, check or reserve", name)
+	}
+	if !spec.Takes(len(args)) {
 		return ErrArity(spec.Name)
 	}
 	if err := spec.Allow(rights, args); err != nil {
 		return err
 	}
-	if err := r.addDatabase(spec, args, first, rights); err != nil {
+	if err := p.addDatabase(spec, args, first, rights); err != nil {
 		return err
 	}
 	if isOperation(args) {
@@ -122,13 +166,14 @@ func (r *Plan) add(args message.Args, first bool, rights Rights) error {
 		if err != nil {
 			return err
 		}
-		// The remembered answer contains the value.
-		r.Rewrites = r.Rewrites || r.ID != nil && (spec.Op == api.OpGet || c.Report)
+		if p.ID != nil && (spec.Op == api.OpGet || c.Report) {
+			p.Rewrites = true // the remembered answer contains the value
+		}
 	} else {
-		r.Operations = false
+		p.Operations = false
 	}
 	if spec.Op == OpCall {
-		if err := r.addCall(args); err != nil {
+		if err := p.addCall(args); err != nil {
 			return err
 		}
 	}
@@ -136,11 +181,19 @@ func (r *Plan) add(args message.Args, first bool, rights Rights) error {
 		if err := CheckKey(key); err != nil {
 			return err
 		}
-		r.Keys = append(r.Keys, key)
+		p.Keys = append(p.Keys, key)
 	}
-	r.Writes, r.Reserves = r.Writes || spec.Writes(), r.Reserves || spec.Op == api.OpReserve
-	r.Rewrites = r.Rewrites || spec.Op == api.OpExpire
-	r.Adds = r.Adds || r.Calls || spec.Op == api.OpSet || spec.Op == api.OpIncrement || spec.Op == api.OpAppend
+	if spec.Writes() {
+		p.Writes = true
+	}
+	switch spec.Op {
+	case api.OpSet, api.OpIncrement, api.OpAppend, OpCall:
+		p.Adds = true
+	case api.OpExpire:
+		p.Rewrites = true
+	case api.OpReserve:
+		p.Reserves = true
+	}
 	return nil
 }
 
@@ -153,25 +206,25 @@ func blame(err error, command, commands int) error {
 }
 
 // Touched returns the keys that no other request may use while this one runs.
-func (r *Plan) Touched() [][]byte {
+func (p *Plan) Touched() [][]byte {
 	switch {
-	case r.memory != nil:
-		return append(slices.Clip(r.Keys), r.memory[1:])
-	case r.caller != nil:
-		return append(slices.Clip(r.Keys), r.caller[1:])
+	case p.memory != nil:
+		return append(slices.Clip(p.Keys), p.memory[1:])
+	case p.caller != nil:
+		return append(slices.Clip(p.Keys), p.caller[1:])
 	default:
-		return r.Keys
+		return p.Keys
 	}
 }
 
-// Sweep returns a request that deletes those keys that have expired. The keys are encoded for the
+// Sweep returns a plan that deletes those keys that have expired. The keys are encoded for the
 // log, and may be those of remembered answers.
 func Sweep(keys [][]byte) Plan {
-	r := Plan{sweep: keys}
+	p := Plan{sweep: keys}
 	for _, key := range keys {
-		r.Keys = append(r.Keys, key[1:])
+		p.Keys = append(p.Keys, key[1:])
 	}
-	return r
+	return p
 }
 
 var errEmptyKey = refuse("key: must not be empty")

@@ -47,14 +47,16 @@ type Remote struct {
 }
 
 // Wants returns the keys of the request, each once, with the depth to which it may read them.
-func (r *Plan) Wants() []State {
-	states, index := make([]State, 0, len(r.Keys)), make(map[string]int, len(r.Keys))
-	for key, depth := range r.storedKeys {
+func (p *Plan) Wants() []State {
+	states := make([]State, 0, len(p.Keys))
+	index := make(map[string]int, len(p.Keys))
+	for key, depth := range p.storedKeys {
 		if i, known := index[string(key)]; known {
 			states[i].Depth = max(states[i].Depth, depth)
-		} else {
-			index[string(key)], states = len(states), append(states, State{Key: key, Depth: depth})
+			continue
 		}
+		index[string(key)] = len(states)
+		states = append(states, State{Key: key, Depth: depth})
 	}
 	return states
 }
@@ -80,14 +82,14 @@ func (s *Spec) depth(a args) Depth {
 	return Whole
 }
 
-// Fetch returns a request that fills in the states, and deletes the values that have expired. It
+// Fetch returns a plan that fills in the states, and deletes the values that have expired. It
 // skips values beyond a budget of bytes.
 func Fetch(states []State, budget int) Plan {
-	r := Plan{fetch: states, budget: budget, Keys: make([][]byte, len(states))}
+	p := Plan{fetch: states, budget: budget, Keys: make([][]byte, len(states))}
 	for i := range states {
-		r.Keys[i] = states[i].Key[1:]
+		p.Keys[i] = states[i].Key[1:]
 	}
-	return r
+	return p
 }
 
 // fetchAll executes a [Fetch].
@@ -97,16 +99,20 @@ func (tx *Tx) fetchAll(states []State, budget int) {
 		if s.Depth == Blind {
 			continue
 		}
-		e, value := tx.entry(s.Key[0], s.Key[1:]), s.Depth == Whole && budget >= 0
+		withValue := s.Depth == Whole && budget >= 0
 		tx.loaded = 0 // the budget is the limit
-		if s.Item, s.Absence = tx.read(e, value), ""; !s.Found {
+		s.Item = tx.read(tx.storedEntry(s.Key), withValue)
+		s.Absence = ""
+		if !s.Found {
 			s.Absence = tx.source.Absence(s.Key)
 		}
-		if value {
+		if withValue {
 			budget -= len(s.Data)
 		}
-		if s.Skipped = s.Depth == Whole && s.Found && budget < 0; s.Skipped || s.Depth == Head {
-			s.Data, s.Unread = nil, s.Unread+len(s.Data)
+		s.Skipped = s.Depth == Whole && s.Found && budget < 0
+		if s.Skipped || s.Depth == Head {
+			s.Unread += len(s.Data)
+			s.Data = nil
 		}
 	}
 }
@@ -134,13 +140,14 @@ func (tx *Tx) remoteOf(e *entry) *Remote {
 }
 
 // load returns the state that a key had before the request.
-func (tx *Tx) load(e *entry, value bool) (Item, error) {
-	switch s := tx.state(e); {
+func (tx *Tx) load(e *entry, withValue bool) (Item, error) {
+	s := tx.state(e)
+	switch {
 	case s == nil:
-		return tx.source.Item(e.key, Want{Value: value, Latest: tx.latest})
-	case s.Depth == Blind, s.Depth == Head && value:
+		return tx.source.Item(e.key, Want{Value: withValue, Latest: tx.latest})
+	case s.Depth == Blind, s.Depth == Head && withValue:
 		return Item{}, fmt.Errorf("the command reads more of %q than was fetched", e.key[1:])
-	case s.Skipped && value:
+	case s.Skipped && withValue:
 		tx.refusal = errLoaded()
 		return Item{}, nil
 	default:

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strconv"
@@ -19,7 +18,7 @@ type Scripts interface {
 	// Run returns the reply of a script. An error undoes the request.
 	Run(s *Script) (message.Reply, error)
 	// Admit returns an error if the partition of a key has no room for the operation.
-	Admit(o api.Op, key []byte) error
+	Admit(op api.Op, key []byte) error
 }
 
 // Script is a script in a transaction. Its commands run in a transaction of their own, whose
@@ -34,6 +33,7 @@ type Script struct {
 	// MaxItems limits the items of the reply, at all levels together.
 	MaxItems int
 
+	// outer is the transaction of the request, and inner that of the script.
 	outer *Tx
 	inner Tx
 	keys  keyUse
@@ -63,7 +63,8 @@ func noScript(*Tx, args) (reply, error) { return reply{}, ErrNoScript }
 
 // countedKeys returns the keys of a script, which follow their number.
 func countedKeys(a args) (args, error) {
-	switch n, err := Integer(a[2]); {
+	n, err := Integer(a[2])
+	switch {
 	case err != nil:
 		return nil, err
 	case n < 0:
@@ -100,30 +101,41 @@ func eval(tx *Tx, a args) (reply, error) {
 	if err != nil {
 		return reply{}, err
 	}
-	s := &Script{Source: a[1], Keys: keys, Args: a[3+len(keys):], ReadOnly: !spec.Writes(), outer: tx, keys: keyUse{few: keys}}
-	if isRepetition(spec) && !s.takeRepetition() {
-		return reply{}, ErrSyntax
+	s := &Script{
+		Source:   a[1],
+		Keys:     keys,
+		Args:     a[3+len(keys):],
+		ReadOnly: !spec.Writes(),
+		outer:    tx,
+		keys:     keyUse{given: keys},
 	}
-	if tx.request.Scripts == nil {
+	if isRepetition(spec) {
+		valid := s.takeRepetition()
+		if !valid {
+			return reply{}, ErrSyntax
+		}
+	}
+	if tx.plan.Scripts == nil {
 		return reply{}, refuse("this node runs no scripts")
 	}
 	if tx.replyItems == 0 { // other commands reply with at most one item for each argument
-		for _, other := range tx.request.Commands {
+		for _, other := range tx.plan.Commands {
 			tx.replyItems += len(other)
 		}
 	}
-	// Two reads of one key must not see a commit between them.
-	tx.latest, s.MaxItems = true, message.MaxItems-tx.replyItems
-	r, err := tx.request.Scripts.Run(s)
-	switch {
-	case tx.failure != nil:
-	case len(s.keys.missing) > 0:
-		tx.failure = s.errUndeclared(slices.IndexFunc(tx.request.Commands, func(other args) bool { return &other[0] == &a[0] }))
-	case err == nil:
-		tx.replyItems += countItems(r)
-		s.keep()
+	s.MaxItems = message.MaxItems - tx.replyItems
+	tx.latest = true // two reads of one key must not see a commit between them
+	r, err := tx.plan.Scripts.Run(s)
+	if tx.failure == nil && len(s.keys.missing) > 0 {
+		isThis := func(other args) bool { return &other[0] == &a[0] }
+		tx.failure = s.errUndeclared(slices.IndexFunc(tx.plan.Commands, isThis))
 	}
-	return r, err
+	if tx.failure != nil || err != nil {
+		return reply{}, err
+	}
+	tx.replyItems += countItems(r)
+	s.keep()
+	return r, nil
 }
 
 // lookup is [Lookup]. The functions in the table cannot name that, because it refers to the table.
@@ -149,14 +161,15 @@ func (s *Script) Written() int { return s.inner.written }
 
 // keep passes the last state of each written key to the request.
 func (s *Script) keep() {
-	for _, o := range s.inner.effects {
-		last := s.inner.entry(o.Key[0], o.Key[1:])
-		switch {
-		case !last.known:
-		case last.Found:
-			s.outer.Put(o.Key[1:], last.Data, last.Expires)
-		default:
-			s.outer.Delete(o.Key[1:])
+	for _, e := range s.inner.effects {
+		last := s.inner.storedEntry(e.Key)
+		if !last.known {
+			continue // an earlier effect has passed the key
+		}
+		if last.Found {
+			s.outer.Put(e.Key[1:], last.Data, last.Expires)
+		} else {
+			s.outer.Delete(e.Key[1:])
 		}
 		last.known = false
 	}
@@ -166,8 +179,10 @@ func (s *Script) keep() {
 type outerView Script
 
 func (s *outerView) Item(stored []byte, want Want) (item Item, err error) {
-	switch key := stored[1:]; {
+	key := stored[1:]
+	switch {
 	case s.keys.lacks(key):
+		item = Item{} // it appears absent, and the request is repeated with it
 	case want.Value:
 		item = s.outer.Get(key)
 	default:
@@ -188,17 +203,10 @@ func failed(text string) reply { return reply{Kind: message.Error, Bytes: []byte
 func (s *Script) Call(a args) (reply, error) {
 	spec := lookup(a[0])
 	switch {
-	case spec == nil && len(a) == 1 && Is(a[0], "TIME"):
-		date := s.inner.dateOf(s.inner.now.Clock)
-		return message.List(message.Value(strconv.FormatInt(date/1000, 10)), message.Value(strconv.FormatInt(date%1000*1000, 10))), nil
-	case spec == nil && len(a) == 1 && Is(a[0], "PING"):
-		return message.Word("PONG"), nil
-	case spec == nil && len(a) == 2 && (Is(a[0], "ECHO") || Is(a[0], "PING")):
-		return message.Value(a[1]), nil
-	case spec == nil && RedisHas(a[0]):
-		return failed(fmt.Sprintf(Unsupported+"Unknown Redis command called from script: scripts on this server have no '%s'", a[0])), nil
-	case spec == nil || bytes.ContainsRune(a[0], '.'):
-		return failed("ERR Unknown Redis command called from script"), nil
+	case spec == nil:
+		return s.callWithoutRow(a), nil
+	case spec.Internal():
+		return failed(unknownText), nil
 	case !spec.Takes(len(a)):
 		return failed("ERR Wrong number of args calling Redis command from script"), nil
 	case spec.Keys.Counted:
@@ -219,6 +227,28 @@ func (s *Script) Call(a args) (reply, error) {
 	return s.run(spec, a)
 }
 
+const unknownText = "ERR Unknown Redis command called from script"
+
+// callWithoutRow replies to a command that is not in the table. A script has TIME, PING and ECHO too.
+func (s *Script) callWithoutRow(a args) reply {
+	name := a[0]
+	switch {
+	case len(a) == 1 && Is(name, "TIME"):
+		date := s.inner.dateOf(s.inner.now.Clock)
+		seconds := strconv.FormatInt(date/1000, 10)
+		micros := strconv.FormatInt(date%1000*1000, 10)
+		return message.List(message.Value(seconds), message.Value(micros))
+	case len(a) == 1 && Is(name, "PING"):
+		return message.Word("PONG")
+	case len(a) == 2 && (Is(name, "ECHO") || Is(name, "PING")):
+		return message.Value(a[1])
+	case RedisHas(name):
+		return failed(fmt.Sprintf(Unsupported+"Unknown Redis command called from script: scripts on this server have no '%s'", name))
+	default:
+		return failed(unknownText)
+	}
+}
+
 // leavesDatabase reports whether a command names a database. Only the client's node knows the rights
 // to it.
 func leavesDatabase(spec *Spec, a args) bool {
@@ -226,9 +256,10 @@ func leavesDatabase(spec *Spec, a args) bool {
 	return names
 }
 
+// run runs a command that has passed the checks, and asks for disk space for what it stores.
 func (s *Script) run(spec *Spec, a args) (reply, error) {
 	tx := &s.inner
-	effects := len(tx.effects)
+	earlier := len(tx.effects)
 	r, err := spec.Run(tx, a)
 	switch {
 	case tx.failure != nil:
@@ -238,11 +269,12 @@ func (s *Script) run(spec *Spec, a args) (reply, error) {
 	case err != nil:
 		return failed(Wording(err)), nil
 	}
-	for _, o := range tx.effects[effects:] {
-		if o.Kind != effect.Set {
+	for _, e := range tx.effects[earlier:] {
+		if e.Kind != effect.Set {
 			continue
 		}
-		if s.outer.failure = s.outer.request.Scripts.Admit(spec.Op, o.Key[1:]); s.outer.failure != nil {
+		s.outer.failure = s.outer.plan.Scripts.Admit(spec.Op, e.Key[1:])
+		if s.outer.failure != nil {
 			return reply{}, s.outer.failure
 		}
 	}

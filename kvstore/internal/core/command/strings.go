@@ -51,48 +51,63 @@ func getEx(tx *Tx, a args) (reply, error) {
 		return reply{}, ErrSyntax
 	}
 	item := tx.Get(a[1])
+	if !item.Found {
+		return reply{}, nil
+	}
 	switch {
-	case !item.Found:
 	case o.time != nil:
-		var date int64
-		if date, err = tx.positiveDate(a[0], o.time, o.unit); err == nil {
-			tx.putUntil(a[1], item.Data, date)
+		date, err := tx.positiveDate(a[0], o.time, o.unit)
+		if err != nil {
+			return reply{}, err
 		}
+		tx.putUntil(a[1], item.Data, date)
 	case o.untimed && item.Expires != 0:
 		tx.Edit(a[1], item.Data, 0)
 	}
-	return valueOf(item), err
+	return valueOf(item), nil
 }
 
 // set implements SET key value [NX | XX] [GET] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL].
 func set(tx *Tx, a args) (reply, error) {
+	key, value := a[1], a[2]
 	o, err := parseOptions(a[3:], "KEEPTTL")
-	var date int64
-	if err == nil && o.time != nil {
-		date, err = tx.positiveDate(a[0], o.time, o.unit)
-	}
 	if err != nil {
 		return reply{}, err
 	}
+	var date int64
+	if o.time != nil {
+		date, err = tx.positiveDate(a[0], o.time, o.unit)
+		if err != nil {
+			return reply{}, err
+		}
+	}
+
+	// A plain SET reads nothing.
 	var before Item
-	done, skipped := message.OK, reply{}
 	if o.get {
-		before = tx.Get(a[1])
-		done, skipped = valueOf(before), valueOf(before)
+		before = tx.Get(key)
 	} else if o.nx || o.xx || o.untimed {
-		before = tx.Head(a[1])
+		before = tx.Head(key)
 	}
+	if o.nx && before.Found || o.xx && !before.Found {
+		if o.get {
+			return valueOf(before), nil
+		}
+		return reply{}, nil
+	}
+
 	switch {
-	case o.nx && before.Found, o.xx && !before.Found:
-		return skipped, nil
 	case o.time != nil:
-		tx.putUntil(a[1], a[2], date)
+		tx.putUntil(key, value, date)
 	case o.untimed:
-		tx.Put(a[1], a[2], before.Expires)
+		tx.Put(key, value, before.Expires)
 	default:
-		tx.Put(a[1], a[2], 0)
+		tx.Put(key, value, 0)
 	}
-	return done, nil
+	if o.get {
+		return valueOf(before), nil
+	}
+	return message.OK, nil
 }
 
 // options are those of SET and GETEX.
@@ -104,12 +119,17 @@ type options struct {
 	unit    unit
 }
 
+// takesTime reports whether a time in a unit may follow. It may replace one in the same unit.
+func (o *options) takesTime(u unit) bool { return !o.untimed && (o.time == nil || u == o.unit) }
+
 func parseOptions(a args, untimed string) (o options, err error) {
 	for ; len(a) > 0; a = a[1:] {
-		switch u := Find(units, a[0]); {
-		case u != nil && len(a) > 1 && !o.untimed && (o.time == nil || *u == o.unit):
+		u := Find(units, a[0])
+		switch {
+		case u != nil && len(a) > 1 && o.takesTime(*u):
 			a = a[1:]
-			o.time, o.unit = append([]byte{}, a[0]...), *u
+			o.time = append([]byte{}, a[0]...) // not nil, even if it is empty
+			o.unit = *u
 		case Is(a[0], "NX") && !o.xx:
 			o.nx = true
 		case Is(a[0], "XX") && !o.nx:
@@ -130,16 +150,25 @@ func parseOptions(a args, untimed string) (o options, err error) {
 func setEx(u unit) func(*Tx, args) (reply, error) {
 	return func(tx *Tx, a args) (reply, error) {
 		date, err := tx.positiveDate(a[0], a[2], u)
-		if err == nil {
-			tx.putUntil(a[1], a[3], date)
+		if err != nil {
+			return reply{}, err
 		}
-		return message.OK, err
+		tx.putUntil(a[1], a[3], date)
+		return message.OK, nil
 	}
 }
 
-func mset(tx *Tx, a args) (reply, error) {
+// checkPairs returns an error if the last key has no value.
+func checkPairs(a args) error {
 	if len(a)%2 == 0 {
-		return reply{}, ErrArity(string(bytes.ToLower(a[0])))
+		return ErrArity(string(bytes.ToLower(a[0])))
+	}
+	return nil
+}
+
+func mset(tx *Tx, a args) (reply, error) {
+	if err := checkPairs(a); err != nil {
+		return reply{}, err
 	}
 	for i := 1; i < len(a); i += 2 {
 		tx.Put(a[i], a[i+1], 0)
@@ -148,7 +177,10 @@ func mset(tx *Tx, a args) (reply, error) {
 }
 
 func msetNX(tx *Tx, a args) (reply, error) {
-	for i := 1; i < len(a) && len(a)%2 == 1; i += 2 {
+	if err := checkPairs(a); err != nil {
+		return reply{}, err
+	}
+	for i := 1; i < len(a); i += 2 {
 		if tx.Head(a[i]).Found {
 			return message.Flag(false), nil
 		}

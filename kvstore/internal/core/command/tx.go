@@ -20,13 +20,12 @@ type Item struct {
 	Version partition.Position
 }
 
-// ItemOf returns the state of a key after the operation o from the log entry at
-// this position.
-func ItemOf(o effect.Effect, at partition.Position) Item {
-	if o.Kind == effect.Delete {
+// ItemOf returns the state of a key after an effect of the log entry at a position.
+func ItemOf(e effect.Effect, at partition.Position) Item {
+	if e.Kind == effect.Delete {
 		return Item{}
 	}
-	return Item{Found: true, Data: o.Value, Expires: o.Expires, Version: o.VersionIn(at)}
+	return Item{Found: true, Data: e.Value, Expires: e.Expires, Version: e.VersionIn(at)}
 }
 
 // Expired reports whether the item has a value that counts as absent at this time.
@@ -37,8 +36,11 @@ func Version(at partition.Position) string {
 	if at == (partition.Position{}) {
 		return ""
 	}
-	var b [41]byte
-	return string(strconv.AppendUint(append(strconv.AppendUint(b[:0], at.Epoch, 10), '.'), at.LSN, 10))
+	var buffer [20 + 1 + 20]byte
+	b := strconv.AppendUint(buffer[:0], at.Epoch, 10)
+	b = append(b, '.')
+	b = strconv.AppendUint(b, at.LSN, 10)
+	return string(b)
 }
 
 // Want says what a transaction needs of a key.
@@ -75,55 +77,69 @@ const maxLoaded = 4 * api.MaxAnswerBytes
 // Its methods return no errors. After a failure keys appear absent, and [Tx.Evaluate] reports the
 // failure in place of the reply. The zero value is ready to use, and can be used again when its
 // last effects are no longer needed.
+//
+// Invariants:
+//   - A Tx changes nothing but itself. Applying its effects in order gives the state that it shows.
+//   - It asks the source for a key once, and a second time only for a value that it had left unread.
+//   - Each effect in expired is in effects too. A refused request has only those.
+//   - written is the sum of [cost] over the effects.
 type Tx struct {
+	// plan is what is evaluated. It is nil in the transaction of a script.
+	plan    *Plan
 	source  Source
 	methods Methods
 	remote  map[string]*Remote
 	now     Time
-	latest  bool
+	// latest is [Want.Latest] for the next read.
+	latest bool
 	// keepsExpired is [Plan.KeepsExpired].
 	keepsExpired bool
 	// space is that of the selected database.
 	space byte
 
-	// first and others are the keys that were used. Most requests need no map.
+	// first and others are the keys that were used. Most requests need no map, and their key fits
+	// into buffer.
 	first  entry
 	others map[string]*entry
 	buffer [64]byte
 
 	// effects are all effects, and expired those that delete expired values.
-	effects, expired []effect.Effect
-	changes          bool
+	effects []effect.Effect
+	expired []effect.Effect
+	// changes is set if a command has written.
+	changes bool
 	// loaded and written are sizes in bytes.
 	loaded, written int
 	// unversioned are the results that need the position of the log entry.
 	unversioned []*api.Result
-	validUntil  uint64
+	// validUntil is the earliest expiry among the values that were read.
+	validUntil uint64
 	// failure is an error of the source, and refusal a limit that was passed.
 	failure error
 	refusal *api.Error
-	// request is what is evaluated. replyItems bounds the items of its replies, once a script has run.
-	request    *Plan
+	// replyItems bounds the items of the replies, once a script has run.
 	replyItems int
 }
 
 // entry is a key in a transaction.
 type entry struct {
 	Item
-	key   []byte // encoded for the log
+	key []byte // encoded for the log
+	// known is set once the key was read or written. Item is valid only then.
 	known bool
 	// set is one more than the index in Tx.effects of the effect that gave the key its value, or 0.
 	set int
 }
 
+// entry returns the entry of a key in a space, and adds it if necessary. It reads nothing.
 func (tx *Tx) entry(space byte, key []byte) *entry {
 	if tx.first.key == nil {
-		tx.first.key = append(append(tx.buffer[:0], space), key...)
+		tx.first.key = appendKey(tx.buffer[:0], space, key)
 	}
 	if tx.first.key[0] == space && string(tx.first.key[1:]) == string(key) {
 		return &tx.first
 	}
-	encoded := append(append(make([]byte, 0, 1+len(key)), space), key...)
+	encoded := appendKey(make([]byte, 0, 1+len(key)), space, key)
 	e := tx.others[string(encoded)]
 	if e == nil {
 		if tx.others == nil {
@@ -135,32 +151,48 @@ func (tx *Tx) entry(space byte, key []byte) *entry {
 	return e
 }
 
+// storedEntry is like entry, for a key that is encoded for the log.
+func (tx *Tx) storedEntry(stored []byte) *entry { return tx.entry(stored[0], stored[1:]) }
+
+func appendKey(dst []byte, space byte, key []byte) []byte {
+	dst = append(dst, space)
+	return append(dst, key...)
+}
+
 // read returns the state of a key, and asks the source if necessary.
-func (tx *Tx) read(e *entry, value bool) Item {
-	if e.known && (!value || e.Unread == 0) {
+func (tx *Tx) read(e *entry, withValue bool) Item {
+	if e.known && (!withValue || e.Unread == 0) {
 		return e.Item
 	}
 	if tx.failure != nil || tx.refusal != nil {
 		return Item{}
 	}
-	e.Item, tx.failure = tx.load(e, value)
+	e.Item, tx.failure = tx.load(e, withValue)
 	e.known = true
-	switch {
-	case tx.keepsExpired:
-	case e.Expired(tx.now.Clock):
-		e.Item = Item{}
-		deletion := effect.Effect{Kind: effect.Delete, Key: e.key}
-		tx.effects, tx.expired = append(tx.effects, deletion), append(tx.expired, deletion)
-		tx.written += cost(deletion)
-	case e.Expires != 0:
-		tx.validUntil = min(tx.validUntil, e.Expires)
+	if !tx.keepsExpired {
+		tx.checkExpiry(e)
 	}
-	if value {
-		if tx.loaded += len(e.Data); tx.loaded > maxLoaded {
+	if withValue {
+		tx.loaded += len(e.Data)
+		if tx.loaded > maxLoaded {
 			tx.refusal = errLoaded()
 		}
 	}
 	return e.Item
+}
+
+// checkExpiry deletes a value that has expired. Otherwise it notes how long the value stays valid.
+func (tx *Tx) checkExpiry(e *entry) {
+	switch {
+	case e.Expired(tx.now.Clock):
+		e.Item = Item{}
+		deletion := effect.Effect{Kind: effect.Delete, Key: e.key}
+		tx.effects = append(tx.effects, deletion)
+		tx.expired = append(tx.expired, deletion)
+		tx.written += cost(deletion)
+	case e.Expires != 0:
+		tx.validUntil = min(tx.validUntil, e.Expires)
+	}
 }
 
 // Get returns the state of a key.
@@ -188,10 +220,12 @@ func (tx *Tx) Edit(key, value []byte, expires uint64) {
 		tx.Put(key, value, expires)
 		return
 	}
-	o := &tx.effects[e.set-1]
-	tx.written += len(value) - len(o.Value)
-	o.Value, o.Expires = value, expires
-	e.Data, e.Expires = value, expires
+	put := &tx.effects[e.set-1]
+	tx.written += len(value) - len(put.Value)
+	put.Value = value
+	put.Expires = expires
+	e.Data = value
+	e.Expires = expires
 }
 
 // Delete removes a key, and reads nothing.
@@ -201,14 +235,17 @@ func (tx *Tx) Delete(key []byte) {
 	e.set = 0
 }
 
-func (tx *Tx) write(e *entry, o effect.Effect) {
-	e.Item, e.known = ItemOf(o, partition.Position{}), true
-	tx.effects, tx.changes = append(tx.effects, o), true
-	tx.written += cost(o)
+// write records an effect, and shows it in the entry of its key.
+func (tx *Tx) write(e *entry, change effect.Effect) {
+	e.Item = ItemOf(change, partition.Position{})
+	e.known = true
+	tx.effects = append(tx.effects, change)
+	tx.changes = true
+	tx.written += cost(change)
 }
 
-// cost counts more for an effect than the storage does.
-func cost(o effect.Effect) int { return 2*len(o.Key) + len(o.Value) + 96 }
+// cost returns the size with which an effect counts against [maxEntry]. It is more than the storage counts.
+func cost(e effect.Effect) int { return 2*len(e.Key) + len(e.Value) + 96 }
 
 func errLoaded() *api.Error {
 	return api.Errorf(api.CodeTooLarge, "commands: the current values of the keys have more than %d bytes in total: use smaller batches", maxLoaded)

@@ -38,18 +38,22 @@ func (s *Script) takeRepetition() bool {
 		return false
 	}
 	d := message.NewDecoder(s.Args[len(s.Args)-1])
-	declared, seed := d.Unsigned(), d.Unsigned()
+	declared := d.Unsigned()
+	seed := d.Unsigned()
 	if d.End() != nil || declared > uint64(len(s.Keys)) {
 		return false
 	}
-	s.Keys, s.Args, s.Seed = s.Keys[:declared], s.Args[:len(s.Args)-1], seed
+	s.Keys = s.Keys[:declared]
+	s.Args = s.Args[:len(s.Args)-1]
+	s.Seed = seed
 	return true
 }
 
 // keyUse has the keys of a script's command, and those that it lacks.
 type keyUse struct {
-	// few has the keys until known is needed.
-	few     args
+	// given are the keys of the command.
+	given args
+	// known is true for the given keys, and false for the missing ones. It is nil until it is needed.
 	known   map[string]bool
 	missing args
 }
@@ -57,12 +61,12 @@ type keyUse struct {
 // use records that the script uses a key.
 func (u *keyUse) use(key []byte) error {
 	const few = 8
-	if len(u.few) <= few && slices.ContainsFunc(u.few, func(k []byte) bool { return bytes.Equal(k, key) }) {
+	if len(u.given) <= few && slices.ContainsFunc(u.given, func(k []byte) bool { return bytes.Equal(k, key) }) {
 		return nil
 	}
 	if u.known == nil {
-		u.known = make(map[string]bool, len(u.few))
-		for _, k := range u.few {
+		u.known = make(map[string]bool, len(u.given))
+		for _, k := range u.given {
 			u.known[string(k)] = true
 		}
 	}
@@ -70,7 +74,8 @@ func (u *keyUse) use(key []byte) error {
 		if len(u.missing) > MaxUndeclared {
 			return errManyUndeclared
 		}
-		u.known[string(key)], u.missing = false, append(u.missing, key)
+		u.known[string(key)] = false
+		u.missing = append(u.missing, key)
 	}
 	return nil
 }
@@ -81,7 +86,8 @@ func (u *keyUse) lacks(key []byte) bool { return len(u.missing) > 0 && !u.known[
 // errUndeclared returns the error for the missing keys of a command of the request.
 func (s *Script) errUndeclared(command int) error {
 	b := binary.AppendUvarint(nil, uint64(command))
-	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(len(s.Keys))), s.Seed)
+	b = binary.AppendUvarint(b, uint64(len(s.Keys)))
+	b = binary.AppendUvarint(b, s.Seed)
 	b = binary.AppendUvarint(b, uint64(len(s.keys.missing)))
 	for _, key := range s.keys.missing {
 		b = message.AppendBytes(b, key)
@@ -99,24 +105,38 @@ func Repeat(commands []args, err error, rights Rights) ([]args, error) {
 	}
 	b, _ := base64.StdEncoding.DecodeString(e.Details["keys"]) // the decoder notices a failure
 	d := message.NewDecoder(b)
-	i, declared, seed := d.Unsigned(), d.Unsigned(), d.Unsigned()
+	i := d.Unsigned()
+	declared := d.Unsigned()
+	seed := d.Unsigned()
 	var added args
 	for range d.Count() {
+		key := d.Bytes()
 		// The script has found the later keys with wrong values, and may not need them.
-		if key := d.Bytes(); added == nil || rights == nil || rights.CheckKey(api.RoleReadOnly, key) == nil {
+		if added == nil || rights == nil || rights.CheckKey(api.RoleReadOnly, key) == nil {
 			added = append(added, key)
 		}
 	}
 	if d.End() != nil || i >= uint64(len(commands)) || !Lookup(commands[i][0]).Keys.Counted {
 		return nil, err
 	}
-	a, name := commands[i], repeat
+	again, err := repetition(commands[i], added, declared, seed)
+	if err != nil {
+		return nil, err
+	}
+	commands = slices.Clone(commands)
+	commands[i] = again
+	return commands, nil
+}
+
+// repetition returns the command that runs a script again with more keys.
+func repetition(a, added args, declared, seed uint64) (args, error) {
 	spec := Lookup(a[0])
 	keys, _ := countedKeys(a) // the script has run
 	rest := a[3+len(keys):]
 	if isRepetition(spec) {
 		rest = rest[:len(rest)-1]
 	}
+	name := repeat
 	if !spec.Writes() {
 		name = repeatReadOnly
 	}
@@ -124,8 +144,8 @@ func Repeat(commands []args, err error, rights Rights) ([]args, error) {
 	if count-int(declared) > MaxUndeclared {
 		return nil, errManyUndeclared
 	}
-	commands = slices.Clone(commands)
-	commands[i] = slices.Concat(args{[]byte(name), a[1], strconv.AppendInt(nil, int64(count), 10)}, keys, added, rest,
-		args{binary.AppendUvarint(binary.AppendUvarint(nil, declared), seed)})
-	return commands, nil
+	head := args{[]byte(name), a[1], strconv.AppendInt(nil, int64(count), 10)}
+	last := binary.AppendUvarint(nil, declared)
+	last = binary.AppendUvarint(last, seed)
+	return slices.Concat(head, keys, added, rest, args{last}), nil
 }
