@@ -17,7 +17,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Spec describes a command.
+// Spec is the row of a command. It is all that the rest of the store knows about the command.
+//
+// Invariants:
+//   - Name is in lower case, and has at most 16 bytes.
+//   - Run uses only the keys that Keys names, and reads no more of them than Reads says.
+//   - Run writes only if Op is not [api.OpGet].
+//   - Run gets arguments whose number fits Arity. So do Reads and Proof.
 type Spec struct {
 	Name string
 	// Arity is the number of arguments, with the name. If it is negative, its absolute value is
@@ -26,7 +32,12 @@ type Spec struct {
 	// Op is the operation that the command counts as: for rights, disk space and metrics.
 	Op   api.Op
 	Keys Keys
-	// Run executes the command. It may only use its keys. An error undoes the whole request.
+	// Reads returns how much of its keys the command may read. A transaction fetches that much from
+	// other partitions. The choices are in reads.go.
+	Reads func(args message.Args) Depth
+	// Proof returns which replies prove a change. The choices are in proof.go.
+	Proof func(args message.Args) Proof
+	// Run executes the command. An error undoes the whole request.
 	Run func(tx *Tx, args message.Args) (message.Reply, error)
 }
 
@@ -60,9 +71,13 @@ const (
 	Unchanged = "watch.unchanged"
 )
 
+// table has all commands. The columns are name, arity, operation, keys, reads, proof and function.
+//
+// A new command of Redis also needs its name in docs/reference/redis.md, and a form in formsOnKeys of
+// kvstore/redis_scripts_test.go, which compares it with Redis. Tests fail until it has both.
 var table = index([]Spec{
 	operation(api.OpGet, opGet),
-	{headName, message.OperationArgs, api.OpGet, oneKey, opHead},
+	{headName, message.OperationArgs, api.OpGet, oneKey, readsHead, noProof, opHead},
 	operation(api.OpSet, opSet),
 	operation(api.OpDelete, opDelete),
 	operation(api.OpIncrement, opIncrement),
@@ -70,65 +85,65 @@ var table = index([]Spec{
 	operation(api.OpExpire, opExpire),
 	operation(api.OpCheck, opCheck),
 	operation(api.OpReserve, opReserve),
-	{Stamp, -2, api.OpGet, eachKey, stamp},
-	{Unchanged, -3, api.OpGet, keyPairs, unchanged},
-	{Select, 2, api.OpGet, Keys{}, selectDatabase},
-	{Call, 6, OpCall, oneKey, call},
-	{Deliver, 4, OpCall, twoKeys, deliver},
-	{repeat, -4, OpScript, counted, eval},
-	{repeatReadOnly, -4, api.OpGet, counted, eval},
+	{Stamp, -2, api.OpGet, eachKey, readsHead, noProof, stamp},
+	{Unchanged, -3, api.OpGet, keyPairs, readsHead, noProof, unchanged},
+	{Select, 2, api.OpGet, Keys{}, readsValue, noProof, selectDatabase},
+	{Call, 6, OpCall, oneKey, readsValue, noProof, call},
+	{Deliver, 4, OpCall, twoKeys, readsValue, noProof, deliver},
+	{repeat, -4, OpScript, counted, readsValue, noProof, eval},
+	{repeatReadOnly, -4, api.OpGet, counted, readsValue, noProof, eval},
 
-	{"eval", -3, OpScript, counted, eval},
-	{"eval_ro", -3, api.OpGet, counted, eval},
-	{"evalsha", -3, OpScript, counted, noScript},
-	{"evalsha_ro", -3, api.OpGet, counted, noScript},
+	{"eval", -3, OpScript, counted, readsValue, noProof, eval},
+	{"eval_ro", -3, api.OpGet, counted, readsValue, noProof, eval},
+	{"evalsha", -3, OpScript, counted, readsValue, noProof, noScript},
+	{"evalsha_ro", -3, api.OpGet, counted, readsValue, noProof, noScript},
 
-	{"get", 2, api.OpGet, oneKey, get},
-	{"mget", -2, api.OpGet, eachKey, mget},
-	{"getex", -2, api.OpExpire, oneKey, getEx},
-	{"getdel", 2, api.OpDelete, oneKey, getDel},
-	{"getset", 3, api.OpSet, oneKey, getSet},
-	{"set", -3, api.OpSet, oneKey, set},
-	{"setnx", 3, api.OpSet, oneKey, msetNX},
-	{"setex", 4, api.OpSet, oneKey, setEx(inSeconds)},
-	{"psetex", 4, api.OpSet, oneKey, setEx(inMillis)},
-	{"mset", -3, api.OpSet, keyPairs, mset},
-	{"msetnx", -3, api.OpSet, keyPairs, msetNX},
+	{"get", 2, api.OpGet, oneKey, readsValue, noProof, get},
+	{"mget", -2, api.OpGet, eachKey, readsValue, noProof, mget},
+	{"getex", -2, api.OpExpire, oneKey, readsValue, noProof, getEx},
+	{"getdel", 2, api.OpDelete, oneKey, readsValue, provedByValue, getDel},
+	{"getset", 3, api.OpSet, oneKey, readsValue, provedByAny, getSet},
+	{"set", -3, api.OpSet, oneKey, setReads, setProof, set},
+	{"setnx", 3, api.OpSet, oneKey, readsHead, provedByOne, msetNX},
+	{"setex", 4, api.OpSet, oneKey, readsNothing, provedByAny, setEx(inSeconds)},
+	{"psetex", 4, api.OpSet, oneKey, readsNothing, provedByAny, setEx(inMillis)},
+	{"mset", -3, api.OpSet, keyPairs, readsNothing, provedByAny, mset},
+	{"msetnx", -3, api.OpSet, keyPairs, readsHead, provedByOne, msetNX},
 
-	{"strlen", 2, api.OpGet, oneKey, strlen},
-	{"append", 3, api.OpAppend, oneKey, appendValue},
-	{"getrange", 4, api.OpGet, oneKey, getRange},
-	{"substr", 4, api.OpGet, oneKey, getRange},
-	{"setrange", 4, api.OpSet, oneKey, setRange},
-	{"getbit", 3, api.OpGet, oneKey, getBit},
-	{"setbit", 4, api.OpSet, oneKey, setBit},
-	{"bitcount", -2, api.OpGet, oneKey, bitCount},
+	{"strlen", 2, api.OpGet, oneKey, readsValue, noProof, strlen},
+	{"append", 3, api.OpAppend, oneKey, readsValue, appendProof, appendValue},
+	{"getrange", 4, api.OpGet, oneKey, readsValue, noProof, getRange},
+	{"substr", 4, api.OpGet, oneKey, readsValue, noProof, getRange},
+	{"setrange", 4, api.OpSet, oneKey, readsValue, noProof, setRange},
+	{"getbit", 3, api.OpGet, oneKey, readsValue, noProof, getBit},
+	{"setbit", 4, api.OpSet, oneKey, readsValue, noProof, setBit},
+	{"bitcount", -2, api.OpGet, oneKey, readsValue, noProof, bitCount},
 
-	{"incr", 2, api.OpIncrement, oneKey, incrBy(1)},
-	{"decr", 2, api.OpIncrement, oneKey, incrBy(-1)},
-	{"incrby", 3, api.OpIncrement, oneKey, incrBy(1)},
-	{"decrby", 3, api.OpIncrement, oneKey, incrBy(-1)},
-	{"incrbyfloat", 3, api.OpIncrement, oneKey, incrByFloat},
+	{"incr", 2, api.OpIncrement, oneKey, readsValue, provedByAny, incrBy(1)},
+	{"decr", 2, api.OpIncrement, oneKey, readsValue, provedByAny, incrBy(-1)},
+	{"incrby", 3, api.OpIncrement, oneKey, readsValue, provedByAny, incrBy(1)},
+	{"decrby", 3, api.OpIncrement, oneKey, readsValue, provedByAny, incrBy(-1)},
+	{"incrbyfloat", 3, api.OpIncrement, oneKey, readsValue, provedByAny, incrByFloat},
 
-	{"ttl", 2, api.OpGet, oneKey, tellExpiry(inSeconds)},
-	{"pttl", 2, api.OpGet, oneKey, tellExpiry(inMillis)},
-	{"expiretime", 2, api.OpGet, oneKey, tellExpiry(atSeconds)},
-	{"pexpiretime", 2, api.OpGet, oneKey, tellExpiry(atMillis)},
-	{"expire", -3, api.OpExpire, oneKey, expire(inSeconds)},
-	{"pexpire", -3, api.OpExpire, oneKey, expire(inMillis)},
-	{"expireat", -3, api.OpExpire, oneKey, expire(atSeconds)},
-	{"pexpireat", -3, api.OpExpire, oneKey, expire(atMillis)},
-	{"persist", 2, api.OpExpire, oneKey, persist},
+	{"ttl", 2, api.OpGet, oneKey, readsValue, noProof, tellExpiry(inSeconds)},
+	{"pttl", 2, api.OpGet, oneKey, readsValue, noProof, tellExpiry(inMillis)},
+	{"expiretime", 2, api.OpGet, oneKey, readsValue, noProof, tellExpiry(atSeconds)},
+	{"pexpiretime", 2, api.OpGet, oneKey, readsValue, noProof, tellExpiry(atMillis)},
+	{"expire", -3, api.OpExpire, oneKey, readsValue, provedByOne, expire(inSeconds)},
+	{"pexpire", -3, api.OpExpire, oneKey, readsValue, provedByOne, expire(inMillis)},
+	{"expireat", -3, api.OpExpire, oneKey, readsValue, provedByOne, expire(atSeconds)},
+	{"pexpireat", -3, api.OpExpire, oneKey, readsValue, provedByOne, expire(atMillis)},
+	{"persist", 2, api.OpExpire, oneKey, readsValue, provedByOne, persist},
 
-	{"exists", -2, api.OpGet, eachKey, exists},
-	{"touch", -2, api.OpGet, eachKey, exists},
-	{"type", 2, api.OpGet, oneKey, typeOf},
-	{"del", -2, api.OpDelete, eachKey, del},
-	{"unlink", -2, api.OpDelete, eachKey, del},
-	{"rename", 3, api.OpSet, twoKeys, rename},
-	{"renamenx", 3, api.OpSet, twoKeys, renameNX},
-	{"copy", -3, api.OpSet, twoKeys, copyKey},
-	{"move", 3, api.OpSet, oneKey, moveKey},
+	{"exists", -2, api.OpGet, eachKey, readsHead, noProof, exists},
+	{"touch", -2, api.OpGet, eachKey, readsHead, noProof, exists},
+	{"type", 2, api.OpGet, oneKey, readsHead, noProof, typeOf},
+	{"del", -2, api.OpDelete, eachKey, readsHead, provedByCount, del},
+	{"unlink", -2, api.OpDelete, eachKey, readsHead, provedByCount, del},
+	{"rename", 3, api.OpSet, twoKeys, readsValue, noProof, rename},
+	{"renamenx", 3, api.OpSet, twoKeys, readsValue, noProof, renameNX},
+	{"copy", -3, api.OpSet, twoKeys, readsValue, noProof, copyKey},
+	{"move", 3, api.OpSet, oneKey, readsValue, noProof, moveKey},
 })
 
 func index(rows []Spec) map[string]*Spec {

@@ -66,7 +66,7 @@ func (p *Plan) storedKeys(yield func(stored []byte, depth Depth) bool) {
 	database := p.Database
 	for _, args := range p.Commands {
 		spec := Lookup(args[0])
-		depth := spec.depth(args)
+		depth := spec.Reads(args)
 		for key := range spec.KeysOf(args) {
 			if !yield(StoredKey(database, key), depth) {
 				return

@@ -20,6 +20,8 @@ func operation(op api.Op, run func(tx *Tx, c api.Command, r *api.Result) error) 
 		Arity: message.OperationArgs,
 		Op:    op,
 		Keys:  oneKey,
+		Reads: operationReads(op),
+		Proof: noProof,
 		Run: func(tx *Tx, a args) (reply, error) {
 			c, err := message.Operation(a)
 			if err != nil {

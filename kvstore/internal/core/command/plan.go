@@ -97,7 +97,7 @@ func (p *Plan) Parse(r message.Request, rights Rights) error {
 
 // checkSize returns an error if the request has too many commands, arguments or bytes.
 func (p *Plan) checkSize() error {
-	size, items := 0, 0
+	var size, items int
 	for _, args := range p.Commands {
 		items += 1 + len(args)
 		if isOperation(args) {

@@ -2,11 +2,9 @@ package command
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // A request may have keys of other partitions. Their primaries run a [Fetch] for what the request
@@ -59,27 +57,6 @@ func (p *Plan) Wants() []State {
 		states = append(states, State{Key: key, Depth: depth})
 	}
 	return states
-}
-
-// depth returns at least how much the command reads. Whole is always right, but costs more.
-func (s *Spec) depth(a args) Depth {
-	if isOperation(a) && s.Name != headName {
-		c, _ := message.Operation(a) // it was checked
-		return depthOf(s.Op, &c)
-	}
-	switch s.Name {
-	case "mset", "setex", "psetex":
-		return Blind
-	case "set":
-		if len(a) == 3 {
-			return Blind
-		} else if !slices.ContainsFunc(a[3:], func(option []byte) bool { return Is(option, "GET") }) {
-			return Head
-		}
-	case "msetnx", "setnx", "del", "unlink", "exists", "touch", "type", Stamp, Unchanged, headName:
-		return Head
-	}
-	return Whole
 }
 
 // Fetch returns a plan that fills in the states, and deletes the values that have expired. It

@@ -69,7 +69,8 @@ func getEx(tx *Tx, a args) (reply, error) {
 
 // set implements SET key value [NX | XX] [GET] [EX s | PX ms | EXAT s | PXAT ms | KEEPTTL].
 func set(tx *Tx, a args) (reply, error) {
-	key, value := a[1], a[2]
+	key := a[1]
+	value := a[2]
 	o, err := parseOptions(a[3:], "KEEPTTL")
 	if err != nil {
 		return reply{}, err

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// redisCommands has the commands of Redis 8 and Valkey that a program may count on, other than those
-// in the table. A name that is missing here is unknown, in the words of Redis.
+// redisCommands has the commands of Redis 8 and Valkey that a program may count on. It matters only for
+// names that have no row in the table. A name that is missing in both is unknown, in the words of Redis.
 //
 // That is intended for the commands by which clients find out what kind of server they have, and for
 // reports that hosted servers often lack: SENTINEL, ROLE, MODULE, MEMORY, SLOWLOG, LATENCY, LASTSAVE

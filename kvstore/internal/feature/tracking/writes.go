@@ -1,8 +1,6 @@
 package tracking
 
 import (
-	"slices"
-
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -27,8 +25,8 @@ type Writes struct {
 
 type write struct {
 	// index is the place of the command in its request.
-	index   int
-	changed func(message.Reply) bool
+	index int
+	proof command.Proof
 }
 
 // NeedsWrites reports whether the client's own writes need [Writes] now. It takes no lock.
@@ -50,6 +48,7 @@ func (w *Writes) Add(index int, spec *command.Spec, a message.Args) {
 	for key := range spec.KeysOf(a) {
 		switch {
 		case !c.wants(key):
+			continue
 		case !c.options.NoLoop:
 			c.invalidate(string(key))
 		case len(c.own) < maxOwn || !c.options.Broadcast:
@@ -62,7 +61,7 @@ func (w *Writes) Add(index int, spec *command.Spec, a message.Args) {
 			if _, again := w.keys[string(key)]; !again {
 				c.own[string(key)]++
 			}
-			w.keys[string(key)] = write{index, proofOf(spec.Name, a)}
+			w.keys[string(key)] = write{index: index, proof: spec.Proof(a)}
 		}
 	}
 }
@@ -77,49 +76,24 @@ func (w *Writes) End(r message.Reply) {
 	defer c.tracker.mu.Unlock()
 	_, open := c.tracker.clients[c]
 	for key, write := range w.keys {
-		reply, replied := r, !w.transaction
-		if write.index < len(r.Items) && w.transaction {
-			reply, replied = r.Items[write.index], true
-		}
-		if changed := replied && reply.Kind != message.Error && write.changed(reply); !changed && open && c.wants([]byte(key)) {
+		if !w.proved(write, r) && open && c.wants([]byte(key)) {
 			c.changed(key)
 		}
 	}
 }
 
+// proved reports whether the reply to the request proves that a write has changed its key.
+func (w *Writes) proved(write write, r message.Reply) bool {
+	if w.transaction {
+		if write.index >= len(r.Items) {
+			return false
+		}
+		r = r.Items[write.index]
+	}
+	return r.Kind != message.Error && write.proof(r)
+}
+
 // wants reports whether a change of the key would be invalidated. The caller holds the lock.
 func (c *Client) wants(key []byte) bool {
 	return c.reads[string(key)] != nil || !c.flushing && hasPrefix(key, c.options.Prefixes) && c.mayRead(key)
-}
-
-// proofOf returns a function that reports whether a reply proves that the command has changed all
-// its keys. The reply is not an error.
-func proofOf(name string, a message.Args) func(message.Reply) bool {
-	has := func(words ...string) bool {
-		return slices.ContainsFunc(a[3:], func(arg []byte) bool {
-			return slices.ContainsFunc(words, func(word string) bool { return command.Is(arg, word) })
-		})
-	}
-	counts := func(n int) func(message.Reply) bool {
-		return func(r message.Reply) bool { return r.Int == int64(n) }
-	}
-	switch name {
-	case "set":
-		if !has("GET", "EXAT", "PXAT") { // a time in the past need not store anything
-			return func(r message.Reply) bool { return r.Kind == message.Status }
-		}
-	case "setex", "psetex", "mset", "getset", "incr", "decr", "incrby", "decrby", "incrbyfloat":
-		return func(message.Reply) bool { return true }
-	case "append":
-		if len(a[2]) > 0 {
-			return func(message.Reply) bool { return true }
-		}
-	case "setnx", "msetnx", "persist", "expire", "pexpire", "expireat", "pexpireat":
-		return counts(1)
-	case "del", "unlink":
-		return counts(len(a) - 1)
-	case "getdel":
-		return func(r message.Reply) bool { return r.Kind == message.Bulk }
-	}
-	return func(message.Reply) bool { return false }
 }

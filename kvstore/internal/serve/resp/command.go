@@ -70,7 +70,7 @@ func commandTable() map[string]*row {
 		own("cluster", -2, "", (*client).cluster, 0),
 	}
 	for spec := range command.All() {
-		if !strings.Contains(spec.Name, ".") {
+		if !spec.Internal() {
 			rows = append(rows, row{Spec: *spec})
 		}
 	}
