@@ -56,7 +56,7 @@ func filesBelow(t *testing.T, files fs.FS, dir string) (found []string) {
 	t.Helper()
 	err := fs.WalkDir(files, dir, func(file string, entry fs.DirEntry, err error) error {
 		if err != nil {
-			return nil // other tests create and delete files meanwhile
+			return err
 		}
 		if entry.IsDir() && entry.Name() == ".git" {
 			return fs.SkipDir
