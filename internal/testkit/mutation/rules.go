@@ -236,7 +236,7 @@ var partitionRules = []Rule{
 		Name: "lease-before-read", Broken: "the lease is checked before the value is taken, but within the request", Harmless: true,
 		Edits: []Edit{
 			// With several keys it does harm: the next primary may change them between two reads.
-			{primaryAttempt, "var few [2]latch", "before := len(a.Plan.Touched()) == 1 && a.Log.Leased(a.epoch)\n\tvar few [2]latch"},
+			{primaryAttempt, "latches := ", "before := len(a.Plan.Touched()) == 1 && a.Log.Leased(a.epoch)\n\tlatches := "},
 			{primaryAttempt, checkLease, "a.leased = a.result.IsRead() && (before || a.Log.Leased(a.epoch))"},
 		},
 	},

@@ -13,6 +13,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/disk"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -171,7 +173,7 @@ func (c *cluster) checkTransactions() {
 		switch {
 		case executed[a.op] != nil:
 			c.violate(Atomicity, "%v is executed twice", a.op)
-		case a.op.outcome == notExecuted, a.op.outcome == refused:
+		case a.op.outcome == model.NotExecuted, a.op.outcome == model.Refused:
 			c.violate(Certainty, "%v is executed", a.op)
 		case slices.ContainsFunc(a.op.steps, func(s step) bool { return partitionOf(s.Key) != a.home }):
 			c.count(transactions)
@@ -191,26 +193,26 @@ func (c *cluster) checkTransactions() {
 // no intent has its key.
 func (c *cluster) checkCleanups() {
 	for i, p := range c.parts {
-		state := items{}
+		state := disk.Items{}
 		for _, e := range p.ledger {
 			for _, f := range e.effects {
-				key, ofClient := command.ClientKey([]byte(f.key))
-				switch was := state[f.key]; {
+				key, ofClient := command.ClientKey([]byte(f.Key))
+				switch was := state[f.Key]; {
 				case !ofClient || !c.cleanups[place{uint32(i), e.Position()}]:
 				case was.Found && !was.Expired(e.clock):
 					c.violate(Expiry, "lsn %d deletes %q, which has not expired", e.LSN, key)
-				case state.locks(key):
+				case isLocked(state, key):
 					c.violate(Expiry, "lsn %d deletes %q, which is locked", e.LSN, key)
 				}
 			}
-			state.take(e.effects)
+			state.Take(e.effects)
 		}
 	}
 }
 
-// locks reports whether an intent has a key.
-func (i items) locks(key []byte) bool {
-	for name, item := range i {
+// isLocked reports whether an intent has a key.
+func isLocked(state disk.Items, key []byte) bool {
+	for name, item := range state {
 		if name[0] != txn.IntentSpace {
 			continue
 		}
@@ -232,10 +234,10 @@ func (c *cluster) checkLogs() map[write]uint64 {
 	for _, p := range c.parts {
 		for _, e := range p.ledger {
 			for _, f := range e.effects {
-				if _, ok := command.ClientKey([]byte(f.key)); !ok || !f.item.Found {
+				if _, ok := command.ClientKey([]byte(f.Key)); !ok || !f.Item.Found {
 					continue
 				}
-				w := write{f.key, string(f.item.Data)}
+				w := write{f.Key, string(f.Item.Data)}
 				if lsns[w] != 0 {
 					c.violate(Atomicity, "%q is written at lsn %d and at %d", w, lsns[w], e.LSN)
 				}
@@ -286,16 +288,14 @@ func (c *cluster) checkBackups(lsns map[write]uint64) {
 // checkOrder checks that the history is strictly serializable. The logs say what has become of an
 // operation of unknown outcome. A scan counts as one read of each key.
 func (c *cluster) checkOrder(executed map[*operation]*attempt) {
-	var ops []porcupine.Operation
-	add := func(o *operation) {
-		ops = append(ops, porcupine.Operation{ClientId: len(ops), Input: o, Call: int64(o.call), Return: int64(o.end)})
-	}
+	var ops []model.Operation
+	add := func(o *operation) { ops = append(ops, o.modelled()) }
 	for _, o := range c.history {
 		switch a := executed[o]; {
-		case a != nil && o.outcome == unknown:
-			o.outcome, o.results, o.end = succeeded, a.results, c.parts[a.home].ledger[a.at.LSN-1].when
+		case a != nil && o.outcome == model.Unknown:
+			o.outcome, o.results, o.end = model.Succeeded, a.results, c.parts[a.home].ledger[a.at.LSN-1].when
 			add(o)
-		case o.outcome >= unknown, a == nil && c.trouble.falseLeases:
+		case o.outcome >= model.Unknown, a == nil && c.trouble.falseLeases:
 		case o.scan:
 			for i := range o.steps {
 				add(&operation{steps: o.steps[i : i+1], results: o.results[i : i+1], call: o.call, end: o.end})
@@ -304,39 +304,8 @@ func (c *cluster) checkOrder(executed map[*operation]*attempt) {
 			add(o)
 		}
 	}
-	model := porcupine.Model{
-		Init: func() any { return cells{} },
-		Step: func(s, input, _ any) (bool, any) { return c.explain(s.(cells), input.(*operation), 0) },
-	}
-	if r := porcupine.CheckOperationsTimeout(model, ops, time.Minute); r != porcupine.Ok {
+	if r := c.modelStore().Serializable(ops); r != porcupine.Ok {
 		c.print(c.keys)
 		c.violate(Serializability, "history of %d operations: %s", len(ops), r)
 	}
-}
-
-// cells is the modelled state of all keys.
-type cells [maxPartitions * keysEach]cell
-
-// explain reports whether an operation can have ended as it did, and returns the state after it. The
-// values of its steps from the given one on may have expired. They do so only if the answer or the
-// time demands it, because they can still expire later.
-func (c *cluster) explain(before cells, o *operation, from int) (bool, cells) {
-	for i := from; i < len(o.steps); i++ {
-		v := &before[o.steps[i].cell]
-		if v.must == 0 || o.end < v.may {
-			continue
-		}
-		if o.call < v.must {
-			if ok, after := c.explain(before, o, i+1); ok {
-				return true, after
-			}
-		}
-		*v = cell{}
-	}
-	after := before
-	executed, ok := c.change(after[:], o)
-	if !executed {
-		return ok, before
-	}
-	return ok, after
 }

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 )
 
 // heal ends all faults: every node runs and every link works. stayAway may keep
@@ -86,8 +86,8 @@ func (w *world) unsettled() string {
 		return fmt.Sprintf("%s is %v of epoch %d and the map says %d", leader.name, role, epoch, c.view.Epoch)
 	}
 	for _, n := range w.nodes {
-		if n != w.away && (n.committed != uint64(len(w.ledger)) || n.disk.storage.at.LSN != n.committed) {
-			return fmt.Sprintf("%s has committed %d and stored %d of %d entries", n.name, n.committed, n.disk.storage.at.LSN, len(w.ledger))
+		if n != w.away && (n.committed != uint64(len(w.ledger)) || n.disk.Storage.At.LSN != n.committed) {
+			return fmt.Sprintf("%s has committed %d and stored %d of %d entries", n.name, n.committed, n.disk.Storage.At.LSN, len(w.ledger))
 		}
 	}
 	for _, cl := range w.clients {
@@ -113,7 +113,7 @@ func (w *world) readEverything() {
 	}
 	w.settle()
 	for _, o := range ops {
-		if o.outcome != succeeded {
+		if o.outcome != model.Succeeded {
 			w.violate(Recovery, "healed, but the %s cannot be read", o.unit.name)
 		}
 	}
@@ -127,10 +127,10 @@ func (w *world) checkEnd() {
 		if n == w.away {
 			continue
 		}
-		if diff := n.items.differs(want); diff != "" {
+		if diff := n.items.Differs(want); diff != "" {
 			w.violate(Equality, "healed, but %s shows %s", n.name, diff)
 		}
-		if diff := n.disk.storage.items.differs(want); diff != "" {
+		if diff := n.disk.Storage.Items.Differs(want); diff != "" {
 			w.violate(Equality, "healed, but %s has stored %s", n.name, diff)
 		}
 	}
@@ -138,27 +138,12 @@ func (w *world) checkEnd() {
 	w.checkHistory()
 }
 
-// differs describes a difference between the items and the expected ones, or
-// returns "" if there is none.
-func (i items) differs(from items) string {
-	for k, want := range from {
-		have := i[k]
-		if have.Found != want.Found || have.Expires != want.Expires || have.Version != want.Version || !bytes.Equal(have.Data, want.Data) {
-			return fmt.Sprintf("%q: %+v, and committed was %+v", k, have, want)
-		}
-	}
-	if len(i) != len(from) {
-		return fmt.Sprintf("%d keys, and committed are %d", len(i), len(from))
-	}
-	return ""
-}
-
 // checkVersions checks that clients never saw one version of a key with two
 // values.
 func (w *world) checkVersions() {
 	values := map[seen]string{}
 	for _, o := range w.history {
-		if o.outcome != succeeded {
+		if o.outcome != model.Succeeded {
 			continue
 		}
 		for i, s := range o.steps {
@@ -184,26 +169,28 @@ func (w *world) checkVersions() {
 // operation that saw the effect of one of them therefore fails the check.
 func (w *world) checkHistory() {
 	w.history = slices.DeleteFunc(w.history, func(o *operation) bool {
-		if o.outcome == unknown {
+		if o.outcome == model.Unknown {
 			o.end = forever
 		}
-		return o.outcome == unknown && !w.ledger.hasAny(o.appended)
+		return o.outcome == model.Unknown && !w.ledger.hasAny(o.appended)
 	})
 	for _, u := range w.units {
 		w.useStaleReads(u)
-		var ops []porcupine.Operation
-		for i, o := range w.history {
+		var ops []model.Operation
+		for _, o := range w.history {
 			if o.unit == u && !o.stale {
-				ops = append(ops, porcupine.Operation{ClientId: i, Input: o, Call: int64(o.call), Return: int64(o.end)})
+				ops = append(ops, o.modelled())
 			}
 		}
-		const decide = time.Minute
-		if r := porcupine.CheckOperationsTimeout(w.model(u), ops, decide); r != porcupine.Ok {
+		if r := w.modelStore().Linearizable(ops, u.expires); r != porcupine.Ok {
 			w.print(u)
 			w.violate(Linearizability, "history of the %s (%d operations): %s", u.name, len(ops), r)
 		}
 	}
 }
+
+// modelStore returns the model of a store with the clocks of this run.
+func (w *world) modelStore() model.Store { return model.Store{ExpiryWindow: w.expiryWindow} }
 
 // useStaleReads moves the end of each write that a stale read has seen to the
 // end of that read at the latest. The write was executed by then, so every
@@ -229,7 +216,7 @@ func (w *world) useStaleReads(u *unit) {
 				continue
 			}
 			by := wrote[mark]
-			if by == nil || by.outcome == refused {
+			if by == nil || by.outcome == model.Refused {
 				w.print(u)
 				w.violate(Certainty, "a stale read at %v saw %q, which no operation wrote", o.end, mark)
 			}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 )
 
 const (
@@ -17,19 +18,6 @@ const (
 	operationTimeout = 1500 * time.Millisecond
 	// attemptTimeout is how long a client waits for the answer of one node.
 	attemptTimeout = 600 * time.Millisecond
-)
-
-// outcome is how an operation ended.
-type outcome uint8
-
-const (
-	succeeded outcome = iota
-	// refused: a condition was not met.
-	refused
-	// unknown: the operation was executed, will be executed, or never will be.
-	unknown
-	// notExecuted: the operation certainly had no effect.
-	notExecuted
 )
 
 // operation is a request of a client, with the answer that the client saw.
@@ -46,9 +34,20 @@ type operation struct {
 	// The client does not know them.
 	appended []partition.Position
 
-	outcome   outcome
+	outcome   model.Outcome
 	results   []api.Result
 	call, end time.Duration
+}
+
+// modelled returns what the model needs to know about the operation.
+func (o *operation) modelled() model.Operation {
+	return model.Operation{
+		Steps:   o.steps,
+		Outcome: o.outcome,
+		Results: o.results,
+		Call:    o.call,
+		End:     o.end,
+	}
 }
 
 func (o *operation) isRead() bool {
@@ -77,12 +76,12 @@ func (o *operation) String() string {
 		c := &o.steps[i]
 		fmt.Fprintf(&s, " | %s %s %q %d", c.Op, c.Key, c.Value, c.Delta)
 		if c.If != api.IfAny {
-			fmt.Fprintf(&s, " if %s %q", c.If, c.expect)
+			fmt.Fprintf(&s, " if %s %q", c.If, c.Expect)
 		}
 		if c.TTL != 0 || c.KeepTTL {
 			fmt.Fprintf(&s, " for %d ms, keep %t", c.TTL, c.KeepTTL)
 		}
-		if o.outcome == succeeded {
+		if o.outcome == model.Succeeded {
 			fmt.Fprintf(&s, " -> %t %q %s", o.results[i].Found, o.results[i].Value, o.results[i].Version)
 		}
 	}
@@ -184,7 +183,7 @@ func (c *client) wire(to *node, do func()) {
 	case w.chance(w.plan.late):
 		d = w.between(0, 2*attemptTimeout)
 	}
-	w.queue.push(event{at: w.now + d, node: to, do: do})
+	w.queue.Push(w.now+d, event{node: to, do: do})
 }
 
 // take serves a request of a client.
@@ -229,7 +228,7 @@ func (c *client) answered(results []api.Result, err error) {
 	op := c.op
 	if op.results = results; err == nil {
 		c.learn(results)
-		c.finish(succeeded)
+		c.finish(model.Succeeded)
 		return
 	}
 	refusal := (*api.Error)(nil)
@@ -237,7 +236,7 @@ func (c *client) answered(results []api.Result, err error) {
 	case errors.Is(err, errNotServing):
 		c.again()
 	case errors.As(err, &refusal) && refusal.Code == api.CodeConditionFailed:
-		c.finish(refused)
+		c.finish(model.Refused)
 	case refusal != nil:
 		c.w.violate(Linearizability, "%+v is refused: %v", op.batch, err)
 	case op.isRead():
@@ -248,7 +247,7 @@ func (c *client) answered(results []api.Result, err error) {
 			c.w.count(repetitions)
 			c.again()
 		} else {
-			c.finish(unknown)
+			c.finish(model.Unknown)
 		}
 	}
 }
@@ -266,29 +265,29 @@ func (c *client) again() {
 			}
 		})
 	case c.ambiguous:
-		c.finish(unknown)
+		c.finish(model.Unknown)
 	default:
-		c.finish(notExecuted)
+		c.finish(model.NotExecuted)
 	}
 }
 
-func (c *client) finish(o outcome) {
+func (c *client) finish(o model.Outcome) {
 	w, op := c.w, c.op
 	c.op = nil
 	op.end, op.outcome = w.now, o
-	if o != notExecuted {
+	if o != model.NotExecuted {
 		w.history = append(w.history, op)
 	}
 	switch {
 	case op.stale:
 		w.count(staleReads)
-	case o == refused:
+	case o == model.Refused:
 		w.count(refusals)
-	case o == unknown:
+	case o == model.Unknown:
 		w.count(unknowns)
-	case o == succeeded && op.isRead():
+	case o == model.Succeeded && op.isRead():
 		w.count(reads)
-	case o == succeeded:
+	case o == model.Succeeded:
 		w.count(acked)
 	}
 	w.note("ends", c.id, uint64(o), uint64(op.call), uint64(len(op.steps)))

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 )
 
 const (
 	// maxPartitions is the upper limit of Options.Partitions.
 	maxPartitions = 4
 	// keysEach is the number of keys in a partition.
-	keysEach = 2
+	keysEach = model.MaxKeys / maxPartitions
 )
 
 // cluster runs transactions over several partitions. Each partition is a world with the real

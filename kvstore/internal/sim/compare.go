@@ -1,13 +1,11 @@
 package sim
 
 import (
-	"hash/fnv"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/disk"
 )
 
 const (
@@ -20,19 +18,8 @@ const (
 	repairing = 200 * time.Millisecond
 )
 
-// digest returns a checksum of the items that does not depend on their order.
-func (i items) digest() (sum uint64) {
-	for key, item := range i {
-		h := fnv.New64a()
-		_, _ = h.Write([]byte(key + "\x00" + command.Version(item.Version) + "\x00" + strconv.FormatUint(item.Expires, 10) + "\x00"))
-		_, _ = h.Write(item.Data)
-		sum += h.Sum64()
-	}
-	return sum
-}
-
 // damage removes a random key from a copy, if the copy has any.
-func (w *world) damage(i items) {
+func (w *world) damage(i disk.Items) {
 	keys := make([]string, 0, len(i))
 	for key := range i {
 		keys = append(keys, key)
@@ -51,12 +38,12 @@ func (w *world) damage(i items) {
 func (n *node) digestAt(lsn uint64, end time.Duration, f func(digest uint64, ok bool)) {
 	if n.committed >= lsn {
 		n.storeNow()
-		n.replica.Applied(n.disk.storage.at.LSN)
+		n.replica.Applied(n.disk.Storage.At.LSN)
 	}
 	digest, marked := n.marks[lsn]
-	switch at := n.disk.storage.at.LSN; {
+	switch at := n.disk.Storage.At.LSN; {
 	case at == lsn:
-		f(n.disk.storage.items.digest(), true)
+		f(n.disk.Storage.Items.Digest(), true)
 	case at > lsn || n.w.now >= end:
 		f(digest, marked)
 	default:
@@ -104,8 +91,8 @@ func (n *node) compare(v partition.Verify) {
 func (n *node) refuse(m partition.Member) {
 	peer := n.w.nodes[nodeOf(m)]
 	n.w.toNode(n.id, peer, func() {
-		if peer.replica.Self() == m && !slices.Contains(peer.view.InSync, m) && peer.disk.refused == (partition.Member{}) {
-			peer.disk.refused = m
+		if peer.replica.Self() == m && !slices.Contains(peer.view.InSync, m) && peer.disk.Refused == (partition.Member{}) {
+			peer.disk.Refused = m
 			peer.repair()
 		}
 	})
@@ -114,7 +101,7 @@ func (n *node) refuse(m partition.Member) {
 // repair asks the control plane for a new assignment until the node's refused
 // copy has been replaced.
 func (n *node) repair() {
-	if m := n.disk.refused; m != (partition.Member{}) {
+	if m := n.disk.Refused; m != (partition.Member{}) {
 		n.w.toControl(n, func() { n.w.control.rebuildReplica(m) })
 		n.later(repairing, n.repair)
 	}
@@ -124,7 +111,7 @@ func (n *node) repair() {
 // assignment. It keeps only the promise. The simulation treats this as a
 // restart.
 func (n *node) discard() bool {
-	refused := n.disk.refused
+	refused := n.disk.Refused
 	if refused == (partition.Member{}) || slices.Contains(n.view.Members, refused) {
 		return false
 	}
@@ -132,8 +119,8 @@ func (n *node) discard() bool {
 	n.w.count(remade)
 	promise := n.replica.Promise()
 	n.crash()
-	n.disk = newDisk(refused.Store)
-	n.disk.state.Promise = promise
+	n.disk = disk.New(refused.Store)
+	n.disk.State.Promise = promise
 	n.start()
 	return true
 }

@@ -54,7 +54,7 @@ func nodeOf(m partition.Member) int { return int(m.Node[0] - 'A') }
 func (c *control) bootstrap() {
 	for _, n := range c.w.nodes {
 		c.incarnation++
-		c.view.Members = append(c.view.Members, partition.Member{Node: n.name, Store: n.disk.store, Incarnation: c.incarnation})
+		c.view.Members = append(c.view.Members, partition.Member{Node: n.name, Store: n.disk.Store, Incarnation: c.incarnation})
 	}
 	c.view.InSync = slices.Clone(c.view.Members[:min(2, len(c.view.Members))])
 	c.view.Absent = c.view.Members
@@ -138,7 +138,7 @@ func (c *control) push(n *node) {
 // the old one.
 func (c *control) register(n *node, store string, incarnation uint64) {
 	s := &c.sessions[n.id]
-	if incarnation <= s.incarnation || n.disk.store != store {
+	if incarnation <= s.incarnation || n.disk.Store != store {
 		return
 	}
 	*s = session{incarnation: incarnation, open: true, renewed: c.clock()}

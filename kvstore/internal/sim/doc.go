@@ -1,6 +1,14 @@
 // Package sim runs complete clusters in simulated time, to find bugs in the
 // replication protocol. The nodes run the same code as the server: the protocol
-// of package partition and the rules of package execute.
+// of package partition, and the write procedure of package primary with the
+// commands below it. The simulator has its own control plane, leases, storage
+// and pages of scans.
+//
+// Each request runs on a coroutine that stands for a goroutine of the server.
+// The type env is its [primary.Env]. It delays the request wherever a scheduler
+// could: in a read of a key, before the append, before the check of the lease.
+// Three packages below this one have the order of events ([schedule]), the disk
+// of a node ([disk]), and what clients may see ([model]).
 //
 // The network loses, repeats, delays, reorders and cuts off messages. Disks
 // lose some or all of the data that was not fsynced. Nodes crash, pause, stay
@@ -21,11 +29,11 @@
 // # Transactions
 //
 // With [Options.Partitions], several such partitions share one timeline, and
-// their primaries run package txn. Coroutines stand for the goroutines of the
-// server. Steps are lost, delayed and repeated, also in whole sequences. Ticks
-// come at any rate, and faults lie in wait for each phase of each step. In some
-// runs every primary believes in its lease, which must not harm any write. Other
-// runs have no faults and many clients, to show that every request gets its turn.
+// their primaries run package txn. Steps are lost, delayed and repeated, also in
+// whole sequences. Ticks come at any rate, and faults lie in wait for each phase
+// of each step. In some runs every primary believes in its lease, which must not
+// harm any write. Other runs have no faults and many clients, to show that every
+// request gets its turn.
 //
 // Clients transfer amounts, read and write several keys, repeat requests, reserve
 // keys, scan, and take backups. The checks from [Serializability] on belong to

@@ -6,21 +6,14 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/disk"
 )
-
-// clone returns a copy that later writes to d do not change.
-func (d *disk) clone() *disk {
-	copied := *d
-	copied.entries = slices.Clone(d.entries)
-	copied.storage = d.storage.clone()
-	return &copied
-}
 
 // backUp sometimes copies the disk, so that a later fault can restore that
 // state.
 func (n *node) backUp() {
 	if n.w.chance(0.05) {
-		n.backup = n.disk.clone()
+		n.backup = n.disk.Clone()
 	}
 }
 
@@ -28,32 +21,32 @@ func (n *node) backUp() {
 // last backup, although it was synced. Sometimes it removes the whole log. The
 // storage keeps its data.
 func (w *world) forget(n *node, d time.Duration) {
-	if n.backup == nil || n.backup.store != n.disk.store || !w.mayLose(n) {
+	if n.backup == nil || n.backup.Store != n.disk.Store || !w.mayLose(n) {
 		return
 	}
-	w.note("forget", n.id, n.backup.base.LSN+uint64(len(n.backup.entries)), 0, 0)
+	w.note("forget", n.id, n.backup.Log.End(), 0, 0)
 	w.count(forgotten)
 	n.crash()
-	n.owed = max(n.owed, n.disk.end())
-	n.disk.log = n.backup.clone().log
-	if n.disk.storage.at.LSN > 0 && w.chance(0.2) {
+	n.owed = max(n.owed, n.disk.End())
+	n.disk.Log = n.backup.Clone().Log
+	if n.disk.Storage.At.LSN > 0 && w.chance(0.2) {
 		w.count(lostLogs)
 		// As in a real node, the assignment of the data is unknown now.
-		n.disk.log = log{state: partition.State{Incarnation: math.MaxUint64}}
+		n.disk.Log = disk.Log{State: partition.State{Incarnation: math.MaxUint64}}
 	}
 	w.startAfter(n, d)
 }
 
 // rollBack crashes a node and restores its whole disk from the last backup.
 func (w *world) rollBack(n *node, d time.Duration) {
-	if n.backup == nil || n.backup.store != n.disk.store || !w.mayLose(n) {
+	if n.backup == nil || n.backup.Store != n.disk.Store || !w.mayLose(n) {
 		return
 	}
-	w.note("roll back", n.id, n.backup.storage.at.LSN, 0, 0)
+	w.note("roll back", n.id, n.backup.Storage.At.LSN, 0, 0)
 	w.count(rollbacks)
 	n.crash()
-	n.owed = max(n.owed, n.disk.end())
-	n.disk = *n.backup.clone()
+	n.owed = max(n.owed, n.disk.End())
+	n.disk = *n.backup.Clone()
 	w.startAfter(n, d)
 }
 
@@ -71,20 +64,6 @@ func (w *world) completeExcept(n *node) bool {
 	}
 	return !slices.ContainsFunc(w.control.view.InSync, func(m partition.Member) bool {
 		other := w.nodes[nodeOf(m)]
-		return other != n && (!other.disk.holds(w.ledger) || other.committed < other.owed || other.disk.state.Incarnation != m.Incarnation)
+		return other != n && (!other.disk.Holds(w.ledger.end()) || other.committed < other.owed || other.disk.State.Incarnation != m.Incarnation)
 	})
-}
-
-// end returns the last LSN that the disk has, in its log or in its storage.
-func (d *disk) end() uint64 { return max(d.storage.at.LSN, d.base.LSN+uint64(len(d.entries))) }
-
-// holds reports whether the disk has every committed entry, in its log or in its
-// storage.
-func (d *disk) holds(l ledger) bool {
-	end := uint64(len(l))
-	if d.storage.at.LSN >= end {
-		return true
-	}
-	i := end - d.base.LSN - 1
-	return i < uint64(len(d.entries)) && d.entries[i].Epoch == l[end-1].Epoch
 }

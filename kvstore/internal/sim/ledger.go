@@ -7,6 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/disk"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -19,23 +20,7 @@ type committed struct {
 	// when is the time of the first commit.
 	when    time.Duration
 	clock   uint64
-	effects []keyState
-}
-
-// keyState is the state of a key after an entry.
-type keyState struct {
-	key  string
-	item command.Item
-}
-
-func (i items) take(effects []keyState) {
-	for _, e := range effects {
-		if e.item.Found {
-			i[e.key] = e.item
-		} else {
-			delete(i, e.key)
-		}
-	}
+	effects []disk.KeyState
 }
 
 // commits records that a node has committed an entry. The entry must be the one
@@ -59,9 +44,9 @@ func (w *world) decode(n *node, e partition.Entry) committed {
 	if err != nil {
 		w.violate(Agreement, "%s commits %d.%d: %v", n.name, e.Epoch, e.LSN, err)
 	}
-	c := committed{Entry: e, when: w.now, clock: decoded.Clock, effects: make([]keyState, len(decoded.Effects))}
+	c := committed{Entry: e, when: w.now, clock: decoded.Clock, effects: make([]disk.KeyState, len(decoded.Effects))}
 	for i, o := range decoded.Effects {
-		c.effects[i] = keyState{string(o.Key), command.ItemOf(o, e.Position())}
+		c.effects[i] = disk.KeyState{Key: string(o.Key), Item: command.ItemOf(o, e.Position())}
 	}
 	return c
 }
@@ -75,10 +60,18 @@ func (l ledger) hasAny(entries []partition.Position) bool {
 
 // state returns the items that each replica must hold after it has applied the
 // whole ledger.
-func (l ledger) state() items {
-	all := items{}
+func (l ledger) state() disk.Items {
+	all := disk.Items{}
 	for i := range l {
-		all.take(l[i].effects)
+		all.Take(l[i].effects)
 	}
 	return all
+}
+
+// end returns the position of the last entry, or zero.
+func (l ledger) end() partition.Position {
+	if len(l) == 0 {
+		return partition.Position{}
+	}
+	return l[len(l)-1].Position()
 }

@@ -334,7 +334,7 @@ func (w *world) startAfter(n *node, d time.Duration) {
 // in-sync members.
 func (w *world) disksKnown() bool {
 	return !slices.ContainsFunc(w.control.view.InSync, func(m partition.Member) bool {
-		return w.nodes[nodeOf(m)].disk.store != m.Store
+		return w.nodes[nodeOf(m)].disk.Store != m.Store
 	})
 }
 
@@ -342,7 +342,7 @@ func (w *world) disksKnown() bool {
 func (w *world) lossy() bool {
 	return slices.ContainsFunc(w.control.view.InSync, func(m partition.Member) bool {
 		n := w.nodes[nodeOf(m)]
-		return n.disk.refused == m || n.reported == m
+		return n.disk.Refused == m || n.reported == m
 	})
 }
 

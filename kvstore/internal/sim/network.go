@@ -39,7 +39,7 @@ func (w *world) carry(from, to int, node *node, do func()) {
 		case w.chance(w.plan.late):
 			d = w.between(0, pick(w, w.plan.lasting/2, w.plan.lasting/2, 3*time.Second))
 		}
-		w.queue.push(event{at: w.now + d, node: node, do: do})
+		w.queue.Push(w.now+d, event{node: node, do: do})
 	}
 }
 
@@ -61,7 +61,7 @@ func (w *world) cut(from, to int, d time.Duration) {
 		return
 	}
 	n := w.nodes[from]
-	w.queue.push(event{at: w.now + d, node: n, process: n.process, do: func() {
+	w.queue.Push(w.now+d, event{node: n, process: n.process, do: func() {
 		for _, m := range n.view.Members {
 			if nodeOf(m) == to {
 				n.replica.Reconnected(m)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/disk"
 )
 
 // node is a simulated node: the state that survives a crash, and a process that
@@ -18,9 +19,9 @@ type node struct {
 	name  string
 	rate  float64       // of its clock
 	ahead time.Duration // how far its time of day is ahead of the true one
-	disk  disk
+	disk  disk.Disk
 	// backup is an earlier state of the disk, nil if there is none.
-	backup *disk
+	backup *disk.Disk
 	// owed is where the log ended before the disk lost a part of it, 0 if it never
 	// did. Until the node has committed that many entries, some may be missing.
 	owed uint64
@@ -42,7 +43,7 @@ type node struct {
 	syncing  bool
 
 	committed uint64            // the last LSN whose effects are visible
-	items     items             // the visible state of all keys
+	items     disk.Items        // the visible state of all keys
 	backlog   []partition.Entry // committed, but not yet in the storage
 	storing   bool
 	marks     map[uint64]uint64 // digests of the storage at empty entries, by LSN
@@ -75,13 +76,13 @@ func newNode(w *world, id int) *node {
 
 // format gives the node an empty disk.
 func (n *node) format() {
-	n.disk = newDisk(n.name + strconv.FormatUint(n.w.queue.serial, 10))
+	n.disk = disk.New(n.name + strconv.FormatUint(n.w.queue.Pushed(), 10))
 	n.owed = 0
 }
 
 // later runs do on this process after d, unless the process has ended by then.
 func (n *node) later(d time.Duration, do func()) {
-	n.w.queue.push(event{at: n.w.now + d, node: n, process: n.process, do: do})
+	n.w.queue.Push(n.w.now+d, event{node: n, process: n.process, do: do})
 }
 
 // start starts a process, which recovers from the disk and opens a session.
@@ -96,18 +97,18 @@ func (n *node) start() {
 	n.primary = primary.NewPartition(w.partition, new(primary.Absences), latchOf)
 	n.beginning = nil
 	n.recovering = false
-	cfg := partition.DefaultConfig(n.name, n.disk.store)
+	cfg := partition.DefaultConfig(n.name, n.disk.Store)
 	cfg.SilentAfter, cfg.SurveyTimeout = 300*time.Millisecond, 5*time.Second
 	cfg.TailBytes, cfg.MaxBatchBytes = 60, 200
-	r, err := partition.New(cfg, n.disk.recover())
+	r, err := partition.New(cfg, n.disk.Recover())
 	if err != nil {
 		w.violate(Start, "%s does not start: %v", n.name, err)
 	}
 	n.replica = r
-	stored := n.disk.storage.clone()
-	n.items, n.committed = stored.items, stored.at.LSN
+	stored := n.disk.Storage.Clone()
+	n.items, n.committed = stored.Items, stored.At.LSN
 	for through := r.Commit(); n.committed < through; {
-		entries := n.disk.read(n.committed + 1)
+		entries := n.disk.Read(n.committed + 1)
 		n.commit(entries[:min(uint64(len(entries)), through-n.committed)])
 	}
 	n.incarnation++
@@ -127,12 +128,12 @@ func (n *node) crash() {
 	}
 	w := n.w
 	keep := 0
-	if total := records(n.unsynced); w.chance(0.5) {
+	if total := disk.Records(n.unsynced); w.chance(0.5) {
 		keep = w.rng.IntN(total + 1)
 	}
 	w.note("crash", n.id, uint64(keep), 0, 0)
 	w.count(crashes)
-	n.disk.tear(n.unsynced, keep)
+	n.disk.Tear(n.unsynced, keep)
 	n.up = false
 	n.process++
 	n.waiting, n.reads = nil, nil
@@ -184,7 +185,7 @@ func (n *node) renewed(incarnation uint64, s time.Duration, open bool) {
 }
 
 func (n *node) register() {
-	c, inc, store := n.w.control, n.incarnation, n.disk.store
+	c, inc, store := n.w.control, n.incarnation, n.disk.Store
 	n.w.toControl(n, func() { c.register(n, store, inc) })
 	n.later(100*time.Millisecond, func() {
 		if n.viewOf < inc && inc == n.incarnation {
@@ -324,7 +325,7 @@ func (n *node) sendAppends(to partition.Member) {
 			continue
 		}
 		n.later(n.w.between(0, 3*time.Millisecond), func() {
-			if m, ok := n.replica.Loaded(m, n.disk.read(m.Prev.LSN+1)); ok {
+			if m, ok := n.replica.Loaded(m, n.disk.Read(m.Prev.LSN+1)); ok {
 				n.send(m)
 			}
 		})
@@ -347,7 +348,7 @@ func (n *node) sync() {
 	n.later(d, func() {
 		n.syncing = false
 		for _, w := range n.unsynced[:group] {
-			n.disk.write(w)
+			n.disk.Write(w)
 		}
 		last := n.unsynced[group-1].Seq
 		n.unsynced = slices.Clone(n.unsynced[group:])
@@ -375,7 +376,7 @@ func (n *node) show(entries []partition.Entry) {
 		n.committed = e.LSN
 		c := n.w.commits(n, e)
 		n.observe(c.clock)
-		n.items.take(c.effects)
+		n.items.Take(c.effects)
 		n.primary.Committed(e.LSN)
 		n.answerThrough(e.LSN)
 	}
@@ -391,21 +392,21 @@ func (n *node) store() {
 	n.later(n.w.between(time.Millisecond, 100*time.Millisecond), func() {
 		n.storing = false
 		n.storeNow()
-		n.replica.Applied(n.disk.storage.at.LSN)
-		if at := n.disk.storage.at.LSN; n.w.chance(0.2) && at > 4 {
-			n.disk.trim(at - 4)
-			n.replica.Retained(n.disk.base.LSN + 1)
+		n.replica.Applied(n.disk.Storage.At.LSN)
+		if at := n.disk.Storage.At.LSN; n.w.chance(0.2) && at > 4 {
+			n.disk.Trim(at - 4)
+			n.replica.Retained(n.disk.Base.LSN + 1)
 		}
 	})
 }
 
 func (n *node) storeNow() {
-	s := &n.disk.storage
+	s := &n.disk.Storage
 	for _, e := range n.backlog {
-		if e.LSN == s.at.LSN+1 {
-			s.items.take(n.w.ledger[e.LSN-1].effects)
-			if s.at = e.Position(); len(e.Data) == 0 {
-				n.marks[e.LSN] = s.items.digest()
+		if e.LSN == s.At.LSN+1 {
+			s.Items.Take(n.w.ledger[e.LSN-1].effects)
+			if s.At = e.Position(); len(e.Data) == 0 {
+				n.marks[e.LSN] = s.Items.Digest()
 			}
 		}
 	}
@@ -418,19 +419,19 @@ func (n *node) fetch(from partition.Member) {
 	n.later(n.w.between(5*time.Millisecond, 200*time.Millisecond), func() {
 		n.storeNow()
 		released := n.replica.Self() == partition.Member{}
-		if released || !src.up || src.disk.store != from.Store || src.disk.storage.at.LSN <= n.disk.storage.at.LSN || n.w.chance(0.1) {
+		if released || !src.up || src.disk.Store != from.Store || src.disk.Storage.At.LSN <= n.disk.Storage.At.LSN || n.w.chance(0.1) {
 			n.replica.SnapshotFailed()
 			return
 		}
 		n.w.count(snapshots)
-		n.disk.storage = src.disk.storage.clone()
+		n.disk.Storage = src.disk.Storage.Clone()
 		if !n.w.healing && n.w.chance(n.w.plan.damage) {
-			n.w.damage(n.disk.storage.items)
+			n.w.damage(n.disk.Storage.Items)
 		}
-		stored := n.disk.storage.clone()
+		stored := n.disk.Storage.Clone()
 		n.marks = map[uint64]uint64{}
-		n.items, n.committed = stored.items, stored.at.LSN
+		n.items, n.committed = stored.Items, stored.At.LSN
 		n.w.note("snapshot", n.id, n.committed, uint64(src.id), 0)
-		n.replica.SnapshotLoaded(stored.at)
+		n.replica.SnapshotLoaded(stored.At)
 	})
 }

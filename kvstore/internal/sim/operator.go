@@ -54,7 +54,7 @@ func (c *control) memberOn(n *node) (partition.Member, bool) {
 func (c *control) assign(n *node) {
 	if _, assigned := c.memberOn(n); !assigned {
 		c.incarnation++
-		c.view.Members = append(slices.Clone(c.view.Members), partition.Member{Node: n.name, Store: n.disk.store, Incarnation: c.incarnation})
+		c.view.Members = append(slices.Clone(c.view.Members), partition.Member{Node: n.name, Store: n.disk.Store, Incarnation: c.incarnation})
 		c.changed()
 	}
 }
@@ -79,7 +79,7 @@ func (w *world) checkCopies(n *node) {
 	}
 	disks := 0
 	for _, other := range w.nodes {
-		if other.disk.holds(w.ledger) {
+		if other.disk.Holds(w.ledger.end()) {
 			disks++
 		}
 	}

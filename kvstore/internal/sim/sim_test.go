@@ -168,9 +168,9 @@ func TestReplay(t *testing.T) {
 // run fails.
 func TestFinalReads(t *testing.T) {
 	w := newWorld(newTimeline(options(1)))
-	defer w.coroutines.stop()
+	defer w.coroutines.Stop()
 	w.run()
-	w.queue.events = nil // the control plane does not notice
+	w.queue.Clear() // the control plane does not notice
 	for _, n := range w.nodes {
 		n.up = false
 	}

@@ -42,7 +42,7 @@ func (t *task) ask(part uint32, timeout time.Duration, repeatable bool, serve ha
 
 // transmit delivers a message to a node, or to a client if to is nil. A copy may come much later.
 func (c *cluster) transmit(to *node, repeatable bool, do func()) {
-	deliver := func(d time.Duration) { c.queue.push(event{at: c.now + d, node: to, do: do}) }
+	deliver := func(d time.Duration) { c.queue.Push(c.now+d, event{node: to, do: do}) }
 	if !c.healing {
 		if repeatable && c.chance(c.trouble.repeat) {
 			deliver(c.someTime())

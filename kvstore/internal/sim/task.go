@@ -1,8 +1,9 @@
 package sim
 
 import (
-	"iter"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/schedule"
 )
 
 // task stands for a goroutine. It runs on a coroutine, and only within events, so a schedule with
@@ -17,7 +18,7 @@ type task struct {
 
 	// run is the work of the task. It is nil when the task has ended.
 	run       func(*task)
-	coroutine *coroutine
+	coroutine *schedule.Coroutine
 	// woken is set while an event is due that resumes the task. alarm is the time of its last timer.
 	woken bool
 	alarm time.Duration
@@ -45,16 +46,16 @@ func (t *task) resume() {
 		return
 	}
 	if t.coroutine == nil {
-		t.coroutine = t.w.coroutines.assign(func() {
+		t.coroutine = t.w.coroutines.Assign(func() {
 			t.run(t)
 			t.run = nil
 		})
 	}
-	t.coroutine.resume()
+	t.coroutine.Resume()
 }
 
 func (t *task) resumeAt(at time.Duration) {
-	t.w.queue.push(event{at: at, node: t.node, process: t.process, do: t.resume})
+	t.w.queue.Push(at, event{node: t.node, process: t.process, do: t.resume})
 }
 
 // wake ends the present sleep of the task, or the next one.
@@ -75,7 +76,7 @@ func (t *task) sleep(deadline time.Duration) bool {
 		t.alarm = deadline
 		t.resumeAt(deadline)
 	}
-	t.coroutine.suspend()
+	t.coroutine.Suspend()
 	return true
 }
 
@@ -102,67 +103,5 @@ func (t *task) preempt() {
 	}
 	if t.c == nil && w.chance(w.plan.preempt) {
 		t.delay(w.between(0, pick(w, thinking, w.plan.lasting)))
-	}
-}
-
-// coroutines are those of one run. They are used again, because a new one costs more than a request.
-type coroutines struct{ all, idle []*coroutine }
-
-// coroutine runs one function after another.
-type coroutine struct {
-	work  func()
-	next  func() (struct{}, bool)
-	stop  func()
-	yield func(struct{}) bool
-}
-
-// stopped is the panic value that unwinds a coroutine at the end of a run.
-type stopped struct{}
-
-// assign returns a coroutine that calls work when it is resumed. It is invalid once work has returned.
-func (p *coroutines) assign(work func()) *coroutine {
-	if len(p.idle) == 0 {
-		p.add()
-	}
-	last := len(p.idle) - 1
-	c := p.idle[last]
-	p.idle = p.idle[:last]
-	c.work = work
-	return c
-}
-
-func (p *coroutines) add() {
-	c := new(coroutine)
-	c.next, c.stop = iter.Pull(func(yield func(struct{}) bool) {
-		defer func() {
-			if r := recover(); r != nil && r != (stopped{}) {
-				panic(r)
-			}
-		}()
-		c.yield = yield
-		for {
-			c.work()
-			p.idle = append(p.idle, c)
-			c.suspend()
-		}
-	})
-	p.all = append(p.all, c)
-	p.idle = append(p.idle, c)
-}
-
-// stop ends all coroutines. Their deferred calls run, and must not suspend.
-func (p *coroutines) stop() {
-	for _, c := range p.all {
-		c.stop()
-	}
-}
-
-// resume runs the coroutine until it suspends or its work returns. A panic reaches the caller.
-func (c *coroutine) resume() { c.next() }
-
-// suspend returns control to the caller of resume. Only the coroutine itself may call it.
-func (c *coroutine) suspend() {
-	if !c.yield(struct{}{}) {
-		panic(stopped{})
 	}
 }

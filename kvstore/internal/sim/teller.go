@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -38,7 +39,7 @@ func (l *teller) work(t *task) {
 				l.reserve(t, o)
 			}
 		}
-		if l.perform(t, o); o.batch.ID != nil && o.outcome <= refused {
+		if l.perform(t, o); o.batch.ID != nil && o.outcome <= model.Refused {
 			answered = append(answered, o)
 		}
 		if !c.trouble.calm {
@@ -136,24 +137,24 @@ func (l *teller) send(t *task, o *operation, timeout time.Duration) ([]api.Resul
 // perform runs an operation, with the retries that are safe, and adds it to the history.
 func (l *teller) perform(t *task, o *operation) {
 	c := l.c
-	o.call, o.outcome = c.now, notExecuted
+	o.call, o.outcome = c.now, model.NotExecuted
 	for deadline := c.now + operationTimeout/2; c.now < deadline; t.delay(c.between(0, 50*time.Millisecond)) {
 		results, err := l.send(t, o, c.trouble.timeout)
 		switch {
 		case err == nil:
-			o.outcome, o.results, l.op = succeeded, results, o
+			o.outcome, o.results, l.op = model.Succeeded, results, o
 			l.learn(results)
 		case errors.Is(err, api.ErrConditionFailed):
-			o.outcome = refused
+			o.outcome = model.Refused
 		case !errors.Is(err, errNotServing) && !errors.Is(err, errLost) && !errors.Is(err, errUnknown):
 			c.violate(Serializability, "%+v is refused: %v", o.batch, err)
 		case o.batch.ID != nil: // a copy of the request may still be in flight
-			o.outcome = unknown
+			o.outcome = model.Unknown
 			continue
 		case o.isRead(), errors.Is(err, errNotServing):
 			continue
 		default:
-			o.outcome = unknown
+			o.outcome = model.Unknown
 		}
 		break
 	}
@@ -166,8 +167,8 @@ func (l *teller) perform(t *task, o *operation) {
 func (l *teller) repeat(t *task, o *operation) {
 	results, err := l.send(t, o, l.c.trouble.timeout)
 	switch {
-	case err == nil && o.outcome == succeeded && reflect.DeepEqual(results, o.results),
-		errors.Is(err, api.ErrConditionFailed) && o.outcome == refused:
+	case err == nil && o.outcome == model.Succeeded && reflect.DeepEqual(results, o.results),
+		errors.Is(err, api.ErrConditionFailed) && o.outcome == model.Refused:
 		l.c.count(sameAnswers)
 	case err == nil, errors.Is(err, api.ErrConditionFailed):
 		l.c.violate(Repetition, "%v is repeated, and gets %+v, %v", o, results, err)
@@ -178,7 +179,7 @@ func (l *teller) repeat(t *task, o *operation) {
 func (l *teller) reserve(t *task, o *operation) {
 	r := &operation{batch: api.Batch{ID: o.batch.ID}}
 	for i := range o.steps {
-		r.steps = append(r.steps, l.c.keys.on(o.steps[i].cell, api.Command{Op: api.OpReserve}))
+		r.steps = append(r.steps, l.c.keys.on(o.steps[i].Cell, api.Command{Op: api.OpReserve}))
 	}
 	if _, err := l.send(t, r, l.c.trouble.timeout); err == nil {
 		l.c.count(reservations)
@@ -193,7 +194,7 @@ func (l *teller) useEverything(t *task) {
 		for cell := range u.keys {
 			o.steps = append(o.steps, u.on(cell, api.Command{Op: api.OpIncrement, Delta: l.delta()}))
 		}
-		if l.perform(t, o); o.outcome == succeeded {
+		if l.perform(t, o); o.outcome == model.Succeeded {
 			return
 		}
 	}

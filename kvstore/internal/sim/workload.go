@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 )
 
 // unit is a group of keys that operations use together. Its history is checked
@@ -21,13 +22,8 @@ type unit struct {
 	expires bool
 }
 
-// step is one command of an operation.
-type step struct {
-	api.Command
-	cell int // index of the key in its unit
-	// expect is the value at the version that the condition names.
-	expect string
-}
+// step is one command of an operation. Its Cell is the index of the key in its unit.
+type step = model.Step
 
 // drawUnits draws the units that clients use in a run. There are only a few, so
 // that each of them sees many operations.
@@ -47,7 +43,7 @@ func (w *world) drawUnits() []*unit {
 // on returns a step that applies a command to a key of the unit.
 func (u *unit) on(cell int, c api.Command) step {
 	c.Key = []byte(u.keys[cell])
-	return step{Command: c, cell: cell}
+	return step{Command: c, Cell: cell}
 }
 
 func (u *unit) get(cell int) step { return u.on(cell, api.Command{Op: api.OpGet}) }
@@ -71,9 +67,9 @@ func (u *unit) set(cell int, value string) step {
 func (u *unit) ifSeen(c *client, s step) step {
 	seen := c.seen[string(s.Key)]
 	if seen.version == "" {
-		return u.get(s.cell)
+		return u.get(s.Cell)
 	}
-	s.If, s.Version, s.expect = api.IfVersion, seen.version, seen.value
+	s.If, s.Version, s.Expect = api.IfVersion, seen.version, seen.value
 	return s
 }
 

@@ -5,6 +5,9 @@ import (
 	"io"
 	"math/rand/v2"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/schedule"
 )
 
 // Options configure a run.
@@ -39,13 +42,26 @@ type Result struct {
 	Counts Counts
 }
 
+// event is an action at a point in simulated time.
+type event struct {
+	// node is where the event happens, or nil if it happens outside the nodes. The
+	// event is dropped if the node is down, and waits while the node is paused.
+	node *node
+	// process, unless 0, restricts the event to one process of the node.
+	process uint64
+	do      func()
+}
+
+// forever is later than the end of any run.
+const forever = model.Forever
+
 // timeline is the simulated time of a run. All its partitions share it.
 type timeline struct {
 	opt        Options
 	rng        *rand.Rand
 	now        time.Duration
-	queue      queue
-	coroutines coroutines
+	queue      schedule.Queue[event]
+	coroutines schedule.Coroutines
 	result     Result
 }
 
@@ -136,7 +152,7 @@ func (w *world) violate(check Check, format string, args ...any) {
 // Run simulates one schedule and checks the result.
 func Run(opt Options) (res Result) {
 	w := newWorld(newTimeline(opt))
-	defer w.coroutines.stop()
+	defer w.coroutines.Stop()
 	defer func() {
 		if r := recover(); r != nil {
 			v, ok := r.(violation)
@@ -193,21 +209,21 @@ const maxEvents = 300_000
 
 // runUntil runs all events up to end.
 func (w *world) runUntil(end time.Duration) {
-	for len(w.queue.events) > 0 && w.queue.events[0].at <= end {
-		e := w.queue.pop()
-		w.now = e.at
-		if w.queue.serial > maxEvents {
-			w.violate(Rest, "%d events: messages cause ever more messages", w.queue.serial)
+	for w.queue.Due(end) {
+		at, e := w.queue.Pop()
+		w.now = at
+		if w.queue.Pushed() > maxEvents {
+			w.violate(Rest, "%d events: messages cause ever more messages", w.queue.Pushed())
 		}
-		w.mix(uint64(e.at))
+		w.mix(uint64(at))
 		n := e.node
 		switch {
 		case n == nil:
 			e.do()
 		case !n.up || e.process != 0 && e.process != n.process:
 		case w.now < n.paused:
-			e.at, e.process = n.paused, n.process
-			w.queue.push(e)
+			e.process = n.process
+			w.queue.Push(n.paused, e)
 		default:
 			e.do()
 			n.drain()
@@ -217,7 +233,7 @@ func (w *world) runUntil(end time.Duration) {
 }
 
 // after schedules do to run after d.
-func (w *world) after(d time.Duration, do func()) { w.queue.push(event{at: w.now + d, do: do}) }
+func (w *world) after(d time.Duration, do func()) { w.queue.Push(w.now+d, event{do: do}) }
 
 // between draws a duration from lo to hi.
 func (w *world) between(lo, hi time.Duration) time.Duration {

@@ -1,7 +1,6 @@
-package sim
+package model
 
 import (
-	"math"
 	"strconv"
 	"time"
 
@@ -21,21 +20,18 @@ type cell struct {
 // state holds the cells of a unit.
 type state [2]cell
 
-// forever is the end time of operations of unknown outcome.
-const forever = time.Duration(math.MaxInt64)
-
 // model returns the expected behaviour of a unit's keys, for the
 // linearizability check. An operation of unknown outcome takes effect if it
 // can. Otherwise the model treats it as never executed. That is always
 // possible, because such an operation may come after all others.
-func (w *world) model(u *unit) porcupine.Model {
-	if u.expires {
+func (m Store) model(expires bool) porcupine.Model {
+	if expires {
 		// The answer does not always show whether a value had expired.
 		return (&porcupine.NondeterministicModel{
 			Init: func() []any { return []any{state{}} },
 			Step: func(s, input, _ any) []any {
 				var next []any
-				for _, n := range w.steps(s.(state), input.(*operation)) {
+				for _, n := range m.steps(s.(state), input.(*Operation)) {
 					next = append(next, n)
 				}
 				return next
@@ -45,7 +41,7 @@ func (w *world) model(u *unit) porcupine.Model {
 	return porcupine.Model{
 		Init: func() any { return state{} },
 		Step: func(s, input, _ any) (bool, any) {
-			next, ok := w.apply(s.(state), input.(*operation))
+			next, ok := m.apply(s.(state), input.(*Operation))
 			return ok, next
 		},
 	}
@@ -53,22 +49,22 @@ func (w *world) model(u *unit) porcupine.Model {
 
 // steps returns the possible states after an operation. There can be two,
 // because a value may or may not have expired before the operation.
-func (w *world) steps(s state, o *operation) (next []state) {
+func (m Store) steps(s state, o *Operation) (next []state) {
 	before := s[0]
 	if before.must == 0 {
-		if n, ok := w.apply(s, o); ok {
+		if n, ok := m.apply(s, o); ok {
 			next = append(next, n)
 		}
 		return next
 	}
-	if o.call < before.must {
-		if n, ok := w.apply(s, o); ok {
+	if o.Call < before.must {
+		if n, ok := m.apply(s, o); ok {
 			next = append(next, n)
 		}
 	}
-	if o.end >= before.may {
+	if o.End >= before.may {
 		s[0] = cell{}
-		if n, ok := w.apply(s, o); ok && (len(next) == 0 || next[0] != n) {
+		if n, ok := m.apply(s, o); ok && (len(next) == 0 || next[0] != n) {
 			next = append(next, n)
 		}
 	}
@@ -77,9 +73,9 @@ func (w *world) steps(s state, o *operation) (next []state) {
 
 // apply returns the state after an operation, and whether the operation can
 // have ended as it did.
-func (w *world) apply(before state, o *operation) (after state, ok bool) {
+func (m Store) apply(before state, o *Operation) (after state, ok bool) {
 	after = before
-	executed, ok := w.change(after[:], o)
+	executed, ok := m.change(after[:], o)
 	if !executed {
 		return before, ok
 	}
@@ -88,37 +84,37 @@ func (w *world) apply(before state, o *operation) (after state, ok bool) {
 
 // change is like apply, for any number of cells. The caller drops the changed
 // cells unless the operation is executed.
-func (w *world) change(cells []cell, o *operation) (executed, ok bool) {
-	for i := range o.steps {
-		s := &o.steps[i]
-		c := &cells[s.cell]
+func (m Store) change(cells []cell, o *Operation) (executed, ok bool) {
+	for i := range o.Steps {
+		s := &o.Steps[i]
+		c := &cells[s.Cell]
 		if !s.met(c.value) {
-			return false, o.outcome != succeeded
+			return false, o.Outcome != Succeeded
 		}
-		if o.outcome == succeeded && !s.answered(c.value, &o.results[i]) {
+		if o.Outcome == Succeeded && !s.answered(c.value, &o.Results[i]) {
 			return false, false
 		}
-		w.effect(s, c, o)
+		m.effect(s, c, o)
 	}
-	return true, o.outcome != refused
+	return true, o.Outcome != Refused
 }
 
 // met reports whether the condition of a step is met.
-func (s *step) met(value string) bool {
+func (s *Step) met(value string) bool {
 	switch s.If {
 	case api.IfAbsent:
 		return value == ""
 	case api.IfPresent:
 		return value != ""
 	case api.IfVersion:
-		return value == s.expect
+		return value == s.Expect
 	default:
 		return true
 	}
 }
 
 // answered reports whether a step on a value can have returned the result.
-func (s *step) answered(value string, r *api.Result) bool {
+func (s *Step) answered(value string, r *api.Result) bool {
 	switch s.Op {
 	case api.OpGet:
 		return r.Found == (value != "") && string(r.Value) == value
@@ -139,12 +135,12 @@ func number(value string) int64 {
 }
 
 // effect applies a step to a cell.
-func (w *world) effect(s *step, c *cell, o *operation) {
+func (m Store) effect(s *Step, c *cell, o *Operation) {
 	switch s.Op {
 	case api.OpSet:
 		c.value = string(s.Value)
 		if !s.KeepTTL {
-			w.expire(s, c, o)
+			m.expire(s, c, o)
 		}
 	case api.OpDelete:
 		*c = cell{}
@@ -154,18 +150,18 @@ func (w *world) effect(s *step, c *cell, o *operation) {
 		c.value += string(s.Value)
 	case api.OpExpire:
 		if c.value != "" {
-			w.expire(s, c, o)
+			m.expire(s, c, o)
 		}
 	}
 }
 
-func (w *world) expire(s *step, c *cell, o *operation) {
+func (m Store) expire(s *Step, c *cell, o *Operation) {
 	c.may, c.must = 0, 0
 	if s.TTL == 0 {
 		return
 	}
-	c.may, c.must = w.expiryWindow(o.call, o.end, time.Duration(s.TTL)*time.Millisecond)
-	if o.end == forever {
-		c.must = forever
+	c.may, c.must = m.ExpiryWindow(o.Call, o.End, time.Duration(s.TTL)*time.Millisecond)
+	if o.End == Forever {
+		c.must = Forever
 	}
 }
