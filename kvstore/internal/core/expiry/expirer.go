@@ -72,6 +72,7 @@ func (e *Expirer) NewSchedule() *Schedule {
 	return s
 }
 
+// hasRoom reports whether the timers take less memory than a multiple of the budget.
 func (e *Expirer) hasRoom(budgets int64) bool { return e.memory.Load() < budgets*e.budget }
 
 // Run runs until the context ends. Each replica has a goroutine, so a partition that cannot
@@ -83,10 +84,12 @@ func (e *Expirer) Run(ctx context.Context) {
 	defer check.Stop()
 	running := map[*Schedule]context.CancelFunc{}
 	for ctx.Err() == nil {
-		changed, present := e.node.Changed(), map[*Schedule]context.CancelFunc{}
+		changed := e.node.Changed()
+		present := map[*Schedule]context.CancelFunc{}
 		for _, p := range e.node.Partitions() {
 			s := p.Schedule()
-			if present[s] = running[s]; present[s] == nil {
+			present[s] = running[s]
+			if present[s] == nil {
 				ctx, stop := context.WithCancel(ctx)
 				present[s] = stop
 				wg.Go(func() { e.follow(ctx, p) })
@@ -94,7 +97,7 @@ func (e *Expirer) Run(ctx context.Context) {
 			delete(running, s)
 			s.signal()
 		}
-		for _, stop := range running {
+		for _, stop := range running { // these replicas are gone
 			stop()
 		}
 		running = present
@@ -104,7 +107,8 @@ func (e *Expirer) Run(ctx context.Context) {
 
 // awaitChange waits until roles may have changed, or the clock has run ahead of the timers.
 func (e *Expirer) awaitChange(ctx context.Context, changed <-chan struct{}, check <-chan time.Time) {
-	began, clock := time.Now(), e.node.Now()
+	began := time.Now()
+	clock := e.node.Now()
 	for e.node.Now() <= clock+uint64(time.Since(began).Milliseconds())+tick {
 		select {
 		case <-check:
@@ -122,17 +126,19 @@ func (e *Expirer) follow(ctx context.Context, p Partition) {
 	defer s.Reset()
 	alarm := time.NewTimer(0)
 	defer alarm.Stop()
-	for stuck := false; ctx.Err() == nil; {
-		now, primary := e.node.Now(), p.Serving() != 0
-		next, wake := s.next(primary), s.wake
-		if due := now - now%tick; next > due {
-			// The limit prevents an overflow.
-			alarm.Reset(time.Duration((min(next, now+1<<32)+tick-1)/tick*tick-now) * time.Millisecond)
+	stuck := false
+	for ctx.Err() == nil {
+		now := e.node.Now()
+		primary := p.Serving() != 0
+		next := s.next(primary)
+		wake := s.wake
+		if lastTick := now - now%tick; next > lastTick {
+			alarm.Reset(untilTick(now, next))
 		} else {
 			var pause time.Duration
 			pause, stuck = e.step(ctx, p, primary, stuck)
 			alarm.Reset(pause)
-			wake = nil
+			wake = nil // new work does not shorten the pause
 		}
 		select {
 		case <-alarm.C:
@@ -142,21 +148,33 @@ func (e *Expirer) follow(ctx context.Context, p Partition) {
 	}
 }
 
+// untilTick returns the time from now until the first tick at or after a time.
+func untilTick(now, at uint64) time.Duration {
+	at = min(at, now+1<<32) // prevents an overflow
+	at = (at + tick - 1) / tick * tick
+	return time.Duration(at-now) * time.Millisecond
+}
+
 // step reads some spans, and on the primary deletes one batch. It returns the pause before the
 // next step, and whether a large batch has failed. The next step then reads no spans, because
 // their timers would fill the memory.
 func (e *Expirer) step(ctx context.Context, p Partition, primary, stuck bool) (pause time.Duration, _ bool) {
-	s, began, now := p.Schedule(), time.Now(), e.node.Now()
+	s := p.Schedule()
+	began := time.Now()
+	now := e.node.Now()
 	if !stuck || !primary {
 		s.readSpans(p, now, primary)
 	}
 	if !primary {
-		return time.Until(e.charge(began, time.Since(began))), false
+		next := e.charge(began, time.Since(began))
+		return time.Until(next), false
 	}
 	s.fire(now)
-	due, reading := s.due(batchKeys), time.Since(began)
+	due := s.due(batchKeys)
+	reading := time.Since(began)
 	if len(due) == 0 {
-		return time.Until(e.charge(began, reading)), false
+		next := e.charge(began, reading)
+		return time.Until(next), false
 	}
 	keys := make([][]byte, len(due))
 	for i, t := range due {
@@ -181,6 +199,7 @@ func (e *Expirer) step(ctx context.Context, p Partition, primary, stuck bool) (p
 func (e *Expirer) charge(began time.Time, cost time.Duration) time.Time {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.busyUntil = began.Add(min(max(0, e.busyUntil.Sub(began))+cost, maxPause))
+	backlog := max(0, e.busyUntil.Sub(began))
+	e.busyUntil = began.Add(min(backlog+cost, maxPause))
 	return e.busyUntil
 }

@@ -24,7 +24,8 @@ type queue[T interface{ self() *slot }] []T
 // set adds an item, or moves it to another time.
 func (q *queue[T]) set(item T, at uint64) {
 	s := item.self()
-	if s.at = at; s.place == 0 {
+	s.at = at
+	if s.place == 0 {
 		heap.Push(q, item)
 	} else {
 		heap.Fix(q, s.place-1)
@@ -61,7 +62,8 @@ func (q *queue[T]) Less(i, j int) bool { return (*q)[i].self().at < (*q)[j].self
 func (q *queue[T]) Swap(i, j int) {
 	s := *q
 	s[i], s[j] = s[j], s[i]
-	s[i].self().place, s[j].self().place = i+1, j+1
+	s[i].self().place = i + 1
+	s[j].self().place = j + 1
 }
 
 func (q *queue[T]) Push(x any) {
@@ -81,7 +83,8 @@ func pop[T any](s *[]T) T {
 	n := len(*s) - 1
 	last := (*s)[n]
 	clear((*s)[n:])
-	if *s = (*s)[:n]; n == 0 {
+	*s = (*s)[:n]
+	if n == 0 {
 		*s = nil
 	}
 	return last

@@ -20,6 +20,7 @@ const (
 
 // reading is what the storage has in one span.
 type reading struct {
+	// of are the spans that it belongs to. [Schedule.Reset] may replace them during the reading.
 	of *spans
 	// before is the span at the start. to is its end, or empty for the last span.
 	before span
@@ -42,6 +43,7 @@ type piece struct {
 	later    uint64
 }
 
+// expiring is a key with its expiry.
 type expiring struct {
 	key string
 	at  uint64
@@ -54,27 +56,36 @@ func (r *reading) read(p Partition, now uint64) error {
 			r.rest = string(key)
 			return false
 		}
-		if r.pieces[len(r.pieces)-1].size == spanKeys {
-			r.pieces = append(r.pieces, piece{from: string(key)})
-		}
-		in := &r.pieces[len(r.pieces)-1]
-		r.keys++
-		switch {
-		case expires == 0:
-			in.size++
-		case expires > now+horizon:
-			in.size++
-			in.later = min(cmp.Or(in.later, never), expires)
-		case p.Unstored(key): // it counts when it is stored
-		case expires > now:
-			in.size++
-			in.expiring = append(in.expiring, expiring{string(key), expires})
-		default:
-			r.expired++
-			in.expiring = append(in.expiring, expiring{string(key), expires})
-		}
+		r.add(p, key, expires, now)
 		return true
 	})
+}
+
+// add counts a stored key in the last piece, or in a new one if that is full.
+func (r *reading) add(p Partition, key []byte, expires, now uint64) {
+	if r.pieces[len(r.pieces)-1].size == spanKeys {
+		r.pieces = append(r.pieces, piece{from: string(key)})
+	}
+	last := &r.pieces[len(r.pieces)-1]
+	r.keys++
+	if expires == 0 {
+		last.size++
+		return
+	}
+	if expires > now+horizon {
+		last.size++
+		last.later = min(cmp.Or(last.later, never), expires)
+		return
+	}
+	if p.Unstored(key) {
+		return // it counts when it is stored
+	}
+	if expires > now {
+		last.size++
+	} else {
+		r.expired++
+	}
+	last.expiring = append(last.expiring, expiring{key: string(key), at: expires})
 }
 
 // readSpans reads spans that are due, for one step. It finds less than 2*spanKeys expired keys.
@@ -83,15 +94,18 @@ func (s *Schedule) readSpans(p Partition, now uint64, primary bool) {
 	if !primary {
 		due -= min(now, followerDelay)
 	}
-	for keys, expired := 0, 0; keys < readKeys && expired < spanKeys; {
+	var keys, expired int
+	for keys < readKeys && expired < spanKeys {
 		s.mu.Lock()
 		r := s.spans.begin(due)
 		s.mu.Unlock()
 		if r == nil {
 			return
 		}
-		s.end(r, r.read(p, now), now, primary)
-		keys, expired = keys+max(r.keys, spanKeys/4), expired+r.expired // a search has a cost too
+		err := r.read(p, now)
+		s.end(r, err, now, primary)
+		keys += max(r.keys, spanKeys/4) // a search has a cost too
+		expired += r.expired
 	}
 }
 
@@ -124,8 +138,11 @@ func (s *Schedule) spanOf(p piece, now uint64, primary bool) *span {
 	sp := &span{from: p.from, size: p.size, spare: p.size / 2, earliest: cmp.Or(p.later, never)}
 	ahead := 0
 	for _, e := range p.expiring {
-		switch t := s.timers[e.key]; {
-		case t != nil && (t.lsn != 0 || t.at == e.at):
+		t := s.timers[e.key]
+		if t != nil && (t.lsn != 0 || t.at == e.at) {
+			continue // the timer is newer than the storage, or agrees with it
+		}
+		switch {
 		case t != nil: // one of the two times is outdated
 			sp.lower(max(t.at, e.at, now+1))
 			s.arm(t, min(t.at, e.at))

@@ -55,6 +55,7 @@ type Schedule struct {
 	timerAlarm, spanAlarm uint64
 }
 
+// timer is the expiry of one key. It counts against the memory budget exactly while lsn is 0.
 type timer struct {
 	slot
 	key string
@@ -64,7 +65,7 @@ type timer struct {
 
 func (t *timer) size() int64 { return int64(len(t.key)) + timerOverhead }
 
-// Committed records the operations of a committed entry.
+// Committed records the effects of a committed entry.
 func (s *Schedule) Committed(lsn uint64, effects []effect.Effect) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -89,45 +90,69 @@ func (s *Schedule) Committed(lsn uint64, effects []effect.Effect) {
 // Stored records writes that have moved to the storage. They are sorted by key, and
 // [Partition.Unstored] no longer reports them.
 func (s *Schedule) Stored(writes []storage.Write) {
-	now, group, count := s.owner.node.Now(), "", 0
-	keep := func(t *timer) bool {
-		if soon := t.at <= now+horizon; !soon || s.owner.hasRoom(1) {
-			return soon
-		}
-		if g := s.owner.node.Group(t.key); g != group {
-			group, count = g, 0
-		}
-		count++
-		return count <= fewTimers && s.owner.hasRoom(2)
-	}
+	k := keeper{owner: s.owner, now: s.owner.node.Now()}
 	for some := range slices.Chunk(writes, lockedSteps) {
 		s.mu.Lock()
-		s.stored(some, now, keep)
+		s.stored(some, &k)
 		s.mu.Unlock()
 	}
 }
 
-func (s *Schedule) stored(writes []storage.Write, now uint64, keep func(*timer) bool) {
+// keeper decides which of the sorted keys of one table keep their timers when they are stored.
+type keeper struct {
+	owner *Expirer
+	now   uint64
+	// count is how many keys of the last group have asked to stay beyond the budget.
+	group string
+	count int
+}
+
+// keep reports whether a timer stays, and counts it.
+func (k *keeper) keep(t *timer) bool {
+	if t.at > k.now+horizon {
+		return false
+	}
+	if k.owner.hasRoom(1) {
+		return true
+	}
+	if group := k.owner.node.Group(t.key); group != k.group {
+		k.group = group
+		k.count = 0
+	}
+	k.count++
+	return k.count <= fewTimers && k.owner.hasRoom(2)
+}
+
+// storedTimer updates the timer of a write that was stored. If it removes the timer, the span of the
+// key takes over the expiry.
+func (s *Schedule) storedTimer(t *timer, expires uint64, sp *span, k *keeper) {
+	if t.lsn == 0 { // a reading has raced with this write
+		s.remove(t)
+		if expires != 0 {
+			sp.lower(expires)
+		}
+		return
+	}
+	if k.keep(t) {
+		t.lsn = 0
+		s.owner.memory.Add(t.size())
+		return
+	}
+	s.remove(t)
+	sp.lower(expires)
+}
+
+func (s *Schedule) stored(writes []storage.Write, k *keeper) {
 	i := 0
 	for _, w := range writes {
 		i = s.spans.find(w.Op.Key, i)
-		in := s.spans.all[i]
-		switch t := s.timers[string(w.Op.Key)]; {
-		case t == nil, t.lsn > w.LSN: // a later entry has decided
-		case t.lsn == 0: // a reading has raced with this write
-			s.remove(t)
-			if w.Op.Expires != 0 {
-				in.lower(w.Op.Expires)
-			}
-		case keep(t):
-			t.lsn = 0
-			s.owner.memory.Add(t.size())
-		default:
-			s.remove(t)
-			in.lower(w.Op.Expires)
+		sp := s.spans.all[i]
+		// The timer of a later entry stays as it is.
+		if t := s.timers[string(w.Op.Key)]; t != nil && t.lsn <= w.LSN {
+			s.storedTimer(t, w.Op.Expires, sp, k)
 		}
-		in.written(w.Op.Kind, now)
-		s.spans.enqueue(in)
+		sp.written(w.Op.Kind, k.now)
+		s.spans.enqueue(sp)
 	}
 	if s.spans.waiting.next() < s.spanAlarm {
 		s.spanAlarm = 0
@@ -144,7 +169,10 @@ func (s *Schedule) Reset() {
 			s.owner.memory.Add(-t.size())
 		}
 	}
-	s.timers, s.waiting, s.fired, s.spans = nil, nil, map[string][]*timer{}, newSpans()
+	s.timers = nil
+	s.waiting = nil
+	s.fired = map[string][]*timer{}
+	s.spans = newSpans()
 	s.signal()
 }
 
@@ -167,14 +195,17 @@ func (s *Schedule) add(key string, lsn uint64) *timer {
 	if s.timers == nil {
 		s.timers = map[string]*timer{}
 	}
-	if s.timers[key] = t; lsn == 0 {
+	s.timers[key] = t
+	if lsn == 0 {
 		s.owner.memory.Add(t.size())
 	}
 	return t
 }
 
+// arm sets the time of a timer, and wakes the goroutine of the replica if that is before its alarm.
 func (s *Schedule) arm(t *timer, at uint64) {
-	if s.waiting.set(t, at); at < s.timerAlarm {
+	s.waiting.set(t, at)
+	if at < s.timerAlarm {
 		s.timerAlarm = 0
 		s.signal()
 	}
@@ -185,7 +216,8 @@ func (s *Schedule) remove(t *timer) {
 		s.owner.memory.Add(-t.size())
 	}
 	s.waiting.remove(t)
-	if delete(s.timers, t.key); len(s.timers) == 0 {
+	delete(s.timers, t.key)
+	if len(s.timers) == 0 {
 		s.timers = nil // a map never shrinks
 	}
 }
@@ -195,16 +227,24 @@ func (s *Schedule) hasFired(t *timer) bool { return t.place == 0 && s.timers[t.k
 
 // fire sorts the timers that are due into their groups.
 func (s *Schedule) fire(now uint64) {
-	for more := true; more; {
-		s.mu.Lock()
-		for n := 0; n < lockedSteps && s.waiting.next() <= now; n++ {
-			t := s.waiting.take()
-			group := s.owner.node.Group(t.key)
-			s.fired[group] = append(s.fired[group], t)
+	for {
+		more := s.fireSome(now)
+		if !more {
+			return
 		}
-		more = s.waiting.next() <= now
-		s.mu.Unlock()
 	}
+}
+
+// fireSome fires as many timers as it may under the lock, and reports whether more are due.
+func (s *Schedule) fireSome(now uint64) (more bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for n := 0; n < lockedSteps && s.waiting.next() <= now; n++ {
+		t := s.waiting.take()
+		group := s.owner.node.Group(t.key)
+		s.fired[group] = append(s.fired[group], t)
+	}
+	return s.waiting.next() <= now
 }
 
 // due returns up to limit timers that have fired. The groups take turns, and each gives its
@@ -215,10 +255,12 @@ func (s *Schedule) due(limit int) (due []*timer) {
 	defer s.mu.Unlock()
 	for len(s.fired) > 0 && len(due) < limit {
 		for group, timers := range s.fired {
-			if t := pop(&timers); s.hasFired(t) {
+			t := pop(&timers)
+			if s.hasFired(t) {
 				due = append(due, t)
 			}
-			if s.fired[group] = timers; len(timers) == 0 {
+			s.fired[group] = timers
+			if len(timers) == 0 {
 				delete(s.fired, group)
 			}
 			if len(due) == limit {
@@ -234,17 +276,19 @@ func (s *Schedule) settle(timers []*timer, now uint64, failed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range timers {
-		switch {
-		case !s.hasFired(t):
-		case failed || t.lsn != 0:
+		if !s.hasFired(t) {
+			continue
+		}
+		if failed || t.lsn != 0 {
 			// The delays differ, so that a damaged key does not fail the same batch again.
 			s.arm(t, now+retryAfter+rand.Uint64N(maxRetryAfter-retryAfter))
-		default: // the timer was outdated, or the clock has moved back
-			s.remove(t)
-			in := s.spans.all[s.spans.find([]byte(t.key), 0)]
-			in.lower(now + retryAfter)
-			s.spans.enqueue(in)
+			continue
 		}
+		// The timer was outdated, or the clock has moved back.
+		s.remove(t)
+		sp := s.spans.all[s.spans.find([]byte(t.key), 0)]
+		sp.lower(now + retryAfter)
+		s.spans.enqueue(sp)
 	}
 }
 
@@ -252,7 +296,8 @@ func (s *Schedule) settle(timers []*timer, now uint64, failed bool) {
 func (s *Schedule) next(primary bool) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.timerAlarm, s.spanAlarm = 0, s.spans.next()
+	s.timerAlarm = 0
+	s.spanAlarm = s.spans.next()
 	if !primary {
 		if s.spanAlarm == 0 || s.spanAlarm > never-followerDelay {
 			return s.spanAlarm

@@ -28,6 +28,7 @@ type span struct {
 	overdue bool
 }
 
+// lower records that a key of the span may expire at this time.
 func (s *span) lower(expires uint64) { s.earliest = min(s.earliest, expires) }
 
 // written counts a write that was stored at this time.
@@ -92,7 +93,8 @@ func (s *spans) next() uint64 {
 func (s *spans) begin(now uint64) *reading {
 	for s.waiting.next() <= now {
 		sp := s.waiting.take()
-		sp.overdue, s.overdue = true, append(s.overdue, sp)
+		sp.overdue = true
+		s.overdue = append(s.overdue, sp)
 	}
 	if len(s.overdue) == 0 {
 		return nil
@@ -102,7 +104,11 @@ func (s *spans) begin(now uint64) *reading {
 	if i := s.find([]byte(sp.from), 0); i+1 < len(s.all) {
 		r.to = s.all[i+1].from
 	}
-	s.reading, sp.earliest, sp.size, sp.spare = sp, never, 0, 0 // it collects the writes during the reading
+	s.reading = sp
+	// From now on, the span collects the writes during the reading.
+	sp.earliest = never
+	sp.size = 0
+	sp.spare = 0
 	return r
 }
 
@@ -129,11 +135,13 @@ func (s *spans) merge(i int) {
 	if i == 0 || i >= len(s.all) {
 		return
 	}
-	left, right := s.all[i-1], s.all[i]
+	left := s.all[i-1]
+	right := s.all[i]
 	if left.size+right.size > spanKeys || left.overdue || right.overdue {
 		return
 	}
-	left.size, left.spare = left.size+right.size, left.spare+right.spare
+	left.size += right.size
+	left.spare += right.spare
 	left.lower(right.earliest)
 	s.waiting.remove(right)
 	s.all = slices.Delete(s.all, i, i+1)

@@ -31,13 +31,17 @@ type conn struct {
 
 // duplicate returns another descriptor for a connection, or -1 if it has none.
 func duplicate(c net.Conn) int {
-	own := -1
-	if s, ok := c.(syscall.Conn); ok {
-		if raw, err := s.SyscallConn(); err == nil {
-			_ = raw.Control(func(fd uintptr) { own, _ = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) }) // -1 after an error
-		}
+	socket, ok := c.(syscall.Conn)
+	if !ok {
+		return -1
 	}
-	return own
+	raw, err := socket.SyscallConn()
+	if err != nil {
+		return -1
+	}
+	copied := -1 // also after an error of either call
+	_ = raw.Control(func(fd uintptr) { copied, _ = unix.FcntlInt(fd, unix.F_DUPFD_CLOEXEC, 0) })
+	return copied
 }
 
 // note records an event of epoll.
@@ -60,7 +64,8 @@ func (c *conn) wake() {
 // sleep waits for the next event, or returns an error if there is no time left for that.
 func (c *conn) sleep(deadline *time.Time) error {
 	c.mu.Lock()
-	until, closed := *deadline, c.closed
+	until := *deadline
+	closed := c.closed
 	c.mu.Unlock()
 	switch {
 	case closed:
@@ -76,11 +81,11 @@ func (c *conn) sleep(deadline *time.Time) error {
 // Go's scheduler, which is only useful for calls that may block.
 func (c *conn) transfer(call uintptr, b []byte) (int, error) {
 	for {
-		switch n, _, errno := unix.RawSyscall(call, uintptr(c.fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b))); errno {
-		case 0:
+		n, _, errno := unix.RawSyscall(call, uintptr(c.fd), uintptr(unsafe.Pointer(unsafe.SliceData(b))), uintptr(len(b)))
+		if errno == 0 {
 			return int(n), nil
-		case unix.EINTR:
-		default:
+		}
+		if errno != unix.EINTR {
 			return 0, errno
 		}
 	}
@@ -92,7 +97,8 @@ func (c *conn) Read(b []byte) (int, error) {
 		c.task.Load().Yield()
 	}
 	for len(b) > 0 {
-		if !c.readable.Swap(false) {
+		readable := c.readable.Swap(false)
+		if !readable {
 			if err := c.sleep(&c.readUntil); err != nil {
 				return 0, err
 			}
@@ -113,15 +119,20 @@ func (c *conn) Read(b []byte) (int, error) {
 	return 0, nil
 }
 
-func (c *conn) Write(b []byte) (sent int, err error) {
-	for sent < len(b) && err == nil {
-		var n int
-		if n, err = c.transfer(unix.SYS_WRITE, b[sent:]); errors.Is(err, unix.EAGAIN) {
+// Write sends all of b, and sleeps while the socket is full.
+func (c *conn) Write(b []byte) (int, error) {
+	sent := 0
+	for sent < len(b) {
+		n, err := c.transfer(unix.SYS_WRITE, b[sent:])
+		sent += n
+		if errors.Is(err, unix.EAGAIN) {
 			err = c.sleep(&c.writeUntil)
 		}
-		sent += n
+		if err != nil {
+			return sent, err
+		}
 	}
-	return sent, err
+	return sent, nil
 }
 
 // Close shuts the socket down. Its descriptor stays until the task has ended.

@@ -23,7 +23,7 @@ type Loops struct {
 func (ls *Loops) Start() error {
 	for range max(1, runtime.GOMAXPROCS(0)/2) {
 		l, err := newLoop()
-		if l == nil {
+		if l == nil { // without an error on a system that has no loops
 			return err
 		}
 		ls.loops = append(ls.loops, l)
@@ -36,8 +36,11 @@ func (ls *Loops) Start() error {
 // start runs a function as the task of the connection. Only that task may read and write. Any
 // goroutine may set deadlines or close the connection.
 func (ls *Loops) Take(conn net.Conn) (_ net.Conn, start func(func(*task.Task))) {
-	if ls.next++; len(ls.loops) > 0 {
-		if polled, start := ls.loops[ls.next%len(ls.loops)].take(conn); polled != nil {
+	ls.next++
+	if len(ls.loops) > 0 {
+		l := ls.loops[ls.next%len(ls.loops)]
+		polled, start := l.take(conn)
+		if polled != nil {
 			return polled, start
 		}
 	}

@@ -13,24 +13,33 @@ import (
 )
 
 // loop waits for sockets with epoll, and runs their tasks.
+//
+// Invariants:
+//   - conns has a connection from take until its task has ended. Its descriptor stays open that long,
+//     so an event never reaches another connection with the same number.
+//   - The loop blocks in epoll only while asleep is set. It sets that only if no task is ready.
 type loop struct {
 	tasks *task.Group
+	epoll int
 	// alarm is an eventfd that interrupts the wait.
-	epoll, alarm int
+	alarm int
 
 	mu    sync.Mutex
 	conns map[int32]*conn
 	// asleep is set while the loop must be woken for anything but a socket.
-	asleep, stopping bool
+	asleep   bool
+	stopping bool
 }
 
 func newLoop() (l *loop, err error) {
 	l = &loop{conns: map[int32]*conn{}}
 	l.tasks = task.NewGroup(l.wake)
-	if l.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC); err != nil {
+	l.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC)
+	if err != nil {
 		return nil, err
 	}
-	if l.alarm, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK); err != nil {
+	l.alarm, err = unix.Eventfd(0, unix.EFD_CLOEXEC|unix.EFD_NONBLOCK)
+	if err != nil {
 		return nil, errors.Join(err, unix.Close(l.epoll))
 	}
 	if err := l.watch(l.alarm, unix.EPOLLIN); err != nil {
@@ -53,7 +62,7 @@ func (l *loop) take(original net.Conn) (net.Conn, func(func(*task.Task))) {
 	c := &conn{fd: fd, local: original.LocalAddr(), remote: original.RemoteAddr()}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.watch(fd, unix.EPOLLIN|unix.EPOLLOUT|unix.EPOLLRDHUP) != nil {
+	if err := l.watch(fd, unix.EPOLLIN|unix.EPOLLOUT|unix.EPOLLRDHUP); err != nil {
 		_ = unix.Close(fd)
 		return nil, nil
 	}
@@ -97,42 +106,65 @@ func (l *loop) stop() {
 // run runs rounds until the loop is stopped and its last task has ended.
 func (l *loop) run() {
 	var (
-		events [256]unix.EpollEvent
-		round  task.Round
-		woken  []*conn
+		buffer  [256]unix.EpollEvent
+		round   task.Round
+		woken   []*conn
+		flushed bool
 	)
-	for flushed := false; ; flushed = l.tasks.Run(&round) {
-		n := 0
-		if flushed {
-			n, _ = unix.EpollWait(l.epoll, events[:], 0) // with valid arguments, it can only be interrupted
-			if _, ready := l.tasks.Len(); n <= 0 && ready == 0 {
-				runtime.Gosched() // the goroutine that commits may need this processor
-			}
+	for {
+		events, ended := l.poll(buffer[:], flushed)
+		if ended {
+			l.tasks.Close()
+			_ = unix.Close(l.alarm)
+			_ = unix.Close(l.epoll)
+			return
 		}
-		if n <= 0 {
-			timeout, ended := l.sleep()
-			if ended {
-				l.tasks.Close()
-				_, _ = unix.Close(l.alarm), unix.Close(l.epoll)
-				return
-			}
-			n, _ = unix.EpollWait(l.epoll, events[:], timeout)
-		}
-		l.mu.Lock()
-		l.asleep = false
-		for _, e := range events[:max(0, n)] {
-			if c := l.conns[e.Fd]; c != nil {
-				c.note(e.Events)
-				woken = append(woken, c)
-			}
-		}
-		l.mu.Unlock()
+		woken = l.note(events, woken[:0])
 		for _, c := range woken {
 			c.wake()
 		}
 		clear(woken)
-		woken = woken[:0]
+		flushed = l.tasks.Run(&round)
 	}
+}
+
+// poll returns the next events. It waits for them unless a task is ready. flushed says that the last
+// round has handed work to other goroutines.
+func (l *loop) poll(buffer []unix.EpollEvent, flushed bool) (events []unix.EpollEvent, ended bool) {
+	if flushed {
+		events = l.wait(buffer, 0)
+		if len(events) > 0 {
+			return events, false
+		}
+		if _, ready := l.tasks.Len(); ready == 0 {
+			runtime.Gosched() // the goroutine that commits may need this processor
+		}
+	}
+	timeout, ended := l.sleep()
+	if ended {
+		return nil, true
+	}
+	return l.wait(buffer, timeout), false
+}
+
+// wait asks epoll for events. The timeout is 0 for no wait, or -1 for no limit.
+func (l *loop) wait(buffer []unix.EpollEvent, timeout int) []unix.EpollEvent {
+	n, _ := unix.EpollWait(l.epoll, buffer, timeout) // with valid arguments, it can only be interrupted
+	return buffer[:max(0, n)]
+}
+
+// note records that the loop is awake, and passes events to their connections. It appends those to woken.
+func (l *loop) note(events []unix.EpollEvent, woken []*conn) []*conn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.asleep = false
+	for _, e := range events {
+		if c := l.conns[e.Fd]; c != nil {
+			c.note(e.Events)
+			woken = append(woken, c)
+		}
+	}
+	return woken
 }
 
 // sleep returns the timeout for epoll, and whether the loop has ended.
@@ -141,7 +173,8 @@ func (l *loop) sleep() (timeout int, ended bool) {
 	defer l.mu.Unlock()
 	live, ready := l.tasks.Len()
 	ended = l.stopping && live == 0
-	if l.asleep = ready == 0 && !ended; l.asleep {
+	l.asleep = ready == 0 && !ended
+	if l.asleep {
 		return -1, false
 	}
 	return 0, ended
