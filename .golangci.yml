@@ -90,7 +90,7 @@ linters:
         text: os\.(Exit|Getenv)
       # These tests sleep in a synctest bubble, where time.Sleep advances the
       # simulated clock.
-      - path: ^(replicated/(sim|copy|stop)|kvstore/internal/(history/history|resp/(login|backlog))|clusterkit/(internal/(raftnode/(log|votegate)|lease/session)|rereplication|(hook)?traps|clustertest/(clock|cluster|seed)|whileprimary|forward)|internal/(identity/identity|engine/(batch|inflight|copies/snapshot_leases|route))|loadtest/internal/(load/(run|open)|wire/wire))_test\.go$
+      - path: ^(replicated/(sim|copy|stop)|kvstore/internal/(history/history|resp/(login|backlog))|clusterkit/(internal/(raftnode/(log|votegate)|lease/session)|rereplication|(hook)?traps|clustertest/(clock|cluster|seed)|whileprimary|forward)|internal/(identity/identity|engine/(batch/batch|inflight/inflight|copies/snapshot_leases|route))|loadtest/internal/(load/(run|open)|wire/wire))_test\.go$
         linters: [forbidigo]
         text: time\.Sleep
       # If a fake server cannot send its response, the client under test fails

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/clock"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
@@ -31,7 +32,7 @@ type machine[S StateMachine] struct {
 	all     *machines[S]
 	queue   *queue
 	// clock continues the time of the last command.
-	clock engine.SteadyClock
+	clock clock.Steady
 	// changed is announced when the fields under mu may have changed.
 	changed engine.Changes
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/cmd/kvnode/internal/recovery"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/logdir"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
@@ -72,7 +72,7 @@ func (c *config) planRecovery(survivors []string, hasID bool) (recovery.Report, 
 	if err := kvstore.CheckDataDir(c.DataDir, true); err != nil {
 		return recovery.Report{}, err
 	}
-	logs, err := engine.LogEnds(filepath.Join(c.DataDir, "kv"))
+	logs, err := logdir.Ends(filepath.Join(c.DataDir, "kv"))
 	if err != nil {
 		return recovery.Report{}, usageError{fmt.Errorf("DATA_DIR: %w: recover another survivor, or restore a backup", err)}
 	}

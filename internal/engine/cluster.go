@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/proposals"
 )
 
 // Cluster is the part of the control plane that the engine uses. A
@@ -22,9 +23,7 @@ type Cluster interface {
 	HoldsLease() bool
 	CheckMajority() error
 
-	ProposeInSync(ctx context.Context, c clusterkit.InSyncChange) error
-	Transfer(ctx context.Context, t clusterkit.TransferRequest) error
-	RebuildReplica(ctx context.Context, req clusterkit.RebuildReplicaRequest) error
+	proposals.ControlPlane
 	AvoidSlowNodes(ctx context.Context, slow ...string) error
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/batch"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
@@ -29,7 +30,7 @@ const recordOverhead = 64
 type commitLog struct {
 	node    *Node
 	log     *wal.Log
-	batches *batches
+	batches *batch.Schedule
 	meter   slowdisk.Meter
 	// probes is the number of probes that are still to be written, if it is positive.
 	probes atomic.Int64
@@ -59,7 +60,7 @@ type logWrite struct {
 }
 
 func newCommitLog(n *Node, l *wal.Log) *commitLog {
-	return &commitLog{node: n, log: l, batches: newBatches(), wake: make(chan struct{}, 1), last: map[*Replica]uint64{}}
+	return &commitLog{node: n, log: l, batches: batch.NewSchedule(), wake: make(chan struct{}, 1), last: map[*Replica]uint64{}}
 }
 
 // enqueue queues writes in order. The caller holds the replica's lock and calls
@@ -81,8 +82,8 @@ func (c *commitLog) enqueue(r *Replica, writes []partition.Write) {
 // up. Otherwise they are sent when the group is written. The caller must not hold the lock
 // of a replica.
 func (c *commitLog) begin(clients int) {
-	c.batches.add(clients)
-	if clients > 0 && c.batches.early(time.Now()) {
+	c.batches.Add(clients)
+	if clients > 0 && c.batches.Early(time.Now()) {
 		return
 	}
 	c.mu.Lock()
@@ -92,7 +93,7 @@ func (c *commitLog) begin(clients int) {
 	c.mu.Unlock()
 	signal(c.wake)
 	if first {
-		c.node.peers.flush(c.batches.begin(time.Now()))
+		c.node.peers.flush(c.batches.Begin(time.Now()))
 	}
 }
 
@@ -127,7 +128,7 @@ func (c *commitLog) run(ctx context.Context) {
 		group, c.queue = c.queue, spare[:0]
 		c.begun = false
 		c.mu.Unlock()
-		c.node.peers.flush(c.batches.begin(time.Now()))
+		c.node.peers.flush(c.batches.Begin(time.Now()))
 		if !c.write(ctx, group) {
 			c.gap = true
 			return
@@ -165,7 +166,7 @@ func (c *commitLog) awake(ctx context.Context) bool {
 	case <-ctx.Done():
 		return false
 	case <-c.wake:
-	case <-c.batches.due.C:
+	case <-c.batches.Due():
 	}
 	c.mu.Lock()
 	c.idle = false // even if the wake-up was stale because its writes were in the last group

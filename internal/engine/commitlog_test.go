@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/engine/batch"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 )
@@ -94,12 +95,13 @@ func TestEntriesLeaveWithTheirGroup(t *testing.T) {
 		t.Error("the goroutine of the log is not woken")
 	}
 	<-c.wake
-	n.peers.flush(c.batches.begin(time.Now())) // the goroutine does this at the start of a group
+	n.peers.flush(c.batches.Begin(time.Now())) // the goroutine does this at the start of a group
 	want(2, 3)
 
 	// It is too early for the next batch, so the entries of a client wait.
 	c.idle = true
-	c.batches.next = time.Now().Add(time.Hour)
+	c.batches.Add(100)
+	c.batches.Begin(time.Now().Add(time.Hour))
 	send(4)
 	c.begin(1)
 	if len(c.wake) != 0 {
@@ -110,7 +112,7 @@ func TestEntriesLeaveWithTheirGroup(t *testing.T) {
 	if len(c.wake) != 1 {
 		t.Error("the log does not write the entries of another node at once")
 	}
-	c.batches.next = time.Time{}
-	n.peers.flush(c.batches.begin(time.Now()))
+	c.batches = batch.NewSchedule()
+	n.peers.flush(c.batches.Begin(time.Now()))
 	want(4)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
+	"github.com/skshohagmiah/clusterkit/internal/engine/diskspace"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
@@ -43,7 +44,7 @@ func (n *Node) ChargeCopy(bytes int) time.Duration {
 func newCopies(n *Node, limits func(*clusterkit.Map) migration.Settings) *copies.Manager {
 	return copies.New(n.ctx, copies.Options{
 		Node: copyNode{n}, Storage: n.storage, Self: n.self, Client: n.client,
-		Limits: limits, ReserveBytes: copyReserve, Logger: n.log,
+		Limits: limits, ReserveBytes: diskspace.CopyReserve, Logger: n.log,
 	})
 }
 
@@ -53,10 +54,10 @@ type copyNode struct{ node *Node }
 func (c copyNode) Map() *clusterkit.Map      { return c.node.cluster.Map() }
 func (c copyNode) Changed() <-chan struct{}  { return c.node.Changed() }
 func (c copyNode) Fail(err error)            { c.node.Fail(err) }
-func (c copyNode) DiskFull(node string) bool { return c.node.space.rooms()[node] > ForData }
-func (c copyNode) RefusesEntries() bool      { return c.node.room() >= ForDeletions }
+func (c copyNode) DiskFull(node string) bool { return c.node.space.RoomOf(node) > ForData }
+func (c copyNode) RefusesEntries() bool      { return c.node.space.Room() >= ForDeletions }
 func (c copyNode) DiskSlow() bool            { return c.node.DiskSlow() }
-func (c copyNode) CanDelete() bool           { return c.node.room() < noRoom }
+func (c copyNode) CanDelete() bool           { return c.node.space.Room() < diskspace.NoRoom }
 
 func (c copyNode) Replica(id uint32) copies.Replica {
 	if r := c.node.Replica(id); r != nil {

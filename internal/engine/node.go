@@ -19,9 +19,15 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/engine/clock"
+	"github.com/skshohagmiah/clusterkit/internal/engine/compare"
 	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
+	"github.com/skshohagmiah/clusterkit/internal/engine/diskspace"
+	"github.com/skshohagmiah/clusterkit/internal/engine/inflight"
+	"github.com/skshohagmiah/clusterkit/internal/engine/logdir"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/proposals"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
@@ -62,6 +68,12 @@ type Options struct {
 	LogFS durable.FS
 }
 
+// Clock is the cluster's clock on one node.
+type Clock = clock.Clock
+
+// NewClock returns a clock for [Options], which is not set yet.
+func NewClock() *Clock { return clock.New() }
+
 // unknownIncarnation is the assignment of data whose log is missing. It differs
 // from every real assignment, so an in-sync copy is assigned again.
 const unknownIncarnation = math.MaxUint64
@@ -72,6 +84,7 @@ type Node struct {
 	log     *slog.Logger
 	config  partition.Config
 	self    replication.Peer
+	dir     string
 	started time.Time
 	// client makes all calls to other nodes.
 	client *peer.Client
@@ -79,14 +92,14 @@ type Node struct {
 	mayLead    func(partition uint32, node string) bool
 	storage    Storage
 	clock      *Clock
-	timekeeper *timekeeper
+	timekeeper *clock.Keeper
 	commitLog  *commitLog
 	metrics    *metrics
 	peers      *peers
-	proposals  *proposals
+	proposals  *proposals.Queue
 	copies     *copies.Manager
 	// comparisons compares the copies of learners with the copies of this node.
-	comparisons *comparisons
+	comparisons *compare.Comparer
 	receiver    *replication.Receiver
 
 	mu       sync.RWMutex
@@ -103,8 +116,8 @@ type Node struct {
 
 	// changed is announced when a role or the map changes.
 	changed  Changes
-	inflight inflight
-	space    space
+	inflight inflight.Writes
+	space    *diskspace.Watch
 	disks    *slowdisk.Watch
 	// markedSlow is set while the replicas know of a slow node. Only the reconcile goroutine
 	// uses it.
@@ -152,6 +165,7 @@ func Open(opts Options) (*Node, error) {
 		cluster:  opts.Cluster,
 		log:      opts.Logger,
 		self:     replication.Peer{Node: self.ID, Store: self.Store},
+		dir:      opts.Dir,
 		started:  time.Now(),
 		mayLead:  opts.MayLead,
 		storage:  opts.Storage,
@@ -159,7 +173,6 @@ func Open(opts Options) (*Node, error) {
 		replicas: map[uint32]*Replica{},
 		released: map[uint32]uint64{},
 		damaged:  damagedCopies{lost: map[uint32]partition.State{}, kept: map[uint32]bool{}},
-		space:    space{self: self.ID, dir: opts.Dir, reported: map[string]time.Time{}},
 		dropped:  make(chan struct{}, 1),
 		failed:   make(chan struct{}),
 		ctx:      ctx,
@@ -168,35 +181,53 @@ func Open(opts Options) (*Node, error) {
 	n.config = partition.DefaultConfig(n.self.Node, n.self.Store)
 	n.client = peer.NewClient(opts.Dial, n.clusterUUID)
 	n.metrics = newMetrics()
+	n.space = newSpaceWatch(n)
 	n.peers = newPeers(n)
-	n.proposals = newProposals(n)
-	n.comparisons = newComparisons(ctx, n)
+	n.proposals = proposals.NewQueue(n.cluster, n.self.Node, n.log)
+	n.comparisons = newComparisons(n)
 	n.copies = newCopies(n, opts.Migration)
 	n.receiver = replication.NewReceiver(n.clusterUUID, n.self, n.deliver, n.metrics.reject, n.log)
 	if err := n.recover(opts); err != nil {
 		cancel()
 		return nil, err
 	}
-	n.disks = slowdisk.NewWatch(&n.commitLog.meter, diskPeers{n})
+	n.disks = slowdisk.NewWatch(&n.commitLog.meter, n.diskNodes())
 	if err := n.metrics.register(n, opts.Registerer); err != nil {
 		cancel()
 		return nil, errors.Join(err, n.commitLog.log.Close())
 	}
 	n.timekeeper = newTimekeeper(n, opts)
-	n.wg.Go(func() { n.timekeeper.run(ctx) })
+	n.AddWarnings(n.timekeeper.Warnings)
+	n.wg.Go(func() { n.timekeeper.Run(ctx) })
 	n.wg.Go(func() { n.commitLog.run(ctx) })
-	n.AddWarnings(n.spaceWarnings)
+	n.AddWarnings(n.space.Warnings)
 	n.AddWarnings(n.damageWarnings)
 	n.AddWarnings(n.SlowWarnings)
-	n.wg.Go(func() { n.watchSpace(ctx) })
+	n.wg.Go(func() { n.space.Run(ctx) })
 	n.wg.Go(func() { n.disks.Run(ctx) })
 	n.wg.Go(func() { n.stepAside(ctx) })
-	for range proposalWorkers {
-		n.wg.Go(func() { n.proposals.run(ctx) })
+	for range proposals.Workers {
+		n.wg.Go(func() { n.proposals.Run(ctx) })
 	}
 	n.wg.Go(func() { n.reconcile(ctx) })
 	n.wg.Go(func() { n.standDown(ctx) })
 	return n, nil
+}
+
+// newTimekeeper returns the keeper of the clock for a node that has recovered its replicas.
+func newTimekeeper(n *Node, opts Options) *clock.Keeper {
+	return clock.NewKeeper(clock.KeeperOptions{
+		Clock:      n.clock,
+		Self:       n.self.Node,
+		Dir:        opts.Dir,
+		TracksDay:  opts.ClockTracksDay,
+		HasData:    len(n.allReplicas()) > 0,
+		Cluster:    n.clusterUUID,
+		MinAnswers: clockAnswers,
+		OnSet:      n.changed.Announce, // the replicas may serve now
+		Client:     n.client,
+		Logger:     n.log,
+	})
 }
 
 // recover opens the log and creates the replicas from it and the storage.
@@ -204,9 +235,17 @@ func (n *Node) recover(opts Options) error {
 	if err := os.MkdirAll(opts.Dir, 0o750); err != nil {
 		return fmt.Errorf("data directory: %w", err)
 	}
-	log, rec, err := n.openLog(opts)
+	log, rec, err := logdir.Open(opts.Dir, logdir.Options{
+		MustExist:   opts.Cluster.Returning(),
+		RetainBytes: opts.LogRetainBytes,
+		FS:          opts.LogFS,
+		Logger:      n.log,
+	})
 	if err != nil {
 		return err
+	}
+	if rec.Loss != "" {
+		n.AddWarnings(func() []string { return []string{logdir.LostEndWarning} })
 	}
 	n.commitLog = newCommitLog(n, log)
 	if err := n.recoverReplicas(rec); err != nil {
@@ -397,6 +436,9 @@ func (n *Node) clusterUUID() string {
 	return ""
 }
 
+// TimeOfDay returns [clock.Clock.TimeOfDay] of the node's clock.
+func (n *Node) TimeOfDay() time.Time { return n.clock.TimeOfDay() }
+
 // Changed returns a channel that is closed when a role or the map changes. To
 // miss no change, call it before reading the state that may change.
 func (n *Node) Changed() <-chan struct{} { return n.changed.Next() }
@@ -466,7 +508,7 @@ func (n *Node) endGoroutines() {
 	n.receiver.Close()
 	n.peers.close()
 	n.copies.Close()
-	n.comparisons.close()
+	n.comparisons.Close()
 	n.client.Close()
 }
 
@@ -481,10 +523,10 @@ const Path = "/internal/"
 func (n *Node) Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("POST "+replication.Path, n.receiver)
-	mux.Handle(roomCall.Pattern(), peer.SameCluster(n.clusterUUID, roomCall.Serve(n.serveRoom)))
-	mux.Handle(diskCall.Pattern(), peer.SameCluster(n.clusterUUID, diskCall.Serve(n.serveDisk)))
+	mux.Handle("POST "+RoomPath, peer.SameCluster(n.clusterUUID, n.space.Handler()))
+	mux.Handle("POST "+slowdisk.Path, peer.SameCluster(n.clusterUUID, n.diskNodes().Handler(n.disks)))
 	mux.Handle(SnapshotPath, n.copies)
-	mux.Handle("POST "+CopiesPath, peer.SameCluster(n.clusterUUID, n.copiesHandler()))
-	mux.Handle(clockCall.Pattern(), clockCall.Serve(n.timekeeper.serve))
+	mux.Handle("POST "+CopiesPath, peer.SameCluster(n.clusterUUID, n.comparisons.Handler()))
+	mux.Handle("GET "+clock.Path, n.timekeeper.Handler())
 	return mux
 }

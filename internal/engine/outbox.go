@@ -14,7 +14,7 @@ import (
 //
 // New entries are sent to the peers when the log begins to write them, so that
 // all disks work at the same time. With many clients, both happen in batches, see
-// [batches]. The goroutine that flushes the Outbox sends the frames itself, as far
+// [batch.Schedule]. The goroutine that flushes the Outbox sends the frames itself, as far
 // as that does not block.
 type Outbox struct {
 	// wrote is set when there is something for the log, and said when there is
@@ -65,14 +65,14 @@ func (o *Outbox) gather(out *partition.Output, role partition.Role) {
 // take it.
 func (n *Node) Flush(o *Outbox) {
 	if o.committed {
-		n.commitLog.batches.committed(time.Now())
+		n.commitLog.batches.Committed(time.Now())
 	}
 	if o.wrote {
 		n.commitLog.begin(o.clients)
 	}
 	if o.said || o.received {
 		// This does not begin a batch, because the log is not woken to write it.
-		n.peers.flush(o.said && !n.commitLog.batches.early(time.Now()))
+		n.peers.flush(o.said && !n.commitLog.batches.Early(time.Now()))
 	}
 	*o = Outbox{}
 }

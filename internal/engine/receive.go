@@ -45,7 +45,7 @@ func (n *Node) take(o *Outbox, e replication.Envelope) error {
 		var own Outbox
 		var hurry bool
 		r.during(&own, func(sm *partition.Replica) {
-			sm.SetFull(n.space.rooms().refuses(m, &m.Partitions[e.Partition], n.self.Node))
+			sm.SetFull(n.space.Refuses(m, &m.Partitions[e.Partition]))
 			if e.Message.Epoch < sm.Promise() {
 				n.metrics.stale.Inc()
 			}

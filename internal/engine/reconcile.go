@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/logdir"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
@@ -78,14 +79,14 @@ func (n *Node) tick() {
 // follow applies a map to the replicas. It creates replicas that are new on
 // this node and releases those that are no longer assigned to it.
 func (n *Node) follow(m *clusterkit.Map) {
-	n.inflight.follow(m)
+	n.inflight.Follow(m)
 	n.copies.Follow(m)
 	if !n.present(m) {
 		return
 	}
-	n.commitLog.log.SetReplicated(n.isReplicated(m)) // before a replica commits alone
+	n.commitLog.log.SetReplicated(logdir.IsReplicated(m, n.self.Node, n.self.Store)) // before a replica commits alone
 	n.peers.follow(m)
-	n.timekeeper.follow(m)
+	n.timekeeper.Follow(m)
 	for i := range m.Partitions {
 		if err := n.followPartition(m, &m.Partitions[i]); err != nil {
 			n.Fail(err)

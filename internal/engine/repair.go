@@ -102,7 +102,7 @@ func (n *Node) repairCopy(m *clusterkit.Map, p *clusterkit.Partition, cause erro
 		n.handOverPartition(id, partition.Member(others[0]))
 		return
 	}
-	n.proposals.rebuildReplica(clusterkit.RebuildReplicaRequest{Partition: p.Index, Epoch: p.Epoch, Member: self})
+	n.proposals.RebuildReplica(clusterkit.RebuildReplicaRequest{Partition: p.Index, Epoch: p.Epoch, Member: self})
 }
 
 // incarnation returns the assignment that the local data belong to. ok is false

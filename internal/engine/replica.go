@@ -89,7 +89,7 @@ func (r *Replica) State() State { return r.state }
 // Serving returns the epoch in which this replica serves as the primary, or 0.
 // No replica serves before the node's [Clock] is set.
 func (r *Replica) Serving() uint64 {
-	if !r.node.clock.now.isSet() {
+	if !r.node.clock.IsSet() {
 		return 0
 	}
 	return r.serving.Load()
@@ -261,16 +261,16 @@ func (r *Replica) carryOut(o *Outbox, out partition.Output) {
 		}
 	}
 	if out.InSync != nil {
-		n.proposals.inSync(r.id, *out.InSync)
+		n.proposals.InSync(r.id, *out.InSync)
 	}
 	if out.Transfer != nil {
-		n.proposals.transfer(r.id, *out.Transfer)
+		n.proposals.Transfer(r.id, *out.Transfer)
 	}
 	for _, v := range out.Verify {
-		n.comparisons.begin(r, v)
+		n.comparisons.Begin(comparedReplica{r}, v)
 	}
 	for _, m := range out.Refused {
-		n.comparisons.refuse(r.id, m)
+		n.comparisons.Refuse(r.id, m)
 	}
 	if out.Snapshot != nil {
 		n.copies.Want(r.id, copyReplica{r}, *out.Snapshot)
@@ -300,7 +300,7 @@ func (r *Replica) reportLost() {
 		}
 		r.node.log.Log(r.node.ctx, level, "the disk lacks acknowledged writes; they are copied from the other replicas", "partition", r.id, "log_ends_at", r.sm.Last().LSN)
 	}
-	r.node.proposals.rebuildReplica(clusterkit.RebuildReplicaRequest{Partition: int(r.id), Epoch: view.Epoch, Member: clusterkit.Member(self)})
+	r.node.proposals.RebuildReplica(clusterkit.RebuildReplicaRequest{Partition: int(r.id), Epoch: view.Epoch, Member: clusterkit.Member(self)})
 }
 
 // markCorrupt marks the stored copy as damaged, so that it is replaced. The copy

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/inflight"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
@@ -14,6 +15,8 @@ const (
 	// RouteTimeout is how long a request waits for a primary that serves. After
 	// that it is refused, and nothing has been executed.
 	RouteTimeout = 3 * time.Second
+	// DeposedGrace is how long a forwarded write waits after the next epoch has begun.
+	DeposedGrace = inflight.DeposedGrace
 	// A request also retries when no change was announced. The delay is short
 	// after a change, because the new primary may not have seen that change
 	// yet, and doubles from there.
@@ -170,7 +173,7 @@ func (r *Route) Again(err error) bool {
 // because a deposed primary may never answer. The caller calls done when it has
 // the answer. The error is [peer.NotExecuted] if the epoch has ended already.
 func (n *Node) Forwarding(ctx context.Context, p *clusterkit.Partition) (_ context.Context, done func(), err error) {
-	ctx, done = n.inflight.begin(ctx, p.Index, p.Epoch)
+	ctx, done = n.inflight.Begin(ctx, p.Index, p.Epoch)
 	if n.cluster.Map().Partitions[p.Index].Epoch != p.Epoch {
 		done()
 		return nil, nil, &peer.NotExecuted{Cause: ErrNotServing}

@@ -3,8 +3,6 @@ package engine
 import (
 	"context"
 	"fmt"
-	"net/http"
-	"net/url"
 	"slices"
 	"time"
 
@@ -12,12 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
-
-// diskPath is the HTTP path to which a node posts ?node=b&state=slow while it compares its
-// disk with the others. The answer is a [slowdisk.Reading].
-const diskPath = Path + "disk"
 
 const (
 	// yieldAgain is the pause after a failed transfer of the Raft leadership. The control plane
@@ -48,11 +41,12 @@ func (n *Node) markSlow(m *clusterkit.Map, slow []string) {
 		return
 	}
 	n.markedSlow = len(slow) > 0
-	rooms := n.space.rooms()
 	var o Outbox
 	for _, r := range n.allReplicas() {
 		nodes := slow
-		if slices.ContainsFunc(m.Partitions[r.id].Members, func(c clusterkit.Member) bool { return rooms[c.Node] > ForData && !slices.Contains(slow, c.Node) }) {
+		if slices.ContainsFunc(m.Partitions[r.id].Members, func(c clusterkit.Member) bool {
+			return n.space.RoomOf(c.Node) > ForData && !slices.Contains(slow, c.Node)
+		}) {
 			nodes = nil
 		}
 		r.during(&o, func(sm *partition.Replica) { sm.SetSlow(nodes) })
@@ -143,57 +137,15 @@ func (n *Node) slowWarning(v slowdisk.Verdict) string {
 		effect = "Writes wait for it until all nodes are upgraded"
 	}
 	return fmt.Sprintf("the disk of %s is slow: a write took %v, and %v on other nodes. %s: check the disk of %s, or drain the node",
-		n.self.Node, v.Latency.Round(time.Millisecond), v.Peers.Round(10*time.Microsecond), effect, n.space.dir)
+		n.self.Node, v.Latency.Round(time.Millisecond), v.Peers.Round(10*time.Microsecond), effect, n.dir)
 }
 
-// diskPeers implements [slowdisk.Cluster].
-type diskPeers struct{ node *Node }
-
-func (d diskPeers) Probe(writes int) { d.node.commitLog.probe(writes) }
-
-func (d diskPeers) Peers() (ids []string) {
-	if m := d.node.cluster.Map(); m != nil {
-		for _, other := range m.Nodes {
-			if other.Alive && other.ID != d.node.self.Node {
-				ids = append(ids, other.ID)
-			}
-		}
+// diskNodes connects the watch of the disk to the log and to the other nodes.
+func (n *Node) diskNodes() slowdisk.Nodes {
+	return slowdisk.Nodes{
+		Self:     n.self.Node,
+		Map:      n.cluster.Map,
+		Client:   n.client,
+		ProbeLog: n.commitLog.probe,
 	}
-	return ids
-}
-
-func (d diskPeers) Ask(ctx context.Context, node string, own slowdisk.State) (slowdisk.Reading, error) {
-	addr := d.node.peers.address(node)()
-	return diskCall.Call(ctx, d.node.client, addr, diskReport{node: d.node.self.Node, state: own})
-}
-
-// diskReport tells another node what a node thinks of its own disk.
-type diskReport struct {
-	node  string
-	state slowdisk.State
-}
-
-var diskCall = peer.Endpoint[diskReport, slowdisk.Reading]{
-	Method: http.MethodPost,
-	Path:   diskPath,
-	URL: func(report diskReport) string {
-		return diskPath + "?" + url.Values{"node": {report.node}, "state": {string(report.state)}}.Encode()
-	},
-	ParseURL: func(req *http.Request) (diskReport, error) {
-		query := req.URL.Query()
-		return diskReport{node: query.Get("node"), state: slowdisk.State(query.Get("state"))}, nil
-	},
-	Answer:      peer.JSON[slowdisk.Reading](),
-	ContentType: "application/json",
-	Lane:        peer.Control,
-}
-
-// serveDisk answers [diskPeers.Ask]. This node must have a map.
-func (n *Node) serveDisk(_ context.Context, report diskReport) (slowdisk.Reading, error) {
-	fromOtherNode := n.cluster.Map().Node(report.node) != nil && report.node != n.self.Node
-	knownState := report.state == slowdisk.Fast || report.state == slowdisk.Suspect || report.state == slowdisk.Slow
-	if !fromOtherNode || !knownState {
-		return slowdisk.Reading{}, peer.Refuse(http.StatusBadRequest, "node is not another node of the cluster, or state is not fast, suspect or slow")
-	}
-	return n.disks.Answer(report.node, report.state), nil
 }

@@ -18,7 +18,7 @@ func (n *Node) Blocked(id uint32) (reason string) {
 		return err.Error()
 	}
 	r.do(func(sm *partition.Replica) { reason = sm.Blocked() })
-	if reason == "" && !n.clock.now.isSet() {
+	if reason == "" && !n.clock.IsSet() {
 		return waitsForTime
 	}
 	return reason
@@ -34,7 +34,7 @@ func (r *Replica) obstacle() string {
 	switch {
 	case reason != "":
 		return reason
-	case !r.node.clock.now.isSet():
+	case !r.node.clock.IsSet():
 		return waitsForTime
 	case r.node.storage.Busy():
 		return "its storage has not caught up with its log"

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/compare"
 	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
@@ -95,5 +96,5 @@ var (
 	// ErrFailed means that a write has failed. The node has to stop.
 	ErrFailed = copies.ErrFailed
 	// ErrForgotten is returned by [State].DigestAt.
-	ErrForgotten = errors.New("the digest at this position is no longer known")
+	ErrForgotten = compare.ErrForgotten
 )

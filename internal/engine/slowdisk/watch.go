@@ -52,13 +52,13 @@ type Watch struct {
 	// alerted is when a write was last slow. asked is when another node last asked, and tried
 	// when a suspect one did.
 	alerted, asked, tried time.Time
-	peers                 map[string]*peer
+	peers                 map[string]*remote
 	// reports has the time at which each node last said that it is slow.
 	reports map[string]time.Time
 }
 
-// peer is the state of the questions to another node.
-type peer struct {
+// remote is the state of the questions to another node.
+type remote struct {
 	reading         Reading
 	asked, answered time.Time
 	// told is the state in the last question. inFlight is set until that has ended.
@@ -68,7 +68,7 @@ type peer struct {
 
 // NewWatch returns a watch of the disk that the meter times.
 func NewWatch(meter *Meter, cluster Cluster) *Watch {
-	return &Watch{meter: meter, cluster: cluster, peers: map[string]*peer{}, reports: map[string]time.Time{}}
+	return &Watch{meter: meter, cluster: cluster, peers: map[string]*remote{}, reports: map[string]time.Time{}}
 }
 
 // Run watches the disk until the context ends. It never waits for the disk.
@@ -108,7 +108,7 @@ func (w *Watch) step(late time.Duration, nodes []string) (probes int, ask []stri
 	if used > 0 && s.Latency >= floor {
 		w.alerted = now
 	}
-	maps.DeleteFunc(w.peers, func(node string, _ *peer) bool { return !slices.Contains(nodes, node) })
+	maps.DeleteFunc(w.peers, func(node string, _ *remote) bool { return !slices.Contains(nodes, node) })
 	maps.DeleteFunc(w.reports, func(_ string, at time.Time) bool { return now.Sub(at) > reportLasts })
 	_, disk := w.reading()
 	w.verdict = w.judge.Observe(disk, w.answers(now))
@@ -147,7 +147,7 @@ func (w *Watch) due(now time.Time, nodes []string, own State, alert bool) (ask [
 	for _, node := range nodes {
 		p := w.peers[node]
 		if p == nil {
-			p = &peer{told: Fast}
+			p = &remote{told: Fast}
 			w.peers[node] = p
 		}
 		wasIdle := p.answered.After(now.Add(-askEvery)) && p.reading == Reading{}

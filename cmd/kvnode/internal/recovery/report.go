@@ -8,7 +8,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/logdir"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
@@ -16,7 +16,7 @@ import (
 type Report struct {
 	*clusterkit.Recovery
 	// Logs has the end of the node's log, by partition.
-	Logs map[uint32]engine.LogEnd
+	Logs map[uint32]logdir.End
 	// Intents are those on the node's copies. IntentsErr says why they could not be read.
 	Intents    []kvstore.Intent
 	IntentsErr error

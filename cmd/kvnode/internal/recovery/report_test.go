@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/logdir"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
@@ -20,7 +20,7 @@ func TestReportTrustsTheLogOverTheMap(t *testing.T) {
 				{ID: "elsewhere", Epoch: 3, Loss: clusterkit.LossTotal},
 			},
 		},
-		Logs: map[uint32]engine.LogEnd{0: {Last: partition.Position{Epoch: 5, LSN: 42}, Promise: 5}},
+		Logs: map[uint32]logdir.End{0: {Last: partition.Position{Epoch: 5, LSN: 42}, Promise: 5}},
 	}
 	got := strings.Join(strings.Fields(r.String()), " ")
 	for _, want := range []string{

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/logdir"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
@@ -19,7 +19,7 @@ func TestReportListsOnlyTransactionsWhoseDecisionIsLost(t *testing.T) {
 		bothBehind = clusterkit.RecoveredPartition{Nodes: []string{"a", "b"}, Loss: clusterkit.LossLikely}
 		gone       = clusterkit.RecoveredPartition{Loss: clusterkit.LossTotal}
 	)
-	written := engine.LogEnd{Last: partition.Position{Epoch: 1, LSN: 1}}
+	written := logdir.End{Last: partition.Position{Epoch: 1, LSN: 1}}
 	for name, tc := range map[string]struct {
 		keys, home      clusterkit.RecoveredPartition
 		decided, listed bool
@@ -38,7 +38,7 @@ func TestReportListsOnlyTransactionsWhoseDecisionIsLost(t *testing.T) {
 		tc.keys.ID, tc.home.ID = "partition-0", "partition-1"
 		got := Report{
 			Recovery: &clusterkit.Recovery{NodeID: "a", Survivors: []string{"a", "b"}, Partitions: []clusterkit.RecoveredPartition{tc.keys, tc.home}},
-			Logs:     map[uint32]engine.LogEnd{0: written, 1: written},
+			Logs:     map[uint32]logdir.End{0: written, 1: written},
 			Intents:  []kvstore.Intent{{Transaction: "1.2.3", Home: 1, Keys: []string{"ann\x1b[2J\n\u202e\xff"}, Decided: tc.decided}},
 		}.String()
 		if strings.Contains(got, `partition-0  "ann\x1b[2J\n\u202e\xff"`) != tc.listed || strings.Contains(got, "half applied") != tc.listed {

@@ -1,4 +1,4 @@
-package engine
+package clock
 
 import (
 	"encoding/json"
@@ -9,9 +9,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/clocksync"
 )
 
-// clockFile is the path of the file with a node's [clocksync.Record]. A node also works
+// recordFile is the path of the file with a node's [clocksync.Record]. A node also works
 // without the file, or with an earlier version of it.
-type clockFile string
+type recordFile string
 
 type checkedRecord struct {
 	Record json.RawMessage `json:"record"`
@@ -19,7 +19,7 @@ type checkedRecord struct {
 }
 
 // read returns the record. It is empty if the file does not exist.
-func (f clockFile) read() (r clocksync.Record, err error) {
+func (f recordFile) read() (r clocksync.Record, err error) {
 	data, err := os.ReadFile(string(f))
 	if errors.Is(err, os.ErrNotExist) {
 		return r, nil
@@ -35,7 +35,7 @@ func (f clockFile) read() (r clocksync.Record, err error) {
 }
 
 // write replaces the record atomically.
-func (f clockFile) write(r clocksync.Record) error {
+func (f recordFile) write(r clocksync.Record) error {
 	record, err := json.Marshal(r)
 	if err != nil {
 		return err

@@ -1,4 +1,4 @@
-package engine
+package batch
 
 import (
 	"testing"
@@ -7,14 +7,14 @@ import (
 )
 
 // client appends an entry, and begins a batch if that is possible at once.
-func (b *batches) client() (began bool) {
-	b.add(1)
-	return b.begin(time.Now())
+func (b *Schedule) client() (began bool) {
+	b.Add(1)
+	return b.Begin(time.Now())
 }
 
 func TestFewClientsNeverWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBatches()
+		b := NewSchedule()
 		for range 100 {
 			for range busyClients - 1 {
 				if !b.client() {
@@ -22,7 +22,7 @@ func TestFewClientsNeverWait(t *testing.T) {
 				}
 			}
 			time.Sleep(time.Millisecond)
-			b.committed(time.Now())
+			b.Committed(time.Now())
 		}
 	})
 }
@@ -30,14 +30,14 @@ func TestFewClientsNeverWait(t *testing.T) {
 func TestManyClientsShareBatches(t *testing.T) {
 	const commit = 800 * time.Microsecond
 	synctest.Test(t, func(t *testing.T) {
-		b := newBatches()
+		b := NewSchedule()
 		for range busyClients {
 			b.client()
 		}
 		for range 3 {
 			began := time.Now()
 			time.Sleep(commit)
-			b.committed(time.Now())
+			b.Committed(time.Now())
 			for range 2 * busyClients {
 				if b.client() {
 					t.Fatal("a batch begins before the clients of the last one can return")
@@ -47,7 +47,7 @@ func TestManyClientsShareBatches(t *testing.T) {
 			if took := time.Since(began); took != 2*commit {
 				t.Errorf("the next batch begins after %v, want %v", took, 2*commit)
 			}
-			if !b.begin(time.Now()) {
+			if !b.Begin(time.Now()) {
 				t.Fatal("no batch begins when it is due")
 			}
 		}
@@ -56,7 +56,7 @@ func TestManyClientsShareBatches(t *testing.T) {
 
 func TestBatchesGoOnWithoutCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBatches()
+		b := NewSchedule()
 		for range busyClients {
 			b.client()
 		}
@@ -69,12 +69,12 @@ func TestBatchesGoOnWithoutCommits(t *testing.T) {
 			if took := time.Since(began); took != maxBatchDelay {
 				t.Errorf("the next batch begins after %v, want %v", took, maxBatchDelay)
 			}
-			if !b.begin(time.Now()) {
+			if !b.Begin(time.Now()) {
 				t.Fatal("no batch begins when it is due")
 			}
 		}
 		time.Sleep(2 * maxBatchDelay)
-		b.committed(time.Now())
+		b.Committed(time.Now())
 		if !b.client() {
 			t.Error("the first entry after a slow commit waits")
 		}

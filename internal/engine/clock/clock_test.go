@@ -1,4 +1,4 @@
-package engine
+package clock
 
 import (
 	"bytes"
@@ -12,16 +12,16 @@ import (
 
 func TestEntriesMoveTheClockOnlyALittle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := NewClock()
-		r := &Replica{node: &Node{clock: c}}
-		r.serving.Store(7)
-		if c.Observe(500); c.Now() != 0 || r.Serving() != 0 {
-			t.Errorf("before the clock is set, it shows %d, and a replica serves epoch %d", c.Now(), r.Serving())
+		c := New()
+		c.Observe(500)
+		if c.Now() != 0 || c.IsSet() {
+			t.Errorf("before the clock is set, it shows %d", c.Now())
 		}
 		c.apply(clocksync.Decision{Time: 10 * clocksync.Second}, monotonic())
 		for _, step := range [][2]uint64{{9000, 10_000}, {10_020, 10_020}, {15_000, 10_020}} {
-			if c.Observe(step[0]); c.Now() != step[1] || r.Serving() != 7 {
-				t.Errorf("after an entry of %d: time %d, epoch %d", step[0], c.Now(), r.Serving())
+			c.Observe(step[0])
+			if c.Now() != step[1] || !c.IsSet() {
+				t.Errorf("after an entry of %d: time %d", step[0], c.Now())
 			}
 		}
 	})
@@ -29,10 +29,10 @@ func TestEntriesMoveTheClockOnlyALittle(t *testing.T) {
 
 func TestDamagedClockFileIsNotUsed(t *testing.T) {
 	name, want := filepath.Join(t.TempDir(), "clock"), clocksync.Record{Time: 1234}
-	if err := clockFile(name).write(want); err != nil {
+	if err := recordFile(name).write(want); err != nil {
 		t.Fatal(err)
 	}
-	if got, err := clockFile(name).read(); got != want || err != nil {
+	if got, err := recordFile(name).read(); got != want || err != nil {
 		t.Fatalf("read %v, %v", got, err)
 	}
 	data, err := os.ReadFile(name)
@@ -43,14 +43,14 @@ func TestDamagedClockFileIsNotUsed(t *testing.T) {
 		if err := os.WriteFile(name, damaged, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := clockFile(name).read(); got.Time != 0 || err == nil {
+		if got, err := recordFile(name).read(); got.Time != 0 || err == nil {
 			t.Errorf("%q: read %v, %v", damaged, got, err)
 		}
 	}
 }
 
 func BenchmarkClock(b *testing.B) {
-	c := NewClock()
+	c := New()
 	c.apply(clocksync.Decision{Time: clocksync.Second}, monotonic())
 	for b.Loop() {
 		c.Observe(c.Now())
@@ -59,7 +59,7 @@ func BenchmarkClock(b *testing.B) {
 
 func TestDayOffsetIgnoresSmallChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := NewClock()
+		c := New()
 		for _, step := range [][2]int64{{0, 0}, {20, 0}, {-20, 0}, {5000, 5000}, {5010, 5000}, {-60, -60}} {
 			const now = 100 * clocksync.Second
 			if c.apply(clocksync.Decision{Time: now, Day: now + clocksync.Micros(step[0])*clocksync.Millisecond}, monotonic()); c.DayOffset() != step[1] {

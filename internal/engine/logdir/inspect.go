@@ -1,4 +1,4 @@
-package engine
+package logdir
 
 import (
 	"fmt"
@@ -7,17 +7,17 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
 )
 
-// LogEnd is how far the log of a stopped node reaches in one partition.
-type LogEnd struct {
+// End is how far the log of a stopped node reaches in one partition.
+type End struct {
 	// Last is the position of the last entry, or zero if there never was one.
 	Last partition.Position
 	// Promise is the highest epoch that the replica has taken part in.
 	Promise uint64
 }
 
-// LogEnds reads the log of a stopped node, and changes nothing. dir is [Options.Dir]. It refuses a log
-// that has lost its end, because the other copies may be gone.
-func LogEnds(dir string) (map[uint32]LogEnd, error) {
+// Ends reads the log of a stopped node, and changes nothing. It refuses a log that
+// has lost its end, because the other copies may be gone.
+func Ends(dir string) (map[uint32]End, error) {
 	o := logOptions(dir)
 	o.MustExist = true
 	o.LastCopy = true
@@ -25,13 +25,13 @@ func LogEnds(dir string) (map[uint32]LogEnd, error) {
 	if err != nil {
 		return nil, err
 	}
-	ends := make(map[uint32]LogEnd)
+	ends := make(map[uint32]End)
 	for id, p := range found.Partitions {
 		state, err := partition.DecodeState(p.State)
 		if err != nil && len(p.State) > 0 {
 			return nil, fmt.Errorf("partition-%d: %w", id, err)
 		}
-		ends[id] = LogEnd{Last: p.Last, Promise: state.Promise}
+		ends[id] = End{Last: p.Last, Promise: state.Promise}
 	}
 	return ends, nil
 }

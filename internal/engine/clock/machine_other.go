@@ -1,6 +1,6 @@
 //go:build !linux
 
-package engine
+package clock
 
 import "github.com/skshohagmiah/clusterkit/internal/engine/clocksync"
 

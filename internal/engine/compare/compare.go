@@ -1,4 +1,9 @@
-package engine
+// Package compare finds copies of a partition that differ from the primary's, by their digests.
+//
+// A primary compares each learner before it joins the in-sync set (compare.go). On request, it
+// compares all in-sync copies (verify.go). "Comparing copies" in the engine's DESIGN.md explains
+// the rules.
+package compare
 
 import (
 	"bytes"
@@ -10,13 +15,14 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
-// CopiesPath is the HTTP path where a node answers questions of other nodes
+// Path is the HTTP path where a node answers questions of other nodes
 // about its copies.
-const CopiesPath = "/internal/copies/"
+const Path = "/internal/copies/"
 
 const (
 	// compareTimeout limits one comparison.
@@ -28,7 +34,7 @@ const (
 var (
 	digestCall = peer.Endpoint[digestRequest, digestAnswer]{
 		Method:      http.MethodPost,
-		Path:        CopiesPath + "digest",
+		Path:        Path + "digest",
 		Question:    peer.JSON[digestRequest](),
 		Answer:      peer.JSON[digestAnswer](),
 		ContentType: "application/json",
@@ -37,7 +43,7 @@ var (
 	}
 	refuteCall = peer.Endpoint[refutation, peer.None]{
 		Method:      http.MethodPost,
-		Path:        CopiesPath + "refute",
+		Path:        Path + "refute",
 		Question:    peer.JSON[refutation](),
 		EmptyStatus: http.StatusNoContent,
 		Lane:        peer.Long,
@@ -79,10 +85,10 @@ type refutation struct {
 	Why    string `json:"why"`
 }
 
-// comparisons compares the copies of learners with the copies of this node,
-// which is the primary of their partitions.
-type comparisons struct {
-	node  *Node
+// Comparer compares the copies of other nodes with the copies of this node,
+// which is the primary of their partitions. It also answers other primaries.
+type Comparer struct {
+	opts  Options
 	ctx   context.Context
 	slots chan struct{}
 	wg    sync.WaitGroup
@@ -97,19 +103,21 @@ type copyKey struct {
 	member    partition.Member
 }
 
-func newComparisons(ctx context.Context, n *Node) *comparisons {
-	return &comparisons{
-		node: n, ctx: ctx, slots: make(chan struct{}, maxComparisons),
+// New returns a comparer whose comparisons stop when the context ends.
+func New(ctx context.Context, opts Options) *Comparer {
+	return &Comparer{
+		opts:    opts,
+		ctx:     ctx,
+		slots:   make(chan struct{}, maxComparisons),
 		refuted: map[copyKey]refutation{},
 	}
 }
 
-func (c *comparisons) close() {
-	c.wg.Wait()
-}
+// Close waits for all comparisons. The context of [New] must have ended before.
+func (c *Comparer) Close() { c.wg.Wait() }
 
-// begin compares in a new goroutine. The caller holds the replica's lock.
-func (c *comparisons) begin(r *Replica, v partition.Verify) {
+// Begin compares in a new goroutine. The caller holds the replica's lock.
+func (c *Comparer) Begin(r Replica, v partition.Verify) {
 	c.wg.Go(func() {
 		select {
 		case c.slots <- struct{}{}:
@@ -122,46 +130,46 @@ func (c *comparisons) begin(r *Replica, v partition.Verify) {
 			return
 		}
 		if err != nil {
-			c.node.log.Warn("cannot compare a copy with the primary", "partition", r.id, "node", v.Member.Node, "lsn", v.At, "err", err)
+			c.opts.Logger.Warn("cannot compare a copy with the primary", "partition", r.ID(), "node", v.Member.Node, "lsn", v.At, "err", err)
 		}
-		c.node.metrics.compared.WithLabelValues(outcomes[verdict]).Inc()
-		r.do(func(sm *partition.Replica) { sm.Verified(v, verdict) })
+		c.opts.Node.Judged(verdict)
+		r.Do(func(sm *partition.Replica) { sm.Verified(v, verdict) })
 	})
 }
 
-func (c *comparisons) compare(r *Replica, v partition.Verify) (partition.Verdict, error) {
-	if err := c.node.storage.Damaged(r.id); err != nil {
+func (c *Comparer) compare(r Replica, v partition.Verify) (partition.Verdict, error) {
+	if err := c.opts.Storage.Damaged(r.ID()); err != nil {
 		// A damaged copy proves nothing against another one. The other one may
 		// have to take over.
-		c.node.log.Warn("a copy is accepted without comparison, because the copy of the primary is damaged", "partition", r.id, "node", v.Member.Node)
+		c.opts.Logger.Warn("a copy is accepted without comparison, because the copy of the primary is damaged", "partition", r.ID(), "node", v.Member.Node)
 		return partition.Equal, nil
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, compareTimeout)
 	defer cancel()
-	own, err := r.state.DigestAt(ctx, v.At)
+	own, err := r.DigestAt(ctx, v.At)
 	if err != nil {
 		return partition.Undecided, err
 	}
-	other, err := ask(ctx, c, v.Member.Node, &digestCall, digestRequest{Partition: r.id, Member: v.Member, At: v.At})
+	other, err := ask(ctx, c, v.Member.Node, &digestCall, digestRequest{Partition: r.ID(), Member: v.Member, At: v.At})
 	if err != nil {
 		return partition.Undecided, err
 	}
-	got := Sum{Count: other.Count, Digest: other.Digest}
+	got := copies.Sum{Count: other.Count, Digest: other.Digest}
 	if got == own.Sum {
 		return partition.Equal, nil
 	}
 	why := fmt.Sprintf("at %d.%d the copy on %s has %d items with digest %x, the primary %d with %x",
 		own.Epoch, own.LSN, v.Member.Node, got.Count, got.Digest, own.Sum.Count, own.Sum.Digest)
-	c.node.log.Error("a copy differs from the primary and is replaced", "partition", r.id, "node", v.Member.Node, "why", why)
+	c.opts.Logger.Error("a copy differs from the primary and is replaced", "partition", r.ID(), "node", v.Member.Node, "why", why)
 	c.mu.Lock()
-	c.refuted[copyKey{r.id, v.Member}] = refutation{Partition: r.id, Member: v.Member, Generation: other.Generation, Why: why}
+	c.refuted[copyKey{r.ID(), v.Member}] = refutation{Partition: r.ID(), Member: v.Member, Generation: other.Generation, Why: why}
 	c.mu.Unlock()
 	return partition.Different, nil
 }
 
-// refuse tells a member that its copy was found different, unless it has been
+// Refuse tells a member that its copy was found different, unless it has been
 // told.
-func (c *comparisons) refuse(part uint32, m partition.Member) {
+func (c *Comparer) Refuse(part uint32, m partition.Member) {
 	c.mu.Lock()
 	about, ok := c.refuted[copyKey{part, m}]
 	c.mu.Unlock()
@@ -172,7 +180,7 @@ func (c *comparisons) refuse(part uint32, m partition.Member) {
 		ctx, cancel := context.WithTimeout(c.ctx, compareTimeout)
 		defer cancel()
 		if _, err := ask(ctx, c, m.Node, &refuteCall, about); err != nil {
-			c.node.log.Debug("cannot tell a node to replace its copy", "partition", part, "node", m.Node, "err", err)
+			c.opts.Logger.Debug("cannot tell a node to replace its copy", "partition", part, "node", m.Node, "err", err)
 			return
 		}
 		c.mu.Lock()
@@ -182,38 +190,38 @@ func (c *comparisons) refuse(part uint32, m partition.Member) {
 }
 
 // ask sends a question about copies to another node.
-func ask[Q, A any](ctx context.Context, c *comparisons, node string, call *peer.Endpoint[Q, A], question Q) (answer A, err error) {
-	to := c.node.cluster.Map().Node(node)
+func ask[Q, A any](ctx context.Context, c *Comparer, node string, call *peer.Endpoint[Q, A], question Q) (answer A, err error) {
+	to := c.opts.Node.Map().Node(node)
 	if to == nil {
 		return answer, fmt.Errorf("node %s is not in the map", node)
 	}
-	answer, err = call.Call(ctx, c.node.client, to.IP, question)
+	answer, err = call.Call(ctx, c.opts.Client, to.IP, question)
 	if refusal, ok := errors.AsType[*peer.Refusal](err); ok {
 		return answer, fmt.Errorf("%s answered %s: %s", to.IP, refusal.StatusLine(), bytes.TrimSpace(refusal.Body))
 	}
 	return answer, err
 }
 
-// copiesHandler answers the questions of other nodes under [CopiesPath].
-func (n *Node) copiesHandler() http.Handler {
+// Handler answers the questions of other nodes under [Path].
+func (c *Comparer) Handler() http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle(digestCall.Pattern(), digestCall.Serve(n.serveDigest))
-	mux.Handle(refuteCall.Pattern(), refuteCall.Serve(n.serveRefutation))
-	mux.HandleFunc(CopiesPath, func(w http.ResponseWriter, _ *http.Request) {
+	mux.Handle(digestCall.Pattern(), digestCall.Serve(c.serveDigest))
+	mux.Handle(refuteCall.Pattern(), refuteCall.Serve(c.serveRefutation))
+	mux.HandleFunc(Path, func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "there is no such question", http.StatusNotFound)
 	})
 	return mux
 }
 
-func (n *Node) serveDigest(ctx context.Context, q digestRequest) (digestAnswer, error) {
-	r := n.copyOf(q.Partition, q.Member)
+func (c *Comparer) serveDigest(ctx context.Context, q digestRequest) (digestAnswer, error) {
+	r := c.copyOf(q.Partition, q.Member)
 	if r == nil {
 		return digestAnswer{}, errNoCopy
 	}
-	n.copies.Compared(q.Partition)
-	a, err := n.digest(ctx, r, q)
+	c.opts.Node.Compared(q.Partition)
+	a, err := c.digest(ctx, r, q)
 	switch {
-	case errors.Is(err, ErrCorrupt):
+	case errors.Is(err, copies.ErrCorrupt):
 		return a, peer.Refuse(http.StatusConflict, err.Error())
 	case errors.Is(err, ErrForgotten):
 		return a, peer.Refuse(http.StatusGone, err.Error())
@@ -227,29 +235,24 @@ func (n *Node) serveDigest(ctx context.Context, q digestRequest) (digestAnswer, 
 // serveRefutation marks a copy as damaged, so that it is replaced. An in-sync
 // copy is only replaced if the request says that most in-sync copies agree
 // against it.
-func (n *Node) serveRefutation(_ context.Context, q refutation) (peer.None, error) {
-	r := n.copyOf(q.Partition, q.Member)
+func (c *Comparer) serveRefutation(_ context.Context, q refutation) (peer.None, error) {
+	r := c.copyOf(q.Partition, q.Member)
 	if r == nil {
 		return peer.None{}, errNoCopy
 	}
 	inSync := false
-	r.do(func(sm *partition.Replica) { inSync = slices.Contains(sm.View().InSync, q.Member) })
+	r.Do(func(sm *partition.Replica) { inSync = slices.Contains(sm.View().InSync, q.Member) })
 	if inSync && !q.InSync {
 		return peer.None{}, peer.Refuse(http.StatusConflict, "the copy is in-sync")
 	}
-	n.storage.MarkCorrupt(q.Partition, q.Generation, q.Why)
+	c.opts.Storage.MarkCorrupt(q.Partition, q.Generation, q.Why)
 	return peer.None{}, nil
 }
 
 // copyOf returns the replica that is exactly this member, or nil.
-func (n *Node) copyOf(part uint32, m partition.Member) *Replica {
-	r := n.Replica(part)
-	if r == nil {
-		return nil
-	}
-	same := false
-	r.do(func(sm *partition.Replica) { same = sm.Self() == m && !r.released })
-	if !same {
+func (c *Comparer) copyOf(part uint32, m partition.Member) Replica {
+	r := c.opts.Node.Replica(part)
+	if r == nil || !r.Is(m) {
 		return nil
 	}
 	return r

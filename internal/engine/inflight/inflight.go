@@ -1,4 +1,5 @@
-package engine
+// Package inflight ends the wait of forwarded writes whose primaries have been replaced.
+package inflight
 
 import (
 	"context"
@@ -13,9 +14,9 @@ import (
 // One that was deposed may never answer.
 const DeposedGrace = time.Second
 
-// inflight tracks the writes that were forwarded to other nodes and have no
-// answer yet.
-type inflight struct {
+// Writes tracks the writes that were forwarded to other nodes and have no
+// answer yet. The zero value is ready to use.
+type Writes struct {
 	mu     sync.Mutex
 	writes map[*forwarded]struct{}
 }
@@ -26,10 +27,10 @@ type forwarded struct {
 	cancel    context.CancelFunc
 }
 
-// begin registers a write. The returned context ends DeposedGrace after the
+// Begin registers a write. The returned context ends DeposedGrace after the
 // partition has entered a later epoch. The caller calls done when the write has
 // been answered.
-func (i *inflight) begin(ctx context.Context, partition int, epoch uint64) (_ context.Context, done func()) {
+func (i *Writes) Begin(ctx context.Context, partition int, epoch uint64) (_ context.Context, done func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	f := &forwarded{partition, epoch, cancel}
 	i.mu.Lock()
@@ -46,9 +47,9 @@ func (i *inflight) begin(ctx context.Context, partition int, epoch uint64) (_ co
 	}
 }
 
-// follow cancels, after DeposedGrace, the writes to primaries that the map has
+// Follow cancels, after DeposedGrace, the writes to primaries that the map has
 // replaced.
-func (i *inflight) follow(m *clusterkit.Map) {
+func (i *Writes) Follow(m *clusterkit.Map) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	for f := range i.writes {

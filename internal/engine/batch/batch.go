@@ -1,4 +1,5 @@
-package engine
+// Package batch gathers the writes of many clients, so that they share one fsync and one frame.
+package batch
 
 import (
 	"sync"
@@ -13,7 +14,7 @@ const (
 	maxBatchDelay = 5 * time.Millisecond
 )
 
-// batches decides when new entries of clients are written to the log and sent to the
+// Schedule decides when new entries of clients are written to the log and sent to the
 // other nodes. Each time costs every node a write, an fsync and frames, whatever the
 // number of entries. With many clients, small batches would take most of the processor
 // time.
@@ -25,7 +26,7 @@ const (
 //
 // With many clients, this saves a fifth of the CPU time. A fixed pause of a millisecond
 // would gather batches of half the size.
-type batches struct {
+type Schedule struct {
 	mu sync.Mutex
 	// gathered is how many clients have appended entries since the last batch. pending is
 	// how many did so before that batch, and after the last commit.
@@ -37,28 +38,29 @@ type batches struct {
 	due  *time.Timer
 }
 
-func newBatches() *batches {
-	b := &batches{due: time.NewTimer(maxBatchDelay)}
+// NewSchedule returns a schedule whose first batch may begin at once.
+func NewSchedule() *Schedule {
+	b := &Schedule{due: time.NewTimer(maxBatchDelay)}
 	b.due.Stop()
 	return b
 }
 
-// add records that clients have appended entries.
-func (b *batches) add(clients int) {
+// Add records that clients have appended entries.
+func (b *Schedule) Add(clients int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.gathered += clients
 }
 
-// early reports whether it is too early for the next batch.
-func (b *batches) early(now time.Time) bool {
+// Early reports whether it is too early for the next batch.
+func (b *Schedule) Early(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return now.Before(b.next)
 }
 
-// begin begins a batch with everything that was added, unless it is too early.
-func (b *batches) begin(now time.Time) bool {
+// Begin begins a batch with everything that was added, unless it is too early.
+func (b *Schedule) Begin(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if now.Before(b.next) {
@@ -73,8 +75,8 @@ func (b *batches) begin(now time.Time) bool {
 	return true
 }
 
-// committed records that entries of clients were committed.
-func (b *batches) committed(now time.Time) {
+// Committed records that entries of clients were committed.
+func (b *Schedule) Committed(now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.pending = 0
@@ -84,8 +86,11 @@ func (b *batches) committed(now time.Time) {
 	}
 }
 
+// Due returns a channel that receives when a batch that had to wait may begin.
+func (b *Schedule) Due() <-chan time.Time { return b.due.C }
+
 // wait sets the time of the next batch. The caller holds the lock.
-func (b *batches) wait(now time.Time, d time.Duration) {
+func (b *Schedule) wait(now time.Time, d time.Duration) {
 	b.next = now.Add(d)
 	b.due.Reset(d)
 }

@@ -1,4 +1,9 @@
-package engine
+// Package clock keeps the cluster's clock on one node.
+//
+// The application reads a [Clock]. A [Keeper] sets it: it reads the clocks of all nodes, lets
+// package clocksync decide, and saves the time for the next start. "Time" in the engine's
+// DESIGN.md explains the rules.
+package clock
 
 import (
 	"sync/atomic"
@@ -12,9 +17,9 @@ import (
 const maxLogStep = clocksync.Second
 
 // Clock is the cluster's clock on one node. It advances steadily, whatever the wall clocks of
-// the machines do. The [Node] that has it in its options sets it.
+// the machines do. A [Keeper] sets it.
 type Clock struct {
-	now, day, logged SteadyClock
+	now, day, logged Steady
 	// used is set when data may depend on the clock. Until then, it follows the wall clocks, so
 	// that the first node of a new cluster does not decide alone.
 	used atomic.Bool
@@ -22,12 +27,15 @@ type Clock struct {
 	dayOffset atomic.Int64
 }
 
-// NewClock returns a clock that is not set yet.
-func NewClock() *Clock { return &Clock{} }
+// New returns a clock that is not set yet.
+func New() *Clock { return &Clock{} }
 
 // Now returns the time in milliseconds. It is 0 until the clock is set, and no replica serves
 // before that. Use it for durations: it can differ from the time of day.
 func (c *Clock) Now() uint64 { return c.now.Now() }
+
+// IsSet reports whether the clock has been set. It then stays set.
+func (c *Clock) IsSet() bool { return c.now.isSet() }
 
 // TimeOfDay returns the time of day of most nodes, or the zero time until the clock is set.
 func (c *Clock) TimeOfDay() time.Time {
@@ -73,33 +81,33 @@ func (c *Clock) apply(d clocksync.Decision, at clocksync.Micros) {
 	}
 }
 
-// SteadyClock continues a time at the rate of the monotonic clock. The zero value shows 0
+// Steady continues a time at the rate of the monotonic clock. The zero value shows 0
 // until it observes a time.
-type SteadyClock struct {
+type Steady struct {
 	// origin is what the clock shows at the monotonic time 0.
 	origin atomic.Pointer[clocksync.Micros]
 }
 
 // Now returns the time in milliseconds.
-func (s *SteadyClock) Now() uint64 { return uint64(s.read(monotonic()) / clocksync.Millisecond) }
+func (s *Steady) Now() uint64 { return uint64(s.read(monotonic()) / clocksync.Millisecond) }
 
 // Observe moves the clock forward to a time in milliseconds.
-func (s *SteadyClock) Observe(ms uint64) {
+func (s *Steady) Observe(ms uint64) {
 	s.advance(clocksync.Micros(ms)*clocksync.Millisecond, monotonic())
 }
 
-func (s *SteadyClock) isSet() bool { return s.origin.Load() != nil }
+func (s *Steady) isSet() bool { return s.origin.Load() != nil }
 
-func (s *SteadyClock) read(at clocksync.Micros) clocksync.Micros {
+func (s *Steady) read(at clocksync.Micros) clocksync.Micros {
 	if origin := s.origin.Load(); origin != nil {
 		return *origin + at
 	}
 	return 0
 }
 
-func (s *SteadyClock) set(t, at clocksync.Micros) { s.origin.Store(new(t - at)) }
+func (s *Steady) set(t, at clocksync.Micros) { s.origin.Store(new(t - at)) }
 
-func (s *SteadyClock) advance(t, at clocksync.Micros) {
+func (s *Steady) advance(t, at clocksync.Micros) {
 	for {
 		origin := s.origin.Load()
 		if origin != nil && t-at <= *origin || s.origin.CompareAndSwap(origin, new(t-at)) {

@@ -1,4 +1,4 @@
-package engine
+package inflight
 
 import (
 	"context"
@@ -13,14 +13,14 @@ import (
 // period. Writes to other primaries continue to wait.
 func TestInflight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var u inflight
-		deposed, done0 := u.begin(context.Background(), 0, 3)
+		var u Writes
+		deposed, done0 := u.Begin(context.Background(), 0, 3)
 		defer done0()
-		kept, done1 := u.begin(context.Background(), 1, 3)
+		kept, done1 := u.Begin(context.Background(), 1, 3)
 		defer done1()
 
-		u.follow(&clusterkit.Map{Partitions: []clusterkit.Partition{{Epoch: 3}, {Epoch: 3}}})
-		u.follow(&clusterkit.Map{Partitions: []clusterkit.Partition{{Epoch: 4}, {Epoch: 3}}})
+		u.Follow(&clusterkit.Map{Partitions: []clusterkit.Partition{{Epoch: 3}, {Epoch: 3}}})
+		u.Follow(&clusterkit.Map{Partitions: []clusterkit.Partition{{Epoch: 4}, {Epoch: 3}}})
 		time.Sleep(DeposedGrace - 1)
 		synctest.Wait()
 		if deposed.Err() != nil {

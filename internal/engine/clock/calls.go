@@ -1,0 +1,77 @@
+package clock
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/clocksync"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
+)
+
+const (
+	// Path is where a node shows its clocks to the others.
+	Path = "/internal/clock"
+	// clockTimeout limits a request, and so the error of a reading. It is less than
+	// [clocksync.Tolerance].
+	clockTimeout = time.Second
+)
+
+// clockCall reads the clocks of another node. The question is the UUID of the caller's cluster.
+var clockCall = peer.Endpoint[string, clocksync.Reading]{
+	Method:      http.MethodGet,
+	Path:        Path,
+	URL:         func(cluster string) string { return Path + "?cluster=" + cluster },
+	ParseURL:    func(req *http.Request) (string, error) { return req.URL.Query().Get("cluster"), nil },
+	Answer:      peer.JSON[clocksync.Reading](),
+	ContentType: "application/json",
+	Timeout:     clockTimeout,
+	Lane:        peer.Control,
+}
+
+// answer is the reading of another node, and the monotonic time of its arrival.
+type answer struct {
+	clocksync.Reading
+	at clocksync.Micros
+}
+
+// ask returns the answer of a node, or nil if there is none in time.
+func (k *Keeper) ask(ctx context.Context, cluster string, other clusterkit.Node) *answer {
+	_, asked := readMachine()
+	reading, err := clockCall.Call(ctx, k.opts.Client, other.IP, cluster)
+	machine, at := readMachine()
+	if int64(at-asked) > clockTimeout.Microseconds() { // this process may have been paused
+		return nil
+	}
+	if date, ok := legacyDate(err); ok {
+		return &answer{clocksync.LegacyReading(other.ID, date, at-asked, machine.Wall), at}
+	}
+	if err != nil || reading.Node != other.ID {
+		return nil
+	}
+	return &answer{reading, at}
+}
+
+// legacyDate returns the time in the answer of a release that lacks the route.
+func legacyDate(err error) (_ clocksync.Micros, ok bool) {
+	refusal, refused := errors.AsType[*peer.Refusal](err)
+	if !refused || refusal.Status != http.StatusNotFound {
+		return 0, false
+	}
+	date, err := http.ParseTime(refusal.Header.Get("Date"))
+	return clocksync.Micros(date.UnixMicro()), err == nil
+}
+
+// Handler answers the GET requests of other nodes at [Path].
+func (k *Keeper) Handler() http.Handler { return clockCall.Serve(k.serve) }
+
+func (k *Keeper) serve(_ context.Context, cluster string) (clocksync.Reading, error) {
+	// A node without a map answers too. After all nodes were stopped, its clock may be the only
+	// one that contradicts the caller's.
+	if local := k.opts.Cluster(); local != "" && local != cluster {
+		return clocksync.Reading{}, peer.Refuse(http.StatusConflict, "this node belongs to another cluster")
+	}
+	return k.reading(readMachine()), nil
+}

@@ -1,0 +1,118 @@
+// Package proposals carries the requests of replicas to the control plane.
+package proposals
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+)
+
+const (
+	proposalTimeout = 2 * time.Second
+	// Workers is the number of goroutines that call [Queue.Run]. It limits the concurrent proposals.
+	Workers = 8
+)
+
+// ControlPlane is the part of [clusterkit.ClusterKit] that decides about proposals.
+type ControlPlane interface {
+	ProposeInSync(ctx context.Context, c clusterkit.InSyncChange) error
+	Transfer(ctx context.Context, t clusterkit.TransferRequest) error
+	RebuildReplica(ctx context.Context, req clusterkit.RebuildReplicaRequest) error
+}
+
+// Queue sends the requests of replicas to the control plane. A new request
+// replaces an unsent one of the same partition. No replica waits for an answer.
+// The decision appears in the map, and until then the replica repeats its
+// request.
+type Queue struct {
+	cluster ControlPlane
+	self    string
+	log     *slog.Logger
+
+	mu    sync.Mutex
+	next  map[uint32]func(context.Context) error
+	order []uint32
+	wake  chan struct{} // one slot
+}
+
+// NewQueue returns the queue of the node with the ID self.
+func NewQueue(cluster ControlPlane, self string, log *slog.Logger) *Queue {
+	return &Queue{cluster: cluster, self: self, log: log, next: map[uint32]func(context.Context) error{}, wake: make(chan struct{}, 1)}
+}
+
+// InSync proposes a new in-sync set.
+func (p *Queue) InSync(part uint32, c partition.InSyncChange) {
+	change := clusterkit.InSyncChange{Partition: int(part), Epoch: c.Epoch, Version: c.Version}
+	for _, m := range c.InSync {
+		change.InSync = append(change.InSync, clusterkit.Member(m))
+	}
+	p.add(part, func(ctx context.Context) error { return p.cluster.ProposeInSync(ctx, change) })
+}
+
+// Transfer proposes a new primary.
+func (p *Queue) Transfer(part uint32, t partition.Transfer) {
+	req := clusterkit.TransferRequest{Partition: int(part), Epoch: t.Epoch, From: p.self, To: t.To.Node, After: t.After}
+	p.add(part, func(ctx context.Context) error { return p.cluster.Transfer(ctx, req) })
+}
+
+// RebuildReplica proposes to replace a copy.
+func (p *Queue) RebuildReplica(req clusterkit.RebuildReplicaRequest) {
+	p.add(uint32(req.Partition), func(ctx context.Context) error { return p.cluster.RebuildReplica(ctx, req) })
+}
+
+func (p *Queue) add(part uint32, f func(context.Context) error) {
+	p.mu.Lock()
+	if p.next[part] == nil {
+		p.order = append(p.order, part)
+	}
+	p.next[part] = f
+	p.mu.Unlock()
+	p.wakeWorker()
+}
+
+func (p *Queue) take() (uint32, func(context.Context) error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.order) == 0 {
+		return 0, nil
+	}
+	part := p.order[0]
+	p.order = p.order[1:]
+	f := p.next[part]
+	delete(p.next, part)
+	if len(p.order) > 0 {
+		p.wakeWorker()
+	}
+	return part, f
+}
+
+// Run is one worker. It returns when the context ends.
+func (p *Queue) Run(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-p.wake:
+		}
+		part, f := p.take()
+		if f == nil {
+			continue
+		}
+		call, cancel := context.WithTimeout(ctx, proposalTimeout)
+		if err := f(call); err != nil && ctx.Err() == nil {
+			p.log.Debug("proposal", "partition", part, "err", err)
+		}
+		cancel()
+	}
+}
+
+func (p *Queue) wakeWorker() {
+	select {
+	case p.wake <- struct{}{}:
+	default:
+	}
+}
