@@ -136,15 +136,22 @@ func (c *cluster) records() (all []record) {
 // awaitRelease runs the healed cluster until a last transaction has used all keys, and no client or
 // record is left. The age of a record counts from the time at which all partitions accept writes.
 func (c *cluster) awaitRelease() {
-	const promised, enough = 3 * time.Second, 30 * time.Second
-	ready, used := c.now, false
-	for end := c.now + enough; ; c.runUntil(c.now + 50*time.Millisecond) {
+	const (
+		promised = 3 * time.Second
+		enough   = 30 * time.Second
+		pause    = 50 * time.Millisecond
+	)
+	ready := c.now
+	used := false
+	end := c.now + enough
+	for {
 		unready := c.unready()
 		if c.now >= end {
 			c.violate(Release, "healed, but %s", cmp.Or(unready, "transactions do not end"))
 		}
 		if unready != "" {
 			ready = c.now
+			c.runUntil(c.now + pause)
 			continue
 		}
 		records := c.records()
@@ -161,6 +168,7 @@ func (c *cluster) awaitRelease() {
 		case len(records) == 0:
 			return
 		}
+		c.runUntil(c.now + pause)
 	}
 }
 
@@ -266,9 +274,11 @@ func (c *cluster) checkBackups(lsns map[write]uint64) {
 	for _, b := range c.backups {
 		var contained []*attempt
 		for _, a := range c.attempts {
-			decided, remote := a.at.LSN <= b.lsns[a.home], false
+			decided := a.at.LSN <= b.lsns[a.home]
+			remote := false
 			for _, w := range a.writes {
-				if remote = remote || w.partition() != a.home; decided != (lsns[w] <= b.lsns[w.partition()]) {
+				remote = remote || w.partition() != a.home
+				if decided != (lsns[w] <= b.lsns[w.partition()]) {
 					c.violate(Backups, "the snapshots at %v have a part of %v", b.lsns, a.op)
 				}
 			}
@@ -277,7 +287,8 @@ func (c *cluster) checkBackups(lsns map[write]uint64) {
 			}
 		}
 		if earlier, ok := marked[b.mark]; ok {
-			if c.count(equalMarks); !slices.Equal(earlier, contained) {
+			c.count(equalMarks)
+			if !slices.Equal(earlier, contained) {
 				c.violate(Backups, "snapshots with one mark have %d and %d transactions", len(earlier), len(contained))
 			}
 		}
@@ -293,7 +304,9 @@ func (c *cluster) checkOrder(executed map[*operation]*attempt) {
 	for _, o := range c.history {
 		switch a := executed[o]; {
 		case a != nil && o.outcome == model.Unknown:
-			o.outcome, o.results, o.end = model.Succeeded, a.results, c.parts[a.home].ledger[a.at.LSN-1].when
+			o.outcome = model.Succeeded
+			o.results = a.results
+			o.end = c.parts[a.home].ledger[a.at.LSN-1].when
 			add(o)
 		case o.outcome >= model.Unknown, a == nil && c.trouble.falseLeases:
 		case o.scan:

@@ -25,7 +25,8 @@ func (c *cluster) takeBackups(t *task) {
 
 // backUp takes the snapshots in any order, and at different times.
 func (c *cluster) backUp(t *task, name string) {
-	lsns, opened := make([]uint64, len(c.parts)), false
+	lsns := make([]uint64, len(c.parts))
+	opened := false
 	mark, err := txn.Between(&sender{task: t, deadline: c.now + c.trouble.timeout}, len(c.parts), name, func() error {
 		for _, part := range c.rng.Perm(len(c.parts)) {
 			t.delay(c.between(0, pick(c.world, time.Millisecond, time.Millisecond, 50*time.Millisecond)))

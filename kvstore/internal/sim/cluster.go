@@ -89,9 +89,14 @@ func newCluster(w *world) *cluster {
 		p := newWorld(c.timeline)
 		p.partition = uint32(i)
 		p.plan = p.drawPlan()
-		p.plan.every, p.plan.lasting, p.plan.apart = 2*p.plan.every, p.plan.lasting/2, c.plan.apart
+		p.plan.every *= 2
+		p.plan.lasting /= 2
+		p.plan.apart = c.plan.apart
 		if !c.chance(c.trouble.nemesis) {
-			p.plan.loss, p.plan.late, p.plan.slowDisk, p.plan.preempt = 0, 0, 0, 0
+			p.plan.loss = 0
+			p.plan.late = 0
+			p.plan.slowDisk = 0
+			p.plan.preempt = 0
 		} else {
 			c.after(c.between(0, p.plan.every), p.nemesis)
 		}
@@ -109,26 +114,38 @@ func partitionOf(key []byte) uint32 { return uint32(key[0] - '0') }
 func (c *cluster) drawTrouble() trouble {
 	w := c.world
 	t := trouble{
-		calm: c.chance(0.125), timeout: 10 * time.Second, patience: 10 * time.Second, longest: pick(w, 10*time.Millisecond, 10*time.Millisecond, 200*time.Millisecond, 2*lease),
-		hot: pick(w, 0, 0, 2, 3), deleting: pick(w, 0.1, 0.5),
-		expiring: pick(w, 0, 0.1, 0.6), reserving: pick(w, 0, 0, 0.1), backups: c.chance(0.4),
+		calm:      c.chance(0.125),
+		timeout:   10 * time.Second,
+		patience:  10 * time.Second,
+		longest:   pick(w, 10*time.Millisecond, 10*time.Millisecond, 200*time.Millisecond, 2*lease),
+		hot:       pick(w, 0, 0, 2, 3),
+		deleting:  pick(w, 0.1, 0.5),
+		expiring:  pick(w, 0, 0.1, 0.6),
+		reserving: pick(w, 0, 0, 0.1),
+		backups:   c.chance(0.4),
 	}
 	if t.calm {
 		return t
 	}
 	t.falseLeases = c.chance(0.15)
-	if t.astray = pick(w, 0.1, 1); t.falseLeases {
+	t.astray = pick(w, 0.1, 1)
+	if t.falseLeases {
 		t.astray = 1
 	}
-	t.loss, t.repeat, t.late = pick(w, 0, 0, 0.005, 0.03), pick(w, 0, 0.05, 0.5), pick(w, 0, 0.01, 0.05)
-	t.preempt, t.echo, t.nemesis = pick(w, 0, 0.02, 0.2), pick(w, 0, 0, 0, 0.3), pick(w, 0, 0, 0.3, 0.7)
+	t.loss = pick(w, 0, 0, 0.005, 0.03)
+	t.repeat = pick(w, 0, 0.05, 0.5)
+	t.late = pick(w, 0, 0.01, 0.05)
+	t.preempt = pick(w, 0, 0.02, 0.2)
+	t.echo = pick(w, 0, 0, 0, 0.3)
+	t.nemesis = pick(w, 0, 0, 0.3, 0.7)
 	t.timeout = pick(w, 30*time.Millisecond, 100*time.Millisecond, 200*time.Millisecond, operationTimeout)
 	t.patience = pick(w, 20*time.Millisecond, 100*time.Millisecond, attemptTimeout)
 	for range 2 {
 		kind := pick(w, txn.Decide, txn.Decide, txn.Finish, txn.Lock, txn.Read+txn.Kind(c.rng.IntN(int(txn.Forget))))
 		t.traps = append(t.traps, trap{kind, pick(w, beforeAppend, beforeCommit, beforeAnswer)})
 	}
-	t.likely, t.distance = pick(w, 0, 0.02, 0.1), pick(w, 100*time.Millisecond, 2*lease)
+	t.likely = pick(w, 0, 0.02, 0.1)
+	t.distance = pick(w, 100*time.Millisecond, 2*lease)
 	return t
 }
 
@@ -145,9 +162,11 @@ func (c *cluster) run() {
 	for c.unready() != "" && c.now < lease {
 		c.runUntil(c.now + 10*time.Millisecond)
 	}
-	clients, load := c.opt.Clients, c.opt.Faults
+	clients := c.opt.Clients
+	load := c.opt.Faults
 	if c.trouble.calm {
-		clients, load = 2*clients, load/4
+		clients *= 2
+		load /= 4
 	}
 	if c.trouble.falseLeases {
 		for at := c.between(0, lease); at < load-lease; at += 3 * lease {
@@ -166,9 +185,11 @@ func (c *cluster) run() {
 	c.spawn(nil, c.sweep)
 	c.runUntil(c.now + load)
 
-	c.healing, c.cutUntil = true, [maxPartitions]time.Duration{}
+	c.healing = true
+	c.cutUntil = [maxPartitions]time.Duration{}
 	if !c.trouble.calm {
-		c.trouble.timeout, c.trouble.patience = operationTimeout, time.Second
+		c.trouble.timeout = operationTimeout
+		c.trouble.patience = time.Second
 		for _, p := range c.parts {
 			p.heal()
 		}
@@ -254,7 +275,8 @@ func (c *cluster) depose(n *node) {
 
 // hit injects a fault that is likely to harm a step on a node.
 func (c *cluster) hit(n *node) {
-	p, d := n.w, c.between(0, pick(n.w, 20*time.Millisecond, lease))
+	p := n.w
+	d := c.between(0, pick(n.w, 20*time.Millisecond, lease))
 	switch c.rng.IntN(8) {
 	case 0, 1:
 		p.crashFor(n, d)

@@ -28,7 +28,8 @@ func (w *world) operate() {
 
 func (c *control) setMinInSync(copies int) {
 	c.w.note("min in sync", 0, uint64(copies), 0, 0)
-	if c.pendingMinInSync = copies; copies < c.view.MinInSync {
+	c.pendingMinInSync = copies
+	if copies < c.view.MinInSync {
 		c.w.count(falls)
 		c.view.MinInSync = copies
 	}
@@ -66,7 +67,8 @@ func (c *control) release(m partition.Member) {
 	}
 	if rest := without(c.view.InSync); m != c.view.Primary && len(rest) >= c.view.MinInSync {
 		c.w.count(releases)
-		c.view.Members, c.view.InSync = without(c.view.Members), rest
+		c.view.Members = without(c.view.Members)
+		c.view.InSync = rest
 		c.changed()
 	}
 }

@@ -14,7 +14,8 @@ type handler func(t *task, deadline time.Duration) ([]message.Reply, error)
 // ask sends a message to a node that may be the primary of a partition, and returns its answer, or
 // errLost. The network delivers the message twice only if it is repeatable.
 func (t *task) ask(part uint32, timeout time.Duration, repeatable bool, serve handler) (replies []message.Reply, err error) {
-	c, n := t.c, t.c.parts[part].leader()
+	c := t.c
+	n := t.c.parts[part].leader()
 	if !c.healing && c.chance(c.trouble.astray) {
 		n = n.w.guessPrimary()
 	}
@@ -27,7 +28,8 @@ func (t *task) ask(part uint32, timeout time.Duration, repeatable bool, serve ha
 			r, e := serve(there, c.now+timeout)
 			c.transmit(t.node, false, func() {
 				if !answered {
-					replies, err, answered = r, e, true
+					replies, err = r, e
+					answered = true
 					t.wake()
 				}
 			})
@@ -88,7 +90,8 @@ func (e envelope) serve(t *task, deadline time.Duration) ([]message.Reply, error
 // echo sometimes delivers copies of all messages so far, in their order. Single late copies rarely
 // add up to a sequence that means something.
 func (s *sender) echo() {
-	c, sent := s.task.c, s.sent
+	c := s.task.c
+	sent := s.sent
 	likely := c.trouble.echo
 	if s.home == nil && c.trouble.repeat > 0 { // backups are few
 		likely = 0.5
@@ -127,7 +130,8 @@ func (s *sender) Do(steps ...*txn.Step) {
 
 // send executes a step, and repeats it as its kind allows.
 func (s *sender) send(t *task, step *txn.Step) ([]message.Reply, error) {
-	c, deadline := t.c, s.deadline
+	c := t.c
+	deadline := s.deadline
 	switch {
 	case step.Kind.Local():
 		return t.execute(step.Plan, step, s.op, deadline)

@@ -39,7 +39,8 @@ func (l *teller) work(t *task) {
 				l.reserve(t, o)
 			}
 		}
-		if l.perform(t, o); o.batch.ID != nil && o.outcome <= model.Refused {
+		l.perform(t, o)
+		if o.batch.ID != nil && o.outcome <= model.Refused {
 			answered = append(answered, o)
 		}
 		if !c.trouble.calm {
@@ -50,12 +51,15 @@ func (l *teller) work(t *task) {
 
 // probe reads single keys and waits for none, so that reads go on while the other clients wait.
 func (l *teller) probe(t *task) {
-	for c := l.c; !c.healing; t.delay(c.between(0, thinking/4)) {
+	c := l.c
+	for !c.healing {
 		o := &operation{unit: c.keys, steps: []step{c.keys.get(c.rng.IntN(len(c.keys.keys)))}, call: c.now}
 		if results, err := l.send(t, o, 5*time.Millisecond); err == nil {
-			o.results, o.end = results, c.now
+			o.results = results
+			o.end = c.now
 			c.history = append(c.history, o)
 		}
+		t.delay(c.between(0, thinking/4))
 	}
 }
 
@@ -65,7 +69,8 @@ func (l *teller) identify(o *operation) {
 }
 
 func (l *teller) draw() *operation {
-	c, u := l.c, l.c.keys
+	c := l.c
+	u := l.c.keys
 	cells := c.rng.Perm(len(u.keys))
 	if hot := c.trouble.hot; hot > 0 {
 		cells = slices.DeleteFunc(cells, func(cell int) bool { return cell%keysEach > 0 || cell/keysEach >= hot })
@@ -84,7 +89,8 @@ func (l *teller) draw() *operation {
 		o.steps = []step{l.write(cells[0])}
 	case draw < 6:
 		first := cells[0] - cells[0]%keysEach
-		o.steps, o.scan = []step{u.get(first), u.get(first + 1)}, true
+		o.steps = []step{u.get(first), u.get(first + 1)}
+		o.scan = true
 	case draw < 10:
 		each(u.get)
 	case draw < 13: // a transfer
@@ -96,7 +102,8 @@ func (l *teller) draw() *operation {
 	case draw < 18: // a condition on one key guards all
 		each(l.write)
 		s := &o.steps[c.rng.IntN(len(cells))]
-		if s.If = pick(c.world, api.IfAbsent, api.IfPresent, api.IfVersion, api.IfVersion); s.If == api.IfVersion {
+		s.If = pick(c.world, api.IfAbsent, api.IfPresent, api.IfVersion, api.IfVersion)
+		if s.If == api.IfVersion {
 			*s = u.ifSeen(l.client, *s)
 		}
 	default:
@@ -107,12 +114,14 @@ func (l *teller) draw() *operation {
 }
 
 func (l *teller) write(cell int) step {
-	c, u := l.c, l.c.keys
+	c := l.c
+	u := l.c.keys
 	if c.chance(c.trouble.deleting) {
 		return u.on(cell, api.Command{Op: api.OpDelete, Report: c.chance(0.5)})
 	}
 	s := u.set(cell, strconv.FormatInt(l.delta(), 10))
-	if s.Report = c.chance(0.5); c.chance(c.trouble.expiring) {
+	s.Report = c.chance(0.5)
+	if c.chance(c.trouble.expiring) {
 		s.TTL = 1 + c.someTime().Milliseconds()
 	}
 	return s
@@ -123,7 +132,8 @@ func (l *teller) send(t *task, o *operation, timeout time.Duration) ([]api.Resul
 	home := uint32(0)
 	o.batch.Commands = make([]api.Command, len(o.steps))
 	for i := range o.steps {
-		o.batch.Commands[i], home = o.steps[i].Command, max(home, partitionOf(o.steps[i].Key))
+		o.batch.Commands[i] = o.steps[i].Command
+		home = max(home, partitionOf(o.steps[i].Key))
 	}
 	replies, err := t.ask(home, timeout, o.batch.ID != nil, func(t *task, deadline time.Duration) ([]message.Reply, error) {
 		return t.serveTeller(o, deadline)
@@ -137,30 +147,43 @@ func (l *teller) send(t *task, o *operation, timeout time.Duration) ([]api.Resul
 // perform runs an operation, with the retries that are safe, and adds it to the history.
 func (l *teller) perform(t *task, o *operation) {
 	c := l.c
-	o.call, o.outcome = c.now, model.NotExecuted
-	for deadline := c.now + operationTimeout/2; c.now < deadline; t.delay(c.between(0, 50*time.Millisecond)) {
-		results, err := l.send(t, o, c.trouble.timeout)
-		switch {
-		case err == nil:
-			o.outcome, o.results, l.op = model.Succeeded, results, o
-			l.learn(results)
-		case errors.Is(err, api.ErrConditionFailed):
-			o.outcome = model.Refused
-		case !errors.Is(err, errNotServing) && !errors.Is(err, errLost) && !errors.Is(err, errUnknown):
-			c.violate(Serializability, "%+v is refused: %v", o.batch, err)
-		case o.batch.ID != nil: // a copy of the request may still be in flight
-			o.outcome = model.Unknown
-			continue
-		case o.isRead(), errors.Is(err, errNotServing):
-			continue
-		default:
-			o.outcome = model.Unknown
+	o.call = c.now
+	o.outcome = model.NotExecuted
+	deadline := c.now + operationTimeout/2
+	for c.now < deadline {
+		again := l.tryOnce(t, o)
+		if !again {
+			break
 		}
-		break
+		t.delay(c.between(0, 50*time.Millisecond))
 	}
 	o.end = c.now
 	c.history = append(c.history, o)
 	c.note("ends", l.id, uint64(o.outcome), uint64(o.call), uint64(len(o.steps)))
+}
+
+// tryOnce sends an operation and records its outcome. It reports whether a retry is needed and safe.
+func (l *teller) tryOnce(t *task, o *operation) (again bool) {
+	results, err := l.send(t, o, l.c.trouble.timeout)
+	switch {
+	case err == nil:
+		o.outcome = model.Succeeded
+		o.results = results
+		l.op = o
+		l.learn(results)
+	case errors.Is(err, api.ErrConditionFailed):
+		o.outcome = model.Refused
+	case !errors.Is(err, errNotServing) && !errors.Is(err, errLost) && !errors.Is(err, errUnknown):
+		l.c.violate(Serializability, "%+v is refused: %v", o.batch, err)
+	case o.batch.ID != nil: // a copy of the request may still be in flight
+		o.outcome = model.Unknown
+		return true
+	case o.isRead(), errors.Is(err, errNotServing):
+		return true
+	default:
+		o.outcome = model.Unknown
+	}
+	return false
 }
 
 // repeat sends an operation again that has an answer.
@@ -194,7 +217,8 @@ func (l *teller) useEverything(t *task) {
 		for cell := range u.keys {
 			o.steps = append(o.steps, u.on(cell, api.Command{Op: api.OpIncrement, Delta: l.delta()}))
 		}
-		if l.perform(t, o); o.outcome == model.Succeeded {
+		l.perform(t, o)
+		if o.outcome == model.Succeeded {
 			return
 		}
 	}

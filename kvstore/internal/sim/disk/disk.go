@@ -59,7 +59,8 @@ func (d *Disk) record(w partition.Write, i int) (ok bool) {
 		return false
 	}
 	e := w.Entries[i]
-	d.entries, d.commit = append(d.entries[:e.LSN-d.Base.LSN-1], e), w.Commit
+	d.entries = append(d.entries[:e.LSN-d.Base.LSN-1], e)
+	d.commit = w.Commit
 	return true
 }
 
@@ -109,7 +110,8 @@ func (d *Disk) Trim(first uint64) {
 		return
 	}
 	n := first - 1 - d.Base.LSN
-	d.Base, d.entries = d.entries[n-1].Position(), slices.Clone(d.entries[n:])
+	d.Base = d.entries[n-1].Position()
+	d.entries = slices.Clone(d.entries[n:])
 }
 
 // Recover returns what a process reads from the disk when it starts.

@@ -35,7 +35,8 @@ func (q *Queue[T]) Push(at time.Duration, value T) {
 	q.serial++
 	e := event[T]{at, q.serial, value}
 	q.events = append(q.events, e)
-	h, i := q.events, len(q.events)-1
+	h := q.events
+	i := len(q.events) - 1
 	for i > 0 {
 		parent := (i - 1) / 2
 		if !e.before(&h[parent]) {
@@ -50,7 +51,8 @@ func (q *Queue[T]) Push(at time.Duration, value T) {
 // Pop removes and returns the earliest event. The queue must not be empty.
 func (q *Queue[T]) Pop() (time.Duration, T) {
 	h := q.events
-	first, last := h[0], h[len(h)-1]
+	first := h[0]
+	last := h[len(h)-1]
 	h[len(h)-1] = event[T]{}
 	h = h[:len(h)-1]
 	q.events = h
