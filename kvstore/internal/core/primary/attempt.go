@@ -33,6 +33,8 @@ type Attempt struct {
 	commit <-chan error
 	// leased is set if the request is a read, and the lease was valid after its evaluation.
 	leased bool
+	// fewLatches spares most requests an allocation.
+	fewLatches [2]latch
 }
 
 // Begin gives the request its place in the log. After an error, nothing was executed.
@@ -47,8 +49,7 @@ func (a *Attempt) Begin() error {
 	}
 
 	// 1. Latch the keys, so that no other request evaluates them now.
-	var few [2]latch
-	latches := a.Partition.latches.of(a.Plan.Touched(), few[:])
+	latches := a.Partition.latches.of(a.Plan.Touched(), a.fewLatches[:])
 	if !latches.acquire(a.Task) {
 		return ErrLate(int(a.Partition.id))
 	}
