@@ -27,7 +27,7 @@ SLOW = short\.Skip|testing\.Short|rapid\.Check
 SLOW_TESTS = $(shell awk '/^func / { split($$2, name, /[^A-Za-z0-9]/) } /$(SLOW)/ { print name[1] }' $$(find . -name '*_test.go') | sort -u | paste -sd '|')
 SLOW_PACKAGES = $(shell grep -rlE '$(SLOW)' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
 # These begin first, so that they do not run alone at the end.
-LONGEST_PACKAGES = ./kvstore/internal/core/node ./clusterkit
+LONGEST_PACKAGES = ./kvstore/internal/core/replica ./clusterkit
 # The race detector makes these ten times as slow, and crashed once while they ran.
 WITHOUT_RACE := TestMovesSurviveKillsAtEveryStep|TestAddressesChangeInAnyOrder|TestNodesBeyondFiveReplaceLostVoters
 # These move hundreds of megabytes.
@@ -133,7 +133,7 @@ migration-bench: ## measure hand-overs, the latency during copies, and the speed
 	$(GO) test ./loadtest/internal/e2e -run 'TestHandOvers|TestForegroundDuringCopies' -v -timeout 0 -figures -handovers $(HANDOVERS)
 	@for round in 1 2 3; do \
 		$(GO) test ./kvstore/internal/disk/storage -run '^$$' -bench 'BadgerAlone' -benchtime 5x && \
-		$(GO) test ./kvstore/internal/core/node -run '^$$' -bench 'Copy$$' -benchtime 5x || exit 1; \
+		$(GO) test ./kvstore/internal/core/replica -run '^$$' -bench 'Copy$$' -benchtime 5x || exit 1; \
 	done
 
 objects-bench: ## compare calls of objects with SETs, and the memory for a million of each (ten minutes)

@@ -16,7 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/console"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 )
@@ -127,7 +127,7 @@ func (n *Node) identify(r *http.Request) (sender string, session *access.Session
 	}
 	if session, err = n.users.FromRequest(r); err != nil {
 		if errors.Is(err, api.ErrUnavailable) && n.ck.Map() == nil { // it knows no users yet
-			err = node.ErrNoMap(n.ck)
+			err = route.ErrNoMap(n.ck)
 		}
 		return "unknown", nil, err
 	}

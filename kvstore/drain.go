@@ -27,7 +27,7 @@ func (n *Node) Drain() {
 	defer cancel()
 	err := n.ck.PrepareStop(ctx)
 	if err == nil {
-		err = n.node.HandOver(ctx)
+		err = n.core.Engine.HandOver(ctx)
 	}
 	if err != nil {
 		n.log.Info("the node stops before its hand-over is complete", "error", err)

@@ -14,7 +14,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/backup"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
@@ -40,7 +39,7 @@ func (n *Node) recoverPanics(next http.Handler) http.Handler {
 			if err, _ := value.(error); errors.Is(err, http.ErrAbortHandler) {
 				panic(value)
 			}
-			err := n.node.Recovered(value)
+			err := n.core.Router.Recovered(value)
 			if answer.status != 0 {
 				panic(http.ErrAbortHandler)
 			}
@@ -102,20 +101,27 @@ func (n *Node) routes() http.Handler {
 			next.ServeHTTP(w, body.KeepMoving(w, r, peerTimeout))
 		})
 	})
-	peers.PathPrefix(keyspace.Path).Handler(n.keys.Handler())
-	peers.Handle(lock.Path, n.locks)
-	peers.PathPrefix(backup.Path).Handler(n.cuts.Handler())
-	peers.PathPrefix(engine.Path).Handler(n.node.Handler())
+	f := n.features
+	internal := http.NewServeMux()
+	f.scans.PeerRoutes(internal)
+	f.watches.PeerRoutes(internal)
+	f.status.PeerRoutes(internal)
+	internal.Handle(engine.Path, n.core.Engine.Handler())
+	peers.PathPrefix(keyspace.Path).Handler(f.keys.Handler())
+	peers.Handle(lock.Path, f.locks)
+	peers.PathPrefix(backup.Path).Handler(f.backups.Handler())
+	peers.PathPrefix(engine.Path).Handler(internal)
 	r.Handle(stream.Path, n.streams)
-	httpapi.Register(r, access.Store{Router: n.router})
-	httpapi.RegisterLocks(r, access.Locks{All: n.locks})
-	httpapi.RegisterRanges(r, access.Store{Router: n.router})
-	httpapi.RegisterBackup(r, n.cuts)
+	store := httpapi.Guarded{Router: n.core.Router, Scanner: f.scans, Watcher: f.watches}
+	httpapi.Register(r, store)
+	httpapi.RegisterLocks(r, httpapi.GuardedLocks{All: f.locks})
+	httpapi.RegisterRanges(r, store)
+	httpapi.RegisterBackup(r, f.backups)
 	httpapi.RegisterUsers(r, n.users)
-	httpapi.RegisterMigrations(r, n.router, n.node)
-	httpapi.RegisterVerify(r, n.router)
-	httpapi.RegisterPartitions(r, n.router)
-	httpapi.RegisterHistory(r, n.router.History)
+	httpapi.RegisterMigrations(r, f.migrations, f.migrations)
+	httpapi.RegisterVerify(r, f.status)
+	httpapi.RegisterPartitions(r, f.status)
+	httpapi.RegisterHistory(r, f.status.History)
 	httpapi.RegisterOpenAPI(r, clusterkit.OpenAPI())
 	httpapi.RegisterUnknown(r)
 	console.Register(r)

@@ -35,14 +35,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/protocol0"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/backup"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
@@ -114,7 +116,7 @@ type Migration struct {
 func DefaultMigration() Migration { return Migration(migration.Defaults()) }
 
 // CheckMigration returns an error that names the first limit that cannot be used.
-func CheckMigration(t api.Throttle) error { return node.CheckThrottle(t) }
+func CheckMigration(t api.Throttle) error { return migrations.CheckThrottle(t) }
 
 const (
 	// drainTimeout bounds the requests that are under way when a node stops.
@@ -127,14 +129,11 @@ const (
 
 // Node is one node of the store, with its servers for HTTP and Redis clients.
 type Node struct {
-	ck     *clusterkit.ClusterKit
-	log    *slog.Logger
-	node   *node.Node
-	router *node.Router
-	keys   *keyspace.Keyspace
-	locks  *lock.Locks
-	cuts   *backup.Service
-	users  *access.Users
+	ck       *clusterkit.ClusterKit
+	log      *slog.Logger
+	core     *core.Core
+	features *features
+	users    *access.Users
 	// anonymous lets clients in without credentials.
 	anonymous bool
 	// loopback is set if only programs on this machine can connect.
@@ -194,26 +193,39 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 			return nil, fmt.Errorf("cannot convert %q from release 0.0.1: %w", dir, err)
 		}
 	}
-	store, err := node.Open(node.Options{
-		Dir: dir, Cluster: ck, Dial: ck.DialNode, ScrubBytesPerSecond: o.ScrubBytesPerSecond,
-		Migration: migration.Settings(o.Migration), CollectPerSecond: o.CleanupKeysPerSecond, LogRetainBytes: o.LogRetainBytes,
-		SlowRequest: o.SlowRequest, Logger: o.Logger, Registerer: o.Registerer,
+	store, err := core.Open(ck, replica.Options{
+		Engine: engine.Options{
+			Dir:            dir,
+			Dial:           ck.DialNode,
+			Logger:         o.Logger,
+			Registerer:     o.Registerer,
+			Migration:      migrations.Limits(migration.Settings(o.Migration), o.Logger),
+			LogRetainBytes: o.LogRetainBytes,
+		},
+		Storage: storage.Options{
+			ScrubBytesPerSecond: o.ScrubBytesPerSecond,
+			CollectPerSecond:    o.CleanupKeysPerSecond,
+		},
 	})
 	if err != nil {
 		return nil, err
 	}
-	ck.HandlePartitionChange(store.Migrate)
-	ck.HandleWarnings(func() []string { return slices.Concat(ck.Warnings(), store.SlowWarnings(), store.SlowPeerWarnings()) })
-	n := &Node{ck: ck, log: o.Logger, node: store, router: node.NewRouter(store), users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 3)}
+	store.Router.SetSlowRequest(o.SlowRequest)
+	features, err := openFeatures(store)
+	if err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
+	ck.HandlePartitionChange(store.Engine.Migrate)
+	ck.HandleWarnings(func() []string {
+		return slices.Concat(ck.Warnings(), store.Engine.SlowWarnings(), store.Engine.SlowPeerWarnings())
+	})
+	n := &Node{ck: ck, log: o.Logger, core: store, features: features, users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 3)}
 	n.application = new(application)
 	n.hosts = &knownHosts{names: hostNames, own: ownHosts(ck)}
-	n.keys = keyspace.New(store, n.router)
-	n.locks = lock.New(store, n.router)
-	n.cuts = backup.New(store, n.router)
 	conns := connlimit.New(connlimit.PerPort())
-	n.streams = streamapi.New(store, n.router, conns, ck.FromNode)
+	n.streams = streamapi.New(store, conns, ck.FromNode)
 	n.http = &http.Server{
-		Handler:           n.recoverPanics(n.announceEnd(leaveRoom(conns, ck.FromNode, n.application.before(httpapi.AwaitStart(n.router, n.admit(n.routes())))))),
+		Handler:           n.recoverPanics(n.announceEnd(leaveRoom(conns, ck.FromNode, n.application.before(httpapi.AwaitStart(store.Router, n.admit(n.routes())))))),
 		ConnState:         conns.ConnState,
 		ConnContext:       conns.ConnContext,
 		ReadHeaderTimeout: readHeaderTimeout,
@@ -222,12 +234,12 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 		ErrorLog:          slog.NewLogLogger(n.log.Handler(), slog.LevelWarn),
 	}
 	n.http.RegisterOnShutdown(ck.EndPolls)
-	n.http.RegisterOnShutdown(n.router.EndWatches)
-	n.http.RegisterOnShutdown(n.locks.EndWaits)
+	n.http.RegisterOnShutdown(features.watches.Close)
+	n.http.RegisterOnShutdown(features.locks.EndWaits)
 	redis := resp.Options{
-		Node: ck.GetMyNodeID(), Map: ck.Map, Starting: n.router.Starting, Now: store.TimeOfDay, Logger: n.log, Recovered: store.Recovered,
-		Store: n.router, Keyspace: n.keys, Capacity: n.router, AllowFlush: o.AllowFlush,
-		Advertised: o.RedisAdvertiseAddr != "", GatewayHost: hostNames.First(), Writes: n.router,
+		Node: ck.GetMyNodeID(), Map: ck.Map, Starting: store.Router.Starting, Now: store.Engine.TimeOfDay, Logger: n.log, Recovered: store.Router.Recovered,
+		Store: store.Router, Keyspace: features.keys, Capacity: features.status, AllowFlush: o.AllowFlush,
+		Advertised: o.RedisAdvertiseAddr != "", GatewayHost: hostNames.First(), Writes: tracking.SourceOf(store, features.watches),
 	}
 	if !n.anonymous {
 		redis.Authenticate = func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) }
@@ -303,21 +315,23 @@ func (n *Node) Served() <-chan error { return n.served }
 
 // Failed returns a channel that is closed when the disk has failed. The program then ends
 // at once and closes nothing: the other nodes take over as soon as the session has ended.
-func (n *Node) Failed() <-chan struct{} { return n.node.Failed() }
+func (n *Node) Failed() <-chan struct{} { return n.core.Engine.Failed() }
 
 // Failure returns why Failed is closed.
-func (n *Node) Failure() error { return n.node.Failure() }
+func (n *Node) Failure() error { return n.core.Engine.Failure() }
 
 // AddWarnings adds a source of warnings to the status of the cluster. The source returns
 // the problems that exist at that moment, each with its fix. It is called concurrently, and
 // must not block.
-func (n *Node) AddWarnings(source func() []string) { n.node.AddWarnings(source) }
+func (n *Node) AddWarnings(source func() []string) { n.core.Engine.AddWarnings(source) }
 
 // SetSlowRequest changes [Options.SlowRequest].
-func (n *Node) SetSlowRequest(d time.Duration) { n.node.SetSlowRequest(d) }
+func (n *Node) SetSlowRequest(d time.Duration) { n.core.Router.SetSlowRequest(d) }
 
 // SetCleanupRate changes [Options.CleanupKeysPerSecond]. The rate must be positive.
-func (n *Node) SetCleanupRate(keysPerSecond int) { n.node.SetCollectRate(keysPerSecond) }
+func (n *Node) SetCleanupRate(keysPerSecond int) {
+	n.core.Replicas.Storage().SetCollectRate(keysPerSecond)
+}
 
 // Close ends the requests that are under way, and closes the log and the data.
 func (n *Node) Close() error {
@@ -330,9 +344,6 @@ func (n *Node) Close() error {
 		err = n.http.Close()
 	}
 	n.serving.Wait()
-	n.locks.Close()
-	n.keys.Close()
-	n.cuts.Close()
-	n.router.Close()
-	return errors.Join(err, n.node.Close())
+	n.features.close()
+	return errors.Join(err, n.core.Close())
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
 // legacyChoice explains the setting that a converted cluster needs.
@@ -34,7 +34,7 @@ func (n *Node) assumeLegacy(r *http.Request) (bool, error) {
 	case setting != nil:
 		return *setting, nil
 	case m == nil:
-		return false, node.ErrNoMap(n.ck)
+		return false, route.ErrNoMap(n.ck)
 	case n.ck.Converted():
 		// Old clients would take a new error code for an unknown outcome.
 		return false, api.Errorf(api.CodeBadRequest, "nothing was executed: %s. Or upgrade the client, or send the header %s: %s with text", legacyChoice, api.HeaderAPIVersion, api.Version)

@@ -1,10 +1,7 @@
 package kvstore
 
-import "github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+import "github.com/skshohagmiah/clusterkit/kvstore/internal/feature/program"
 
-func init() {
-	node.HostOf = func(kvstoreNode any) *node.Host {
-		n, _ := kvstoreNode.(*Node)
-		return n.router.Host()
-	}
-}
+// Install makes the node run the methods of an application. It is for package objects: no other
+// code can implement the argument.
+func (n *Node) Install(p program.Program) error { return n.features.program.Install(p) }

@@ -77,7 +77,7 @@ func TestStreamsBehindNginx(t *testing.T) {
 			server { listen %s; location / { proxy_pass http://%s; } }
 		}`, proxy, w.httpAddr), 0o600))
 	runServer(t, proxy, "nginx", "-p", dir, "-c", config)
-	next := watch(t, proxy, anonymous)
+	next := watchOf(t, proxy, anonymous)
 	w.send(anonymous, "PUT /v1/kv/first", strings.NewReader("v"))
 	if changes, err := next(); err != nil || changes[0].Key != "first" {
 		t.Errorf("got %v, %v", changes, err)

@@ -15,7 +15,7 @@ import (
 func TestWatchEndsWithTheTokenOfTheCluster(t *testing.T) {
 	old := identity.NewToken()
 	w := start(t, old)
-	next := watch(t, w.httpAddr, identity.Login{JoinToken: old})
+	next := watchOf(t, w.httpAddr, identity.Login{JoinToken: old})
 	must(t, w.ck.SetToken(identity.NewToken()))
 	if _, err := next(); !errors.Is(err, api.ErrUnauthenticated) {
 		t.Errorf("got %v", err)
@@ -47,7 +47,7 @@ func TestOpenRequestsEndWithTheRightsOfTheirUser(t *testing.T) {
 			status, _ := w.send(login, request, body, header...)
 			statuses <- status
 		}
-		next := watch(t, w.httpAddr, login)
+		next := watchOf(t, w.httpAddr, login)
 		go send("GET /metadata?wait=1m&version=1000000", http.NoBody)
 		nodehttp.Await(t, "the long poll", func() bool { return w.metric("clusterkit_http_waiting_requests") == 1 })
 		body, upload := io.Pipe()

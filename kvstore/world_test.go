@@ -172,8 +172,8 @@ func (w *world) send(login identity.Login, request string, body io.Reader, heade
 	return resp.StatusCode, string(text)
 }
 
-// watch begins a watch of all keys. The function returns its next changes, or its error.
-func watch(t *testing.T, addr string, login identity.Login) func() ([]client.Change, error) {
+// watchOf begins a watch of all keys. The function returns its next changes, or its error.
+func watchOf(t *testing.T, addr string, login identity.Login) func() ([]client.Change, error) {
 	t.Helper()
 	c, err := client.New(client.Config{Endpoints: []string{addr}, Token: login.Token, JoinToken: login.JoinToken})
 	must(t, err)

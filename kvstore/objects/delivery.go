@@ -104,7 +104,7 @@ func (rt *runtime) settle(ctx context.Context, key, receiver, failure string) (e
 func (rt *runtime) postpone(ctx context.Context, key, failure string) error {
 	t, err := rt.readTimer(ctx, key)
 	if err == nil {
-		due := rt.host.TimeOfDay().Add(min(minBackoff<<min(max(0, t.Failures), 8), maxBackoff))
+		due := rt.host.Engine.TimeOfDay().Add(min(minBackoff<<min(max(0, t.Failures), 8), maxBackoff))
 		t.Failures, t.Error = t.Failures+1, failure
 		_, err = rt.client.Batch(ctx,
 			api.Command{Op: api.OpDelete, Key: []byte(key), If: api.IfPresent},

@@ -53,7 +53,7 @@ func untyped[T, A, R any](f func(*Call, *T, A) (R, error)) method {
 			err = arg.Whole()
 		}
 		if err != nil {
-			return nil, incompatible("the argument does not fit the method on %s: %v; %s", c.rt.host.ID(), err, fixVersions)
+			return nil, incompatible("the argument does not fit the method on %s: %v; %s", c.rt.host.ID, err, fixVersions)
 		}
 		result, err := f(c, &object.Value, arg.Value)
 		if err != nil {
@@ -66,7 +66,7 @@ func untyped[T, A, R any](f func(*Call, *T, A) (R, error)) method {
 		case c.deleted:
 			c.store(nil)
 		case errors.Is(err, codec.ErrUnknownField):
-			return nil, incompatible("%s on %s: %v; %s", c.key, c.rt.host.ID(), err, fixVersions)
+			return nil, incompatible("%s on %s: %v; %s", c.key, c.rt.host.ID, err, fixVersions)
 		case err != nil:
 			return nil, errUnencodable("the value of "+c.key, err)
 		case changed || c.created && !c.exists:

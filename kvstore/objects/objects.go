@@ -39,7 +39,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/program"
 )
 
 // App has the types and methods of an application. Define all of them, and then call [App.Open].
@@ -102,18 +102,11 @@ func (a *App) Open(control clusterkit.Options, o kvstore.Options) (*kvstore.Stor
 	if err != nil {
 		return nil, err
 	}
-	host := node.HostOf(store.Node())
-	rt := &runtime{app: a, host: host, client: store.Client(), log: host.Logger(), calls: prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "object_calls_total",
-		Help: "Methods that this node has run, by type, method and outcome: ok, refused or panic.",
-	}, []string{"type", "method", "outcome"})}
-	timers := newTimers(rt)
-	if err := errors.Join(host.Registerer().Register(rt.calls), host.Registerer().Register(timers.outcomes)); err != nil {
+	rt := newRuntime(a, store.Client())
+	if err := store.Node().Install(rt); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
-	host.Install(node.Program{Run: rt.run, Written: timers.written})
-	host.AddWarnings(timers.warnings)
-	store.ClusterKit().WhilePrimary(timers.serve)
+	store.ClusterKit().WhilePrimary(rt.timers.serve)
 	a.running.Store(rt)
 	return store, nil
 }
@@ -121,7 +114,8 @@ func (a *App) Open(control clusterkit.Options, o kvstore.Options) (*kvstore.Stor
 // runtime is an App on an open node.
 type runtime struct {
 	app     *App
-	host    *node.Host
+	host    *program.Host
+	timers  *timers
 	client  *client.Client
 	log     *slog.Logger
 	calls   *prometheus.CounterVec
@@ -138,8 +132,31 @@ func (a *App) reach(typ, id string) (*runtime, string, error) {
 	return rt, key, err
 }
 
-// run runs a method on this node, which is the primary. It implements [node.Program].
-func (rt *runtime) run(ctx context.Context, in command.Invocation) (command.MethodResult, error) {
+func newRuntime(a *App, c *client.Client) *runtime {
+	calls := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "object_calls_total",
+		Help: "Methods that this node has run, by type, method and outcome: ok, refused or panic.",
+	}, []string{"type", "method", "outcome"})
+	return &runtime{app: a, client: c, calls: calls}
+}
+
+// Attach implements [program.Program].
+func (rt *runtime) Attach(host *program.Host) error {
+	rt.host = host
+	rt.log = host.Log
+	rt.timers = newTimers(rt)
+	if err := errors.Join(host.Metrics.Register(rt.calls), host.Metrics.Register(rt.timers.outcomes)); err != nil {
+		return err
+	}
+	host.Engine.AddWarnings(rt.timers.warnings)
+	return nil
+}
+
+// Written implements [program.Program].
+func (rt *runtime) Written(partition int, key []byte) { rt.timers.written(partition, key) }
+
+// Run runs a method on this node, which is the primary. It implements [program.Program].
+func (rt *runtime) Run(ctx context.Context, in command.Invocation) (command.MethodResult, error) {
 	if in.Timer != "" {
 		// The receipt was absent, and it outlasts the timer. So if the timer still exists now, this
 		// call has not arrived before, however late this attempt is.
@@ -155,7 +172,7 @@ func (rt *runtime) run(ctx context.Context, in command.Invocation) (command.Meth
 	typ, id := splitObjectKey(in.Key)
 	m := rt.app.methods[typ][in.Method]
 	if m == nil {
-		return command.MethodResult{}, incompatible("the program on %s has no method %q for the type %q: call it when all nodes run a version that has it", rt.host.ID(), in.Method, typ)
+		return command.MethodResult{}, incompatible("the program on %s has no method %q for the type %q: call it when all nodes run a version that has it", rt.host.ID, in.Method, typ)
 	}
 	c := &Call{rt: rt, ctx: ctx, key: in.Key, id: id, exists: in.Value != nil}
 	c.due, _ = dueOf([]byte(in.Timer))

@@ -159,7 +159,7 @@ func signal(c chan struct{}) {
 // awaitSearch returns true when it is time for a search, and false when the context ends.
 func (s *sender) awaitSearch(ctx context.Context) bool {
 	for ctx.Err() == nil {
-		now := s.host.TimeOfDay()
+		now := s.host.Engine.TimeOfDay()
 		s.mu.Lock()
 		left := s.next.Sub(now)
 		if left <= 0 {
@@ -184,7 +184,7 @@ func (s *sender) search(ctx context.Context) (failure error) {
 	full := map[string]bool{} // receivers whose later timers must wait for one that did not fit
 	err := s.host.Each(ctx, s.partition, api.TimerPrefix, func(item api.ScanItem) bool {
 		key := string(item.Key)
-		if due, ok := dueOf(item.Key); ok && due.After(s.host.TimeOfDay()) {
+		if due, ok := dueOf(item.Key); ok && due.After(s.host.Engine.TimeOfDay()) {
 			s.searchBy(due)
 			return false
 		}

@@ -25,7 +25,7 @@ func TestTimersAndReceiptsAreInTheSlotsOfTheirObjects(t *testing.T) {
 }
 
 func (b *bank) warns(text string) bool {
-	return slices.ContainsFunc(b.app.running.Load().host.Warnings(), func(w string) bool { return strings.Contains(w, text) })
+	return slices.ContainsFunc(b.app.running.Load().host.Engine.Warnings(), func(w string) bool { return strings.Contains(w, text) })
 }
 
 func TestTimersArriveInOrderAndNotEarlyAfterARestart(t *testing.T) {

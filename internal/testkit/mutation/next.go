@@ -18,7 +18,7 @@ var NextRelease = []Edit{
 	{frames, "	failed bool\n", "	failed bool\n\tnext bool\n"},
 	{frames, "	part := d.uvarint()\n", "	if d.next && d.uvarint() != 42 {\n\t\td.failed = true\n\t}\n\tpart := d.uvarint()\n"},
 
-	{"kvstore/internal/core/node/execute.go", "effect.Entry{Clock: r.node", fmt.Sprintf("effect.Entry{Next: r.node.cluster.Map().Protocol > %d, Clock: r.node", protocol.Latest)},
+	{"kvstore/internal/core/replica/env.go", "effect.Entry{Clock: e.node", fmt.Sprintf("effect.Entry{Next: e.node.cluster.Map().Protocol > %d, Clock: e.node", protocol.Latest)},
 	{entries, "type Entry struct {\n", "type Entry struct {\n\tNext bool\n"},
 	{entries, "	dst = append(dst, version)\n", "	format, mark := byte(version), byte(0)\n\tif e.Next {\n\t\tformat, mark = version+1, 16\n\t}\n\tdst = append(dst, format)\n"},
 	{entries, "byte(o.Kind))\n", "byte(o.Kind)|mark)\n"},

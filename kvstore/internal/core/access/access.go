@@ -21,7 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
 // prefix is that of the metadata keys which hold the users.
@@ -235,6 +235,11 @@ func (s *Session) CheckPrefix(role api.Role, database int, prefix []byte) error 
 	return cmp.Or(s.CheckKey(role, prefix), s.CheckDatabase(database))
 }
 
+// CheckLock is like [Session.CheckKey], for a lock. Locks are in database 0.
+func (s *Session) CheckLock(role api.Role, name string) error {
+	return cmp.Or(command.AllowLock(s, role, name), s.CheckDatabase(0))
+}
+
 // Scope returns the ID under which the answer to a request of this user is remembered. It is not
 // for other users.
 func (s *Session) Scope(id *api.RequestID) *api.RequestID {
@@ -329,7 +334,7 @@ func (u *Users) Delete(ctx context.Context, name string) error {
 	if u.find(name) == nil {
 		return errNoUser(name)
 	}
-	return node.MetadataError(u.cluster.DeleteMetadata(ctx, prefix+name))
+	return route.MetadataError(u.cluster.DeleteMetadata(ctx, prefix+name))
 }
 
 func (u *Users) find(name string) *account {
@@ -349,7 +354,7 @@ func (u *Users) store(ctx context.Context, a account) error {
 	if errors.Is(err, clusterkit.ErrStale) {
 		return api.Errorf(api.CodeConflict, "the user %s has changed in the meantime, nothing was changed: try again", a.Name)
 	}
-	return node.MetadataError(err)
+	return route.MetadataError(err)
 }
 
 // newToken returns a random token. Its first part identifies the cluster.

@@ -26,7 +26,7 @@ const (
 
 // Changes returns the first changes in some of the ranges.
 func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer api.ChangesAnswer, err error) {
-	m := s.node.Map()
+	m := s.core.Cluster.Map()
 	if m == nil {
 		return answer, errNoMap
 	}
@@ -35,10 +35,10 @@ func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer a
 	}
 	ctx, cancel := context.WithTimeout(ctx, engine.RouteTimeout)
 	defer cancel()
-	retries := s.node.Retries(ctx)
+	retries := s.core.Engine.Retries(ctx)
 	for retries.Next() {
 		reason := fmt.Errorf("%s has no primary that serves", m.Partitions[req.Logs[0].Partition].ID)
-		for some := range slices.Chunk(byPrimary(s.node.Map(), req.Logs), maxPrimaries) {
+		for some := range slices.Chunk(byPrimary(s.core.Cluster.Map(), req.Logs), maxPrimaries) {
 			answers, err := s.ask(ctx, some)
 			for _, a := range answers {
 				answer.Logs = append(answer.Logs, a.Logs...)
@@ -88,12 +88,12 @@ func (s *Service) readHere(ctx context.Context, ranges []api.LogRange) (reading,
 	var heads sync.WaitGroup
 	room := maxReadBytes
 	for i, want := range ranges {
-		switch r := s.node.Replica(uint32(want.Partition)); {
+		switch r := s.core.Engine.Replica(uint32(want.Partition)); {
 		case r == nil || r.Serving() == 0:
 		case want.After == api.LogPosition{}:
 			heads.Go(func() { logs[i] = api.LogChanges{Partition: want.Partition, Reached: head(ctx, r)} })
 		case room > 0:
-			logs[i], failures[i] = readLog(r, want, s.node.Clock(), &room)
+			logs[i], failures[i] = readLog(r, want, s.core.Replicas.Clock().Now(), &room)
 		}
 	}
 	heads.Wait()
@@ -101,7 +101,7 @@ func (s *Service) readHere(ctx context.Context, ranges []api.LogRange) (reading,
 	if err := errors.Join(failures...); err != nil && len(logs) == 0 {
 		return reading{}, err
 	}
-	return reading{logs, s.node.Map().Protocol}, nil
+	return reading{logs, s.core.Cluster.Map().Protocol}, nil
 }
 
 // head returns the position that a snapshot would have, or zero if the replica is not the primary.

@@ -12,42 +12,22 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 )
-
-// Node is the node on which a [Service] runs.
-type Node interface {
-	ID() string
-	Map() *clusterkit.Map
-	// Replica returns the node's replica of a partition, or nil. Its state is a scan.Replica.
-	Replica(id uint32) *engine.Replica
-	Route(ctx context.Context, part int) engine.Route
-	Retries(ctx context.Context) engine.Retries
-	NewClient() *engine.Client
-	// Clock reads the clock by which values expire.
-	Clock() uint64
-}
-
-// Transactions can pause the transactions across partitions.
-type Transactions interface {
-	// BetweenTransactions calls f while none of them is half done, and returns the [api.Cut.Mark].
-	BetweenTransactions(ctx context.Context, f func(context.Context) error) (mark string, err error)
-}
 
 // Service serves the cuts and changes of one node. Its errors are those of package api.
 type Service struct {
-	node         Node
-	transactions Transactions
-	client       *engine.Client
-	pacer        *pacer
+	core   *core.Core
+	client *engine.Client
+	pacer  *pacer
 }
 
 // New returns the service of a node. The caller must close it.
-func New(n Node, t Transactions) *Service {
-	return &Service{node: n, transactions: t, client: n.NewClient(), pacer: newPacer()}
+func New(c *core.Core) *Service {
+	return &Service{core: c, client: c.Engine.NewClient(), pacer: newPacer()}
 }
 
 // Close closes idle connections to other nodes. All requests must have ended.
@@ -63,14 +43,14 @@ var errNoMap = api.Errorf(api.CodeUnavailable, "this node has no cluster map yet
 func (s *Service) Cut(ctx context.Context) (c api.Cut, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cutTimeout)
 	defer cancel()
-	m := s.node.Map()
+	m := s.core.Cluster.Map()
 	if m == nil {
 		return c, errNoMap
 	}
 	if m.Protocol < protocol.Transactions {
 		return c, s.confirmOldProtocol(ctx)
 	}
-	route := s.node.Route(ctx, 0)
+	route := s.core.Engine.Route(ctx, 0)
 	for route.Next() {
 		if route.Replica != nil {
 			c, err = s.cutHere(ctx)
@@ -92,7 +72,7 @@ func (s *Service) cutHere(ctx context.Context) (api.Cut, error) {
 		return api.Cut{}, err
 	}
 	return s.pacer.do(ctx, func() (c api.Cut, err error) {
-		c.Mark, err = s.transactions.BetweenTransactions(ctx, func(ctx context.Context) (err error) {
+		c.Mark, err = s.core.Router.BetweenTransactions(ctx, func(ctx context.Context) (err error) {
 			c.Positions, _, err = s.heads(ctx)
 			return err
 		})
@@ -103,7 +83,7 @@ func (s *Service) cutHere(ctx context.Context) (api.Cut, error) {
 // confirmOldProtocol returns nil if no transaction across partitions has committed yet. The map of
 // this node cannot show that, because it may be outdated.
 func (s *Service) confirmOldProtocol(ctx context.Context) error {
-	retries := s.node.Retries(ctx)
+	retries := s.core.Engine.Retries(ctx)
 	for retries.Next() {
 		_, newest, err := s.heads(ctx)
 		switch {
@@ -120,7 +100,7 @@ func (s *Service) confirmOldProtocol(ctx context.Context) error {
 // heads returns the last committed position of each partition, and the newest protocol in the
 // maps of their primaries.
 func (s *Service) heads(ctx context.Context) (positions []api.LogPosition, newest int, err error) {
-	m := s.node.Map()
+	m := s.core.Cluster.Map()
 	ranges := make([]api.LogRange, len(m.Partitions))
 	for i := range ranges {
 		ranges[i].Partition = i

@@ -64,7 +64,7 @@ func (s *Service) ask(ctx context.Context, shares []share) ([]reading, error) {
 	for i, sh := range shares {
 		asking.Go(func() {
 			var r reading
-			if sh.primary.ID == s.node.ID() {
+			if sh.primary.ID == s.core.ID {
 				r, failures[i] = s.readHere(ctx, sh.ranges)
 			} else {
 				failures[i] = s.post(ctx, sh.primary, logsPath, sh.ranges, &r)
@@ -116,7 +116,7 @@ func serve[Request, Answer any](s *Service, timeout time.Duration, do func(conte
 		var request Request
 		var answer Answer
 		err := gob.NewDecoder(http.MaxBytesReader(w, r.Body, maxBody)).Decode(&request)
-		if s.node.Map() == nil {
+		if s.core.Cluster.Map() == nil {
 			err = errNoMap
 		}
 		if err == nil {

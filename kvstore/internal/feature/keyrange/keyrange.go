@@ -10,14 +10,14 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 )
 
 // Store reads and deletes keys. [access.Store] implements it.
 type Store interface {
 	Scan(ctx context.Context, req scan.Query) (api.ScanAnswer, error)
-	DeleteKeys(ctx context.Context, req node.Request, keys [][]byte) (int64, error)
+	DeleteKeys(ctx context.Context, req route.Client, keys [][]byte) (int64, error)
 }
 
 // Range selects keys, like a [scan.Query].
@@ -65,7 +65,7 @@ func Delete(ctx context.Context, store Store, req Range, dryRun bool) (answer ap
 		for i, item := range items {
 			keys[i] = item.Key
 		}
-		n, err := store.DeleteKeys(ctx, node.Request{Database: database, Rights: session}, keys)
+		n, err := store.DeleteKeys(ctx, route.Client{Database: database, Rights: session}, keys)
 		if answer.Deleted += n; err != nil {
 			return n, err // the next attempt finds the others again
 		}

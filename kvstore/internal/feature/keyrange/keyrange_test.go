@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 )
 
@@ -17,7 +17,7 @@ func (*failing) Scan(_ context.Context, req scan.Query) (api.ScanAnswer, error) 
 	return api.ScanAnswer{Items: make([]api.ScanItem, req.Limit), Cursor: req.Resume()}, nil
 }
 
-func (f *failing) DeleteKeys(_ context.Context, _ node.Request, keys [][]byte) (int64, error) {
+func (f *failing) DeleteKeys(_ context.Context, _ route.Client, keys [][]byte) (int64, error) {
 	n := min(len(keys), f.deletes)
 	if f.deletes -= n; n < len(keys) {
 		return int64(n), api.ErrUnavailable

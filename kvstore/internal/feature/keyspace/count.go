@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
 // Count returns the number of keys. It includes every write that was acknowledged before the
@@ -47,9 +48,9 @@ func (k *Keyspace) Count(ctx context.Context, v View) (total int64, err error) {
 // be scanned instead. It retries during a failover, and after a timeout, because a primary
 // continues to store its recent writes meanwhile.
 func (k *Keyspace) askPrimaries(ctx context.Context, v View, parts []int) (total int64, uncounted []int, err error) {
-	retries := k.node.Retries(ctx)
+	retries := k.core.Engine.Retries(ctx)
 	for retries.Next() {
-		m, led := k.node.Map(), map[string][]int{}
+		m, led := k.core.Cluster.Map(), map[string][]int{}
 		for _, part := range parts {
 			led[m.Partitions[part].Primary] = append(led[m.Partitions[part].Primary], part)
 		}
@@ -88,9 +89,37 @@ func (k *Keyspace) countsOf(ctx context.Context, n *clusterkit.Node, database in
 	switch {
 	case n == nil:
 		return nil, engine.ErrNotServing
-	case n.ID == k.node.ID():
-		return k.node.CountKeys(ctx, database), nil
+	case n.ID == k.core.ID:
+		return k.CountKeys(ctx, database), nil
 	}
 	err = k.ask(ctx, n.IP, countsPath+strconv.Itoa(database), &counts)
 	return counts, err
+}
+
+// CountKeys returns the number of keys of a database in each partition that this node serves as the
+// primary. A count includes every write that was acknowledged before the call. It is -1 if
+// the storage cannot give it, for example on a full disk. Partitions that were not counted in
+// time are absent.
+func (k *Keyspace) CountKeys(ctx context.Context, database int) map[int]int64 {
+	counts := map[int]int64{}
+	var mu sync.Mutex
+	var counting sync.WaitGroup // so that the applier stores the tables of all partitions together
+	for r := range k.core.Replicas.All() {
+		if r.Serving() == 0 {
+			continue
+		}
+		counting.Go(func() {
+			defer k.core.Router.Recover(func(error) {}) // the partition gets no count
+			keys, err := r.Count(ctx, command.SpaceOf(database))
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil {
+				counts[int(r.ID())] = keys
+			} else if !errors.Is(err, engine.ErrNotServing) && ctx.Err() == nil {
+				counts[int(r.ID())] = -1
+			}
+		})
+	}
+	counting.Wait()
+	return counts
 }

@@ -72,8 +72,8 @@ func (k *Keyspace) lookUp(ctx context.Context, id uint64) (found bookmark) {
 	defer cancel()
 	var first sync.Once
 	var wg sync.WaitGroup
-	for _, n := range k.node.Map().Nodes {
-		if n.Alive && n.ID != k.node.ID() {
+	for _, n := range k.core.Cluster.Map().Nodes {
+		if n.Alive && n.ID != k.core.ID {
 			wg.Go(func() {
 				var b bookmark
 				if k.ask(ctx, n.IP, cursorPath+strconv.FormatUint(id, 10), &b) == nil {

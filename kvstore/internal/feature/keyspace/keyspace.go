@@ -8,9 +8,9 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 )
 
@@ -42,20 +42,6 @@ func (v View) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, cmp.Or(v.Timeout, engine.RouteTimeout))
 }
 
-// Node is the node on which a [Keyspace] runs.
-type Node interface {
-	ID() string
-	Map() *clusterkit.Map
-	// PartitionOfPrefix returns the partition of all keys with the prefix, or -1 if they may be
-	// in any. It returns an error if the node has no map.
-	PartitionOfPrefix(prefix []byte) (int, error)
-	// CountKeys returns the number of keys of a database in each partition that the node serves, or
-	// -1 for a partition that must be counted by a scan.
-	CountKeys(ctx context.Context, database int) map[int]int64
-	Retries(ctx context.Context) engine.Retries
-	NewClient() *engine.Client
-}
-
 // Store reads pages of keys from any partition.
 type Store interface {
 	Scan(ctx context.Context, req scan.Query) (api.ScanAnswer, error)
@@ -64,15 +50,15 @@ type Store interface {
 // Keyspace serves one node. Its methods may be called concurrently, and return errors of
 // package api. An empty or nil pattern matches no key.
 type Keyspace struct {
-	node    Node
+	core    *core.Core
 	store   Store
 	client  *engine.Client
 	cursors cursors
 }
 
 // New returns the keyspace of a node. Other nodes must reach its [Keyspace.Handler].
-func New(n Node, store Store) *Keyspace {
-	return &Keyspace{node: n, store: store, client: n.NewClient()}
+func New(c *core.Core, store Store) *Keyspace {
+	return &Keyspace{core: c, store: store, client: c.Engine.NewClient()}
 }
 
 // Close closes idle connections to other nodes.

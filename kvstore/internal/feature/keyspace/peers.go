@@ -33,7 +33,7 @@ func (k *Keyspace) Handler() http.Handler {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		_ = json.NewEncoder(w).Encode(k.node.CountKeys(r.Context(), database)) // it fails only if the node has disconnected
+		_ = json.NewEncoder(w).Encode(k.CountKeys(r.Context(), database)) // it fails only if the node has disconnected
 	})
 	mux.HandleFunc("GET "+cursorPath+"{id}", func(w http.ResponseWriter, r *http.Request) {
 		id, _ := strconv.ParseUint(r.PathValue("id"), 10, 64) // no cursor has the result of an error

@@ -44,13 +44,13 @@ type position struct {
 }
 
 func (k *Keyspace) walk(v View, pattern []byte) (*walk, error) {
-	if _, err := k.node.PartitionOfPrefix(nil); err != nil { // the node has no map
+	if _, err := k.core.Router.PartitionOfPrefix(nil); err != nil { // the node has no map
 		return nil, err
 	}
-	w := &walk{Keyspace: k, view: v, pattern: pattern, partitions: k.node.Map().Partitions}
+	w := &walk{Keyspace: k, view: v, pattern: pattern, partitions: k.core.Cluster.Map().Partitions}
 	w.end = len(w.partitions)
 	for _, text := range prefixesToRead(v.Prefixes, pattern) {
-		part, err := k.node.PartitionOfPrefix([]byte(text))
+		part, err := k.core.Router.PartitionOfPrefix([]byte(text))
 		if err != nil {
 			return nil, err
 		}
@@ -86,7 +86,7 @@ func (w *walk) only(part int) { w.at, w.end = position{Partition: part}, part+1 
 
 // selects reports whether the view includes a partition.
 func (w *walk) selects(part int) bool {
-	return !w.view.Local || w.partitions[part].Primary == w.node.ID()
+	return !w.view.Local || w.partitions[part].Primary == w.core.ID
 }
 
 // more moves to the next page, and reports whether there is one. A partition that was begun

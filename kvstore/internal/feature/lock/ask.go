@@ -37,11 +37,11 @@ var (
 // ask returns the answer of the queue, and waits for a failover if necessary. The error is of
 // package api.
 func (l *Locks) ask(ctx context.Context, q question) (answer, error) {
-	part, err := l.router.Partition(key(string(q.Name)))
+	part, err := l.core.Router.Partition(key(string(q.Name)))
 	if err != nil {
 		return answer{}, err
 	}
-	route := l.node.Route(ctx, part)
+	route := l.core.Engine.Route(ctx, part)
 	for route.Next() {
 		a, err := l.askOnce(ctx, &route, q)
 		if err == nil || isFinal(err) {
@@ -87,8 +87,8 @@ func (l *Locks) askOnce(ctx context.Context, route *engine.Route, q question) (a
 // awaitEnd returns the reason to stop waiting for the primary of the route.
 func (l *Locks) awaitEnd(ctx context.Context, route *engine.Route, stopping <-chan struct{}) error {
 	for {
-		changed := l.node.Changed()
-		if l.node.Map().Partitions[route.Partition.Index].Primary != route.Primary.ID {
+		changed := l.core.Engine.Changed()
+		if l.core.Cluster.Map().Partitions[route.Partition.Index].Primary != route.Primary.ID {
 			return errDeposed
 		}
 		select {
@@ -157,11 +157,11 @@ func (l *Locks) askHere(ctx context.Context, q question) (answer, error) {
 		return answer{}, errStopping
 	}
 	defer l.inUse.RUnlock()
-	part, err := l.router.Partition(key(string(q.Name)))
+	part, err := l.core.Router.Partition(key(string(q.Name)))
 	if err != nil {
 		return answer{}, err
 	}
-	route := l.node.Route(ctx, part)
+	route := l.core.Engine.Route(ctx, part)
 	if !route.Next() || route.Replica == nil {
 		return answer{}, errDeposed
 	}

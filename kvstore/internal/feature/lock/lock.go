@@ -16,7 +16,10 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
 // idlePeerConns is the number of unused connections that a node keeps to another.
@@ -24,8 +27,7 @@ const idlePeerConns = 64
 
 // Locks serves the locks of the cluster on one node. Its errors are of package api.
 type Locks struct {
-	node     *node.Node
-	router   *node.Router
+	core     *core.Core
 	queues   *queues
 	openings openings
 	// peers has no limit of connections, because a waiter that waited for one would be passed over.
@@ -42,16 +44,26 @@ type Locks struct {
 }
 
 // New returns the locks of a node. The caller closes them before the router.
-func New(n *node.Node, router *node.Router) *Locks {
+func New(c *core.Core) *Locks {
 	// Each waiter takes a connection, and the holder needs one to release the lock.
-	l := &Locks{node: n, router: router, queues: newQueues(connlimit.PerPort() * 3 / 4)}
-	l.peers = &http.Transport{DialContext: n.Dial, DisableCompression: true, MaxIdleConnsPerHost: idlePeerConns, IdleConnTimeout: time.Minute}
+	l := &Locks{core: c, queues: newQueues(connlimit.PerPort() * 3 / 4)}
+	l.peers = &http.Transport{DialContext: c.Engine.Peers().Dial, DisableCompression: true, MaxIdleConnsPerHost: idlePeerConns, IdleConnTimeout: time.Minute}
 	l.openings.byPartition = map[uint32]opening{}
 	l.running, l.stop = context.WithCancel(context.Background())
 	l.open, l.endWaits = context.WithCancel(l.running)
-	l.following.Go(func() { l.openings.follow(l.running, n.Changed) })
-	n.OnLockWritten(l.queues.written)
+	l.following.Go(func() { l.openings.follow(l.running, c.Engine.Changed) })
+	c.Replicas.OnCommit(l.committed)
 	return l
+}
+
+// committed tells the queues of the locks that an entry has written.
+func (l *Locks) committed(_ int, effects []effect.Effect) {
+	for i := range effects {
+		key, _ := command.ClientKey(effects[i].Key)
+		if name, ok := command.LockName(key); ok {
+			l.queues.written(string(name), effects[i].Kind == effect.Delete)
+		}
+	}
 }
 
 // EndWaits ends all waits, now and in the future. Clients continue them on other nodes.
@@ -77,7 +89,7 @@ func (l *Locks) enter() bool {
 
 // Get returns a lock that is held, or [api.ErrNotFound].
 func (l *Locks) Get(ctx context.Context, name string) (api.Lock, error) {
-	v, err := l.router.Get(ctx, node.Request{Key: key(name)})
+	v, err := l.core.Router.Get(ctx, route.Client{}, key(name))
 	token, notToken := strconv.ParseUint(string(v.Value), 10, 64)
 	if errors.Is(err, api.ErrNotFound) || err == nil && notToken != nil {
 		return api.Lock{}, api.Errorf(api.CodeNotFound, "the lock %q is free", name)
@@ -110,7 +122,7 @@ func (l *Locks) ifHeld(ctx context.Context, name string, token uint64, id *api.R
 
 // execute executes commands as a batch, and returns the result of the first one.
 func (l *Locks) execute(ctx context.Context, id *api.RequestID, commands ...api.Command) (api.Result, error) {
-	results, err := l.router.Execute(ctx, node.Request{}, api.Batch{ID: id, Commands: commands})
+	results, err := l.core.Router.Execute(ctx, route.Client{}, api.Batch{ID: id, Commands: commands})
 	if err != nil {
 		return api.Result{}, err
 	}

@@ -8,7 +8,10 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 // This file answers questions about a queue, on the node that keeps it.
@@ -71,7 +74,7 @@ func (l *Locks) serve(ctx context.Context, route *engine.Route, q question) (a a
 			return a, engine.ErrNotServing
 		}
 		opens = l.openings.of(r.ID(), epoch)
-		if a.Repeated, err = l.node.Remembers(r, q.Waiter.ID); err != nil || a.Repeated {
+		if a.Repeated, err = l.remembers(replica.Of(r), q.Waiter.ID); err != nil || a.Repeated {
 			return a, err
 		}
 	}
@@ -102,7 +105,7 @@ func (l *Locks) serve(ctx context.Context, route *engine.Route, q question) (a a
 
 // remaining returns the time until a lock expires, or 0 if it is free.
 func (l *Locks) remaining(ctx context.Context, name string) (time.Duration, error) {
-	v, err := l.router.Get(ctx, node.Request{Key: key(name)})
+	v, err := l.core.Router.Get(ctx, route.Client{}, key(name))
 	switch {
 	case errors.Is(err, api.ErrNotFound):
 		return 0, nil
@@ -168,4 +171,15 @@ func (o *openings) of(partition uint32, epoch uint64) time.Time {
 		o.byPartition[partition] = opening{epoch, began.Add(regroupTime)}
 	}
 	return o.byPartition[partition].at
+}
+
+// remembers reports whether a replica has committed the answer to a request. The zero ID has none.
+func (l *Locks) remembers(r *replica.Replica, id api.RequestID) (bool, error) {
+	if id.Client == "" {
+		return false, nil
+	}
+	t := task.New()
+	defer t.Close()
+	item, err := r.Item(t, command.RememberedKey(id), command.Want{Latest: true})
+	return item.Found && !item.Expired(l.core.Replicas.Clock().Now()), err
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 )
 
 // RunPath is the route on which other nodes GET a run. The query is in the URL, with the
@@ -30,8 +31,8 @@ const runTimeout = 2 * time.Second
 func (sc *Scanner) readRun(ctx context.Context, n *clusterkit.Node, q query) (r run, err error) {
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	if n.ID == sc.Node.ID() {
-		if r, err = readHere(ctx, sc.Node, q); err != nil && ctx.Err() != nil {
+	if n.ID == sc.core.ID {
+		if r, err = readHere(ctx, sc.core, q); err != nil && ctx.Err() != nil {
 			err = &engine.NotExecuted{Cause: err}
 		}
 	} else {
@@ -60,13 +61,13 @@ func (sc *Scanner) askForRun(ctx context.Context, n *clusterkit.Node, q query) (
 }
 
 // ServeRun serves [RunPath].
-func ServeRun(n Node, w http.ResponseWriter, r *http.Request) {
+func ServeRun(c *core.Core, w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), runTimeout)
 	defer cancel()
 	var result run
 	q, err := decodeQuery(r.URL.Query())
 	if err == nil {
-		result, err = readHere(ctx, n, q)
+		result, err = readHere(ctx, c, q)
 	}
 	if err != nil {
 		w.WriteHeader(http.StatusServiceUnavailable)

@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 )
@@ -51,13 +52,16 @@ type run struct {
 
 // readHere answers a query for partitions whose primary is this node. It reads no value that
 // it does not return. The error wraps [engine.ErrNotServing] if the caller should retry.
-func readHere(ctx context.Context, n Node, q query) (run, error) {
+func readHere(ctx context.Context, c *core.Core, q query) (run, error) {
 	readers := make([]*reader, len(q.partitions))
 	var opening errgroup.Group // the partitions wait for their commits together
 	for i, id := range q.partitions {
-		r := &reader{id: id, order: q.span, replica: n.OrderedReplica(id)}
+		r := &reader{id: id, order: q.span}
+		if local := c.Replicas.Replica(id); local != nil {
+			r.replica = local
+		}
 		readers[i] = r
-		opening.Go(func() error { return r.explain(n, r.open(ctx)) })
+		opening.Go(func() error { return r.explain(c, r.open(ctx)) })
 	}
 	defer func() {
 		for _, r := range readers {
@@ -87,12 +91,12 @@ func readHere(ctx context.Context, n Node, q query) (run, error) {
 			}
 			item, err := r.item(q.keysOnly)
 			if err != nil {
-				return run{}, r.explain(n, err)
+				return run{}, r.explain(c, err)
 			}
 			result.Items = append(result.Items, item)
 		}
 		if err := r.advance(); err != nil {
-			return run{}, r.explain(n, err)
+			return run{}, r.explain(c, err)
 		}
 		m.moved()
 	}
@@ -102,7 +106,7 @@ func readHere(ctx context.Context, n Node, q query) (run, error) {
 	var expiring errgroup.Group
 	for _, r := range readers {
 		if len(r.expired) > 0 {
-			expiring.Go(func() error { return r.explain(n, expire(ctx, r.replica, r.epoch, r.expired)) })
+			expiring.Go(func() error { return r.explain(c, expire(ctx, r.replica, r.epoch, r.expired)) })
 		}
 	}
 	return result, expiring.Wait()
@@ -200,12 +204,12 @@ func (r *reader) item(keysOnly bool) (item api.ScanItem, err error) {
 }
 
 // explain adds the partition to an error, which may be nil.
-func (r *reader) explain(n Node, err error) error {
+func (r *reader) explain(c *core.Core, err error) error {
 	switch {
 	case err == nil, errors.As(err, new(*api.Error)):
 		return err
 	case errors.Is(err, engine.ErrNotServing), errors.Is(err, storage.ErrOutdated):
-		return fmt.Errorf("partition-%d: the primary %s accepts no requests now: %w", r.id, n.ID(), engine.ErrNotServing)
+		return fmt.Errorf("partition-%d: the primary %s accepts no requests now: %w", r.id, c.ID, engine.ErrNotServing)
 	default:
 		return api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.id, err)
 	}

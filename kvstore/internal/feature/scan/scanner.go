@@ -8,40 +8,79 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strconv"
+	"sync"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
 // forwardTimeout is how long a page waits for one node. After that it is retried, perhaps
 // with another primary.
 const forwardTimeout = time.Second
 
-// Node is the node on which a [Scanner] runs.
-type Node interface {
-	ID() string
-	Map() *clusterkit.Map
-	// PartitionOfPrefix returns the partition of all keys with the prefix, or -1 if they may be
-	// in any. It returns an error if the node has no map.
-	PartitionOfPrefix(prefix []byte) (int, error)
-	Route(ctx context.Context, part int) engine.Route
-	Retries(ctx context.Context) engine.Retries
-	// OrderedReplica returns the node's replica of a partition, or nil.
-	OrderedReplica(partition int) OrderedReplica
-}
-
 // Scanner serves the scans of one node. Its errors are those of package api.
 type Scanner struct {
-	Node Node
-	Kept *Table
-	// Ask sends a GET request to another node, and returns the body of the answer.
-	Ask func(ctx context.Context, addr, path string) ([]byte, error)
+	core *core.Core
+	kept Table
+
+	stop     context.CancelFunc
+	expiring sync.WaitGroup
+}
+
+// New returns the scanner of a node. The caller must close it.
+func New(c *core.Core) (*Scanner, error) {
+	sc := &Scanner{core: c}
+	open := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "open_scans",
+		Help: "Snapshots that are held for scans in progress.",
+	}, func() float64 { return float64(sc.Open()) })
+	if err := c.Metrics.Register(open); err != nil {
+		return nil, err
+	}
+	c.Router.Declare("scan")
+
+	ctx, stop := context.WithCancel(context.Background())
+	sc.stop = stop
+	sc.expiring.Go(func() { sc.kept.Run(ctx, c.Replicas.Storage()) })
+	return sc, nil
+}
+
+// PeerRoutes adds the route on which other nodes ask for runs.
+func (sc *Scanner) PeerRoutes(mux *http.ServeMux) {
+	mux.HandleFunc("GET "+RunPath, func(w http.ResponseWriter, r *http.Request) { ServeRun(sc.core, w, r) })
+}
+
+// Open returns the number of snapshots that are kept for the next pages of scans.
+func (sc *Scanner) Open() int { return sc.kept.Len() }
+
+// Close drops all snapshots.
+func (sc *Scanner) Close() {
+	sc.stop()
+	sc.expiring.Wait()
+}
+
+var getEndpoint = route.Forwarding(peer.Endpoint[string, []byte]{
+	Method: http.MethodGet,
+	URL:    func(path string) string { return path },
+	Answer: peer.Bytes(),
+})
+
+// Ask sends a GET request to another node, and returns the body of the answer.
+func (sc *Scanner) Ask(ctx context.Context, addr, path string) ([]byte, error) {
+	return getEndpoint.Call(ctx, sc.core.Engine.Peers(), addr, path)
 }
 
 // Query asks for one page of a scan.
@@ -129,10 +168,11 @@ func errPartition(partition, count int) error {
 // A sorted scan keeps no snapshot. Each key of its page, and each absent one, has a state that was
 // current at some instant between the request and its answer.
 func (sc *Scanner) Scan(ctx context.Context, req Query) (answer api.ScanAnswer, err error) {
+	defer func(start time.Time) { sc.core.Router.Observe("scan", req.Partition, req.NoForward, start, err) }(time.Now())
 	if req.Limit == 0 {
 		req.Limit = api.DefaultScanItems
 	}
-	if m := sc.Node.Map(); m != nil && m.Protocol < protocol.Databases {
+	if m := sc.core.Cluster.Map(); m != nil && m.Protocol < protocol.Databases {
 		if req.KeyDatabase() > 0 {
 			return answer, command.ErrOnlyDatabase0
 		}
@@ -161,11 +201,11 @@ func (sc *Scanner) Scan(ctx context.Context, req Query) (answer api.ScanAnswer, 
 
 // beginScan returns the cursor at which the request starts or continues.
 func (sc *Scanner) beginScan(req Query) (cursor, error) {
-	tagged, err := sc.Node.PartitionOfPrefix(req.Prefix)
+	tagged, err := sc.core.Router.PartitionOfPrefix(req.Prefix)
 	if err != nil {
 		return cursor{}, err
 	}
-	m := sc.Node.Map()
+	m := sc.core.Cluster.Map()
 	c := cursor{only: req.Partition >= 0, partition: uint32(max(0, req.Partition)), prefix: req.Prefix, from: req.Prefix}
 	c.database, c.all = max(0, req.Database), req.Database == api.AllDatabases
 	if req.Cursor != "" {
@@ -196,11 +236,11 @@ func (sc *Scanner) scanOnce(ctx context.Context, req Query, c cursor) (answer ap
 		}
 		c.scan, c.node = 0, ""
 	}
-	route := sc.Node.Route(ctx, int(c.partition))
+	route := sc.core.Engine.Route(ctx, int(c.partition))
 	for route.Next() {
 		switch {
 		case route.Replica != nil:
-			answer, err = sc.scanHere(ctx, route.Replica.State().(Replica), req, c)
+			answer, err = sc.scanHere(ctx, replica.Of(route.Replica), req, c)
 		case req.NoForward:
 			err = notPrimary(route.Primary)
 		default:
@@ -228,14 +268,14 @@ func (sc *Scanner) scanHere(ctx context.Context, r Replica, req Query, c cursor)
 		s.close()
 		return answer, err
 	}
-	sc.Kept.keep(s, req.Newer, time.Now())
+	sc.kept.keep(s, req.Newer, time.Now())
 	return answer, nil
 }
 
 // scanOn reads a page from an existing snapshot.
 func (sc *Scanner) scanOn(ctx context.Context, req Query, c cursor) (answer api.ScanAnswer, err error) {
-	if c.node == sc.Node.ID() {
-		s, done := sc.Kept.use(c.scan, c.position(), time.Now())
+	if c.node == sc.core.ID {
+		s, done := sc.kept.use(c.scan, c.position(), time.Now())
 		if s == nil || s.replica.ID() != c.partition {
 			if s != nil {
 				done(false)
@@ -249,9 +289,9 @@ func (sc *Scanner) scanOn(ctx context.Context, req Query, c cursor) (answer api.
 		}
 		return answer, err
 	}
-	retries := sc.Node.Retries(ctx)
+	retries := sc.core.Engine.Retries(ctx)
 	for retries.Next() {
-		n := sc.Node.Map().Node(c.node)
+		n := sc.core.Cluster.Map().Node(c.node)
 		switch {
 		case n == nil || !n.Alive:
 			return answer, api.ErrSnapshotGone
@@ -278,10 +318,10 @@ func (sc *Scanner) pageOf(ctx context.Context, s *scan, req Query, c cursor) (an
 	answer = api.ScanAnswer{Items: items, Partition: int(c.partition), Snapshot: strconv.FormatUint(s.id, 36)}
 	switch {
 	case next != nil:
-		c.node, c.scan = sc.Node.ID(), s.id
+		c.node, c.scan = sc.core.ID, s.id
 		c.database, c.from, _ = command.SplitKey(next)
 		answer.Cursor = c.encode()
-	case !c.only && int(c.partition)+1 < len(sc.Node.Map().Partitions):
+	case !c.only && int(c.partition)+1 < len(sc.core.Cluster.Map().Partitions):
 		c = c.start(c.partition + 1)
 		answer.Cursor = c.encode()
 	}

@@ -31,11 +31,11 @@ func (sc *Scanner) sorted(ctx context.Context, req Query) (api.ScanAnswer, error
 	if err != nil {
 		return api.ScanAnswer{}, err
 	}
-	only, err := sc.Node.PartitionOfPrefix(s.prefix())
+	only, err := sc.core.Router.PartitionOfPrefix(s.prefix())
 	if err != nil {
 		return api.ScanAnswer{}, err
 	}
-	if n := len(sc.Node.Map().Partitions); s.partition >= n {
+	if n := len(sc.core.Cluster.Map().Partitions); s.partition >= n {
 		return api.ScanAnswer{}, errPartition(s.partition, n)
 	} else if s.partition >= 0 {
 		only = s.partition
@@ -43,7 +43,7 @@ func (sc *Scanner) sorted(ctx context.Context, req Query) (api.ScanAnswer, error
 	if s.empty() {
 		return api.ScanAnswer{Partition: -1}, nil
 	}
-	retries := sc.Node.Retries(ctx)
+	retries := sc.core.Engine.Retries(ctx)
 	for retries.Next() {
 		answer, err := sc.sortedOnce(ctx, only, query{span: s, room: room{req.Limit, api.MaxScanBytes, true}, keysOnly: req.KeysOnly})
 		if !retries.Again(err) {
@@ -123,7 +123,7 @@ func (sc *Scanner) sortedOnce(ctx context.Context, only int, q query) (api.ScanA
 	if deadline, ok := ctx.Deadline(); ok {
 		until = time.Now().Add(min(pageTime, time.Until(deadline)/3))
 	}
-	nodes, partitions, err := primaries(sc.Node.Map(), only)
+	nodes, partitions, err := primaries(sc.core.Cluster.Map(), only)
 	if err != nil {
 		return api.ScanAnswer{}, err
 	}

@@ -147,45 +147,40 @@ func (s *Source) prefixesOf(req changesRequest, m *clusterkit.Map) (*prefixes, e
 
 // awaitTransactions lets a new watch begin after the transactions that are committed but still
 // write. It gives up soon, because the watch then only reports a change from just before its start.
-func awaitTransactions(ctx context.Context, n Node, req changesRequest) {
-	type settler interface {
-		Settle(ctx context.Context, prefix []byte) (clock, epoch uint64, err error)
-	}
+func (wr *Watcher) awaitTransactions(ctx context.Context, req changesRequest) {
 	ctx, cancel := context.WithTimeout(ctx, changesWait/4)
 	defer cancel()
 	for _, f := range req.After {
-		if r := n.Replica(uint32(f.Partition)); r != nil && f.At == (partition.Position{}) && !f.Tail {
-			if state, ok := r.State().(settler); ok {
-				_, _, _ = state.Settle(ctx, req.Prefix)
-			}
+		if r := wr.core.Replicas.Replica(f.Partition); r != nil && f.At == (partition.Position{}) && !f.Tail {
+			_, _, _ = r.Settle(ctx, req.Prefix)
 		}
 	}
 }
 
 // changes returns the changes after some positions in the partitions that this node has. If
 // there are none, it waits for some. A position of zero asks for the current one.
-func changes(ctx context.Context, n Node, req changesRequest) ([]changesAnswer, error) {
-	wanted, err := n.Source().prefixesOf(req, n.Map())
+func (wr *Watcher) changes(ctx context.Context, req changesRequest) ([]changesAnswer, error) {
+	wanted, err := wr.source.prefixesOf(req, wr.core.Cluster.Map())
 	if err != nil {
 		return nil, err
 	}
 	if req.Feed == nil {
-		awaitTransactions(ctx, n, req)
+		wr.awaitTransactions(ctx, req)
 	}
 	ctx, cancel := context.WithTimeout(ctx, changesWait)
 	defer cancel()
-	from, changed := req.After, n.Changed()
+	from, changed := req.After, wr.core.Engine.Changed()
 	at, logged := make([]partition.Position, len(from)), make([]int, len(from))
 	for i := range from {
 		at[i] = from[i].At
 	}
 	answers := make([]changesAnswer, 0, len(from))
 	for delay := changesPause; ; {
-		committed := n.NextCommit()
+		committed := wr.core.Replicas.NextCommit()
 		size, urgent, more := 0, false, false
 		answers = answers[:0]
 		for i, f := range from {
-			r := n.Replica(uint32(f.Partition))
+			r := wr.core.Engine.Replica(uint32(f.Partition))
 			// A primary that does not serve may not know the last commits of its predecessor.
 			if r == nil || f.At == (partition.Position{}) && r.Serving() == 0 {
 				if req.Feed != nil {
@@ -276,13 +271,13 @@ func (a *changesAnswer) add(e partition.Entry, wanted *prefixes) (size int, err 
 }
 
 // ServeChanges answers a POST request of another node to [Path].
-func ServeChanges(n Node, w http.ResponseWriter, r *http.Request) {
+func (wr *Watcher) ServeChanges(w http.ResponseWriter, r *http.Request) {
 	req, err := readChangesRequest(http.MaxBytesReader(w, r.Body, maxChangesRequest))
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
-	answers, err := changes(r.Context(), n, req)
+	answers, err := wr.changes(r.Context(), req)
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
@@ -309,10 +304,10 @@ func readChangesRequest(r io.Reader) (req changesRequest, err error) {
 
 // fetch returns the changes of some partitions from a node.
 func (wr *Watcher) fetch(ctx context.Context, id string, req changesRequest) (answers []changesAnswer, err error) {
-	if id == wr.node.ID() {
-		return changes(ctx, wr.node, req)
+	if id == wr.core.ID {
+		return wr.changes(ctx, req)
 	}
-	from := wr.node.Map().Node(id)
+	from := wr.core.Cluster.Map().Node(id)
 	if from == nil {
 		return nil, engine.ErrNotServing
 	}

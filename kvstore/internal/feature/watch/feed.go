@@ -33,7 +33,7 @@ func (wr *Watcher) runFeeds(ctx context.Context) {
 	defer wg.Wait()
 	feeds := map[string]*feed{}
 	for ctx.Err() == nil {
-		changed, m := wr.node.Changed(), wr.node.Map()
+		changed, m := wr.core.Engine.Changed(), wr.core.Cluster.Map()
 		partitions, grown := wr.hub.publish()
 		plan := map[string][]int{}
 		for _, id := range partitions {
@@ -121,7 +121,7 @@ func (wr *Watcher) ask(ctx context.Context, primary string, partitions []int, no
 	first := rand.IntN(len(after))
 	req := changesRequest{
 		Prefix: []byte(f.common()), After: slices.Concat(after[first:], after[:first]), Now: now,
-		Feed: &feedFilter{Node: wr.node.ID(), ID: f.id, Empty: len(f.sorted) == 0},
+		Feed: &feedFilter{Node: wr.core.ID, ID: f.id, Empty: len(f.sorted) == 0},
 	}
 	if f != known {
 		req.Feed.Prefixes = f.short

@@ -59,7 +59,7 @@ type Tail struct {
 func (wr *Watcher) Tail(ctx context.Context, id int, report func([]Written)) (_ *Tail, err error) {
 	defer wr.recoverAs(&err)
 	req := changesRequest{Now: true, After: []progress{{Partition: id, Tail: true}}}
-	answers, err := wr.fetchAlone(ctx, wr.node.Map().Partitions[id].Primary, req)
+	answers, err := wr.fetchAlone(ctx, wr.core.Cluster.Map().Partitions[id].Primary, req)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (t *Tail) Current() time.Time {
 // Committed returns a position that every later read of the partition includes. It is the last
 // commit if this node is the primary.
 func (t *Tail) Committed() partition.Position {
-	if r := t.watcher.node.Replica(uint32(t.partition)); r != nil {
+	if r := t.watcher.core.Engine.Replica(uint32(t.partition)); r != nil {
 		if head := r.Head(); head.LSN > t.start.LSN {
 			return head
 		}

@@ -8,16 +8,18 @@ package watch
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
 const (
@@ -32,28 +34,10 @@ const (
 	maxReads = 8
 )
 
-// Node is the node on which a [Watcher] runs.
-type Node interface {
-	ID() string
-	Map() *clusterkit.Map
-	// PartitionOfPrefix returns the partition of all keys with the prefix, or -1 if they may be
-	// in any. It returns an error if the node has no map.
-	PartitionOfPrefix(prefix []byte) (int, error)
-	Replica(id uint32) *engine.Replica
-	Retries(ctx context.Context) engine.Retries
-	NewClient() *engine.Client
-	// Changed returns a channel that is closed when a role or the map changes.
-	Changed() <-chan struct{}
-	// NextCommit returns a channel that is closed when a replica commits.
-	NextCommit() <-chan struct{}
-	Source() *Source
-	// Recovered reports the value of a panic, and returns the error for the client.
-	Recovered(value any) error
-}
-
 // Watcher serves the watches of one node.
 type Watcher struct {
-	node Node
+	core   *core.Core
+	source Source
 	// client is not shared, because requests for changes keep their connections while they wait.
 	client *engine.Client
 	open   context.Context
@@ -67,11 +51,28 @@ type Watcher struct {
 }
 
 // New returns the watcher of a node. The caller must close it.
-func New(n Node) *Watcher {
+func New(c *core.Core) *Watcher {
 	open, end := context.WithCancel(context.Background())
-	wr := &Watcher{node: n, client: n.NewClient(), open: open, end: end, hub: newHub(), reads: map[string]chan struct{}{}}
+	wr := &Watcher{core: c, client: c.Engine.NewClient(), open: open, end: end, hub: newHub(), reads: map[string]chan struct{}{}}
+	c.Replicas.GroupExpiries(wr.expiryGroup)
 	wr.feeds.Go(func() { wr.runFeeds(open) })
 	return wr
+}
+
+// PeerRoutes adds the route on which other nodes ask for changes.
+func (wr *Watcher) PeerRoutes(mux *http.ServeMux) { mux.HandleFunc("POST "+Path, wr.ServeChanges) }
+
+// expiryGroup gives each watched prefix a group of its own.
+func (wr *Watcher) expiryGroup(stored string) string {
+	_, key, ok := command.SplitKey([]byte(stored))
+	if !ok {
+		return ""
+	}
+	prefix, watched := wr.source.Watched(key)
+	if !watched {
+		return ""
+	}
+	return stored[:1+len(prefix)]
 }
 
 // Close ends all watches, now and in the future, and closes idle connections. It may be
@@ -136,7 +137,7 @@ func (wr *Watcher) Watch(ctx context.Context, req Subscription, emit func(api.Wa
 // recoverAs is deferred, and turns a panic into an error.
 func (wr *Watcher) recoverAs(err *error) {
 	if value := recover(); value != nil {
-		*err = wr.node.Recovered(value)
+		*err = wr.core.Router.Recovered(value)
 	}
 }
 
@@ -253,11 +254,11 @@ func (w *watch) catchUp(ctx context.Context, behind []int) (advanced bool, err e
 
 // start sets the positions at which the watch begins.
 func (w *watch) start(ctx context.Context, cursor string) error {
-	tagged, err := w.node.PartitionOfPrefix(w.prefix)
+	tagged, err := w.core.Router.PartitionOfPrefix(w.prefix)
 	if err != nil {
 		return err
 	}
-	m := w.node.Map()
+	m := w.core.Cluster.Map()
 	w.scope = append([]byte(m.ClusterUUID), w.prefix...)
 	if w.database != 0 {
 		w.scope = append([]byte{byte(w.database)}, w.scope...)
@@ -277,7 +278,7 @@ func (w *watch) start(ctx context.Context, cursor string) error {
 			w.read = append(w.read, progress{Partition: i})
 		}
 	}
-	for retries := w.node.Retries(ctx); retries.Next(); {
+	for retries := w.core.Engine.Retries(ctx); retries.Next(); {
 		err := w.locate(ctx)
 		if !retries.Again(err) {
 			return err
@@ -311,7 +312,7 @@ func (w *watch) locate(ctx context.Context) error {
 
 // primaries groups indexes of w.read by the primary of their partitions.
 func (w *watch) primaries(indexes []int) map[string][]int {
-	m, groups := w.node.Map(), map[string][]int{}
+	m, groups := w.core.Cluster.Map(), map[string][]int{}
 	for _, i := range indexes {
 		id := m.Partitions[w.read[i].Partition].Primary
 		groups[id] = append(groups[id], i)

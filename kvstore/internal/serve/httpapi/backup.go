@@ -24,12 +24,12 @@ type Cuts interface {
 
 // RegisterBackup adds the routes of [api.PathCut] and [api.PathChanges].
 func RegisterBackup(r *mux.Router, cuts Cuts) {
-	route(r, api.PathCut, http.MethodGet, checkParameters(func(w http.ResponseWriter, r *http.Request) {
+	oneMethod(r, api.PathCut, http.MethodGet, checkParameters(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")
 		c, err := cuts.Cut(r.Context())
 		respond(w, c, err)
 	}))
-	route(r, api.PathChanges, http.MethodPost, checkParameters(func(w http.ResponseWriter, r *http.Request) {
+	oneMethod(r, api.PathChanges, http.MethodPost, checkParameters(func(w http.ResponseWriter, r *http.Request) {
 		req, err := readChangesRequest(w, r)
 		if err != nil {
 			Fail(w, err)

@@ -5,7 +5,7 @@ import (
 	"net/url"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
 // database returns the database that a query names, or 0.
@@ -17,7 +17,7 @@ func database(query url.Values) (int, error) {
 }
 
 // storeRequest returns the database and the routing of a request for keys.
-func storeRequest(r *http.Request) (req node.Request, err error) {
+func storeRequest(r *http.Request) (req route.Client, err error) {
 	if req.NoForward = noForward(r); r.URL.RawQuery != "" {
 		req.Database, err = database(r.URL.Query())
 	}

@@ -7,18 +7,18 @@ import (
 	"github.com/gorilla/mux"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
 )
 
 // maxThrottleBytes limits the body of a throttle request.
 const maxThrottleBytes = 4 << 10
 
-// Migrations reports the copies that a node receives and sends. [node.Router] implements it.
+// Migrations reports the copies that a node receives and sends. [migrations.Service] implements it.
 type Migrations interface {
 	MigrationsOf(ctx context.Context, node string) (api.Migrations, error)
 }
 
-// Throttler changes the throttle. [node.Node] implements it.
+// Throttler changes the throttle. [migrations.Service] implements it.
 type Throttler interface {
 	Throttle(ctx context.Context, change api.Throttle) error
 	ResetThrottle(ctx context.Context) error
@@ -26,7 +26,7 @@ type Throttler interface {
 
 // RegisterMigrations adds the routes of [api.PathMigrations].
 func RegisterMigrations(r *mux.Router, of Migrations, limits Throttler) {
-	m := migrations{of, limits}
+	m := migrationRoutes{of, limits}
 	list := r.Path(api.PathMigrations).Subrouter()
 	list.Use(limitTime)
 	list.Methods(http.MethodGet, http.MethodHead).HandlerFunc(checkParameters(m.list, api.QueryNode))
@@ -38,24 +38,24 @@ func RegisterMigrations(r *mux.Router, of Migrations, limits Throttler) {
 	throttle.NewRoute().HandlerFunc(notAllowed("PUT, DELETE"))
 }
 
-type migrations struct {
+type migrationRoutes struct {
 	of     Migrations
 	limits Throttler
 }
 
-func (m migrations) list(w http.ResponseWriter, r *http.Request) {
+func (m migrationRoutes) list(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	of, err := m.of.MigrationsOf(r.Context(), r.URL.Query().Get(api.QueryNode))
 	respond(w, of, err)
 }
 
-func (m migrations) throttle(w http.ResponseWriter, r *http.Request) {
+func (m migrationRoutes) throttle(w http.ResponseWriter, r *http.Request) {
 	body, err := readBody(w, r, maxThrottleBytes)
 	if err != nil {
 		Fail(w, err)
 		return
 	}
-	change, err := node.DecodeThrottle(body)
+	change, err := migrations.DecodeThrottle(body)
 	if err != nil {
 		Fail(w, api.Errorf(api.CodeBadRequest, "%v", err))
 		return
@@ -63,7 +63,7 @@ func (m migrations) throttle(w http.ResponseWriter, r *http.Request) {
 	answerEmpty(w, m.limits.Throttle(r.Context(), change))
 }
 
-func (m migrations) reset(w http.ResponseWriter, r *http.Request) {
+func (m migrationRoutes) reset(w http.ResponseWriter, r *http.Request) {
 	answerEmpty(w, m.limits.ResetThrottle(r.Context()))
 }
 

@@ -23,10 +23,10 @@ func rangeParameters(others ...string) []string {
 
 // RegisterRanges adds the routes that count and delete the keys in a range.
 func RegisterRanges(r *mux.Router, store keyrange.Store) {
-	route(r, api.PathCount, http.MethodGet, checkParameters(serveRange(func(r *http.Request, req keyrange.Range) (any, error) {
+	oneMethod(r, api.PathCount, http.MethodGet, checkParameters(serveRange(func(r *http.Request, req keyrange.Range) (any, error) {
 		return keyrange.Count(r.Context(), store, req)
 	}), rangeParameters()...))
-	route(r, api.PathKeys, http.MethodDelete, checkParameters(serveRange(func(r *http.Request, req keyrange.Range) (any, error) {
+	oneMethod(r, api.PathKeys, http.MethodDelete, checkParameters(serveRange(func(r *http.Request, req keyrange.Range) (any, error) {
 		query := r.URL.Query()
 		dryRun, err := boolean(query, api.QueryDryRun, false)
 		if err != nil {

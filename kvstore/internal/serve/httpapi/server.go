@@ -17,7 +17,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
 )
@@ -34,11 +34,11 @@ const (
 	maxDrained = 8 << 20
 )
 
-// Store executes requests. [node.Router] implements it.
+// Store executes requests. [route.Router] implements it.
 type Store interface {
-	Get(ctx context.Context, req node.Request) (api.Result, error)
-	MGet(ctx context.Context, req node.Request, keys [][]byte) ([]api.Result, error)
-	Execute(ctx context.Context, req node.Request, b api.Batch) ([]api.Result, error)
+	Get(ctx context.Context, req route.Client, key []byte) (api.Result, error)
+	MGet(ctx context.Context, req route.Client, keys [][]byte) ([]api.Result, error)
+	Execute(ctx context.Context, req route.Client, b api.Batch) ([]api.Result, error)
 	Scan(ctx context.Context, req scan.Query) (api.ScanAnswer, error)
 	Watch(ctx context.Context, req watch.Subscription, emit func(api.WatchEvent) error) error
 }
@@ -63,12 +63,12 @@ func Register(r *mux.Router, store Store) {
 		{api.PathScan, http.MethodGet, checkParameters(s.scan, rangeParameters(api.QuerySorted, api.QueryReverse, api.QueryPartition, api.QueryNewer, api.QueryValues, api.QueryStream)...)},
 		{api.PathWatch, http.MethodGet, checkParameters(s.watch, api.QueryPrefix, api.QueryCursor, api.QueryDatabase)},
 	} {
-		route(r, on.path, on.method, on.handle)
+		oneMethod(r, on.path, on.method, on.handle)
 	}
 }
 
-// route adds a path that has one method.
-func route(r *mux.Router, path, method string, handle http.HandlerFunc) {
+// oneMethod adds a path that has one method.
+func oneMethod(r *mux.Router, path, method string, handle http.HandlerFunc) {
 	sub := r.Path(path).Subrouter()
 	sub.Use(limitTime, applyClientTimeout)
 	sub.Methods(method).HandlerFunc(handle)
@@ -166,11 +166,11 @@ func applyClientTimeout(next http.Handler) http.Handler {
 }
 
 func (s server) get(w http.ResponseWriter, r *http.Request) {
-	req, ok := request(w, r)
+	req, key, ok := request(w, r)
 	if !ok {
 		return
 	}
-	v, err := s.store.Get(r.Context(), req)
+	v, err := s.store.Get(r.Context(), req, key)
 	if err != nil {
 		Fail(w, err)
 		return
@@ -185,17 +185,17 @@ func (s server) get(w http.ResponseWriter, r *http.Request) {
 }
 
 // request returns the store request for the key in the path.
-func request(w http.ResponseWriter, r *http.Request) (node.Request, bool) {
+func request(w http.ResponseWriter, r *http.Request) (route.Client, []byte, bool) {
 	key, err := url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), api.PathKV))
 	if err != nil {
 		Fail(w, api.Errorf(api.CodeBadRequest, "key: %v; percent-encode the key", err))
-		return node.Request{}, false
+		return route.Client{}, nil, false
 	}
 	req, err := storeRequest(r)
-	if req.Key = []byte(key); err != nil {
+	if err != nil {
 		Fail(w, err)
 	}
-	return req, err == nil
+	return req, []byte(key), err == nil
 }
 
 func noForward(r *http.Request) bool { return r.Header.Get(api.HeaderNoForward) != "" }

@@ -23,7 +23,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
@@ -43,25 +43,26 @@ type fakeStore struct {
 
 type asked struct {
 	method string
-	req    node.Request
+	req    route.Client
+	key    []byte
 	value  []byte
 	batch  api.Batch
 	keys   [][]byte
 	scan   scan.Query
 }
 
-func (f *fakeStore) Get(_ context.Context, req node.Request) (api.Result, error) {
-	f.asked <- asked{method: "get", req: req}
+func (f *fakeStore) Get(_ context.Context, req route.Client, key []byte) (api.Result, error) {
+	f.asked <- asked{method: "get", req: req, key: key}
 	return api.Result{Found: true, Value: f.value, Version: command.Version(f.version), TTL: f.ttl}, f.err
 }
 
-func (f *fakeStore) MGet(_ context.Context, req node.Request, keys [][]byte) ([]api.Result, error) {
+func (f *fakeStore) MGet(_ context.Context, req route.Client, keys [][]byte) ([]api.Result, error) {
 	f.asked <- asked{method: "mget", req: req, keys: keys}
 	return make([]api.Result, len(keys)), f.err
 }
 
-func (f *fakeStore) Execute(_ context.Context, req node.Request, b api.Batch) ([]api.Result, error) {
-	f.asked <- asked{method: string(b.Commands[0].Op), req: req, value: b.Commands[0].Value, batch: b}
+func (f *fakeStore) Execute(_ context.Context, req route.Client, b api.Batch) ([]api.Result, error) {
+	f.asked <- asked{method: string(b.Commands[0].Op), req: req, key: b.Commands[0].Key, value: b.Commands[0].Value, batch: b}
 	return []api.Result{{Found: true, Value: f.value, Version: command.Version(f.version)}}, f.err
 }
 
@@ -134,8 +135,8 @@ func wantAsked(t *testing.T, store *fakeStore, method, key string) asked {
 	t.Helper()
 	select {
 	case got := <-store.asked:
-		if got.method != method || string(got.req.Key) != key {
-			t.Fatalf("the store was asked to %s %q, want %s %q", got.method, got.req.Key, method, key)
+		if got.method != method || string(got.key) != key {
+			t.Fatalf("the store was asked to %s %q, want %s %q", got.method, got.key, method, key)
 		}
 		return got
 	default:
@@ -148,7 +149,7 @@ func wantNotAsked(t *testing.T, store *fakeStore) {
 	t.Helper()
 	select {
 	case got := <-store.asked:
-		t.Errorf("the store was asked to %s %q", got.method, got.req.Key)
+		t.Errorf("the store was asked to %s %q", got.method, got.key)
 	default:
 	}
 }

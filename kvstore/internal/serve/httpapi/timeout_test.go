@@ -10,7 +10,7 @@ import (
 	"github.com/gorilla/mux"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
 // timedStore reports the timeout of its requests.
@@ -20,7 +20,7 @@ type timedStore struct {
 	bounded bool
 }
 
-func (s *timedStore) Execute(ctx context.Context, _ node.Request, _ api.Batch) ([]api.Result, error) {
+func (s *timedStore) Execute(ctx context.Context, _ route.Client, _ api.Batch) ([]api.Result, error) {
 	var end time.Time
 	if end, s.bounded = ctx.Deadline(); s.bounded {
 		s.timeout = time.Until(end)

@@ -116,11 +116,11 @@ func orList[S ~string](words []S) string {
 // of the request, and executes it. If that fails, it writes the error and returns
 // false.
 func (s server) execute(w http.ResponseWriter, r *http.Request, c api.Command) (api.Result, bool) {
-	req, ok := request(w, r)
+	req, key, ok := request(w, r)
 	if !ok {
 		return api.Result{}, false
 	}
-	c.Key = req.Key
+	c.Key = key
 	err := conditions(r.Header, &c)
 	if err == nil {
 		c.TTL, err = timeToLive(r, c.Op)

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -32,7 +32,7 @@ type client struct {
 	id      int64
 	name    string
 	in      *reader
-	caller  node.Caller
+	caller  route.Caller
 	// single is the memory for a request of one command.
 	single [1]args
 
@@ -71,7 +71,7 @@ type client struct {
 type answer struct {
 	reply  reply
 	err    error
-	placed node.Placed
+	placed route.Placed
 	// key is that of the request, and exec its transaction.
 	key  []byte
 	exec *transaction

@@ -9,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -63,7 +63,7 @@ func (c *client) knowsSlots() bool { return c.clustered && !c.layout.asOne }
 // node.
 func (c *client) elsewhere(key []byte) error {
 	m := c.server.opts.Map()
-	if m == nil || c.caller.Elsewhere != node.Redirect {
+	if m == nil || c.caller.Elsewhere != route.Redirect {
 		return nil
 	}
 	primary := m.Partitions[slotOf(key)*len(m.Partitions)/slots].Primary

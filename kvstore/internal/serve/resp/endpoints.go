@@ -11,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
 // endpoint is where a node accepts cluster clients. The port is 0 if it does not. An empty host
@@ -162,7 +162,7 @@ func (c *client) followMap() {
 		return
 	}
 	c.layout, c.mapVersion = layoutFor(m, c.server.opts.Node, c.arrival), m.Version
-	if c.caller.Elsewhere = node.Redirect; c.layout.forwards {
-		c.caller.Elsewhere = node.Forward
+	if c.caller.Elsewhere = route.Redirect; c.layout.forwards {
+		c.caller.Elsewhere = route.Forward
 	}
 }

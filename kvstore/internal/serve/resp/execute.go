@@ -7,7 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -45,7 +45,7 @@ func (c *client) execute(a args) {
 			c.settle()
 		}
 		r, err = cmd.run(c, a)
-	case cmd.Keys.Apart && (node.IsLarge(a) || !inSlot(cmd, a, a[1])):
+	case cmd.Keys.Apart && (route.IsLarge(a) || !inSlot(cmd, a, a[1])):
 		c.settle()
 		r, err = c.eachKey(a)
 	case !inSlot(cmd, a, cmd.FirstKey(a)) && c.needsOneSlot():
@@ -62,7 +62,7 @@ func (c *client) execute(a args) {
 // otherwise in parts.
 func (c *client) eachKey(a args) (reply, error) {
 	store := c.server.opts.Store
-	if !node.IsLarge(a) && !c.needsOneSlot() {
+	if !route.IsLarge(a) && !c.needsOneSlot() {
 		replies, err := store.Do(&c.caller, message.Request{Commands: []args{a}})
 		if !errors.Is(err, api.ErrTooLarge) {
 			done := c.complete(answer{}, replies, err)

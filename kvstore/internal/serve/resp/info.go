@@ -15,7 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 )
 
-// Capacity has the figures for INFO. [node.Router] implements it, and describes the methods.
+// Capacity has the figures for INFO. The service of package status implements it, and describes the methods.
 type Capacity interface {
 	Resources() api.Resources
 	ClientRequests() uint64

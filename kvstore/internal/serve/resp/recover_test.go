@@ -6,18 +6,18 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // faultyStore panics when a request for the key "start" starts, and when one for "wait" is awaited.
 type faultyStore struct{ *store }
 
-type faultyAnswer struct{ node.Placed }
+type faultyAnswer struct{ route.Placed }
 
 func (faultyAnswer) Wait() ([]reply, error) { panic("bug") }
 
-func (s faultyStore) Place(by *node.Caller, m message.Request) node.Placed {
+func (s faultyStore) Place(by *route.Caller, m message.Request) route.Placed {
 	switch string(m.Commands[0][1]) {
 	case "start":
 		panic("bug")
@@ -27,7 +27,7 @@ func (s faultyStore) Place(by *node.Caller, m message.Request) node.Placed {
 	return s.store.Place(by, m)
 }
 
-func (s faultyStore) Do(by *node.Caller, m message.Request) ([]reply, error) {
+func (s faultyStore) Do(by *route.Caller, m message.Request) ([]reply, error) {
 	return s.Place(by, m).Wait()
 }
 

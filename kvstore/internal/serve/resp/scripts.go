@@ -11,7 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -56,7 +56,7 @@ func (c *client) loadEarly(cmd *row, a args) {
 	}
 }
 
-func mayWrite(by *node.Caller) error {
+func mayWrite(by *route.Caller) error {
 	if by.Rights == nil {
 		return nil
 	}
@@ -93,7 +93,7 @@ func isScript(a args) bool {
 	return len(a) > 2 && len(a[0]) >= len("eval") && command.Is(a[0][:len("eval")], "eval")
 }
 
-func (s *scripts) Do(by *node.Caller, r message.Request) ([]reply, error) {
+func (s *scripts) Do(by *route.Caller, r message.Request) ([]reply, error) {
 	if !slices.ContainsFunc(r.Commands, isScript) {
 		return s.Store.Do(by, r)
 	}
@@ -101,11 +101,11 @@ func (s *scripts) Do(by *node.Caller, r message.Request) ([]reply, error) {
 }
 
 // Place relies on the store to report undeclared keys before it places a request.
-func (s *scripts) Place(by *node.Caller, r message.Request) node.Placed {
+func (s *scripts) Place(by *route.Caller, r message.Request) route.Placed {
 	if !slices.ContainsFunc(r.Commands, isScript) {
 		return s.Store.Place(by, r)
 	}
-	var pending node.Placed
+	var pending route.Placed
 	replies, err := s.execute(by, r, func(r message.Request) ([]reply, error) {
 		placed := s.Store.Place(by, r)
 		if placed.Done() {
@@ -121,13 +121,13 @@ func (s *scripts) Place(by *node.Caller, r message.Request) node.Placed {
 }
 
 // execute makes attempts until the scripts have all their keys.
-func (s *scripts) execute(by *node.Caller, r message.Request, attempt func(message.Request) ([]reply, error)) (replies []reply, err error) {
-	defer func(elsewhere node.Elsewhere, timeout time.Duration) { by.Elsewhere, by.Timeout = elsewhere, timeout }(by.Elsewhere, by.Timeout)
+func (s *scripts) execute(by *route.Caller, r message.Request, attempt func(message.Request) ([]reply, error)) (replies []reply, err error) {
+	defer func(elsewhere route.Elsewhere, timeout time.Duration) { by.Elsewhere, by.Timeout = elsewhere, timeout }(by.Elsewhere, by.Timeout)
 	if r.Commands, err = s.prepare(by, r.Commands); err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(r.Commands, func(a args) bool { return command.Lookup(a[0]).FirstKey(a) != nil }) {
-		by.Elsewhere = node.Forward // MOVED needs a key
+		by.Elsewhere = route.Forward // MOVED needs a key
 	}
 	deadline, source := time.Now().Add(by.Timeout), r.Commands[slices.IndexFunc(r.Commands, isScript)][1]
 	for n := 1; ; n++ {
@@ -142,7 +142,7 @@ func (s *scripts) execute(by *node.Caller, r message.Request, attempt func(messa
 			defer s.takeTurn(by, deadline, source)()
 		}
 		// A cluster client would return to the primary of the declared keys.
-		r.Commands, by.Elsewhere, by.Timeout = next, node.Forward, time.Until(deadline)
+		r.Commands, by.Elsewhere, by.Timeout = next, route.Forward, time.Until(deadline)
 		if n == maxAttempts || by.Timeout <= 0 {
 			return nil, err
 		}
@@ -150,7 +150,7 @@ func (s *scripts) execute(by *node.Caller, r message.Request, attempt func(messa
 }
 
 // takeTurn waits until no other request repeats this script, or until the deadline.
-func (s *scripts) takeTurn(by *node.Caller, deadline time.Time, source []byte) (release func()) {
+func (s *scripts) takeTurn(by *route.Caller, deadline time.Time, source []byte) (release func()) {
 	by.Task.Leave()
 	defer by.Task.Return()
 	ctx, cancel := context.WithDeadline(by.Context, deadline)
@@ -166,7 +166,7 @@ func (s *scripts) takeTurn(by *node.Caller, deadline time.Time, source []byte) (
 
 // prepare returns commands in which each script has its source. The scripts of a client that may
 // not write become read-only.
-func (s *scripts) prepare(by *node.Caller, commands []args) ([]args, error) {
+func (s *scripts) prepare(by *route.Caller, commands []args) ([]args, error) {
 	commands = slices.Clone(commands)
 	for i, a := range commands {
 		if !isScript(a) {
@@ -193,7 +193,7 @@ func (s *scripts) prepare(by *node.Caller, commands []args) ([]args, error) {
 var eval, evalReadOnly = []byte("eval"), []byte("eval_ro")
 
 // explain names the client's role as the reason, if that has made a script read-only.
-func explain(by *node.Caller, err error) error {
+func explain(by *route.Caller, err error) error {
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Details["reason"] == command.ReasonReadOnly {
 		return cmp.Or(mayWrite(by), err)
 	}
@@ -202,8 +202,8 @@ func explain(by *node.Caller, err error) error {
 
 // placedScript is a request with scripts that has its place.
 type placedScript struct {
-	node.Placed
-	by *node.Caller
+	route.Placed
+	by *route.Caller
 }
 
 func (p placedScript) Wait() ([]reply, error) {

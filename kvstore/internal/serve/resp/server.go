@@ -27,7 +27,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/loop"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -41,12 +41,12 @@ const (
 	ClusterService = "resp-cluster"
 )
 
-// Store executes commands. [node.Router] implements it, and describes the methods.
+// Store executes commands. [route.Router] implements it, and describes the methods.
 type Store interface {
-	Do(by *node.Caller, r message.Request) ([]message.Reply, error)
-	Place(by *node.Caller, r message.Request) node.Placed
-	EndPipeline(by *node.Caller)
-	Spread(by *node.Caller, args message.Args, hold func(bytes int) error) (message.Reply, error)
+	Do(by *route.Caller, r message.Request) ([]message.Reply, error)
+	Place(by *route.Caller, r message.Request) route.Placed
+	EndPipeline(by *route.Caller)
+	Spread(by *route.Caller, args message.Args, hold func(bytes int) error) (message.Reply, error)
 }
 
 // Session has the rights of a client.
@@ -240,7 +240,7 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	raw, start := s.loops.Take(conn)
 	c.conn = newSocket(c, raw, port.Secure)
 	c.in = newReader(c.conn, maxCommand)
-	c.caller = node.Caller{Context: s.ctx, Timeout: s.opts.Timeout}
+	c.caller = route.Caller{Context: s.ctx, Timeout: s.opts.Timeout}
 	if s.opts.Authenticate != nil {
 		c.conn.idleTimeout, c.in.limit = min(loginTimeout, s.opts.IdleTimeout), readBuffer
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -79,7 +79,7 @@ func (s *store) Absence(key []byte) string {
 	return strconv.FormatUint(s.items[string(key)].Version.LSN, 10)
 }
 
-func (s *store) execute(by *node.Caller, m message.Request) ([]reply, error) {
+func (s *store) execute(by *route.Caller, m message.Request) ([]reply, error) {
 	s.begun.Add(1)
 	var r command.Plan
 	if err := r.Parse(m, by.Rights); err != nil {
@@ -117,13 +117,13 @@ func (s *store) execute(by *node.Caller, m message.Request) ([]reply, error) {
 // placed is a request that was executed, and may wait for its commit.
 type placed struct {
 	store     *store
-	by        *node.Caller
+	by        *route.Caller
 	replies   []reply
 	err       error
 	committed atomic.Bool
 }
 
-func (s *store) Place(by *node.Caller, m message.Request) node.Placed {
+func (s *store) Place(by *route.Caller, m message.Request) route.Placed {
 	p := &placed{store: s, by: by}
 	p.replies, p.err = s.execute(by, m)
 	s.most.Store(max(s.most.Load(), s.inFlight.Add(1)))
@@ -150,14 +150,14 @@ func (p *placed) Wait() ([]reply, error) {
 	return p.replies, p.err
 }
 
-func (s *store) Do(by *node.Caller, m message.Request) ([]reply, error) {
+func (s *store) Do(by *route.Caller, m message.Request) ([]reply, error) {
 	return s.Place(by, m).Wait()
 }
 
-func (*store) EndPipeline(*node.Caller) {}
+func (*store) EndPipeline(*route.Caller) {}
 
 // Spread makes a request for each key.
-func (s *store) Spread(by *node.Caller, a args, hold func(int) error) (all reply, err error) {
+func (s *store) Spread(by *route.Caller, a args, hold func(int) error) (all reply, err error) {
 	for _, key := range a[1:] {
 		replies, err := s.Do(by, message.Request{Commands: []args{{a[0], key}}})
 		if err == nil {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
@@ -28,16 +28,16 @@ var (
 	errCrowded   = api.Errorf(api.CodeUnavailable, "too many requests wait for this partition, and this one was not executed: retry")
 	errCongested = api.Errorf(api.CodeUnavailable, "too many large answers wait for this connection: retry")
 
-	callers = sync.Pool{New: func() any { return new(node.Caller) }}
+	callers = sync.Pool{New: func() any { return new(route.Caller) }}
 )
 
 func (c *client) Execute(t *task.Task, r *stream.Incoming) {
 	c.counted.SetBusy()
-	by, _ := callers.Get().(*node.Caller)
+	by, _ := callers.Get().(*route.Caller)
 	defer callers.Put(by)
-	*by = node.Caller{Context: c.server.running, Task: t, Timeout: r.Timeout - min(r.Timeout/8, answerMargin), Rights: c.session, Forwarded: c.ofNode}
+	*by = route.Caller{Context: c.server.running, Task: t, Timeout: r.Timeout - min(r.Timeout/8, answerMargin), Rights: c.session, Forwarded: c.ofNode}
 	if r.NoForward {
-		by.Elsewhere = node.Refuse
+		by.Elsewhere = route.Refuse
 	}
 	var answered *bool
 	if !c.ofNode && len(r.Commands) > 1 {
@@ -55,7 +55,7 @@ func (c *client) Execute(t *task.Task, r *stream.Incoming) {
 
 // answerEarly lets a transaction answer at its commit. The client's next request then shares the
 // writes to the disks with the end of this one.
-func answerEarly(by *node.Caller, r *stream.Incoming) (answered *bool) {
+func answerEarly(by *route.Caller, r *stream.Incoming) (answered *bool) {
 	answered = new(bool)
 	by.Early = func(replies []message.Reply, err error) {
 		*answered = true
@@ -64,25 +64,25 @@ func answerEarly(by *node.Caller, r *stream.Incoming) (answered *bool) {
 	return answered
 }
 
-func (c *client) execute(by *node.Caller, r *stream.Incoming) (_ []message.Reply, err error) {
+func (c *client) execute(by *route.Caller, r *stream.Incoming) (_ []message.Reply, err error) {
 	s := c.server
 	defer func() {
 		if value := recover(); value != nil {
-			err = s.node.Recovered(value)
+			err = s.core.Router.Recovered(value)
 		}
 	}()
 	part, size := -1, taskBytes+r.Size
 	if len(r.Commands) > 0 && len(r.Commands[0]) > 1 {
-		part, _ = s.router.Partition(r.Commands[0][1]) // the router reports the error
+		part, _ = s.core.Router.Partition(r.Commands[0][1]) // the router reports the error
 	}
 	if !s.budget.take(part, size) {
 		return nil, errCrowded
 	}
 	defer s.budget.give(part, size)
 	if r.ID = c.session.Scope(r.ID); !r.Pipelined {
-		return s.router.Do(by, r.Request)
+		return s.core.Router.Do(by, r.Request)
 	}
-	placed := s.router.Place(by, r.Request)
+	placed := s.core.Router.Place(by, r.Request)
 	if !placed.Done() {
 		r.Placed(by.Task, placed.Size())
 	}

@@ -15,8 +15,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/node"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
@@ -24,8 +25,7 @@ import (
 
 // Server is the handler for [stream.Path].
 type Server struct {
-	node     *node.Node
-	router   *node.Router
+	core     *core.Core
 	conns    *connlimit.Limit
 	fromNode func(*http.Request) bool
 	budget   budget
@@ -40,8 +40,8 @@ type Server struct {
 }
 
 // New returns a server whose streams count towards conns. fromNode recognizes other nodes.
-func New(n *node.Node, router *node.Router, conns *connlimit.Limit, fromNode func(*http.Request) bool) *Server {
-	s := &Server{node: n, router: router, conns: conns, fromNode: fromNode}
+func New(c *core.Core, conns *connlimit.Limit, fromNode func(*http.Request) bool) *Server {
+	s := &Server{core: c, conns: conns, fromNode: fromNode}
 	s.running, s.kill = context.WithCancel(context.Background())
 	s.stopping, s.stop = context.WithCancel(s.running)
 	s.draining, s.drain = context.WithCancel(s.stopping)
@@ -64,7 +64,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if ofNode {
 		welcome = s.stopping
 	}
-	m := s.node.Map()
+	m := s.core.Cluster.Map()
 	switch {
 	case r.Method != http.MethodGet || r.Header.Get("Upgrade") != stream.Protocol:
 		httpapi.Fail(w, api.Errorf(api.CodeBadRequest, "header Upgrade: this route is for the Go client, which sends GET with %s", stream.Protocol))
@@ -74,7 +74,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer s.serving.Done()
-	conn, err := stream.Accept(w, stream.Identity{Cluster: m.ClusterUUID, Node: s.node.ID()})
+	conn, err := stream.Accept(w, stream.Identity{Cluster: m.ClusterUUID, Node: s.core.ID})
 	if err != nil {
 		return // the connection is broken
 	}
@@ -84,7 +84,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer context.AfterFunc(welcome, c.served.Goodbye)()
 	defer context.AfterFunc(s.running, func() { conn.Close() })()
 	if err := c.served.Serve(c); !errors.Is(err, net.ErrClosed) {
-		s.node.Logger().Debug("a stream has ended", "from", r.RemoteAddr, "err", err)
+		s.core.Log.Debug("a stream has ended", "from", r.RemoteAddr, "err", err)
 	}
 }
 
@@ -132,7 +132,7 @@ func (c *client) Ping(version uint64, idle bool) *stream.Routes {
 		c.served.Goodbye()
 		return nil
 	}
-	m := c.server.node.Map()
+	m := c.server.core.Cluster.Map()
 	if m.Version <= version {
 		return nil
 	}
@@ -146,4 +146,4 @@ func (c *client) Ping(version uint64, idle bool) *stream.Routes {
 	return routes
 }
 
-func (c *client) EndPipeline(t *task.Task) { c.server.router.EndPipeline(&node.Caller{Task: t}) }
+func (c *client) EndPipeline(t *task.Task) { c.server.core.Router.EndPipeline(&route.Caller{Task: t}) }

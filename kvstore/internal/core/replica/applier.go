@@ -1,0 +1,326 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+)
+
+const (
+	// tablesMemory is the size of all active tables from which the oldest ones are
+	// stored.
+	tablesMemory = 48 << 20
+	// tablesLogged is the size of all log entries in active tables from which the
+	// oldest tables are stored. A restart reads these entries.
+	tablesLogged = 64 << 20
+	// tableLogKept is the length of the log on disk from which a table that needs it is
+	// stored. Small writes reach it first, because each can take a whole sector.
+	tableLogKept = 192 << 20
+	// New writes are held back when all tables together reach maxTables times these
+	// limits, because the storage is behind.
+	maxTables = 2
+	// gatherDelay is how long the applier waits after a commit, so that it handles
+	// many of them together.
+	gatherDelay = 250 * time.Millisecond
+	// noSpaceRetry is the delay before a write is retried after the disk was full.
+	noSpaceRetry = 200 * time.Millisecond
+)
+
+// applier moves the tables of all replicas into the storage in the background, so that
+// no client waits for the storage. It also runs functions that must be ordered with
+// these writes.
+type applier struct {
+	node *Node
+	// maxAge is how long a table may be active.
+	maxAge time.Duration
+	// share is the part of the limits for active tables that this node uses. It differs
+	// between nodes. All replicas of a partition get the same entries, and would
+	// otherwise write them to their storage at the same time, which slows clients down.
+	share float64
+	// all is the size of all tables, and active that of the active ones.
+	all, active tablesSize
+
+	mu sync.Mutex
+	// begun are the active tables, and perhaps some earlier ones, oldest first.
+	begun []begunTable
+	queue []applyJob
+	// committed are the replicas that have committed entries since the last round.
+	committed []*Replica
+
+	wake   chan struct{} // one slot: there is work after gatherDelay
+	urgent chan struct{} // one slot: the queue is not empty
+}
+
+// tablesSize is the size of some tables: about how much memory they take, and how many
+// bytes their log entries have.
+type tablesSize struct{ memory, logged atomic.Int64 }
+
+func (s *tablesSize) add(memory, logged int64) {
+	s.memory.Add(memory)
+	s.logged.Add(logged)
+}
+
+func (s *tablesSize) exceeds(times float64) bool {
+	return float64(s.memory.Load()) > times*tablesMemory || float64(s.logged.Load()) > times*tablesLogged
+}
+
+// begunTable identifies a table without keeping it in memory.
+type begunTable struct {
+	replica *Replica
+	since   time.Time
+}
+
+// applyJob holds either a table of a replica, or a function to run between tables.
+type applyJob struct {
+	replica *Replica
+	table   *table
+	run     func()
+}
+
+func newApplier(n *Node, maxAge time.Duration) *applier {
+	return &applier{node: n, maxAge: maxAge, share: 0.75 + rand.Float64()/4, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
+}
+
+func signal(wake chan struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}
+
+// added updates the size of r's active table after a commit. logged is the size of the
+// entry in the log, and grown the change in memory. begun is set if the table is new.
+func (a *applier) added(r *Replica, logged, grown int64, begun bool) {
+	a.all.add(grown, logged)
+	a.active.add(grown, logged)
+	first := !r.gathered.Swap(true)
+	if first || begun {
+		a.mu.Lock()
+		if first {
+			a.committed = append(a.committed, r)
+		}
+		if begun {
+			a.begun = append(a.begun, begunTable{r, time.Now()})
+		}
+		a.mu.Unlock()
+	}
+	signal(a.wake)
+	if a.active.exceeds(a.share) {
+		signal(a.urgent)
+	}
+}
+
+// freeze queues the active table of r, if there is one.
+func (a *applier) freeze(r *Replica) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.freezeLocked(r, time.Now())
+}
+
+// freezeLocked queues the active table of r, if that was begun before the given time.
+// The caller holds a.mu, so that the tables of a replica are queued in order.
+func (a *applier) freezeLocked(r *Replica, before time.Time) {
+	if t := r.overlay.freeze(before); t != nil {
+		a.active.add(-t.memory, -t.logged)
+		a.queue = append(a.queue, applyJob{replica: r, table: t})
+		signal(a.urgent)
+	}
+}
+
+// freezeOld queues the tables that are old, and more of them while the active ones take
+// too much memory or costsDisk is true for their replica.
+func (a *applier) freezeOld(costsDisk func(*Replica) bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for len(a.begun) > 0 {
+		first := a.begun[0]
+		if time.Since(first.since) < a.maxAge && !a.active.exceeds(a.share) && !costsDisk(first.replica) {
+			return
+		}
+		a.freezeLocked(first.replica, first.since)
+		a.begun = a.begun[1:]
+	}
+}
+
+// costsDisk reports whether to store the table of r for the sake of disk space: it keeps much
+// of the log, or the disk is full and its deletions free space.
+func (a *applier) costsDisk(r *Replica) bool {
+	return a.node.engine.DiskFull() || float64(r.UnstoredLog()) > a.share*tableLogKept
+}
+
+// between runs f after everything that is committed now, and before anything that is
+// committed later.
+func (a *applier) between(r *Replica, f func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.freezeLocked(r, time.Now())
+	a.queue = append(a.queue, applyJob{replica: r, run: f})
+	signal(a.urgent)
+}
+
+// catchUp waits until everything that is committed now is in the storage.
+func (a *applier) catchUp(ctx context.Context, r *Replica) error {
+	newest := r.overlay.newest()
+	a.freeze(r)
+	for {
+		stored := a.node.stored.Next()
+		if !r.overlay.has(newest) {
+			return nil
+		}
+		select {
+		case <-stored:
+		case <-ctx.Done():
+			return api.Errorf(api.CodeUnavailable, "partition-%d: committed writes did not reach the storage in time", r.ID())
+		}
+	}
+}
+
+// overloaded reports whether to hold back new writes from clients and entries
+// from primaries.
+func (a *applier) overloaded() bool { return a.all.exceeds(maxTables) }
+
+// run moves tables to the storage until the context ends. Writes that remain are
+// recovered from the log at the next start.
+func (a *applier) run(ctx context.Context) {
+	old := time.NewTicker(a.maxAge / 10)
+	defer old.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-old.C:
+		case <-a.urgent:
+		case <-a.wake:
+			gathered := time.NewTimer(gatherDelay)
+			select {
+			case <-ctx.Done():
+			case <-a.urgent:
+			case <-gathered.C:
+			}
+			gathered.Stop()
+		}
+		a.reportExecuted()
+		a.freezeOld(a.costsDisk)
+		a.mu.Lock()
+		queue := a.queue
+		a.queue = nil
+		a.mu.Unlock()
+		if !a.process(ctx, queue) {
+			return
+		}
+	}
+}
+
+// reportExecuted lets the engine drop the entries from memory that are in tables.
+func (a *applier) reportExecuted() {
+	a.mu.Lock()
+	committed := a.committed
+	a.committed = nil
+	a.mu.Unlock()
+	for _, r := range committed {
+		r.gathered.Store(false)
+		r.Executed(r.overlay.last().LSN)
+	}
+}
+
+func (a *applier) process(ctx context.Context, queue []applyJob) bool {
+	for len(queue) > 0 && ctx.Err() == nil {
+		if queue[0].run != nil {
+			queue[0].run()
+			queue = queue[1:]
+			continue
+		}
+		n := 1
+		for n < len(queue) && queue[n].run == nil {
+			n++
+		}
+		if !a.apply(ctx, queue[:n]) {
+			return false
+		}
+		queue = queue[n:]
+		a.node.stored.Announce()
+	}
+	return ctx.Err() == nil
+}
+
+// apply writes the tables to the storage.
+func (a *applier) apply(ctx context.Context, jobs []applyJob) bool {
+	jobs = slices.DeleteFunc(jobs, func(j applyJob) bool { return !j.replica.overlay.has(j.table) }) // outdated
+	batches := make([]storage.Batch, 0, len(jobs))
+	marks := map[*Replica][]*storage.Checkpoint{}
+	writes := map[*table][]storage.Write{}
+	for _, j := range jobs {
+		if a.node.Replica(int(j.replica.ID())) != j.replica {
+			continue // released; the data will be deleted
+		}
+		b := j.table.batch(j.replica.ID())
+		if j.table.marked {
+			b.Then = new(storage.Checkpoint)
+			marks[j.replica] = append(marks[j.replica], b.Then)
+		}
+		batches, writes[j.table] = append(batches, b), b.Writes
+		j.replica.digests.change()
+	}
+	if !a.store(ctx, batches) {
+		return false
+	}
+	for _, j := range jobs {
+		j.replica.overlay.stored(j.table)
+		j.replica.expiries.Stored(writes[j.table])
+		a.all.add(-j.table.memory, -j.table.logged)
+		j.replica.digests.changed(marks[j.replica])
+		delete(marks, j.replica)
+		j.replica.Stored(j.table.through.LSN)
+	}
+	return true
+}
+
+// store writes the batches to the storage. It retries while the disk is full.
+func (a *applier) store(ctx context.Context, batches []storage.Batch) bool {
+	for waits := false; len(batches) > 0; waits = true {
+		err := a.node.storage.Apply(batches)
+		if err == nil {
+			return true
+		}
+		if !errors.Is(err, storage.ErrNoSpace) {
+			a.node.engine.Fail(err)
+			return false
+		}
+		if !waits {
+			a.node.log.Error("committed writes wait for disk space", "err", err)
+		}
+		select {
+		case <-ctx.Done():
+			return false
+		case <-time.After(noSpaceRetry):
+		}
+		batches = a.unapplied(batches)
+	}
+	return true
+}
+
+// unapplied returns the batches that a failed attempt has not stored.
+func (a *applier) unapplied(batches []storage.Batch) []storage.Batch {
+	var rest []storage.Batch
+	for _, b := range batches {
+		if c, _ := a.node.storage.Checkpoint(b.Partition); b.Through.LSN > c.LSN {
+			rest = append(rest, b)
+		}
+	}
+	return rest
+}
+
+// clear empties the overlay of a replica.
+func (a *applier) clear(r *Replica) {
+	a.freeze(r) // it does not count as active any more
+	for _, t := range r.overlay.clear() {
+		a.all.add(-t.memory, -t.logged)
+	}
+}

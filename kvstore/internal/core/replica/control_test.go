@@ -1,0 +1,291 @@
+package replica_test
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+)
+
+var errLost = errors.New("the compare-and-set has failed")
+
+// control is an in-memory control plane. It has one map, which changes by
+// compare-and-set.
+type control struct {
+	mu      sync.Mutex
+	m       *clusterkit.Map
+	changed chan struct{}
+	// If keeps is set, silent members stay in the in-sync sets. So a slow
+	// machine does not change the test.
+	keeps atomic.Bool
+}
+
+// newControl returns a control plane in which every node has a copy of each
+// partition. The nodes are primaries in turn.
+func newControl(partitions int, ids ...string) *control {
+	c := &control{changed: make(chan struct{})}
+	m := &clusterkit.Map{
+		Version: 1, ClusterUUID: "5d7e1c1e", Protocol: protocol.Latest,
+		Config: clusterkit.Config{PartitionCount: partitions, ReplicationFactor: len(ids), MinInSync: min(2, len(ids)), Hash: clusterkit.HashCRC16Slots},
+	}
+	for _, id := range ids {
+		m.Nodes = append(m.Nodes, clusterkit.Node{ID: id, Store: "disk-" + id, Alive: true})
+	}
+	slices.SortFunc(m.Nodes, func(a, b clusterkit.Node) int { return strings.Compare(a.ID, b.ID) })
+	for i := range partitions {
+		p := clusterkit.Partition{ID: "partition-" + string(rune('0'+i)), Index: i, Epoch: 1, Version: 1, Primary: ids[i%len(ids)]}
+		for _, id := range ids {
+			p.Members = append(p.Members, memberOn(id, 1))
+		}
+		p.InSync = p.Members
+		m.Partitions = append(m.Partitions, p)
+	}
+	c.m = m
+	return c
+}
+
+func memberOn(id string, incarnation uint64) clusterkit.Member {
+	return clusterkit.Member{Node: id, Store: "disk-" + id, Incarnation: incarnation}
+}
+
+func (c *control) current() (*clusterkit.Map, <-chan struct{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.m, c.changed
+}
+
+// change publishes the next map, unless f reports an error.
+func (c *control) change(f func(*clusterkit.Map) error) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	next := *c.m
+	next.Version++
+	next.Nodes = slices.Clone(c.m.Nodes)
+	next.Partitions = slices.Clone(c.m.Partitions)
+	if err := f(&next); err != nil {
+		return err
+	}
+	c.m = &next
+	close(c.changed)
+	c.changed = make(chan struct{})
+	return nil
+}
+
+// update changes the map. f cannot fail.
+func (c *control) update(f func(*clusterkit.Map)) {
+	_ = c.change(func(m *clusterkit.Map) error {
+		f(m)
+		return nil
+	})
+}
+
+// updatePartitions changes every partition for which f returns true.
+func (c *control) updatePartitions(f func(*clusterkit.Partition) bool) {
+	c.update(func(m *clusterkit.Map) {
+		for i := range m.Partitions {
+			if f(&m.Partitions[i]) {
+				m.Partitions[i].Version++
+			}
+		}
+	})
+}
+
+// open opens a session for a node at addr. A primary that has restarted leads a
+// new epoch.
+func (c *control) open(id, addr string, incarnation uint64) {
+	c.update(func(m *clusterkit.Map) {
+		n := m.Node(id)
+		restarted := n.Incarnation != 0
+		n.IP, n.Alive, n.Incarnation = addr, true, incarnation
+		for i := range m.Partitions {
+			if p := &m.Partitions[i]; restarted && p.Primary == id {
+				p.Epoch, p.Version = p.Epoch+1, p.Version+1
+			}
+		}
+	})
+}
+
+// depose ends a node's session and elects other primaries for its partitions.
+func (c *control) depose(id string) {
+	c.update(func(m *clusterkit.Map) {
+		m.Node(id).Alive = false
+		for i := range m.Partitions {
+			p := &m.Partitions[i]
+			if p.Primary != id {
+				continue
+			}
+			for _, member := range p.InSync {
+				if m.Present(member) {
+					p.Primary, p.Epoch, p.Version = member.Node, p.Epoch+1, p.Version+1
+					break
+				}
+			}
+		}
+	})
+}
+
+// elect makes node id the primary of every partition, in a new epoch. Only an
+// in-sync member can lead. So elect waits if the node is not in-sync, for
+// example because it was silent on a slow machine.
+func (c *control) elect(t testing.TB, id string) {
+	t.Helper()
+	c.waitFor(t, id+" is elected", func(*clusterkit.Map) bool {
+		err := c.change(func(m *clusterkit.Map) error {
+			for i := range m.Partitions {
+				p := &m.Partitions[i]
+				if !slices.ContainsFunc(p.InSync, func(c clusterkit.Member) bool { return c.Node == id }) {
+					return errLost
+				}
+				p.Primary, p.Epoch, p.Version = id, p.Epoch+1, p.Version+1
+			}
+			return nil
+		})
+		return err == nil
+	})
+}
+
+// handle connects one node to the control plane. It implements kvstore.Cluster.
+type handle struct {
+	*control
+	id      string
+	session atomic.Uint64 // the incarnation of the process
+	expired atomic.Bool   // the lease has expired
+	frozen  atomic.Pointer[clusterkit.Map]
+	looked  atomic.Int64
+	past    []*clusterkit.Map // shown before the current one
+	hooks   hooks
+}
+
+func (h *handle) Map() *clusterkit.Map {
+	h.looked.Add(1)
+	if m := h.frozen.Load(); m != nil {
+		return m
+	}
+	m, _ := h.current()
+	return m
+}
+
+func (h *handle) Watch(ctx context.Context) <-chan *clusterkit.Map {
+	maps := make(chan *clusterkit.Map)
+	go func() {
+		defer close(maps)
+		for _, m := range h.past {
+			select {
+			case maps <- m:
+			case <-ctx.Done():
+				return
+			}
+		}
+		for {
+			m, changed := h.current()
+			if h.frozen.Load() == nil {
+				select {
+				case maps <- m:
+				case <-ctx.Done():
+					return
+				}
+			}
+			select {
+			case <-changed:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return maps
+}
+
+func (h *handle) PartitionIndex(key []byte) (int, error) {
+	m, _ := h.current()
+	return clusterkit.Slot(string(key)) * len(m.Partitions) / clusterkit.MaxPartitions, nil
+}
+
+func (h *handle) Self() clusterkit.Node {
+	return clusterkit.Node{ID: h.id, Store: "disk-" + h.id, Incarnation: h.session.Load()}
+}
+
+func (h *handle) HoldsLease() bool { return !h.expired.Load() }
+
+// Returning is false, because tests start nodes with empty disks in a cluster that exists.
+func (h *handle) Returning() bool { return false }
+
+func (*handle) CheckMajority() error { return nil }
+
+// AvoidSlowNodes does nothing, because this control plane has no leader.
+func (*handle) AvoidSlowNodes(context.Context, ...string) error { return nil }
+
+func (h *handle) ProposeInSync(_ context.Context, change clusterkit.InSyncChange) error {
+	return h.change(func(m *clusterkit.Map) error {
+		p := &m.Partitions[change.Partition]
+		if p.Epoch != change.Epoch || p.Version != change.Version || h.keeps.Load() && len(change.InSync) < len(p.InSync) {
+			return errLost
+		}
+		p.InSync, p.Version = change.InSync, p.Version+1
+		return nil
+	})
+}
+
+func (h *handle) Transfer(_ context.Context, t clusterkit.TransferRequest) error {
+	return h.change(func(m *clusterkit.Map) error {
+		p := &m.Partitions[t.Partition]
+		if p.Epoch != t.Epoch || p.Primary != t.From {
+			return errLost
+		}
+		// A node that has not started yet cannot lead. On a slow machine, a
+		// primary may look for a successor before the others have started.
+		candidates := slices.DeleteFunc(slices.Clone(p.InSync), func(c clusterkit.Member) bool {
+			return !m.Present(c) || m.Node(c.Node).Incarnation == 0
+		})
+		if len(candidates) == 0 {
+			return errLost
+		}
+		// If the target is no candidate, another member leads.
+		to := max(0, slices.IndexFunc(candidates, func(c clusterkit.Member) bool { return c.Node == t.To }))
+		p.Primary, p.Epoch, p.Version = candidates[to].Node, p.Epoch+1, p.Version+1
+		return nil
+	})
+}
+
+func (h *handle) RebuildReplica(_ context.Context, req clusterkit.RebuildReplicaRequest) error {
+	return h.change(func(m *clusterkit.Map) error {
+		p := &m.Partitions[req.Partition]
+		others := slices.DeleteFunc(slices.Clone(p.InSync), func(c clusterkit.Member) bool { return c == req.Member || !m.Present(c) })
+		if p.Epoch != req.Epoch || !slices.Contains(p.Members, req.Member) || len(others) == 0 {
+			return errLost
+		}
+		p.Version++
+		p.Members = slices.Clone(p.Members)
+		p.Members[slices.Index(p.Members, req.Member)].Incarnation = p.Version
+		p.InSync = slices.DeleteFunc(slices.Clone(p.InSync), func(c clusterkit.Member) bool { return c == req.Member })
+		if p.Primary == req.Member.Node {
+			p.Primary, p.Epoch = others[0].Node, p.Epoch+1
+		}
+		return nil
+	})
+}
+
+func (h *handle) SetMetadata(_ context.Context, key, value string) error {
+	return h.change(func(m *clusterkit.Map) error {
+		m.Metadata = maps.Clone(m.Metadata)
+		if m.Metadata == nil {
+			m.Metadata = map[string]string{}
+		}
+		m.Metadata[key] = value
+		return nil
+	})
+}
+
+func (h *handle) DeleteMetadata(_ context.Context, key string) error {
+	return h.change(func(m *clusterkit.Map) error {
+		m.Metadata = maps.Clone(m.Metadata)
+		delete(m.Metadata, key)
+		return nil
+	})
+}

@@ -1,0 +1,81 @@
+package replica
+
+import (
+	"context"
+	"sync"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+)
+
+// keptDigests is how many marks a copy keeps the digest of. A comparison needs
+// the last mark or the one before it.
+const keptDigests = 16
+
+// digests holds the digests of a copy after its last marks.
+type digests struct {
+	mu sync.Mutex
+	// changing is set while the storage is being written. It may then be ahead
+	// of marks.
+	changing bool
+	marks    []storage.Checkpoint
+}
+
+func (d *digests) change() {
+	d.mu.Lock()
+	d.changing = true
+	d.mu.Unlock()
+}
+
+// changed ends a change that began with change, and records the digests at its
+// marks.
+func (d *digests) changed(marks []*storage.Checkpoint) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.changing = false
+	for _, c := range marks {
+		d.marks = append(d.marks, *c)
+	}
+	if n := len(d.marks) - keptDigests; n > 0 {
+		d.marks = append([]storage.Checkpoint(nil), d.marks[n:]...)
+	}
+}
+
+// DigestAt implements [engine.State].
+func (r *Replica) DigestAt(ctx context.Context, lsn uint64) (engine.Checkpoint, error) {
+	for {
+		committed, changed := r.node.committed.Next(), r.node.stored.Next()
+		c, stored, err := r.digestNow(lsn)
+		if stored || err != nil {
+			return checkpointOf(c), err
+		}
+		if r.overlay.last().LSN == lsn {
+			r.node.applier.freeze(r) // only marks are stored without this
+		}
+		select {
+		case <-committed:
+		case <-changed:
+		case <-ctx.Done():
+			return engine.Checkpoint{}, ctx.Err()
+		}
+	}
+}
+
+func (r *Replica) digestNow(lsn uint64) (c storage.Checkpoint, stored bool, err error) {
+	d := &r.digests
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	c, _ = r.node.storage.Checkpoint(r.ID())
+	switch {
+	case d.changing || c.LSN < lsn:
+		return c, false, nil
+	case c.LSN == lsn:
+		return c, true, nil
+	}
+	for _, m := range d.marks {
+		if m.LSN == lsn && m.Generation == c.Generation {
+			return m, true, nil
+		}
+	}
+	return c, false, engine.ErrForgotten
+}

@@ -1,0 +1,68 @@
+package replica_test
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
+)
+
+// The primary deletes expired values that nobody reads. A watch shows the deletions.
+func TestExpiredValuesAreDeleted(t *testing.T) {
+	const keys = 300
+	c := newControl(1, "a", "b", "c")
+	nodes := startAll(t, c, "a", "b", "c")
+	deleted, done := map[string]bool{}, errors.New("all are deleted")
+	err := nodes["b"].watches.Watch(within(t), watch.Subscription{}, func(e api.WatchEvent) error {
+		if e.Number == 1 {
+			b := api.Batch{}
+			for i := range keys {
+				b.Commands = append(b.Commands, api.Command{Op: api.OpSet, Key: fmt.Appendf(nil, "key%d", i), TTL: 200})
+			}
+			b.Commands = append(b.Commands, api.Command{Op: api.OpSet, Key: []byte("lasting")})
+			_, err := nodes["a"].router.Execute(within(t), keyed{}, b)
+			return err
+		}
+		for _, change := range e.Changes {
+			if change.Deleted {
+				deleted[string(change.Key)] = true
+			}
+		}
+		if len(deleted) == keys {
+			return done
+		}
+		return nil
+	})
+	if !errors.Is(err, done) || deleted["lasting"] {
+		t.Errorf("%v after %d deletions", err, len(deleted))
+	}
+}
+
+// setWithTTL writes an empty value that expires, and waits until it is in the storage.
+func (p *process) setWithTTL(key string, ttl time.Duration) {
+	p.t.Helper()
+	b := api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte(key), TTL: ttl.Milliseconds()}}}
+	if _, err := p.router.Execute(within(p.t), keyed{}, b); err != nil {
+		p.t.Fatal(err)
+	}
+	p.waitApplied()
+}
+
+// No client reads the key, and no write of it is in the overlay of the node that deletes it.
+func TestAStoredValueExpiresAfterARestartAndAFailover(t *testing.T) {
+	t.Parallel()
+	c := newControl(1, "a", "b", "c")
+	nodes := startAll(t, c, "a", "b", "c")
+	b := nodes["b"]
+	b.set("lasting", "")
+	nodes["a"].setWithTTL("service", time.Second)
+	b.waitApplied()
+	b.kill()
+	b.start()
+	c.elect(t, "b")
+	eventually(t, "the value is deleted", func() bool { return b.node.Replicas.Stored(0) == 1 })
+	b.want("lasting", "")
+}

@@ -1,0 +1,206 @@
+package replica_test
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+)
+
+// forgetting contains the ways in which a disk can lose fsynced data. Each
+// function gets the node's directory, and a copy of it from before the last
+// writes.
+var forgetting = map[string]func(t *testing.T, dir, before string){
+	"the whole disk is restored": func(t *testing.T, dir, before string) {
+		restore(t, dir, before, "")
+	},
+	"the log is restored": func(t *testing.T, dir, before string) {
+		restore(t, dir, before, "log")
+	},
+	"the data are restored": func(t *testing.T, dir, before string) {
+		restore(t, dir, before, "data")
+	},
+	"the end of the log is damaged": func(t *testing.T, dir, _ string) {
+		segments, err := filepath.Glob(filepath.Join(dir, "log", "*"))
+		if err != nil || len(segments) == 0 {
+			t.Fatalf("no segments: %v", err)
+		}
+		name := slices.Max(segments)
+		b, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		end := len(b)
+		for end > 0 && b[end-1] == 0 {
+			end-- // the segment is preallocated
+		}
+		for i := max(0, end-3<<10); i < end; i++ {
+			b[i] ^= 0xa5
+		}
+		if err := os.WriteFile(name, b, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	},
+	"the log is gone": func(t *testing.T, dir, _ string) {
+		if err := os.RemoveAll(filepath.Join(dir, "log")); err != nil {
+			t.Fatal(err)
+		}
+	},
+}
+
+// restore replaces a part of the directory, or all of it, by the earlier copy.
+func restore(t *testing.T, dir, before, part string) {
+	t.Helper()
+	if err := os.RemoveAll(filepath.Join(dir, part)); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.CopyFS(filepath.Join(dir, part), os.DirFS(filepath.Join(before, part))); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// overwrite sets a key, and repeats this while the outcome is unknown. The
+// primary changes in these tests, and writing the same value twice does no
+// harm.
+func (p *process) overwrite(key, value string) {
+	p.t.Helper()
+	ctx := within(p.t)
+	for {
+		_, err := p.request(ctx, http.MethodPut, key, value)
+		if err == nil {
+			return
+		}
+		if ctx.Err() != nil {
+			p.t.Fatalf("set %s through %s: %v", key, p.id, err)
+		}
+	}
+}
+
+// A node whose disk has lost acknowledged writes must not bring old values
+// back: not as the primary, not as a replica, and not when all nodes restart.
+func TestDiskThatForgets(t *testing.T) {
+	short.Skip(t)
+	const keys = 40
+	for name, forget := range forgetting {
+		for _, together := range []bool{false, true} {
+			for _, victim := range []string{"a", "b"} {
+				t.Run(fmt.Sprintf("%s/%s/all restart %v", name, victim, together), func(t *testing.T) {
+					t.Parallel()
+					c := newControl(1, "a", "b", "c")
+					nodes := startAll(t, c, "a", "b", "c")
+					for i := range keys {
+						nodes["a"].overwrite(fmt.Sprint("key ", i), "old")
+					}
+					for _, p := range nodes {
+						p.waitApplied()
+					}
+					v := nodes[victim]
+					v.kill()
+					before := t.TempDir()
+					restore(t, before, v.dir, "")
+					v.start()
+					c.elect(t, victim)
+					for i := range keys {
+						nodes["c"].overwrite(fmt.Sprint("key ", i), "new")
+					}
+					v.kill()
+					forget(t, v.dir, before)
+					if together {
+						nodes["c"].kill()
+						nodes["c"].start()
+					}
+					v.start() // as the primary, which it was before
+					for i := range keys {
+						nodes["c"].want(fmt.Sprint("key ", i), "new")
+					}
+					nodes["c"].overwrite("key 0", "newer")
+					c.waitFor(t, "all copies are in-sync", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 3 })
+					c.elect(t, victim)
+					v.want("key 0", "newer")
+					for i := 1; i < keys; i++ {
+						v.want(fmt.Sprint("key ", i), "new")
+					}
+				})
+			}
+		}
+	}
+}
+
+// The data of a node are restored from a backup, and its log has already dropped the
+// entries that the backup lacks. The node copies its data again.
+func TestRestoredDataEndBeforeTheLog(t *testing.T) {
+	c, nodes := secondEpoch(t, "a", "b", "c")
+	for id, n := range map[string]int{"a": stored, "b": stored, "c": stored / 2} {
+		fillWith(t, nodes[id], n, func(i int) []byte { return fmt.Append(nil, i) })
+	}
+	log, _, err := wal.Open(wal.Options{Dir: filepath.Join(nodes["c"].dir, "log")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = log.Append([]wal.Record{
+		wal.ResetRecord(0, partition.Position{Epoch: 1, LSN: stored - 1}),
+		wal.EntryRecord(0, wal.Entry{Epoch: 1, LSN: stored}),
+	})
+	if err := errors.Join(err, log.Close()); err != nil {
+		t.Fatal(err)
+	}
+	for _, p := range nodes {
+		p.start()
+	}
+	c.waitFor(t, "c has a new copy", func(m *clusterkit.Map) bool {
+		p := &m.Partitions[0]
+		return len(p.InSync) == 3 && !p.IsInSync(memberOn("c", 1))
+	})
+	c.elect(t, "c")
+	wantStored(t, nodes["c"])
+}
+
+// An operator accepts data loss, so that a partition is served from a copy that
+// lacks writes. When the nodes with these writes return, they replace their
+// data with those of the new primary.
+func TestCopiesThatContradictThePrimaryAreReplaced(t *testing.T) {
+	c := newControl(1, "a", "b", "c")
+	nodes := startAll(t, c, "a", "b", "c")
+	nodes["a"].overwrite("key", "old")
+	c.waitInSync(t, 3) // so c has the value
+	nodes["c"].kill()
+	c.updatePartitions(func(p *clusterkit.Partition) bool {
+		p.InSync = []clusterkit.Member{memberOn("a", 1), memberOn("b", 1)}
+		return true
+	})
+	for i := range 20 {
+		nodes["a"].overwrite("key", fmt.Sprint("lost ", i))
+	}
+	nodes["a"].waitApplied()
+	nodes["a"].kill()
+	nodes["b"].kill()
+	c.update(func(m *clusterkit.Map) { m.Node("a").Alive, m.Node("b").Alive = false, false })
+	c.updatePartitions(func(p *clusterkit.Partition) bool { // as AcceptDataLoss does
+		p.Members = []clusterkit.Member{memberOn("c", 1), memberOn("a", p.Version+1), memberOn("b", p.Version+1)}
+		p.InSync, p.Primary, p.Epoch = p.Members[:1], "c", p.Epoch+1
+		return true
+	})
+	c.update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+	nodes["c"].start()
+	c.elect(t, "c")
+	nodes["c"].want("key", "old")
+	nodes["c"].overwrite("key", "new")
+	nodes["a"].start()
+	nodes["b"].start()
+	c.waitFor(t, "all copies are in-sync", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 3 })
+	for _, id := range []string{"a", "b"} {
+		c.elect(t, id)
+		nodes[id].want("key", "new")
+		if err := nodes[id].node.Engine.Failure(); err != nil {
+			t.Errorf("%s has failed: %v", id, err)
+		}
+	}
+}

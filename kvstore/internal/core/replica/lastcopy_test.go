@@ -1,0 +1,256 @@
+package replica_test
+
+import (
+	"bytes"
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+)
+
+var damageSeeds = flag.Uint64("damage-seeds", 70, "number of damaged disks in TestDamageNeverHidesWritesOfTheLastCopy")
+
+// lastCopy is the disk of a cluster's only node, with what that node has acknowledged.
+type lastCopy struct {
+	name  string
+	image diskImage
+	// want has "" for a key that was deleted.
+	want map[string]string
+}
+
+// writeSome sets and deletes keys, with values for Badger and for the value log.
+func writeSome(p *process, want map[string]string, random *rand.Rand) {
+	for range 40 {
+		key := fmt.Sprint("old ", random.IntN(stored))
+		if random.IntN(5) == 0 && want[key] != "" {
+			p.delete(key)
+			want[key] = ""
+			continue
+		}
+		want[key] = strings.Repeat(fmt.Sprint(random.Uint32(), " "), 1+random.IntN(2)*10)
+		p.set(key, want[key])
+	}
+}
+
+// lastCopies returns disks after a crash and after a stop. Their writes are in the log, in the
+// storage, or in both.
+func lastCopies(t *testing.T) (copies []lastCopy) {
+	random := rand.New(rand.NewPCG(1, 1))
+	want := map[string]string{}
+	keep := func(name string, p *process) {
+		copies = append(copies, lastCopy{name, readImage(t, p.dir), maps.Clone(want)})
+	}
+
+	young := newProcess(t, newControl(1, "a"), "a")
+	young.storeAfter = time.Hour
+	young.start()
+	writeSome(young, want, random)
+	keep("crashed before it stored anything", young)
+	young.kill()
+
+	_, nodes := secondEpoch(t, "a")
+	old := nodes["a"]
+	fill(t, old)
+	for i := range stored {
+		want[fmt.Sprint("old ", i)] = fmt.Sprint(i)
+	}
+	for range 3 {
+		old.kill()
+		old.start()
+		writeSome(old, want, random)
+		old.waitApplied()
+	}
+	keep("crashed", old)
+	old.kill()
+	old.storeAfter = time.Hour
+	old.start()
+	writeSome(old, want, random)
+	old.kill()
+	keep("stopped", old)
+	return copies
+}
+
+// returning is the control plane of a node that has run before.
+type returning struct{ *handle }
+
+func (returning) Returning() bool { return true }
+
+// newLastCopy returns the only node of a cluster, with this disk. It has not been started.
+func newLastCopy(t *testing.T, image diskImage) *process {
+	c := newControl(1, "a")
+	c.updatePartitions(func(p *clusterkit.Partition) bool {
+		p.Epoch = 100
+		return true
+	})
+	p := newProcess(t, c, "a")
+	image.writeTo(t, p.dir)
+	return p
+}
+
+// tryStart starts the node, or returns why it refuses its disk.
+func (p *process) tryStart() error {
+	n, err := core.Open(returning{p.cluster}, optionsFor(p.dir))
+	if err != nil {
+		return err
+	}
+	noError(p.t, n.Close())
+	p.start()
+	return nil
+}
+
+// readAll fails the test if a key has a wrong value, or is wrongly absent. It returns the number of
+// keys that are answered with an error.
+func (p *process) readAll(want map[string]string) (refused int) {
+	p.t.Helper()
+	eventually(p.t, "the node serves, or knows that it cannot", func() bool {
+		reason := p.node.Engine.Blocked(0)
+		return reason == "" || strings.Contains(reason, "damaged") || p.node.Engine.Failure() != nil
+	})
+	if p.node.Engine.Replica(0) == nil || p.node.Engine.Failure() != nil {
+		return len(want)
+	}
+	for _, name := range slices.Sorted(maps.Keys(want)) {
+		got, err := p.router.Get(within(p.t), key(name))
+		switch {
+		case err != nil && !errors.Is(err, api.ErrNotFound):
+			refused++
+		case string(got.Value) != want[name]:
+			p.t.Fatalf("%s is %.30q (%v), want %.30q; the warnings are %q", name, got.Value, err, want[name], p.node.Engine.Warnings())
+		}
+	}
+	return refused
+}
+
+// victimPatterns name the files that are damaged together.
+var victimPatterns = []string{"log", "data", "data/values", "data/*.sst", "data/[0-9A-Z]*", "*"}
+
+// chooseVictims returns one file, or the files of a pattern.
+func chooseVictims(image diskImage, random *rand.Rand) (pattern string, victims diskImage) {
+	switch random.IntN(4) {
+	case 0:
+		pattern = victimPatterns[random.IntN(len(victimPatterns))]
+	case 1:
+		segments := image.matching("log").names()
+		pattern = segments[random.IntN(len(segments))]
+	default:
+		pattern = image.names()[random.IntN(len(image))]
+	}
+	return pattern, image.matching(pattern)
+}
+
+// Whatever happens to its files, the last copy never answers with an earlier state. If it refuses to
+// start, it destroys nothing: with the files put back, it has all keys.
+func TestDamageNeverHidesWritesOfTheLastCopy(t *testing.T) {
+	short.Skip(t)
+	copies := lastCopies(t)
+	for seed := range *damageSeeds {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			random := rand.New(rand.NewPCG(seed, 0))
+			disk := copies[random.IntN(len(copies))]
+			pattern, victims := chooseVictims(disk.image, random)
+			damage := fileDamages[random.IntN(len(fileDamages))]
+			t.Logf("%s, and %s is %s", disk.name, pattern, damage.name)
+			damaged := disk.image.damaged(victims, damage, random)
+			p := newLastCopy(t, damaged)
+
+			refusal := p.tryStart()
+			if refusal == nil {
+				refused := p.readAll(disk.want)
+				t.Logf("started, and refuses %d keys", refused)
+				if refused > 0 && len(p.node.Engine.Warnings()) == 0 && p.node.Engine.Failure() == nil {
+					t.Error("the status is healthy")
+				}
+				return
+			}
+			t.Log("refused: ", refusal)
+			if p.tryStart() == nil {
+				t.Fatal("the second start succeeds")
+			}
+			wantUnchanged(t, p.dir, damaged.matching("log"))
+			wantUnchanged(t, p.dir, damaged.matching("data/*.sst"))
+			wantUnchanged(t, p.dir, damaged.matching("data/values"))
+			if pattern == "*" {
+				return // nothing of the disk would be left
+			}
+			victims.writeTo(t, p.dir)
+			noError(t, p.tryStart())
+			if refused := p.readAll(disk.want); refused > 0 {
+				t.Errorf("with the files put back, %d keys are refused", refused)
+			}
+		})
+	}
+}
+
+func wantUnchanged(t *testing.T, dir string, files diskImage) {
+	t.Helper()
+	for name, f := range files {
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		if !f.unreadable && (err != nil || int64(len(content)) != f.size || !bytes.HasPrefix(content, f.used)) {
+			t.Errorf("the node has changed %s: %v", name, err)
+		}
+	}
+}
+
+func TestLastCopyGoesOnOnlyWhenItsLossIsAccepted(t *testing.T) {
+	t.Parallel()
+	p := newProcess(t, newControl(1, "a"), "a")
+	p.storeAfter = time.Hour
+	p.start()
+	p.set("key", "value")
+	image := readImage(t, p.dir)
+	flipped := fileDamages[len(fileDamages)-1]
+	p = newLastCopy(t, image.damaged(image.matching("log"), flipped, rand.New(rand.NewPCG(1, 1))))
+
+	consent := filepath.Join(p.dir, "log.accept-loss")
+	if err := p.tryStart(); !errors.Is(err, clusterkit.ErrDataDir) || !strings.Contains(err.Error(), consent) {
+		t.Fatalf("the node starts with %v", err)
+	}
+	noError(t, os.WriteFile(consent, nil, 0o600))
+	p.start()
+	p.wantAbsent("key")
+	if warnings := strings.Join(p.node.Engine.Warnings(), "\n"); !strings.Contains(warnings, "lost acknowledged writes") {
+		t.Errorf("the warnings are %q", warnings)
+	}
+	kept := readImage(t, filepath.Join(p.dir, "log.damaged"))
+	if len(kept) != 1 || !bytes.Contains(kept[kept.names()[0]].used, []byte("value")) {
+		t.Errorf("the damaged segment is not among %v", kept.names())
+	}
+}
+
+// The log remembers whether other nodes have its writes, because the node has no map when it opens.
+func TestLostLogIsRepairedOnlyWhileOtherCopiesAreInSync(t *testing.T) {
+	t.Parallel()
+	c := newControl(1, "a", "b")
+	c.update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+	nodes := startAll(t, c, "a", "b")
+	a := nodes["a"]
+	a.set("key", "on both")
+	a.kill()
+	noError(t, os.RemoveAll(filepath.Join(a.dir, "log")))
+	a.start()
+	a.want("key", "on both")
+	c.waitInSync(t, 2)
+	c.elect(t, "a")
+
+	nodes["b"].kill()
+	c.depose("b")
+	c.waitInSync(t, 1)
+	a.overwrite("key", "only on a")
+	a.kill()
+	noError(t, os.RemoveAll(filepath.Join(a.dir, "log")))
+	if err := a.tryStart(); !errors.Is(err, clusterkit.ErrDataDir) {
+		t.Errorf("the node starts with %v", err)
+	}
+}

@@ -1,0 +1,32 @@
+package replica_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+func TestMetrics(t *testing.T) {
+	c := newControl(1, "a")
+	a := newProcess(t, c, "a")
+	a.start()
+	a.set("key", "value")
+	a.want("key", "value")
+	if _, err := a.router.Get(t.Context(), keyed{Key: []byte("absent")}); !errors.Is(err, api.ErrNotFound) {
+		t.Fatal(err)
+	}
+	for _, want := range []struct {
+		name, label string
+		value       float64
+	}{
+		{"kvstore_requests_total", "not_found", 1},
+		{"kvstore_partitions_served", "", 1},
+		{"kvstore_damaged_partitions", "", 0},
+		{"kvstore_open_scans", "", 0},
+	} {
+		if got := a.metric(want.name, want.label); got != want.value {
+			t.Errorf("%s %s is %v, want %v", want.name, want.label, got, want.value)
+		}
+	}
+}

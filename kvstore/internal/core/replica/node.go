@@ -1,0 +1,176 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/expiry"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+)
+
+// Options configures a [Node].
+type Options struct {
+	// Engine configures the log and the replication. Its Dir, Cluster, Dial, Logger and Registerer
+	// are required. [Open] sets Storage and Clock.
+	Engine engine.Options
+	// Storage configures the data. [Open] sets Dir, StoreID, Free, Logger and CountBelow.
+	Storage storage.Options
+	// CacheBytes limits the cache of values that were read from the storage.
+	// Default 32 MiB.
+	CacheBytes int
+	// StoreAfter is how long a committed write may stay in memory before it is moved
+	// to the storage. Later writes of the same key replace it in this time. Default 30
+	// seconds.
+	StoreAfter time.Duration
+	// LazyExpiry keeps expired values until a request meets them.
+	LazyExpiry bool
+}
+
+const (
+	defaultCacheBytes = 32 << 20
+	defaultStoreAfter = 30 * time.Second
+)
+
+// Node has the replicas of one node, and what they share. Its methods may be called concurrently.
+type Node struct {
+	engine  *engine.Node
+	cluster engine.Cluster
+	log     *slog.Logger
+	clock   *engine.Clock
+
+	storage     *storage.Store
+	applier     *applier
+	cache       *cache
+	readLatency readLatency
+	expirer     *expiry.Expirer
+	outbox      outbox
+	absences    primary.Absences
+	listeners   listeners
+
+	// stored is announced when entries have reached the storage.
+	stored engine.Changes
+	// committed is announced after each commit of a replica.
+	committed engine.Changes
+
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+}
+
+// Open recovers the log and the data in opts.Engine.Dir and starts the node. The node
+// serves partitions as soon as the control plane assigns some to it.
+func Open(opts Options) (*Node, error) {
+	store, err := openStorage(opts)
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{
+		cluster: opts.Engine.Cluster,
+		log:     opts.Engine.Logger,
+		clock:   engine.NewClock(),
+		storage: store,
+		cache:   newCache(cmp.Or(opts.CacheBytes, defaultCacheBytes)),
+	}
+	n.outbox.node = n
+	n.applier = newApplier(n, cmp.Or(opts.StoreAfter, defaultStoreAfter))
+	n.expirer = expiry.New(expiryNode{n}, timerMemory)
+
+	opts.Engine.Storage = engineStorage{store, n}
+	opts.Engine.Clock = n.clock
+	n.engine, err = engine.Open(opts.Engine)
+	if err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
+	if err := n.registerMetrics(opts.Engine.Registerer); err != nil {
+		return nil, errors.Join(err, n.engine.Close(), store.Close())
+	}
+	n.engine.AddWarnings(store.Warnings)
+
+	ctx, cancel := context.WithCancel(context.Background())
+	n.cancel = cancel
+	n.wg.Go(func() { n.applier.run(ctx) })
+	n.wg.Go(func() {
+		if err := store.AwaitFailure(ctx); err != nil {
+			n.engine.Fail(err)
+		}
+	})
+	n.wg.Go(func() { n.shortenLog(ctx) })
+	if !opts.LazyExpiry {
+		n.wg.Go(func() { n.expirer.Run(ctx) })
+	}
+	return n, nil
+}
+
+// DataDir returns the directory of the storage, for the directory in [engine.Options].
+func DataDir(dir string) string { return filepath.Join(dir, "data") }
+
+func openStorage(opts Options) (*storage.Store, error) {
+	if err := os.MkdirAll(opts.Engine.Dir, 0o750); err != nil {
+		return nil, fmt.Errorf("data directory: %w", err)
+	}
+	fs := opts.Engine.LogFS
+	if fs == nil {
+		fs = durable.OS
+	}
+	o := opts.Storage
+	o.Dir = DataDir(opts.Engine.Dir)
+	o.StoreID = opts.Engine.Cluster.Self().Store
+	o.Free = fs.Free
+	o.Logger = opts.Engine.Logger
+	o.CountBelow = []byte{command.SpacesEnd}
+	return storage.Open(o)
+}
+
+// Engine returns the engine that replicates the partitions.
+func (n *Node) Engine() *engine.Node { return n.engine }
+
+// Storage returns the storage, for its figures and settings. It lacks the recent writes, so keys
+// are read through a [Replica].
+func (n *Node) Storage() *storage.Store { return n.storage }
+
+// Clock returns the clock by which values expire.
+func (n *Node) Clock() *engine.Clock { return n.clock }
+
+// Replica returns this node's replica of a partition, or nil if it has none.
+func (n *Node) Replica(partition int) *Replica {
+	r := n.engine.Replica(uint32(partition))
+	if r == nil {
+		return nil
+	}
+	return Of(r)
+}
+
+// All yields the replicas of this node, in the order of their partitions.
+func (n *Node) All() iter.Seq[*Replica] {
+	return func(yield func(*Replica) bool) {
+		m := n.cluster.Map()
+		if m == nil {
+			return
+		}
+		for partition := range m.Partitions {
+			r := n.Replica(partition)
+			if r != nil && !yield(r) {
+				return
+			}
+		}
+	}
+}
+
+// Close stops the node. All requests must have ended.
+func (n *Node) Close() error {
+	n.cancel()
+	n.wg.Wait()
+	n.outbox.Flush() // its timer must not fire later
+	return errors.Join(n.engine.Close(), n.storage.Close())
+}

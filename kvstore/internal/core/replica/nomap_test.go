@@ -1,0 +1,43 @@
+package replica_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// unjoined is the control plane of a node that has not found its cluster.
+type unjoined struct{ *handle }
+
+func (unjoined) Map() *clusterkit.Map { return nil }
+
+func (unjoined) Watch(ctx context.Context) <-chan *clusterkit.Map {
+	maps := make(chan *clusterkit.Map)
+	context.AfterFunc(ctx, func() { close(maps) })
+	return maps
+}
+
+func TestRequestWithoutKeysIsRefusedWithoutAMap(t *testing.T) {
+	n, err := core.Open(unjoined{&handle{control: newControl(1, "a"), id: "a"}}, optionsFor(t.TempDir()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	router, by := n.Router, &route.Caller{Context: within(t), Task: task.New()}
+	t.Cleanup(func() {
+		by.Task.Close()
+		if err := n.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+	for by.Database = range 2 {
+		if _, err := router.Do(by, requestOf("EVAL return 0")); !errors.Is(err, api.ErrUnavailable) {
+			t.Errorf("database %d: %v", by.Database, err)
+		}
+	}
+}

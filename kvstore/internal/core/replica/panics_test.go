@@ -1,0 +1,39 @@
+package replica_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
+)
+
+func TestPanicInAGoroutineOfARequest(t *testing.T) {
+	a := startAll(t, newControl(1, "a", "b", "c"), "a", "b", "c")["a"]
+	a.set("k", "v")
+	err := a.watches.Watch(within(t), watch.Subscription{}, func(e api.WatchEvent) error {
+		if e.Number > 1 {
+			panic("bug")
+		}
+		a.set("k", "watched")
+		return nil
+	})
+	if !errors.Is(err, api.ErrOutcomeUnknown) {
+		t.Errorf("watch: %v", err)
+	}
+	a.set("k", "after")
+}
+
+func TestOnlyAPanicInTheProtocolStopsTheNode(t *testing.T) {
+	a := startAll(t, newControl(1, "a", "b", "c"), "a", "b", "c")["a"]
+	for _, op := range []api.Op{api.OpGet, api.OpSet} {
+		a.set("other", "the replica is not locked")
+		err := func() (err error) {
+			defer a.router.Recover(func(recovered error) { err = recovered })
+			return a.node.Replicas.ExecuteFaultily(api.Command{Op: op, Key: []byte("k")})
+		}()
+		if failure := a.node.Engine.Failure(); !errors.Is(err, api.ErrOutcomeUnknown) || (failure != nil) != (op == api.OpSet) {
+			t.Errorf("%s: the request ends with %v, and the node with %v", op, err, failure)
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package replica_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+)
+
+// gate holds requests until the test lets them pass one at a time. It signals
+// each request that arrives.
+type gate struct{ came, pass chan struct{} }
+
+func newGate() gate { return gate{make(chan struct{}, 100), make(chan struct{}, 100)} }
+
+// before holds the requests for chunks.
+func (g gate) before(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			g.came <- struct{}{}
+			select {
+			case <-g.pass:
+			case <-r.Context().Done():
+				return
+			}
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// A copy leaves enough disk space for writes. While it waits for space, it says
+// so, whatever the source sends. Then it continues where it was.
+func TestCopiesWaitForRoom(t *testing.T) {
+	short.Skip(t)
+	c, nodes := withoutLogOf(t, largeItems, large)
+	chunks := newGate()
+	nodes["a"].spoil = chunks.before
+	for _, id := range []string{"a", "b"} {
+		nodes[id].start()
+	}
+	slowly(t, nodes["a"], 512<<10) // chunks of a quarter of a megabyte
+	target := nodes["c"]
+	target.start()
+	waits := func() bool {
+		m := only(target)
+		return m.Phase == "copying snapshot" && strings.Contains(m.Waiting, "space")
+	}
+
+	chunks.pass <- struct{}{}
+	eventually(t, "a part is there", func() bool { return only(target).Bytes > 0 })
+	had := only(target).Bytes
+	<-chunks.came
+	target.disk.leave(engine.WriteReserve + 64<<20)
+	<-chunks.came
+	chunks.pass <- struct{}{}
+	<-chunks.came // so the last chunk has arrived
+	eventually(t, "the copy waits for space", waits)
+	chunks.pass <- struct{}{}
+	<-chunks.came
+	if m := only(target); !waits() || m.Bytes != had {
+		t.Errorf("without space, and with a source that sends, it is shown as %+v", m)
+	}
+	target.disk.leave(0)
+	eventually(t, "it waits for space no longer", func() bool { return !waits() && only(target).Bytes > had })
+	close(chunks.pass)
+	c.waitInSync(t, 3)
+	if failures := target.metric("kvstore_migration_failures_total", ""); failures != 0 {
+		t.Errorf("%v attempts have failed", failures)
+	}
+	c.elect(t, "c")
+	target.want("old 0", string(large(0)))
+	target.want("old 599", string(large(largeItems-1)))
+}
+
+// A replica that catches up by log also reports that it waits for space.
+func TestCatchingUpWaitsForRoom(t *testing.T) {
+	c := newControl(1, "a", "b", "c")
+	nodes := startAll(t, c, "a", "b", "c")
+	target := nodes["c"]
+	target.disk.setFull(true)
+	leavesWhenFull(t, c, nodes["a"])
+	eventually(t, "it waits for space", func() bool {
+		m := only(target)
+		return m.Phase == "catching up by log" && strings.Contains(m.Waiting, "space")
+	})
+	target.disk.setFull(false)
+	c.waitInSync(t, 3)
+}

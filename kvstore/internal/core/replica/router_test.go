@@ -1,0 +1,368 @@
+package replica_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// primary is a fake node of release 1001d72, whose answers the test determines.
+type primary struct {
+	*httptest.Server
+	// executed counts the requests that were read completely.
+	executed atomic.Int32
+}
+
+// newPrimary starts a primary that passes its nth request, counted from 1, to
+// answer. If answer returns false, the primary closes the connection.
+func newPrimary(t *testing.T, answer func(n int, w http.ResponseWriter, r *http.Request, body string) bool) *primary {
+	t.Helper()
+	p := &primary{}
+	p.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.URL.Path, api.PathKV) && r.URL.Path != api.PathBatch {
+			http.NotFound(w, r) // replication requests, which this fake does not support
+			return
+		}
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			t.Errorf("the request was cut: %v", err)
+		}
+		if !answer(int(p.executed.Add(1)), w, r, string(body)) {
+			panic(http.ErrAbortHandler)
+		}
+	}))
+	t.Cleanup(p.Close)
+	return p
+}
+
+// accept responds that a batch of one command was executed.
+func accept(w http.ResponseWriter, version string) {
+	_ = json.NewEncoder(w).Encode(api.BatchAnswer{Results: []api.Result{{Version: version}}})
+}
+
+// found responds to a get.
+func found(w http.ResponseWriter, value []byte) {
+	_ = json.NewEncoder(w).Encode(api.BatchAnswer{Results: []api.Result{{Found: true, Value: value, Version: "4.17"}}})
+}
+
+// refuse responds with an error of the API.
+func refuse(w http.ResponseWriter, code api.Code) {
+	w.WriteHeader(code.Status())
+	_ = json.NewEncoder(w).Encode(api.ErrorBody{Error: api.Errorf(code, "because")})
+}
+
+// routerTo returns a router on a node whose map has all primaries at addr.
+func routerTo(t *testing.T, addr string) (router, *process) {
+	t.Helper()
+	c := newControl(1, "b", "a")
+	a := newProcess(t, c, "a")
+	a.start()
+	c.open("b", addr, 1)
+	return a.router, a
+}
+
+func within(t testing.TB) context.Context {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func key(k string) keyed { return keyed{Key: []byte(k)} }
+
+func TestForwardedRequest(t *testing.T) {
+	const name = "a/../b?c#%2F\x00"
+	p := newPrimary(t, func(_ int, w http.ResponseWriter, r *http.Request, body string) bool {
+		if r.Header.Get(api.HeaderNoForward) == "" {
+			t.Error("a forwarded request may be forwarded again")
+		}
+		var b api.Batch
+		if err := json.Unmarshal([]byte(body), &b); err != nil || len(b.Commands) != 1 {
+			t.Errorf("%s with the body %q: %v", r.Method, body, err)
+			return false
+		}
+		c := b.Commands[0]
+		if c.Op == api.OpGet && string(c.Key) == name {
+			found(w, []byte("stored"))
+			return true
+		}
+		if set := c.Op == api.OpSet && string(c.Value) == "value"; string(c.Key) != name || !set && c.Op != api.OpDelete {
+			t.Errorf("the command is %+v", c)
+		}
+		accept(w, "4.17")
+		return true
+	})
+	router, _ := routerTo(t, p.Listener.Addr().String())
+	want := "4.17"
+	if v, err := router.Set(within(t), key(name), []byte("value")); err != nil || v != want {
+		t.Errorf("set: %v, %v", v, err)
+	}
+	if v, err := router.Get(within(t), key(name)); err != nil || string(v.Value) != "stored" || v.Version != want {
+		t.Errorf("get: %+v, %v", v, err)
+	}
+	if err := router.Delete(within(t), key(name)); err != nil {
+		t.Errorf("delete: %v", err)
+	}
+	if n := p.executed.Load(); n != 3 {
+		t.Errorf("%d requests arrived, want 3", n)
+	}
+}
+
+// The primary received the write, but its answer was lost. The outcome is
+// unknown, so the router must not send the write again.
+func TestWriteThatLosesItsAnswer(t *testing.T) {
+	for name, write := range map[string]func(router) error{
+		"set":       func(r router) error { _, err := r.Set(within(t), key("k"), []byte("v")); return err },
+		"empty set": func(r router) error { _, err := r.Set(within(t), key("k"), nil); return err },
+		"delete":    func(r router) error { return r.Delete(within(t), key("k")) },
+		"large set": func(r router) error { _, err := r.Set(within(t), key("k"), make([]byte, 1<<19)); return err },
+		"set, again": func(r router) error {
+			_, err := r.Set(within(t), key("warm"), nil)
+			return errors.Join(err, r.Delete(within(t), key("k")))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var cut atomic.Int32
+			p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, body string) bool {
+				if strings.Contains(body, `"warm"`) {
+					accept(w, "1.1") // the second request uses the same connection
+					return true
+				}
+				cut.Add(1)
+				return false
+			})
+			router, _ := routerTo(t, p.Listener.Addr().String())
+			if err := write(router); !errors.Is(err, api.ErrOutcomeUnknown) {
+				t.Errorf("%v, want that the outcome is unknown", err)
+			}
+			if n := cut.Load(); n != 1 {
+				t.Errorf("executed %d times", n)
+			}
+		})
+	}
+}
+
+func TestAnswersThatAreFinal(t *testing.T) {
+	short.Skip(t)
+	for code, want := range map[api.Code]error{
+		api.CodeOutcomeUnknown:  api.ErrOutcomeUnknown,
+		api.CodeTooLarge:        api.ErrTooLarge,
+		api.CodeBadRequest:      api.ErrBadRequest,
+		api.CodeConditionFailed: api.ErrConditionFailed,
+	} {
+		t.Run(string(code), func(t *testing.T) {
+			p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ string) bool {
+				refuse(w, code)
+				return true
+			})
+			router, _ := routerTo(t, p.Listener.Addr().String())
+			if _, err := router.Set(within(t), key("k"), nil); !errors.Is(err, want) {
+				t.Errorf("%v, want %v", err, want)
+			}
+			if n := p.executed.Load(); n != 1 {
+				t.Errorf("asked %d times", n)
+			}
+		})
+	}
+	t.Run("no answer of the API", func(t *testing.T) {
+		p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ string) bool {
+			http.Error(w, "a proxy in between", http.StatusBadGateway)
+			return true
+		})
+		router, _ := routerTo(t, p.Listener.Addr().String())
+		if err := router.Delete(within(t), key("k")); !errors.Is(err, api.ErrOutcomeUnknown) {
+			t.Errorf("%v, want that the outcome is unknown", err)
+		}
+		if n := p.executed.Load(); n != 1 {
+			t.Errorf("asked %d times", n)
+		}
+	})
+	t.Run("elsewhere", func(t *testing.T) {
+		p := newPrimary(t, func(_ int, w http.ResponseWriter, r *http.Request, _ string) bool {
+			http.Redirect(w, r, "/somewhere", http.StatusTemporaryRedirect)
+			return true
+		})
+		router, _ := routerTo(t, p.Listener.Addr().String())
+		if _, err := router.Set(within(t), key("k"), nil); !errors.Is(err, api.ErrOutcomeUnknown) {
+			t.Errorf("%v, want that the outcome is unknown", err)
+		}
+		if n := p.executed.Load(); n != 1 {
+			t.Errorf("asked %d times", n)
+		}
+	})
+	t.Run("absent", func(t *testing.T) {
+		p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ string) bool {
+			accept(w, "")
+			return true
+		})
+		router, _ := routerTo(t, p.Listener.Addr().String())
+		if v, err := router.Get(within(t), key("k")); !errors.Is(err, api.ErrNotFound) {
+			t.Errorf("%+v, %v, want that it is absent", v, err)
+		}
+	})
+}
+
+// The router retries after errors that prove that nothing was executed.
+func TestRefusalsAreTriedAgain(t *testing.T) {
+	for _, code := range []api.Code{api.CodeNotPrimary, api.CodeUnavailable} {
+		t.Run(string(code), func(t *testing.T) {
+			p := newPrimary(t, func(n int, w http.ResponseWriter, _ *http.Request, _ string) bool {
+				if n < 3 {
+					refuse(w, code)
+				} else {
+					accept(w, "1.1")
+				}
+				return true
+			})
+			router, _ := routerTo(t, p.Listener.Addr().String())
+			if _, err := router.Set(within(t), key("k"), []byte("v")); err != nil {
+				t.Error(err)
+			}
+			if n := p.executed.Load(); n != 3 {
+				t.Errorf("asked %d times, want 3", n)
+			}
+		})
+	}
+}
+
+// Reads change nothing, so the router always retries them.
+func TestReadsAreTriedAgain(t *testing.T) {
+	for name, spoil := range map[string]func(w http.ResponseWriter) bool{
+		"cut":  func(http.ResponseWriter) bool { return false },
+		"junk": func(w http.ResponseWriter) bool { w.WriteHeader(http.StatusBadGateway); return true },
+		"half": func(w http.ResponseWriter) bool {
+			w.Header().Set("Content-Length", "10")
+			_, _ = io.WriteString(w, "half")
+			return false
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPrimary(t, func(n int, w http.ResponseWriter, _ *http.Request, _ string) bool {
+				if n < 3 {
+					return spoil(w)
+				}
+				found(w, []byte("value"))
+				return true
+			})
+			router, _ := routerTo(t, p.Listener.Addr().String())
+			if v, err := router.Get(within(t), key("k")); err != nil || string(v.Value) != "value" {
+				t.Errorf("%q, %v", v.Value, err)
+			}
+		})
+	}
+}
+
+// The address of the primary refuses connections. The router retries until the
+// primary is back at another address.
+func TestRefusedConnectionIsTriedAgain(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.Close()
+	router, a := routerTo(t, l.Addr().String())
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	if _, err := router.Set(ctx, key("k"), []byte("v")); !errors.Is(err, api.ErrUnavailable) {
+		t.Errorf("%v, want that nothing was executed", err)
+	}
+	done := make(chan error, 1)
+	before := a.cluster.looked.Load()
+	go func() {
+		_, err := router.Set(within(t), key("k"), []byte("v"))
+		done <- err
+	}()
+	ticker := time.NewTicker(time.Millisecond)
+	defer ticker.Stop()
+	for deadline := time.After(testTimeout); a.cluster.looked.Load() < before+2; {
+		select {
+		case <-ticker.C:
+		case err := <-done:
+			t.Fatalf("ended with %v", err)
+		case <-deadline:
+			t.Fatal("the router does not look at the map")
+		}
+	}
+	p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, _ string) bool {
+		accept(w, "1.1")
+		return true
+	})
+	a.cluster.open("b", p.Listener.Addr().String(), 2)
+	if err := <-done; err != nil {
+		t.Error(err)
+	}
+	if n := p.executed.Load(); n != 1 {
+		t.Errorf("executed %d times", n)
+	}
+}
+
+func TestRequestsThatCannotBeServed(t *testing.T) {
+	p := newPrimary(t, func(int, http.ResponseWriter, *http.Request, string) bool {
+		t.Error("forwarded")
+		return true
+	})
+	addr := p.Listener.Addr().String()
+	router, a := routerTo(t, addr)
+
+	_, err := router.Set(within(t), keyed{Key: []byte("k"), NoForward: true}, nil)
+	var refused *api.Error
+	if !errors.As(err, &refused) || refused.Code != api.CodeNotPrimary || refused.Details["primary"] != "b" || refused.Details["address"] != addr {
+		t.Errorf("not to be forwarded: %+v", refused)
+	}
+
+	if _, err := router.Get(within(t), key("")); !errors.Is(err, api.ErrBadRequest) {
+		t.Errorf("empty key: %v", err)
+	}
+	if got, err := a.request(within(t), http.MethodPut, "", "v"); err == nil || !strings.HasPrefix(err.Error(), "400 ") {
+		t.Errorf("empty key over HTTP: %q, %v", got, err)
+	}
+	if err := router.Delete(within(t), key(strings.Repeat("k", api.MaxKeyBytes+1))); !errors.Is(err, api.ErrTooLarge) {
+		t.Errorf("long key: %v", err)
+	}
+	if _, err := router.Set(within(t), key("k"), make([]byte, api.MaxValueBytes+1)); !errors.Is(err, api.ErrTooLarge) {
+		t.Errorf("large value: %v", err)
+	}
+
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	a.cluster.update(func(m *clusterkit.Map) { m.Partitions[0].Primary = "" })
+	if _, err := router.Get(ctx, key("k")); !errors.Is(err, api.ErrUnavailable) || !strings.Contains(fmt.Sprint(err), "no primary") {
+		t.Errorf("without a primary: %v", err)
+	}
+}
+
+// A value of the maximum size is forwarded completely.
+func TestLargestValueIsForwarded(t *testing.T) {
+	p := newPrimary(t, func(_ int, w http.ResponseWriter, _ *http.Request, body string) bool {
+		if strings.Contains(body, `"set"`) {
+			var b api.Batch
+			if err := json.Unmarshal([]byte(body), &b); err != nil || len(b.Commands[0].Value) != api.MaxValueBytes {
+				t.Errorf("%d bytes arrived", len(body))
+			}
+			accept(w, "1.1")
+		} else {
+			found(w, make([]byte, api.MaxValueBytes))
+		}
+		return true
+	})
+	router, _ := routerTo(t, p.Listener.Addr().String())
+	if _, err := router.Set(within(t), key("k"), make([]byte, api.MaxValueBytes)); err != nil {
+		t.Error(err)
+	}
+	if v, err := router.Get(within(t), key("k")); err != nil || len(v.Value) != api.MaxValueBytes {
+		t.Errorf("%d bytes, %v", len(v.Value), err)
+	}
+}

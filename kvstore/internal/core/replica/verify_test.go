@@ -1,0 +1,171 @@
+package replica_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+// verify asks a node to verify the only partition. It repeats this while the
+// primary does not know all in-sync members of the latest map.
+func (p *process) verify() api.Verification {
+	p.t.Helper()
+	c, err := client.New(client.Config{Endpoints: []string{p.addr}, Timeout: testTimeout})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	defer c.Close()
+	m, _ := p.cluster.current()
+	for ctx := within(p.t); ; {
+		v, err := c.Verify(ctx, "partition-0")
+		if err != nil {
+			p.t.Fatal(err)
+		}
+		if len(v.Copies) >= len(m.Partitions[0].InSync) {
+			return v
+		}
+	}
+}
+
+func wantStates(t *testing.T, v api.Verification, want map[string]api.CopyState) {
+	t.Helper()
+	if len(v.Copies) != len(want) {
+		t.Fatalf("%d copies were compared, want %d: %+v", len(v.Copies), len(want), v)
+	}
+	ok := true
+	for _, c := range v.Copies {
+		if c.State != want[c.Node] {
+			t.Errorf("the copy on %s: %+v, want it to be %s", c.Node, c, want[c.Node])
+		}
+		ok = ok && want[c.Node] == api.CopyOK
+	}
+	if v.OK != ok {
+		t.Errorf("all is well: %t, want %t", v.OK, ok)
+	}
+}
+
+func TestVerify(t *testing.T) {
+	short.Skip(t)
+	c, nodes := replicated(t)
+	c.keeps.Store(true)
+	for _, p := range nodes {
+		p.start()
+	}
+	nodes["c"].set("new", "1")
+	v := nodes["b"].verify() // b is not the primary
+	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
+	for _, c := range v.Copies {
+		if c.Primary != (c.Node == "a") || c.Items != stored+1 || c.Bytes == 0 || c.Digest != v.Copies[0].Digest {
+			t.Errorf("the copy on %s: %+v", c.Node, c)
+		}
+	}
+	if again := nodes["a"].verify(); again.Position != v.Position {
+		t.Errorf("the partition rests at %s and then at %s", v.Position, again.Position)
+	}
+}
+
+func TestVerifyRefuses(t *testing.T) {
+	short.Skip(t)
+	c := newControl(1, "a", "b")
+	nodes := startAll(t, c, "a", "b")
+	nodes["a"].set("key", "value")
+	for id, want := range map[string]error{"partition-1": api.ErrNotFound, "": api.ErrNotFound} {
+		if _, err := nodes["a"].status.Verify(t.Context(), id, false); !errors.Is(err, want) {
+			t.Errorf("verify %q: %v, want %v", id, err, want)
+		}
+	}
+	if _, err := nodes["b"].status.Verify(t.Context(), "partition-0", true); !errors.Is(err, api.ErrNotPrimary) {
+		t.Errorf("verify at a replica that must not forward: %v", err)
+	}
+	nodes["b"].kill()
+	wantStates(t, nodes["a"].verify(), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyNotReachable})
+}
+
+// Damage on the disk of a replica is found, and the copy is rebuilt.
+func TestVerifyFindsDamage(t *testing.T) {
+	short.Skip(t)
+	c, nodes := replicated(t)
+	c.keeps.Store(true)
+	nodes["b"].damage(storedValue)
+	for _, p := range nodes {
+		p.start()
+	}
+	nodes["c"].set("new", "1")
+	v := nodes["a"].verify()
+	m, _ := c.current()
+	anew, _ := m.Partitions[0].MemberOf("b")
+	for _, copied := range v.Copies {
+		// The scrub may find the damage first. Then the copy may be rebuilt
+		// before it is compared.
+		if copied.Node == "b" && copied.State != api.CopyDamaged && anew.Incarnation == 1 {
+			t.Errorf("the damaged copy is %+v", copied)
+		}
+	}
+	c.waitAnew(t, "b")
+	wantStates(t, nodes["a"].verify(), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
+	c.elect(t, "b")
+	wantStored(t, nodes["b"])
+}
+
+// unequal starts a cluster of in-sync copies. The copy on the node other
+// differs from the rest.
+func unequal(t *testing.T, other string, ids ...string) (*control, map[string]*process) {
+	t.Helper()
+	c, nodes := secondEpoch(t, ids...)
+	c.keeps.Store(true)
+	for id, p := range nodes {
+		if id == other {
+			fillBut(t, p, "old 250")
+		} else {
+			fill(t, p)
+		}
+		p.start()
+	}
+	nodes["a"].set("new", "1")
+	return c, nodes
+}
+
+func TestVerifyRepairsAReplicaThatDiffersFromTheRest(t *testing.T) {
+	short.Skip(t)
+	c, nodes := unequal(t, "b", "a", "b", "c")
+	v := nodes["a"].verify()
+	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers, "c": api.CopyOK})
+	c.waitAnew(t, "b")
+	wantStates(t, nodes["a"].verify(), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
+	c.elect(t, "b")
+	wantStored(t, nodes["b"])
+}
+
+// If the primary differs from the other copies, nothing is repaired
+// automatically. An operator has to decide, by moving the primary.
+func TestVerifyLeavesADifferentPrimaryToAnOperator(t *testing.T) {
+	short.Skip(t)
+	c, nodes := unequal(t, "a", "a", "b", "c")
+	v := nodes["a"].verify()
+	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers, "c": api.CopyDiffers})
+	for _, copied := range v.Copies {
+		if copied.Remade {
+			t.Errorf("the copy on %s is made anew", copied.Node)
+		}
+	}
+	nodes["a"].want("old 250", "other")
+	c.elect(t, "b")
+	wantStates(t, nodes["b"].verify(), map[string]api.CopyState{"a": api.CopyDiffers, "b": api.CopyOK, "c": api.CopyOK})
+	c.waitAnew(t, "a")
+	c.elect(t, "a")
+	wantStored(t, nodes["a"])
+}
+
+func TestVerifyOfTwoDecidesNothing(t *testing.T) {
+	_, nodes := unequal(t, "b", "a", "b")
+	v := nodes["a"].verify()
+	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers})
+	for _, copied := range v.Copies {
+		if copied.Remade {
+			t.Errorf("one copy is given up on the word of the other: %+v", copied)
+		}
+	}
+}

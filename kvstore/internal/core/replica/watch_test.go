@@ -1,0 +1,123 @@
+package replica_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
+)
+
+// follower is a watch that collects its changes until it sees a deletion.
+type follower struct {
+	// first is the cursor of the first event.
+	first  string
+	values map[string][]string
+	done   chan error
+}
+
+// follow returns when the watch has begun. It then takes no events until gate is closed.
+func (p *process) follow(ctx context.Context, wg *sync.WaitGroup, req watch.Subscription, gate <-chan struct{}) *follower {
+	p.t.Helper()
+	f, begun, finished := &follower{values: map[string][]string{}, done: make(chan error, 1)}, make(chan struct{}), errors.New("finished")
+	wg.Go(func() {
+		deleted := 0
+		err := p.watches.Watch(ctx, req, func(e api.WatchEvent) error {
+			if f.first == "" {
+				f.first = e.Cursor
+				close(begun)
+				<-gate
+			}
+			for _, c := range e.Changes {
+				if c.Deleted {
+					deleted++
+				} else {
+					f.values[string(c.Key)] = append(f.values[string(c.Key)], strings.TrimSpace(string(c.Value)))
+				}
+			}
+			if deleted == followedKeys {
+				return finished
+			}
+			return nil
+		})
+		if errors.Is(err, finished) {
+			err = nil
+		}
+		f.done <- err
+	})
+	select {
+	case <-begun:
+	case err := <-f.done:
+		p.t.Fatal(err)
+	}
+	return f
+}
+
+const followedKeys = 4
+
+// Watches share feeds while others begin, fall behind, and continue from old cursors. Node b
+// answers like release 1001d72, and the primaries change.
+func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
+	t.Parallel()
+	const rounds = 12
+	c, nodes := newControl(4, "a", "b", "c"), []*process{}
+	for _, id := range []string{"a", "b", "c"} {
+		p := newProcess(t, c, id)
+		p.released = id == "b"
+		p.start()
+		nodes = append(nodes, p)
+	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	ctx, cancel := context.WithCancel(within(t))
+	defer cancel()
+	open, slow := make(chan struct{}), make(chan struct{})
+	close(open)
+	wake := sync.OnceFunc(func() { close(slow) })
+	defer wake()
+
+	all := watch.Subscription{Prefix: []byte("app/")}
+	sleeper := nodes[0].follow(ctx, &wg, all, slow)
+	began := map[*follower]int{sleeper: 0}
+	for round := range rounds {
+		p := nodes[round%3]
+		p.follow(ctx, &wg, watch.Subscription{Prefix: fmt.Appendf(nil, "other/%d", round)}, open)
+		began[p.follow(ctx, &wg, watch.Subscription{Prefix: []byte("app/key"[:1+round%7])}, open)] = round
+		began[p.follow(ctx, &wg, watch.Subscription{Prefix: all.Prefix, Cursor: sleeper.first}, open)] = 0
+		if round%4 == 3 {
+			c.elect(t, nodes[round/4].id)
+		}
+		for key := range followedKeys {
+			value := strconv.Itoa(round) + strings.Repeat(" ", round%6/5*(300<<10)) // more than a queue holds
+			id := &api.RequestID{Client: "writer", Seq: uint64(1 + round*followedKeys + key)}
+			b := api.Batch{ID: id, Commands: []api.Command{{Op: api.OpSet, Key: fmt.Appendf(nil, "app/key%d", key), Value: []byte(value)}}}
+			if _, err := nodes[0].repeat(b, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	for key := range followedKeys {
+		nodes[0].delete(fmt.Sprintf("app/key%d", key))
+	}
+	wake()
+	for f, first := range began {
+		var want []string
+		for round := first; round < rounds; round++ {
+			want = append(want, strconv.Itoa(round))
+		}
+		if err := <-f.done; err != nil || len(f.values) != followedKeys {
+			t.Fatalf("a watch since round %d has %d keys: %v", first, len(f.values), err)
+		}
+		for key, got := range f.values {
+			if !slices.Equal(got, want) {
+				t.Errorf("%s: %q, want %q", key, got, want)
+			}
+		}
+	}
+}

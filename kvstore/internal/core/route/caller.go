@@ -1,0 +1,83 @@
+package route
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// Elsewhere says what happens to a request whose primary is another node.
+type Elsewhere int
+
+// The choices. The last two return [api.ErrNotPrimary].
+const (
+	// Forward sends the request to the primary.
+	Forward Elsewhere = iota
+	// Refuse names the primary.
+	Refuse
+	// Redirect is like Refuse, but waits until that primary is alive.
+	Redirect
+)
+
+// Caller is the sender of requests. Only its task uses it, and may change the exported fields
+// between requests.
+type Caller struct {
+	Context context.Context
+	Task    *task.Task
+	// Timeout limits each request. 0 leaves that to the context and to the limits of the node.
+	Timeout   time.Duration
+	Elsewhere Elsewhere
+	// Forwarded is set if the caller is another node, which counts the request for its client.
+	Forwarded bool
+	// Rights are nil if the caller may do everything.
+	Rights command.Rights
+	// Early, if set, may get the answer to a transaction while its last writes are under way.
+	// [Router.Do] returns the same answer afterwards.
+	Early func([]message.Reply, error)
+	// Database is the database of the requests that name none.
+	Database int
+
+	// call is the memory for [Router.Do].
+	call call
+	// streams have carried pipelined requests since the last [Router.EndPipeline].
+	streams []*stream.Conn
+	// localWrites are the pipelined writes on this node that may not be committed, oldest first.
+	localWrites []*call
+}
+
+// deadline returns the time at which a request that begins at start gives up.
+func (c *Caller) deadline(start time.Time) time.Time {
+	deadline := start.Add(cmp.Or(c.Timeout, forwardTimeout))
+	if limit, ok := c.Context.Deadline(); ok && limit.Before(deadline) {
+		return limit
+	}
+	return deadline
+}
+
+// sleep waits for the next event. It returns false at once if the time is up.
+func (c *Caller) sleep(deadline time.Time) bool { return c.Task.Await(c.Context, deadline) }
+
+// Client describes a sender that has a goroutine for each request, and so needs no [Caller]. The
+// zero value is the node itself: it has all rights, and uses database 0.
+type Client struct {
+	Database int
+	// NoForward returns an error instead of forwarding the request to another node.
+	NoForward bool
+	// Rights are nil if the client may do everything.
+	Rights command.Rights
+}
+
+// caller returns the caller for one request. Its task must be closed.
+func (c Client) caller(ctx context.Context) *Caller {
+	caller := &Caller{Context: ctx, Task: task.New(), Rights: c.Rights, Database: c.Database}
+	if c.NoForward {
+		caller.Elsewhere = Refuse
+		caller.Forwarded = true
+	}
+	return caller
+}

@@ -1,0 +1,137 @@
+package route
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
+)
+
+const (
+	// forwardTimeout covers all timeouts on the other node, with a margin.
+	forwardTimeout = engine.RouteTimeout + replica.CommitTimeout + 2*time.Second
+	// readTimeout is how long a read waits for one node. After that it is
+	// retried, perhaps with another primary.
+	readTimeout = time.Second
+)
+
+// forwarded is an attempt to execute a request on another node.
+type forwarded struct {
+	call     *stream.Call
+	deadline time.Time
+	// commands is the number of replies, and size their memory once the request is placed.
+	commands, size int
+}
+
+// forward sends the request to the primary at the end of the round.
+func (c *call) forward() error {
+	c.awaitLocalWrites()
+	request := c.plan.Request
+	if c.step != nil {
+		request = c.step.Message()
+	}
+	now := time.Now()
+	remote := forwarded{call: new(stream.Call), deadline: c.deadline, commands: len(request.Commands)}
+	if limit := now.Add(readTimeout); c.isQuick() && limit.Before(remote.deadline) {
+		remote.deadline = limit
+	}
+
+	conn, err := c.router.streams.Get(c.route.Primary.IP)
+	if err != nil {
+		return &engine.NotExecuted{Cause: err}
+	}
+	options := stream.Options{Timeout: remote.deadline.Sub(now), NoForward: true, Pipelined: c.pipelined}
+	if err := conn.Send(remote.call, request, options, c.caller.Task); err != nil {
+		return &engine.NotExecuted{Cause: err}
+	}
+
+	c.state = runningRemotely
+	c.remote = remote
+	if c.pipelined && !slices.Contains(c.caller.streams, conn) {
+		c.caller.streams = append(c.caller.streams, conn)
+	}
+	c.caller.Task.Defer(conn)
+	return nil
+}
+
+// isQuick reports whether the request should be repeated if it takes longer than readTimeout.
+func (c *call) isQuick() bool {
+	if len(c.plan.Keys) > replica.ManyKeys {
+		return false
+	}
+	if c.step != nil {
+		return !c.step.Kind.Waits()
+	}
+	return !c.plan.Writes && !c.coordinated
+}
+
+// sleep waits for news of a forwarded request. It returns false if the time is up. A deposed primary
+// may never answer, so the time ends soon after the next epoch has begun.
+func (c *call) sleep() bool {
+	deposed := c.router.cluster.Map().Partitions[c.partition].Epoch > c.route.Partition.Epoch
+	if deposed && time.Until(c.remote.deadline) > engine.DeposedGrace {
+		c.remote.deadline = time.Now().Add(engine.DeposedGrace)
+	}
+	return c.caller.sleep(c.remote.deadline)
+}
+
+// awaitPlace reports whether the primary has placed the request without answering it yet.
+func (c *call) awaitPlace() bool {
+	for !c.remote.call.Done() {
+		if size, placed := c.remote.call.Placed(); placed {
+			c.remote.size = size
+			return true
+		}
+		if !c.sleep() {
+			break
+		}
+	}
+	return false
+}
+
+// receive waits for the answer of the primary.
+func (c *call) receive() ([]message.Reply, error) {
+	replies, err := c.awaitAnswer()
+	switch {
+	case err == nil:
+		return replies, nil
+	case errors.Is(err, stream.ErrLost):
+		mayHaveWritten := c.plan.Writes && c.step == nil // a step can be repeated
+		return nil, errNoAnswer(c.route.Primary.IP, mayHaveWritten)
+	default:
+		return nil, refusal(err)
+	}
+}
+
+func (c *call) awaitAnswer() ([]message.Reply, error) {
+	sent := c.remote.call
+	for !sent.Done() {
+		if !c.sleep() && !sent.Done() {
+			sent.Abandon()
+			return nil, stream.ErrLost
+		}
+	}
+	return sent.Answer(c.remote.commands)
+}
+
+// errNoAnswer returns the error for a request that may have reached the primary.
+func errNoAnswer(addr string, writes bool) error {
+	if writes {
+		return api.Errorf(api.CodeOutcomeUnknown, "the primary at %s did not answer; the write may or may not have been executed", addr)
+	}
+	return &engine.NotExecuted{Cause: fmt.Errorf("the primary at %s did not answer", addr)}
+}
+
+// refusal marks the errors of another node after which a request should be repeated.
+func refusal(err error) error {
+	if errors.Is(err, api.ErrNotPrimary) || errors.Is(err, api.ErrUnavailable) {
+		return &engine.NotExecuted{Cause: err}
+	}
+	return err
+}

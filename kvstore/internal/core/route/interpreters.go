@@ -1,0 +1,73 @@
+package route
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// Some commands run code that the core does not have: a script that the client sends, or a method of
+// the application. The runners for that code register here. They run during the evaluation, under
+// the latches of the request.
+
+// ScriptRunner runs a script until the deadline, and returns its reply.
+type ScriptRunner func(t *task.Task, deadline time.Time, script *command.Script) (message.Reply, error)
+
+// MethodRunner returns the methods for one request, which waits on t until the deadline.
+type MethodRunner func(ctx context.Context, t *task.Task, deadline time.Time) command.Methods
+
+type interpreters struct {
+	scripts atomic.Pointer[ScriptRunner]
+	methods atomic.Pointer[MethodRunner]
+}
+
+// HandleScripts sets the runner of scripts. Without one, they are refused.
+func (rt *Router) HandleScripts(run ScriptRunner) { rt.interpreters.scripts.Store(&run) }
+
+// HandleMethods sets the runner of methods. Without one, they are refused.
+func (rt *Router) HandleMethods(run MethodRunner) { rt.interpreters.methods.Store(&run) }
+
+// methods returns the methods for the request, or nil if the node has none.
+func (c *call) methods() command.Methods {
+	run := c.router.interpreters.methods.Load()
+	if run == nil {
+		return nil
+	}
+	return (*run)(c.caller.Context, c.caller.Task, c.deadline)
+}
+
+// scripts is a call as the [command.Scripts] of its request.
+type scripts call
+
+func (c *scripts) Run(script *command.Script) (message.Reply, error) {
+	run := c.router.interpreters.scripts.Load()
+	if run == nil {
+		return message.Reply{}, api.Errorf(api.CodeBadRequest, "this node runs no scripts")
+	}
+	if len(c.plan.Commands) > 1 {
+		c.caller.Task.Yield() // many short scripts make a long request
+	}
+	return (*run)(c.caller.Task, c.deadline, script)
+}
+
+// Admit is asked for each write of a script. So on a full disk, scripts can still read and delete.
+func (c *scripts) Admit(op api.Op, key []byte) error {
+	need := engine.ForData
+	if op == api.OpExpire {
+		need = engine.ForRewrites
+	}
+	partition, err := c.router.Partition(key)
+	if err != nil {
+		return err
+	}
+	if err := c.router.engine.CheckRoom(uint32(partition), need); err != nil {
+		return unavailable(err)
+	}
+	return nil
+}

@@ -1,0 +1,112 @@
+package route
+
+import (
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+)
+
+// metrics holds the metrics of a node. Clients cannot cause new label values,
+// so the number of time series is bounded.
+type metrics struct {
+	requests *prometheus.CounterVec
+	duration *prometheus.HistogramVec
+	// succeeded holds the metrics for successful requests, by operation.
+	succeeded map[string]succeeded
+	panics    prometheus.Counter
+	// panicLog limits the stacks in the log, because clients repeat a request that fails.
+	panicLog rate.Sometimes
+
+	slowRequest atomic.Int64 // a time.Duration
+	slowLog     rate.Sometimes
+	onAnswer    atomic.Pointer[func(took time.Duration, err error)]
+}
+
+// succeeded holds metrics that were looked up once, because a lookup by labels
+// takes longer than counting.
+type succeeded struct {
+	requests prometheus.Counter
+	duration prometheus.Observer
+}
+
+func newMetrics() *metrics {
+	m := &metrics{
+		succeeded: map[string]succeeded{},
+		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "requests_total",
+			Help: "Requests that this node received, including forwarded ones, by operation and error code.",
+		}, []string{"op", "code"}),
+		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+			Name:    "request_duration_seconds",
+			Help:    "Request latency by operation.",
+			Buckets: prometheus.ExponentialBuckets(100e-6, 2, 18),
+		}, []string{"op"}),
+		panics: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "request_panics_total",
+			Help: "Requests that failed because of a bug in this node. The log has the stack.",
+		}),
+		panicLog: rate.Sometimes{First: 10, Interval: time.Second},
+		slowLog:  rate.Sometimes{Interval: time.Second},
+	}
+	for _, op := range append([]api.Op{"batch", command.OpCall, command.OpScript}, command.Operations...) {
+		m.succeeded[string(op)] = succeeded{m.requests.WithLabelValues(string(op), "ok"), m.duration.WithLabelValues(string(op))}
+	}
+	return m
+}
+
+func (rt *Router) registerMetrics(to prometheus.Registerer) error {
+	stuck := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "stuck_transactions",
+		Help: "Transactions that have kept keys of this node locked for more than a second.",
+	}, rt.stuckTransactions)
+	m := rt.metrics
+	return errors.Join(to.Register(m.requests), to.Register(m.duration), to.Register(m.panics), to.Register(stuck))
+}
+
+// SetSlowRequest sets the time from which on a request is logged as slow, at most one per
+// second. 0 turns this off.
+func (rt *Router) SetSlowRequest(d time.Duration) { rt.metrics.slowRequest.Store(int64(d)) }
+
+// OnAnswer sets a function that is called for each request which a client has sent to this node. It
+// must not block.
+func (rt *Router) OnAnswer(f func(took time.Duration, err error)) { rt.metrics.onAnswer.Store(&f) }
+
+// Declare creates the time series of an operation that a feature passes to [Router.Observe], so that
+// they begin at 0.
+func (rt *Router) Declare(op string) {
+	rt.metrics.requests.WithLabelValues(op, "ok")
+	rt.metrics.duration.WithLabelValues(op)
+}
+
+// Observe counts a request that began at start, and logs it if it was slow. The partition is -1
+// if it is unknown. forwarded is set if another node has received the request from the client.
+// The router calls it for its own requests.
+func (rt *Router) Observe(op string, partition int, forwarded bool, start time.Time, err error) {
+	m := rt.metrics
+	took := time.Since(start)
+	if onAnswer := m.onAnswer.Load(); onAnswer != nil && !forwarded {
+		(*onAnswer)(took, err)
+	}
+	if slow := time.Duration(m.slowRequest.Load()); slow > 0 && took >= slow {
+		m.slowLog.Do(func() { rt.log.Warn("slow request", "op", op, "partition", partition, "took", took, "err", err) })
+	}
+	if s, ok := m.succeeded[op]; ok && err == nil {
+		s.requests.Inc()
+		s.duration.Observe(took.Seconds())
+		return
+	}
+	code := "ok"
+	if e := (*api.Error)(nil); errors.As(err, &e) {
+		code = string(e.Code)
+	} else if err != nil {
+		code = "internal"
+	}
+	m.requests.WithLabelValues(op, code).Inc()
+	m.duration.WithLabelValues(op).Observe(took.Seconds())
+}

@@ -1,0 +1,212 @@
+package route
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// During an upgrade, the primary may run release 1001d72. It only knows the batches of the HTTP API.
+
+var batchEndpoint = Forwarding(peer.Endpoint[[]byte, api.BatchAnswer]{
+	Method:           http.MethodPost,
+	Path:             api.PathBatch,
+	Question:         peer.Bytes(),
+	Answer:           peer.JSON[api.BatchAnswer](),
+	MaxQuestionBytes: api.MaxAnswerJSON,
+	Timeout:          forwardTimeout,
+})
+
+// forwardToOld executes the request on such a primary, and waits for the result.
+func (c *call) forwardToOld() (err error) {
+	c.awaitLocalWrites()
+	c.replies, err = c.executeOnOld()
+	return err
+}
+
+func (c *call) executeOnOld() ([]message.Reply, error) {
+	c.caller.Task.Leave()
+	defer c.caller.Task.Return()
+	ctx, cancel := context.WithDeadline(c.caller.Context, c.deadline)
+	defer cancel()
+	ctx, done, err := c.router.engine.Forwarding(ctx, c.route.Partition)
+	if err != nil {
+		return nil, err
+	}
+	defer done()
+	old := oldPrimary{ctx: ctx, peers: c.router.engine.Peers(), addr: c.route.Primary.IP}
+	if c.plan.Operations {
+		return old.operations(c.plan.Request)
+	}
+	if replies, ok, err := old.contended(c.plan.Commands); ok {
+		return replies, err
+	}
+	clock := c.router.replicas.Clock()
+	if clock.Now() == 0 {
+		return nil, engine.ErrNotServing
+	}
+	return old.evaluate(&c.plan, command.Time{Clock: clock.Now(), DayOffset: clock.DayOffset()})
+}
+
+// oldPrimary is one attempt. It implements [command.Source].
+type oldPrimary struct {
+	ctx   context.Context
+	peers *peer.Client
+	addr  string
+	// keys are those of the request, and read their state when the first was needed.
+	keys  [][]byte
+	read  map[string]api.Result
+	clock uint64
+}
+
+func (o *oldPrimary) operations(r message.Request) ([]message.Reply, error) {
+	b := api.Batch{ID: r.ID}
+	for _, args := range r.Commands {
+		c, _ := message.Operation(args) // it was checked
+		c.Op = command.Lookup(args[0]).Op
+		b.Commands = append(b.Commands, c)
+	}
+	results, err := o.batch(b)
+	return message.FromResults(results), err
+}
+
+func (o *oldPrimary) batch(b api.Batch) ([]api.Result, error) {
+	request, err := api.Marshal(b)
+	if err != nil {
+		return nil, &engine.NotExecuted{Cause: err}
+	}
+	ctx := o.ctx
+	writes := slices.ContainsFunc(b.Commands, func(c api.Command) bool { return c.Op != api.OpGet })
+	if !writes {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, readTimeout)
+		defer cancel()
+	}
+	answer, err := batchEndpoint.Call(ctx, o.peers, o.addr, request)
+	lost := errors.Is(err, peer.ErrOutcomeUnknown) || !writes && errors.Is(err, api.ErrOutcomeUnknown)
+	incomplete := err == nil && len(answer.Results) != len(b.Commands)
+	if lost || incomplete {
+		return nil, errNoAnswer(o.addr, writes)
+	}
+	return answer.Results, err
+}
+
+// contended sends a counter or an append as an operation, because on a key that many clients write,
+// evaluate would rarely succeed. ok is false for all other requests.
+func (o *oldPrimary) contended(commands []message.Args) (_ []message.Reply, ok bool, err error) {
+	if len(commands) > 1 {
+		return nil, false, nil
+	}
+	args := commands[0]
+	spec := command.Lookup(args[0])
+	c := api.Command{Op: spec.Op}
+	switch spec.Name {
+	case "append":
+		c.Value = args[2]
+	case "incr", "incrby":
+		c.Delta, err = command.Delta(args, 1)
+	case "decr", "decrby":
+		c.Delta, err = command.Delta(args, -1)
+	default:
+		return nil, false, nil
+	}
+	if err != nil {
+		return nil, true, err
+	}
+	c.Key = args[1]
+	results, err := o.batch(api.Batch{Commands: []api.Command{c}})
+	if err != nil {
+		return nil, true, err
+	}
+	if c.Op == api.OpAppend {
+		results[0].Number = int64(len(results[0].Value))
+	}
+	return []message.Reply{message.Number(results[0].Number)}, true, nil
+}
+
+// evaluate runs the commands on this node, and sends their effects on the condition that no key has
+// changed since it was read.
+func (o *oldPrimary) evaluate(plan *command.Plan, now command.Time) ([]message.Reply, error) {
+	o.keys = plan.Keys
+	o.clock = now.Clock
+	outcome, err := new(command.Tx).Evaluate(plan, now, o, nil)
+	switch {
+	case err != nil:
+		return nil, err
+	case outcome.Refused != nil:
+		return nil, outcome.Refused
+	case !outcome.Changes:
+		return outcome.Replies, nil
+	}
+	guarded := func(c api.Command) api.Command {
+		if before, ok := o.read[string(c.Key)]; ok {
+			c.If = api.IfAbsent
+			c.Version = before.Version
+			if before.Found {
+				c.If = api.IfVersion
+			}
+			delete(o.read, string(c.Key))
+		}
+		return c
+	}
+	var b api.Batch
+	for _, e := range outcome.Effects {
+		key, _ := command.ClientKey(e.Key)
+		c := api.Command{Op: api.OpDelete, Key: key}
+		if e.Kind == effect.Set {
+			c.Op = api.OpSet
+			c.Value = e.Value
+			c.TTL = int64(max(e.Expires, o.clock) - o.clock)
+		}
+		b.Commands = append(b.Commands, guarded(c))
+	}
+	for key := range o.read {
+		b.Commands = append(b.Commands, guarded(api.Command{Op: api.OpGet, Key: []byte(key)}))
+	}
+	_, err = o.batch(b)
+	if errors.Is(err, api.ErrConditionFailed) {
+		err = &engine.NotExecuted{Cause: errors.New("it runs an older release, and other clients keep changing these keys")}
+	}
+	return outcome.Replies, err
+}
+
+// Item reads all keys of the request at once.
+func (o *oldPrimary) Item(key []byte, _ command.Want) (item command.Item, err error) {
+	if o.read == nil {
+		var b api.Batch
+		for _, key := range o.keys {
+			b.Commands = append(b.Commands, api.Command{Op: api.OpGet, Key: key})
+		}
+		results, err := o.batch(b)
+		if err != nil {
+			return item, err
+		}
+		o.read = map[string]api.Result{}
+		for i, key := range o.keys {
+			o.read[string(key)] = results[i]
+		}
+	}
+	key, _ = command.ClientKey(key)
+	r := o.read[string(key)]
+	item = command.Item{Found: r.Found, Data: r.Value}
+	if r.TTL != 0 {
+		item.Expires = o.clock + uint64(r.TTL)
+	}
+	epoch, lsn, _ := strings.Cut(r.Version, ".")
+	item.Version.Epoch, _ = strconv.ParseUint(epoch, 10, 64) // 0 for an absent key
+	item.Version.LSN, _ = strconv.ParseUint(lsn, 10, 64)
+	return item, nil
+}
+
+// Absence cannot tell one absence from the next.
+func (*oldPrimary) Absence([]byte) string { return "absent" }

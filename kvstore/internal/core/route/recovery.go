@@ -1,0 +1,86 @@
+package route
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+)
+
+// recoverTransactions ticks the tables of this node's primaries, and completes the transactions
+// that their coordinators have left undone, until the context ends.
+func (rt *Router) recoverTransactions(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	var recovering sync.Map // the replicas that have a goroutine in running
+	ticker := time.NewTicker(txn.TickEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+		m := rt.cluster.Map()
+		if m == nil || m.Protocol < protocol.Transactions {
+			continue
+		}
+		for r := range rt.replicas.All() {
+			if !tick(r) {
+				continue
+			}
+			if _, busy := recovering.LoadOrStore(r, true); busy {
+				continue
+			}
+			running.Go(func() {
+				defer recovering.Delete(r)
+				rt.recoverPartition(ctx, r)
+			})
+		}
+	}
+}
+
+// tick advances the time of a primary's table, and reports whether its recovery may have work to do.
+func tick(r *replica.Replica) (due bool) {
+	if r.Serving() == 0 {
+		return false
+	}
+	table := r.LoadedTransactions()
+	if table == nil {
+		return true // an earlier primary may have left transactions behind
+	}
+	return table.Tick()
+}
+
+func (rt *Router) recoverPartition(ctx context.Context, r *replica.Replica) {
+	caller := Client{}.caller(ctx)
+	defer caller.Task.Close()
+	table, err := r.Transactions(caller.Task)
+	if err != nil {
+		return // requests report that
+	}
+	r.Lock()
+	_, _, err = r.Last(table.Epoch())
+	committed := r.Committed()
+	r.Unlock()
+	if err != nil {
+		return
+	}
+	sender := &stepSender{router: rt, caller: caller, deadline: time.Now().Add(readTimeout), home: r}
+	table.Recover(sender, committed)
+}
+
+// stuckTransactions returns how many transactions have kept keys of this node's primaries locked
+// for more than a second.
+func (rt *Router) stuckTransactions() float64 {
+	count := 0
+	for r := range rt.replicas.All() {
+		if table := r.LoadedTransactions(); table != nil {
+			count += table.Stuck()
+		}
+	}
+	return float64(count)
+}

@@ -1,0 +1,111 @@
+package route
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
+)
+
+// Cluster is the part of the control plane that a router uses.
+type Cluster interface {
+	engine.Cluster
+	PartitionIndex(key []byte) (int, error)
+}
+
+// Options configures a [Router]. All fields are required.
+type Options struct {
+	Cluster    Cluster
+	Replicas   *replica.Node
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Router executes a request for any key, on any node. If this node is not the
+// primary of the key, the router forwards the request to the primary. During a
+// failover it waits for the new primary, up to a timeout. All methods may be
+// called concurrently. Their errors are those of package api.
+type Router struct {
+	id       string
+	cluster  Cluster
+	replicas *replica.Node
+	engine   *engine.Node
+	log      *slog.Logger
+	metrics  *metrics
+	// streams carry requests to other primaries.
+	streams      stream.Pool
+	interpreters interpreters
+
+	// started is closed when requests no longer wait for the node's first map.
+	started chan struct{}
+	// running ends with Close.
+	running    context.Context
+	stop       context.CancelFunc
+	background sync.WaitGroup
+}
+
+// New returns the router of a node. The caller must close it.
+func New(opts Options) (*Router, error) {
+	rt := &Router{
+		id:       opts.Cluster.Self().ID,
+		cluster:  opts.Cluster,
+		replicas: opts.Replicas,
+		engine:   opts.Replicas.Engine(),
+		log:      opts.Logger,
+		metrics:  newMetrics(),
+		started:  make(chan struct{}),
+	}
+	if err := rt.registerMetrics(opts.Registerer); err != nil {
+		return nil, err
+	}
+	rt.streams.Dial = rt.engine.Peers().Dial
+	rt.streams.Header = http.Header{api.HeaderNoForward: {"1"}}
+	rt.streams.MinPause = 10 * time.Millisecond
+	rt.streams.MaxPause = 50 * time.Millisecond
+
+	rt.running, rt.stop = context.WithCancel(context.Background())
+	rt.background.Go(func() { rt.followStart(rt.running) })
+	rt.background.Go(func() { rt.recoverTransactions(rt.running) })
+	return rt, nil
+}
+
+// Close stops the background work, and closes the streams. All requests must have ended.
+func (rt *Router) Close() {
+	rt.stop()
+	rt.background.Wait()
+	rt.streams.Close()
+}
+
+// Partition returns the partition of a key.
+func (rt *Router) Partition(key []byte) (int, error) {
+	part, err := rt.cluster.PartitionIndex(key)
+	if err != nil {
+		return 0, ErrNoMap(rt.cluster)
+	}
+	return part, nil
+}
+
+// PartitionOfPrefix returns the partition of all keys with the prefix, or -1 if they may be in any.
+// They share a partition if the prefix has a {tag}.
+func (rt *Router) PartitionOfPrefix(prefix []byte) (int, error) {
+	part, err := rt.Partition(prefix)
+	if err != nil {
+		return 0, err
+	}
+	_, afterBrace, _ := strings.Cut(string(prefix), "{")
+	tagged := strings.IndexByte(afterBrace, '}') > 0
+	if !tagged || rt.cluster.Map().Config.Hash != clusterkit.HashCRC16Slots {
+		return -1, nil
+	}
+	return part, nil
+}

@@ -1,0 +1,137 @@
+// Package program lets the code of an application run inside a node. Package objects is such a program.
+package program
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// Program is the code of an application.
+type Program interface {
+	// Attach gives the program its host, before the node serves.
+	Attach(host *Host) error
+	// Run runs a method, on a goroutine of its own. When the context ends, the node drops the result.
+	Run(ctx context.Context, in command.Invocation) (command.MethodResult, error)
+	// Written receives each key that a committed entry sets. It must not block, nor keep the key.
+	Written(partition int, key []byte)
+}
+
+// Host is what a node offers to its [Program]. Requests fail once the host is closed.
+type Host struct {
+	*core.Core
+
+	running context.Context
+	stop    context.CancelFunc
+	// inUse is held for reading by each request.
+	inUse sync.RWMutex
+}
+
+// NewHost returns the host of a node. The caller must close it.
+func NewHost(c *core.Core) *Host {
+	running, stop := context.WithCancel(context.Background())
+	return &Host{Core: c, running: running, stop: stop}
+}
+
+// Install makes the node run a program. It is called once, before the node serves.
+func (h *Host) Install(p Program) error {
+	if err := p.Attach(h); err != nil {
+		return err
+	}
+	h.Router.HandleMethods(func(ctx context.Context, t *task.Task, deadline time.Time) command.Methods {
+		return func(in command.Invocation) (command.MethodResult, error) { return invoke(ctx, t, deadline, p, in) }
+	})
+	h.Replicas.OnCommit(func(partition int, effects []effect.Effect) {
+		for i := range effects {
+			key, ok := command.ClientKey(effects[i].Key)
+			if ok && effects[i].Kind == effect.Set {
+				p.Written(partition, key)
+			}
+		}
+	})
+	return nil
+}
+
+// invoke runs a method for a request. The task of the request sleeps meanwhile, so the method holds
+// only the latch of its key.
+func invoke(ctx context.Context, t *task.Task, deadline time.Time, p Program, in command.Invocation) (command.MethodResult, error) {
+	running, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	var result command.MethodResult
+	var err error = api.Errorf(api.CodeBadRequest, "the method has ended its goroutine instead of returning")
+	done := make(chan struct{})
+	go func() { // nothing waits for a method that hangs, because it has only its copy of the value
+		defer t.Wake()
+		defer close(done)
+		result, err = p.Run(running, in)
+	}()
+	for t.Await(ctx, deadline) {
+		select {
+		case <-done:
+			return result, err
+		default:
+		}
+	}
+	if time.Now().Before(deadline) {
+		return command.MethodResult{}, api.Errorf(api.CodeUnavailable, "the call on %q was cancelled, so it has no effect", in.Key)
+	}
+	return command.MethodResult{}, api.Errorf(api.CodeTimeout, "the method on %q did not return in time, so it has no effect", in.Key)
+}
+
+// Close ends the requests of the program, and waits for them.
+func (h *Host) Close() {
+	h.stop()
+	h.inUse.Lock()
+	defer h.inUse.Unlock()
+}
+
+// Stopped reports whether the host is closed.
+func (h *Host) Stopped() bool { return h.running.Err() != nil }
+
+// use calls f with a context that also ends when the node stops.
+func (h *Host) use(ctx context.Context, f func(context.Context) error) error {
+	h.inUse.RLock()
+	defer h.inUse.RUnlock()
+	if h.Stopped() {
+		return api.Errorf(api.CodeUnavailable, "this node has stopped")
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(h.running, cancel)()
+	return f(ctx)
+}
+
+// Do is [route.Router.Do] for one command whose reply is a value.
+func (h *Host) Do(ctx context.Context, timeout time.Duration, args ...[]byte) (value []byte, err error) {
+	err = h.use(ctx, func(ctx context.Context) error {
+		caller := &route.Caller{Context: ctx, Task: task.New(), Timeout: timeout}
+		defer caller.Task.Close()
+		replies, err := h.Router.Do(caller, message.Request{Commands: []message.Args{args}})
+		if err == nil {
+			value = replies[0].Bytes
+		}
+		return err
+	})
+	return value, err
+}
+
+// Each is [scan.Each] for a partition that this node leads.
+func (h *Host) Each(ctx context.Context, partition int, prefix string, f func(api.ScanItem) bool) error {
+	return h.use(ctx, func(ctx context.Context) error {
+		r := h.Replicas.Replica(partition)
+		if r == nil {
+			return engine.ErrNotServing
+		}
+		return scan.Each(ctx, r, []byte(prefix), f)
+	})
+}

@@ -1,0 +1,51 @@
+package status
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/history"
+)
+
+var historyEndpoint = route.Forwarding(peer.Endpoint[peer.None, history.Share]{
+	Method: http.MethodGet,
+	Path:   history.Path,
+	Answer: peer.JSON[history.Share](),
+})
+
+// PeerRoutes adds the route on which other nodes ask for this node's share of the history.
+func (s *Service) PeerRoutes(mux *http.ServeMux) { mux.Handle(historyEndpoint.Pattern(), &s.history) }
+
+// ClientRequests returns the number of requests that clients have sent to this node.
+func (s *Service) ClientRequests() uint64 { return s.history.Requests() }
+
+// History returns the last hour, with the requests to this node or to the whole cluster.
+func (s *Service) History(ctx context.Context, ofCluster bool) api.History {
+	c := s.core
+	m := c.Cluster.Map()
+	if !ofCluster || m == nil {
+		return s.history.Hour()
+	}
+	shares := askNodes(ctx, c, m, func(ctx context.Context, n *clusterkit.Node) (history.Share, error) {
+		if n.ID == c.ID {
+			return history.Share{}, nil
+		}
+		return historyEndpoint.Call(ctx, c.Engine.Peers(), n.IP, peer.None{})
+	})
+	var missing []string
+	for _, share := range shares {
+		if share.Err != nil {
+			missing = append(missing, share.Node.ID)
+		} else if share.Node.ID != c.ID {
+			s.history.Learn(share.Node.ID, share.Answer)
+		}
+	}
+	hour := s.history.ClusterHour()
+	hour.Cluster = true
+	hour.Missing = missing
+	return hour
+}

@@ -1,0 +1,113 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/capacity"
+)
+
+var statesEndpoint = route.Forwarding(peer.Endpoint[peer.None, api.PartitionStates]{
+	Method: http.MethodGet,
+	Path:   api.PathPartitionStates,
+	Answer: peer.JSON[api.PartitionStates](),
+})
+
+// PartitionStates reports the states of all partitions and nodes, and the warnings of the
+// nodes. If noForward is set, it reports only on this node and the partitions that it leads.
+// The error is of package api.
+func (s *Service) PartitionStates(ctx context.Context, noForward bool) (api.PartitionStates, error) {
+	c := s.core
+	m, err := c.Map()
+	if err != nil {
+		return api.PartitionStates{}, err
+	}
+	if noForward {
+		return s.ownStates(ctx, m), nil
+	}
+	results := askNodes(ctx, c, m, func(ctx context.Context, n *clusterkit.Node) (api.PartitionStates, error) {
+		if n.ID == c.ID {
+			return s.ownStates(ctx, m), nil
+		}
+		return s.statesOf(ctx, n)
+	})
+	out := api.PartitionStates{Partitions: make([]api.PartitionState, len(m.Partitions)), Time: c.Engine.TimeOfDay().UTC()}
+	byID := map[string]api.PartitionState{}
+	for _, result := range results {
+		answer := result.Answer
+		node := api.NodeState{Node: result.Node.ID, Answers: result.Err == nil}
+		if node.Answers {
+			out.Warnings = append(out.Warnings, answer.Warnings...)
+			for _, s := range answer.Partitions {
+				// With another map, two nodes may report a partition.
+				if _, taken := byID[s.Partition]; !taken || s.Blocked == "" {
+					byID[s.Partition] = s
+				}
+			}
+			if len(answer.Nodes) > 0 {
+				node.Resources = answer.Nodes[0].Resources
+			}
+		}
+		out.Nodes = append(out.Nodes, node)
+	}
+	// After a restart, the map may be an old snapshot with other nodes. Raft knows its voters.
+	if err := c.Cluster.CheckMajority(); err != nil {
+		out.Warnings = append(out.Warnings, api.Warning{Node: c.ID, Message: err.Error()})
+	}
+	slices.SortStableFunc(out.Warnings, func(a, b api.Warning) int { return cmp.Compare(a.Node, b.Node) })
+	for i := range m.Partitions {
+		p := &m.Partitions[i]
+		state, ok := byID[p.ID]
+		if !ok {
+			state = api.PartitionState{Partition: p.ID, Primary: p.Primary, Blocked: noAnswer(m, p)}
+		}
+		out.Partitions[i] = state
+	}
+	return out, nil
+}
+
+// noAnswer returns the reason why the primary of a partition reported no state.
+func noAnswer(m *clusterkit.Map, p *clusterkit.Partition) string {
+	n := m.Node(p.Primary)
+	switch {
+	case n == nil:
+		return "it has no primary: " + p.Reason
+	case !n.Alive:
+		return "its primary " + n.ID + " is down"
+	default:
+		return "its primary " + n.ID + " does not answer"
+	}
+}
+
+// ownStates reports on this node, and on the partitions that it leads according to the map.
+func (s *Service) ownStates(ctx context.Context, m *clusterkit.Map) api.PartitionStates {
+	report := s.report(ctx, m)
+	own := api.PartitionStates{Partitions: report.Partitions, Nodes: []api.NodeState{{Node: s.core.ID, Answers: true, Resources: &report.Resources}}}
+	messages := s.core.Engine.Warnings()
+	if low := capacity.Warning(report.Resources.Disk); low != "" && !s.core.Engine.DiskFull() { // the engine warns of a full disk
+		messages = append(messages, low)
+	}
+	for _, message := range messages {
+		own.Warnings = append(own.Warnings, api.Warning{Node: s.core.ID, Message: message})
+	}
+	return own
+}
+
+// statesOf asks another node for its own states.
+func (s *Service) statesOf(ctx context.Context, n *clusterkit.Node) (api.PartitionStates, error) {
+	answer, err := statesEndpoint.Call(ctx, s.core.Engine.Peers(), n.IP, peer.None{})
+	if errors.Is(err, api.ErrUnavailable) {
+		return api.PartitionStates{}, nil // it runs, but has no map yet
+	}
+	if len(answer.Nodes) > 0 && answer.Nodes[0].Node != n.ID {
+		return api.PartitionStates{}, errDown // another node has its address now
+	}
+	return answer, err
+}

@@ -1,0 +1,96 @@
+package status
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+)
+
+// copyStates are the names of the states in the API.
+var copyStates = [...]api.CopyState{
+	engine.CopyOK: api.CopyOK, engine.CopyDiffers: api.CopyDiffers,
+	engine.CopyDamaged: api.CopyDamaged, engine.CopyNotReachable: api.CopyNotReachable,
+}
+
+// Verify compares the in-sync copies of a partition, see [engine.Node.Verify].
+// Other nodes than the primary forward the request, or refuse it if noForward is
+// set. Errors are those of package api.
+func (s *Service) Verify(ctx context.Context, id string, noForward bool) (api.Verification, error) {
+	m := s.core.Cluster.Map()
+	if m == nil {
+		return api.Verification{}, route.ErrNoMap(s.core.Cluster)
+	}
+	i := slices.IndexFunc(m.Partitions, func(p clusterkit.Partition) bool { return p.ID == id })
+	if i < 0 {
+		return api.Verification{}, api.Errorf(api.CodeNotFound, "there is no partition %q: use partition-0 to partition-%d", id, len(m.Partitions)-1)
+	}
+	primary := m.Node(m.Partitions[i].Primary)
+	switch {
+	case primary == nil:
+		return api.Verification{}, api.Errorf(api.CodeUnavailable, "%s has no primary", id)
+	case primary.ID == s.core.ID:
+		return s.verifyHere(ctx, id, uint32(i))
+	case noForward:
+		return api.Verification{}, route.ErrNotPrimary(primary)
+	default:
+		return s.verifyThere(ctx, primary.IP, id)
+	}
+}
+
+func (s *Service) verifyHere(ctx context.Context, id string, part uint32) (api.Verification, error) {
+	select {
+	case s.verifying <- struct{}{}:
+		defer func() { <-s.verifying }()
+	case <-ctx.Done():
+		return api.Verification{}, api.Errorf(api.CodeUnavailable, "%s: this node verifies other partitions: %v", id, ctx.Err())
+	}
+	found, err := s.core.Engine.Verify(ctx, part)
+	if errors.Is(err, engine.ErrNotServing) {
+		return api.Verification{}, api.Errorf(api.CodeUnavailable, "%s: its primary accepts no requests now", id)
+	}
+	if err != nil {
+		return api.Verification{}, api.Errorf(api.CodeUnavailable, "%s: %v", id, err)
+	}
+	v := api.Verification{Partition: id, Position: command.Version(found.Position), OK: found.OK}
+	for _, c := range found.Copies {
+		copied := api.VerifiedCopy{
+			Node: c.Node, Primary: c.Primary, State: copyStates[c.State], Items: c.Sum.Count, Bytes: c.Bytes, Remade: c.Replaced, Detail: c.Detail,
+		}
+		if c.State != engine.CopyNotReachable {
+			copied.Digest = fmt.Sprintf("%016x", c.Sum.Digest)
+		}
+		v.Copies = append(v.Copies, copied)
+	}
+	return v, nil
+}
+
+// verifyEndpoint has no timeout of its own, because reading all data may take minutes.
+var verifyEndpoint = route.Forwarding(peer.Endpoint[string, api.Verification]{
+	Method:         http.MethodPost,
+	Path:           api.PathPartitions + "{id}" + api.Verify,
+	URL:            func(id string) string { return api.PathPartitions + id + api.Verify },
+	Answer:         peer.JSON[api.Verification](),
+	MaxAnswerBytes: 1 << 20,
+	Lane:           peer.Long,
+})
+
+// verifyThere sends the request to the primary.
+func (s *Service) verifyThere(ctx context.Context, addr, id string) (api.Verification, error) {
+	v, err := verifyEndpoint.Call(ctx, s.core.Engine.Peers(), addr, id)
+	if err == nil {
+		return v, nil
+	}
+	if refused, ok := errors.AsType[*api.Error](err); ok && refused.Code != api.CodeOutcomeUnknown {
+		return v, refused
+	}
+	return v, api.Errorf(api.CodeUnavailable, "%s: its primary does not answer: %v", id, err)
+}
