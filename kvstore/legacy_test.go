@@ -66,7 +66,7 @@ func TestWhatDecidesTheAPIVersion(t *testing.T) {
 		if got, err := c.MGet(t.Context(), "YWJj"); err != nil || string(got[0].Value) != "text" {
 			t.Errorf("the client reads %v, %v", got, err)
 		}
-		if got := strings.Join(w.node.Warnings(), "\n"); strings.Contains(got, "LEGACY_JSON") != (tt.setting == nil) {
+		if got := strings.Join(w.core.Engine.Warnings(), "\n"); strings.Contains(got, "LEGACY_JSON") != (tt.setting == nil) {
 			t.Errorf("where the answer is %s, the warnings are %q", tt.want, got)
 		}
 	}
@@ -130,14 +130,14 @@ func TestP99MultipleIsAcceptedWithoutEffect(t *testing.T) {
 	t.Parallel()
 	w := start(t, "")
 	w.expect("PUT "+api.PathThrottle, `{"p99_multiple":3}`, 204, "")
-	if got := w.node.Migrations().Throttle.Override; got != nil {
+	if got := w.features.migrations.Migrations().Throttle.Override; got != nil {
 		t.Errorf("the throttle is %v", got)
 	}
 	nodehttp.Await(t, "a warning in the log", func() bool { return strings.Contains(w.logged(), "p99_multiple has no effect") })
 	w.setMetadata("kvstore/migration", `{"bytes_per_second":1048576,"p99_multiple":3}`)
 	w.expect("PUT "+api.PathThrottle, `{"copies":5,"p99_multiple":2}`, 204, "")
 	nodehttp.Await(t, "both limits", func() bool {
-		got := w.node.Migrations().Throttle
+		got := w.features.migrations.Migrations().Throttle
 		return got.BytesPerSecond == 1<<20 && got.Copies == 5
 	})
 	w.expect("GET "+api.PathMigrations, "", 200, `"rate":1048576`)

@@ -24,7 +24,7 @@ import (
 func (w *world) awaitWaiters(name string, want int) {
 	w.t.Helper()
 	nodehttp.Await(w.t, fmt.Sprint(want, " waiters"), func() bool {
-		held, err := w.locks.Get(w.t.Context(), name)
+		held, err := w.features.locks.Get(w.t.Context(), name)
 		return err == nil && held.Waiters == want
 	})
 }
@@ -132,7 +132,7 @@ func TestWaitingForLocks(t *testing.T) {
 	expectFree := func(t *testing.T, name string) {
 		t.Helper()
 		nodehttp.Await(t, "the release", func() bool {
-			_, err := w.locks.Get(ctx, name)
+			_, err := w.features.locks.Get(ctx, name)
 			return errors.Is(err, api.ErrNotFound)
 		})
 	}
@@ -153,7 +153,7 @@ func TestWaitingForLocks(t *testing.T) {
 			if again := post(t, name+query, 200, id...); again.Token != first.Token {
 				t.Errorf("the tokens are %d and %d", first.Token, again.Token)
 			}
-			must(t, w.locks.Release(ctx, name, first.Token, nil))
+			must(t, w.features.locks.Release(ctx, name, first.Token, nil))
 			post(t, name+query, 412, id...)
 			post(t, name+"?ticket="+ticket, 200)
 		}
@@ -161,7 +161,7 @@ func TestWaitingForLocks(t *testing.T) {
 	t.Run("a wait that ends leaves the queue", func(t *testing.T) {
 		post(t, "ends?ttl=1h", 200)
 		post(t, "ends?wait=10ms", 412)
-		if held, err := w.locks.Get(ctx, "ends"); err != nil || held.Waiters != 0 {
+		if held, err := w.features.locks.Get(ctx, "ends"); err != nil || held.Waiters != 0 {
 			t.Errorf("the lock is %+v, %v", held, err)
 		}
 	})
@@ -171,19 +171,19 @@ func TestWaitingForLocks(t *testing.T) {
 			waiting, cancel := context.WithCancel(ctx)
 			got := make(chan api.Lock)
 			go func() {
-				l, err := w.locks.Acquire(waiting, lock.Claim{Name: "gone", TTL: api.MaxLockTTL, Wait: time.Hour})
+				l, err := w.features.locks.Acquire(waiting, lock.Claim{Name: "gone", TTL: api.MaxLockTTL, Wait: time.Hour})
 				if err != nil {
 					l.Token = 0
 				}
 				got <- l
 			}()
 			for l := (api.Lock{}); l.Waiters == 0 && ctx.Err() == nil; {
-				l, _ = w.locks.Get(ctx, "gone")
+				l, _ = w.features.locks.Get(ctx, "gone")
 			}
-			must(t, w.locks.Release(ctx, "gone", held.Token, nil))
+			must(t, w.features.locks.Release(ctx, "gone", held.Token, nil))
 			cancel()
 			if l := <-got; l.Token != 0 {
-				must(t, w.locks.Release(ctx, "gone", l.Token, nil))
+				must(t, w.features.locks.Release(ctx, "gone", l.Token, nil))
 			}
 			expectFree(t, "gone")
 		}
@@ -210,7 +210,7 @@ func TestWaitingForLocks(t *testing.T) {
 		var grants atomic.Int32
 		c := behindProxy(t, func(r *http.Response) error {
 			if r.StatusCode == http.StatusPreconditionFailed {
-				_ = w.locks.Release(ctx, "lost", first.Token, nil) // it fails after the first time
+				_ = w.features.locks.Release(ctx, "lost", first.Token, nil) // it fails after the first time
 			}
 			if isGrant(r) && grants.Add(1) == 1 {
 				return errors.New("lost")
@@ -220,7 +220,7 @@ func TestWaitingForLocks(t *testing.T) {
 		l, err := c.Lock(ctx, "lost", time.Hour)
 		must(t, err)
 		asked := time.Now()
-		held, err := w.locks.Get(ctx, "lost")
+		held, err := w.features.locks.Get(ctx, "lost")
 		must(t, err)
 		remaining := time.Duration(held.TTL) * time.Millisecond
 		if held.Token != l.Token || remaining < 59*time.Minute || l.Expires().Before(asked.Add(59*time.Minute)) || l.Expires().After(time.Now().Add(remaining+time.Millisecond)) {

@@ -101,9 +101,9 @@ func TestCacheOfGoRedisInACluster(t *testing.T) {
 			})
 		}
 		nodehttp.Await(t, "the value "+value+" from the cache", func() bool {
-			before := nodes[0].router.ClientRequests()
+			before := nodes[0].features.status.ClientRequests()
 			stale := slices.ContainsFunc(keys, func(key string) bool { return c.Get(t.Context(), key).Val() != value })
-			return !stale && nodes[0].router.ClientRequests() == before
+			return !stale && nodes[0].features.status.ClientRequests() == before
 		})
 	}
 	follow("first")

@@ -228,7 +228,7 @@ func TestStoreWithAFailedDiskLetsOthersTakeOver(t *testing.T) {
 	must(t, err)
 	defer s.Close()
 	broken := errors.New("the disk is broken")
-	s.node.node.Fail(broken)
+	s.node.core.Engine.Fail(broken)
 	nodehttp.Await(t, "the end of the session", func() bool { return s.ck.Err() != nil })
 	if err := s.Wait(t.Context()); !errors.Is(err, broken) {
 		t.Errorf("Wait returns %v", err)
