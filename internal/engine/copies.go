@@ -43,8 +43,13 @@ func (n *Node) ChargeCopy(bytes int) time.Duration {
 
 func newCopies(n *Node, limits func(*clusterkit.Map) migration.Settings) *copies.Manager {
 	return copies.New(n.ctx, copies.Options{
-		Node: copyNode{n}, Storage: n.storage, Self: n.self, Client: n.client,
-		Limits: limits, ReserveBytes: diskspace.CopyReserve, Logger: n.log,
+		Node:         copyNode{n},
+		Storage:      n.storage,
+		Self:         n.self,
+		Client:       n.client,
+		Limits:       limits,
+		ReserveBytes: diskspace.CopyReserve,
+		Logger:       n.log,
 	})
 }
 

@@ -27,15 +27,16 @@ func (r *Replica) Received(epoch, lsn uint64, notify func()) bool {
 // the lock of a replica.
 func (n *Node) SendEntries() { n.peers.flush(true) }
 
-// answerReceipts notifies those whose entries were received. The caller holds the lock.
+// answerReceipts notifies the callers of Received whose entries have arrived, or all of them if
+// the role has ended. The caller holds the lock.
 func (r *Replica) answerReceipts() {
 	role, _ := r.sm.Role()
 	through := r.sm.Received()
 	r.receipts = slices.DeleteFunc(r.receipts, func(w writeWaiter) bool {
-		over := w.lsn <= through || role != partition.Serving
-		if over {
+		done := w.lsn <= through || role != partition.Serving
+		if done {
 			w.notify()
 		}
-		return over
+		return done
 	})
 }

@@ -42,20 +42,24 @@ func (n *Node) take(o *Outbox, e replication.Envelope) error {
 		return nil // the primary sends them again
 	}
 	if r := n.Replica(e.Partition); r != nil {
-		var own Outbox
-		var hurry bool
-		r.during(&own, func(sm *partition.Replica) {
+		asksReceipt := e.Message.AsksReceipt()
+		var output Outbox
+		var wasDeferred bool
+		r.during(&output, func(sm *partition.Replica) {
 			sm.SetFull(n.space.Refuses(m, &m.Partitions[e.Partition]))
 			if e.Message.Epoch < sm.Promise() {
 				n.metrics.stale.Inc()
 			}
 			sm.Step(e.Message)
-			hurry, r.unhurried = r.unhurried, e.Message.AsksReceipt()
+			wasDeferred = r.logDeferred
+			r.logDeferred = asksReceipt
 		})
-		if own.wrote = own.wrote || hurry; e.Message.AsksReceipt() {
-			own = Outbox{received: true}
+		if asksReceipt {
+			output = Outbox{received: true}
+		} else if wasDeferred {
+			output.wrote = true
 		}
-		o.Join(&own)
+		o.Join(&output)
 	}
 	return nil
 }

@@ -61,9 +61,11 @@ type Replica struct {
 	nextTick time.Duration
 	writes   []writeWaiter // sorted by LSN
 	reads    map[uint64]chan bool
-	// receipts wait for [Replica.Received]. unhurried is set on a follower that has not woken the log.
-	receipts  []writeWaiter
-	unhurried bool
+	// receipts wait for [Replica.Received].
+	receipts []writeWaiter
+	// logDeferred is set on a follower whose last message asked for a receipt. The entries of that
+	// message are queued, but the log has not been woken. The next other message wakes it.
+	logDeferred bool
 	// backlogs holds, for each learner, the LSN up to which entries are sent at
 	// the throttled rate for copies.
 	backlogs map[partition.Member]uint64

@@ -41,12 +41,13 @@ func (n *Node) markSlow(m *clusterkit.Map, slow []string) {
 		return
 	}
 	n.markedSlow = len(slow) > 0
+	fastButFull := func(c clusterkit.Member) bool {
+		return n.space.RoomOf(c.Node) > ForData && !slices.Contains(slow, c.Node)
+	}
 	var o Outbox
 	for _, r := range n.allReplicas() {
 		nodes := slow
-		if slices.ContainsFunc(m.Partitions[r.id].Members, func(c clusterkit.Member) bool {
-			return n.space.RoomOf(c.Node) > ForData && !slices.Contains(slow, c.Node)
-		}) {
+		if slices.ContainsFunc(m.Partitions[r.id].Members, fastButFull) {
 			nodes = nil
 		}
 		r.during(&o, func(sm *partition.Replica) { sm.SetSlow(nodes) })
@@ -59,8 +60,12 @@ func (n *Node) markSlow(m *clusterkit.Map, slow []string) {
 // may lose its session before it has learned of its successor, and the writes that it still had
 // would end with an unknown outcome.
 func (n *Node) stepAside(ctx context.Context) {
-	var logged, avoided bool
-	var retryAt, leased time.Time
+	var (
+		wasSlow  bool // the verdict that was logged last
+		avoiding bool // the control plane was last told of at least one slow node
+		retryAt  time.Time
+		leasedAt time.Time
+	)
 	for {
 		select {
 		case <-ctx.Done():
@@ -72,18 +77,19 @@ func (n *Node) stepAside(ctx context.Context) {
 			continue
 		}
 		if n.cluster.HoldsLease() {
-			leased = time.Now()
+			leasedAt = time.Now()
 		}
 		slow := n.slowNodes(m)
-		if slices.Contains(slow, n.self.Node) && time.Since(leased) < leaseGrace {
+		if slices.Contains(slow, n.self.Node) && time.Since(leasedAt) < leaseGrace {
 			n.handOverAll(m, slow)
 		}
-		if (len(slow) > 0 || avoided) && time.Now().After(retryAt) {
-			if avoided = len(slow) > 0; !n.avoid(ctx, slow) {
+		if (len(slow) > 0 || avoiding) && time.Now().After(retryAt) {
+			avoiding = len(slow) > 0
+			if !n.avoid(ctx, slow) {
 				retryAt = time.Now().Add(yieldAgain)
 			}
 		}
-		logged = n.logVerdict(logged)
+		wasSlow = n.logVerdict(wasSlow)
 	}
 }
 

@@ -19,6 +19,8 @@ const maxLogStep = clocksync.Second
 // Clock is the cluster's clock on one node. It advances steadily, whatever the wall clocks of
 // the machines do. A [Keeper] sets it.
 type Clock struct {
+	// now is the cluster's clock, day the time of day, and logged the latest time in a committed
+	// entry. Each continues from its last setting.
 	now, day, logged Steady
 	// used is set when data may depend on the clock. Until then, it follows the wall clocks, so
 	// that the first node of a new cluster does not decide alone.
@@ -55,7 +57,8 @@ func (c *Clock) DayOffset() int64 { return c.dayOffset.Load() }
 // Observe records the time of a committed entry. The clock moves forward to that time, unless
 // it is too far ahead to be right.
 func (c *Clock) Observe(ms uint64) {
-	t, at := clocksync.Micros(ms)*clocksync.Millisecond, monotonic()
+	t := clocksync.Micros(ms) * clocksync.Millisecond
+	at := monotonic()
 	c.logged.advance(t, at)
 	if now := c.now.read(at); now != 0 && t-now <= maxLogStep {
 		c.now.advance(t, at)
@@ -73,7 +76,9 @@ func (c *Clock) apply(d clocksync.Decision, at clocksync.Micros) {
 	} else {
 		c.now.set(d.Time, at)
 	}
-	if offset := int64((d.Day - c.now.read(at)) / clocksync.Millisecond); max(offset-c.DayOffset(), c.DayOffset()-offset) > dayTolerance {
+	offset := int64((d.Day - c.now.read(at)) / clocksync.Millisecond)
+	change := offset - c.DayOffset()
+	if max(change, -change) > dayTolerance {
 		c.dayOffset.Store(offset)
 	}
 	if d.Running {
@@ -110,7 +115,10 @@ func (s *Steady) set(t, at clocksync.Micros) { s.origin.Store(new(t - at)) }
 func (s *Steady) advance(t, at clocksync.Micros) {
 	for {
 		origin := s.origin.Load()
-		if origin != nil && t-at <= *origin || s.origin.CompareAndSwap(origin, new(t-at)) {
+		if origin != nil && t-at <= *origin {
+			return
+		}
+		if s.origin.CompareAndSwap(origin, new(t-at)) {
 			return
 		}
 	}

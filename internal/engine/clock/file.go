@@ -23,7 +23,8 @@ func (f recordFile) read() (r clocksync.Record, err error) {
 	data, err := os.ReadFile(string(f))
 	if errors.Is(err, os.ErrNotExist) {
 		return r, nil
-	} else if err != nil {
+	}
+	if err != nil {
 		return r, err
 	}
 	var checked checkedRecord

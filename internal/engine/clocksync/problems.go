@@ -35,12 +35,13 @@ func (r Round) Problems(d Decision, saved Record) (all []Problem) {
 // Difference describes how t differs from the right time, such as "2h0m0s ahead of".
 func Difference(t, right Micros) string {
 	const day = 24 * 3600 * Second
-	direction, by := "ahead of", t.distance(right)
+	distance := t.distance(right)
+	direction := "ahead of"
 	if t < right {
 		direction = "behind"
 	}
-	if by >= 3*day {
-		return fmt.Sprintf("%d days %s", (by+day/2)/day, direction)
+	if distance >= 3*day {
+		return fmt.Sprintf("%d days %s", (distance+day/2)/day, direction)
 	}
-	return fmt.Sprintf("%v %s", (time.Duration(by) * time.Microsecond).Round(time.Second), direction)
+	return fmt.Sprintf("%v %s", (time.Duration(distance) * time.Microsecond).Round(time.Second), direction)
 }

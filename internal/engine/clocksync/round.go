@@ -39,7 +39,8 @@ type Decision struct {
 func (r Round) Decide() (Decision, bool) {
 	var d Decision
 	running := r.sorted(func(n Reading) Micros { return n.Time })
-	switch d.Running = len(running) > 0; {
+	d.Running = len(running) > 0
+	switch {
 	case r.Self.Time != 0 && !r.Complete:
 		return d, false
 	case d.Running:

@@ -121,12 +121,16 @@ func judge(seen []sighting, primary int) (verdicts []VerifiedCopy, ok bool) {
 		c := VerifiedCopy{Node: s.member.Node, Primary: i == primary, Sum: s.sum(), Bytes: s.answer.Scanned}
 		switch {
 		case s.err != nil:
-			c.State, c.Detail = CopyNotReachable, s.err.Error()
+			c.State = CopyNotReachable
+			c.Detail = s.err.Error()
 		case s.answer.Damage != "":
-			c.State, c.Detail, c.Replaced = CopyDamaged, s.answer.Damage, len(seen) > 1
+			c.State = CopyDamaged
+			c.Detail = s.answer.Damage
+			c.Replaced = len(seen) > 1
 		case sound(seen[primary]) && s.sum() != seen[primary].sum():
 			c.State = CopyDiffers
-			if c.Replaced = 2*agreeing > len(seen); !c.Replaced {
+			c.Replaced = 2*agreeing > len(seen)
+			if !c.Replaced {
 				c.Detail = "it is not certain which copy is right: an operator decides by moving the primary"
 			}
 		}
@@ -155,7 +159,8 @@ func (c *Comparer) replace(ctx context.Context, part uint32, s sighting, verdict
 	c.opts.Logger.Error("a copy differs from the primary and is replaced", "partition", part, "node", s.member.Node, "why", why)
 	about := refutation{Partition: part, Member: s.member, Generation: s.answer.Generation, InSync: true, Why: why}
 	if _, err := ask(ctx, c, s.member.Node, &refuteCall, about); err != nil {
-		verdict.Replaced, verdict.Detail = false, fmt.Sprintf("its node cannot be told to replace it: %v", err)
+		verdict.Replaced = false
+		verdict.Detail = fmt.Sprintf("its node cannot be told to replace it: %v", err)
 	}
 }
 
@@ -178,7 +183,8 @@ func (c *Comparer) digest(ctx context.Context, r Replica, q digestRequest) (dige
 	}
 	a.Scanned, err = c.opts.Storage.Verify(ctx, r.ID())
 	if errors.Is(err, copies.ErrCorrupt) {
-		a.Damage, err = err.Error(), nil
+		a.Damage = err.Error()
+		return a, nil
 	}
 	return a, err
 }

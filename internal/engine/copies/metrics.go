@@ -37,7 +37,8 @@ func newMetrics() *metrics {
 			Help: "Failed attempts to copy a snapshot, by reason.",
 		}, []string{"reason"}),
 	}
-	m.in, m.out = m.bytes.WithLabelValues("in"), m.bytes.WithLabelValues("out")
+	m.in = m.bytes.WithLabelValues("in")
+	m.out = m.bytes.WithLabelValues("out")
 	for _, reason := range failureReasons {
 		m.failures.WithLabelValues(reason)
 	}

@@ -61,7 +61,8 @@ func (c *copying) status() Copy {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	f := c.facts
-	f.Paused, f.Silent = c.standing().Paused, c.silent()
+	f.Paused = c.standing().Paused
+	f.Silent = c.silent()
 	if !f.Needed && c.manager.node.DiskSlow() {
 		f.Unwritten = "the disk of this node is slow, so the copy stays out of the in-sync set"
 	}

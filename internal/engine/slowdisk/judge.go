@@ -58,11 +58,16 @@ func readingOf(samples []Sample) (whole, disk Reading) {
 	var late time.Duration
 	latencies := make([]time.Duration, len(samples))
 	for i, s := range samples {
-		latencies[i], bytes, late = max(s.Latency, 1), bytes+s.Bytes, late+s.Late
+		latencies[i] = max(s.Latency, 1)
+		bytes += s.Bytes
+		late += s.Late
 	}
 	n := int64(len(samples))
-	whole = Reading{median(latencies), bytes * int64(time.Second/Interval) / n}
-	return whole, Reading{max(whole.Latency-late/time.Duration(n), 1), whole.BytesPerSecond}
+	whole.Latency = median(latencies)
+	whole.BytesPerSecond = bytes * int64(time.Second/Interval) / n
+	disk = whole
+	disk.Latency = max(whole.Latency-late/time.Duration(n), 1)
+	return whole, disk
 }
 
 // median sorts the values and returns the middle one, or the lower of two.
@@ -124,17 +129,22 @@ type Judge struct {
 func (j *Judge) Observe(own Reading, peers []Reading) Verdict {
 	others, compared := reference(own, peers)
 	if compared && j.State() == Suspect && own.Latency >= floor && others >= own.Latency/2 {
-		j.excuse, j.excuseLeft = others, excuseLasts
+		j.excuse = others
+		j.excuseLeft = excuseLasts
 	}
 	if j.excuseLeft > 0 {
-		others, j.excuseLeft = max(others, j.excuse), j.excuseLeft-Interval
+		others = max(others, j.excuse)
+		j.excuseLeft -= Interval
 	}
 	slower := compared && own.Latency >= floor && own.Latency >= factor*others
 	if slower {
-		j.verdict.Latency, j.verdict.Peers = own.Latency, others
+		j.verdict.Latency = own.Latency
+		j.verdict.Peers = others
 	}
 	if j.verdict.Slow {
-		j.observeRecovery(own != Reading{} && (own.Latency < floor/2 || compared && own.Latency < factor/2*others))
+		idle := own == Reading{}
+		nearPeers := compared && own.Latency < factor/2*others
+		j.observeRecovery(!idle && (own.Latency < floor/2 || nearPeers))
 	} else {
 		j.observeDecline(slower)
 	}
@@ -154,16 +164,20 @@ func (j *Judge) State() State {
 }
 
 func (j *Judge) observeDecline(slower bool) {
-	if j.trusted += Interval; j.trusted >= maxProbation {
+	j.trusted += Interval
+	if j.trusted >= maxProbation {
 		j.verdict.Probation = 0
 	}
 	if !slower {
 		j.evidence = max(0, j.evidence-Interval)
 		return
 	}
-	if j.evidence += Interval; j.evidence >= slowAfter {
-		j.evidence, j.recovered = 0, 0
-		j.verdict.Slow, j.verdict.Probation = true, min(max(2*j.verdict.Probation, minProbation), maxProbation)
+	j.evidence += Interval
+	if j.evidence >= slowAfter {
+		j.evidence = 0
+		j.recovered = 0
+		j.verdict.Slow = true
+		j.verdict.Probation = min(max(2*j.verdict.Probation, minProbation), maxProbation)
 	}
 }
 
@@ -172,7 +186,9 @@ func (j *Judge) observeRecovery(fast bool) {
 		j.recovered = 0
 		return
 	}
-	if j.recovered += Interval; j.recovered >= j.verdict.Probation {
-		j.verdict.Slow, j.trusted = false, 0
+	j.recovered += Interval
+	if j.recovered >= j.verdict.Probation {
+		j.verdict.Slow = false
+		j.trusted = 0
 	}
 }

@@ -23,7 +23,8 @@ type Meter struct {
 func (m *Meter) Begin(bytes int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.began, m.size = time.Now(), int64(bytes)
+	m.began = time.Now()
+	m.size = int64(bytes)
 }
 
 // End records that the write has ended.
@@ -45,13 +46,20 @@ func (m *Meter) End() {
 func (m *Meter) take() (s Sample, used int, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	s.Bytes, used, ok = m.bytes, m.used, m.writes > 0
+	s.Bytes = m.bytes
+	used = m.used
+	ok = m.writes > 0
 	if ok {
 		s.Latency = m.took / time.Duration(m.writes)
 	}
-	m.writes, m.used, m.bytes, m.took = 0, 0, 0, 0
+	m.writes = 0
+	m.used = 0
+	m.bytes = 0
+	m.took = 0
+
 	if age := time.Since(m.began); !m.began.IsZero() && age >= Interval {
-		s.Latency, ok = max(s.Latency, age), true
+		s.Latency = max(s.Latency, age)
+		ok = true
 		if m.size > 0 {
 			used++
 		}

@@ -103,7 +103,9 @@ func (w *Watch) step(late time.Duration, nodes []string) (probes int, ask []stri
 	}
 	if ok {
 		s.Late = late
-		w.samples, w.sampled = append(w.samples[max(0, len(w.samples)+1-window):], s), now
+		oldest := max(0, len(w.samples)+1-window)
+		w.samples = append(w.samples[oldest:], s)
+		w.sampled = now
 	}
 	if used > 0 && s.Latency >= floor {
 		w.alerted = now
@@ -153,7 +155,9 @@ func (w *Watch) due(now time.Time, nodes []string, own State, alert bool) (ask [
 		wasIdle := p.answered.After(now.Add(-askEvery)) && p.reading == Reading{}
 		urgent := own == Suspect || p.told != own || alert && wasIdle
 		if !p.inFlight && (urgent || alert && now.Sub(p.asked) >= askEvery) {
-			p.asked, p.told, p.inFlight = now, own, true
+			p.asked = now
+			p.told = own
+			p.inFlight = true
 			ask = append(ask, node)
 		}
 	}
@@ -170,8 +174,10 @@ func (w *Watch) ask(ctx context.Context, node string, own State) {
 	if p == nil {
 		return
 	}
-	if p.inFlight = false; err == nil {
-		p.reading, p.answered = reading, time.Now()
+	p.inFlight = false
+	if err == nil {
+		p.reading = reading
+		p.answered = time.Now()
 	}
 }
 
@@ -187,7 +193,6 @@ func (w *Watch) Answer(node string, state State) Reading {
 		w.reports[node] = w.asked
 	case Suspect:
 		w.tried = w.asked
-	case Fast:
 	}
 	whole, _ := w.reading()
 	return whole
