@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
@@ -281,12 +282,12 @@ func TestReturningNodeIgnoresAnotherCluster(t *testing.T) {
 
 // withoutControl is a network that fails all control calls.
 type withoutControl struct {
-	tcpNetwork
+	tcp.Network
 	blocked atomic.Bool
 }
 
 func (n *withoutControl) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
-	conn, err := n.tcpNetwork.DialContext(ctx, network, addr)
+	conn, err := n.Network.DialContext(ctx, network, addr)
 	if err != nil || !n.blocked.Load() {
 		return conn, err
 	}

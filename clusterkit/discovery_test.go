@@ -7,11 +7,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 )
 
 // nameServer is a network with its own host names.
 type nameServer struct {
-	tcpNetwork
+	tcp.Network
 	mu    sync.Mutex
 	names map[string][]string
 	asked int
@@ -42,7 +44,7 @@ func (n *nameServer) DialContext(ctx context.Context, network, addr string) (net
 		}
 		addr = net.JoinHostPort(addrs[0], port)
 	}
-	return n.tcpNetwork.DialContext(ctx, network, addr)
+	return n.Network.DialContext(ctx, network, addr)
 }
 
 func onHost(host, addr string) string {

@@ -11,12 +11,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // tripwire is a network that fails the test when one of the addresses is dialed.
 type tripwire struct {
-	tcpNetwork
+	tcp.Network
 	t     *testing.T
 	addrs []string
 }
@@ -25,7 +26,7 @@ func (w *tripwire) DialContext(ctx context.Context, network, addr string) (net.C
 	if slices.Contains(w.addrs, addr) {
 		w.t.Errorf("the fork connects to the original at %s", addr)
 	}
-	return w.tcpNetwork.DialContext(ctx, network, addr)
+	return w.Network.DialContext(ctx, network, addr)
 }
 
 // The directories are copied during a rolling restart, so their logs end at different

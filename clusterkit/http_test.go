@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 )
 
 func TestHTTPEndpoints(t *testing.T) {
@@ -257,7 +258,7 @@ func TestExternalHTTP(t *testing.T) {
 	defer stop(t, ck)
 	server := httptest.NewUnstartedServer(ck.Handler())
 	_ = server.Listener.Close()
-	if server.Listener, err = listenOn(new(tcpNetwork), "HTTPAddr", o.HTTPAddr); err != nil {
+	if server.Listener, err = listenOn(tcp.Network{}, "HTTPAddr", o.HTTPAddr); err != nil {
 		t.Fatal(err)
 	}
 	server.Start()

@@ -22,6 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 )
 
 // Options configure one node. NodeID, HTTPAddr, RaftAddr and DataDir are required.
@@ -283,7 +284,7 @@ func (o Options) resolve() (settings, error) {
 		return s, fault.Option("Companion", "this program cannot run as a companion: call clusterkit.RunCompanion in the first line of main")
 	}
 	if s.Network == nil {
-		s.Network = &tcpNetwork{net.Dialer{KeepAlive: keepAlive}}
+		s.Network = tcp.Network{}
 	}
 	if s.Clock == nil {
 		s.Clock = lease.SystemClock{}
@@ -456,20 +457,6 @@ type Network interface {
 	Listen(network, address string) (net.Listener, error)
 	// DialContext connects to host:port.
 	DialContext(ctx context.Context, network, address string) (net.Conn, error)
-}
-
-// keepAlive is the interval of the probes that detect a dead peer.
-const keepAlive = 5 * time.Second
-
-// tcpNetwork is the network of the machine. Names are resolved at each dial.
-type tcpNetwork struct{ net.Dialer }
-
-func (n *tcpNetwork) LookupHost(ctx context.Context, host string) ([]string, error) {
-	return n.Resolver.LookupHost(ctx, host)
-}
-
-func (*tcpNetwork) Listen(network, address string) (net.Listener, error) {
-	return net.Listen(network, address)
 }
 
 // Clock measures how much time has passed, for leases. It must never go back or be

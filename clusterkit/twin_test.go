@@ -16,6 +16,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -66,7 +67,7 @@ func (c *testCluster) undisturbed() {
 
 // firewall is a network that refuses connections to one address.
 type firewall struct {
-	tcpNetwork
+	tcp.Network
 	closed string
 }
 
@@ -74,7 +75,7 @@ func (f *firewall) DialContext(ctx context.Context, network, addr string) (net.C
 	if addr == f.closed {
 		return nil, syscall.ECONNREFUSED
 	}
-	return f.tcpNetwork.DialContext(ctx, network, addr)
+	return f.Network.DialContext(ctx, network, addr)
 }
 
 func TestCopiesOfRunningNodesAreRefused(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 )
 
 // Listeners are the open ports of a [Store], for [Store.Serve].
@@ -86,11 +87,11 @@ func (p port) listen(control clusterkit.Options) (err error) {
 	if *p.addr == "" || *p.listener != nil {
 		return nil
 	}
-	listen := net.Listen
-	if control.Network != nil {
-		listen = control.Network.Listen
+	network := control.Network
+	if network == nil {
+		network = tcp.Network{}
 	}
-	l, err := listen("tcp", p.listenAddr(control))
+	l, err := network.Listen("tcp", p.listenAddr(control))
 	if err != nil {
 		return errOption(p.field, "%w: choose an address of this machine and a free port", err)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
@@ -142,7 +143,7 @@ func outcome(err error, store *kvstore.Store, log *slog.Logger) error {
 
 // listen opens the listener for the address of a setting.
 func listen(setting, addr string) (net.Listener, error) {
-	l, err := net.Listen("tcp", addr)
+	l, err := tcp.Network{}.Listen("tcp", addr)
 	if errors.Is(err, syscall.EADDRNOTAVAIL) {
 		return nil, usageError{fmt.Errorf("%s: %w; use an address of this machine", setting, err)}
 	} else if err != nil {

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"maps"
 	"math"
-	"net"
 	"net/http"
 	"os"
 	"sync"
@@ -48,8 +47,9 @@ type Options struct {
 	// ClockTracksDay lets Clock jump to the time of day of most nodes, for an
 	// application that uses its readings as dates.
 	ClockTracksDay bool
-	// Dial connects to other nodes. Default: TCP.
-	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Dial opens all connections to other nodes. It is required, and is normally
+	// [clusterkit.ClusterKit.DialNode].
+	Dial peer.DialFunc
 	// Logger defaults to slog.Default.
 	Logger *slog.Logger
 	// Registerer receives the metrics. Their names have no prefix. By default,
@@ -144,14 +144,14 @@ type Node struct {
 // Open recovers the log in opts.Dir and starts the node. The node serves
 // partitions as soon as the control plane assigns some to it.
 func Open(opts Options) (*Node, error) {
+	if opts.Dial == nil {
+		return nil, errors.New("engine: Options.Dial is required")
+	}
 	if opts.Logger == nil {
 		opts.Logger = slog.Default()
 	}
 	if opts.Registerer == nil {
 		opts.Registerer = prometheus.NewRegistry()
-	}
-	if opts.Dial == nil {
-		opts.Dial = (&net.Dialer{KeepAlive: 5 * time.Second}).DialContext
 	}
 	if opts.Migration == nil {
 		opts.Migration = func(*clusterkit.Map) migration.Settings { return migration.Defaults() }

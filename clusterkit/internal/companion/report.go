@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 )
 
 const (
@@ -122,7 +123,7 @@ func (b Briefing) rehearse(ctx context.Context, client *raftnode.Client) {
 // before it is needed.
 func (b Briefing) client() (*raftnode.Client, error) {
 	if b.Tokens == "" {
-		return raftnode.NewGuestClient(&net.Dialer{}, b.Cluster), nil
+		return raftnode.NewGuestClient(tcp.Network{}, b.Cluster), nil
 	}
 	keyring, err := identity.NewKeyring(b.Proof.Node, nil, b.Tokens)
 	if err != nil {
@@ -134,7 +135,7 @@ func (b Briefing) client() (*raftnode.Client, error) {
 type secureDialer struct{ keyring *identity.Keyring }
 
 func (d secureDialer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
-	conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+	conn, err := tcp.Network{}.DialContext(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}
