@@ -23,13 +23,15 @@ const (
 	// readTurn is how long the server reads before it tries to write again.
 	readTurn = 10 * time.Millisecond
 	// The server waits between these times for a write before it tries to read again.
-	minWriteTurn, maxWriteTurn = time.Millisecond, 250 * time.Millisecond
+	minWriteTurn = time.Millisecond
+	maxWriteTurn = 250 * time.Millisecond
 	// overflowAfter is how long a client must have read nothing before its pipeline overflows. A client
 	// that reads while it sends is only slowed down.
 	overflowAfter = time.Second
 	// The server takes a client to have sent everything after quietTime without data, and waits at
 	// most maxLinger for that.
-	quietTime, maxLinger = 200 * time.Millisecond, 5 * time.Second
+	quietTime = 200 * time.Millisecond
+	maxLinger = 5 * time.Second
 )
 
 const errOverflow = refusal(command.Limit + "not executed: the pipeline does not fit into the memory for clients: send fewer commands before you read")
@@ -74,7 +76,8 @@ func (b *backlog) Read(dst []byte) (int, error) {
 
 // sendUnsent waits until the client has read the answers in the outbox. Meanwhile it reads ahead.
 func (c *client) sendUnsent() error {
-	s, timeout := c.conn, c.server.opts.WriteTimeout
+	s := c.conn
+	timeout := c.server.opts.WriteTimeout
 	// The client has last read at lastRead. lastActive also counts the commands that it has sent.
 	lastRead := time.Now()
 	lastActive := lastRead
@@ -97,7 +100,8 @@ func (c *client) sendUnsent() error {
 			return os.ErrDeadlineExceeded
 		}
 		before := s.backlog.memory()
-		if c.readAhead(lastRead) {
+		arrived := c.readAhead(lastRead)
+		if arrived {
 			turn = minWriteTurn
 		}
 		if s.backlog.memory() > before {
@@ -111,17 +115,21 @@ func (c *client) sendUnsent() error {
 // since lastRead.
 func (c *client) readAhead(lastRead time.Time) (arrived bool) {
 	s := c.conn
-	if s.stopping.Load() || c.server.opts.Authenticate != nil && c.session == nil {
+	needsLogin := c.server.opts.Authenticate != nil && c.session == nil
+	if s.stopping.Load() || needsLogin {
 		return false
 	}
-	for end := time.Now().Add(readTurn); time.Now().Before(end); arrived = true {
+	end := time.Now().Add(readTurn)
+	for time.Now().Before(end) {
 		full := !c.server.hasRoomForBacklog()
 		if full && !c.overflowed && time.Since(lastRead) < overflowAfter {
 			break
 		}
-		if !s.receive(readTurn) {
+		received := s.receive(readTurn)
+		if !received {
 			break
 		}
+		arrived = true
 		if full && !c.overflowed && !c.quit {
 			c.overflow()
 		}
@@ -168,7 +176,11 @@ func (c *client) skipBacklog() {
 // reset, and the client may then lose its last answers.
 func (c *client) skipRest() {
 	end := time.Now().Add(maxLinger)
-	for !c.broken && !c.conn.stopping.Load() && time.Now().Before(end) && c.conn.receive(quietTime) {
+	for !c.broken && !c.conn.stopping.Load() && time.Now().Before(end) {
+		received := c.conn.receive(quietTime)
+		if !received {
+			return
+		}
 		c.skipBacklog()
 	}
 }
@@ -178,8 +190,9 @@ func (c *client) refuseRest() {
 	c.settle()
 	c.skipRest()
 	refused := errorReply(string(errOverflow))
-	for ; c.skipped > 0 && !c.broken; c.skipped-- {
+	for c.skipped > 0 && !c.broken {
 		c.encode(&refused)
+		c.skipped--
 	}
 	c.quit = true
 	c.flush()

@@ -40,45 +40,55 @@ func (c *client) checkDatabase(database int) error {
 // stampIn returns the stamp of a watched key as the client keeps it: after the number of the database.
 func stampIn(database int, stamp []byte) []byte { return append([]byte{byte(database)}, stamp...) }
 
-// plan is the request for a transaction. It changes the database wherever the next command needs it.
-type plan struct {
+// splitStamp is the inverse of [stampIn].
+func splitStamp(kept []byte) (database int, stamp []byte) { return int(kept[0]), kept[1:] }
+
+// execCommands are what the store executes for a transaction. They change the database wherever
+// the next command needs it.
+type execCommands struct {
 	commands []args
 	// answered has the indexes of the commands whose replies the client gets.
 	answered []int
+	// database is the one that is selected after the commands so far.
 	database int
 }
 
-// planOf returns the check of the watched keys, and then the queued commands that the store executes.
-func (c *client) planOf(queued []args, watched args) plan {
-	p := plan{database: c.caller.Database}
+// commandsOf returns the check of the watched keys, and then the queued commands that the store executes.
+func (c *client) commandsOf(queued []args, watched args) execCommands {
+	e := execCommands{database: c.caller.Database}
 	for pair := range slices.Chunk(watched, 2) {
-		if p.use(int(pair[1][0])) || len(p.commands) == 0 {
-			p.commands = append(p.commands, args{[]byte(command.Unchanged)})
+		key := pair[0]
+		database, stamp := splitStamp(pair[1])
+		if len(e.commands) == 0 || database != e.database {
+			e.use(database)
+			e.commands = append(e.commands, args{[]byte(command.Unchanged)})
 		}
-		check := &p.commands[len(p.commands)-1]
-		*check = append(*check, pair[0], pair[1][1:])
+		check := &e.commands[len(e.commands)-1]
+		*check = append(*check, key, stamp)
 	}
 	selected := c.caller.Database
 	for _, a := range queued {
-		if own := c.isOwn(a); own == nil {
-			p.use(selected)
-			p.answered, p.commands = append(p.answered, len(p.commands)), append(p.commands, a)
-		} else if own.Name == "select" {
+		own := c.isOwn(a)
+		switch {
+		case own == nil:
+			e.use(selected)
+			e.answered = append(e.answered, len(e.commands))
+			e.commands = append(e.commands, a)
+		case own.Name == "select":
 			if database, err := command.Database(a[1]); err == nil { // else its reply is the error
 				selected = database
 			}
 		}
 	}
-	return p
+	return e
 }
 
-// use selects a database for the next command, and reports whether that took a command.
-func (p *plan) use(database int) bool {
-	if database == p.database {
-		return false
+// use selects a database for the next command.
+func (e *execCommands) use(database int) {
+	if database != e.database {
+		e.commands = append(e.commands, command.SelectArgs(database))
+		e.database = database
 	}
-	p.commands, p.database = append(p.commands, command.SelectArgs(database)), database
-	return true
 }
 
 func (c *client) flushDB(a args) (reply, error) {
@@ -94,7 +104,7 @@ func (c *client) flushAll(a args) (reply, error) { return c.deleteAll(a, api.All
 // page by page, so it is not atomic, and may leave keys that other clients write meanwhile.
 func (c *client) deleteAll(a args, database int) (reply, error) {
 	switch {
-	case len(a) > 2 || len(a) == 2 && !command.Is(a[1], "SYNC") && !command.Is(a[1], "ASYNC"):
+	case !validFlushOptions(a[1:]):
 		return reply{}, command.ErrSyntax
 	case !c.server.opts.AllowFlush:
 		return reply{}, refusal(command.Unsupported + strings.ToUpper(string(a[0])) + " is disabled: start the nodes with ALLOW_FLUSH=true")
@@ -107,22 +117,34 @@ func (c *client) deleteAll(a args, database int) (reply, error) {
 
 // deletePage deletes keys in their own databases. It skips those that the client may not use.
 func (c *client) deletePage(page []api.ScanItem) error {
-	defer func(selected int) { c.caller.Database = selected }(c.caller.Database)
+	selected := c.caller.Database
+	defer func() { c.caller.Database = selected }()
 	for len(page) > 0 {
-		database, del := page[0].Database, args{[]byte("del")}
-		for ; len(page) > 0 && page[0].Database == database; page = page[1:] {
+		database := page[0].Database
+		del := args{[]byte("del")}
+		for len(page) > 0 && page[0].Database == database {
 			del = append(del, page[0].Key)
+			page = page[1:]
 		}
 		err := c.checkDatabase(database)
-		if err == nil {
-			c.caller.Database = database
-			_, err = c.server.opts.Store.Spread(&c.caller, del, c.hold)
-		} else if errors.Is(err, api.ErrForbidden) {
+		if errors.Is(err, api.ErrForbidden) {
 			continue
 		}
 		if err != nil {
 			return err
 		}
+		c.caller.Database = database
+		if _, err := c.server.opts.Store.Spread(&c.caller, del, c.hold); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+// validFlushOptions reports whether the options of a command that flushes are none, SYNC or ASYNC.
+func validFlushOptions(options args) bool {
+	if len(options) != 1 {
+		return len(options) == 0
+	}
+	return command.Is(options[0], "SYNC") || command.Is(options[0], "ASYNC")
 }

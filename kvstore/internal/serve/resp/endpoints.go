@@ -35,7 +35,7 @@ func published(n *clusterkit.Node) endpoint {
 	if ip := net.ParseIP(host); ip != nil {
 		host = ip.String() // clients cannot split ::ffff:10.0.0.1
 	}
-	return endpoint{host, port}
+	return endpoint{host: host, port: port}
 }
 
 // arrival is how a client has reached this node. With the zero value, it can use the published
@@ -71,9 +71,48 @@ func layoutFor(m *clusterkit.Map, self string, a arrival) (l layout) {
 		return l
 	}
 	own := published(m.Node(self))
-	// These count the nodes with the endpoint of this node, itself included.
-	sharing, sharingAlive := 0, 0
-	onLoopback, portsDiffer := true, true
+	nodes := surveyOf(m, self)
+	if a.name == "" || a.name != hostport.Canonical(own.host) { // else the client knows the names of nodes
+		l.host, l.oneHost = commonHost(a, nodes)
+	}
+	hostUnknown := l.oneHost && l.host == ""
+	allShare := nodes.sharing > 1 && nodes.sharing == len(m.Nodes)
+	// A gateway can also connect to a node's own IP address, which has no ports of other nodes.
+	mayBeDirect := hostUnknown && own.port != 0 && own.host == a.local
+	l.asOne = allShare || mayBeDirect
+	// Redis sends MOVED without a host too, but most clients fail to connect then.
+	l.forwards = l.asOne || nodes.sharingAlive > 1 || hostUnknown
+	if hostUnknown && a.goRedis {
+		l.host = "127.0.0.1"
+	}
+	return l
+}
+
+// commonHost returns the host at which a client reaches all nodes, if there is one. It may be unknown.
+func commonHost(a arrival, nodes survey) (host string, ok bool) {
+	switch {
+	case a.gateway && nodes.portsDiffer: // one host cannot publish a port for two nodes
+		return a.name, true
+	case a.local != "" && nodes.onLoopback: // the nodes listen on all addresses of one machine
+		return a.local, true
+	default:
+		return "", false
+	}
+}
+
+// survey is what the published endpoints of the nodes have in common.
+type survey struct {
+	// sharing and sharingAlive count the nodes with the endpoint of this node, itself included.
+	sharing, sharingAlive int
+	// onLoopback is set if all hosts are loopback addresses.
+	onLoopback bool
+	// portsDiffer is set if no two living nodes have the same port.
+	portsDiffer bool
+}
+
+func surveyOf(m *clusterkit.Map, self string) survey {
+	own := published(m.Node(self))
+	s := survey{onLoopback: true, portsDiffer: true}
 	var ports []int
 	for i := range m.Nodes {
 		n := &m.Nodes[i]
@@ -82,32 +121,22 @@ func layoutFor(m *clusterkit.Map, self string, a arrival) (l layout) {
 			continue
 		}
 		if e == own {
-			if sharing++; n.Alive || n.ID == self {
-				sharingAlive++
+			s.sharing++
+			if n.Alive || n.ID == self {
+				s.sharingAlive++
 			}
 		}
-		onLoopback = onLoopback && (hostport.Canonical(e.host) == "localhost" || net.ParseIP(e.host).IsLoopback())
+		if hostport.Canonical(e.host) != "localhost" && !net.ParseIP(e.host).IsLoopback() {
+			s.onLoopback = false
+		}
 		if n.Alive {
-			portsDiffer = portsDiffer && !slices.Contains(ports, e.port)
+			if slices.Contains(ports, e.port) {
+				s.portsDiffer = false
+			}
 			ports = append(ports, e.port)
 		}
 	}
-	switch {
-	case a.name != "" && a.name == hostport.Canonical(own.host): // the client knows the names of nodes
-	case a.gateway && portsDiffer: // one host cannot publish a port for two nodes
-		l.oneHost, l.host = true, a.name
-	case a.local != "" && onLoopback: // the nodes listen on all addresses of one machine
-		l.oneHost, l.host = true, a.local
-	}
-	unknown := l.oneHost && l.host == ""
-	// A gateway can also connect to a node's own IP address, which has no ports of other nodes.
-	l.asOne = sharing > 1 && sharing == len(m.Nodes) || unknown && own.port != 0 && own.host == a.local
-	// Redis sends MOVED without a host too, but most clients fail to connect then.
-	l.forwards = l.asOne || sharingAlive > 1 || unknown
-	if unknown && a.goRedis {
-		l.host = "127.0.0.1"
-	}
-	return l
+	return s
 }
 
 // endpoint returns the endpoint of a node for the client.
@@ -128,7 +157,8 @@ func (s *Server) arrivalOf(conn net.Conn) (a arrival) {
 		a.local = local.IP.String()
 	}
 	if throughGateway(conn) {
-		a.gateway, a.name = true, s.opts.GatewayHost
+		a.gateway = true
+		a.name = s.opts.GatewayHost
 	}
 	return a
 }
@@ -140,10 +170,13 @@ func (c *client) learnName() {
 	if !ok {
 		return
 	}
-	if name := (hostport.Names{}).With(secured.ConnectionState().ServerName).First(); name != "" {
-		if c.arrival.name = name; c.arrival.local != "" {
-			c.arrival.local = name
-		}
+	name := hostport.Names{}.With(secured.ConnectionState().ServerName).First()
+	if name == "" {
+		return
+	}
+	c.arrival.name = name
+	if c.arrival.local != "" {
+		c.arrival.local = name
 	}
 }
 
@@ -161,8 +194,10 @@ func (c *client) followMap() {
 	if m == nil || m.Version == c.mapVersion && c.mapVersion != 0 {
 		return
 	}
-	c.layout, c.mapVersion = layoutFor(m, c.server.opts.Node, c.arrival), m.Version
-	if c.caller.Elsewhere = route.Redirect; c.layout.forwards {
+	c.layout = layoutFor(m, c.server.opts.Node, c.arrival)
+	c.mapVersion = m.Version
+	c.caller.Elsewhere = route.Redirect
+	if c.layout.forwards {
 		c.caller.Elsewhere = route.Forward
 	}
 }

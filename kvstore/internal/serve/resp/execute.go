@@ -24,7 +24,8 @@ func (c *client) execute(a args) {
 	cmd := command.Find(c.server.commands, a[0])
 	if err := c.check(cmd, a); err != nil {
 		if cmd != nil && cmd.Name == "exec" {
-			c.transaction, c.watched = nil, nil
+			c.transaction = nil
+			c.watched = nil
 			err = refusal("EXECABORT Transaction discarded because of: " + err.Error())
 		}
 		c.reject(err)
@@ -33,28 +34,34 @@ func (c *client) execute(a args) {
 	if c.clustered {
 		c.followMap()
 	}
-	var r reply
-	var err error
+	r, err := c.dispatch(cmd, a)
+	if err != errSubmitted { //nolint:errorlint // it is never wrapped
+		c.queue(answer{reply: r, err: err})
+	}
+}
+
+// dispatch decides where a valid command goes: into the transaction, to a method of the client, or to
+// the store. Most commands on keys take the last case.
+func (c *client) dispatch(cmd *row, a args) (reply, error) {
 	switch {
 	case c.transaction != nil && cmd.traits&immediate == 0:
-		if r, err = queued, c.enqueue(cmd, a); err != nil {
+		if err := c.enqueue(cmd, a); err != nil {
 			c.transaction.broken = true
+			return reply{}, err
 		}
+		return queued, nil
 	case cmd.run != nil:
 		if cmd.traits&overtakes == 0 {
 			c.settle()
 		}
-		r, err = cmd.run(c, a)
+		return cmd.run(c, a)
 	case cmd.Keys.Apart && (route.IsLarge(a) || !inSlot(cmd, a, a[1])):
 		c.settle()
-		r, err = c.eachKey(a)
+		return c.eachKey(a)
 	case !inSlot(cmd, a, cmd.FirstKey(a)) && c.needsOneSlot():
-		err = errCrossSlot
+		return reply{}, errCrossSlot
 	default:
-		err = c.submitAlone(cmd, a)
-	}
-	if err != errSubmitted { //nolint:errorlint // it is never wrapped
-		c.queue(answer{reply: r, err: err})
+		return reply{}, c.submitAlone(cmd, a)
 	}
 }
 
@@ -98,8 +105,10 @@ func (c *client) submitAlone(cmd *row, a args) error {
 // submit passes commands to the store, and queues their answer. In a pipeline, it returns as soon as
 // the next command may start.
 func (c *client) submit(commands []args, a answer) error {
-	store, request := c.server.opts.Store, message.Request{Commands: commands}
-	if c.in.more() || len(c.answers) > 0 {
+	store := c.server.opts.Store
+	request := message.Request{Commands: commands}
+	inPipeline := c.in.more() || len(c.answers) > 0
+	if inPipeline {
 		a.placed = store.Place(&c.caller, request)
 	} else {
 		replies, err := store.Do(&c.caller, request)

@@ -31,25 +31,24 @@ type section struct {
 // info implements INFO [section...]. A field that Redis has too has its name and its meaning.
 // Unknown figures are left out.
 func (c *client) info(a args) (reply, error) {
-	wanted := func(name string) bool {
-		return len(a) == 1 || slices.ContainsFunc(a[1:], func(arg []byte) bool {
-			return command.Is(arg, strings.ToUpper(name)) || command.Is(arg, "DEFAULT") || command.Is(arg, "ALL") || command.Is(arg, "EVERYTHING")
-		})
-	}
+	names := a[1:]
 	var sections []section
 	err := c.withView(func(ctx context.Context, _ Keyspace, v keyspace.View) error {
 		sections = c.nodeSections()
+		figures := c.server.opts.Capacity
+		wantsData := wantsSection(names, "Keyspace") || wantsSection(names, "Partitions")
 		// The figures would include the keys that a user with prefixes must not see.
-		if figures := c.server.opts.Capacity; figures != nil && len(v.Prefixes) == 0 && (wanted("Keyspace") || wanted("Partitions")) {
-			if states, err := figures.PartitionStates(ctx, v.Local); err == nil { // else the node has no map yet
-				sections = append(sections, c.dataSections(states.Partitions)...)
-			}
+		if figures == nil || !wantsData || len(v.Prefixes) > 0 {
+			return nil
+		}
+		if states, err := figures.PartitionStates(ctx, v.Local); err == nil { // else the node has no map yet
+			sections = append(sections, c.dataSections(states.Partitions)...)
 		}
 		return nil
 	})
 	var b strings.Builder
 	for _, s := range sections {
-		if !wanted(s.name) {
+		if !wantsSection(names, s.name) {
 			continue
 		}
 		if b.Len() > 0 {
@@ -63,15 +62,32 @@ func (c *client) info(a args) (reply, error) {
 	return text(b.String()), err
 }
 
+// wantsSection reports whether the arguments of INFO ask for a section.
+func wantsSection(names args, section string) bool {
+	for _, name := range names {
+		if command.Is(name, section) || command.Is(name, "DEFAULT") || command.Is(name, "ALL") || command.Is(name, "EVERYTHING") {
+			return true
+		}
+	}
+	return len(names) == 0
+}
+
 var oneLine = strings.NewReplacer("\r", " ", "\n", " ")
 
 // nodeSections describes this node.
 func (c *client) nodeSections() []section {
 	s := c.server
 	s.mu.Lock()
-	clients, connections := len(s.clients), s.nextID
+	clients := len(s.clients)
+	connections := s.nextID
 	s.mu.Unlock()
-	server := []any{"redis_version", version, "redis_mode", "cluster", "os", runtime.GOOS, "arch_bits", strconv.IntSize, "process_id", os.Getpid()}
+	server := []any{
+		"redis_version", version,
+		"redis_mode", "cluster",
+		"os", runtime.GOOS,
+		"arch_bits", strconv.IntSize,
+		"process_id", os.Getpid(),
+	}
 	if addr, ok := c.conn.LocalAddr().(*net.TCPAddr); ok {
 		server = append(server, "tcp_port", addr.Port)
 	}
@@ -80,16 +96,23 @@ func (c *client) nodeSections() []section {
 		server = append(server, "zone", m.Node(s.opts.Node).Zone)
 	}
 	var memory []any
-	persistence, stats := []any{"loading", 0}, []any{"total_connections_received", connections}
+	persistence := []any{"loading", 0}
+	stats := []any{"total_connections_received", connections}
 	if s.opts.Capacity != nil {
 		r := s.opts.Capacity.Resources()
-		server = append(server, "kvnode_version", r.Version, "uptime_in_seconds", r.UptimeSeconds, "uptime_in_days", r.UptimeSeconds/(24*3600))
+		server = append(server,
+			"kvnode_version", r.Version,
+			"uptime_in_seconds", r.UptimeSeconds,
+			"uptime_in_days", r.UptimeSeconds/(24*3600))
 		memory = slices.Concat(sizeFields("used_memory", r.MemoryBytes), sizeFields("used_memory_rss", r.ResidentBytes))
 		if r.MemoryLimitBytes > 0 {
 			memory = append(memory, sizeFields("total_system_memory", r.MemoryLimitBytes)...)
 		}
 		if d := r.Disk; d != nil {
-			persistence = slices.Concat(persistence, sizeFields("used_disk", d.UsedBytes), sizeFields("free_disk", d.FreeBytes), sizeFields("total_disk", d.TotalBytes))
+			persistence = slices.Concat(persistence,
+				sizeFields("used_disk", d.UsedBytes),
+				sizeFields("free_disk", d.FreeBytes),
+				sizeFields("total_disk", d.TotalBytes))
 		}
 		stats = append(stats, "total_commands_processed", s.opts.Capacity.ClientRequests())
 	}
@@ -113,7 +136,8 @@ func (c *client) dataSections(partitions []api.PartitionState) []section {
 	unknown := 0
 	for _, p := range partitions {
 		if p.Usage == nil {
-			each, unknown = append(each, p.Partition, "unknown"), unknown+1
+			each = append(each, p.Partition, "unknown")
+			unknown++
 			continue
 		}
 		total = total.Plus(*p.Usage)
@@ -139,9 +163,11 @@ func (c *client) dataSections(partitions []api.PartitionState) []section {
 
 // sizeFields returns a field with a number of bytes, and one with the same size for people.
 func sizeFields(name string, bytes int64) []any {
-	human, size := fmt.Sprintf("%dB", bytes), float64(bytes)
+	human := fmt.Sprintf("%dB", bytes)
+	size := float64(bytes)
 	for _, unit := range "KMGTP" {
-		if size /= 1024; size >= 1 {
+		size /= 1024
+		if size >= 1 {
 			human = fmt.Sprintf("%.2f%c", size, unit)
 		}
 	}

@@ -71,10 +71,14 @@ func cutArgument(text []byte) (arg, rest []byte, err error) {
 		arg = append(arg, b)
 		rest = rest[size:]
 	}
-	if len(rest) == 0 || len(rest) > 1 && strings.IndexByte(blanks, rest[1]) < 0 {
+	if len(rest) == 0 {
 		return nil, nil, errQuotes
 	}
-	return arg, rest[1:], nil
+	rest = rest[1:] // the closing quote
+	if len(rest) > 0 && strings.IndexByte(blanks, rest[0]) < 0 {
+		return nil, nil, errQuotes
+	}
+	return arg, rest, nil
 }
 
 // controls are the letters that stand for control characters after a backslash.

@@ -13,15 +13,16 @@ func setOf(items ...any) reply { return reply{Kind: message.Set, Items: replyOf(
 
 // keySpecs returns the places of the keys in the form of Redis 7.
 func (r *row) keySpecs() reply {
-	k, access := r.Keys, "RO"
+	k := r.Keys
 	if k.First == 0 {
 		return setOf()
 	}
+	access := "RO"
 	if r.Writes() {
 		access = "RW"
 	}
 	if k.Last > 0 {
-		k.Last -= k.First
+		k.Last -= k.First // Redis counts it from the first key
 	}
 	return setOf(mapOf(
 		"flags", setOf(message.Word(access)),

@@ -32,7 +32,8 @@ func sizeOf(a args) (n int) {
 // together then use too much memory.
 func (c *client) hold(bytes int) error {
 	c.held += bytes
-	if c.conn.account(time.Time{}); c.held > maxHeld && c.server.overLimit() {
+	c.conn.account(time.Time{})
+	if c.held > maxHeld && c.server.overLimit() {
 		return errNoMemory
 	}
 	return nil
@@ -40,7 +41,8 @@ func (c *client) hold(bytes int) error {
 
 // account records the memory of the client, and since when the server waits for it.
 func (s *socket) account(since time.Time) {
-	server, bytes := s.client.server, s.client.memory()
+	server := s.client.server
+	bytes := s.client.memory()
 	s.mu.Lock()
 	if !s.released && bytes != s.bytes {
 		server.memory.Add(int64(bytes - s.bytes))
@@ -71,7 +73,8 @@ func (s *socket) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.client.server.memory.Add(-int64(s.bytes))
-	s.bytes, s.released = 0, true
+	s.bytes = 0
+	s.released = true
 }
 
 func (s *Server) overLimit() bool { return s.memory.Load() > s.opts.MaxMemory }
@@ -79,7 +82,11 @@ func (s *Server) overLimit() bool { return s.memory.Load() > s.opts.MaxMemory }
 // relieve closes clients while all of them together use too much memory. It starts with the client
 // that has made the server wait longest.
 func (s *Server) relieve() {
-	for conn := s.releaseSlowest(); conn != nil; conn = s.releaseSlowest() {
+	for {
+		conn := s.releaseSlowest()
+		if conn == nil {
+			return
+		}
 		conn.raw.Close()
 		s.opts.Logger.Warn("closing a RESP client to free memory: it does not read its answers, or does not complete a command", "client", conn.client.id)
 	}
@@ -94,8 +101,10 @@ func (s *Server) releaseSlowest() (slowest *socket) {
 	}
 	var earliest time.Time
 	for c := range s.clients {
-		if since, ok := c.conn.stalled(); ok && (slowest == nil || since.Before(earliest)) {
-			slowest, earliest = c.conn, since
+		since, stalled := c.conn.stalled()
+		if stalled && (slowest == nil || since.Before(earliest)) {
+			slowest = c.conn
+			earliest = since
 		}
 	}
 	if slowest != nil {

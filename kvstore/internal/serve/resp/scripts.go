@@ -33,7 +33,7 @@ func (c *client) script(a args) (reply, error) {
 		}
 		return known, nil
 	case "flush":
-		if len(a) > 3 || len(a) == 3 && !command.Is(a[2], "SYNC") && !command.Is(a[2], "ASYNC") {
+		if !validFlushOptions(a[2:]) {
 			return reply{}, refusal("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 		}
 		if err := mayWrite(&c.caller); err != nil {
@@ -56,11 +56,11 @@ func (c *client) loadEarly(cmd *row, a args) {
 	}
 }
 
-func mayWrite(by *route.Caller) error {
-	if by.Rights == nil {
+func mayWrite(caller *route.Caller) error {
+	if caller.Rights == nil {
 		return nil
 	}
-	return by.Rights.Check(api.RoleReadWrite)
+	return caller.Rights.Check(api.RoleReadWrite)
 }
 
 const (
@@ -93,21 +93,21 @@ func isScript(a args) bool {
 	return len(a) > 2 && len(a[0]) >= len("eval") && command.Is(a[0][:len("eval")], "eval")
 }
 
-func (s *scripts) Do(by *route.Caller, r message.Request) ([]reply, error) {
+func (s *scripts) Do(caller *route.Caller, r message.Request) ([]reply, error) {
 	if !slices.ContainsFunc(r.Commands, isScript) {
-		return s.Store.Do(by, r)
+		return s.Store.Do(caller, r)
 	}
-	return s.execute(by, r, func(r message.Request) ([]reply, error) { return s.Store.Do(by, r) })
+	return s.execute(caller, r, func(r message.Request) ([]reply, error) { return s.Store.Do(caller, r) })
 }
 
 // Place relies on the store to report undeclared keys before it places a request.
-func (s *scripts) Place(by *route.Caller, r message.Request) route.Placed {
+func (s *scripts) Place(caller *route.Caller, r message.Request) route.Placed {
 	if !slices.ContainsFunc(r.Commands, isScript) {
-		return s.Store.Place(by, r)
+		return s.Store.Place(caller, r)
 	}
 	var pending route.Placed
-	replies, err := s.execute(by, r, func(r message.Request) ([]reply, error) {
-		placed := s.Store.Place(by, r)
+	replies, err := s.execute(caller, r, func(r message.Request) ([]reply, error) {
+		placed := s.Store.Place(caller, r)
 		if placed.Done() {
 			return placed.Wait()
 		}
@@ -115,45 +115,59 @@ func (s *scripts) Place(by *route.Caller, r message.Request) route.Placed {
 		return nil, nil
 	})
 	if pending != nil {
-		return placedScript{pending, by}
+		return placedScript{Placed: pending, caller: caller}
 	}
-	return ended{replies, err}
+	return ended{replies: replies, err: err}
 }
 
 // execute makes attempts until the scripts have all their keys.
-func (s *scripts) execute(by *route.Caller, r message.Request, attempt func(message.Request) ([]reply, error)) (replies []reply, err error) {
-	defer func(elsewhere route.Elsewhere, timeout time.Duration) { by.Elsewhere, by.Timeout = elsewhere, timeout }(by.Elsewhere, by.Timeout)
-	if r.Commands, err = s.prepare(by, r.Commands); err != nil {
+func (s *scripts) execute(caller *route.Caller, r message.Request, attempt func(message.Request) ([]reply, error)) ([]reply, error) {
+	// The attempts change these fields of the caller.
+	elsewhere := caller.Elsewhere
+	timeout := caller.Timeout
+	defer func() {
+		caller.Elsewhere = elsewhere
+		caller.Timeout = timeout
+	}()
+	commands, err := s.prepare(caller, r.Commands)
+	if err != nil {
 		return nil, err
 	}
-	if !slices.ContainsFunc(r.Commands, func(a args) bool { return command.Lookup(a[0]).FirstKey(a) != nil }) {
-		by.Elsewhere = route.Forward // MOVED needs a key
+	r.Commands = commands
+	if !slices.ContainsFunc(commands, hasKey) {
+		caller.Elsewhere = route.Forward // MOVED needs a key
 	}
-	deadline, source := time.Now().Add(by.Timeout), r.Commands[slices.IndexFunc(r.Commands, isScript)][1]
+	deadline := time.Now().Add(timeout)
+	firstScript := commands[slices.IndexFunc(commands, isScript)]
 	for n := 1; ; n++ {
-		if replies, err = attempt(r); err == nil {
+		replies, err := attempt(r)
+		if err == nil {
 			return replies, nil
 		}
-		next, final := command.Repeat(r.Commands, err, by.Rights)
+		next, final := command.Repeat(r.Commands, err, caller.Rights)
 		if final != nil {
-			return nil, explain(by, final)
+			return nil, explain(caller, final)
 		}
 		if n == freeAttempts {
-			defer s.takeTurn(by, deadline, source)()
+			release := s.takeTurn(caller, deadline, firstScript[1])
+			defer release()
 		}
-		// A cluster client would return to the primary of the declared keys.
-		r.Commands, by.Elsewhere, by.Timeout = next, route.Forward, time.Until(deadline)
-		if n == maxAttempts || by.Timeout <= 0 {
+		r.Commands = next
+		caller.Elsewhere = route.Forward // a cluster client would return to the primary of the declared keys
+		caller.Timeout = time.Until(deadline)
+		if n == maxAttempts || caller.Timeout <= 0 {
 			return nil, err
 		}
 	}
 }
 
+func hasKey(a args) bool { return command.Lookup(a[0]).FirstKey(a) != nil }
+
 // takeTurn waits until no other request repeats this script, or until the deadline.
-func (s *scripts) takeTurn(by *route.Caller, deadline time.Time, source []byte) (release func()) {
-	by.Task.Leave()
-	defer by.Task.Return()
-	ctx, cancel := context.WithDeadline(by.Context, deadline)
+func (s *scripts) takeTurn(caller *route.Caller, deadline time.Time, source []byte) (release func()) {
+	caller.Task.Leave()
+	defer caller.Task.Return()
+	ctx, cancel := context.WithDeadline(caller.Context, deadline)
 	defer cancel()
 	turn := s.turns[maphash.Bytes(s.seed, source)%uint64(len(s.turns))]
 	select {
@@ -166,23 +180,25 @@ func (s *scripts) takeTurn(by *route.Caller, deadline time.Time, source []byte) 
 
 // prepare returns commands in which each script has its source. The scripts of a client that may
 // not write become read-only.
-func (s *scripts) prepare(by *route.Caller, commands []args) ([]args, error) {
+func (s *scripts) prepare(caller *route.Caller, commands []args) ([]args, error) {
 	commands = slices.Clone(commands)
 	for i, a := range commands {
 		if !isScript(a) {
 			continue
 		}
-		spec, a := command.Lookup(a[0]), slices.Clone(a)
-		found := true
+		spec := command.Lookup(a[0])
+		a = slices.Clone(a)
 		if strings.HasPrefix(spec.Name, "evalsha") {
-			a[1], found = s.sources.Find(a[1])
+			source, found := s.sources.Find(a[1])
+			if !found {
+				return nil, command.ErrNoScript
+			}
+			a[1] = source
 		} else {
 			s.sources.Remember(a[1])
 		}
-		if !found {
-			return nil, command.ErrNoScript
-		}
-		if a[0] = eval; !spec.Writes() || errors.Is(mayWrite(by), api.ErrForbidden) {
+		a[0] = eval
+		if !spec.Writes() || errors.Is(mayWrite(caller), api.ErrForbidden) {
 			a[0] = evalReadOnly
 		}
 		commands[i] = a
@@ -190,12 +206,15 @@ func (s *scripts) prepare(by *route.Caller, commands []args) ([]args, error) {
 	return commands, nil
 }
 
-var eval, evalReadOnly = []byte("eval"), []byte("eval_ro")
+var (
+	eval         = []byte("eval")
+	evalReadOnly = []byte("eval_ro")
+)
 
 // explain names the client's role as the reason, if that has made a script read-only.
-func explain(by *route.Caller, err error) error {
+func explain(caller *route.Caller, err error) error {
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Details["reason"] == command.ReasonReadOnly {
-		return cmp.Or(mayWrite(by), err)
+		return cmp.Or(mayWrite(caller), err)
 	}
 	return err
 }
@@ -203,12 +222,12 @@ func explain(by *route.Caller, err error) error {
 // placedScript is a request with scripts that has its place.
 type placedScript struct {
 	route.Placed
-	by *route.Caller
+	caller *route.Caller
 }
 
 func (p placedScript) Wait() ([]reply, error) {
 	replies, err := p.Placed.Wait()
-	return replies, explain(p.by, err)
+	return replies, explain(p.caller, err)
 }
 
 // ended is a request of a pipeline that has its answer.

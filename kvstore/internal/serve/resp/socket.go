@@ -47,6 +47,7 @@ func newSocket(c *client, raw net.Conn, secure func(net.Conn) net.Conn) *socket 
 	return s
 }
 
+// Read returns the backlog first, and then what the client sends.
 func (s *socket) Read(b []byte) (int, error) {
 	now := time.Now()
 	s.account(now)
@@ -60,7 +61,8 @@ func (s *socket) Read(b []byte) (int, error) {
 	if s.stopping.Load() {
 		return 0, net.ErrClosed
 	}
-	if s.resume() {
+	if s.interrupted.Load() {
+		s.resume()
 		return 0, errInterrupted
 	}
 	if !s.backlog.empty() {
@@ -68,7 +70,8 @@ func (s *socket) Read(b []byte) (int, error) {
 		return s.backlog.Read(b)
 	}
 	n, err := s.Conn.Read(b)
-	if n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && s.resume() {
+	if n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && s.interrupted.Load() {
+		s.resume()
 		return 0, errInterrupted
 	}
 	return n, err
@@ -89,16 +92,12 @@ func (s *socket) interrupt() {
 	_ = s.raw.SetReadDeadline(time.Unix(1, 0)) // it fails only if the connection is closed
 }
 
-// resume reports whether there was an interrupt. If so, the next read sets its deadline again.
-func (s *socket) resume() bool {
-	if !s.interrupted.Load() {
-		return false
-	}
+// resume ends an interrupt. The next read sets its deadline again.
+func (s *socket) resume() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.interrupted.Store(false)
 	s.readDeadline = time.Time{}
-	return true
 }
 
 // Write sends answers. It leaves those in the outbox that the client does not read in time.

@@ -1,8 +1,6 @@
 package resp
 
 import (
-	"strings"
-
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -35,7 +33,8 @@ func (c *client) setTracking(state []byte, options args) error {
 	if c.tracking != nil {
 		earlier = new(c.tracking.Options())
 	}
-	if o, err = o.After(earlier); err != nil {
+	o, err = o.After(earlier)
+	if err != nil {
 		return err
 	}
 	if c.tracking == nil {
@@ -55,7 +54,10 @@ func (c *client) stopTracking() {
 
 // setCaching implements CLIENT CACHING YES|NO.
 func (c *client) setCaching(choice []byte) error {
-	switch t, yes, no := c.tracking, command.Is(choice, "YES"), command.Is(choice, "NO"); {
+	t := c.tracking
+	yes := command.Is(choice, "YES")
+	no := command.Is(choice, "NO")
+	switch {
 	case t == nil:
 		return refusal("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
 	case yes && !t.Options().OptIn:
@@ -84,18 +86,21 @@ func (c *client) trackingInfo() reply {
 	if t != nil {
 		o = t.Options()
 	}
-	flags, prefixes := reply{Kind: message.Set}, message.List()
-	for _, flag := range []struct {
-		name string
-		set  bool
-	}{
-		{"off", t == nil}, {"on", t != nil}, {"bcast", o.Broadcast}, {"optin", o.OptIn}, {"caching-yes", o.OptIn && t.caching},
-		{"optout", o.OptOut}, {"caching-no", o.OptOut && t.caching}, {"noloop", o.NoLoop},
-	} {
-		if flag.set {
-			flags.Items = append(flags.Items, message.Value(flag.name))
+	flags := reply{Kind: message.Set}
+	addFlag := func(name string, set bool) {
+		if set {
+			flags.Items = append(flags.Items, message.Value(name))
 		}
 	}
+	addFlag("off", t == nil)
+	addFlag("on", t != nil)
+	addFlag("bcast", o.Broadcast)
+	addFlag("optin", o.OptIn)
+	addFlag("caching-yes", o.OptIn && t.caching)
+	addFlag("optout", o.OptOut)
+	addFlag("caching-no", o.OptOut && t.caching)
+	addFlag("noloop", o.NoLoop)
+	prefixes := message.List()
 	for _, prefix := range o.Prefixes {
 		prefixes.Items = append(prefixes.Items, message.Value(prefix))
 	}
@@ -104,24 +109,25 @@ func (c *client) trackingInfo() reply {
 
 // executeTracked executes a command, and keeps the client's cache in step with it.
 func (c *client) executeTracked(a args) {
-	t, queued := c.tracking, c.transaction
-	if t == nil && queued == nil {
+	// The command may change both.
+	t := c.tracking
+	multi := c.transaction
+	if t == nil && multi == nil {
 		c.execute(a)
 		return
 	}
-	exec := queued != nil && command.Is(a[0], "EXEC")
+	executes := multi != nil && !multi.broken && command.Is(a[0], "EXEC")
 	switch {
-	case t == nil:
-	case exec && !queued.broken:
-		c.track(queued.commands, true)
-	case queued == nil:
+	case t != nil && executes:
+		c.track(multi.commands, true)
+	case t != nil && multi == nil:
 		c.track([]args{a}, false)
 	}
 	c.execute(a)
 	if t != nil && c.transaction == nil && !command.Is(a[0], "CLIENT") {
 		t.caching = false
 	}
-	if exec && c.tracking != nil && !queued.broken && setsTracking(queued.commands) {
+	if executes && c.tracking != nil && !multi.broken && setsTracking(multi.commands) {
 		c.tracking.Flush() // the reads of the transaction ran with the earlier options
 	}
 }
@@ -132,9 +138,12 @@ func isSubcommand(a args, name string) bool {
 
 // setsTracking reports whether a command on keys follows CLIENT TRACKING.
 func setsTracking(commands []args) bool {
-	set := false
+	seen := false
 	for _, a := range commands {
-		if set = set || isSubcommand(a, "TRACKING"); set && command.Lookup(a[0]) != nil {
+		if isSubcommand(a, "TRACKING") {
+			seen = true
+		}
+		if seen && command.Lookup(a[0]) != nil {
 			return true
 		}
 	}
@@ -146,22 +155,28 @@ func setsTracking(commands []args) bool {
 func (c *client) track(commands []args, transaction bool) {
 	defer func() {
 		if value := recover(); value != nil {
-			_, c.quit = c.server.opts.Recovered(value), true
+			_ = c.server.opts.Recovered(value) // no command gets the error
+			c.quit = true
 		}
 	}()
-	t, o := c.tracking, c.tracking.Options()
+	t := c.tracking
+	o := t.Options()
 	caching := t.caching
 	for i, a := range commands {
 		cmd := command.Find(c.server.commands, a[0])
+		if cmd == nil || cmd.checkArgs(a) != nil {
+			continue
+		}
 		switch {
-		case cmd == nil || cmd.checkArgs(a) != nil:
 		case cmd.Name == "flushall" || cmd.Name == "flushdb":
 			if c.server.opts.AllowFlush {
 				t.Flush()
 			}
 		case cmd.run != nil:
-			caching = caching || isSubcommand(a, "CACHING") && (o.OptIn && command.Is(a[2], "YES") || o.OptOut && command.Is(a[2], "NO"))
-		case cmd.Writes() && !strings.HasPrefix(cmd.Name, "eval"): // a script may also read its keys
+			if setsCaching(a, o) {
+				caching = true
+			}
+		case cmd.Writes() && cmd.Op != command.OpScript: // a script may also read its keys
 			if !t.NeedsWrites() {
 				continue
 			}
@@ -169,10 +184,27 @@ func (c *client) track(commands []args, transaction bool) {
 				t.writes = t.NewWrites(transaction)
 			}
 			t.writes.Add(i, &cmd.Spec, a)
-		case o.Broadcast, o.OptIn && !caching, o.OptOut && caching:
-		default:
+		case tracksReads(o, caching):
 			t.Read(cmd.KeysOf(a))
 		}
+	}
+}
+
+// setsCaching reports whether a command is a CLIENT CACHING that the options allow.
+func setsCaching(a args, o tracking.Options) bool {
+	if !isSubcommand(a, "CACHING") {
+		return false
+	}
+	return o.OptIn && command.Is(a[2], "YES") || o.OptOut && command.Is(a[2], "NO")
+}
+
+// tracksReads reports whether the keys of a read are remembered. caching is set after CLIENT CACHING.
+func tracksReads(o tracking.Options, caching bool) bool {
+	switch {
+	case o.Broadcast, o.OptIn && !caching, o.OptOut && caching:
+		return false
+	default:
+		return true
 	}
 }
 
@@ -183,8 +215,10 @@ func (c *client) push() {
 		return
 	}
 	keys, all := c.tracking.Take()
+	if len(keys) == 0 && !all {
+		return
+	}
 	switch {
-	case len(keys) == 0 && !all:
 	case !c.version3: // the client has sent HELLO 2
 		c.quit = true
 	case all:

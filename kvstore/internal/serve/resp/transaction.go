@@ -24,8 +24,8 @@ type transaction struct {
 	args, bytes int
 	// broken: a command was refused, so EXEC will fail.
 	broken bool
-	// plan is set by EXEC.
-	plan plan
+	// sent is set by EXEC.
+	sent execCommands
 }
 
 func (c *client) multi(args) (reply, error) {
@@ -113,8 +113,8 @@ func (c *client) exec(args) (reply, error) {
 	if c.transaction, c.watched = nil, nil; t.broken {
 		return reply{}, refusal("EXECABORT Transaction discarded because of previous errors.")
 	}
-	t.plan = c.planOf(t.commands, watched)
-	commands, changesConnection := t.plan.commands, len(t.plan.answered) < len(t.commands)
+	t.sent = c.commandsOf(t.commands, watched)
+	commands, changesConnection := t.sent.commands, len(t.sent.answered) < len(t.commands)
 	if len(watched) > 0 {
 		if t.key == nil {
 			t.key = watched[0]
@@ -150,7 +150,7 @@ func (c *client) executed(t *transaction, replies []reply, err error) (reply, er
 	} else if err != nil {
 		return reply{}, err
 	}
-	all, answered := make([]reply, len(t.commands)), t.plan.answered
+	all, answered := make([]reply, len(t.commands)), t.sent.answered
 	for i, a := range t.commands {
 		if c.isOwn(a) == nil {
 			all[i], answered = replies[answered[0]], answered[1:]

@@ -43,14 +43,16 @@ func (c *client) noticeable(a answer) reply {
 // logRefusal tells the operator, because some libraries hide every error, as the cache of Rails does.
 func (c *client) logRefusal(refused reply) {
 	c.server.refusalLog.Do(func() {
-		c.warn("refusing a command that Redis would execute: check that the program notices the error", "err", string(excerpt(refused.Bytes, maxLine)))
+		text := string(excerpt(refused.Bytes, maxLine))
+		c.warn("refusing a command that Redis would execute: check that the program notices the error", "err", text)
 	})
 }
 
 // checkRead returns an error for a read of one key that cannot exist. It has the code ERR, because the
 // false that phpredis makes of it is the right answer.
 func checkRead(cmd *row, a args) error {
-	if cmd.Writes() || cmd.Keys.Counted || cmd.Keys.Apart && len(a) > 2 {
+	severalKeys := cmd.Keys.Apart && len(a) > 2
+	if cmd.Writes() || cmd.Keys.Counted || severalKeys {
 		return nil
 	}
 	if err := command.CheckKey(a[1]); err != nil {
