@@ -7,6 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -70,7 +71,7 @@ func (c *client) logIn(name, token string) error {
 	if err != nil {
 		return refusal("WRONGPASS " + err.Error())
 	}
-	c.session, c.caller.Rights, c.in.limit = session, session, maxCommand
+	c.session, c.caller.Rights, c.in.Limit = session, session, input.MaxCommand
 	if c.tracking != nil {
 		c.tracking.SetRights(session)
 	}

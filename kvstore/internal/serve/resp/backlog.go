@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 )
 
 // Many libraries send a whole pipeline before they read an answer. If the server only waited to
@@ -150,15 +151,15 @@ func (c *client) overflow() {
 	c.warn("refusing the rest of a RESP pipeline: the client reads no answers, and the memory for clients is used up",
 		"pipeline_bytes", c.conn.backlog.memory(), "limit_bytes", c.server.opts.MaxMemory)
 	c.overflowed = true
-	c.in.detach()
+	c.in.Detach()
 }
 
 // skipBacklog drops the backlog. After an overflow, it counts the commands that need an answer.
 func (c *client) skipBacklog() {
 	for c.overflowed && !c.quit {
-		a, err := c.in.next()
+		a, err := c.in.Next()
 		switch {
-		case errors.As(err, new(protocolError)):
+		case errors.As(err, new(input.ProtocolError)):
 			c.quit = true
 		case a != nil || err != nil:
 			c.skipped++
@@ -166,7 +167,7 @@ func (c *client) skipBacklog() {
 			return
 		default:
 			c.caller.Task.Yield()
-			_ = c.in.fillFrom(&c.conn.backlog) // the backlog has data
+			_ = c.in.FillFrom(&c.conn.backlog) // the backlog has data
 		}
 	}
 	c.conn.backlog = backlog{}

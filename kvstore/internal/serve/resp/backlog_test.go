@@ -15,6 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 )
 
 // smallBuffers limits what the kernel holds for a connection, so that short pipelines block.
@@ -86,7 +87,7 @@ func TestPipelineThatIsSentBeforeAnyAnswerIsRead(t *testing.T) {
 					c.expect("+OK\r\n" + bulk(value(round)))
 				}
 				c.want("PING", "+PONG")
-				eventually(t, "little memory is counted", func() bool { return server.memory.Load() <= 2*keptBuffer })
+				eventually(t, "little memory is counted", func() bool { return server.memory.Load() <= 2*input.KeptBuffer })
 			})
 		})
 	}
@@ -180,7 +181,7 @@ func TestProtocolErrorWithinALongPipelineArrives(t *testing.T) {
 		if _, err := fmt.Fprint(c.conn, "PING\nSET k it's\n"+strings.Repeat("PING\n", 400_000)); err != nil {
 			t.Fatal(err)
 		}
-		c.expect("+PONG\r\n-ERR " + errQuotes.Error() + "\r\n")
+		c.expect("+PONG\r\n-ERR " + "Protocol error: unbalanced quotes in request" + "\r\n")
 		c.closed()
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -31,7 +33,7 @@ type client struct {
 	counted *connlimit.Conn
 	id      int64
 	name    string
-	in      *reader
+	in      *input.Reader
 	caller  route.Caller
 	// single is the memory for a request of one command.
 	single [1]args
@@ -42,7 +44,7 @@ type client struct {
 	out     []byte
 	// quit ends the connection after the answers. broken is set when none can be sent.
 	quit, broken bool
-	// malformed is set after a protocolError.
+	// malformed is set after a input.ProtocolError.
 	malformed bool
 	// overflowed is set when a pipeline has not fit into the memory. skipped counts its commands that
 	// were dropped and have no answer yet.
@@ -58,8 +60,8 @@ type client struct {
 	introduced bool
 	// clustered is set for a cluster client. Its layout is from the map with mapVersion.
 	clustered  bool
-	arrival    arrival
-	layout     layout
+	arrival    layout.Arrival
+	layout     layout.Layout
 	mapVersion uint64
 	// session has the rights of the client, after AUTH.
 	session Session
@@ -101,9 +103,9 @@ func (c *client) serve() {
 		if c.single[0] = nil; cap(c.answers) > keptAnswers {
 			c.answers = nil
 		}
-		c.in.release()
+		c.in.Release()
 		c.counted.SetIdle(time.Now())
-		if err := c.in.fill(); err != nil && !errors.Is(err, errInterrupted) {
+		if err := c.in.Fill(); err != nil && !errors.Is(err, errInterrupted) {
 			return
 		}
 		c.counted.SetBusy()
@@ -112,18 +114,18 @@ func (c *client) serve() {
 
 // next executes the next command. It returns false if none has arrived completely.
 func (c *client) next() bool {
-	a, err := c.in.next()
+	a, err := c.in.Next()
 	switch {
 	case a != nil:
 		c.executeWithMap(a)
 	case err == nil:
 		return false
-	case errors.As(err, new(protocolError)):
+	case errors.As(err, new(input.ProtocolError)):
 		c.quit = true
 		c.malformed = true
 		c.queue(answer{err: refusalOfInput(err)})
-	default:
-		c.reject(err)
+	default: // input.ErrTooLarge
+		c.reject(errTooLarge)
 	}
 	return true
 }

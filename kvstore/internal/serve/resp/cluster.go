@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -57,7 +58,7 @@ func idOf(node string) string {
 
 // knowsSlots reports whether the client asks each node itself. For others, this node acts as the
 // whole cluster.
-func (c *client) knowsSlots() bool { return c.clustered && !c.layout.asOne }
+func (c *client) knowsSlots() bool { return c.clustered && !c.layout.AsOne }
 
 // elsewhere returns an error if the client has to send commands for the key to another
 // node.
@@ -102,16 +103,16 @@ func (c *client) cluster(a args) (reply, error) {
 
 // view is what CLUSTER tells one client.
 type view struct {
-	layout
+	layout.Layout
 	self    string
 	version uint64
 	nodes   []clusterkit.Node
 	ranges  []slotRange
 }
 
-func viewOf(m *clusterkit.Map, self string, a arrival) view {
-	v := view{layoutFor(m, self, a), self, m.Version, m.Nodes, ranges(m)}
-	if own := m.Node(self); v.asOne { // the client can reach another node with each connection, so all give one ID
+func viewOf(m *clusterkit.Map, self string, a layout.Arrival) view {
+	v := view{layout.For(m, self, a), self, m.Version, m.Nodes, ranges(m)}
+	if own := m.Node(self); v.AsOne { // the client can reach another node with each connection, so all give one ID
 		v.self = m.ClusterUUID
 		v.nodes = []clusterkit.Node{{ID: v.self, Alive: true, Services: own.Services}}
 		v.ranges = []slotRange{{0, slots - 1, &v.nodes[0]}}
@@ -123,8 +124,8 @@ func viewOf(m *clusterkit.Map, self string, a arrival) view {
 func (v view) slots() reply {
 	all := message.List()
 	for _, r := range v.ranges {
-		e := v.endpoint(r.primary)
-		all.Items = append(all.Items, replyOf(r.first, r.last, replyOf(e.host, e.port, idOf(r.primary.ID))))
+		e := v.Endpoint(r.primary)
+		all.Items = append(all.Items, replyOf(r.first, r.last, replyOf(e.Host, e.Port, idOf(r.primary.ID))))
 	}
 	return all
 }
@@ -137,13 +138,13 @@ func (v view) shards() reply {
 		for _, r := range rangesOf(v.ranges, n) {
 			own = append(own, r.first, r.last)
 		}
-		e := v.endpoint(n)
+		e := v.Endpoint(n)
 		health := "online"
 		if !n.Alive {
 			health = "failed"
 		}
 		shards.Items = append(shards.Items, mapOf("slots", replyOf(own...), "nodes", replyOf(
-			mapOf("id", idOf(n.ID), "port", e.port, "ip", e.host, "endpoint", e.host, "role", "master", "replication-offset", 0, "health", health))))
+			mapOf("id", idOf(n.ID), "port", e.Port, "ip", e.Host, "endpoint", e.Host, "role", "master", "replication-offset", 0, "health", health))))
 	}
 	return shards
 }
@@ -170,7 +171,7 @@ func (v view) nodeLines() string {
 		if !n.Alive {
 			flags, link = flags+",fail", "disconnected"
 		}
-		fmt.Fprintf(&b, "%s %s@0 %s - 0 0 %d %s", idOf(n.ID), v.endpoint(n), flags, v.version, link)
+		fmt.Fprintf(&b, "%s %s@0 %s - 0 0 %d %s", idOf(n.ID), v.Endpoint(n), flags, v.version, link)
 		for _, r := range rangesOf(v.ranges, n) {
 			fmt.Fprintf(&b, " %d-%d", r.first, r.last)
 		}

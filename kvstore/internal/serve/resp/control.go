@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -66,7 +67,7 @@ func (c *client) hello(a args) (_ reply, err error) {
 		case command.Is(rest[0], "AUTH") && len(rest) >= 3:
 			err, rest = c.logIn(string(rest[1]), string(rest[2])), rest[3:]
 		default:
-			err = refusal(fmt.Sprintf("ERR Syntax error in HELLO option '%s'", excerpt(rest[0], maxLine)))
+			err = refusal(fmt.Sprintf("ERR Syntax error in HELLO option '%s'", excerpt(rest[0], input.MaxLine)))
 		}
 	}
 	if err == nil && c.server.opts.Authenticate != nil && c.session == nil {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/layout"
 )
 
 func TestClientsGetEndpointsThatTheyCanReach(t *testing.T) {
@@ -13,21 +14,21 @@ func TestClientsGetEndpointsThatTheyCanReach(t *testing.T) {
 		name string
 		// nodes are the published addresses. A node with - before its address is down.
 		nodes   string
-		arrival arrival
+		arrival layout.Arrival
 		want    string
 	}{
-		{"IPv6", "[fd00::1]:1 [::ffff:10.0.0.2]:1", arrival{local: "fd00::1"}, "fd00::1:1 10.0.0.2:1 moved"},
-		{"published ports", "a:1 b:2", arrival{gateway: true, name: "host"}, "host:1 host:2 moved"},
-		{"published ports of an unknown host", "a:1 b:2", arrival{gateway: true}, ":1 :2 forwarded"},
-		{"go-redis and an unknown host", "a:1 b:2", arrival{gateway: true, goRedis: true}, "127.0.0.1:1 127.0.0.1:2 forwarded"},
-		{"published ports or own addresses", "10.0.0.1:1 10.0.0.2:2", arrival{gateway: true, local: "10.0.0.1"}, ":1 forwarded"},
-		{"a gateway that knows the names", "a:1 b:2", arrival{gateway: true, name: "a"}, "a:1 b:2 moved"},
-		{"a gateway that only routes", "a:1 b:1", arrival{gateway: true, name: "host"}, "a:1 b:1 moved"},
-		{"loopback, from another machine", "127.0.0.1:1 localhost:2", arrival{local: "10.0.0.1"}, "10.0.0.1:1 10.0.0.1:2 moved"},
-		{"loopback, from this machine", "127.0.0.1:1 localhost:2", arrival{}, "127.0.0.1:1 localhost:2 moved"},
-		{"load balancer", "lb:1 -lb:1 lb:1", arrival{}, "lb:1 forwarded"},
-		{"load balancer of some nodes", "lb:1 lb:1 c:1", arrival{}, "lb:1 lb:1 c:1 forwarded"},
-		{"address of a replaced node", "a:1 -a:1 c:1", arrival{}, "a:1 a:1 c:1 moved"},
+		{"IPv6", "[fd00::1]:1 [::ffff:10.0.0.2]:1", layout.Arrival{Local: "fd00::1"}, "fd00::1:1 10.0.0.2:1 moved"},
+		{"published ports", "a:1 b:2", layout.Arrival{Gateway: true, Name: "host"}, "host:1 host:2 moved"},
+		{"published ports of an unknown host", "a:1 b:2", layout.Arrival{Gateway: true}, ":1 :2 forwarded"},
+		{"go-redis and an unknown host", "a:1 b:2", layout.Arrival{Gateway: true, GoRedis: true}, "127.0.0.1:1 127.0.0.1:2 forwarded"},
+		{"published ports or own addresses", "10.0.0.1:1 10.0.0.2:2", layout.Arrival{Gateway: true, Local: "10.0.0.1"}, ":1 forwarded"},
+		{"a gateway that knows the names", "a:1 b:2", layout.Arrival{Gateway: true, Name: "a"}, "a:1 b:2 moved"},
+		{"a gateway that only routes", "a:1 b:1", layout.Arrival{Gateway: true, Name: "host"}, "a:1 b:1 moved"},
+		{"loopback, from another machine", "127.0.0.1:1 localhost:2", layout.Arrival{Local: "10.0.0.1"}, "10.0.0.1:1 10.0.0.1:2 moved"},
+		{"loopback, from this machine", "127.0.0.1:1 localhost:2", layout.Arrival{}, "127.0.0.1:1 localhost:2 moved"},
+		{"load balancer", "lb:1 -lb:1 lb:1", layout.Arrival{}, "lb:1 forwarded"},
+		{"load balancer of some nodes", "lb:1 lb:1 c:1", layout.Arrival{}, "lb:1 lb:1 c:1 forwarded"},
+		{"address of a replaced node", "a:1 -a:1 c:1", layout.Arrival{}, "a:1 a:1 c:1 moved"},
 	} {
 		m := &clusterkit.Map{ClusterUUID: "cluster"}
 		for i, addr := range strings.Fields(tc.nodes) {
@@ -38,19 +39,8 @@ func TestClientsGetEndpointsThatTheyCanReach(t *testing.T) {
 		for line := range strings.Lines(v.nodeLines()) {
 			got += strings.TrimSuffix(strings.Fields(line)[1], "@0") + " "
 		}
-		if got += map[bool]string{false: "moved", true: "forwarded"}[v.forwards]; got != tc.want {
+		if got += map[bool]string{false: "moved", true: "forwarded"}[v.Forwards]; got != tc.want {
 			t.Errorf("%s: %q, want %q", tc.name, got, tc.want)
 		}
-	}
-}
-
-func TestGatewaysOfBothFamilies(t *testing.T) {
-	const zero = "00000000000000000000000000000000"
-	got := parseGateways(
-		"Iface Destination Gateway Flags\ntun0 00000000 00000000 0001\neth0 00000000 010011AC 0003\neth0 0000000A 020011AC 0003\n",
-		zero+" 00 "+zero+" 00 fd000000000000000000000000000001 00000400\n"+zero+" 00 "+zero+" 00 "+zero+" ffffffff\n"+
-			"fd010000000000000000000000000000 40 "+zero+" 00 fd000000000000000000000000000002 00000400\n")
-	if fmt.Sprint(got) != "[172.17.0.1 fd00::1]" {
-		t.Errorf("got %v", got)
 	}
 }

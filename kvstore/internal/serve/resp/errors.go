@@ -7,6 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -18,16 +19,19 @@ func (r refusal) Error() string { return string(r) }
 
 const errCrossSlot = refusal("CROSSSLOT Keys in request don't hash to the same slot")
 
+// errTooLarge is the answer to a command that is too large.
+const errTooLarge = refusal(command.Limit + "the command is too large")
+
 // errUnsupported returns the error for a command of Redis that this server lacks. kind is "command" or
 // "subcommand". Libraries with a fallback look for the words of Redis, so these follow the code.
 func errUnsupported(kind string, name []byte) refusal {
 	return refusal(fmt.Sprintf(command.Unsupported+"unknown %s '%s': Redis has it, but this server does not", kind, name))
 }
 
-// refusalOfInput returns the last answer to a client that has sent a [protocolError].
+// refusalOfInput returns the last answer to a client that has sent a [input.ProtocolError].
 func refusalOfInput(err error) refusal {
-	if errors.As(err, new(tooManyArgs)) {
-		return refusal(fmt.Sprintf(command.Limit+"%v: at most %d arguments are allowed", err, maxArgs))
+	if errors.As(err, new(input.TooManyArgs)) {
+		return refusal(fmt.Sprintf(command.Limit+"%v: at most %d arguments are allowed", err, input.MaxArgs))
 	}
 	return refusal("ERR " + err.Error())
 }
@@ -76,7 +80,7 @@ func (c *client) wording(err error, key []byte) string {
 		return "CLUSTERDOWN " + e.Message
 	case api.CodeNotPrimary:
 		id := e.Details["primary"]
-		if to := c.layout.endpoint(c.server.opts.Map().Node(id)); to.port != 0 {
+		if to := c.layout.Endpoint(c.server.opts.Map().Node(id)); to.Port != 0 {
 			return fmt.Sprintf("MOVED %d %s", slotOf(key), to)
 		}
 		return fmt.Sprintf("CLUSTERDOWN the primary %s does not speak this protocol: set RESP_ADDR on all nodes", id)

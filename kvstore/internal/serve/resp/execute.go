@@ -107,7 +107,7 @@ func (c *client) submitAlone(cmd *row, a args) error {
 func (c *client) submit(commands []args, a answer) error {
 	store := c.server.opts.Store
 	request := message.Request{Commands: commands}
-	inPipeline := c.in.more() || len(c.answers) > 0
+	inPipeline := c.in.More() || len(c.answers) > 0
 	if inPipeline {
 		a.placed = store.Place(&c.caller, request)
 	} else {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 )
 
 // admin is a session with all rights.
@@ -67,7 +68,7 @@ func TestLimitsBeforeLogin(t *testing.T) {
 		c.want("AUTH"+strings.Repeat(" ", 50_000), "-"+string(errTooLarge))
 		c.want("MULTI", "-"+string(errNoAuth))
 		c.want("HELLO 3", "-"+string(errNoAuth))
-		if used := server.memory.Load(); used > 4*keptBuffer {
+		if used := server.memory.Load(); used > 4*input.KeptBuffer {
 			t.Errorf("the client uses %d bytes", used)
 		}
 		c.send("AUTH token", set)

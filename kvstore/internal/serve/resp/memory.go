@@ -4,19 +4,17 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 )
-
-// argBytes is about the memory of an argument without its content.
-const argBytes = 48
 
 const errNoMemory = refusal(command.Limit + "the answer does not fit into the memory for clients: ask for fewer keys, or use SCAN")
 
 // memory returns the memory that the client uses, in bytes.
 func (c *client) memory() int {
-	n := len(c.in.buf) + cap(c.in.marks)*argBytes/2 + cap(c.out) + c.held + len(c.name) + sizeOf(c.watched)
+	n := c.in.Memory() + cap(c.out) + c.held + len(c.name) + sizeOf(c.watched)
 	n += c.conn.backlog.memory() + cap(c.conn.outbox.unsent)
 	if c.transaction != nil {
-		n += c.transaction.bytes + c.transaction.args*argBytes
+		n += c.transaction.bytes + c.transaction.args*input.ArgBytes
 	}
 	return n
 }
@@ -50,7 +48,7 @@ func (s *socket) account(since time.Time) {
 	}
 	s.since = since
 	s.mu.Unlock()
-	if bytes > keptBuffer && server.overLimit() {
+	if bytes > input.KeptBuffer && server.overLimit() {
 		server.relieve()
 	}
 }
@@ -65,7 +63,7 @@ func (s *socket) endWait() {
 func (s *socket) stalled() (since time.Time, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.since, !s.since.IsZero() && s.bytes > keptBuffer
+	return s.since, !s.since.IsZero() && s.bytes > input.KeptBuffer
 }
 
 // release stops counting the client.

@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 )
 
 // When the clients together use too much memory, the server closes those that have made it
@@ -58,7 +60,7 @@ func TestAnswersThatDoNotFit(t *testing.T) {
 		c.want("MGET b"+strings.Repeat(" a", 20), "-"+string(errNoMemory))
 		c.want("KEYS *", "-"+string(errNoMemory))
 		c.want("MGET b c", "[nil nil]")
-		eventually(t, "the answers no longer count", func() bool { return server.memory.Load() <= keptBuffer })
+		eventually(t, "the answers no longer count", func() bool { return server.memory.Load() <= input.KeptBuffer })
 	})
 }
 
@@ -97,7 +99,7 @@ func TestIdleClientKeepsLittle(t *testing.T) {
 		for idle = range server.clients {
 		}
 		server.mu.Unlock()
-		eventually(t, "little memory is counted", func() bool { return server.memory.Load() <= keptBuffer })
+		eventually(t, "little memory is counted", func() bool { return server.memory.Load() <= input.KeptBuffer })
 		c.conn.Close()
 		eventually(t, "the client is gone", server.empty)
 		if cap(idle.answers) > keptAnswers || idle.held != 0 || idle.single[0] != nil {

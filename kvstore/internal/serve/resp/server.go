@@ -30,23 +30,25 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/loop"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 // The keys in [clusterkit.Node.Services] for the addresses of a node's Redis ports.
 const (
-	Service = "resp"
+	Service = layout.Service
 	// ClusterService is the port that cluster clients are told, if the node has one for them.
-	ClusterService = "resp-cluster"
+	ClusterService = layout.ClusterService
 )
 
 // Store executes commands. [route.Router] implements it, and describes the methods.
 type Store interface {
-	Do(by *route.Caller, r message.Request) ([]message.Reply, error)
-	Place(by *route.Caller, r message.Request) route.Placed
-	EndPipeline(by *route.Caller)
-	Spread(by *route.Caller, args message.Args, hold func(bytes int) error) (message.Reply, error)
+	Do(caller *route.Caller, r message.Request) ([]message.Reply, error)
+	Place(caller *route.Caller, r message.Request) route.Placed
+	EndPipeline(caller *route.Caller)
+	Spread(caller *route.Caller, args message.Args, hold func(bytes int) error) (message.Reply, error)
 }
 
 // Session has the rights of a client.
@@ -239,10 +241,10 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	c := &client{server: s, id: s.nextID, clustered: port.Cluster, arrival: s.arrivalOf(conn)}
 	raw, start := s.loops.Take(conn)
 	c.conn = newSocket(c, raw, port.Secure)
-	c.in = newReader(c.conn, maxCommand)
+	c.in = input.NewReader(c.conn, input.MaxCommand)
 	c.caller = route.Caller{Context: s.ctx, Timeout: s.opts.Timeout}
 	if s.opts.Authenticate != nil {
-		c.conn.idleTimeout, c.in.limit = min(loginTimeout, s.opts.IdleTimeout), readBuffer
+		c.conn.idleTimeout, c.in.Limit = min(loginTimeout, s.opts.IdleTimeout), input.ReadBuffer
 	}
 	if s.conns.MakeRoom() {
 		c.counted = s.conns.Add(raw)

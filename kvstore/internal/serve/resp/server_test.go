@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -20,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
@@ -135,7 +137,7 @@ func (c *talker) receive() string {
 		c.t.Fatalf("no answer: %v", err)
 	}
 	line = strings.TrimSuffix(line, "\r\n")
-	n, _ := number([]byte(line[1:]))
+	n, _ := strconv.ParseInt(line[1:], 10, 64)
 	switch {
 	case (line[0] == '$' || line[0] == '=') && n >= 0:
 		b := make([]byte, n+2)
@@ -599,7 +601,7 @@ func TestVisits(t *testing.T) {
 		conn := &recording{in: strings.NewReader(strings.Repeat(encode(tc.command), tc.count))}
 		c := &client{server: New(Options{Store: s, Map: testMap})}
 		c.conn = newSocket(c, conn, nil)
-		c.in, c.counted = newReader(c.conn, maxCommand), c.server.conns.Add(conn)
+		c.in, c.counted = input.NewReader(c.conn, input.MaxCommand), c.server.conns.Add(conn)
 		group, rounds := task.NewGroup(func() {}), 0
 		group.Go(func(t *task.Task) {
 			c.caller.Task = t
@@ -627,3 +629,5 @@ func (r *recording) Read(b []byte) (int, error)     { return r.in.Read(b) }
 func (r *recording) Write(b []byte) (int, error)    { return r.out.Write(b) }
 func (*recording) SetReadDeadline(time.Time) error  { return nil }
 func (*recording) SetWriteDeadline(time.Time) error { return nil }
+
+func bulk(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }

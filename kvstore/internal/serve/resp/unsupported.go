@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -43,7 +44,7 @@ func (c *client) noticeable(a answer) reply {
 // logRefusal tells the operator, because some libraries hide every error, as the cache of Rails does.
 func (c *client) logRefusal(refused reply) {
 	c.server.refusalLog.Do(func() {
-		text := string(excerpt(refused.Bytes, maxLine))
+		text := string(excerpt(refused.Bytes, input.MaxLine))
 		c.warn("refusing a command that Redis would execute: check that the program notices the error", "err", text)
 	})
 }

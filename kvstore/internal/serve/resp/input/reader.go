@@ -1,55 +1,59 @@
-package resp
+// Package input splits what a Redis client sends into commands. It reads both forms: lists of bulk
+// strings, and lines of text.
+package input
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"math"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
 const (
-	// readBuffer is the initial size of a connection's buffer. An idle connection
-	// keeps a larger one only up to keptBuffer.
-	readBuffer = 16 << 10
-	keptBuffer = 64 << 10
-	// maxCommand limits the memory for one command, and maxArg that for one argument. A larger
+	// ReadBuffer is the initial size of a connection's buffer. An idle connection
+	// keeps a larger one only up to KeptBuffer.
+	ReadBuffer = 16 << 10
+	KeptBuffer = 64 << 10
+	// MaxCommand limits the memory for one command, and maxArg that for one argument. A larger
 	// command is read and discarded, so that the client gets an error and can continue.
-	maxCommand = 16 << 20
+	MaxCommand = 16 << 20
 	maxArg     = api.MaxBatchBytes
 	// Beyond these limits, the connection ends.
-	maxArgs      = 1 << 20
+	MaxArgs      = 1 << 20
 	maxRedisBulk = 512 << 20
-	// maxLine limits the length of a header.
-	maxLine = 1 << 10
+	// MaxLine limits the length of a header.
+	MaxLine = 1 << 10
+	// ArgBytes is about the memory of an argument without its content.
+	ArgBytes = 48
 )
 
-// errTooLarge is the error for a command that is too large. The reader has skipped
+// ErrTooLarge is the error for a command that is too large. The reader has skipped
 // the command.
-const errTooLarge = refusal(command.Limit + "the command is too large")
+var ErrTooLarge = errors.New("the command is too large")
 
-// protocolError is the error for invalid input. The connection must be closed,
+// ProtocolError is the error for invalid input. The connection must be closed,
 // because the start of the next command is unknown.
-type protocolError string
+type ProtocolError string
 
-func (e protocolError) Error() string { return "Protocol error: " + string(e) }
+func (e ProtocolError) Error() string { return "Protocol error: " + string(e) }
 
-const errArgCount = protocolError("invalid multibulk length")
+const errArgCount = ProtocolError("invalid multibulk length")
 
-// tooManyArgs is the error for a number of arguments that only Redis accepts.
-type tooManyArgs struct{ protocolError }
+// TooManyArgs is the error for a number of arguments that only Redis accepts.
+type TooManyArgs struct{ ProtocolError }
 
-func (e tooManyArgs) Unwrap() error { return e.protocolError }
+func (e TooManyArgs) Unwrap() error { return e.ProtocolError }
 
-// reader splits the input from a client into commands. It allocates memory only for
+// Reader splits the input from a client into commands. It allocates memory only for
 // data that have arrived, and not for sizes that a header announces.
-type reader struct {
+type Reader struct {
 	src io.Reader
 	buf []byte
-	// limit is the maximum size of a command.
-	limit int
+	// Limit is the maximum size of a command. The caller may change it between commands.
+	Limit int
 	// buf[start:end] has been read from the connection and is not yet returned as a
 	// command.
 	start, end int
@@ -71,21 +75,22 @@ type reader struct {
 	args [][]byte
 }
 
-func newReader(src io.Reader, limit int) *reader {
-	return &reader{src: src, buf: make([]byte, readBuffer), limit: limit, bulk: -1}
+// NewReader returns a reader for commands of at most limit bytes.
+func NewReader(src io.Reader, limit int) *Reader {
+	return &Reader{src: src, buf: make([]byte, ReadBuffer), Limit: limit, bulk: -1}
 }
 
-// next returns the next command that has arrived completely, or nil if more data
-// have to be read first. The arguments are valid until the next call of fill. The
-// error is errTooLarge or a protocolError.
-func (r *reader) next() (args [][]byte, err error) {
-	for r.missing > 0 || r.more() {
+// Next returns the next command that has arrived completely, or nil if more data
+// have to be read first. The arguments are valid until the next call of Fill. The
+// error is ErrTooLarge or a ProtocolError.
+func (r *Reader) Next() (args [][]byte, err error) {
+	for r.missing > 0 || r.More() {
 		if ok, err := r.parse(); !ok || err != nil {
 			return nil, err
 		}
 		if r.dropping {
 			r.take()
-			return nil, errTooLarge
+			return nil, ErrTooLarge
 		}
 		r.args = r.args[:0]
 		for i := 0; i < len(r.marks); i += 2 {
@@ -101,7 +106,7 @@ func (r *reader) next() (args [][]byte, err error) {
 
 // parse parses the command at start, which may have no arguments. ok is false if it has not
 // arrived completely.
-func (r *reader) parse() (ok bool, err error) {
+func (r *Reader) parse() (ok bool, err error) {
 	if r.missing > 0 {
 		return r.arguments()
 	}
@@ -116,24 +121,24 @@ func (r *reader) parse() (ok bool, err error) {
 	if !ok || n > math.MaxInt32 {
 		return false, errArgCount
 	}
-	if n > maxArgs {
-		return false, tooManyArgs{errArgCount}
+	if n > MaxArgs {
+		return false, TooManyArgs{errArgCount}
 	}
 	r.missing = int(max(n, 0))
 	return r.arguments()
 }
 
-// more reports whether anything has arrived after the last command.
-func (r *reader) more() bool { return r.start < r.end }
+// More reports whether anything has arrived after the last command.
+func (r *Reader) More() bool { return r.start < r.end }
 
 // take moves start behind the current command.
-func (r *reader) take() {
+func (r *Reader) take() {
 	r.start += r.pos
 	r.pos, r.marks, r.missing, r.bulk, r.dropping = 0, r.marks[:0], 0, -1, false
 }
 
 // arguments parses the missing arguments. ok is false if some have not arrived.
-func (r *reader) arguments() (ok bool, err error) {
+func (r *Reader) arguments() (ok bool, err error) {
 	for r.missing > 0 {
 		if r.bulk < 0 {
 			header, ok, err := r.line()
@@ -141,14 +146,14 @@ func (r *reader) arguments() (ok bool, err error) {
 				return false, err
 			}
 			if len(header) == 0 || header[0] != '$' {
-				return false, protocolError(fmt.Sprintf("expected '$', got %q", header[:min(1, len(header))]))
+				return false, ProtocolError(fmt.Sprintf("expected '$', got %q", header[:min(1, len(header))]))
 			}
 			n, ok := number(header[1:])
 			if !ok || n < 0 || n > maxRedisBulk {
-				return false, protocolError("invalid bulk length")
+				return false, ProtocolError("invalid bulk length")
 			}
 			r.bulk = int(n)
-			r.dropping = r.dropping || r.bulk > maxArg || r.pos+r.bulk > r.limit
+			r.dropping = r.dropping || r.bulk > maxArg || r.pos+r.bulk > r.Limit
 		}
 		if r.dropping {
 			r.drop()
@@ -158,7 +163,7 @@ func (r *reader) arguments() (ok bool, err error) {
 			return false, nil
 		}
 		if rest[r.bulk] != '\r' || rest[r.bulk+1] != '\n' {
-			return false, protocolError("an argument is longer than its header says")
+			return false, ProtocolError("an argument is longer than its header says")
 		}
 		if !r.dropping {
 			r.marks = append(r.marks, r.pos, r.pos+r.bulk)
@@ -171,7 +176,7 @@ func (r *reader) arguments() (ok bool, err error) {
 
 // drop discards the parsed data, and the part of the next argument that has
 // arrived.
-func (r *reader) drop() {
+func (r *Reader) drop() {
 	n := min(r.bulk, r.end-r.start-r.pos)
 	r.bulk -= n
 	r.start += r.pos + n
@@ -180,12 +185,12 @@ func (r *reader) drop() {
 
 // line parses the next line and returns it without its end. ok is false if the line
 // has not arrived completely.
-func (r *reader) line() (line []byte, ok bool, err error) {
+func (r *Reader) line() (line []byte, ok bool, err error) {
 	rest := r.buf[r.start+r.pos : r.end]
-	n := bytes.IndexByte(rest[:min(len(rest), maxLine)], '\n')
+	n := bytes.IndexByte(rest[:min(len(rest), MaxLine)], '\n')
 	switch {
-	case n < 0 && len(rest) >= maxLine:
-		return nil, false, protocolError("too big a line")
+	case n < 0 && len(rest) >= MaxLine:
+		return nil, false, ProtocolError("too big a line")
 	case n < 0:
 		return nil, false, nil
 	}
@@ -214,25 +219,28 @@ func number(b []byte) (n int64, ok bool) {
 	return n, true
 }
 
-// release frees an unusually large buffer if it is empty. All arguments become
+// Memory returns about how many bytes the reader holds.
+func (r *Reader) Memory() int { return len(r.buf) + cap(r.marks)*ArgBytes/2 }
+
+// Release frees an unusually large buffer if it is empty. All arguments become
 // invalid.
-func (r *reader) release() {
-	if r.start == r.end && r.missing == 0 && len(r.buf)+cap(r.marks)*argBytes/2 > keptBuffer {
-		*r = *newReader(r.src, r.limit)
+func (r *Reader) Release() {
+	if r.start == r.end && r.missing == 0 && r.Memory() > KeptBuffer {
+		*r = *NewReader(r.src, r.Limit)
 	}
 }
 
-// fill reads more data from the connection. All arguments become invalid.
-func (r *reader) fill() error { return r.fillFrom(r.src) }
+// Fill reads more data from the connection. All arguments become invalid.
+func (r *Reader) Fill() error { return r.FillFrom(r.src) }
 
-// detach leaves the memory of the last arguments to the caller, so that they stay valid.
-func (r *reader) detach() {
+// Detach leaves the memory of the last arguments to the caller, so that they stay valid.
+func (r *Reader) Detach() {
 	r.buf = bytes.Clone(r.buf)
 	r.args = nil
 }
 
-// fillFrom is like fill, for data that were read from the connection earlier.
-func (r *reader) fillFrom(src io.Reader) error {
+// FillFrom is like Fill, for data that were read from the connection earlier.
+func (r *Reader) FillFrom(src io.Reader) error {
 	switch {
 	case r.start == r.end:
 		r.start, r.end = 0, 0

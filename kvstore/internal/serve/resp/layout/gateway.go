@@ -1,4 +1,4 @@
-package resp
+package layout
 
 import (
 	"encoding/binary"

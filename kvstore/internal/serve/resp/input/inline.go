@@ -1,4 +1,4 @@
-package resp
+package input
 
 import (
 	"bytes"
@@ -11,10 +11,10 @@ import (
 const maxInline = 64 << 10
 
 const (
-	errInlineSize = protocolError("too big inline request")
-	errQuotes     = protocolError("unbalanced quotes in request")
+	errInlineSize = ProtocolError("too big inline request")
+	errQuotes     = ProtocolError("unbalanced quotes in request")
 	// Redis never finds the end of such a line.
-	errInlineNUL = protocolError(`NUL byte in inline request: write it as "\x00", and save files as UTF-8`)
+	errInlineNUL = ProtocolError(`NUL byte in inline request: write it as "\x00", and save files as UTF-8`)
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 
 // inline parses an inline command, which is a line of words. People type such commands, and write
 // them into files for redis-cli --pipe. ok is false if the line has not arrived completely.
-func (r *reader) inline() (ok bool, err error) {
+func (r *Reader) inline() (ok bool, err error) {
 	rest := r.buf[r.start:r.end]
 	line, _, complete := bytes.Cut(rest[:min(len(rest), maxInline+len("\r\n"))], []byte("\n"))
 	size := len(line) + len("\n")

@@ -1,4 +1,4 @@
-package resp
+package input
 
 import (
 	"bytes"
@@ -14,18 +14,18 @@ import (
 // all reads every command from src. It returns the arguments of each, or the
 // error.
 func all(src io.Reader) (commands []string) {
-	r := newReader(src, maxCommand)
+	r := NewReader(src, MaxCommand)
 	for {
-		args, err := r.next()
+		args, err := r.Next()
 		switch {
-		case errors.Is(err, errTooLarge):
+		case errors.Is(err, ErrTooLarge):
 			commands = append(commands, "too large")
 		case err != nil:
 			return append(commands, err.Error())
 		case args != nil:
 			commands = append(commands, fmt.Sprintf("%q", args))
 		default:
-			if r.fill() != nil {
+			if r.Fill() != nil {
 				return commands
 			}
 		}
@@ -47,7 +47,7 @@ func TestReader(t *testing.T) {
 		{"nothing", "*0\r\n*-1\r\n*1\r\n$1\r\na\r\n", []string{`["a"]`}},
 		{"longer than the buffer", "*2\r\n" + bulk("SET") + bulk(big) + "*1\r\n$1\r\na\r\n", []string{fmt.Sprintf("%q", []string{"SET", big}), `["a"]`}},
 		{"too long a value", "*3\r\n" + bulk("SET") + bulk(huge) + bulk("k") + "*1\r\n$1\r\na\r\n", []string{"too large", `["a"]`}},
-		{"values too long together", "*17\r\n" + strings.Repeat(bulk(huge[:maxCommand/16]), 16) + bulk("k") + "*1\r\n$1\r\na\r\n", []string{"too large", `["a"]`}},
+		{"values too long together", "*17\r\n" + strings.Repeat(bulk(huge[:MaxCommand/16]), 16) + bulk("k") + "*1\r\n$1\r\na\r\n", []string{"too large", `["a"]`}},
 		{"many arguments", "*20000\r\n" + strings.Repeat(bulk("k"), 20000), []string{fmt.Sprintf("%q", slices.Repeat([]string{"k"}, 20000))}},
 
 		{"number of arguments", "*x\r\n", []string{"Protocol error: invalid multibulk length"}},
@@ -57,7 +57,7 @@ func TestReader(t *testing.T) {
 		{"negative length", "*1\r\n$-7\r\n", []string{"Protocol error: invalid bulk length"}},
 		{"length that overflows", "*1\r\n$9223372036854775807\r\n", []string{"Protocol error: invalid bulk length"}},
 		{"wrong length", "*1\r\n$1\r\nab\r\n", []string{"Protocol error: an argument is longer than its header says"}},
-		{"endless line", "*" + strings.Repeat("0", maxLine), []string{"Protocol error: too big a line"}},
+		{"endless line", "*" + strings.Repeat("0", MaxLine), []string{"Protocol error: too big a line"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			if got := all(strings.NewReader(tc.sent)); !slices.Equal(got, tc.want) {
@@ -76,31 +76,31 @@ func TestReader(t *testing.T) {
 // A header does not make the reader allocate memory before the announced data
 // arrive.
 func TestReaderAllocatesWhatHasArrived(t *testing.T) {
-	r := newReader(strings.NewReader(fmt.Sprintf("*%d\r\n$%d\r\nabc", maxArgs, maxRedisBulk)), maxCommand)
+	r := NewReader(strings.NewReader(fmt.Sprintf("*%d\r\n$%d\r\nabc", MaxArgs, maxRedisBulk)), MaxCommand)
 	for {
-		if args, err := r.next(); args != nil || err != nil {
+		if args, err := r.Next(); args != nil || err != nil {
 			t.Fatalf("%q, %v", args, err)
 		}
-		if r.fill() != nil {
+		if r.Fill() != nil {
 			break
 		}
 	}
-	if len(r.buf) > readBuffer || cap(r.marks) > 16 {
+	if len(r.buf) > ReadBuffer || cap(r.marks) > 16 {
 		t.Errorf("buffer of %d bytes, %d marks", len(r.buf), cap(r.marks))
 	}
 }
 
 func TestReaderReturnsLargeBuffers(t *testing.T) {
-	r := newReader(strings.NewReader("*1\r\n"+bulk(strings.Repeat("x", maxArg))+"*1\r\n$1\r\na\r\n"), maxCommand)
+	r := NewReader(strings.NewReader("*1\r\n"+bulk(strings.Repeat("x", maxArg))+"*1\r\n$1\r\na\r\n"), MaxCommand)
 	for n := 0; n < 2; {
-		if args, _ := r.next(); args != nil {
+		if args, _ := r.Next(); args != nil {
 			n++
-		} else if err := r.fill(); err != nil {
+		} else if err := r.Fill(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	r.release()
-	if len(r.buf) > keptBuffer {
+	r.Release()
+	if len(r.buf) > KeptBuffer {
 		t.Errorf("the reader keeps a buffer of %d bytes", len(r.buf))
 	}
 }
