@@ -16,7 +16,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/backup"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/console"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
@@ -105,10 +104,10 @@ func (n *Node) routes() http.Handler {
 	internal := http.NewServeMux()
 	f.scans.PeerRoutes(internal)
 	f.watches.PeerRoutes(internal)
+	f.locks.PeerRoutes(internal)
 	f.status.PeerRoutes(internal)
 	internal.Handle(engine.Path, n.core.Engine.Handler())
 	peers.PathPrefix(keyspace.Path).Handler(f.keys.Handler())
-	peers.Handle(lock.Path, f.locks)
 	peers.PathPrefix(backup.Path).Handler(f.backups.Handler())
 	peers.PathPrefix(engine.Path).Handler(internal)
 	r.Handle(stream.Path, n.streams)

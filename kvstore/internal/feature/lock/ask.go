@@ -1,26 +1,21 @@
 package lock
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
-	"io"
 	"net/http"
 	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 // This file brings a question to the node that keeps the queue.
 
 const (
-	// Path is where other nodes send their questions.
-	Path = engine.Path + "locks"
 	// maxRound limits the wait of one question. A node that hangs loses its places after that.
 	maxRound = 20 * time.Second
 	// answerTimeout is how long another node may take beyond the wait.
@@ -47,7 +42,7 @@ func (l *Locks) ask(ctx context.Context, q question) (answer, error) {
 		if err == nil || isFinal(err) {
 			return a, err
 		}
-		route.Again(&engine.NotExecuted{Cause: err})
+		route.Again(&peer.NotExecuted{Cause: err})
 		q.Wait = 0 // the time of a route is for finding the primary
 	}
 	return answer{}, api.Errorf(api.CodeUnavailable, "%v", route.Err())
@@ -101,54 +96,44 @@ func (l *Locks) awaitEnd(ctx context.Context, route *engine.Route, stopping <-ch
 	}
 }
 
+// queueEndpoint is where nodes ask the queues of other nodes. Its lane has no limit of connections,
+// because a waiter that waited for one would be passed over. The errors of the queue travel in
+// the answer.
+var queueEndpoint = peer.Endpoint[question, answer]{
+	Method:           http.MethodPost,
+	Path:             engine.Path + "locks",
+	Question:         peer.JSON[question](),
+	Answer:           peer.JSON[answer](),
+	MaxQuestionBytes: maxMessage,
+	MaxAnswerBytes:   maxMessage,
+	Lane:             peer.Long,
+	ReadOnly:         true,
+}
+
+// PeerRoutes adds the route on which other nodes ask the queues of this node.
+func (l *Locks) PeerRoutes(mux *http.ServeMux) {
+	mux.Handle(queueEndpoint.Pattern(), queueEndpoint.Serve(l.answerPeer))
+}
+
 // send asks another node.
-func (l *Locks) send(ctx context.Context, addr string, q question) (a answer, err error) {
+func (l *Locks) send(ctx context.Context, addr string, q question) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, q.Wait+answerTimeout)
 	defer cancel()
-	body, err := json.Marshal(q)
-	if err != nil {
-		return a, err
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+Path, bytes.NewReader(body))
-	if err != nil {
-		return a, err
-	}
-	resp, err := l.peers.RoundTrip(req)
-	if err != nil {
-		return a, err
-	}
-	defer resp.Body.Close()
-	if err := decode(resp.Body, &a); err != nil {
-		return a, fmt.Errorf("unexpected answer %s: %w", resp.Status, err)
-	}
+	a, err := queueEndpoint.Call(ctx, l.core.Engine.Peers(), addr, q)
 	if a.Error != nil {
 		return a, a.Error
 	}
-	return a, nil
+	return a, err
 }
 
-// decode reads a message to its end. Only then does a server notice that its peer has disconnected.
-func decode(r io.Reader, message any) error {
-	text, err := io.ReadAll(io.LimitReader(r, maxMessage))
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(text, message)
-}
-
-// ServeHTTP answers the question of another node at [Path].
-func (l *Locks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	var q question
-	if err := decode(r.Body, &q); err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
+// answerPeer answers the question of another node. It returns any error as part of the answer.
+func (l *Locks) answerPeer(ctx context.Context, q question) (answer, error) {
 	q.Wait = min(q.Wait, maxRound)
-	a, err := l.askHere(r.Context(), q)
+	a, err := l.askHere(ctx, q)
 	if err != nil && !errors.As(err, &a.Error) {
 		a.Error = api.Errorf(api.CodeUnavailable, "%v", err)
 	}
-	_ = json.NewEncoder(w).Encode(a) // it fails only if the node has disconnected
+	return a, nil
 }
 
 // askHere answers a question if this node is the primary.

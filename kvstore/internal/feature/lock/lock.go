@@ -8,11 +8,9 @@ package lock
 import (
 	"context"
 	"errors"
-	"net/http"
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -22,16 +20,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// idlePeerConns is the number of unused connections that a node keeps to another.
-const idlePeerConns = 64
-
 // Locks serves the locks of the cluster on one node. Its errors are of package api.
 type Locks struct {
 	core     *core.Core
 	queues   *queues
 	openings openings
-	// peers has no limit of connections, because a waiter that waited for one would be passed over.
-	peers *http.Transport
 	// waiting counts the questions that wait, on this node or for another.
 	waiting atomic.Int64
 
@@ -47,7 +40,6 @@ type Locks struct {
 func New(c *core.Core) *Locks {
 	// Each waiter takes a connection, and the holder needs one to release the lock.
 	l := &Locks{core: c, queues: newQueues(connlimit.PerPort() * 3 / 4)}
-	l.peers = &http.Transport{DialContext: c.Engine.Peers().Dial, DisableCompression: true, MaxIdleConnsPerHost: idlePeerConns, IdleConnTimeout: time.Minute}
 	l.openings.byPartition = map[uint32]opening{}
 	l.running, l.stop = context.WithCancel(context.Background())
 	l.open, l.endWaits = context.WithCancel(l.running)
@@ -75,7 +67,6 @@ func (l *Locks) Close() {
 	l.inUse.Lock()
 	defer l.inUse.Unlock()
 	l.following.Wait()
-	l.peers.CloseIdleConnections()
 }
 
 // enter locks l.inUse for reading, unless l is closed.

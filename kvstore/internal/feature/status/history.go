@@ -5,20 +5,25 @@ import (
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/history"
 )
 
+// historyEndpoint returns a node's share of the history. Nodes of release 1001d72 lack the route.
 var historyEndpoint = route.Forwarding(peer.Endpoint[peer.None, history.Share]{
 	Method: http.MethodGet,
-	Path:   history.Path,
+	Path:   engine.Path + "history",
 	Answer: peer.JSON[history.Share](),
 })
 
 // PeerRoutes adds the route on which other nodes ask for this node's share of the history.
-func (s *Service) PeerRoutes(mux *http.ServeMux) { mux.Handle(historyEndpoint.Pattern(), &s.history) }
+func (s *Service) PeerRoutes(mux *http.ServeMux) {
+	share := func(context.Context, peer.None) (history.Share, error) { return s.history.Share(), nil }
+	mux.Handle(historyEndpoint.Pattern(), historyEndpoint.Serve(share))
+}
 
 // ClientRequests returns the number of requests that clients have sent to this node.
 func (s *Service) ClientRequests() uint64 { return s.history.Requests() }

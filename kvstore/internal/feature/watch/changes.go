@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -18,14 +17,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
 const (
-	// Path is where other nodes ask for changes.
-	Path = engine.Path + "changes"
 	// changesWait is how long a node waits for changes before it answers without any.
 	changesWait = time.Second
 	// answerTimeout is how long a node may take beyond changesWait.
@@ -270,31 +268,32 @@ func (a *changesAnswer) add(e partition.Entry, wanted *prefixes) (size int, err 
 	return size, nil
 }
 
-// ServeChanges answers a POST request of another node to [Path].
-func (wr *Watcher) ServeChanges(w http.ResponseWriter, r *http.Request) {
-	req, err := readChangesRequest(http.MaxBytesReader(w, r.Body, maxChangesRequest))
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusBadRequest)
-		return
-	}
-	answers, err := wr.changes(r.Context(), req)
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-		return
-	}
-	encoded, err := api.Marshal(answers)
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	_, _ = w.Write(encoded) // it fails only if the node has disconnected
+// changesEndpoint is where nodes ask each other for changes. A call keeps its connection while it
+// waits. The feeds and maxReads limit the number of calls.
+var changesEndpoint = peer.Endpoint[changesRequest, []changesAnswer]{
+	Method: http.MethodPost,
+	Path:   engine.Path + "changes",
+	Question: peer.Encoding[changesRequest]{
+		Encode: func(req changesRequest) ([]byte, error) { return api.Marshal(req) },
+		Decode: decodeChangesRequest,
+	},
+	Answer: peer.Encoding[[]changesAnswer]{
+		Encode: func(answers []changesAnswer) ([]byte, error) { return api.Marshal(answers) },
+		Decode: peer.JSON[[]changesAnswer]().Decode,
+	},
+	MaxQuestionBytes: maxChangesRequest,
+	MaxAnswerBytes:   maxChangesJSON,
+	Timeout:          changesWait + answerTimeout,
+	Lane:             peer.Long,
+	ReadOnly:         true,
 }
 
-func readChangesRequest(r io.Reader) (req changesRequest, err error) {
-	text, err := io.ReadAll(r)
-	if err != nil {
-		return req, err
-	}
+// PeerRoutes adds the route on which other nodes ask for changes.
+func (wr *Watcher) PeerRoutes(mux *http.ServeMux) {
+	mux.Handle(changesEndpoint.Pattern(), changesEndpoint.Serve(wr.changes))
+}
+
+func decodeChangesRequest(text []byte) (req changesRequest, err error) {
 	if err := body.CheckLists(text, maxPrefixes); err != nil {
 		return req, err
 	}
@@ -312,37 +311,14 @@ func (wr *Watcher) fetch(ctx context.Context, id string, req changesRequest) (an
 		return nil, engine.ErrNotServing
 	}
 	if from.Protocol >= protocol.Feeds {
-		return wr.remoteChanges(ctx, from.IP, req)
+		return changesEndpoint.Call(ctx, wr.core.Engine.Peers(), from.IP, req)
 	}
 	old := changesRequest{Prefix: req.Prefix, After: req.After}
 	if !req.Now {
-		return wr.remoteChanges(ctx, from.IP, old)
+		return changesEndpoint.Call(ctx, wr.core.Engine.Peers(), from.IP, old)
 	}
 	// Release 1001d72 answers at once if it is also asked for a current position.
 	old.After = append(slices.Clip(old.After), progress{Partition: old.After[0].Partition})
-	answers, err = wr.remoteChanges(ctx, from.IP, old)
+	answers, err = changesEndpoint.Call(ctx, wr.core.Engine.Peers(), from.IP, old)
 	return answers[:max(0, len(answers)-1)], err
-}
-
-// remoteChanges asks another node.
-func (wr *Watcher) remoteChanges(ctx context.Context, addr string, req changesRequest) (answers []changesAnswer, err error) {
-	request, err := api.Marshal(req)
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, changesWait+answerTimeout)
-	defer cancel()
-	post, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+addr+Path, bytes.NewReader(request))
-	if err != nil {
-		return nil, err
-	}
-	resp, body, err := wr.client.Do(post, maxChangesJSON)
-	if err != nil {
-		return nil, err
-	}
-	if resp.StatusCode != http.StatusOK {
-		return nil, errors.New(string(bytes.TrimSpace(body)))
-	}
-	err = json.Unmarshal(body, &answers)
-	return answers, err
 }

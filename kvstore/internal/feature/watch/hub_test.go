@@ -47,7 +47,7 @@ func TestTheFilterForPrimariesIsLimitedAndMissesNothing(t *testing.T) {
 	for _, list := range [][]string{list[:maxPrefixes], list} {
 		f := newFilter(1, list)
 		text, _ := api.Marshal(changesRequest{Feed: &feedFilter{Prefixes: f.short}})
-		req, err := readChangesRequest(strings.NewReader(string(text)))
+		req, err := decodeChangesRequest(text)
 		if err != nil || len(text) > maxChangesRequest*7/8 {
 			t.Fatalf("%d bytes: %v", len(text), err)
 		}

@@ -8,7 +8,6 @@ package watch
 
 import (
 	"context"
-	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -38,8 +38,6 @@ const (
 type Watcher struct {
 	core   *core.Core
 	source Source
-	// client is not shared, because requests for changes keep their connections while they wait.
-	client *engine.Client
 	open   context.Context
 	end    context.CancelFunc
 	hub    *hub
@@ -53,14 +51,11 @@ type Watcher struct {
 // New returns the watcher of a node. The caller must close it.
 func New(c *core.Core) *Watcher {
 	open, end := context.WithCancel(context.Background())
-	wr := &Watcher{core: c, client: c.Engine.NewClient(), open: open, end: end, hub: newHub(), reads: map[string]chan struct{}{}}
+	wr := &Watcher{core: c, open: open, end: end, hub: newHub(), reads: map[string]chan struct{}{}}
 	c.Replicas.GroupExpiries(wr.expiryGroup)
 	wr.feeds.Go(func() { wr.runFeeds(open) })
 	return wr
 }
-
-// PeerRoutes adds the route on which other nodes ask for changes.
-func (wr *Watcher) PeerRoutes(mux *http.ServeMux) { mux.HandleFunc("POST "+Path, wr.ServeChanges) }
 
 // expiryGroup gives each watched prefix a group of its own.
 func (wr *Watcher) expiryGroup(stored string) string {
@@ -75,12 +70,10 @@ func (wr *Watcher) expiryGroup(stored string) string {
 	return stored[:1+len(prefix)]
 }
 
-// Close ends all watches, now and in the future, and closes idle connections. It may be
-// called again.
+// Close ends all watches, now and in the future. It may be called again.
 func (wr *Watcher) Close() {
 	wr.end()
 	wr.feeds.Wait()
-	wr.client.Close()
 }
 
 // Subscription selects the keys of a watch.
@@ -298,7 +291,7 @@ func (w *watch) locate(ctx context.Context) error {
 	for primary, of := range w.primaries(unknown) {
 		answers, err := w.readOwn(ctx, primary, of)
 		if err != nil {
-			return &engine.NotExecuted{Cause: err}
+			return &peer.NotExecuted{Cause: err}
 		}
 		if len(answers) < len(of) {
 			return engine.ErrNotServing

@@ -1,18 +1,12 @@
 package history
 
 import (
-	"encoding/json"
 	"maps"
-	"net/http"
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
-
-// Path answers GET of other nodes with a [Share]. Nodes of release 1001d72 lack the route.
-const Path = engine.Path + "history"
 
 // Share is the part that one node has in the requests of the last hour.
 type Share struct {
@@ -26,11 +20,6 @@ func (h *Recorder) Share() Share {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return Share{time.Now(), slices.Clone(h.counts)}
-}
-
-// ServeHTTP serves [Path].
-func (h *Recorder) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
-	_ = json.NewEncoder(w).Encode(h.Share()) // it fails only if the node has disconnected
 }
 
 // Learn records the part of another node. The recorder keeps it for an hour, so the past does
