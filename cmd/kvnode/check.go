@@ -31,7 +31,7 @@ func (c *config) check(set func(flag string) bool) error {
 }
 
 func (c *config) checkDataDir() error {
-	dir, node := c.DataDir, c.literals.node
+	dir, node := c.control.DataDir, c.literals.node
 	if err := notation.CheckPath(dir); err != nil && node == nil {
 		return fmt.Errorf("DATA_DIR: %q: %w", dir, err)
 	} else if err != nil {
@@ -52,7 +52,7 @@ func (c *config) checkDataDir() error {
 
 func (c *config) checkTokenFile() error {
 	dir := filepath.Dir(c.JoinTokenFile)
-	if !c.createsToken || dir == filepath.Clean(c.DataDir) {
+	if !c.createsToken || dir == filepath.Clean(c.control.DataDir) {
 		return nil
 	}
 	if err := notation.CheckPath(c.JoinTokenFile); err != nil {
@@ -80,7 +80,7 @@ type listenAddr struct {
 }
 
 func (c *config) listenAddrs() []listenAddr {
-	return []listenAddr{{"RAFT_ADDR", &c.RaftAddr}, {"HTTP_ADDR", &c.HTTPAddr}, {"RESP_ADDR", &c.RESPAddr}, {"RESP_CLUSTER_ADDR", &c.RESPClusterAddr}, {"PPROF_ADDR", &c.PprofAddr}}
+	return []listenAddr{{"RAFT_ADDR", &c.control.RaftAddr}, {"HTTP_ADDR", &c.control.HTTPAddr}, {"RESP_ADDR", &c.store.RedisAddr}, {"RESP_CLUSTER_ADDR", &c.store.RedisClusterAddr}, {"PPROF_ADDR", &c.PprofAddr}}
 }
 
 // checkListeners checks that the listen addresses belong to this machine, and differ.

@@ -57,7 +57,7 @@ func run(ctx context.Context, args []string, getenv func(string) string, stdout,
 }
 
 func newCommand(args []string, getenv func(string) string, out *outputs) *cobra.Command {
-	cfg, from := defaults(), sources{}
+	cfg, from := new(config), sources{}
 	root := &cobra.Command{
 		Use:           "kvnode",
 		Short:         "Run one node of the distributed key-value service",

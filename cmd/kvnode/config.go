@@ -17,34 +17,25 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// config are the settings of a node.
-type config struct {
-	ConfigFile                                 string
-	NodeID, NodeName, Zone                     string
-	Weight                                     int
-	RESPClusterAddr, RESPAdvertiseAddr         string
-	HTTPAddr, RESPAddr, RaftAddr, PprofAddr    string
-	JoinAddr, AdvertiseAddr, HostNames         string
-	Bootstrap, Insecure, Anonymous, AllowFlush bool
-	Companion                                  bool
-	// JoinToken is never a flag, because other users of the machine see those.
-	JoinToken, JoinTokenFile                     string
-	createsToken                                 bool
-	TLSCertFile, TLSKeyFile                      string
-	DataDir, ClusterName                         string
-	PartitionCount, ReplicationFactor, MinInSync int
-	ScrubBytesPerSecond                          int
-	MigrationBytesPerSecond                      int64
-	MigrationCopies                              int
-	CleanupKeysPerSecond                         int
-	LogRetainBytes                               int64
-	LogLevel                                     slog.Level
-	SlowRequest                                  time.Duration
-	LegacyJSON                                   optionalBool
+// defaultDataDir is the default of DATA_DIR.
+const defaultDataDir = "./data"
 
-	// first is true for a node that was created without cluster settings. For other nodes
-	// without a NODE_ID, needsID says why there is no default.
-	first   bool
+// config are the settings of a node. Those that the library knows are in its options.
+type config struct {
+	// control.Token is never a flag, because other users of the machine see those. control.Grow
+	// is set for a node that was created without cluster settings.
+	control clusterkit.Options
+	store   kvstore.Options
+
+	// These settings concern only this program.
+	ConfigFile              string
+	PprofAddr               string
+	JoinTokenFile           string
+	TLSCertFile, TLSKeyFile string
+	LogLevel                slog.Level
+
+	createsToken bool
+	// needsID says why a node without a NODE_ID has no default for it.
 	needsID string
 
 	// certificate is nil without a TLS_CERT_FILE that could be loaded.
@@ -55,57 +46,49 @@ type config struct {
 	ineffective []string
 }
 
-func defaults() *config {
-	m := kvstore.DefaultMigration()
-	return &config{
-		HTTPAddr: ":8080", RaftAddr: "127.0.0.1:9001", DataDir: "./data",
-		MigrationBytesPerSecond: m.BytesPerSecond, MigrationCopies: m.Copies,
-		CleanupKeysPerSecond: 20_000,
-		LogRetainBytes:       256 << 20,
-		SlowRequest:          time.Second,
-		Companion:            true,
-	}
-}
-
+// register declares the settings, and gives them their defaults. A row has all about one setting: its
+// field, its flag, its default and its help. The name in the environment and in the file follows
+// from the flag: see [settingName].
 func (c *config) register(f *pflag.FlagSet) {
-	f.StringVar(&c.NodeID, "node-id", c.NodeID, "unique ID of this node; it must never change")
-	f.StringVar(&c.NodeName, "node-name", c.NodeName, "human-readable name of this node (default: the ID)")
-	f.StringVar(&c.Zone, "zone", c.Zone, "failure domain of this node, such as a rack; the copies of a partition are in different zones if possible")
-	f.IntVar(&c.Weight, "weight", c.Weight, "capacity of this node relative to the others, 1 to 1000; it counts when the node joins, and kvctl node weight changes it (default 1)")
-	f.StringVar(&c.ConfigFile, "config-file", c.ConfigFile, "file with settings, in lines like NODE_ID=node-1")
-	f.StringVar(&c.HTTPAddr, "http-addr", c.HTTPAddr, "listen address of the HTTP API; without a host, the host of --raft-addr is used")
-	f.StringVar(&c.RESPAddr, "resp-addr", c.RESPAddr, "listen address for Redis clients, such as :6379; without a host, the host of --raft-addr is used (default: disabled)")
-	f.StringVar(&c.RESPClusterAddr, "resp-cluster-addr", c.RESPClusterAddr, "second listen address, to which the nodes send Redis Cluster clients, so that these list each key once (default: disabled)")
-	f.StringVar(&c.RaftAddr, "raft-addr", c.RaftAddr, "listen address for Raft traffic between the nodes")
-	f.StringVar(&c.PprofAddr, "pprof-addr", c.PprofAddr, "loopback address that serves Go profiles at /debug/pprof/ (default: disabled)")
-	f.BoolVar(&c.Bootstrap, "bootstrap", c.Bootstrap, "create a new cluster; ignored if the data directory has data")
-	f.StringVar(&c.JoinAddr, "join-addr", c.JoinAddr, "comma-separated HTTP addresses of nodes in the cluster to join; a node that has data announces its address there, and finds nodes that have moved")
-	f.StringVar(&c.DataDir, "data-dir", c.DataDir, "directory for all data of this node")
-	f.StringVar(&c.ClusterName, "cluster-name", c.ClusterName, `name of the cluster (default "clusterkit")`)
-	f.IntVar(&c.PartitionCount, "partition-count", c.PartitionCount, "number of partitions; it cannot change after bootstrap (default 16)")
-	f.IntVar(&c.ReplicationFactor, "replication-factor", c.ReplicationFactor, "number of copies of each partition in a new cluster; kvctl cluster set changes it (default 3)")
-	f.IntVar(&c.MinInSync, "min-in-sync", c.MinInSync, "minimum number of in-sync copies; with fewer, a partition accepts no writes. It applies to a new cluster; kvctl cluster set changes it (default 2, or 1 if the replication factor is 1)")
-	f.IntVar(&c.ScrubBytesPerSecond, "scrub-bytes-per-second", c.ScrubBytesPerSecond, "rate of the daily background check of all stored data; negative disables it (default 4194304)")
-	f.Int64Var(&c.MigrationBytesPerSecond, "migration-bytes-per-second", c.MigrationBytesPerSecond, "maximum rate at which this node receives partition copies, and the same for sending; 0: unlimited. kvctl migration throttle changes it for all nodes")
-	f.IntVar(&c.MigrationCopies, "migration-copies", c.MigrationCopies, "maximum number of partition copies this node receives at the same time, and the same for sending")
+	c.control.Config = new(clusterkit.Config)
+	f.StringVar(&c.control.NodeID, "node-id", "", "unique ID of this node; it must never change")
+	f.StringVar(&c.control.NodeName, "node-name", "", "human-readable name of this node (default: the ID)")
+	f.StringVar(&c.control.Zone, "zone", "", "failure domain of this node, such as a rack; the copies of a partition are in different zones if possible")
+	f.IntVar(&c.control.Weight, "weight", 0, "capacity of this node relative to the others, 1 to 1000; it counts when the node joins, and kvctl node weight changes it (default 1)")
+	f.StringVar(&c.ConfigFile, "config-file", "", "file with settings, in lines like NODE_ID=node-1")
+	f.StringVar(&c.control.HTTPAddr, "http-addr", ":8080", "listen address of the HTTP API; without a host, the host of --raft-addr is used")
+	f.StringVar(&c.store.RedisAddr, "resp-addr", "", "listen address for Redis clients, such as :6379; without a host, the host of --raft-addr is used (default: disabled)")
+	f.StringVar(&c.store.RedisClusterAddr, "resp-cluster-addr", "", "second listen address, to which the nodes send Redis Cluster clients, so that these list each key once (default: disabled)")
+	f.StringVar(&c.control.RaftAddr, "raft-addr", "127.0.0.1:9001", "listen address for Raft traffic between the nodes")
+	f.StringVar(&c.PprofAddr, "pprof-addr", "", "loopback address that serves Go profiles at /debug/pprof/ (default: disabled)")
+	f.BoolVar(&c.control.Bootstrap, "bootstrap", false, "create a new cluster; ignored if the data directory has data")
+	f.StringVar(&c.control.JoinAddr, "join-addr", "", "comma-separated HTTP addresses of nodes in the cluster to join; a node that has data announces its address there, and finds nodes that have moved")
+	f.StringVar(&c.control.DataDir, "data-dir", defaultDataDir, "directory for all data of this node")
+	f.StringVar(&c.control.Config.ClusterName, "cluster-name", "", `name of the cluster (default "clusterkit")`)
+	f.IntVar(&c.control.Config.PartitionCount, "partition-count", 0, "number of partitions; it cannot change after bootstrap (default 16)")
+	f.IntVar(&c.control.Config.ReplicationFactor, "replication-factor", 0, "number of copies of each partition in a new cluster; kvctl cluster set changes it (default 3)")
+	f.IntVar(&c.control.Config.MinInSync, "min-in-sync", 0, "minimum number of in-sync copies; with fewer, a partition accepts no writes. It applies to a new cluster; kvctl cluster set changes it (default 2, or 1 if the replication factor is 1)")
+	f.IntVar(&c.store.ScrubBytesPerSecond, "scrub-bytes-per-second", 0, "rate of the daily background check of all stored data; negative disables it (default 4194304)")
+	f.Int64Var(&c.store.Migration.BytesPerSecond, "migration-bytes-per-second", kvstore.DefaultMigration().BytesPerSecond, "maximum rate at which this node receives partition copies, and the same for sending; 0: unlimited. kvctl migration throttle changes it for all nodes")
+	f.IntVar(&c.store.Migration.Copies, "migration-copies", kvstore.DefaultMigration().Copies, "maximum number of partition copies this node receives at the same time, and the same for sending")
 	f.Float64("migration-p99-multiple", 0, "deprecated: it has no effect")
-	f.IntVar(&c.CleanupKeysPerSecond, "cleanup-keys-per-second", c.CleanupKeysPerSecond, "rate at which this node deletes partition copies that it no longer needs")
-	f.Int64Var(&c.LogRetainBytes, "log-retain-bytes", c.LogRetainBytes, "how much of the log to keep for replicas that return; a replica that needs older entries copies a snapshot instead")
-	f.StringVar(&c.AdvertiseAddr, "advertise-addr", c.AdvertiseAddr, "host that other nodes use to reach this node (default: the hosts of the listen addresses)")
-	f.StringVar(&c.HostNames, "host-names", c.HostNames, "more names by which clients reach this node, for its certificate and the header Host: comma-separated host names, IP addresses and wildcards like *.example.com")
-	f.StringVar(&c.RESPAdvertiseAddr, "resp-advertise-addr", c.RESPAdvertiseAddr, "host or host:port at which Redis Cluster clients reach this node through a gateway; for a load balancer, the same on all nodes (default: the node's own address)")
-	f.StringVar(&c.JoinTokenFile, "join-token-file", c.JoinTokenFile, "file with the token that all nodes of the cluster share; it is created if missing, and read again when it changes. JOIN_TOKEN can hold the token itself (default: join-token in the data directory)")
-	f.StringVar(&c.TLSCertFile, "tls-cert-file", c.TLSCertFile, "certificate for clients, in PEM format; it is read again when it changes (default: one that kvctl and the Go client trust)")
-	f.StringVar(&c.TLSKeyFile, "tls-key-file", c.TLSKeyFile, "private key of --tls-cert-file, in PEM format")
-	f.BoolVar(&c.Anonymous, "anonymous", c.Anonymous, "let clients in without TLS and credentials. Only for ports that trusted machines alone can reach (default: true on loopback)")
-	f.BoolVar(&c.Insecure, "insecure", c.Insecure, "experiments only: use neither TLS nor a token, so that every machine on the network can change the cluster")
-	f.BoolVar(&c.AllowFlush, "allow-flush", c.AllowFlush, "let Redis clients delete all keys with FLUSHALL and FLUSHDB")
-	f.BoolVar(&c.Companion, "companion", c.Companion, "run a small second process, which tells the other nodes at once when this one has crashed or was killed; without it, they wait for a second")
-	f.DurationVar(&c.SlowRequest, "slow-request", c.SlowRequest, "log requests that take this long, at most one per second; 0: never")
+	f.IntVar(&c.store.CleanupKeysPerSecond, "cleanup-keys-per-second", 20_000, "rate at which this node deletes partition copies that it no longer needs")
+	f.Int64Var(&c.store.LogRetainBytes, "log-retain-bytes", 256<<20, "how much of the log to keep for replicas that return; a replica that needs older entries copies a snapshot instead")
+	f.StringVar(&c.control.AdvertiseAddr, "advertise-addr", "", "host that other nodes use to reach this node (default: the hosts of the listen addresses)")
+	f.StringVar(&c.store.HostNames, "host-names", "", "more names by which clients reach this node, for its certificate and the header Host: comma-separated host names, IP addresses and wildcards like *.example.com")
+	f.StringVar(&c.store.RedisAdvertiseAddr, "resp-advertise-addr", "", "host or host:port at which Redis Cluster clients reach this node through a gateway; for a load balancer, the same on all nodes (default: the node's own address)")
+	f.StringVar(&c.JoinTokenFile, "join-token-file", "", "file with the token that all nodes of the cluster share; it is created if missing, and read again when it changes. JOIN_TOKEN can hold the token itself (default: join-token in the data directory)")
+	f.StringVar(&c.TLSCertFile, "tls-cert-file", "", "certificate for clients, in PEM format; it is read again when it changes (default: one that kvctl and the Go client trust)")
+	f.StringVar(&c.TLSKeyFile, "tls-key-file", "", "private key of --tls-cert-file, in PEM format")
+	f.BoolVar(&c.store.Anonymous, "anonymous", false, "let clients in without TLS and credentials. Only for ports that trusted machines alone can reach (default: true on loopback)")
+	f.BoolVar(&c.control.Insecure, "insecure", false, "experiments only: use neither TLS nor a token, so that every machine on the network can change the cluster")
+	f.BoolVar(&c.store.AllowFlush, "allow-flush", false, "let Redis clients delete all keys with FLUSHALL and FLUSHDB")
+	f.BoolVar(&c.control.Companion, "companion", true, "run a small second process, which tells the other nodes at once when this one has crashed or was killed; without it, they wait for a second")
+	f.DurationVar(&c.store.SlowRequest, "slow-request", time.Second, "log requests that take this long, at most one per second; 0: never")
 	f.TextVar(&c.LogLevel, "log-level", &c.LogLevel, "lowest `level` to log: debug, info, warn or error")
 	notation.Apply(f, "log-retain-bytes", "migration-bytes-per-second", "scrub-bytes-per-second")
 	// This flag reads its own text, which can be empty.
-	f.VarPF(&c.LegacyJSON, "legacy-json", "", "keys and values in the JSON of clients that name no API version: true is base64 as in release 0.0.1, false is text. Unset is text, but a cluster converted from 0.0.1 refuses such requests").NoOptDefVal = "true"
+	f.VarPF(optionalBool{&c.store.LegacyJSON}, "legacy-json", "", "keys and values in the JSON of clients that name no API version: true is base64 as in release 0.0.1, false is text. Unset is text, but a cluster converted from 0.0.1 refuses such requests").NoOptDefVal = "true"
 }
 
 // cleanAddresses removes the schemes, slashes and blanks that come with pasting.
@@ -113,24 +96,24 @@ func (c *config) cleanAddresses() {
 	for _, l := range c.listenAddrs() {
 		*l.addr = hostport.Listen(*l.addr)
 	}
-	c.AdvertiseAddr = hostport.Host(c.AdvertiseAddr)
-	c.JoinAddr = strings.Join(hostport.List(c.JoinAddr), ",")
+	c.control.AdvertiseAddr = hostport.Host(c.control.AdvertiseAddr)
+	c.control.JoinAddr = strings.Join(hostport.List(c.control.JoinAddr), ",")
 }
 
 // validate checks the values of the settings, and derives those that depend on others.
 func (c *config) validate(set func(flag string) bool) error {
-	if c.NodeID == "" {
+	if c.control.NodeID == "" {
 		return fmt.Errorf("NODE_ID is missing: set it, or --node-id, to an ID that no other node has. Only a node without cluster settings needs none, and %s", cmp.Or(c.needsID, "--node-id is set"))
 	}
 	for flag, value := range map[string]int{
-		"weight": c.Weight, "partition-count": c.PartitionCount, "replication-factor": c.ReplicationFactor, "min-in-sync": c.MinInSync,
+		"weight": c.control.Weight, "partition-count": c.control.Config.PartitionCount, "replication-factor": c.control.Config.ReplicationFactor, "min-in-sync": c.control.Config.MinInSync,
 	} {
 		if set(flag) && value < 1 {
 			return fmt.Errorf("%s: %d is too small: use 1 or more", settingName(flag), value)
 		}
 	}
-	if c.SlowRequest < 0 {
-		return fmt.Errorf("SLOW_REQUEST: %v is negative: use 0 to log no slow requests", c.SlowRequest)
+	if c.store.SlowRequest < 0 {
+		return fmt.Errorf("SLOW_REQUEST: %v is negative: use 0 to log no slow requests", c.store.SlowRequest)
 	}
 	if err := c.validateMigration(); err != nil {
 		return err
@@ -140,12 +123,12 @@ func (c *config) validate(set func(flag string) bool) error {
 			return fmt.Errorf("%s: %q is not host:port: leave out the scheme and the path; ANONYMOUS=false turns on TLS", l.name, *l.addr)
 		}
 	}
-	raftHost, _, err := net.SplitHostPort(c.RaftAddr)
+	raftHost, _, err := net.SplitHostPort(c.control.RaftAddr)
 	if err != nil {
-		return fmt.Errorf("RAFT_ADDR: %q is not host:port", c.RaftAddr)
+		return fmt.Errorf("RAFT_ADDR: %q is not host:port", c.control.RaftAddr)
 	}
 	listens := map[string]string{"RAFT_ADDR": raftHost}
-	for name, addr := range map[string]*string{"HTTP_ADDR": &c.HTTPAddr, "RESP_ADDR": &c.RESPAddr, "RESP_CLUSTER_ADDR": &c.RESPClusterAddr} {
+	for name, addr := range map[string]*string{"HTTP_ADDR": &c.control.HTTPAddr, "RESP_ADDR": &c.store.RedisAddr, "RESP_CLUSTER_ADDR": &c.store.RedisClusterAddr} {
 		if *addr == "" && name != "HTTP_ADDR" {
 			continue
 		}
@@ -170,8 +153,8 @@ func (c *config) validate(set func(flag string) bool) error {
 	}
 	c.ineffective = append(c.ineffective, c.overridden(set)...)
 	// Without ANONYMOUS=false, clients on loopback need no credentials.
-	if exposed = exposed || set("anonymous") && !c.Anonymous; !exposed || c.Insecure {
-		c.Anonymous = true
+	if exposed = exposed || set("anonymous") && !c.store.Anonymous; !exposed || c.control.Insecure {
+		c.store.Anonymous = true
 	}
 	if err := c.findToken(exposed); err != nil {
 		return err
@@ -186,7 +169,7 @@ func (c *config) validate(set func(flag string) bool) error {
 	if err := c.validatePprof(); err != nil {
 		return err
 	}
-	if err := c.storeOptions().Validate(); err != nil {
+	if err := c.store.Validate(); err != nil {
 		return err
 	}
 	return c.options(nil).Validate()
@@ -215,24 +198,20 @@ func (c *config) validatePprof() error {
 // settings.
 func (c *config) validateMigration() error {
 	for setting, t := range map[string]api.Throttle{
-		"MIGRATION_BYTES_PER_SECOND": {BytesPerSecond: &c.MigrationBytesPerSecond},
-		"MIGRATION_COPIES":           {Copies: &c.MigrationCopies},
+		"MIGRATION_BYTES_PER_SECOND": {BytesPerSecond: &c.store.Migration.BytesPerSecond},
+		"MIGRATION_COPIES":           {Copies: &c.store.Migration.Copies},
 	} {
 		if err := kvstore.CheckMigration(t); err != nil {
 			return fmt.Errorf("%s: %w", setting, err)
 		}
 	}
-	if c.LogRetainBytes < 1 {
-		return fmt.Errorf("LOG_RETAIN_BYTES: %d is too small: use 1 or more", c.LogRetainBytes)
+	if c.store.LogRetainBytes < 1 {
+		return fmt.Errorf("LOG_RETAIN_BYTES: %d is too small: use 1 or more", c.store.LogRetainBytes)
 	}
-	if c.CleanupKeysPerSecond < 1 {
-		return fmt.Errorf("CLEANUP_KEYS_PER_SECOND: %d is too small: use 1 or more", c.CleanupKeysPerSecond)
+	if c.store.CleanupKeysPerSecond < 1 {
+		return fmt.Errorf("CLEANUP_KEYS_PER_SECOND: %d is too small: use 1 or more", c.store.CleanupKeysPerSecond)
 	}
 	return nil
-}
-
-func (c *config) migration() kvstore.Migration {
-	return kvstore.Migration{BytesPerSecond: c.MigrationBytesPerSecond, Copies: c.MigrationCopies}
 }
 
 func loopback(host string) bool {
@@ -240,30 +219,12 @@ func loopback(host string) bool {
 	return host == "" || host == "localhost" || ip != nil && ip.IsLoopback()
 }
 
-// storeOptions returns the settings of the store.
-func (c *config) storeOptions() kvstore.Options {
-	return kvstore.Options{
-		RedisAddr: c.RESPAddr, RedisClusterAddr: c.RESPClusterAddr, ScrubBytesPerSecond: c.ScrubBytesPerSecond,
-		RedisAdvertiseAddr: c.RESPAdvertiseAddr, HostNames: c.HostNames,
-		Anonymous: c.Anonymous, AllowFlush: c.AllowFlush, LegacyJSON: c.LegacyJSON.value, SlowRequest: c.SlowRequest,
-		Migration: c.migration(), CleanupKeysPerSecond: c.CleanupKeysPerSecond, LogRetainBytes: c.LogRetainBytes,
-	}
-}
-
 // options returns the settings of the control plane.
 func (c *config) options(log *slog.Logger) clusterkit.Options {
-	o := clusterkit.Options{
-		NodeID: c.NodeID, NodeName: c.NodeName, Zone: c.Zone, Weight: c.Weight,
-		HTTPAddr: c.HTTPAddr, RaftAddr: c.RaftAddr, AdvertiseAddr: c.AdvertiseAddr,
-		JoinAddr: c.JoinAddr, Bootstrap: c.Bootstrap, Grow: c.first, DataDir: c.DataDir,
-		Config: &clusterkit.Config{
-			ClusterName: c.ClusterName, PartitionCount: c.PartitionCount,
-			ReplicationFactor: c.ReplicationFactor, MinInSync: c.MinInSync,
-		},
-		Token: c.JoinToken, Insecure: c.Insecure, Companion: c.Companion, Logger: log,
-	}
+	o := c.control
+	o.Logger = log
 	if c.certificate != nil {
 		o.GetCertificate = c.certificate.get
 	}
-	return kvstore.ControlOptions(o, c.storeOptions())
+	return kvstore.ControlOptions(o, c.store)
 }

@@ -34,7 +34,8 @@ func (c *config) defaultToFirstNode(from sources) {
 		c.needsID = fmt.Sprintf("DATA_DIR has the data of %q", node.ID)
 	}
 	if c.needsID == "" {
-		c.NodeID, c.first = firstNodeID, true
+		c.control.NodeID = firstNodeID
+		c.control.Grow = true
 	}
 }
 
@@ -50,7 +51,7 @@ func (c *config) clusterSetting(from sources) string {
 			return l.name + " is not loopback"
 		}
 	}
-	if exists(filepath.Join(c.DataDir, tokenFile)) {
+	if exists(filepath.Join(c.control.DataDir, tokenFile)) {
 		return "DATA_DIR has the token of a cluster"
 	}
 	return ""
@@ -63,14 +64,14 @@ func (c *config) welcome(ctx context.Context, w io.Writer, ck *clusterkit.Cluste
 	}
 	self, m := ck.Self(), ck.Map()
 	scheme := "https"
-	if c.Anonymous {
+	if c.store.Anonymous {
 		scheme = "http"
 	}
 	text := fmt.Sprintf("\n%s is ready, with PID %d.\n  HTTP and console  %s://%s\n", self.ID, os.Getpid(), scheme, self.IP)
-	if c.RESPAddr != "" {
-		text += fmt.Sprintf("  Redis clients     %s\n", c.RESPAddr)
+	if c.store.RedisAddr != "" {
+		text += fmt.Sprintf("  Redis clients     %s\n", c.store.RedisAddr)
 	}
-	text += fmt.Sprintf("  Raft              %s\n  Data              %s\n", self.RaftAddr, c.DataDir)
+	text += fmt.Sprintf("  Raft              %s\n  Data              %s\n", self.RaftAddr, c.control.DataDir)
 	if c.JoinTokenFile != "" {
 		text += fmt.Sprintf("  JOIN_TOKEN        in %s; other nodes and kvctl need it\n", c.JoinTokenFile)
 	}
@@ -88,9 +89,9 @@ func (c *config) joinCommand(first clusterkit.Node) string {
 	host, _, _ := net.SplitHostPort(first.RaftAddr)
 	command := fmt.Sprintf("NODE_ID=node-2 HTTP_ADDR=:8081 RAFT_ADDR=%s DATA_DIR=data-2 JOIN_ADDR=%s kvnode", net.JoinHostPort(host, "9002"), first.IP)
 	switch {
-	case c.JoinToken != "":
+	case c.control.Token != "":
 		return "JOIN_TOKEN=... " + command
-	case c.Insecure:
+	case c.control.Insecure:
 		return "INSECURE=true " + command
 	default:
 		return command

@@ -15,11 +15,11 @@ const healthTimeout = 3 * time.Second
 
 // localHTTPAddr returns the address at which this machine reaches the HTTP port of the node.
 func (c *config) localHTTPAddr() (string, error) {
-	host, port, err := net.SplitHostPort(c.HTTPAddr)
+	host, port, err := net.SplitHostPort(c.control.HTTPAddr)
 	if err != nil {
-		return "", fmt.Errorf("HTTP_ADDR: %q is not host:port", c.HTTPAddr)
+		return "", fmt.Errorf("HTTP_ADDR: %q is not host:port", c.control.HTTPAddr)
 	}
-	raftHost, _, _ := net.SplitHostPort(c.RaftAddr) // a node with a bad one does not run
+	raftHost, _, _ := net.SplitHostPort(c.control.RaftAddr) // a node with a bad one does not run
 	if host = cmp.Or(host, raftHost); host == "" || net.ParseIP(host).IsUnspecified() {
 		host = "127.0.0.1"
 	}

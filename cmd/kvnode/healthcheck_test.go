@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+)
 
 func TestHealthcheckAsksWhereTheNodeListens(t *testing.T) {
 	for _, tc := range []struct{ http, raft, want string }{
@@ -10,7 +14,7 @@ func TestHealthcheckAsksWhereTheNodeListens(t *testing.T) {
 		{"[::]:1", "10.0.0.1:2", "127.0.0.1:1"},
 		{"kv:1", ":2", "kv:1"},
 	} {
-		if got, err := (&config{HTTPAddr: tc.http, RaftAddr: tc.raft}).localHTTPAddr(); err != nil || got != tc.want {
+		if got, err := (&config{control: clusterkit.Options{HTTPAddr: tc.http, RaftAddr: tc.raft}}).localHTTPAddr(); err != nil || got != tc.want {
 			t.Errorf("%+v: %q, %v", tc, got, err)
 		}
 	}

@@ -98,7 +98,7 @@ func exists(path string) bool {
 
 // findLiterals returns the literals of the node in any reading of DATA_DIR.
 func findLiterals(dataDir setting.Reading) *literals {
-	meant := loadLiterals(cmp.Or(dataDir.Value, defaults().DataDir))
+	meant := loadLiterals(cmp.Or(dataDir.Value, defaultDataDir))
 	for _, dir := range []string{dataDir.Literal, dataDir.Escaped} {
 		if dir == "" || dir == dataDir.Value {
 			continue

@@ -7,25 +7,26 @@ import (
 )
 
 // optionalBool is a flag that is true, false or unset. The empty text means unset.
-type optionalBool struct{ value *bool }
+type optionalBool struct{ field **bool }
 
-func (o *optionalBool) Type() string { return "bool" }
+func (o optionalBool) Type() string { return "bool" }
 
-func (o *optionalBool) String() string {
-	if o.value == nil {
+func (o optionalBool) String() string {
+	if *o.field == nil {
 		return ""
 	}
-	return strconv.FormatBool(*o.value)
+	return strconv.FormatBool(**o.field)
 }
 
-func (o *optionalBool) Set(text string) error {
+func (o optionalBool) Set(text string) error {
 	if text == "" {
-		o.value = nil
+		*o.field = nil
 		return nil
 	}
 	value, err := notation.Bool(text)
-	if err == nil {
-		o.value = &value
+	if err != nil {
+		return err
 	}
-	return err
+	*o.field = &value
+	return nil
 }

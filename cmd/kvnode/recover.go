@@ -46,7 +46,7 @@ func newRecoverCommand(cfg *config, getenv func(string) string) *cobra.Command {
 			}
 			report, err := cfg.planRecovery(survivors, cmd.Flags().Changed("node-id"))
 			if err == nil && yes {
-				report.Recovery, err = clusterkit.Recover(cfg.DataDir, survivors...)
+				report.Recovery, err = clusterkit.Recover(cfg.control.DataDir, survivors...)
 			}
 			if err != nil {
 				return err
@@ -62,21 +62,21 @@ func newRecoverCommand(cfg *config, getenv func(string) string) *cobra.Command {
 
 // planRecovery returns the report. It refuses a directory with which the node could not start.
 func (c *config) planRecovery(survivors []string, hasID bool) (recovery.Report, error) {
-	plan, err := clusterkit.PlanRecovery(c.DataDir, survivors...)
+	plan, err := clusterkit.PlanRecovery(c.control.DataDir, survivors...)
 	if err != nil {
 		return recovery.Report{}, err
 	}
-	if hasID && c.NodeID != plan.NodeID {
-		return recovery.Report{}, usageError{fmt.Errorf("DATA_DIR: %q belongs to node %q, but NODE_ID is %q: correct one of the two", c.DataDir, plan.NodeID, c.NodeID)}
+	if hasID && c.control.NodeID != plan.NodeID {
+		return recovery.Report{}, usageError{fmt.Errorf("DATA_DIR: %q belongs to node %q, but NODE_ID is %q: correct one of the two", c.control.DataDir, plan.NodeID, c.control.NodeID)}
 	}
-	if err := kvstore.CheckDataDir(c.DataDir, true); err != nil {
+	if err := kvstore.CheckDataDir(c.control.DataDir, true); err != nil {
 		return recovery.Report{}, err
 	}
-	logs, err := logdir.Ends(filepath.Join(c.DataDir, "kv"))
+	logs, err := logdir.Ends(filepath.Join(c.control.DataDir, "kv"))
 	if err != nil {
 		return recovery.Report{}, usageError{fmt.Errorf("DATA_DIR: %w: recover another survivor, or restore a backup", err)}
 	}
 	report := recovery.Report{Recovery: plan, Logs: logs}
-	report.Intents, report.IntentsErr = kvstore.Intents(c.DataDir) // the node may still start without them
+	report.Intents, report.IntentsErr = kvstore.Intents(c.control.DataDir) // the node may still start without them
 	return report, nil
 }

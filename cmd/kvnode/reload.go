@@ -47,7 +47,7 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 	if r.cfg.ConfigFile == "" {
 		return fmt.Errorf("CONFIG_FILE is missing: only settings in a file can change while the node runs")
 	}
-	next, flags := defaults(), pflag.NewFlagSet("", pflag.ContinueOnError)
+	next, flags := new(config), pflag.NewFlagSet("", pflag.ContinueOnError)
 	next.register(flags)
 	if err := flags.Parse(r.args); err != nil {
 		return err
@@ -77,7 +77,7 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 		changes++
 	})
 	// followToken applies changes of a token that is in a file of its own.
-	if next.JoinTokenFile == "" && next.JoinToken != r.cfg.JoinToken {
+	if next.JoinTokenFile == "" && next.control.Token != r.cfg.control.Token {
 		log.Warn("setting not changed: the node reads it only when it starts; use JOIN_TOKEN_FILE to change the token of a running node", "setting", tokenSetting)
 		changes++
 	} else if next.JoinTokenFile == "" {
@@ -87,9 +87,9 @@ func (r *reloader) reload(node *kvstore.Node, log *slog.Logger) error {
 		log.Info("no setting has changed; flags and environment variables override the file", "file", r.cfg.ConfigFile)
 	}
 	r.level.Set(r.cfg.LogLevel)
-	node.SetSlowRequest(r.cfg.SlowRequest)
-	node.SetLegacyJSON(r.cfg.LegacyJSON.value)
-	node.SetCleanupRate(r.cfg.CleanupKeysPerSecond)
+	node.SetSlowRequest(r.cfg.store.SlowRequest)
+	node.SetLegacyJSON(r.cfg.store.LegacyJSON)
+	node.SetCleanupRate(r.cfg.store.CleanupKeysPerSecond)
 	return nil
 }
 

@@ -41,20 +41,20 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	logged := logNew(log, nil, cfg.warnings(false))
 	// Listen before writing anything, because a used port is the most common
 	// mistake.
-	listener, err := listen("HTTP_ADDR", cfg.HTTPAddr)
+	listener, err := listen("HTTP_ADDR", cfg.control.HTTPAddr)
 	if err != nil {
 		return err
 	}
 	defer listener.Close()
 	var respListener, clusterListener net.Listener
-	if cfg.RESPAddr != "" {
-		if respListener, err = listen("RESP_ADDR", cfg.RESPAddr); err != nil {
+	if cfg.store.RedisAddr != "" {
+		if respListener, err = listen("RESP_ADDR", cfg.store.RedisAddr); err != nil {
 			return err
 		}
 		defer respListener.Close()
 	}
-	if cfg.RESPClusterAddr != "" {
-		if clusterListener, err = listen("RESP_CLUSTER_ADDR", cfg.RESPClusterAddr); err != nil {
+	if cfg.store.RedisClusterAddr != "" {
+		if clusterListener, err = listen("RESP_CLUSTER_ADDR", cfg.store.RedisClusterAddr); err != nil {
 			return err
 		}
 		defer clusterListener.Close()
@@ -72,7 +72,7 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	// A new node has its record before its identity, so no crash makes it look like an old one.
 	if cfg.literals.node == nil {
 		if err := cfg.literals.record(); err != nil {
-			return usageError{fmt.Errorf("DATA_DIR: %q cannot be written: %w: check free space and access, or name another directory", cfg.DataDir, cmp.Or(errors.Unwrap(err), err))}
+			return usageError{fmt.Errorf("DATA_DIR: %q cannot be written: %w: check free space and access, or name another directory", cfg.control.DataDir, cmp.Or(errors.Unwrap(err), err))}
 		}
 	}
 	if files := connlimit.Descriptors(); files < enoughFiles {
@@ -82,7 +82,7 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	if err != nil {
 		return err
 	}
-	store, err := kvstore.Attach(ctx, ck, cfg.storeOptions())
+	store, err := kvstore.Attach(ctx, ck, cfg.store)
 	if errors.Is(err, context.Canceled) {
 		log.Info("stopping; the next start converts the old data again")
 		return ck.Stop()
@@ -99,15 +99,15 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	if err := store.Serve(ctx, kvstore.Listeners{HTTP: listener, Redis: respListener, RedisCluster: clusterListener}); err != nil {
 		return outcome(err, store, log)
 	}
-	if cfg.Anonymous {
+	if cfg.store.Anonymous {
 		log.Info("clients need neither TLS nor a token, and have all rights", "to_change", cfg.howToSecure())
 	}
-	log.Info("node is listening", "node", cfg.NodeID, "http", cfg.HTTPAddr, "resp", cfg.RESPAddr, "raft", cfg.RaftAddr, "data", cfg.DataDir)
+	log.Info("node is listening", "node", cfg.control.NodeID, "http", cfg.control.HTTPAddr, "resp", cfg.store.RedisAddr, "raft", cfg.control.RaftAddr, "data", cfg.control.DataDir)
 	reading, stop := context.WithCancel(ctx)
 	var following sync.WaitGroup
 	following.Go(func() { r.follow(reading, reloads, node, log) })
 	following.Go(func() { followWarnings(reading, log, logged, warnings) })
-	if cfg.first {
+	if cfg.control.Grow {
 		following.Go(func() { cfg.welcome(reading, stdout, ck) })
 	}
 	if cfg.JoinTokenFile != "" {

@@ -53,7 +53,7 @@ func fill(c *config, flags *pflag.FlagSet, getenv func(string) string) (sources,
 	}
 	dataDir, _, _ := in.read("DATA_DIR")
 	if flags.Changed("data-dir") {
-		dataDir = setting.Reading{Value: c.DataDir}
+		dataDir = setting.Reading{Value: c.control.DataDir}
 	}
 	c.literals = findLiterals(dataDir)
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -81,8 +81,8 @@ func fill(c *config, flags *pflag.FlagSet, getenv func(string) string) (sources,
 	if c.JoinTokenFile != "" && from["JOIN_TOKEN_FILE"] != c.ConfigFile {
 		delete(in.file, tokenSetting)
 	}
-	c.JoinToken, err = from.take(tokenSetting, in, c.literals)
-	c.warnOfShellSyntax(tokenSetting, c.JoinToken, in.file[tokenSetting].Literal)
+	c.control.Token, err = from.take(tokenSetting, in, c.literals)
+	c.warnOfShellSyntax(tokenSetting, c.control.Token, in.file[tokenSetting].Literal)
 	c.defaultToFirstNode(from)
 	return from, err
 }

@@ -28,10 +28,10 @@ const rereadToken = time.Second
 func (c *config) findToken(exposed bool) error {
 	named := c.JoinTokenFile != ""
 	if !named {
-		c.JoinTokenFile = filepath.Join(c.DataDir, tokenFile)
+		c.JoinTokenFile = filepath.Join(c.control.DataDir, tokenFile)
 	}
-	if c.Insecure || c.JoinToken != "" {
-		if c.Insecure && (named || c.JoinToken != "") {
+	if c.control.Insecure || c.control.Token != "" {
+		if c.control.Insecure && (named || c.control.Token != "") {
 			return errors.New("INSECURE: it cannot be combined with a token: leave one of them out")
 		}
 		c.JoinTokenFile = ""
@@ -41,7 +41,7 @@ func (c *config) findToken(exposed bool) error {
 	// If the data directory cannot be used, a later check says so.
 	missing := errors.Is(err, fs.ErrNotExist) || !named && errors.Is(err, syscall.ENOTDIR)
 	switch {
-	case missing && (named || exposed && (c.Bootstrap || c.first)):
+	case missing && (named || exposed && (c.control.Bootstrap || c.control.Grow)):
 		c.createsToken, token, err = true, identity.NewToken(), nil
 	case missing && exposed:
 		return fmt.Errorf("JOIN_TOKEN is missing: set it to the token of the cluster, which the first node keeps in the file %s of its data directory", tokenFile)
@@ -54,7 +54,7 @@ func (c *config) findToken(exposed bool) error {
 	if err != nil {
 		return fmt.Errorf("JOIN_TOKEN_FILE: %w", err)
 	}
-	c.JoinToken = token
+	c.control.Token = token
 	return nil
 }
 
@@ -72,16 +72,16 @@ func (c *config) createToken() error {
 	if !c.createsToken {
 		return nil
 	}
-	err := saveFile(c.JoinTokenFile, c.JoinToken+"\n", durable.CreateFile)
+	err := saveFile(c.JoinTokenFile, c.control.Token+"\n", durable.CreateFile)
 	if errors.Is(err, fs.ErrExist) {
-		c.JoinToken, err = c.readToken()
+		c.control.Token, err = c.readToken()
 	}
 	return err
 }
 
 // followToken replaces the token whenever the file changes, until the context ends.
 func (c *config) followToken(ctx context.Context, ck *clusterkit.ClusterKit, log *slog.Logger) {
-	current, seen := c.JoinToken, ""
+	current, seen := c.control.Token, ""
 	for {
 		if sleep.For(ctx, rereadToken) != nil {
 			return

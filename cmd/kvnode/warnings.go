@@ -15,10 +15,10 @@ import (
 // overridden returns warnings about settings that have no effect. The caller has not
 // yet derived Anonymous and the token.
 func (c *config) overridden(set func(flag string) bool) (warnings []string) {
-	if c.Insecure && set("anonymous") && !c.Anonymous {
+	if c.control.Insecure && set("anonymous") && !c.store.Anonymous {
 		warnings = append(warnings, "ANONYMOUS=false is ignored, because INSECURE is set: remove one of them")
 	}
-	if c.JoinToken != "" && c.JoinTokenFile != "" {
+	if c.control.Token != "" && c.JoinTokenFile != "" {
 		warnings = append(warnings, "JOIN_TOKEN_FILE is ignored, because JOIN_TOKEN is set: remove one of them")
 	}
 	if set("migration-p99-multiple") {
@@ -49,14 +49,14 @@ func (c *config) warnOfShellSyntax(name, value, inFile string) {
 // warnings returns the problems of the settings, each with its fix.
 func (c *config) warnings(hasUsers bool) []string {
 	warnings := append(c.literals.warnings(), c.ineffective...)
-	if !c.Anonymous {
+	if !c.store.Anonymous {
 		return warnings
 	}
 	add := func(problem string) { warnings = append(warnings, problem+": "+c.howToSecure()) }
-	if c.Insecure {
+	if c.control.Insecure {
 		add("INSECURE: every machine that reaches this node can read, change and delete everything")
 	}
-	if c.TLSCertFile != "" && c.JoinToken == "" {
+	if c.TLSCertFile != "" && c.control.Token == "" {
 		add("TLS_CERT_FILE is ignored, because a node without a token uses no TLS")
 	} else if c.TLSCertFile != "" {
 		add("TLS_CERT_FILE is ignored for Redis clients, and HTTP clients can connect without TLS")
@@ -79,9 +79,9 @@ func clusterWarnings(ck *clusterkit.ClusterKit) []string {
 // howToSecure says how an anonymous node gets TLS and users.
 func (c *config) howToSecure() string {
 	switch {
-	case c.Insecure:
+	case c.control.Insecure:
 		return "start all nodes without INSECURE, with ANONYMOUS=false and the same JOIN_TOKEN"
-	case c.JoinToken == "":
+	case c.control.Token == "":
 		return "on loopback, start all nodes with ANONYMOUS=false and the same JOIN_TOKEN"
 	default:
 		return "start the node with ANONYMOUS=false"

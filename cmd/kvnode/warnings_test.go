@@ -5,18 +5,23 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 func TestSettingsWithoutEffectAreNamed(t *testing.T) {
+	withToken := clusterkit.Options{Token: secret}
+	insecure := clusterkit.Options{Insecure: true}
+	anonymous := kvstore.Options{Anonymous: true}
 	for want, c := range map[string]config{
-		"":                                   {TLSCertFile: "a", JoinToken: secret},
-		"TLS_CERT_FILE is ignored, because":  {TLSCertFile: "a", Anonymous: true},
-		"TLS_CERT_FILE is ignored for Redis": {TLSCertFile: "a", Anonymous: true, JoinToken: secret},
-		"INSECURE: every machine":            {Insecure: true, Anonymous: true},
-		"ANONYMOUS=false is ignored":         {Insecure: true},
-		"JOIN_TOKEN_FILE is ignored":         {JoinToken: secret, JoinTokenFile: "a"},
+		"":                                   {TLSCertFile: "a", control: withToken},
+		"TLS_CERT_FILE is ignored, because":  {TLSCertFile: "a", store: anonymous},
+		"TLS_CERT_FILE is ignored for Redis": {TLSCertFile: "a", store: anonymous, control: withToken},
+		"INSECURE: every machine":            {control: insecure, store: anonymous},
+		"ANONYMOUS=false is ignored":         {control: insecure},
+		"JOIN_TOKEN_FILE is ignored":         {control: withToken, JoinTokenFile: "a"},
 	} {
 		c.literals, c.ineffective = new(literals), c.overridden(func(flag string) bool { return flag == "anonymous" })
 		if got := strings.Join(c.warnings(false), "\n"); !strings.HasPrefix(got, want) || want == "" && got != "" {
