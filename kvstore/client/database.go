@@ -20,12 +20,25 @@ func (c *Client) Database(number int) *Client {
 }
 
 // databasePaths begin the paths that take [api.QueryDatabase].
-var databasePaths = []string{api.PathKV, api.PathBatch, api.PathMGet, api.PathScan, api.PathCount, api.PathKeys, api.PathWatch, api.PathLocks}
+var databasePaths = []string{
+	api.PathKV,
+	api.PathBatch,
+	api.PathMGet,
+	api.PathScan,
+	api.PathCount,
+	api.PathKeys,
+	api.PathWatch,
+	api.PathLocks,
+}
+
+func takesDatabase(path string) bool {
+	return slices.ContainsFunc(databasePaths, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
+}
 
 // inDatabase adds the client's database to a path for keys, which may have a query. Nodes that know
 // no databases refuse the parameter, and so do locks.
 func (c *Client) inDatabase(path string) string {
-	if c.database == 0 || !slices.ContainsFunc(databasePaths, func(p string) bool { return strings.HasPrefix(path, p) }) {
+	if c.database == 0 || !takesDatabase(path) {
 		return path
 	}
 	separator := "?"

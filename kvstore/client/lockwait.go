@@ -50,14 +50,21 @@ type lockWaiter struct {
 func newLockWaiter(c *Client, name string, ttl time.Duration) *lockWaiter {
 	cfg := *c.config
 	cfg.ShouldRetry = func(Retry) bool { return false }
-	once := newRetrier(c.transport, 0, c.endpoints, cfg)
-	return &lockWaiter{client: c, once: once, name: name, ttl: ttl, claim: min(ttl, lockClaim), ticket: api.NewTicket, id: c.ids.next()}
+	return &lockWaiter{
+		client: c,
+		once:   newRetrier(c.transport, 0, c.endpoints, cfg),
+		name:   name,
+		ttl:    ttl,
+		claim:  min(ttl, lockClaim),
+		ticket: api.NewTicket,
+		id:     c.ids.next(),
+	}
 }
 
 // wait returns when the client holds the lock, or has given up.
 func (w *lockWaiter) wait(ctx context.Context) (*Lock, error) {
 	for {
-		pause := time.After(lockRetry)
+		began := time.Now()
 		l, err := w.round(ctx)
 		switch {
 		case err == nil:
@@ -67,19 +74,20 @@ func (w *lockWaiter) wait(ctx context.Context) (*Lock, error) {
 		case ctx.Err() == nil:
 			return nil, err
 		}
-		select {
-		case <-pause:
-			if ctx.Err() == nil {
-				continue
-			}
-		case <-ctx.Done():
+		if sleep.For(ctx, lockRetry-time.Since(began)) != nil {
+			return nil, w.giveUp(ctx, err)
 		}
-		w.withdraw(ctx)
-		if w.held != nil {
-			err = fmt.Errorf("%w: %w", ctx.Err(), w.held)
-		}
-		return nil, err
 	}
+}
+
+// giveUp leaves the queue after the context has ended, and returns the error for the caller. last
+// is the error of the last round.
+func (w *lockWaiter) giveUp(ctx context.Context, last error) error {
+	w.withdraw(ctx)
+	if w.held == nil {
+		return last
+	}
+	return fmt.Errorf("%w: %w", ctx.Err(), w.held)
 }
 
 // round takes a place in the queue, or presents the ticket again, and waits until a request fails.
@@ -99,7 +107,8 @@ func (w *lockWaiter) round(ctx context.Context) (*Lock, error) {
 	w.held = err
 	for ctx.Err() == nil {
 		began := time.Now()
-		if l, err = w.ask(ctx, w.claim, lockRound); err == nil {
+		l, err = w.ask(ctx, w.claim, lockRound)
+		if err == nil {
 			return l, nil
 		}
 		if !errors.Is(err, api.ErrConditionFailed) || time.Since(began) < lockRetry {
@@ -114,7 +123,8 @@ func (w *lockWaiter) ask(ctx context.Context, ttl, wait time.Duration) (*Lock, e
 	began := time.Now()
 	held, err := w.post(ctx, ttl, wait)
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Code == api.CodeConditionFailed {
-		w.ticket, w.id = cmp.Or(e.Details[api.QueryTicket], w.ticket), w.client.ids.next()
+		w.ticket = cmp.Or(e.Details[api.QueryTicket], w.ticket)
+		w.id = w.client.ids.next()
 	}
 	if err != nil {
 		return nil, err
@@ -123,7 +133,8 @@ func (w *lockWaiter) ask(ctx context.Context, ttl, wait time.Duration) (*Lock, e
 		return nil, api.Errorf(api.CodeBadRequest, "the answer has no token")
 	}
 	// The node has measured the remaining time after the request began, but perhaps much later.
-	if expires := began.Add(time.Duration(held.TTL) * time.Millisecond); ttl == w.ttl && time.Until(expires) > 2*ttl/3 {
+	expires := began.Add(time.Duration(held.TTL) * time.Millisecond)
+	if ttl == w.ttl && time.Until(expires) > 2*ttl/3 {
 		return w.client.hold(ctx, w.name, held.Token, w.ttl, expires), nil
 	}
 	began = time.Now()
@@ -133,14 +144,16 @@ func (w *lockWaiter) ask(ctx context.Context, ttl, wait time.Duration) (*Lock, e
 	}
 	if ctx.Err() == nil { // otherwise the caller withdraws
 		w.withdraw(ctx)
-		w.claim, w.id = min(2*w.claim, w.ttl), w.client.ids.next()
+		w.claim = min(2*w.claim, w.ttl)
+		w.id = w.client.ids.next()
 	}
 	return nil, cmp.Or(err, errLateAnswer)
 }
 
 // post sends the request for the lock. One that waits is not repeated.
 func (w *lockWaiter) post(ctx context.Context, ttl, wait time.Duration) (api.Lock, error) {
-	c, op := w.client, &operation{id: w.id, wait: wait}
+	c := w.client
+	op := &operation{id: w.id, wait: wait}
 	query := url.Values{api.QueryTTL: {ttl.String()}, api.QueryTicket: {w.ticket}}
 	if wait == 0 {
 		return c.lock(ctx, c.writes, http.MethodPost, w.name, query, op)
@@ -151,7 +164,8 @@ func (w *lockWaiter) post(ctx context.Context, ttl, wait time.Duration) (api.Loc
 	// The node must not see the caller's deadline, or it would end the wait before that.
 	waiting, cancel := context.WithTimeout(context.WithoutCancel(ctx), wait+c.config.ReadTimeout)
 	defer cancel()
-	defer context.AfterFunc(ctx, cancel)()
+	stop := context.AfterFunc(ctx, cancel)
+	defer stop()
 	place, addr := c.endpoints.pick()
 	probing.Go(func() {
 		defer cancel()

@@ -29,6 +29,7 @@ func (r Range) query() (url.Values, error) {
 		case len(key) > api.MaxKeyBytes:
 			return nil, tooLarge(name, api.MaxKeyBytes)
 		case key == "":
+			continue
 		case name == api.QueryPrefix: // released nodes know no other form
 			query.Set(name, key)
 		default: // three percent-encoded keys could exceed the limit of a request
@@ -84,7 +85,8 @@ func (c *Client) DeleteRange(ctx context.Context, r Range, o DeleteRangeOptions)
 		if e, ok := errors.AsType[*api.Error](err); ok {
 			answer.Deleted, _ = strconv.ParseInt(e.Details[api.DetailDeleted], 10, 64) // 0 without the detail
 		}
-		total.Matched, total.Deleted = total.Matched+answer.Matched, total.Deleted+answer.Deleted
+		total.Matched += answer.Matched
+		total.Deleted += answer.Deleted
 		return answer.Cursor, err
 	})
 	if total.Deleted > 0 && IsCertain(err) { // but only about the last request
@@ -127,5 +129,9 @@ func inSteps(r Range, step func(url.Values) (cursor string, err error)) error {
 }
 
 func rangeOperation(answer any) *operation {
-	return &operation{want: wantBody, maxAnswer: 2 * api.MaxCursorBytes, decode: func(body []byte) error { return json.Unmarshal(body, answer) }}
+	return &operation{
+		want:      wantBody,
+		maxAnswer: 2 * api.MaxCursorBytes,
+		decode:    func(body []byte) error { return json.Unmarshal(body, answer) },
+	}
 }

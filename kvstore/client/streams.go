@@ -30,7 +30,13 @@ type streams struct {
 
 func newStreams(t *transport) *streams {
 	s := &streams{ring: t.ring, offered: t.offered}
-	s.pool = stream.Pool{Dial: t.http.DialContext, Header: http.Header{}, Seeds: t.ring.addrs, MinPause: 250 * time.Millisecond, MaxPause: 15 * time.Second}
+	s.pool = stream.Pool{
+		Dial:     t.http.DialContext,
+		Header:   http.Header{},
+		Seeds:    t.ring.addrs,
+		MinPause: 250 * time.Millisecond,
+		MaxPause: 15 * time.Second,
+	}
 	if t.http.DialTLSContext != nil {
 		s.pool.Dial = t.http.DialTLSContext
 	}
@@ -61,12 +67,17 @@ func (s *streams) to(key string) (conn *stream.Conn, partition int) {
 // homeKey returns a key in the highest partition of a batch. The primary of that partition
 // coordinates the batch, so any other node would have to forward it.
 func (s *streams) homeKey(commands []api.Command) string {
-	home, highest := commands[0].Key, -1
-	if routes := s.pool.Routes(); routes != nil && len(commands) > 1 {
-		for i := range commands {
-			if p := topology.PartitionOf(routes.Hash, string(commands[i].Key), len(routes.Primaries)); p > highest {
-				home, highest = commands[i].Key, p
-			}
+	home := commands[0].Key
+	routes := s.pool.Routes()
+	if routes == nil || len(commands) == 1 {
+		return string(home)
+	}
+	highest := -1
+	for i := range commands {
+		partition := topology.PartitionOf(routes.Hash, string(commands[i].Key), len(routes.Primaries))
+		if partition > highest {
+			home = commands[i].Key
+			highest = partition
 		}
 	}
 	return string(home)
@@ -75,7 +86,8 @@ func (s *streams) homeKey(commands []api.Command) string {
 // fallBack prepares an operation for HTTP. Streams leave the endpoints unused, so the current one
 // may have hung unnoticed.
 func (s *streams) fallBack(op *operation) {
-	if place, addr := s.ring.pick(); s.offered.Load() && s.pool.Hangs(addr) {
+	place, addr := s.ring.pick()
+	if s.offered.Load() && s.pool.Hangs(addr) {
 		s.ring.silent(place)
 		op.probe = true
 	}
@@ -85,7 +97,8 @@ func (s *streams) fallBack(op *operation) {
 // out of reach from here, or lead to something else.
 func (s *streams) toNode(cluster string, n stream.Node) *stream.Conn {
 	at := func(addr string) *stream.Conn {
-		if conn, _ := s.pool.Get(addr); conn != nil && conn.Identity == (stream.Identity{Cluster: cluster, Node: n.ID}) {
+		conn, _ := s.pool.Get(addr)
+		if conn != nil && conn.Identity == (stream.Identity{Cluster: cluster, Node: n.ID}) {
 			return conn
 		}
 		return nil
@@ -114,8 +127,11 @@ type waiter struct {
 	timer *time.Timer
 }
 
-var waiters = sync.Pool{New: func() any { return &waiter{make(chan struct{}, 1), time.NewTimer(time.Hour)} }}
+var waiters = sync.Pool{New: func() any {
+	return &waiter{woken: make(chan struct{}, 1), timer: time.NewTimer(time.Hour)}
+}}
 
+// Wake is called when one of the calls is done. It does not block.
 func (w *waiter) Wake() {
 	select {
 	case w.woken <- struct{}{}:
@@ -141,41 +157,74 @@ func run(ctx context.Context, deadline time.Time, repeatable bool, all ...*excha
 	defer waiters.Put(w)
 	defer w.timer.Stop()
 	left := time.Until(deadline)
-	w.timer.Reset(min(left, lookAround))
+	w.timer.Reset(min(left, pollInterval))
 	for _, x := range all {
-		request := message.FromBatch(x.batch)
-		request.Database = x.database
-		if x.err = x.conn.Send(&x.call, request, stream.Options{Timeout: left}, w); x.err == nil {
-			x.conn.Kick()
-		}
+		x.send(w, left)
 	}
 	for _, x := range all {
-		for x.err == nil && !x.call.Done() {
-			select {
-			case <-w.woken:
-			case <-ctx.Done():
-				x.err = ctx.Err()
-			case <-w.timer.C:
-				left = time.Until(deadline)
-				if w.timer.Reset(min(left, lookAround)); left <= 0 || repeatable && x.conn.Silent() {
-					x.err = context.DeadlineExceeded
-				}
-			}
+		if x.err == nil {
+			x.err = x.await(ctx, w, deadline, repeatable)
 		}
-		switch {
-		case x.call.Done():
-			var replies []message.Reply
-			if replies, x.err = x.call.Answer(len(x.batch.Commands)); x.err == nil {
-				x.results = message.Results(replies)
-			}
-		case !errors.Is(x.err, stream.ErrNotSent):
-			x.call.Abandon()
-		}
+		x.finish()
 	}
 }
 
-// lookAround is how often a waiting operation checks its stream.
-const lookAround = 250 * time.Millisecond
+func (x *exchange) send(w *waiter, timeout time.Duration) {
+	request := message.FromBatch(x.batch)
+	request.Database = x.database
+	x.err = x.conn.Send(&x.call, request, stream.Options{Timeout: timeout}, w)
+	if x.err == nil {
+		x.conn.Kick()
+	}
+}
+
+// await returns nil when the call is done, or else why the caller should stop waiting.
+func (x *exchange) await(ctx context.Context, w *waiter, deadline time.Time, repeatable bool) error {
+	for !x.call.Done() {
+		select {
+		case <-w.woken:
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-w.timer.C:
+			left := time.Until(deadline)
+			w.timer.Reset(min(left, pollInterval))
+			if left <= 0 || (repeatable && x.conn.Silent()) {
+				return context.DeadlineExceeded
+			}
+		}
+	}
+	return nil
+}
+
+// finish takes the answer if it has arrived, even after the wait has failed. Otherwise it abandons
+// the call.
+func (x *exchange) finish() {
+	if !x.call.Done() {
+		if !errors.Is(x.err, stream.ErrNotSent) {
+			x.call.Abandon()
+		}
+		return
+	}
+	replies, err := x.call.Answer(len(x.batch.Commands))
+	x.err = err
+	if err == nil {
+		x.results = message.Results(replies)
+	}
+}
+
+// failure describes a failed exchange as an attempt, for the verdict.
+func (x *exchange) failure(write bool) attempt {
+	a := attempt{write: write, sent: !errors.Is(x.err, stream.ErrNotSent)}
+	if e, ok := errors.AsType[*api.Error](x.err); ok {
+		a.answer = &answer{apiErr: e}
+	} else {
+		a.err = x.err
+	}
+	return a
+}
+
+// pollInterval is how often a waiting operation checks its stream.
+const pollInterval = 250 * time.Millisecond
 
 // attemptEnd returns when an attempt that begins now must end.
 func (c *Client) attemptEnd(ctx context.Context, op *operation) time.Time {
@@ -192,7 +241,9 @@ func (c *Client) attemptEnd(ctx context.Context, op *operation) time.Time {
 
 // overStream makes the first attempt of a batch on a stream. If done is false, the operation goes on
 // over HTTP.
-func (c *Client) overStream(ctx context.Context, op *operation, key string, commands ...api.Command) (_ []api.Result, done bool, err error) {
+func (c *Client) overStream(
+	ctx context.Context, op *operation, key string, commands ...api.Command,
+) (_ []api.Result, done bool, err error) {
 	conn, _ := c.streams.to(key)
 	if conn == nil || ctx.Err() != nil || !fitsStream(commands) {
 		c.streams.fallBack(op)
@@ -200,22 +251,33 @@ func (c *Client) overStream(ctx context.Context, op *operation, key string, comm
 	}
 	x := exchange{conn: conn, database: c.database, batch: api.Batch{ID: op.id, Commands: commands}}
 	end := c.attemptEnd(ctx, op)
-	if run(ctx, end, !op.write || op.id != nil, &x); x.err == nil {
+	repeatable := !op.write || op.id != nil
+	run(ctx, end, repeatable, &x)
+	if x.err == nil {
 		return x.results, true, nil
 	}
-	op.addr, op.stall = conn.Addr, stall.BeginAt[*api.Error](op.began)
-	failed := attempt{write: op.write, sent: !errors.Is(x.err, stream.ErrNotSent), err: x.err}
-	if e, ok := errors.AsType[*api.Error](x.err); ok {
-		failed.answer, failed.err = &answer{apiErr: e}, nil
-	}
-	op.conclude(failed)
-	if op.verdict == again && ctx.Err() == nil && (!op.write || time.Until(end) >= minWriteTime) && c.config.ShouldRetry(Retry{op.stall.Duration, op.stall.Cause}) {
+	op.addr = conn.Addr
+	op.stall = stall.BeginAt[*api.Error](op.began)
+	op.conclude(x.failure(op.write))
+	if c.mayRetry(ctx, op, end) {
 		c.config.Logger.Debug("retrying", "endpoint", op.addr, "cause", op.cause)
 		c.streams.fallBack(op)
 		return nil, false, nil
 	}
 	_, err = op.result(ctx)
 	return nil, true, err
+}
+
+// mayRetry reports whether an operation gets another attempt after that on a stream, which had
+// time until end.
+func (c *Client) mayRetry(ctx context.Context, op *operation, end time.Time) bool {
+	if op.verdict != again || ctx.Err() != nil {
+		return false
+	}
+	if op.write && time.Until(end) < minWriteTime {
+		return false
+	}
+	return c.config.ShouldRetry(Retry{Stalled: op.stall.Duration, Cause: op.stall.Cause})
 }
 
 // fitsStream is false for batches that a node refuses anyway. HTTP then gives the reason.
@@ -231,31 +293,37 @@ func fitsStream(commands []api.Command) bool {
 // mgetOverStreams reads the keys of each partition as a batch. It returns nil if anything fails.
 func (c *Client) mgetOverStreams(ctx context.Context, op *operation, keys []string) []api.Result {
 	var all []*exchange
-	byPartition, of := map[int]*exchange{}, make([]*exchange, len(keys))
+	byPartition := map[int]*exchange{}
+	ofKey := make([]*exchange, len(keys))
 	for i, key := range keys {
 		conn, partition := c.streams.to(key)
 		if conn == nil || partition < 0 || len(keys) > api.MaxBatchCommands {
 			return nil
 		}
-		if byPartition[partition] == nil {
-			byPartition[partition] = &exchange{conn: conn, database: c.database}
-			all = append(all, byPartition[partition])
+		x := byPartition[partition]
+		if x == nil {
+			x = &exchange{conn: conn, database: c.database}
+			byPartition[partition] = x
+			all = append(all, x)
 		}
-		of[i] = byPartition[partition]
-		of[i].batch.Commands = append(of[i].batch.Commands, api.Command{Op: api.OpGet, Key: []byte(key)})
+		ofKey[i] = x
+		x.batch.Commands = append(x.batch.Commands, api.Command{Op: api.OpGet, Key: []byte(key)})
 	}
 	if len(all) == 0 || slices.ContainsFunc(all, func(x *exchange) bool { return !fitsStream(x.batch.Commands) }) {
 		return nil
 	}
 	run(ctx, c.attemptEnd(ctx, op), true, all...)
 	op.stall = stall.BeginAt[*api.Error](op.began)
-	results, size := make([]api.Result, len(keys)), 0
-	for i, x := range of {
+	results := make([]api.Result, len(keys))
+	size := 0
+	for i, x := range ofKey {
 		if x.err != nil {
 			return nil
 		}
-		results[i], x.results = x.results[0], x.results[1:]
-		if size += len(results[i].Value); size > api.MaxAnswerBytes {
+		results[i] = x.results[0]
+		x.results = x.results[1:]
+		size += len(results[i].Value)
+		if size > api.MaxAnswerBytes {
 			return nil
 		}
 	}

@@ -38,17 +38,20 @@ func (c *Client) survey(ctx context.Context) *clusterAnswer {
 	first, _ := c.endpoints.pick()
 	results := make(chan result, c.endpoints.size())
 	var best result
-	for started, ended := 0, 0; ended < cap(results) && (best.answer == nil || best.answer.Leader == ""); {
+	var started, ended int
+	for ended < cap(results) && !best.answer.knowsLeader() {
 		var next <-chan time.Time
 		if started < cap(results) {
 			place := first + uint64(started)
-			asking.Go(func() { results <- result{place, c.clusterAt(ctx, place)} })
-			started, next = started+1, time.After(headStart)
+			asking.Go(func() { results <- result{place: place, answer: c.clusterAt(ctx, place)} })
+			started++
+			next = time.After(headStart)
 		}
 		select {
 		case <-next:
 		case r := <-results:
-			if ended++; r.answer != nil && (best.answer == nil || r.answer.Leader != "") {
+			ended++
+			if best.answer == nil || r.answer.knowsLeader() {
 				best = r
 			}
 		}
@@ -60,6 +63,9 @@ func (c *Client) survey(ctx context.Context) *clusterAnswer {
 	return best.answer
 }
 
+// knowsLeader reports whether there is an answer, and it names a leader.
+func (a *clusterAnswer) knowsLeader() bool { return a != nil && a.Leader != "" }
+
 // clusterAt returns the answer of one endpoint to GET /cluster, or nil.
 func (c *Client) clusterAt(ctx context.Context, place uint64) (answer *clusterAnswer) {
 	ctx, cancel := context.WithTimeout(ctx, min(probeTimeout, c.timeout/4))
@@ -68,13 +74,17 @@ func (c *Client) clusterAt(ctx context.Context, place uint64) (answer *clusterAn
 	if err != nil {
 		return nil
 	}
-	resp, err := c.transport.http.RoundTrip(c.transport.addressed(req, c.endpoints.addrs[c.endpoints.index(place)]))
+	addr := c.endpoints.addrs[c.endpoints.index(place)]
+	resp, err := c.transport.http.RoundTrip(c.transport.addressed(req, addr))
 	if err != nil {
 		return nil
 	}
 	defer resp.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxStatusBytes))
-	if err != nil || resp.StatusCode != http.StatusOK || json.Unmarshal(body, &answer) != nil {
+	if err != nil || resp.StatusCode != http.StatusOK {
+		return nil
+	}
+	if err := json.Unmarshal(body, &answer); err != nil {
 		return nil
 	}
 	return answer

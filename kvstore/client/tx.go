@@ -140,10 +140,11 @@ func add(r api.Result, delta int64) (int64, error) {
 		return delta, nil
 	}
 	n, err := strconv.ParseInt(string(r.Value), 10, 64)
+	overflows := (n+delta < n) != (delta < 0)
 	switch {
 	case err != nil:
 		return 0, api.Errorf(api.CodeBadRequest, "the value is not a decimal number of 64 bits").With("reason", api.ReasonNotANumber)
-	case (n+delta < n) != (delta < 0):
+	case overflows:
 		return 0, api.Errorf(api.CodeBadRequest, "the sum does not fit into 64 bits").With("reason", api.ReasonOverflow)
 	}
 	return n + delta, nil
@@ -165,19 +166,22 @@ func (tx *Tx) Expire(key string, ttl time.Duration) (found bool, err error) {
 // Check lets the transaction take effect only while l is held. The commit checks that. If the lock is
 // lost, Update or View returns [api.ErrConditionFailed].
 func (tx *Tx) Check(l *Lock) error {
-	switch {
-	case tx.err != nil:
-	case tx.client.database != 0:
-		tx.err = errLockElsewhere
-	case !slices.Contains(tx.locks, l):
-		check := l.Check()
-		tx.locks = append(tx.locks, l)
-		tx.grow(len(check.Key) + len(check.Value))
-	}
-	if tx.err != nil {
-		return fmt.Errorf("check the lock %s: %w", quote(l.Name), tx.err)
+	if err := tx.addLock(l); err != nil {
+		return fmt.Errorf("check the lock %s: %w", quote(l.Name), err)
 	}
 	return nil
+}
+
+func (tx *Tx) addLock(l *Lock) error {
+	if tx.client.database != 0 {
+		return tx.fail(errLockElsewhere)
+	}
+	if tx.err != nil || slices.Contains(tx.locks, l) {
+		return tx.err
+	}
+	check := l.Check()
+	tx.locks = append(tx.locks, l)
+	return tx.grow(len(check.Key) + len(check.Value))
 }
 
 // fail keeps the attempt from committing, unless err is nil. It returns the first such error.
@@ -188,14 +192,17 @@ func (tx *Tx) fail(err error) error {
 	return tx.err
 }
 
-// grow adds to the size of the commit, and fails the attempt if that is past a limit.
-func (tx *Tx) grow(size int) {
-	switch tx.size += size; {
-	case tx.err != nil:
+// grow adds to the size of the commit, and fails the attempt if that is past a limit. It returns
+// the error of the attempt.
+func (tx *Tx) grow(size int) error {
+	tx.size += size
+	switch {
 	case len(tx.used)+len(tx.locks) > api.MaxBatchCommands:
-		tx.err = errTxKeys
+		return tx.fail(errTxKeys)
 	case tx.size > api.MaxBatchBytes:
-		tx.err = errTxBytes
+		return tx.fail(errTxBytes)
+	default:
+		return tx.err
 	}
 }
 
@@ -204,15 +211,17 @@ func (tx *Tx) use(key string) (*usedKey, error) {
 	if err := tx.fail(CheckKey(key)); err != nil {
 		return nil, err
 	}
-	k := tx.byKey[key]
-	if k == nil {
-		k = &usedKey{name: key}
-		tx.used, tx.byKey[key] = append(tx.used, k), k
-		if tx.grow(len(key)); tx.err != nil {
-			tx.used = tx.used[:len(tx.used)-1] // the next attempt must be able to read all with one batch
-		}
+	if k := tx.byKey[key]; k != nil {
+		return k, nil
 	}
-	return k, tx.err
+	k := &usedKey{name: key}
+	tx.used = append(tx.used, k)
+	tx.byKey[key] = k
+	if err := tx.grow(len(key)); err != nil {
+		tx.used = tx.used[:len(tx.used)-1] // the next attempt must be able to read all with one batch
+		return nil, err
+	}
+	return k, nil
 }
 
 func (tx *Tx) get(key string) (api.Result, error) {
@@ -236,7 +245,8 @@ func (tx *Tx) read(keys []string) ([]api.Result, error) {
 		}
 	}
 	slices.Sort(missing)
-	if err := tx.fail(tx.fetch(slices.Compact(missing))); err != nil {
+	missing = slices.Compact(missing)
+	if err := tx.fail(tx.fetch(missing)); err != nil {
 		return nil, err
 	}
 	results := make([]api.Result, len(keys))
@@ -267,7 +277,7 @@ func (tx *Tx) fetch(keys []string) error {
 	}
 	tx.fetches++
 	for i, key := range keys {
-		tx.fetched[key] = &state{results[i], tx.fetches}
+		tx.fetched[key] = &state{Result: results[i], fetch: tx.fetches}
 	}
 	return nil
 }
@@ -290,7 +300,8 @@ func (tx *Tx) require(key string, condition api.Condition, version string) error
 	case condition != api.IfAbsent && condition != api.IfPresent && condition != api.IfVersion:
 		return tx.fail(api.Errorf(api.CodeBadRequest, "If: unknown condition %q: use IfAbsent, IfPresent or IfVersion", condition))
 	}
-	switch r, err := tx.get(key); {
+	r, err := tx.get(key)
+	switch {
 	case err != nil:
 		return err
 	case condition == api.IfAbsent && r.Found:
@@ -312,11 +323,12 @@ func (tx *Tx) write(key string, c api.Command) error {
 	if err != nil {
 		return err
 	}
-	if tx.grow(len(c.Value) - len(k.write.Value)); tx.err != nil {
-		return tx.err
+	if err := tx.grow(len(c.Value) - len(k.write.Value)); err != nil {
+		return err
 	}
 	if c.KeepTTL && k.write.Op != "" {
-		c.TTL, c.KeepTTL = k.write.TTL, k.write.KeepTTL
+		c.TTL = k.write.TTL
+		c.KeepTTL = k.write.KeepTTL
 	}
 	c.Value = bytes.Clone(c.Value)
 	k.write = c

@@ -55,7 +55,12 @@ func (c *Client) View(ctx context.Context, fn func(tx *Tx) error) error {
 func (c *Client) transact(ctx context.Context, fn func(*Tx) error, writable bool) error {
 	last := new(Tx)
 	for conflicts := 0; ; conflicts++ {
-		tx := &Tx{client: c, ctx: ctx, byKey: map[string]*usedKey{}, fetched: map[string]*state{}}
+		tx := &Tx{
+			client:  c,
+			ctx:     ctx,
+			byKey:   map[string]*usedKey{},
+			fetched: map[string]*state{},
+		}
 		if writable {
 			// Each attempt needs its own ID, because the cluster also remembers a refusal.
 			tx.id = c.ids.next()
@@ -67,14 +72,16 @@ func (c *Client) transact(ctx context.Context, fn func(*Tx) error, writable bool
 		tx.advise(api.OpReserve, reserved)
 		changed, err := tx.attempt(fn, last.reads())
 		// Any batch with the ID ends the reservation of its keys.
-		tx.advise(api.OpHead, slices.DeleteFunc(reserved, func(k *usedKey) bool { return tx.submitted && tx.byKey[k.name] != nil }))
+		stillReserved := slices.DeleteFunc(reserved, func(k *usedKey) bool { return tx.submitted && tx.byKey[k.name] != nil })
+		tx.advise(api.OpHead, stillReserved)
 		if changed == nil {
 			return err
 		}
 		c.config.Logger.Debug("repeating a transaction", "key", quote(changed.name), "conflicts", conflicts+1)
 		if err := pauseAfter(ctx, conflicts); err != nil {
-			return because{api.Errorf(api.CodeConflict, "the transaction was not executed: other clients changed its keys in each of %d attempts, last %s",
-				conflicts+1, quote(changed.name)), err}
+			conflict := api.Errorf(api.CodeConflict, "the transaction was not executed: other clients changed its keys in each of %d attempts, last %s",
+				conflicts+1, quote(changed.name))
+			return because{conflict, err}
 		}
 		last = tx
 	}
@@ -97,11 +104,13 @@ func (tx *Tx) attempt(fn func(*Tx) error, expected []*usedKey) (changed *usedKey
 	}
 	returned := false
 	defer func() {
-		if tx.err = errTxEnded; returned {
+		tx.err = errTxEnded
+		if returned {
 			return
 		}
 		// A panic goes on, with its stack, only if fn has seen a state that has existed.
-		if changed, err = tx.validate(); changed != nil || err != nil {
+		changed, err = tx.validate()
+		if changed != nil || err != nil {
 			err = unconfirmed(err, recover())
 		}
 	}()
@@ -114,7 +123,8 @@ func (tx *Tx) attempt(fn func(*Tx) error, expected []*usedKey) (changed *usedKey
 		return tx.commit()
 	}
 	// The failure may come from values that never existed together.
-	if changed, err = tx.validate(); changed != nil || err != nil {
+	changed, err = tx.validate()
+	if changed != nil || err != nil {
 		return changed, unconfirmed(err, failure)
 	}
 	return nil, failure
@@ -152,21 +162,28 @@ func (tx *Tx) reads() []*usedKey {
 // commit sends the writes, on the condition that the locks are held and the reads are still true.
 func (tx *Tx) commit() (changed *usedKey, err error) {
 	if !slices.ContainsFunc(tx.used, func(k *usedKey) bool { return k.write.Op != "" }) {
-		if changed, err = tx.validate(); changed != nil || err != nil || len(tx.locks) == 0 {
-			return changed, err
-		}
-		// A lock that is held after the reads was also held during them.
-		return tx.submit(tx.client.ids.next(), tx.locks, nil, false)
+		return tx.commitReads()
 	}
 	tx.submitted = true
 	changed, err = tx.submit(tx.id, tx.locks, tx.used, true)
 	if IsCertain(err) && !errors.Is(err, api.ErrUnavailable) {
 		// The function may have chosen a forbidden key, for example, because of a conflict.
-		if changed, _ = tx.validate(); changed != nil {
+		changed, _ = tx.validate()
+		if changed != nil {
 			return changed, nil
 		}
 	}
 	return changed, err
+}
+
+// commitReads ends an attempt that has written nothing.
+func (tx *Tx) commitReads() (changed *usedKey, err error) {
+	changed, err = tx.validate()
+	if changed != nil || err != nil || len(tx.locks) == 0 {
+		return changed, err
+	}
+	// A lock that is held after the reads was also held during them.
+	return tx.submit(tx.client.ids.next(), tx.locks, nil, false)
 }
 
 // validate returns a key that has changed, unless all reads were true at one moment.
@@ -189,10 +206,14 @@ func (tx *Tx) submit(id *api.RequestID, locks []*Lock, keys []*usedKey, withWrit
 		b.Commands = append(b.Commands, k.command(withWrites))
 	}
 	_, err = tx.client.send(tx.ctx, b)
-	if errors.Is(err, api.ErrBadRequest) && IsCertain(err) && replaceHeads(b.Commands) {
-		_, err = tx.client.send(tx.ctx, b)
+	if errors.Is(err, api.ErrBadRequest) && IsCertain(err) {
+		replaced := replaceHeads(b.Commands)
+		if replaced {
+			_, err = tx.client.send(tx.ctx, b)
+		}
 	}
-	switch i, failed := failedCondition(err, len(b.Commands)); {
+	i, failed := failedCondition(err, len(b.Commands))
+	switch {
 	case err == nil:
 		return nil, nil
 	case !failed:
@@ -211,11 +232,14 @@ func (k *usedKey) command(withWrite bool) api.Command {
 	if withWrite && k.write.Op != "" {
 		c = k.write
 	}
-	switch c.Key = []byte(k.name); {
-	case k.read == nil:
-	case k.read.Found:
-		c.If, c.Version = api.IfVersion, k.read.Version
-	default:
+	c.Key = []byte(k.name)
+	if k.read == nil {
+		return c
+	}
+	if k.read.Found {
+		c.If = api.IfVersion
+		c.Version = k.read.Version
+	} else {
 		c.If = api.IfAbsent
 	}
 	return c
@@ -226,7 +250,8 @@ func (k *usedKey) command(withWrite bool) api.Command {
 func replaceHeads(commands []api.Command) (replaced bool) {
 	for i := range commands {
 		if commands[i].Op == api.OpHead {
-			commands[i].Op, replaced = api.OpGet, true
+			commands[i].Op = api.OpGet
+			replaced = true
 		}
 	}
 	return replaced
