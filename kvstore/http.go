@@ -14,8 +14,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/backup"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/console"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
@@ -103,12 +101,12 @@ func (n *Node) routes() http.Handler {
 	f := n.features
 	internal := http.NewServeMux()
 	f.scans.PeerRoutes(internal)
+	f.keys.PeerRoutes(internal)
+	f.backups.PeerRoutes(internal)
 	f.watches.PeerRoutes(internal)
 	f.locks.PeerRoutes(internal)
 	f.status.PeerRoutes(internal)
 	internal.Handle(engine.Path, n.core.Engine.Handler())
-	peers.PathPrefix(keyspace.Path).Handler(f.keys.Handler())
-	peers.PathPrefix(backup.Path).Handler(f.backups.Handler())
 	peers.PathPrefix(engine.Path).Handler(internal)
 	r.Handle(stream.Path, n.streams)
 	store := httpapi.Guarded{Router: n.core.Router, Scanner: f.scans, Watcher: f.watches}

@@ -201,10 +201,10 @@ func (p *process) routes() http.Handler {
 		copies = p.spoilCopies(copies)
 	}
 	counted.PathPrefix(engine.CopiesPath).Handler(copies)
-	if !p.released {
-		counted.PathPrefix(keyspace.Path).Handler(p.keys.Handler())
-	}
 	internal := http.NewServeMux()
+	if !p.released {
+		p.keys.PeerRoutes(internal)
+	}
 	p.scans.PeerRoutes(internal)
 	p.watches.PeerRoutes(internal)
 	internal.Handle(engine.Path, p.node.Engine.Handler())

@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
@@ -39,7 +40,7 @@ func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer a
 	for retries.Next() {
 		reason := fmt.Errorf("%s has no primary that serves", m.Partitions[req.Logs[0].Partition].ID)
 		for some := range slices.Chunk(byPrimary(s.core.Cluster.Map(), req.Logs), maxPrimaries) {
-			answers, err := s.ask(ctx, some)
+			answers, err := s.readShares(ctx, bulkLogs, some)
 			for _, a := range answers {
 				answer.Logs = append(answer.Logs, a.Logs...)
 			}
@@ -50,7 +51,7 @@ func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer a
 				reason = err
 			}
 		}
-		retries.Again(&engine.NotExecuted{Cause: reason})
+		retries.Again(&peer.NotExecuted{Cause: reason})
 	}
 	return answer, api.Errorf(api.CodeUnavailable, "%v", retries.Err())
 }
@@ -81,9 +82,9 @@ type reading struct {
 	Protocol int
 }
 
-// readHere reads the logs of this node. It leaves out the partitions that the node does not serve,
+// readLocal reads the logs of this node. It leaves out the partitions that the node does not serve,
 // and those for which the answer has no room.
-func (s *Service) readHere(ctx context.Context, ranges []api.LogRange) (reading, error) {
+func (s *Service) readLocal(ctx context.Context, ranges []api.LogRange) (reading, error) {
 	logs, failures := make([]api.LogChanges, len(ranges)), make([]error, len(ranges))
 	var heads sync.WaitGroup
 	room := maxReadBytes

@@ -13,25 +13,24 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 )
 
 // Service serves the cuts and changes of one node. Its errors are those of package api.
 type Service struct {
-	core   *core.Core
-	client *engine.Client
-	pacer  *pacer
+	core  *core.Core
+	pacer *pacer
 }
 
-// New returns the service of a node. The caller must close it.
+// New returns the service of a node.
 func New(c *core.Core) *Service {
-	return &Service{core: c, client: c.Engine.NewClient(), pacer: newPacer()}
+	return &Service{core: c, pacer: newPacer()}
 }
 
-// Close closes idle connections to other nodes. All requests must have ended.
-func (s *Service) Close() { s.client.Close() }
+// Close does nothing, because the service has no background work.
+func (s *Service) Close() {}
 
 // cutTimeout is how long a request waits for a cut.
 const cutTimeout = 5 * time.Second
@@ -53,27 +52,27 @@ func (s *Service) Cut(ctx context.Context) (c api.Cut, err error) {
 	route := s.core.Engine.Route(ctx, 0)
 	for route.Next() {
 		if route.Replica != nil {
-			c, err = s.cutHere(ctx)
+			c, err = s.localCut(ctx)
 		} else {
-			err = s.post(ctx, route.Primary, cutPath, true, &c)
+			c, err = s.remoteCut(ctx, route.Primary)
 		}
 		if err == nil {
 			return c, nil
 		}
-		route.Again(&engine.NotExecuted{Cause: err})
+		route.Again(&peer.NotExecuted{Cause: err})
 	}
 	return api.Cut{}, api.Errorf(api.CodeUnavailable, "no cut between transactions was taken: %v", route.Err())
 }
 
-// cutHere takes a cut, or shares one with other callers.
-func (s *Service) cutHere(ctx context.Context) (api.Cut, error) {
+// localCut takes a cut, or shares one with other callers.
+func (s *Service) localCut(ctx context.Context) (api.Cut, error) {
 	// Transactions must not wait for a primary that is already known to be missing.
-	if _, _, err := s.heads(ctx); err != nil {
+	if _, _, err := s.heads(ctx, bulkLogs); err != nil {
 		return api.Cut{}, err
 	}
 	return s.pacer.do(ctx, func() (c api.Cut, err error) {
 		c.Mark, err = s.core.Router.BetweenTransactions(ctx, func(ctx context.Context) (err error) {
-			c.Positions, _, err = s.heads(ctx)
+			c.Positions, _, err = s.heads(ctx, urgentLogs)
 			return err
 		})
 		return c, err
@@ -85,27 +84,27 @@ func (s *Service) cutHere(ctx context.Context) (api.Cut, error) {
 func (s *Service) confirmOldProtocol(ctx context.Context) error {
 	retries := s.core.Engine.Retries(ctx)
 	for retries.Next() {
-		_, newest, err := s.heads(ctx)
+		_, newest, err := s.heads(ctx, bulkLogs)
 		switch {
 		case errors.Is(err, errOldProgram), err == nil && newest < protocol.Transactions:
 			return nil
 		case err == nil:
 			return api.Errorf(api.CodeUnavailable, "the cluster is changing its protocol: retry")
 		}
-		retries.Again(&engine.NotExecuted{Cause: err})
+		retries.Again(&peer.NotExecuted{Cause: err})
 	}
 	return api.Errorf(api.CodeUnavailable, "%v", retries.Err())
 }
 
 // heads returns the last committed position of each partition, and the newest protocol in the
 // maps of their primaries.
-func (s *Service) heads(ctx context.Context) (positions []api.LogPosition, newest int, err error) {
+func (s *Service) heads(ctx context.Context, endpoint *logsEndpoint) (positions []api.LogPosition, newest int, err error) {
 	m := s.core.Cluster.Map()
 	ranges := make([]api.LogRange, len(m.Partitions))
 	for i := range ranges {
 		ranges[i].Partition = i
 	}
-	answers, err := s.ask(ctx, byPrimary(m, ranges))
+	answers, err := s.readShares(ctx, endpoint, byPrimary(m, ranges))
 	positions = make([]api.LogPosition, len(ranges))
 	for _, a := range answers {
 		newest = max(newest, a.Protocol)

@@ -1,131 +1,145 @@
 package backup
 
 import (
-	"bytes"
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"net/http"
-	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// Path begins the routes for other nodes. They take a POST. Bodies are in the format of package gob.
-const Path = engine.Path + "backup/"
-
 const (
-	cutPath  = Path + "cut"
-	logsPath = Path + "logs"
 	// readTimeout is how long a node waits for the logs of one primary.
 	readTimeout = 1500 * time.Millisecond
-	// maxBody is more than any request or answer between nodes takes.
+	// maxBody is more than any question or answer between nodes takes.
 	maxBody = 32 << 20
 )
+
+// cutEndpoint asks the primary of the first partition for a cut. The question is always true. The
+// call waits for the [pacer], so it stays out of the lane for short calls.
+var cutEndpoint = &peer.Endpoint[bool, api.Cut]{
+	Method:           http.MethodPost,
+	Path:             engine.Path + "backup/cut",
+	Question:         peer.Gob[bool](),
+	Answer:           peer.Gob[api.Cut](),
+	EncodeError:      refuse,
+	MaxQuestionBytes: maxBody,
+	MaxAnswerBytes:   maxBody,
+	Timeout:          cutTimeout,
+	Lane:             peer.Bulk,
+	ReadOnly:         true,
+}
+
+// logsEndpoint asks a primary for the changes in some ranges of its logs.
+type logsEndpoint = peer.Endpoint[[]api.LogRange, reading]
+
+var (
+	// bulkLogs is for the calls that a backup may repeat as often as it likes.
+	bulkLogs = newLogsEndpoint(peer.Bulk)
+	// urgentLogs is for the call during a cut. Transactions wait for it, so it must not queue
+	// behind the calls of clients. The pacer allows only one at a time.
+	urgentLogs = newLogsEndpoint(peer.Control)
+)
+
+func newLogsEndpoint(lane peer.Lane) *logsEndpoint {
+	return &logsEndpoint{
+		Method:           http.MethodPost,
+		Path:             engine.Path + "backup/logs",
+		Question:         peer.Gob[[]api.LogRange](),
+		Answer:           peer.Gob[reading](),
+		EncodeError:      refuse,
+		MaxQuestionBytes: maxBody,
+		MaxAnswerBytes:   maxBody,
+		Timeout:          readTimeout,
+		Lane:             lane,
+		ReadOnly:         true,
+	}
+}
+
+// PeerRoutes adds the routes on which other nodes ask for cuts and logs.
+func (s *Service) PeerRoutes(mux *http.ServeMux) {
+	mux.Handle(cutEndpoint.Pattern(), cutEndpoint.Serve(s.serveCut))
+	mux.Handle(bulkLogs.Pattern(), bulkLogs.Serve(s.serveLogs))
+}
+
+func (s *Service) serveCut(ctx context.Context, _ bool) (api.Cut, error) {
+	if s.core.Cluster.Map() == nil {
+		return api.Cut{}, errNoMap
+	}
+	return s.localCut(ctx)
+}
+
+func (s *Service) serveLogs(ctx context.Context, ranges []api.LogRange) (reading, error) {
+	if s.core.Cluster.Map() == nil {
+		return reading{}, errNoMap
+	}
+	return s.readLocal(ctx, ranges)
+}
+
+// refuse answers every error with the status 503.
+func refuse(w http.ResponseWriter, err error) {
+	http.Error(w, err.Error(), http.StatusServiceUnavailable)
+}
+
+// remoteCut asks another node for a cut.
+func (s *Service) remoteCut(ctx context.Context, primary *clusterkit.Node) (api.Cut, error) {
+	cut, err := cutEndpoint.Call(ctx, s.core.Engine.Peers(), primary.IP, true)
+	return cut, nameNode(primary, err)
+}
+
+// share has the ranges of the partitions that one node leads.
+type share = peer.Share[api.LogRange]
+
+// byPrimary groups ranges, and leaves out those whose partitions have no primary.
+func byPrimary(m *clusterkit.Map, ranges []api.LogRange) []share {
+	shares, _ := peer.ByPrimary(m, ranges, func(r api.LogRange) int { return r.Partition })
+	return shares
+}
+
+// readShares reads the shares on all their primaries at once. It returns the readings of the
+// primaries that have answered, together with the errors of the others.
+func (s *Service) readShares(ctx context.Context, endpoint *logsEndpoint, shares []share) ([]reading, error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	results := peer.AskPrimaries(ctx, shares, func(ctx context.Context, sh share) (reading, error) {
+		if sh.Primary.ID == s.core.ID {
+			return s.readLocal(ctx, sh.Items)
+		}
+		answer, err := endpoint.Call(ctx, s.core.Engine.Peers(), sh.Primary.IP, sh.Items)
+		return answer, nameNode(sh.Primary, err)
+	})
+
+	var readings []reading
+	var failures []error
+	for _, result := range results {
+		if result.Err != nil {
+			failures = append(failures, result.Err)
+			continue
+		}
+		readings = append(readings, result.Answer)
+	}
+	return readings, errors.Join(failures...)
+}
 
 // errOldProgram is returned for a node that runs a release without these routes.
 var errOldProgram = errors.New("it runs an earlier release")
 
-// share has the ranges of the partitions that one node leads.
-type share struct {
-	primary *clusterkit.Node
-	ranges  []api.LogRange
-}
-
-// byPrimary groups ranges, and leaves out those whose partitions have no primary.
-func byPrimary(m *clusterkit.Map, ranges []api.LogRange) (shares []share) {
-	index := map[string]int{}
-	for _, r := range ranges {
-		id := m.Partitions[r.Partition].Primary
-		i, known := index[id]
-		if !known {
-			primary := m.Node(id)
-			if primary == nil {
-				continue
-			}
-			i, index[id] = len(shares), len(shares)
-			shares = append(shares, share{primary: primary})
-		}
-		shares[i].ranges = append(shares[i].ranges, r)
-	}
-	return shares
-}
-
-// ask reads the shares on all their primaries at once. The reading of a primary that fails is empty.
-func (s *Service) ask(ctx context.Context, shares []share) ([]reading, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
-	readings, failures := make([]reading, len(shares)), make([]error, len(shares))
-	var asking sync.WaitGroup
-	for i, sh := range shares {
-		asking.Go(func() {
-			var r reading
-			if sh.primary.ID == s.core.ID {
-				r, failures[i] = s.readHere(ctx, sh.ranges)
-			} else {
-				failures[i] = s.post(ctx, sh.primary, logsPath, sh.ranges, &r)
-			}
-			if failures[i] == nil {
-				readings[i] = r
-			}
-		})
-	}
-	asking.Wait()
-	return readings, errors.Join(failures...)
-}
-
-// post sends one request to another node.
-func (s *Service) post(ctx context.Context, to *clusterkit.Node, path string, request, answer any) error {
-	var encoded bytes.Buffer
-	if err := gob.NewEncoder(&encoded).Encode(request); err != nil {
-		return err
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+to.IP+path, &encoded)
-	if err != nil {
-		return err
-	}
-	resp, body, err := s.client.Do(req, maxBody) //nolint:bodyclose // Do closes it
+// nameNode adds the node to the error of a call, which may be nil.
+func nameNode(node *clusterkit.Node, err error) error {
+	status := peer.StatusOf(err)
 	switch {
-	case err != nil:
-		return fmt.Errorf("the node %s does not answer", to.ID)
-	case resp.StatusCode == http.StatusNotFound:
-		return fmt.Errorf("the node %s: %w", to.ID, errOldProgram)
-	case resp.StatusCode != http.StatusOK:
-		return fmt.Errorf("the node %s: %s", to.ID, bytes.TrimSpace(body))
-	}
-	return gob.NewDecoder(bytes.NewReader(body)).Decode(answer)
-}
-
-// Handler serves the other nodes below [Path].
-func (s *Service) Handler() http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle("POST "+cutPath, serve(s, cutTimeout, func(ctx context.Context, _ bool) (api.Cut, error) { return s.cutHere(ctx) }))
-	mux.Handle("POST "+logsPath, serve(s, readTimeout, s.readHere))
-	return mux
-}
-
-// serve returns the handler for the requests that [Service.post] sends.
-func serve[Request, Answer any](s *Service, timeout time.Duration, do func(context.Context, Request) (Answer, error)) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), timeout)
-		defer cancel()
-		var request Request
-		var answer Answer
-		err := gob.NewDecoder(http.MaxBytesReader(w, r.Body, maxBody)).Decode(&request)
-		if s.core.Cluster.Map() == nil {
-			err = errNoMap
-		}
-		if err == nil {
-			answer, err = do(ctx, request)
-		}
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
-		}
-		_ = gob.NewEncoder(w).Encode(answer) // it fails only if the node has disconnected
+	case err == nil:
+		return nil
+	case status == http.StatusNotFound:
+		return fmt.Errorf("the node %s: %w", node.ID, errOldProgram)
+	case status != 0, errors.Is(err, peer.ErrMalformed):
+		return fmt.Errorf("the node %s: %w", node.ID, err)
+	default:
+		return fmt.Errorf("the node %s does not answer", node.ID)
 	}
 }

@@ -4,11 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
+	"net/http"
 	"sync"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
@@ -50,50 +51,41 @@ func (k *Keyspace) Count(ctx context.Context, v View) (total int64, err error) {
 func (k *Keyspace) askPrimaries(ctx context.Context, v View, parts []int) (total int64, uncounted []int, err error) {
 	retries := k.core.Engine.Retries(ctx)
 	for retries.Next() {
-		m, led := k.core.Cluster.Map(), map[string][]int{}
-		for _, part := range parts {
-			led[m.Partitions[part].Primary] = append(led[m.Partitions[part].Primary], part)
-		}
-		parts = nil
-		var mu sync.Mutex
-		var wg sync.WaitGroup
-		for id, of := range led {
-			wg.Go(func() {
-				ctx, cancel := v.limit(ctx)
-				defer cancel()
-				counts, err := k.countsOf(ctx, m.Node(id), v.Database)
-				mu.Lock()
-				defer mu.Unlock()
-				for _, part := range of {
-					switch n, ok := counts[part]; {
-					case n < 0 || errors.Is(err, errNotFound):
-						uncounted = append(uncounted, part)
-					case ok:
-						total += n
-					default:
-						parts = append(parts, part)
-					}
+		shares, unanswered := peer.ByPrimary(k.core.Cluster.Map(), parts, func(part int) int { return part })
+		results := peer.AskPrimaries(ctx, shares, func(ctx context.Context, share peer.Share[int]) (map[int]int64, error) {
+			return k.countsOf(ctx, share.Primary, v)
+		})
+		for i, result := range results {
+			lacksRoute := peer.StatusOf(result.Err) == http.StatusNotFound
+			for _, part := range shares[i].Items {
+				keys, answered := result.Answer[part]
+				switch {
+				case lacksRoute || keys < 0:
+					uncounted = append(uncounted, part)
+				case answered:
+					total += keys
+				default:
+					unanswered = append(unanswered, part)
 				}
-			})
+			}
 		}
-		if wg.Wait(); len(parts) == 0 {
+		if len(unanswered) == 0 {
 			return total, uncounted, nil
 		}
+		parts = unanswered
 		retries.Again(fmt.Errorf("no primary has counted partition-%d in time: retry", parts[0]))
 	}
 	return 0, nil, api.Errorf(api.CodeUnavailable, "%v", retries.Err())
 }
 
-// countsOf returns the result of [Node.CountKeys] on a node, which may be nil.
-func (k *Keyspace) countsOf(ctx context.Context, n *clusterkit.Node, database int) (counts map[int]int64, err error) {
-	switch {
-	case n == nil:
-		return nil, engine.ErrNotServing
-	case n.ID == k.core.ID:
-		return k.CountKeys(ctx, database), nil
+// countsOf returns the result of [Keyspace.CountKeys] on a node, which may be this one.
+func (k *Keyspace) countsOf(ctx context.Context, n *clusterkit.Node, v View) (map[int]int64, error) {
+	ctx, cancel := v.limit(ctx)
+	defer cancel()
+	if n.ID == k.core.ID {
+		return k.CountKeys(ctx, v.Database), nil
 	}
-	err = k.ask(ctx, n.IP, countsPath+strconv.Itoa(database), &counts)
-	return counts, err
+	return countsEndpoint.Call(ctx, k.core.Engine.Peers(), n.IP, v.Database)
 }
 
 // CountKeys returns the number of keys of a database in each partition that this node serves as the

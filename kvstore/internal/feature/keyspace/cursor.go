@@ -6,9 +6,10 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"sync"
-	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 // A cursor is id*partitions + partition. The id 0 stands for the start of the partition. Any
@@ -20,8 +21,6 @@ const (
 	// others. A client sends a cursor again only if it retries, so those must not displace
 	// the cursors of slow scans.
 	maxFresh, maxUsed = 4096, 1024
-	// lookupTimeout is how long the other nodes have to find a cursor.
-	lookupTimeout = time.Second
 )
 
 // bookmark is a position, and a digest of the database and the prefixes that it is valid for.
@@ -67,24 +66,25 @@ func (k *Keyspace) resume(ctx context.Context, w *walk, cursor uint64) {
 }
 
 // lookUp asks all other nodes for a cursor. It returns the zero bookmark if none has it.
-func (k *Keyspace) lookUp(ctx context.Context, id uint64) (found bookmark) {
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+func (k *Keyspace) lookUp(ctx context.Context, id uint64) bookmark {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	var first sync.Once
-	var wg sync.WaitGroup
-	for _, n := range k.core.Cluster.Map().Nodes {
-		if n.Alive && n.ID != k.core.ID {
-			wg.Go(func() {
-				var b bookmark
-				if k.ask(ctx, n.IP, cursorPath+strconv.FormatUint(id, 10), &b) == nil {
-					first.Do(func() { found = b })
-					cancel()
-				}
-			})
+	results := peer.AskAll(ctx, k.core.Cluster.Map().Nodes, func(ctx context.Context, n *clusterkit.Node) (bookmark, error) {
+		if !n.Alive || n.ID == k.core.ID {
+			return bookmark{}, errUnknownCursor
+		}
+		b, err := cursorEndpoint.Call(ctx, k.core.Engine.Peers(), n.IP, id)
+		if err == nil {
+			cancel() // the other answers are not needed
+		}
+		return b, err
+	})
+	for _, result := range results {
+		if result.Err == nil {
+			return result.Answer
 		}
 	}
-	wg.Wait()
-	return found
+	return bookmark{}
 }
 
 // cursors remembers the latest cursors of this node.

@@ -52,17 +52,16 @@ type Store interface {
 type Keyspace struct {
 	core    *core.Core
 	store   Store
-	client  *engine.Client
 	cursors cursors
 }
 
-// New returns the keyspace of a node. Other nodes must reach its [Keyspace.Handler].
+// New returns the keyspace of a node. Other nodes must reach its [Keyspace.PeerRoutes].
 func New(c *core.Core, store Store) *Keyspace {
-	return &Keyspace{core: c, store: store, client: c.Engine.NewClient()}
+	return &Keyspace{core: c, store: store}
 }
 
-// Close closes idle connections to other nodes.
-func (k *Keyspace) Close() { k.client.Close() }
+// Close does nothing, because the keyspace has no background work.
+func (k *Keyspace) Close() {}
 
 // Scan reads about count keys, and returns those that match the pattern. A scan begins with
 // the cursor 0, and is complete when next is 0. It returns every key that exists all the time

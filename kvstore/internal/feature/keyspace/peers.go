@@ -2,64 +2,72 @@ package keyspace
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
+// Nodes of release 1001d72 answer both routes with the status 404.
 const (
-	// Path is the prefix of the routes for other nodes.
-	Path       = engine.Path + "keyspace/"
-	countsPath = Path + "counts/"
-	cursorPath = Path + "cursors/"
-	// maxAnswer is more than the size of the counts of all partitions.
-	maxAnswer = 1 << 20
+	countsPath = engine.Path + "keyspace/counts/"
+	cursorPath = engine.Path + "keyspace/cursors/"
 )
 
-// errNotFound is returned when a node does not know a cursor. Nodes of release 1001d72 know
-// none of the routes.
-var errNotFound = errors.New("not found")
+const (
+	// maxAnswer is more than the size of the counts of all partitions.
+	maxAnswer = 1 << 20
+	// lookupTimeout is how long the other nodes have to find a cursor.
+	lookupTimeout = time.Second
+)
 
-// Handler serves the other nodes below [Path].
-func (k *Keyspace) Handler() http.Handler {
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+countsPath+"{db}", func(w http.ResponseWriter, r *http.Request) {
-		database, err := command.Database([]byte(r.PathValue("db")))
-		if err != nil {
-			http.Error(w, err.Error(), http.StatusBadRequest)
-			return
-		}
-		_ = json.NewEncoder(w).Encode(k.CountKeys(r.Context(), database)) // it fails only if the node has disconnected
-	})
-	mux.HandleFunc("GET "+cursorPath+"{id}", func(w http.ResponseWriter, r *http.Request) {
-		id, _ := strconv.ParseUint(r.PathValue("id"), 10, 64) // no cursor has the result of an error
-		if b, ok := k.cursors.use(id); ok {
-			_ = json.NewEncoder(w).Encode(b)
-		} else {
-			http.NotFound(w, r)
-		}
-	})
-	return mux
+// countsEndpoint asks a node for [Keyspace.CountKeys] of a database. A count waits for the disk,
+// so it stays out of the lane for short calls. The caller's view sets the timeout.
+var countsEndpoint = peer.Endpoint[int, map[int]int64]{
+	Method: http.MethodGet,
+	Path:   countsPath + "{db}",
+	URL:    func(database int) string { return countsPath + strconv.Itoa(database) },
+	ParseURL: func(r *http.Request) (int, error) {
+		return command.Database([]byte(r.PathValue("db")))
+	},
+	Answer:         peer.JSON[map[int]int64](),
+	MaxAnswerBytes: maxAnswer,
+	Lane:           peer.Bulk,
 }
 
-// ask sends a request to another node, and decodes its JSON into answer.
-func (k *Keyspace) ask(ctx context.Context, addr, path string, answer any) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+path, nil)
-	if err != nil {
-		return err
+// cursorEndpoint asks a node for the bookmark with an ID. The status is 404 if the node has none.
+var cursorEndpoint = peer.Endpoint[uint64, bookmark]{
+	Method: http.MethodGet,
+	Path:   cursorPath + "{id}",
+	URL:    func(id uint64) string { return cursorPath + strconv.FormatUint(id, 10) },
+	ParseURL: func(r *http.Request) (uint64, error) {
+		id, _ := strconv.ParseUint(r.PathValue("id"), 10, 64) // no cursor has the result of an error
+		return id, nil
+	},
+	Answer:         peer.JSON[bookmark](),
+	MaxAnswerBytes: maxAnswer,
+	Timeout:        lookupTimeout,
+}
+
+var errUnknownCursor = peer.Refuse(http.StatusNotFound, "404 page not found")
+
+// PeerRoutes adds the routes on which other nodes ask for counts and cursors.
+func (k *Keyspace) PeerRoutes(mux *http.ServeMux) {
+	mux.Handle(countsEndpoint.Pattern(), countsEndpoint.Serve(k.serveCounts))
+	mux.Handle(cursorEndpoint.Pattern(), cursorEndpoint.Serve(k.serveCursor))
+}
+
+func (k *Keyspace) serveCounts(ctx context.Context, database int) (map[int]int64, error) {
+	return k.CountKeys(ctx, database), nil
+}
+
+func (k *Keyspace) serveCursor(_ context.Context, id uint64) (bookmark, error) {
+	b, ok := k.cursors.use(id)
+	if !ok {
+		return bookmark{}, errUnknownCursor
 	}
-	resp, body, err := k.client.Do(req, maxAnswer)
-	switch {
-	case err != nil:
-		return err
-	case resp.StatusCode == http.StatusNotFound:
-		return errNotFound
-	case resp.StatusCode != http.StatusOK:
-		return errors.New(resp.Status)
-	}
-	return json.Unmarshal(body, answer)
+	return b, nil
 }

@@ -1,9 +1,7 @@
 package scan
 
 import (
-	"bytes"
 	"context"
-	"encoding/gob"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -15,95 +13,166 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
-// RunPath is the route on which other nodes GET a run. The query is in the URL, with the
-// partitions as the bits of a number. The answer is in the format of package gob.
-const RunPath = engine.Path + "scan/run"
+// After these timeouts the call is retried, perhaps with another primary.
+const (
+	// forwardTimeout is how long a page of a snapshot waits for one node.
+	forwardTimeout = time.Second
+	// runTimeout is how long a sorted page waits for a run.
+	runTimeout = 2 * time.Second
+)
 
-// runTimeout is how long a page waits for a run. After that it is retried, perhaps with other
-// primaries.
-const runTimeout = 2 * time.Second
+const (
+	runPath = engine.Path + "scan/run"
+	// maxPartitionDigits is enough for the most partitions that a cluster can have.
+	maxPartitionDigits = 16384 / 4
+)
 
-// readRun sends a query to a node, which may be this one.
-func (sc *Scanner) readRun(ctx context.Context, n *clusterkit.Node, q query) (r run, err error) {
+// pageEndpoint is the scan route of the HTTP API, as a node calls it to forward a page. Its
+// question is a query with a cursor.
+var pageEndpoint = route.Forwarding(peer.Endpoint[Query, api.ScanAnswer]{
+	Method:  http.MethodGet,
+	Path:    api.PathScan,
+	URL:     pageURL,
+	Answer:  peer.Encoding[api.ScanAnswer]{Decode: decodePage},
+	Timeout: forwardTimeout,
+})
+
+// runEndpoint asks a primary for a run.
+var runEndpoint = route.Forwarding(peer.Endpoint[runQuery, run]{
+	Method:      http.MethodGet,
+	Path:        runPath,
+	URL:         runURL,
+	ParseURL:    parseRunURL,
+	Answer:      peer.Gob[run](),
+	EncodeError: refuseRun,
+	Timeout:     runTimeout,
+})
+
+// PeerRoutes adds the route on which other nodes ask for runs.
+func (sc *Scanner) PeerRoutes(mux *http.ServeMux) {
+	mux.Handle(runEndpoint.Pattern(), runEndpoint.Serve(sc.localRun))
+}
+
+// forward requests the page at the cursor from another node.
+func (sc *Scanner) forward(ctx context.Context, addr string, query Query, c cursor) (api.ScanAnswer, error) {
+	query.Cursor = c.encode()
+	answer, err := pageEndpoint.Call(ctx, sc.core.Engine.Peers(), addr, query)
+	if errors.Is(err, peer.ErrMalformed) {
+		err = &peer.NotExecuted{Cause: fmt.Errorf("unexpected answer of %s: %w", addr, err)}
+	}
+	return answer, err
+}
+
+func pageURL(query Query) string {
+	values := url.Values{
+		api.QueryCursor: {query.Cursor},
+		api.QueryLimit:  {strconv.Itoa(query.Limit)},
+		api.QueryNewer:  {strconv.FormatBool(query.Newer)},
+	}
+	if query.KeysOnly {
+		values.Set(api.QueryValues, "false")
+	}
+	return api.PathScan + "?" + values.Encode()
+}
+
+func decodePage(body []byte) (api.ScanAnswer, error) {
+	var answer api.ScanAnswer
+	err := answer.UnmarshalJSON(body) // json.Unmarshal would parse everything twice
+	return answer, err
+}
+
+// readRun reads a run on a primary, which may be this node.
+func (sc *Scanner) readRun(ctx context.Context, primary *clusterkit.Node, q runQuery) (run, error) {
+	if primary.ID != sc.core.ID {
+		return sc.remoteRun(ctx, primary, q)
+	}
 	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	if n.ID == sc.core.ID {
-		if r, err = readHere(ctx, sc.core, q); err != nil && ctx.Err() != nil {
-			err = &engine.NotExecuted{Cause: err}
-		}
-	} else {
-		r, err = sc.askForRun(ctx, n, q)
-	}
-	for i := range r.Items {
-		if !q.keysOnly && r.Items[i].Value == nil {
-			r.Items[i].Value = []byte{} // nil means that values were left out
-		}
+	r, err := sc.localRun(ctx, q)
+	if err != nil && ctx.Err() != nil {
+		return run{}, &peer.NotExecuted{Cause: err}
 	}
 	return r, err
 }
 
-func (sc *Scanner) askForRun(ctx context.Context, n *clusterkit.Node, q query) (r run, err error) {
-	body, err := sc.Ask(ctx, n.IP, RunPath+"?"+q.encode())
-	if err == nil {
-		err = gob.NewDecoder(bytes.NewReader(body)).Decode(&r)
-	}
-	if long, ok := errors.AsType[*url.Error](err); ok {
-		err = long.Err // without the query
+// remoteRun reads a run on another node. Each of its errors allows a retry.
+func (sc *Scanner) remoteRun(ctx context.Context, primary *clusterkit.Node, q runQuery) (run, error) {
+	r, err := runEndpoint.Call(ctx, sc.core.Engine.Peers(), primary.IP, q)
+	if withURL, ok := errors.AsType[*url.Error](err); ok {
+		err = withURL.Err // the URL is long
 	}
 	if err != nil {
-		return run{}, &engine.NotExecuted{Cause: fmt.Errorf("the primary %s returns no keys: %w", n.ID, err)}
+		return run{}, &peer.NotExecuted{Cause: fmt.Errorf("the primary %s returns no keys: %w", primary.ID, err)}
 	}
 	return r, nil
 }
 
-// ServeRun serves [RunPath].
-func ServeRun(c *core.Core, w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), runTimeout)
-	defer cancel()
-	var result run
-	q, err := decodeQuery(r.URL.Query())
-	if err == nil {
-		result, err = readHere(ctx, c, q)
-	}
-	if err != nil {
-		w.WriteHeader(http.StatusServiceUnavailable)
-		_ = json.NewEncoder(w).Encode(api.ErrorBody{Error: api.Errorf(api.CodeUnavailable, "%v", err)}) // it fails only if the node has disconnected
-		return
-	}
-	_ = gob.NewEncoder(w).Encode(result) // as above
+// refuseRun answers with an error in the format of the HTTP API.
+func refuseRun(w http.ResponseWriter, err error) {
+	body := api.ErrorBody{Error: api.Errorf(api.CodeUnavailable, "%v", err)}
+	w.WriteHeader(http.StatusServiceUnavailable)
+	_ = json.NewEncoder(w).Encode(body) // it fails only if the node has disconnected
 }
 
-func (q query) encode() string {
+// runURL encodes the partitions as the bits of a hexadecimal number.
+func runURL(q runQuery) string {
 	var partitions big.Int
 	for _, id := range q.partitions {
 		partitions.SetBit(&partitions, id, 1)
 	}
-	return url.Values{
-		"span": {q.span.encode()}, "partitions": {partitions.Text(16)}, "keys_only": {strconv.FormatBool(q.keysOnly)},
-		"items": {strconv.Itoa(q.room.items)}, "bytes": {strconv.Itoa(q.room.bytes)}, "empty": {strconv.FormatBool(q.room.empty)},
-	}.Encode()
+	values := url.Values{
+		"span":       {q.span.encode()},
+		"partitions": {partitions.Text(16)},
+		"keys_only":  {strconv.FormatBool(q.keysOnly)},
+		"items":      {strconv.Itoa(q.room.items)},
+		"bytes":      {strconv.Itoa(q.room.bytes)},
+		"empty":      {strconv.FormatBool(q.room.empty)},
+	}
+	return runPath + "?" + values.Encode()
 }
 
-// maxPartitionDigits is enough for the most partitions that a cluster can have.
-const maxPartitionDigits = 16384 / 4
+var errRunQuery = errors.New("the query for a run is malformed")
 
-func decodeQuery(v url.Values) (q query, err error) {
-	q.keysOnly, q.room.empty = v.Get("keys_only") == "true", v.Get("empty") == "true"
-	q.room.items, _ = strconv.Atoi(v.Get("items")) // the result of an error is out of range
-	q.room.bytes, _ = strconv.Atoi(v.Get("bytes"))
-	partitions, ok := new(big.Int).SetString(v.Get("partitions"), 16)
-	if !ok || len(v.Get("partitions")) > maxPartitionDigits || q.room.items < 1 || q.room.items > MaxSortedItems || q.room.bytes < 1 || q.room.bytes > api.MaxScanBytes {
-		return q, errors.New("the query for a run is malformed")
+func parseRunURL(r *http.Request) (runQuery, error) {
+	values := r.URL.Query()
+	var q runQuery
+	q.keysOnly = values.Get("keys_only") == "true"
+	q.room.empty = values.Get("empty") == "true"
+
+	// After an error, the result of Atoi is out of range.
+	q.room.items, _ = strconv.Atoi(values.Get("items"))
+	q.room.bytes, _ = strconv.Atoi(values.Get("bytes"))
+	if q.room.items < 1 || q.room.items > MaxSortedItems || q.room.bytes < 1 || q.room.bytes > api.MaxScanBytes {
+		return runQuery{}, errRunQuery
 	}
-	for id := range partitions.BitLen() {
-		if partitions.Bit(id) == 1 {
-			q.partitions = append(q.partitions, id)
+
+	var err error
+	q.partitions, err = parsePartitions(values.Get("partitions"))
+	if err != nil {
+		return runQuery{}, err
+	}
+	q.span, err = decodeSpan(values.Get("span"))
+	return q, err
+}
+
+func parsePartitions(digits string) ([]int, error) {
+	if len(digits) > maxPartitionDigits {
+		return nil, errRunQuery
+	}
+	bits, ok := new(big.Int).SetString(digits, 16)
+	if !ok {
+		return nil, errRunQuery
+	}
+	var partitions []int
+	for id := range bits.BitLen() {
+		if bits.Bit(id) == 1 {
+			partitions = append(partitions, id)
 		}
 	}
-	q.span, err = decodeSpan(v.Get("span"))
-	return q, err
+	return partitions, nil
 }

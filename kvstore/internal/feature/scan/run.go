@@ -34,15 +34,15 @@ type OrderedReplica interface {
 	Ordered(from, below []byte, reverse bool) (stored *storage.Iterator, recent func() storage.Entry, err error)
 }
 
-// query asks a primary for the first keys of a span in some of its partitions.
-type query struct {
+// runQuery asks a primary for the first keys of a span in some of its partitions.
+type runQuery struct {
 	span       span
 	partitions []int
 	room       room
 	keysOnly   bool
 }
 
-// run is the answer to a query.
+// run is the answer to a [runQuery].
 type run struct {
 	Items []api.ScanItem
 	// Next is the first key that was not read, which may be a deleted one. It is nil at the end of
@@ -50,9 +50,10 @@ type run struct {
 	Next []byte
 }
 
-// readHere answers a query for partitions whose primary is this node. It reads no value that
+// localRun answers a query for partitions whose primary is this node. It reads no value that
 // it does not return. The error wraps [engine.ErrNotServing] if the caller should retry.
-func readHere(ctx context.Context, c *core.Core, q query) (run, error) {
+func (sc *Scanner) localRun(ctx context.Context, q runQuery) (run, error) {
+	c := sc.core
 	readers := make([]*reader, len(q.partitions))
 	var opening errgroup.Group // the partitions wait for their commits together
 	for i, id := range q.partitions {

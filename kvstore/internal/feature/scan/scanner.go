@@ -7,9 +7,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"net/http"
-	"net/url"
 	"strconv"
 	"sync"
 	"time"
@@ -19,17 +16,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
-
-// forwardTimeout is how long a page waits for one node. After that it is retried, perhaps
-// with another primary.
-const forwardTimeout = time.Second
 
 // Scanner serves the scans of one node. Its errors are those of package api.
 type Scanner struct {
@@ -58,11 +49,6 @@ func New(c *core.Core) (*Scanner, error) {
 	return sc, nil
 }
 
-// PeerRoutes adds the route on which other nodes ask for runs.
-func (sc *Scanner) PeerRoutes(mux *http.ServeMux) {
-	mux.HandleFunc("GET "+RunPath, func(w http.ResponseWriter, r *http.Request) { ServeRun(sc.core, w, r) })
-}
-
 // Open returns the number of snapshots that are kept for the next pages of scans.
 func (sc *Scanner) Open() int { return sc.kept.Len() }
 
@@ -70,17 +56,6 @@ func (sc *Scanner) Open() int { return sc.kept.Len() }
 func (sc *Scanner) Close() {
 	sc.stop()
 	sc.expiring.Wait()
-}
-
-var getEndpoint = route.Forwarding(peer.Endpoint[string, []byte]{
-	Method: http.MethodGet,
-	URL:    func(path string) string { return path },
-	Answer: peer.Bytes(),
-})
-
-// Ask sends a GET request to another node, and returns the body of the answer.
-func (sc *Scanner) Ask(ctx context.Context, addr, path string) ([]byte, error) {
-	return getEndpoint.Call(ctx, sc.core.Engine.Peers(), addr, path)
 }
 
 // Query asks for one page of a scan.
@@ -326,24 +301,6 @@ func (sc *Scanner) pageOf(ctx context.Context, s *scan, req Query, c cursor) (an
 		answer.Cursor = c.encode()
 	}
 	return answer, next == nil, nil
-}
-
-// forward requests the page at the cursor from another node.
-func (sc *Scanner) forward(ctx context.Context, addr string, req Query, c cursor) (answer api.ScanAnswer, err error) {
-	ctx, cancel := context.WithTimeout(ctx, forwardTimeout)
-	defer cancel()
-	query := url.Values{api.QueryCursor: {c.encode()}, api.QueryLimit: {strconv.Itoa(req.Limit)}, api.QueryNewer: {strconv.FormatBool(req.Newer)}}
-	if req.KeysOnly {
-		query.Set(api.QueryValues, "false")
-	}
-	body, err := sc.Ask(ctx, addr, api.PathScan+"?"+query.Encode())
-	if err != nil {
-		return answer, err
-	}
-	if err := answer.UnmarshalJSON(body); err != nil { // json.Unmarshal would parse everything twice
-		return api.ScanAnswer{}, &engine.NotExecuted{Cause: fmt.Errorf("unexpected answer of %s: %w", addr, err)}
-	}
-	return answer, nil
 }
 
 func notPrimary(n *clusterkit.Node) error {

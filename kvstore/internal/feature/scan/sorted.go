@@ -10,7 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -45,7 +45,7 @@ func (sc *Scanner) sorted(ctx context.Context, req Query) (api.ScanAnswer, error
 	}
 	retries := sc.core.Engine.Retries(ctx)
 	for retries.Next() {
-		answer, err := sc.sortedOnce(ctx, only, query{span: s, room: room{req.Limit, api.MaxScanBytes, true}, keysOnly: req.KeysOnly})
+		answer, err := sc.sortedOnce(ctx, only, runQuery{span: s, room: room{req.Limit, api.MaxScanBytes, true}, keysOnly: req.KeysOnly})
 		if !retries.Again(err) {
 			return answer, err
 		}
@@ -108,7 +108,7 @@ func primaries(m *clusterkit.Map, only int) (list []*primary, partitions int, er
 		}
 		switch {
 		case p.node == nil:
-			return nil, 0, &engine.NotExecuted{Cause: fmt.Errorf("partition-%d has no primary", i)}
+			return nil, 0, &peer.NotExecuted{Cause: fmt.Errorf("partition-%d has no primary", i)}
 		case p.node.Protocol < protocol.Ranges:
 			return nil, 0, api.Errorf(api.CodeConflict, "the node %s runs a release that cannot sort, count or delete ranges of keys: upgrade all nodes first", id)
 		}
@@ -118,7 +118,7 @@ func primaries(m *clusterkit.Map, only int) (list []*primary, partitions int, er
 }
 
 // sortedOnce reads a page from the present primaries.
-func (sc *Scanner) sortedOnce(ctx context.Context, only int, q query) (api.ScanAnswer, error) {
+func (sc *Scanner) sortedOnce(ctx context.Context, only int, q runQuery) (api.ScanAnswer, error) {
 	until := time.Now().Add(pageTime)
 	if deadline, ok := ctx.Deadline(); ok {
 		until = time.Now().Add(min(pageTime, time.Until(deadline)/3))
@@ -129,7 +129,12 @@ func (sc *Scanner) sortedOnce(ctx context.Context, only int, q query) (api.ScanA
 	}
 	read := func(ctx context.Context, p *primary, s span, r room) (err error) {
 		p.asked = r.items
-		p.run, err = sc.readRun(ctx, p.node, query{s, p.partitions, r, q.keysOnly})
+		p.run, err = sc.readRun(ctx, p.node, runQuery{s, p.partitions, r, q.keysOnly})
+		for i := range p.Items {
+			if !q.keysOnly && p.Items[i].Value == nil {
+				p.Items[i].Value = []byte{} // nil means that values were left out
+			}
+		}
 		return err
 	}
 	first, firstCtx := errgroup.WithContext(ctx)
@@ -144,7 +149,7 @@ func (sc *Scanner) sortedOnce(ctx context.Context, only int, q query) (api.ScanA
 
 // mergeRuns fills a page from the runs of the nodes. When a node may have the next key and its
 // run is used up, mergeRuns reads another one, unless it is late.
-func mergeRuns(q query, nodes []*primary, late func() bool, read func(*primary, span, room) error) (api.ScanAnswer, error) {
+func mergeRuns(q runQuery, nodes []*primary, late func() bool, read func(*primary, span, room) error) (api.ScanAnswer, error) {
 	page := api.ScanAnswer{Partition: -1}
 	m, left, advanced := newMerge(q.span, nodes), q.room, false
 	for ; m.more(); m.moved() {

@@ -115,7 +115,7 @@ func TestPagesOfShortRuns(t *testing.T) {
 			return nil
 		}
 		for {
-			q := query{span: s, room: room{1 + rng.IntN(8), 50, true}}
+			q := runQuery{span: s, room: room{1 + rng.IntN(8), 50, true}}
 			var nodes []*primary
 			for i := range held {
 				nodes = append(nodes, &primary{partitions: []int{i}})
