@@ -98,7 +98,9 @@ func TestCallWithoutUsableAnswerIsUnknownUnlessItOnlyReads(t *testing.T) {
 		{name: "too large", cause: peer.ErrTooLarge, handler: func(w http.ResponseWriter, _ *http.Request) {
 			io.WriteString(w, `"hello"`+strings.Repeat(" ", peer.DefaultMaxBytes))
 		}},
-		{name: "malformed", cause: peer.ErrMalformed, handler: func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "<html>") }},
+		{name: "malformed", cause: peer.ErrMalformed, handler: func(w http.ResponseWriter, _ *http.Request) {
+			io.WriteString(w, "<html>")
+		}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			client, addr := start(t, tc.handler)

@@ -216,7 +216,7 @@ func FuzzHandshake(f *testing.F) {
 			}
 		}
 		allowed := uint64(4*maxAnswerBytes + 4*len(in) + 64<<10)
-		dial := func(context.Context, string, string) (net.Conn, error) {
+		var dial Dial = func(context.Context, string, string) (net.Conn, error) {
 			return &answering{Reader: bytes.NewReader(in)}, nil
 		}
 		if used := allocated(func() { _, _ = connect(t.Context(), dial, "b:1", cluster, alpha, beta) }); used > allowed {
