@@ -12,15 +12,15 @@ import (
 // lost.
 func TestPrimaryThatHearsNobodyAbdicates(t *testing.T) {
 	short.Skip(t)
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["a"].set("key", "1")
-	nodes["a"].deafen()
-	c.waitFor(t, "another is the primary", func(m *clusterkit.Map) bool { return m.Partitions[0].Primary != "a" })
-	nodes["b"].set("key", "2")
-	nodes["c"].want("key", "2")
-	nodes["a"].want("key", "2") // this request is forwarded to the primary
-	m, _ := c.current()
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
+	nodes["a"].Set("key", "1")
+	nodes["a"].Deafen()
+	c.WaitFor(t, "another is the primary", func(m *clusterkit.Map) bool { return m.Partitions[0].Primary != "a" })
+	nodes["b"].Set("key", "2")
+	nodes["c"].Want("key", "2")
+	nodes["a"].Want("key", "2") // this request is forwarded to the primary
+	m, _ := c.Current()
 	for _, member := range m.Partitions[0].InSync {
 		if member.Node == "a" {
 			t.Errorf("in-sync are %v, and a acknowledges nothing", m.Partitions[0].InSync)

@@ -19,7 +19,7 @@ func BenchmarkSet(b *testing.B) {
 			value := make([]byte, 256)
 			measure.Clients(b, clients, 1, func(_, i int) error {
 				key := fmt.Appendf(nil, "key-%d", i%100_000)
-				part, err := nodes[0].cluster.PartitionIndex(key)
+				part, err := nodes[0].Cluster.PartitionIndex(key)
 				if err != nil {
 					return err
 				}
@@ -36,7 +36,7 @@ func BenchmarkGet(b *testing.B) {
 	const keys = 10_000
 	key := func(i int) (keyed, router) {
 		key := fmt.Appendf(nil, "key-%d", i%keys)
-		part, err := nodes[0].cluster.PartitionIndex(key)
+		part, err := nodes[0].Cluster.PartitionIndex(key)
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -67,14 +67,14 @@ func BenchmarkGet(b *testing.B) {
 
 // benchCluster returns three nodes, and their routers in the order in which the
 // nodes are primaries.
-func benchCluster(b *testing.B) (nodes []*process, routers []router) {
+func benchCluster(b *testing.B) (nodes []*Node, routers []router) {
 	b.Helper()
 	ids := []string{"a", "b", "c"}
-	c := newControl(15, ids...)
-	all := startAll(b, c, ids...)
+	c := NewControl(15, ids...)
+	all := Start(b, c, ids...)
 	for _, id := range ids {
 		nodes = append(nodes, all[id])
-		routers = append(routers, all[id].router)
+		routers = append(routers, all[id].Router)
 	}
 	for i := range 100 {
 		if _, err := routers[0].Set(b.Context(), keyed{Key: fmt.Append(nil, i)}, nil); err != nil {

@@ -16,16 +16,16 @@ import (
 // rebuilt before it may join the in-sync set.
 func TestCopyThatDiffersIsMadeAnew(t *testing.T) {
 	c, nodes := withoutLog(t)
-	fillBut(t, nodes["c"], "old 250")
+	FillBut(t, nodes["c"], "old 250")
 	for _, p := range nodes {
-		p.start()
+		p.Start()
 	}
-	nodes["b"].set("new", "1")
-	c.waitAnew(t, "c")
-	if n := nodes["a"].metric("kvstore_copy_comparisons_total", "different"); n != 1 {
+	nodes["b"].Set("new", "1")
+	c.WaitRebuilt(t, "c")
+	if n := nodes["a"].Metric("kvstore_copy_comparisons_total", "different"); n != 1 {
 		t.Errorf("the primary has found %v copies different, want 1", n)
 	}
-	nodes["b"].set("newer", "2")
+	nodes["b"].Set("newer", "2")
 	wantKept(t, c, nodes["c"]) // it is not rebuilt a second time
 }
 
@@ -36,7 +36,7 @@ func TestCopyIsNotInSyncUncompared(t *testing.T) {
 	c, nodes := withoutLog(t)
 	var asked atomic.Int32
 	var open atomic.Bool
-	nodes["c"].spoilCopies = func(next http.Handler) http.Handler {
+	nodes["c"].WrapCopies = func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			asked.Add(1)
 			if !open.Load() {
@@ -47,51 +47,51 @@ func TestCopyIsNotInSyncUncompared(t *testing.T) {
 		})
 	}
 	for _, id := range []string{"a", "b", "c"} {
-		nodes[id].start()
+		nodes[id].Start()
 	}
 	for i := 0; asked.Load() < 5; i++ {
-		nodes["b"].set(fmt.Sprint("meanwhile ", i%100), "1")
+		nodes["b"].Set(fmt.Sprint("meanwhile ", i%100), "1")
 	}
-	m, _ := c.current()
+	m, _ := c.Current()
 	if n := len(m.Partitions[0].InSync); n != 2 {
 		t.Errorf("%d copies are in-sync, of which only two were ever compared", n)
 	}
 	open.Store(true)
-	c.waitInSync(t, 3)
-	if n := nodes["a"].metric("kvstore_copy_comparisons_total", "equal"); n != 1 {
+	c.WaitInSync(t, 3)
+	if n := nodes["a"].Metric("kvstore_copy_comparisons_total", "equal"); n != 1 {
 		t.Errorf("the primary has found %v copies equal, want 1", n)
 	}
-	c.elect(t, "c")
-	wantStored(t, nodes["c"])
-	nodes["c"].want("meanwhile 0", "1")
+	c.Elect(t, "c")
+	WantFilled(t, nodes["c"])
+	nodes["c"].Want("meanwhile 0", "1")
 }
 
 // A partition has lost too many copies and cannot commit. One of them returns. Writes go on
 // at once, although the last one before is not due in the storage yet.
 func TestCopyIsComparedWhileWritesWaitForIt(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := map[string]*process{}
+	c := NewControl(1, "a", "b", "c")
+	nodes := map[string]*Node{}
 	for _, id := range []string{"a", "b", "c"} {
-		nodes[id] = newProcess(t, c, id)
-		nodes[id].storeAfter = time.Hour
-		nodes[id].start()
+		nodes[id] = NewNode(t, c, id)
+		nodes[id].StoreAfter = time.Hour
+		nodes[id].Start()
 	}
 	nodes["a"].overwrite("key", "1")
-	nodes["c"].kill()
-	c.waitInSync(t, 2)
+	nodes["c"].Kill()
+	c.WaitInSync(t, 2)
 	nodes["a"].overwrite("key", "2")
-	nodes["b"].kill()
-	nodes["c"].start()
+	nodes["b"].Kill()
+	nodes["c"].Start()
 	nodes["a"].overwrite("key", "3")
-	nodes["a"].want("key", "3")
+	nodes["a"].Want("key", "3")
 }
 
 func TestQuestionsAboutCopies(t *testing.T) {
-	c := newControl(1, "a")
-	a := newProcess(t, c, "a")
-	a.start()
-	a.set("key", "value")
-	m, _ := c.current()
+	c := NewControl(1, "a")
+	a := NewNode(t, c, "a")
+	a.Start()
+	a.Set("key", "value")
+	m, _ := c.Current()
 	const self = `"partition":0,"member":{"Node":"a","Store":"disk-a","Incarnation":1}`
 	for _, tc := range []struct {
 		cluster, path, body string
@@ -109,7 +109,7 @@ func TestQuestionsAboutCopies(t *testing.T) {
 		{m.ClusterUUID, "refute", `{"partition":7}`, http.StatusNotFound},
 		{m.ClusterUUID, "refute", `{` + self + `,"generation":1,"why":"a test"}`, http.StatusConflict}, // it is in sync
 	} {
-		if got := a.ask(engine.CopiesPath+tc.path, tc.cluster, tc.body); got != tc.status {
+		if got := a.Ask(engine.CopiesPath+tc.path, tc.cluster, tc.body); got != tc.status {
 			t.Errorf("cluster %q, %s %.60s: answered %d, want %d", tc.cluster, tc.path, tc.body, got, tc.status)
 		}
 	}

@@ -16,21 +16,21 @@ import (
 
 var errLost = errors.New("the compare-and-set has failed")
 
-// control is an in-memory control plane. It has one map, which changes by
+// Control is an in-memory control plane. It has one map, which changes by
 // compare-and-set.
-type control struct {
+type Control struct {
 	mu      sync.Mutex
 	m       *clusterkit.Map
 	changed chan struct{}
 	// If keeps is set, silent members stay in the in-sync sets. So a slow
 	// machine does not change the test.
-	keeps atomic.Bool
+	KeepInSync atomic.Bool
 }
 
-// newControl returns a control plane in which every node has a copy of each
+// NewControl returns a control plane in which every node has a copy of each
 // partition. The nodes are primaries in turn.
-func newControl(partitions int, ids ...string) *control {
-	c := &control{changed: make(chan struct{})}
+func NewControl(partitions int, ids ...string) *Control {
+	c := &Control{changed: make(chan struct{})}
 	m := &clusterkit.Map{
 		Version: 1, ClusterUUID: "5d7e1c1e", Protocol: protocol.Latest,
 		Config: clusterkit.Config{PartitionCount: partitions, ReplicationFactor: len(ids), MinInSync: min(2, len(ids)), Hash: clusterkit.HashCRC16Slots},
@@ -42,7 +42,7 @@ func newControl(partitions int, ids ...string) *control {
 	for i := range partitions {
 		p := clusterkit.Partition{ID: "partition-" + string(rune('0'+i)), Index: i, Epoch: 1, Version: 1, Primary: ids[i%len(ids)]}
 		for _, id := range ids {
-			p.Members = append(p.Members, memberOn(id, 1))
+			p.Members = append(p.Members, MemberOn(id, 1))
 		}
 		p.InSync = p.Members
 		m.Partitions = append(m.Partitions, p)
@@ -51,18 +51,18 @@ func newControl(partitions int, ids ...string) *control {
 	return c
 }
 
-func memberOn(id string, incarnation uint64) clusterkit.Member {
+func MemberOn(id string, incarnation uint64) clusterkit.Member {
 	return clusterkit.Member{Node: id, Store: "disk-" + id, Incarnation: incarnation}
 }
 
-func (c *control) current() (*clusterkit.Map, <-chan struct{}) {
+func (c *Control) Current() (*clusterkit.Map, <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.m, c.changed
 }
 
 // change publishes the next map, unless f reports an error.
-func (c *control) change(f func(*clusterkit.Map) error) error {
+func (c *Control) change(f func(*clusterkit.Map) error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	next := *c.m
@@ -78,17 +78,17 @@ func (c *control) change(f func(*clusterkit.Map) error) error {
 	return nil
 }
 
-// update changes the map. f cannot fail.
-func (c *control) update(f func(*clusterkit.Map)) {
+// Update changes the map. f cannot fail.
+func (c *Control) Update(f func(*clusterkit.Map)) {
 	_ = c.change(func(m *clusterkit.Map) error {
 		f(m)
 		return nil
 	})
 }
 
-// updatePartitions changes every partition for which f returns true.
-func (c *control) updatePartitions(f func(*clusterkit.Partition) bool) {
-	c.update(func(m *clusterkit.Map) {
+// UpdatePartitions changes every partition for which f returns true.
+func (c *Control) UpdatePartitions(f func(*clusterkit.Partition) bool) {
+	c.Update(func(m *clusterkit.Map) {
 		for i := range m.Partitions {
 			if f(&m.Partitions[i]) {
 				m.Partitions[i].Version++
@@ -97,10 +97,10 @@ func (c *control) updatePartitions(f func(*clusterkit.Partition) bool) {
 	})
 }
 
-// open opens a session for a node at addr. A primary that has restarted leads a
+// OpenSession opens a session for a node at addr. A primary that has restarted leads a
 // new epoch.
-func (c *control) open(id, addr string, incarnation uint64) {
-	c.update(func(m *clusterkit.Map) {
+func (c *Control) OpenSession(id, addr string, incarnation uint64) {
+	c.Update(func(m *clusterkit.Map) {
 		n := m.Node(id)
 		restarted := n.Incarnation != 0
 		n.IP, n.Alive, n.Incarnation = addr, true, incarnation
@@ -112,9 +112,9 @@ func (c *control) open(id, addr string, incarnation uint64) {
 	})
 }
 
-// depose ends a node's session and elects other primaries for its partitions.
-func (c *control) depose(id string) {
-	c.update(func(m *clusterkit.Map) {
+// Depose ends a node's session and elects other primaries for its partitions.
+func (c *Control) Depose(id string) {
+	c.Update(func(m *clusterkit.Map) {
 		m.Node(id).Alive = false
 		for i := range m.Partitions {
 			p := &m.Partitions[i]
@@ -131,12 +131,12 @@ func (c *control) depose(id string) {
 	})
 }
 
-// elect makes node id the primary of every partition, in a new epoch. Only an
+// Elect makes node id the primary of every partition, in a new epoch. Only an
 // in-sync member can lead. So elect waits if the node is not in-sync, for
 // example because it was silent on a slow machine.
-func (c *control) elect(t testing.TB, id string) {
+func (c *Control) Elect(t testing.TB, id string) {
 	t.Helper()
-	c.waitFor(t, id+" is elected", func(*clusterkit.Map) bool {
+	c.WaitFor(t, id+" is elected", func(*clusterkit.Map) bool {
 		err := c.change(func(m *clusterkit.Map) error {
 			for i := range m.Partitions {
 				p := &m.Partitions[i]
@@ -151,32 +151,32 @@ func (c *control) elect(t testing.TB, id string) {
 	})
 }
 
-// handle connects one node to the control plane. It implements kvstore.Cluster.
-type handle struct {
-	*control
-	id      string
-	session atomic.Uint64 // the incarnation of the process
-	expired atomic.Bool   // the lease has expired
-	frozen  atomic.Pointer[clusterkit.Map]
-	looked  atomic.Int64
-	past    []*clusterkit.Map // shown before the current one
-	hooks   hooks
+// Handle connects one node to the control plane. It implements kvstore.Cluster.
+type Handle struct {
+	*Control
+	id           string
+	session      atomic.Uint64 // the incarnation of the process
+	LeaseExpired atomic.Bool   // the lease has expired
+	Frozen       atomic.Pointer[clusterkit.Map]
+	MapCalls     atomic.Int64
+	Past         []*clusterkit.Map // shown before the current one
+	hooks        hooks
 }
 
-func (h *handle) Map() *clusterkit.Map {
-	h.looked.Add(1)
-	if m := h.frozen.Load(); m != nil {
+func (h *Handle) Map() *clusterkit.Map {
+	h.MapCalls.Add(1)
+	if m := h.Frozen.Load(); m != nil {
 		return m
 	}
-	m, _ := h.current()
+	m, _ := h.Current()
 	return m
 }
 
-func (h *handle) Watch(ctx context.Context) <-chan *clusterkit.Map {
+func (h *Handle) Watch(ctx context.Context) <-chan *clusterkit.Map {
 	maps := make(chan *clusterkit.Map)
 	go func() {
 		defer close(maps)
-		for _, m := range h.past {
+		for _, m := range h.Past {
 			select {
 			case maps <- m:
 			case <-ctx.Done():
@@ -184,8 +184,8 @@ func (h *handle) Watch(ctx context.Context) <-chan *clusterkit.Map {
 			}
 		}
 		for {
-			m, changed := h.current()
-			if h.frozen.Load() == nil {
+			m, changed := h.Current()
+			if h.Frozen.Load() == nil {
 				select {
 				case maps <- m:
 				case <-ctx.Done():
@@ -202,29 +202,29 @@ func (h *handle) Watch(ctx context.Context) <-chan *clusterkit.Map {
 	return maps
 }
 
-func (h *handle) PartitionIndex(key []byte) (int, error) {
-	m, _ := h.current()
+func (h *Handle) PartitionIndex(key []byte) (int, error) {
+	m, _ := h.Current()
 	return clusterkit.Slot(string(key)) * len(m.Partitions) / clusterkit.MaxPartitions, nil
 }
 
-func (h *handle) Self() clusterkit.Node {
+func (h *Handle) Self() clusterkit.Node {
 	return clusterkit.Node{ID: h.id, Store: "disk-" + h.id, Incarnation: h.session.Load()}
 }
 
-func (h *handle) HoldsLease() bool { return !h.expired.Load() }
+func (h *Handle) HoldsLease() bool { return !h.LeaseExpired.Load() }
 
 // Returning is false, because tests start nodes with empty disks in a cluster that exists.
-func (h *handle) Returning() bool { return false }
+func (h *Handle) Returning() bool { return false }
 
-func (*handle) CheckMajority() error { return nil }
+func (*Handle) CheckMajority() error { return nil }
 
 // AvoidSlowNodes does nothing, because this control plane has no leader.
-func (*handle) AvoidSlowNodes(context.Context, ...string) error { return nil }
+func (*Handle) AvoidSlowNodes(context.Context, ...string) error { return nil }
 
-func (h *handle) ProposeInSync(_ context.Context, change clusterkit.InSyncChange) error {
+func (h *Handle) ProposeInSync(_ context.Context, change clusterkit.InSyncChange) error {
 	return h.change(func(m *clusterkit.Map) error {
 		p := &m.Partitions[change.Partition]
-		if p.Epoch != change.Epoch || p.Version != change.Version || h.keeps.Load() && len(change.InSync) < len(p.InSync) {
+		if p.Epoch != change.Epoch || p.Version != change.Version || h.KeepInSync.Load() && len(change.InSync) < len(p.InSync) {
 			return errLost
 		}
 		p.InSync, p.Version = change.InSync, p.Version+1
@@ -232,7 +232,7 @@ func (h *handle) ProposeInSync(_ context.Context, change clusterkit.InSyncChange
 	})
 }
 
-func (h *handle) Transfer(_ context.Context, t clusterkit.TransferRequest) error {
+func (h *Handle) Transfer(_ context.Context, t clusterkit.TransferRequest) error {
 	return h.change(func(m *clusterkit.Map) error {
 		p := &m.Partitions[t.Partition]
 		if p.Epoch != t.Epoch || p.Primary != t.From {
@@ -253,7 +253,7 @@ func (h *handle) Transfer(_ context.Context, t clusterkit.TransferRequest) error
 	})
 }
 
-func (h *handle) RebuildReplica(_ context.Context, req clusterkit.RebuildReplicaRequest) error {
+func (h *Handle) RebuildReplica(_ context.Context, req clusterkit.RebuildReplicaRequest) error {
 	return h.change(func(m *clusterkit.Map) error {
 		p := &m.Partitions[req.Partition]
 		others := slices.DeleteFunc(slices.Clone(p.InSync), func(c clusterkit.Member) bool { return c == req.Member || !m.Present(c) })
@@ -271,7 +271,7 @@ func (h *handle) RebuildReplica(_ context.Context, req clusterkit.RebuildReplica
 	})
 }
 
-func (h *handle) SetMetadata(_ context.Context, key, value string) error {
+func (h *Handle) SetMetadata(_ context.Context, key, value string) error {
 	return h.change(func(m *clusterkit.Map) error {
 		m.Metadata = maps.Clone(m.Metadata)
 		if m.Metadata == nil {
@@ -282,7 +282,7 @@ func (h *handle) SetMetadata(_ context.Context, key, value string) error {
 	})
 }
 
-func (h *handle) DeleteMetadata(_ context.Context, key string) error {
+func (h *Handle) DeleteMetadata(_ context.Context, key string) error {
 	return h.change(func(m *clusterkit.Map) error {
 		m.Metadata = maps.Clone(m.Metadata)
 		delete(m.Metadata, key)

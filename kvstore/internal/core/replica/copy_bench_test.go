@@ -21,18 +21,18 @@ func BenchmarkCopy(b *testing.B) {
 }
 
 func benchmarkCopy(b *testing.B, items, size int) {
-	c := newControl(1, "a", "c")
-	alone := []clusterkit.Member{memberOn("a", 1)}
-	c.update(func(m *clusterkit.Map) {
+	c := NewControl(1, "a", "c")
+	alone := []clusterkit.Member{MemberOn("a", 1)}
+	c.Update(func(m *clusterkit.Map) {
 		p := &m.Partitions[0]
 		p.Members, p.InSync, p.Epoch, m.Config.MinInSync = alone, alone, 2, 1
 	})
-	source := newProcess(b, c, "a")
+	source := NewNode(b, c, "a")
 	value := bytes.Repeat([]byte("v"), size)
-	fillWith(b, source, items, func(int) []byte { return value })
-	source.start()
+	FillWith(b, source, items, func(int) []byte { return value })
+	source.Start()
 	var unbounded int64
-	if err := source.migrations.Throttle(b.Context(), api.Throttle{BytesPerSecond: &unbounded}); err != nil {
+	if err := source.Migrations.Throttle(b.Context(), api.Throttle{BytesPerSecond: &unbounded}); err != nil {
 		b.Fatal(err)
 	}
 	b.SetBytes(int64(items * size))
@@ -40,31 +40,31 @@ func benchmarkCopy(b *testing.B, items, size int) {
 	incarnation := uint64(1)
 	for b.Loop() {
 		b.StopTimer()
-		target := newProcess(b, c, "c")
+		target := NewNode(b, c, "c")
 		incarnation++
-		target.cluster.session.Store(incarnation)
-		target.start()
+		target.Cluster.session.Store(incarnation)
+		target.Start()
 		c.pause(true)
-		c.updatePartitions(func(p *clusterkit.Partition) bool {
-			p.Members = append(alone[:1:1], memberOn("c", incarnation))
+		c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+			p.Members = append(alone[:1:1], MemberOn("c", incarnation))
 			return true
 		})
-		eventually(b, "the copy waits", func() bool { return only(target).Waiting != "" })
+		Eventually(b, "the copy waits", func() bool { return only(target).Waiting != "" })
 		began := time.Now()
 		b.StartTimer()
 		c.pause(false)
-		eventually(b, "the snapshot is there", func() bool {
+		Eventually(b, "the snapshot is there", func() bool {
 			phase := only(target).Phase
 			return phase != "copying snapshot" && phase != "waiting"
 		})
 		b.StopTimer()
-		c.waitInSync(b, 2)
+		c.WaitInSync(b, 2)
 		inSync += time.Since(began)
-		c.updatePartitions(func(p *clusterkit.Partition) bool {
+		c.UpdatePartitions(func(p *clusterkit.Partition) bool {
 			p.Members, p.InSync = alone, alone
 			return true
 		})
-		target.kill()
+		target.Kill()
 		b.StartTimer()
 	}
 	b.ReportMetric(float64(inSync.Milliseconds())/float64(b.N), "ms-until-in-sync")

@@ -11,10 +11,10 @@ import (
 )
 
 func TestRequestsAcrossDatabasesAndPartitions(t *testing.T) {
-	c := newControl(3, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	in := func(id string, database int) *redis {
-		r := nodes[id].redis()
+	c := NewControl(3, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
+	in := func(id string, database int) *Redis {
+		r := nodes[id].Redis()
 		r.Database = database
 		return r
 	}
@@ -22,11 +22,11 @@ func TestRequestsAcrossDatabasesAndPartitions(t *testing.T) {
 	t.Run("commands read and write their own database", func(*testing.T) {
 		k := keysApart(nodes["a"], "plain")
 		all, zero, one := strings.Join(k, " "), in("a", 0), in("b", 1)
-		zero.want("OK", fmt.Sprintf("MSET %s z0 %s z1 %s z2", k[0], k[1], k[2]))
-		one.want("1", fmt.Sprintf("MSETNX %s o0 %s o2", k[0], k[2]))
-		one.want("OK 0 1", "RENAME "+k[0]+" "+k[1], "COPY "+k[2]+" "+k[0]+" DB 0", "COPY "+k[2]+" "+k[0]+" DB 2")
-		one.want("0 1 OK o1", "MOVE "+k[1]+" 0", "MOVE "+k[2]+" 2", "SET "+k[0]+" o1", "GET "+k[0])
-		zero.want("z0 z1 z2 OK o1 o0 nil OK o2 nil o2", "MGET "+all, "db.select 1", "MGET "+all, "db.select 2", "MGET "+all)
+		zero.Want("OK", fmt.Sprintf("MSET %s z0 %s z1 %s z2", k[0], k[1], k[2]))
+		one.Want("1", fmt.Sprintf("MSETNX %s o0 %s o2", k[0], k[2]))
+		one.Want("OK 0 1", "RENAME "+k[0]+" "+k[1], "COPY "+k[2]+" "+k[0]+" DB 0", "COPY "+k[2]+" "+k[0]+" DB 2")
+		one.Want("0 1 OK o1", "MOVE "+k[1]+" 0", "MOVE "+k[2]+" 2", "SET "+k[0]+" o1", "GET "+k[0])
+		zero.Want("z0 z1 z2 OK o1 o0 nil OK o2 nil o2", "MGET "+all, "db.select 1", "MGET "+all, "db.select 2", "MGET "+all)
 	})
 
 	t.Run("transfers between databases keep the total", func(t *testing.T) {
@@ -36,7 +36,7 @@ func TestRequestsAcrossDatabasesAndPartitions(t *testing.T) {
 			r := in(id, 1)
 			clients.Go(func() {
 				for range 5 {
-					if answer := r.do("DECR "+k[i], "db.select 2", "INCR "+k[(i+1)%3]); len(strings.Fields(answer)) != 3 {
+					if answer := r.Do("DECR "+k[i], "db.select 2", "INCR "+k[(i+1)%3]); len(strings.Fields(answer)) != 3 {
 						t.Errorf("a transfer gets %s", answer)
 					}
 				}
@@ -44,15 +44,15 @@ func TestRequestsAcrossDatabasesAndPartitions(t *testing.T) {
 		}
 		clients.Wait()
 		all := "MGET " + strings.Join(k, " ")
-		in("c", 0).want("nil nil nil OK -5 -5 -5 OK 5 5 5", all, "db.select 1", all, "db.select 2", all)
+		in("c", 0).Want("nil nil nil OK -5 -5 -5 OK 5 5 5", all, "db.select 1", all, "db.select 2", all)
 	})
 
 	t.Run("before protocol 2 there is only database 0", func(*testing.T) {
-		c.update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
-		in("a", 1).want("conflict", "SET k v")
+		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
+		in("a", 1).Want("conflict", "SET k v")
 		for _, command := range []string{"MOVE k 1", "COPY k k DB 1", "db.select 1"} {
-			in("a", 0).want("conflict", "SET k v", command)
+			in("a", 0).Want("conflict", "SET k v", command)
 		}
-		in("a", 0).want("nil", "GET k")
+		in("a", 0).Want("nil", "GET k")
 	})
 }

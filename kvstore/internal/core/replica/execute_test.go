@@ -15,19 +15,19 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// execute executes one command on a node. It retries while the command is
+// Execute executes one command on a node. It retries while the command is
 // refused.
-func (p *process) execute(c api.Command) (api.Result, error) {
-	p.t.Helper()
-	return p.repeat(api.Batch{Commands: []api.Command{c}}, api.ErrUnavailable)
+func (p *Node) Execute(c api.Command) (api.Result, error) {
+	p.T.Helper()
+	return p.Repeat(api.Batch{Commands: []api.Command{c}}, api.ErrUnavailable)
 }
 
-// repeat executes a batch until it returns none of the given errors, and
+// Repeat executes a batch until it returns none of the given errors, and
 // returns its first result.
-func (p *process) repeat(b api.Batch, errs ...error) (api.Result, error) {
-	p.t.Helper()
-	for ctx := within(p.t); ; {
-		results, err := p.router.Execute(ctx, keyed{}, b)
+func (p *Node) Repeat(b api.Batch, errs ...error) (api.Result, error) {
+	p.T.Helper()
+	for ctx := Context(p.T); ; {
+		results, err := p.Router.Execute(ctx, keyed{}, b)
 		switch {
 		case err == nil:
 			return results[0], nil
@@ -40,22 +40,22 @@ func (p *process) repeat(b api.Batch, errs ...error) (api.Result, error) {
 // TestIncrementsAndSwapsFromEverywhere changes one counter through all nodes at
 // the same time, by increments and by compare-and-set.
 func TestIncrementsAndSwapsFromEverywhere(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	const each = 40
 	key := []byte("counter")
 	var wg sync.WaitGroup
 	for _, p := range nodes {
 		wg.Go(func() {
 			for range each {
-				if _, err := p.execute(api.Command{Op: api.OpIncrement, Key: key, Delta: 1}); err != nil {
+				if _, err := p.Execute(api.Command{Op: api.OpIncrement, Key: key, Delta: 1}); err != nil {
 					t.Errorf("increment: %v", err)
 				}
 			}
 		})
 		wg.Go(func() {
 			for done := 0; done < each && !t.Failed(); {
-				seen, err := p.execute(api.Command{Op: api.OpGet, Key: key})
+				seen, err := p.Execute(api.Command{Op: api.OpGet, Key: key})
 				if err != nil {
 					t.Errorf("get: %v", err)
 					return
@@ -65,7 +65,7 @@ func TestIncrementsAndSwapsFromEverywhere(t *testing.T) {
 					number, _ := strconv.Atoi(string(seen.Value))
 					swap.If, swap.Version, swap.Value = api.IfVersion, seen.Version, []byte(strconv.Itoa(number+1))
 				}
-				switch _, err = p.execute(swap); {
+				switch _, err = p.Execute(swap); {
 				case err == nil:
 					done++
 				case !errors.Is(err, api.ErrConditionFailed):
@@ -76,51 +76,51 @@ func TestIncrementsAndSwapsFromEverywhere(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	nodes["b"].want("counter", strconv.Itoa(2*each*len(nodes)))
+	nodes["b"].Want("counter", strconv.Itoa(2*each*len(nodes)))
 }
 
 func TestARepeatedBatchIsExecutedOnce(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	b := api.Batch{ID: &api.RequestID{Client: "client", Seq: 1}, Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("k"), Delta: 3}}}
 	want := func(id, when string) {
 		t.Helper()
 		// The request ID makes it safe to repeat the batch when its outcome is
 		// unknown.
-		if r, err := nodes[id].repeat(b, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil || r.Number != 3 {
+		if r, err := nodes[id].Repeat(b, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil || r.Number != 3 {
 			t.Fatalf("%s: %+v, %v", when, r, err)
 		}
 	}
 	want("a", "first")
 	want("b", "again, through another node")
 	want("a", "a third time")
-	c.elect(t, "c")
+	c.Elect(t, "c")
 	want("b", "at the next primary")
-	nodes["c"].want("k", "3")
+	nodes["c"].Want("k", "3")
 }
 
 // A request that times out while its data is read was not executed.
 func TestALateRequestIsRefused(t *testing.T) {
-	a := newProcess(t, newControl(1, "a"), "a")
-	a.start()
-	a.set("k", "v")
+	a := NewNode(t, NewControl(1, "a"), "a")
+	a.Start()
+	a.Set("k", "v")
 	late, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err := a.router.Execute(late, keyed{}, api.Batch{Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("never read"), Delta: 1}}})
+	_, err := a.Router.Execute(late, keyed{}, api.Batch{Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("never read"), Delta: 1}}})
 	if !errors.Is(err, api.ErrUnavailable) {
 		t.Errorf("got %v", err)
 	}
-	a.wantAbsent("never read")
+	a.WantAbsent("never read")
 }
 
 func TestExpiredValuesAreGoneEverywhere(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startLazy(t, c, "a", "b", "c")
-	if _, err := nodes["b"].execute(api.Command{Op: api.OpSet, Key: []byte("k"), Value: []byte("v"), TTL: 1}); err != nil {
+	c := NewControl(1, "a", "b", "c")
+	nodes := StartLazy(t, c, "a", "b", "c")
+	if _, err := nodes["b"].Execute(api.Command{Op: api.OpSet, Key: []byte("k"), Value: []byte("v"), TTL: 1}); err != nil {
 		t.Fatal(err)
 	}
 	for {
-		r, err := nodes["c"].execute(api.Command{Op: api.OpGet, Key: []byte("k")})
+		r, err := nodes["c"].Execute(api.Command{Op: api.OpGet, Key: []byte("k")})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -128,39 +128,39 @@ func TestExpiredValuesAreGoneEverywhere(t *testing.T) {
 			break
 		}
 	}
-	nodes["a"].wantAbsent("k")
-	c.elect(t, "b")
-	nodes["a"].wantAbsent("k")
+	nodes["a"].WantAbsent("k")
+	c.Elect(t, "b")
+	nodes["a"].WantAbsent("k")
 }
 
 func TestBatchesOfOnePartition(t *testing.T) {
-	c := newControl(4, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(4, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	absent := api.Command{Op: api.OpSet, Key: []byte("one"), Value: []byte("x"), If: api.IfAbsent}
 	twice := api.Batch{Commands: []api.Command{absent, absent}}
-	if _, err := nodes["a"].router.Execute(within(t), keyed{}, twice); !errors.Is(err, api.ErrConditionFailed) {
+	if _, err := nodes["a"].Router.Execute(Context(t), keyed{}, twice); !errors.Is(err, api.ErrConditionFailed) {
 		t.Errorf("a batch that contradicts itself: %v", err)
 	}
-	nodes["b"].wantAbsent("one")
+	nodes["b"].WantAbsent("one")
 }
 
 // A small request for many large values is refused before all of them are in
 // memory.
 func TestTooManyLargeValuesAreNotRead(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	big := make([]byte, api.MaxValueBytes)
 	var gets []api.Command
 	for i := range 17 {
 		key := fmt.Append(nil, "big ", i)
-		if _, err := nodes["a"].execute(api.Command{Op: api.OpSet, Key: key, Value: big}); err != nil {
+		if _, err := nodes["a"].Execute(api.Command{Op: api.OpSet, Key: key, Value: big}); err != nil {
 			t.Fatal(err)
 		}
 		gets = append(gets, api.Command{Op: api.OpGet, Key: key})
 	}
 	refusedEarly := func(b api.Batch) {
 		t.Helper()
-		_, err := nodes["a"].router.Execute(within(t), keyed{}, b)
+		_, err := nodes["a"].Router.Execute(Context(t), keyed{}, b)
 		if !errors.Is(err, api.ErrTooLarge) || !strings.Contains(err.Error(), fmt.Sprint("at least ", 5*len(big))) {
 			t.Errorf("%d large values, ID %v: %v", len(gets), b.ID, err)
 		}
@@ -172,7 +172,7 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 	for i := range gets {
 		b.Commands[i].Op, b.Commands[i].If = api.OpDelete, api.IfPresent
 	}
-	if _, err := nodes["a"].router.Execute(within(t), keyed{}, b); err != nil {
+	if _, err := nodes["a"].Router.Execute(Context(t), keyed{}, b); err != nil {
 		t.Errorf("conditions need no values: %v", err)
 	}
 }
@@ -181,30 +181,30 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 // transaction. The batch is refused before any replica has it in its log.
 func TestBatchesWhoseEffectsAreTooLarge(t *testing.T) {
 	short.Skip(t)
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	big := make([]byte, api.MaxValueBytes)
 	var expiries []api.Command
 	for i := range 3 {
 		key := fmt.Append(nil, "big ", i)
-		if _, err := nodes["b"].execute(api.Command{Op: api.OpSet, Key: key, Value: big}); err != nil {
+		if _, err := nodes["b"].Execute(api.Command{Op: api.OpSet, Key: key, Value: big}); err != nil {
 			t.Fatal(err)
 		}
 		expiries = append(expiries, api.Command{Op: api.OpExpire, Key: key, TTL: 1e6})
 	}
-	if _, err := nodes["a"].router.Execute(within(t), keyed{}, api.Batch{Commands: expiries}); !errors.Is(err, api.ErrTooLarge) {
+	if _, err := nodes["a"].Router.Execute(Context(t), keyed{}, api.Batch{Commands: expiries}); !errors.Is(err, api.ErrTooLarge) {
 		t.Errorf("expiries of large values: %v, want too large", err)
 	}
 	var deletes []api.Command
 	for i := range 250 {
 		deletes = append(deletes, api.Command{Op: api.OpDelete, Key: fmt.Append(bytes.Repeat([]byte("k"), api.MaxKeyBytes-3), 100+i)})
 	}
-	if _, err := nodes["a"].router.Execute(within(t), keyed{}, api.Batch{Commands: deletes}); err != nil {
+	if _, err := nodes["a"].Router.Execute(Context(t), keyed{}, api.Batch{Commands: deletes}); err != nil {
 		t.Errorf("as many long keys as a batch may have: %v", err)
 	}
-	nodes["c"].set("after", "all")
+	nodes["c"].Set("after", "all")
 	for id, p := range nodes {
-		if err := p.node.Engine.Failure(); err != nil {
+		if err := p.Core.Engine.Failure(); err != nil {
 			t.Errorf("%s has failed: %v", id, err)
 		}
 	}

@@ -13,17 +13,17 @@ import (
 // The primary deletes expired values that nobody reads. A watch shows the deletions.
 func TestExpiredValuesAreDeleted(t *testing.T) {
 	const keys = 300
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	deleted, done := map[string]bool{}, errors.New("all are deleted")
-	err := nodes["b"].watches.Watch(within(t), watch.Subscription{}, func(e api.WatchEvent) error {
+	err := nodes["b"].Watcher.Watch(Context(t), watch.Subscription{}, func(e api.WatchEvent) error {
 		if e.Number == 1 {
 			b := api.Batch{}
 			for i := range keys {
 				b.Commands = append(b.Commands, api.Command{Op: api.OpSet, Key: fmt.Appendf(nil, "key%d", i), TTL: 200})
 			}
 			b.Commands = append(b.Commands, api.Command{Op: api.OpSet, Key: []byte("lasting")})
-			_, err := nodes["a"].router.Execute(within(t), keyed{}, b)
+			_, err := nodes["a"].Router.Execute(Context(t), keyed{}, b)
 			return err
 		}
 		for _, change := range e.Changes {
@@ -42,27 +42,27 @@ func TestExpiredValuesAreDeleted(t *testing.T) {
 }
 
 // setWithTTL writes an empty value that expires, and waits until it is in the storage.
-func (p *process) setWithTTL(key string, ttl time.Duration) {
-	p.t.Helper()
+func (p *Node) setWithTTL(key string, ttl time.Duration) {
+	p.T.Helper()
 	b := api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte(key), TTL: ttl.Milliseconds()}}}
-	if _, err := p.router.Execute(within(p.t), keyed{}, b); err != nil {
-		p.t.Fatal(err)
+	if _, err := p.Router.Execute(Context(p.T), keyed{}, b); err != nil {
+		p.T.Fatal(err)
 	}
-	p.waitApplied()
+	p.WaitApplied()
 }
 
 // No client reads the key, and no write of it is in the overlay of the node that deletes it.
 func TestAStoredValueExpiresAfterARestartAndAFailover(t *testing.T) {
 	t.Parallel()
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	b := nodes["b"]
-	b.set("lasting", "")
+	b.Set("lasting", "")
 	nodes["a"].setWithTTL("service", time.Second)
-	b.waitApplied()
-	b.kill()
-	b.start()
-	c.elect(t, "b")
-	eventually(t, "the value is deleted", func() bool { return b.node.Replicas.Stored(0) == 1 })
-	b.want("lasting", "")
+	b.WaitApplied()
+	b.Kill()
+	b.Start()
+	c.Elect(t, "b")
+	Eventually(t, "the value is deleted", func() bool { return b.Core.Replicas.Stored(0) == 1 })
+	b.Want("lasting", "")
 }

@@ -70,16 +70,16 @@ func restore(t *testing.T, dir, before, part string) {
 // overwrite sets a key, and repeats this while the outcome is unknown. The
 // primary changes in these tests, and writing the same value twice does no
 // harm.
-func (p *process) overwrite(key, value string) {
-	p.t.Helper()
-	ctx := within(p.t)
+func (p *Node) overwrite(key, value string) {
+	p.T.Helper()
+	ctx := Context(p.T)
 	for {
-		_, err := p.request(ctx, http.MethodPut, key, value)
+		_, err := p.Request(ctx, http.MethodPut, key, value)
 		if err == nil {
 			return
 		}
 		if ctx.Err() != nil {
-			p.t.Fatalf("set %s through %s: %v", key, p.id, err)
+			p.T.Fatalf("set %s through %s: %v", key, p.ID, err)
 		}
 	}
 }
@@ -94,39 +94,39 @@ func TestDiskThatForgets(t *testing.T) {
 			for _, victim := range []string{"a", "b"} {
 				t.Run(fmt.Sprintf("%s/%s/all restart %v", name, victim, together), func(t *testing.T) {
 					t.Parallel()
-					c := newControl(1, "a", "b", "c")
-					nodes := startAll(t, c, "a", "b", "c")
+					c := NewControl(1, "a", "b", "c")
+					nodes := Start(t, c, "a", "b", "c")
 					for i := range keys {
 						nodes["a"].overwrite(fmt.Sprint("key ", i), "old")
 					}
 					for _, p := range nodes {
-						p.waitApplied()
+						p.WaitApplied()
 					}
 					v := nodes[victim]
-					v.kill()
+					v.Kill()
 					before := t.TempDir()
-					restore(t, before, v.dir, "")
-					v.start()
-					c.elect(t, victim)
+					restore(t, before, v.Dir, "")
+					v.Start()
+					c.Elect(t, victim)
 					for i := range keys {
 						nodes["c"].overwrite(fmt.Sprint("key ", i), "new")
 					}
-					v.kill()
-					forget(t, v.dir, before)
+					v.Kill()
+					forget(t, v.Dir, before)
 					if together {
-						nodes["c"].kill()
-						nodes["c"].start()
+						nodes["c"].Kill()
+						nodes["c"].Start()
 					}
-					v.start() // as the primary, which it was before
+					v.Start() // as the primary, which it was before
 					for i := range keys {
-						nodes["c"].want(fmt.Sprint("key ", i), "new")
+						nodes["c"].Want(fmt.Sprint("key ", i), "new")
 					}
 					nodes["c"].overwrite("key 0", "newer")
-					c.waitFor(t, "all copies are in-sync", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 3 })
-					c.elect(t, victim)
-					v.want("key 0", "newer")
+					c.WaitFor(t, "all copies are in-sync", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 3 })
+					c.Elect(t, victim)
+					v.Want("key 0", "newer")
 					for i := 1; i < keys; i++ {
-						v.want(fmt.Sprint("key ", i), "new")
+						v.Want(fmt.Sprint("key ", i), "new")
 					}
 				})
 			}
@@ -137,69 +137,69 @@ func TestDiskThatForgets(t *testing.T) {
 // The data of a node are restored from a backup, and its log has already dropped the
 // entries that the backup lacks. The node copies its data again.
 func TestRestoredDataEndBeforeTheLog(t *testing.T) {
-	c, nodes := secondEpoch(t, "a", "b", "c")
-	for id, n := range map[string]int{"a": stored, "b": stored, "c": stored / 2} {
-		fillWith(t, nodes[id], n, func(i int) []byte { return fmt.Append(nil, i) })
+	c, nodes := SecondEpoch(t, "a", "b", "c")
+	for id, n := range map[string]int{"a": Filled, "b": Filled, "c": Filled / 2} {
+		FillWith(t, nodes[id], n, func(i int) []byte { return fmt.Append(nil, i) })
 	}
-	log, _, err := wal.Open(wal.Options{Dir: filepath.Join(nodes["c"].dir, "log")})
+	log, _, err := wal.Open(wal.Options{Dir: filepath.Join(nodes["c"].Dir, "log")})
 	if err != nil {
 		t.Fatal(err)
 	}
 	err = log.Append([]wal.Record{
-		wal.ResetRecord(0, partition.Position{Epoch: 1, LSN: stored - 1}),
-		wal.EntryRecord(0, wal.Entry{Epoch: 1, LSN: stored}),
+		wal.ResetRecord(0, partition.Position{Epoch: 1, LSN: Filled - 1}),
+		wal.EntryRecord(0, wal.Entry{Epoch: 1, LSN: Filled}),
 	})
 	if err := errors.Join(err, log.Close()); err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range nodes {
-		p.start()
+		p.Start()
 	}
-	c.waitFor(t, "c has a new copy", func(m *clusterkit.Map) bool {
+	c.WaitFor(t, "c has a new copy", func(m *clusterkit.Map) bool {
 		p := &m.Partitions[0]
-		return len(p.InSync) == 3 && !p.IsInSync(memberOn("c", 1))
+		return len(p.InSync) == 3 && !p.IsInSync(MemberOn("c", 1))
 	})
-	c.elect(t, "c")
-	wantStored(t, nodes["c"])
+	c.Elect(t, "c")
+	WantFilled(t, nodes["c"])
 }
 
 // An operator accepts data loss, so that a partition is served from a copy that
 // lacks writes. When the nodes with these writes return, they replace their
 // data with those of the new primary.
 func TestCopiesThatContradictThePrimaryAreReplaced(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	nodes["a"].overwrite("key", "old")
-	c.waitInSync(t, 3) // so c has the value
-	nodes["c"].kill()
-	c.updatePartitions(func(p *clusterkit.Partition) bool {
-		p.InSync = []clusterkit.Member{memberOn("a", 1), memberOn("b", 1)}
+	c.WaitInSync(t, 3) // so c has the value
+	nodes["c"].Kill()
+	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+		p.InSync = []clusterkit.Member{MemberOn("a", 1), MemberOn("b", 1)}
 		return true
 	})
 	for i := range 20 {
 		nodes["a"].overwrite("key", fmt.Sprint("lost ", i))
 	}
-	nodes["a"].waitApplied()
-	nodes["a"].kill()
-	nodes["b"].kill()
-	c.update(func(m *clusterkit.Map) { m.Node("a").Alive, m.Node("b").Alive = false, false })
-	c.updatePartitions(func(p *clusterkit.Partition) bool { // as AcceptDataLoss does
-		p.Members = []clusterkit.Member{memberOn("c", 1), memberOn("a", p.Version+1), memberOn("b", p.Version+1)}
+	nodes["a"].WaitApplied()
+	nodes["a"].Kill()
+	nodes["b"].Kill()
+	c.Update(func(m *clusterkit.Map) { m.Node("a").Alive, m.Node("b").Alive = false, false })
+	c.UpdatePartitions(func(p *clusterkit.Partition) bool { // as AcceptDataLoss does
+		p.Members = []clusterkit.Member{MemberOn("c", 1), MemberOn("a", p.Version+1), MemberOn("b", p.Version+1)}
 		p.InSync, p.Primary, p.Epoch = p.Members[:1], "c", p.Epoch+1
 		return true
 	})
-	c.update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
-	nodes["c"].start()
-	c.elect(t, "c")
-	nodes["c"].want("key", "old")
+	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+	nodes["c"].Start()
+	c.Elect(t, "c")
+	nodes["c"].Want("key", "old")
 	nodes["c"].overwrite("key", "new")
-	nodes["a"].start()
-	nodes["b"].start()
-	c.waitFor(t, "all copies are in-sync", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 3 })
+	nodes["a"].Start()
+	nodes["b"].Start()
+	c.WaitFor(t, "all copies are in-sync", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 3 })
 	for _, id := range []string{"a", "b"} {
-		c.elect(t, id)
-		nodes[id].want("key", "new")
-		if err := nodes[id].node.Engine.Failure(); err != nil {
+		c.Elect(t, id)
+		nodes[id].Want("key", "new")
+		if err := nodes[id].Core.Engine.Failure(); err != nil {
 			t.Errorf("%s has failed: %v", id, err)
 		}
 	}

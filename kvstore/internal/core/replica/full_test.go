@@ -22,38 +22,38 @@ func TestFullDisksTakeDeletions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := newControl(1, "a", "b", "c")
-			nodes := startAll(t, c, "a", "b", "c")
+			c := NewControl(1, "a", "b", "c")
+			nodes := Start(t, c, "a", "b", "c")
 			a := nodes["a"]
 			for _, k := range []string{"kept", "deleted"} {
-				a.set(k, "value")
+				a.Set(k, "value")
 			}
 			a.setWithTTL("expires", 2*time.Second)
 			for id, mib := range free {
-				nodes[id].disk.leave(mib << 20)
+				nodes[id].Disk.SetFree(mib << 20)
 			}
-			eventually(t, "the status names the disks", func() bool {
-				s, err := a.status.PartitionStates(within(t), false)
+			Eventually(t, "the status names the disks", func() bool {
+				s, err := a.Status.PartitionStates(Context(t), false)
 				for id := range free {
-					if !slices.ContainsFunc(s.Warnings, func(w api.Warning) bool { return w.Node == id && strings.Contains(w.Message, nodes[id].dir) }) {
+					if !slices.ContainsFunc(s.Warnings, func(w api.Warning) bool { return w.Node == id && strings.Contains(w.Message, nodes[id].Dir) }) {
 						return false
 					}
 				}
 				return err == nil && strings.Contains(s.Partitions[0].Blocked, "disk")
 			})
-			if _, err := a.router.Set(within(t), key("new"), []byte("value")); !errors.Is(err, api.ErrUnavailable) {
+			if _, err := a.Router.Set(Context(t), key("new"), []byte("value")); !errors.Is(err, api.ErrUnavailable) {
 				t.Fatalf("a write on full disks: %v", err)
 			}
-			a.delete("deleted")
-			a.waitApplied()
-			eventually(t, "the deleted and the expired key are gone", func() bool { return a.node.Replicas.Stored(0) == 1 && nodes["b"].node.Replicas.Stored(0) == 1 })
+			a.Delete("deleted")
+			a.WaitApplied()
+			Eventually(t, "the deleted and the expired key are gone", func() bool { return a.Core.Replicas.Stored(0) == 1 && nodes["b"].Core.Replicas.Stored(0) == 1 })
 			a.wantScan(all(""), map[string]string{"kept": "value"})
 
 			for id := range free {
-				nodes[id].disk.leave(0)
+				nodes[id].Disk.SetFree(0)
 			}
-			a.set("new", "value")
-			c.waitInSync(t, 3)
+			a.Set("new", "value")
+			c.WaitInSync(t, 3)
 		})
 	}
 }
@@ -62,16 +62,16 @@ func TestFullDisksTakeDeletions(t *testing.T) {
 func TestOutdatedCopyOnAFullDiskIsDeleted(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	full := nodes["c"]
-	nodes["a"].set("key", "value")
-	eventually(t, "the key is stored", func() bool { return full.node.Replicas.Stored(0) > 0 })
-	full.disk.leave(200 << 20)
+	nodes["a"].Set("key", "value")
+	Eventually(t, "the key is stored", func() bool { return full.Core.Replicas.Stored(0) > 0 })
+	full.Disk.SetFree(200 << 20)
 	leavesWhenFull(t, c, nodes["a"])
-	eventually(t, "the outdated data are deleted", func() bool { return full.node.Replicas.Stored(0) == 0 })
-	full.disk.leave(0)
-	c.waitAnew(t, "c")
-	c.elect(t, "c")
-	full.want("key", "value")
+	Eventually(t, "the outdated data are deleted", func() bool { return full.Core.Replicas.Stored(0) == 0 })
+	full.Disk.SetFree(0)
+	c.WaitRebuilt(t, "c")
+	c.Elect(t, "c")
+	full.Want("key", "value")
 }

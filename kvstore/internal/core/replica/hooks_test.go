@@ -15,7 +15,7 @@ type hooks struct {
 	wg     sync.WaitGroup
 }
 
-func (k *hooks) run(h *handle, hook func(context.Context, clusterkit.PartitionChange) error) {
+func (k *hooks) run(h *Handle, hook func(context.Context, clusterkit.PartitionChange) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	k.cancel = cancel
 	k.wg.Go(func() {
@@ -37,7 +37,7 @@ type call struct {
 	done   chan struct{}
 }
 
-func (k *hooks) follow(ctx context.Context, h *handle, m *clusterkit.Map, running map[copyOf]*call, hook func(context.Context, clusterkit.PartitionChange) error) {
+func (k *hooks) follow(ctx context.Context, h *Handle, m *clusterkit.Map, running map[copyOf]*call, hook func(context.Context, clusterkit.PartitionChange) error) {
 	if m.Node(h.id).Incarnation < h.session.Load() {
 		return // an old map
 	}

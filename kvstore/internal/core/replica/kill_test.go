@@ -20,9 +20,9 @@ type writer struct {
 }
 
 // write writes n through any of the nodes that are up.
-func (w *writer) write(t *testing.T, n int, up []*process) {
+func (w *writer) write(t *testing.T, n int, up []*Node) {
 	p := up[n%len(up)]
-	if _, err := p.request(t.Context(), http.MethodPut, w.key, strconv.Itoa(n)); err != nil {
+	if _, err := p.Request(t.Context(), http.MethodPut, w.key, strconv.Itoa(n)); err != nil {
 		w.unknown[n] = true
 	} else {
 		w.acked = n
@@ -31,9 +31,9 @@ func (w *writer) write(t *testing.T, n int, up []*process) {
 
 // check reads the key. It must have the last acknowledged value, or one whose
 // outcome is unknown, because such a write may be executed late.
-func (w *writer) check(t *testing.T, p *process) {
+func (w *writer) check(t *testing.T, p *Node) {
 	t.Helper()
-	got, err := p.request(t.Context(), http.MethodGet, w.key, "")
+	got, err := p.Request(t.Context(), http.MethodGet, w.key, "")
 	if err != nil {
 		t.Errorf("get %s: %v", w.key, err)
 		return
@@ -48,14 +48,14 @@ func (w *writer) check(t *testing.T, p *process) {
 func TestKillsUnderLoad(t *testing.T) {
 	short.Skip(t)
 	ids := []string{"a", "b", "c"}
-	c := newControl(4, ids...)
-	nodes := startAll(t, c, ids...)
+	c := NewControl(4, ids...)
+	nodes := Start(t, c, ids...)
 	writers := make([]*writer, 8)
 	for i := range writers {
 		writers[i] = &writer{key: fmt.Sprint("key ", i), unknown: map[int]bool{}}
 	}
 	for round, victim := range ids {
-		var up []*process
+		var up []*Node
 		for _, id := range ids {
 			if id != victim {
 				up = append(up, nodes[id])
@@ -75,18 +75,18 @@ func TestKillsUnderLoad(t *testing.T) {
 				}
 			})
 		}
-		nodes[victim].kill()
-		c.depose(victim)
-		c.waitInSync(t, 2)
-		nodes[victim].start()
-		c.waitInSync(t, 3)
+		nodes[victim].Kill()
+		c.Depose(victim)
+		c.WaitInSync(t, 2)
+		nodes[victim].Start()
+		c.WaitInSync(t, 3)
 		close(stop)
 		busy.Wait()
 		for _, w := range writers {
 			w.check(t, nodes[victim])
 		}
 	}
-	c.elect(t, "a")
+	c.Elect(t, "a")
 	for _, w := range writers {
 		if w.acked < 2_000_000 {
 			t.Errorf("%s: nothing was acknowledged in the last round", w.key)

@@ -31,16 +31,16 @@ type lastCopy struct {
 }
 
 // writeSome sets and deletes keys, with values for Badger and for the value log.
-func writeSome(p *process, want map[string]string, random *rand.Rand) {
+func writeSome(p *Node, want map[string]string, random *rand.Rand) {
 	for range 40 {
-		key := fmt.Sprint("old ", random.IntN(stored))
+		key := fmt.Sprint("old ", random.IntN(Filled))
 		if random.IntN(5) == 0 && want[key] != "" {
-			p.delete(key)
+			p.Delete(key)
 			want[key] = ""
 			continue
 		}
 		want[key] = strings.Repeat(fmt.Sprint(random.Uint32(), " "), 1+random.IntN(2)*10)
-		p.set(key, want[key])
+		p.Set(key, want[key])
 	}
 }
 
@@ -49,85 +49,85 @@ func writeSome(p *process, want map[string]string, random *rand.Rand) {
 func lastCopies(t *testing.T) (copies []lastCopy) {
 	random := rand.New(rand.NewPCG(1, 1))
 	want := map[string]string{}
-	keep := func(name string, p *process) {
-		copies = append(copies, lastCopy{name, readImage(t, p.dir), maps.Clone(want)})
+	keep := func(name string, p *Node) {
+		copies = append(copies, lastCopy{name, readImage(t, p.Dir), maps.Clone(want)})
 	}
 
-	young := newProcess(t, newControl(1, "a"), "a")
-	young.storeAfter = time.Hour
-	young.start()
+	young := NewNode(t, NewControl(1, "a"), "a")
+	young.StoreAfter = time.Hour
+	young.Start()
 	writeSome(young, want, random)
 	keep("crashed before it stored anything", young)
-	young.kill()
+	young.Kill()
 
-	_, nodes := secondEpoch(t, "a")
+	_, nodes := SecondEpoch(t, "a")
 	old := nodes["a"]
-	fill(t, old)
-	for i := range stored {
+	Fill(t, old)
+	for i := range Filled {
 		want[fmt.Sprint("old ", i)] = fmt.Sprint(i)
 	}
 	for range 3 {
-		old.kill()
-		old.start()
+		old.Kill()
+		old.Start()
 		writeSome(old, want, random)
-		old.waitApplied()
+		old.WaitApplied()
 	}
 	keep("crashed", old)
-	old.kill()
-	old.storeAfter = time.Hour
-	old.start()
+	old.Kill()
+	old.StoreAfter = time.Hour
+	old.Start()
 	writeSome(old, want, random)
-	old.kill()
+	old.Kill()
 	keep("stopped", old)
 	return copies
 }
 
 // returning is the control plane of a node that has run before.
-type returning struct{ *handle }
+type returning struct{ *Handle }
 
 func (returning) Returning() bool { return true }
 
 // newLastCopy returns the only node of a cluster, with this disk. It has not been started.
-func newLastCopy(t *testing.T, image diskImage) *process {
-	c := newControl(1, "a")
-	c.updatePartitions(func(p *clusterkit.Partition) bool {
+func newLastCopy(t *testing.T, image diskImage) *Node {
+	c := NewControl(1, "a")
+	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
 		p.Epoch = 100
 		return true
 	})
-	p := newProcess(t, c, "a")
-	image.writeTo(t, p.dir)
+	p := NewNode(t, c, "a")
+	image.writeTo(t, p.Dir)
 	return p
 }
 
 // tryStart starts the node, or returns why it refuses its disk.
-func (p *process) tryStart() error {
-	n, err := core.Open(returning{p.cluster}, optionsFor(p.dir))
+func (p *Node) tryStart() error {
+	n, err := core.Open(returning{p.Cluster}, Options(p.Dir))
 	if err != nil {
 		return err
 	}
-	noError(p.t, n.Close())
-	p.start()
+	noError(p.T, n.Close())
+	p.Start()
 	return nil
 }
 
 // readAll fails the test if a key has a wrong value, or is wrongly absent. It returns the number of
 // keys that are answered with an error.
-func (p *process) readAll(want map[string]string) (refused int) {
-	p.t.Helper()
-	eventually(p.t, "the node serves, or knows that it cannot", func() bool {
-		reason := p.node.Engine.Blocked(0)
-		return reason == "" || strings.Contains(reason, "damaged") || p.node.Engine.Failure() != nil
+func (p *Node) readAll(want map[string]string) (refused int) {
+	p.T.Helper()
+	Eventually(p.T, "the node serves, or knows that it cannot", func() bool {
+		reason := p.Core.Engine.Blocked(0)
+		return reason == "" || strings.Contains(reason, "damaged") || p.Core.Engine.Failure() != nil
 	})
-	if p.node.Engine.Replica(0) == nil || p.node.Engine.Failure() != nil {
+	if p.Core.Engine.Replica(0) == nil || p.Core.Engine.Failure() != nil {
 		return len(want)
 	}
 	for _, name := range slices.Sorted(maps.Keys(want)) {
-		got, err := p.router.Get(within(p.t), key(name))
+		got, err := p.Router.Get(Context(p.T), key(name))
 		switch {
 		case err != nil && !errors.Is(err, api.ErrNotFound):
 			refused++
 		case string(got.Value) != want[name]:
-			p.t.Fatalf("%s is %.30q (%v), want %.30q; the warnings are %q", name, got.Value, err, want[name], p.node.Engine.Warnings())
+			p.T.Fatalf("%s is %.30q (%v), want %.30q; the warnings are %q", name, got.Value, err, want[name], p.Core.Engine.Warnings())
 		}
 	}
 	return refused
@@ -169,7 +169,7 @@ func TestDamageNeverHidesWritesOfTheLastCopy(t *testing.T) {
 			if refusal == nil {
 				refused := p.readAll(disk.want)
 				t.Logf("started, and refuses %d keys", refused)
-				if refused > 0 && len(p.node.Engine.Warnings()) == 0 && p.node.Engine.Failure() == nil {
+				if refused > 0 && len(p.Core.Engine.Warnings()) == 0 && p.Core.Engine.Failure() == nil {
 					t.Error("the status is healthy")
 				}
 				return
@@ -178,13 +178,13 @@ func TestDamageNeverHidesWritesOfTheLastCopy(t *testing.T) {
 			if p.tryStart() == nil {
 				t.Fatal("the second start succeeds")
 			}
-			wantUnchanged(t, p.dir, damaged.matching("log"))
-			wantUnchanged(t, p.dir, damaged.matching("data/*.sst"))
-			wantUnchanged(t, p.dir, damaged.matching("data/values"))
+			wantUnchanged(t, p.Dir, damaged.matching("log"))
+			wantUnchanged(t, p.Dir, damaged.matching("data/*.sst"))
+			wantUnchanged(t, p.Dir, damaged.matching("data/values"))
 			if pattern == "*" {
 				return // nothing of the disk would be left
 			}
-			victims.writeTo(t, p.dir)
+			victims.writeTo(t, p.Dir)
 			noError(t, p.tryStart())
 			if refused := p.readAll(disk.want); refused > 0 {
 				t.Errorf("with the files put back, %d keys are refused", refused)
@@ -205,25 +205,25 @@ func wantUnchanged(t *testing.T, dir string, files diskImage) {
 
 func TestLastCopyGoesOnOnlyWhenItsLossIsAccepted(t *testing.T) {
 	t.Parallel()
-	p := newProcess(t, newControl(1, "a"), "a")
-	p.storeAfter = time.Hour
-	p.start()
-	p.set("key", "value")
-	image := readImage(t, p.dir)
+	p := NewNode(t, NewControl(1, "a"), "a")
+	p.StoreAfter = time.Hour
+	p.Start()
+	p.Set("key", "value")
+	image := readImage(t, p.Dir)
 	flipped := fileDamages[len(fileDamages)-1]
 	p = newLastCopy(t, image.damaged(image.matching("log"), flipped, rand.New(rand.NewPCG(1, 1))))
 
-	consent := filepath.Join(p.dir, "log.accept-loss")
+	consent := filepath.Join(p.Dir, "log.accept-loss")
 	if err := p.tryStart(); !errors.Is(err, clusterkit.ErrDataDir) || !strings.Contains(err.Error(), consent) {
 		t.Fatalf("the node starts with %v", err)
 	}
 	noError(t, os.WriteFile(consent, nil, 0o600))
-	p.start()
-	p.wantAbsent("key")
-	if warnings := strings.Join(p.node.Engine.Warnings(), "\n"); !strings.Contains(warnings, "lost acknowledged writes") {
+	p.Start()
+	p.WantAbsent("key")
+	if warnings := strings.Join(p.Core.Engine.Warnings(), "\n"); !strings.Contains(warnings, "lost acknowledged writes") {
 		t.Errorf("the warnings are %q", warnings)
 	}
-	kept := readImage(t, filepath.Join(p.dir, "log.damaged"))
+	kept := readImage(t, filepath.Join(p.Dir, "log.damaged"))
 	if len(kept) != 1 || !bytes.Contains(kept[kept.names()[0]].used, []byte("value")) {
 		t.Errorf("the damaged segment is not among %v", kept.names())
 	}
@@ -232,24 +232,24 @@ func TestLastCopyGoesOnOnlyWhenItsLossIsAccepted(t *testing.T) {
 // The log remembers whether other nodes have its writes, because the node has no map when it opens.
 func TestLostLogIsRepairedOnlyWhileOtherCopiesAreInSync(t *testing.T) {
 	t.Parallel()
-	c := newControl(1, "a", "b")
-	c.update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
-	nodes := startAll(t, c, "a", "b")
+	c := NewControl(1, "a", "b")
+	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+	nodes := Start(t, c, "a", "b")
 	a := nodes["a"]
-	a.set("key", "on both")
-	a.kill()
-	noError(t, os.RemoveAll(filepath.Join(a.dir, "log")))
-	a.start()
-	a.want("key", "on both")
-	c.waitInSync(t, 2)
-	c.elect(t, "a")
+	a.Set("key", "on both")
+	a.Kill()
+	noError(t, os.RemoveAll(filepath.Join(a.Dir, "log")))
+	a.Start()
+	a.Want("key", "on both")
+	c.WaitInSync(t, 2)
+	c.Elect(t, "a")
 
-	nodes["b"].kill()
-	c.depose("b")
-	c.waitInSync(t, 1)
+	nodes["b"].Kill()
+	c.Depose("b")
+	c.WaitInSync(t, 1)
 	a.overwrite("key", "only on a")
-	a.kill()
-	noError(t, os.RemoveAll(filepath.Join(a.dir, "log")))
+	a.Kill()
+	noError(t, os.RemoveAll(filepath.Join(a.Dir, "log")))
 	if err := a.tryStart(); !errors.Is(err, clusterkit.ErrDataDir) {
 		t.Errorf("the node starts with %v", err)
 	}

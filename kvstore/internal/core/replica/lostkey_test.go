@@ -13,90 +13,90 @@ import (
 )
 
 // loseKey turns the entry of "old 250" into a deletion, also on a node that runs.
-func (p *process) loseKey() {
-	p.t.Helper()
-	tables, _ := filepath.Glob(filepath.Join(p.dir, "data", "*.sst"))
+func (p *Node) loseKey() {
+	p.T.Helper()
+	tables, _ := filepath.Glob(filepath.Join(p.Dir, "data", "*.sst"))
 	for _, name := range tables {
 		b, _ := os.ReadFile(name)
-		if at := bytes.Index(b, storedValue); at >= 0 {
+		if at := bytes.Index(b, FilledValue); at >= 0 {
 			f, err := os.OpenFile(name, os.O_WRONLY, 0)
 			if err == nil {
 				_, err = f.WriteAt([]byte{1}, int64(at-4)) // Badger's flags
 			}
 			if err := errors.Join(err, f.Close()); err != nil {
-				p.t.Fatal(err)
+				p.T.Fatal(err)
 			}
 			return
 		}
 	}
-	p.t.Fatal("no table has the key")
+	p.T.Fatal("no table has the key")
 }
 
 func TestPrimaryThatLostAKeyIsRebuilt(t *testing.T) {
-	c, nodes := replicated(t)
+	c, nodes := Replicated(t)
 	nodes["a"].loseKey()
 	for _, p := range nodes {
-		p.start()
+		p.Start()
 	}
-	c.waitAnew(t, "a")
-	c.elect(t, "a")
-	if _, err := nodes["a"].insist("GET", "old 250", ""); err != nil {
+	c.WaitRebuilt(t, "a")
+	c.Elect(t, "a")
+	if _, err := nodes["a"].Insist("GET", "old 250", ""); err != nil {
 		t.Errorf("the lost key: %v", err)
 	}
 }
 
 func TestBackupOfALastCopyThatLostAKeyFails(t *testing.T) {
-	c, nodes := secondEpoch(t, "a")
-	c.update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+	c, nodes := SecondEpoch(t, "a")
+	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
 	a := nodes["a"]
-	fill(t, a)
-	a.start()
-	eventually(t, "the first scrub is over", a.node.Replicas.Scrubbed)
+	Fill(t, a)
+	a.Start()
+	Eventually(t, "the first scrub is over", a.Core.Replicas.Scrubbed)
 	a.loseKey()
-	if _, _, err := a.scan(all("")); err == nil || !strings.Contains(err.Error(), "missing") {
+	if _, _, err := a.ScanAll(all("")); err == nil || !strings.Contains(err.Error(), "missing") {
 		t.Errorf("the scan ends with %v", err)
 	}
 	for _, op := range []api.Op{api.OpGet, api.OpIncrement} {
-		if _, err := a.router.Execute(within(t), key("old 250"), one(api.Command{Op: op, Key: []byte("old 250")})); !errors.Is(err, api.ErrUnavailable) {
+		if _, err := a.Router.Execute(Context(t), key("old 250"), one(api.Command{Op: op, Key: []byte("old 250")})); !errors.Is(err, api.ErrUnavailable) {
 			t.Errorf("%s of the lost key: %v", op, err)
 		}
 	}
-	if warnings := strings.Join(a.node.Engine.Warnings(), "\n"); !strings.Contains(warnings, "partition-0 is damaged") {
+	if warnings := strings.Join(a.Core.Engine.Warnings(), "\n"); !strings.Contains(warnings, "partition-0 is damaged") {
 		t.Errorf("the warnings are %q", warnings)
 	}
 }
 
 func TestLastCopyThatLostItsFilesAnswersWithAnError(t *testing.T) {
-	c, nodes := secondEpoch(t, "a")
-	c.update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+	c, nodes := SecondEpoch(t, "a")
+	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
 	a := nodes["a"]
-	fill(t, a)
-	a.start()
-	a.set("new", "value")
-	a.kill()
-	if err := os.RemoveAll(filepath.Join(a.dir, "data")); err != nil {
+	Fill(t, a)
+	a.Start()
+	a.Set("new", "value")
+	a.Kill()
+	if err := os.RemoveAll(filepath.Join(a.Dir, "data")); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {
-		a.start()
-		if reason := a.node.Engine.Blocked(0); a.node.Engine.Replica(0) != nil || !strings.Contains(reason, "damaged") {
+		a.Start()
+		if reason := a.Core.Engine.Blocked(0); a.Core.Engine.Replica(0) != nil || !strings.Contains(reason, "damaged") {
 			t.Errorf("the copy may serve, and is blocked because %q", reason)
 		}
-		a.kill()
+		a.Kill()
 	}
 }
 
 func TestLastCopyThatLostItsLogWarns(t *testing.T) {
-	c, nodes := secondEpoch(t, "a")
-	c.update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+	c, nodes := SecondEpoch(t, "a")
+	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
 	a := nodes["a"]
-	fill(t, a)
-	if err := os.RemoveAll(filepath.Join(a.dir, "log")); err != nil {
+	Fill(t, a)
+	if err := os.RemoveAll(filepath.Join(a.Dir, "log")); err != nil {
 		t.Fatal(err)
 	}
-	a.start()
-	a.set("new", "value")
-	if warnings := strings.Join(a.node.Engine.Warnings(), "\n"); !strings.Contains(warnings, "writes may be missing") {
+	a.Start()
+	a.Set("new", "value")
+	if warnings := strings.Join(a.Core.Engine.Warnings(), "\n"); !strings.Contains(warnings, "writes may be missing") {
 		t.Errorf("the warnings are %q", warnings)
 	}
 }

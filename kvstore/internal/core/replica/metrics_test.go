@@ -8,12 +8,12 @@ import (
 )
 
 func TestMetrics(t *testing.T) {
-	c := newControl(1, "a")
-	a := newProcess(t, c, "a")
-	a.start()
-	a.set("key", "value")
-	a.want("key", "value")
-	if _, err := a.router.Get(t.Context(), keyed{Key: []byte("absent")}); !errors.Is(err, api.ErrNotFound) {
+	c := NewControl(1, "a")
+	a := NewNode(t, c, "a")
+	a.Start()
+	a.Set("key", "value")
+	a.Want("key", "value")
+	if _, err := a.Router.Get(t.Context(), keyed{Key: []byte("absent")}); !errors.Is(err, api.ErrNotFound) {
 		t.Fatal(err)
 	}
 	for _, want := range []struct {
@@ -25,7 +25,7 @@ func TestMetrics(t *testing.T) {
 		{"kvstore_damaged_partitions", "", 0},
 		{"kvstore_open_scans", "", 0},
 	} {
-		if got := a.metric(want.name, want.label); got != want.value {
+		if got := a.Metric(want.name, want.label); got != want.value {
 			t.Errorf("%s %s is %v, want %v", want.name, want.label, got, want.value)
 		}
 	}

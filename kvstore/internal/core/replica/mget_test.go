@@ -12,18 +12,18 @@ import (
 
 func TestMGet(t *testing.T) {
 	short.Skip(t)
-	c := newControl(4, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(4, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	var keys [][]byte
 	for i := range 40 {
 		keys = append(keys, fmt.Append(nil, i))
 		if i%3 != 0 {
-			nodes["a"].set(fmt.Sprint(i), fmt.Sprint("value of ", i))
+			nodes["a"].Set(fmt.Sprint(i), fmt.Sprint("value of ", i))
 		}
 	}
 	keys = append(keys, keys[1])
 	for id, p := range nodes {
-		results, err := p.router.MGet(within(t), keyed{}, keys)
+		results, err := p.Router.MGet(Context(t), keyed{}, keys)
 		if err != nil || len(results) != len(keys) {
 			t.Fatalf("%s: %d results, %v", id, len(results), err)
 		}
@@ -46,20 +46,20 @@ func TestMGet(t *testing.T) {
 		"an empty key": {[][]byte{nil}, api.ErrBadRequest},
 		"a long key":   {[][]byte{make([]byte, api.MaxKeyBytes+1)}, api.ErrTooLarge},
 	} {
-		if _, err := nodes["a"].router.MGet(within(t), keyed{}, tt.keys); !errors.Is(err, tt.err) {
+		if _, err := nodes["a"].Router.MGet(Context(t), keyed{}, tt.keys); !errors.Is(err, tt.err) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, err := nodes["a"].router.MGet(within(t), keyed{NoForward: true}, keys); !errors.Is(err, api.ErrNotPrimary) {
+	if _, err := nodes["a"].Router.MGet(Context(t), keyed{NoForward: true}, keys); !errors.Is(err, api.ErrNotPrimary) {
 		t.Errorf("without forwarding: %v", err)
 	}
 	large := bytes.Repeat([]byte("x"), api.MaxValueBytes)
 	for i := range 6 {
-		if _, err := nodes["a"].router.Set(within(t), keyed{Key: keys[i]}, large); err != nil {
+		if _, err := nodes["a"].Router.Set(Context(t), keyed{Key: keys[i]}, large); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := nodes["a"].router.MGet(within(t), keyed{}, keys); !errors.Is(err, api.ErrTooLarge) {
+	if _, err := nodes["a"].Router.MGet(Context(t), keyed{}, keys); !errors.Is(err, api.ErrTooLarge) {
 		t.Errorf("more than an answer holds: %v", err)
 	}
 }

@@ -28,23 +28,23 @@ const (
 func large(i int) []byte { return bytes.Repeat([]byte{byte(i)}, largeBytes) }
 
 // slowly sets the copy rate of all nodes.
-func slowly(t *testing.T, p *process, rate int64) {
+func slowly(t *testing.T, p *Node, rate int64) {
 	t.Helper()
-	if err := p.migrations.Throttle(t.Context(), api.Throttle{BytesPerSecond: &rate}); err != nil {
+	if err := p.Migrations.Throttle(t.Context(), api.Throttle{BytesPerSecond: &rate}); err != nil {
 		t.Fatal(err)
 	}
 }
 
 // only returns the single migration on a node, or a zero value if there is
 // none.
-func only(p *process) (m api.Migration) {
-	for _, m = range p.migrations.Migrations().Migrations {
+func only(p *Node) (m api.Migration) {
+	for _, m = range p.Migrations.Migrations().Migrations {
 	}
 	return m
 }
 
-func (c *control) pause(paused bool) {
-	c.update(func(m *clusterkit.Map) { m.Paused = paused })
+func (c *Control) pause(paused bool) {
+	c.Update(func(m *clusterkit.Map) { m.Paused = paused })
 }
 
 // A copy continues where it was after a pause, a kill of its target and a
@@ -55,21 +55,21 @@ func TestCopiesGoOnWhereTheyWere(t *testing.T) {
 	// Both have the data, and either can be the source.
 	givenBy := map[string]*atomic.Int64{"a": {}, "b": {}}
 	for _, id := range []string{"a", "b"} {
-		nodes[id].spoil = func(next http.Handler) http.Handler {
+		nodes[id].WrapSnapshots = func(next http.Handler) http.Handler {
 			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				next.ServeHTTP(&countingWriter{w, givenBy[id]}, r)
 			})
 		}
-		nodes[id].start()
+		nodes[id].Start()
 	}
 	slowly(t, nodes["a"], 1<<20)
 	target := nodes["c"]
-	target.start()
-	eventually(t, "half of it is there", func() bool { return only(target).Bytes > largeItems*largeBytes/2 })
+	target.Start()
+	Eventually(t, "half of it is there", func() bool { return only(target).Bytes > largeItems*largeBytes/2 })
 	c.pause(true)
-	eventually(t, "the copy is paused", func() bool { return strings.Contains(only(target).Waiting, "paused") })
+	Eventually(t, "the copy is paused", func() bool { return strings.Contains(only(target).Waiting, "paused") })
 	var durable uint64
-	eventually(t, "what was copied is durable", func() bool {
+	Eventually(t, "what was copied is durable", func() bool {
 		durable = unfinished(t, target)
 		return durable > largeItems*largeBytes/2
 	})
@@ -83,39 +83,39 @@ func TestCopiesGoOnWhereTheyWere(t *testing.T) {
 	}
 
 	crashed := filepath.Join(t.TempDir(), "crashed")
-	if err := os.CopyFS(crashed, os.DirFS(target.dir)); err != nil {
+	if err := os.CopyFS(crashed, os.DirFS(target.Dir)); err != nil {
 		t.Fatal(err)
 	}
-	target.kill()
-	target.dir = crashed
+	target.Kill()
+	target.Dir = crashed
 	before := given.Load()
-	target.start()
-	eventually(t, "it waits for the end of the pause", func() bool { return strings.Contains(only(target).Waiting, "paused") })
+	target.Start()
+	Eventually(t, "it waits for the end of the pause", func() bool { return strings.Contains(only(target).Waiting, "paused") })
 	slowly(t, nodes["a"], 0)
 	c.pause(false)
-	c.waitInSync(t, 3)
+	c.WaitInSync(t, 3)
 	if rest := given.Load() - before; rest > int64(largeItems*(largeBytes+100)-durable) {
 		t.Errorf("%d bytes were given after the kill, with %d of %d there already", rest, durable, largeItems*largeBytes)
 	}
-	if got := uint64(target.metric("kvstore_migration_resumed_bytes_total", "")); got < durable {
+	if got := uint64(target.Metric("kvstore_migration_resumed_bytes_total", "")); got < durable {
 		t.Errorf("it went on behind %d bytes, %d were durable", got, durable)
 	}
-	c.elect(t, "c")
+	c.Elect(t, "c")
 	for i := range largeItems {
-		target.want(fmt.Sprint("old ", i), string(large(i)))
+		target.Want(fmt.Sprint("old ", i), string(large(i)))
 	}
-	eventually(t, "the source holds nothing any more", func() bool { return len(nodes["a"].migrations.Migrations().Giving) == 0 })
+	Eventually(t, "the source holds nothing any more", func() bool { return len(nodes["a"].Migrations.Migrations().Giving) == 0 })
 }
 
 // unfinished returns how many bytes of an unfinished copy would be on the disk
 // of a node after a crash now.
-func unfinished(t *testing.T, p *process) uint64 {
+func unfinished(t *testing.T, p *Node) uint64 {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "data")
-	if err := os.CopyFS(dir, os.DirFS(filepath.Join(p.dir, "data"))); err != nil {
+	if err := os.CopyFS(dir, os.DirFS(filepath.Join(p.Dir, "data"))); err != nil {
 		t.Fatal(err)
 	}
-	store, err := storage.Open(storage.Options{Dir: dir, StoreID: "disk-" + p.id})
+	store, err := storage.Open(storage.Options{Dir: dir, StoreID: "disk-" + p.ID})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -149,21 +149,21 @@ func TestCopiesSurviveTheirSource(t *testing.T) {
 		t.Run(fmt.Sprintf("dies=%v", dies), func(t *testing.T) {
 			c, nodes := withoutLogOf(t, largeItems, large)
 			for _, id := range []string{"a", "b"} {
-				nodes[id].start()
+				nodes[id].Start()
 			}
 			slowly(t, nodes["b"], 1<<20)
-			nodes["c"].start()
-			eventually(t, "a part is there", func() bool { return only(nodes["c"]).Bytes > 0 })
-			nodes["a"].kill()
-			c.depose("a")
+			nodes["c"].Start()
+			Eventually(t, "a part is there", func() bool { return only(nodes["c"]).Bytes > 0 })
+			nodes["a"].Kill()
+			c.Depose("a")
 			if !dies {
-				nodes["a"].start()
+				nodes["a"].Start()
 			}
 			slowly(t, nodes["b"], 0)
-			c.waitFor(t, "c is in sync", func(m *clusterkit.Map) bool { return m.Partitions[0].IsInSync(memberOn("c", 1)) })
-			c.elect(t, "c")
+			c.WaitFor(t, "c is in sync", func(m *clusterkit.Map) bool { return m.Partitions[0].IsInSync(MemberOn("c", 1)) })
+			c.Elect(t, "c")
 			for i := range largeItems {
-				nodes["b"].want(fmt.Sprint("old ", i), string(large(i)))
+				nodes["b"].Want(fmt.Sprint("old ", i), string(large(i)))
 			}
 		})
 	}
@@ -174,10 +174,10 @@ func TestCopiesUnderWrites(t *testing.T) {
 	short.Skip(t)
 	c, nodes := withoutLogOf(t, largeItems, large)
 	for _, id := range []string{"a", "b"} {
-		nodes[id].start()
+		nodes[id].Start()
 	}
 	slowly(t, nodes["a"], 2<<20)
-	nodes["c"].start()
+	nodes["c"].Start()
 	stop := make(chan struct{})
 	var writers sync.WaitGroup
 	var last [3]int
@@ -189,7 +189,7 @@ func TestCopiesUnderWrites(t *testing.T) {
 					return
 				default:
 				}
-				if _, err := nodes["b"].request(t.Context(), http.MethodPut, fmt.Sprint("old ", w*100), fmt.Sprint("new ", i)); err != nil {
+				if _, err := nodes["b"].Request(t.Context(), http.MethodPut, fmt.Sprint("old ", w*100), fmt.Sprint("new ", i)); err != nil {
 					t.Errorf("a write during the copy: %v", err)
 					return
 				}
@@ -197,16 +197,16 @@ func TestCopiesUnderWrites(t *testing.T) {
 			}
 		})
 	}
-	c.waitInSync(t, 3)
+	c.WaitInSync(t, 3)
 	close(stop)
 	writers.Wait()
-	c.elect(t, "c")
+	c.Elect(t, "c")
 	for i := range largeItems {
 		want := string(large(i))
 		if i%100 == 0 && i/100 < len(last) {
 			want = fmt.Sprint("new ", last[i/100])
 		}
-		nodes["c"].want(fmt.Sprint("old ", i), want)
+		nodes["c"].Want(fmt.Sprint("old ", i), want)
 	}
 }
 
@@ -215,18 +215,18 @@ func TestCopiesUnderWrites(t *testing.T) {
 func TestCopiesThatAreNotWantedEnd(t *testing.T) {
 	c, nodes := withoutLogOf(t, largeItems, large)
 	for _, id := range []string{"a", "b"} {
-		nodes[id].start()
+		nodes[id].Start()
 	}
 	slowly(t, nodes["a"], 1<<20)
-	nodes["c"].start()
-	eventually(t, "a part is there", func() bool { return only(nodes["c"]).Bytes > 0 })
-	c.updatePartitions(func(p *clusterkit.Partition) bool {
-		p.Members = []clusterkit.Member{memberOn("a", 1), memberOn("b", 1)}
+	nodes["c"].Start()
+	Eventually(t, "a part is there", func() bool { return only(nodes["c"]).Bytes > 0 })
+	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+		p.Members = []clusterkit.Member{MemberOn("a", 1), MemberOn("b", 1)}
 		return true
 	})
-	eventually(t, "nothing is left of it", func() bool {
-		return len(nodes["c"].migrations.Migrations().Migrations) == 0 && len(nodes["a"].migrations.Migrations().Giving) == 0 &&
-			nodes["c"].migrations.Migrations().Garbage.Copies == 0
+	Eventually(t, "nothing is left of it", func() bool {
+		return len(nodes["c"].Migrations.Migrations().Migrations) == 0 && len(nodes["a"].Migrations.Migrations().Giving) == 0 &&
+			nodes["c"].Migrations.Migrations().Garbage.Copies == 0
 	})
 }
 
@@ -235,42 +235,42 @@ func TestCopiesThatAreNotWantedEnd(t *testing.T) {
 func TestDamagedSourcesAreRefused(t *testing.T) {
 	short.Skip(t)
 	c, nodes := withoutLog(t)
-	nodes["a"].damage(storedValue)
+	nodes["a"].Damage(FilledValue)
 	for _, id := range []string{"a", "b", "c"} {
-		nodes[id].start()
+		nodes[id].Start()
 	}
-	c.waitAnew(t, "a")
-	c.waitInSync(t, 3)
-	c.elect(t, "c")
-	wantStored(t, nodes["c"])
+	c.WaitRebuilt(t, "a")
+	c.WaitInSync(t, 3)
+	c.Elect(t, "c")
+	WantFilled(t, nodes["c"])
 }
 
 func TestThrottlesAreForAllNodes(t *testing.T) {
-	c := newControl(1, "a", "b")
-	nodes := startAll(t, c, "a", "b")
+	c := NewControl(1, "a", "b")
+	nodes := Start(t, c, "a", "b")
 	rate, copies, impossible := int64(1<<20), 5, int64(1)
-	if err := nodes["a"].migrations.Throttle(t.Context(), api.Throttle{BytesPerSecond: &impossible}); !errors.Is(err, api.ErrBadRequest) {
+	if err := nodes["a"].Migrations.Throttle(t.Context(), api.Throttle{BytesPerSecond: &impossible}); !errors.Is(err, api.ErrBadRequest) {
 		t.Errorf("%v, want a bad request", err)
 	}
 	for _, change := range []api.Throttle{{BytesPerSecond: &rate}, {Copies: &copies}} {
-		if err := nodes["a"].migrations.Throttle(t.Context(), change); err != nil {
+		if err := nodes["a"].Migrations.Throttle(t.Context(), change); err != nil {
 			t.Fatal(err)
 		}
 	}
-	state := func() api.ThrottleState { return nodes["b"].migrations.Migrations().Throttle }
-	eventually(t, "the other node heeds it", func() bool {
+	state := func() api.ThrottleState { return nodes["b"].Migrations.Migrations().Throttle }
+	Eventually(t, "the other node heeds it", func() bool {
 		s := state()
 		return s.BytesPerSecond == rate && s.Copies == copies && s.Override != nil
 	})
-	if err := nodes["b"].migrations.ResetThrottle(t.Context()); err != nil {
+	if err := nodes["b"].Migrations.ResetThrottle(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "its own settings hold", func() bool {
+	Eventually(t, "its own settings hold", func() bool {
 		s := state()
 		return s.BytesPerSecond != rate && s.Copies != copies && s.Override == nil
 	})
 	// Invalid settings from another program are ignored.
-	if err := nodes["a"].cluster.SetMetadata(t.Context(), "kvstore/migration", `{"copies":-1}`); err != nil {
+	if err := nodes["a"].Cluster.SetMetadata(t.Context(), "kvstore/migration", `{"copies":-1}`); err != nil {
 		t.Fatal(err)
 	}
 	if s := state(); s.Copies < 1 {
@@ -282,45 +282,45 @@ func TestThrottlesAreForAllNodes(t *testing.T) {
 // to complete despite new writes.
 func TestCatchingUpByLogIsThrottled(t *testing.T) {
 	short.Skip(t)
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["c"].kill()
-	c.waitInSync(t, 2)
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
+	nodes["c"].Kill()
+	c.WaitInSync(t, 2)
 	value := strings.Repeat("v", 32<<10)
 	for i := range 128 {
-		nodes["a"].set(fmt.Sprint("key ", i), value)
+		nodes["a"].Set(fmt.Sprint("key ", i), value)
 	}
 	slowly(t, nodes["a"], 64<<10)
-	given := nodes["a"].metric("kvstore_migration_bytes_total", "out")
-	nodes["c"].start()
+	given := nodes["a"].Metric("kvstore_migration_bytes_total", "out")
+	nodes["c"].Start()
 	// At this rate, a message takes a quarter of a minute, and there are four.
-	eventually(t, "it is behind", func() bool { m := only(nodes["c"]); return m.Phase == "catching up by log" && m.Behind > 0 })
-	nodes["a"].set("key 0", "new") // this write does not wait for the new copy
-	if m, _ := c.current(); len(m.Partitions[0].InSync) != 2 {
+	Eventually(t, "it is behind", func() bool { m := only(nodes["c"]); return m.Phase == "catching up by log" && m.Behind > 0 })
+	nodes["a"].Set("key 0", "new") // this write does not wait for the new copy
+	if m, _ := c.Current(); len(m.Partitions[0].InSync) != 2 {
 		t.Errorf("4 MiB were there at once at 64 KiB per second: %+v", m.Partitions[0].InSync)
 	}
 	slowly(t, nodes["a"], 0)
-	c.waitInSync(t, 3)
-	if given = nodes["a"].metric("kvstore_migration_bytes_total", "out") - given; given < 4<<20 {
+	c.WaitInSync(t, 3)
+	if given = nodes["a"].Metric("kvstore_migration_bytes_total", "out") - given; given < 4<<20 {
 		t.Errorf("%v bytes were given", given)
 	}
-	c.elect(t, "c")
-	nodes["c"].want("key 0", "new")
-	nodes["c"].want("key 127", value)
+	c.Elect(t, "c")
+	nodes["c"].Want("key 0", "new")
+	nodes["c"].Want("key 127", value)
 }
 
 // A learner that was offline before it was in sync receives the writes it
 // missed at the copy rate, too.
 func TestCatchingUpAgainIsThrottled(t *testing.T) {
 	short.Skip(t)
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	learner := nodes["c"]
-	learner.kill()
-	c.waitInSync(t, 2)
-	nodes["a"].set("key", "value")
+	learner.Kill()
+	c.WaitInSync(t, 2)
+	nodes["a"].Set("key", "value")
 	var compares atomic.Bool
-	learner.spoilCopies = func(next http.Handler) http.Handler {
+	learner.WrapCopies = func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if compares.Load() {
 				next.ServeHTTP(w, r)
@@ -329,35 +329,35 @@ func TestCatchingUpAgainIsThrottled(t *testing.T) {
 			http.Error(w, "not now", http.StatusServiceUnavailable)
 		})
 	}
-	learner.start()
-	undecided := func() bool { return nodes["a"].metric("kvstore_copy_comparisons_total", "undecided") > 0 }
-	eventually(t, "it has everything and is not in-sync", undecided)
-	learner.kill()
+	learner.Start()
+	undecided := func() bool { return nodes["a"].Metric("kvstore_copy_comparisons_total", "undecided") > 0 }
+	Eventually(t, "it has everything and is not in-sync", undecided)
+	learner.Kill()
 	const values = 4
 	for i := range values {
-		nodes["a"].set(fmt.Sprint("key ", i), strings.Repeat("v", api.MaxValueBytes))
+		nodes["a"].Set(fmt.Sprint("key ", i), strings.Repeat("v", api.MaxValueBytes))
 	}
-	given := nodes["a"].metric("kvstore_migration_bytes_total", "out")
+	given := nodes["a"].Metric("kvstore_migration_bytes_total", "out")
 	compares.Store(true)
-	learner.start()
-	c.waitInSync(t, 3)
-	if given = nodes["a"].metric("kvstore_migration_bytes_total", "out") - given; given < values*api.MaxValueBytes {
+	learner.Start()
+	c.WaitInSync(t, 3)
+	if given = nodes["a"].Metric("kvstore_migration_bytes_total", "out") - given; given < values*api.MaxValueBytes {
 		t.Errorf("%.0f bytes were given at the rate, want all %d values", given, values)
 	}
 }
 
 // withFourthNode starts a, b and c with one partition, and returns a function
 // that starts d and assigns a copy to it.
-func withFourthNode(t *testing.T) (c *control, nodes map[string]*process, join func()) {
-	c = newControl(1, "a", "b", "c", "d")
-	three := []clusterkit.Member{memberOn("a", 1), memberOn("b", 1), memberOn("c", 1)}
-	c.update(func(m *clusterkit.Map) { m.Partitions[0].Members, m.Partitions[0].InSync = three, three })
-	nodes = startAll(t, c, "a", "b", "c")
+func withFourthNode(t *testing.T) (c *Control, nodes map[string]*Node, join func()) {
+	c = NewControl(1, "a", "b", "c", "d")
+	three := []clusterkit.Member{MemberOn("a", 1), MemberOn("b", 1), MemberOn("c", 1)}
+	c.Update(func(m *clusterkit.Map) { m.Partitions[0].Members, m.Partitions[0].InSync = three, three })
+	nodes = Start(t, c, "a", "b", "c")
 	return c, nodes, func() {
-		nodes["d"] = newProcess(t, c, "d")
-		nodes["d"].start()
-		c.updatePartitions(func(p *clusterkit.Partition) bool {
-			p.Members = append(slices.Clone(three), memberOn("d", 1))
+		nodes["d"] = NewNode(t, c, "d")
+		nodes["d"].Start()
+		c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+			p.Members = append(slices.Clone(three), MemberOn("d", 1))
 			return true
 		})
 	}
@@ -370,14 +370,14 @@ func TestNewNodeGetsLargeValuesAtTheRate(t *testing.T) {
 	const values, rate = 16, 4 << 20
 	c, nodes, join := withFourthNode(t)
 	for i := range values {
-		nodes["a"].set(fmt.Sprint("key ", i), strings.Repeat("v", api.MaxValueBytes))
+		nodes["a"].Set(fmt.Sprint("key ", i), strings.Repeat("v", api.MaxValueBytes))
 	}
 	slowly(t, nodes["a"], rate)
 	began := time.Now()
 	join()
-	c.waitInSync(t, 4)
+	c.WaitInSync(t, 4)
 	took := time.Since(began)
-	given := nodes["a"].metric("kvstore_migration_bytes_total", "out")
+	given := nodes["a"].Metric("kvstore_migration_bytes_total", "out")
 	if given < values*api.MaxValueBytes {
 		t.Fatalf("%.0f bytes were given at the rate, want all %d values", given, values)
 	}
@@ -404,7 +404,7 @@ func TestNewNodeJoinsUnderManyWriters(t *testing.T) {
 					return
 				default:
 				}
-				if _, err := a.router.Set(t.Context(), keyed{Key: key}, key); err != nil {
+				if _, err := a.Router.Set(t.Context(), keyed{Key: key}, key); err != nil {
 					t.Errorf("a write while a node joins: %v", err)
 					return
 				}
@@ -412,9 +412,9 @@ func TestNewNodeJoinsUnderManyWriters(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, "there is much to catch up with", func() bool { return written.Load() > 5_000 })
+	Eventually(t, "there is much to catch up with", func() bool { return written.Load() > 5_000 })
 	join()
-	c.waitInSync(t, 4)
+	c.WaitInSync(t, 4)
 	close(stop)
 	writers.Wait()
 }

@@ -18,117 +18,117 @@ import (
 )
 
 func TestEveryNodeTakesEveryKey(t *testing.T) {
-	c := newControl(4, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(4, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	for id, writer := range nodes {
 		for i := range 8 {
-			writer.set(fmt.Sprintf("%s/%d", id, i), "by "+id)
+			writer.Set(fmt.Sprintf("%s/%d", id, i), "by "+id)
 		}
 	}
 	for _, reader := range nodes {
 		for id := range nodes {
 			for i := range 8 {
-				reader.want(fmt.Sprintf("%s/%d", id, i), "by "+id)
+				reader.Want(fmt.Sprintf("%s/%d", id, i), "by "+id)
 			}
 		}
 	}
-	nodes["a"].delete("b/3")
-	nodes["a"].delete("never written")
-	nodes["b"].set("c/1", "again")
+	nodes["a"].Delete("b/3")
+	nodes["a"].Delete("never written")
+	nodes["b"].Set("c/1", "again")
 	for _, reader := range nodes {
-		reader.wantAbsent("b/3")
-		reader.wantAbsent("never written")
-		reader.want("c/1", "again")
+		reader.WantAbsent("b/3")
+		reader.WantAbsent("never written")
+		reader.Want("c/1", "again")
 	}
 }
 
 func TestNodeReturnsAndCatchesUp(t *testing.T) {
-	c := newControl(4, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(4, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	for i := range 20 {
-		nodes["b"].set(fmt.Sprintf("before %d", i), "1")
+		nodes["b"].Set(fmt.Sprintf("before %d", i), "1")
 	}
-	nodes["a"].kill()
-	c.depose("a")
-	nodes["b"].set("before 0", "2")
-	c.waitInSync(t, 2)
+	nodes["a"].Kill()
+	c.Depose("a")
+	nodes["b"].Set("before 0", "2")
+	c.WaitInSync(t, 2)
 	for i := range 20 {
-		nodes["c"].set(fmt.Sprintf("after %d", i), "3")
+		nodes["c"].Set(fmt.Sprintf("after %d", i), "3")
 	}
-	nodes["c"].delete("before 1")
-	nodes["a"].start()
-	c.waitInSync(t, 3)
-	c.elect(t, "a") // so that a reads its own data
+	nodes["c"].Delete("before 1")
+	nodes["a"].Start()
+	c.WaitInSync(t, 3)
+	c.Elect(t, "a") // so that a reads its own data
 	for i := range 20 {
-		nodes["a"].want(fmt.Sprintf("after %d", i), "3")
+		nodes["a"].Want(fmt.Sprintf("after %d", i), "3")
 	}
 	for i := 2; i < 20; i++ {
-		nodes["b"].want(fmt.Sprintf("before %d", i), "1")
+		nodes["b"].Want(fmt.Sprintf("before %d", i), "1")
 	}
-	nodes["b"].want("before 0", "2")
-	nodes["b"].wantAbsent("before 1")
-	nodes["c"].set("at last", "4")
+	nodes["b"].Want("before 0", "2")
+	nodes["b"].WantAbsent("before 1")
+	nodes["c"].Set("at last", "4")
 }
 
 func TestEverythingIsThereAfterAPowerCut(t *testing.T) {
-	c := newControl(4, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(4, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	for i := range 30 {
-		nodes["a"].set(fmt.Sprint(i), "kept")
+		nodes["a"].Set(fmt.Sprint(i), "kept")
 	}
-	nodes["a"].delete("7")
+	nodes["a"].Delete("7")
 	for _, p := range nodes {
-		p.kill()
+		p.Kill()
 	}
 	for _, p := range nodes {
-		p.start()
+		p.Start()
 	}
-	c.elect(t, "c")
+	c.Elect(t, "c")
 	for i := range 30 {
 		if i != 7 {
-			nodes["b"].want(fmt.Sprint(i), "kept")
+			nodes["b"].Want(fmt.Sprint(i), "kept")
 		}
 	}
-	nodes["b"].wantAbsent("7")
+	nodes["b"].WantAbsent("7")
 }
 
 // Without its lease, a primary asks its peers. If another primary was elected
 // meanwhile, it does not answer.
 func TestReadsWithoutALease(t *testing.T) {
 	short.Skip(t)
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["a"].set("key", "old")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
+	nodes["a"].Set("key", "old")
 	for _, p := range nodes {
-		p.cluster.expired.Store(true)
+		p.Cluster.LeaseExpired.Store(true)
 	}
-	nodes["b"].want("key", "old")
+	nodes["b"].Want("key", "old")
 
-	m, _ := c.current()
-	nodes["a"].cluster.frozen.Store(m)
-	nodes["a"].deafen()
-	c.updatePartitions(func(p *clusterkit.Partition) bool {
-		p.Primary, p.Epoch, p.InSync = "b", p.Epoch+1, []clusterkit.Member{memberOn("b", 1), memberOn("c", 1)}
+	m, _ := c.Current()
+	nodes["a"].Cluster.Frozen.Store(m)
+	nodes["a"].Deafen()
+	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+		p.Primary, p.Epoch, p.InSync = "b", p.Epoch+1, []clusterkit.Member{MemberOn("b", 1), MemberOn("c", 1)}
 		return true
 	})
-	nodes["b"].set("key", "new")
-	if got, err := nodes["a"].request(t.Context(), http.MethodGet, "key", ""); err == nil {
+	nodes["b"].Set("key", "new")
+	if got, err := nodes["a"].Request(t.Context(), http.MethodGet, "key", ""); err == nil {
 		t.Errorf("the deposed primary answers %q", got)
 	}
-	nodes["c"].want("key", "new")
+	nodes["c"].Want("key", "new")
 }
 
 func TestWritesWithoutEnoughReplicas(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["c"].kill()
-	c.depose("c")
-	c.waitInSync(t, 2) // the dead member leaves the in-sync set
-	nodes["a"].set("key", "old")
-	nodes["b"].kill()
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
+	nodes["c"].Kill()
+	c.Depose("c")
+	c.WaitInSync(t, 2) // the dead member leaves the in-sync set
+	nodes["a"].Set("key", "old")
+	nodes["b"].Kill()
 	for attempt := 1; ; attempt++ {
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-		_, err := nodes["a"].router.Set(ctx, key("key"), []byte("new"))
+		_, err := nodes["a"].Router.Set(ctx, key("key"), []byte("new"))
 		cancel()
 		if errors.Is(err, api.ErrOutcomeUnknown) {
 			break
@@ -138,18 +138,18 @@ func TestWritesWithoutEnoughReplicas(t *testing.T) {
 		}
 		// The write was refused, because b had already been silent for too
 		// long.
-		nodes["b"].start()
-		nodes["a"].set("key", "old")
-		nodes["b"].kill()
+		nodes["b"].Start()
+		nodes["a"].Set("key", "old")
+		nodes["b"].Kill()
 	}
-	nodes["a"].want("key", "old") // the write is not committed yet
-	nodes["b"].start()
-	nodes["a"].set("other", "value")
-	nodes["a"].want("key", "new") // now it is committed
+	nodes["a"].Want("key", "old") // the write is not committed yet
+	nodes["b"].Start()
+	nodes["a"].Set("other", "value")
+	nodes["a"].Want("key", "new") // now it is committed
 }
 
 // writeAll writes through every node until stop is called. No write may fail.
-func writeAll(t *testing.T, nodes map[string]*process) (stop func()) {
+func writeAll(t *testing.T, nodes map[string]*Node) (stop func()) {
 	done := make(chan struct{})
 	var writers sync.WaitGroup
 	for id, p := range nodes {
@@ -160,7 +160,7 @@ func writeAll(t *testing.T, nodes map[string]*process) (stop func()) {
 					return
 				default:
 				}
-				if _, err := p.request(t.Context(), http.MethodPut, fmt.Sprintf("%s/%d", id, i%10), "value"); err != nil {
+				if _, err := p.Request(t.Context(), http.MethodPut, fmt.Sprintf("%s/%d", id, i%10), "value"); err != nil {
 					t.Errorf("a write during the hand-over: %v", err)
 					return
 				}
@@ -177,17 +177,17 @@ func writeAll(t *testing.T, nodes map[string]*process) (stop func()) {
 // the set of peers. This must not deadlock.
 func TestWritesWhileMapsCome(t *testing.T) {
 	short.Skip(t)
-	c := newControl(4, "a", "b", "c")
-	c.keeps.Store(true)
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["a"].set("0", "0")
+	c := NewControl(4, "a", "b", "c")
+	c.KeepInSync.Store(true)
+	nodes := Start(t, c, "a", "b", "c")
+	nodes["a"].Set("0", "0")
 	done, written := make(chan struct{}), make(chan struct{})
 	var writers sync.WaitGroup
 	for id, p := range nodes {
 		for i := range 4 {
 			writers.Go(func() {
-				for ctx := within(t); ; {
-					if _, err := p.router.Set(ctx, key(fmt.Sprintf("%s/%d", id, i)), []byte("value")); err != nil {
+				for ctx := Context(t); ; {
+					if _, err := p.Router.Set(ctx, key(fmt.Sprintf("%s/%d", id, i)), []byte("value")); err != nil {
 						t.Errorf("a write while maps come: %v", err)
 					}
 					select {
@@ -200,9 +200,9 @@ func TestWritesWhileMapsCome(t *testing.T) {
 		}
 	}
 	for range 50 {
-		c.update(func(m *clusterkit.Map) {
+		c.Update(func(m *clusterkit.Map) {
 			if m.Node("d") == nil {
-				m.Nodes = append(m.Nodes, clusterkit.Node{ID: "d", Store: "disk-d", IP: nodes["a"].addr})
+				m.Nodes = append(m.Nodes, clusterkit.Node{ID: "d", Store: "disk-d", IP: nodes["a"].Addr})
 			} else {
 				m.Nodes = slices.DeleteFunc(m.Nodes, func(n clusterkit.Node) bool { return n.ID == "d" })
 			}
@@ -210,57 +210,57 @@ func TestWritesWhileMapsCome(t *testing.T) {
 		for range 2 * 4 * len(nodes) {
 			select {
 			case <-written:
-			case <-time.After(testTimeout):
+			case <-time.After(Timeout):
 				t.Fatal("nothing is written any more")
 			}
 		}
 	}
 	close(done)
 	writers.Wait()
-	nodes["b"].want("c/3", "value")
+	nodes["b"].Want("c/3", "value")
 }
 
 // The map asks for another primary. The role moves there without a failed
 // request.
 func TestHandOverUnderLoad(t *testing.T) {
-	c := newControl(2, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["c"].set("0", "0")
+	c := NewControl(2, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
+	nodes["c"].Set("0", "0")
 	stop := writeAll(t, nodes)
 	for _, to := range []string{"c", "b"} {
-		c.updatePartitions(func(p *clusterkit.Partition) bool {
+		c.UpdatePartitions(func(p *clusterkit.Partition) bool {
 			p.Desired = []string{to, "a", "b", "c"}
 			return true
 		})
-		c.waitFor(t, "the primaries move to "+to, func(m *clusterkit.Map) bool {
+		c.WaitFor(t, "the primaries move to "+to, func(m *clusterkit.Map) bool {
 			return m.Partitions[0].Primary == to && m.Partitions[1].Primary == to
 		})
 	}
 	stop()
-	nodes["a"].want("0", "0")
+	nodes["a"].Want("0", "0")
 }
 
 // A node that is about to stop hands its primaries over and leaves the in-sync
 // sets. No request fails.
 func TestStoppingNodeStandsAside(t *testing.T) {
-	c := newControl(4, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["b"].set("0", "0")
+	c := NewControl(4, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
+	nodes["b"].Set("0", "0")
 	stop := writeAll(t, nodes)
 	needed := func(id string) (n int) {
-		m, _ := c.current()
+		m, _ := c.Current()
 		for _, p := range m.Partitions {
-			if p.Primary == id || slices.Contains(p.InSync, memberOn(id, 1)) {
+			if p.Primary == id || slices.Contains(p.InSync, MemberOn(id, 1)) {
 				n++
 			}
 		}
 		return n
 	}
 	for i, id := range []string{"a", "b"} {
-		c.update(func(m *clusterkit.Map) { m.Nodes = slices.Clone(m.Nodes); m.Nodes[i].Stopping = true })
+		c.Update(func(m *clusterkit.Map) { m.Nodes = slices.Clone(m.Nodes); m.Nodes[i].Stopping = true })
 		for {
-			_, changed := c.current()
-			if err := nodes[id].node.Engine.HandOver(t.Context()); err != nil {
+			_, changed := c.Current()
+			if err := nodes[id].Core.Engine.HandOver(t.Context()); err != nil {
 				t.Fatal(err)
 			}
 			if needed(id) == 0 {
@@ -270,69 +270,69 @@ func TestStoppingNodeStandsAside(t *testing.T) {
 			// partition needs this node until that copy is back.
 			select {
 			case <-changed:
-			case <-time.After(testTimeout):
+			case <-time.After(Timeout):
 				t.Fatalf("%d partitions still need %s", needed(id), id)
 			}
 		}
-		c.update(func(m *clusterkit.Map) { m.Nodes = slices.Clone(m.Nodes); m.Nodes[i].Stopping = false })
-		c.waitInSync(t, 3)
+		c.Update(func(m *clusterkit.Map) { m.Nodes = slices.Clone(m.Nodes); m.Nodes[i].Stopping = false })
+		c.WaitInSync(t, 3)
 	}
 	stop()
-	nodes["c"].want("0", "0")
+	nodes["c"].Want("0", "0")
 }
 
 // A copy with a new assignment starts empty and then copies all data.
 func TestReleasedCopyIsMadeAnew(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	nodes["a"].set("key", "1")
-	c.updatePartitions(func(p *clusterkit.Partition) bool {
-		p.Members = []clusterkit.Member{memberOn("a", 1), memberOn("b", 1)}
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
+	nodes["a"].Set("key", "1")
+	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+		p.Members = []clusterkit.Member{MemberOn("a", 1), MemberOn("b", 1)}
 		p.InSync = p.Members
 		return true
 	})
-	nodes["a"].set("key", "2")
-	c.updatePartitions(func(p *clusterkit.Partition) bool {
-		p.Members = append(p.Members[:2:2], memberOn("c", 2))
+	nodes["a"].Set("key", "2")
+	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+		p.Members = append(p.Members[:2:2], MemberOn("c", 2))
 		return true
 	})
-	c.waitInSync(t, 3)
-	c.elect(t, "c")
-	nodes["c"].want("key", "2")
+	c.WaitInSync(t, 3)
+	c.Elect(t, "c")
+	nodes["c"].Want("key", "2")
 }
 
 // When a node starts, Raft replays old maps. They must not make the node
 // release copies that were assigned later.
 func TestMapsOfThePastReleaseNothing(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
-	m, _ := c.current()
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
+	m, _ := c.Current()
 	past := *m
 	past.Partitions = slices.Clone(m.Partitions)
 	past.Partitions[0].Version = 0
-	past.Partitions[0].Members = []clusterkit.Member{memberOn("a", 1), memberOn("b", 1)}
+	past.Partitions[0].Members = []clusterkit.Member{MemberOn("a", 1), MemberOn("b", 1)}
 	past.Partitions[0].InSync = past.Partitions[0].Members
-	nodes["a"].set("key", "value")
+	nodes["a"].Set("key", "value")
 	for _, p := range nodes {
-		p.kill()
+		p.Kill()
 	}
-	nodes["c"].cluster.past = []*clusterkit.Map{&past, &past}
-	nodes["c"].start()
-	nodes["b"].start()
-	c.elect(t, "c")
-	nodes["a"].start()
-	nodes["c"].want("key", "value")
+	nodes["c"].Cluster.Past = []*clusterkit.Map{&past, &past}
+	nodes["c"].Start()
+	nodes["b"].Start()
+	c.Elect(t, "c")
+	nodes["a"].Start()
+	nodes["c"].Want("key", "value")
 }
 
 func TestDiskThatMustNotTakePart(t *testing.T) {
-	c := newControl(1, "a")
-	a := newProcess(t, c, "a")
-	a.start()
-	a.set("key", "value")
-	a.kill()
+	c := NewControl(1, "a")
+	a := NewNode(t, c, "a")
+	a.Start()
+	a.Set("key", "value")
+	a.Kill()
 
-	stranger := &handle{control: c, id: "b"}
-	if n, err := core.Open(stranger, optionsFor(a.dir)); !errors.Is(err, storage.ErrOtherStore) {
+	stranger := &Handle{Control: c, id: "b"}
+	if n, err := core.Open(stranger, Options(a.Dir)); !errors.Is(err, storage.ErrOtherStore) {
 		t.Errorf("opened by another store: %v, %v", n, err)
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // unjoined is the control plane of a node that has not found its cluster.
-type unjoined struct{ *handle }
+type unjoined struct{ *Handle }
 
 func (unjoined) Map() *clusterkit.Map { return nil }
 
@@ -24,11 +24,11 @@ func (unjoined) Watch(ctx context.Context) <-chan *clusterkit.Map {
 }
 
 func TestRequestWithoutKeysIsRefusedWithoutAMap(t *testing.T) {
-	n, err := core.Open(unjoined{&handle{control: newControl(1, "a"), id: "a"}}, optionsFor(t.TempDir()))
+	n, err := core.Open(unjoined{&Handle{Control: NewControl(1, "a"), id: "a"}}, Options(t.TempDir()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	router, by := n.Router, &route.Caller{Context: within(t), Task: task.New()}
+	router, by := n.Router, &route.Caller{Context: Context(t), Task: task.New()}
 	t.Cleanup(func() {
 		by.Task.Close()
 		if err := n.Close(); err != nil {
@@ -36,7 +36,7 @@ func TestRequestWithoutKeysIsRefusedWithoutAMap(t *testing.T) {
 		}
 	})
 	for by.Database = range 2 {
-		if _, err := router.Do(by, requestOf("EVAL return 0")); !errors.Is(err, api.ErrUnavailable) {
+		if _, err := router.Do(by, Parse("EVAL return 0")); !errors.Is(err, api.ErrUnavailable) {
 			t.Errorf("database %d: %v", by.Database, err)
 		}
 	}

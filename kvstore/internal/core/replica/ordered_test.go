@@ -18,14 +18,14 @@ import (
 )
 
 // sortedInTurns reads a sorted scan, with each page from the next node.
-func sortedInTurns(t *testing.T, nodes []*process, req scan.Query) (items []api.ScanItem) {
+func sortedInTurns(t *testing.T, nodes []*Node, req scan.Query) (items []api.ScanItem) {
 	t.Helper()
 	req.Sorted, req.Partition = true, -1
 	for i := 0; i == 0 || req.Cursor != ""; i++ {
 		var page api.ScanAnswer
 		var err error
-		eventually(t, "the primaries serve", func() bool {
-			page, err = nodes[i%len(nodes)].scans.Scan(within(t), req)
+		Eventually(t, "the primaries serve", func() bool {
+			page, err = nodes[i%len(nodes)].Scanner.Scan(Context(t), req)
 			return !errors.Is(err, api.ErrUnavailable)
 		})
 		size := 0
@@ -43,7 +43,7 @@ func sortedInTurns(t *testing.T, nodes []*process, req scan.Query) (items []api.
 // Keys are in the storage, in the overlay or in both, and some are deleted in either.
 func TestSortedScansAgreeWithAModel(t *testing.T) {
 	t.Parallel()
-	_, nodes := startKeyspace(t, "")
+	_, nodes := StartInMemory(t, "")
 	rng, model := rand.New(rand.NewPCG(1, 2)), map[string]string{}
 	word := func(least, most int) []byte {
 		b := make([]byte, least+rng.IntN(most-least+1))
@@ -59,7 +59,7 @@ func TestSortedScansAgreeWithAModel(t *testing.T) {
 				c.Op, c.Value = api.OpSet, bytes.Repeat([]byte{byte(round)}, []int{0, 5, 100}[rng.IntN(3)])
 				model[string(c.Key)] = string(c.Value)
 			}
-			if _, err := nodes[0].repeat(api.Batch{Commands: []api.Command{c}}, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil {
+			if _, err := nodes[0].Repeat(api.Batch{Commands: []api.Command{c}}, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -83,7 +83,7 @@ func TestSortedScansAgreeWithAModel(t *testing.T) {
 		}
 		if round%2 == 1 {
 			for _, p := range nodes {
-				p.keys.CountKeys(within(t), 0) // stores the overlay
+				p.Keyspace.CountKeys(Context(t), 0) // stores the overlay
 			}
 		}
 	}
@@ -92,26 +92,26 @@ func TestSortedScansAgreeWithAModel(t *testing.T) {
 func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	c, nodes := startKeyspace(t, "")
+	c, nodes := StartInMemory(t, "")
 	a := nodes[0]
 	count := func(prefix string) int64 {
 		t.Helper()
-		answer, err := keyrange.Count(within(t), httpapi.Guarded{Router: a.node.Router, Scanner: a.scans}, keyrange.Range{Prefix: []byte(prefix)})
+		answer, err := keyrange.Count(Context(t), httpapi.Guarded{Router: a.Core.Router, Scanner: a.Scanner}, keyrange.Range{Prefix: []byte(prefix)})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return answer.Count
 	}
 	for i, size := range []int{api.MaxValueBytes, 1, 600 << 10, 600 << 10} {
-		a.set(fmt.Sprint("large/", i), strings.Repeat("v", size))
+		a.Set(fmt.Sprint("large/", i), strings.Repeat("v", size))
 	}
 	if items := sortedInTurns(t, nodes, scan.Query{Limit: 100}); len(items) != 4 || len(items[0].Value) != api.MaxValueBytes {
 		t.Errorf("%d of 4 large values", len(items))
 	}
-	if _, err := a.repeat(api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte("gone"), TTL: 1}}}, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil {
+	if _, err := a.Repeat(api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte("gone"), TTL: 1}}}, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the expired key does not count", func() bool { return count("gone") == 0 })
+	Eventually(t, "the expired key does not count", func() bool { return count("gone") == 0 })
 
 	// Scans between the batches make the overlay sort its keys in steps.
 	for batch := range 8 {
@@ -119,37 +119,37 @@ func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 		for i := range 200 {
 			b.Commands = append(b.Commands, api.Command{Op: api.OpSet, Key: fmt.Appendf(nil, "many/%03d%d{%d}", i, batch, batch%2)})
 		}
-		if _, err := a.repeat(b, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil {
+		if _, err := a.Repeat(b, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil {
 			t.Fatal(err)
 		}
 		if n := count("many/"); n != int64(200*(batch+1)) {
 			t.Fatalf("%d keys after batch %d", n, batch)
 		}
 	}
-	c.elect(t, "b")
+	c.Elect(t, "b")
 	if items := sortedInTurns(t, nodes, scan.Query{Prefix: []byte("many/"), Limit: 500}); len(items) != 1600 ||
 		!slices.IsSortedFunc(items, func(a, b api.ScanItem) int { return bytes.Compare(a.Key, b.Key) }) {
 		t.Errorf("%d of 1600 keys, or they are not sorted", len(items))
 	}
 
 	for _, p := range nodes {
-		p.disk.leave(200 << 20)
+		p.Disk.SetFree(200 << 20)
 	}
-	eventually(t, "the disks are full", func() bool { return nodes[1].node.Engine.DiskFull() })
-	if answer, err := keyrange.Delete(within(t), httpapi.Guarded{Router: a.node.Router, Scanner: a.scans}, keyrange.Range{Prefix: []byte("many/")}, false); err != nil || answer.Deleted != 1600 || count("") != 4 {
+	Eventually(t, "the disks are full", func() bool { return nodes[1].Core.Engine.DiskFull() })
+	if answer, err := keyrange.Delete(Context(t), httpapi.Guarded{Router: a.Core.Router, Scanner: a.Scanner}, keyrange.Range{Prefix: []byte("many/")}, false); err != nil || answer.Deleted != 1600 || count("") != 4 {
 		t.Errorf("on full disks: %+v, %v", answer, err)
 	}
 }
 
 func TestSortedScanNamesAnOldPrimary(t *testing.T) {
 	t.Parallel()
-	_, nodes := startKeyspace(t, "b")
-	_, err := nodes[0].scans.Scan(within(t), scan.Query{Sorted: true, Partition: -1})
+	_, nodes := StartInMemory(t, "b")
+	_, err := nodes[0].Scanner.Scan(Context(t), scan.Query{Sorted: true, Partition: -1})
 	if !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "node b") {
 		t.Errorf("with an old primary: %v", err)
 	}
 	// The slot of this tag is in the first partition, so the scan needs only its primary.
-	nodes[0].set("{b}key", "v")
+	nodes[0].Set("{b}key", "v")
 	if items := sortedInTurns(t, nodes[:1], scan.Query{Start: []byte("{b}a"), End: []byte("{b}z"), Limit: 5}); len(items) != 1 {
 		t.Errorf("with a tag: %v", items)
 	}

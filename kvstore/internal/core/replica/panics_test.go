@@ -9,30 +9,30 @@ import (
 )
 
 func TestPanicInAGoroutineOfARequest(t *testing.T) {
-	a := startAll(t, newControl(1, "a", "b", "c"), "a", "b", "c")["a"]
-	a.set("k", "v")
-	err := a.watches.Watch(within(t), watch.Subscription{}, func(e api.WatchEvent) error {
+	a := Start(t, NewControl(1, "a", "b", "c"), "a", "b", "c")["a"]
+	a.Set("k", "v")
+	err := a.Watcher.Watch(Context(t), watch.Subscription{}, func(e api.WatchEvent) error {
 		if e.Number > 1 {
 			panic("bug")
 		}
-		a.set("k", "watched")
+		a.Set("k", "watched")
 		return nil
 	})
 	if !errors.Is(err, api.ErrOutcomeUnknown) {
 		t.Errorf("watch: %v", err)
 	}
-	a.set("k", "after")
+	a.Set("k", "after")
 }
 
 func TestOnlyAPanicInTheProtocolStopsTheNode(t *testing.T) {
-	a := startAll(t, newControl(1, "a", "b", "c"), "a", "b", "c")["a"]
+	a := Start(t, NewControl(1, "a", "b", "c"), "a", "b", "c")["a"]
 	for _, op := range []api.Op{api.OpGet, api.OpSet} {
-		a.set("other", "the replica is not locked")
+		a.Set("other", "the replica is not locked")
 		err := func() (err error) {
-			defer a.router.Recover(func(recovered error) { err = recovered })
-			return a.node.Replicas.ExecuteFaultily(api.Command{Op: op, Key: []byte("k")})
+			defer a.Router.Recover(func(recovered error) { err = recovered })
+			return a.Core.Replicas.ExecuteFaultily(api.Command{Op: op, Key: []byte("k")})
 		}()
-		if failure := a.node.Engine.Failure(); !errors.Is(err, api.ErrOutcomeUnknown) || (failure != nil) != (op == api.OpSet) {
+		if failure := a.Core.Engine.Failure(); !errors.Is(err, api.ErrOutcomeUnknown) || (failure != nil) != (op == api.OpSet) {
 			t.Errorf("%s: the request ends with %v, and the node with %v", op, err, failure)
 		}
 	}

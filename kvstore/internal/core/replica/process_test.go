@@ -49,40 +49,40 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreTopFunction("github.com/dgraph-io/ristretto/v2/z.(*AllocatorPool).freeupAllocators"))
 }
 
-// testTimeout is how long a test waits for something that must happen.
-const testTimeout = time.Minute
+// Timeout is how long a test waits for something that must happen.
+const Timeout = time.Minute
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// process is one node with its HTTP server on a loopback address.
-type process struct {
-	t       testing.TB
-	id, dir string
-	cluster *handle
-	node    *core.Core
+// Node is one node with its HTTP server on a loopback address.
+type Node struct {
+	T       testing.TB
+	ID, Dir string
+	Cluster *Handle
+	Core    *core.Core
 	// registry contains the metrics of the node.
 	registry   *prometheus.Registry
-	router     router
+	Router     router
 	streams    *streamapi.Server
-	keys       *keyspace.Keyspace
-	scans      *scan.Scanner
-	watches    *watch.Watcher
-	status     *status.Service
-	migrations *migrations.Service
-	disk       *disk
-	// released makes the node lack the routes that release 1001d72 lacks.
-	released bool
-	// storeAfter is how long a write may stay in memory.
-	storeAfter time.Duration
-	// lazyExpiry keeps expired values until a request meets them.
-	lazyExpiry bool
-	// spoil, if set, wraps the handler that serves the node's snapshots.
-	spoil func(http.Handler) http.Handler
-	// spoilCopies, if set, wraps the handler for requests about the node's
+	Keyspace   *keyspace.Keyspace
+	Scanner    *scan.Scanner
+	Watcher    *watch.Watcher
+	Status     *status.Service
+	Migrations *migrations.Service
+	Disk       *Disk
+	// Released makes the node lack the routes that release 1001d72 lacks.
+	Released bool
+	// StoreAfter is how long a write may stay in memory.
+	StoreAfter time.Duration
+	// LazyExpiry keeps expired values until a request meets them.
+	LazyExpiry bool
+	// WrapSnapshots, if set, wraps the handler that serves the node's snapshots.
+	WrapSnapshots func(http.Handler) http.Handler
+	// WrapCopies, if set, wraps the handler for requests about the node's
 	// copies.
-	spoilCopies func(http.Handler) http.Handler
+	WrapCopies func(http.Handler) http.Handler
 
-	addr     string
+	Addr     string
 	server   *http.Server
 	serving  sync.WaitGroup
 	requests sync.WaitGroup
@@ -95,62 +95,62 @@ type process struct {
 	hijacked []net.Conn // connections on which other nodes replicate to this one
 }
 
-// newProcess returns a node that has not been started, with an empty disk.
-func newProcess(t testing.TB, c *control, id string) *process {
+// NewNode returns a node that has not been started, with an empty disk.
+func NewNode(t testing.TB, c *Control, id string) *Node {
 	t.Helper()
-	p := &process{t: t, id: id, dir: t.TempDir(), cluster: &handle{control: c, id: id}, disk: &disk{FS: durable.OS}, storeAfter: 100 * time.Millisecond}
-	t.Cleanup(p.kill)
+	p := &Node{T: t, ID: id, Dir: t.TempDir(), Cluster: &Handle{Control: c, id: id}, Disk: &Disk{FS: durable.OS}, StoreAfter: 100 * time.Millisecond}
+	t.Cleanup(p.Kill)
 	return p
 }
 
-// start starts the node with the data on its disk, at a new address.
-func (p *process) start() {
-	p.t.Helper()
+// Start starts the node with the data on its disk, at a new address.
+func (p *Node) Start() {
+	p.T.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
-	session := p.cluster.session.Add(1)
+	session := p.Cluster.session.Add(1)
 	p.registry = prometheus.NewRegistry()
-	p.node, err = core.Open(p.cluster, replica.Options{
+	p.Core, err = core.Open(p.Cluster, replica.Options{
 		Engine: engine.Options{
-			Dir: p.dir, Dial: new(net.Dialer).DialContext, Logger: quiet(), Registerer: p.registry, LogFS: p.disk,
+			Dir: p.Dir, Dial: new(net.Dialer).DialContext, Logger: quiet(), Registerer: p.registry, LogFS: p.Disk,
 			Migration: migrations.Limits(migration.Defaults(), quiet()),
 		},
-		StoreAfter: p.storeAfter, LazyExpiry: p.lazyExpiry,
+		StoreAfter: p.StoreAfter, LazyExpiry: p.LazyExpiry,
 	})
 	if err != nil {
 		l.Close()
-		p.t.Fatalf("%s does not open: %v", p.id, err)
+		p.T.Fatalf("%s does not open: %v", p.ID, err)
 	}
-	p.router = router{p.node.Router}
+	p.Router = router{p.Core.Router}
 	var failures [3]error
-	p.scans, failures[0] = scan.New(p.node)
-	p.status, failures[1] = status.New(p.node)
-	p.migrations, failures[2] = migrations.New(p.node)
+	p.Scanner, failures[0] = scan.New(p.Core)
+	p.Status, failures[1] = status.New(p.Core)
+	p.Migrations, failures[2] = migrations.New(p.Core)
 	if err := errors.Join(failures[:]...); err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
-	p.keys = keyspace.New(p.node, p.scans)
-	p.watches = watch.New(p.node)
-	p.streams = streamapi.New(p.node, connlimit.New(100), func(*http.Request) bool { return true })
-	p.addr = l.Addr().String()
-	p.server = &http.Server{Handler: p.routes(), ReadHeaderTimeout: testTimeout, ErrorLog: slog.NewLogLogger(quiet().Handler(), slog.LevelInfo)}
+	p.Keyspace = keyspace.New(p.Core, p.Scanner)
+	p.Watcher = watch.New(p.Core)
+	p.streams = streamapi.New(p.Core, connlimit.New(100), func(*http.Request) bool { return true })
+	p.Addr = l.Addr().String()
+	p.server = &http.Server{Handler: p.routes(), ReadHeaderTimeout: Timeout, ErrorLog: slog.NewLogLogger(quiet().Handler(), slog.LevelInfo)}
 	p.server.ConnContext = connlimit.New(1).ConnContext
 	server := p.server
 	p.serving.Go(func() { _ = server.Serve(l) })
-	p.cluster.update(func(m *clusterkit.Map) {
+	p.Cluster.Update(func(m *clusterkit.Map) {
 		m.Nodes = slices.Clone(m.Nodes)
-		if m.Node(p.id).Protocol = protocol.Latest; p.released {
-			m.Node(p.id).Protocol = protocol.OldestPeer
+		if m.Node(p.ID).Protocol = protocol.Latest; p.Released {
+			m.Node(p.ID).Protocol = protocol.OldestPeer
 		}
 	})
-	p.cluster.open(p.id, p.addr, session)
-	p.cluster.hooks.run(p.cluster, p.node.Engine.Migrate)
+	p.Cluster.OpenSession(p.ID, p.Addr, session)
+	p.Cluster.hooks.run(p.Cluster, p.Core.Engine.Migrate)
 }
 
 // replicate serves a connection on which another node replicates to this one.
-func (p *process) replicate(next http.Handler) http.HandlerFunc {
+func (p *Node) replicate(next http.Handler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		p.mu.Lock()
 		if p.hijacked = append(p.hijacked, connlimit.ConnOf(r)); p.deaf {
@@ -161,9 +161,9 @@ func (p *process) replicate(next http.Handler) http.HandlerFunc {
 	}
 }
 
-// deafen blocks all messages of other nodes from now on. Clients can still
+// Deafen blocks all messages of other nodes from now on. Clients can still
 // reach the node.
-func (p *process) deafen() {
+func (p *Node) Deafen() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.deaf = true
@@ -172,11 +172,11 @@ func (p *process) deafen() {
 	}
 }
 
-func (p *process) routes() http.Handler {
+func (p *Node) routes() http.Handler {
 	r := mux.NewRouter().UseEncodedPath().SkipClean(true)
-	r.Handle(replication.Path, p.replicate(p.node.Engine.Handler()))
-	r.Handle(engine.RoomPath, p.node.Engine.Handler())
-	httpapi.RegisterPartitions(r, p.status)
+	r.Handle(replication.Path, p.replicate(p.Core.Engine.Handler()))
+	r.Handle(engine.RoomPath, p.Core.Engine.Handler())
+	httpapi.RegisterPartitions(r, p.Status)
 	counted := r.NewRoute().Subrouter()
 	counted.Use(func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -191,37 +191,37 @@ func (p *process) routes() http.Handler {
 			next.ServeHTTP(w, req)
 		})
 	})
-	snapshots := p.node.Engine.Handler()
-	if p.spoil != nil {
-		snapshots = p.spoil(snapshots)
+	snapshots := p.Core.Engine.Handler()
+	if p.WrapSnapshots != nil {
+		snapshots = p.WrapSnapshots(snapshots)
 	}
 	counted.Handle(engine.SnapshotPath, snapshots)
-	copies := p.node.Engine.Handler()
-	if p.spoilCopies != nil {
-		copies = p.spoilCopies(copies)
+	copies := p.Core.Engine.Handler()
+	if p.WrapCopies != nil {
+		copies = p.WrapCopies(copies)
 	}
 	counted.PathPrefix(engine.CopiesPath).Handler(copies)
 	internal := http.NewServeMux()
-	if !p.released {
-		p.keys.PeerRoutes(internal)
+	if !p.Released {
+		p.Keyspace.PeerRoutes(internal)
 	}
-	p.scans.PeerRoutes(internal)
-	p.watches.PeerRoutes(internal)
-	internal.Handle(engine.Path, p.node.Engine.Handler())
+	p.Scanner.PeerRoutes(internal)
+	p.Watcher.PeerRoutes(internal)
+	internal.Handle(engine.Path, p.Core.Engine.Handler())
 	counted.PathPrefix(engine.Path).Handler(internal)
 	counted.Handle(stream.Path, p.streams)
-	httpapi.Register(counted, httpapi.Guarded{Router: p.node.Router, Scanner: p.scans, Watcher: p.watches})
-	httpapi.RegisterVerify(counted, p.status)
-	httpapi.RegisterPartitions(counted, p.status)
+	httpapi.Register(counted, httpapi.Guarded{Router: p.Core.Router, Scanner: p.Scanner, Watcher: p.Watcher})
+	httpapi.RegisterVerify(counted, p.Status)
+	httpapi.RegisterPartitions(counted, p.Status)
 	return r
 }
 
-// kill closes all connections and ends the node, without a hand-over.
-func (p *process) kill() {
-	if p.node == nil {
+// Kill closes all connections and ends the node, without a hand-over.
+func (p *Node) Kill() {
+	if p.Core == nil {
 		return
 	}
-	defer p.cluster.hooks.stop()
+	defer p.Cluster.hooks.stop()
 	p.mu.Lock()
 	p.closed = p.server
 	p.mu.Unlock()
@@ -231,19 +231,19 @@ func (p *process) kill() {
 	cancel()
 	p.streams.Shutdown(ended)
 	p.requests.Wait()
-	p.watches.Close()
-	p.keys.Close()
-	p.status.Close()
-	p.scans.Close()
-	if err := p.node.Close(); err != nil && !errors.Is(err, p.disk.broken()) {
-		p.t.Errorf("%s: close: %v", p.id, err)
+	p.Watcher.Close()
+	p.Keyspace.Close()
+	p.Status.Close()
+	p.Scanner.Close()
+	if err := p.Core.Close(); err != nil && !errors.Is(err, p.Disk.broken()) {
+		p.T.Errorf("%s: close: %v", p.ID, err)
 	}
-	p.node = nil
+	p.Core = nil
 }
 
-// request sends one request to the node's HTTP address.
-func (p *process) request(ctx context.Context, method, key, value string) (string, error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+p.addr+api.PathKV+url.PathEscape(key), strings.NewReader(value))
+// Request sends one request to the node's HTTP address.
+func (p *Node) Request(ctx context.Context, method, key, value string) (string, error) {
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+p.Addr+api.PathKV+url.PathEscape(key), strings.NewReader(value))
 	if err != nil {
 		return "", err
 	}
@@ -267,43 +267,43 @@ func (p *process) request(ctx context.Context, method, key, value string) (strin
 	return string(body), nil
 }
 
-// insist repeats a request while it is refused. The router waits for a primary,
+// Insist repeats a request while it is refused. The router waits for a primary,
 // but a busy machine may need longer to elect one.
-func (p *process) insist(method, key, value string) (string, error) {
-	p.t.Helper()
-	for ctx := within(p.t); ; {
-		got, err := p.request(ctx, method, key, value)
+func (p *Node) Insist(method, key, value string) (string, error) {
+	p.T.Helper()
+	for ctx := Context(p.T); ; {
+		got, err := p.Request(ctx, method, key, value)
 		if !errors.Is(err, api.ErrUnavailable) || ctx.Err() != nil {
 			return got, err
 		}
 	}
 }
 
-// ask sends an internal request, as from another node of the cluster, and
+// Ask sends an internal request, as from another node of the cluster, and
 // returns the status of the response.
-func (p *process) ask(path, cluster, body string) int {
-	p.t.Helper()
-	req, err := http.NewRequestWithContext(p.t.Context(), http.MethodPost, "http://"+p.addr+path, strings.NewReader(body))
+func (p *Node) Ask(path, cluster, body string) int {
+	p.T.Helper()
+	req, err := http.NewRequestWithContext(p.T.Context(), http.MethodPost, "http://"+p.Addr+path, strings.NewReader(body))
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	req.Close = true // so that no connection outlives the test
 	req.Header.Set("Clusterkit-Cluster", cluster)
 	resp, err := http.DefaultClient.Do(req)
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	resp.Body.Close()
 	return resp.StatusCode
 }
 
-// metric returns the value of a counter or gauge of the node. If label is not
+// Metric returns the value of a counter or gauge of the node. If label is not
 // empty, it must be the value of a label.
-func (p *process) metric(name, label string) float64 {
-	p.t.Helper()
+func (p *Node) Metric(name, label string) float64 {
+	p.T.Helper()
 	families, err := p.registry.Gather()
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
@@ -312,18 +312,18 @@ func (p *process) metric(name, label string) float64 {
 			}
 		}
 	}
-	p.t.Fatalf("there is no metric %s %s", name, label)
+	p.T.Fatalf("there is no metric %s %s", name, label)
 	return 0
 }
 
-// waitApplied waits until all committed entries are in the storage.
-func (p *process) waitApplied() {
-	p.t.Helper()
+// WaitApplied waits until all committed entries are in the storage.
+func (p *Node) WaitApplied() {
+	p.T.Helper()
 	const backlog = "kvstore_apply_backlog_bytes"
-	for deadline := time.After(testTimeout); ; {
+	for deadline := time.After(Timeout); ; {
 		families, err := p.registry.Gather()
 		if err != nil {
-			p.t.Fatal(err)
+			p.T.Fatal(err)
 		}
 		for _, f := range families {
 			if f.GetName() == backlog && f.GetMetric()[0].GetGauge().GetValue() == 0 {
@@ -332,69 +332,69 @@ func (p *process) waitApplied() {
 		}
 		select {
 		case <-deadline:
-			p.t.Fatalf("%s keeps a backlog", p.id)
+			p.T.Fatalf("%s keeps a backlog", p.ID)
 		case <-time.After(time.Millisecond):
 		}
 	}
 }
 
-func (p *process) set(key, value string) {
-	p.t.Helper()
-	if _, err := p.insist(http.MethodPut, key, value); err != nil {
-		p.t.Fatalf("set %s through %s: %v", key, p.id, err)
+func (p *Node) Set(key, value string) {
+	p.T.Helper()
+	if _, err := p.Insist(http.MethodPut, key, value); err != nil {
+		p.T.Fatalf("set %s through %s: %v", key, p.ID, err)
 	}
 }
 
-func (p *process) delete(key string) {
-	p.t.Helper()
-	if _, err := p.insist(http.MethodDelete, key, ""); err != nil {
-		p.t.Fatalf("delete %s through %s: %v", key, p.id, err)
+func (p *Node) Delete(key string) {
+	p.T.Helper()
+	if _, err := p.Insist(http.MethodDelete, key, ""); err != nil {
+		p.T.Fatalf("delete %s through %s: %v", key, p.ID, err)
 	}
 }
 
-func (p *process) want(key, value string) {
-	p.t.Helper()
-	if got, err := p.insist(http.MethodGet, key, ""); err != nil || got != value {
-		p.t.Fatalf("get %s through %s: %q, %v, want %q", key, p.id, got, err, value)
+func (p *Node) Want(key, value string) {
+	p.T.Helper()
+	if got, err := p.Insist(http.MethodGet, key, ""); err != nil || got != value {
+		p.T.Fatalf("get %s through %s: %q, %v, want %q", key, p.ID, got, err, value)
 	}
 }
 
-func (p *process) wantAbsent(key string) {
-	p.t.Helper()
-	if got, err := p.insist(http.MethodGet, key, ""); !errors.Is(err, api.ErrNotFound) {
-		p.t.Fatalf("get %s through %s: %q, %v, want that it is absent", key, p.id, got, err)
+func (p *Node) WantAbsent(key string) {
+	p.T.Helper()
+	if got, err := p.Insist(http.MethodGet, key, ""); !errors.Is(err, api.ErrNotFound) {
+		p.T.Fatalf("get %s through %s: %q, %v, want that it is absent", key, p.ID, got, err)
 	}
 }
 
-// startAll starts a node for each ID.
-func startAll(t testing.TB, c *control, ids ...string) map[string]*process {
+// Start starts a node for each ID.
+func Start(t testing.TB, c *Control, ids ...string) map[string]*Node {
 	t.Helper()
-	return startEach(t, c, ids, func(*process) {})
+	return StartEach(t, c, ids, func(*Node) {})
 }
 
-// startLazy is startAll for tests of what a request does when it meets an expired value.
-func startLazy(t testing.TB, c *control, ids ...string) map[string]*process {
+// StartLazy is startAll for tests of what a request does when it meets an expired value.
+func StartLazy(t testing.TB, c *Control, ids ...string) map[string]*Node {
 	t.Helper()
-	return startEach(t, c, ids, func(p *process) { p.lazyExpiry = true })
+	return StartEach(t, c, ids, func(p *Node) { p.LazyExpiry = true })
 }
 
-func startEach(t testing.TB, c *control, ids []string, configure func(*process)) map[string]*process {
+func StartEach(t testing.TB, c *Control, ids []string, configure func(*Node)) map[string]*Node {
 	t.Helper()
-	all := map[string]*process{}
+	all := map[string]*Node{}
 	for _, id := range ids {
-		all[id] = newProcess(t, c, id)
+		all[id] = NewNode(t, c, id)
 		configure(all[id])
-		all[id].start()
+		all[id].Start()
 	}
 	return all
 }
 
-// waitFor waits until the map satisfies the condition.
-func (c *control) waitFor(t testing.TB, what string, ok func(*clusterkit.Map) bool) {
+// WaitFor waits until the map satisfies the condition.
+func (c *Control) WaitFor(t testing.TB, what string, ok func(*clusterkit.Map) bool) {
 	t.Helper()
-	deadline := time.After(testTimeout)
+	deadline := time.After(Timeout)
 	for {
-		m, changed := c.current()
+		m, changed := c.Current()
 		if ok(m) {
 			return
 		}
@@ -406,10 +406,10 @@ func (c *control) waitFor(t testing.TB, what string, ok func(*clusterkit.Map) bo
 	}
 }
 
-// waitInSync waits until every partition has n members in sync.
-func (c *control) waitInSync(t testing.TB, n int) {
+// WaitInSync waits until every partition has n members in sync.
+func (c *Control) WaitInSync(t testing.TB, n int) {
 	t.Helper()
-	c.waitFor(t, fmt.Sprintf("%d members of each partition are in-sync", n), func(m *clusterkit.Map) bool {
+	c.WaitFor(t, fmt.Sprintf("%d members of each partition are in-sync", n), func(m *clusterkit.Map) bool {
 		for _, p := range m.Partitions {
 			if len(p.InSync) != n {
 				return false
@@ -460,6 +460,6 @@ func (rt router) Delete(ctx context.Context, k keyed) error {
 	return err
 }
 
-func optionsFor(dir string) replica.Options {
+func Options(dir string) replica.Options {
 	return replica.Options{Engine: engine.Options{Dir: dir, Dial: new(net.Dialer).DialContext, Logger: quiet()}}
 }

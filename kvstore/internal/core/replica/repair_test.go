@@ -22,54 +22,54 @@ func numbers(all ...uint64) (b []byte) {
 }
 
 var (
-	// storedValue is part of the value header of "old 250". storedCheckpoint is
+	// FilledValue is part of the value header of "old 250". storedCheckpoint is
 	// part of the checkpoint. fill writes both.
-	storedValue      = numbers(1, 251)
-	storedCheckpoint = numbers(1, stored, stored)
+	FilledValue      = numbers(1, 251)
+	FilledCheckpoint = numbers(1, Filled, Filled)
 )
 
-// damage changes these bytes on the disk of a node that is down.
-func (p *process) damage(what []byte) {
-	p.t.Helper()
-	tables, err := filepath.Glob(filepath.Join(p.dir, "data", "*.sst"))
+// Damage changes these bytes on the disk of a node that is down.
+func (p *Node) Damage(what []byte) {
+	p.T.Helper()
+	tables, err := filepath.Glob(filepath.Join(p.Dir, "data", "*.sst"))
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	found := false
 	for _, name := range tables {
 		b, err := os.ReadFile(name)
 		if err != nil {
-			p.t.Fatal(err)
+			p.T.Fatal(err)
 		}
 		for at := bytes.Index(b, what); at >= 0; at = bytes.Index(b, what) {
 			b[at+len(what)-1] ^= 0x40
 			found = true
 		}
 		if err := os.WriteFile(name, b, 0o600); err != nil {
-			p.t.Fatal(err)
+			p.T.Fatal(err)
 		}
 	}
 	if !found {
-		p.t.Fatalf("%x is in none of %d tables", what, len(tables))
+		p.T.Fatalf("%x is in none of %d tables", what, len(tables))
 	}
 }
 
-// replicated returns a cluster of three nodes that all have a partition on
+// Replicated returns a cluster of three nodes that all have a partition on
 // disk. Everything is committed, and the logs are empty. Node a is the primary.
-func replicated(t *testing.T) (*control, map[string]*process) {
+func Replicated(t *testing.T) (*Control, map[string]*Node) {
 	t.Helper()
-	c, nodes := secondEpoch(t, "a", "b", "c")
+	c, nodes := SecondEpoch(t, "a", "b", "c")
 	for _, p := range nodes {
-		fill(t, p)
+		Fill(t, p)
 	}
 	return c, nodes
 }
 
-// waitAnew waits until the copy on a node has been assigned again and is in
+// WaitRebuilt waits until the copy on a node has been assigned again and is in
 // sync.
-func (c *control) waitAnew(t *testing.T, id string) {
+func (c *Control) WaitRebuilt(t *testing.T, id string) {
 	t.Helper()
-	c.waitFor(t, "the copy on "+id+" is made anew", func(m *clusterkit.Map) bool {
+	c.WaitFor(t, "the copy on "+id+" is made anew", func(m *clusterkit.Map) bool {
 		member, ok := m.Partitions[0].MemberOf(id)
 		return ok && member.Incarnation > 1 && m.Partitions[0].IsInSync(member)
 	})
@@ -80,19 +80,19 @@ func (c *control) waitAnew(t *testing.T, id string) {
 // checkpoint.
 func TestDamagedCopiesAreMadeAnew(t *testing.T) {
 	short.Skip(t)
-	for name, what := range map[string][]byte{"value": storedValue, "checkpoint": storedCheckpoint} {
+	for name, what := range map[string][]byte{"value": FilledValue, "checkpoint": FilledCheckpoint} {
 		for _, victim := range []string{"a", "b"} {
 			t.Run(name+" on "+victim, func(t *testing.T) {
-				c, nodes := replicated(t)
-				nodes[victim].damage(what)
+				c, nodes := Replicated(t)
+				nodes[victim].Damage(what)
 				for _, p := range nodes {
-					p.start()
+					p.Start()
 				}
-				nodes["c"].set("new", "1")
-				c.waitAnew(t, victim)
-				nodes["c"].set("newer", "2")
+				nodes["c"].Set("new", "1")
+				c.WaitRebuilt(t, victim)
+				nodes["c"].Set("newer", "2")
 				wantKept(t, c, nodes[victim])
-				m, _ := c.current()
+				m, _ := c.Current()
 				if again, _ := m.Partitions[0].MemberOf(victim); !m.Partitions[0].IsInSync(again) {
 					t.Errorf("%s has left again: %+v", victim, m.Partitions[0])
 				}
@@ -103,21 +103,21 @@ func TestDamagedCopiesAreMadeAnew(t *testing.T) {
 
 // The last complete copy is kept. It continues to serve the undamaged data.
 func TestTheLastCopyIsKept(t *testing.T) {
-	_, nodes := secondEpoch(t, "a")
+	_, nodes := SecondEpoch(t, "a")
 	a := nodes["a"]
-	fill(t, a)
-	a.damage(storedValue)
-	a.start()
-	a.set("new", "1")
-	eventually(t, "the damage is known", func() bool {
-		_, err := a.request(t.Context(), http.MethodGet, "old 250", "")
+	Fill(t, a)
+	a.Damage(FilledValue)
+	a.Start()
+	a.Set("new", "1")
+	Eventually(t, "the damage is known", func() bool {
+		_, err := a.Request(t.Context(), http.MethodGet, "old 250", "")
 		return err != nil && strings.Contains(err.Error(), "corrupt")
 	})
-	a.want("old 251", "251")
-	a.want("new", "1")
-	a.set("old 250", "mended")
-	a.want("old 250", "mended")
-	if err := a.node.Engine.Failure(); err != nil {
+	a.Want("old 251", "251")
+	a.Want("new", "1")
+	a.Set("old 250", "mended")
+	a.Want("old 250", "mended")
+	if err := a.Core.Engine.Failure(); err != nil {
 		t.Error(err)
 	}
 }
@@ -125,18 +125,18 @@ func TestTheLastCopyIsKept(t *testing.T) {
 // If the process ends while a copy is rebuilt, the next process continues.
 func TestMakingACopyAnewSurvivesCrashes(t *testing.T) {
 	short.Skip(t)
-	c, nodes := replicated(t)
+	c, nodes := Replicated(t)
 	b := nodes["b"]
-	b.damage(storedValue)
+	b.Damage(FilledValue)
 	for _, p := range nodes {
-		p.start()
+		p.Start()
 	}
-	c.waitFor(t, "the copy has left the in-sync set", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 2 })
+	c.WaitFor(t, "the copy has left the in-sync set", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 2 })
 	for range 4 {
-		b.kill()
-		b.start()
+		b.Kill()
+		b.Start()
 	}
-	c.waitAnew(t, "b")
-	c.elect(t, "b")
-	wantStored(t, b)
+	c.WaitRebuilt(t, "b")
+	c.Elect(t, "b")
+	WantFilled(t, b)
 }

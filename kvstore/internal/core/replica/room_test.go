@@ -36,55 +36,55 @@ func TestCopiesWaitForRoom(t *testing.T) {
 	short.Skip(t)
 	c, nodes := withoutLogOf(t, largeItems, large)
 	chunks := newGate()
-	nodes["a"].spoil = chunks.before
+	nodes["a"].WrapSnapshots = chunks.before
 	for _, id := range []string{"a", "b"} {
-		nodes[id].start()
+		nodes[id].Start()
 	}
 	slowly(t, nodes["a"], 512<<10) // chunks of a quarter of a megabyte
 	target := nodes["c"]
-	target.start()
+	target.Start()
 	waits := func() bool {
 		m := only(target)
 		return m.Phase == "copying snapshot" && strings.Contains(m.Waiting, "space")
 	}
 
 	chunks.pass <- struct{}{}
-	eventually(t, "a part is there", func() bool { return only(target).Bytes > 0 })
+	Eventually(t, "a part is there", func() bool { return only(target).Bytes > 0 })
 	had := only(target).Bytes
 	<-chunks.came
-	target.disk.leave(engine.WriteReserve + 64<<20)
+	target.Disk.SetFree(engine.WriteReserve + 64<<20)
 	<-chunks.came
 	chunks.pass <- struct{}{}
 	<-chunks.came // so the last chunk has arrived
-	eventually(t, "the copy waits for space", waits)
+	Eventually(t, "the copy waits for space", waits)
 	chunks.pass <- struct{}{}
 	<-chunks.came
 	if m := only(target); !waits() || m.Bytes != had {
 		t.Errorf("without space, and with a source that sends, it is shown as %+v", m)
 	}
-	target.disk.leave(0)
-	eventually(t, "it waits for space no longer", func() bool { return !waits() && only(target).Bytes > had })
+	target.Disk.SetFree(0)
+	Eventually(t, "it waits for space no longer", func() bool { return !waits() && only(target).Bytes > had })
 	close(chunks.pass)
-	c.waitInSync(t, 3)
-	if failures := target.metric("kvstore_migration_failures_total", ""); failures != 0 {
+	c.WaitInSync(t, 3)
+	if failures := target.Metric("kvstore_migration_failures_total", ""); failures != 0 {
 		t.Errorf("%v attempts have failed", failures)
 	}
-	c.elect(t, "c")
-	target.want("old 0", string(large(0)))
-	target.want("old 599", string(large(largeItems-1)))
+	c.Elect(t, "c")
+	target.Want("old 0", string(large(0)))
+	target.Want("old 599", string(large(largeItems-1)))
 }
 
 // A replica that catches up by log also reports that it waits for space.
 func TestCatchingUpWaitsForRoom(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	target := nodes["c"]
-	target.disk.setFull(true)
+	target.Disk.SetFull(true)
 	leavesWhenFull(t, c, nodes["a"])
-	eventually(t, "it waits for space", func() bool {
+	Eventually(t, "it waits for space", func() bool {
 		m := only(target)
 		return m.Phase == "catching up by log" && strings.Contains(m.Waiting, "space")
 	})
-	target.disk.setFull(false)
-	c.waitInSync(t, 3)
+	target.Disk.SetFull(false)
+	c.WaitInSync(t, 3)
 }

@@ -65,18 +65,18 @@ func refuse(w http.ResponseWriter, code api.Code) {
 }
 
 // routerTo returns a router on a node whose map has all primaries at addr.
-func routerTo(t *testing.T, addr string) (router, *process) {
+func routerTo(t *testing.T, addr string) (router, *Node) {
 	t.Helper()
-	c := newControl(1, "b", "a")
-	a := newProcess(t, c, "a")
-	a.start()
-	c.open("b", addr, 1)
-	return a.router, a
+	c := NewControl(1, "b", "a")
+	a := NewNode(t, c, "a")
+	a.Start()
+	c.OpenSession("b", addr, 1)
+	return a.Router, a
 }
 
-func within(t testing.TB) context.Context {
+func Context(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -107,13 +107,13 @@ func TestForwardedRequest(t *testing.T) {
 	})
 	router, _ := routerTo(t, p.Listener.Addr().String())
 	want := "4.17"
-	if v, err := router.Set(within(t), key(name), []byte("value")); err != nil || v != want {
+	if v, err := router.Set(Context(t), key(name), []byte("value")); err != nil || v != want {
 		t.Errorf("set: %v, %v", v, err)
 	}
-	if v, err := router.Get(within(t), key(name)); err != nil || string(v.Value) != "stored" || v.Version != want {
+	if v, err := router.Get(Context(t), key(name)); err != nil || string(v.Value) != "stored" || v.Version != want {
 		t.Errorf("get: %+v, %v", v, err)
 	}
-	if err := router.Delete(within(t), key(name)); err != nil {
+	if err := router.Delete(Context(t), key(name)); err != nil {
 		t.Errorf("delete: %v", err)
 	}
 	if n := p.executed.Load(); n != 3 {
@@ -125,13 +125,13 @@ func TestForwardedRequest(t *testing.T) {
 // unknown, so the router must not send the write again.
 func TestWriteThatLosesItsAnswer(t *testing.T) {
 	for name, write := range map[string]func(router) error{
-		"set":       func(r router) error { _, err := r.Set(within(t), key("k"), []byte("v")); return err },
-		"empty set": func(r router) error { _, err := r.Set(within(t), key("k"), nil); return err },
-		"delete":    func(r router) error { return r.Delete(within(t), key("k")) },
-		"large set": func(r router) error { _, err := r.Set(within(t), key("k"), make([]byte, 1<<19)); return err },
+		"set":       func(r router) error { _, err := r.Set(Context(t), key("k"), []byte("v")); return err },
+		"empty set": func(r router) error { _, err := r.Set(Context(t), key("k"), nil); return err },
+		"delete":    func(r router) error { return r.Delete(Context(t), key("k")) },
+		"large set": func(r router) error { _, err := r.Set(Context(t), key("k"), make([]byte, 1<<19)); return err },
 		"set, again": func(r router) error {
-			_, err := r.Set(within(t), key("warm"), nil)
-			return errors.Join(err, r.Delete(within(t), key("k")))
+			_, err := r.Set(Context(t), key("warm"), nil)
+			return errors.Join(err, r.Delete(Context(t), key("k")))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -169,7 +169,7 @@ func TestAnswersThatAreFinal(t *testing.T) {
 				return true
 			})
 			router, _ := routerTo(t, p.Listener.Addr().String())
-			if _, err := router.Set(within(t), key("k"), nil); !errors.Is(err, want) {
+			if _, err := router.Set(Context(t), key("k"), nil); !errors.Is(err, want) {
 				t.Errorf("%v, want %v", err, want)
 			}
 			if n := p.executed.Load(); n != 1 {
@@ -183,7 +183,7 @@ func TestAnswersThatAreFinal(t *testing.T) {
 			return true
 		})
 		router, _ := routerTo(t, p.Listener.Addr().String())
-		if err := router.Delete(within(t), key("k")); !errors.Is(err, api.ErrOutcomeUnknown) {
+		if err := router.Delete(Context(t), key("k")); !errors.Is(err, api.ErrOutcomeUnknown) {
 			t.Errorf("%v, want that the outcome is unknown", err)
 		}
 		if n := p.executed.Load(); n != 1 {
@@ -196,7 +196,7 @@ func TestAnswersThatAreFinal(t *testing.T) {
 			return true
 		})
 		router, _ := routerTo(t, p.Listener.Addr().String())
-		if _, err := router.Set(within(t), key("k"), nil); !errors.Is(err, api.ErrOutcomeUnknown) {
+		if _, err := router.Set(Context(t), key("k"), nil); !errors.Is(err, api.ErrOutcomeUnknown) {
 			t.Errorf("%v, want that the outcome is unknown", err)
 		}
 		if n := p.executed.Load(); n != 1 {
@@ -209,7 +209,7 @@ func TestAnswersThatAreFinal(t *testing.T) {
 			return true
 		})
 		router, _ := routerTo(t, p.Listener.Addr().String())
-		if v, err := router.Get(within(t), key("k")); !errors.Is(err, api.ErrNotFound) {
+		if v, err := router.Get(Context(t), key("k")); !errors.Is(err, api.ErrNotFound) {
 			t.Errorf("%+v, %v, want that it is absent", v, err)
 		}
 	})
@@ -228,7 +228,7 @@ func TestRefusalsAreTriedAgain(t *testing.T) {
 				return true
 			})
 			router, _ := routerTo(t, p.Listener.Addr().String())
-			if _, err := router.Set(within(t), key("k"), []byte("v")); err != nil {
+			if _, err := router.Set(Context(t), key("k"), []byte("v")); err != nil {
 				t.Error(err)
 			}
 			if n := p.executed.Load(); n != 3 {
@@ -258,7 +258,7 @@ func TestReadsAreTriedAgain(t *testing.T) {
 				return true
 			})
 			router, _ := routerTo(t, p.Listener.Addr().String())
-			if v, err := router.Get(within(t), key("k")); err != nil || string(v.Value) != "value" {
+			if v, err := router.Get(Context(t), key("k")); err != nil || string(v.Value) != "value" {
 				t.Errorf("%q, %v", v.Value, err)
 			}
 		})
@@ -280,14 +280,14 @@ func TestRefusedConnectionIsTriedAgain(t *testing.T) {
 		t.Errorf("%v, want that nothing was executed", err)
 	}
 	done := make(chan error, 1)
-	before := a.cluster.looked.Load()
+	before := a.Cluster.MapCalls.Load()
 	go func() {
-		_, err := router.Set(within(t), key("k"), []byte("v"))
+		_, err := router.Set(Context(t), key("k"), []byte("v"))
 		done <- err
 	}()
 	ticker := time.NewTicker(time.Millisecond)
 	defer ticker.Stop()
-	for deadline := time.After(testTimeout); a.cluster.looked.Load() < before+2; {
+	for deadline := time.After(Timeout); a.Cluster.MapCalls.Load() < before+2; {
 		select {
 		case <-ticker.C:
 		case err := <-done:
@@ -300,7 +300,7 @@ func TestRefusedConnectionIsTriedAgain(t *testing.T) {
 		accept(w, "1.1")
 		return true
 	})
-	a.cluster.open("b", p.Listener.Addr().String(), 2)
+	a.Cluster.OpenSession("b", p.Listener.Addr().String(), 2)
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
@@ -317,28 +317,28 @@ func TestRequestsThatCannotBeServed(t *testing.T) {
 	addr := p.Listener.Addr().String()
 	router, a := routerTo(t, addr)
 
-	_, err := router.Set(within(t), keyed{Key: []byte("k"), NoForward: true}, nil)
+	_, err := router.Set(Context(t), keyed{Key: []byte("k"), NoForward: true}, nil)
 	var refused *api.Error
 	if !errors.As(err, &refused) || refused.Code != api.CodeNotPrimary || refused.Details["primary"] != "b" || refused.Details["address"] != addr {
 		t.Errorf("not to be forwarded: %+v", refused)
 	}
 
-	if _, err := router.Get(within(t), key("")); !errors.Is(err, api.ErrBadRequest) {
+	if _, err := router.Get(Context(t), key("")); !errors.Is(err, api.ErrBadRequest) {
 		t.Errorf("empty key: %v", err)
 	}
-	if got, err := a.request(within(t), http.MethodPut, "", "v"); err == nil || !strings.HasPrefix(err.Error(), "400 ") {
+	if got, err := a.Request(Context(t), http.MethodPut, "", "v"); err == nil || !strings.HasPrefix(err.Error(), "400 ") {
 		t.Errorf("empty key over HTTP: %q, %v", got, err)
 	}
-	if err := router.Delete(within(t), key(strings.Repeat("k", api.MaxKeyBytes+1))); !errors.Is(err, api.ErrTooLarge) {
+	if err := router.Delete(Context(t), key(strings.Repeat("k", api.MaxKeyBytes+1))); !errors.Is(err, api.ErrTooLarge) {
 		t.Errorf("long key: %v", err)
 	}
-	if _, err := router.Set(within(t), key("k"), make([]byte, api.MaxValueBytes+1)); !errors.Is(err, api.ErrTooLarge) {
+	if _, err := router.Set(Context(t), key("k"), make([]byte, api.MaxValueBytes+1)); !errors.Is(err, api.ErrTooLarge) {
 		t.Errorf("large value: %v", err)
 	}
 
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	a.cluster.update(func(m *clusterkit.Map) { m.Partitions[0].Primary = "" })
+	a.Cluster.Update(func(m *clusterkit.Map) { m.Partitions[0].Primary = "" })
 	if _, err := router.Get(ctx, key("k")); !errors.Is(err, api.ErrUnavailable) || !strings.Contains(fmt.Sprint(err), "no primary") {
 		t.Errorf("without a primary: %v", err)
 	}
@@ -359,10 +359,10 @@ func TestLargestValueIsForwarded(t *testing.T) {
 		return true
 	})
 	router, _ := routerTo(t, p.Listener.Addr().String())
-	if _, err := router.Set(within(t), key("k"), make([]byte, api.MaxValueBytes)); err != nil {
+	if _, err := router.Set(Context(t), key("k"), make([]byte, api.MaxValueBytes)); err != nil {
 		t.Error(err)
 	}
-	if v, err := router.Get(within(t), key("k")); err != nil || len(v.Value) != api.MaxValueBytes {
+	if v, err := router.Get(Context(t), key("k")); err != nil || len(v.Value) != api.MaxValueBytes {
 		t.Errorf("%d bytes, %v", len(v.Value), err)
 	}
 }

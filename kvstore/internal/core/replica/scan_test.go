@@ -15,14 +15,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 )
 
-// scan reads all pages and returns the items by key. It checks that the keys of
+// ScanAll reads all pages and returns the items by key. It checks that the keys of
 // each snapshot are in order.
-func (p *process) scan(req scan.Query) (found map[string]string, pages int, err error) {
-	p.t.Helper()
+func (p *Node) ScanAll(req scan.Query) (found map[string]string, pages int, err error) {
+	p.T.Helper()
 	found = map[string]string{}
 	last := map[string]string{}
 	for {
-		page, err := p.scans.Scan(within(p.t), req)
+		page, err := p.Scanner.Scan(Context(p.T), req)
 		if err != nil {
 			return found, pages, err
 		}
@@ -32,16 +32,16 @@ func (p *process) scan(req scan.Query) (found map[string]string, pages int, err 
 			limit = api.DefaultScanItems
 		}
 		if len(page.Items) > limit {
-			p.t.Errorf("a page of %d items, at most %d were wanted", len(page.Items), limit)
+			p.T.Errorf("a page of %d items, at most %d were wanted", len(page.Items), limit)
 		}
 		for _, i := range page.Items {
 			key := string(i.Key)
 			if before, ok := last[page.Snapshot]; ok && before >= key {
-				p.t.Errorf("%q stands behind %q", key, before)
+				p.T.Errorf("%q stands behind %q", key, before)
 			}
 			last[page.Snapshot] = key
 			if _, twice := found[key]; twice {
-				p.t.Errorf("%q was shown twice", key)
+				p.T.Errorf("%q was shown twice", key)
 			}
 			found[key] = string(i.Value)
 		}
@@ -52,11 +52,11 @@ func (p *process) scan(req scan.Query) (found map[string]string, pages int, err 
 	}
 }
 
-func (p *process) wantScan(req scan.Query, want map[string]string) (pages int) {
-	p.t.Helper()
-	found, pages, err := p.scan(req)
+func (p *Node) wantScan(req scan.Query, want map[string]string) (pages int) {
+	p.T.Helper()
+	found, pages, err := p.ScanAll(req)
 	if err != nil || !maps.Equal(found, want) {
-		p.t.Fatalf("scan of %q from %s: %v, %v, want %v", req.Prefix, p.id, found, err, want)
+		p.T.Fatalf("scan of %q from %s: %v, %v, want %v", req.Prefix, p.ID, found, err, want)
 	}
 	return pages
 }
@@ -83,8 +83,8 @@ func all2(prefix string) scan.Query {
 }
 
 func TestScan(t *testing.T) {
-	c := newControl(4, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(4, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	everything, under, tagged := map[string]string{}, map[string]string{}, map[string]string{}
 	for i := range 60 {
 		key, value := fmt.Sprintf("k/%02d", i), fmt.Sprint("value ", i)
@@ -98,12 +98,12 @@ func TestScan(t *testing.T) {
 			under[key] = value
 		}
 		everything[key] = value
-		nodes["a"].set(key, value)
+		nodes["a"].Set(key, value)
 		if i == 30 {
-			nodes["a"].waitApplied() // some writes may not be in the storage yet
+			nodes["a"].WaitApplied() // some writes may not be in the storage yet
 		}
 	}
-	nodes["b"].delete("k/00")
+	nodes["b"].Delete("k/00")
 	delete(everything, "k/00")
 	delete(under, "k/00")
 	for _, p := range nodes {
@@ -122,7 +122,7 @@ func TestScan(t *testing.T) {
 		}
 		parts := map[string]string{}
 		for part := range 4 {
-			of, _, err := p.scan(scan.Query{Prefix: []byte("k/"), Partition: part})
+			of, _, err := p.ScanAll(scan.Query{Prefix: []byte("k/"), Partition: part})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -137,13 +137,13 @@ func TestScan(t *testing.T) {
 // A page with large values has at least one item, and otherwise respects its
 // size limit.
 func TestScanOfLargeValues(t *testing.T) {
-	c := newControl(1, "a")
-	nodes := startAll(t, c, "a")
+	c := NewControl(1, "a")
+	nodes := Start(t, c, "a")
 	want := map[string]string{}
 	for i, size := range []int{api.MaxValueBytes, 10, 400 << 10, 400 << 10, 400 << 10, api.MaxValueBytes} {
 		key := fmt.Sprint("key ", i)
 		want[key] = strings.Repeat(strconv.Itoa(i), size)
-		nodes["a"].set(key, want[key])
+		nodes["a"].Set(key, want[key])
 	}
 	if pages := nodes["a"].wantScan(all("key"), want); pages != 4 {
 		t.Errorf("%d pages, want 4", pages)
@@ -156,27 +156,27 @@ func TestScanOfLargeValues(t *testing.T) {
 // A scan shows one state of the data. Later writes, a new primary or another
 // node for the next page do not change it.
 func TestScanShowsOneState(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	want := map[string]string{}
 	for i := range 10 {
 		want[fmt.Sprint(i)] = "before"
-		nodes["a"].set(fmt.Sprint(i), "before")
+		nodes["a"].Set(fmt.Sprint(i), "before")
 	}
 	req := all("")
 	req.Limit = 3
-	first, err := nodes["b"].scans.Scan(within(t), req)
+	first, err := nodes["b"].Scanner.Scan(Context(t), req)
 	if err != nil || len(first.Items) != 3 {
 		t.Fatalf("%+v, %v", first, err)
 	}
 	for i := range 10 {
-		nodes["a"].set(fmt.Sprint(i), "after")
-		nodes["a"].set(fmt.Sprint(i, " is new"), "after")
+		nodes["a"].Set(fmt.Sprint(i), "after")
+		nodes["a"].Set(fmt.Sprint(i, " is new"), "after")
 	}
-	nodes["a"].delete("5")
-	nodes["a"].waitApplied()
-	c.elect(t, "c")
-	nodes["a"].set("6", "at c")
+	nodes["a"].Delete("5")
+	nodes["a"].WaitApplied()
+	c.Elect(t, "c")
+	nodes["a"].Set("6", "at c")
 	for _, p := range nodes {
 		rest := map[string]string{}
 		for _, i := range first.Items {
@@ -184,10 +184,10 @@ func TestScanShowsOneState(t *testing.T) {
 		}
 		next := req
 		next.Cursor = first.Cursor
-		found, _, err := p.scan(next)
+		found, _, err := p.ScanAll(next)
 		maps.Copy(rest, found)
 		if err != nil || !maps.Equal(rest, want) {
-			t.Errorf("the rest through %s: %v, %v, want %v", p.id, found, err, want)
+			t.Errorf("the rest through %s: %v, %v, want %v", p.ID, found, err, want)
 		}
 	}
 }
@@ -197,10 +197,10 @@ func TestScanShowsOneState(t *testing.T) {
 // during the scan.
 func TestScanOfWhatChanges(t *testing.T) {
 	short.Skip(t)
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	for i := range 5 {
-		nodes["a"].set(fmt.Sprint("m", i), "between")
+		nodes["a"].Set(fmt.Sprint("m", i), "between")
 	}
 	const writes = 150
 	var wg sync.WaitGroup
@@ -212,7 +212,7 @@ func TestScanOfWhatChanges(t *testing.T) {
 				b.Commands[0].Op, b.Commands[1].Op = api.OpDelete, api.OpDelete
 				b.Commands[0].Value, b.Commands[1].Value = nil, nil
 			}
-			if _, err := nodes["b"].router.Execute(within(t), keyed{}, b); err != nil {
+			if _, err := nodes["b"].Router.Execute(Context(t), keyed{}, b); err != nil {
 				t.Error(err)
 				return
 			}
@@ -221,7 +221,7 @@ func TestScanOfWhatChanges(t *testing.T) {
 	lowest := -1
 	for lowest < writes-1 && !t.Failed() {
 		req := all2("")
-		found, _, err := nodes["a"].scan(req)
+		found, _, err := nodes["a"].ScanAll(req)
 		a, is := found["a"]
 		if z, too := found["z"]; err != nil || a != z || is != too || len(found) < 5 {
 			t.Fatalf("a is %q and z is %q: %v, %v", a, z, found, err)
@@ -241,20 +241,20 @@ func TestScanOfWhatChanges(t *testing.T) {
 // A scan skips expired items. Before it returns, the items are deleted on all
 // replicas, so that no later primary can show them.
 func TestScanDeletesWhatHasRunOut(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startLazy(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := StartLazy(t, c, "a", "b", "c")
 	want := map[string]string{"last": "stays"}
 	for i := range 5 {
-		if _, err := nodes["b"].execute(api.Command{Op: api.OpSet, Key: fmt.Append(nil, i), Value: []byte("v"), TTL: 1}); err != nil {
+		if _, err := nodes["b"].Execute(api.Command{Op: api.OpSet, Key: fmt.Append(nil, i), Value: []byte("v"), TTL: 1}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := nodes["b"].execute(api.Command{Op: api.OpSet, Key: []byte("last"), Value: []byte("stays"), TTL: 1e6}); err != nil {
+	if _, err := nodes["b"].Execute(api.Command{Op: api.OpSet, Key: []byte("last"), Value: []byte("stays"), TTL: 1e6}); err != nil {
 		t.Fatal(err)
 	}
-	for ctx := within(t); ; {
+	for ctx := Context(t); ; {
 		req := all2("")
-		found, _, err := nodes["c"].scan(req)
+		found, _, err := nodes["c"].ScanAll(req)
 		if err != nil || ctx.Err() != nil {
 			t.Fatalf("%v, %v", found, err)
 		}
@@ -264,11 +264,11 @@ func TestScanDeletesWhatHasRunOut(t *testing.T) {
 	}
 	for id, p := range nodes {
 		if id != "a" {
-			c.elect(t, id) // this node is now the primary, so it has every committed entry
-			nodes[id].want("last", "stays")
+			c.Elect(t, id) // this node is now the primary, so it has every committed entry
+			nodes[id].Want("last", "stays")
 		}
-		p.waitApplied()
-		if n := p.node.Replicas.Stored(0); n != 1 {
+		p.WaitApplied()
+		if n := p.Core.Replicas.Stored(0); n != 1 {
 			t.Errorf("%s still stores %d items", id, n)
 		}
 	}
@@ -277,19 +277,19 @@ func TestScanDeletesWhatHasRunOut(t *testing.T) {
 // An item has expired, but the epoch of the snapshot is over. A later primary
 // with another clock may have shown the item, so the scan fails.
 func TestScanThatMeetsWhatHasRunOutTooLate(t *testing.T) {
-	c := newControl(1, "a", "b", "c")
-	nodes := startLazy(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := StartLazy(t, c, "a", "b", "c")
 	for _, key := range []string{"1", "2"} {
-		nodes["a"].set(key, "stays")
+		nodes["a"].Set(key, "stays")
 	}
 	for _, key := range []string{"3", "later"} {
-		if _, err := nodes["b"].execute(api.Command{Op: api.OpSet, Key: []byte(key), Value: []byte("v"), TTL: 1}); err != nil {
+		if _, err := nodes["b"].Execute(api.Command{Op: api.OpSet, Key: []byte(key), Value: []byte("v"), TTL: 1}); err != nil {
 			t.Fatal(err)
 		}
 	}
-	nodes["a"].set("4", "stays")
-	for ctx := within(t); ; { // until "3" has expired, without reading it
-		r, err := nodes["a"].execute(api.Command{Op: api.OpGet, Key: []byte("later")})
+	nodes["a"].Set("4", "stays")
+	for ctx := Context(t); ; { // until "3" has expired, without reading it
+		r, err := nodes["a"].Execute(api.Command{Op: api.OpGet, Key: []byte("later")})
 		if err != nil || ctx.Err() != nil {
 			t.Fatalf("%+v, %v", r, err)
 		}
@@ -298,53 +298,53 @@ func TestScanThatMeetsWhatHasRunOutTooLate(t *testing.T) {
 		}
 	}
 	req := all2("")
-	page, err := nodes["a"].scans.Scan(within(t), req)
+	page, err := nodes["a"].Scanner.Scan(Context(t), req)
 	if err != nil || len(page.Items) != 2 {
 		t.Fatalf("%+v, %v", page, err)
 	}
-	c.elect(t, "b")
-	nodes["b"].want("4", "stays")
+	c.Elect(t, "b")
+	nodes["b"].Want("4", "stays")
 	req.Cursor = page.Cursor
-	if _, err := nodes["a"].scans.Scan(within(t), req); !errors.Is(err, api.ErrSnapshotGone) {
+	if _, err := nodes["a"].Scanner.Scan(Context(t), req); !errors.Is(err, api.ErrSnapshotGone) {
 		t.Errorf("the page with what has run out: %v", err)
 	}
 }
 
 func TestScanWithoutItsSnapshot(t *testing.T) {
 	short.Skip(t)
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	for i := range 6 {
-		nodes["a"].set(fmt.Sprint(i), "v")
+		nodes["a"].Set(fmt.Sprint(i), "v")
 	}
 	req := all2("")
-	page, err := nodes["b"].scans.Scan(within(t), req)
-	if err != nil || nodes["a"].scans.Open() != 1 {
-		t.Fatalf("%+v, %v, %d open", page, err, nodes["a"].scans.Open())
+	page, err := nodes["b"].Scanner.Scan(Context(t), req)
+	if err != nil || nodes["a"].Scanner.Open() != 1 {
+		t.Fatalf("%+v, %v, %d open", page, err, nodes["a"].Scanner.Open())
 	}
 	req.Cursor = page.Cursor
-	nodes["a"].kill()
-	c.depose("a")
-	nodes["b"].set("3", "newer")
-	nodes["b"].set("00", "before the cursor")
-	if _, err := nodes["b"].scans.Scan(within(t), req); !errors.Is(err, api.ErrSnapshotGone) {
+	nodes["a"].Kill()
+	c.Depose("a")
+	nodes["b"].Set("3", "newer")
+	nodes["b"].Set("00", "before the cursor")
+	if _, err := nodes["b"].Scanner.Scan(Context(t), req); !errors.Is(err, api.ErrSnapshotGone) {
 		t.Errorf("its node has gone: %v", err)
 	}
 	newer := req
 	newer.Newer = true
 	nodes["c"].wantScan(newer, map[string]string{"2": "v", "3": "newer", "4": "v", "5": "v"})
-	nodes["a"].start()
+	nodes["a"].Start()
 	for _, p := range nodes {
-		if _, err := p.scans.Scan(within(t), req); !errors.Is(err, api.ErrSnapshotGone) {
+		if _, err := p.Scanner.Scan(Context(t), req); !errors.Is(err, api.ErrSnapshotGone) {
 			t.Errorf("its node has restarted: %v", err)
 		}
 	}
 	for range 100 {
-		if _, err := nodes["b"].scans.Scan(within(t), all2("")); err != nil {
+		if _, err := nodes["b"].Scanner.Scan(Context(t), all2("")); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if n := nodes["b"].scans.Open(); n > 64 {
+	if n := nodes["b"].Scanner.Open(); n > 64 {
 		t.Errorf("%d snapshots are open", n)
 	}
 }
@@ -353,28 +353,28 @@ func TestScanWithoutItsSnapshot(t *testing.T) {
 // its epoch.
 func TestScanNeedsLeaseOrConfirmation(t *testing.T) {
 	short.Skip(t)
-	c := newControl(1, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(1, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	want := map[string]string{"k": "v"}
-	nodes["a"].set("k", "v")
-	nodes["a"].cluster.expired.Store(true)
+	nodes["a"].Set("k", "v")
+	nodes["a"].Cluster.LeaseExpired.Store(true)
 	nodes["a"].wantScan(all(""), want) // confirmed by the peers
-	nodes["b"].deafen()
-	nodes["c"].deafen()
-	if _, err := nodes["a"].scans.Scan(within(t), all("")); !errors.Is(err, api.ErrUnavailable) {
+	nodes["b"].Deafen()
+	nodes["c"].Deafen()
+	if _, err := nodes["a"].Scanner.Scan(Context(t), all("")); !errors.Is(err, api.ErrUnavailable) {
 		t.Errorf("without lease and confirmation: %v", err)
 	}
-	nodes["a"].cluster.expired.Store(false)
+	nodes["a"].Cluster.LeaseExpired.Store(false)
 	nodes["a"].wantScan(all(""), want)
 }
 
 func TestScansThatAreRefused(t *testing.T) {
-	c := newControl(4, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(4, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	for i := range 40 {
-		nodes["a"].set(fmt.Sprint("k", i), "v")
+		nodes["a"].Set(fmt.Sprint("k", i), "v")
 	}
-	good, err := nodes["a"].scans.Scan(within(t), all2("k"))
+	good, err := nodes["a"].Scanner.Scan(Context(t), all2("k"))
 	if err != nil || good.Cursor == "" {
 		t.Fatalf("%+v, %v", good, err)
 	}
@@ -398,7 +398,7 @@ func TestScansThatAreRefused(t *testing.T) {
 	} {
 		req := all2("k")
 		tt.change(&req)
-		if _, err := nodes["a"].scans.Scan(within(t), req); !errors.Is(err, tt.err) {
+		if _, err := nodes["a"].Scanner.Scan(Context(t), req); !errors.Is(err, tt.err) {
 			t.Errorf("%s: %v, want %v", name, err, tt.err)
 		}
 	}

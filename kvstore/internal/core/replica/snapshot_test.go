@@ -13,12 +13,12 @@ import (
 func TestSnapshotWhenTheLogNoLongerReachesBack(t *testing.T) {
 	short.Skip(t)
 	c, nodes := withoutLog(t)
-	nodes["a"].start()
-	nodes["b"].start()
-	nodes["a"].set("new", "1")
-	nodes["c"].start()
-	nodes["a"].set("newer", "2")
-	c.waitInSync(t, 3)
+	nodes["a"].Start()
+	nodes["b"].Start()
+	nodes["a"].Set("new", "1")
+	nodes["c"].Start()
+	nodes["a"].Set("newer", "2")
+	c.WaitInSync(t, 3)
 	wantKept(t, c, nodes["c"])
 }
 
@@ -86,7 +86,7 @@ func TestSpoiltSnapshotsAreFetchedAgain(t *testing.T) {
 	c, nodes := withoutLog(t)
 	var mu sync.Mutex
 	asked := map[string]int{}
-	nodes["a"].spoil = func(next http.Handler) http.Handler {
+	nodes["a"].WrapSnapshots = func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			mu.Lock()
 			if n := asked[r.Method]; n < len(spoilt[r.Method]) {
@@ -98,9 +98,9 @@ func TestSpoiltSnapshotsAreFetchedAgain(t *testing.T) {
 		})
 	}
 	for _, id := range []string{"a", "b", "c"} {
-		nodes[id].start()
+		nodes[id].Start()
 	}
-	c.waitInSync(t, 3)
+	c.WaitInSync(t, 3)
 	mu.Lock()
 	for method, all := range spoilt {
 		if n := asked[method]; n <= len(all) {
@@ -108,23 +108,23 @@ func TestSpoiltSnapshotsAreFetchedAgain(t *testing.T) {
 		}
 	}
 	mu.Unlock()
-	if got := nodes["c"].metric("kvstore_migration_failures_total", "digest"); got != 1 {
+	if got := nodes["c"].Metric("kvstore_migration_failures_total", "digest"); got != 1 {
 		t.Errorf("%v copies were refused, want 1", got)
 	}
 	// net/http repeats some requests by itself when a reused connection breaks.
 	// These are not counted.
-	if got := nodes["c"].metric("kvstore_migration_repeated_chunks_total", ""); got < 2 {
+	if got := nodes["c"].Metric("kvstore_migration_repeated_chunks_total", ""); got < 2 {
 		t.Errorf("%v chunks were asked for again", got)
 	}
-	c.elect(t, "c")
-	wantStored(t, nodes["c"])
+	c.Elect(t, "c")
+	WantFilled(t, nodes["c"])
 }
 
 func TestSnapshotsAreForTheSameCluster(t *testing.T) {
-	c := newControl(1, "a")
-	a := newProcess(t, c, "a")
-	a.start()
-	m, _ := c.current()
+	c := NewControl(1, "a")
+	a := NewNode(t, c, "a")
+	a.Start()
+	m, _ := c.Current()
 	for _, tc := range []struct {
 		cluster, query string
 		status         int
@@ -135,7 +135,7 @@ func TestSnapshotsAreForTheSameCluster(t *testing.T) {
 		{m.ClusterUUID, "?partition=-1", http.StatusNotFound},
 		{m.ClusterUUID, "", http.StatusNotFound},
 	} {
-		if got := a.ask(engine.SnapshotPath+tc.query, tc.cluster, ""); got != tc.status {
+		if got := a.Ask(engine.SnapshotPath+tc.query, tc.cluster, ""); got != tc.status {
 			t.Errorf("cluster %q, %q: answered %d, want %d", tc.cluster, tc.query, got, tc.status)
 		}
 	}

@@ -13,37 +13,37 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// stored is the number of values that fill writes.
-const stored = 500
+// Filled is the number of values that fill writes.
+const Filled = 500
 
-// secondEpoch returns a control plane with one partition, and a process for
+// SecondEpoch returns a control plane with one partition, and a process for
 // each node that has not been started. The epoch is the one after the epoch in
 // which fill has written.
-func secondEpoch(t testing.TB, ids ...string) (*control, map[string]*process) {
+func SecondEpoch(t testing.TB, ids ...string) (*Control, map[string]*Node) {
 	t.Helper()
-	c := newControl(1, ids...)
-	c.updatePartitions(func(p *clusterkit.Partition) bool {
+	c := NewControl(1, ids...)
+	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
 		p.Epoch = 2
 		return true
 	})
-	nodes := map[string]*process{}
+	nodes := map[string]*Node{}
 	for _, id := range ids {
-		nodes[id] = newProcess(t, c, id)
+		nodes[id] = NewNode(t, c, id)
 	}
 	return c, nodes
 }
 
-// fill writes a partition to the disk of a node. Everything is committed, and
+// Fill writes a partition to the disk of a node. Everything is committed, and
 // the log is empty.
-func fill(t *testing.T, p *process) {
+func Fill(t *testing.T, p *Node) {
 	t.Helper()
-	fillBut(t, p, "")
+	FillBut(t, p, "")
 }
 
-// fillBut is like fill, but one key has another value.
-func fillBut(t *testing.T, p *process, key string) {
+// FillBut is like fill, but one key has another value.
+func FillBut(t *testing.T, p *Node, key string) {
 	t.Helper()
-	fillWith(t, p, stored, func(i int) []byte {
+	FillWith(t, p, Filled, func(i int) []byte {
 		if fmt.Sprint("old ", i) == key {
 			return []byte("other")
 		}
@@ -51,10 +51,10 @@ func fillBut(t *testing.T, p *process, key string) {
 	})
 }
 
-// fillWith is like fill, with n values.
-func fillWith(t testing.TB, p *process, n int, value func(i int) []byte) {
+// FillWith is like fill, with n values.
+func FillWith(t testing.TB, p *Node, n int, value func(i int) []byte) {
 	t.Helper()
-	store, err := storage.Open(storage.Options{Dir: filepath.Join(p.dir, "data"), StoreID: "disk-" + p.id})
+	store, err := storage.Open(storage.Options{Dir: filepath.Join(p.Dir, "data"), StoreID: "disk-" + p.ID})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +69,7 @@ func fillWith(t testing.TB, p *process, n int, value func(i int) []byte) {
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
 	}
-	log, _, err := wal.Open(wal.Options{Dir: filepath.Join(p.dir, "log")})
+	log, _, err := wal.Open(wal.Options{Dir: filepath.Join(p.Dir, "log")})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,41 +87,41 @@ func fillWith(t testing.TB, p *process, n int, value func(i int) []byte) {
 
 // withoutLog returns a cluster in which a and b are in sync. The disk of c is
 // empty, and the logs of a and b no longer contain the writes that c lacks.
-func withoutLog(t *testing.T) (*control, map[string]*process) {
+func withoutLog(t *testing.T) (*Control, map[string]*Node) {
 	t.Helper()
-	return withoutLogOf(t, stored, func(i int) []byte { return fmt.Append(nil, i) })
+	return withoutLogOf(t, Filled, func(i int) []byte { return fmt.Append(nil, i) })
 }
 
-func withoutLogOf(t testing.TB, n int, value func(i int) []byte) (*control, map[string]*process) {
+func withoutLogOf(t testing.TB, n int, value func(i int) []byte) (*Control, map[string]*Node) {
 	t.Helper()
-	c, nodes := secondEpoch(t, "a", "b", "c")
-	c.updatePartitions(func(p *clusterkit.Partition) bool {
-		p.InSync = []clusterkit.Member{memberOn("a", 1), memberOn("b", 1)}
+	c, nodes := SecondEpoch(t, "a", "b", "c")
+	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+		p.InSync = []clusterkit.Member{MemberOn("a", 1), MemberOn("b", 1)}
 		return true
 	})
-	fillWith(t, nodes["a"], n, value)
-	fillWith(t, nodes["b"], n, value)
+	FillWith(t, nodes["a"], n, value)
+	FillWith(t, nodes["b"], n, value)
 	return c, nodes
 }
 
-func wantStored(t *testing.T, p *process) {
+func WantFilled(t *testing.T, p *Node) {
 	t.Helper()
-	for i := range stored {
-		p.want(fmt.Sprint("old ", i), fmt.Sprint(i))
+	for i := range Filled {
+		p.Want(fmt.Sprint("old ", i), fmt.Sprint(i))
 	}
 }
 
 // wantKept makes a node the primary and checks the stored values, and the later
 // writes "new" and "newer". Then it checks the stored values again after a
 // crash.
-func wantKept(t *testing.T, c *control, p *process) {
+func wantKept(t *testing.T, c *Control, p *Node) {
 	t.Helper()
-	c.elect(t, p.id)
-	wantStored(t, p)
-	p.want("new", "1")
-	p.want("newer", "2")
-	p.kill()
-	p.start()
-	c.elect(t, p.id)
-	wantStored(t, p)
+	c.Elect(t, p.ID)
+	WantFilled(t, p)
+	p.Want("new", "1")
+	p.Want("newer", "2")
+	p.Kill()
+	p.Start()
+	c.Elect(t, p.ID)
+	WantFilled(t, p)
 }

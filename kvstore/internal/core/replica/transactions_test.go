@@ -18,38 +18,38 @@ import (
 )
 
 // keysApart returns a new key in each partition.
-func keysApart(p *process, name string) []string {
-	keys := make([]string, len(p.cluster.Map().Partitions))
+func keysApart(p *Node, name string) []string {
+	keys := make([]string, len(p.Cluster.Map().Partitions))
 	for i, found := 0, 0; found < len(keys); i++ {
 		key := fmt.Sprint(name, i)
-		if part, _ := p.cluster.PartitionIndex([]byte(key)); keys[part] == "" {
+		if part, _ := p.Cluster.PartitionIndex([]byte(key)); keys[part] == "" {
 			keys[part], found = key, found+1
 		}
 	}
 	return keys
 }
 
-func (p *process) batch(id *api.RequestID, commands ...api.Command) ([]api.Result, error) {
-	return p.router.Execute(within(p.t), keyed{}, api.Batch{ID: id, Commands: commands})
+func (p *Node) batch(id *api.RequestID, commands ...api.Command) ([]api.Result, error) {
+	return p.Router.Execute(Context(p.T), keyed{}, api.Batch{ID: id, Commands: commands})
 }
 
 func TestTransactionsAcrossPartitions(t *testing.T) {
-	c := newControl(3, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(3, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	a := nodes["a"]
 
 	t.Run("commands see all keys", func(*testing.T) {
-		r, k := a.redis(), keysApart(a, "plain")
+		r, k := a.Redis(), keysApart(a, "plain")
 		all := strings.Join(k, " ")
-		r.want("OK", fmt.Sprintf("MSET %s 1 %s 2", k[0], k[1]))
-		r.want("0", fmt.Sprintf("MSETNX %s 7 %s 7", k[2], k[0]))
-		r.want("1 2 nil", "MGET "+all)
-		r.want("OK 1", "RENAME "+k[0]+" "+k[2], "COPY "+k[1]+" "+k[0])
-		r.want("2 2 1", "MGET "+all)
-		r.want("bad_request", "INCR "+k[0], "SET "+k[1]+" word", "INCR "+k[1], "DEL "+k[2])
-		r.want("2 2 1", "MGET "+all)
-		r.want("3", "DEL "+all)
-		r.want("0", "EXISTS "+all)
+		r.Want("OK", fmt.Sprintf("MSET %s 1 %s 2", k[0], k[1]))
+		r.Want("0", fmt.Sprintf("MSETNX %s 7 %s 7", k[2], k[0]))
+		r.Want("1 2 nil", "MGET "+all)
+		r.Want("OK 1", "RENAME "+k[0]+" "+k[2], "COPY "+k[1]+" "+k[0])
+		r.Want("2 2 1", "MGET "+all)
+		r.Want("bad_request", "INCR "+k[0], "SET "+k[1]+" word", "INCR "+k[1], "DEL "+k[2])
+		r.Want("2 2 1", "MGET "+all)
+		r.Want("3", "DEL "+all)
+		r.Want("0", "EXISTS "+all)
 	})
 
 	t.Run("a repetition gets the first answer with the stored versions", func(t *testing.T) {
@@ -62,10 +62,10 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			p.waitApplied()
+			p.WaitApplied()
 			for i, r := range results {
-				if now, err := p.router.Get(within(t), keyed{Key: commands[i].Key}); err != nil || r.Number != 1 || now.Version != r.Version {
-					t.Errorf("%s answers %+v, and has %+v, %v", p.id, r, now, err)
+				if now, err := p.Router.Get(Context(t), keyed{Key: commands[i].Key}); err != nil || r.Number != 1 || now.Version != r.Version {
+					t.Errorf("%s answers %+v, and has %+v, %v", p.ID, r, now, err)
 				}
 			}
 		}
@@ -82,46 +82,46 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 				t.Errorf("%d commands: %v", len(commands), err)
 			}
 		}
-		a.wantAbsent(other[0])
+		a.WantAbsent(other[0])
 	})
 
 	t.Run("a thousand keys, and too much", func(t *testing.T) {
-		mset, r := "MSET", a.redis()
+		mset, r := "MSET", a.Redis()
 		for i := range 1000 {
 			mset += fmt.Sprintf(" many%d %d", i, i)
 		}
-		r.want("OK", mset)
-		r.want("0 999", "MGET many0 many999")
+		r.Want("OK", mset)
+		r.Want("0 999", "MGET many0 many999")
 		var tooMany strings.Builder
 		for i := range 10_001 {
 			fmt.Fprintf(&tooMany, " many%d x", i)
 		}
-		r.want("too_large", "MSET"+tooMany.String())
-		r.want("0 nil", "MGET many0 many1000")
+		r.Want("too_large", "MSET"+tooMany.String())
+		r.Want("0 nil", "MGET many0 many1000")
 		k := keysApart(a, "large")
 		var grow []string
 		for _, key := range k {
 			grow = append(grow, "SETRANGE "+key+" 1000000 x")
 		}
-		r.want("too_large", grow...)
-		r.want("0", "EXISTS "+strings.Join(k, " "))
+		r.Want("too_large", grow...)
+		r.Want("0", "EXISTS "+strings.Join(k, " "))
 	})
 
 	t.Run("transfers in all directions keep the total", func(t *testing.T) {
 		k := keysApart(a, "account")
-		a.redis().want("OK", fmt.Sprintf("MSET %s 0 %s 0 %s 0", k[0], k[1], k[2]))
+		a.Redis().Want("OK", fmt.Sprintf("MSET %s 0 %s 0 %s 0", k[0], k[1], k[2]))
 		var clients sync.WaitGroup
 		for seed := range uint64(6) {
-			r, rng := nodes[string(rune('a'+seed%3))].redis(), rand.New(rand.NewPCG(seed, 0))
+			r, rng := nodes[string(rune('a'+seed%3))].Redis(), rand.New(rand.NewPCG(seed, 0))
 			clients.Go(func() {
 				for range 10 {
 					order := rng.Perm(3)
 					transfer := []string{"DECRBY " + k[order[0]] + " 2", "INCR " + k[order[1]], "INCR " + k[order[1+rng.IntN(2)]]}
-					if answer := r.do(transfer...); len(strings.Fields(answer)) != len(transfer) {
+					if answer := r.Do(transfer...); len(strings.Fields(answer)) != len(transfer) {
 						t.Errorf("a transfer gets %s", answer)
 					}
 					var x, y, z int
-					answer := r.do("MGET " + strings.Join(k, " "))
+					answer := r.Do("MGET " + strings.Join(k, " "))
 					if _, err := fmt.Sscan(answer, &x, &y, &z); err != nil || x+y+z != 0 {
 						t.Errorf("the accounts have %s", answer)
 					}
@@ -134,28 +134,28 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 	t.Run("the mark changes with each transaction", func(t *testing.T) {
 		k := keysApart(a, "mark")
 		mark := func() (mark string) {
-			eventually(t, "transactions pause", func() bool {
+			Eventually(t, "transactions pause", func() bool {
 				var err error
-				mark, err = a.router.BetweenTransactions(within(t), func(context.Context) error { return nil })
+				mark, err = a.Router.BetweenTransactions(Context(t), func(context.Context) error { return nil })
 				return err == nil
 			})
 			return mark
 		}
 		first := mark()
-		a.set(k[0], "alone")
-		eventually(t, "the decisions are deleted", func() bool { return nodes["c"].node.Replicas.Records(2, txn.DecisionSpace) == 0 })
+		a.Set(k[0], "alone")
+		Eventually(t, "the decisions are deleted", func() bool { return nodes["c"].Core.Replicas.Records(2, txn.DecisionSpace) == 0 })
 		if second := mark(); second != first {
 			t.Errorf("the mark has changed from %s to %s without a transaction", first, second)
 		}
-		a.redis().want("OK", fmt.Sprintf("MSET %s 1 %s 1", k[0], k[2]))
+		a.Redis().Want("OK", fmt.Sprintf("MSET %s 1 %s 1", k[0], k[2]))
 		if mark() == first {
 			t.Error("the mark is the same after a transaction")
 		}
 	})
 
 	t.Run("before protocol 2 they are refused", func(t *testing.T) {
-		c.update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
-		defer c.update(func(m *clusterkit.Map) { m.Protocol = protocol.Latest })
+		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
+		defer c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.Latest })
 		k := keysApart(a, "old")
 		_, err := a.batch(nil, api.Command{Op: api.OpDelete, Key: []byte(k[0])}, api.Command{Op: api.OpDelete, Key: []byte(k[1])})
 		if !errors.Is(err, api.ErrBadRequest) || !strings.Contains(err.Error(), "upgrade") {
@@ -165,38 +165,38 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 }
 
 // halfway begins a transaction on keys of partitions 1 and 2, and returns when its intent is committed.
-func halfway(t *testing.T, nodes map[string]*process) (keys []string, decide func(), answer chan string) {
+func halfway(t *testing.T, nodes map[string]*Node) (keys []string, decide func(), answer chan string) {
 	keys, answer = keysApart(nodes["a"], "k")[1:], make(chan string, 1)
-	r := nodes["c"].redis()
-	r.want("OK", fmt.Sprintf("MSET %s old %s old", keys[0], keys[1]))
-	decide = nodes["c"].node.Replicas.Latch(2, keys[1])
+	r := nodes["c"].Redis()
+	r.Want("OK", fmt.Sprintf("MSET %s old %s old", keys[0], keys[1]))
+	decide = nodes["c"].Core.Replicas.Latch(2, keys[1])
 	t.Cleanup(decide)
 	r.Elsewhere = route.Refuse
-	go func() { answer <- r.do(fmt.Sprintf("MSET %s new %s new", keys[0], keys[1])) }()
-	eventually(t, "the intent is stored", func() bool { return nodes["b"].node.Replicas.Records(1, txn.IntentSpace) == 1 })
+	go func() { answer <- r.Do(fmt.Sprintf("MSET %s new %s new", keys[0], keys[1])) }()
+	Eventually(t, "the intent is stored", func() bool { return nodes["b"].Core.Replicas.Records(1, txn.IntentSpace) == 1 })
 	return keys, decide, answer
 }
 
 func TestKeysOfADeposedCoordinatorAreReleased(t *testing.T) {
-	c := newControl(3, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(3, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	keys, decide, answer := halfway(t, nodes)
-	c.depose("c")
-	nodes["a"].want(keys[0], "old")
-	nodes["a"].set(keys[0], "later")
+	c.Depose("c")
+	nodes["a"].Want(keys[0], "old")
+	nodes["a"].Set(keys[0], "later")
 	decide()
 	if got := <-answer; got != string(api.CodeNotPrimary) {
 		t.Errorf("the deposed coordinator answers %s", got)
 	}
-	nodes["a"].redis().want("later old", "MGET "+strings.Join(keys, " "))
+	nodes["a"].Redis().Want("later old", "MGET "+strings.Join(keys, " "))
 }
 
 func TestDecisionOutlivesCoordinatorAndParticipant(t *testing.T) {
-	c := newControl(3, "a", "b", "c")
-	nodes := startAll(t, c, "a", "b", "c")
+	c := NewControl(3, "a", "b", "c")
+	nodes := Start(t, c, "a", "b", "c")
 	keys, decide, answer := halfway(t, nodes)
 	lead := func(id string) {
-		c.update(func(m *clusterkit.Map) {
+		c.Update(func(m *clusterkit.Map) {
 			p := &m.Partitions[1]
 			p.Primary, p.Epoch, p.Version = id, p.Epoch+1, p.Version+1
 		})
@@ -206,29 +206,29 @@ func TestDecisionOutlivesCoordinatorAndParticipant(t *testing.T) {
 	if got := <-answer; got != "OK" {
 		t.Fatalf("the client gets %s", got)
 	}
-	nodes["c"].kill()
+	nodes["c"].Kill()
 	lead("a")
 	// The home has no primary, so the scan has to wait.
 	scanned := make(chan string, 1)
 	go func() {
-		for ctx := within(t); ; {
-			page, err := nodes["b"].scans.Scan(ctx, scan.Query{Partition: 1})
+		for ctx := Context(t); ; {
+			page, err := nodes["b"].Scanner.Scan(ctx, scan.Query{Partition: 1})
 			if err == nil || ctx.Err() != nil {
 				scanned <- string(page.Items[0].Value)
 				return
 			}
 		}
 	}()
-	eventually(t, "the metric shows the transaction", func() bool { return nodes["a"].metric("kvstore_stuck_transactions", "") == 1 })
-	if _, err := nodes["b"].scans.Scan(within(t), scan.Query{Partition: 1, Prefix: []byte("other")}); err != nil {
+	Eventually(t, "the metric shows the transaction", func() bool { return nodes["a"].Metric("kvstore_stuck_transactions", "") == 1 })
+	if _, err := nodes["b"].Scanner.Scan(Context(t), scan.Query{Partition: 1, Prefix: []byte("other")}); err != nil {
 		t.Errorf("a scan of other keys: %v", err)
 	}
-	c.depose("c")
+	c.Depose("c")
 	if got := <-scanned; got != "new" {
 		t.Errorf("a scan after the answer finds %s", got)
 	}
-	nodes["b"].want(keys[0], "new")
-	eventually(t, "the records are deleted", func() bool {
-		return nodes["a"].node.Replicas.Records(1, txn.IntentSpace)+nodes["a"].node.Replicas.Records(2, txn.DecisionSpace) == 0
+	nodes["b"].Want(keys[0], "new")
+	Eventually(t, "the records are deleted", func() bool {
+		return nodes["a"].Core.Replicas.Records(1, txn.IntentSpace)+nodes["a"].Core.Replicas.Records(2, txn.DecisionSpace) == 0
 	})
 }

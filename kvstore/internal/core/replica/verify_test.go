@@ -11,18 +11,18 @@ import (
 
 // verify asks a node to verify the only partition. It repeats this while the
 // primary does not know all in-sync members of the latest map.
-func (p *process) verify() api.Verification {
-	p.t.Helper()
-	c, err := client.New(client.Config{Endpoints: []string{p.addr}, Timeout: testTimeout})
+func (p *Node) verify() api.Verification {
+	p.T.Helper()
+	c, err := client.New(client.Config{Endpoints: []string{p.Addr}, Timeout: Timeout})
 	if err != nil {
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	defer c.Close()
-	m, _ := p.cluster.current()
-	for ctx := within(p.t); ; {
+	m, _ := p.Cluster.Current()
+	for ctx := Context(p.T); ; {
 		v, err := c.Verify(ctx, "partition-0")
 		if err != nil {
-			p.t.Fatal(err)
+			p.T.Fatal(err)
 		}
 		if len(v.Copies) >= len(m.Partitions[0].InSync) {
 			return v
@@ -49,16 +49,16 @@ func wantStates(t *testing.T, v api.Verification, want map[string]api.CopyState)
 
 func TestVerify(t *testing.T) {
 	short.Skip(t)
-	c, nodes := replicated(t)
-	c.keeps.Store(true)
+	c, nodes := Replicated(t)
+	c.KeepInSync.Store(true)
 	for _, p := range nodes {
-		p.start()
+		p.Start()
 	}
-	nodes["c"].set("new", "1")
+	nodes["c"].Set("new", "1")
 	v := nodes["b"].verify() // b is not the primary
 	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
 	for _, c := range v.Copies {
-		if c.Primary != (c.Node == "a") || c.Items != stored+1 || c.Bytes == 0 || c.Digest != v.Copies[0].Digest {
+		if c.Primary != (c.Node == "a") || c.Items != Filled+1 || c.Bytes == 0 || c.Digest != v.Copies[0].Digest {
 			t.Errorf("the copy on %s: %+v", c.Node, c)
 		}
 	}
@@ -69,33 +69,33 @@ func TestVerify(t *testing.T) {
 
 func TestVerifyRefuses(t *testing.T) {
 	short.Skip(t)
-	c := newControl(1, "a", "b")
-	nodes := startAll(t, c, "a", "b")
-	nodes["a"].set("key", "value")
+	c := NewControl(1, "a", "b")
+	nodes := Start(t, c, "a", "b")
+	nodes["a"].Set("key", "value")
 	for id, want := range map[string]error{"partition-1": api.ErrNotFound, "": api.ErrNotFound} {
-		if _, err := nodes["a"].status.Verify(t.Context(), id, false); !errors.Is(err, want) {
+		if _, err := nodes["a"].Status.Verify(t.Context(), id, false); !errors.Is(err, want) {
 			t.Errorf("verify %q: %v, want %v", id, err, want)
 		}
 	}
-	if _, err := nodes["b"].status.Verify(t.Context(), "partition-0", true); !errors.Is(err, api.ErrNotPrimary) {
+	if _, err := nodes["b"].Status.Verify(t.Context(), "partition-0", true); !errors.Is(err, api.ErrNotPrimary) {
 		t.Errorf("verify at a replica that must not forward: %v", err)
 	}
-	nodes["b"].kill()
+	nodes["b"].Kill()
 	wantStates(t, nodes["a"].verify(), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyNotReachable})
 }
 
 // Damage on the disk of a replica is found, and the copy is rebuilt.
 func TestVerifyFindsDamage(t *testing.T) {
 	short.Skip(t)
-	c, nodes := replicated(t)
-	c.keeps.Store(true)
-	nodes["b"].damage(storedValue)
+	c, nodes := Replicated(t)
+	c.KeepInSync.Store(true)
+	nodes["b"].Damage(FilledValue)
 	for _, p := range nodes {
-		p.start()
+		p.Start()
 	}
-	nodes["c"].set("new", "1")
+	nodes["c"].Set("new", "1")
 	v := nodes["a"].verify()
-	m, _ := c.current()
+	m, _ := c.Current()
 	anew, _ := m.Partitions[0].MemberOf("b")
 	for _, copied := range v.Copies {
 		// The scrub may find the damage first. Then the copy may be rebuilt
@@ -104,27 +104,27 @@ func TestVerifyFindsDamage(t *testing.T) {
 			t.Errorf("the damaged copy is %+v", copied)
 		}
 	}
-	c.waitAnew(t, "b")
+	c.WaitRebuilt(t, "b")
 	wantStates(t, nodes["a"].verify(), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
-	c.elect(t, "b")
-	wantStored(t, nodes["b"])
+	c.Elect(t, "b")
+	WantFilled(t, nodes["b"])
 }
 
 // unequal starts a cluster of in-sync copies. The copy on the node other
 // differs from the rest.
-func unequal(t *testing.T, other string, ids ...string) (*control, map[string]*process) {
+func unequal(t *testing.T, other string, ids ...string) (*Control, map[string]*Node) {
 	t.Helper()
-	c, nodes := secondEpoch(t, ids...)
-	c.keeps.Store(true)
+	c, nodes := SecondEpoch(t, ids...)
+	c.KeepInSync.Store(true)
 	for id, p := range nodes {
 		if id == other {
-			fillBut(t, p, "old 250")
+			FillBut(t, p, "old 250")
 		} else {
-			fill(t, p)
+			Fill(t, p)
 		}
-		p.start()
+		p.Start()
 	}
-	nodes["a"].set("new", "1")
+	nodes["a"].Set("new", "1")
 	return c, nodes
 }
 
@@ -133,10 +133,10 @@ func TestVerifyRepairsAReplicaThatDiffersFromTheRest(t *testing.T) {
 	c, nodes := unequal(t, "b", "a", "b", "c")
 	v := nodes["a"].verify()
 	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers, "c": api.CopyOK})
-	c.waitAnew(t, "b")
+	c.WaitRebuilt(t, "b")
 	wantStates(t, nodes["a"].verify(), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
-	c.elect(t, "b")
-	wantStored(t, nodes["b"])
+	c.Elect(t, "b")
+	WantFilled(t, nodes["b"])
 }
 
 // If the primary differs from the other copies, nothing is repaired
@@ -151,12 +151,12 @@ func TestVerifyLeavesADifferentPrimaryToAnOperator(t *testing.T) {
 			t.Errorf("the copy on %s is made anew", copied.Node)
 		}
 	}
-	nodes["a"].want("old 250", "other")
-	c.elect(t, "b")
+	nodes["a"].Want("old 250", "other")
+	c.Elect(t, "b")
 	wantStates(t, nodes["b"].verify(), map[string]api.CopyState{"a": api.CopyDiffers, "b": api.CopyOK, "c": api.CopyOK})
-	c.waitAnew(t, "a")
-	c.elect(t, "a")
-	wantStored(t, nodes["a"])
+	c.WaitRebuilt(t, "a")
+	c.Elect(t, "a")
+	WantFilled(t, nodes["a"])
 }
 
 func TestVerifyOfTwoDecidesNothing(t *testing.T) {

@@ -23,12 +23,12 @@ type follower struct {
 }
 
 // follow returns when the watch has begun. It then takes no events until gate is closed.
-func (p *process) follow(ctx context.Context, wg *sync.WaitGroup, req watch.Subscription, gate <-chan struct{}) *follower {
-	p.t.Helper()
+func (p *Node) follow(ctx context.Context, wg *sync.WaitGroup, req watch.Subscription, gate <-chan struct{}) *follower {
+	p.T.Helper()
 	f, begun, finished := &follower{values: map[string][]string{}, done: make(chan error, 1)}, make(chan struct{}), errors.New("finished")
 	wg.Go(func() {
 		deleted := 0
-		err := p.watches.Watch(ctx, req, func(e api.WatchEvent) error {
+		err := p.Watcher.Watch(ctx, req, func(e api.WatchEvent) error {
 			if f.first == "" {
 				f.first = e.Cursor
 				close(begun)
@@ -54,7 +54,7 @@ func (p *process) follow(ctx context.Context, wg *sync.WaitGroup, req watch.Subs
 	select {
 	case <-begun:
 	case err := <-f.done:
-		p.t.Fatal(err)
+		p.T.Fatal(err)
 	}
 	return f
 }
@@ -66,16 +66,16 @@ const followedKeys = 4
 func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
 	t.Parallel()
 	const rounds = 12
-	c, nodes := newControl(4, "a", "b", "c"), []*process{}
+	c, nodes := NewControl(4, "a", "b", "c"), []*Node{}
 	for _, id := range []string{"a", "b", "c"} {
-		p := newProcess(t, c, id)
-		p.released = id == "b"
-		p.start()
+		p := NewNode(t, c, id)
+		p.Released = id == "b"
+		p.Start()
 		nodes = append(nodes, p)
 	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	ctx, cancel := context.WithCancel(within(t))
+	ctx, cancel := context.WithCancel(Context(t))
 	defer cancel()
 	open, slow := make(chan struct{}), make(chan struct{})
 	close(open)
@@ -91,19 +91,19 @@ func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
 		began[p.follow(ctx, &wg, watch.Subscription{Prefix: []byte("app/key"[:1+round%7])}, open)] = round
 		began[p.follow(ctx, &wg, watch.Subscription{Prefix: all.Prefix, Cursor: sleeper.first}, open)] = 0
 		if round%4 == 3 {
-			c.elect(t, nodes[round/4].id)
+			c.Elect(t, nodes[round/4].ID)
 		}
 		for key := range followedKeys {
 			value := strconv.Itoa(round) + strings.Repeat(" ", round%6/5*(300<<10)) // more than a queue holds
 			id := &api.RequestID{Client: "writer", Seq: uint64(1 + round*followedKeys + key)}
 			b := api.Batch{ID: id, Commands: []api.Command{{Op: api.OpSet, Key: fmt.Appendf(nil, "app/key%d", key), Value: []byte(value)}}}
-			if _, err := nodes[0].repeat(b, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil {
+			if _, err := nodes[0].Repeat(b, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
 	for key := range followedKeys {
-		nodes[0].delete(fmt.Sprintf("app/key%d", key))
+		nodes[0].Delete(fmt.Sprintf("app/key%d", key))
 	}
 	wake()
 	for f, first := range began {
