@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // A primary gets no responses from its replicas, although all sessions are
@@ -12,8 +13,8 @@ import (
 // lost.
 func TestPrimaryThatHearsNobodyAbdicates(t *testing.T) {
 	short.Skip(t)
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	nodes["a"].Set("key", "1")
 	nodes["a"].Deafen()
 	c.WaitFor(t, "another is the primary", func(m *clusterkit.Map) bool { return m.Partitions[0].Primary != "a" })

@@ -10,13 +10,14 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // The log of a copy matches the primary's, but its data differ. The copy is
 // rebuilt before it may join the in-sync set.
 func TestCopyThatDiffersIsMadeAnew(t *testing.T) {
 	c, nodes := withoutLog(t)
-	FillBut(t, nodes["c"], "old 250")
+	storetest.FillBut(t, nodes["c"], "old 250")
 	for _, p := range nodes {
 		p.Start()
 	}
@@ -62,33 +63,33 @@ func TestCopyIsNotInSyncUncompared(t *testing.T) {
 		t.Errorf("the primary has found %v copies equal, want 1", n)
 	}
 	c.Elect(t, "c")
-	WantFilled(t, nodes["c"])
+	storetest.WantFilled(t, nodes["c"])
 	nodes["c"].Want("meanwhile 0", "1")
 }
 
 // A partition has lost too many copies and cannot commit. One of them returns. Writes go on
 // at once, although the last one before is not due in the storage yet.
 func TestCopyIsComparedWhileWritesWaitForIt(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := map[string]*Node{}
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := map[string]*storetest.Node{}
 	for _, id := range []string{"a", "b", "c"} {
-		nodes[id] = NewNode(t, c, id)
+		nodes[id] = storetest.NewNode(t, c, id)
 		nodes[id].StoreAfter = time.Hour
 		nodes[id].Start()
 	}
-	nodes["a"].overwrite("key", "1")
+	overwrite(nodes["a"], "key", "1")
 	nodes["c"].Kill()
 	c.WaitInSync(t, 2)
-	nodes["a"].overwrite("key", "2")
+	overwrite(nodes["a"], "key", "2")
 	nodes["b"].Kill()
 	nodes["c"].Start()
-	nodes["a"].overwrite("key", "3")
+	overwrite(nodes["a"], "key", "3")
 	nodes["a"].Want("key", "3")
 }
 
 func TestQuestionsAboutCopies(t *testing.T) {
-	c := NewControl(1, "a")
-	a := NewNode(t, c, "a")
+	c := storetest.NewControl(1, "a")
+	a := storetest.NewNode(t, c, "a")
 	a.Start()
 	a.Set("key", "value")
 	m, _ := c.Current()

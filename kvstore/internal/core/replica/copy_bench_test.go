@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // BenchmarkCopy measures an unthrottled copy of a partition between two nodes
@@ -21,15 +22,15 @@ func BenchmarkCopy(b *testing.B) {
 }
 
 func benchmarkCopy(b *testing.B, items, size int) {
-	c := NewControl(1, "a", "c")
-	alone := []clusterkit.Member{MemberOn("a", 1)}
+	c := storetest.NewControl(1, "a", "c")
+	alone := []clusterkit.Member{storetest.MemberOn("a", 1)}
 	c.Update(func(m *clusterkit.Map) {
 		p := &m.Partitions[0]
 		p.Members, p.InSync, p.Epoch, m.Config.MinInSync = alone, alone, 2, 1
 	})
-	source := NewNode(b, c, "a")
+	source := storetest.NewNode(b, c, "a")
 	value := bytes.Repeat([]byte("v"), size)
-	FillWith(b, source, items, func(int) []byte { return value })
+	storetest.FillWith(b, source, items, func(int) []byte { return value })
 	source.Start()
 	var unbounded int64
 	if err := source.Migrations.Throttle(b.Context(), api.Throttle{BytesPerSecond: &unbounded}); err != nil {
@@ -40,21 +41,21 @@ func benchmarkCopy(b *testing.B, items, size int) {
 	incarnation := uint64(1)
 	for b.Loop() {
 		b.StopTimer()
-		target := NewNode(b, c, "c")
+		target := storetest.NewNode(b, c, "c")
 		incarnation++
-		target.Cluster.session.Store(incarnation)
+		target.Cluster.Session.Store(incarnation)
 		target.Start()
-		c.pause(true)
+		pause(c, true)
 		c.UpdatePartitions(func(p *clusterkit.Partition) bool {
-			p.Members = append(alone[:1:1], MemberOn("c", incarnation))
+			p.Members = append(alone[:1:1], storetest.MemberOn("c", incarnation))
 			return true
 		})
-		Eventually(b, "the copy waits", func() bool { return only(target).Waiting != "" })
+		storetest.Eventually(b, "the copy waits", func() bool { return target.Migration().Waiting != "" })
 		began := time.Now()
 		b.StartTimer()
-		c.pause(false)
-		Eventually(b, "the snapshot is there", func() bool {
-			phase := only(target).Phase
+		pause(c, false)
+		storetest.Eventually(b, "the snapshot is there", func() bool {
+			phase := target.Migration().Phase
 			return phase != "copying snapshot" && phase != "waiting"
 		})
 		b.StopTimer()

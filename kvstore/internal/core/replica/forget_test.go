@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // forgetting contains the ways in which a disk can lose fsynced data. Each
@@ -70,9 +71,9 @@ func restore(t *testing.T, dir, before, part string) {
 // overwrite sets a key, and repeats this while the outcome is unknown. The
 // primary changes in these tests, and writing the same value twice does no
 // harm.
-func (p *Node) overwrite(key, value string) {
+func overwrite(p *storetest.Node, key, value string) {
 	p.T.Helper()
-	ctx := Context(p.T)
+	ctx := storetest.Context(p.T)
 	for {
 		_, err := p.Request(ctx, http.MethodPut, key, value)
 		if err == nil {
@@ -94,10 +95,10 @@ func TestDiskThatForgets(t *testing.T) {
 			for _, victim := range []string{"a", "b"} {
 				t.Run(fmt.Sprintf("%s/%s/all restart %v", name, victim, together), func(t *testing.T) {
 					t.Parallel()
-					c := NewControl(1, "a", "b", "c")
-					nodes := Start(t, c, "a", "b", "c")
+					c := storetest.NewControl(1, "a", "b", "c")
+					nodes := storetest.Start(t, c, "a", "b", "c")
 					for i := range keys {
-						nodes["a"].overwrite(fmt.Sprint("key ", i), "old")
+						overwrite(nodes["a"], fmt.Sprint("key ", i), "old")
 					}
 					for _, p := range nodes {
 						p.WaitApplied()
@@ -109,7 +110,7 @@ func TestDiskThatForgets(t *testing.T) {
 					v.Start()
 					c.Elect(t, victim)
 					for i := range keys {
-						nodes["c"].overwrite(fmt.Sprint("key ", i), "new")
+						overwrite(nodes["c"], fmt.Sprint("key ", i), "new")
 					}
 					v.Kill()
 					forget(t, v.Dir, before)
@@ -121,7 +122,7 @@ func TestDiskThatForgets(t *testing.T) {
 					for i := range keys {
 						nodes["c"].Want(fmt.Sprint("key ", i), "new")
 					}
-					nodes["c"].overwrite("key 0", "newer")
+					overwrite(nodes["c"], "key 0", "newer")
 					c.WaitFor(t, "all copies are in-sync", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 3 })
 					c.Elect(t, victim)
 					v.Want("key 0", "newer")
@@ -137,17 +138,17 @@ func TestDiskThatForgets(t *testing.T) {
 // The data of a node are restored from a backup, and its log has already dropped the
 // entries that the backup lacks. The node copies its data again.
 func TestRestoredDataEndBeforeTheLog(t *testing.T) {
-	c, nodes := SecondEpoch(t, "a", "b", "c")
-	for id, n := range map[string]int{"a": Filled, "b": Filled, "c": Filled / 2} {
-		FillWith(t, nodes[id], n, func(i int) []byte { return fmt.Append(nil, i) })
+	c, nodes := storetest.SecondEpoch(t, "a", "b", "c")
+	for id, n := range map[string]int{"a": storetest.Filled, "b": storetest.Filled, "c": storetest.Filled / 2} {
+		storetest.FillWith(t, nodes[id], n, func(i int) []byte { return fmt.Append(nil, i) })
 	}
 	log, _, err := wal.Open(wal.Options{Dir: filepath.Join(nodes["c"].Dir, "log")})
 	if err != nil {
 		t.Fatal(err)
 	}
 	err = log.Append([]wal.Record{
-		wal.ResetRecord(0, partition.Position{Epoch: 1, LSN: Filled - 1}),
-		wal.EntryRecord(0, wal.Entry{Epoch: 1, LSN: Filled}),
+		wal.ResetRecord(0, partition.Position{Epoch: 1, LSN: storetest.Filled - 1}),
+		wal.EntryRecord(0, wal.Entry{Epoch: 1, LSN: storetest.Filled}),
 	})
 	if err := errors.Join(err, log.Close()); err != nil {
 		t.Fatal(err)
@@ -157,34 +158,34 @@ func TestRestoredDataEndBeforeTheLog(t *testing.T) {
 	}
 	c.WaitFor(t, "c has a new copy", func(m *clusterkit.Map) bool {
 		p := &m.Partitions[0]
-		return len(p.InSync) == 3 && !p.IsInSync(MemberOn("c", 1))
+		return len(p.InSync) == 3 && !p.IsInSync(storetest.MemberOn("c", 1))
 	})
 	c.Elect(t, "c")
-	WantFilled(t, nodes["c"])
+	storetest.WantFilled(t, nodes["c"])
 }
 
 // An operator accepts data loss, so that a partition is served from a copy that
 // lacks writes. When the nodes with these writes return, they replace their
 // data with those of the new primary.
 func TestCopiesThatContradictThePrimaryAreReplaced(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
-	nodes["a"].overwrite("key", "old")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
+	overwrite(nodes["a"], "key", "old")
 	c.WaitInSync(t, 3) // so c has the value
 	nodes["c"].Kill()
 	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
-		p.InSync = []clusterkit.Member{MemberOn("a", 1), MemberOn("b", 1)}
+		p.InSync = []clusterkit.Member{storetest.MemberOn("a", 1), storetest.MemberOn("b", 1)}
 		return true
 	})
 	for i := range 20 {
-		nodes["a"].overwrite("key", fmt.Sprint("lost ", i))
+		overwrite(nodes["a"], "key", fmt.Sprint("lost ", i))
 	}
 	nodes["a"].WaitApplied()
 	nodes["a"].Kill()
 	nodes["b"].Kill()
 	c.Update(func(m *clusterkit.Map) { m.Node("a").Alive, m.Node("b").Alive = false, false })
 	c.UpdatePartitions(func(p *clusterkit.Partition) bool { // as AcceptDataLoss does
-		p.Members = []clusterkit.Member{MemberOn("c", 1), MemberOn("a", p.Version+1), MemberOn("b", p.Version+1)}
+		p.Members = []clusterkit.Member{storetest.MemberOn("c", 1), storetest.MemberOn("a", p.Version+1), storetest.MemberOn("b", p.Version+1)}
 		p.InSync, p.Primary, p.Epoch = p.Members[:1], "c", p.Epoch+1
 		return true
 	})
@@ -192,7 +193,7 @@ func TestCopiesThatContradictThePrimaryAreReplaced(t *testing.T) {
 	nodes["c"].Start()
 	c.Elect(t, "c")
 	nodes["c"].Want("key", "old")
-	nodes["c"].overwrite("key", "new")
+	overwrite(nodes["c"], "key", "new")
 	nodes["a"].Start()
 	nodes["b"].Start()
 	c.WaitFor(t, "all copies are in-sync", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 3 })

@@ -9,6 +9,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 func TestFullDisksTakeDeletions(t *testing.T) {
@@ -22,18 +24,18 @@ func TestFullDisksTakeDeletions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := NewControl(1, "a", "b", "c")
-			nodes := Start(t, c, "a", "b", "c")
+			c := storetest.NewControl(1, "a", "b", "c")
+			nodes := storetest.Start(t, c, "a", "b", "c")
 			a := nodes["a"]
 			for _, k := range []string{"kept", "deleted"} {
 				a.Set(k, "value")
 			}
-			a.setWithTTL("expires", 2*time.Second)
+			setWithTTL(a, "expires", 2*time.Second)
 			for id, mib := range free {
 				nodes[id].Disk.SetFree(mib << 20)
 			}
-			Eventually(t, "the status names the disks", func() bool {
-				s, err := a.Status.PartitionStates(Context(t), false)
+			storetest.Eventually(t, "the status names the disks", func() bool {
+				s, err := a.Status.PartitionStates(storetest.Context(t), false)
 				for id := range free {
 					if !slices.ContainsFunc(s.Warnings, func(w api.Warning) bool { return w.Node == id && strings.Contains(w.Message, nodes[id].Dir) }) {
 						return false
@@ -41,13 +43,13 @@ func TestFullDisksTakeDeletions(t *testing.T) {
 				}
 				return err == nil && strings.Contains(s.Partitions[0].Blocked, "disk")
 			})
-			if _, err := a.Router.Set(Context(t), key("new"), []byte("value")); !errors.Is(err, api.ErrUnavailable) {
+			if _, err := storetest.Set(storetest.Context(t), a.Router, []byte("new"), []byte("value")); !errors.Is(err, api.ErrUnavailable) {
 				t.Fatalf("a write on full disks: %v", err)
 			}
 			a.Delete("deleted")
 			a.WaitApplied()
-			Eventually(t, "the deleted and the expired key are gone", func() bool { return a.Core.Replicas.Stored(0) == 1 && nodes["b"].Core.Replicas.Stored(0) == 1 })
-			a.wantScan(all(""), map[string]string{"kept": "value"})
+			storetest.Eventually(t, "the deleted and the expired key are gone", func() bool { return a.Stored(0) == 1 && nodes["b"].Stored(0) == 1 })
+			a.WantScan(scan.Query{Partition: -1}, map[string]string{"kept": "value"})
 
 			for id := range free {
 				nodes[id].Disk.SetFree(0)
@@ -62,14 +64,14 @@ func TestFullDisksTakeDeletions(t *testing.T) {
 func TestOutdatedCopyOnAFullDiskIsDeleted(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	full := nodes["c"]
 	nodes["a"].Set("key", "value")
-	Eventually(t, "the key is stored", func() bool { return full.Core.Replicas.Stored(0) > 0 })
+	storetest.Eventually(t, "the key is stored", func() bool { return full.Stored(0) > 0 })
 	full.Disk.SetFree(200 << 20)
 	leavesWhenFull(t, c, nodes["a"])
-	Eventually(t, "the outdated data are deleted", func() bool { return full.Core.Replicas.Stored(0) == 0 })
+	storetest.Eventually(t, "the outdated data are deleted", func() bool { return full.Stored(0) == 0 })
 	full.Disk.SetFree(0)
 	c.WaitRebuilt(t, "c")
 	c.Elect(t, "c")

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // writer writes increasing numbers to one key and records the outcomes.
@@ -20,7 +21,7 @@ type writer struct {
 }
 
 // write writes n through any of the nodes that are up.
-func (w *writer) write(t *testing.T, n int, up []*Node) {
+func (w *writer) write(t *testing.T, n int, up []*storetest.Node) {
 	p := up[n%len(up)]
 	if _, err := p.Request(t.Context(), http.MethodPut, w.key, strconv.Itoa(n)); err != nil {
 		w.unknown[n] = true
@@ -31,7 +32,7 @@ func (w *writer) write(t *testing.T, n int, up []*Node) {
 
 // check reads the key. It must have the last acknowledged value, or one whose
 // outcome is unknown, because such a write may be executed late.
-func (w *writer) check(t *testing.T, p *Node) {
+func (w *writer) check(t *testing.T, p *storetest.Node) {
 	t.Helper()
 	got, err := p.Request(t.Context(), http.MethodGet, w.key, "")
 	if err != nil {
@@ -48,14 +49,14 @@ func (w *writer) check(t *testing.T, p *Node) {
 func TestKillsUnderLoad(t *testing.T) {
 	short.Skip(t)
 	ids := []string{"a", "b", "c"}
-	c := NewControl(4, ids...)
-	nodes := Start(t, c, ids...)
+	c := storetest.NewControl(4, ids...)
+	nodes := storetest.Start(t, c, ids...)
 	writers := make([]*writer, 8)
 	for i := range writers {
 		writers[i] = &writer{key: fmt.Sprint("key ", i), unknown: map[int]bool{}}
 	}
 	for round, victim := range ids {
-		var up []*Node
+		var up []*storetest.Node
 		for _, id := range ids {
 			if id != victim {
 				up = append(up, nodes[id])

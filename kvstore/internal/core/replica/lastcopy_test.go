@@ -18,6 +18,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 var damageSeeds = flag.Uint64("damage-seeds", 70, "number of damaged disks in TestDamageNeverHidesWritesOfTheLastCopy")
@@ -31,9 +33,9 @@ type lastCopy struct {
 }
 
 // writeSome sets and deletes keys, with values for Badger and for the value log.
-func writeSome(p *Node, want map[string]string, random *rand.Rand) {
+func writeSome(p *storetest.Node, want map[string]string, random *rand.Rand) {
 	for range 40 {
-		key := fmt.Sprint("old ", random.IntN(Filled))
+		key := fmt.Sprint("old ", random.IntN(storetest.Filled))
 		if random.IntN(5) == 0 && want[key] != "" {
 			p.Delete(key)
 			want[key] = ""
@@ -49,21 +51,21 @@ func writeSome(p *Node, want map[string]string, random *rand.Rand) {
 func lastCopies(t *testing.T) (copies []lastCopy) {
 	random := rand.New(rand.NewPCG(1, 1))
 	want := map[string]string{}
-	keep := func(name string, p *Node) {
+	keep := func(name string, p *storetest.Node) {
 		copies = append(copies, lastCopy{name, readImage(t, p.Dir), maps.Clone(want)})
 	}
 
-	young := NewNode(t, NewControl(1, "a"), "a")
+	young := storetest.NewNode(t, storetest.NewControl(1, "a"), "a")
 	young.StoreAfter = time.Hour
 	young.Start()
 	writeSome(young, want, random)
 	keep("crashed before it stored anything", young)
 	young.Kill()
 
-	_, nodes := SecondEpoch(t, "a")
+	_, nodes := storetest.SecondEpoch(t, "a")
 	old := nodes["a"]
-	Fill(t, old)
-	for i := range Filled {
+	storetest.Fill(t, old)
+	for i := range storetest.Filled {
 		want[fmt.Sprint("old ", i)] = fmt.Sprint(i)
 	}
 	for range 3 {
@@ -83,25 +85,25 @@ func lastCopies(t *testing.T) (copies []lastCopy) {
 }
 
 // returning is the control plane of a node that has run before.
-type returning struct{ *Handle }
+type returning struct{ *storetest.Handle }
 
 func (returning) Returning() bool { return true }
 
 // newLastCopy returns the only node of a cluster, with this disk. It has not been started.
-func newLastCopy(t *testing.T, image diskImage) *Node {
-	c := NewControl(1, "a")
+func newLastCopy(t *testing.T, image diskImage) *storetest.Node {
+	c := storetest.NewControl(1, "a")
 	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
 		p.Epoch = 100
 		return true
 	})
-	p := NewNode(t, c, "a")
+	p := storetest.NewNode(t, c, "a")
 	image.writeTo(t, p.Dir)
 	return p
 }
 
 // tryStart starts the node, or returns why it refuses its disk.
-func (p *Node) tryStart() error {
-	n, err := core.Open(returning{p.Cluster}, Options(p.Dir))
+func tryStart(p *storetest.Node) error {
+	n, err := core.Open(returning{p.Cluster}, storetest.Options(p.Dir))
 	if err != nil {
 		return err
 	}
@@ -112,9 +114,9 @@ func (p *Node) tryStart() error {
 
 // readAll fails the test if a key has a wrong value, or is wrongly absent. It returns the number of
 // keys that are answered with an error.
-func (p *Node) readAll(want map[string]string) (refused int) {
+func readAll(p *storetest.Node, want map[string]string) (refused int) {
 	p.T.Helper()
-	Eventually(p.T, "the node serves, or knows that it cannot", func() bool {
+	storetest.Eventually(p.T, "the node serves, or knows that it cannot", func() bool {
 		reason := p.Core.Engine.Blocked(0)
 		return reason == "" || strings.Contains(reason, "damaged") || p.Core.Engine.Failure() != nil
 	})
@@ -122,7 +124,7 @@ func (p *Node) readAll(want map[string]string) (refused int) {
 		return len(want)
 	}
 	for _, name := range slices.Sorted(maps.Keys(want)) {
-		got, err := p.Router.Get(Context(p.T), key(name))
+		got, err := p.Router.Get(storetest.Context(p.T), route.Client{}, []byte(name))
 		switch {
 		case err != nil && !errors.Is(err, api.ErrNotFound):
 			refused++
@@ -165,9 +167,9 @@ func TestDamageNeverHidesWritesOfTheLastCopy(t *testing.T) {
 			damaged := disk.image.damaged(victims, damage, random)
 			p := newLastCopy(t, damaged)
 
-			refusal := p.tryStart()
+			refusal := tryStart(p)
 			if refusal == nil {
-				refused := p.readAll(disk.want)
+				refused := readAll(p, disk.want)
 				t.Logf("started, and refuses %d keys", refused)
 				if refused > 0 && len(p.Core.Engine.Warnings()) == 0 && p.Core.Engine.Failure() == nil {
 					t.Error("the status is healthy")
@@ -175,7 +177,7 @@ func TestDamageNeverHidesWritesOfTheLastCopy(t *testing.T) {
 				return
 			}
 			t.Log("refused: ", refusal)
-			if p.tryStart() == nil {
+			if tryStart(p) == nil {
 				t.Fatal("the second start succeeds")
 			}
 			wantUnchanged(t, p.Dir, damaged.matching("log"))
@@ -185,8 +187,8 @@ func TestDamageNeverHidesWritesOfTheLastCopy(t *testing.T) {
 				return // nothing of the disk would be left
 			}
 			victims.writeTo(t, p.Dir)
-			noError(t, p.tryStart())
-			if refused := p.readAll(disk.want); refused > 0 {
+			noError(t, tryStart(p))
+			if refused := readAll(p, disk.want); refused > 0 {
 				t.Errorf("with the files put back, %d keys are refused", refused)
 			}
 		})
@@ -205,7 +207,7 @@ func wantUnchanged(t *testing.T, dir string, files diskImage) {
 
 func TestLastCopyGoesOnOnlyWhenItsLossIsAccepted(t *testing.T) {
 	t.Parallel()
-	p := NewNode(t, NewControl(1, "a"), "a")
+	p := storetest.NewNode(t, storetest.NewControl(1, "a"), "a")
 	p.StoreAfter = time.Hour
 	p.Start()
 	p.Set("key", "value")
@@ -214,7 +216,7 @@ func TestLastCopyGoesOnOnlyWhenItsLossIsAccepted(t *testing.T) {
 	p = newLastCopy(t, image.damaged(image.matching("log"), flipped, rand.New(rand.NewPCG(1, 1))))
 
 	consent := filepath.Join(p.Dir, "log.accept-loss")
-	if err := p.tryStart(); !errors.Is(err, clusterkit.ErrDataDir) || !strings.Contains(err.Error(), consent) {
+	if err := tryStart(p); !errors.Is(err, clusterkit.ErrDataDir) || !strings.Contains(err.Error(), consent) {
 		t.Fatalf("the node starts with %v", err)
 	}
 	noError(t, os.WriteFile(consent, nil, 0o600))
@@ -232,9 +234,9 @@ func TestLastCopyGoesOnOnlyWhenItsLossIsAccepted(t *testing.T) {
 // The log remembers whether other nodes have its writes, because the node has no map when it opens.
 func TestLostLogIsRepairedOnlyWhileOtherCopiesAreInSync(t *testing.T) {
 	t.Parallel()
-	c := NewControl(1, "a", "b")
+	c := storetest.NewControl(1, "a", "b")
 	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
-	nodes := Start(t, c, "a", "b")
+	nodes := storetest.Start(t, c, "a", "b")
 	a := nodes["a"]
 	a.Set("key", "on both")
 	a.Kill()
@@ -247,10 +249,10 @@ func TestLostLogIsRepairedOnlyWhileOtherCopiesAreInSync(t *testing.T) {
 	nodes["b"].Kill()
 	c.Depose("b")
 	c.WaitInSync(t, 1)
-	a.overwrite("key", "only on a")
+	overwrite(a, "key", "only on a")
 	a.Kill()
 	noError(t, os.RemoveAll(filepath.Join(a.Dir, "log")))
-	if err := a.tryStart(); !errors.Is(err, clusterkit.ErrDataDir) {
+	if err := tryStart(a); !errors.Is(err, clusterkit.ErrDataDir) {
 		t.Errorf("the node starts with %v", err)
 	}
 }

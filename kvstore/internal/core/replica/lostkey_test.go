@@ -10,15 +10,18 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // loseKey turns the entry of "old 250" into a deletion, also on a node that runs.
-func (p *Node) loseKey() {
+func loseKey(p *storetest.Node) {
 	p.T.Helper()
 	tables, _ := filepath.Glob(filepath.Join(p.Dir, "data", "*.sst"))
 	for _, name := range tables {
 		b, _ := os.ReadFile(name)
-		if at := bytes.Index(b, FilledValue); at >= 0 {
+		if at := bytes.Index(b, storetest.FilledValue); at >= 0 {
 			f, err := os.OpenFile(name, os.O_WRONLY, 0)
 			if err == nil {
 				_, err = f.WriteAt([]byte{1}, int64(at-4)) // Badger's flags
@@ -33,8 +36,8 @@ func (p *Node) loseKey() {
 }
 
 func TestPrimaryThatLostAKeyIsRebuilt(t *testing.T) {
-	c, nodes := Replicated(t)
-	nodes["a"].loseKey()
+	c, nodes := storetest.Replicated(t)
+	loseKey(nodes["a"])
 	for _, p := range nodes {
 		p.Start()
 	}
@@ -46,18 +49,18 @@ func TestPrimaryThatLostAKeyIsRebuilt(t *testing.T) {
 }
 
 func TestBackupOfALastCopyThatLostAKeyFails(t *testing.T) {
-	c, nodes := SecondEpoch(t, "a")
+	c, nodes := storetest.SecondEpoch(t, "a")
 	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
 	a := nodes["a"]
-	Fill(t, a)
+	storetest.Fill(t, a)
 	a.Start()
-	Eventually(t, "the first scrub is over", a.Core.Replicas.Scrubbed)
-	a.loseKey()
-	if _, _, err := a.ScanAll(all("")); err == nil || !strings.Contains(err.Error(), "missing") {
+	storetest.Eventually(t, "the first scrub is over", a.Scrubbed)
+	loseKey(a)
+	if _, _, err := a.ScanAll(scan.Query{Partition: -1}); err == nil || !strings.Contains(err.Error(), "missing") {
 		t.Errorf("the scan ends with %v", err)
 	}
 	for _, op := range []api.Op{api.OpGet, api.OpIncrement} {
-		if _, err := a.Router.Execute(Context(t), key("old 250"), one(api.Command{Op: op, Key: []byte("old 250")})); !errors.Is(err, api.ErrUnavailable) {
+		if _, err := a.Router.Execute(storetest.Context(t), route.Client{}, one(api.Command{Op: op, Key: []byte("old 250")})); !errors.Is(err, api.ErrUnavailable) {
 			t.Errorf("%s of the lost key: %v", op, err)
 		}
 	}
@@ -67,10 +70,10 @@ func TestBackupOfALastCopyThatLostAKeyFails(t *testing.T) {
 }
 
 func TestLastCopyThatLostItsFilesAnswersWithAnError(t *testing.T) {
-	c, nodes := SecondEpoch(t, "a")
+	c, nodes := storetest.SecondEpoch(t, "a")
 	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
 	a := nodes["a"]
-	Fill(t, a)
+	storetest.Fill(t, a)
 	a.Start()
 	a.Set("new", "value")
 	a.Kill()
@@ -87,10 +90,10 @@ func TestLastCopyThatLostItsFilesAnswersWithAnError(t *testing.T) {
 }
 
 func TestLastCopyThatLostItsLogWarns(t *testing.T) {
-	c, nodes := SecondEpoch(t, "a")
+	c, nodes := storetest.SecondEpoch(t, "a")
 	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
 	a := nodes["a"]
-	Fill(t, a)
+	storetest.Fill(t, a)
 	if err := os.RemoveAll(filepath.Join(a.Dir, "log")); err != nil {
 		t.Fatal(err)
 	}

@@ -5,15 +5,17 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 func TestMetrics(t *testing.T) {
-	c := NewControl(1, "a")
-	a := NewNode(t, c, "a")
+	c := storetest.NewControl(1, "a")
+	a := storetest.NewNode(t, c, "a")
 	a.Start()
 	a.Set("key", "value")
 	a.Want("key", "value")
-	if _, err := a.Router.Get(t.Context(), keyed{Key: []byte("absent")}); !errors.Is(err, api.ErrNotFound) {
+	if _, err := a.Router.Get(t.Context(), route.Client{}, []byte("absent")); !errors.Is(err, api.ErrNotFound) {
 		t.Fatal(err)
 	}
 	for _, want := range []struct {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -15,11 +16,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 func TestEveryNodeTakesEveryKey(t *testing.T) {
-	c := NewControl(4, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(4, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	for id, writer := range nodes {
 		for i := range 8 {
 			writer.Set(fmt.Sprintf("%s/%d", id, i), "by "+id)
@@ -43,8 +45,8 @@ func TestEveryNodeTakesEveryKey(t *testing.T) {
 }
 
 func TestNodeReturnsAndCatchesUp(t *testing.T) {
-	c := NewControl(4, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(4, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	for i := range 20 {
 		nodes["b"].Set(fmt.Sprintf("before %d", i), "1")
 	}
@@ -71,8 +73,8 @@ func TestNodeReturnsAndCatchesUp(t *testing.T) {
 }
 
 func TestEverythingIsThereAfterAPowerCut(t *testing.T) {
-	c := NewControl(4, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(4, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	for i := range 30 {
 		nodes["a"].Set(fmt.Sprint(i), "kept")
 	}
@@ -96,8 +98,8 @@ func TestEverythingIsThereAfterAPowerCut(t *testing.T) {
 // meanwhile, it does not answer.
 func TestReadsWithoutALease(t *testing.T) {
 	short.Skip(t)
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	nodes["a"].Set("key", "old")
 	for _, p := range nodes {
 		p.Cluster.LeaseExpired.Store(true)
@@ -108,7 +110,7 @@ func TestReadsWithoutALease(t *testing.T) {
 	nodes["a"].Cluster.Frozen.Store(m)
 	nodes["a"].Deafen()
 	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
-		p.Primary, p.Epoch, p.InSync = "b", p.Epoch+1, []clusterkit.Member{MemberOn("b", 1), MemberOn("c", 1)}
+		p.Primary, p.Epoch, p.InSync = "b", p.Epoch+1, []clusterkit.Member{storetest.MemberOn("b", 1), storetest.MemberOn("c", 1)}
 		return true
 	})
 	nodes["b"].Set("key", "new")
@@ -119,8 +121,8 @@ func TestReadsWithoutALease(t *testing.T) {
 }
 
 func TestWritesWithoutEnoughReplicas(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	nodes["c"].Kill()
 	c.Depose("c")
 	c.WaitInSync(t, 2) // the dead member leaves the in-sync set
@@ -128,7 +130,7 @@ func TestWritesWithoutEnoughReplicas(t *testing.T) {
 	nodes["b"].Kill()
 	for attempt := 1; ; attempt++ {
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-		_, err := nodes["a"].Router.Set(ctx, key("key"), []byte("new"))
+		_, err := storetest.Set(ctx, nodes["a"].Router, []byte("key"), []byte("new"))
 		cancel()
 		if errors.Is(err, api.ErrOutcomeUnknown) {
 			break
@@ -149,7 +151,7 @@ func TestWritesWithoutEnoughReplicas(t *testing.T) {
 }
 
 // writeAll writes through every node until stop is called. No write may fail.
-func writeAll(t *testing.T, nodes map[string]*Node) (stop func()) {
+func writeAll(t *testing.T, nodes map[string]*storetest.Node) (stop func()) {
 	done := make(chan struct{})
 	var writers sync.WaitGroup
 	for id, p := range nodes {
@@ -177,17 +179,17 @@ func writeAll(t *testing.T, nodes map[string]*Node) (stop func()) {
 // the set of peers. This must not deadlock.
 func TestWritesWhileMapsCome(t *testing.T) {
 	short.Skip(t)
-	c := NewControl(4, "a", "b", "c")
+	c := storetest.NewControl(4, "a", "b", "c")
 	c.KeepInSync.Store(true)
-	nodes := Start(t, c, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	nodes["a"].Set("0", "0")
 	done, written := make(chan struct{}), make(chan struct{})
 	var writers sync.WaitGroup
 	for id, p := range nodes {
 		for i := range 4 {
 			writers.Go(func() {
-				for ctx := Context(t); ; {
-					if _, err := p.Router.Set(ctx, key(fmt.Sprintf("%s/%d", id, i)), []byte("value")); err != nil {
+				for ctx := storetest.Context(t); ; {
+					if _, err := storetest.Set(ctx, p.Router, []byte(fmt.Sprintf("%s/%d", id, i)), []byte("value")); err != nil {
 						t.Errorf("a write while maps come: %v", err)
 					}
 					select {
@@ -210,7 +212,7 @@ func TestWritesWhileMapsCome(t *testing.T) {
 		for range 2 * 4 * len(nodes) {
 			select {
 			case <-written:
-			case <-time.After(Timeout):
+			case <-time.After(storetest.Timeout):
 				t.Fatal("nothing is written any more")
 			}
 		}
@@ -223,8 +225,8 @@ func TestWritesWhileMapsCome(t *testing.T) {
 // The map asks for another primary. The role moves there without a failed
 // request.
 func TestHandOverUnderLoad(t *testing.T) {
-	c := NewControl(2, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(2, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	nodes["c"].Set("0", "0")
 	stop := writeAll(t, nodes)
 	for _, to := range []string{"c", "b"} {
@@ -243,14 +245,14 @@ func TestHandOverUnderLoad(t *testing.T) {
 // A node that is about to stop hands its primaries over and leaves the in-sync
 // sets. No request fails.
 func TestStoppingNodeStandsAside(t *testing.T) {
-	c := NewControl(4, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(4, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	nodes["b"].Set("0", "0")
 	stop := writeAll(t, nodes)
 	needed := func(id string) (n int) {
 		m, _ := c.Current()
 		for _, p := range m.Partitions {
-			if p.Primary == id || slices.Contains(p.InSync, MemberOn(id, 1)) {
+			if p.Primary == id || slices.Contains(p.InSync, storetest.MemberOn(id, 1)) {
 				n++
 			}
 		}
@@ -270,7 +272,7 @@ func TestStoppingNodeStandsAside(t *testing.T) {
 			// partition needs this node until that copy is back.
 			select {
 			case <-changed:
-			case <-time.After(Timeout):
+			case <-time.After(storetest.Timeout):
 				t.Fatalf("%d partitions still need %s", needed(id), id)
 			}
 		}
@@ -283,17 +285,17 @@ func TestStoppingNodeStandsAside(t *testing.T) {
 
 // A copy with a new assignment starts empty and then copies all data.
 func TestReleasedCopyIsMadeAnew(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	nodes["a"].Set("key", "1")
 	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
-		p.Members = []clusterkit.Member{MemberOn("a", 1), MemberOn("b", 1)}
+		p.Members = []clusterkit.Member{storetest.MemberOn("a", 1), storetest.MemberOn("b", 1)}
 		p.InSync = p.Members
 		return true
 	})
 	nodes["a"].Set("key", "2")
 	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
-		p.Members = append(p.Members[:2:2], MemberOn("c", 2))
+		p.Members = append(p.Members[:2:2], storetest.MemberOn("c", 2))
 		return true
 	})
 	c.WaitInSync(t, 3)
@@ -304,13 +306,13 @@ func TestReleasedCopyIsMadeAnew(t *testing.T) {
 // When a node starts, Raft replays old maps. They must not make the node
 // release copies that were assigned later.
 func TestMapsOfThePastReleaseNothing(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	m, _ := c.Current()
 	past := *m
 	past.Partitions = slices.Clone(m.Partitions)
 	past.Partitions[0].Version = 0
-	past.Partitions[0].Members = []clusterkit.Member{MemberOn("a", 1), MemberOn("b", 1)}
+	past.Partitions[0].Members = []clusterkit.Member{storetest.MemberOn("a", 1), storetest.MemberOn("b", 1)}
 	past.Partitions[0].InSync = past.Partitions[0].Members
 	nodes["a"].Set("key", "value")
 	for _, p := range nodes {
@@ -325,14 +327,24 @@ func TestMapsOfThePastReleaseNothing(t *testing.T) {
 }
 
 func TestDiskThatMustNotTakePart(t *testing.T) {
-	c := NewControl(1, "a")
-	a := NewNode(t, c, "a")
+	c := storetest.NewControl(1, "a")
+	a := storetest.NewNode(t, c, "a")
 	a.Start()
 	a.Set("key", "value")
 	a.Kill()
 
-	stranger := &Handle{Control: c, id: "b"}
-	if n, err := core.Open(stranger, Options(a.Dir)); !errors.Is(err, storage.ErrOtherStore) {
+	stranger := c.Handle("b")
+	if n, err := core.Open(stranger, storetest.Options(a.Dir)); !errors.Is(err, storage.ErrOtherStore) {
 		t.Errorf("opened by another store: %v, %v", n, err)
 	}
+}
+
+func TestHeadOfAStoredValue(t *testing.T) {
+	c := storetest.NewControl(1, "a")
+	a := storetest.NewNode(t, c, "a")
+	a.Start()
+	a.Set("k", strings.Repeat("v", 1000))
+	a.WaitApplied()
+	a.Core.Replicas.SlowStorage()
+	a.Redis().Want("1000 1 1001", "STRLEN k", "EXISTS k", "APPEND k w")
 }

@@ -5,27 +5,11 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
-func TestPanicInAGoroutineOfARequest(t *testing.T) {
-	a := Start(t, NewControl(1, "a", "b", "c"), "a", "b", "c")["a"]
-	a.Set("k", "v")
-	err := a.Watcher.Watch(Context(t), watch.Subscription{}, func(e api.WatchEvent) error {
-		if e.Number > 1 {
-			panic("bug")
-		}
-		a.Set("k", "watched")
-		return nil
-	})
-	if !errors.Is(err, api.ErrOutcomeUnknown) {
-		t.Errorf("watch: %v", err)
-	}
-	a.Set("k", "after")
-}
-
 func TestOnlyAPanicInTheProtocolStopsTheNode(t *testing.T) {
-	a := Start(t, NewControl(1, "a", "b", "c"), "a", "b", "c")["a"]
+	a := storetest.Start(t, storetest.NewControl(1, "a", "b", "c"), "a", "b", "c")["a"]
 	for _, op := range []api.Op{api.OpGet, api.OpSet} {
 		a.Set("other", "the replica is not locked")
 		err := func() (err error) {

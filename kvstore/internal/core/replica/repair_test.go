@@ -1,89 +1,25 @@
 package replica_test
 
 import (
-	"bytes"
-	"encoding/binary"
+	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
-
-// numbers returns consecutive 64-bit numbers in their encoding on disk.
-func numbers(all ...uint64) (b []byte) {
-	for _, n := range all {
-		b = binary.LittleEndian.AppendUint64(b, n)
-	}
-	return b
-}
-
-var (
-	// FilledValue is part of the value header of "old 250". storedCheckpoint is
-	// part of the checkpoint. fill writes both.
-	FilledValue      = numbers(1, 251)
-	FilledCheckpoint = numbers(1, Filled, Filled)
-)
-
-// Damage changes these bytes on the disk of a node that is down.
-func (p *Node) Damage(what []byte) {
-	p.T.Helper()
-	tables, err := filepath.Glob(filepath.Join(p.Dir, "data", "*.sst"))
-	if err != nil {
-		p.T.Fatal(err)
-	}
-	found := false
-	for _, name := range tables {
-		b, err := os.ReadFile(name)
-		if err != nil {
-			p.T.Fatal(err)
-		}
-		for at := bytes.Index(b, what); at >= 0; at = bytes.Index(b, what) {
-			b[at+len(what)-1] ^= 0x40
-			found = true
-		}
-		if err := os.WriteFile(name, b, 0o600); err != nil {
-			p.T.Fatal(err)
-		}
-	}
-	if !found {
-		p.T.Fatalf("%x is in none of %d tables", what, len(tables))
-	}
-}
-
-// Replicated returns a cluster of three nodes that all have a partition on
-// disk. Everything is committed, and the logs are empty. Node a is the primary.
-func Replicated(t *testing.T) (*Control, map[string]*Node) {
-	t.Helper()
-	c, nodes := SecondEpoch(t, "a", "b", "c")
-	for _, p := range nodes {
-		Fill(t, p)
-	}
-	return c, nodes
-}
-
-// WaitRebuilt waits until the copy on a node has been assigned again and is in
-// sync.
-func (c *Control) WaitRebuilt(t *testing.T, id string) {
-	t.Helper()
-	c.WaitFor(t, "the copy on "+id+" is made anew", func(m *clusterkit.Map) bool {
-		member, ok := m.Partitions[0].MemberOf(id)
-		return ok && member.Incarnation > 1 && m.Partitions[0].IsInSync(member)
-	})
-}
 
 // A damaged copy is fetched from the other nodes again. This holds for a
 // replica and for the primary, and for a damaged value and a damaged
 // checkpoint.
 func TestDamagedCopiesAreMadeAnew(t *testing.T) {
 	short.Skip(t)
-	for name, what := range map[string][]byte{"value": FilledValue, "checkpoint": FilledCheckpoint} {
+	for name, what := range map[string][]byte{"value": storetest.FilledValue, "checkpoint": storetest.FilledCheckpoint} {
 		for _, victim := range []string{"a", "b"} {
 			t.Run(name+" on "+victim, func(t *testing.T) {
-				c, nodes := Replicated(t)
+				c, nodes := storetest.Replicated(t)
 				nodes[victim].Damage(what)
 				for _, p := range nodes {
 					p.Start()
@@ -103,13 +39,13 @@ func TestDamagedCopiesAreMadeAnew(t *testing.T) {
 
 // The last complete copy is kept. It continues to serve the undamaged data.
 func TestTheLastCopyIsKept(t *testing.T) {
-	_, nodes := SecondEpoch(t, "a")
+	_, nodes := storetest.SecondEpoch(t, "a")
 	a := nodes["a"]
-	Fill(t, a)
-	a.Damage(FilledValue)
+	storetest.Fill(t, a)
+	a.Damage(storetest.FilledValue)
 	a.Start()
 	a.Set("new", "1")
-	Eventually(t, "the damage is known", func() bool {
+	storetest.Eventually(t, "the damage is known", func() bool {
 		_, err := a.Request(t.Context(), http.MethodGet, "old 250", "")
 		return err != nil && strings.Contains(err.Error(), "corrupt")
 	})
@@ -125,9 +61,9 @@ func TestTheLastCopyIsKept(t *testing.T) {
 // If the process ends while a copy is rebuilt, the next process continues.
 func TestMakingACopyAnewSurvivesCrashes(t *testing.T) {
 	short.Skip(t)
-	c, nodes := Replicated(t)
+	c, nodes := storetest.Replicated(t)
 	b := nodes["b"]
-	b.Damage(FilledValue)
+	b.Damage(storetest.FilledValue)
 	for _, p := range nodes {
 		p.Start()
 	}
@@ -138,5 +74,39 @@ func TestMakingACopyAnewSurvivesCrashes(t *testing.T) {
 	}
 	c.WaitRebuilt(t, "b")
 	c.Elect(t, "b")
-	WantFilled(t, b)
+	storetest.WantFilled(t, b)
+}
+
+// withoutLog returns a cluster in which a and b are in sync. The disk of c is
+// empty, and the logs of a and b no longer contain the writes that c lacks.
+func withoutLog(t *testing.T) (*storetest.Control, map[string]*storetest.Node) {
+	t.Helper()
+	return withoutLogOf(t, storetest.Filled, func(i int) []byte { return fmt.Append(nil, i) })
+}
+
+func withoutLogOf(t testing.TB, n int, value func(i int) []byte) (*storetest.Control, map[string]*storetest.Node) {
+	t.Helper()
+	c, nodes := storetest.SecondEpoch(t, "a", "b", "c")
+	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+		p.InSync = []clusterkit.Member{storetest.MemberOn("a", 1), storetest.MemberOn("b", 1)}
+		return true
+	})
+	storetest.FillWith(t, nodes["a"], n, value)
+	storetest.FillWith(t, nodes["b"], n, value)
+	return c, nodes
+}
+
+// wantKept makes a node the primary and checks the stored values, and the later
+// writes "new" and "newer". Then it checks the stored values again after a
+// crash.
+func wantKept(t *testing.T, c *storetest.Control, p *storetest.Node) {
+	t.Helper()
+	c.Elect(t, p.ID)
+	storetest.WantFilled(t, p)
+	p.Want("new", "1")
+	p.Want("newer", "2")
+	p.Kill()
+	p.Start()
+	c.Elect(t, p.ID)
+	storetest.WantFilled(t, p)
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // gate holds requests until the test lets them pass one at a time. It signals
@@ -40,30 +41,30 @@ func TestCopiesWaitForRoom(t *testing.T) {
 	for _, id := range []string{"a", "b"} {
 		nodes[id].Start()
 	}
-	slowly(t, nodes["a"], 512<<10) // chunks of a quarter of a megabyte
+	nodes["a"].Throttle(512 << 10) // chunks of a quarter of a megabyte
 	target := nodes["c"]
 	target.Start()
 	waits := func() bool {
-		m := only(target)
+		m := target.Migration()
 		return m.Phase == "copying snapshot" && strings.Contains(m.Waiting, "space")
 	}
 
 	chunks.pass <- struct{}{}
-	Eventually(t, "a part is there", func() bool { return only(target).Bytes > 0 })
-	had := only(target).Bytes
+	storetest.Eventually(t, "a part is there", func() bool { return target.Migration().Bytes > 0 })
+	had := target.Migration().Bytes
 	<-chunks.came
 	target.Disk.SetFree(engine.WriteReserve + 64<<20)
 	<-chunks.came
 	chunks.pass <- struct{}{}
 	<-chunks.came // so the last chunk has arrived
-	Eventually(t, "the copy waits for space", waits)
+	storetest.Eventually(t, "the copy waits for space", waits)
 	chunks.pass <- struct{}{}
 	<-chunks.came
-	if m := only(target); !waits() || m.Bytes != had {
+	if m := target.Migration(); !waits() || m.Bytes != had {
 		t.Errorf("without space, and with a source that sends, it is shown as %+v", m)
 	}
 	target.Disk.SetFree(0)
-	Eventually(t, "it waits for space no longer", func() bool { return !waits() && only(target).Bytes > had })
+	storetest.Eventually(t, "it waits for space no longer", func() bool { return !waits() && target.Migration().Bytes > had })
 	close(chunks.pass)
 	c.WaitInSync(t, 3)
 	if failures := target.Metric("kvstore_migration_failures_total", ""); failures != 0 {
@@ -76,13 +77,13 @@ func TestCopiesWaitForRoom(t *testing.T) {
 
 // A replica that catches up by log also reports that it waits for space.
 func TestCatchingUpWaitsForRoom(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	target := nodes["c"]
 	target.Disk.SetFull(true)
 	leavesWhenFull(t, c, nodes["a"])
-	Eventually(t, "it waits for space", func() bool {
-		m := only(target)
+	storetest.Eventually(t, "it waits for space", func() bool {
+		m := target.Migration()
 		return m.Phase == "catching up by log" && strings.Contains(m.Waiting, "space")
 	})
 	target.Disk.SetFull(false)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 func TestSnapshotWhenTheLogNoLongerReachesBack(t *testing.T) {
@@ -117,12 +118,12 @@ func TestSpoiltSnapshotsAreFetchedAgain(t *testing.T) {
 		t.Errorf("%v chunks were asked for again", got)
 	}
 	c.Elect(t, "c")
-	WantFilled(t, nodes["c"])
+	storetest.WantFilled(t, nodes["c"])
 }
 
 func TestSnapshotsAreForTheSameCluster(t *testing.T) {
-	c := NewControl(1, "a")
-	a := NewNode(t, c, "a")
+	c := storetest.NewControl(1, "a")
+	a := storetest.NewNode(t, c, "a")
 	a.Start()
 	m, _ := c.Current()
 	for _, tc := range []struct {

@@ -1,4 +1,4 @@
-package replica_test
+package scan_test
 
 import (
 	"bytes"
@@ -15,17 +15,18 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyrange"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // sortedInTurns reads a sorted scan, with each page from the next node.
-func sortedInTurns(t *testing.T, nodes []*Node, req scan.Query) (items []api.ScanItem) {
+func sortedInTurns(t *testing.T, nodes []*storetest.Node, req scan.Query) (items []api.ScanItem) {
 	t.Helper()
 	req.Sorted, req.Partition = true, -1
 	for i := 0; i == 0 || req.Cursor != ""; i++ {
 		var page api.ScanAnswer
 		var err error
-		Eventually(t, "the primaries serve", func() bool {
-			page, err = nodes[i%len(nodes)].Scanner.Scan(Context(t), req)
+		storetest.Eventually(t, "the primaries serve", func() bool {
+			page, err = nodes[i%len(nodes)].Scanner.Scan(storetest.Context(t), req)
 			return !errors.Is(err, api.ErrUnavailable)
 		})
 		size := 0
@@ -43,7 +44,7 @@ func sortedInTurns(t *testing.T, nodes []*Node, req scan.Query) (items []api.Sca
 // Keys are in the storage, in the overlay or in both, and some are deleted in either.
 func TestSortedScansAgreeWithAModel(t *testing.T) {
 	t.Parallel()
-	_, nodes := StartInMemory(t, "")
+	_, nodes := storetest.StartInMemory(t, "")
 	rng, model := rand.New(rand.NewPCG(1, 2)), map[string]string{}
 	word := func(least, most int) []byte {
 		b := make([]byte, least+rng.IntN(most-least+1))
@@ -83,7 +84,7 @@ func TestSortedScansAgreeWithAModel(t *testing.T) {
 		}
 		if round%2 == 1 {
 			for _, p := range nodes {
-				p.Keyspace.CountKeys(Context(t), 0) // stores the overlay
+				p.Keyspace.CountKeys(storetest.Context(t), 0) // stores the overlay
 			}
 		}
 	}
@@ -92,11 +93,11 @@ func TestSortedScansAgreeWithAModel(t *testing.T) {
 func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	c, nodes := StartInMemory(t, "")
+	c, nodes := storetest.StartInMemory(t, "")
 	a := nodes[0]
 	count := func(prefix string) int64 {
 		t.Helper()
-		answer, err := keyrange.Count(Context(t), httpapi.Guarded{Router: a.Core.Router, Scanner: a.Scanner}, keyrange.Range{Prefix: []byte(prefix)})
+		answer, err := keyrange.Count(storetest.Context(t), httpapi.Guarded{Router: a.Router, Scanner: a.Scanner}, keyrange.Range{Prefix: []byte(prefix)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -111,7 +112,7 @@ func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 	if _, err := a.Repeat(api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte("gone"), TTL: 1}}}, api.ErrUnavailable, api.ErrOutcomeUnknown); err != nil {
 		t.Fatal(err)
 	}
-	Eventually(t, "the expired key does not count", func() bool { return count("gone") == 0 })
+	storetest.Eventually(t, "the expired key does not count", func() bool { return count("gone") == 0 })
 
 	// Scans between the batches make the overlay sort its keys in steps.
 	for batch := range 8 {
@@ -135,16 +136,16 @@ func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 	for _, p := range nodes {
 		p.Disk.SetFree(200 << 20)
 	}
-	Eventually(t, "the disks are full", func() bool { return nodes[1].Core.Engine.DiskFull() })
-	if answer, err := keyrange.Delete(Context(t), httpapi.Guarded{Router: a.Core.Router, Scanner: a.Scanner}, keyrange.Range{Prefix: []byte("many/")}, false); err != nil || answer.Deleted != 1600 || count("") != 4 {
+	storetest.Eventually(t, "the disks are full", func() bool { return nodes[1].Core.Engine.DiskFull() })
+	if answer, err := keyrange.Delete(storetest.Context(t), httpapi.Guarded{Router: a.Router, Scanner: a.Scanner}, keyrange.Range{Prefix: []byte("many/")}, false); err != nil || answer.Deleted != 1600 || count("") != 4 {
 		t.Errorf("on full disks: %+v, %v", answer, err)
 	}
 }
 
 func TestSortedScanNamesAnOldPrimary(t *testing.T) {
 	t.Parallel()
-	_, nodes := StartInMemory(t, "b")
-	_, err := nodes[0].Scanner.Scan(Context(t), scan.Query{Sorted: true, Partition: -1})
+	_, nodes := storetest.StartInMemory(t, "b")
+	_, err := nodes[0].Scanner.Scan(storetest.Context(t), scan.Query{Sorted: true, Partition: -1})
 	if !errors.Is(err, api.ErrConflict) || !strings.Contains(err.Error(), "node b") {
 		t.Errorf("with an old primary: %v", err)
 	}

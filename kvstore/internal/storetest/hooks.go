@@ -1,4 +1,4 @@
-package replica_test
+package storetest
 
 import (
 	"context"
@@ -38,7 +38,7 @@ type call struct {
 }
 
 func (k *hooks) follow(ctx context.Context, h *Handle, m *clusterkit.Map, running map[copyOf]*call, hook func(context.Context, clusterkit.PartitionChange) error) {
-	if m.Node(h.id).Incarnation < h.session.Load() {
+	if m.Node(h.id).Incarnation < h.Session.Load() {
 		return // an old map
 	}
 	for of, c := range running {

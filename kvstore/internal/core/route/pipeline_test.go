@@ -1,73 +1,19 @@
-package replica_test
+package route_test
 
 import (
-	"errors"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
-// Redis is a client of one node that sends the commands of Redis.
-type Redis struct {
-	route.Caller
-	Node *Node
-}
-
-func (p *Node) Redis() *Redis {
-	r := &Redis{route.Caller{Context: Context(p.T), Task: task.New()}, p}
-	p.T.Cleanup(r.Task.Close)
-	return r
-}
-
-func Parse(commands ...string) (r message.Request) {
-	for _, c := range commands {
-		var args message.Args
-		for word := range strings.FieldsSeq(c) {
-			args = append(args, []byte(word))
-		}
-		r.Commands = append(r.Commands, args)
-	}
-	return r
-}
-
-// Show returns the replies as words, or the code of the error.
-func Show(replies []message.Reply, err error) string {
-	if e, ok := errors.AsType[*api.Error](err); ok {
-		return string(e.Code)
-	}
-	var words []string
-	for _, r := range replies {
-		words = append(words, map[message.Kind]string{
-			message.Nil: "nil", message.Integer: fmt.Sprint(r.Int), message.Bulk: string(r.Bytes), message.Status: string(r.Bytes), message.Array: Show(r.Items, nil),
-		}[r.Kind])
-	}
-	return strings.Join(words, " ")
-}
-
-func (r *Redis) Do(commands ...string) string {
-	return Show(r.Node.Router.Do(&r.Caller, Parse(commands...)))
-}
-
-func (r *Redis) Want(answer string, commands ...string) {
-	r.Node.T.Helper()
-	if got := r.Do(commands...); got != answer {
-		r.Node.T.Errorf("%q on %s: got %s, want %s", commands, r.Node.ID, got, answer)
-	}
-}
-
-func (r *Redis) Place(c string) route.Placed { return r.Node.Router.Place(&r.Caller, Parse(c)) }
-
 // keyOn returns a key whose primary is the node.
-func keyOn(p *Node, primary string) string {
+func keyOn(p *storetest.Node, primary string) string {
 	for i := 0; ; i++ {
 		key := fmt.Sprint("key", i)
 		if part, _ := p.Cluster.PartitionIndex([]byte(key)); p.Cluster.Map().Partitions[part].Primary == primary {
@@ -78,7 +24,7 @@ func keyOn(p *Node, primary string) string {
 }
 
 func TestPipelineKeepsTheOrder(t *testing.T) {
-	nodes := Start(t, NewControl(3, "a", "b", "c"), "a", "b", "c")
+	nodes := storetest.Start(t, storetest.NewControl(3, "a", "b", "c"), "a", "b", "c")
 	r := nodes["a"].Redis()
 	keys := []string{keyOn(r.Node, "a"), keyOn(r.Node, "b"), keyOn(r.Node, "c")}
 	const rounds = 30
@@ -108,7 +54,7 @@ func TestPipelineKeepsTheOrder(t *testing.T) {
 	}
 	r.Node.Router.EndPipeline(&r.Caller)
 	for i, p := range placed {
-		if got, want := Show(p.Wait()), fmt.Sprint(2+i/6); got != want {
+		if got, want := storetest.Show(p.Wait()), fmt.Sprint(2+i/6); got != want {
 			t.Errorf("command %d: got %s, want %s", i, got, want)
 		}
 	}
@@ -117,14 +63,14 @@ func TestPipelineKeepsTheOrder(t *testing.T) {
 }
 
 // stall makes the writes of all partitions wait until another primary is elected.
-func stall(nodes map[string]*Node) { nodes["c"].Deafen() }
+func stall(nodes map[string]*storetest.Node) { nodes["c"].Deafen() }
 
 // A client that has seen a later command of a pipeline must not miss an earlier one.
 func TestReadsWaitForPlacedWritesOnly(t *testing.T) {
 	for _, entry := range []string{"a", "b"} {
-		c := NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(1, "a", "b", "c")
 		c.KeepInSync.Store(true)
-		nodes := Start(t, c, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
 		nodes["b"].Set("k", "old")
 		stall(nodes)
 		writer, reader := nodes[entry].Redis(), nodes["a"].Redis()
@@ -141,7 +87,7 @@ func TestReadsWaitForPlacedWritesOnly(t *testing.T) {
 
 		// When the role ends, nothing is repeated: it would overtake later commands.
 		c.Elect(t, "b")
-		if got := Show(set.Wait()) + " " + Show(get.Wait()); got != "outcome_unknown unavailable" {
+		if got := storetest.Show(set.Wait()) + " " + storetest.Show(get.Wait()); got != "outcome_unknown unavailable" {
 			t.Errorf("through %s: %s", entry, got)
 		}
 	}
@@ -149,14 +95,14 @@ func TestReadsWaitForPlacedWritesOnly(t *testing.T) {
 
 // If the client's node crashed, it would lose a write that the other replicas lack, without an error.
 func TestWriteLeavesTheNodeAfterEarlierOnesThere(t *testing.T) {
-	c := NewControl(3, "a", "b", "c")
+	c := storetest.NewControl(3, "a", "b", "c")
 	c.KeepInSync.Store(true)
-	nodes := Start(t, c, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	r := nodes["a"].Redis()
 	here, there := keyOn(r.Node, "a"), keyOn(r.Node, "b")
 	// Without EndPipeline, the primaries write their logs a little later.
 	data, ready := r.Place("SET "+here+" data"), r.Place("SET "+there+" ready")
-	if got := Show(data.Wait()) + Show(ready.Wait()); got != "OKOK" {
+	if got := storetest.Show(data.Wait()) + storetest.Show(ready.Wait()); got != "OKOK" {
 		t.Error(got)
 	}
 
@@ -172,8 +118,8 @@ func TestWriteLeavesTheNodeAfterEarlierOnesThere(t *testing.T) {
 }
 
 func TestCallersThatAreRedirected(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	nodes["a"].Set("k", "v")
 	r := nodes["b"].Redis()
 	r.Want("v", "GET k")
@@ -193,20 +139,20 @@ func TestCallersThatAreRedirected(t *testing.T) {
 }
 
 func TestPipelineWithoutALease(t *testing.T) {
-	nodes := Start(t, NewControl(1, "a", "b", "c"), "a", "b", "c")
+	nodes := storetest.Start(t, storetest.NewControl(1, "a", "b", "c"), "a", "b", "c")
 	nodes["a"].Set("k", "v")
 	nodes["a"].Cluster.LeaseExpired.Store(true)
 	for _, p := range nodes {
 		get := p.Redis().Place("GET k")
-		if done, got := get.Done(), Show(get.Wait()); !done || got != "v" {
+		if done, got := get.Done(), storetest.Show(get.Wait()); !done || got != "v" {
 			t.Errorf("through %s: done %v, %s", p.ID, done, got)
 		}
 	}
 }
 
 func TestWatchSeesAKeyThatCameAndWent(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	nodes["b"].Set("other", "v")
 	r := nodes["b"].Redis()
 	for _, tc := range []struct {
@@ -226,8 +172,8 @@ func TestWatchSeesAKeyThatCameAndWent(t *testing.T) {
 
 // During an upgrade, a new node runs the commands for a primary that only knows batches.
 func TestCommandsOnAnOldPrimary(t *testing.T) {
-	c := NewControl(1, "a", "b")
-	a, b := NewNode(t, c, "a"), NewNode(t, c, "b")
+	c := storetest.NewControl(1, "a", "b")
+	a, b := storetest.NewNode(t, c, "a"), storetest.NewNode(t, c, "b")
 	a.Released = true
 	a.Start()
 	b.Start()
@@ -251,14 +197,4 @@ func TestCommandsOnAnOldPrimary(t *testing.T) {
 	}
 	clients.Wait()
 	r.Want("20", "GET n")
-}
-
-func TestHeadOfAStoredValue(t *testing.T) {
-	c := NewControl(1, "a")
-	a := NewNode(t, c, "a")
-	a.Start()
-	a.Set("k", strings.Repeat("v", 1000))
-	a.WaitApplied()
-	a.Core.Replicas.SlowStorage()
-	a.Redis().Want("1000 1 1001", "STRLEN k", "EXISTS k", "APPEND k w")
 }

@@ -1,4 +1,4 @@
-package replica_test
+package route_test
 
 import (
 	"context"
@@ -9,11 +9,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 // unjoined is the control plane of a node that has not found its cluster.
-type unjoined struct{ *Handle }
+type unjoined struct{ *storetest.Handle }
 
 func (unjoined) Map() *clusterkit.Map { return nil }
 
@@ -24,11 +25,11 @@ func (unjoined) Watch(ctx context.Context) <-chan *clusterkit.Map {
 }
 
 func TestRequestWithoutKeysIsRefusedWithoutAMap(t *testing.T) {
-	n, err := core.Open(unjoined{&Handle{Control: NewControl(1, "a"), id: "a"}}, Options(t.TempDir()))
+	n, err := core.Open(unjoined{storetest.NewControl(1, "a").Handle("a")}, storetest.Options(t.TempDir()))
 	if err != nil {
 		t.Fatal(err)
 	}
-	router, by := n.Router, &route.Caller{Context: Context(t), Task: task.New()}
+	router, by := n.Router, &route.Caller{Context: storetest.Context(t), Task: task.New()}
 	t.Cleanup(func() {
 		by.Task.Close()
 		if err := n.Close(); err != nil {
@@ -36,7 +37,7 @@ func TestRequestWithoutKeysIsRefusedWithoutAMap(t *testing.T) {
 		}
 	})
 	for by.Database = range 2 {
-		if _, err := router.Do(by, Parse("EVAL return 0")); !errors.Is(err, api.ErrUnavailable) {
+		if _, err := router.Do(by, storetest.Parse("EVAL return 0")); !errors.Is(err, api.ErrUnavailable) {
 			t.Errorf("database %d: %v", by.Database, err)
 		}
 	}

@@ -1,4 +1,4 @@
-package replica_test
+package status_test
 
 import (
 	"errors"
@@ -7,19 +7,20 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // verify asks a node to verify the only partition. It repeats this while the
 // primary does not know all in-sync members of the latest map.
-func (p *Node) verify() api.Verification {
+func verify(p *storetest.Node) api.Verification {
 	p.T.Helper()
-	c, err := client.New(client.Config{Endpoints: []string{p.Addr}, Timeout: Timeout})
+	c, err := client.New(client.Config{Endpoints: []string{p.Addr}, Timeout: storetest.Timeout})
 	if err != nil {
 		p.T.Fatal(err)
 	}
 	defer c.Close()
 	m, _ := p.Cluster.Current()
-	for ctx := Context(p.T); ; {
+	for ctx := storetest.Context(p.T); ; {
 		v, err := c.Verify(ctx, "partition-0")
 		if err != nil {
 			p.T.Fatal(err)
@@ -49,28 +50,28 @@ func wantStates(t *testing.T, v api.Verification, want map[string]api.CopyState)
 
 func TestVerify(t *testing.T) {
 	short.Skip(t)
-	c, nodes := Replicated(t)
+	c, nodes := storetest.Replicated(t)
 	c.KeepInSync.Store(true)
 	for _, p := range nodes {
 		p.Start()
 	}
 	nodes["c"].Set("new", "1")
-	v := nodes["b"].verify() // b is not the primary
+	v := verify(nodes["b"]) // b is not the primary
 	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
 	for _, c := range v.Copies {
-		if c.Primary != (c.Node == "a") || c.Items != Filled+1 || c.Bytes == 0 || c.Digest != v.Copies[0].Digest {
+		if c.Primary != (c.Node == "a") || c.Items != storetest.Filled+1 || c.Bytes == 0 || c.Digest != v.Copies[0].Digest {
 			t.Errorf("the copy on %s: %+v", c.Node, c)
 		}
 	}
-	if again := nodes["a"].verify(); again.Position != v.Position {
+	if again := verify(nodes["a"]); again.Position != v.Position {
 		t.Errorf("the partition rests at %s and then at %s", v.Position, again.Position)
 	}
 }
 
 func TestVerifyRefuses(t *testing.T) {
 	short.Skip(t)
-	c := NewControl(1, "a", "b")
-	nodes := Start(t, c, "a", "b")
+	c := storetest.NewControl(1, "a", "b")
+	nodes := storetest.Start(t, c, "a", "b")
 	nodes["a"].Set("key", "value")
 	for id, want := range map[string]error{"partition-1": api.ErrNotFound, "": api.ErrNotFound} {
 		if _, err := nodes["a"].Status.Verify(t.Context(), id, false); !errors.Is(err, want) {
@@ -81,20 +82,20 @@ func TestVerifyRefuses(t *testing.T) {
 		t.Errorf("verify at a replica that must not forward: %v", err)
 	}
 	nodes["b"].Kill()
-	wantStates(t, nodes["a"].verify(), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyNotReachable})
+	wantStates(t, verify(nodes["a"]), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyNotReachable})
 }
 
 // Damage on the disk of a replica is found, and the copy is rebuilt.
 func TestVerifyFindsDamage(t *testing.T) {
 	short.Skip(t)
-	c, nodes := Replicated(t)
+	c, nodes := storetest.Replicated(t)
 	c.KeepInSync.Store(true)
-	nodes["b"].Damage(FilledValue)
+	nodes["b"].Damage(storetest.FilledValue)
 	for _, p := range nodes {
 		p.Start()
 	}
 	nodes["c"].Set("new", "1")
-	v := nodes["a"].verify()
+	v := verify(nodes["a"])
 	m, _ := c.Current()
 	anew, _ := m.Partitions[0].MemberOf("b")
 	for _, copied := range v.Copies {
@@ -105,22 +106,22 @@ func TestVerifyFindsDamage(t *testing.T) {
 		}
 	}
 	c.WaitRebuilt(t, "b")
-	wantStates(t, nodes["a"].verify(), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
+	wantStates(t, verify(nodes["a"]), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
 	c.Elect(t, "b")
-	WantFilled(t, nodes["b"])
+	storetest.WantFilled(t, nodes["b"])
 }
 
 // unequal starts a cluster of in-sync copies. The copy on the node other
 // differs from the rest.
-func unequal(t *testing.T, other string, ids ...string) (*Control, map[string]*Node) {
+func unequal(t *testing.T, other string, ids ...string) (*storetest.Control, map[string]*storetest.Node) {
 	t.Helper()
-	c, nodes := SecondEpoch(t, ids...)
+	c, nodes := storetest.SecondEpoch(t, ids...)
 	c.KeepInSync.Store(true)
 	for id, p := range nodes {
 		if id == other {
-			FillBut(t, p, "old 250")
+			storetest.FillBut(t, p, "old 250")
 		} else {
-			Fill(t, p)
+			storetest.Fill(t, p)
 		}
 		p.Start()
 	}
@@ -131,12 +132,12 @@ func unequal(t *testing.T, other string, ids ...string) (*Control, map[string]*N
 func TestVerifyRepairsAReplicaThatDiffersFromTheRest(t *testing.T) {
 	short.Skip(t)
 	c, nodes := unequal(t, "b", "a", "b", "c")
-	v := nodes["a"].verify()
+	v := verify(nodes["a"])
 	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers, "c": api.CopyOK})
 	c.WaitRebuilt(t, "b")
-	wantStates(t, nodes["a"].verify(), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
+	wantStates(t, verify(nodes["a"]), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
 	c.Elect(t, "b")
-	WantFilled(t, nodes["b"])
+	storetest.WantFilled(t, nodes["b"])
 }
 
 // If the primary differs from the other copies, nothing is repaired
@@ -144,7 +145,7 @@ func TestVerifyRepairsAReplicaThatDiffersFromTheRest(t *testing.T) {
 func TestVerifyLeavesADifferentPrimaryToAnOperator(t *testing.T) {
 	short.Skip(t)
 	c, nodes := unequal(t, "a", "a", "b", "c")
-	v := nodes["a"].verify()
+	v := verify(nodes["a"])
 	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers, "c": api.CopyDiffers})
 	for _, copied := range v.Copies {
 		if copied.Remade {
@@ -153,15 +154,15 @@ func TestVerifyLeavesADifferentPrimaryToAnOperator(t *testing.T) {
 	}
 	nodes["a"].Want("old 250", "other")
 	c.Elect(t, "b")
-	wantStates(t, nodes["b"].verify(), map[string]api.CopyState{"a": api.CopyDiffers, "b": api.CopyOK, "c": api.CopyOK})
+	wantStates(t, verify(nodes["b"]), map[string]api.CopyState{"a": api.CopyDiffers, "b": api.CopyOK, "c": api.CopyOK})
 	c.WaitRebuilt(t, "a")
 	c.Elect(t, "a")
-	WantFilled(t, nodes["a"])
+	storetest.WantFilled(t, nodes["a"])
 }
 
 func TestVerifyOfTwoDecidesNothing(t *testing.T) {
 	_, nodes := unequal(t, "b", "a", "b")
-	v := nodes["a"].verify()
+	v := verify(nodes["a"])
 	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers})
 	for _, copied := range v.Copies {
 		if copied.Remade {

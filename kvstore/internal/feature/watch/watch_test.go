@@ -1,4 +1,4 @@
-package replica_test
+package watch_test
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // follower is a watch that collects its changes until it sees a deletion.
@@ -23,7 +24,7 @@ type follower struct {
 }
 
 // follow returns when the watch has begun. It then takes no events until gate is closed.
-func (p *Node) follow(ctx context.Context, wg *sync.WaitGroup, req watch.Subscription, gate <-chan struct{}) *follower {
+func follow(p *storetest.Node, ctx context.Context, wg *sync.WaitGroup, req watch.Subscription, gate <-chan struct{}) *follower {
 	p.T.Helper()
 	f, begun, finished := &follower{values: map[string][]string{}, done: make(chan error, 1)}, make(chan struct{}), errors.New("finished")
 	wg.Go(func() {
@@ -66,16 +67,16 @@ const followedKeys = 4
 func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
 	t.Parallel()
 	const rounds = 12
-	c, nodes := NewControl(4, "a", "b", "c"), []*Node{}
+	c, nodes := storetest.NewControl(4, "a", "b", "c"), []*storetest.Node{}
 	for _, id := range []string{"a", "b", "c"} {
-		p := NewNode(t, c, id)
+		p := storetest.NewNode(t, c, id)
 		p.Released = id == "b"
 		p.Start()
 		nodes = append(nodes, p)
 	}
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	ctx, cancel := context.WithCancel(Context(t))
+	ctx, cancel := context.WithCancel(storetest.Context(t))
 	defer cancel()
 	open, slow := make(chan struct{}), make(chan struct{})
 	close(open)
@@ -83,13 +84,13 @@ func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
 	defer wake()
 
 	all := watch.Subscription{Prefix: []byte("app/")}
-	sleeper := nodes[0].follow(ctx, &wg, all, slow)
+	sleeper := follow(nodes[0], ctx, &wg, all, slow)
 	began := map[*follower]int{sleeper: 0}
 	for round := range rounds {
 		p := nodes[round%3]
-		p.follow(ctx, &wg, watch.Subscription{Prefix: fmt.Appendf(nil, "other/%d", round)}, open)
-		began[p.follow(ctx, &wg, watch.Subscription{Prefix: []byte("app/key"[:1+round%7])}, open)] = round
-		began[p.follow(ctx, &wg, watch.Subscription{Prefix: all.Prefix, Cursor: sleeper.first}, open)] = 0
+		follow(p, ctx, &wg, watch.Subscription{Prefix: fmt.Appendf(nil, "other/%d", round)}, open)
+		began[follow(p, ctx, &wg, watch.Subscription{Prefix: []byte("app/key"[:1+round%7])}, open)] = round
+		began[follow(p, ctx, &wg, watch.Subscription{Prefix: all.Prefix, Cursor: sleeper.first}, open)] = 0
 		if round%4 == 3 {
 			c.Elect(t, nodes[round/4].ID)
 		}
@@ -120,4 +121,20 @@ func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestPanicInAGoroutineOfARequest(t *testing.T) {
+	a := storetest.Start(t, storetest.NewControl(1, "a", "b", "c"), "a", "b", "c")["a"]
+	a.Set("k", "v")
+	err := a.Watcher.Watch(storetest.Context(t), watch.Subscription{}, func(e api.WatchEvent) error {
+		if e.Number > 1 {
+			panic("bug")
+		}
+		a.Set("k", "watched")
+		return nil
+	})
+	if !errors.Is(err, api.ErrOutcomeUnknown) {
+		t.Errorf("watch: %v", err)
+	}
+	a.Set("k", "after")
 }

@@ -1,4 +1,4 @@
-package replica_test
+package route_test
 
 import (
 	"fmt"
@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/measure"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // BenchmarkSet measures a replicated write of 256 bytes on three nodes in one
@@ -23,7 +25,7 @@ func BenchmarkSet(b *testing.B) {
 				if err != nil {
 					return err
 				}
-				_, err = routers[part%len(routers)].Set(b.Context(), keyed{Key: key}, value)
+				_, err = storetest.Set(b.Context(), routers[part%len(routers)], key, value)
 				return err
 			})
 		})
@@ -34,20 +36,20 @@ func BenchmarkSet(b *testing.B) {
 func BenchmarkGet(b *testing.B) {
 	nodes, routers := benchCluster(b)
 	const keys = 10_000
-	key := func(i int) (keyed, router) {
+	key := func(i int) ([]byte, *route.Router) {
 		key := fmt.Appendf(nil, "key-%d", i%keys)
 		part, err := nodes[0].Cluster.PartitionIndex(key)
 		if err != nil {
 			b.Fatal(err)
 		}
-		return keyed{Key: key}, routers[part%len(routers)]
+		return key, routers[part%len(routers)]
 	}
 	var wg sync.WaitGroup
 	for from := range 64 {
 		wg.Go(func() {
 			for i := from; i < keys; i += 64 {
 				req, router := key(i)
-				if _, err := router.Set(b.Context(), req, make([]byte, 256)); err != nil {
+				if _, err := storetest.Set(b.Context(), router, req, make([]byte, 256)); err != nil {
 					b.Error(err)
 				}
 			}
@@ -58,7 +60,7 @@ func BenchmarkGet(b *testing.B) {
 		b.Run(fmt.Sprintf("clients=%d", clients), func(b *testing.B) {
 			measure.Clients(b, clients, 1, func(_, i int) error {
 				req, router := key(i)
-				_, err := router.Get(b.Context(), req)
+				_, err := router.Get(b.Context(), route.Client{}, req)
 				return err
 			})
 		})
@@ -67,17 +69,17 @@ func BenchmarkGet(b *testing.B) {
 
 // benchCluster returns three nodes, and their routers in the order in which the
 // nodes are primaries.
-func benchCluster(b *testing.B) (nodes []*Node, routers []router) {
+func benchCluster(b *testing.B) (nodes []*storetest.Node, routers []*route.Router) {
 	b.Helper()
 	ids := []string{"a", "b", "c"}
-	c := NewControl(15, ids...)
-	all := Start(b, c, ids...)
+	c := storetest.NewControl(15, ids...)
+	all := storetest.Start(b, c, ids...)
 	for _, id := range ids {
 		nodes = append(nodes, all[id])
 		routers = append(routers, all[id].Router)
 	}
 	for i := range 100 {
-		if _, err := routers[0].Set(b.Context(), keyed{Key: fmt.Append(nil, i)}, nil); err != nil {
+		if _, err := storetest.Set(b.Context(), routers[0], fmt.Append(nil, i), nil); err != nil {
 			b.Fatal(err)
 		}
 	}

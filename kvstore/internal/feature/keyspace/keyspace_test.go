@@ -1,4 +1,4 @@
-package replica_test
+package keyspace_test
 
 import (
 	"context"
@@ -11,25 +11,11 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
-// StartInMemory starts three nodes that store writes and delete expired values only when they
-// must. The node named by released lacks the routes of package keyspace.
-func StartInMemory(t *testing.T, released string) (*Control, []*Node) {
-	t.Helper()
-	c := NewControl(4, "a", "b", "c")
-	var nodes []*Node
-	for _, id := range []string{"a", "b", "c"} {
-		p := NewNode(t, c, id)
-		p.StoreAfter, p.LazyExpiry, p.Released = time.Hour, true, id == released
-		p.Start()
-		nodes = append(nodes, p)
-	}
-	return c, nodes
-}
-
-// fill writes n keys with a prefix, each with a request ID, and returns them in order.
-func (p *Node) fill(prefix string, n int) (keys []string) {
+// fillKeys writes n keys with a prefix, each with a request ID, and returns them in order.
+func fillKeys(p *storetest.Node, prefix string, n int) (keys []string) {
 	p.T.Helper()
 	for i := range n {
 		keys = append(keys, fmt.Sprintf("%s%03d", prefix, i))
@@ -41,19 +27,19 @@ func (p *Node) fill(prefix string, n int) (keys []string) {
 	return keys
 }
 
-func (p *Node) wantCount(v keyspace.View, want int64) {
+func wantCount(p *storetest.Node, v keyspace.View, want int64) {
 	p.T.Helper()
-	v.Timeout = Timeout
-	if got, err := p.Keyspace.Count(Context(p.T), v); err != nil || got != want {
+	v.Timeout = storetest.Timeout
+	if got, err := p.Keyspace.Count(storetest.Context(p.T), v); err != nil || got != want {
 		p.T.Fatalf("%s counts %d keys in %+v, %v, want %d", p.ID, got, v, err, want)
 	}
 }
 
 // scanInTurns continues a SCAN with each page on the next node. It returns the keys in order.
-func scanInTurns(t *testing.T, nodes []*Node, v keyspace.View, cursor uint64, pattern string, count int) (keys []string, calls int) {
+func scanInTurns(t *testing.T, nodes []*storetest.Node, v keyspace.View, cursor uint64, pattern string, count int) (keys []string, calls int) {
 	t.Helper()
 	for ; calls == 0 || cursor != 0; calls++ {
-		page, next, err := nodes[calls%len(nodes)].Keyspace.Scan(Context(t), v, cursor, []byte(pattern), count)
+		page, next, err := nodes[calls%len(nodes)].Keyspace.Scan(storetest.Context(t), v, cursor, []byte(pattern), count)
 		if err != nil || next >= 1<<53 || len(page) > count || calls > 1000 {
 			t.Fatalf("call %d: %q, cursor %d, %v", calls, page, next, err)
 		}
@@ -67,12 +53,12 @@ func scanInTurns(t *testing.T, nodes []*Node, v keyspace.View, cursor uint64, pa
 }
 
 func TestKeyspaceListsEachKeyOnce(t *testing.T) {
-	_, nodes := StartInMemory(t, "")
+	_, nodes := storetest.StartInMemory(t, "")
 	a := nodes[0]
-	if key, err := a.Keyspace.Random(Context(t), keyspace.View{}); key != nil || err != nil {
+	if key, err := a.Keyspace.Random(storetest.Context(t), keyspace.View{}); key != nil || err != nil {
 		t.Errorf("a random key of an empty store: %q, %v", key, err)
 	}
-	other, users, tagged := a.fill("other:", 20), a.fill("user:", 30), a.fill("{t}", 5)
+	other, users, tagged := fillKeys(a, "other:", 20), fillKeys(a, "user:", 30), fillKeys(a, "{t}", 5)
 	every := slices.Concat(other, users, tagged)
 	for _, tc := range []struct {
 		pattern        string
@@ -92,7 +78,7 @@ func TestKeyspaceListsEachKeyOnce(t *testing.T) {
 		var local []string
 		v.Local = true
 		for _, p := range nodes {
-			err := p.Keyspace.Each(Context(t), v, []byte(tc.pattern), func(page []api.ScanItem) error {
+			err := p.Keyspace.Each(storetest.Context(t), v, []byte(tc.pattern), func(page []api.ScanItem) error {
 				for _, item := range page {
 					local = append(local, string(item.Key))
 				}
@@ -106,19 +92,19 @@ func TestKeyspaceListsEachKeyOnce(t *testing.T) {
 			t.Errorf("KEYS %q in %q on each node: %q", tc.pattern, tc.prefixes, local)
 		}
 	}
-	if key, err := a.Keyspace.Random(Context(t), keyspace.View{Prefixes: []string{"none", "{t}"}}); err != nil || !slices.Contains(tagged, string(key)) {
+	if key, err := a.Keyspace.Random(storetest.Context(t), keyspace.View{Prefixes: []string{"none", "{t}"}}); err != nil || !slices.Contains(tagged, string(key)) {
 		t.Errorf("a random key: %q, %v", key, err)
 	}
 	stop := errors.New("stop")
-	if err := a.Keyspace.Each(Context(t), keyspace.View{}, []byte("*"), func([]api.ScanItem) error { return stop }); !errors.Is(err, stop) {
+	if err := a.Keyspace.Each(storetest.Context(t), keyspace.View{}, []byte("*"), func([]api.ScanItem) error { return stop }); !errors.Is(err, stop) {
 		t.Errorf("Each returns %v", err)
 	}
 }
 
 func TestKeyspaceScanRepeatsThePartitionOfALostCursor(t *testing.T) {
-	c, nodes := StartInMemory(t, "c")
-	other, users := nodes[0].fill("other:", 20), nodes[0].fill("user:", 20)
-	_, cursor, err := nodes[0].Keyspace.Scan(Context(t), keyspace.View{}, 0, []byte("*"), 1)
+	c, nodes := storetest.StartInMemory(t, "c")
+	other, users := fillKeys(nodes[0], "other:", 20), fillKeys(nodes[0], "user:", 20)
+	_, cursor, err := nodes[0].Keyspace.Scan(storetest.Context(t), keyspace.View{}, 0, []byte("*"), 1)
 	if err != nil || cursor < 4 {
 		t.Fatalf("cursor %d, %v", cursor, err)
 	}
@@ -133,33 +119,33 @@ func TestKeyspaceScanRepeatsThePartitionOfALostCursor(t *testing.T) {
 }
 
 func TestKeyspaceCountIsExact(t *testing.T) {
-	c, nodes := StartInMemory(t, "")
+	c, nodes := storetest.StartInMemory(t, "")
 	a, b, every := nodes[0], nodes[1], keyspace.View{}
-	a.wantCount(every, 0)
-	a.fill("one:", 20)
-	b.wantCount(every, 20)
-	a.fill("two:", 10)
+	wantCount(a, every, 0)
+	fillKeys(a, "one:", 20)
+	wantCount(b, every, 20)
+	fillKeys(a, "two:", 10)
 	a.Set("one:000", "again")
 	a.Delete("one:001")
 	a.Delete("absent")
 	if _, err := a.Execute(api.Command{Op: api.OpSet, Key: []byte("expires"), TTL: 1}); err != nil {
 		t.Fatal(err)
 	}
-	Eventually(t, "the expired key does not count", func() bool {
-		n, err := b.Keyspace.Count(Context(t), every)
+	storetest.Eventually(t, "the expired key does not count", func() bool {
+		n, err := b.Keyspace.Count(storetest.Context(t), every)
 		return err == nil && n == 29
 	})
 	for _, p := range nodes {
-		for part, n := range p.Keyspace.CountKeys(Context(t), 0) {
+		for part, n := range p.Keyspace.CountKeys(storetest.Context(t), 0) {
 			if n < 0 {
 				t.Errorf("%s needs a scan to count partition %d", p.ID, part)
 			}
 		}
 	}
-	b.wantCount(keyspace.View{Prefixes: []string{"two:00", "two:"}}, 10)
+	wantCount(b, keyspace.View{Prefixes: []string{"two:00", "two:"}}, 10)
 	sum := int64(0)
 	for _, p := range nodes {
-		n, err := p.Keyspace.Count(Context(t), keyspace.View{Local: true})
+		n, err := p.Keyspace.Count(storetest.Context(t), keyspace.View{Local: true})
 		if sum += n; err != nil {
 			t.Fatal(err)
 		}
@@ -167,34 +153,34 @@ func TestKeyspaceCountIsExact(t *testing.T) {
 	if sum != 29 {
 		t.Errorf("the nodes count %d keys of their own", sum)
 	}
-	a.fill("three:", 5)
+	fillKeys(a, "three:", 5)
 	a.Kill()
 	c.Depose("a")
-	b.wantCount(every, 34)
+	wantCount(b, every, 34)
 	a.Start()
 	c.Elect(t, "a")
-	b.wantCount(every, 34)
+	wantCount(b, every, 34)
 }
 
 func TestKeyspaceCountScansWhereAPrimaryCannotCount(t *testing.T) {
-	_, nodes := StartInMemory(t, "c")
+	_, nodes := storetest.StartInMemory(t, "c")
 	a, b := nodes[0], nodes[1]
-	keys := a.fill("k", 20)
-	a.wantCount(keyspace.View{}, 20)
+	keys := fillKeys(a, "k", 20)
+	wantCount(a, keyspace.View{}, 20)
 	for _, key := range keys[:10] {
 		a.Delete(key)
 	}
 	b.Disk.SetFree(100 << 20) // too little to store these deletions, or to accept more
-	Eventually(t, "the node notices its full disk", b.Core.Engine.DiskFull)
-	a.wantCount(keyspace.View{}, 10)
+	storetest.Eventually(t, "the node notices its full disk", b.Core.Engine.DiskFull)
+	wantCount(a, keyspace.View{}, 10)
 }
 
 // A count needs the lease or a confirmation, like any read.
 func TestKeyspaceCountOfAnUnconfirmedPrimary(t *testing.T) {
-	nodes := Start(t, NewControl(1, "a", "b", "c"), "a", "b", "c")
+	nodes := storetest.Start(t, storetest.NewControl(1, "a", "b", "c"), "a", "b", "c")
 	a := nodes["a"]
 	a.Set("k", "v")
-	a.wantCount(keyspace.View{}, 1)
+	wantCount(a, keyspace.View{}, 1)
 	a.Cluster.LeaseExpired.Store(true)
 	nodes["b"].Deafen()
 	nodes["c"].Deafen()

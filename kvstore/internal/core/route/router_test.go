@@ -1,4 +1,4 @@
-package replica_test
+package route_test
 
 import (
 	"context"
@@ -17,6 +17,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // primary is a fake node of release 1001d72, whose answers the test determines.
@@ -65,23 +67,14 @@ func refuse(w http.ResponseWriter, code api.Code) {
 }
 
 // routerTo returns a router on a node whose map has all primaries at addr.
-func routerTo(t *testing.T, addr string) (router, *Node) {
+func routerTo(t *testing.T, addr string) (*route.Router, *storetest.Node) {
 	t.Helper()
-	c := NewControl(1, "b", "a")
-	a := NewNode(t, c, "a")
+	c := storetest.NewControl(1, "b", "a")
+	a := storetest.NewNode(t, c, "a")
 	a.Start()
 	c.OpenSession("b", addr, 1)
 	return a.Router, a
 }
-
-func Context(t testing.TB) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
-	t.Cleanup(cancel)
-	return ctx
-}
-
-func key(k string) keyed { return keyed{Key: []byte(k)} }
 
 func TestForwardedRequest(t *testing.T) {
 	const name = "a/../b?c#%2F\x00"
@@ -107,13 +100,13 @@ func TestForwardedRequest(t *testing.T) {
 	})
 	router, _ := routerTo(t, p.Listener.Addr().String())
 	want := "4.17"
-	if v, err := router.Set(Context(t), key(name), []byte("value")); err != nil || v != want {
+	if v, err := storetest.Set(storetest.Context(t), router, []byte(name), []byte("value")); err != nil || v != want {
 		t.Errorf("set: %v, %v", v, err)
 	}
-	if v, err := router.Get(Context(t), key(name)); err != nil || string(v.Value) != "stored" || v.Version != want {
+	if v, err := router.Get(storetest.Context(t), route.Client{}, []byte(name)); err != nil || string(v.Value) != "stored" || v.Version != want {
 		t.Errorf("get: %+v, %v", v, err)
 	}
-	if err := router.Delete(Context(t), key(name)); err != nil {
+	if err := storetest.Delete(storetest.Context(t), router, []byte(name)); err != nil {
 		t.Errorf("delete: %v", err)
 	}
 	if n := p.executed.Load(); n != 3 {
@@ -124,14 +117,23 @@ func TestForwardedRequest(t *testing.T) {
 // The primary received the write, but its answer was lost. The outcome is
 // unknown, so the router must not send the write again.
 func TestWriteThatLosesItsAnswer(t *testing.T) {
-	for name, write := range map[string]func(router) error{
-		"set":       func(r router) error { _, err := r.Set(Context(t), key("k"), []byte("v")); return err },
-		"empty set": func(r router) error { _, err := r.Set(Context(t), key("k"), nil); return err },
-		"delete":    func(r router) error { return r.Delete(Context(t), key("k")) },
-		"large set": func(r router) error { _, err := r.Set(Context(t), key("k"), make([]byte, 1<<19)); return err },
-		"set, again": func(r router) error {
-			_, err := r.Set(Context(t), key("warm"), nil)
-			return errors.Join(err, r.Delete(Context(t), key("k")))
+	for name, write := range map[string]func(*route.Router) error{
+		"set": func(r *route.Router) error {
+			_, err := storetest.Set(storetest.Context(t), r, []byte("k"), []byte("v"))
+			return err
+		},
+		"empty set": func(r *route.Router) error {
+			_, err := storetest.Set(storetest.Context(t), r, []byte("k"), nil)
+			return err
+		},
+		"delete": func(r *route.Router) error { return storetest.Delete(storetest.Context(t), r, []byte("k")) },
+		"large set": func(r *route.Router) error {
+			_, err := storetest.Set(storetest.Context(t), r, []byte("k"), make([]byte, 1<<19))
+			return err
+		},
+		"set, again": func(r *route.Router) error {
+			_, err := storetest.Set(storetest.Context(t), r, []byte("warm"), nil)
+			return errors.Join(err, storetest.Delete(storetest.Context(t), r, []byte("k")))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -169,7 +171,7 @@ func TestAnswersThatAreFinal(t *testing.T) {
 				return true
 			})
 			router, _ := routerTo(t, p.Listener.Addr().String())
-			if _, err := router.Set(Context(t), key("k"), nil); !errors.Is(err, want) {
+			if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), nil); !errors.Is(err, want) {
 				t.Errorf("%v, want %v", err, want)
 			}
 			if n := p.executed.Load(); n != 1 {
@@ -183,7 +185,7 @@ func TestAnswersThatAreFinal(t *testing.T) {
 			return true
 		})
 		router, _ := routerTo(t, p.Listener.Addr().String())
-		if err := router.Delete(Context(t), key("k")); !errors.Is(err, api.ErrOutcomeUnknown) {
+		if err := storetest.Delete(storetest.Context(t), router, []byte("k")); !errors.Is(err, api.ErrOutcomeUnknown) {
 			t.Errorf("%v, want that the outcome is unknown", err)
 		}
 		if n := p.executed.Load(); n != 1 {
@@ -196,7 +198,7 @@ func TestAnswersThatAreFinal(t *testing.T) {
 			return true
 		})
 		router, _ := routerTo(t, p.Listener.Addr().String())
-		if _, err := router.Set(Context(t), key("k"), nil); !errors.Is(err, api.ErrOutcomeUnknown) {
+		if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), nil); !errors.Is(err, api.ErrOutcomeUnknown) {
 			t.Errorf("%v, want that the outcome is unknown", err)
 		}
 		if n := p.executed.Load(); n != 1 {
@@ -209,7 +211,7 @@ func TestAnswersThatAreFinal(t *testing.T) {
 			return true
 		})
 		router, _ := routerTo(t, p.Listener.Addr().String())
-		if v, err := router.Get(Context(t), key("k")); !errors.Is(err, api.ErrNotFound) {
+		if v, err := router.Get(storetest.Context(t), route.Client{}, []byte("k")); !errors.Is(err, api.ErrNotFound) {
 			t.Errorf("%+v, %v, want that it is absent", v, err)
 		}
 	})
@@ -228,7 +230,7 @@ func TestRefusalsAreTriedAgain(t *testing.T) {
 				return true
 			})
 			router, _ := routerTo(t, p.Listener.Addr().String())
-			if _, err := router.Set(Context(t), key("k"), []byte("v")); err != nil {
+			if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), []byte("v")); err != nil {
 				t.Error(err)
 			}
 			if n := p.executed.Load(); n != 3 {
@@ -258,7 +260,7 @@ func TestReadsAreTriedAgain(t *testing.T) {
 				return true
 			})
 			router, _ := routerTo(t, p.Listener.Addr().String())
-			if v, err := router.Get(Context(t), key("k")); err != nil || string(v.Value) != "value" {
+			if v, err := router.Get(storetest.Context(t), route.Client{}, []byte("k")); err != nil || string(v.Value) != "value" {
 				t.Errorf("%q, %v", v.Value, err)
 			}
 		})
@@ -276,18 +278,18 @@ func TestRefusedConnectionIsTriedAgain(t *testing.T) {
 	router, a := routerTo(t, l.Addr().String())
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	if _, err := router.Set(ctx, key("k"), []byte("v")); !errors.Is(err, api.ErrUnavailable) {
+	if _, err := storetest.Set(ctx, router, []byte("k"), []byte("v")); !errors.Is(err, api.ErrUnavailable) {
 		t.Errorf("%v, want that nothing was executed", err)
 	}
 	done := make(chan error, 1)
 	before := a.Cluster.MapCalls.Load()
 	go func() {
-		_, err := router.Set(Context(t), key("k"), []byte("v"))
+		_, err := storetest.Set(storetest.Context(t), router, []byte("k"), []byte("v"))
 		done <- err
 	}()
 	ticker := time.NewTicker(time.Millisecond)
 	defer ticker.Stop()
-	for deadline := time.After(Timeout); a.Cluster.MapCalls.Load() < before+2; {
+	for deadline := time.After(storetest.Timeout); a.Cluster.MapCalls.Load() < before+2; {
 		select {
 		case <-ticker.C:
 		case err := <-done:
@@ -317,29 +319,29 @@ func TestRequestsThatCannotBeServed(t *testing.T) {
 	addr := p.Listener.Addr().String()
 	router, a := routerTo(t, addr)
 
-	_, err := router.Set(Context(t), keyed{Key: []byte("k"), NoForward: true}, nil)
+	_, err := router.Execute(storetest.Context(t), route.Client{NoForward: true}, api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte("k")}}})
 	var refused *api.Error
 	if !errors.As(err, &refused) || refused.Code != api.CodeNotPrimary || refused.Details["primary"] != "b" || refused.Details["address"] != addr {
 		t.Errorf("not to be forwarded: %+v", refused)
 	}
 
-	if _, err := router.Get(Context(t), key("")); !errors.Is(err, api.ErrBadRequest) {
+	if _, err := router.Get(storetest.Context(t), route.Client{}, []byte("")); !errors.Is(err, api.ErrBadRequest) {
 		t.Errorf("empty key: %v", err)
 	}
-	if got, err := a.Request(Context(t), http.MethodPut, "", "v"); err == nil || !strings.HasPrefix(err.Error(), "400 ") {
+	if got, err := a.Request(storetest.Context(t), http.MethodPut, "", "v"); err == nil || !strings.HasPrefix(err.Error(), "400 ") {
 		t.Errorf("empty key over HTTP: %q, %v", got, err)
 	}
-	if err := router.Delete(Context(t), key(strings.Repeat("k", api.MaxKeyBytes+1))); !errors.Is(err, api.ErrTooLarge) {
+	if err := storetest.Delete(storetest.Context(t), router, []byte(strings.Repeat("k", api.MaxKeyBytes+1))); !errors.Is(err, api.ErrTooLarge) {
 		t.Errorf("long key: %v", err)
 	}
-	if _, err := router.Set(Context(t), key("k"), make([]byte, api.MaxValueBytes+1)); !errors.Is(err, api.ErrTooLarge) {
+	if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), make([]byte, api.MaxValueBytes+1)); !errors.Is(err, api.ErrTooLarge) {
 		t.Errorf("large value: %v", err)
 	}
 
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	a.Cluster.Update(func(m *clusterkit.Map) { m.Partitions[0].Primary = "" })
-	if _, err := router.Get(ctx, key("k")); !errors.Is(err, api.ErrUnavailable) || !strings.Contains(fmt.Sprint(err), "no primary") {
+	if _, err := router.Get(ctx, route.Client{}, []byte("k")); !errors.Is(err, api.ErrUnavailable) || !strings.Contains(fmt.Sprint(err), "no primary") {
 		t.Errorf("without a primary: %v", err)
 	}
 }
@@ -359,10 +361,10 @@ func TestLargestValueIsForwarded(t *testing.T) {
 		return true
 	})
 	router, _ := routerTo(t, p.Listener.Addr().String())
-	if _, err := router.Set(Context(t), key("k"), make([]byte, api.MaxValueBytes)); err != nil {
+	if _, err := storetest.Set(storetest.Context(t), router, []byte("k"), make([]byte, api.MaxValueBytes)); err != nil {
 		t.Error(err)
 	}
-	if v, err := router.Get(Context(t), key("k")); err != nil || len(v.Value) != api.MaxValueBytes {
+	if v, err := router.Get(storetest.Context(t), route.Client{}, []byte("k")); err != nil || len(v.Value) != api.MaxValueBytes {
 		t.Errorf("%d bytes, %v", len(v.Value), err)
 	}
 }

@@ -1,4 +1,4 @@
-package replica_test
+package scan_test
 
 import (
 	"bytes"
@@ -12,54 +12,10 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
-
-// ScanAll reads all pages and returns the items by key. It checks that the keys of
-// each snapshot are in order.
-func (p *Node) ScanAll(req scan.Query) (found map[string]string, pages int, err error) {
-	p.T.Helper()
-	found = map[string]string{}
-	last := map[string]string{}
-	for {
-		page, err := p.Scanner.Scan(Context(p.T), req)
-		if err != nil {
-			return found, pages, err
-		}
-		pages++
-		limit := req.Limit
-		if limit == 0 {
-			limit = api.DefaultScanItems
-		}
-		if len(page.Items) > limit {
-			p.T.Errorf("a page of %d items, at most %d were wanted", len(page.Items), limit)
-		}
-		for _, i := range page.Items {
-			key := string(i.Key)
-			if before, ok := last[page.Snapshot]; ok && before >= key {
-				p.T.Errorf("%q stands behind %q", key, before)
-			}
-			last[page.Snapshot] = key
-			if _, twice := found[key]; twice {
-				p.T.Errorf("%q was shown twice", key)
-			}
-			found[key] = string(i.Value)
-		}
-		if page.Cursor == "" {
-			return found, pages, nil
-		}
-		req.Cursor = page.Cursor
-	}
-}
-
-func (p *Node) wantScan(req scan.Query, want map[string]string) (pages int) {
-	p.T.Helper()
-	found, pages, err := p.ScanAll(req)
-	if err != nil || !maps.Equal(found, want) {
-		p.T.Fatalf("scan of %q from %s: %v, %v, want %v", req.Prefix, p.ID, found, err, want)
-	}
-	return pages
-}
 
 func all(prefix string) scan.Query {
 	return scan.Query{Prefix: []byte(prefix), Partition: -1}
@@ -83,8 +39,8 @@ func all2(prefix string) scan.Query {
 }
 
 func TestScan(t *testing.T) {
-	c := NewControl(4, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(4, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	everything, under, tagged := map[string]string{}, map[string]string{}, map[string]string{}
 	for i := range 60 {
 		key, value := fmt.Sprintf("k/%02d", i), fmt.Sprint("value ", i)
@@ -107,17 +63,17 @@ func TestScan(t *testing.T) {
 	delete(everything, "k/00")
 	delete(under, "k/00")
 	for _, p := range nodes {
-		p.wantScan(all(""), everything)
-		p.wantScan(all("k/"), under)
-		p.wantScan(keys("k/", under))
-		p.wantScan(all("k0"), map[string]string{})
-		p.wantScan(all("\xff"), map[string]string{})
+		p.WantScan(all(""), everything)
+		p.WantScan(all("k/"), under)
+		p.WantScan(keys("k/", under))
+		p.WantScan(all("k0"), map[string]string{})
+		p.WantScan(all("\xff"), map[string]string{})
 		small := all("k/")
 		small.Limit = 2
-		if pages := p.wantScan(small, under); pages < 10 {
+		if pages := p.WantScan(small, under); pages < 10 {
 			t.Errorf("%d items in %d pages of 2", len(under), pages)
 		}
-		if pages := p.wantScan(all("{tag}"), tagged); pages != 1 {
+		if pages := p.WantScan(all("{tag}"), tagged); pages != 1 {
 			t.Errorf("the keys of one tag in %d pages", pages)
 		}
 		parts := map[string]string{}
@@ -137,18 +93,18 @@ func TestScan(t *testing.T) {
 // A page with large values has at least one item, and otherwise respects its
 // size limit.
 func TestScanOfLargeValues(t *testing.T) {
-	c := NewControl(1, "a")
-	nodes := Start(t, c, "a")
+	c := storetest.NewControl(1, "a")
+	nodes := storetest.Start(t, c, "a")
 	want := map[string]string{}
 	for i, size := range []int{api.MaxValueBytes, 10, 400 << 10, 400 << 10, 400 << 10, api.MaxValueBytes} {
 		key := fmt.Sprint("key ", i)
 		want[key] = strings.Repeat(strconv.Itoa(i), size)
 		nodes["a"].Set(key, want[key])
 	}
-	if pages := nodes["a"].wantScan(all("key"), want); pages != 4 {
+	if pages := nodes["a"].WantScan(all("key"), want); pages != 4 {
 		t.Errorf("%d pages, want 4", pages)
 	}
-	if pages := nodes["a"].wantScan(keys("key", want)); pages != 1 {
+	if pages := nodes["a"].WantScan(keys("key", want)); pages != 1 {
 		t.Errorf("the keys are on %d pages, want 1", pages)
 	}
 }
@@ -156,8 +112,8 @@ func TestScanOfLargeValues(t *testing.T) {
 // A scan shows one state of the data. Later writes, a new primary or another
 // node for the next page do not change it.
 func TestScanShowsOneState(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	want := map[string]string{}
 	for i := range 10 {
 		want[fmt.Sprint(i)] = "before"
@@ -165,7 +121,7 @@ func TestScanShowsOneState(t *testing.T) {
 	}
 	req := all("")
 	req.Limit = 3
-	first, err := nodes["b"].Scanner.Scan(Context(t), req)
+	first, err := nodes["b"].Scanner.Scan(storetest.Context(t), req)
 	if err != nil || len(first.Items) != 3 {
 		t.Fatalf("%+v, %v", first, err)
 	}
@@ -197,8 +153,8 @@ func TestScanShowsOneState(t *testing.T) {
 // during the scan.
 func TestScanOfWhatChanges(t *testing.T) {
 	short.Skip(t)
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	for i := range 5 {
 		nodes["a"].Set(fmt.Sprint("m", i), "between")
 	}
@@ -212,7 +168,7 @@ func TestScanOfWhatChanges(t *testing.T) {
 				b.Commands[0].Op, b.Commands[1].Op = api.OpDelete, api.OpDelete
 				b.Commands[0].Value, b.Commands[1].Value = nil, nil
 			}
-			if _, err := nodes["b"].Router.Execute(Context(t), keyed{}, b); err != nil {
+			if _, err := nodes["b"].Router.Execute(storetest.Context(t), route.Client{}, b); err != nil {
 				t.Error(err)
 				return
 			}
@@ -241,8 +197,8 @@ func TestScanOfWhatChanges(t *testing.T) {
 // A scan skips expired items. Before it returns, the items are deleted on all
 // replicas, so that no later primary can show them.
 func TestScanDeletesWhatHasRunOut(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := StartLazy(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.StartLazy(t, c, "a", "b", "c")
 	want := map[string]string{"last": "stays"}
 	for i := range 5 {
 		if _, err := nodes["b"].Execute(api.Command{Op: api.OpSet, Key: fmt.Append(nil, i), Value: []byte("v"), TTL: 1}); err != nil {
@@ -252,7 +208,7 @@ func TestScanDeletesWhatHasRunOut(t *testing.T) {
 	if _, err := nodes["b"].Execute(api.Command{Op: api.OpSet, Key: []byte("last"), Value: []byte("stays"), TTL: 1e6}); err != nil {
 		t.Fatal(err)
 	}
-	for ctx := Context(t); ; {
+	for ctx := storetest.Context(t); ; {
 		req := all2("")
 		found, _, err := nodes["c"].ScanAll(req)
 		if err != nil || ctx.Err() != nil {
@@ -268,7 +224,7 @@ func TestScanDeletesWhatHasRunOut(t *testing.T) {
 			nodes[id].Want("last", "stays")
 		}
 		p.WaitApplied()
-		if n := p.Core.Replicas.Stored(0); n != 1 {
+		if n := p.Stored(0); n != 1 {
 			t.Errorf("%s still stores %d items", id, n)
 		}
 	}
@@ -277,8 +233,8 @@ func TestScanDeletesWhatHasRunOut(t *testing.T) {
 // An item has expired, but the epoch of the snapshot is over. A later primary
 // with another clock may have shown the item, so the scan fails.
 func TestScanThatMeetsWhatHasRunOutTooLate(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := StartLazy(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.StartLazy(t, c, "a", "b", "c")
 	for _, key := range []string{"1", "2"} {
 		nodes["a"].Set(key, "stays")
 	}
@@ -288,7 +244,7 @@ func TestScanThatMeetsWhatHasRunOutTooLate(t *testing.T) {
 		}
 	}
 	nodes["a"].Set("4", "stays")
-	for ctx := Context(t); ; { // until "3" has expired, without reading it
+	for ctx := storetest.Context(t); ; { // until "3" has expired, without reading it
 		r, err := nodes["a"].Execute(api.Command{Op: api.OpGet, Key: []byte("later")})
 		if err != nil || ctx.Err() != nil {
 			t.Fatalf("%+v, %v", r, err)
@@ -298,27 +254,27 @@ func TestScanThatMeetsWhatHasRunOutTooLate(t *testing.T) {
 		}
 	}
 	req := all2("")
-	page, err := nodes["a"].Scanner.Scan(Context(t), req)
+	page, err := nodes["a"].Scanner.Scan(storetest.Context(t), req)
 	if err != nil || len(page.Items) != 2 {
 		t.Fatalf("%+v, %v", page, err)
 	}
 	c.Elect(t, "b")
 	nodes["b"].Want("4", "stays")
 	req.Cursor = page.Cursor
-	if _, err := nodes["a"].Scanner.Scan(Context(t), req); !errors.Is(err, api.ErrSnapshotGone) {
+	if _, err := nodes["a"].Scanner.Scan(storetest.Context(t), req); !errors.Is(err, api.ErrSnapshotGone) {
 		t.Errorf("the page with what has run out: %v", err)
 	}
 }
 
 func TestScanWithoutItsSnapshot(t *testing.T) {
 	short.Skip(t)
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	for i := range 6 {
 		nodes["a"].Set(fmt.Sprint(i), "v")
 	}
 	req := all2("")
-	page, err := nodes["b"].Scanner.Scan(Context(t), req)
+	page, err := nodes["b"].Scanner.Scan(storetest.Context(t), req)
 	if err != nil || nodes["a"].Scanner.Open() != 1 {
 		t.Fatalf("%+v, %v, %d open", page, err, nodes["a"].Scanner.Open())
 	}
@@ -327,20 +283,20 @@ func TestScanWithoutItsSnapshot(t *testing.T) {
 	c.Depose("a")
 	nodes["b"].Set("3", "newer")
 	nodes["b"].Set("00", "before the cursor")
-	if _, err := nodes["b"].Scanner.Scan(Context(t), req); !errors.Is(err, api.ErrSnapshotGone) {
+	if _, err := nodes["b"].Scanner.Scan(storetest.Context(t), req); !errors.Is(err, api.ErrSnapshotGone) {
 		t.Errorf("its node has gone: %v", err)
 	}
 	newer := req
 	newer.Newer = true
-	nodes["c"].wantScan(newer, map[string]string{"2": "v", "3": "newer", "4": "v", "5": "v"})
+	nodes["c"].WantScan(newer, map[string]string{"2": "v", "3": "newer", "4": "v", "5": "v"})
 	nodes["a"].Start()
 	for _, p := range nodes {
-		if _, err := p.Scanner.Scan(Context(t), req); !errors.Is(err, api.ErrSnapshotGone) {
+		if _, err := p.Scanner.Scan(storetest.Context(t), req); !errors.Is(err, api.ErrSnapshotGone) {
 			t.Errorf("its node has restarted: %v", err)
 		}
 	}
 	for range 100 {
-		if _, err := nodes["b"].Scanner.Scan(Context(t), all2("")); err != nil {
+		if _, err := nodes["b"].Scanner.Scan(storetest.Context(t), all2("")); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -353,28 +309,28 @@ func TestScanWithoutItsSnapshot(t *testing.T) {
 // its epoch.
 func TestScanNeedsLeaseOrConfirmation(t *testing.T) {
 	short.Skip(t)
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	want := map[string]string{"k": "v"}
 	nodes["a"].Set("k", "v")
 	nodes["a"].Cluster.LeaseExpired.Store(true)
-	nodes["a"].wantScan(all(""), want) // confirmed by the peers
+	nodes["a"].WantScan(all(""), want) // confirmed by the peers
 	nodes["b"].Deafen()
 	nodes["c"].Deafen()
-	if _, err := nodes["a"].Scanner.Scan(Context(t), all("")); !errors.Is(err, api.ErrUnavailable) {
+	if _, err := nodes["a"].Scanner.Scan(storetest.Context(t), all("")); !errors.Is(err, api.ErrUnavailable) {
 		t.Errorf("without lease and confirmation: %v", err)
 	}
 	nodes["a"].Cluster.LeaseExpired.Store(false)
-	nodes["a"].wantScan(all(""), want)
+	nodes["a"].WantScan(all(""), want)
 }
 
 func TestScansThatAreRefused(t *testing.T) {
-	c := NewControl(4, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(4, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	for i := range 40 {
 		nodes["a"].Set(fmt.Sprint("k", i), "v")
 	}
-	good, err := nodes["a"].Scanner.Scan(Context(t), all2("k"))
+	good, err := nodes["a"].Scanner.Scan(storetest.Context(t), all2("k"))
 	if err != nil || good.Cursor == "" {
 		t.Fatalf("%+v, %v", good, err)
 	}
@@ -398,7 +354,7 @@ func TestScansThatAreRefused(t *testing.T) {
 	} {
 		req := all2("k")
 		tt.change(&req)
-		if _, err := nodes["a"].Scanner.Scan(Context(t), req); !errors.Is(err, tt.err) {
+		if _, err := nodes["a"].Scanner.Scan(storetest.Context(t), req); !errors.Is(err, tt.err) {
 			t.Errorf("%s: %v, want %v", name, err, tt.err)
 		}
 	}

@@ -1,7 +1,10 @@
-package replica_test
+package storetest
 
 import (
+	"bytes"
+	"encoding/binary"
 	"fmt"
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -13,12 +16,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// Filled is the number of values that fill writes.
+// Filled is the number of values that Fill writes.
 const Filled = 500
 
-// SecondEpoch returns a control plane with one partition, and a process for
-// each node that has not been started. The epoch is the one after the epoch in
-// which fill has written.
+// SecondEpoch returns a control plane with one partition, and a Node for
+// each ID that has not been started. The epoch is the one after the epoch in
+// which Fill has written.
 func SecondEpoch(t testing.TB, ids ...string) (*Control, map[string]*Node) {
 	t.Helper()
 	c := NewControl(1, ids...)
@@ -40,7 +43,7 @@ func Fill(t *testing.T, p *Node) {
 	FillBut(t, p, "")
 }
 
-// FillBut is like fill, but one key has another value.
+// FillBut is like Fill, but one key has another value.
 func FillBut(t *testing.T, p *Node, key string) {
 	t.Helper()
 	FillWith(t, p, Filled, func(i int) []byte {
@@ -51,7 +54,7 @@ func FillBut(t *testing.T, p *Node, key string) {
 	})
 }
 
-// FillWith is like fill, with n values.
+// FillWith is like Fill, with n values.
 func FillWith(t testing.TB, p *Node, n int, value func(i int) []byte) {
 	t.Helper()
 	store, err := storage.Open(storage.Options{Dir: filepath.Join(p.Dir, "data"), StoreID: "disk-" + p.ID})
@@ -85,25 +88,7 @@ func FillWith(t testing.TB, p *Node, n int, value func(i int) []byte) {
 	}
 }
 
-// withoutLog returns a cluster in which a and b are in sync. The disk of c is
-// empty, and the logs of a and b no longer contain the writes that c lacks.
-func withoutLog(t *testing.T) (*Control, map[string]*Node) {
-	t.Helper()
-	return withoutLogOf(t, Filled, func(i int) []byte { return fmt.Append(nil, i) })
-}
-
-func withoutLogOf(t testing.TB, n int, value func(i int) []byte) (*Control, map[string]*Node) {
-	t.Helper()
-	c, nodes := SecondEpoch(t, "a", "b", "c")
-	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
-		p.InSync = []clusterkit.Member{MemberOn("a", 1), MemberOn("b", 1)}
-		return true
-	})
-	FillWith(t, nodes["a"], n, value)
-	FillWith(t, nodes["b"], n, value)
-	return c, nodes
-}
-
+// WantFilled fails the test unless the node returns all values that Fill has written.
 func WantFilled(t *testing.T, p *Node) {
 	t.Helper()
 	for i := range Filled {
@@ -111,17 +96,54 @@ func WantFilled(t *testing.T, p *Node) {
 	}
 }
 
-// wantKept makes a node the primary and checks the stored values, and the later
-// writes "new" and "newer". Then it checks the stored values again after a
-// crash.
-func wantKept(t *testing.T, c *Control, p *Node) {
+// numbers returns consecutive 64-bit numbers in their encoding on disk.
+func numbers(all ...uint64) (b []byte) {
+	for _, n := range all {
+		b = binary.LittleEndian.AppendUint64(b, n)
+	}
+	return b
+}
+
+var (
+	// FilledValue is part of the value header of "old 250". FilledCheckpoint is
+	// part of the checkpoint. Fill writes both.
+	FilledValue      = numbers(1, 251)
+	FilledCheckpoint = numbers(1, Filled, Filled)
+)
+
+// Damage changes these bytes on the disk of a node that is down.
+func (p *Node) Damage(what []byte) {
+	p.T.Helper()
+	tables, err := filepath.Glob(filepath.Join(p.Dir, "data", "*.sst"))
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	found := false
+	for _, name := range tables {
+		b, err := os.ReadFile(name)
+		if err != nil {
+			p.T.Fatal(err)
+		}
+		for at := bytes.Index(b, what); at >= 0; at = bytes.Index(b, what) {
+			b[at+len(what)-1] ^= 0x40
+			found = true
+		}
+		if err := os.WriteFile(name, b, 0o600); err != nil {
+			p.T.Fatal(err)
+		}
+	}
+	if !found {
+		p.T.Fatalf("%x is in none of %d tables", what, len(tables))
+	}
+}
+
+// Replicated returns a cluster of three nodes that all have a partition on
+// disk. Everything is committed, and the logs are empty. Node a is the primary.
+func Replicated(t *testing.T) (*Control, map[string]*Node) {
 	t.Helper()
-	c.Elect(t, p.ID)
-	WantFilled(t, p)
-	p.Want("new", "1")
-	p.Want("newer", "2")
-	p.Kill()
-	p.Start()
-	c.Elect(t, p.ID)
-	WantFilled(t, p)
+	c, nodes := SecondEpoch(t, "a", "b", "c")
+	for _, p := range nodes {
+		Fill(t, p)
+	}
+	return c, nodes
 }

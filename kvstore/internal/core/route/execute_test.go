@@ -1,11 +1,10 @@
-package replica_test
+package route_test
 
 import (
 	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -13,35 +12,15 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
-
-// Execute executes one command on a node. It retries while the command is
-// refused.
-func (p *Node) Execute(c api.Command) (api.Result, error) {
-	p.T.Helper()
-	return p.Repeat(api.Batch{Commands: []api.Command{c}}, api.ErrUnavailable)
-}
-
-// Repeat executes a batch until it returns none of the given errors, and
-// returns its first result.
-func (p *Node) Repeat(b api.Batch, errs ...error) (api.Result, error) {
-	p.T.Helper()
-	for ctx := Context(p.T); ; {
-		results, err := p.Router.Execute(ctx, keyed{}, b)
-		switch {
-		case err == nil:
-			return results[0], nil
-		case ctx.Err() != nil || !slices.ContainsFunc(errs, func(again error) bool { return errors.Is(err, again) }):
-			return api.Result{}, err
-		}
-	}
-}
 
 // TestIncrementsAndSwapsFromEverywhere changes one counter through all nodes at
 // the same time, by increments and by compare-and-set.
 func TestIncrementsAndSwapsFromEverywhere(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	const each = 40
 	key := []byte("counter")
 	var wg sync.WaitGroup
@@ -80,8 +59,8 @@ func TestIncrementsAndSwapsFromEverywhere(t *testing.T) {
 }
 
 func TestARepeatedBatchIsExecutedOnce(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	b := api.Batch{ID: &api.RequestID{Client: "client", Seq: 1}, Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("k"), Delta: 3}}}
 	want := func(id, when string) {
 		t.Helper()
@@ -101,12 +80,12 @@ func TestARepeatedBatchIsExecutedOnce(t *testing.T) {
 
 // A request that times out while its data is read was not executed.
 func TestALateRequestIsRefused(t *testing.T) {
-	a := NewNode(t, NewControl(1, "a"), "a")
+	a := storetest.NewNode(t, storetest.NewControl(1, "a"), "a")
 	a.Start()
 	a.Set("k", "v")
 	late, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err := a.Router.Execute(late, keyed{}, api.Batch{Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("never read"), Delta: 1}}})
+	_, err := a.Router.Execute(late, route.Client{}, api.Batch{Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("never read"), Delta: 1}}})
 	if !errors.Is(err, api.ErrUnavailable) {
 		t.Errorf("got %v", err)
 	}
@@ -114,8 +93,8 @@ func TestALateRequestIsRefused(t *testing.T) {
 }
 
 func TestExpiredValuesAreGoneEverywhere(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := StartLazy(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.StartLazy(t, c, "a", "b", "c")
 	if _, err := nodes["b"].Execute(api.Command{Op: api.OpSet, Key: []byte("k"), Value: []byte("v"), TTL: 1}); err != nil {
 		t.Fatal(err)
 	}
@@ -134,11 +113,11 @@ func TestExpiredValuesAreGoneEverywhere(t *testing.T) {
 }
 
 func TestBatchesOfOnePartition(t *testing.T) {
-	c := NewControl(4, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(4, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	absent := api.Command{Op: api.OpSet, Key: []byte("one"), Value: []byte("x"), If: api.IfAbsent}
 	twice := api.Batch{Commands: []api.Command{absent, absent}}
-	if _, err := nodes["a"].Router.Execute(Context(t), keyed{}, twice); !errors.Is(err, api.ErrConditionFailed) {
+	if _, err := nodes["a"].Router.Execute(storetest.Context(t), route.Client{}, twice); !errors.Is(err, api.ErrConditionFailed) {
 		t.Errorf("a batch that contradicts itself: %v", err)
 	}
 	nodes["b"].WantAbsent("one")
@@ -147,8 +126,8 @@ func TestBatchesOfOnePartition(t *testing.T) {
 // A small request for many large values is refused before all of them are in
 // memory.
 func TestTooManyLargeValuesAreNotRead(t *testing.T) {
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	big := make([]byte, api.MaxValueBytes)
 	var gets []api.Command
 	for i := range 17 {
@@ -160,7 +139,7 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 	}
 	refusedEarly := func(b api.Batch) {
 		t.Helper()
-		_, err := nodes["a"].Router.Execute(Context(t), keyed{}, b)
+		_, err := nodes["a"].Router.Execute(storetest.Context(t), route.Client{}, b)
 		if !errors.Is(err, api.ErrTooLarge) || !strings.Contains(err.Error(), fmt.Sprint("at least ", 5*len(big))) {
 			t.Errorf("%d large values, ID %v: %v", len(gets), b.ID, err)
 		}
@@ -172,7 +151,7 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 	for i := range gets {
 		b.Commands[i].Op, b.Commands[i].If = api.OpDelete, api.IfPresent
 	}
-	if _, err := nodes["a"].Router.Execute(Context(t), keyed{}, b); err != nil {
+	if _, err := nodes["a"].Router.Execute(storetest.Context(t), route.Client{}, b); err != nil {
 		t.Errorf("conditions need no values: %v", err)
 	}
 }
@@ -181,8 +160,8 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 // transaction. The batch is refused before any replica has it in its log.
 func TestBatchesWhoseEffectsAreTooLarge(t *testing.T) {
 	short.Skip(t)
-	c := NewControl(1, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(1, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	big := make([]byte, api.MaxValueBytes)
 	var expiries []api.Command
 	for i := range 3 {
@@ -192,14 +171,14 @@ func TestBatchesWhoseEffectsAreTooLarge(t *testing.T) {
 		}
 		expiries = append(expiries, api.Command{Op: api.OpExpire, Key: key, TTL: 1e6})
 	}
-	if _, err := nodes["a"].Router.Execute(Context(t), keyed{}, api.Batch{Commands: expiries}); !errors.Is(err, api.ErrTooLarge) {
+	if _, err := nodes["a"].Router.Execute(storetest.Context(t), route.Client{}, api.Batch{Commands: expiries}); !errors.Is(err, api.ErrTooLarge) {
 		t.Errorf("expiries of large values: %v, want too large", err)
 	}
 	var deletes []api.Command
 	for i := range 250 {
 		deletes = append(deletes, api.Command{Op: api.OpDelete, Key: fmt.Append(bytes.Repeat([]byte("k"), api.MaxKeyBytes-3), 100+i)})
 	}
-	if _, err := nodes["a"].Router.Execute(Context(t), keyed{}, api.Batch{Commands: deletes}); err != nil {
+	if _, err := nodes["a"].Router.Execute(storetest.Context(t), route.Client{}, api.Batch{Commands: deletes}); err != nil {
 		t.Errorf("as many long keys as a batch may have: %v", err)
 	}
 	nodes["c"].Set("after", "all")

@@ -1,4 +1,4 @@
-package replica_test
+package route_test
 
 import (
 	"fmt"
@@ -8,12 +8,13 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 func TestRequestsAcrossDatabasesAndPartitions(t *testing.T) {
-	c := NewControl(3, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
-	in := func(id string, database int) *Redis {
+	c := storetest.NewControl(3, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
+	in := func(id string, database int) *storetest.Redis {
 		r := nodes[id].Redis()
 		r.Database = database
 		return r

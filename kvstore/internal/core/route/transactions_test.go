@@ -1,4 +1,4 @@
-package replica_test
+package route_test
 
 import (
 	"context"
@@ -15,10 +15,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // keysApart returns a new key in each partition.
-func keysApart(p *Node, name string) []string {
+func keysApart(p *storetest.Node, name string) []string {
 	keys := make([]string, len(p.Cluster.Map().Partitions))
 	for i, found := 0, 0; found < len(keys); i++ {
 		key := fmt.Sprint(name, i)
@@ -29,13 +30,13 @@ func keysApart(p *Node, name string) []string {
 	return keys
 }
 
-func (p *Node) batch(id *api.RequestID, commands ...api.Command) ([]api.Result, error) {
-	return p.Router.Execute(Context(p.T), keyed{}, api.Batch{ID: id, Commands: commands})
+func batch(p *storetest.Node, id *api.RequestID, commands ...api.Command) ([]api.Result, error) {
+	return p.Router.Execute(storetest.Context(p.T), route.Client{}, api.Batch{ID: id, Commands: commands})
 }
 
 func TestTransactionsAcrossPartitions(t *testing.T) {
-	c := NewControl(3, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(3, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	a := nodes["a"]
 
 	t.Run("commands see all keys", func(*testing.T) {
@@ -58,13 +59,13 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 			commands = append(commands, api.Command{Op: api.OpIncrement, Key: []byte(key), Delta: 1})
 		}
 		for _, p := range nodes {
-			results, err := p.batch(&api.RequestID{Client: "once", Seq: 1}, commands...)
+			results, err := batch(p, &api.RequestID{Client: "once", Seq: 1}, commands...)
 			if err != nil {
 				t.Fatal(err)
 			}
 			p.WaitApplied()
 			for i, r := range results {
-				if now, err := p.Router.Get(Context(t), keyed{Key: commands[i].Key}); err != nil || r.Number != 1 || now.Version != r.Version {
+				if now, err := p.Router.Get(storetest.Context(t), route.Client{}, commands[i].Key); err != nil || r.Number != 1 || now.Version != r.Version {
 					t.Errorf("%s answers %+v, and has %+v, %v", p.ID, r, now, err)
 				}
 			}
@@ -74,11 +75,11 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 	t.Run("a request ID that is used for other keys is refused", func(t *testing.T) {
 		id, one, other := &api.RequestID{Client: "reused"}, keysApart(a, "one"), keysApart(a, "other")
 		set := func(key string) api.Command { return api.Command{Op: api.OpSet, Key: []byte(key), Value: []byte("v")} }
-		if _, err := a.batch(id, set(one[0]), set(one[2])); err != nil {
+		if _, err := batch(a, id, set(one[0]), set(one[2])); err != nil {
 			t.Fatal(err)
 		}
 		for _, commands := range [][]api.Command{{set(other[0]), set(other[2])}, {set(one[2])}} {
-			if _, err := a.batch(id, commands...); !errors.Is(err, api.ErrBadRequest) {
+			if _, err := batch(a, id, commands...); !errors.Is(err, api.ErrBadRequest) {
 				t.Errorf("%d commands: %v", len(commands), err)
 			}
 		}
@@ -134,16 +135,16 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 	t.Run("the mark changes with each transaction", func(t *testing.T) {
 		k := keysApart(a, "mark")
 		mark := func() (mark string) {
-			Eventually(t, "transactions pause", func() bool {
+			storetest.Eventually(t, "transactions pause", func() bool {
 				var err error
-				mark, err = a.Router.BetweenTransactions(Context(t), func(context.Context) error { return nil })
+				mark, err = a.Router.BetweenTransactions(storetest.Context(t), func(context.Context) error { return nil })
 				return err == nil
 			})
 			return mark
 		}
 		first := mark()
 		a.Set(k[0], "alone")
-		Eventually(t, "the decisions are deleted", func() bool { return nodes["c"].Core.Replicas.Records(2, txn.DecisionSpace) == 0 })
+		storetest.Eventually(t, "the decisions are deleted", func() bool { return nodes["c"].Records(2, txn.DecisionSpace) == 0 })
 		if second := mark(); second != first {
 			t.Errorf("the mark has changed from %s to %s without a transaction", first, second)
 		}
@@ -157,7 +158,7 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
 		defer c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.Latest })
 		k := keysApart(a, "old")
-		_, err := a.batch(nil, api.Command{Op: api.OpDelete, Key: []byte(k[0])}, api.Command{Op: api.OpDelete, Key: []byte(k[1])})
+		_, err := batch(a, nil, api.Command{Op: api.OpDelete, Key: []byte(k[0])}, api.Command{Op: api.OpDelete, Key: []byte(k[1])})
 		if !errors.Is(err, api.ErrBadRequest) || !strings.Contains(err.Error(), "upgrade") {
 			t.Errorf("got %v", err)
 		}
@@ -165,21 +166,21 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 }
 
 // halfway begins a transaction on keys of partitions 1 and 2, and returns when its intent is committed.
-func halfway(t *testing.T, nodes map[string]*Node) (keys []string, decide func(), answer chan string) {
+func halfway(t *testing.T, nodes map[string]*storetest.Node) (keys []string, decide func(), answer chan string) {
 	keys, answer = keysApart(nodes["a"], "k")[1:], make(chan string, 1)
 	r := nodes["c"].Redis()
 	r.Want("OK", fmt.Sprintf("MSET %s old %s old", keys[0], keys[1]))
-	decide = nodes["c"].Core.Replicas.Latch(2, keys[1])
+	decide = nodes["c"].Latch(2, keys[1])
 	t.Cleanup(decide)
 	r.Elsewhere = route.Refuse
 	go func() { answer <- r.Do(fmt.Sprintf("MSET %s new %s new", keys[0], keys[1])) }()
-	Eventually(t, "the intent is stored", func() bool { return nodes["b"].Core.Replicas.Records(1, txn.IntentSpace) == 1 })
+	storetest.Eventually(t, "the intent is stored", func() bool { return nodes["b"].Records(1, txn.IntentSpace) == 1 })
 	return keys, decide, answer
 }
 
 func TestKeysOfADeposedCoordinatorAreReleased(t *testing.T) {
-	c := NewControl(3, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(3, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	keys, decide, answer := halfway(t, nodes)
 	c.Depose("c")
 	nodes["a"].Want(keys[0], "old")
@@ -192,8 +193,8 @@ func TestKeysOfADeposedCoordinatorAreReleased(t *testing.T) {
 }
 
 func TestDecisionOutlivesCoordinatorAndParticipant(t *testing.T) {
-	c := NewControl(3, "a", "b", "c")
-	nodes := Start(t, c, "a", "b", "c")
+	c := storetest.NewControl(3, "a", "b", "c")
+	nodes := storetest.Start(t, c, "a", "b", "c")
 	keys, decide, answer := halfway(t, nodes)
 	lead := func(id string) {
 		c.Update(func(m *clusterkit.Map) {
@@ -211,7 +212,7 @@ func TestDecisionOutlivesCoordinatorAndParticipant(t *testing.T) {
 	// The home has no primary, so the scan has to wait.
 	scanned := make(chan string, 1)
 	go func() {
-		for ctx := Context(t); ; {
+		for ctx := storetest.Context(t); ; {
 			page, err := nodes["b"].Scanner.Scan(ctx, scan.Query{Partition: 1})
 			if err == nil || ctx.Err() != nil {
 				scanned <- string(page.Items[0].Value)
@@ -219,8 +220,8 @@ func TestDecisionOutlivesCoordinatorAndParticipant(t *testing.T) {
 			}
 		}
 	}()
-	Eventually(t, "the metric shows the transaction", func() bool { return nodes["a"].Metric("kvstore_stuck_transactions", "") == 1 })
-	if _, err := nodes["b"].Scanner.Scan(Context(t), scan.Query{Partition: 1, Prefix: []byte("other")}); err != nil {
+	storetest.Eventually(t, "the metric shows the transaction", func() bool { return nodes["a"].Metric("kvstore_stuck_transactions", "") == 1 })
+	if _, err := nodes["b"].Scanner.Scan(storetest.Context(t), scan.Query{Partition: 1, Prefix: []byte("other")}); err != nil {
 		t.Errorf("a scan of other keys: %v", err)
 	}
 	c.Depose("c")
@@ -228,7 +229,7 @@ func TestDecisionOutlivesCoordinatorAndParticipant(t *testing.T) {
 		t.Errorf("a scan after the answer finds %s", got)
 	}
 	nodes["b"].Want(keys[0], "new")
-	Eventually(t, "the records are deleted", func() bool {
-		return nodes["a"].Core.Replicas.Records(1, txn.IntentSpace)+nodes["a"].Core.Replicas.Records(2, txn.DecisionSpace) == 0
+	storetest.Eventually(t, "the records are deleted", func() bool {
+		return nodes["a"].Records(1, txn.IntentSpace)+nodes["a"].Records(2, txn.DecisionSpace) == 0
 	})
 }

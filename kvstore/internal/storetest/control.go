@@ -1,4 +1,4 @@
-package replica_test
+package storetest
 
 import (
 	"context"
@@ -22,7 +22,7 @@ type Control struct {
 	mu      sync.Mutex
 	m       *clusterkit.Map
 	changed chan struct{}
-	// If keeps is set, silent members stay in the in-sync sets. So a slow
+	// If KeepInSync is set, silent members stay in the in-sync sets. So a slow
 	// machine does not change the test.
 	KeepInSync atomic.Bool
 }
@@ -51,10 +51,12 @@ func NewControl(partitions int, ids ...string) *Control {
 	return c
 }
 
+// MemberOn returns the member for a copy on a node.
 func MemberOn(id string, incarnation uint64) clusterkit.Member {
 	return clusterkit.Member{Node: id, Store: "disk-" + id, Incarnation: incarnation}
 }
 
+// Current returns the map, and a channel that is closed when it changes.
 func (c *Control) Current() (*clusterkit.Map, <-chan struct{}) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -132,7 +134,7 @@ func (c *Control) Depose(id string) {
 }
 
 // Elect makes node id the primary of every partition, in a new epoch. Only an
-// in-sync member can lead. So elect waits if the node is not in-sync, for
+// in-sync member can lead. So Elect waits if the node is not in-sync, for
 // example because it was silent on a slow machine.
 func (c *Control) Elect(t testing.TB, id string) {
 	t.Helper()
@@ -151,18 +153,22 @@ func (c *Control) Elect(t testing.TB, id string) {
 	})
 }
 
-// Handle connects one node to the control plane. It implements kvstore.Cluster.
+// Handle connects one node to the control plane. It implements [core.Cluster].
 type Handle struct {
 	*Control
 	id           string
-	session      atomic.Uint64 // the incarnation of the process
-	LeaseExpired atomic.Bool   // the lease has expired
-	Frozen       atomic.Pointer[clusterkit.Map]
-	MapCalls     atomic.Int64
-	Past         []*clusterkit.Map // shown before the current one
+	Session      atomic.Uint64                  // the incarnation of the process
+	LeaseExpired atomic.Bool                    // the lease has expired
+	Frozen       atomic.Pointer[clusterkit.Map] // if set, the node sees no later map
+	MapCalls     atomic.Int64                   // counts the calls of Map
+	Past         []*clusterkit.Map              // shown before the current one
 	hooks        hooks
 }
 
+// Handle returns a new connection for a node.
+func (c *Control) Handle(id string) *Handle { return &Handle{Control: c, id: id} }
+
+// Map returns the map that the node knows.
 func (h *Handle) Map() *clusterkit.Map {
 	h.MapCalls.Add(1)
 	if m := h.Frozen.Load(); m != nil {
@@ -172,6 +178,7 @@ func (h *Handle) Map() *clusterkit.Map {
 	return m
 }
 
+// Watch sends the past maps, and then the latest one after each change.
 func (h *Handle) Watch(ctx context.Context) <-chan *clusterkit.Map {
 	maps := make(chan *clusterkit.Map)
 	go func() {
@@ -202,25 +209,30 @@ func (h *Handle) Watch(ctx context.Context) <-chan *clusterkit.Map {
 	return maps
 }
 
+// PartitionIndex returns the partition of a key.
 func (h *Handle) PartitionIndex(key []byte) (int, error) {
 	m, _ := h.Current()
 	return clusterkit.Slot(string(key)) * len(m.Partitions) / clusterkit.MaxPartitions, nil
 }
 
+// Self returns the node with its current session.
 func (h *Handle) Self() clusterkit.Node {
-	return clusterkit.Node{ID: h.id, Store: "disk-" + h.id, Incarnation: h.session.Load()}
+	return clusterkit.Node{ID: h.id, Store: "disk-" + h.id, Incarnation: h.Session.Load()}
 }
 
+// HoldsLease is true unless the test has set LeaseExpired.
 func (h *Handle) HoldsLease() bool { return !h.LeaseExpired.Load() }
 
 // Returning is false, because tests start nodes with empty disks in a cluster that exists.
 func (h *Handle) Returning() bool { return false }
 
+// CheckMajority always succeeds.
 func (*Handle) CheckMajority() error { return nil }
 
 // AvoidSlowNodes does nothing, because this control plane has no leader.
 func (*Handle) AvoidSlowNodes(context.Context, ...string) error { return nil }
 
+// ProposeInSync changes an in-sync set by compare-and-set.
 func (h *Handle) ProposeInSync(_ context.Context, change clusterkit.InSyncChange) error {
 	return h.change(func(m *clusterkit.Map) error {
 		p := &m.Partitions[change.Partition]
@@ -232,6 +244,7 @@ func (h *Handle) ProposeInSync(_ context.Context, change clusterkit.InSyncChange
 	})
 }
 
+// Transfer makes another in-sync member the primary.
 func (h *Handle) Transfer(_ context.Context, t clusterkit.TransferRequest) error {
 	return h.change(func(m *clusterkit.Map) error {
 		p := &m.Partitions[t.Partition]
@@ -253,6 +266,7 @@ func (h *Handle) Transfer(_ context.Context, t clusterkit.TransferRequest) error
 	})
 }
 
+// RebuildReplica assigns a copy again, if another one is in sync.
 func (h *Handle) RebuildReplica(_ context.Context, req clusterkit.RebuildReplicaRequest) error {
 	return h.change(func(m *clusterkit.Map) error {
 		p := &m.Partitions[req.Partition]
@@ -271,6 +285,7 @@ func (h *Handle) RebuildReplica(_ context.Context, req clusterkit.RebuildReplica
 	})
 }
 
+// SetMetadata sets an entry of the map's metadata.
 func (h *Handle) SetMetadata(_ context.Context, key, value string) error {
 	return h.change(func(m *clusterkit.Map) error {
 		m.Metadata = maps.Clone(m.Metadata)
@@ -282,6 +297,7 @@ func (h *Handle) SetMetadata(_ context.Context, key, value string) error {
 	})
 }
 
+// DeleteMetadata removes an entry of the map's metadata.
 func (h *Handle) DeleteMetadata(_ context.Context, key string) error {
 	return h.change(func(m *clusterkit.Map) error {
 		m.Metadata = maps.Clone(m.Metadata)

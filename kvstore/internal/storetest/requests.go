@@ -1,0 +1,189 @@
+package storetest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
+)
+
+// Request sends one request to the node's HTTP address.
+func (p *Node) Request(ctx context.Context, method, key, value string) (string, error) {
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+p.Addr+api.PathKV+url.PathEscape(key), strings.NewReader(value))
+	if err != nil {
+		return "", err
+	}
+	req.Close = true // so that no connection outlives the test
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		return "", err
+	}
+	defer resp.Body.Close()
+	body, err := io.ReadAll(resp.Body)
+	switch {
+	case err != nil:
+		return "", err
+	case resp.StatusCode == http.StatusNotFound:
+		return "", api.ErrNotFound
+	case resp.StatusCode == http.StatusServiceUnavailable:
+		return "", fmt.Errorf("%s: %w: %s", resp.Status, api.ErrUnavailable, body)
+	case resp.StatusCode >= 300:
+		return "", fmt.Errorf("%s: %s", resp.Status, body)
+	}
+	return string(body), nil
+}
+
+// Insist repeats a request while it is refused. The router waits for a primary,
+// but a busy machine may need longer to elect one.
+func (p *Node) Insist(method, key, value string) (string, error) {
+	p.T.Helper()
+	for ctx := Context(p.T); ; {
+		got, err := p.Request(ctx, method, key, value)
+		if !errors.Is(err, api.ErrUnavailable) || ctx.Err() != nil {
+			return got, err
+		}
+	}
+}
+
+// Ask sends an internal request, as from another node of the cluster, and
+// returns the status of the response.
+func (p *Node) Ask(path, cluster, body string) int {
+	p.T.Helper()
+	req, err := http.NewRequestWithContext(p.T.Context(), http.MethodPost, "http://"+p.Addr+path, strings.NewReader(body))
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	req.Close = true // so that no connection outlives the test
+	req.Header.Set("Clusterkit-Cluster", cluster)
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	resp.Body.Close()
+	return resp.StatusCode
+}
+
+// Set writes a key over HTTP, or fails the test.
+func (p *Node) Set(key, value string) {
+	p.T.Helper()
+	if _, err := p.Insist(http.MethodPut, key, value); err != nil {
+		p.T.Fatalf("set %s through %s: %v", key, p.ID, err)
+	}
+}
+
+// Delete removes a key over HTTP, or fails the test.
+func (p *Node) Delete(key string) {
+	p.T.Helper()
+	if _, err := p.Insist(http.MethodDelete, key, ""); err != nil {
+		p.T.Fatalf("delete %s through %s: %v", key, p.ID, err)
+	}
+}
+
+// Want fails the test unless a read over HTTP returns this value.
+func (p *Node) Want(key, value string) {
+	p.T.Helper()
+	if got, err := p.Insist(http.MethodGet, key, ""); err != nil || got != value {
+		p.T.Fatalf("get %s through %s: %q, %v, want %q", key, p.ID, got, err, value)
+	}
+}
+
+// WantAbsent fails the test unless a read over HTTP finds no value.
+func (p *Node) WantAbsent(key string) {
+	p.T.Helper()
+	if got, err := p.Insist(http.MethodGet, key, ""); !errors.Is(err, api.ErrNotFound) {
+		p.T.Fatalf("get %s through %s: %q, %v, want that it is absent", key, p.ID, got, err)
+	}
+}
+
+// Execute executes one command on a node. It retries while the command is
+// refused.
+func (p *Node) Execute(c api.Command) (api.Result, error) {
+	p.T.Helper()
+	return p.Repeat(api.Batch{Commands: []api.Command{c}}, api.ErrUnavailable)
+}
+
+// Repeat executes a batch until it returns none of the given errors, and
+// returns its first result.
+func (p *Node) Repeat(b api.Batch, errs ...error) (api.Result, error) {
+	p.T.Helper()
+	for ctx := Context(p.T); ; {
+		results, err := p.Router.Execute(ctx, route.Client{}, b)
+		switch {
+		case err == nil:
+			return results[0], nil
+		case ctx.Err() != nil || !slices.ContainsFunc(errs, func(again error) bool { return errors.Is(err, again) }):
+			return api.Result{}, err
+		}
+	}
+}
+
+// ScanAll reads all pages and returns the items by key. It checks that the keys of
+// each snapshot are in order.
+func (p *Node) ScanAll(req scan.Query) (found map[string]string, pages int, err error) {
+	p.T.Helper()
+	found = map[string]string{}
+	last := map[string]string{}
+	for {
+		page, err := p.Scanner.Scan(Context(p.T), req)
+		if err != nil {
+			return found, pages, err
+		}
+		pages++
+		limit := req.Limit
+		if limit == 0 {
+			limit = api.DefaultScanItems
+		}
+		if len(page.Items) > limit {
+			p.T.Errorf("a page of %d items, at most %d were wanted", len(page.Items), limit)
+		}
+		for _, i := range page.Items {
+			key := string(i.Key)
+			if before, ok := last[page.Snapshot]; ok && before >= key {
+				p.T.Errorf("%q stands behind %q", key, before)
+			}
+			last[page.Snapshot] = key
+			if _, twice := found[key]; twice {
+				p.T.Errorf("%q was shown twice", key)
+			}
+			found[key] = string(i.Value)
+		}
+		if page.Cursor == "" {
+			return found, pages, nil
+		}
+		req.Cursor = page.Cursor
+	}
+}
+
+// WantScan fails the test unless a scan finds exactly these items.
+func (p *Node) WantScan(req scan.Query, want map[string]string) (pages int) {
+	p.T.Helper()
+	found, pages, err := p.ScanAll(req)
+	if err != nil || !maps.Equal(found, want) {
+		p.T.Fatalf("scan of %q from %s: %v, %v, want %v", req.Prefix, p.ID, found, err, want)
+	}
+	return pages
+}
+
+// Set writes the value of a key through a router, once, and returns its version.
+func Set(ctx context.Context, router *route.Router, key, value []byte) (string, error) {
+	results, err := router.Execute(ctx, route.Client{}, api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: key, Value: value}}})
+	if err != nil {
+		return "", err
+	}
+	return results[0].Version, nil
+}
+
+// Delete removes a key through a router, once.
+func Delete(ctx context.Context, router *route.Router, key []byte) error {
+	_, err := router.Execute(ctx, route.Client{}, api.Batch{Commands: []api.Command{{Op: api.OpDelete, Key: key}}})
+	return err
+}
