@@ -43,3 +43,37 @@ func TestNeededRole(t *testing.T) {
 		}
 	}
 }
+
+// The role depends on the decoded path and on whether the method reads. That holds for wrong methods
+// and unknown paths too.
+func TestNeededRoleOfEveryMethod(t *testing.T) {
+	const reader, writer, operator, admin = api.RoleReadOnly, api.RoleReadWrite, api.RoleOperator, api.RoleAdmin
+	for _, tc := range []struct {
+		paths          string
+		toRead, others api.Role
+	}{
+		{"/v1/kv/ /v1/kv/a/b /v1/kv/a/accept-data-loss /v1/kv/../users/a /v1/%6Bv/a /v1/kv%2Fa", reader, reader},
+		{"/v1/batch /v1/mget /v1/keys /v1/%6Beys /v1/backup/changes /v1/backup%2Fchanges", reader, reader},
+		{"/v1/locks/ /v1/locks/a /v1/locks/a/accept-data-loss /v1/locks%2Fa", reader, reader},
+		{"/v1/users/ /v1/users/a /v1/users/a/token /v1/users/a/b/c /v1/users/../kv/a /%76%31/users/a /v1/users%2Fa", admin, admin},
+		{"/metadata /metadata/a /metadatas /%6Detadata/a", admin, admin},
+		{"/v1/scan /v1/count /v1/watch /v1/stream /v1/history /v1/backup/cut", reader, operator},
+		{"/v1/migrations /v1/migrations/throttle /v1/partitions /v1/partitions/partition-0/verify", reader, operator},
+		{"/v1/kv /v1/locks /v1/users /v1/batch/ /v1/mget/a /v1/keys/ /v1/backup/changes/ //v1/kv/a /V1/kv/a /v1/ /unknown", reader, operator},
+		{"/cluster /nodes/a/drain /moves/cancel /metrics /openapi.json /cluster/min-epoch/", reader, operator},
+		{"/cluster/min-epoch /cluster/min%2Depoch", reader, writer},
+		{"/partitions/partition-0/accept-data-loss /v1/partitions/a/accept-data-loss /a%2Faccept-data-loss", reader, admin},
+	} {
+		for path := range strings.FieldsSeq(tc.paths) {
+			for method := range strings.FieldsSeq("GET HEAD PUT POST PATCH DELETE OPTIONS FROB get") {
+				want := tc.others
+				if method == "GET" || method == "HEAD" {
+					want = tc.toRead
+				}
+				if got := neededRole(httptest.NewRequest(method, path, nil)); got != want {
+					t.Errorf("%s %s needs %s, want %s", method, path, got, want)
+				}
+			}
+		}
+	}
+}
