@@ -18,7 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/console"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // admit decides whether the sender of a request may do what it asks for. Other nodes may
@@ -35,9 +35,9 @@ func (n *Node) admit(next http.Handler) http.Handler {
 			// On loopback, a web page in a browser can also connect.
 			switch {
 			case !n.ck.FromNode(r):
-				httpapi.Fail(w, api.Errorf(api.CodeForbidden, "only nodes of this cluster may do this: start the node with its JOIN_TOKEN"))
+				rest.Fail(w, api.Errorf(api.CodeForbidden, "only nodes of this cluster may do this: start the node with its JOIN_TOKEN"))
 			case n.loopback && identity.PeerOf(r).Member == "" && n.isForeign(r.Host):
-				httpapi.Fail(w, errHost(r.Host))
+				rest.Fail(w, errHost(r.Host))
 			default:
 				next.ServeHTTP(w, r)
 			}
@@ -49,12 +49,13 @@ func (n *Node) admit(next http.Handler) http.Handler {
 			return
 		}
 		sender, session, err := n.identify(r)
-		role := neededRole(r)
+		declared := n.routes.Find(r)
+		role := neededRole(declared, r)
 		if err == nil {
 			err = session.Check(role)
 		}
-		if err == nil && (r.URL.Path == api.PathMinEpoch || r.URL.Path == api.PathCut || r.URL.Path == api.PathChanges) {
-			err = session.CheckPrefix(role, api.AllDatabases, nil) // all keys
+		if err == nil && coversAllKeys(declared, r) {
+			err = session.CheckPrefix(role, api.AllDatabases, nil)
 		}
 		if foreign := browsers.Check(r); err == nil && foreign != nil && !ours {
 			err = api.Errorf(api.CodeForbidden, "%v: a browser sent this request for a page of another site", foreign)
@@ -67,7 +68,7 @@ func (n *Node) admit(next http.Handler) http.Handler {
 			}()
 		}
 		if err != nil {
-			httpapi.Fail(w, err)
+			rest.Fail(w, err)
 			return
 		}
 		if ours { // later checks do not know the nodes
@@ -76,7 +77,7 @@ func (n *Node) admit(next http.Handler) http.Handler {
 			r.Header.Del("Sec-Fetch-Site")
 		}
 		if session != nil {
-			n.serveUser(w, r, session, next)
+			n.serveUser(w, r, declared, session, next)
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -138,16 +139,16 @@ func errHost(host string) error {
 	return api.Errorf(api.CodeForbidden, "header Host: %q is not a name of this cluster: use the address of a node, or add the name to HOST_NAMES", host)
 }
 
-// neededRole returns the role that a request needs. Requests for keys are checked further
-// by [access.Store].
-func neededRole(r *http.Request) api.Role {
+// neededRole returns the role that a request needs. The paths that it names are those of clusterkit,
+// which declares no routes. Requests for keys are checked further when they are executed.
+func neededRole(declared *rest.Route, r *http.Request) api.Role {
 	path := r.URL.Path
 	switch {
-	case strings.HasPrefix(path, api.PathKV), path == api.PathBatch, path == api.PathMGet, path == api.PathKeys, strings.HasPrefix(path, api.PathLocks):
-		return api.RoleReadOnly
-	case strings.HasPrefix(path, api.PathUsers), strings.HasPrefix(path, "/metadata"):
+	case declared.Role != "":
+		return declared.Role
+	case strings.HasPrefix(path, "/metadata"):
 		return api.RoleAdmin
-	case r.Method == http.MethodGet, r.Method == http.MethodHead, path == api.PathChanges:
+	case rest.IsRead(r):
 		return api.RoleReadOnly
 	case path == api.PathMinEpoch: // it is part of a restore
 		return api.RoleReadWrite
@@ -156,6 +157,11 @@ func neededRole(r *http.Request) api.Role {
 	default:
 		return api.RoleOperator
 	}
+}
+
+// coversAllKeys reports whether a request needs its role for all keys in all databases.
+func coversAllKeys(declared *rest.Route, r *http.Request) bool {
+	return declared.AllKeys || r.URL.Path == api.PathMinEpoch
 }
 
 // recorder records the status of a response. It is 0 until the response begins.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 func TestNamesOfWebsites(t *testing.T) {
@@ -22,7 +23,18 @@ func TestNamesOfWebsites(t *testing.T) {
 	}
 }
 
+// declaredRoutes returns the routes of a node with all features.
+func declaredRoutes(t *testing.T) *rest.Table {
+	return prepare(t, clusterkit.Options{NodeID: "node-1", Bootstrap: true, DataDir: t.TempDir()}).routes
+}
+
+func roleFor(routes *rest.Table, method, path string) api.Role {
+	r := httptest.NewRequest(method, path, nil)
+	return neededRole(routes.Find(r), r)
+}
+
 func TestNeededRole(t *testing.T) {
+	routes := declaredRoutes(t)
 	for request, want := range map[string]api.Role{
 		"GET /v1/kv/key":                                api.RoleReadOnly,
 		"PUT /v1/kv/key":                                api.RoleReadOnly, // the store checks each key
@@ -38,7 +50,7 @@ func TestNeededRole(t *testing.T) {
 		"PUT /unknown":                                  api.RoleOperator,
 	} {
 		method, path, _ := strings.Cut(request, " ")
-		if got := neededRole(httptest.NewRequest(method, path, nil)); got != want {
+		if got := roleFor(routes, method, path); got != want {
 			t.Errorf("%s needs %s, want %s", request, got, want)
 		}
 	}
@@ -47,6 +59,7 @@ func TestNeededRole(t *testing.T) {
 // The role depends on the decoded path and on whether the method reads. That holds for wrong methods
 // and unknown paths too.
 func TestNeededRoleOfEveryMethod(t *testing.T) {
+	routes := declaredRoutes(t)
 	const reader, writer, operator, admin = api.RoleReadOnly, api.RoleReadWrite, api.RoleOperator, api.RoleAdmin
 	for _, tc := range []struct {
 		paths          string
@@ -70,10 +83,53 @@ func TestNeededRoleOfEveryMethod(t *testing.T) {
 				if method == "GET" || method == "HEAD" {
 					want = tc.toRead
 				}
-				if got := neededRole(httptest.NewRequest(method, path, nil)); got != want {
+				if got := roleFor(routes, method, path); got != want {
 					t.Errorf("%s %s needs %s, want %s", method, path, got, want)
 				}
 			}
+		}
+	}
+}
+
+func TestWhatAdmissionKnowsOfARequest(t *testing.T) {
+	routes := declaredRoutes(t)
+	for request, want := range map[string]string{
+		"GET /v1/kv/a":                        "",
+		"PUT /v1/kv/a?wait=1s":                "",
+		"GET /v1/scan":                        "",
+		"GET /v1/backup/cut":                  "all keys",
+		"PUT /v1/backup%2Fcut":                "all keys",
+		"POST /v1/backup/changes":             "all keys",
+		"POST /cluster/min-epoch":             "all keys",
+		"GET /v1/watch":                       "lasts",
+		"HEAD /v1/%77atch":                    "lasts",
+		"POST /v1/watch":                      "",
+		"GET /cluster?wait=1s":                "lasts",
+		"POST /v1/locks/a":                    "",
+		"POST /v1/locks/a?wait=1s":            "lasts",
+		"POST /v1/partitions/a/verify":        "lasts",
+		"GET /v1/partitions/a/verify":         "",
+		"GET /v1/partitions":                  "while starting",
+		"GET /v1/history":                     "while starting",
+		"POST /v1/migrations":                 "while starting",
+		"PUT /v1/migrations/throttle":         "",
+		"POST /partitions/a/accept-data-loss": "",
+	} {
+		method, target, _ := strings.Cut(request, " ")
+		r := httptest.NewRequest(method, target, nil)
+		declared := routes.Find(r)
+		var got []string
+		if coversAllKeys(declared, r) {
+			got = append(got, "all keys")
+		}
+		if lastsLong(declared, r) {
+			got = append(got, "lasts")
+		}
+		if declared.WhileStarting {
+			got = append(got, "while starting")
+		}
+		if strings.Join(got, ", ") != want {
+			t.Errorf("%s: %q, want %q", request, got, want)
 		}
 	}
 }

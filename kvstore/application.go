@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // ownPaths are the first elements of all paths of the store and its ClusterKit.
@@ -57,7 +57,7 @@ func (a *application) before(store http.Handler) http.Handler {
 			defer a.running.Done()
 			a.routes.ServeHTTP(w, r)
 		default:
-			httpapi.Fail(w, api.Errorf(api.CodeUnavailable, "this node is stopping, the request was not executed: use another node"))
+			rest.Fail(w, api.Errorf(api.CodeUnavailable, "this node is stopping, the request was not executed: use another node"))
 		}
 	})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // features are the parts of a node above its core.
@@ -29,25 +30,19 @@ type features struct {
 	closers []func()
 }
 
-// openFeatures starts all features. The caller closes them before the core.
-func openFeatures(c *core.Core) (_ *features, err error) {
-	f := new(features)
-	defer func() {
-		if err != nil {
-			f.close()
-		}
-	}()
+// open starts all features. The caller closes them before the core, even after an error.
+func (f *features) open(c *core.Core) (err error) {
 	c.Router.HandleScripts(script.NewEngine(c.Log).Run)
 	if f.scans, err = scan.New(c); err != nil {
-		return nil, err
+		return err
 	}
 	f.closers = append(f.closers, f.scans.Close)
 	if f.status, err = status.New(c); err != nil {
-		return nil, err
+		return err
 	}
 	f.closers = append(f.closers, f.status.Close)
 	if f.migrations, err = migrations.New(c); err != nil {
-		return nil, err
+		return err
 	}
 	f.keys = keyspace.New(c, f.scans)
 	f.watches = watch.New(c)
@@ -55,7 +50,11 @@ func openFeatures(c *core.Core) (_ *features, err error) {
 	f.backups = backup.New(c)
 	f.program = program.NewHost(c)
 	f.closers = append(f.closers, f.keys.Close, f.watches.Close, f.locks.Close, f.backups.Close, f.program.Close)
-	return f, nil
+	return nil
+}
+
+func (f *features) routes() []rest.Route {
+	return slices.Concat(f.scans.Routes(), f.watches.Routes(), f.locks.Routes(), f.backups.Routes(), f.migrations.Routes(), f.status.Routes())
 }
 
 func (f *features) close() {

@@ -7,8 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gorilla/mux"
-
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
@@ -17,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/console"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 )
 
@@ -41,18 +40,18 @@ func (n *Node) recoverPanics(next http.Handler) http.Handler {
 				panic(http.ErrAbortHandler)
 			}
 			clear(w.Header())
-			httpapi.Fail(w, err)
+			rest.Fail(w, err)
 		}()
 		next.ServeHTTP(answer, r)
 	})
 }
 
-// resetIfCut makes an incomplete scan over HTTP/1.0 end with a reset, even if the process is
-// killed. Such a response ends with its connection, so a part of a scan would look like all
+// resetIfCut makes an incomplete response over HTTP/1.0 end with a reset, even if the process is
+// killed. Such a response ends with its connection, so a part would look like all
 // of it. nginx uses HTTP/1.0 with a plain proxy_pass.
-func resetIfCut(next http.Handler) http.Handler {
+func resetIfCut(routes *rest.Table, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ProtoAtLeast(1, 1) || r.URL.Path != api.PathScan {
+		if r.ProtoAtLeast(1, 1) || !routes.Find(r).ResetIfCut {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -88,10 +87,25 @@ func leaveRoom(conns *connlimit.Limit, fromNode func(*http.Request) bool, next h
 	})
 }
 
-// routes returns the handler for the key-value API, the cluster API and the traffic
+// handler returns all that a request passes on the HTTP port. Each step wraps the ones before it, so a
+// request goes through them from the bottom to the top.
+func (n *Node) handler(conns *connlimit.Limit) http.Handler {
+	h := n.router()
+	h = httpapi.ResolveVersion(n.routes, n.assumeLegacy, h)
+	h = resetIfCut(n.routes, h)
+	h = streamapi.Offer(h)
+	h = n.admit(h)
+	h = httpapi.AwaitStart(n.core.Router, n.routes, h)
+	h = n.application.before(h)
+	h = leaveRoom(conns, n.ck.FromNode, h)
+	h = n.announceEnd(h)
+	return n.recoverPanics(h)
+}
+
+// router returns the handler for the key-value API, the cluster API and the traffic
 // between nodes.
-func (n *Node) routes() http.Handler {
-	r := mux.NewRouter().UseEncodedPath().SkipClean(true)
+func (n *Node) router() http.Handler {
+	r := rest.NewRouter(n.routes.Routes()...)
 	peers := r.NewRoute().Subrouter()
 	peers.Use(func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -109,19 +123,9 @@ func (n *Node) routes() http.Handler {
 	internal.Handle(engine.Path, n.core.Engine.Handler())
 	peers.PathPrefix(engine.Path).Handler(internal)
 	r.Handle(stream.Path, n.streams)
-	store := httpapi.Guarded{Router: n.core.Router, Scanner: f.scans, Watcher: f.watches}
-	httpapi.Register(r, store)
-	httpapi.RegisterLocks(r, httpapi.GuardedLocks{All: f.locks})
-	httpapi.RegisterRanges(r, store)
-	httpapi.RegisterBackup(r, f.backups)
-	httpapi.RegisterUsers(r, n.users)
-	httpapi.RegisterMigrations(r, f.migrations, f.migrations)
-	httpapi.RegisterVerify(r, f.status)
-	httpapi.RegisterPartitions(r, f.status)
-	httpapi.RegisterHistory(r, f.status.History)
 	httpapi.RegisterOpenAPI(r, clusterkit.OpenAPI())
 	httpapi.RegisterUnknown(r)
 	console.Register(r)
 	r.PathPrefix("/").Handler(n.ck.Handler())
-	return streamapi.Offer(resetIfCut(httpapi.ResolveVersion(n.assumeLegacy, r)))
+	return r
 }

@@ -48,6 +48,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // RedisService is the name in [clusterkit.Node.Services] under which nodes publish their
@@ -134,6 +135,8 @@ type Node struct {
 	core     *core.Core
 	features *features
 	users    *access.Users
+	// routes are the routes below /v1/: those for keys and users, and those of the features.
+	routes *rest.Table
 	// anonymous lets clients in without credentials.
 	anonymous bool
 	// loopback is set if only programs on this machine can connect.
@@ -183,6 +186,39 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 	if err != nil {
 		return nil, err
 	}
+	store, err := openCore(ctx, ck, o)
+	if err != nil {
+		return nil, err
+	}
+	n := &Node{
+		ck:          ck,
+		log:         o.Logger,
+		core:        store,
+		features:    new(features),
+		users:       access.New(ck, ck.Authority),
+		anonymous:   o.Anonymous,
+		hosts:       &knownHosts{names: hostNames, own: ownHosts(ck)},
+		served:      make(chan error, 3),
+		application: new(application),
+	}
+	if err := n.openFeatures(); err != nil {
+		n.features.close()
+		return nil, errors.Join(err, store.Close())
+	}
+	ck.HandlePartitionChange(store.Engine.Migrate)
+	ck.HandleWarnings(func() []string {
+		return slices.Concat(ck.Warnings(), store.Engine.SlowWarnings(), store.Engine.SlowPeerWarnings())
+	})
+	n.prepareHTTP()
+	n.prepareRedis(o)
+	n.SetLegacyJSON(o.LegacyJSON)
+	n.warnIfConverted()
+	n.warnOfSetup(warnings)
+	return n, nil
+}
+
+// openCore claims the directory of the store, converts data of release 0.0.1, and recovers the data.
+func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.Core, error) {
 	dir, err := claimDir(o.DataDir, ck.Returning())
 	if err != nil {
 		return nil, err
@@ -211,21 +247,26 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 		return nil, err
 	}
 	store.Router.SetSlowRequest(o.SlowRequest)
-	features, err := openFeatures(store)
+	return store, nil
+}
+
+// openFeatures starts the features, and collects the routes of the API.
+func (n *Node) openFeatures() error {
+	err := n.features.open(n.core)
 	if err != nil {
-		return nil, errors.Join(err, store.Close())
+		return err
 	}
-	ck.HandlePartitionChange(store.Engine.Migrate)
-	ck.HandleWarnings(func() []string {
-		return slices.Concat(ck.Warnings(), store.Engine.SlowWarnings(), store.Engine.SlowPeerWarnings())
-	})
-	n := &Node{ck: ck, log: o.Logger, core: store, features: features, users: access.New(ck, ck.Authority), anonymous: o.Anonymous, served: make(chan error, 3)}
-	n.application = new(application)
-	n.hosts = &knownHosts{names: hostNames, own: ownHosts(ck)}
+	routes := slices.Concat(httpapi.KeyRoutes(n.core.Router), httpapi.UserRoutes(n.users), n.features.routes())
+	n.routes, err = rest.NewTable(routes...)
+	return err
+}
+
+// prepareHTTP creates the server for HTTP clients, streams and other nodes.
+func (n *Node) prepareHTTP() {
 	conns := connlimit.New(connlimit.PerPort())
-	n.streams = streamapi.New(store, conns, ck.FromNode)
+	n.streams = streamapi.New(n.core, conns, n.ck.FromNode)
 	n.http = &http.Server{
-		Handler:           n.recoverPanics(n.announceEnd(leaveRoom(conns, ck.FromNode, n.application.before(httpapi.AwaitStart(store.Router, n.admit(n.routes())))))),
+		Handler:           n.handler(conns),
 		ConnState:         conns.ConnState,
 		ConnContext:       conns.ConnContext,
 		ReadHeaderTimeout: readHeaderTimeout,
@@ -233,22 +274,32 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 		MaxHeaderBytes:    maxHeaderBytes,
 		ErrorLog:          slog.NewLogLogger(n.log.Handler(), slog.LevelWarn),
 	}
-	n.http.RegisterOnShutdown(ck.EndPolls)
-	n.http.RegisterOnShutdown(features.watches.Close)
-	n.http.RegisterOnShutdown(features.locks.EndWaits)
+	n.http.RegisterOnShutdown(n.ck.EndPolls)
+	n.http.RegisterOnShutdown(n.features.watches.Close)
+	n.http.RegisterOnShutdown(n.features.locks.EndWaits)
+}
+
+// prepareRedis creates the server for Redis clients.
+func (n *Node) prepareRedis(o Options) {
 	redis := resp.Options{
-		Node: ck.GetMyNodeID(), Map: ck.Map, Starting: store.Router.Starting, Now: store.Engine.TimeOfDay, Logger: n.log, Recovered: store.Router.Recovered,
-		Store: store.Router, Keyspace: features.keys, Capacity: features.status, AllowFlush: o.AllowFlush,
-		Advertised: o.RedisAdvertiseAddr != "", GatewayHost: hostNames.First(), Writes: tracking.SourceOf(store, features.watches),
+		Node:        n.ck.GetMyNodeID(),
+		Map:         n.ck.Map,
+		Starting:    n.core.Router.Starting,
+		Now:         n.core.Engine.TimeOfDay,
+		Logger:      n.log,
+		Recovered:   n.core.Router.Recovered,
+		Store:       n.core.Router,
+		Keyspace:    n.features.keys,
+		Capacity:    n.features.status,
+		AllowFlush:  o.AllowFlush,
+		Advertised:  o.RedisAdvertiseAddr != "",
+		GatewayHost: n.hosts.names.First(),
+		Writes:      tracking.SourceOf(n.core, n.features.watches),
 	}
 	if !n.anonymous {
 		redis.Authenticate = func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) }
 	}
 	n.redis = resp.New(redis)
-	n.SetLegacyJSON(o.LegacyJSON)
-	n.warnIfConverted()
-	n.warnOfSetup(warnings)
-	return n, nil
 }
 
 // storeDir is the subdirectory of the data directory with the store.

@@ -4,36 +4,35 @@ import (
 	"context"
 	"io"
 	"net/http"
-	"strconv"
-	"strings"
 	"sync"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // serveUser serves a request for as long as its user has the rights. It does not interrupt a
 // change that has arrived completely, because its outcome would then be unknown.
-func (n *Node) serveUser(w http.ResponseWriter, r *http.Request, session *access.Session, next http.Handler) {
-	role := neededRole(r)
-	check := func() error { return session.Check(role) }
-	if r.URL.Path == api.PathWatch {
-		prefix := []byte(r.URL.Query().Get(api.QueryPrefix))
-		database, _ := strconv.Atoi(r.URL.Query().Get(api.QueryDatabase)) // the route refuses what is no number
-		check = func() error { return session.CheckPrefix(role, database, prefix) }
-	}
-	if name, ok := strings.CutPrefix(r.URL.Path, api.PathLocks); ok && r.Method == http.MethodPost {
-		check = func() error { return session.CheckLock(api.RoleReadWrite, name) }
-	}
+func (n *Node) serveUser(w http.ResponseWriter, r *http.Request, declared *rest.Route, session *access.Session, next http.Handler) {
+	role := neededRole(declared, r)
+	checkRole := func() error { return session.Check(role) }
 	r = r.WithContext(session.With(r.Context()))
-	if role.Includes(api.RoleOperator) { // access.Store checks the others after their body
-		r.Body = checkedBody{r.Body, check}
+	if role.Includes(api.RoleOperator) { // the other requests are checked after their body, key by key
+		r.Body = checkedBody{r.Body, checkRole}
 	}
-	if !lastsLong(r) {
+	if !lastsLong(declared, r) {
 		next.ServeHTTP(w, r)
 		return
 	}
+	check := checkRole
+	if declared.Recheck != nil {
+		check = func() error { return declared.Recheck(r, session) }
+	}
+	n.serveWhile(w, r, check, next)
+}
+
+// serveWhile serves a request, and cancels it when check fails after a change of the cluster map.
+func (n *Node) serveWhile(w http.ResponseWriter, r *http.Request, check func() error, next http.Handler) {
 	var following sync.WaitGroup
 	defer following.Wait()
 	ctx, cancel := context.WithCancelCause(r.Context())
@@ -48,15 +47,12 @@ func (n *Node) serveUser(w http.ResponseWriter, r *http.Request, session *access
 	next.ServeHTTP(&checkedResponse{ResponseWriter: w, check: check}, r.WithContext(ctx))
 }
 
-// lastsLong reports whether the request is a watch, a long poll, a wait for a lock or a verification.
-func lastsLong(r *http.Request) bool {
-	if r.Method == http.MethodGet || r.Method == http.MethodHead {
-		return r.URL.Path == api.PathWatch || r.URL.Query().Has("wait")
+// lastsLong reports whether the request is a long poll of clusterkit, or one that its route says lasts.
+func lastsLong(declared *rest.Route, r *http.Request) bool {
+	if rest.IsRead(r) && r.URL.Query().Has("wait") {
+		return true
 	}
-	if strings.HasPrefix(r.URL.Path, api.PathLocks) {
-		return r.URL.Query().Has(api.QueryWait)
-	}
-	return strings.HasPrefix(r.URL.Path, api.PathPartitions) && strings.HasSuffix(r.URL.Path, api.Verify)
+	return declared.Lasts != nil && declared.Lasts(r)
 }
 
 // checkedBody fails if the user loses its rights while the body arrives.
@@ -86,17 +82,20 @@ func (c *checkedResponse) WriteHeader(status int) {
 	if c.begun {
 		return
 	}
-	if c.begun, c.refused = true, c.check(); c.refused == nil {
+	c.begun = true
+	c.refused = c.check()
+	if c.refused == nil {
 		c.ResponseWriter.WriteHeader(status)
 		return
 	}
 	c.Header().Del("Content-Length")
 	c.Header().Del("ETag")
-	httpapi.Fail(c.ResponseWriter, c.refused)
+	rest.Fail(c.ResponseWriter, c.refused)
 }
 
 func (c *checkedResponse) Write(b []byte) (int, error) {
-	if c.WriteHeader(http.StatusOK); c.refused != nil {
+	c.WriteHeader(http.StatusOK)
+	if c.refused != nil {
 		return 0, c.refused
 	}
 	return c.ResponseWriter.Write(b)

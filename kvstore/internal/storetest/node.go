@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -31,6 +32,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 )
 
@@ -195,7 +197,7 @@ func (p *Node) routes() http.Handler {
 	r := mux.NewRouter().UseEncodedPath().SkipClean(true)
 	r.Handle(replication.Path, p.replicate(p.Core.Engine.Handler()))
 	r.Handle(engine.RoomPath, p.Core.Engine.Handler())
-	httpapi.RegisterPartitions(r, p.Status)
+	r.Handle(api.PathPartitionStates, rest.NewRouter(p.Status.Routes()...))
 	counted := r.NewRoute().Subrouter()
 	counted.Use(func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -237,9 +239,8 @@ func (p *Node) routes() http.Handler {
 	internal.Handle(engine.Path, p.Core.Engine.Handler())
 	counted.PathPrefix(engine.Path).Handler(internal)
 	counted.Handle(stream.Path, p.streams)
-	httpapi.Register(counted, httpapi.Guarded{Router: p.Core.Router, Scanner: p.Scanner, Watcher: p.Watcher})
-	httpapi.RegisterVerify(counted, p.Status)
-	httpapi.RegisterPartitions(counted, p.Status)
+	declared := slices.Concat(httpapi.KeyRoutes(p.Core.Router), p.Scanner.Routes(), p.Watcher.Routes(), p.Status.Routes())
+	counted.PathPrefix("/v1/").Handler(rest.NewRouter(declared...))
 	return r
 }
 

@@ -12,9 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyrange"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
@@ -97,7 +95,7 @@ func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 	a := nodes[0]
 	count := func(prefix string) int64 {
 		t.Helper()
-		answer, err := keyrange.Count(storetest.Context(t), httpapi.Guarded{Router: a.Router, Scanner: a.Scanner}, keyrange.Range{Prefix: []byte(prefix)})
+		answer, err := a.Scanner.CountRange(storetest.Context(t), scan.Range{Prefix: []byte(prefix)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -137,7 +135,7 @@ func TestRangesOfLargeExpiredAndManyKeys(t *testing.T) {
 		p.Disk.SetFree(200 << 20)
 	}
 	storetest.Eventually(t, "the disks are full", func() bool { return nodes[1].Core.Engine.DiskFull() })
-	if answer, err := keyrange.Delete(storetest.Context(t), httpapi.Guarded{Router: a.Router, Scanner: a.Scanner}, keyrange.Range{Prefix: []byte("many/")}, false); err != nil || answer.Deleted != 1600 || count("") != 4 {
+	if answer, err := a.Scanner.DeleteRange(storetest.Context(t), scan.Range{Prefix: []byte("many/")}, false); err != nil || answer.Deleted != 1600 || count("") != 4 {
 		t.Errorf("on full disks: %+v, %v", answer, err)
 	}
 }

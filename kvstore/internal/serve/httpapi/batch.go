@@ -4,47 +4,47 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 func (s server) batch(w http.ResponseWriter, r *http.Request) {
 	var b api.Batch
 	if err := readJSON(w, r, &b, `{"commands":[{"op":"set","key":"greeting","value":"hello"}]}`); err != nil {
-		Fail(w, err)
+		rest.Fail(w, err)
 		return
 	}
-	req, err := storeRequest(r)
+	req, err := clientOf(r)
 	if err := cmp.Or(err, completeBatch(r, &b)); err != nil {
-		Fail(w, err)
+		rest.Fail(w, err)
 		return
 	}
-	results, err := s.store.Execute(r.Context(), req, b)
-	respond(w, inVersionOf(r, api.BatchAnswer{Results: results}), err)
+	results, err := s.executeBatch(r, req, b)
+	rest.Respond(w, inVersionOf(r, api.BatchAnswer{Results: results}), err)
 }
 
 func (s server) mget(w http.ResponseWriter, r *http.Request) {
 	var keys api.Keys
 	if err := readJSON(w, r, &keys, `{"keys":["greeting"]}`); err != nil {
-		Fail(w, err)
+		rest.Fail(w, err)
 		return
 	}
-	req, err := storeRequest(r)
+	req, err := clientOf(r)
 	if err != nil {
-		Fail(w, err)
+		rest.Fail(w, err)
 		return
 	}
 	results, err := s.store.MGet(r.Context(), req, keys.Keys)
-	respond(w, inVersionOf(r, api.BatchAnswer{Results: results}), err)
+	rest.Respond(w, inVersionOf(r, api.BatchAnswer{Results: results}), err)
 }
 
 // completeBatch uses the ID in the headers if the body has none. It refuses
 // conditions in the headers, because it is not clear to which command they apply.
 func completeBatch(r *http.Request, b *api.Batch) (err error) {
-	if isLegacy(r) {
+	if rest.IsLegacy(r) {
 		return nil // that version ignores these headers
 	}
 	h := r.Header
@@ -52,7 +52,7 @@ func completeBatch(r *http.Request, b *api.Batch) (err error) {
 		return api.Errorf(api.CodeBadRequest, "headers If-Match and If-None-Match: a batch does not support them; set the field if of each command instead")
 	}
 	if b.ID == nil {
-		b.ID, err = requestID(h)
+		b.ID, err = rest.RequestID(h)
 	}
 	return err
 }
@@ -60,7 +60,7 @@ func completeBatch(r *http.Request, b *api.Batch) (err error) {
 // readJSON decodes a body that is one JSON value. If that fails, the error shows the
 // example. The types of package api refuse unknown fields themselves.
 func readJSON(w http.ResponseWriter, r *http.Request, into json.Unmarshaler, example string) error {
-	b, err := readBody(w, r, api.MaxBatchJSON)
+	b, err := rest.ReadBody(w, r, api.MaxBatchJSON)
 	if err != nil {
 		return err
 	}
@@ -72,13 +72,4 @@ func readJSON(w http.ResponseWriter, r *http.Request, into json.Unmarshaler, exa
 		return err
 	}
 	return api.Errorf(api.CodeBadRequest, "body: %v: send JSON like %s", err, example)
-}
-
-// readBody reads a body of at most limit bytes.
-func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
-	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
-	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
-		return nil, api.Errorf(api.CodeTooLarge, "body: more than %d bytes: split the request, and send large values with PUT %sKEY", limit, api.PathKV)
-	}
-	return b, cutShort("body", err)
 }

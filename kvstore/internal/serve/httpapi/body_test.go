@@ -5,14 +5,15 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 
-	"github.com/gorilla/mux"
-
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // pipes is a listener for in-memory connections, for tests in simulated time.
@@ -42,9 +43,7 @@ func TestStalledBody(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				store := &fakeStore{asked: make(chan asked, 1)}
-				r := mux.NewRouter().UseEncodedPath().SkipClean(true)
-				httpapi.Register(r, store)
-				httpapi.RegisterMigrations(r, nil, nil)
+				r := rest.NewRouter(slices.Concat(httpapi.KeyRoutes(store), new(migrations.Service).Routes())...)
 				server, l := &http.Server{Handler: r}, make(pipes, 1)
 				go func() { _ = server.Serve(l) }()
 				defer func() { _ = server.Close() }()

@@ -8,6 +8,8 @@ import (
 	"net/http"
 
 	"github.com/gorilla/mux"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // openAPI describes the requests below /v1. A test holds it against the handlers.
@@ -38,6 +40,6 @@ func RegisterOpenAPI(r *mux.Router, control []byte) {
 		maps.Copy(all.Components[kind], parts)
 	}
 	r.Path("/openapi.json").Methods(http.MethodGet, http.MethodHead).HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		writeJSON(w, all)
+		rest.WriteJSON(w, all)
 	})
 }

@@ -17,16 +17,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gorilla/mux"
-
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // fakeStore responds to every request with err, or with value and version. It
@@ -37,8 +34,6 @@ type fakeStore struct {
 	ttl     int64
 	err     error
 	asked   chan asked
-	// pages is the number of pages of a scan. 0: it never ends.
-	pages int
 }
 
 type asked struct {
@@ -48,7 +43,6 @@ type asked struct {
 	value  []byte
 	batch  api.Batch
 	keys   [][]byte
-	scan   scan.Query
 }
 
 func (f *fakeStore) Get(_ context.Context, req route.Client, key []byte) (api.Result, error) {
@@ -66,22 +60,11 @@ func (f *fakeStore) Execute(_ context.Context, req route.Client, b api.Batch) ([
 	return []api.Result{{Found: true, Value: f.value, Version: command.Version(f.version)}}, f.err
 }
 
-func (f *fakeStore) Scan(_ context.Context, req scan.Query) (api.ScanAnswer, error) {
-	f.asked <- asked{method: "scan", scan: req}
-	item := api.ScanItem{Key: []byte("key\xff"), Value: f.value, Version: command.Version(f.version), TTL: f.ttl}
-	answer := api.ScanAnswer{Items: []api.ScanItem{item}, Cursor: "next", Partition: 3, Snapshot: "s"}
-	if f.pages--; f.pages == 0 {
-		answer.Cursor = ""
-	}
-	return answer, f.err
-}
-
 // start serves a store that responds with the error.
 func start(t *testing.T, err error) (base string, store *fakeStore) {
 	t.Helper()
 	store = &fakeStore{value: []byte("value"), version: partition.Position{Epoch: 3, LSN: 41}, err: err, asked: make(chan asked, 1)}
-	r := mux.NewRouter().UseEncodedPath().SkipClean(true)
-	httpapi.Register(r, store)
+	r := rest.NewRouter(httpapi.KeyRoutes(store)...)
 	srv := httptest.NewServer(r)
 	t.Cleanup(srv.Close)
 	return srv.URL, store
@@ -334,8 +317,7 @@ func TestValueTooLarge(t *testing.T) {
 		})
 	}
 	// A body that is far too large is refused without reading it to the end.
-	r := mux.NewRouter().UseEncodedPath().SkipClean(true)
-	httpapi.Register(r, &fakeStore{asked: make(chan asked, 1)})
+	r := rest.NewRouter(httpapi.KeyRoutes(&fakeStore{asked: make(chan asked, 1)})...)
 	body := &endless{}
 	req := httptest.NewRequest(http.MethodPut, api.PathKV+"key", body)
 	req.ContentLength = 1 << 40
@@ -348,9 +330,8 @@ func TestValueTooLarge(t *testing.T) {
 
 // The error for an unknown endpoint below /v1/ lists the existing ones.
 func TestUnknownEndpoint(t *testing.T) {
-	r := mux.NewRouter().UseEncodedPath().SkipClean(true)
 	store := &fakeStore{asked: make(chan asked, 1)}
-	httpapi.Register(r, store)
+	r := rest.NewRouter(httpapi.KeyRoutes(store)...)
 	httpapi.RegisterUnknown(r)
 	for _, path := range []string{"/v1/nothing", "/v1/kv"} {
 		w := httptest.NewRecorder()
@@ -486,11 +467,4 @@ func TestHeadersOfABatch(t *testing.T) {
 		}
 		wantNotAsked(t, store)
 	}
-}
-
-func (f *fakeStore) Watch(_ context.Context, _ watch.Subscription, emit func(api.WatchEvent) error) error {
-	if f.err != nil {
-		return f.err
-	}
-	return emit(api.WatchEvent{Number: 1, Cursor: "cursor", Changes: []api.Change{{Key: []byte("key"), Value: f.value, Version: "3.41"}}})
 }

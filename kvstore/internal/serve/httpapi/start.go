@@ -3,12 +3,12 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // Starter is a node that may not have a current map yet.
@@ -17,16 +17,13 @@ type Starter interface {
 	AwaitStart(ctx context.Context) error
 }
 
-// statusPaths tell an operator what is wrong, so they answer at once on a node that is starting.
-var statusPaths = []string{api.PathPartitionStates, api.PathHistory, api.PathMigrations}
-
 // AwaitStart holds the requests of clients until the node has a current map. It must come before
 // the check of their tokens, because the users are in the map too.
-func AwaitStart(node Starter, next http.Handler) http.Handler {
+func AwaitStart(node Starter, routes *rest.Table, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if node.Starting() && waitsForMap(r) {
+		if node.Starting() && waitsForMap(routes, r) {
 			if err := awaitWithinClientTimeout(node, r); err != nil {
-				Fail(w, err)
+				rest.Fail(w, err)
 				return
 			}
 		}
@@ -35,16 +32,16 @@ func AwaitStart(node Starter, next http.Handler) http.Handler {
 }
 
 // waitsForMap is false for the requests of other nodes, which find another primary themselves.
-func waitsForMap(r *http.Request) bool {
+func waitsForMap(routes *rest.Table, r *http.Request) bool {
 	if r.Header.Get(api.HeaderNoForward) != "" {
 		return false
 	}
-	return strings.HasPrefix(r.URL.Path, "/v1/") && !slices.Contains(statusPaths, r.URL.Path)
+	return strings.HasPrefix(r.URL.Path, "/v1/") && !routes.Find(r).WhileStarting
 }
 
 // awaitWithinClientTimeout waits for the start, and takes that time off the client's timeout.
 func awaitWithinClientTimeout(node Starter, r *http.Request) error {
-	ms, err := milliseconds(r.Header, api.HeaderTimeout)
+	ms, err := rest.Milliseconds(r.Header, api.HeaderTimeout)
 	if err != nil {
 		return err
 	}
@@ -53,7 +50,7 @@ func awaitWithinClientTimeout(node Starter, r *http.Request) error {
 	}
 	timeout := time.Duration(ms) * time.Millisecond
 	deadline := time.Now().Add(timeout)
-	ctx, cancel := context.WithTimeout(r.Context(), withoutMargin(timeout))
+	ctx, cancel := context.WithTimeout(r.Context(), rest.WithoutMargin(timeout))
 	defer cancel()
 	if err := node.AwaitStart(ctx); err != nil {
 		return err
@@ -64,9 +61,4 @@ func awaitWithinClientTimeout(node Starter, r *http.Request) error {
 	left := max(1, time.Until(deadline).Milliseconds())
 	r.Header.Set(api.HeaderTimeout, strconv.FormatInt(left, 10))
 	return nil
-}
-
-// withoutMargin returns the part of a client's timeout that leaves time for the answer.
-func withoutMargin(timeout time.Duration) time.Duration {
-	return timeout - min(timeout/8, answerMargin)
 }

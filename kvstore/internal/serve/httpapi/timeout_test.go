@@ -7,10 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gorilla/mux"
-
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // timedStore reports the timeout of its requests.
@@ -46,8 +45,7 @@ func TestClientsTimeout(t *testing.T) {
 	} {
 		t.Run(tc.header, func(t *testing.T) {
 			store := &timedStore{}
-			r := mux.NewRouter().UseEncodedPath().SkipClean(true)
-			Register(r, store)
+			r := rest.NewRouter(KeyRoutes(store)...)
 			req := httptest.NewRequest(http.MethodDelete, api.PathKV+"k", nil)
 			if tc.header != "" {
 				req.Header.Set(api.HeaderTimeout, tc.header)

@@ -4,9 +4,8 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/gorilla/mux"
-
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // maxUserBytes limits the body of a request about a user.
@@ -21,31 +20,29 @@ type Users interface {
 	Delete(ctx context.Context, name string) error
 }
 
-// RegisterUsers adds the routes of [api.PathUsers].
-func RegisterUsers(r *mux.Router, users Users) {
+// UserRoutes returns the routes of [api.PathUsers].
+func UserRoutes(users Users) []rest.Route {
 	u := userRoutes{users}
-	sub := r.PathPrefix(api.PathUsers).Subrouter()
-	sub.Use(limitTime)
-	sub.Path("/").Methods(http.MethodGet, http.MethodHead).HandlerFunc(checkParameters(u.list))
-	sub.Path("/").Handler(notAllowed("GET, HEAD"))
-	sub.Path("/{name}").Methods(http.MethodPut).HandlerFunc(checkParameters(u.put))
-	sub.Path("/{name}").Methods(http.MethodPatch).HandlerFunc(checkParameters(u.change))
-	sub.Path("/{name}").Methods(http.MethodDelete).HandlerFunc(checkParameters(u.delete))
-	sub.Path("/{name}").Handler(notAllowed("PUT, PATCH, DELETE"))
-	sub.Path("/{name}/token").Methods(http.MethodPost).HandlerFunc(checkParameters(u.rotate))
-	sub.Path("/{name}/token").Handler(notAllowed("POST"))
+	forAdmins := func(path string, methods ...rest.Method) rest.Route {
+		return rest.Route{Path: path, Methods: methods, Timeout: rest.NodeTimeout, Role: api.RoleAdmin}
+	}
+	return []rest.Route{
+		forAdmins(api.PathUsers, rest.Get(u.list), rest.Head(u.list)),
+		forAdmins(api.PathUsers+"{name}", rest.Put(u.put), rest.Patch(u.change), rest.Delete(u.delete)),
+		forAdmins(api.PathUsers+"{name}/token", rest.Post(u.rotate)),
+	}
 }
 
 type userRoutes struct{ users Users }
 
 func (u userRoutes) list(w http.ResponseWriter, _ *http.Request) {
-	writeJSON(w, api.Users{Users: u.users.List()})
+	rest.WriteJSON(w, api.Users{Users: u.users.List()})
 }
 
 func (u userRoutes) put(w http.ResponseWriter, r *http.Request) {
 	user, err := readUser(w, r)
 	if err != nil {
-		Fail(w, err)
+		rest.Fail(w, err)
 		return
 	}
 	token, err := u.users.Put(r.Context(), user)
@@ -58,22 +55,22 @@ func (u userRoutes) change(w http.ResponseWriter, r *http.Request) {
 		user, err = u.users.Change(r.Context(), user)
 	}
 	if err != nil {
-		Fail(w, err)
+		rest.Fail(w, err)
 		return
 	}
-	writeJSON(w, user)
+	rest.WriteJSON(w, user)
 }
 
 // readUser returns the rights in the body, with the name in the path.
 func readUser(w http.ResponseWriter, r *http.Request) (user api.User, err error) {
-	body, err := readBody(w, r, maxUserBytes)
+	body, err := rest.ReadBody(w, r, maxUserBytes)
 	if err != nil {
 		return user, err
 	}
 	if err := api.Unmarshal(body, &user); err != nil {
 		return user, api.Errorf(api.CodeBadRequest, `body: %v: send JSON like {"role":"read-write","prefixes":["app/"]}`, err)
 	}
-	if name := mux.Vars(r)["name"]; user.Name == "" {
+	if name := rest.PathValue(r, "name"); user.Name == "" {
 		user.Name = name
 	} else if user.Name != name {
 		return user, api.Errorf(api.CodeBadRequest, "name: it differs from the name in the path: leave it out")
@@ -82,21 +79,21 @@ func readUser(w http.ResponseWriter, r *http.Request) (user api.User, err error)
 }
 
 func (u userRoutes) rotate(w http.ResponseWriter, r *http.Request) {
-	name := mux.Vars(r)["name"]
+	name := rest.PathValue(r, "name")
 	token, err := u.users.Rotate(r.Context(), name)
 	answerToken(w, name, token, err)
 }
 
 func (u userRoutes) delete(w http.ResponseWriter, r *http.Request) {
-	answerEmpty(w, u.users.Delete(r.Context(), mux.Vars(r)["name"]))
+	rest.RespondEmpty(w, u.users.Delete(r.Context(), rest.PathValue(r, "name")))
 }
 
 // answerToken writes the new token, if there is one.
 func answerToken(w http.ResponseWriter, name, token string, err error) {
 	if err != nil || token == "" {
-		answerEmpty(w, err)
+		rest.RespondEmpty(w, err)
 		return
 	}
 	w.Header().Set("Cache-Control", "no-store")
-	writeJSON(w, api.Credential{User: name, Token: token})
+	rest.WriteJSON(w, api.Credential{User: name, Token: token})
 }

@@ -181,7 +181,7 @@ func TestMGet(t *testing.T) {
 // expects it to have an effect.
 func TestNeedlessBody(t *testing.T) {
 	base, store := start(t, nil)
-	for _, tc := range []struct{ method, path string }{{"GET", api.PathKV + "key"}, {"DELETE", api.PathKV + "key"}, {"GET", api.PathScan}} {
+	for _, tc := range []struct{ method, path string }{{"GET", api.PathKV + "key"}, {"DELETE", api.PathKV + "key"}} {
 		got := wantError(t, do(t, tc.method, base+tc.path, strings.NewReader("x")), http.StatusBadRequest, api.CodeBadRequest)
 		if want := "body: a " + tc.method + " request must not have one"; got.Message != want {
 			t.Errorf("%s: %s", tc.method, got.Message)

@@ -18,7 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -67,10 +67,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	m := s.core.Cluster.Map()
 	switch {
 	case r.Method != http.MethodGet || r.Header.Get("Upgrade") != stream.Protocol:
-		httpapi.Fail(w, api.Errorf(api.CodeBadRequest, "header Upgrade: this route is for the Go client, which sends GET with %s", stream.Protocol))
+		rest.Fail(w, api.Errorf(api.CodeBadRequest, "header Upgrade: this route is for the Go client, which sends GET with %s", stream.Protocol))
 		return
 	case m == nil || !s.enter(welcome):
-		httpapi.Fail(w, api.Errorf(api.CodeUnavailable, "this node is starting or stopping: retry, or use another node"))
+		rest.Fail(w, api.Errorf(api.CodeUnavailable, "this node is starting or stopping: retry, or use another node"))
 		return
 	}
 	defer s.serving.Done()

@@ -1,4 +1,4 @@
-package httpapi_test
+package kvstore
 
 import (
 	"encoding/json"
@@ -10,10 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gorilla/mux"
-
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 type document struct {
@@ -25,17 +24,8 @@ type document struct {
 
 // TestDescription compares the OpenAPI description with the routes, in both directions.
 func TestDescription(t *testing.T) {
-	r := mux.NewRouter().UseEncodedPath().SkipClean(true)
-	store := &fakeStore{asked: make(chan asked, 1)}
-	httpapi.Register(r, store)
-	httpapi.RegisterLocks(r, nil)
-	httpapi.RegisterRanges(r, nil)
-	httpapi.RegisterBackup(r, nil)
-	httpapi.RegisterUsers(r, nil)
-	httpapi.RegisterMigrations(r, nil, nil)
-	httpapi.RegisterVerify(r, nil)
-	httpapi.RegisterPartitions(r, nil)
-	httpapi.RegisterHistory(r, nil)
+	routes := declaredRoutes(t).Routes()
+	r := rest.NewRouter()
 	httpapi.RegisterOpenAPI(r, clusterkit.OpenAPI())
 
 	w := httptest.NewRecorder()
@@ -69,18 +59,12 @@ func TestDescription(t *testing.T) {
 		}
 	}
 	served := map[string]bool{}
-	err := r.Walk(func(route *mux.Route, _ *mux.Router, _ []*mux.Route) error {
-		path, _ := route.GetPathTemplate()
-		methods, _ := route.GetMethods()
-		for _, method := range methods {
-			if method != http.MethodHead && strings.HasPrefix(path, "/v1/") {
-				served[method+" "+trailing.ReplaceAllString(path, "")] = true
+	for _, route := range routes {
+		for _, method := range route.Methods {
+			if method.Name != http.MethodHead {
+				served[method.Name+" "+trailing.ReplaceAllString(route.Path, "")] = true
 			}
 		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
 	}
 	for _, route := range slices.Sorted(maps.Keys(served)) {
 		if !described[route] {

@@ -1,4 +1,4 @@
-package httpapi_test
+package scan
 
 import (
 	"net/http"
@@ -6,15 +6,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gorilla/mux"
-
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 func TestRangeDeletionRefusesTheHeadersOfOtherWrites(t *testing.T) {
-	router := mux.NewRouter()
-	httpapi.RegisterRanges(router, nil) // a request that reaches the store panics
+	router := rest.NewRouter(new(Scanner).Routes()...) // a request that reaches the store panics
 	for name, value := range map[string]string{"If-Match": `"1.7"`, "If-None-Match": "*", api.HeaderClient: "c", api.HeaderSeq: "1"} {
 		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodDelete, api.PathKeys+"?prefix=a", nil)
 		r.Header.Set(name, value)

@@ -1,4 +1,4 @@
-package httpapi_test
+package migrations
 
 import (
 	"context"
@@ -7,10 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gorilla/mux"
-
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // fakeMigrations has one copy, and records changes of the throttle.
@@ -59,8 +57,7 @@ func TestMigrations(t *testing.T) {
 	} {
 		t.Run(tc.method+" "+tc.path+" "+tc.answer, func(t *testing.T) {
 			of := &fakeMigrations{err: tc.err}
-			r := mux.NewRouter()
-			httpapi.RegisterMigrations(r, of, of)
+			r := rest.NewRouter(migrationRoutes{of: of, limits: of}.routes()...)
 			req := httptest.NewRequestWithContext(t.Context(), tc.method, tc.path, strings.NewReader(tc.body))
 			w := httptest.NewRecorder()
 			r.ServeHTTP(w, req)

@@ -1,4 +1,4 @@
-package httpapi
+package rest
 
 import (
 	"errors"
@@ -20,20 +20,30 @@ func Fail(w http.ResponseWriter, err error) {
 func writeError(w http.ResponseWriter, status int, e *api.Error) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	writeJSON(w, api.ErrorBody{Error: e})
+	WriteJSON(w, api.ErrorBody{Error: e})
 }
 
-// respond writes body as JSON, or an error response if err is not nil.
-func respond(w http.ResponseWriter, body any, err error) {
+// Respond writes body as JSON, or an error response if err is not nil.
+func Respond(w http.ResponseWriter, body any, err error) {
 	if err != nil {
 		Fail(w, err)
 		return
 	}
-	writeJSON(w, body)
+	WriteJSON(w, body)
 }
 
-func writeJSON(w http.ResponseWriter, body any) {
+// WriteJSON writes body as JSON.
+func WriteJSON(w http.ResponseWriter, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	encoded, _ := api.Marshal(body)       // plain data can always be encoded
 	_, _ = w.Write(append(encoded, '\n')) // it fails only if the client has disconnected
+}
+
+// RespondEmpty writes the error, or status 204 if err is nil.
+func RespondEmpty(w http.ResponseWriter, err error) {
+	if err != nil {
+		Fail(w, err)
+		return
+	}
+	w.WriteHeader(http.StatusNoContent)
 }

@@ -1,4 +1,4 @@
-package httpapi_test
+package status
 
 import (
 	"context"
@@ -7,10 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gorilla/mux"
-
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
 // verified contains the partitions that were compared.
@@ -21,10 +19,9 @@ func (v *verified) Verify(_ context.Context, partition string, _ bool) (api.Veri
 	return api.Verification{Partition: partition}, nil
 }
 
-func TestVerify(t *testing.T) {
+func TestVerifyRoute(t *testing.T) {
 	var asked verified
-	r := mux.NewRouter()
-	httpapi.RegisterVerify(r, &asked)
+	r := rest.NewRouter(verifyRoute(&asked))
 	for _, tc := range []struct {
 		query, body string
 		status      int

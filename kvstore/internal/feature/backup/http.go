@@ -1,0 +1,65 @@
+package backup
+
+import (
+	"bytes"
+	"encoding/json"
+	"net/http"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/body"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+)
+
+// maxChangesJSON is enough for a range in each partition of the largest cluster.
+const maxChangesJSON = 256 * topology.MaxPartitions
+
+// Routes returns the routes that a backup needs to keep transactions whole.
+func (s *Service) Routes() []rest.Route {
+	return []rest.Route{
+		{
+			Path:    api.PathCut,
+			Methods: []rest.Method{rest.Get(s.getCut)},
+			AllKeys: true,
+		},
+		{
+			Path:    api.PathChanges,
+			Methods: []rest.Method{rest.Post(s.postChanges)},
+			Role:    api.RoleReadOnly, // it only reads, although it is a POST
+			AllKeys: true,
+		},
+	}
+}
+
+func (s *Service) getCut(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Cache-Control", "no-store")
+	cut, err := s.Cut(r.Context())
+	rest.Respond(w, cut, err)
+}
+
+func (s *Service) postChanges(w http.ResponseWriter, r *http.Request) {
+	text, err := rest.ReadBody(w, r, maxChangesJSON)
+	if err != nil {
+		rest.Fail(w, err)
+		return
+	}
+	req, err := decodeChangesRequest(text)
+	if err != nil {
+		const example = `{"logs":[{"partition":0,"after":{"epoch":1,"lsn":7}}]}`
+		rest.Fail(w, api.Errorf(api.CodeBadRequest, "body: %v: send JSON like %s", err, example))
+		return
+	}
+	answer, err := s.Changes(r.Context(), req)
+	rest.Respond(w, answer, err)
+}
+
+func decodeChangesRequest(text []byte) (api.ChangesRequest, error) {
+	var req api.ChangesRequest
+	if err := body.CheckLists(text, topology.MaxPartitions); err != nil {
+		return req, err
+	}
+	strict := json.NewDecoder(bytes.NewReader(text))
+	strict.DisallowUnknownFields()
+	err := strict.Decode(&req)
+	return req, err
+}

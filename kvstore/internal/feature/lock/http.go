@@ -1,0 +1,214 @@
+package lock
+
+import (
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+)
+
+// Routes returns the route of [api.PathLocks]. Every user may send its requests, because the handlers
+// check the rights for the lock.
+func (l *Locks) Routes() []rest.Route {
+	h := handlers{l}
+	return []rest.Route{{
+		Path:    api.PathLocks,
+		Subtree: true,
+		Methods: []rest.Method{
+			rest.Get(withName(h.get)),
+			rest.Post(withName(h.acquire), api.QueryTTL, api.QueryWait, api.QueryTicket),
+			rest.Put(withName(h.renew), api.QueryTTL, api.QueryToken),
+			rest.Delete(withName(h.release), api.QueryToken, api.QueryTicket),
+		},
+		Role:    api.RoleReadOnly,
+		Lasts:   func(r *http.Request) bool { return r.URL.Query().Has(api.QueryWait) },
+		Recheck: mayKeepWaiting,
+	}}
+}
+
+// mayKeepWaiting returns an error if the user may no longer acquire the lock that it waits for.
+func mayKeepWaiting(r *http.Request, rights rest.Rights) error {
+	if r.Method != http.MethodPost {
+		return rights.Check(api.RoleReadOnly)
+	}
+	return rights.CheckLock(api.RoleReadWrite, strings.TrimPrefix(r.URL.Path, api.PathLocks))
+}
+
+// withName passes the name in the path to handle, and responds with the lock that it returns.
+func withName(handle func(w http.ResponseWriter, r *http.Request, name string) (*api.Lock, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		name, err := url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), api.PathLocks))
+		if err != nil || name == "" {
+			rest.Fail(w, api.Errorf(api.CodeBadRequest, "name: it is missing or not percent-encoded"))
+			return
+		}
+		lock, err := handle(w, r, name)
+		if err != nil || lock == nil {
+			rest.RespondEmpty(w, err)
+			return
+		}
+		rest.WriteJSON(w, lock)
+	}
+}
+
+// handlers translates the requests for locks.
+type handlers struct{ locks *Locks }
+
+// authorize returns an error unless the user of the request may change the lock. It returns the
+// request ID in a form that only this user can repeat.
+func authorize(r *http.Request, name string, id *api.RequestID) (*api.RequestID, error) {
+	session := access.From(r.Context())
+	if err := session.CheckLock(api.RoleReadWrite, name); err != nil {
+		return nil, err
+	}
+	return session.Scope(id), nil
+}
+
+func (h handlers) acquire(w http.ResponseWriter, r *http.Request, name string) (_ *api.Lock, err error) {
+	query := r.URL.Query()
+	req := Claim{Name: name, Returns: query.Has(api.QueryTicket)}
+	if req.TTL, err = lockTTL(r); err != nil {
+		return nil, err
+	}
+	if req.ID, err = lockRequestID(r); err != nil {
+		return nil, err
+	}
+	if req.Wait, err = lockWait(query); err != nil {
+		return nil, err
+	}
+	if req.Ticket, err = lockTicket(query); err != nil {
+		return nil, err
+	}
+	if req.Wait > 0 {
+		// The server notices a disconnect only after the end of the body.
+		if _, err := io.Copy(io.Discard, http.MaxBytesReader(w, r.Body, rest.MaxDrained)); err != nil {
+			return nil, rest.CutShort("body", err)
+		}
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(req.Wait + rest.AnswerTimeout)) // it fails only if the connection is closed
+	}
+	req.ID, err = authorize(r, name, req.ID)
+	if err != nil {
+		return nil, err
+	}
+	held, err := h.locks.Acquire(r.Context(), req)
+	return &held, err
+}
+
+func (h handlers) renew(_ http.ResponseWriter, r *http.Request, name string) (*api.Lock, error) {
+	ttl, err := lockTTL(r)
+	if err != nil {
+		return nil, err
+	}
+	token, id, err := holderOf(r)
+	if err != nil {
+		return nil, err
+	}
+	id, err = authorize(r, name, id)
+	if err != nil {
+		return nil, err
+	}
+	return &api.Lock{Name: name, Token: token, TTL: ttl}, h.locks.Renew(r.Context(), name, token, ttl, id)
+}
+
+func (h handlers) release(_ http.ResponseWriter, r *http.Request, name string) (*api.Lock, error) {
+	if r.URL.Query().Has(api.QueryTicket) {
+		return nil, h.withdraw(r, name)
+	}
+	token, id, err := holderOf(r)
+	if err != nil {
+		return nil, err
+	}
+	id, err = authorize(r, name, id)
+	if err != nil {
+		return nil, err
+	}
+	return nil, h.locks.Release(r.Context(), name, token, id)
+}
+
+func (h handlers) withdraw(r *http.Request, name string) error {
+	query := r.URL.Query()
+	if query.Has(api.QueryToken) {
+		return api.Errorf(api.CodeBadRequest, "query %s: use it to leave the queue, or %s to release the lock, but not both", api.QueryTicket, api.QueryToken)
+	}
+	ticket, err := lockTicket(query)
+	if err != nil {
+		return err
+	}
+	id, err := lockRequestID(r)
+	if err != nil {
+		return err
+	}
+	id, err = authorize(r, name, id)
+	if err != nil {
+		return err
+	}
+	return h.locks.Withdraw(name, ticket, id)
+}
+
+func (h handlers) get(_ http.ResponseWriter, r *http.Request, name string) (*api.Lock, error) {
+	if err := access.From(r.Context()).CheckLock(api.RoleReadOnly, name); err != nil {
+		return nil, err
+	}
+	held, err := h.locks.Get(r.Context(), name)
+	return &held, err
+}
+
+// holderOf returns the token and the ID of a request of the holder.
+func holderOf(r *http.Request) (token uint64, id *api.RequestID, err error) {
+	text := r.URL.Query().Get(api.QueryToken)
+	if token, err = strconv.ParseUint(text, 10, 64); err != nil {
+		return 0, nil, api.Errorf(api.CodeBadRequest, "query %s: %q is not the token of a lock", api.QueryToken, text)
+	}
+	id, err = rest.RequestID(r.Header)
+	return token, id, err
+}
+
+// lockRequestID is like [rest.RequestID], but also checks the size, because a queue keeps the ID.
+func lockRequestID(r *http.Request) (*api.RequestID, error) {
+	id, err := rest.RequestID(r.Header)
+	if id != nil && len(id.Client) > api.MaxClientBytes {
+		return nil, api.Errorf(api.CodeBadRequest, "header %s: %d bytes, use 1 to %d random bytes", api.HeaderClient, len(id.Client), api.MaxClientBytes)
+	}
+	return id, err
+}
+
+func lockTTL(r *http.Request) (int64, error) {
+	ttl, err := rest.TimeToLive(r, api.OpSet)
+	if ttl == 0 {
+		ttl = api.DefaultLockTTL
+	}
+	if err == nil && (ttl < api.MinLockTTL || ttl > api.MaxLockTTL) {
+		err = api.Errorf(api.CodeBadRequest, "query %s: use 1s to 24h", api.QueryTTL)
+	}
+	return ttl, err
+}
+
+func lockWait(query url.Values) (time.Duration, error) {
+	if !query.Has(api.QueryWait) {
+		return 0, nil
+	}
+	text := query.Get(api.QueryWait)
+	wait, err := time.ParseDuration(text)
+	if err != nil || wait < 0 || wait > api.MaxLockWait*time.Millisecond {
+		return 0, api.Errorf(api.CodeBadRequest, "query %s: %.40q is not a duration from 0s to 24h, such as 30s", api.QueryWait, text)
+	}
+	return wait, nil
+}
+
+func lockTicket(query url.Values) (Ticket, error) {
+	text := query.Get(api.QueryTicket)
+	if !query.Has(api.QueryTicket) || text == api.NewTicket {
+		return Ticket{}, nil
+	}
+	ticket, ok := ParseTicket(text)
+	if !ok {
+		return ticket, api.Errorf(api.CodeBadRequest, "query %s: %.40q is not a ticket: use %s, or the ticket in the details of the last answer", api.QueryTicket, text, api.NewTicket)
+	}
+	return ticket, nil
+}

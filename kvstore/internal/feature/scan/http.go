@@ -1,0 +1,170 @@
+package scan
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math"
+	"net/http"
+	"net/url"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+)
+
+// sortedStreamItems is the size of the pages of a sorted stream. Each page opens all partitions.
+const sortedStreamItems = 4 * api.MaxScanItems
+
+// Routes returns the routes that scan, count and delete the keys in a range.
+func (sc *Scanner) Routes() []rest.Route {
+	return []rest.Route{
+		scanHandler{readPage: sc.scanForUser}.route(),
+		{
+			Path:    api.PathCount,
+			Methods: []rest.Method{rest.Get(serveRange(sc.getCount), rangeParameters()...)},
+		},
+		{
+			Path:    api.PathKeys,
+			Methods: []rest.Method{rest.Delete(serveRange(sc.deleteKeys), rangeParameters(api.QueryDryRun)...)},
+			Role:    api.RoleReadOnly, // DeleteRange checks the rights for the range
+		},
+	}
+}
+
+// scanForUser reads one page with the rights of the user whose request has this context.
+func (sc *Scanner) scanForUser(ctx context.Context, req Query) (api.ScanAnswer, error) {
+	return scanAs(ctx, access.From(ctx), sc, req)
+}
+
+// scanHandler serves [api.PathScan].
+type scanHandler struct {
+	readPage func(ctx context.Context, req Query) (api.ScanAnswer, error)
+}
+
+func (h scanHandler) route() rest.Route {
+	parameters := rangeParameters(api.QuerySorted, api.QueryReverse, api.QueryPartition, api.QueryNewer, api.QueryValues, api.QueryStream)
+	return rest.Route{
+		Path:       api.PathScan,
+		Methods:    []rest.Method{rest.Get(h.scan, parameters...)},
+		ResetIfCut: true,
+		InLegacy:   scanInLegacy,
+	}
+}
+
+func (h scanHandler) scan(w http.ResponseWriter, r *http.Request) {
+	req, stream, err := scanRequest(r.URL.Query())
+	if err != nil {
+		rest.Fail(w, err)
+		return
+	}
+	req.NoForward = rest.NoForward(r)
+	if stream {
+		h.stream(w, r, req)
+		return
+	}
+	answer, err := h.readPage(r.Context(), req)
+	rest.Respond(w, pageInVersionOf(r, answer), err)
+}
+
+// stream sends the items of all pages, one in each line. The limit is that of a page, but in a
+// sorted scan that of all pages.
+func (h scanHandler) stream(w http.ResponseWriter, r *http.Request, req Query) {
+	pageItems := cmp.Or(req.Limit, api.MaxScanItems)
+	left := math.MaxInt
+	if req.Sorted {
+		pageItems = sortedStreamItems
+		left = cmp.Or(req.Limit, left)
+	}
+	begun := false
+	for {
+		req.Limit = min(pageItems, left)
+		page, err := h.readPage(r.Context(), req)
+		if err != nil && !begun {
+			rest.Fail(w, err)
+			return
+		}
+		if !begun {
+			begun = true
+			w.Header().Set("Content-Type", "application/x-ndjson")
+		}
+		if rest.RenewDeadline(w) != nil {
+			return // the connection is closed
+		}
+		if err != nil {
+			e := (*api.Error)(nil)
+			if !errors.As(err, &e) {
+				e = api.Errorf(api.CodeUnavailable, "%v", err)
+			}
+			writeLine(w, api.ErrorBody{Error: e})
+			return
+		}
+		for _, item := range page.Items {
+			writeLine(w, itemInVersionOf(r, item))
+		}
+		left -= len(page.Items)
+		if page.Cursor == "" || left == 0 {
+			return
+		}
+		// The cursor contains the prefix and the partition.
+		req.Cursor = page.Cursor
+		req.Prefix = nil
+		req.Partition = -1
+	}
+}
+
+func writeLine(w http.ResponseWriter, v any) {
+	line, _ := api.Marshal(v)          // plain data can always be encoded
+	_, _ = w.Write(append(line, '\n')) // it fails only if the client has disconnected
+}
+
+// scanRequest reads the query of a scan.
+func scanRequest(query url.Values) (req Query, stream bool, err error) {
+	req, stream, err = scanOptions(query)
+	if err != nil {
+		return req, stream, err
+	}
+	maxLimit := api.MaxScanItems
+	if req.Sorted && stream {
+		maxLimit = math.MaxInt
+	}
+	allDatabases := query.Get(api.QueryDatabase) == api.QueryAllDatabases
+	if allDatabases {
+		query.Del(api.QueryDatabase)
+	}
+	keys, err := rangeRequest(query, maxLimit)
+	req.Database = keys.Database
+	if allDatabases {
+		req.Database = api.AllDatabases
+	}
+	req.Prefix = keys.Prefix
+	req.Start = keys.Start
+	req.End = keys.End
+	req.Limit = keys.Limit
+	return req, stream, err
+}
+
+// scanOptions reads the parameters that only a scan has. The error is that of the first bad one.
+func scanOptions(query url.Values) (req Query, stream bool, err error) {
+	flag := func(name string, ifAbsent bool) bool {
+		value, invalid := rest.Boolean(query, name, ifAbsent)
+		err = cmp.Or(err, invalid)
+		return value
+	}
+	hasKey := func(name string) bool { return query.Has(name) || query.Has(name+api.Base64Suffix) }
+
+	req = Query{Partition: -1, Cursor: query.Get(api.QueryCursor)}
+	req.Newer = flag(api.QueryNewer, false)
+	req.KeysOnly = !flag(api.QueryValues, true)
+	req.Reverse = flag(api.QueryReverse, false)
+	needsOrder := req.Reverse || IsSorted(req.Cursor) || hasKey(api.QueryStart) || hasKey(api.QueryEnd)
+	req.Sorted = flag(api.QuerySorted, needsOrder || query.Has(api.QueryReverse))
+	stream = flag(api.QueryStream, false)
+	if err == nil && needsOrder && !req.Sorted {
+		err = api.Errorf(api.CodeBadRequest, "query %s: a scan with %s, %s, %s or the cursor of a sorted scan is always sorted: leave it out", api.QuerySorted, api.QueryStart, api.QueryEnd, api.QueryReverse)
+	}
+	if err == nil && query.Has(api.QueryPartition) {
+		req.Partition, err = rest.Number(api.QueryPartition, query.Get(api.QueryPartition), 0, 1<<31-1)
+	}
+	return req, stream, err
+}

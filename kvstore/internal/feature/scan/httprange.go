@@ -1,0 +1,118 @@
+package scan
+
+import (
+	"cmp"
+	"encoding/base64"
+	"math"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+)
+
+// rangeParameters returns the query parameters that select keys, and some others.
+func rangeParameters(others ...string) []string {
+	plain := []string{api.QueryPrefix, api.QueryStart, api.QueryEnd, api.QueryLimit, api.QueryCursor, api.QueryDatabase}
+	encoded := []string{api.QueryPrefix + api.Base64Suffix, api.QueryStart + api.Base64Suffix, api.QueryEnd + api.Base64Suffix}
+	return slices.Concat(plain, others, encoded)
+}
+
+func (sc *Scanner) getCount(r *http.Request, keys Range) (any, error) {
+	return sc.CountRange(r.Context(), keys)
+}
+
+func (sc *Scanner) deleteKeys(r *http.Request, keys Range) (any, error) {
+	query := r.URL.Query()
+	dryRun, err := rest.Boolean(query, api.QueryDryRun, false)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkDeletion(query, r.Header); err != nil {
+		return nil, err
+	}
+	return sc.DeleteRange(r.Context(), keys, dryRun)
+}
+
+// checkDeletion refuses a request that could delete more than its sender expects.
+func checkDeletion(query url.Values, h http.Header) error {
+	for name := range query {
+		// An unset variable in a script must not widen the range.
+		if name != api.QueryCursor && query.Get(name) == "" {
+			return api.Errorf(api.CodeBadRequest, "query %s: it is empty, and nothing was deleted: give a prefix, or both start and end", name)
+		}
+	}
+	for _, name := range []string{"If-Match", "If-None-Match", api.HeaderClient, api.HeaderSeq} {
+		if len(h.Values(name)) > 0 {
+			return api.Errorf(api.CodeBadRequest, "header %s: the deletion of a range has no conditions and no request ID, and nothing was deleted: leave the header out, or delete single keys", name)
+		}
+	}
+	return nil
+}
+
+// serveRange returns a handler for work that takes as long as its range needs.
+func serveRange(work func(*http.Request, Range) (any, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		req, err := rangeRequest(r.URL.Query(), math.MaxInt)
+		if err != nil {
+			rest.Fail(w, err)
+			return
+		}
+		req.Rights = access.From(r.Context())
+		out := http.NewResponseController(w)
+		_ = out.SetWriteDeadline(time.Time{}) // it fails only if the connection is closed, which ends the work
+		answer, err := work(r, req)
+		_ = out.SetWriteDeadline(time.Now().Add(rest.AnswerTimeout))
+		rest.Respond(w, answer, err)
+	}
+}
+
+// rangeRequest reads the [rangeParameters].
+func rangeRequest(query url.Values, maxLimit int) (Range, error) {
+	db, badDatabase := rest.Database(query)
+	prefix, badPrefix := keyParameter(query, api.QueryPrefix)
+	start, badStart := keyParameter(query, api.QueryStart)
+	end, badEnd := keyParameter(query, api.QueryEnd)
+	err := cmp.Or(badDatabase, badPrefix, badStart, badEnd)
+	if err != nil {
+		return Range{}, err
+	}
+	keys := Range{
+		Prefix:   prefix,
+		Start:    start,
+		End:      end,
+		Database: db,
+		Cursor:   query.Get(api.QueryCursor),
+	}
+	if query.Has(api.QueryLimit) {
+		keys.Limit, err = rest.Number(api.QueryLimit, query.Get(api.QueryLimit), 1, maxLimit)
+	}
+	return keys, err
+}
+
+// standardBase64 converts the alphabet for URLs. A plus that was not percent-encoded arrives as
+// a space.
+var standardBase64 = strings.NewReplacer("-", "+", "_", "/", " ", "+")
+
+// keyParameter returns a query parameter that may also be given in base64, or nil.
+func keyParameter(query url.Values, name string) ([]byte, error) {
+	encoded := name + api.Base64Suffix
+	switch {
+	case query.Has(name) && query.Has(encoded):
+		return nil, api.Errorf(api.CodeBadRequest, "query %s and %s: use only one of them", name, encoded)
+	case query.Has(name):
+		return []byte(query.Get(name)), nil
+	case query.Get(encoded) == "":
+		return nil, nil
+	}
+	unpadded := strings.TrimRight(query.Get(encoded), "=")
+	key, err := base64.RawStdEncoding.Strict().DecodeString(standardBase64.Replace(unpadded))
+	if err != nil || len(key) == 0 {
+		return nil, api.Errorf(api.CodeBadRequest, "query %s: it is not base64: encode the bytes, or use %s", encoded, name)
+	}
+	return key, nil
+}

@@ -1,0 +1,68 @@
+package status
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/body"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+)
+
+// Routes returns the routes for operators. Those that tell what is wrong answer on a starting node too.
+func (s *Service) Routes() []rest.Route {
+	return []rest.Route{
+		{
+			Path:          api.PathPartitionStates,
+			Methods:       []rest.Method{rest.Get(s.getPartitionStates), rest.Head(s.getPartitionStates)},
+			Timeout:       rest.NodeTimeout,
+			WhileStarting: true,
+		},
+		{
+			Path:          api.PathHistory,
+			Methods:       []rest.Method{rest.Get(s.getHistory, api.QueryCluster), rest.Head(s.getHistory, api.QueryCluster)},
+			Timeout:       rest.NodeTimeout,
+			WhileStarting: true,
+		},
+		verifyRoute(s),
+	}
+}
+
+func (s *Service) getPartitionStates(w http.ResponseWriter, r *http.Request) {
+	states, err := s.PartitionStates(r.Context(), rest.NoForward(r))
+	rest.Respond(w, states, err)
+}
+
+func (s *Service) getHistory(w http.ResponseWriter, r *http.Request) {
+	ofCluster, err := rest.Boolean(r.URL.Query(), api.QueryCluster, false)
+	if err != nil {
+		rest.Fail(w, err)
+		return
+	}
+	w.Header().Set("Cache-Control", "no-store")
+	rest.WriteJSON(w, s.History(r.Context(), ofCluster))
+}
+
+// verifier compares the copies of a partition, which may take minutes. Its
+// errors are of package api.
+type verifier interface {
+	Verify(ctx context.Context, partition string, noForward bool) (api.Verification, error)
+}
+
+func verifyRoute(v verifier) rest.Route {
+	verify := func(w http.ResponseWriter, r *http.Request) {
+		if r.ContentLength != 0 {
+			rest.Fail(w, api.Errorf(api.CodeBadRequest, "body: a verify request must not have one"))
+			return
+		}
+		r = body.KeepMoving(w, r, rest.AnswerTimeout)
+		verdict, err := v.Verify(r.Context(), rest.PathValue(r, "id"), rest.NoForward(r))
+		rest.Respond(w, verdict, err)
+	}
+	return rest.Route{
+		Path:    api.PathPartitions + "{id}" + api.Verify,
+		Methods: []rest.Method{rest.Post(verify)},
+		Timeout: rest.NoTimeout,
+		Lasts:   func(r *http.Request) bool { return !rest.IsRead(r) },
+	}
+}

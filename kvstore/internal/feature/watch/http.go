@@ -1,0 +1,83 @@
+package watch
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+)
+
+// Routes returns the route of [api.PathWatch].
+func (wr *Watcher) Routes() []rest.Route {
+	return []rest.Route{{
+		Path:    api.PathWatch,
+		Methods: []rest.Method{rest.Get(wr.getEvents, api.QueryPrefix, api.QueryCursor, api.QueryDatabase)},
+		Lasts:   rest.IsRead,
+		Recheck: mayKeepWatching,
+	}}
+}
+
+// mayKeepWatching returns an error if the user may no longer read the keys that it watches.
+func mayKeepWatching(r *http.Request, rights rest.Rights) error {
+	query := r.URL.Query()
+	db, _ := strconv.Atoi(query.Get(api.QueryDatabase)) // the handler refuses what is no number
+	return rights.CheckPrefix(api.RoleReadOnly, db, []byte(query.Get(api.QueryPrefix)))
+}
+
+// getEvents sends the changes of keys as server-sent events until the client disconnects.
+func (wr *Watcher) getEvents(w http.ResponseWriter, r *http.Request) {
+	query, out := r.URL.Query(), http.NewResponseController(w)
+	db, err := rest.Database(query)
+	if err != nil {
+		rest.Fail(w, err)
+		return
+	}
+	req := Subscription{
+		Database: db,
+		Prefix:   []byte(query.Get(api.QueryPrefix)),
+		Cursor:   cmp.Or(r.Header.Get("Last-Event-ID"), query.Get(api.QueryCursor)),
+	}
+	session := access.From(r.Context())
+	if err := session.CheckPrefix(api.RoleReadOnly, req.Database, req.Prefix); err != nil {
+		rest.Fail(w, err)
+		return
+	}
+	begun := false
+	err = wr.Watch(r.Context(), req, func(e api.WatchEvent) error {
+		if err := session.CheckPrefix(api.RoleReadOnly, req.Database, req.Prefix); err != nil { // the rights may have changed
+			return err
+		}
+		if !begun {
+			begun = true
+			w.Header().Set("Content-Type", "text/event-stream")
+			w.Header().Set("Cache-Control", "no-store")
+			w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
+		}
+		data, err := api.Marshal(e)
+		if err != nil {
+			return err
+		}
+		return errors.Join(
+			rest.RenewDeadline(w),
+			writeAll(w, "id: %s\ndata: %s\n\n", e.Cursor, data),
+			out.Flush())
+	})
+	if !begun {
+		rest.Fail(w, err)
+		return
+	}
+	if e := (*api.Error)(nil); errors.As(err, &e) {
+		data, _ := api.Marshal(api.ErrorBody{Error: e}) // plain data can always be encoded
+		_ = writeAll(w, "event: error\ndata: %s\n\n", data)
+	}
+}
+
+func writeAll(w http.ResponseWriter, format string, args ...any) error {
+	_, err := fmt.Fprintf(w, format, args...)
+	return err
+}

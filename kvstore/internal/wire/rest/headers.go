@@ -1,0 +1,45 @@
+package rest
+
+import (
+	"net/http"
+	"strconv"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// LegacyVersion is the API of release 0.0.1.
+const LegacyVersion = "0"
+
+// IsLegacy reports whether a request has API version 0. The node has set the header by the time a
+// handler runs, even if the client names no version.
+func IsLegacy(r *http.Request) bool { return r.Header.Get(api.HeaderAPIVersion) == LegacyVersion }
+
+// NoForward reports whether the sender wants an error if another node is responsible.
+func NoForward(r *http.Request) bool { return r.Header.Get(api.HeaderNoForward) != "" }
+
+// RequestID returns the ID of the request, or nil if it has none.
+func RequestID(h http.Header) (*api.RequestID, error) {
+	client, seq := h.Get(api.HeaderClient), h.Get(api.HeaderSeq)
+	if client == "" && seq == "" {
+		return nil, nil
+	}
+	n, err := strconv.ParseUint(seq, 10, 64)
+	if client == "" || err != nil {
+		return nil, api.Errorf(api.CodeBadRequest, "headers %s and %s: set both, the second to an unsigned 64-bit integer", api.HeaderClient, api.HeaderSeq)
+	}
+	return &api.RequestID{Client: client, Seq: n}, nil
+}
+
+// Milliseconds returns the positive number in a header, or 0 if the header is not
+// set.
+func Milliseconds(h http.Header, name string) (int64, error) {
+	value := h.Get(name)
+	if value == "" {
+		return 0, nil
+	}
+	n, err := strconv.ParseInt(value, 10, 64)
+	if err != nil || n <= 0 || n > api.MaxTTL {
+		return 0, api.Errorf(api.CodeBadRequest, "header %s: %q is not a positive number of milliseconds, up to %d", name, value, int64(api.MaxTTL))
+	}
+	return n, nil
+}

@@ -1,0 +1,94 @@
+package rest
+
+import (
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// checkParameters wraps the handler of a method and refuses requests with unknown or repeated
+// query parameters, and requests with a body that their method does not
+// support.
+func checkParameters(method Method) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if method.LaxInLegacy && IsLegacy(r) {
+			method.Handle(w, r)
+			return
+		}
+		if err := checkQuery(r.URL.RawQuery, method.Parameters); err != nil {
+			Fail(w, err)
+			return
+		}
+		if r.ContentLength != 0 && r.Method != http.MethodPut && r.Method != http.MethodPatch && r.Method != http.MethodPost {
+			Fail(w, api.Errorf(api.CodeBadRequest, "body: a %s request must not have one", r.Method))
+			return
+		}
+		method.Handle(w, r)
+	}
+}
+
+func checkQuery(raw string, parameters []string) error {
+	query, err := url.ParseQuery(raw)
+	if err != nil {
+		return api.Errorf(api.CodeBadRequest, "query: %v; percent-encode the parameters", err)
+	}
+	for name, values := range query {
+		switch {
+		case len(parameters) == 0:
+			return api.Errorf(api.CodeBadRequest, "query %s: this request takes no parameters", name)
+		case !slices.Contains(parameters, name):
+			return api.Errorf(api.CodeBadRequest, "query %s: unknown parameter, use %s", name, OrList(parameters))
+		case len(values) > 1:
+			return api.Errorf(api.CodeBadRequest, "query %s: use it only once", name)
+		}
+	}
+	return nil
+}
+
+// Number parses a query parameter that is a whole number from least to most.
+func Number(name, value string, least, most int) (int, error) {
+	n, err := strconv.Atoi(value)
+	if err != nil || n < least || n > most {
+		return 0, api.Errorf(api.CodeBadRequest, "query %s: %q is not a whole number from %d to %d", name, value, least, most)
+	}
+	return n, nil
+}
+
+// Boolean parses a query parameter that is true or false.
+func Boolean(query url.Values, name string, ifAbsent bool) (bool, error) {
+	if !query.Has(name) {
+		return ifAbsent, nil
+	}
+	value := query.Get(name)
+	if value != "true" && value != "false" {
+		return false, api.Errorf(api.CodeBadRequest, "query %s: %q is neither true nor false", name, value)
+	}
+	return value == "true", nil
+}
+
+// Database returns the database that a query names, or 0.
+func Database(query url.Values) (int, error) {
+	if !query.Has(api.QueryDatabase) {
+		return 0, nil
+	}
+	return Number(api.QueryDatabase, query.Get(api.QueryDatabase), 0, api.Databases-1)
+}
+
+// OrList joins words in the form "a, b or c".
+func OrList[S ~string](words []S) string {
+	var b strings.Builder
+	for i, word := range words {
+		switch {
+		case i > 0 && i == len(words)-1:
+			b.WriteString(" or ")
+		case i > 0:
+			b.WriteString(", ")
+		}
+		b.WriteString(string(word))
+	}
+	return b.String()
+}
