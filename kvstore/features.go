@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/backup"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
@@ -13,52 +14,67 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// features are the parts of a node above its core.
+// features are the parts of a node above its core. Package [feature] says how to add one.
 type features struct {
-	scans      *scan.Scanner
+	// all are in the order in which they were opened.
+	all []feature.Feature
+
+	// A feature needs a field only if the node calls more than the methods of [feature.Feature].
+	status     *status.Service
+	migrations *migrations.Service
 	keys       *keyspace.Keyspace
 	watches    *watch.Watcher
 	locks      *lock.Locks
-	backups    *backup.Service
-	status     *status.Service
-	migrations *migrations.Service
 	program    *program.Host
-
-	closers []func()
 }
 
-// open starts all features. The caller closes them before the core, even after an error.
-func (f *features) open(c *core.Core) (err error) {
-	c.Router.HandleScripts(script.NewEngine(c.Log).Run)
-	if f.scans, err = scan.New(c); err != nil {
+// open starts all features. One that uses another comes after it. The caller closes them before the
+// core, even after an error.
+func (f *features) open(c *core.Core) error {
+	f.add(script.New(c))
+
+	scans, err := scan.New(c)
+	if err != nil {
 		return err
 	}
-	f.closers = append(f.closers, f.scans.Close)
-	if f.status, err = status.New(c); err != nil {
+	f.add(scans)
+
+	f.status, err = status.New(c)
+	if err != nil {
 		return err
 	}
-	f.closers = append(f.closers, f.status.Close)
-	if f.migrations, err = migrations.New(c); err != nil {
+	f.add(f.status)
+
+	f.migrations, err = migrations.New(c)
+	if err != nil {
 		return err
 	}
-	f.keys = keyspace.New(c, f.scans)
+	f.add(f.migrations)
+
+	f.keys = keyspace.New(c, scans)
+	f.add(f.keys)
+
 	f.watches = watch.New(c)
+	f.add(f.watches)
+
 	f.locks = lock.New(c)
-	f.backups = backup.New(c)
+	f.add(f.locks)
+
+	f.add(backup.New(c))
+
 	f.program = program.NewHost(c)
-	f.closers = append(f.closers, f.keys.Close, f.watches.Close, f.locks.Close, f.backups.Close, f.program.Close)
+	f.add(f.program)
+
 	return nil
 }
 
-func (f *features) routes() []rest.Route {
-	return slices.Concat(f.scans.Routes(), f.watches.Routes(), f.locks.Routes(), f.backups.Routes(), f.migrations.Routes(), f.status.Routes())
-}
+func (f *features) add(opened feature.Feature) { f.all = append(f.all, opened) }
 
+// close closes the features in reverse order, so each can use the earlier ones until its end.
 func (f *features) close() {
-	for _, closeOne := range slices.Backward(f.closers) {
-		closeOne()
+	for _, opened := range slices.Backward(f.all) {
+		opened.Close()
 	}
 }

@@ -112,14 +112,10 @@ func (n *Node) router() http.Handler {
 			next.ServeHTTP(w, body.KeepMoving(w, r, peerTimeout))
 		})
 	})
-	f := n.features
 	internal := http.NewServeMux()
-	f.scans.PeerRoutes(internal)
-	f.keys.PeerRoutes(internal)
-	f.backups.PeerRoutes(internal)
-	f.watches.PeerRoutes(internal)
-	f.locks.PeerRoutes(internal)
-	f.status.PeerRoutes(internal)
+	for _, f := range n.features.all {
+		f.PeerRoutes(internal)
+	}
 	internal.Handle(engine.Path, n.core.Engine.Handler())
 	peers.PathPrefix(engine.Path).Handler(internal)
 	r.Handle(stream.Path, n.streams)

@@ -256,7 +256,10 @@ func (n *Node) openFeatures() error {
 	if err != nil {
 		return err
 	}
-	routes := slices.Concat(httpapi.KeyRoutes(n.core.Router), httpapi.UserRoutes(n.users), n.features.routes())
+	routes := slices.Concat(httpapi.KeyRoutes(n.core.Router), httpapi.UserRoutes(n.users))
+	for _, f := range n.features.all {
+		routes = append(routes, f.Routes()...)
+	}
 	n.routes, err = rest.NewTable(routes...)
 	return err
 }
@@ -275,8 +278,9 @@ func (n *Node) prepareHTTP() {
 		ErrorLog:          slog.NewLogLogger(n.log.Handler(), slog.LevelWarn),
 	}
 	n.http.RegisterOnShutdown(n.ck.EndPolls)
-	n.http.RegisterOnShutdown(n.features.watches.Close)
-	n.http.RegisterOnShutdown(n.features.locks.EndWaits)
+	for _, f := range n.features.all {
+		n.http.RegisterOnShutdown(f.EndWaits)
+	}
 }
 
 // prepareRedis creates the server for Redis clients.

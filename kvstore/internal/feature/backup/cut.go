@@ -16,10 +16,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 )
 
 // Service serves the cuts and changes of one node. Its errors are those of package api.
 type Service struct {
+	feature.Base
+
 	core  *core.Core
 	pacer *pacer
 }
@@ -28,9 +31,6 @@ type Service struct {
 func New(c *core.Core) *Service {
 	return &Service{core: c, pacer: newPacer()}
 }
-
-// Close does nothing, because the service has no background work.
-func (s *Service) Close() {}
 
 // cutTimeout is how long a request waits for a cut.
 const cutTimeout = 5 * time.Second

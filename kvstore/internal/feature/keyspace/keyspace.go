@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 )
 
@@ -50,6 +51,8 @@ type Store interface {
 // Keyspace serves one node. Its methods may be called concurrently, and return errors of
 // package api. An empty or nil pattern matches no key.
 type Keyspace struct {
+	feature.Base
+
 	core    *core.Core
 	store   Store
 	cursors cursors
@@ -59,9 +62,6 @@ type Keyspace struct {
 func New(c *core.Core, store Store) *Keyspace {
 	return &Keyspace{core: c, store: store}
 }
-
-// Close does nothing, because the keyspace has no background work.
-func (k *Keyspace) Close() {}
 
 // Scan reads about count keys, and returns those that match the pattern. A scan begins with
 // the cursor 0, and is complete when next is 0. It returns every key that exists all the time

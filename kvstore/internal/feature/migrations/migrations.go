@@ -15,10 +15,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 )
 
 // Service answers for one node. Its errors are of package api.
-type Service struct{ core *core.Core }
+type Service struct {
+	feature.Base
+
+	core *core.Core
+}
 
 // New returns the service of a node whose engine has the limits of [Limits].
 func New(c *core.Core) (*Service, error) {

@@ -20,10 +20,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 )
 
 // Scanner serves the scans of one node. Its errors are those of package api.
 type Scanner struct {
+	feature.Base
+
 	core *core.Core
 	kept Table
 

@@ -14,7 +14,9 @@ import (
 	"runtime"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script/sandbox"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
@@ -43,6 +45,8 @@ var (
 
 // Engine runs scripts. It is safe for concurrent use.
 type Engine struct {
+	feature.Base
+
 	log      *slog.Logger
 	programs *programs
 	replies  *replies
@@ -71,8 +75,15 @@ func newLane(size, steps, memory int, time time.Duration) lane {
 	return l
 }
 
-// NewEngine returns an engine whose scripts write to this log.
-func NewEngine(log *slog.Logger) *Engine {
+// New returns an engine that runs the scripts of the core's requests.
+func New(c *core.Core) *Engine {
+	e := newEngine(c.Log)
+	c.Router.HandleScripts(e.Run)
+	return e
+}
+
+// newEngine returns an engine whose scripts write to this log.
+func newEngine(log *slog.Logger) *Engine {
 	longAtOnce := min(2, max(1, runtime.GOMAXPROCS(0)/2))
 	return &Engine{
 		log:      log,

@@ -24,7 +24,7 @@ type primary struct {
 }
 
 func newPrimary() *primary {
-	return &primary{engine: NewEngine(slog.New(slog.DiscardHandler)), timeout: time.Minute}
+	return &primary{engine: newEngine(slog.New(slog.DiscardHandler)), timeout: time.Minute}
 }
 
 func (p *primary) Run(s *command.Script) (message.Reply, error) {

@@ -15,12 +15,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/capacity"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/history"
 )
 
 // Service answers for one node, and asks the others. Its errors are of package api.
 type Service struct {
+	feature.Base
+
 	core    *core.Core
 	machine *capacity.Machine
 	meter   *capacity.Meter

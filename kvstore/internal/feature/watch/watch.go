@@ -70,6 +70,9 @@ func (wr *Watcher) expiryGroup(stored string) string {
 	return stored[:1+len(prefix)]
 }
 
+// EndWaits ends all watches, now and in the future. Their clients continue on other nodes.
+func (wr *Watcher) EndWaits() { wr.Close() }
+
 // Close ends all watches, now and in the future. It may be called again.
 func (wr *Watcher) Close() {
 	wr.end()
