@@ -36,7 +36,9 @@ type application struct {
 }
 
 func (a *application) handle(pattern string, handler http.HandlerFunc) {
-	switch path := pattern[max(0, strings.Index(pattern, "/")):]; {
+	pathStart := max(0, strings.Index(pattern, "/")) // a method or a host may come first
+	path := pattern[pathStart:]
+	switch {
 	case handler == nil:
 		panic("kvstore: HandleFunc: the handler of " + pattern + " is nil")
 	case isOwnPath(path), path == "/{$}":
@@ -50,25 +52,29 @@ func (a *application) handle(pattern string, handler http.HandlerFunc) {
 // requests to the store.
 func (a *application) before(store http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case !a.used.Load(), r.URL.Path == "/", isOwnPath(r.URL.Path):
+		if !a.used.Load() || r.URL.Path == "/" || isOwnPath(r.URL.Path) {
 			store.ServeHTTP(w, r)
-		case a.enter():
-			defer a.running.Done()
-			a.routes.ServeHTTP(w, r)
-		default:
-			rest.Fail(w, api.Errorf(api.CodeUnavailable, "this node is stopping, the request was not executed: use another node"))
+			return
 		}
+		entered := a.enter()
+		if !entered {
+			rest.Fail(w, api.Errorf(api.CodeUnavailable, "this node is stopping, the request was not executed: use another node"))
+			return
+		}
+		defer a.running.Done()
+		a.routes.ServeHTTP(w, r)
 	})
 }
 
+// enter counts a running request, unless the node is stopping.
 func (a *application) enter() bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.stopping {
-		a.running.Add(1)
+	if a.stopping {
+		return false
 	}
-	return !a.stopping
+	a.running.Add(1)
+	return true
 }
 
 // stop refuses further requests, and waits for the running ones until the context ends. They

@@ -77,9 +77,11 @@ func redisAdvertised(o Options) (service, addr string, err error) {
 	if strings.TrimSpace(o.RedisAdvertiseAddr) == "" {
 		return "", "", nil
 	}
-	service, listen := RedisClusterService, o.RedisClusterAddr
+	service = RedisClusterService
+	listen := o.RedisClusterAddr
 	if listen == "" {
-		service, listen = RedisService, o.RedisAddr
+		service = RedisService
+		listen = o.RedisAddr
 	}
 	host, port, err := hostport.Split(o.RedisAdvertiseAddr)
 	switch {

@@ -18,7 +18,8 @@ func (n *Node) SetLegacyJSON(legacy *bool) {
 	if legacy != nil {
 		legacy = new(*legacy)
 	}
-	if n.legacyJSON.Swap(legacy) != nil {
+	previous := n.legacyJSON.Swap(legacy)
+	if previous != nil {
 		n.logLegacyWarnings()
 	}
 }
@@ -26,7 +27,9 @@ func (n *Node) SetLegacyJSON(legacy *bool) {
 // assumeLegacy reports whether a request that names no API version has version 0. It returns
 // an error if the node cannot know.
 func (n *Node) assumeLegacy(r *http.Request) (bool, error) {
-	switch setting, m := n.legacyJSON.Load(), n.ck.Map(); {
+	setting := n.legacyJSON.Load()
+	m := n.ck.Map()
+	switch {
 	case !n.ck.Converted() && n.forwardedWithoutVersion(r): // a converted cluster has no such nodes
 		return false, nil
 	case setting != nil && *setting && startsTextBackup(r):
@@ -86,7 +89,8 @@ func (n *Node) warnIfConverted() {
 	n.http.RegisterOnShutdown(cancel)
 	n.serving.Go(func() {
 		defer cancel()
-		if m := <-n.ck.Watch(ctx); m != nil {
+		firstMap := <-n.ck.Watch(ctx)
+		if firstMap != nil {
 			n.logLegacyWarnings()
 		}
 	})

@@ -3,25 +3,24 @@ package streamapi
 import (
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 const (
-	// answerMargin is the maximum time by which the node answers before the client's timeout. So
-	// the client learns what has happened.
-	answerMargin = 200 * time.Millisecond
 	// maxUnderWay limits the memory of the requests on all streams. Each counts with taskBytes more
 	// than its size.
 	maxUnderWay = 256 << 20
 	taskBytes   = 16 << 10
+	// noPartition has the budget for requests without a key.
+	noPartition = -1
 )
 
 var (
@@ -31,47 +30,67 @@ var (
 	callers = sync.Pool{New: func() any { return new(route.Caller) }}
 )
 
+// Execute executes one request of the stream, and answers it.
 func (c *client) Execute(t *task.Task, r *stream.Incoming) {
 	c.counted.SetBusy()
-	by, _ := callers.Get().(*route.Caller)
-	defer callers.Put(by)
-	*by = route.Caller{Context: c.server.running, Task: t, Timeout: r.Timeout - min(r.Timeout/8, answerMargin), Rights: c.session, Forwarded: c.ofNode}
+	caller, _ := callers.Get().(*route.Caller)
+	defer callers.Put(caller)
+	*caller = route.Caller{
+		Context:   c.server.running,
+		Task:      t,
+		Timeout:   rest.WithoutMargin(r.Timeout),
+		Rights:    c.session,
+		Forwarded: c.ofNode,
+	}
 	if r.NoForward {
-		by.Elsewhere = route.Refuse
+		caller.Elsewhere = route.Refuse
 	}
 	var answered *bool
 	if !c.ofNode && len(r.Commands) > 1 {
-		answered = answerEarly(by, r)
+		answered = answerEarly(caller, r)
 	}
-	replies, err := c.execute(by, r)
+	replies, err := c.run(caller, r)
 	if answered != nil && *answered {
 		return
 	}
-	if err == nil && !txn.IsStep(r.Request) && r.Congested(message.Size(replies...)) && !slices.ContainsFunc(r.Commands, func(a message.Args) bool { return command.Lookup(a[0]).Writes() }) {
+	if err == nil && mustDrop(r, replies) {
 		err = errCongested
 	}
 	r.Answer(t, replies, err)
 }
 
+// mustDrop reports whether the connection has no room for the replies, and the client can safely
+// repeat the request. That is so only for reads outside a transaction.
+func mustDrop(r *stream.Incoming, replies []message.Reply) bool {
+	if txn.IsStep(r.Request) || !r.Congested(message.Size(replies...)) {
+		return false
+	}
+	return !slices.ContainsFunc(r.Commands, writes)
+}
+
+func writes(args message.Args) bool { return command.Lookup(args[0]).Writes() }
+
 // answerEarly lets a transaction answer at its commit. The client's next request then shares the
 // writes to the disks with the end of this one.
-func answerEarly(by *route.Caller, r *stream.Incoming) (answered *bool) {
+func answerEarly(caller *route.Caller, r *stream.Incoming) (answered *bool) {
 	answered = new(bool)
-	by.Early = func(replies []message.Reply, err error) {
+	caller.Early = func(replies []message.Reply, err error) {
 		*answered = true
-		r.Answer(by.Task, replies, err)
+		r.Answer(caller.Task, replies, err)
 	}
 	return answered
 }
 
-func (c *client) execute(by *route.Caller, r *stream.Incoming) (_ []message.Reply, err error) {
+// run passes the request to the router, if the budget of its partition has room.
+func (c *client) run(caller *route.Caller, r *stream.Incoming) (_ []message.Reply, err error) {
 	s := c.server
 	defer func() {
 		if value := recover(); value != nil {
 			err = s.core.Router.Recovered(value)
 		}
 	}()
-	part, size := -1, taskBytes+r.Size
+	size := taskBytes + r.Size
+	part := noPartition
 	if len(r.Commands) > 0 && len(r.Commands[0]) > 1 {
 		part, _ = s.core.Router.Partition(r.Commands[0][1]) // the router reports the error
 	}
@@ -79,18 +98,21 @@ func (c *client) execute(by *route.Caller, r *stream.Incoming) (_ []message.Repl
 		return nil, errCrowded
 	}
 	defer s.budget.give(part, size)
-	if r.ID = c.session.Scope(r.ID); !r.Pipelined {
-		return s.core.Router.Do(by, r.Request)
+	r.ID = c.session.Scope(r.ID)
+	if !r.Pipelined {
+		return s.core.Router.Do(caller, r.Request)
 	}
-	placed := s.core.Router.Place(by, r.Request)
+	placed := s.core.Router.Place(caller, r.Request)
 	if !placed.Done() {
-		r.Placed(by.Task, placed.Size())
+		r.Placed(caller.Task, placed.Size())
 	}
 	return placed.Wait()
 }
 
 // budget divides maxUnderWay among the partitions. One may take as much as is left for the others,
 // so partitions that are stalled never use all.
+//
+// Invariant: total is the sum of used, and at most maxUnderWay.
 type budget struct {
 	mu    sync.Mutex
 	used  map[int]int

@@ -23,20 +23,32 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
+var errNotServing = api.Errorf(api.CodeUnavailable, "this node is starting or stopping: retry, or use another node")
+
 // Server is the handler for [stream.Path].
 type Server struct {
 	core     *core.Core
 	conns    *connlimit.Limit
 	fromNode func(*http.Request) bool
 	budget   budget
-	unsent   atomic.Int64
+	// unsent is the size of the answers that wait on all streams.
+	unsent atomic.Int64
 
-	// Clients are asked to leave when draining ends, and other nodes when stopping ends. The
-	// remaining streams are closed when running ends.
-	draining, stopping, running context.Context
-	drain, stop, kill           context.CancelFunc
-	mu                          sync.Mutex
-	serving                     sync.WaitGroup
+	// The server ends in three stages. The end of a stage also ends the ones before it.
+	//
+	// Clients are asked to leave when draining ends.
+	draining context.Context
+	drain    context.CancelFunc
+	// Other nodes are asked to leave when stopping ends.
+	stopping context.Context
+	stop     context.CancelFunc
+	// The remaining streams are closed when running ends.
+	running context.Context
+	kill    context.CancelFunc
+
+	// mu keeps a stream from joining serving after Shutdown has begun to wait.
+	mu      sync.Mutex
+	serving sync.WaitGroup
 }
 
 // New returns a server whose streams count towards conns. fromNode recognizes other nodes.
@@ -60,34 +72,54 @@ func Offer(next http.Handler) http.Handler {
 
 // ServeHTTP serves a stream until it ends.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	ofNode, welcome := r.Header.Get(api.HeaderNoForward) != "" && s.fromNode(r), s.draining
+	if r.Method != http.MethodGet || r.Header.Get("Upgrade") != stream.Protocol {
+		rest.Fail(w, api.Errorf(api.CodeBadRequest, "header Upgrade: this route is for the Go client, which sends GET with %s", stream.Protocol))
+		return
+	}
+	ofNode := rest.NoForward(r) && s.fromNode(r)
+	welcome := s.draining
 	if ofNode {
 		welcome = s.stopping
 	}
 	m := s.core.Cluster.Map()
-	switch {
-	case r.Method != http.MethodGet || r.Header.Get("Upgrade") != stream.Protocol:
-		rest.Fail(w, api.Errorf(api.CodeBadRequest, "header Upgrade: this route is for the Go client, which sends GET with %s", stream.Protocol))
+	if m == nil {
+		rest.Fail(w, errNotServing)
 		return
-	case m == nil || !s.enter(welcome):
-		rest.Fail(w, api.Errorf(api.CodeUnavailable, "this node is starting or stopping: retry, or use another node"))
+	}
+	entered := s.enter(welcome)
+	if !entered {
+		rest.Fail(w, errNotServing)
 		return
 	}
 	defer s.serving.Done()
+
 	conn, err := stream.Accept(w, stream.Identity{Cluster: m.ClusterUUID, Node: s.core.ID})
 	if err != nil {
 		return // the connection is broken
 	}
-	c := &client{server: s, request: r, ofNode: ofNode, session: access.From(r.Context()), served: stream.NewServed(conn, &s.unsent), counted: s.conns.Add(conn)}
+	c := &client{
+		server:  s,
+		request: r,
+		ofNode:  ofNode,
+		session: access.From(r.Context()),
+		served:  stream.NewServed(conn, &s.unsent),
+		counted: s.conns.Add(conn),
+	}
 	defer c.counted.Remove()
 	c.counted.SetBusy()
-	defer context.AfterFunc(welcome, c.served.Goodbye)()
-	defer context.AfterFunc(s.running, func() { conn.Close() })()
-	if err := c.served.Serve(c); !errors.Is(err, net.ErrClosed) {
+
+	cancelGoodbye := context.AfterFunc(welcome, c.served.Goodbye)
+	defer cancelGoodbye()
+	cancelClose := context.AfterFunc(s.running, func() { conn.Close() })
+	defer cancelClose()
+
+	err = c.served.Serve(c)
+	if !errors.Is(err, net.ErrClosed) {
 		s.core.Log.Debug("a stream has ended", "from", r.RemoteAddr, "err", err)
 	}
 }
 
+// enter counts a new stream, unless its welcome has ended.
 func (s *Server) enter(welcome context.Context) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -108,7 +140,8 @@ func (s *Server) Shutdown(ctx context.Context) {
 	s.stop()
 	s.mu.Unlock()
 	defer s.kill()
-	defer context.AfterFunc(ctx, s.kill)()
+	cancelKill := context.AfterFunc(ctx, s.kill)
+	defer cancelKill()
 	s.serving.Wait()
 }
 
@@ -116,12 +149,15 @@ func (s *Server) Shutdown(ctx context.Context) {
 type client struct {
 	server  *Server
 	request *http.Request
+	// ofNode is set if another node forwards requests on the stream.
 	ofNode  bool
 	session *access.Session
 	served  *stream.Served
 	counted *connlimit.Conn
 }
 
+// Ping returns the routes if the map is newer than version. It asks a client to leave that has lost
+// its rights.
 func (c *client) Ping(version uint64, idle bool) *stream.Routes {
 	if !idle || c.ofNode {
 		c.counted.SetBusy()
@@ -136,14 +172,23 @@ func (c *client) Ping(version uint64, idle bool) *stream.Routes {
 	if m.Version <= version {
 		return nil
 	}
+	return routesOf(m)
+}
+
+// routesOf returns what a client needs to send each request to its primary.
+func routesOf(m *clusterkit.Map) *stream.Routes {
 	routes := &stream.Routes{Version: m.Version, Cluster: m.ClusterUUID, Hash: m.Config.Hash}
 	for _, n := range m.Nodes {
 		routes.Nodes = append(routes.Nodes, stream.Node{ID: n.ID, Addr: n.IP, Alive: n.Alive})
 	}
 	for _, p := range m.Partitions {
-		routes.Primaries = append(routes.Primaries, slices.IndexFunc(m.Nodes, func(n clusterkit.Node) bool { return n.ID == p.Primary }))
+		primary := slices.IndexFunc(m.Nodes, func(n clusterkit.Node) bool { return n.ID == p.Primary })
+		routes.Primaries = append(routes.Primaries, primary)
 	}
 	return routes
 }
 
-func (c *client) EndPipeline(t *task.Task) { c.server.core.Router.EndPipeline(&route.Caller{Task: t}) }
+// EndPipeline tells the router that no more pipelined requests follow for now.
+func (c *client) EndPipeline(t *task.Task) {
+	c.server.core.Router.EndPipeline(&route.Caller{Task: t})
+}
