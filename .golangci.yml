@@ -71,10 +71,6 @@ linters:
         - name: package-comments
   exclusions:
     rules:
-      # Client.Do of the engine has read and closed the body.
-      - path: ^(kvstore/internal/(node/(ask|verify)|watch/changes|keyspace/peers))\.go$
-        linters: [bodyclose]
-        source: client\.Do\(
       # main and TestMain start and end the process.
       - path: (^|/)main(_test)?\.go$
         linters: [forbidigo]

@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
@@ -177,7 +178,7 @@ func (c *call) attempt() error {
 	case isLocal:
 		return c.startLocally(replica.Of(c.route.Replica))
 	case c.elsewhere == Redirect && !target.Alive:
-		return &engine.NotExecuted{Cause: fmt.Errorf("%s is down, and no other node has taken over", target.ID)}
+		return &peer.NotExecuted{Cause: fmt.Errorf("%s is down, and no other node has taken over", target.ID)}
 	case c.elsewhere != Forward:
 		return ErrNotPrimary(target)
 	case target.Protocol < protocol.Streams:
@@ -257,7 +258,7 @@ func (c *call) answer() ([]message.Reply, error) {
 }
 
 func notExecuted(err error) bool {
-	return errors.Is(err, engine.ErrNotServing) || errors.As(err, new(*engine.NotExecuted))
+	return errors.Is(err, engine.ErrNotServing) || errors.As(err, new(*peer.NotExecuted))
 }
 
 // outcome returns the error under which the request is counted. That includes a get without a value.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -44,11 +45,11 @@ func (c *call) forward() error {
 
 	conn, err := c.router.streams.Get(c.route.Primary.IP)
 	if err != nil {
-		return &engine.NotExecuted{Cause: err}
+		return &peer.NotExecuted{Cause: err}
 	}
 	options := stream.Options{Timeout: remote.deadline.Sub(now), NoForward: true, Pipelined: c.pipelined}
 	if err := conn.Send(remote.call, request, options, c.caller.Task); err != nil {
-		return &engine.NotExecuted{Cause: err}
+		return &peer.NotExecuted{Cause: err}
 	}
 
 	c.state = runningRemotely
@@ -125,13 +126,13 @@ func errNoAnswer(addr string, writes bool) error {
 	if writes {
 		return api.Errorf(api.CodeOutcomeUnknown, "the primary at %s did not answer; the write may or may not have been executed", addr)
 	}
-	return &engine.NotExecuted{Cause: fmt.Errorf("the primary at %s did not answer", addr)}
+	return &peer.NotExecuted{Cause: fmt.Errorf("the primary at %s did not answer", addr)}
 }
 
 // refusal marks the errors of another node after which a request should be repeated.
 func refusal(err error) error {
 	if errors.Is(err, api.ErrNotPrimary) || errors.Is(err, api.ErrUnavailable) {
-		return &engine.NotExecuted{Cause: err}
+		return &peer.NotExecuted{Cause: err}
 	}
 	return err
 }

@@ -83,7 +83,7 @@ func (o *oldPrimary) operations(r message.Request) ([]message.Reply, error) {
 func (o *oldPrimary) batch(b api.Batch) ([]api.Result, error) {
 	request, err := api.Marshal(b)
 	if err != nil {
-		return nil, &engine.NotExecuted{Cause: err}
+		return nil, &peer.NotExecuted{Cause: err}
 	}
 	ctx := o.ctx
 	writes := slices.ContainsFunc(b.Commands, func(c api.Command) bool { return c.Op != api.OpGet })
@@ -175,7 +175,7 @@ func (o *oldPrimary) evaluate(plan *command.Plan, now command.Time) ([]message.R
 	}
 	_, err = o.batch(b)
 	if errors.Is(err, api.ErrConditionFailed) {
-		err = &engine.NotExecuted{Cause: errors.New("it runs an older release, and other clients keep changing these keys")}
+		err = &peer.NotExecuted{Cause: errors.New("it runs an older release, and other clients keep changing these keys")}
 	}
 	return outcome.Replies, err
 }
