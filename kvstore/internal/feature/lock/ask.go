@@ -3,7 +3,6 @@ package lock
 import (
 	"context"
 	"errors"
-	"net/http"
 	"sync"
 	"time"
 
@@ -94,46 +93,6 @@ func (l *Locks) awaitEnd(ctx context.Context, route *engine.Route, stopping <-ch
 			return nil
 		}
 	}
-}
-
-// queueEndpoint is where nodes ask the queues of other nodes. Its lane has no limit of connections,
-// because a waiter that waited for one would be passed over. The errors of the queue travel in
-// the answer.
-var queueEndpoint = peer.Endpoint[question, answer]{
-	Method:           http.MethodPost,
-	Path:             engine.Path + "locks",
-	Question:         peer.JSON[question](),
-	Answer:           peer.JSON[answer](),
-	MaxQuestionBytes: maxMessage,
-	MaxAnswerBytes:   maxMessage,
-	Lane:             peer.Long,
-	ReadOnly:         true,
-}
-
-// PeerRoutes adds the route on which other nodes ask the queues of this node.
-func (l *Locks) PeerRoutes(mux *http.ServeMux) {
-	mux.Handle(queueEndpoint.Pattern(), queueEndpoint.Serve(l.answerPeer))
-}
-
-// send asks another node.
-func (l *Locks) send(ctx context.Context, addr string, q question) (answer, error) {
-	ctx, cancel := context.WithTimeout(ctx, q.Wait+answerTimeout)
-	defer cancel()
-	a, err := queueEndpoint.Call(ctx, l.core.Engine.Peers(), addr, q)
-	if a.Error != nil {
-		return a, a.Error
-	}
-	return a, err
-}
-
-// answerPeer answers the question of another node. It returns any error as part of the answer.
-func (l *Locks) answerPeer(ctx context.Context, q question) (answer, error) {
-	q.Wait = min(q.Wait, maxRound)
-	a, err := l.askHere(ctx, q)
-	if err != nil && !errors.As(err, &a.Error) {
-		a.Error = api.Errorf(api.CodeUnavailable, "%v", err)
-	}
-	return a, nil
 }
 
 // askHere answers a question if this node is the primary.

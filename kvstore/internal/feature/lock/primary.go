@@ -3,7 +3,6 @@ package lock
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
@@ -24,9 +23,6 @@ const (
 	pollOldPrimary = 100 * time.Millisecond
 )
 
-// action is the subject of a question.
-type action string
-
 const (
 	// actionJoin takes or keeps a place, and waits for the turn.
 	actionJoin action = "join"
@@ -35,25 +31,6 @@ const (
 	actionLeave action = "leave"
 	actionCount action = "count"
 )
-
-// question is a request to a queue. It changes no stored data, so it can always be repeated.
-type question struct {
-	Action action        `json:"action"`
-	Name   []byte        `json:"name"`
-	Waiter waiter        `json:"waiter"`
-	Wait   time.Duration `json:"wait"`
-}
-
-// answer is the answer of a queue.
-type answer struct {
-	Ticket Ticket `json:"ticket"`
-	// Turn allows the caller to try to take the lock.
-	Turn bool `json:"turn"`
-	// Repeated is set if the request ID was executed before. The caller then needs no turn.
-	Repeated bool       `json:"repeated"`
-	Waiters  int        `json:"waiters"`
-	Error    *api.Error `json:"error,omitempty"`
-}
 
 // serve answers a question. route.Replica is nil if the primary keeps no queues, and this node
 // orders its own clients instead.
@@ -126,51 +103,6 @@ func sleep(ctx context.Context, d time.Duration) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-}
-
-// openings are the times from which this node gives turns, by partition.
-type openings struct {
-	mu          sync.Mutex
-	byPartition map[uint32]opening
-	// changed is the time of the last change of any role. next is closed at the next one.
-	changed time.Time
-	next    <-chan struct{}
-}
-
-type opening struct {
-	epoch uint64
-	at    time.Time
-}
-
-// follow records the changes of roles until the context ends.
-func (o *openings) follow(ctx context.Context, changes func() <-chan struct{}) {
-	for ctx.Err() == nil {
-		next := changes()
-		o.mu.Lock()
-		o.changed, o.next = time.Now(), next
-		o.mu.Unlock()
-		select {
-		case <-next:
-		case <-ctx.Done():
-		}
-	}
-}
-
-// of returns the time for a partition that this node serves. Its epoch has begun at the last change
-// of a role, or before.
-func (o *openings) of(partition uint32, epoch uint64) time.Time {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.byPartition[partition].epoch != epoch {
-		began := o.changed
-		select {
-		case <-o.next:
-			began = time.Now()
-		default:
-		}
-		o.byPartition[partition] = opening{epoch, began.Add(regroupTime)}
-	}
-	return o.byPartition[partition].at
 }
 
 // remembers reports whether a replica has committed the answer to a request. The zero ID has none.

@@ -14,10 +14,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
 )
 
@@ -31,32 +28,6 @@ const (
 	// keepIdle is how long a tail stays after its last key is forgotten.
 	keepIdle = 10 * time.Second
 )
-
-// Source reports writes. [SourceOf] returns that of a node.
-type Source interface {
-	Partition(key []byte) (int, error)
-	// Tail is [watch.Watcher.Tail].
-	Tail(ctx context.Context, partition int, report func([]watch.Written)) (Tail, error)
-}
-
-// SourceOf returns the source of a node.
-func SourceOf(c *core.Core, watcher *watch.Watcher) Source { return source{c.Router, watcher} }
-
-type source struct {
-	*route.Router
-	watcher *watch.Watcher
-}
-
-func (s source) Tail(ctx context.Context, partition int, report func([]watch.Written)) (Tail, error) {
-	return s.watcher.Tail(ctx, partition, report)
-}
-
-// Tail reports the writes of a partition. [watch.Tail] implements it, and describes the methods.
-type Tail interface {
-	Current() time.Time
-	Committed() partition.Position
-	Close()
-}
 
 // Tracker serves the caches of one node's clients. It has no goroutine and no tail until one of them
 // caches something.
@@ -178,73 +149,4 @@ func (t *Tracker) report(p *part, entries []watch.Written) {
 			}
 		}
 	}
-}
-
-// startChecks starts the periodic checks unless they run. The caller holds the lock.
-func (t *Tracker) startChecks() {
-	if t.checking {
-		return
-	}
-	t.checking = true
-	t.running.Go(func() {
-		ticker := time.NewTicker(checkEvery)
-		defer ticker.Stop()
-		for again := true; again; {
-			select {
-			case <-ticker.C:
-				t.closeTails()
-				again = t.check()
-			case <-t.open.Done():
-				return
-			}
-		}
-	})
-}
-
-// closeTails closes the tails that are silent or unused, and invalidates their keys.
-func (t *Tracker) closeTails() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for id, p := range t.parts {
-		if p.tail == nil {
-			continue
-		}
-		t.mu.Unlock()
-		current := p.tail.Current()
-		t.mu.Lock()
-		if len(p.reads) > 0 || !t.prefixes.empty() {
-			p.needed = time.Now()
-		}
-		if time.Since(current) < maxSilence && time.Since(p.needed) < keepIdle {
-			continue
-		}
-		p.lost = true
-		for c := range t.clients {
-			c.gap = c.options.Broadcast
-		}
-		for key := range p.reads {
-			for p.reads[key] != nil {
-				p.reads[key].client.invalidate(key)
-			}
-		}
-		t.mu.Unlock()
-		p.tail.Close()
-		t.mu.Lock()
-		delete(t.parts, id)
-	}
-}
-
-// check looks after all clients, and reports whether another check is needed.
-func (t *Tracker) check() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	all := true
-	if !t.prefixes.empty() {
-		_, all = t.followAll()
-	}
-	for c := range t.clients {
-		c.check(all)
-	}
-	t.checking = len(t.parts) > 0 || !t.prefixes.empty() || t.queued > 0
-	return t.checking
 }

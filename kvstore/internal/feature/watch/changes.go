@@ -3,21 +3,11 @@ package watch
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"maps"
-	"net/http"
-	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/body"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
@@ -44,104 +34,6 @@ const (
 	// maxChangesRequest is more than the size of a request within these limits.
 	maxChangesRequest = 4 << 20
 )
-
-// changesRequest asks a node for the changes after some positions. Release 1001d72 knows only
-// Prefix and After.
-type changesRequest struct {
-	Prefix []byte     `json:"prefix"`
-	After  []progress `json:"after"`
-	// Now asks for an answer without waiting for changes.
-	Now bool `json:"now,omitempty"`
-	// Feed is set if the request is for all watches of a node. It narrows Prefix.
-	Feed *feedFilter `json:"feed,omitempty"`
-}
-
-// feedFilter names the prefixes that a node watches.
-type feedFilter struct {
-	Node string `json:"node"`
-	ID   uint64 `json:"id"`
-	// Prefixes is left out once a request with this ID has succeeded.
-	Prefixes [][]byte `json:"prefixes,omitempty"`
-	// Empty is set if the node has only tails.
-	Empty bool `json:"empty,omitempty"`
-}
-
-// progress is how far the changes of a partition were read.
-type progress struct {
-	Partition int                `json:"partition"`
-	At        partition.Position `json:"at"`
-	// Tail also asks for the names of all written keys, whatever their prefixes.
-	Tail bool `json:"tail,omitempty"`
-}
-
-// changesAnswer has the changes of one partition between two positions.
-type changesAnswer struct {
-	Partition int                `json:"partition"`
-	From      partition.Position `json:"from"`
-	To        partition.Position `json:"to"`
-	// Gone is set if the log no longer continues from From.
-	Gone    bool         `json:"gone,omitempty"`
-	Changes []api.Change `json:"changes,omitempty"`
-	// Logged is the size of all entries between the positions.
-	Logged int `json:"logged,omitempty"`
-	// Tail is set if the request has asked for it.
-	Tail *tailAnswer `json:"tail,omitempty"`
-}
-
-// Source answers the requests for changes on a primary. The zero value is ready to use.
-type Source struct {
-	mu sync.Mutex
-	// filters has the last filter of each node. The map is replaced and never changed.
-	filters atomic.Pointer[map[string]knownFilter]
-}
-
-type knownFilter struct {
-	id uint64
-	*prefixes
-}
-
-func (s *Source) known() map[string]knownFilter {
-	if filters := s.filters.Load(); filters != nil {
-		return *filters
-	}
-	return nil
-}
-
-// Watched returns the longest prefix of a key that a node has asked for.
-func (s *Source) Watched(key []byte) (prefix string, ok bool) {
-	for _, f := range s.known() {
-		if i := f.longest(key); i >= 0 && len(f.sorted[i]) >= len(prefix) {
-			prefix, ok = f.sorted[i], true
-		}
-	}
-	return prefix, ok
-}
-
-// prefixesOf returns the prefixes that a request asks for, and remembers those of a feed.
-func (s *Source) prefixesOf(req changesRequest, m *clusterkit.Map) (*prefixes, error) {
-	if req.Feed == nil {
-		return newPrefixes([]string{string(req.Prefix)}), nil
-	}
-	if f, ok := s.known()[req.Feed.Node]; ok && f.id == req.Feed.ID {
-		return f.prefixes, nil
-	}
-	if len(req.Feed.Prefixes) == 0 && !req.Feed.Empty {
-		return nil, errors.New("feed.prefixes: this node does not know them: send them again")
-	}
-	list := make([]string, len(req.Feed.Prefixes))
-	for i, prefix := range req.Feed.Prefixes {
-		list[i] = string(prefix)
-	}
-	set := newPrefixes(list)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	filters := map[string]knownFilter{}
-	maps.Copy(filters, s.known())
-	filters[req.Feed.Node] = knownFilter{req.Feed.ID, set}
-	maps.DeleteFunc(filters, func(id string, _ knownFilter) bool { return m == nil || m.Node(id) == nil })
-	s.filters.Store(&filters)
-	return set, nil
-}
 
 // awaitTransactions lets a new watch begin after the transactions that are committed but still
 // write. It gives up soon, because the watch then only reports a change from just before its start.
@@ -266,59 +158,4 @@ func (a *changesAnswer) add(e partition.Entry, wanted *prefixes) (size int, err 
 		a.Changes, size = append(a.Changes, c), size+changeOverhead
 	}
 	return size, nil
-}
-
-// changesEndpoint is where nodes ask each other for changes. A call keeps its connection while it
-// waits. The feeds and maxReads limit the number of calls.
-var changesEndpoint = peer.Endpoint[changesRequest, []changesAnswer]{
-	Method: http.MethodPost,
-	Path:   engine.Path + "changes",
-	Question: peer.Encoding[changesRequest]{
-		Encode: func(req changesRequest) ([]byte, error) { return api.Marshal(req) },
-		Decode: decodeChangesRequest,
-	},
-	Answer: peer.Encoding[[]changesAnswer]{
-		Encode: func(answers []changesAnswer) ([]byte, error) { return api.Marshal(answers) },
-		Decode: peer.JSON[[]changesAnswer]().Decode,
-	},
-	MaxQuestionBytes: maxChangesRequest,
-	MaxAnswerBytes:   maxChangesJSON,
-	Timeout:          changesWait + answerTimeout,
-	Lane:             peer.Long,
-	ReadOnly:         true,
-}
-
-// PeerRoutes adds the route on which other nodes ask for changes.
-func (wr *Watcher) PeerRoutes(mux *http.ServeMux) {
-	mux.Handle(changesEndpoint.Pattern(), changesEndpoint.Serve(wr.changes))
-}
-
-func decodeChangesRequest(text []byte) (req changesRequest, err error) {
-	if err := body.CheckLists(text, maxPrefixes); err != nil {
-		return req, err
-	}
-	err = json.Unmarshal(text, &req)
-	return req, err
-}
-
-// fetch returns the changes of some partitions from a node.
-func (wr *Watcher) fetch(ctx context.Context, id string, req changesRequest) (answers []changesAnswer, err error) {
-	if id == wr.core.ID {
-		return wr.changes(ctx, req)
-	}
-	from := wr.core.Cluster.Map().Node(id)
-	if from == nil {
-		return nil, engine.ErrNotServing
-	}
-	if from.Protocol >= protocol.Feeds {
-		return changesEndpoint.Call(ctx, wr.core.Engine.Peers(), from.IP, req)
-	}
-	old := changesRequest{Prefix: req.Prefix, After: req.After}
-	if !req.Now {
-		return changesEndpoint.Call(ctx, wr.core.Engine.Peers(), from.IP, old)
-	}
-	// Release 1001d72 answers at once if it is also asked for a current position.
-	old.After = append(slices.Clip(old.After), progress{Partition: old.After[0].Partition})
-	answers, err = changesEndpoint.Call(ctx, wr.core.Engine.Peers(), from.IP, old)
-	return answers[:max(0, len(answers)-1)], err
 }

@@ -11,15 +11,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
 const (
@@ -33,51 +28,6 @@ const (
 	// maxReads limits the requests that watches make by themselves to one primary at a time.
 	maxReads = 8
 )
-
-// Watcher serves the watches of one node.
-type Watcher struct {
-	core   *core.Core
-	source Source
-	open   context.Context
-	end    context.CancelFunc
-	hub    *hub
-	feeds  sync.WaitGroup
-
-	mu sync.Mutex
-	// reads has maxReads slots for each primary.
-	reads map[string]chan struct{}
-}
-
-// New returns the watcher of a node. The caller must close it.
-func New(c *core.Core) *Watcher {
-	open, end := context.WithCancel(context.Background())
-	wr := &Watcher{core: c, open: open, end: end, hub: newHub(), reads: map[string]chan struct{}{}}
-	c.Replicas.GroupExpiries(wr.expiryGroup)
-	wr.feeds.Go(func() { wr.runFeeds(open) })
-	return wr
-}
-
-// expiryGroup gives each watched prefix a group of its own.
-func (wr *Watcher) expiryGroup(stored string) string {
-	_, key, ok := command.SplitKey([]byte(stored))
-	if !ok {
-		return ""
-	}
-	prefix, watched := wr.source.Watched(key)
-	if !watched {
-		return ""
-	}
-	return stored[:1+len(prefix)]
-}
-
-// EndWaits ends all watches, now and in the future. Their clients continue on other nodes.
-func (wr *Watcher) EndWaits() { wr.Close() }
-
-// Close ends all watches, now and in the future. It may be called again.
-func (wr *Watcher) Close() {
-	wr.end()
-	wr.feeds.Wait()
-}
 
 // Subscription selects the keys of a watch.
 type Subscription struct {
@@ -128,13 +78,6 @@ func (wr *Watcher) Watch(ctx context.Context, req Subscription, emit func(api.Wa
 		return err
 	}
 	return w.run(ctx, s)
-}
-
-// recoverAs is deferred, and turns a panic into an error.
-func (wr *Watcher) recoverAs(err *error) {
-	if value := recover(); value != nil {
-		*err = wr.core.Router.Recovered(value)
-	}
 }
 
 // run reports changes until the watch ends.
@@ -248,64 +191,6 @@ func (w *watch) catchUp(ctx context.Context, behind []int) (advanced bool, err e
 	return advanced, nil
 }
 
-// start sets the positions at which the watch begins.
-func (w *watch) start(ctx context.Context, cursor string) error {
-	tagged, err := w.core.Router.PartitionOfPrefix(w.prefix)
-	if err != nil {
-		return err
-	}
-	m := w.core.Cluster.Map()
-	w.scope = append([]byte(m.ClusterUUID), w.prefix...)
-	if w.database != 0 {
-		w.scope = append([]byte{byte(w.database)}, w.scope...)
-	}
-	if cursor != "" {
-		if w.number, w.read, err = decodeWatch(cursor, w.scope); err != nil || w.read[len(w.read)-1].Partition >= len(m.Partitions) {
-			return errCursor
-		}
-		return nil
-	}
-	if tagged >= 0 {
-		w.read = []progress{{Partition: tagged}}
-	} else if len(m.Partitions) > maxWatched {
-		return api.Errorf(api.CodeBadRequest, "prefix: the cluster has more than %d partitions, so use a prefix with a complete {tag}", maxWatched)
-	} else {
-		for i := range m.Partitions {
-			w.read = append(w.read, progress{Partition: i})
-		}
-	}
-	for retries := w.core.Engine.Retries(ctx); retries.Next(); {
-		err := w.locate(ctx)
-		if !retries.Again(err) {
-			return err
-		}
-	}
-	return api.Errorf(api.CodeUnavailable, "some partitions have no primary that serves: retry")
-}
-
-// locate asks for the current positions of the partitions that have none yet.
-func (w *watch) locate(ctx context.Context) error {
-	var unknown []int
-	for i := range w.read {
-		if w.read[i].At == (partition.Position{}) {
-			unknown = append(unknown, i)
-		}
-	}
-	for primary, of := range w.primaries(unknown) {
-		answers, err := w.readOwn(ctx, primary, of)
-		if err != nil {
-			return &peer.NotExecuted{Cause: err}
-		}
-		if len(answers) < len(of) {
-			return engine.ErrNotServing
-		}
-		for k, a := range answers {
-			w.read[of[k]].At = a.To
-		}
-	}
-	return nil
-}
-
 // primaries groups indexes of w.read by the primary of their partitions.
 func (w *watch) primaries(indexes []int) map[string][]int {
 	m, groups := w.core.Cluster.Map(), map[string][]int{}
@@ -323,29 +208,6 @@ func (w *watch) readOwn(ctx context.Context, primary string, of []int) ([]change
 		req.After = append(req.After, w.read[i])
 	}
 	return w.fetchAlone(ctx, primary, req)
-}
-
-// fetchAlone makes a request beside the feeds, when the primary has a free slot.
-func (wr *Watcher) fetchAlone(ctx context.Context, primary string, req changesRequest) ([]changesAnswer, error) {
-	slots := wr.slots(primary)
-	select {
-	case slots <- struct{}{}:
-		defer func() { <-slots }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-time.After(changesWait + answerTimeout):
-		return nil, engine.ErrNotServing // the partitions may have moved
-	}
-	return wr.fetch(ctx, primary, req)
-}
-
-func (wr *Watcher) slots(primary string) chan struct{} {
-	wr.mu.Lock()
-	defer wr.mu.Unlock()
-	if wr.reads[primary] == nil {
-		wr.reads[primary] = make(chan struct{}, maxReads)
-	}
-	return wr.reads[primary]
 }
 
 // send sends an event.
