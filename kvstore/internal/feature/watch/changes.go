@@ -13,116 +13,53 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
+// This file reads changes from the log, on the node that is asked for them.
+
 const (
-	// changesWait is how long a node waits for changes before it answers without any.
-	changesWait = time.Second
-	// answerTimeout is how long a node may take beyond changesWait.
-	answerTimeout = time.Second
-	// changesPause is how long a node collects changes after a commit. Without it, each commit
-	// would wake the request of every node. It doubles up to maxChangesPause while no change matches.
-	changesPause, maxChangesPause = 2 * time.Millisecond, 8 * time.Millisecond
+	// changesPause is how long a node collects changes after a commit. Without it, each commit would
+	// wake the question of every node. It doubles up to maxChangesPause while no change matches.
+	changesPause    = 2 * time.Millisecond
+	maxChangesPause = 8 * time.Millisecond
 	// maxChangesBytes is the size at which a node stops adding changes to an answer.
 	maxChangesBytes = 1 << 20
 	// changeOverhead is about the size of a change in an answer, beyond key and value.
 	changeOverhead = 128
-	// maxChangesJSON limits the size of an answer. The last entry may exceed
-	// maxChangesBytes, and JSON can double its size.
-	maxChangesJSON = 16 << 20
-	// maxPrefixes limits the prefixes of a request, and maxPrefixBytes each of them. A node that
-	// watches more asks for shorter ones, and drops the changes that it does not need.
-	maxPrefixes, maxPrefixBytes = 1 << 14, 128
-	// maxChangesRequest is more than the size of a request within these limits.
-	maxChangesRequest = 4 << 20
 )
 
-// awaitTransactions lets a new watch begin after the transactions that are committed but still
-// write. It gives up soon, because the watch then only reports a change from just before its start.
-func (wr *Watcher) awaitTransactions(ctx context.Context, req changesRequest) {
-	ctx, cancel := context.WithTimeout(ctx, changesWait/4)
-	defer cancel()
-	for _, f := range req.After {
-		if r := wr.core.Replicas.Replica(f.Partition); r != nil && f.At == (partition.Position{}) && !f.Tail {
-			_, _, _ = r.Settle(ctx, req.Prefix)
-		}
-	}
-}
-
 // changes returns the changes after some positions in the partitions that this node has. If
-// there are none, it waits for some. A position of zero asks for the current one.
-func (wr *Watcher) changes(ctx context.Context, req changesRequest) ([]changesAnswer, error) {
-	wanted, err := wr.source.prefixesOf(req, wr.core.Cluster.Map())
+// there are none, it waits for some.
+func (wr *Watcher) changes(ctx context.Context, q changesQuestion) ([]changesAnswer, error) {
+	wanted, err := wr.source.prefixesOf(q, wr.core.Cluster.Map())
 	if err != nil {
 		return nil, err
 	}
-	if req.Feed == nil {
-		wr.awaitTransactions(ctx, req)
+	if q.Feed == nil {
+		wr.awaitTransactions(ctx, q)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, changesWait)
 	defer cancel()
-	from, changed := req.After, wr.core.Engine.Changed()
-	at, logged := make([]partition.Position, len(from)), make([]int, len(from))
-	for i := range from {
-		at[i] = from[i].At
-	}
-	answers := make([]changesAnswer, 0, len(from))
-	for delay := changesPause; ; {
+	rolesChanged := wr.core.Engine.Changed()
+	reader := newLogReader(wr.core.Engine, q, wanted)
+	delay := changesPause
+	for {
 		committed := wr.core.Replicas.NextCommit()
-		size, urgent, more := 0, false, false
-		answers = answers[:0]
-		for i, f := range from {
-			r := wr.core.Engine.Replica(uint32(f.Partition))
-			// A primary that does not serve may not know the last commits of its predecessor.
-			if r == nil || f.At == (partition.Position{}) && r.Serving() == 0 {
-				if req.Feed != nil {
-					continue // the other partitions need not wait
-				}
-				return nil, engine.ErrNotServing
-			}
-			answer := changesAnswer{Partition: f.Partition, From: f.At, To: at[i]}
-			var head partition.Position
-			if f.Tail {
-				answer.Tail, head = &tailAnswer{}, r.Head()
-			}
-			if f.At == (partition.Position{}) {
-				answer.To, urgent = r.Head(), true
-			} else if size < maxChangesBytes {
-				entries, err := r.After(at[i])
-				if errors.Is(err, engine.ErrHistoryGone) {
-					answer.Gone, urgent = true, true
-				} else if err != nil {
-					return nil, err
-				}
-				more = more || len(entries) > 0
-				for _, e := range entries {
-					added, err := answer.add(e, wanted)
-					if err != nil {
-						return nil, err
-					}
-					size += added
-					logged[i] += len(e.Data)
-				}
-				at[i] = answer.To
-			}
-			answer.Logged = logged[i]
-			urgent = urgent || len(answer.Changes) > 0
-			if f.Tail {
-				epoch := r.Serving()
-				answer.Tail.Current = answer.To.LSN >= head.LSN && epoch != 0 && r.Leased(epoch)
-				urgent = urgent || len(answer.Tail.Written) > 0
-			}
-			if answer.To != f.At || answer.Gone || f.Tail {
-				answers = append(answers, answer)
-			}
+		if err := reader.pass(); err != nil {
+			return nil, err
 		}
-		if urgent || ctx.Err() != nil || req.Now && size < maxChangesBytes {
-			return answers, nil
+		if reader.urgent || ctx.Err() != nil {
+			return reader.answers, nil
 		}
-		if more {
+		if q.Now && !reader.full() {
+			return reader.answers, nil
+		}
+		if reader.progressed {
 			continue
 		}
+
 		select {
 		case <-committed:
-		case <-changed:
+		case <-rolesChanged:
 			// The next primary may have copied a snapshot, and lack the log before it. So the
 			// caller gets the positions now.
 			cancel()
@@ -133,29 +70,191 @@ func (wr *Watcher) changes(ctx context.Context, req changesRequest) ([]changesAn
 	}
 }
 
+// awaitTransactions lets a new watch begin after the transactions that are committed but still
+// write. It gives up soon, because the watch then only reports a change from just before its start.
+func (wr *Watcher) awaitTransactions(ctx context.Context, q changesQuestion) {
+	ctx, cancel := context.WithTimeout(ctx, changesWait/4)
+	defer cancel()
+	for _, asked := range q.After {
+		r := wr.core.Replicas.Replica(asked.Partition)
+		if r != nil && isUnknown(asked.At) && !asked.Tail {
+			_, _, _ = r.Settle(ctx, q.Prefix)
+		}
+	}
+}
+
+// logReader reads the logs for one question, in passes.
+//
+// Invariant: only the last pass has found changes, because they make the answer urgent. The earlier
+// passes have skipped entries that do not match.
+type logReader struct {
+	engine   *engine.Node
+	question changesQuestion
+	wanted   *prefixes
+	// reached and logged have, for each partition of the question, the last entry that was read
+	// and the size of all entries that were read.
+	reached []partition.Position
+	logged  []int
+
+	// The other fields are the result of the last pass.
+	answers []changesAnswer
+	// size is what the answers count toward maxChangesBytes.
+	size int
+	// urgent is set if the caller waits for something in the answers.
+	urgent bool
+	// progressed is set if the pass has read an entry, so that more may follow.
+	progressed bool
+}
+
+func newLogReader(node *engine.Node, q changesQuestion, wanted *prefixes) *logReader {
+	lr := &logReader{
+		engine:   node,
+		question: q,
+		wanted:   wanted,
+		reached:  make([]partition.Position, len(q.After)),
+		logged:   make([]int, len(q.After)),
+		answers:  make([]changesAnswer, 0, len(q.After)),
+	}
+	for i, asked := range q.After {
+		lr.reached[i] = asked.At
+	}
+	return lr
+}
+
+func (lr *logReader) full() bool { return lr.size >= maxChangesBytes }
+
+// pass reads the next entries of each partition.
+func (lr *logReader) pass() error {
+	lr.answers = lr.answers[:0]
+	lr.size = 0
+	lr.urgent = false
+	lr.progressed = false
+	for i, asked := range lr.question.After {
+		r := lr.engine.Replica(uint32(asked.Partition))
+		if !canAnswer(r, asked) {
+			if lr.question.Feed == nil {
+				return engine.ErrNotServing
+			}
+			continue // the other partitions need not wait
+		}
+		answer, err := lr.read(i, r)
+		if err != nil {
+			return err
+		}
+		if isUnknown(asked.At) || answer.Gone || len(answer.Changes) > 0 || answer.hasWrittenKeys() {
+			lr.urgent = true
+		}
+		if answer.To != asked.At || answer.Gone || asked.Tail {
+			lr.answers = append(lr.answers, answer)
+		}
+	}
+	return nil
+}
+
+// canAnswer reports whether a replica, which may be nil, has what is asked of it.
+func canAnswer(r *engine.Replica, asked progress) bool {
+	if r == nil {
+		return false
+	}
+	// A primary that does not serve may not know the last commits of its predecessor.
+	return !isUnknown(asked.At) || r.Serving() != 0
+}
+
+// read returns the answer for the partition with an index in the question.
+func (lr *logReader) read(i int, r *engine.Replica) (changesAnswer, error) {
+	asked := lr.question.After[i]
+	answer := changesAnswer{Partition: asked.Partition, From: asked.At, To: lr.reached[i]}
+	var head partition.Position
+	if asked.Tail {
+		answer.Tail = &tailAnswer{}
+		head = r.Head()
+	}
+
+	if isUnknown(asked.At) {
+		answer.To = r.Head()
+	} else if !lr.full() {
+		if err := lr.addEntries(&answer, i, r); err != nil {
+			return answer, err
+		}
+	}
+	answer.Logged = lr.logged[i]
+
+	if asked.Tail {
+		epoch := r.Serving()
+		answer.Tail.Current = answer.To.LSN >= head.LSN && epoch != 0 && r.Leased(epoch)
+	}
+	return answer, nil
+}
+
+// addEntries adds the next entries of a partition to its answer.
+func (lr *logReader) addEntries(answer *changesAnswer, i int, r *engine.Replica) error {
+	entries, err := r.After(lr.reached[i])
+	if errors.Is(err, engine.ErrHistoryGone) {
+		answer.Gone = true
+	} else if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		size, err := answer.add(e, lr.wanted)
+		if err != nil {
+			return err
+		}
+		lr.size += size
+		lr.logged[i] += len(e.Data)
+		lr.progressed = true
+	}
+	lr.reached[i] = answer.To
+	return nil
+}
+
 // add adds an entry to the answer, and returns how much it counts toward maxChangesBytes. The
 // changes share no memory with the entry, because a slow watch would keep all of it.
-func (a *changesAnswer) add(e partition.Entry, wanted *prefixes) (size int, err error) {
-	decoded, err := effect.Decode(e.Data)
+func (a *changesAnswer) add(entry partition.Entry, wanted *prefixes) (size int, err error) {
+	decoded, err := effect.Decode(entry.Data)
 	if err != nil {
 		return 0, err
 	}
-	if a.To, size = e.Position(), len(e.Data); a.Tail != nil {
+	a.To = entry.Position()
+	size = len(entry.Data)
+	if a.Tail != nil {
 		size += a.Tail.add(a.To, decoded)
 	}
-	for _, o := range decoded.Effects {
-		database, key, ok := command.SplitKey(o.Key)
+	for _, e := range decoded.Effects {
+		database, key, ok := command.SplitKey(e.Key)
 		if !ok || wanted.longest(key) < 0 {
 			continue
 		}
-		c := api.Change{Database: database, Key: bytes.Clone(key), Value: bytes.Clone(o.Value), Deleted: o.Kind == effect.Delete, Version: command.Version(o.VersionIn(e.Position()))}
-		if o.Version.LSN != 0 {
-			c.Entry = e.LSN
+		change := api.Change{
+			Database: database,
+			Key:      bytes.Clone(key),
+			Value:    bytes.Clone(e.Value),
+			Deleted:  e.Kind == effect.Delete,
+			Version:  command.Version(e.VersionIn(a.To)),
 		}
-		if o.Expires != 0 {
-			c.TTL = int64(max(1, o.Expires-min(o.Expires, decoded.Clock)))
+		if e.Version.LSN != 0 {
+			change.Entry = entry.LSN
 		}
-		a.Changes, size = append(a.Changes, c), size+changeOverhead
+		if e.Expires != 0 {
+			left := e.Expires - min(e.Expires, decoded.Clock)
+			change.TTL = int64(max(1, left))
+		}
+		a.Changes = append(a.Changes, change)
+		size += changeOverhead
 	}
 	return size, nil
+}
+
+// add adds the keys of an entry, and returns about their size in the answer.
+func (a *tailAnswer) add(at partition.Position, entry effect.Entry) (size int) {
+	written := Written{At: at}
+	for _, e := range entry.Effects {
+		if _, _, ok := command.SplitKey(e.Key); ok {
+			written.Keys = append(written.Keys, bytes.Clone(e.Key))
+		}
+	}
+	if len(written.Keys) == 0 {
+		return 0
+	}
+	a.Written = append(a.Written, written)
+	return changeOverhead + 4*len(written.Keys)
 }

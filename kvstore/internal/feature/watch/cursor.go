@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -14,55 +13,92 @@ import (
 //
 //	format (1) | number of the event | count | partition, epoch, LSN ... | CRC32C (4)
 //
-// The CRC also covers the database, the UUID of the cluster and the prefix.
-const watchFormat = 2
+// The CRC also covers the scope: the database, the UUID of the cluster and the prefix.
+const (
+	cursorFormat  = 2
+	checksumBytes = 4
+)
 
 var (
-	errCursor  = api.Errorf(api.CodeBadRequest, "cursor: it is not from a watch of this cluster with this prefix and database")
+	errCursor = api.Errorf(api.CodeBadRequest,
+		"cursor: it is not from a watch of this cluster with this prefix and database")
 	castagnoli = crc32.MakeTable(crc32.Castagnoli)
 )
 
-func encodeWatch(number uint64, read []progress, scope []byte) string {
-	b := append(make([]byte, 0, 16+8*len(read)), watchFormat)
-	b = binary.AppendUvarint(binary.AppendUvarint(b, number), uint64(len(read)))
-	for _, p := range read {
-		b = binary.AppendUvarint(b, uint64(p.Partition))
-		b = binary.AppendUvarint(binary.AppendUvarint(b, p.At.Epoch), p.At.LSN)
+// cursorScope returns what the cursors of a watch are valid for.
+func cursorScope(cluster string, database int, prefix []byte) []byte {
+	var scope []byte
+	if database != 0 {
+		scope = append(scope, byte(database))
 	}
-	b = binary.LittleEndian.AppendUint32(b, watchChecksum(b, scope))
+	scope = append(scope, cluster...)
+	return append(scope, prefix...)
+}
+
+func encodeCursor(number uint64, positions []progress, scope []byte) string {
+	b := make([]byte, 0, 16+8*len(positions))
+	b = append(b, cursorFormat)
+	b = binary.AppendUvarint(b, number)
+	b = binary.AppendUvarint(b, uint64(len(positions)))
+	for _, p := range positions {
+		b = binary.AppendUvarint(b, uint64(p.Partition))
+		b = binary.AppendUvarint(b, p.At.Epoch)
+		b = binary.AppendUvarint(b, p.At.LSN)
+	}
+	b = binary.LittleEndian.AppendUint32(b, cursorChecksum(b, scope))
 	return base64.RawURLEncoding.EncodeToString(b)
 }
 
-func watchChecksum(b, scope []byte) uint32 {
+func cursorChecksum(b, scope []byte) uint32 {
 	return crc32.Update(crc32.Checksum(b, castagnoli), castagnoli, scope)
 }
 
-func decodeWatch(text string, scope []byte) (number uint64, read []progress, err error) {
-	b, err := base64.RawURLEncoding.DecodeString(text)
-	if err != nil || len(b) < 5 || b[0] != watchFormat || watchChecksum(b[:len(b)-4], scope) != binary.LittleEndian.Uint32(b[len(b)-4:]) {
+// decodeCursor returns at least one position, or errCursor.
+func decodeCursor(text string, scope []byte) (number uint64, positions []progress, err error) {
+	numbers, ok := openCursor(text, scope)
+	if !ok {
 		return 0, nil, errCursor
 	}
-	b = b[1 : len(b)-4]
+	malformed := false
 	next := func() uint64 {
-		n, size := binary.Uvarint(b)
+		n, size := binary.Uvarint(numbers)
 		if size <= 0 {
-			err = errCursor
+			malformed = true
 			return 0
 		}
-		b = b[size:]
+		numbers = numbers[size:]
 		return n
 	}
+
 	number = next()
 	count := next()
-	if count == 0 || count > uint64(min(len(b), maxWatched)) {
+	if count == 0 || count > uint64(min(len(numbers), maxWatched)) {
 		return 0, nil, errCursor
 	}
-	for i := range int(count) {
-		p := progress{Partition: int(next()), At: partition.Position{Epoch: next(), LSN: next()}}
-		if i > 0 && p.Partition <= read[i-1].Partition || p.Partition < 0 || p.At.Epoch == 0 {
-			err = errCursor
+	previous := -1
+	for range count {
+		var p progress
+		p.Partition = int(next())
+		p.At.Epoch = next()
+		p.At.LSN = next()
+		if malformed || p.Partition <= previous || p.At.Epoch == 0 {
+			return 0, nil, errCursor
 		}
-		read = append(read, p)
+		positions = append(positions, p)
+		previous = p.Partition
 	}
-	return number, read, err
+	return number, positions, nil
+}
+
+// openCursor checks the format and the checksum of a cursor, and returns the bytes between them.
+func openCursor(text string, scope []byte) (numbers []byte, ok bool) {
+	b, err := base64.RawURLEncoding.DecodeString(text)
+	if err != nil || len(b) < 1+checksumBytes || b[0] != cursorFormat {
+		return nil, false
+	}
+	end := len(b) - checksumBytes
+	if cursorChecksum(b[:end], scope) != binary.LittleEndian.Uint32(b[end:]) {
+		return nil, false
+	}
+	return b[1:end], true
 }

@@ -15,38 +15,43 @@ const replanPause = 50 * time.Millisecond
 
 var errUnwatched = errors.New("the watches of these partitions have ended")
 
-// feed asks one primary for the changes that any watch of this node needs, one request at a time.
+// feed asks one primary for the changes that any watch of this node needs.
+//
+// Invariant: it has one poll under way at a time. An interrupted poll loses its progress, so the next
+// one does not wait for changes and cannot be interrupted. Frequent new watches thus starve no feed.
 type feed struct {
 	primary string
 	stop    context.CancelFunc
 
 	mu         sync.Mutex
 	partitions []int
-	// waiting is the context of the requests that wait for changes. interrupt ends it.
+	// waiting is the context of the polls that wait for changes. interrupt ends it.
 	waiting   context.Context
 	interrupt context.CancelFunc
 }
 
 // runFeeds keeps one feed for each primary of a watched partition, until the context ends.
 func (wr *Watcher) runFeeds(ctx context.Context) {
-	var wg sync.WaitGroup
-	defer wg.Wait()
+	var running sync.WaitGroup
+	defer running.Wait()
 	feeds := map[string]*feed{}
 	for ctx.Err() == nil {
-		changed, m := wr.core.Engine.Changed(), wr.core.Cluster.Map()
-		partitions, grown := wr.hub.publish()
-		plan := map[string][]int{}
-		for _, id := range partitions {
+		rolesChanged := wr.core.Engine.Changed()
+		m := wr.core.Cluster.Map()
+		watched, grown := wr.hub.publish()
+		byPrimary := map[string][]int{}
+		for _, id := range watched {
 			primary := m.Partitions[id].Primary
-			plan[primary] = append(plan[primary], id)
+			byPrimary[primary] = append(byPrimary[primary], id)
 		}
+
 		for primary, f := range feeds {
-			if plan[primary] == nil {
+			if byPrimary[primary] == nil {
 				f.stop()
 				delete(feeds, primary)
 			}
 		}
-		for primary, partitions := range plan {
+		for primary, partitions := range byPrimary {
 			if f := feeds[primary]; f != nil {
 				f.assign(partitions, grown)
 				continue
@@ -54,25 +59,19 @@ func (wr *Watcher) runFeeds(ctx context.Context) {
 			ctx, stop := context.WithCancel(ctx)
 			f := &feed{primary: primary, stop: stop, partitions: partitions}
 			feeds[primary] = f
-			wg.Go(func() { wr.follow(ctx, f) })
+			running.Go(func() { wr.follow(ctx, f) })
 		}
-		if len(partitions) == 0 {
-			changed = nil
+
+		if len(watched) == 0 {
+			rolesChanged = nil // no feed depends on them
 		} else {
 			pause(ctx, replanPause)
 		}
 		select {
-		case <-changed:
+		case <-rolesChanged:
 		case <-wr.hub.edited:
 		case <-ctx.Done():
 		}
-	}
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
 	}
 }
 
@@ -80,14 +79,14 @@ func pause(ctx context.Context, d time.Duration) {
 func (f *feed) assign(partitions []int, grown bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.interrupt != nil && (grown || !slices.Equal(partitions, f.partitions)) {
+	outdated := grown || !slices.Equal(partitions, f.partitions)
+	if outdated && f.interrupt != nil {
 		f.interrupt()
 	}
 	f.partitions = partitions
 }
 
-// next returns the context and the partitions of the next request. An interrupted request loses
-// its progress. So the one after it asks for an answer now, and cannot be interrupted.
+// next returns the context and the partitions of the next poll, and whether it must not wait.
 func (f *feed) next(ctx context.Context) (_ context.Context, partitions []int, now bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -102,37 +101,45 @@ func (f *feed) next(ctx context.Context) (_ context.Context, partitions []int, n
 func (wr *Watcher) follow(ctx context.Context, f *feed) {
 	var known *filter // the primary has it
 	for ctx.Err() == nil {
-		asking, partitions, now := f.next(ctx)
+		polling, partitions, now := f.next(ctx)
 		var err error
-		if known, err = wr.ask(asking, f.primary, partitions, now, known); err != nil {
-			pause(asking, watchRetry)
+		known, err = wr.poll(polling, f.primary, partitions, now, known)
+		if err != nil {
+			pause(polling, retryPause)
 		}
 	}
 }
 
-// ask makes one request of a feed. It returns the filter that the primary has afterwards, or nil.
-func (wr *Watcher) ask(ctx context.Context, primary string, partitions []int, now bool, known *filter) (_ *filter, err error) {
+// poll makes one call of a feed. It returns the filter that the primary has afterwards, or nil.
+func (wr *Watcher) poll(ctx context.Context, primary string, partitions []int, now bool, known *filter) (_ *filter, err error) {
 	defer wr.recoverAs(&err)
-	request, f, after := wr.hub.begin(partitions)
-	if len(after) == 0 || len(f.sorted) == 0 && !slices.ContainsFunc(after, func(p progress) bool { return p.Tail }) {
+	number, f, after := wr.hub.beginPoll(partitions)
+	hasPrefixes := len(f.sorted) > 0
+	hasTails := slices.ContainsFunc(after, func(p progress) bool { return p.Tail })
+	needed := len(after) > 0 && (hasPrefixes || hasTails)
+	if !needed {
 		return nil, errUnwatched
 	}
+
 	// An answer has a limited size, so each partition must sometimes come first.
 	first := rand.IntN(len(after))
-	req := changesRequest{
-		Prefix: []byte(f.common()), After: slices.Concat(after[first:], after[:first]), Now: now,
-		Feed: &feedFilter{Node: wr.core.ID, ID: f.id, Empty: len(f.sorted) == 0},
+	q := changesQuestion{
+		Prefix: []byte(f.common()),
+		After:  slices.Concat(after[first:], after[:first]),
+		Now:    now,
+		Feed:   &feedFilter{Node: wr.core.ID, ID: f.id, Empty: !hasPrefixes},
 	}
 	if f != known {
-		req.Feed.Prefixes = f.short
+		q.Feed.Prefixes = f.short
 	}
-	answers, err := wr.fetch(ctx, primary, req)
+	answers, err := wr.fetch(ctx, primary, q)
 	if err != nil {
 		return nil, err
 	}
-	wr.hub.deliver(request, answers, time.Now())
-	// Every write matches a tail, so a busy primary would answer each request at once.
-	if slices.ContainsFunc(answers, func(a changesAnswer) bool { return a.Tail != nil && len(a.Tail.Written) > 0 }) {
+	wr.hub.deliver(number, answers, time.Now())
+
+	// Every write matches a tail, so a busy primary would answer each poll at once.
+	if slices.ContainsFunc(answers, changesAnswer.hasWrittenKeys) {
 		pause(ctx, changesPause)
 	}
 	return f, nil

@@ -9,31 +9,42 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 )
 
-// fetch returns the changes of some partitions from a node.
-func (wr *Watcher) fetch(ctx context.Context, id string, req changesRequest) (answers []changesAnswer, err error) {
-	if id == wr.core.ID {
-		return wr.changes(ctx, req)
+// maxReads limits the calls that watches make by themselves to one primary at a time.
+const maxReads = 8
+
+// fetch returns the changes of some partitions from a node, which may be this one.
+func (wr *Watcher) fetch(ctx context.Context, primary string, q changesQuestion) ([]changesAnswer, error) {
+	if primary == wr.core.ID {
+		return wr.changes(ctx, q)
 	}
-	from := wr.core.Cluster.Map().Node(id)
-	if from == nil {
+	node := wr.core.Cluster.Map().Node(primary)
+	if node == nil {
 		return nil, engine.ErrNotServing
 	}
-	if from.Protocol >= protocol.Feeds {
-		return changesEndpoint.Call(ctx, wr.core.Engine.Peers(), from.IP, req)
+	if node.Protocol < protocol.Feeds {
+		return wr.fetchFromOld(ctx, node.IP, q)
 	}
-	old := changesRequest{Prefix: req.Prefix, After: req.After}
-	if !req.Now {
-		return changesEndpoint.Call(ctx, wr.core.Engine.Peers(), from.IP, old)
-	}
-	// Release 1001d72 answers at once if it is also asked for a current position.
-	old.After = append(slices.Clip(old.After), progress{Partition: old.After[0].Partition})
-	answers, err = changesEndpoint.Call(ctx, wr.core.Engine.Peers(), from.IP, old)
-	return answers[:max(0, len(answers)-1)], err
+	return changesEndpoint.Call(ctx, wr.core.Engine.Peers(), node.IP, q)
 }
 
-// fetchAlone makes a request beside the feeds, when the primary has a free slot.
-func (wr *Watcher) fetchAlone(ctx context.Context, primary string, req changesRequest) ([]changesAnswer, error) {
-	slots := wr.slots(primary)
+// fetchFromOld asks a node of release 1001d72.
+func (wr *Watcher) fetchFromOld(ctx context.Context, addr string, q changesQuestion) ([]changesAnswer, error) {
+	old := changesQuestion{Prefix: q.Prefix, After: q.After}
+	if q.Now {
+		// That release answers at once if it is also asked for a current position.
+		current := progress{Partition: q.After[0].Partition}
+		old.After = append(slices.Clip(old.After), current)
+	}
+	answers, err := changesEndpoint.Call(ctx, wr.core.Engine.Peers(), addr, old)
+	if q.Now && len(answers) > 0 {
+		answers = answers[:len(answers)-1]
+	}
+	return answers, err
+}
+
+// fetchAlone makes a call beside the feeds, when the primary has a free slot.
+func (wr *Watcher) fetchAlone(ctx context.Context, primary string, q changesQuestion) ([]changesAnswer, error) {
+	slots := wr.slotsOf(primary)
 	select {
 	case slots <- struct{}{}:
 		defer func() { <-slots }()
@@ -42,14 +53,14 @@ func (wr *Watcher) fetchAlone(ctx context.Context, primary string, req changesRe
 	case <-time.After(changesWait + answerTimeout):
 		return nil, engine.ErrNotServing // the partitions may have moved
 	}
-	return wr.fetch(ctx, primary, req)
+	return wr.fetch(ctx, primary, q)
 }
 
-func (wr *Watcher) slots(primary string) chan struct{} {
+func (wr *Watcher) slotsOf(primary string) chan struct{} {
 	wr.mu.Lock()
 	defer wr.mu.Unlock()
-	if wr.reads[primary] == nil {
-		wr.reads[primary] = make(chan struct{}, maxReads)
+	if wr.readSlots[primary] == nil {
+		wr.readSlots[primary] = make(chan struct{}, maxReads)
 	}
-	return wr.reads[primary]
+	return wr.readSlots[primary]
 }

@@ -22,19 +22,29 @@ const (
 
 // hub passes the changes that the feeds of a node receive to its watches. It keeps one position
 // for each partition, so a change costs nothing for a watch that it does not match. It does no I/O.
+//
+// Invariants:
+//   - Each topic has a subscriber, and each part a subscriber or a tail.
+//   - An answer counts only if it is to the latest poll of its partition, and continues from the
+//     position of that partition.
+//   - A subscriber joins a partition only when the filter of the latest poll has its prefix. So a
+//     growing segment has every change with the prefix up to the position of the partition.
 type hub struct {
 	// edited receives a value when the prefixes or the partitions of the watches have changed.
 	edited chan struct{}
-	// ready is announced when watches may be able to join a partition.
+	// ready is announced when subscribers may be able to join a partition.
 	ready engine.Changes
 
 	mu     sync.Mutex
 	topics map[string]*topic
 	parts  map[int]*part
 	filter *filter
-	// stale is set if the filter differs from the topics. grown is set if the feeds lack something.
-	stale, grown bool
-	requests     uint64
+	// stale is set if the filter differs from the topics.
+	stale bool
+	// grown is set if the polls under way lack a prefix, a partition or a tail.
+	grown bool
+	// polls is the number of the last poll.
+	polls uint64
 	// heard is the time of the last answer of any primary.
 	heard time.Time
 	// logged is the size of the entries since the last early renewal, and renewed its time.
@@ -45,25 +55,33 @@ type hub struct {
 // topic is a prefix that is watched.
 type topic struct {
 	// since is the version of the first filter that has the prefix.
-	since uint64
-	subs  map[*subscription]struct{}
+	since       uint64
+	subscribers map[*subscriber]struct{}
 }
 
 // part is a partition that is watched.
 type part struct {
-	// subs counts the watches and the tail. tail may be nil.
-	subs int
+	// readers counts the subscribers and the tail.
+	readers int
+	// tail may be nil.
 	tail *Tail
-	// at is how far the changes were passed on. It is zero until a primary has answered.
+	// at is how far the changes were passed on. It is unknown until a primary has answered.
 	at partition.Position
-	// request is the only request whose answer counts, and version that of its filter.
-	request, version uint64
+	// poll is the number of the only poll whose answer counts, and filterVersion that of its filter.
+	poll          uint64
+	filterVersion uint64
 }
 
 func newHub() *hub {
-	return &hub{edited: make(chan struct{}, 1), topics: map[string]*topic{}, parts: map[int]*part{}, filter: newFilter(0, nil)}
+	return &hub{
+		edited: make(chan struct{}, 1),
+		topics: map[string]*topic{},
+		parts:  map[int]*part{},
+		filter: newFilter(0, nil),
+	}
 }
 
+// signal fills a channel with one slot, unless it is full.
 func signal(wake chan struct{}) {
 	select {
 	case wake <- struct{}{}:
@@ -71,17 +89,24 @@ func signal(wake chan struct{}) {
 	}
 }
 
-func (h *hub) subscribe(prefix string, partitions []int) *subscription {
-	s := &subscription{prefix: prefix, partitions: partitions, segments: make([]segment, len(partitions)), wake: make(chan struct{}, 1)}
+// subscribe adds a watch. The partitions are sorted.
+func (h *hub) subscribe(prefix string, partitions []int) *subscriber {
+	s := &subscriber{
+		prefix:     prefix,
+		partitions: partitions,
+		segments:   make([]segment, len(partitions)),
+		wake:       make(chan struct{}, 1),
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.topics[prefix] == nil {
-		h.topics[prefix] = &topic{since: h.filter.version + 1, subs: map[*subscription]struct{}{}}
-		h.stale, h.grown = true, true
+		h.topics[prefix] = &topic{since: h.filter.version + 1, subscribers: map[*subscriber]struct{}{}}
+		h.stale = true
+		h.grown = true
 	}
-	h.topics[prefix].subs[s] = struct{}{}
+	h.topics[prefix].subscribers[s] = struct{}{}
 	for _, id := range partitions {
-		h.join(id)
+		h.addReader(id)
 	}
 	if h.grown {
 		signal(h.edited)
@@ -89,81 +114,96 @@ func (h *hub) subscribe(prefix string, partitions []int) *subscription {
 	return s
 }
 
-func (h *hub) unsubscribe(s *subscription) {
+func (h *hub) unsubscribe(s *subscriber) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	t := h.topics[s.prefix]
-	if delete(t.subs, s); len(t.subs) == 0 {
+	delete(t.subscribers, s)
+	if len(t.subscribers) == 0 {
 		delete(h.topics, s.prefix)
 		h.stale = true
 	}
 	for _, id := range s.partitions {
-		h.leave(id)
+		h.removeReader(id)
 	}
 	signal(h.edited)
 }
 
-// join counts one more reader of a partition.
-func (h *hub) join(id int) *part {
-	if h.parts[id] == nil {
-		h.parts[id], h.grown = &part{}, true
+// addReader counts one more reader of a partition. The caller holds the lock.
+func (h *hub) addReader(id int) *part {
+	p := h.parts[id]
+	if p == nil {
+		p = &part{}
+		h.parts[id] = p
+		h.grown = true
 	}
-	h.parts[id].subs++
-	return h.parts[id]
+	p.readers++
+	return p
 }
 
-func (h *hub) leave(id int) {
-	if h.parts[id].subs--; h.parts[id].subs == 0 {
+// removeReader undoes addReader. The caller holds the lock.
+func (h *hub) removeReader(id int) {
+	p := h.parts[id]
+	p.readers--
+	if p.readers == 0 {
 		delete(h.parts, id)
 	}
 }
 
 // publish brings the filter up to date. It returns the watched partitions in order, and whether
-// the requests that are under way lack a prefix or a partition.
+// the polls that are under way lack something.
 func (h *hub) publish() (partitions []int, grown bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.stale {
 		h.filter = newFilter(h.filter.version+1, slices.Collect(maps.Keys(h.topics)))
+		h.stale = false
 	}
-	grown, h.stale, h.grown = h.grown, false, false
+	grown = h.grown
+	h.grown = false
 	return slices.Sorted(maps.Keys(h.parts)), grown
 }
 
-// begin begins a request for some partitions. Earlier requests for them no longer count.
-func (h *hub) begin(partitions []int) (request uint64, f *filter, after []progress) {
+// beginPoll returns the number of a new poll for some partitions, and what it asks for. Earlier
+// polls for them no longer count.
+func (h *hub) beginPoll(partitions []int) (poll uint64, f *filter, after []progress) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.requests++
+	h.polls++
 	for _, id := range partitions {
-		if p := h.parts[id]; p != nil {
-			if p.version != h.filter.version {
-				h.ready.Announce()
-			}
-			p.request, p.version = h.requests, h.filter.version
-			after = append(after, progress{id, p.at, p.tail != nil})
+		p := h.parts[id]
+		if p == nil {
+			continue
 		}
+		if p.filterVersion != h.filter.version {
+			h.ready.Announce()
+		}
+		p.poll = h.polls
+		p.filterVersion = h.filter.version
+		after = append(after, progress{Partition: id, At: p.at, Tail: p.tail != nil})
 	}
-	return h.requests, h.filter, after
+	return h.polls, h.filter, after
 }
 
-// deliver passes the answers to a request on to the watches.
-func (h *hub) deliver(request uint64, answers []changesAnswer, now time.Time) {
+// deliver passes the answers to a poll on to the watches and tails.
+func (h *hub) deliver(poll uint64, answers []changesAnswer, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.heard = now
 	for _, a := range answers {
 		p := h.parts[a.Partition]
-		if p == nil || p.request != request || p.at != a.From {
+		if p == nil || p.poll != poll || p.at != a.From {
 			continue
 		}
-		p.tail.deliver(a, now)
+		if p.tail != nil {
+			p.tail.deliver(a, now)
+		}
 		if a.Gone { // each watch finds out whether its own position is gone
-			h.each(func(s *subscription) { s.interrupt(a.Partition, p.at) })
+			h.each(func(s *subscriber) { s.interrupt(a.Partition, p.at) })
 			p.at = partition.Position{}
 			continue
 		}
-		if p.at == (partition.Position{}) {
+		if isUnknown(p.at) {
 			h.ready.Announce()
 		} else if a.To.Epoch != p.at.Epoch {
 			h.logged = renewLogged // the log of a new primary may not reach back to older cursors
@@ -173,24 +213,30 @@ func (h *hub) deliver(request uint64, answers []changesAnswer, now time.Time) {
 		h.logged += a.Logged
 	}
 	if h.logged >= renewLogged && now.Sub(h.renewed) >= changesWait {
-		h.logged, h.renewed = 0, now
-		h.each(func(s *subscription) {
-			s.renew = true
-			signal(s.wake)
-		})
+		h.renewCursors(now)
 	}
 }
 
-func (h *hub) each(f func(*subscription)) {
+// renewCursors makes all watches send an event. The caller holds the lock.
+func (h *hub) renewCursors(now time.Time) {
+	h.logged = 0
+	h.renewed = now
+	h.each(func(s *subscriber) {
+		s.renew = true
+		signal(s.wake)
+	})
+}
+
+func (h *hub) each(f func(*subscriber)) {
 	for _, t := range h.topics {
-		for s := range t.subs {
+		for s := range t.subscribers {
 			f(s)
 		}
 	}
 }
 
 // dispatch queues the changes of an answer for the watches that they match. The watches of one
-// prefix share the memory.
+// prefix share the memory. The caller holds the lock.
 func (h *hub) dispatch(a changesAnswer) {
 	matches := map[*topic][]api.Change{}
 	for _, c := range a.Changes {
@@ -205,13 +251,11 @@ func (h *hub) dispatch(a changesAnswer) {
 		for _, c := range changes {
 			size += len(c.Key) + len(c.Value) + changeOverhead
 		}
-		for s := range t.subs {
+		for s := range t.subscribers {
 			if s.queued >= maxQueued {
 				s.interrupt(a.Partition, a.From)
-			} else if seg := s.growing(a.Partition); seg != nil {
-				seg.changes = append(seg.changes, changes)
-				s.queued += size
-				signal(s.wake)
+			} else {
+				s.enqueue(a.Partition, changes, size)
 			}
 		}
 	}

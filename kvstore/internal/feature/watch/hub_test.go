@@ -46,12 +46,12 @@ func TestTheFilterForPrimariesIsLimitedAndMissesNothing(t *testing.T) {
 	}
 	for _, list := range [][]string{list[:maxPrefixes], list} {
 		f := newFilter(1, list)
-		text, _ := api.Marshal(changesRequest{Feed: &feedFilter{Prefixes: f.short}})
-		req, err := decodeChangesRequest(text)
-		if err != nil || len(text) > maxChangesRequest*7/8 {
+		text, _ := api.Marshal(changesQuestion{Feed: &feedFilter{Prefixes: f.short}})
+		q, err := decodeQuestion(text)
+		if err != nil || len(text) > maxQuestionBytes*7/8 {
 			t.Fatalf("%d bytes: %v", len(text), err)
 		}
-		set, err := new(Source).prefixesOf(req, nil)
+		set, err := new(source).prefixesOf(q, nil)
 		if err != nil || slices.ContainsFunc(list, func(key string) bool { return set.longest([]byte(key)) < 0 }) {
 			t.Errorf("of %d prefixes, one is missing: %v", len(list), err)
 		}
@@ -72,13 +72,13 @@ func change(key string, at uint64, size int) api.Change {
 
 func (s *story) answer(a changesAnswer) {
 	s.publish()
-	request, _, after := s.begin([]int{0})
+	poll, _, after := s.beginPoll([]int{0})
 	a.From = after[0].At
-	s.deliver(request, []changesAnswer{a}, s.now)
+	s.deliver(poll, []changesAnswer{a}, s.now)
 }
 
 // join subscribes to prefixes when the partition is at entry 10.
-func join(prefixes ...string) (s *story, subs []*subscription) {
+func join(prefixes ...string) (s *story, subs []*subscriber) {
 	s = &story{hub: newHub(), now: time.Now()}
 	for _, prefix := range prefixes {
 		subs = append(subs, s.subscribe(prefix, []int{0}))
@@ -90,7 +90,7 @@ func join(prefixes ...string) (s *story, subs []*subscription) {
 	return s, subs
 }
 
-func woken(subs []*subscription) (prefixes []string) {
+func woken(subs []*subscriber) (prefixes []string) {
 	for _, s := range subs {
 		if len(s.wake) > 0 {
 			<-s.wake
@@ -100,7 +100,7 @@ func woken(subs []*subscription) (prefixes []string) {
 	return prefixes
 }
 
-func (s *story) want(t *testing.T, sub *subscription, from, to uint64, changes int) {
+func (s *story) want(t *testing.T, sub *subscriber, from, to uint64, changes int) {
 	t.Helper()
 	seg := s.take(sub, nil).segments[0]
 	if got := len(slices.Concat(seg.changes...)); seg.from.LSN != from || seg.to.LSN != to || got != changes {
@@ -141,17 +141,17 @@ func TestCursorsAreRenewedAfterAChangeOfThePrimary(t *testing.T) {
 
 func TestAWatchJoinsOnlyAFeedThatHasItsPrefix(t *testing.T) {
 	s, _ := join("a/")
-	request, _, _ := s.begin([]int{0})
+	poll, _, _ := s.beginPoll([]int{0})
 	late := s.subscribe("b/", []int{0})
 	s.publish()
 	joining := s.take(late, nil).joining
-	s.deliver(request, []changesAnswer{{From: lsn(10), To: lsn(20)}}, s.now) // it lacks the changes of b/
+	s.deliver(poll, []changesAnswer{{From: lsn(10), To: lsn(20)}}, s.now) // it lacks the changes of b/
 	s.want(t, late, 0, 0, 0)
 
-	replaced, _, _ := s.begin([]int{0})
+	replaced, _, _ := s.beginPoll([]int{0})
 	<-joining
 	s.want(t, late, 20, 20, 0)
-	s.begin([]int{0})
+	s.beginPoll([]int{0})
 	s.deliver(replaced, []changesAnswer{{From: lsn(20), To: lsn(30)}}, s.now)
 	s.want(t, late, 20, 20, 0)
 }
@@ -180,7 +180,7 @@ func TestAWatchTakesOnlyWhatFollowsItsPosition(t *testing.T) {
 	lost := partition.Position{Epoch: 7, LSN: 15}
 	for at, want := range map[partition.Position]string{lsn(9): "behind", lsn(10): "abc", lsn(15): "c", lsn(19): "", lsn(25): "", lost: "behind"} {
 		got := ""
-		w := &watch{read: []progress{{At: at}}, emit: func(e api.WatchEvent) error {
+		w := &watch{positions: []progress{{At: at}}, emit: func(e api.WatchEvent) error {
 			for _, c := range e.Changes {
 				got += string(c.Key)
 			}
@@ -190,8 +190,8 @@ func TestAWatchTakesOnlyWhatFollowsItsPosition(t *testing.T) {
 		if behind, _ := w.apply([]segment{seg}); len(behind) > 0 {
 			got, to = got+"behind", at
 		}
-		if got != want || w.read[0].At != to {
-			t.Errorf("at %v: %q, then at %v, want %q", at, got, w.read[0].At, want)
+		if got != want || w.positions[0].At != to {
+			t.Errorf("at %v: %q, then at %v, want %q", at, got, w.positions[0].At, want)
 		}
 	}
 }

@@ -31,18 +31,25 @@ func newPrefixes(list []string) *prefixes {
 // longest returns the index of the longest prefix of a key, or -1. Each prefix of the key is
 // also one of the last element that is not above the key.
 func (p *prefixes) longest(key []byte) int {
-	i := sort.Search(len(p.sorted), func(i int) bool { return p.sorted[i] > string(key) }) - 1
-	for i >= 0 && (len(key) < len(p.sorted[i]) || string(key[:len(p.sorted[i])]) != p.sorted[i]) {
+	firstAbove := sort.Search(len(p.sorted), func(i int) bool { return p.sorted[i] > string(key) })
+	i := firstAbove - 1
+	for i >= 0 && !hasPrefix(key, p.sorted[i]) {
 		i = p.parent[i]
 	}
 	return i
 }
 
+func hasPrefix(key []byte, prefix string) bool {
+	return len(key) >= len(prefix) && string(key[:len(prefix)]) == prefix
+}
+
 // of returns all prefixes of a key.
 func (p *prefixes) of(key []byte) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for i := p.longest(key); i >= 0 && yield(p.sorted[i]); {
-			i = p.parent[i]
+		for i := p.longest(key); i >= 0; i = p.parent[i] {
+			if !yield(p.sorted[i]) {
+				return
+			}
 		}
 	}
 }
@@ -52,7 +59,9 @@ func (p *prefixes) common() string {
 	if len(p.sorted) == 0 {
 		return ""
 	}
-	first, last, n := p.sorted[0], p.sorted[len(p.sorted)-1], 0
+	first := p.sorted[0]
+	last := p.sorted[len(p.sorted)-1]
+	n := 0
 	for n < len(first) && n < len(last) && first[n] == last[n] {
 		n++
 	}

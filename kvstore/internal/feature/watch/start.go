@@ -4,10 +4,12 @@ import (
 	"context"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
+
+// maxWatched limits the partitions of a watch, and so the size of its cursors.
+const maxWatched = 2048
 
 // start sets the positions at which the watch begins.
 func (w *watch) start(ctx context.Context, cursor string) error {
@@ -16,26 +18,25 @@ func (w *watch) start(ctx context.Context, cursor string) error {
 		return err
 	}
 	m := w.core.Cluster.Map()
-	w.scope = append([]byte(m.ClusterUUID), w.prefix...)
-	if w.database != 0 {
-		w.scope = append([]byte{byte(w.database)}, w.scope...)
-	}
+	w.scope = cursorScope(m.ClusterUUID, w.database, w.prefix)
 	if cursor != "" {
-		if w.number, w.read, err = decodeWatch(cursor, w.scope); err != nil || w.read[len(w.read)-1].Partition >= len(m.Partitions) {
-			return errCursor
-		}
-		return nil
+		return w.resume(cursor, len(m.Partitions))
 	}
-	if tagged >= 0 {
-		w.read = []progress{{Partition: tagged}}
-	} else if len(m.Partitions) > maxWatched {
-		return api.Errorf(api.CodeBadRequest, "prefix: the cluster has more than %d partitions, so use a prefix with a complete {tag}", maxWatched)
-	} else {
-		for i := range m.Partitions {
-			w.read = append(w.read, progress{Partition: i})
+
+	switch {
+	case tagged >= 0:
+		w.positions = []progress{{Partition: tagged}}
+	case len(m.Partitions) > maxWatched:
+		return api.Errorf(api.CodeBadRequest,
+			"prefix: the cluster has more than %d partitions, so use a prefix with a complete {tag}", maxWatched)
+	default:
+		for id := range m.Partitions {
+			w.positions = append(w.positions, progress{Partition: id})
 		}
 	}
-	for retries := w.core.Engine.Retries(ctx); retries.Next(); {
+
+	retries := w.core.Engine.Retries(ctx)
+	for retries.Next() {
 		err := w.locate(ctx)
 		if !retries.Again(err) {
 			return err
@@ -44,24 +45,38 @@ func (w *watch) start(ctx context.Context, cursor string) error {
 	return api.Errorf(api.CodeUnavailable, "some partitions have no primary that serves: retry")
 }
 
+// resume takes the positions from a cursor.
+func (w *watch) resume(cursor string, partitions int) error {
+	number, positions, err := decodeCursor(cursor, w.scope)
+	if err != nil {
+		return err
+	}
+	if positions[len(positions)-1].Partition >= partitions {
+		return errCursor
+	}
+	w.number = number
+	w.positions = positions
+	return nil
+}
+
 // locate asks for the current positions of the partitions that have none yet.
 func (w *watch) locate(ctx context.Context) error {
 	var unknown []int
-	for i := range w.read {
-		if w.read[i].At == (partition.Position{}) {
+	for i, p := range w.positions {
+		if isUnknown(p.At) {
 			unknown = append(unknown, i)
 		}
 	}
-	for primary, of := range w.primaries(unknown) {
-		answers, err := w.readOwn(ctx, primary, of)
+	for primary, indexes := range w.byPrimary(unknown) {
+		answers, err := w.readLog(ctx, primary, indexes)
 		if err != nil {
 			return &peer.NotExecuted{Cause: err}
 		}
-		if len(answers) < len(of) {
+		if len(answers) < len(indexes) {
 			return engine.ErrNotServing
 		}
 		for k, a := range answers {
-			w.read[of[k]].At = a.To
+			w.positions[indexes[k]].At = a.To
 		}
 	}
 	return nil

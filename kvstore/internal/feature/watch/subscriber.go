@@ -2,46 +2,88 @@ package watch
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// subscription is the place of a watch in the hub. The lock of the hub guards its fields.
-type subscription struct {
+// subscriber is the place of a watch in the hub. The lock of the hub guards its fields.
+type subscriber struct {
 	prefix string
 	// partitions are sorted, and each has a segment.
 	partitions []int
 	segments   []segment
-	queued     int
-	renew      bool
-	wake       chan struct{} // one slot
+	// queued is the size of the changes in all segments.
+	queued int
+	// renew is set if the cursor has aged by many writes.
+	renew bool
+	wake  chan struct{} // one slot
+}
+
+// growing returns the segment of a partition if it takes changes, or else nil.
+func (s *subscriber) growing(id int) *segment {
+	i, ok := slices.BinarySearch(s.partitions, id)
+	if !ok || !s.segments[i].grows() {
+		return nil
+	}
+	return &s.segments[i]
+}
+
+// enqueue adds changes to the segment of a partition, if that grows.
+func (s *subscriber) enqueue(id int, changes []api.Change, size int) {
+	if seg := s.growing(id); seg != nil {
+		seg.changes = append(seg.changes, changes)
+		s.queued += size
+		signal(s.wake)
+	}
+}
+
+// interrupt ends the segment of a partition. The next one will begin at a later position.
+func (s *subscriber) interrupt(id int, at partition.Position) {
+	if seg := s.growing(id); seg != nil {
+		seg.to = at
+		signal(s.wake)
+	}
 }
 
 // segment has all changes with a prefix in one partition, after one position and through another.
-// from is zero until the subscription has joined the partition. to is zero while the segment grows.
+// from is unknown until the subscriber has joined the partition, and to while the segment grows.
 type segment struct {
 	from, to partition.Position
 	changes  [][]api.Change
 }
 
-func (s *segment) open() bool { return s.from.Epoch != 0 && s.to.Epoch == 0 }
+func (s *segment) grows() bool { return s.from.Epoch != 0 && s.to.Epoch == 0 }
 
-// growing returns the segment of a partition if it takes changes, or else nil.
-func (s *subscription) growing(id int) *segment {
-	if i, ok := slices.BinarySearch(s.partitions, id); ok && s.segments[i].open() {
-		return &s.segments[i]
+// leavesGapAfter reports whether there may be changes between a position and the segment.
+func (s *segment) leavesGapAfter(at partition.Position) bool {
+	if at == s.from {
+		return false
 	}
-	return nil
+	// Within one epoch, the numbers alone show that both positions are in the same log.
+	return at.LSN < s.from.LSN || at.Epoch != s.to.Epoch
 }
 
-// interrupt ends the segment of a partition. The next one will begin at a later position.
-func (s *subscription) interrupt(id int, at partition.Position) {
-	if seg := s.growing(id); seg != nil {
-		seg.to = at
-		signal(s.wake)
+// changesAfter returns a copy of the list of the changes that follow a position in the segment.
+func (s *segment) changesAfter(at partition.Position) []api.Change {
+	changes := slices.Concat(s.changes...)
+	if at == s.from {
+		return changes
 	}
+	for len(changes) > 0 && lsnOf(changes[0]) <= at.LSN {
+		changes = changes[1:]
+	}
+	return changes
+}
+
+// lsnOf returns the number of the entry that has made a change.
+func lsnOf(c api.Change) uint64 {
+	_, text, _ := strings.Cut(c.Version, ".")
+	lsn, _ := strconv.ParseUint(text, 10, 64) // the primary has formatted it
+	return max(lsn, c.Entry)
 }
 
 // delivery is what a watch takes from the hub.
@@ -52,32 +94,39 @@ type delivery struct {
 	joining <-chan struct{}
 	// renew is set if the cursor has aged by many writes.
 	renew bool
+	// heard is the time of the last answer of any primary.
 	heard time.Time
 }
 
-// take ends the segments of a subscription, appends them to dst, and begins the next ones.
-func (h *hub) take(s *subscription, dst []segment) delivery {
+// take ends the segments of a subscriber, appends them to dst, and begins the next ones.
+func (h *hub) take(s *subscriber, dst []segment) delivery {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	d, since := delivery{segments: dst, renew: s.renew, heard: h.heard}, h.topics[s.prefix].since
+	d := delivery{segments: dst, renew: s.renew, heard: h.heard}
+	since := h.topics[s.prefix].since
 	for i, id := range s.partitions {
-		p, seg, next := h.parts[id], s.segments[i], segment{}
-		if p.version >= since {
+		p := h.parts[id]
+		var next segment
+		if p.filterVersion >= since {
 			next.from = p.at
 		}
-		switch {
-		case seg.open():
-			seg.to = p.at
-		case seg.from == (partition.Position{}):
-			seg = segment{from: next.from, to: next.from}
-		default:
-			signal(s.wake) // the next segment shows the gap
-		}
-		if next.from == (partition.Position{}) {
+		if isUnknown(next.from) {
 			d.joining = h.ready.Next()
 		}
-		d.segments, s.segments[i] = append(d.segments, seg), next
+
+		taken := s.segments[i]
+		switch {
+		case taken.grows():
+			taken.to = p.at
+		case isUnknown(taken.from): // an empty segment tells the watch where it joins
+			taken = segment{from: next.from, to: next.from}
+		default: // it was interrupted, and the next segment shows the gap
+			signal(s.wake)
+		}
+		d.segments = append(d.segments, taken)
+		s.segments[i] = next
 	}
-	s.queued, s.renew = 0, false
+	s.queued = 0
+	s.renew = false
 	return d
 }

@@ -1,14 +1,11 @@
 package watch
 
 import (
-	"bytes"
 	"context"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
 // Written has the clients' keys that one entry of a log sets or deletes, encoded as in the log.
@@ -17,30 +14,11 @@ type Written struct {
 	Keys [][]byte           `json:"keys"`
 }
 
-// tailAnswer is the part of an answer that a [Tail] asks for.
-type tailAnswer struct {
-	Written []Written `json:"written,omitempty"`
-	// Current is set if the answer reaches the last commit, and no other node leads the partition.
-	Current bool `json:"current,omitempty"`
-}
-
-// add adds the keys of an entry, and returns about their size in the answer.
-func (a *tailAnswer) add(at partition.Position, e effect.Entry) (size int) {
-	w := Written{At: at}
-	for _, o := range e.Effects {
-		if _, _, ok := command.SplitKey(o.Key); ok {
-			w.Keys = append(w.Keys, bytes.Clone(o.Key))
-		}
-	}
-	if len(w.Keys) == 0 {
-		return 0
-	}
-	a.Written = append(a.Written, w)
-	return changeOverhead + 4*len(w.Keys)
-}
-
 // Tail reports the names of all keys that are written in one partition. It shares the feeds with
 // the watches. It has no cursor and no queue, so it breaks where a watch would read the log.
+//
+// Invariant: until it breaks, it reports every write after its start, in the order of the log. A
+// broken tail stays broken.
 type Tail struct {
 	watcher   *Watcher
 	partition int
@@ -58,15 +36,22 @@ type Tail struct {
 // report runs under the lock of all watches. It must not block, nor call the watcher or a tail.
 func (wr *Watcher) Tail(ctx context.Context, id int, report func([]Written)) (_ *Tail, err error) {
 	defer wr.recoverAs(&err)
-	req := changesRequest{Now: true, After: []progress{{Partition: id, Tail: true}}}
-	answers, err := wr.fetchAlone(ctx, wr.core.Cluster.Map().Partitions[id].Primary, req)
+	primary := wr.core.Cluster.Map().Partitions[id].Primary
+	q := changesQuestion{Now: true, After: []progress{{Partition: id, Tail: true}}}
+	answers, err := wr.fetchAlone(ctx, primary, q)
 	if err != nil {
 		return nil, err
 	}
 	if len(answers) == 0 || answers[0].Tail == nil || !answers[0].Tail.Current {
 		return nil, engine.ErrNotServing
 	}
-	t := &Tail{watcher: wr, partition: id, report: report, start: answers[0].To, current: time.Now()}
+	t := &Tail{
+		watcher:   wr,
+		partition: id,
+		report:    report,
+		start:     answers[0].To,
+		current:   time.Now(),
+	}
 	wr.hub.attach(t)
 	return t, nil
 }
@@ -83,10 +68,12 @@ func (t *Tail) Current() time.Time {
 // Committed returns a position that every later read of the partition includes. It is the last
 // commit if this node is the primary.
 func (t *Tail) Committed() partition.Position {
-	if r := t.watcher.core.Engine.Replica(uint32(t.partition)); r != nil {
-		if head := r.Head(); head.LSN > t.start.LSN {
-			return head
-		}
+	r := t.watcher.core.Engine.Replica(uint32(t.partition))
+	if r == nil {
+		return t.start
+	}
+	if head := r.Head(); head.LSN > t.start.LSN {
+		return head
 	}
 	return t.start
 }
@@ -97,36 +84,39 @@ func (t *Tail) Close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.parts[t.partition].tail = nil
-	h.leave(t.partition)
+	h.removeReader(t.partition)
 	signal(h.edited)
 }
 
-// attach adds a tail to its partition. A request that is under way lacks the keys, so its answer no
+// attach adds a tail to its partition. A poll that is under way lacks the keys, so its answer no
 // longer counts.
 func (h *hub) attach(t *Tail) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	p := h.join(t.partition)
-	if p.at == (partition.Position{}) {
+	p := h.addReader(t.partition)
+	if isUnknown(p.at) {
 		p.at = t.start
 		h.ready.Announce()
 	}
-	p.tail, p.request, h.grown = t, 0, true
+	p.tail = t
+	p.poll = 0
+	h.grown = true
 	signal(h.edited)
 }
 
 // deliver reports an answer that continues from the position of the partition.
 func (t *Tail) deliver(a changesAnswer, now time.Time) {
-	switch {
-	case t == nil || t.current.IsZero():
-	case a.Gone || a.Tail == nil: // release 1001d72 sends no keys
+	if t.current.IsZero() {
+		return
+	}
+	if a.Gone || a.Tail == nil { // release 1001d72 sends no keys
 		t.current = time.Time{}
-	default:
-		if len(a.Tail.Written) > 0 {
-			t.report(a.Tail.Written)
-		}
-		if a.Tail.Current {
-			t.current = now
-		}
+		return
+	}
+	if a.hasWrittenKeys() {
+		t.report(a.Tail.Written)
+	}
+	if a.Tail.Current {
+		t.current = now
 	}
 }

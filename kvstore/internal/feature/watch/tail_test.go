@@ -15,12 +15,12 @@ func TestTailReportsEachWriteOrBreaks(t *testing.T) {
 			tail := &Tail{watcher: &Watcher{hub: h}, start: lsn(5), current: start, report: func(w []Written) { reported += len(w) }}
 			answer := func(a changesAnswer, second int64) {
 				h.publish()
-				request, _, _ := h.begin([]int{0})
-				h.deliver(request, []changesAnswer{a}, time.Unix(second, 0))
+				poll, _, _ := h.beginPoll([]int{0})
+				h.deliver(poll, []changesAnswer{a}, time.Unix(second, 0))
 			}
 			h.subscribe("watched", []int{0})
 			answer(changesAnswer{To: lsn(4)}, 1)
-			early, _, _ := h.begin([]int{0})
+			early, _, _ := h.beginPoll([]int{0})
 			h.attach(tail)
 			h.deliver(early, []changesAnswer{{From: lsn(4), To: lsn(6)}}, start) // it has not asked for keys
 
@@ -38,7 +38,7 @@ func TestTailReportsEachWriteOrBreaks(t *testing.T) {
 				t.Errorf("the tail has missed writes, and is current at %v", tail.Current())
 			}
 			tail.Close()
-			if _, _, after := h.begin([]int{0}); len(after) != 1 || after[0].Tail {
+			if _, _, after := h.beginPoll([]int{0}); len(after) != 1 || after[0].Tail {
 				t.Errorf("the watch alone asks for %+v", after)
 			}
 		})

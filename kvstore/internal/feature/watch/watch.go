@@ -1,16 +1,8 @@
-// Package watch reports the changes of the keys with a prefix. It reads them from the logs of
-// the primaries, so any node can continue a watch from its cursor.
-//
-// The watches of a node share one feed from each primary, which carries the changes for all
-// their prefixes. The hub passes each change to the watches that it matches. A watch reads the
-// log by itself only while it is behind the feed: after an old cursor, or with a slow client.
 package watch
 
 import (
 	"context"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
@@ -18,15 +10,11 @@ import (
 )
 
 const (
-	// watchRetry is the delay after a node could not be asked for changes.
-	watchRetry = 20 * time.Millisecond
+	// retryPause is the delay after a node could not be asked for changes.
+	retryPause = 20 * time.Millisecond
 	// renewCursor is how often a watch without changes sends an event, so that its cursor does
 	// not become too old.
 	renewCursor = 10 * time.Second
-	// maxWatched limits the partitions of a watch, and so the size of its cursors.
-	maxWatched = 2048
-	// maxReads limits the requests that watches make by themselves to one primary at a time.
-	maxReads = 8
 )
 
 // Subscription selects the keys of a watch.
@@ -38,9 +26,10 @@ type Subscription struct {
 	Cursor string
 }
 
-// watch reports the changes of several partitions. Each partition has a
-// position, and its changes count only if they continue from there. So every change is
-// reported once, whichever node it was read from.
+// watch reports the changes of several partitions to one client.
+//
+// Invariant: it has reported exactly the changes of each partition up to its position. Changes count
+// only if they continue from there. So each is reported once, whichever node it was read from.
 type watch struct {
 	*Watcher
 	prefix   []byte
@@ -49,8 +38,10 @@ type watch struct {
 	// scope is what cursors are valid for: the database, the cluster and the prefix.
 	scope []byte
 
+	// positions are sorted by partition.
+	positions []progress
+	// number and reported are the number and the time of the last event.
 	number   uint64
-	read     []progress // by partition
 	reported time.Time
 }
 
@@ -59,20 +50,22 @@ type watch struct {
 // matches [api.ErrHistoryGone] if the changes after the cursor are no longer known.
 //
 // Watches share the keys and values of their events, so emit must not change them.
-func (wr *Watcher) Watch(ctx context.Context, req Subscription, emit func(api.WatchEvent) error) (err error) {
+func (wr *Watcher) Watch(ctx context.Context, sub Subscription, emit func(api.WatchEvent) error) (err error) {
 	defer wr.recoverAs(&err)
-	ctx, end := context.WithCancel(ctx)
-	defer end()
-	defer context.AfterFunc(wr.open, end)()
-	w := &watch{Watcher: wr, prefix: req.Prefix, database: req.Database, emit: emit}
-	if err := w.start(ctx, req.Cursor); err != nil {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	unlink := context.AfterFunc(wr.running, cancel)
+	defer unlink()
+
+	w := &watch{Watcher: wr, prefix: sub.Prefix, database: sub.Database, emit: emit}
+	if err := w.start(ctx, sub.Cursor); err != nil {
 		return err
 	}
-	partitions := make([]int, len(w.read))
-	for i, p := range w.read {
+	partitions := make([]int, len(w.positions))
+	for i, p := range w.positions {
 		partitions[i] = p.Partition
 	}
-	s := wr.hub.subscribe(string(req.Prefix), partitions)
+	s := wr.hub.subscribe(string(sub.Prefix), partitions)
 	defer wr.hub.unsubscribe(s)
 	if err := w.send(nil); err != nil {
 		return err
@@ -81,7 +74,7 @@ func (wr *Watcher) Watch(ctx context.Context, req Subscription, emit func(api.Wa
 }
 
 // run reports changes until the watch ends.
-func (w *watch) run(ctx context.Context, s *subscription) error {
+func (w *watch) run(ctx context.Context, s *subscriber) error {
 	alarm := time.NewTimer(renewCursor)
 	defer alarm.Stop()
 	var d delivery
@@ -95,18 +88,18 @@ func (w *watch) run(ctx context.Context, s *subscription) error {
 		if err != nil {
 			return err
 		}
-		// A node that reaches no primary stays silent, so that the client tries another one.
-		if d.renew || time.Since(w.reported) >= renewCursor && time.Since(d.heard) < changesWait+answerTimeout {
+		if w.needsNewCursor(d) {
 			if err := w.send(nil); err != nil {
 				return err
 			}
 		}
-		switch {
-		case advanced:
+		if advanced {
 			continue
-		case len(behind) > 0:
-			alarm.Reset(watchRetry)
-		default:
+		}
+
+		if len(behind) > 0 {
+			alarm.Reset(retryPause)
+		} else {
 			alarm.Reset(max(renewCursor-time.Since(w.reported), changesWait))
 		}
 		select {
@@ -119,29 +112,43 @@ func (w *watch) run(ctx context.Context, s *subscription) error {
 	return context.Cause(ctx)
 }
 
+// needsNewCursor reports whether the watch should send an event without changes.
+func (w *watch) needsNewCursor(d delivery) bool {
+	if d.renew {
+		return true
+	}
+	// A node that reaches no primary stays silent, so that the client tries another one.
+	connected := time.Since(d.heard) < changesWait+answerTimeout
+	return connected && time.Since(w.reported) >= renewCursor
+}
+
 // apply reports the segments that continue from the positions of the watch, and clears all of
 // them. It returns the indexes of the other partitions, which the watch must read by itself.
 func (w *watch) apply(segments []segment) (behind []int, err error) {
 	defer clear(segments)
 	var changed []int
 	for i, seg := range segments {
-		switch at := w.read[i].At; {
-		case seg.to == partition.Position{}, seg.to == at:
-		// Within one epoch, the numbers alone show that both positions are in the same log.
-		case at != seg.from && (at.LSN < seg.from.LSN || at.Epoch != seg.to.Epoch):
+		at := w.positions[i].At
+		if isUnknown(seg.to) || seg.to == at {
+			continue
+		}
+		if seg.leavesGapAfter(at) {
 			behind = append(behind, i)
-		case at.LSN > seg.to.LSN: // the feed is behind the watch
-		case len(seg.changes) == 0:
-			w.read[i].At = seg.to
-		default:
+			continue
+		}
+		if at.LSN > seg.to.LSN {
+			continue // the feed is behind the watch
+		}
+		if len(seg.changes) == 0 {
+			w.positions[i].At = seg.to
+		} else {
 			changed = append(changed, i)
 		}
 	}
+
+	// The events come last, so that their cursors have the new positions of the quiet partitions.
 	for _, i := range changed {
-		changes := slices.Concat(segments[i].changes...)
-		for w.read[i].At != segments[i].from && len(changes) > 0 && lsnOf(changes[0]) <= w.read[i].At.LSN {
-			changes = changes[1:]
-		}
+		changes := segments[i].changesAfter(w.positions[i].At)
 		if err := w.advance(i, segments[i].to, changes); err != nil {
 			return nil, err
 		}
@@ -149,19 +156,13 @@ func (w *watch) apply(segments []segment) (behind []int, err error) {
 	return behind, nil
 }
 
-// lsnOf returns the number of the entry that has made a change.
-func lsnOf(c api.Change) uint64 {
-	_, text, _ := strings.Cut(c.Version, ".")
-	lsn, _ := strconv.ParseUint(text, 10, 64) // the primary has formatted it
-	return max(lsn, c.Entry)
-}
-
 // advance moves the position of a partition, and reports the changes up to there.
 func (w *watch) advance(i int, to partition.Position, changes []api.Change) error {
+	w.positions[i].At = to
 	if w.database != api.AllDatabases { // primaries send the changes of all databases
 		changes = slices.DeleteFunc(changes, func(c api.Change) bool { return c.Database != w.database })
 	}
-	if w.read[i].At = to; len(changes) == 0 {
+	if len(changes) == 0 {
 		return nil
 	}
 	return w.send(changes)
@@ -169,14 +170,14 @@ func (w *watch) advance(i int, to partition.Position, changes []api.Change) erro
 
 // catchUp asks each primary once for the changes of some partitions, and reports them.
 func (w *watch) catchUp(ctx context.Context, behind []int) (advanced bool, err error) {
-	for primary, of := range w.primaries(behind) {
-		answers, err := w.readOwn(ctx, primary, of)
+	for primary, indexes := range w.byPrimary(behind) {
+		answers, err := w.readLog(ctx, primary, indexes)
 		if err != nil {
 			continue // the watch stays behind, and asks again
 		}
 		for _, a := range answers {
-			i, ok := slices.BinarySearchFunc(w.read, a.Partition, func(p progress, part int) int { return p.Partition - part })
-			if !ok || w.read[i].At != a.From {
+			i, ok := w.indexOf(a.Partition)
+			if !ok || w.positions[i].At != a.From {
 				continue
 			}
 			if a.Gone {
@@ -191,23 +192,29 @@ func (w *watch) catchUp(ctx context.Context, behind []int) (advanced bool, err e
 	return advanced, nil
 }
 
-// primaries groups indexes of w.read by the primary of their partitions.
-func (w *watch) primaries(indexes []int) map[string][]int {
-	m, groups := w.core.Cluster.Map(), map[string][]int{}
+// indexOf returns the index of a partition in w.positions.
+func (w *watch) indexOf(id int) (int, bool) {
+	return slices.BinarySearchFunc(w.positions, id, func(p progress, id int) int { return p.Partition - id })
+}
+
+// byPrimary groups indexes of w.positions by the primary of their partitions.
+func (w *watch) byPrimary(indexes []int) map[string][]int {
+	m := w.core.Cluster.Map()
+	groups := map[string][]int{}
 	for _, i := range indexes {
-		id := m.Partitions[w.read[i].Partition].Primary
-		groups[id] = append(groups[id], i)
+		primary := m.Partitions[w.positions[i].Partition].Primary
+		groups[primary] = append(groups[primary], i)
 	}
 	return groups
 }
 
-// readOwn returns what a primary has now for this watch alone.
-func (w *watch) readOwn(ctx context.Context, primary string, of []int) ([]changesAnswer, error) {
-	req := changesRequest{Prefix: w.prefix, Now: true}
-	for _, i := range of {
-		req.After = append(req.After, w.read[i])
+// readLog returns what a primary has now for this watch alone.
+func (w *watch) readLog(ctx context.Context, primary string, indexes []int) ([]changesAnswer, error) {
+	q := changesQuestion{Prefix: w.prefix, Now: true}
+	for _, i := range indexes {
+		q.After = append(q.After, w.positions[i])
 	}
-	return w.fetchAlone(ctx, primary, req)
+	return w.fetchAlone(ctx, primary, q)
 }
 
 // send sends an event.
@@ -217,5 +224,6 @@ func (w *watch) send(changes []api.Change) error {
 	}
 	w.number++
 	w.reported = time.Now()
-	return w.emit(api.WatchEvent{Number: w.number, Changes: changes, Cursor: encodeWatch(w.number, w.read, w.scope)})
+	cursor := encodeCursor(w.number, w.positions, w.scope)
+	return w.emit(api.WatchEvent{Number: w.number, Changes: changes, Cursor: cursor})
 }

@@ -1,33 +1,47 @@
+// Package watch reports the changes of the keys with a prefix. It reads them from the logs of
+// the primaries, so any node can continue a watch from its cursor.
+//
+// The watches of a node share one feed from each primary, which carries the changes for all
+// their prefixes. The hub passes each change to the watches that it matches. A watch reads the
+// log by itself only while it is behind the feed: after an old cursor, or with a slow client.
 package watch
 
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
-// Watcher serves the watches of one node.
+// Watcher serves the watches and tails of one node, and answers the other nodes for the partitions
+// that this node leads. Its methods may be called concurrently.
+//
+// Invariant: it has at most one feed and maxReads other calls under way to each primary, however
+// many watches there are.
 type Watcher struct {
-	core   *core.Core
-	source Source
-	open   context.Context
-	end    context.CancelFunc
-	hub    *hub
-	feeds  sync.WaitGroup
+	core *core.Core
+	hub  *hub
+	// source has what the feeds of all nodes ask this node for.
+	source source
+
+	// running ends with Close.
+	running context.Context
+	stop    context.CancelFunc
+	feeds   sync.WaitGroup
 
 	mu sync.Mutex
-	// reads has maxReads slots for each primary.
-	reads map[string]chan struct{}
+	// readSlots has maxReads slots for each primary.
+	readSlots map[string]chan struct{}
 }
 
 // New returns the watcher of a node. The caller must close it.
 func New(c *core.Core) *Watcher {
-	open, end := context.WithCancel(context.Background())
-	wr := &Watcher{core: c, open: open, end: end, hub: newHub(), reads: map[string]chan struct{}{}}
+	wr := &Watcher{core: c, hub: newHub(), readSlots: map[string]chan struct{}{}}
+	wr.running, wr.stop = context.WithCancel(context.Background())
 	c.Replicas.GroupExpiries(wr.expiryGroup)
-	wr.feeds.Go(func() { wr.runFeeds(open) })
+	wr.feeds.Go(func() { wr.runFeeds(wr.running) })
 	return wr
 }
 
@@ -37,7 +51,7 @@ func (wr *Watcher) expiryGroup(stored string) string {
 	if !ok {
 		return ""
 	}
-	prefix, watched := wr.source.Watched(key)
+	prefix, watched := wr.source.longestWatched(key)
 	if !watched {
 		return ""
 	}
@@ -49,7 +63,7 @@ func (wr *Watcher) EndWaits() { wr.Close() }
 
 // Close ends all watches, now and in the future. It may be called again.
 func (wr *Watcher) Close() {
-	wr.end()
+	wr.stop()
 	wr.feeds.Wait()
 }
 
@@ -57,5 +71,13 @@ func (wr *Watcher) Close() {
 func (wr *Watcher) recoverAs(err *error) {
 	if value := recover(); value != nil {
 		*err = wr.core.Router.Recovered(value)
+	}
+}
+
+// pause waits for some time, or until the context ends.
+func pause(ctx context.Context, d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
 	}
 }
