@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
@@ -14,15 +13,6 @@ import (
 
 // This file brings a question to the node that keeps the queue.
 
-const (
-	// maxRound limits the wait of one question. A node that hangs loses its places after that.
-	maxRound = 20 * time.Second
-	// answerTimeout is how long another node may take beyond the wait.
-	answerTimeout = engine.RouteTimeout
-	// maxMessage is more than the size of a question or an answer.
-	maxMessage = 16 << 10
-)
-
 var (
 	errStopping = api.Errorf(api.CodeUnavailable, "this node stops: wait for the lock on another node")
 	errDeposed  = errors.New("it is no longer the primary")
@@ -31,62 +21,70 @@ var (
 // ask returns the answer of the queue, and waits for a failover if necessary. The error is of
 // package api.
 func (l *Locks) ask(ctx context.Context, q question) (answer, error) {
-	part, err := l.core.Router.Partition(key(string(q.Name)))
+	partition, err := l.core.Router.Partition(key(string(q.Name)))
 	if err != nil {
 		return answer{}, err
 	}
-	route := l.core.Engine.Route(ctx, part)
-	for route.Next() {
-		a, err := l.askOnce(ctx, &route, q)
+	target := l.core.Engine.Route(ctx, partition)
+	for target.Next() {
+		a, err := l.askOnce(ctx, &target, q)
 		if err == nil || isFinal(err) {
 			return a, err
 		}
-		route.Again(&peer.NotExecuted{Cause: err})
+		target.Again(&peer.NotExecuted{Cause: err})
 		q.Wait = 0 // the time of a route is for finding the primary
 	}
-	return answer{}, api.Errorf(api.CodeUnavailable, "%v", route.Err())
+	return answer{}, api.Errorf(api.CodeUnavailable, "%v", target.Err())
 }
 
 // isFinal reports whether asking again would be of no use to the client.
 func isFinal(err error) bool {
 	e, ok := errors.AsType[*api.Error](err)
-	return ok && (e == errStopping || e.Details["limit"] != "" || e.Code != api.CodeUnavailable)
+	if !ok {
+		return false
+	}
+	crowded := e.Details["limit"] != ""
+	return e == errStopping || crowded || e.Code != api.CodeUnavailable
 }
 
-// askOnce asks the primary of the route.
-func (l *Locks) askOnce(ctx context.Context, route *engine.Route, q question) (answer, error) {
+// askOnce asks the primary that a route has found.
+func (l *Locks) askOnce(ctx context.Context, target *engine.Route, q question) (answer, error) {
+	var stopping <-chan struct{}
+	if q.Wait > 0 {
+		waiting := l.waiting.Add(1)
+		defer l.waiting.Add(-1)
+		if waiting > int64(l.queues.limit) {
+			return answer{}, errCrowded(l.queues.limit)
+		}
+		stopping = l.waitsAllowed.Done()
+	}
+
 	var following sync.WaitGroup
 	defer following.Wait()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	var stopping <-chan struct{}
-	if q.Wait > 0 {
-		defer l.waiting.Add(-1)
-		if l.waiting.Add(1) > int64(l.queues.limit) {
-			return answer{}, errCrowded(l.queues.limit)
-		}
-		stopping = l.open.Done()
+	following.Go(func() { cancel(l.awaitEnd(ctx, target, stopping)) })
+
+	if target.Replica != nil || target.Primary.Protocol < protocol.LockQueues {
+		return l.serve(ctx, target, q)
 	}
-	following.Go(func() { cancel(l.awaitEnd(ctx, route, stopping)) })
-	if route.Replica != nil || route.Primary.Protocol < protocol.LockQueues {
-		return l.serve(ctx, route, q)
-	}
-	a, err := l.send(ctx, route.Primary.IP, q)
+	a, err := l.send(ctx, target.Primary.IP, q)
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
 	return a, err
 }
 
-// awaitEnd returns the reason to stop waiting for the primary of the route.
-func (l *Locks) awaitEnd(ctx context.Context, route *engine.Route, stopping <-chan struct{}) error {
+// awaitEnd returns the reason to stop waiting for the primary of a route.
+func (l *Locks) awaitEnd(ctx context.Context, target *engine.Route, stopping <-chan struct{}) error {
 	for {
-		changed := l.core.Engine.Changed()
-		if l.core.Cluster.Map().Partitions[route.Partition.Index].Primary != route.Primary.ID {
+		rolesChanged := l.core.Engine.Changed()
+		primary := l.core.Cluster.Map().Partitions[target.Partition.Index].Primary
+		if primary != target.Primary.ID {
 			return errDeposed
 		}
 		select {
-		case <-changed:
+		case <-rolesChanged:
 		case <-stopping:
 			return errStopping
 		case <-ctx.Done():
@@ -95,19 +93,20 @@ func (l *Locks) awaitEnd(ctx context.Context, route *engine.Route, stopping <-ch
 	}
 }
 
-// askHere answers a question if this node is the primary.
-func (l *Locks) askHere(ctx context.Context, q question) (answer, error) {
+// askLocal answers a question if this node is the primary.
+func (l *Locks) askLocal(ctx context.Context, q question) (answer, error) {
 	if !l.enter() {
 		return answer{}, errStopping
 	}
-	defer l.inUse.RUnlock()
-	part, err := l.core.Router.Partition(key(string(q.Name)))
+	defer l.exit()
+	partition, err := l.core.Router.Partition(key(string(q.Name)))
 	if err != nil {
 		return answer{}, err
 	}
-	route := l.core.Engine.Route(ctx, part)
-	if !route.Next() || route.Replica == nil {
+	target := l.core.Engine.Route(ctx, partition)
+	found := target.Next()
+	if !found || target.Replica == nil {
 		return answer{}, errDeposed
 	}
-	return l.askOnce(ctx, &route, q)
+	return l.askOnce(ctx, &target, q)
 }

@@ -11,8 +11,26 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
+const (
+	// maxRound limits the wait of one question. A node that hangs loses its places after that.
+	maxRound = 20 * time.Second
+	// answerTimeout is how long another node may take beyond the wait.
+	answerTimeout = engine.RouteTimeout
+	// maxMessage is more than the size of a question or an answer.
+	maxMessage = 16 << 10
+)
+
 // action is the subject of a question.
 type action string
+
+const (
+	// actionJoin takes or keeps a place, and waits for the turn.
+	actionJoin action = "join"
+	// actionTry asks for a turn without a place. It gets one only if the queue is empty.
+	actionTry   action = "try"
+	actionLeave action = "leave"
+	actionCount action = "count"
+)
 
 // question is a request to a queue. It changes no stored data, so it can always be repeated.
 type question struct {
@@ -66,8 +84,10 @@ func (l *Locks) send(ctx context.Context, addr string, q question) (answer, erro
 // answerPeer answers the question of another node. It returns any error as part of the answer.
 func (l *Locks) answerPeer(ctx context.Context, q question) (answer, error) {
 	q.Wait = min(q.Wait, maxRound)
-	a, err := l.askHere(ctx, q)
-	if err != nil && !errors.As(err, &a.Error) {
+	a, err := l.askLocal(ctx, q)
+	if known, ok := errors.AsType[*api.Error](err); ok {
+		a.Error = known
+	} else if err != nil {
 		a.Error = api.Errorf(api.CodeUnavailable, "%v", err)
 	}
 	return a, nil

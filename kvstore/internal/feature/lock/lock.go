@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -20,7 +21,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// Locks serves the locks of the cluster on one node. Its errors are of package api.
+// Locks serves the locks of the cluster on one node. Its methods may be called concurrently, and its
+// errors are of package api.
+//
+// Invariants:
+//   - Only the writes of [Locks.take] grant a lock. A turn in the queue grants nothing.
+//   - Waiters use at most three quarters of the connections of a port, and Renew and Release ask no
+//     queue. So a holder can always release its lock.
 type Locks struct {
 	core     *core.Core
 	queues   *queues
@@ -28,21 +35,25 @@ type Locks struct {
 	// waiting counts the questions that wait, on this node or for another.
 	waiting atomic.Int64
 
-	// open ends with EndWaits, and running with Close.
-	open, running  context.Context
-	endWaits, stop context.CancelFunc
+	// running ends with Close.
+	running context.Context
+	stop    context.CancelFunc
+	// waitsAllowed ends with EndWaits or Close.
+	waitsAllowed context.Context
+	endWaits     context.CancelFunc
 	// inUse is held for reading by each request that can outlast its connection.
 	inUse     sync.RWMutex
 	following sync.WaitGroup
 }
 
-// New returns the locks of a node. The caller closes them before the router.
+// New returns the locks of a node. The caller closes them before the core.
 func New(c *core.Core) *Locks {
 	// Each waiter takes a connection, and the holder needs one to release the lock.
-	l := &Locks{core: c, queues: newQueues(connlimit.PerPort() * 3 / 4)}
+	maxWaiters := connlimit.PerPort() * 3 / 4
+	l := &Locks{core: c, queues: newQueues(maxWaiters)}
 	l.openings.byPartition = map[uint32]opening{}
 	l.running, l.stop = context.WithCancel(context.Background())
-	l.open, l.endWaits = context.WithCancel(l.running)
+	l.waitsAllowed, l.endWaits = context.WithCancel(l.running)
 	l.following.Go(func() { l.openings.follow(l.running, c.Engine.Changed) })
 	c.Replicas.OnCommit(l.committed)
 	return l
@@ -69,28 +80,36 @@ func (l *Locks) Close() {
 	l.following.Wait()
 }
 
-// enter locks l.inUse for reading, unless l is closed.
+// enter begins a request, unless l is closed. The request ends with exit.
 func (l *Locks) enter() bool {
-	if l.inUse.RLock(); l.running.Err() == nil {
-		return true
+	l.inUse.RLock()
+	if l.running.Err() != nil {
+		l.inUse.RUnlock()
+		return false
 	}
-	l.inUse.RUnlock()
-	return false
+	return true
 }
+
+func (l *Locks) exit() { l.inUse.RUnlock() }
 
 // Get returns a lock that is held, or [api.ErrNotFound].
 func (l *Locks) Get(ctx context.Context, name string) (api.Lock, error) {
-	v, err := l.core.Router.Get(ctx, route.Client{}, key(name))
-	token, notToken := strconv.ParseUint(string(v.Value), 10, 64)
-	if errors.Is(err, api.ErrNotFound) || err == nil && notToken != nil {
-		return api.Lock{}, api.Errorf(api.CodeNotFound, "the lock %q is free", name)
+	stored, err := l.core.Router.Get(ctx, route.Client{}, key(name))
+	if errors.Is(err, api.ErrNotFound) {
+		return api.Lock{}, errFree(name)
 	}
 	if err != nil {
 		return api.Lock{}, err
 	}
+	token, err := strconv.ParseUint(string(stored.Value), 10, 64)
+	if err != nil { // no token has been granted yet
+		return api.Lock{}, errFree(name)
+	}
 	queue, err := l.ask(ctx, question{Action: actionCount, Name: []byte(name)})
-	return api.Lock{Name: name, Token: token, TTL: v.TTL, Waiters: queue.Waiters}, err
+	return api.Lock{Name: name, Token: token, TTL: stored.TTL, Waiters: queue.Waiters}, err
 }
+
+func errFree(name string) error { return api.Errorf(api.CodeNotFound, "the lock %q is free", name) }
 
 // Renew sets the time to live of a lock, in milliseconds, if the token still holds it.
 func (l *Locks) Renew(ctx context.Context, name string, token uint64, ttl int64, id *api.RequestID) error {
@@ -102,6 +121,7 @@ func (l *Locks) Release(ctx context.Context, name string, token uint64, id *api.
 	return l.ifHeld(ctx, name, token, id, api.Command{Op: api.OpDelete})
 }
 
+// ifHeld executes a command on the key of a lock, if the token holds it.
 func (l *Locks) ifHeld(ctx context.Context, name string, token uint64, id *api.RequestID, c api.Command) error {
 	c.Key = key(name)
 	_, err := l.execute(ctx, id, check(name, token), c)
@@ -125,4 +145,17 @@ func key(name string) []byte { return []byte(api.LockKey(name)) }
 // check returns a command that fails unless the token holds the lock.
 func check(name string, token uint64) api.Command {
 	return api.Command{Op: api.OpCheck, Key: key(name), Value: strconv.AppendUint(nil, token, 10)}
+}
+
+// sleep returns an error if the context ends before the time.
+func sleep(ctx context.Context, d time.Duration) error {
+	if d <= 0 {
+		return nil
+	}
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }

@@ -6,7 +6,13 @@ import (
 	"time"
 )
 
+// regroupTime is how long a new primary gives no turns, so that the waiters of its predecessor
+// can present their tickets first.
+const regroupTime = 500 * time.Millisecond
+
 // openings are the times from which this node gives turns, by partition.
+//
+// Invariant: the time does not change within an epoch.
 type openings struct {
 	mu          sync.Mutex
 	byPartition map[uint32]opening
@@ -25,7 +31,8 @@ func (o *openings) follow(ctx context.Context, changes func() <-chan struct{}) {
 	for ctx.Err() == nil {
 		next := changes()
 		o.mu.Lock()
-		o.changed, o.next = time.Now(), next
+		o.changed = time.Now()
+		o.next = next
 		o.mu.Unlock()
 		select {
 		case <-next:
@@ -42,11 +49,11 @@ func (o *openings) of(partition uint32, epoch uint64) time.Time {
 	if o.byPartition[partition].epoch != epoch {
 		began := o.changed
 		select {
-		case <-o.next:
+		case <-o.next: // follow has not recorded this change yet
 			began = time.Now()
 		default:
 		}
-		o.byPartition[partition] = opening{epoch, began.Add(regroupTime)}
+		o.byPartition[partition] = opening{epoch: epoch, at: began.Add(regroupTime)}
 	}
 	return o.byPartition[partition].at
 }

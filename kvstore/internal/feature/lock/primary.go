@@ -15,93 +15,94 @@ import (
 
 // This file answers questions about a queue, on the node that keeps it.
 
-const (
-	// regroupTime is how long a new primary gives no turns, so that the waiters of its predecessor
-	// can present their tickets first.
-	regroupTime = 500 * time.Millisecond
-	// pollOldPrimary is how often the first waiter reads a lock whose primary reports no writes.
-	pollOldPrimary = 100 * time.Millisecond
-)
+// pollOldPrimary is how often the first waiter reads a lock whose primary reports no writes.
+const pollOldPrimary = 100 * time.Millisecond
 
-const (
-	// actionJoin takes or keeps a place, and waits for the turn.
-	actionJoin action = "join"
-	// actionTry asks for a turn without a place. It gets one only if the queue is empty.
-	actionTry   action = "try"
-	actionLeave action = "leave"
-	actionCount action = "count"
-)
-
-// serve answers a question. route.Replica is nil if the primary keeps no queues, and this node
+// serve answers a question. target.Replica is nil if the primary keeps no queues, and this node
 // orders its own clients instead.
-func (l *Locks) serve(ctx context.Context, route *engine.Route, q question) (a answer, err error) {
-	name, epoch, opens := string(q.Name), route.Partition.Epoch, time.Time{}
+func (l *Locks) serve(ctx context.Context, target *engine.Route, q question) (answer, error) {
 	switch q.Action {
 	case actionLeave:
-		l.queues.leave(name, q.Waiter)
-		return a, nil
+		l.queues.leave(string(q.Name), q.Waiter)
+		return answer{}, nil
 	case actionCount:
-		return answer{Waiters: l.queues.length(name)}, nil
+		return answer{Waiters: l.queues.length(string(q.Name))}, nil
 	case actionJoin, actionTry:
+		return l.serveTurn(ctx, target, q)
 	default:
-		return a, api.Errorf(api.CodeBadRequest, "action: %.20q is unknown", q.Action)
+		return answer{}, api.Errorf(api.CodeBadRequest, "action: %.20q is unknown", q.Action)
 	}
-	if r := route.Replica; r != nil {
-		if epoch = r.Serving(); epoch == 0 {
-			return a, engine.ErrNotServing
+}
+
+// term is the time in which one primary keeps the queues of a partition.
+type term struct {
+	// replica is nil if this node is not that primary.
+	replica *engine.Replica
+	epoch   uint64
+	// opens is the time of the first turn.
+	opens time.Time
+}
+
+// serveTurn answers a question that asks for a turn.
+func (l *Locks) serveTurn(ctx context.Context, target *engine.Route, q question) (answer, error) {
+	t := term{replica: target.Replica, epoch: target.Partition.Epoch}
+	if t.replica != nil {
+		t.epoch = t.replica.Serving()
+		if t.epoch == 0 {
+			return answer{}, engine.ErrNotServing
 		}
-		opens = l.openings.of(r.ID(), epoch)
-		if a.Repeated, err = l.remembers(replica.Of(r), q.Waiter.ID); err != nil || a.Repeated {
-			return a, err
+		t.opens = l.openings.of(t.replica.ID(), t.epoch)
+		repeated, err := l.remembers(replica.Of(t.replica), q.Waiter.ID)
+		if err != nil || repeated {
+			return answer{Repeated: repeated}, err
 		}
 	}
 	if q.Action == actionTry {
-		err = sleep(ctx, time.Until(opens))
-		return answer{Turn: l.queues.length(name) == 0}, err
+		err := sleep(ctx, time.Until(t.opens))
+		empty := l.queues.length(string(q.Name)) == 0
+		return answer{Turn: empty}, err
 	}
-	p, err := l.queues.join(name, q.Waiter, epoch)
+	return l.awaitTurn(ctx, t, q)
+}
+
+// awaitTurn gives the waiter a place, and waits until it has the turn or its time is up.
+func (l *Locks) awaitTurn(ctx context.Context, t term, q question) (answer, error) {
+	name := string(q.Name)
+	p, err := l.queues.join(name, q.Waiter, t.epoch)
 	if err != nil {
-		return a, err
+		return answer{}, err
 	}
-	a.Ticket = p.ticket
-	a.Turn, err = l.queues.await(ctx, name, p, q.Wait, func() (time.Duration, error) {
-		if err := sleep(ctx, time.Until(opens)); err != nil {
+	busy := func() (time.Duration, error) {
+		if err := sleep(ctx, time.Until(t.opens)); err != nil {
 			return 0, err
 		}
 		remaining, err := l.remaining(ctx, name)
-		if route.Replica == nil {
+		if t.replica == nil {
 			remaining = min(remaining, pollOldPrimary)
 		}
 		return remaining, err
-	})
-	if r := route.Replica; err == nil && !a.Turn && r != nil && !r.Leased(epoch) {
+	}
+	turn, err := l.queues.await(ctx, name, p, q.Wait, busy)
+
+	timedOut := err == nil && !turn
+	if timedOut && t.replica != nil && !t.replica.Leased(t.epoch) {
 		_, err = l.remaining(ctx, name) // it fails if this node is cut off, and the waiter goes elsewhere
 	}
-	return a, err
+	return answer{Ticket: p.ticket, Turn: turn}, err
 }
 
 // remaining returns the time until a lock expires, or 0 if it is free.
 func (l *Locks) remaining(ctx context.Context, name string) (time.Duration, error) {
-	v, err := l.core.Router.Get(ctx, route.Client{}, key(name))
+	stored, err := l.core.Router.Get(ctx, route.Client{}, key(name))
 	switch {
 	case errors.Is(err, api.ErrNotFound):
 		return 0, nil
-	case err == nil && v.TTL == 0: // a client has set the key itself
-		v.TTL = api.MaxLockTTL
-	}
-	return time.Duration(v.TTL) * time.Millisecond, err
-}
-
-// sleep returns an error if the context ends before the time.
-func sleep(ctx context.Context, d time.Duration) error {
-	if d <= 0 {
-		return nil
-	}
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
+	case err != nil:
+		return 0, err
+	case stored.TTL == 0: // a client has set the key itself
+		return api.MaxLockTTL * time.Millisecond, nil
+	default:
+		return time.Duration(stored.TTL) * time.Millisecond, nil
 	}
 }
 

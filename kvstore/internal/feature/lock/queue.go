@@ -1,7 +1,6 @@
 package lock
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -12,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// keepPlace is how long a place stays in its queue while no request waits on it.
+// keepPlace is how long a place stays in its queue while no question waits on it.
 const keepPlace = api.LockPlaceKept * time.Millisecond
 
 // waiter identifies a place: by its ticket, or by the request ID if the ticket has not arrived.
@@ -22,30 +21,47 @@ type waiter struct {
 }
 
 func (w waiter) owns(p *place) bool {
-	return p.ticket == w.Ticket || w.ID.Client != "" && p.id == w.ID
+	hasID := w.ID.Client != ""
+	return p.ticket == w.Ticket || (hasID && p.id == w.ID)
 }
 
 // place is the position of a waiter in a queue. The mutex of the queues guards it.
 type place struct {
 	ticket Ticket
 	id     api.RequestID
-	// requests is the number of calls that wait on the place. lapse runs while it is 0.
-	requests int
-	lapse    *time.Timer
+	// questions is the number of questions that wait on the place. lapse runs while it is 0.
+	questions int
+	lapse     *time.Timer
 	// turn is set while the waiter tries to take the lock.
 	turn bool
+	// gone is set when the place has been removed.
 	gone bool
 	// changed is announced when the place is removed or becomes the first. The first place also
 	// hears of each write of the lock.
 	changed engine.Changes
 }
 
+// abandon marks the place as gone, and wakes its questions.
+func (p *place) abandon() {
+	p.gone = true
+	p.changed.Announce()
+	if p.lapse != nil {
+		p.lapse.Stop()
+	}
+}
+
 // queues are the waiters of the locks that one node leads. They are only in memory.
+//
+// Invariants:
+//   - Each queue is sorted by ticket, and is never empty.
+//   - places is the sum of their lengths, and places <= limit.
+//   - A place is in a queue until it is gone, and never returns.
+//   - A place on which no question waits is gone after keepPlace.
 type queues struct {
 	limit int
 
 	mu     sync.Mutex
-	byName map[string][]*place // sorted by ticket, and never empty
+	byName map[string][]*place
 	places int
 	// issued is the number of the last ticket.
 	issued uint64
@@ -60,22 +76,22 @@ func (q *queues) join(name string, w waiter, epoch uint64) (*place, error) {
 	queue := q.byName[name]
 	if i := slices.IndexFunc(queue, w.owns); i >= 0 {
 		p := queue[i]
-		p.id, p.turn = w.ID, false
-		p.requests++
+		p.id = w.ID
+		p.turn = false
+		p.questions++
 		return p, nil
 	}
 	if q.places >= q.limit {
 		return nil, errCrowded(q.limit)
 	}
-	p := &place{ticket: w.Ticket, id: w.ID, requests: 1}
-	if p.ticket == (Ticket{}) {
+	p := &place{ticket: w.Ticket, id: w.ID, questions: 1}
+	if p.ticket.isZero() {
 		// The time keeps the numbers of one epoch rising if several processes issue them.
-		q.issued = max(q.issued+1, uint64(max(0, time.Now().UnixMicro())))
-		p.ticket = Ticket{epoch, q.issued}
+		now := uint64(max(0, time.Now().UnixMicro()))
+		q.issued = max(q.issued+1, now)
+		p.ticket = Ticket{Epoch: epoch, Number: q.issued}
 	}
-	i, _ := slices.BinarySearchFunc(queue, p.ticket, func(p *place, t Ticket) int {
-		return cmp.Or(cmp.Compare(p.ticket.Epoch, t.Epoch), cmp.Compare(p.ticket.Number, t.Number))
-	})
+	i, _ := slices.BinarySearchFunc(queue, p.ticket, func(p *place, t Ticket) int { return p.ticket.compare(t) })
 	q.byName[name] = slices.Insert(queue, i, p)
 	q.places++
 	return p, nil
@@ -83,12 +99,17 @@ func (q *queues) join(name string, w waiter, epoch uint64) (*place, error) {
 
 // errCrowded returns the error for one waiter too many.
 func errCrowded(limit int) error {
-	return api.Errorf(api.CodeUnavailable, "%d clients already wait for locks on one node, which is the limit: try again later", limit).With("limit", strconv.Itoa(limit))
+	err := api.Errorf(api.CodeUnavailable,
+		"%d clients already wait for locks on one node, which is the limit: try again later", limit)
+	return err.With("limit", strconv.Itoa(limit))
 }
 
+// busyFunc returns 0 if a lock is free, or else when to look again without a write.
+type busyFunc func() (time.Duration, error)
+
 // await reports whether the waiter gets its turn within the time. Only the first waiter of a queue
-// calls busy, which returns 0 if the lock is free, or else when to look again without a write.
-func (q *queues) await(ctx context.Context, name string, p *place, wait time.Duration, busy func() (time.Duration, error)) (turn bool, err error) {
+// calls busy.
+func (q *queues) await(ctx context.Context, name string, p *place, wait time.Duration, busy busyFunc) (bool, error) {
 	defer q.detach(name, p)
 	end := time.After(wait)
 	for {
@@ -123,22 +144,26 @@ func (q *queues) await(ctx context.Context, name string, p *place, wait time.Dur
 func (q *queues) position(name string, p *place) (first, gone bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return !p.gone && q.byName[name][0] == p, p.gone
+	return q.isFirst(name, p), p.gone
 }
+
+// isFirst reports whether a place is the first of its queue. The caller holds q.mu.
+func (q *queues) isFirst(name string, p *place) bool { return !p.gone && q.byName[name][0] == p }
 
 // giveTurn returns false if the place is no longer the first.
 func (q *queues) giveTurn(name string, p *place) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	p.turn = !p.gone && q.byName[name][0] == p
+	p.turn = q.isFirst(name, p)
 	return p.turn
 }
 
-// detach ends a request. The place lapses unless another request follows in time.
+// detach ends a question. The place lapses unless another question follows in time.
 func (q *queues) detach(name string, p *place) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if p.requests--; p.requests > 0 || p.gone {
+	p.questions--
+	if p.questions > 0 || p.gone {
 		return
 	}
 	if p.lapse != nil {
@@ -148,7 +173,7 @@ func (q *queues) detach(name string, p *place) {
 	p.lapse = time.AfterFunc(keepPlace, func() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
-		q.remove(name, func(other *place) bool { return other == p && p.requests == 0 })
+		q.remove(name, func(other *place) bool { return other == p && p.questions == 0 })
 	})
 }
 
@@ -179,21 +204,19 @@ func (q *queues) remove(name string, selected func(*place) bool) {
 		return
 	}
 	first := queue[0]
-	queue = slices.DeleteFunc(queue, func(p *place) bool {
-		if p.gone = selected(p); p.gone {
+	for _, p := range queue {
+		if selected(p) {
+			p.abandon()
 			q.places--
-			p.changed.Announce()
-			if p.lapse != nil {
-				p.lapse.Stop()
-			}
 		}
-		return p.gone
-	})
+	}
+	queue = slices.DeleteFunc(queue, func(p *place) bool { return p.gone })
 	if len(queue) == 0 {
 		delete(q.byName, name)
 		return
 	}
-	if q.byName[name] = queue; first.gone {
+	q.byName[name] = queue
+	if first.gone {
 		queue[0].changed.Announce()
 	}
 }

@@ -23,7 +23,7 @@ const (
 // take takes a free lock. Its first write determines the token, and the second one stores it.
 // Without the turn, it succeeds only as the repetition of a request that had it. wrote reports
 // whether the first write has succeeded, now or earlier.
-func (l *Locks) take(ctx context.Context, req Claim, turn bool) (_ api.Lock, wrote bool, err error) {
+func (l *Locks) take(ctx context.Context, claim Claim, turn bool) (_ api.Lock, wrote bool, err error) {
 	// The writes go on if the client disconnects, so that this node knows what to release.
 	deadline := time.Now().Add(takeTimeout)
 	if d, ok := ctx.Deadline(); ok && d.Before(deadline) {
@@ -31,36 +31,61 @@ func (l *Locks) take(ctx context.Context, req Claim, turn bool) (_ api.Lock, wro
 	}
 	writing, cancel := context.WithDeadline(l.running, deadline)
 	defer cancel()
-	first, err := l.executeOnce(writing, req.ID, firstWrite(req.Name, req.TTL, turn))
+
+	first, err := l.executeOnce(writing, claim.ID, firstWrite(claim.Name, claim.TTL, turn))
 	if errors.Is(err, api.ErrConditionFailed) {
-		err = errHeld(req.Name)
+		return api.Lock{}, false, errHeld(claim.Name)
 	}
 	if err != nil {
 		return api.Lock{}, false, err
 	}
-	lock := api.Lock{Name: req.Name}
-	if lock.Token, err = tokenOf(first.Version); err != nil {
-		return api.Lock{}, true, err
+	lock, err := l.storeToken(ctx, writing, claim, first.Version)
+	return lock, true, err
+}
+
+// storeToken makes the second write, after a first one with the version. client is the context of
+// the client, and writing that of the writes.
+func (l *Locks) storeToken(client, writing context.Context, claim Claim, version string) (api.Lock, error) {
+	token, err := tokenOf(version)
+	if err != nil {
+		return api.Lock{}, err
 	}
-	held, began := check(req.Name, lock.Token), time.Now()
-	second, err := l.executeOnce(writing, newID(), api.Command{Op: api.OpSet, Key: held.Key, Value: held.Value, TTL: req.TTL, If: api.IfVersion, Version: first.Version})
-	lock.TTL = req.TTL
-	switch {
-	case errors.Is(err, api.ErrConditionFailed):
+	lock := api.Lock{Name: claim.Name, Token: token, TTL: claim.TTL}
+	held := check(claim.Name, token)
+
+	began := time.Now()
+	second, err := l.executeOnce(writing, newID(), api.Command{
+		Op:      api.OpSet,
+		Key:     held.Key,
+		Value:   held.Value,
+		TTL:     claim.TTL,
+		If:      api.IfVersion,
+		Version: version,
+	})
+	if err == nil && errors.Is(client.Err(), context.Canceled) {
+		_, _ = l.executeOnce(writing, newID(), deletion(claim.Name, second.Version)) // else the lock expires
+		return api.Lock{}, api.Errorf(api.CodeUnavailable, "the request for the lock %q was cancelled", claim.Name)
+	}
+	if errors.Is(err, api.ErrConditionFailed) {
 		// An earlier attempt of the request may have stored the token. A new version keeps that
 		// attempt from releasing the lock that this one returns.
 		began = time.Now()
-		second, err = l.executeOnce(writing, newID(), held, api.Command{Op: api.OpSet, Key: held.Key, Value: held.Value, KeepTTL: true})
+		rewrite := api.Command{Op: api.OpSet, Key: held.Key, Value: held.Value, KeepTTL: true}
+		second, err = l.executeOnce(writing, newID(), held, rewrite)
 		lock.TTL = second.TTL
-	case err == nil && errors.Is(ctx.Err(), context.Canceled):
-		// If this fails, the lock expires.
-		_, _ = l.executeOnce(writing, newID(), api.Command{Op: api.OpDelete, Key: held.Key, If: api.IfVersion, Version: second.Version})
-		return api.Lock{}, true, api.Errorf(api.CodeUnavailable, "the request for the lock %q was cancelled", req.Name)
 	}
-	if lock.TTL -= time.Since(began).Milliseconds(); errors.Is(err, api.ErrConditionFailed) || err == nil && lock.TTL <= 0 {
-		err = api.Errorf(api.CodeConditionFailed, "the lock %q has expired before the answer", req.Name)
+
+	lock.TTL -= time.Since(began).Milliseconds()
+	expired := errors.Is(err, api.ErrConditionFailed) || (err == nil && lock.TTL <= 0)
+	if expired {
+		return lock, api.Errorf(api.CodeConditionFailed, "the lock %q has expired before the answer", claim.Name)
 	}
-	return lock, true, err
+	return lock, err
+}
+
+// deletion returns the command that deletes a lock if it still has the version.
+func deletion(name, version string) api.Command {
+	return api.Command{Op: api.OpDelete, Key: key(name), If: api.IfVersion, Version: version}
 }
 
 // firstWrite returns the write that carries the ID of a request. Without the turn, its condition
@@ -68,7 +93,8 @@ func (l *Locks) take(ctx context.Context, req Claim, turn bool) (_ api.Lock, wro
 func firstWrite(name string, ttl int64, turn bool) api.Command {
 	c := api.Command{Op: api.OpSet, Key: key(name), TTL: min(ttl, firstTTL), If: api.IfAbsent}
 	if !turn {
-		c.If, c.Version = api.IfVersion, "0.0"
+		c.If = api.IfVersion
+		c.Version = "0.0"
 	}
 	return c
 }
@@ -83,7 +109,7 @@ func (l *Locks) undo(ctx context.Context, name string, id *api.RequestID) error 
 	if err != nil {
 		return err
 	}
-	_, err = l.execute(ctx, nil, api.Command{Op: api.OpDelete, Key: key(name), If: api.IfVersion, Version: first.Version})
+	_, err = l.execute(ctx, nil, deletion(name, first.Version))
 	if errors.Is(err, api.ErrConditionFailed) { // the second write has followed
 		err = l.Release(ctx, name, token, nil)
 	}
@@ -100,10 +126,16 @@ func unlessConditionFailed(err error) error {
 // executeOnce is like execute, but repeats a batch with an ID until its outcome is known.
 func (l *Locks) executeOnce(ctx context.Context, id *api.RequestID, commands ...api.Command) (api.Result, error) {
 	result, err := l.execute(ctx, id, commands...)
-	for id != nil && errors.Is(err, api.ErrOutcomeUnknown) && sleep(ctx, retryPause) == nil {
-		if again, failure := l.execute(ctx, id, commands...); !errors.Is(failure, api.ErrUnavailable) {
-			result, err = again, failure
+	for id != nil && errors.Is(err, api.ErrOutcomeUnknown) {
+		if sleep(ctx, retryPause) != nil {
+			break
 		}
+		nextResult, nextErr := l.execute(ctx, id, commands...)
+		if errors.Is(nextErr, api.ErrUnavailable) {
+			continue // it says nothing about the earlier attempts
+		}
+		result = nextResult
+		err = nextErr
 	}
 	return result, err
 }

@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -15,7 +16,16 @@ func ParseTicket(text string) (t Ticket, ok bool) {
 	before, after, _ := strings.Cut(text, "-")
 	epoch, errEpoch := strconv.ParseUint(before, 10, 64)
 	number, errNumber := strconv.ParseUint(after, 10, 64)
-	return Ticket{epoch, number}, errEpoch == nil && errNumber == nil && number != 0
+	ok = errEpoch == nil && errNumber == nil && number != 0
+	return Ticket{Epoch: epoch, Number: number}, ok
 }
 
+// String returns the ticket as clients see it.
 func (t Ticket) String() string { return fmt.Sprintf("%d-%d", t.Epoch, t.Number) }
+
+func (t Ticket) isZero() bool { return t == Ticket{} }
+
+// compare returns a negative number if t is ahead of other, and a positive one if it is behind.
+func (t Ticket) compare(other Ticket) int {
+	return cmp.Or(cmp.Compare(t.Epoch, other.Epoch), cmp.Compare(t.Number, other.Number))
+}
