@@ -2,22 +2,12 @@ package tracking
 
 import (
 	"iter"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
-)
-
-const (
-	// maxQueued limits the memory of the invalidations that wait on a node, and maxClientQueued that
-	// for one client. Each counts queuedOverhead bytes more than its key.
-	maxQueued, maxClientQueued = 16 << 20, 1 << 20
-	queuedOverhead             = 32
-	// maxDelay is how long an invalidation may wait before its connection is closed.
-	maxDelay = 10 * time.Second
 )
 
 // Conn is the connection of a client. Any goroutine may call the functions, which must not block.
@@ -29,12 +19,18 @@ type Conn struct {
 	Close func()
 }
 
-// Client is the cache of one connection.
+// Client is the cache of one connection. The lock of the tracker guards its fields. Only the task of
+// the connection changes the options, so it reads them without the lock.
+//
+// Invariant: each key that the client may have cached is in reads or in queue, or flushing is set. In
+// broadcast mode, the prefixes stand for the reads.
 type Client struct {
 	tracker *Tracker
 	conn    Conn
-	// waiting is set while Take has something to return, and reading while the client has reads.
-	waiting, reading atomic.Bool
+	// waiting is set while Take has something to return.
+	waiting atomic.Bool
+	// reading is set while the client has reads.
+	reading atomic.Bool
 
 	options Options
 	// rights is nil for all rights. user is what they were at the last look.
@@ -45,14 +41,16 @@ type Client struct {
 	// gap is set if the broadcast may have missed writes since the last check.
 	gap bool
 
+	// reads are the keys that the client has read, and remembered is their memory.
 	reads      map[string]*read
 	remembered int
 	// own counts the writes of each key that the client has begun, and that no tail has reported yet.
 	own map[string]int
 
 	// queue has the keys to invalidate. flushing stands for all keys instead.
-	queue       []string
-	flushing    bool
+	queue    []string
+	flushing bool
+	// queued is the memory of the queue, and queuedSince the time at which waiting was set.
 	queued      int
 	queuedSince time.Time
 }
@@ -92,7 +90,8 @@ func (c *Client) SetOptions(o Options) {
 	defer t.mu.Unlock()
 	if began != nil {
 		_, all := t.followAll()
-		c.began, c.gap = began, !all
+		c.began = began
+		c.gap = !all
 		t.startChecks()
 	}
 	c.options = o
@@ -108,17 +107,10 @@ func (c *Client) beginBroadcast() map[*part]partition.Position {
 	starting, _ := t.followAll()
 	t.mu.Unlock()
 	c.await(starting)
-	tails := map[*part]Tail{}
-	t.mu.Lock()
-	for _, p := range t.parts {
-		if p.followed() {
-			tails[p] = p.tail
-		}
-	}
-	t.mu.Unlock()
+
 	began := map[*part]partition.Position{}
-	for p, tail := range tails {
-		began[p] = tail.Committed()
+	for _, p := range t.followedParts() {
+		began[p] = p.tail.Committed()
 	}
 	return began
 }
@@ -137,18 +129,7 @@ func (c *Client) await(starting []*part) {
 
 // Read remembers keys. The caller reads them afterwards, and does not call [Client.Take] in between.
 func (c *Client) Read(keys iter.Seq[[]byte]) {
-	t := c.tracker
-	var starting []*part
-	for key := range keys {
-		if id, err := t.source.Partition(key); err == nil {
-			t.mu.Lock()
-			if p := t.follow(id); p.tail == nil && !slices.Contains(starting, p) {
-				starting = append(starting, p)
-			}
-			t.mu.Unlock()
-		}
-	}
-	c.await(starting)
+	c.await(c.tracker.followKeys(keys))
 	for key := range keys {
 		if len(key) > 0 && len(key) <= api.MaxKeyBytes { // the store refuses other keys
 			c.readKey(key)
@@ -156,37 +137,24 @@ func (c *Client) Read(keys iter.Seq[[]byte]) {
 	}
 }
 
+// readKey remembers a key, or invalidates it if the tracker does not follow its partition.
 func (c *Client) readKey(key []byte) {
 	t := c.tracker
-	id, err := t.source.Partition(key)
+	p := t.followedPartOf(key)
+	var since partition.Position
+	if p != nil {
+		since = p.tail.Committed()
+	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	p, since := t.parts[id], partition.Position{}
-	followed := err == nil && p.followed()
-	if followed {
-		t.mu.Unlock()
-		since = p.tail.Committed()
-		t.mu.Lock()
-	}
-	switch c.checkRights(); {
-	case !c.mayRead(key):
-	case followed && !p.lost:
-		c.remember(p, key, since)
-	default:
-		c.invalidate(string(key))
-	}
-}
-
-// The caller of the following methods holds the lock of the tracker.
-
-// check runs periodically. all says whether the tracker follows all partitions.
-func (c *Client) check(all bool) {
 	c.checkRights()
-	if c.options.Broadcast && (c.gap || !all) {
-		c.gap, c.began = !all, nil
-		c.flush()
+	if !c.mayRead(key) {
+		return
 	}
-	if c.waiting.Load() && time.Since(c.queuedSince) >= maxDelay {
-		c.conn.Close()
+	if p.followed() { // it may have been lost meanwhile
+		c.remember(p, key, since)
+	} else {
+		c.invalidate(string(key))
 	}
 }

@@ -34,11 +34,13 @@ func ParseOptions(a message.Args) (o Options, err error) {
 		case command.Is(a[0], "NOLOOP"):
 			o.NoLoop = true
 		case command.Is(a[0], "PREFIX") && len(a) > 1:
-			if a = a[1:]; len(o.Prefixes) <= maxPrefixes { // one more is enough to refuse them
+			a = a[1:]
+			if len(o.Prefixes) <= maxPrefixes { // one more is enough to refuse them
 				o.Prefixes = append(o.Prefixes, string(a[0]))
 			}
 		case command.Is(a[0], "REDIRECT") && len(a) > 1:
-			return o, refuse("REDIRECT is not supported, because it needs publish/subscribe: send HELLO 3, and read the invalidations on this connection")
+			return o, refuse("REDIRECT is not supported, because it needs publish/subscribe: " +
+				"send HELLO 3, and read the invalidations on this connection")
 		default:
 			return o, command.ErrSyntax
 		}
@@ -57,7 +59,7 @@ func (o Options) After(earlier *Options) (_ Options, err error) {
 		return o, refuse("OPTIN and OPTOUT are not compatible with BCAST")
 	case o.OptIn && o.OptOut:
 		return o, refuse("You can't specify both OPTIN mode and OPTOUT mode")
-	case earlier != nil && (o.OptIn && earlier.OptOut || o.OptOut && earlier.OptIn):
+	case earlier != nil && o.reverses(*earlier):
 		return o, errSwitch("OPTIN/OPTOUT mode")
 	case o.Broadcast && earlier != nil:
 		o.Prefixes, err = withPrefixes(earlier.Prefixes, o.Prefixes)
@@ -67,6 +69,12 @@ func (o Options) After(earlier *Options) (_ Options, err error) {
 	return o, err
 }
 
+// reverses reports whether o switches between OPTIN and OPTOUT.
+func (o Options) reverses(earlier Options) bool {
+	return (o.OptIn && earlier.OptOut) || (o.OptOut && earlier.OptIn)
+}
+
 func errSwitch(what string) error {
-	return refuse("You can't switch %s before disabling tracking for this client, and then re-enabling it with a different mode.", what)
+	return refuse("You can't switch %s before disabling tracking for this client, "+
+		"and then re-enabling it with a different mode.", what)
 }

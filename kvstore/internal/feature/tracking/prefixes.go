@@ -8,7 +8,10 @@ import (
 )
 
 // maxPrefixes limits the prefixes of a client, and maxPrefixBytes their total size.
-const maxPrefixes, maxPrefixBytes = 256, 16 << 10
+const (
+	maxPrefixes    = 256
+	maxPrefixBytes = 16 << 10
+)
 
 // prefixes finds the clients in broadcast mode that want a key. The zero value is empty.
 type prefixes struct {
@@ -21,7 +24,8 @@ func (p *prefixes) empty() bool { return len(p.clients) == 0 }
 
 func (p *prefixes) add(prefix string, c *Client) {
 	if p.empty() {
-		p.clients, p.lengths = map[string]map[*Client]struct{}{}, map[int]int{}
+		p.clients = map[string]map[*Client]struct{}{}
+		p.lengths = map[int]int{}
 	}
 	if p.clients[prefix] == nil {
 		p.clients[prefix] = map[*Client]struct{}{}
@@ -31,11 +35,13 @@ func (p *prefixes) add(prefix string, c *Client) {
 }
 
 func (p *prefixes) remove(prefix string, c *Client) {
-	if delete(p.clients[prefix], c); len(p.clients[prefix]) > 0 {
+	delete(p.clients[prefix], c)
+	if len(p.clients[prefix]) > 0 {
 		return
 	}
 	delete(p.clients, prefix)
-	if p.lengths[len(prefix)]--; p.lengths[len(prefix)] == 0 {
+	p.lengths[len(prefix)]--
+	if p.lengths[len(prefix)] == 0 {
 		delete(p.lengths, len(prefix))
 	}
 }
@@ -59,15 +65,19 @@ func (p *prefixes) clientsOf(key []byte) iter.Seq[*Client] {
 // withPrefixes returns the sorted prefixes of a client after it has added some. Without any, it
 // adds the empty prefix, which all keys have.
 func withPrefixes(existing, added []string) ([]string, error) {
-	all, size := slices.Concat(existing, added), 0
+	all := slices.Concat(existing, added)
+	size := 0
 	for _, prefix := range all {
 		size += len(prefix)
 	}
 	if len(all) > maxPrefixes || size > maxPrefixBytes {
-		return nil, refuse("PREFIX: a client may have %d prefixes with %d bytes in total: use fewer or shorter ones", maxPrefixes, maxPrefixBytes)
+		return nil, refuse("PREFIX: a client may have %d prefixes with %d bytes in total: use fewer or shorter ones",
+			maxPrefixes, maxPrefixBytes)
 	}
 	for i, prefix := range added {
-		overlaps := func(other string) bool { return strings.HasPrefix(prefix, other) || strings.HasPrefix(other, prefix) }
+		overlaps := func(other string) bool {
+			return strings.HasPrefix(prefix, other) || strings.HasPrefix(other, prefix)
+		}
 		if k := slices.IndexFunc(existing, overlaps); k >= 0 {
 			return nil, errOverlap(prefix, fmt.Sprintf("an existing prefix '%s'", existing[k]))
 		}
@@ -87,5 +97,7 @@ func errOverlap(prefix, other string) error {
 }
 
 func hasPrefix(key []byte, prefixes []string) bool {
-	return slices.ContainsFunc(prefixes, func(p string) bool { return len(key) >= len(p) && string(key[:len(p)]) == p })
+	return slices.ContainsFunc(prefixes, func(p string) bool {
+		return len(key) >= len(p) && string(key[:len(p)]) == p
+	})
 }

@@ -4,6 +4,16 @@ import (
 	"time"
 )
 
+const (
+	// maxQueued limits the memory of the invalidations that wait on a node, and maxClientQueued that
+	// for one client. Each counts queuedOverhead bytes more than its key.
+	maxQueued       = 16 << 20
+	maxClientQueued = 1 << 20
+	queuedOverhead  = 32
+	// maxDelay is how long an invalidation may wait before its connection is closed.
+	maxDelay = 10 * time.Second
+)
+
 // Flush invalidates all keys.
 func (c *Client) Flush() {
 	c.tracker.mu.Lock()
@@ -19,12 +29,15 @@ func (c *Client) Take() (keys []string, all bool) {
 	}
 	c.tracker.mu.Lock()
 	defer c.tracker.mu.Unlock()
-	keys, all = c.queue, c.flushing
+	keys = c.queue
+	all = c.flushing
 	c.dropQueue()
 	c.flushing = false
 	c.waiting.Store(false)
 	return keys, all
 }
+
+// The caller of the following methods holds the lock of the tracker.
 
 // changed invalidates a key that was written, unless the write may be one of the client's own.
 func (c *Client) changed(key string) {
@@ -41,16 +54,19 @@ func (c *Client) changed(key string) {
 
 // invalidate forgets a key, and queues its invalidation.
 func (c *Client) invalidate(key string) {
-	t, size := c.tracker, len(key)+queuedOverhead
 	c.forget(key)
-	switch {
-	case c.flushing:
-	case c.queued+size > maxClientQueued || t.queued+size > maxQueued:
-		c.flush()
-	default:
-		c.queue, c.queued, t.queued = append(c.queue, key), c.queued+size, t.queued+size
-		c.wake()
+	if c.flushing {
+		return
 	}
+	size := len(key) + queuedOverhead
+	if c.queued+size > maxClientQueued || c.tracker.queued+size > maxQueued {
+		c.flush()
+		return
+	}
+	c.queue = append(c.queue, key)
+	c.queued += size
+	c.tracker.queued += size
+	c.wake()
 }
 
 // flush queues the invalidation of all keys. It covers all reads until the connection takes it.
@@ -61,7 +77,8 @@ func (c *Client) flush() {
 }
 
 func (c *Client) wake() {
-	if !c.waiting.Swap(true) {
+	woken := c.waiting.Swap(true)
+	if !woken {
 		c.queuedSince = time.Now()
 		c.conn.Wake()
 	}
@@ -77,5 +94,6 @@ func (c *Client) clear() {
 
 func (c *Client) dropQueue() {
 	c.tracker.queued -= c.queued
-	c.queue, c.queued = nil, 0
+	c.queue = nil
+	c.queued = 0
 }

@@ -7,8 +7,9 @@ import (
 const (
 	// maxRemembered limits the memory of the reads of a node, and maxClientRemembered that of one
 	// client's reads. A read counts readOverhead bytes more than its key.
-	maxRemembered, maxClientRemembered = 32 << 20, 16 << 20
-	readOverhead                       = 160
+	maxRemembered       = 32 << 20
+	maxClientRemembered = 16 << 20
+	readOverhead        = 160
 )
 
 // read is a key that one client may have in its cache. The reads of a key form a list.
@@ -43,14 +44,17 @@ func (c *Client) remember(p *part, key []byte, since partition.Position) {
 	}
 	r := &read{key: string(key), client: c, part: p, since: since, next: p.reads[string(key)]}
 	if r.next != nil {
-		r.key, r.next.prev = r.next.key, r
+		r.key = r.next.key // the reads of a key share its memory
+		r.next.prev = r
 	}
 	if c.reads == nil {
 		c.reads = map[string]*read{}
 		c.reading.Store(true)
 	}
-	p.reads[r.key], c.reads[r.key] = r, r
-	c.remembered, c.tracker.remembered = c.remembered+size, c.tracker.remembered+size
+	p.reads[r.key] = r
+	c.reads[r.key] = r
+	c.remembered += size
+	c.tracker.remembered += size
 }
 
 // forget removes a read, if the client has one of the key.
@@ -72,8 +76,10 @@ func (c *Client) forget(key string) {
 	}
 	delete(c.own, key)
 	size := len(key) + readOverhead
-	c.remembered, c.tracker.remembered = c.remembered-size, c.tracker.remembered-size
-	if delete(c.reads, key); len(c.reads) == 0 {
+	c.remembered -= size
+	c.tracker.remembered -= size
+	delete(c.reads, key)
+	if len(c.reads) == 0 {
 		c.reads = nil // a map never shrinks
 		c.reading.Store(false)
 	}

@@ -30,14 +30,22 @@ func (c *Client) SetRights(rights Rights) {
 
 // mayRead reports whether the client may learn of a key. The caller holds the lock.
 func (c *Client) mayRead(key []byte) bool {
-	return c.user.Role.Includes(api.RoleReadOnly) && (len(c.user.Prefixes) == 0 || hasPrefix(key, c.user.Prefixes))
+	if !c.user.Role.Includes(api.RoleReadOnly) {
+		return false
+	}
+	return len(c.user.Prefixes) == 0 || hasPrefix(key, c.user.Prefixes)
 }
 
 // checkRights empties the cache if the rights have changed. The client could otherwise keep keys
 // whose changes it must not learn. The caller holds the lock.
 func (c *Client) checkRights() {
-	if u := userOf(c.rights); u.Role != c.user.Role || !slices.Equal(u.Prefixes, c.user.Prefixes) || !slices.Equal(u.Databases, c.user.Databases) {
-		c.user = u
+	user := userOf(c.rights)
+	if !sameRights(user, c.user) {
+		c.user = user
 		c.flush()
 	}
+}
+
+func sameRights(a, b api.User) bool {
+	return a.Role == b.Role && slices.Equal(a.Prefixes, b.Prefixes) && slices.Equal(a.Databases, b.Databases)
 }

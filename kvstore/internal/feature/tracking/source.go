@@ -18,7 +18,9 @@ type Source interface {
 }
 
 // SourceOf returns the source of a node.
-func SourceOf(c *core.Core, watcher *watch.Watcher) Source { return source{c.Router, watcher} }
+func SourceOf(c *core.Core, watcher *watch.Watcher) Source {
+	return source{Router: c.Router, watcher: watcher}
+}
 
 type source struct {
 	*route.Router

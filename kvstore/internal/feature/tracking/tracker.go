@@ -10,10 +10,13 @@ package tracking
 
 import (
 	"context"
+	"iter"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
 )
@@ -31,12 +34,19 @@ const (
 
 // Tracker serves the caches of one node's clients. It has no goroutine and no tail until one of them
 // caches something.
+//
+// Invariants:
+//   - Each read is in the list of its key in a followed partition, and in the reads of its client.
+//   - remembered <= maxRemembered and queued <= maxQueued. Each is the sum over all clients.
+//   - The checks run while there is a partition or a prefix.
 type Tracker struct {
 	source     Source
 	clusterMap func() *clusterkit.Map
-	open       context.Context
-	end        context.CancelFunc
-	running    sync.WaitGroup
+
+	// running ends with Close, which waits for the goroutines in background.
+	running    context.Context
+	stop       context.CancelFunc
+	background sync.WaitGroup
 
 	// mu guards the tracker, its partitions and its clients. Tails report under a lock of their own,
 	// so no code calls a tail while it holds mu.
@@ -52,7 +62,8 @@ type Tracker struct {
 
 // part is a partition that the tracker follows.
 type part struct {
-	// started is closed when the start has ended. tail is nil until then, and after a failure.
+	// started is closed when the start has ended. tail is nil until then, and after a failure. Once
+	// set, it never changes.
 	started chan struct{}
 	tail    Tail
 	// lost is set when writes may no longer be reported. The partition then takes no reads.
@@ -67,15 +78,20 @@ func (p *part) followed() bool { return p != nil && p.tail != nil && !p.lost }
 
 // New returns a tracker. clusterMap returns the latest map, or nil. The caller must close the tracker.
 func New(source Source, clusterMap func() *clusterkit.Map) *Tracker {
-	t := &Tracker{source: source, clusterMap: clusterMap, parts: map[int]*part{}, clients: map[*Client]struct{}{}}
-	t.open, t.end = context.WithCancel(context.Background())
+	t := &Tracker{
+		source:     source,
+		clusterMap: clusterMap,
+		parts:      map[int]*part{},
+		clients:    map[*Client]struct{}{},
+	}
+	t.running, t.stop = context.WithCancel(context.Background())
 	return t
 }
 
 // Close ends the tails. The caller closes all clients first.
 func (t *Tracker) Close() {
-	t.end()
-	t.running.Wait()
+	t.stop()
+	t.background.Wait()
 	for id, p := range t.parts {
 		p.tail.Close()
 		delete(t.parts, id)
@@ -90,20 +106,57 @@ func (t *Tracker) follow(id int) *part {
 	p := &part{started: make(chan struct{}), reads: map[string]*read{}, needed: time.Now()}
 	t.parts[id] = p
 	t.startChecks()
-	t.running.Go(func() {
-		defer close(p.started)
-		ctx, cancel := context.WithTimeout(t.open, startTimeout)
-		defer cancel()
-		tail, err := t.source.Tail(ctx, id, func(entries []watch.Written) { t.report(p, entries) })
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		if err != nil {
-			delete(t.parts, id)
-			return
-		}
-		p.tail = tail
-	})
+	t.background.Go(func() { t.startTail(id, p) })
 	return p
+}
+
+// startTail gives a partition its tail. After a failure, it forgets the partition.
+func (t *Tracker) startTail(id int, p *part) {
+	defer close(p.started)
+	ctx, cancel := context.WithTimeout(t.running, startTimeout)
+	defer cancel()
+	tail, err := t.source.Tail(ctx, id, func(entries []watch.Written) { t.report(p, entries) })
+
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if err != nil {
+		delete(t.parts, id)
+		return
+	}
+	p.tail = tail
+}
+
+// followKeys starts the missing tails for the partitions of some keys. It returns those that are
+// still starting.
+func (t *Tracker) followKeys(keys iter.Seq[[]byte]) []*part {
+	var starting []*part
+	for key := range keys {
+		id, err := t.source.Partition(key)
+		if err != nil {
+			continue
+		}
+		t.mu.Lock()
+		p := t.follow(id)
+		if p.tail == nil && !slices.Contains(starting, p) {
+			starting = append(starting, p)
+		}
+		t.mu.Unlock()
+	}
+	return starting
+}
+
+// followedPartOf returns the partition of a key, or nil if it has no working tail.
+func (t *Tracker) followedPartOf(key []byte) *part {
+	id, err := t.source.Partition(key)
+	if err != nil {
+		return nil
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.parts[id]; p.followed() {
+		return p
+	}
+	return nil
 }
 
 // followAll starts the missing tails of all partitions. It returns those that are still starting, and
@@ -116,7 +169,10 @@ func (t *Tracker) followAll() (starting []*part, all bool) {
 	all = true
 	for id := range m.Partitions {
 		p := t.follow(id)
-		if all = all && p.followed(); p.tail == nil {
+		if !p.followed() {
+			all = false
+		}
+		if p.tail == nil {
 			starting = append(starting, p)
 		}
 	}
@@ -131,22 +187,34 @@ func (t *Tracker) report(p *part, entries []watch.Written) {
 	for _, e := range entries {
 		for _, stored := range e.Keys {
 			database, key, _ := command.SplitKey(stored)
-			for r := p.reads[string(key)]; r != nil; {
-				next := r.next
-				if r.client.user.MayUse(database) && !includes(r.since, e.At) {
-					r.client.changed(r.key)
-				}
-				r = next
-			}
-			name := "" // the clients share it
-			for c := range t.prefixes.clientsOf(key) {
-				if name == "" {
-					name = string(key)
-				}
-				if c.mayRead(key) && c.user.MayUse(database) && !includes(c.began[p], e.At) {
-					c.changed(name)
-				}
-			}
+			p.reportToReaders(database, key, e.At)
+			t.reportToBroadcasts(p, database, key, e.At)
+		}
+	}
+}
+
+// reportToReaders reports a write to the clients that have read the key before it.
+func (p *part) reportToReaders(database int, key []byte, at partition.Position) {
+	r := p.reads[string(key)]
+	for r != nil {
+		next := r.next // the report may remove r from the list
+		if r.client.user.MayUse(database) && !includes(r.since, at) {
+			r.client.changed(r.key)
+		}
+		r = next
+	}
+}
+
+// reportToBroadcasts reports a write to the clients that have a prefix of the key.
+func (t *Tracker) reportToBroadcasts(p *part, database int, key []byte, at partition.Position) {
+	name := "" // the clients share it
+	for c := range t.prefixes.clientsOf(key) {
+		if name == "" {
+			name = string(key)
+		}
+		allowed := c.mayRead(key) && c.user.MayUse(database)
+		if allowed && !includes(c.began[p], at) {
+			c.changed(name)
 		}
 	}
 }

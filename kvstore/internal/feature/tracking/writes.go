@@ -31,7 +31,7 @@ type write struct {
 
 // NeedsWrites reports whether the client's own writes need [Writes] now. It takes no lock.
 func (c *Client) NeedsWrites() bool {
-	return c.reading.Load() || c.options.Broadcast && c.options.NoLoop
+	return c.reading.Load() || (c.options.Broadcast && c.options.NoLoop)
 }
 
 // NewWrites returns the writes of a request, which may be a transaction.
@@ -46,24 +46,31 @@ func (w *Writes) Add(index int, spec *command.Spec, a message.Args) {
 	c.tracker.mu.Lock()
 	defer c.tracker.mu.Unlock()
 	for key := range spec.KeysOf(a) {
-		switch {
-		case !c.wants(key):
+		if !c.wants(key) {
 			continue
-		case !c.options.NoLoop:
+		}
+		if !c.options.NoLoop {
 			c.invalidate(string(key))
-		case len(c.own) < maxOwn || !c.options.Broadcast:
-			if w.keys == nil {
-				w.keys = map[string]write{}
-			}
-			if c.own == nil {
-				c.own = map[string]int{}
-			}
-			if _, again := w.keys[string(key)]; !again {
-				c.own[string(key)]++
-			}
-			w.keys[string(key)] = write{index: index, proof: spec.Proof(a)}
+		} else if !c.options.Broadcast || len(c.own) < maxOwn {
+			w.skipReport(string(key), write{index: index, proof: spec.Proof(a)})
 		}
 	}
+}
+
+// skipReport lets the client skip one report of a key, however often the request writes it. The
+// caller holds the lock.
+func (w *Writes) skipReport(key string, last write) {
+	c := w.client
+	if w.keys == nil {
+		w.keys = map[string]write{}
+	}
+	if c.own == nil {
+		c.own = map[string]int{}
+	}
+	if _, again := w.keys[key]; !again {
+		c.own[key]++
+	}
+	w.keys[key] = last
 }
 
 // End takes the reply to the request, which may be an error.
@@ -74,9 +81,11 @@ func (w *Writes) End(r message.Reply) {
 	c := w.client
 	c.tracker.mu.Lock()
 	defer c.tracker.mu.Unlock()
-	_, open := c.tracker.clients[c]
+	if _, open := c.tracker.clients[c]; !open {
+		return
+	}
 	for key, write := range w.keys {
-		if !w.proved(write, r) && open && c.wants([]byte(key)) {
+		if !w.proved(write, r) && c.wants([]byte(key)) {
 			c.changed(key)
 		}
 	}
@@ -95,5 +104,8 @@ func (w *Writes) proved(write write, r message.Reply) bool {
 
 // wants reports whether a change of the key would be invalidated. The caller holds the lock.
 func (c *Client) wants(key []byte) bool {
-	return c.reads[string(key)] != nil || !c.flushing && hasPrefix(key, c.options.Prefixes) && c.mayRead(key)
+	if c.reads[string(key)] != nil {
+		return true
+	}
+	return !c.flushing && hasPrefix(key, c.options.Prefixes) && c.mayRead(key)
 }
