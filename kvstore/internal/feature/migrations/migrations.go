@@ -40,7 +40,8 @@ func New(c *core.Core) (*Service, error) {
 		Name: "migration_garbage_reclaims_total",
 		Help: "Reclaims of the disk space of deleted data since the start.",
 	}, func() float64 { return float64(garbage().Reclaims) })
-	if err := errors.Join(c.Metrics.Register(copies), c.Metrics.Register(deleted), c.Metrics.Register(reclaims)); err != nil {
+	err := errors.Join(c.Metrics.Register(copies), c.Metrics.Register(deleted), c.Metrics.Register(reclaims))
+	if err != nil {
 		return nil, err
 	}
 	return &Service{core: c}, nil
@@ -83,21 +84,48 @@ func (s *Service) Migrations() api.Migrations {
 	limits := s.core.Engine.CopyLimits()
 	garbage := s.core.Replicas.Storage().Garbage()
 	out := api.Migrations{
-		Node: s.core.ID, Paused: m != nil && m.Paused, Migrations: []api.Migration{}, Giving: []api.Giving{},
-		Garbage:  api.Garbage{Copies: garbage.Generations, DeletedKeys: garbage.Deleted, Reclaims: garbage.Reclaims},
-		Throttle: api.ThrottleState{BytesPerSecond: limits.BytesPerSecond, Copies: limits.Copies, Override: override},
+		Node:       s.core.ID,
+		Paused:     m != nil && m.Paused,
+		Migrations: []api.Migration{},
+		Giving:     []api.Giving{},
+		Garbage: api.Garbage{
+			Copies:      garbage.Generations,
+			DeletedKeys: garbage.Deleted,
+			Reclaims:    garbage.Reclaims,
+		},
+		Throttle: api.ThrottleState{
+			BytesPerSecond: limits.BytesPerSecond,
+			Copies:         limits.Copies,
+			Override:       override,
+		},
 	}
 	out.Throttle.Rate = limits.BytesPerSecond //nolint:staticcheck // old clients read it
 	received, sent := s.core.Engine.Copies()
 	for _, c := range received {
 		out.Migrations = append(out.Migrations, api.Migration{
-			Partition: partitionName(c.Partition), Node: c.Node, Source: c.Source, Phase: string(c.Phase), Waiting: c.Waiting,
-			Bytes: c.Bytes, Total: c.Total, Resumed: c.Resumed, Rate: c.Rate, ETA: c.ETA.Seconds(), Behind: c.Behind,
-			Reason: c.Reason, Seconds: c.Age.Seconds(), Failures: c.Failures,
+			Partition: partitionName(c.Partition),
+			Node:      c.Node,
+			Source:    c.Source,
+			Phase:     string(c.Phase),
+			Waiting:   c.Waiting,
+			Bytes:     c.Bytes,
+			Total:     c.Total,
+			Resumed:   c.Resumed,
+			Rate:      c.Rate,
+			ETA:       c.ETA.Seconds(),
+			Behind:    c.Behind,
+			Reason:    c.Reason,
+			Seconds:   c.Age.Seconds(),
+			Failures:  c.Failures,
 		})
 	}
 	for _, g := range sent {
-		out.Giving = append(out.Giving, api.Giving{Partition: partitionName(g.Partition), To: g.To, Bytes: g.Bytes, Seconds: g.Age.Seconds()})
+		out.Giving = append(out.Giving, api.Giving{
+			Partition: partitionName(g.Partition),
+			To:        g.To,
+			Bytes:     g.Bytes,
+			Seconds:   g.Age.Seconds(),
+		})
 	}
 	return out
 }

@@ -29,6 +29,8 @@ type Program interface {
 }
 
 // Host is what a node offers to its [Program]. Requests fail once the host is closed.
+//
+// Invariant: no request of the program runs after Close has returned, so the core can be closed then.
 type Host struct {
 	feature.Base
 
@@ -110,7 +112,8 @@ func (h *Host) use(ctx context.Context, f func(context.Context) error) error {
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(h.running, cancel)()
+	unlink := context.AfterFunc(h.running, cancel)
+	defer unlink()
 	return f(ctx)
 }
 

@@ -81,7 +81,12 @@ var errDown = errors.New("the node is down")
 
 // askNodes calls ask for all nodes at once, and returns the results in the order of the map.
 // It skips dead nodes, unless this node has no lease: the map may then be outdated.
-func askNodes[T any](ctx context.Context, c *core.Core, m *clusterkit.Map, ask func(context.Context, *clusterkit.Node) (T, error)) []peer.Result[T] {
+func askNodes[T any](
+	ctx context.Context,
+	c *core.Core,
+	m *clusterkit.Map,
+	ask func(context.Context, *clusterkit.Node) (T, error),
+) []peer.Result[T] {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	outdated := !c.Cluster.HoldsLease()

@@ -46,7 +46,8 @@ type files struct {
 
 // NewMachine returns the machine of a node that starts now, and has its files in dirs.
 func NewMachine(dirs ...string) *Machine {
-	limit, _ := memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)() // 0 means unknown
+	readLimit := memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)
+	limit, _ := readLimit() // 0 means unknown
 	return &Machine{dirs: dirs, started: time.Now(), version: version.String(), memoryLimit: int64(limit)}
 }
 
@@ -54,8 +55,12 @@ func NewMachine(dirs ...string) *Machine {
 func (m *Machine) Resources() api.Resources {
 	own, resident := processMemory()
 	return api.Resources{
-		Version: m.version, UptimeSeconds: int64(time.Since(m.started).Seconds()),
-		MemoryBytes: own, ResidentBytes: resident, MemoryLimitBytes: m.memoryLimit, Disk: m.disk(),
+		Version:          m.version,
+		UptimeSeconds:    int64(time.Since(m.started).Seconds()),
+		MemoryBytes:      own,
+		ResidentBytes:    resident,
+		MemoryLimitBytes: m.memoryLimit,
+		Disk:             m.disk(),
 	}
 }
 
@@ -67,7 +72,12 @@ func (m *Machine) disk() (fullest *api.Disk) {
 			return nil
 		}
 		if fullest == nil || free < fullest.FreeBytes {
-			fullest = &api.Disk{FreeBytes: free, TotalBytes: total, LowBytes: lowBytes(total), ReserveBytes: engine.WriteReserve}
+			fullest = &api.Disk{
+				FreeBytes:    free,
+				TotalBytes:   total,
+				LowBytes:     lowBytes(total),
+				ReserveBytes: engine.WriteReserve,
+			}
 		}
 	}
 	if fullest != nil {
@@ -88,7 +98,8 @@ func (m *Machine) usedBytes() (bytes int64) {
 	for _, dir := range m.dirs {
 		bytes += allocatedBytes(dir)
 	}
-	m.files.Store(&files{bytes, start.Add(max(filesAge, filesRest*time.Since(start)))})
+	validFor := max(filesAge, filesRest*time.Since(start))
+	m.files.Store(&files{bytes: bytes, validUntil: start.Add(validFor)})
 	return bytes
 }
 

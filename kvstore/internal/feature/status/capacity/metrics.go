@@ -34,7 +34,12 @@ type Collector func() Report
 
 // Describe implements [prometheus.Collector].
 func (Collector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{nodeInfo, uptime, memory, memoryLimit, diskUsed, diskFree, diskTotal, diskLow, diskReserve, partitionKeys, partitionBytes} {
+	all := []*prometheus.Desc{
+		nodeInfo, uptime, memory, memoryLimit,
+		diskUsed, diskFree, diskTotal, diskLow, diskReserve,
+		partitionKeys, partitionBytes,
+	}
+	for _, d := range all {
 		to <- d
 	}
 }
@@ -42,7 +47,8 @@ func (Collector) Describe(to chan<- *prometheus.Desc) {
 // Collect implements [prometheus.Collector].
 func (c Collector) Collect(to chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, value int64, labels ...string) {
-		if m, err := prometheus.NewConstMetric(d, prometheus.GaugeValue, float64(value), labels...); err == nil { // else a label is not UTF-8
+		m, err := prometheus.NewConstMetric(d, prometheus.GaugeValue, float64(value), labels...)
+		if err == nil { // else a label is not UTF-8
 			to <- m
 		}
 	}

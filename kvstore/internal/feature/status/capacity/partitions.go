@@ -50,7 +50,9 @@ type measurement struct {
 }
 
 // NewMeter returns a meter that has measured nothing.
-func NewMeter() *Meter { return &Meter{turn: make(chan struct{}, 1), measured: map[int]measurement{}} }
+func NewMeter() *Meter {
+	return &Meter{turn: make(chan struct{}, 1), measured: map[int]measurement{}}
+}
 
 // Usage returns the usage of those partitions for which it is known.
 func (m *Meter) Usage(ctx context.Context, partitions map[int]Partition) map[int]api.Usage {
@@ -67,7 +69,8 @@ func (m *Meter) Usage(ctx context.Context, partitions map[int]Partition) map[int
 		if measured[i].LSN > newest.LSN {
 			newest = measured[i].Figure
 		}
-		if newest.Behind = newest.LSN < wanted[i]; known {
+		newest.Behind = newest.LSN < wanted[i]
+		if known {
 			usage[i] = newest.Usage
 		}
 	}
@@ -90,11 +93,15 @@ func (m *Meter) measure(ctx context.Context, partitions map[int]Partition) map[i
 		if lsn < m.measured[i].LSN {
 			delete(m.measured, i) // the writes were stored, or the copy was replaced
 		}
-		if lsn == m.measured[i].LSN || ctx.Err() != nil || !m.pay(keys) {
+		if lsn == m.measured[i].LSN || ctx.Err() != nil {
+			continue
+		}
+		allowed := m.pay(keys)
+		if !allowed {
 			continue
 		}
 		if f, err := partitions[i].Measure(ctx); err == nil {
-			m.measured[i] = measurement{f, time.Now()}
+			m.measured[i] = measurement{Figure: f, at: time.Now()}
 		}
 	}
 	return maps.Clone(m.measured)

@@ -19,7 +19,7 @@ type Share struct {
 func (h *Recorder) Share() Share {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	return Share{time.Now(), slices.Clone(h.counts)}
+	return Share{Now: time.Now(), Counts: slices.Clone(h.counts)}
 }
 
 // Learn records the part of another node. The recorder keeps it for an hour, so the past does
@@ -32,7 +32,8 @@ func (h *Recorder) Learn(node string, s Share) {
 		h.learned = map[source]Counts{}
 	}
 	for _, c := range s.Counts {
-		h.learned[source{node, c.Time.Add(skew).Unix()}] = c
+		from := source{node: node, end: c.Time.Add(skew).Unix()}
+		h.learned[from] = c
 	}
 }
 

@@ -67,7 +67,13 @@ func (h *Recorder) Observe(took time.Duration, err error) {
 			return
 		}
 	}
-	h.counters.byLatency[min(bits.Len64(uint64((max(took, 1)-1)/firstBucket)), buckets-1)].Add(1)
+	h.counters.byLatency[bucketOf(took)].Add(1)
+}
+
+// bucketOf returns the first bucket that ends at or after a latency, or else the last one.
+func bucketOf(took time.Duration) int {
+	exceeded := (max(took, 1) - 1) / firstBucket // the multiples of firstBucket below took
+	return min(bits.Len64(uint64(exceeded)), buckets-1)
 }
 
 // Requests returns the number of requests that clients have sent to this node since its start.
