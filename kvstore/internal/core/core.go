@@ -6,7 +6,7 @@
 // The core names no feature. A feature gets a [Core], and builds on these parts of it:
 //
 //	to run commands on any keys       [route.Router.Do], [route.Router.Place], [route.Router.Execute]
-//	to read many keys of a partition  [replica.Replica.Settle], then a snapshot or an ordered read
+//	to read many keys of a partition  [replica.View], which [replica.Replica.Settle] returns
 //	to hear of each write             [replica.Node.OnCommit]
 //	to read the log from a position   [engine.Replica.After]
 //	to reach another node             [engine.Node.Route] and [engine.Node.Peers]

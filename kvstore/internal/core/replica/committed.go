@@ -1,82 +1,184 @@
 package replica
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"errors"
-	"time"
+	"iter"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
-
-// This file reads the committed state of a whole partition.
 
 // maxOver limits the memory that a snapshot uses for writes that are not yet stored.
 const maxOver = 4 << 20
 
-// Settle reads the clock, and waits until all entries that were appended before are committed. It
-// also waits for the transactions that have locked keys whose names have the prefix. It returns
-// [engine.ErrNotServing] unless the replica serves.
-func (r *Replica) Settle(ctx context.Context, prefix []byte) (clock, epoch uint64, err error) {
-	t := task.New()
-	defer t.Close()
-	defer context.AfterFunc(ctx, t.Wake)()
-	reader := &env{Replica: r, ctx: ctx, deadline: time.Now().Add(CommitTimeout), task: t}
-	return r.requests.Settle(new(reader.interfaces()), prefix)
+// Snapshot has the committed keys of a partition with some prefix, at one instant. It can be read in
+// pieces, from any key on. It keeps overwritten data on the disk until it is closed. Its methods may
+// be called concurrently, except Close, which must be called last.
+//
+// Invariant: recent has the last write of each key whose state in stored is older than the instant.
+type Snapshot struct {
+	stored *storage.ReadSnapshot
+	// recent is sorted, and has each key once.
+	recent []storage.Write
+	// acceptsLoss is set if a partition that is known to lack keys gives the others without an error.
+	acceptsLoss bool
 }
 
-// Each calls f for the committed values of a small key space. A last copy that has lost
-// keys gives what is left.
+// NewSnapshot returns the state that results from some writes on top of a snapshot of the storage.
+// The writes are sorted, and have each key once. Features get their snapshots from [View.Snapshot].
+func NewSnapshot(stored *storage.ReadSnapshot, recent []storage.Write) *Snapshot {
+	return &Snapshot{stored: stored, recent: recent}
+}
+
+// snapshot returns the committed keys with a prefix, whatever the role of the replica.
+func (r *Replica) snapshot(ctx context.Context, prefix []byte) (*Snapshot, error) {
+	for {
+		// The overlay must not be pruned between the two reads. Then it holds every committed
+		// write that the storage's snapshot lacks. It may also hold newer ones.
+		before := r.overlay.pruned()
+		stored, err := r.node.storage.ReadSnapshot(r.ID())
+		if err != nil {
+			return nil, api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.ID(), err)
+		}
+		over := r.overlay.under(string(prefix))
+		if over.pruned == before && over.bytes <= maxOver {
+			return NewSnapshot(stored, over.writes), nil
+		}
+		stored.Close()
+		if over.pruned != before {
+			continue
+		}
+		if err := r.node.applier.catchUp(ctx, r); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// Items yields the items whose keys have the prefix and are not below from, in order. Expired values
+// are among them. With keysOnly, they have no data. The caller may keep them.
+//
+// An error ends the sequence. It is that of the context, or one of [storage.ReadSnapshot.Items].
+func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, keysOnly bool) iter.Seq2[storage.Item, error] {
+	return func(yield func(storage.Item, error) bool) {
+		// The storage pushes its items, and the iterator pulls them. So they meet in a slot. That is
+		// faster than iter.Pull.
+		var slot itemSlot
+		keys := newIterator(&slot, s.recentWrites(prefix, from), false)
+		ended := false
+
+		// yieldThrough yields the keys up to and including a stored one. It reports whether to go on.
+		yieldThrough := func(stored storage.Item) bool {
+			slot.item = stored
+			for {
+				_ = keys.Next() // a slot never fails
+				entry := keys.Entry()
+				if keysOnly {
+					entry.Data = nil
+				}
+				if entry.Key == nil || !entry.Deleted && !yield(entry.Item, nil) {
+					ended = true
+					return false
+				}
+				if keys.atStored {
+					return ctx.Err() == nil
+				}
+			}
+		}
+
+		err := s.stored.Items(prefix, from, keysOnly, yieldThrough)
+		if ended {
+			return
+		}
+		if s.acceptsLoss && storage.Incomplete(err) {
+			err = nil
+		}
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			yield(storage.Item{}, err)
+			return
+		}
+		yieldThrough(storage.Item{}) // the recent writes after the last stored key
+	}
+}
+
+// CheckKeys lets a reader of the whole partition notice lost keys. See [storage.ReadSnapshot.CheckKeys].
+func (s *Snapshot) CheckKeys(ctx context.Context, below []byte) error {
+	return s.stored.CheckKeys(ctx, below)
+}
+
+// Close releases the snapshot. It must be called exactly once.
+func (s *Snapshot) Close() { s.stored.Close() }
+
+// recentWrites returns the recent side of an [Iterator].
+func (s *Snapshot) recentWrites(prefix, from []byte) func() storage.Entry {
+	if bytes.Compare(from, prefix) < 0 {
+		from = prefix
+	}
+	first, _ := slices.BinarySearchFunc(s.recent, from, func(w storage.Write, key []byte) int {
+		return bytes.Compare(w.Op.Key, key)
+	})
+	rest := s.recent[first:]
+	return func() storage.Entry {
+		if len(rest) == 0 || !bytes.HasPrefix(rest[0].Op.Key, prefix) {
+			return storage.Entry{}
+		}
+		w := &rest[0]
+		rest = rest[1:]
+		return recentEntry(w.Op.Key, change{
+			kind:    w.Op.Kind,
+			value:   w.Op.Value,
+			expires: w.Op.Expires,
+			at:      partition.Position{Epoch: w.Epoch, LSN: w.LSN},
+		})
+	}
+}
+
+// recentEntry returns a write in the form that an [Iterator] merges.
+func recentEntry(key []byte, c change) storage.Entry {
+	value := storage.Value{Data: c.value, Epoch: c.at.Epoch, LSN: c.at.LSN, Expires: c.expires}
+	return storage.Entry{
+		Item:    storage.Item{Key: key, Value: value},
+		Deleted: c.kind != effect.Set,
+		Size:    len(c.value),
+	}
+}
+
+// itemSlot is the stored side of an [Iterator] over a snapshot. Its owner puts in the next item
+// whenever the iterator has reached the last one. The items have their data, and none is deleted.
+type itemSlot struct{ item storage.Item }
+
+func (s *itemSlot) Next() (storage.Entry, error) {
+	return storage.Entry{Item: s.item, Size: len(s.item.Data)}, nil
+}
+
+func (s *itemSlot) Data(e storage.Entry) ([]byte, error) { return e.Data, nil }
+
+func (s *itemSlot) Close() {}
+
+// Each calls f for the committed values of a small key space. A last copy that has lost keys gives
+// the others. It needs no [View], because a new primary loads its transactions with it.
 func (r *Replica) Each(space byte, f func(key, value []byte, version partition.Position) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), CommitTimeout)
 	defer cancel()
 	prefix := []byte{space}
-	snapshot, recent, err := r.ReadSnapshot(ctx, prefix)
+	snapshot, err := r.snapshot(ctx, prefix)
 	if err != nil {
 		return err
 	}
 	defer snapshot.Close()
-	values := map[string]storage.Value{}
-	if err = snapshot.Items(prefix, prefix, false, func(i storage.Item) bool {
-		values[string(i.Key)] = i.Value
-		return true
-	}); storage.Incomplete(err) {
-		err = nil
-	}
-	for _, w := range recent {
-		if values[string(w.Op.Key)] = (storage.Value{Data: w.Op.Value, Epoch: w.Epoch, LSN: w.LSN}); w.Op.Kind == effect.Delete {
-			delete(values, string(w.Op.Key))
-		}
-	}
-	for key, v := range values {
-		err = errors.Join(err, f([]byte(key), v.Data, partition.Position{Epoch: v.Epoch, LSN: v.LSN}))
-	}
-	return err
-}
+	snapshot.acceptsLoss = true
 
-// ReadSnapshot returns a snapshot of the storage, and the committed writes with the prefix that it
-// may lack, sorted by key. The caller closes the snapshot.
-func (r *Replica) ReadSnapshot(ctx context.Context, prefix []byte) (*storage.ReadSnapshot, []storage.Write, error) {
-	for {
-		// The overlay must not be pruned between the two reads. Then it holds every committed
-		// write that the snapshot lacks. It may also hold newer ones.
-		before := r.overlay.pruned()
-		snapshot, err := r.node.storage.ReadSnapshot(r.ID())
-		if err != nil {
-			return nil, nil, api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.ID(), err)
+	var failures error
+	for item, err := range snapshot.Items(context.Background(), prefix, prefix, false) {
+		if err == nil {
+			err = f(item.Key, item.Data, partition.Position{Epoch: item.Epoch, LSN: item.LSN})
 		}
-		over := r.overlay.under(string(prefix))
-		if over.pruned == before && over.bytes <= maxOver {
-			return snapshot, over.writes, nil
-		}
-		snapshot.Close()
-		if over.pruned == before {
-			if err := r.node.applier.catchUp(ctx, r); err != nil {
-				return nil, nil, err
-			}
-		}
+		failures = errors.Join(failures, err)
 	}
+	return failures
 }

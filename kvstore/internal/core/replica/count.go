@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 )
 
 // maxExactCount is the number of keys up to which a partition deletes its expired values
@@ -14,18 +15,18 @@ const maxExactCount = 4096
 // Count returns the number of keys in a space. It includes every write that was acknowledged before
 // the call. It fails if the storage cannot give the number, for example on a full disk.
 func (r *Replica) Count(ctx context.Context, space byte) (int64, error) {
-	clock, epoch, err := r.Settle(ctx, nil)
+	view, err := r.Settle(ctx, nil)
 	if err != nil {
 		return 0, err
 	}
 	keys, err := r.countCommitted(ctx, space)
-	if err == nil && keys > 0 && keys <= maxExactCount && r.expiries.Overdue(clock) {
-		keys, err = r.countUnexpired(ctx, space, keys, clock)
+	if err == nil && keys > 0 && keys <= maxExactCount && r.expiries.Overdue(view.clock) {
+		keys, err = r.countUnexpired(ctx, view, space, keys)
 	}
 	if err != nil {
 		return 0, err
 	}
-	return keys, r.ConfirmPrimary(ctx, epoch)
+	return keys, view.Confirm(ctx)
 }
 
 // countCommitted moves the committed writes to the storage, and counts the keys there.
@@ -40,19 +41,18 @@ func (r *Replica) countCommitted(ctx context.Context, space byte) (int64, error)
 }
 
 // countUnexpired deletes the expired ones among the stored keys, and counts the rest.
-func (r *Replica) countUnexpired(ctx context.Context, space byte, stored int64, clock uint64) (int64, error) {
-	// The limit leaves room for keys that were stored since.
+func (r *Replica) countUnexpired(ctx context.Context, view View, space byte, stored int64) (int64, error) {
 	var expired [][]byte
-	limit := 2 * stored
+	limit := 2 * stored // it leaves room for keys that were stored since
 	err := r.node.storage.Expiries(r.ID(), []byte{space}, []byte{space + 1}, func(key []byte, expires uint64) bool {
-		if expires != 0 && expires <= clock {
+		if view.Expired(storage.Value{Expires: expires}) {
 			expired = append(expired, bytes.Clone(key))
 		}
 		limit--
 		return limit > 0
 	})
 	if err == nil {
-		err = r.DeleteExpired(ctx, expired)
+		err = view.DeleteExpired(ctx, expired)
 	}
 	if err != nil {
 		return 0, err

@@ -8,6 +8,5 @@
 // A read looks at the overlay first, then at the cache, and then at the storage. The write is
 // durable in the log, so the applier may take its time.
 //
-// Read replica.go first, then attempt.go and env.go. Reads of many keys are in committed.go and
-// ordered.go.
+// Read replica.go first, then attempt.go and env.go. Reads of many keys begin in view.go.
 package replica

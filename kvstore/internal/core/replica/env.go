@@ -55,7 +55,7 @@ func (e *env) Confirm(epoch uint64) error {
 	defer e.task.Return()
 	ctx, cancel := context.WithDeadline(e.ctx, e.deadline)
 	defer cancel()
-	return e.ConfirmPrimary(ctx, epoch)
+	return e.confirmPrimary(ctx, epoch)
 }
 
 func (e *env) Item(key []byte, want command.Want) (command.Item, error) {

@@ -93,9 +93,9 @@ func (r *Replica) beginSweep(ctx context.Context, keys [][]byte) (wait func() er
 	}
 }
 
-// DeleteExpired deletes those of the keys that have expired. It waits until everything that it has
+// deleteExpired deletes those of the keys that have expired. It waits until everything that it has
 // appended or seen is committed.
-func (r *Replica) DeleteExpired(ctx context.Context, keys [][]byte) error {
+func (r *Replica) deleteExpired(ctx context.Context, keys [][]byte) error {
 	for some := range slices.Chunk(keys, expireBatch) {
 		if err := r.beginSweep(ctx, some)(); err != nil {
 			return err

@@ -6,25 +6,18 @@ import (
 	"sync"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// This file reads the committed keys of a partition in order, at a cost that does not depend on
-// the size of the overlay.
-
-// Ordered returns the committed keys from one key to below another. It takes the tables before the snapshot, because
-// writes move from there to the storage.
-func (r *Replica) Ordered(from, below []byte, reverse bool) (*storage.Iterator, func() storage.Entry, error) {
-	recent := r.overlay.ordered(string(from), string(below), reverse)
-	stored, err := r.node.storage.Iterate(r.ID(), from, below, reverse)
-	return stored, recent.next, err
-}
+// This file reads the overlay in the order of its keys, for [View.Range]. The cost of a read does
+// not depend on the size of the overlay.
 
 // maxLateKeys is the number of late keys from which a [keyOrder] merges them with the others.
 const maxLateKeys = 256
 
 // keyOrder has the keys of a table in order. The first sorted scan builds it, so writes pay
 // nothing in a table that no such scan reads.
+//
+// Invariant: once used is set, each key of the table is in added, early or late.
 type keyOrder struct {
 	// The lock of the overlay guards used, and the keys that were added since the last scan.
 	used  bool
@@ -53,14 +46,17 @@ func (o *overlay) sortedKeys(t *table) [2][]string {
 	if !k.used {
 		added = slices.AppendSeq(make([]string, 0, len(t.keys)), maps.Keys(t.keys))
 	}
-	k.used, k.added = true, nil
+	k.used = true
+	k.added = nil
 	o.mu.Unlock()
+
 	if len(added) > 0 {
 		slices.Sort(added)
 		k.late = mergeKeys(k.late, added)
 	}
 	if len(k.late) > maxLateKeys {
-		k.early, k.late = mergeKeys(k.early, k.late), nil
+		k.early = mergeKeys(k.early, k.late)
+		k.late = nil
 	}
 	return [2][]string{k.early, k.late}
 }
@@ -70,7 +66,9 @@ func mergeKeys(a, b []string) []string {
 	all := make([]string, 0, len(a)+len(b))
 	for _, key := range b {
 		before, _ := slices.BinarySearch(a, key)
-		all, a = append(append(all, a[:before]...), key), a[before:]
+		all = append(all, a[:before]...)
+		all = append(all, key)
+		a = a[before:]
 	}
 	return append(all, a...)
 }
@@ -93,7 +91,8 @@ func (o *overlay) ordered(from, below string, reverse bool) *recentWrites {
 	for _, t := range w.tables {
 		for _, keys := range o.sortedKeys(t) {
 			first, _ := slices.BinarySearch(keys, from)
-			if end, _ := slices.BinarySearch(keys, below); first < end {
+			end, _ := slices.BinarySearch(keys, below)
+			if first < end {
 				w.lists = append(w.lists, keys[first:end])
 			}
 		}
@@ -115,26 +114,40 @@ func (w *recentWrites) next() storage.Entry {
 			c = newer
 		}
 	}
-	value := storage.Value{Data: c.value, Epoch: c.at.Epoch, LSN: c.at.LSN, Expires: c.expires}
-	return storage.Entry{Item: storage.Item{Key: []byte(key), Value: value}, Deleted: c.kind != effect.Set, Size: len(c.value)}
+	return recentEntry([]byte(key), c)
 }
 
 // nextKey removes the next key from the lists.
-func (w *recentWrites) nextKey() (key string) {
-	for i, keys := range w.lists {
+func (w *recentWrites) nextKey() string {
+	key := w.head(w.lists[0])
+	for _, keys := range w.lists[1:] {
 		if w.reverse {
-			key = max(key, keys[len(keys)-1])
-		} else if i == 0 || keys[0] < key {
-			key = keys[0]
+			key = max(key, w.head(keys))
+		} else {
+			key = min(key, w.head(keys))
 		}
 	}
 	for i, keys := range w.lists {
-		if last := len(keys) - 1; w.reverse && keys[last] == key {
-			w.lists[i] = keys[:last]
-		} else if !w.reverse && keys[0] == key {
-			w.lists[i] = keys[1:]
+		if w.head(keys) == key {
+			w.lists[i] = w.tail(keys)
 		}
 	}
 	w.lists = slices.DeleteFunc(w.lists, func(keys []string) bool { return len(keys) == 0 })
 	return key
+}
+
+// head returns the key of a list that is read first.
+func (w *recentWrites) head(keys []string) string {
+	if w.reverse {
+		return keys[len(keys)-1]
+	}
+	return keys[0]
+}
+
+// tail returns a list without its head.
+func (w *recentWrites) tail(keys []string) []string {
+	if w.reverse {
+		return keys[:len(keys)-1]
+	}
+	return keys[1:]
 }

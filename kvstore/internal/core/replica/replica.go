@@ -107,9 +107,9 @@ func (r *Replica) Replaced() {
 	r.node.stored.Announce()
 }
 
-// ConfirmPrimary returns nil if the replica was the only primary, in the given epoch, at
+// confirmPrimary returns nil if the replica was the only primary, in the given epoch, at
 // some instant after the call.
-func (r *Replica) ConfirmPrimary(ctx context.Context, epoch uint64) error {
+func (r *Replica) confirmPrimary(ctx context.Context, epoch uint64) error {
 	if r.Leased(epoch) {
 		return nil
 	}

@@ -12,7 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -89,7 +89,7 @@ func (s *Service) readLocal(ctx context.Context, ranges []api.LogRange) (reading
 	var heads sync.WaitGroup
 	room := maxReadBytes
 	for i, want := range ranges {
-		switch r := s.core.Engine.Replica(uint32(want.Partition)); {
+		switch r := s.core.Replicas.Replica(want.Partition); {
 		case r == nil || r.Serving() == 0:
 		case want.After == api.LogPosition{}:
 			heads.Go(func() { logs[i] = api.LogChanges{Partition: want.Partition, Reached: head(ctx, r)} })
@@ -106,11 +106,13 @@ func (s *Service) readLocal(ctx context.Context, ranges []api.LogRange) (reading
 }
 
 // head returns the position that a snapshot would have, or zero if the replica is not the primary.
-func head(ctx context.Context, r *engine.Replica) api.LogPosition {
-	state, _ := r.State().(scan.Replica)
-	_, epoch, err := state.Settle(ctx, nil)
+func head(ctx context.Context, r *replica.Replica) api.LogPosition {
+	view, err := r.Settle(ctx, nil)
+	if err != nil {
+		return api.LogPosition{}
+	}
 	at := r.Head()
-	if err != nil || state.ConfirmPrimary(ctx, epoch) != nil {
+	if err := view.Confirm(ctx); err != nil {
 		return api.LogPosition{}
 	}
 	return api.LogPosition(at)

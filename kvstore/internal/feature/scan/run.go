@@ -9,10 +9,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 )
 
@@ -24,16 +24,6 @@ const (
 	clockEvery = 64
 )
 
-// OrderedReplica is a replica that can read its keys in order.
-type OrderedReplica interface {
-	Replica
-	// Ordered returns the committed keys from one key to below another. It also returns a function
-	// that yields, in the same order, the writes that the iterator may lack, and then entries
-	// without a key. Those have their data. Each key has a state that was current at some instant
-	// after the call. The caller closes the iterator.
-	Ordered(from, below []byte, reverse bool) (stored *storage.Iterator, recent func() storage.Entry, err error)
-}
-
 // runQuery asks a primary for the first keys of a span in some of its partitions.
 type runQuery struct {
 	span       span
@@ -42,7 +32,10 @@ type runQuery struct {
 	keysOnly   bool
 }
 
-// run is the answer to a [runQuery].
+// run is the answer to a [runQuery]. Nodes exchange it in the format of package gob.
+//
+// Invariant: Items has every key of the partitions from the start of the span to before Next, in the
+// order of the span.
 type run struct {
 	Items []api.ScanItem
 	// Next is the first key that was not read, which may be a deleted one. It is nil at the end of
@@ -50,19 +43,15 @@ type run struct {
 	Next []byte
 }
 
-// localRun answers a query for partitions whose primary is this node. It reads no value that
-// it does not return. The error wraps [engine.ErrNotServing] if the caller should retry.
+// localRun reads a run from partitions whose primary is this node. It reads no value that it does
+// not return. The error wraps [engine.ErrNotServing] if the caller should retry.
 func (sc *Scanner) localRun(ctx context.Context, q runQuery) (run, error) {
-	c := sc.core
 	readers := make([]*reader, len(q.partitions))
 	var opening errgroup.Group // the partitions wait for their commits together
 	for i, id := range q.partitions {
-		r := &reader{id: id, order: q.span}
-		if local := c.Replicas.Replica(id); local != nil {
-			r.replica = local
-		}
+		r := &reader{core: sc.core, partition: id}
 		readers[i] = r
-		opening.Go(func() error { return r.explain(c, r.open(ctx)) })
+		opening.Go(func() error { return r.explain(r.open(ctx, q.span)) })
 	}
 	defer func() {
 		for _, r := range readers {
@@ -72,146 +61,128 @@ func (sc *Scanner) localRun(ctx context.Context, q runQuery) (run, error) {
 	if err := opening.Wait(); err != nil {
 		return run{}, err
 	}
-	var result run
-	m, left, began, expired := newMerge(q.span, readers), q.room, time.Now(), 0
-	for steps := 1; m.more(); steps++ {
-		r := m.top()
-		e := r.entry()
-		if left.items == 0 || expired == runExpired || steps%clockEvery == 0 && time.Since(began) > runTime {
-			break
-		}
-		if !e.Deleted && e.Expires != 0 && e.Expires <= r.clock {
-			r.expired, expired = append(r.expired, e.Key), expired+1
-		} else if !e.Deleted {
-			size := len(r.head())
-			if !q.keysOnly {
-				size += e.Size
-			}
-			if !left.take(size) {
-				break
-			}
-			item, err := r.item(q.keysOnly)
-			if err != nil {
-				return run{}, r.explain(c, err)
-			}
-			result.Items = append(result.Items, item)
-		}
-		if err := r.advance(); err != nil {
-			return run{}, r.explain(c, err)
-		}
-		m.moved()
+
+	result, err := mergePartitions(q, readers)
+	if err != nil {
+		return run{}, err
 	}
-	if m.more() {
-		result.Next = m.top().head()
-	}
+
 	var expiring errgroup.Group
 	for _, r := range readers {
 		if len(r.expired) > 0 {
-			expiring.Go(func() error { return r.explain(c, expire(ctx, r.replica, r.epoch, r.expired)) })
+			expiring.Go(func() error { return r.explain(r.view.DeleteExpired(ctx, r.expired)) })
 		}
 	}
 	return result, expiring.Wait()
 }
 
-// reader reads the keys of one partition in order, including deleted and expired ones.
-type reader struct {
-	id      int
-	order   span
-	replica OrderedReplica
-	// clock and epoch are as in [scan]. expired are the keys that had expired at that clock.
-	clock, epoch uint64
-	expired      [][]byte
-
-	stored *storage.Iterator
-	recent func() storage.Entry
-	// old and fresh are the next entries of stored and recent. first is below 0 if fresh comes
-	// first, and 0 if fresh replaces old.
-	old, fresh storage.Entry
-	first      int
+// mergePartitions fills a run. It leaves the expired keys that it has passed in the readers.
+func mergePartitions(q runQuery, readers []*reader) (run, error) {
+	var result run
+	partitions := newMerge(q.span, readers)
+	left := q.room
+	began := time.Now()
+	expired := 0
+	for steps := 1; partitions.more(); steps++ {
+		late := steps%clockEvery == 0 && time.Since(began) > runTime
+		if left.items == 0 || expired == runExpired || late {
+			break
+		}
+		r := partitions.top()
+		entry := r.keys.Entry()
+		exists := !entry.Deleted && !r.view.Expired(entry.Value)
+		if exists {
+			fits := left.take(r.size(q.keysOnly))
+			if !fits {
+				break
+			}
+			item, err := r.item(q.keysOnly)
+			if err != nil {
+				return run{}, r.explain(err)
+			}
+			result.Items = append(result.Items, item)
+		} else if !entry.Deleted {
+			r.expired = append(r.expired, entry.Key)
+			expired++
+		}
+		if err := r.keys.Next(); err != nil {
+			return run{}, r.explain(err)
+		}
+		partitions.moved()
+	}
+	if partitions.more() {
+		result.Next = partitions.top().head()
+	}
+	return result, nil
 }
 
-func (r *reader) open(ctx context.Context) (err error) {
-	if r.replica == nil {
+// reader is the part of one partition in a run.
+type reader struct {
+	core      *core.Core
+	partition int
+
+	// view and keys are valid after open has succeeded.
+	view replica.View
+	keys *replica.Iterator
+	// expired are the keys that the run has left out, and must delete.
+	expired [][]byte
+}
+
+func (r *reader) open(ctx context.Context, s span) (err error) {
+	local := r.core.Replicas.Replica(r.partition)
+	if local == nil {
 		return engine.ErrNotServing
 	}
-	if r.clock, r.epoch, err = r.replica.Settle(ctx, r.order.prefix()); err != nil {
+	r.view, err = local.Settle(ctx, s.prefix())
+	if err != nil {
 		return err
 	}
-	below := command.StoredKey(r.order.database, r.order.hi)
-	if len(r.order.hi) == 0 {
+	from := command.StoredKey(s.database, s.lo)
+	below := command.StoredKey(s.database, s.hi)
+	if len(s.hi) == 0 {
 		below = above(below)
 	}
-	if r.stored, r.recent, err = r.replica.Ordered(command.StoredKey(r.order.database, r.order.lo), below, r.order.reverse); err != nil {
-		return err
-	}
-	if err := r.advance(); err != nil {
-		return err
-	}
-	return r.replica.ConfirmPrimary(ctx, r.epoch)
-}
-
-func (r *reader) close() {
-	if r.stored != nil {
-		r.stored.Close()
-	}
-}
-
-// advance moves to the next key.
-func (r *reader) advance() (err error) {
-	if r.first <= 0 {
-		r.fresh = r.recent()
-	}
-	if r.first >= 0 {
-		r.old, err = r.stored.Next()
-	}
-	switch {
-	case r.fresh.Key == nil:
-		r.first = 1
-	case r.old.Key == nil:
-		r.first = -1
-	default:
-		r.first = r.order.compare(r.fresh.Key, r.old.Key)
-	}
+	r.keys, err = r.view.Range(ctx, from, below, s.reverse)
 	return err
 }
 
-func (r *reader) entry() *storage.Entry {
-	if r.first <= 0 {
-		return &r.fresh
+func (r *reader) close() {
+	if r.keys != nil {
+		r.keys.Close()
 	}
-	return &r.old
 }
 
 func (r *reader) head() []byte {
-	_, key, _ := command.SplitKey(r.entry().Key)
+	_, key, _ := command.SplitKey(r.keys.Entry().Key)
 	return key
+}
+
+// size returns the room that the current key takes in a run.
+func (r *reader) size(keysOnly bool) int {
+	if keysOnly {
+		return len(r.head())
+	}
+	return len(r.head()) + r.keys.Entry().Size
 }
 
 // item returns the current key, which has a value.
 func (r *reader) item(keysOnly bool) (item api.ScanItem, err error) {
-	e := r.entry()
-	item = api.ScanItem{Database: r.order.database, Key: r.head(), Version: command.Version(partition.Position{Epoch: e.Epoch, LSN: e.LSN})}
-	if e.Expires != 0 {
-		item.TTL = int64(e.Expires - r.clock)
-	}
-	switch {
-	case keysOnly:
-	case r.first <= 0:
-		item.Value = e.Data
-	default:
-		item.Value, err = r.stored.Data(*e)
+	item = scanItem(r.view, r.keys.Entry().Item)
+	item.Value = nil
+	if !keysOnly {
+		item.Value, err = r.keys.Data()
 	}
 	return item, err
 }
 
 // explain adds the partition to an error, which may be nil.
-func (r *reader) explain(c *core.Core, err error) error {
+func (r *reader) explain(err error) error {
 	switch {
 	case err == nil, errors.As(err, new(*api.Error)):
 		return err
 	case errors.Is(err, engine.ErrNotServing), errors.Is(err, storage.ErrOutdated):
-		return fmt.Errorf("partition-%d: the primary %s accepts no requests now: %w", r.id, c.ID, engine.ErrNotServing)
+		return fmt.Errorf("partition-%d: the primary %s accepts no requests now: %w", r.partition, r.core.ID, engine.ErrNotServing)
 	default:
-		return api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.id, err)
+		return api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.partition, err)
 	}
 }

@@ -232,16 +232,13 @@ func (sc *Scanner) scanOnce(ctx context.Context, req Query, c cursor) (answer ap
 }
 
 // scanHere takes a snapshot and reads its first page.
-func (sc *Scanner) scanHere(ctx context.Context, r Replica, req Query, c cursor) (api.ScanAnswer, error) {
+func (sc *Scanner) scanHere(ctx context.Context, r *replica.Replica, req Query, c cursor) (api.ScanAnswer, error) {
 	s, err := begin(ctx, r, c.scope(), c.prefix)
 	if err != nil {
 		return api.ScanAnswer{}, err
 	}
 	s.whole = len(c.from) == 0 && c.database == 0 && !req.KeysOnly
 	answer, ended, err := sc.pageOf(ctx, s, req, c)
-	if err == nil {
-		err = r.ConfirmPrimary(ctx, s.epoch)
-	}
 	if err != nil || ended {
 		s.close()
 		return answer, err
@@ -254,7 +251,7 @@ func (sc *Scanner) scanHere(ctx context.Context, r Replica, req Query, c cursor)
 func (sc *Scanner) scanOn(ctx context.Context, req Query, c cursor) (answer api.ScanAnswer, err error) {
 	if c.node == sc.core.ID {
 		s, done := sc.kept.use(c.scan, c.position(), time.Now())
-		if s == nil || s.replica.ID() != c.partition {
+		if s == nil || s.view.Partition() != c.partition {
 			if s != nil {
 				done(false)
 			}

@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
@@ -65,10 +66,11 @@ func TestScanMergesOverlayAndStorage(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer snapshot.Close()
-		s := &scan{snapshot: snapshot, database: database, prefix: []byte(prefix)}
+		var recent []storage.Write
 		for _, key := range slices.Sorted(maps.Keys(over)) {
-			s.over = append(s.over, over[key])
+			recent = append(recent, over[key])
 		}
+		s := &scan{snapshot: replica.NewSnapshot(snapshot, recent), database: database, prefix: []byte(prefix)}
 		limit, from := rapid.IntRange(1, 4).Draw(t, "limit"), command.StoredKey(max(0, database), []byte(prefix))
 		keysOnly := rapid.Bool().Draw(t, "keys only")
 		var got []string

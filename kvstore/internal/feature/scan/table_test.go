@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 )
 
@@ -23,7 +24,7 @@ func TestScansEndWithoutProgress(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		kept.keep(&scan{id: id, snapshot: snapshot}, false, begin)
+		kept.keep(&scan{id: id, snapshot: replica.NewSnapshot(snapshot, nil)}, false, begin)
 	}
 	read := func(id uint64, from int, now time.Time) {
 		if s, done := kept.use(id, []byte{byte(from)}, now); s != nil {
@@ -68,7 +69,7 @@ func TestReplaceableScansAreDroppedFirst(t *testing.T) {
 			}
 			last++
 			now = now.Add(time.Millisecond)
-			kept.keep(&scan{id: last, snapshot: snapshot}, replaceable, now)
+			kept.keep(&scan{id: last, snapshot: replica.NewSnapshot(snapshot, nil)}, replaceable, now)
 		}
 		return last - uint64(scans) + 1
 	}
@@ -103,7 +104,7 @@ func TestOnlyScansInUseKeepCostlySnapshots(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		kept.keep(&scan{id: uint64(id), snapshot: snapshot}, id == replaceable, now.Add(-idle))
+		kept.keep(&scan{id: uint64(id), snapshot: replica.NewSnapshot(snapshot, nil)}, id == replaceable, now.Add(-idle))
 	}
 	if kept.shed(now); kept.Len() != 1 || kept.kept[backup] == nil {
 		t.Errorf("%v are kept, want only the backup", kept.kept)

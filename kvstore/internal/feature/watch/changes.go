@@ -78,7 +78,7 @@ func (wr *Watcher) awaitTransactions(ctx context.Context, q changesQuestion) {
 	for _, asked := range q.After {
 		r := wr.core.Replicas.Replica(asked.Partition)
 		if r != nil && isUnknown(asked.At) && !asked.Tail {
-			_, _, _ = r.Settle(ctx, q.Prefix)
+			_, _ = r.Settle(ctx, q.Prefix)
 		}
 	}
 }

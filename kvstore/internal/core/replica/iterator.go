@@ -1,0 +1,99 @@
+package replica
+
+import (
+	"bytes"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+)
+
+// Iterator reads the committed keys of a partition in order. It merges two sorted sequences: the
+// keys in the storage, and the recent writes that the storage may lack. A recent write replaces a
+// stored key.
+//
+// It also stops at deleted keys and expired values. So each step is short, and the caller decides
+// how many of them to pass. Only one goroutine may use it at a time.
+//
+// Invariant: storedHead and recentHead are the first entries of their sequences that the iterator has
+// not passed. The current entry is the one whose key comes first.
+type Iterator struct {
+	stored storedEntries
+	// recent returns the next recent write, with its data.
+	recent  func() storage.Entry
+	reverse bool
+
+	// A head has no key if its sequence has ended.
+	storedHead, recentHead storage.Entry
+	// atStored and atRecent say which heads have the current key. At least one is set.
+	atStored, atRecent bool
+}
+
+// storedEntries is a sorted sequence of keys in the storage. [storage.Iterator] describes the methods.
+type storedEntries interface {
+	Next() (storage.Entry, error)
+	Data(storage.Entry) ([]byte, error)
+	Close()
+}
+
+// newIterator returns an iterator that is before its first key. It closes stored.
+func newIterator(stored storedEntries, recent func() storage.Entry, reverse bool) *Iterator {
+	return &Iterator{
+		stored:   stored,
+		recent:   recent,
+		reverse:  reverse,
+		atStored: true,
+		atRecent: true,
+	}
+}
+
+// Next moves to the next key. After an error, the iterator can only be closed.
+func (it *Iterator) Next() error {
+	if it.atRecent {
+		it.recentHead = it.recent()
+	}
+	if it.atStored {
+		var err error
+		it.storedHead, err = it.stored.Next()
+		if err != nil {
+			return err
+		}
+	}
+	order := it.compareHeads()
+	it.atRecent = order <= 0
+	it.atStored = order >= 0
+	return nil
+}
+
+// compareHeads is negative if the recent head comes first, and positive if the stored one does.
+func (it *Iterator) compareHeads() int {
+	switch {
+	case it.recentHead.Key == nil:
+		return 1
+	case it.storedHead.Key == nil:
+		return -1
+	case it.reverse:
+		return bytes.Compare(it.storedHead.Key, it.recentHead.Key)
+	default:
+		return bytes.Compare(it.recentHead.Key, it.storedHead.Key)
+	}
+}
+
+// Entry returns the current key, or an entry without a key at the end. Next overwrites the entry,
+// but the caller may keep its key. The entry may lack its data: see [Iterator.Data].
+func (it *Iterator) Entry() *storage.Entry {
+	if it.atRecent {
+		return &it.recentHead
+	}
+	return &it.storedHead
+}
+
+// Data returns the data of the current key, which must not be deleted. A large value is read from the
+// disk only now.
+func (it *Iterator) Data() ([]byte, error) {
+	if it.atRecent {
+		return it.recentHead.Data, nil
+	}
+	return it.stored.Data(it.storedHead)
+}
+
+// Close releases the storage. It must be called exactly once.
+func (it *Iterator) Close() { it.stored.Close() }
