@@ -12,6 +12,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -36,6 +37,10 @@ func New(c *core.Core) *Service {
 const cutTimeout = 5 * time.Second
 
 var errNoMap = api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
+
+func errNoPrimary(m *clusterkit.Map, partition int) error {
+	return fmt.Errorf("%s has no primary that serves", m.Partitions[partition].ID)
+}
 
 // Cut returns a cut that was taken during the call. The primary of the first partition takes all
 // cuts, so that one [pacer] limits the pauses of the whole cluster.
@@ -112,8 +117,9 @@ func (s *Service) heads(ctx context.Context, endpoint *logsEndpoint) (positions 
 			positions[l.Partition] = l.Reached
 		}
 	}
-	if i := slices.Index(positions, api.LogPosition{}); i >= 0 && err == nil {
-		err = fmt.Errorf("%s has no primary that serves", m.Partitions[i].ID)
+	missing := slices.Index(positions, api.LogPosition{})
+	if missing >= 0 && err == nil {
+		err = errNoPrimary(m, missing)
 	}
 	return positions, newest, err
 }

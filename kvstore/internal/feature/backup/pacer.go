@@ -9,12 +9,15 @@ import (
 
 // After a cut, transactions run restFactor times as long as it took, within these bounds.
 const (
-	restFactor       = 9
-	minRest, maxRest = 100 * time.Millisecond, 3 * time.Second
+	restFactor = 9
+	minRest    = 100 * time.Millisecond
+	maxRest    = 3 * time.Second
 )
 
 // pacer takes one cut at a time, and rests between them. So no client can stall transactions by
 // asking for cuts. Callers that wait together share a cut, so none starves the others.
+//
+// Invariant: no cut begins before next, and a caller gets only a cut that began after it asked.
 type pacer struct {
 	// turn has one slot, and guards the other fields.
 	turn chan struct{}
@@ -46,9 +49,11 @@ func (p *pacer) do(ctx context.Context, take func() (api.Cut, error)) (api.Cut, 
 	}
 	begun := time.Now()
 	c, err := take()
-	p.next = time.Now().Add(min(max(minRest, restFactor*time.Since(begun)), maxRest))
+	rest := min(max(minRest, restFactor*time.Since(begun)), maxRest)
+	p.next = time.Now().Add(rest)
 	if err == nil {
-		p.last, p.begun = c, begun
+		p.last = c
+		p.begun = begun
 	}
 	return c, err
 }

@@ -30,13 +30,16 @@ func (k *Keyspace) Count(ctx context.Context, v View) (total int64, err error) {
 			parts = append(parts, part)
 		}
 	}
-	if w.prefixes != nil && w.prefixes[0].text == "" {
-		if total, parts, err = k.askPrimaries(ctx, v, parts); err != nil {
+	seesAllKeys := len(w.prefixes) > 0 && w.prefixes[0].text == ""
+	if seesAllKeys {
+		total, parts, err = k.askPrimaries(ctx, v, parts)
+		if err != nil {
 			return 0, err
 		}
 	}
 	for _, part := range parts {
-		for w.only(part); w.more(); {
+		w.only(part)
+		for w.more() {
 			if _, err := w.page(ctx, api.MaxScanItems); err != nil {
 				return 0, err
 			}

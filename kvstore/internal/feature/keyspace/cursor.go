@@ -20,7 +20,8 @@ const (
 	// maxFresh and maxUsed limit the remembered cursors that no client has sent yet, and the
 	// others. A client sends a cursor again only if it retries, so those must not displace
 	// the cursors of slow scans.
-	maxFresh, maxUsed = 4096, 1024
+	maxFresh = 4096
+	maxUsed  = 1024
 )
 
 // bookmark is a position, and a digest of the database and the prefixes that it is valid for.
@@ -40,10 +41,11 @@ func (w *walk) scope() string {
 
 // suspend returns the cursor at which a walk continues.
 func (k *Keyspace) suspend(w *walk) uint64 {
-	partitions, id := uint64(len(w.partitions)), uint64(0)
+	partitions := uint64(len(w.partitions))
+	var id uint64
 	if w.begun() {
 		id = 1 + rand.Uint64N(cursorLimit/partitions-1)
-		k.cursors.add(id, bookmark{w.at, w.scope()})
+		k.cursors.add(id, bookmark{position: w.at, Scope: w.scope()})
 	}
 	return id*partitions + uint64(w.at.Partition)
 }
@@ -53,7 +55,8 @@ func (k *Keyspace) suspend(w *walk) uint64 {
 func (k *Keyspace) resume(ctx context.Context, w *walk, cursor uint64) {
 	partitions := uint64(len(w.partitions))
 	id := cursor / partitions
-	if w.at.Partition = int(cursor % partitions); id == 0 {
+	w.at.Partition = int(cursor % partitions)
+	if id == 0 {
 		return
 	}
 	b, ok := k.cursors.use(id)
@@ -88,6 +91,8 @@ func (k *Keyspace) lookUp(ctx context.Context, id uint64) bookmark {
 }
 
 // cursors remembers the latest cursors of this node.
+//
+// Invariant: byID has exactly the IDs in fresh and used. len(fresh) <= maxFresh and len(used) <= maxUsed.
 type cursors struct {
 	mu          sync.Mutex
 	byID        map[uint64]bookmark
@@ -104,11 +109,13 @@ func (c *cursors) add(id uint64, b bookmark) {
 	c.fresh = c.push(c.fresh, id, maxFresh)
 }
 
+// use returns the bookmark of a cursor, and records that a client has sent it.
 func (c *cursors) use(id uint64) (bookmark, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if i := slices.Index(c.fresh, id); i >= 0 {
-		c.fresh, c.used = slices.Delete(c.fresh, i, i+1), c.push(c.used, id, maxUsed)
+		c.fresh = slices.Delete(c.fresh, i, i+1)
+		c.used = c.push(c.used, id, maxUsed)
 	}
 	b, ok := c.byID[id]
 	return b, ok

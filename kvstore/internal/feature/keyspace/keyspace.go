@@ -45,7 +45,7 @@ func (v View) limit(ctx context.Context) (context.Context, context.CancelFunc) {
 
 // Store reads pages of keys from any partition.
 type Store interface {
-	Scan(ctx context.Context, req scan.Query) (api.ScanAnswer, error)
+	Scan(ctx context.Context, query scan.Query) (api.ScanAnswer, error)
 }
 
 // Keyspace serves one node. Its methods may be called concurrently, and return errors of
@@ -74,8 +74,9 @@ func (k *Keyspace) Scan(ctx context.Context, v View, cursor uint64, pattern []by
 	}
 	k.resume(ctx, w, cursor)
 	count = min(max(count, 1), maxScanKeys)
-	for pages := max(count, minScanPages); w.more(); pages-- {
-		if pages == 0 || w.keys >= count || w.bytes >= maxScanBytes {
+	pagesLeft := max(count, minScanPages)
+	for w.more() {
+		if pagesLeft == 0 || w.keys >= count || w.bytes >= maxScanBytes {
 			return keys, k.suspend(w), nil
 		}
 		page, err := w.page(ctx, min(count-w.keys, api.MaxScanItems))
@@ -85,6 +86,7 @@ func (k *Keyspace) Scan(ctx context.Context, v View, cursor uint64, pattern []by
 		for _, item := range page {
 			keys = append(keys, item.Key)
 		}
+		pagesLeft--
 	}
 	return keys, 0, nil
 }
@@ -93,13 +95,22 @@ func (k *Keyspace) Scan(ctx context.Context, v View, cursor uint64, pattern []by
 // A page has 1 to [api.MaxScanItems] keys of one partition, and f may keep it.
 func (k *Keyspace) Each(ctx context.Context, v View, pattern []byte, f func(page []api.ScanItem) error) error {
 	w, err := k.walk(v, pattern)
-	for err == nil && w.more() {
-		var page []api.ScanItem
-		if page, err = w.page(ctx, api.MaxScanItems); len(page) > 0 {
-			err = f(page)
+	if err != nil {
+		return err
+	}
+	for w.more() {
+		page, err := w.page(ctx, api.MaxScanItems)
+		if err != nil {
+			return err
+		}
+		if len(page) == 0 {
+			continue
+		}
+		if err := f(page); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
 // Random returns one of the first keys of a random partition, or nil if there is no key.
@@ -110,7 +121,8 @@ func (k *Keyspace) Random(ctx context.Context, v View) ([]byte, error) {
 	}
 	rand.Shuffle(len(w.prefixes), func(i, j int) { w.prefixes[i], w.prefixes[j] = w.prefixes[j], w.prefixes[i] })
 	for _, part := range rand.Perm(len(w.partitions)) {
-		for w.only(part); w.more(); {
+		w.only(part)
+		for w.more() {
 			page, err := w.page(ctx, randomAmong)
 			if err != nil {
 				return nil, err

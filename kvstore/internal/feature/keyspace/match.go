@@ -8,17 +8,25 @@ func Match(pattern, key []byte) bool {
 	}
 	// Everything but a star matches one byte. So after a mismatch, only the last star has to
 	// take one more. star is the index after it, and taken is where its bytes end in the key.
-	p, star, taken := 0, -1, 0
-	for k := 0; k < len(key); {
+	star := -1
+	var p, k, taken int
+	for k < len(key) {
 		if p < len(pattern) && pattern[p] == '*' {
 			p++
-			star, taken = p, k
-		} else if size, ok := matchByte(pattern[p:], key[k]); ok {
-			p, k = p+size, k+1
-		} else if star >= 0 {
+			star = p
+			taken = k
+			continue
+		}
+		size, ok := matchByte(pattern[p:], key[k])
+		switch {
+		case ok:
+			p += size
+			k++
+		case star >= 0:
 			taken++
-			p, k = star, taken
-		} else {
+			p = star
+			k = taken
+		default:
 			return false
 		}
 	}
@@ -44,7 +52,8 @@ func matchByte(p []byte, c byte) (size int, ok bool) {
 
 // matchClass is matchByte for a class in brackets. An unclosed class ends with the pattern.
 func matchClass(p []byte, c byte) (size int, ok bool) {
-	i, negated := 1, len(p) > 1 && p[1] == '^'
+	negated := len(p) > 1 && p[1] == '^'
+	i := 1
 	if negated {
 		i++
 	}
@@ -55,7 +64,8 @@ func matchClass(p []byte, c byte) (size int, ok bool) {
 			ok = ok || p[i] == c
 		case i+2 < len(p) && p[i+1] == '-':
 			// Redis compares C chars, which are signed on x86.
-			from, to := int8(p[i]), int8(p[i+2])
+			from := int8(p[i])
+			to := int8(p[i+2])
 			ok = ok || min(from, to) <= int8(c) && int8(c) <= max(from, to)
 			i += 2
 		default:

@@ -15,6 +15,9 @@ var everything = []byte("*")
 
 // walk reads the keys of a view that match a pattern: one partition after the other, and in
 // each of them one prefix after the other.
+//
+// Invariant: no prefix begins with another one, so each key is read once. After more has returned
+// true, at names a partition below end and a prefix that may have keys in it.
 type walk struct {
 	*Keyspace
 	view       View
@@ -44,17 +47,23 @@ type position struct {
 }
 
 func (k *Keyspace) walk(v View, pattern []byte) (*walk, error) {
-	if _, err := k.core.Router.PartitionOfPrefix(nil); err != nil { // the node has no map
+	m, err := k.core.Map()
+	if err != nil {
 		return nil, err
 	}
-	w := &walk{Keyspace: k, view: v, pattern: pattern, partitions: k.core.Cluster.Map().Partitions}
-	w.end = len(w.partitions)
+	w := &walk{
+		Keyspace:   k,
+		view:       v,
+		pattern:    pattern,
+		partitions: m.Partitions,
+		end:        len(m.Partitions),
+	}
 	for _, text := range prefixesToRead(v.Prefixes, pattern) {
 		part, err := k.core.Router.PartitionOfPrefix([]byte(text))
 		if err != nil {
 			return nil, err
 		}
-		w.prefixes = append(w.prefixes, prefix{text, part})
+		w.prefixes = append(w.prefixes, prefix{text: text, partition: part})
 	}
 	return w, nil
 }
@@ -82,7 +91,10 @@ func prefixesToRead(allowed []string, pattern []byte) (read []string) {
 }
 
 // only restarts the walk, for one partition.
-func (w *walk) only(part int) { w.at, w.end = position{Partition: part}, part+1 }
+func (w *walk) only(part int) {
+	w.at = position{Partition: part}
+	w.end = part + 1
+}
 
 // selects reports whether the view includes a partition.
 func (w *walk) selects(part int) bool {
@@ -92,17 +104,27 @@ func (w *walk) selects(part int) bool {
 // more moves to the next page, and reports whether there is one. A partition that was begun
 // is completed, even if its primary has changed.
 func (w *walk) more() bool {
-	for ; w.at.Partition < w.end; w.at = (position{Partition: w.at.Partition + 1}) {
-		if !w.begun() && !w.selects(w.at.Partition) {
-			continue
-		}
-		for ; w.at.Prefix < len(w.prefixes); w.at.Prefix++ {
-			if part := w.prefixes[w.at.Prefix].partition; part < 0 || part == w.at.Partition {
+	for w.at.Partition < w.end {
+		if w.begun() || w.selects(w.at.Partition) {
+			w.skipForeignPrefixes()
+			if w.at.Prefix < len(w.prefixes) {
 				return true
 			}
 		}
+		w.at = position{Partition: w.at.Partition + 1}
 	}
 	return false
+}
+
+// skipForeignPrefixes moves to the next prefix that may have keys in the current partition.
+func (w *walk) skipForeignPrefixes() {
+	for w.at.Prefix < len(w.prefixes) {
+		part := w.prefixes[w.at.Prefix].partition
+		if part < 0 || part == w.at.Partition {
+			return
+		}
+		w.at.Prefix++
+	}
 }
 
 // begun reports whether the walk is past the start of its partition.
@@ -116,17 +138,24 @@ func (w *walk) page(ctx context.Context, limit int) (keys []api.ScanItem, err er
 	ctx, cancel := w.view.limit(ctx)
 	defer cancel()
 	answer, err := w.store.Scan(ctx, scan.Query{
-		Partition: w.at.Partition, Prefix: []byte(w.prefixes[w.at.Prefix].text), Cursor: w.at.Cursor,
-		Database: w.view.Database, Limit: limit, Newer: true, KeysOnly: true,
+		Partition: w.at.Partition,
+		Prefix:    []byte(w.prefixes[w.at.Prefix].text),
+		Cursor:    w.at.Cursor,
+		Database:  w.view.Database,
+		Limit:     limit,
+		Newer:     true,
+		KeysOnly:  true,
 	})
 	if err != nil {
 		return nil, err
 	}
-	if w.at.Cursor = answer.Cursor; w.at.Cursor == "" {
+	w.at.Cursor = answer.Cursor
+	if w.at.Cursor == "" {
 		w.at.Prefix++
 	}
 	for _, item := range answer.Items {
-		w.keys, w.bytes = w.keys+1, w.bytes+len(item.Key)
+		w.keys++
+		w.bytes += len(item.Key)
 		if Match(w.pattern, item.Key) {
 			keys = append(keys, item)
 		}

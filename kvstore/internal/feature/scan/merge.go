@@ -9,6 +9,9 @@ type source interface {
 }
 
 // merge is a heap of the sources that have not ended. The one with the first head is on top.
+//
+// Invariant: the head of sources[i] does not come after those of sources[2i+1] and sources[2i+2].
+// The caller advances only the top source, and then calls moved.
 type merge[S source] struct {
 	order   span
 	sources []S
@@ -17,7 +20,7 @@ type merge[S source] struct {
 func newMerge[S source](order span, sources []S) *merge[S] {
 	open := slices.DeleteFunc(slices.Clone(sources), func(s S) bool { return s.head() == nil })
 	slices.SortFunc(open, func(a, b S) int { return order.compare(a.head(), b.head()) })
-	return &merge[S]{order, open}
+	return &merge[S]{order: order, sources: open}
 }
 
 func (m *merge[S]) more() bool { return len(m.sources) > 0 }
@@ -26,19 +29,29 @@ func (m *merge[S]) top() S { return m.sources[0] }
 
 // moved restores the order after the head of the top source has changed.
 func (m *merge[S]) moved() {
-	if last := len(m.sources) - 1; m.top().head() == nil {
-		m.sources[0], m.sources = m.sources[last], m.sources[:last]
+	if m.top().head() == nil {
+		last := len(m.sources) - 1
+		m.sources[0] = m.sources[last]
+		m.sources = m.sources[:last]
 	}
-	for s, i := m.sources, 0; ; {
-		first := i
-		for child := 2*i + 1; child <= 2*i+2 && child < len(s); child++ {
-			if m.order.compare(s[child].head(), s[first].head()) < 0 {
-				first = child
-			}
-		}
-		if first == i {
+	parent := 0
+	for {
+		first := m.firstOfFamily(parent)
+		if first == parent {
 			return
 		}
-		s[i], s[first], i = s[first], s[i], first
+		m.sources[parent], m.sources[first] = m.sources[first], m.sources[parent]
+		parent = first
 	}
+}
+
+// firstOfFamily returns the index of the source with the first head, among a parent and its children.
+func (m *merge[S]) firstOfFamily(parent int) int {
+	first := parent
+	for child := 2*parent + 1; child <= 2*parent+2 && child < len(m.sources); child++ {
+		if m.order.compare(m.sources[child].head(), m.sources[first].head()) < 0 {
+			first = child
+		}
+	}
+	return first
 }

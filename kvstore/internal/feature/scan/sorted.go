@@ -26,8 +26,8 @@ const (
 )
 
 // sorted returns one page of a sorted scan.
-func (sc *Scanner) sorted(ctx context.Context, req Query) (api.ScanAnswer, error) {
-	s, err := req.span()
+func (sc *Scanner) sorted(ctx context.Context, query Query) (api.ScanAnswer, error) {
+	s, err := query.span()
 	if err != nil {
 		return api.ScanAnswer{}, err
 	}
@@ -35,45 +35,30 @@ func (sc *Scanner) sorted(ctx context.Context, req Query) (api.ScanAnswer, error
 	if err != nil {
 		return api.ScanAnswer{}, err
 	}
-	if n := len(sc.core.Cluster.Map().Partitions); s.partition >= n {
-		return api.ScanAnswer{}, errPartition(s.partition, n)
-	} else if s.partition >= 0 {
+	partitions := len(sc.core.Cluster.Map().Partitions)
+	if s.partition >= partitions {
+		return api.ScanAnswer{}, errPartition(s.partition, partitions)
+	}
+	if s.partition >= 0 {
 		only = s.partition
 	}
 	if s.empty() {
 		return api.ScanAnswer{Partition: -1}, nil
 	}
+
+	page := runQuery{
+		span:     s,
+		room:     room{items: query.Limit, bytes: api.MaxScanBytes, empty: true},
+		keysOnly: query.KeysOnly,
+	}
 	retries := sc.core.Engine.Retries(ctx)
 	for retries.Next() {
-		answer, err := sc.sortedOnce(ctx, only, runQuery{span: s, room: room{req.Limit, api.MaxScanBytes, true}, keysOnly: req.KeysOnly})
+		answer, err := sc.sortedOnce(ctx, only, page)
 		if !retries.Again(err) {
 			return answer, err
 		}
 	}
 	return api.ScanAnswer{}, api.Errorf(api.CodeUnavailable, "%v", retries.Err())
-}
-
-// room is what still fits into a page or a run.
-type room struct {
-	items, bytes int
-	// empty is set if the next item fits whatever its size.
-	empty bool
-}
-
-// take reports whether an item of some size fits, and subtracts it if so.
-func (r *room) take(size int) bool {
-	if r.items == 0 || size > r.bytes && !r.empty {
-		return false
-	}
-	*r = room{r.items - 1, max(0, r.bytes-size), false}
-	return true
-}
-
-// share returns the room for the first run of a node that has some of all partitions. The
-// margin usually saves a second request.
-func (r room) share(some, all int) room {
-	part := func(n int) int { return min(n, n*some/all*5/4+8) }
-	return room{part(r.items), part(r.bytes), r.empty && some == all}
 }
 
 // primary is a node with some of the partitions, and the unused rest of its last run.
@@ -92,93 +77,115 @@ func (p *primary) head() []byte {
 	return p.Next
 }
 
-// primaries returns the primaries of all partitions, or of the only one, and the number of these
-// partitions.
-func primaries(m *clusterkit.Map, only int) (list []*primary, partitions int, err error) {
-	byID := map[string]*primary{}
-	for i := range m.Partitions {
-		if only >= 0 && i != only {
-			continue
+// primaries returns the primaries of some partitions.
+func primaries(m *clusterkit.Map, partitions []int) ([]*primary, error) {
+	shares, unled := peer.ByPrimary(m, partitions, func(partition int) int { return partition })
+	var list []*primary
+	for _, share := range shares {
+		if share.Primary.Protocol < protocol.Ranges {
+			return nil, api.Errorf(api.CodeConflict,
+				"the node %s runs a release that cannot sort, count or delete ranges of keys: upgrade all nodes first", share.Primary.ID)
 		}
-		id := m.Partitions[i].Primary
-		p := byID[id]
-		if p == nil {
-			p = &primary{node: m.Node(id)}
-			byID[id], list = p, append(list, p)
-		}
-		switch {
-		case p.node == nil:
-			return nil, 0, &peer.NotExecuted{Cause: fmt.Errorf("partition-%d has no primary", i)}
-		case p.node.Protocol < protocol.Ranges:
-			return nil, 0, api.Errorf(api.CodeConflict, "the node %s runs a release that cannot sort, count or delete ranges of keys: upgrade all nodes first", id)
-		}
-		p.partitions, partitions = append(p.partitions, i), partitions+1
+		list = append(list, &primary{node: share.Primary, partitions: share.Items})
 	}
-	return list, partitions, nil
+	if len(unled) > 0 {
+		return nil, &peer.NotExecuted{Cause: fmt.Errorf("partition-%d has no primary", unled[0])}
+	}
+	return list, nil
 }
 
-// sortedOnce reads a page from the present primaries.
+// sortedOnce reads a page from the present primaries. only is the only partition to read, or -1.
 func (sc *Scanner) sortedOnce(ctx context.Context, only int, q runQuery) (api.ScanAnswer, error) {
 	until := time.Now().Add(pageTime)
 	if deadline, ok := ctx.Deadline(); ok {
 		until = time.Now().Add(min(pageTime, time.Until(deadline)/3))
 	}
-	nodes, partitions, err := primaries(sc.core.Cluster.Map(), only)
+	m := sc.core.Cluster.Map()
+	var partitions []int
+	for partition := range m.Partitions {
+		if only < 0 || partition == only {
+			partitions = append(partitions, partition)
+		}
+	}
+	nodes, err := primaries(m, partitions)
 	if err != nil {
 		return api.ScanAnswer{}, err
 	}
-	read := func(ctx context.Context, p *primary, s span, r room) (err error) {
-		p.asked = r.items
-		p.run, err = sc.readRun(ctx, p.node, runQuery{s, p.partitions, r, q.keysOnly})
-		for i := range p.Items {
-			if !q.keysOnly && p.Items[i].Value == nil {
-				p.Items[i].Value = []byte{} // nil means that values were left out
-			}
-		}
-		return err
-	}
+
+	// The first error ends the other calls, because the page needs a run from each primary.
 	first, firstCtx := errgroup.WithContext(ctx)
 	for _, p := range nodes {
-		first.Go(func() error { return read(firstCtx, p, q.span, q.room.share(len(p.partitions), partitions)) })
+		share := q.room.share(len(p.partitions), len(partitions))
+		first.Go(func() error { return sc.refill(firstCtx, p, q.span, share, q.keysOnly) })
 	}
 	if err := first.Wait(); err != nil {
 		return api.ScanAnswer{}, err
 	}
-	return mergeRuns(q, nodes, func() bool { return time.Now().After(until) }, func(p *primary, s span, r room) error { return read(ctx, p, s, r) })
+
+	late := func() bool { return time.Now().After(until) }
+	refill := func(p *primary, s span, r room) error { return sc.refill(ctx, p, s, r, q.keysOnly) }
+	return mergeRuns(q, nodes, late, refill)
+}
+
+// refill replaces the run of a primary with its first keys in a span.
+func (sc *Scanner) refill(ctx context.Context, p *primary, s span, r room, keysOnly bool) (err error) {
+	p.asked = r.items
+	p.run, err = sc.readRun(ctx, p.node, runQuery{span: s, partitions: p.partitions, room: r, keysOnly: keysOnly})
+	if err != nil || keysOnly {
+		return err
+	}
+	for i := range p.Items {
+		if p.Items[i].Value == nil {
+			p.Items[i].Value = []byte{} // nil means that values were left out
+		}
+	}
+	return nil
 }
 
 // mergeRuns fills a page from the runs of the nodes. When a node may have the next key and its
 // run is used up, mergeRuns reads another one, unless it is late.
-func mergeRuns(q runQuery, nodes []*primary, late func() bool, read func(*primary, span, room) error) (api.ScanAnswer, error) {
+func mergeRuns(q runQuery, nodes []*primary, late func() bool, refill func(*primary, span, room) error) (api.ScanAnswer, error) {
 	page := api.ScanAnswer{Partition: -1}
-	m, left, advanced := newMerge(q.span, nodes), q.room, false
-	for ; m.more(); m.moved() {
-		p := m.top()
+	runs := newMerge(q.span, nodes)
+	left := q.room
+	advanced := false // even a late page must bring the cursor forward
+	for runs.more() {
+		p := runs.top()
 		if len(p.Items) > 0 {
-			if !left.take(len(p.Items[0].Key) + len(p.Items[0].Value)) {
+			item := p.Items[0]
+			fits := left.take(len(item.Key) + len(item.Value))
+			if !fits {
 				break
 			}
-			page.Items, p.Items, advanced = append(page.Items, p.Items[0]), p.Items[1:], true
-			continue
+			page.Items = append(page.Items, item)
+			p.Items = p.Items[1:]
+		} else {
+			if left.items == 0 || left.bytes == 0 || advanced && late() {
+				break
+			}
+			at := p.Next
+			asked := left
+			asked.items = min(left.items, 2*p.asked)
+			if err := refill(p, q.span.from(at), asked); err != nil {
+				return api.ScanAnswer{}, err
+			}
+			if len(p.Items) == 0 && bytes.Equal(p.Next, at) {
+				break // its next item does not fit
+			}
 		}
-		if left.items == 0 || left.bytes == 0 || advanced && late() {
-			break
-		}
-		at := p.Next
-		if err := read(p, q.span.from(at), room{min(left.items, 2*p.asked), left.bytes, left.empty}); err != nil {
-			return api.ScanAnswer{}, err
-		}
-		if advanced = true; len(p.Items) == 0 && bytes.Equal(p.Next, at) {
-			break // its next item does not fit
-		}
+		advanced = true
+		runs.moved()
 	}
-	switch {
-	case !m.more():
-	case len(page.Items) > 0:
-		// The next page also has the keys that are written meanwhile between this key and the next.
-		page.Cursor = q.span.after(page.Items[len(page.Items)-1].Key).encode()
-	default:
-		page.Cursor = q.span.from(m.top().head()).encode()
+
+	if !runs.more() {
+		return page, nil
 	}
+	if len(page.Items) == 0 {
+		page.Cursor = q.span.from(runs.top().head()).encode()
+		return page, nil
+	}
+	// The next page also has the keys that are written meanwhile between the last key and the next.
+	last := page.Items[len(page.Items)-1]
+	page.Cursor = q.span.after(last.Key).encode()
 	return page, nil
 }

@@ -12,6 +12,8 @@ import (
 
 // span is what a sorted scan has not read yet: the keys from lo to below hi. It is all the state
 // of the scan, so its encoding is the cursor.
+//
+// Invariant: a span only shrinks from page to page. A forward scan raises lo, and a reverse one lowers hi.
 type span struct {
 	// An empty hi means no bound.
 	lo, hi  []byte
@@ -21,46 +23,14 @@ type span struct {
 	database  int
 }
 
-// span returns what a sorted request has to read.
-func (req Query) span() (span, error) {
-	for _, bound := range []struct {
-		name string
-		key  []byte
-	}{{api.QueryPrefix, req.Prefix}, {api.QueryStart, req.Start}, {api.QueryEnd, req.End}} {
-		if len(bound.key) > api.MaxKeyBytes {
-			return span{}, api.Errorf(api.CodeTooLarge, "%s: %d bytes, at most %d are allowed", bound.name, len(bound.key), api.MaxKeyBytes)
-		}
-	}
-	if len(req.End) > 0 && bytes.Compare(req.Start, req.End) > 0 {
-		return span{}, api.Errorf(api.CodeBadRequest, "start: it is above end: start is the lower bound, also in reverse, so exchange them")
-	}
-	if req.Database == api.AllDatabases {
-		return span{}, api.Errorf(api.CodeBadRequest, "%s: a sorted scan reads one database: use its number", api.QueryDatabase)
-	}
-	s := span{database: req.Database, lo: req.Prefix, hi: above(req.Prefix), reverse: req.Reverse, partition: req.Partition}
-	if bytes.Compare(req.Start, s.lo) > 0 {
-		s.lo = req.Start
-	}
-	if endsBefore(req.End, s.hi) {
-		s.hi = req.End
-	}
-	if req.Cursor == "" {
-		return s, nil
-	}
-	c, err := decodeSpan(req.Cursor)
-	if err != nil {
-		return span{}, errBadCursor(err)
-	}
-	if bytes.Compare(c.lo, s.lo) < 0 || endsBefore(s.hi, c.hi) || s.reverse && !c.reverse || s.database != 0 && s.database != c.database || s.partition >= 0 && s.partition != c.partition {
-		return span{}, api.Errorf(api.CodeBadRequest, "cursor: it belongs to a scan with another prefix, range, direction, database or partition")
-	}
-	return c, nil
-}
-
-// Resume returns a cursor that repeats a valid request of a sorted scan.
-func (req Query) Resume() string {
-	s, _ := req.span()
-	return s.encode()
+// continues reports whether the span can be the rest of a scan that has asked for another span. That
+// one may leave the direction, the database and the partition at their defaults.
+func (s span) continues(asked span) bool {
+	inRange := bytes.Compare(s.lo, asked.lo) >= 0 && !endsBefore(asked.hi, s.hi)
+	sameDirection := !asked.reverse || s.reverse
+	sameDatabase := asked.database == 0 || asked.database == s.database
+	samePartition := asked.partition < 0 || asked.partition == s.partition
+	return inRange && sameDirection && sameDatabase && samePartition
 }
 
 // above returns the lowest key above all keys with the prefix, or nil if there is none.
@@ -88,10 +58,12 @@ func (s span) prefix() []byte {
 		n++
 	}
 	if len(s.hi) > 0 {
-		if n == len(s.lo) || len(s.hi) > n+1 || s.hi[n] != s.lo[n]+1 {
+		// The prefix is longer only if hi is the lowest key above lo[:n+1].
+		adjacent := n < len(s.lo) && len(s.hi) == n+1 && s.hi[n] == s.lo[n]+1
+		if !adjacent {
 			return s.lo[:n]
 		}
-		n++ // hi is the lowest key above this prefix
+		n++
 	}
 	for n < len(s.lo) && s.lo[n] == 0xff {
 		n++
@@ -131,19 +103,22 @@ func (s span) compare(a, b []byte) int {
 //
 //	format (1) | database and reverse (1) | partition + 1 (4) | length of lo (2) | lo | hi | CRC32C (4)
 const (
-	spanFormat = 2
-	spanHead   = 1 + 1 + 4 + 2
-	maxSpan    = spanHead + 2*(api.MaxKeyBytes+1) + 4
+	spanFormat  = 2
+	spanReverse = 1
+	spanUnused  = 2 | 4 | 8
+	spanHead    = 1 + 1 + 4 + 2
+	maxSpan     = spanHead + 2*(api.MaxKeyBytes+1) + 4
 )
 
 func (s span) encode() string {
 	b := []byte{spanFormat, byte(s.database << databaseShift)}
 	if s.reverse {
-		b[1] |= 1
+		b[1] |= spanReverse
 	}
 	b = binary.LittleEndian.AppendUint32(b, uint32(s.partition+1))
 	b = binary.LittleEndian.AppendUint16(b, uint16(len(s.lo)))
-	b = append(append(b, s.lo...), s.hi...)
+	b = append(b, s.lo...)
+	b = append(b, s.hi...)
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 	return base64.RawURLEncoding.EncodeToString(b)
 }
@@ -163,16 +138,27 @@ func decodeSpan(text string) (span, error) {
 	if err != nil || len(b) < spanHead+4 {
 		return span{}, errCursor
 	}
-	body, sum := b[:len(b)-4], binary.LittleEndian.Uint32(b[len(b)-4:])
+	body := b[:len(b)-4]
+	sum := binary.LittleEndian.Uint32(b[len(b)-4:])
 	if crc32.Checksum(body, castagnoli) != sum {
 		return span{}, errCursor
 	}
 	if body[0] == cursorFormat {
 		return span{}, errUnsorted
 	}
-	partition, lo, keys := binary.LittleEndian.Uint32(body[2:]), int(binary.LittleEndian.Uint16(body[6:])), body[spanHead:]
-	if body[0] != spanFormat || body[1]%(1<<databaseShift) > 1 || partition >= 1<<31 || lo > len(keys) {
+
+	flags := body[1]
+	partition := binary.LittleEndian.Uint32(body[2:])
+	loLength := int(binary.LittleEndian.Uint16(body[6:]))
+	keys := body[spanHead:]
+	if body[0] != spanFormat || flags&spanUnused != 0 || partition >= 1<<31 || loLength > len(keys) {
 		return span{}, errCursor
 	}
-	return span{lo: keys[:lo], hi: keys[lo:], reverse: body[1]&1 == 1, database: int(body[1] >> databaseShift), partition: int(partition) - 1}, nil
+	return span{
+		lo:        keys[:loLength],
+		hi:        keys[loLength:],
+		reverse:   flags&spanReverse != 0,
+		partition: int(partition) - 1,
+		database:  int(flags >> databaseShift),
+	}, nil
 }

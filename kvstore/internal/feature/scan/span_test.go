@@ -29,22 +29,22 @@ func TestSpanHasTheKeysOfItsRequest(t *testing.T) {
 	for _, prefix := range words(2) {
 		for _, start := range words(2) {
 			for _, end := range words(2) {
-				req := Query{Prefix: prefix, Start: start, End: end, Sorted: true, Partition: -1}
-				s, err := req.span()
+				query := Query{Prefix: prefix, Start: start, End: end, Sorted: true, Partition: -1}
+				s, err := query.span()
 				if swapped := len(end) > 0 && bytes.Compare(start, end) > 0; swapped != (err != nil) {
-					t.Fatalf("%+v: %v", req, err)
+					t.Fatalf("%+v: %v", query, err)
 				} else if swapped {
 					continue
 				}
-				common, _ := req.KeyPrefix()
+				common, _ := query.KeyPrefix()
 				if !bytes.HasPrefix(common, prefix) {
-					t.Fatalf("%+v needs the right to %q", req, common)
+					t.Fatalf("%+v needs the right to %q", query, common)
 				}
 				for _, key := range keys {
 					want := bytes.HasPrefix(key, prefix) && bytes.Compare(key, start) >= 0 && (len(end) == 0 || bytes.Compare(key, end) < 0)
 					got := bytes.Compare(key, s.lo) >= 0 && (len(s.hi) == 0 || bytes.Compare(key, s.hi) < 0)
 					if got != want || got && !bytes.HasPrefix(key, common) {
-						t.Fatalf("%+v has the span %+v and the prefix %q; key %q", req, s, common, key)
+						t.Fatalf("%+v has the span %+v and the prefix %q; key %q", query, s, common, key)
 					}
 				}
 			}
@@ -57,8 +57,8 @@ func TestSortedCursor(t *testing.T) {
 	text := span{lo: []byte("a1"), hi: []byte("a5"), partition: -1}.encode()
 	unsorted := (&cursor{prefix: []byte("a"), from: []byte("a")}).encode()
 	for name, tc := range map[string]struct {
-		req Query
-		ok  bool
+		query Query
+		ok    bool
 	}{
 		"alone":             {Query{Cursor: text}, true},
 		"with its query":    {Query{Cursor: text, Prefix: []byte("a"), End: []byte("a5")}, true},
@@ -70,8 +70,8 @@ func TestSortedCursor(t *testing.T) {
 		"not sorted":        {Query{Cursor: unsorted, Sorted: true}, false},
 		"too long":          {Query{Cursor: text + strings.Repeat("A", 2*maxSpan)}, false},
 	} {
-		tc.req.Partition = -1
-		if _, err := tc.req.span(); !tc.req.IsSorted() || tc.ok != (err == nil) || !tc.ok && !errors.Is(err, api.ErrBadRequest) {
+		tc.query.Partition = -1
+		if _, err := tc.query.span(); !tc.query.IsSorted() || tc.ok != (err == nil) || !tc.ok && !errors.Is(err, api.ErrBadRequest) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

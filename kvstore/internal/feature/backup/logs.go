@@ -1,0 +1,150 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+)
+
+// This file reads the logs of the partitions that this node leads.
+
+const (
+	// maxReadBytes is the size at which a primary stops adding log entries to its answer.
+	maxReadBytes = 1 << 20
+	// changeOverhead is about the size of a change in an answer, beyond key and value.
+	changeOverhead = 128
+)
+
+// reading is the answer of one primary. Nodes exchange it in the format of package gob.
+type reading struct {
+	Logs []api.LogChanges
+	// Protocol is that of the node's map, after it has read the logs.
+	Protocol int
+}
+
+// readLocal reads the logs of this node. It leaves out the partitions that the node does not serve,
+// and those for which the answer has no room.
+func (s *Service) readLocal(ctx context.Context, ranges []api.LogRange) (reading, error) {
+	logs := make([]api.LogChanges, len(ranges))
+	failures := make([]error, len(ranges))
+	var heads sync.WaitGroup
+	room := maxReadBytes
+	for i, want := range ranges {
+		r := s.core.Replicas.Replica(want.Partition)
+		if r == nil || r.Serving() == 0 {
+			continue
+		}
+		switch {
+		case want.After == api.LogPosition{}:
+			heads.Go(func() { logs[i] = api.LogChanges{Partition: want.Partition, Reached: head(ctx, r)} })
+		case room > 0:
+			logs[i], failures[i] = readLog(r, want, s.core.Replicas.Clock().Now(), &room)
+		}
+	}
+	heads.Wait()
+	logs = slices.DeleteFunc(logs, func(l api.LogChanges) bool { return !l.Gone && l.Reached == api.LogPosition{} })
+	if err := errors.Join(failures...); err != nil && len(logs) == 0 {
+		return reading{}, err
+	}
+	return reading{Logs: logs, Protocol: s.core.Cluster.Map().Protocol}, nil
+}
+
+// head returns the position that a snapshot would have, or zero if the replica is not the primary.
+func head(ctx context.Context, r *replica.Replica) api.LogPosition {
+	view, err := r.Settle(ctx, nil)
+	if err != nil {
+		return api.LogPosition{}
+	}
+	at := r.Head()
+	if err := view.Confirm(ctx); err != nil {
+		return api.LogPosition{}
+	}
+	return api.LogPosition(at)
+}
+
+// history is the committed part of a log. [engine.Replica] implements it.
+type history interface {
+	Head() partition.Position
+	After(partition.Position) ([]partition.Entry, error)
+}
+
+// readLog returns the first changes in a range, and subtracts their size from room.
+func readLog(log history, want api.LogRange, clock uint64, room *int) (api.LogChanges, error) {
+	at := partition.Position(want.After)
+	end := partition.Position(want.Through)
+	if end == (partition.Position{}) {
+		end = log.Head()
+	}
+	gone := api.LogChanges{Partition: want.Partition, Gone: true}
+	var changes []api.Change
+	for at.LSN < end.LSN && *room > 0 {
+		entries, err := log.After(at)
+		switch {
+		case errors.Is(err, engine.ErrHistoryGone):
+			return gone, nil
+		case err != nil:
+			return api.LogChanges{}, err
+		case len(entries) == 0 && log.Head().Epoch < end.Epoch:
+			return api.LogChanges{}, nil // this primary is deposed
+		case len(entries) == 0:
+			return gone, nil
+		}
+		for _, e := range entries {
+			if e.LSN > end.LSN || *room <= 0 {
+				break
+			}
+			before := len(changes)
+			changes, err = appendChanges(changes, e, clock)
+			if err != nil {
+				return api.LogChanges{}, err
+			}
+			at = e.Position()
+			*room -= len(e.Data) + changeOverhead*(len(changes)-before)
+		}
+	}
+	switch {
+	case at.Epoch > end.Epoch && want.Through == api.LogPosition{}:
+		return api.LogChanges{}, nil // this primary is deposed
+	case at.LSN >= end.LSN && at != end:
+		return gone, nil // the position is in a part of the log that a recovery has lost
+	}
+	return api.LogChanges{
+		Partition: want.Partition,
+		Changes:   changes,
+		Reached:   api.LogPosition(at),
+		More:      at != end,
+	}, nil
+}
+
+// appendChanges appends the changes that an entry makes to the keys of clients.
+func appendChanges(changes []api.Change, e partition.Entry, clock uint64) ([]api.Change, error) {
+	decoded, err := effect.Decode(e.Data)
+	for _, write := range decoded.Effects {
+		database, key, ok := command.SplitKey(write.Key)
+		if !ok {
+			continue
+		}
+		change := api.Change{
+			Database: database,
+			Key:      key,
+			Version:  command.Version(write.VersionIn(e.Position())),
+		}
+		expired := write.Expires != 0 && write.Expires <= clock
+		if write.Kind == effect.Delete || expired {
+			change.Deleted = true
+		} else {
+			change.Value = write.Value
+			change.TTL = int64(write.Expires - min(write.Expires, clock))
+		}
+		changes = append(changes, change)
+	}
+	return changes, err
+}

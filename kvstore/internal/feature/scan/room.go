@@ -1,0 +1,28 @@
+package scan
+
+// room is what still fits into a page or a run.
+//
+// Invariant: items >= 0 and bytes >= 0.
+type room struct {
+	items, bytes int
+	// empty is set if the next item fits whatever its size.
+	empty bool
+}
+
+// take reports whether an item of some size fits, and subtracts it if so.
+func (r *room) take(size int) bool {
+	if r.items == 0 || size > r.bytes && !r.empty {
+		return false
+	}
+	r.items--
+	r.bytes = max(0, r.bytes-size)
+	r.empty = false
+	return true
+}
+
+// share returns the room for the first run of a node that has some of all partitions. The
+// margin usually saves a second request.
+func (r room) share(some, all int) room {
+	part := func(n int) int { return min(n, n*some/all*5/4+8) }
+	return room{items: part(r.items), bytes: part(r.bytes), empty: r.empty && some == all}
+}
