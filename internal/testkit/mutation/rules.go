@@ -170,7 +170,7 @@ var partitionRules = []Rule{
 	},
 	{
 		Name: "transfer-to-anyone", Broken: "a hand-over goes to a member that is not in-sync any more",
-		Edits: []Edit{{simControl, "if slices.Contains(c.view.InSync, t.To) && c.present(t.To) {\n\t\tc.lead(t.To)", "if true {\n\t\tc.lead(c.view.Members[nodeOf(t.To)])"}},
+		Edits: []Edit{{simControl, "if slices.Contains(c.view.InSync, t.To) && c.present(t.To) {\n\t\tc.lead(t.To)", "if m, ok := c.memberOn(c.w.nodes[nodeOf(t.To)]); ok {\n\t\tc.lead(m)"}},
 	},
 	{
 		Name: "keep-wiped-member", Broken: "a lost disk keeps its place in the in-sync set",
