@@ -2,6 +2,7 @@ package status
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -74,22 +75,37 @@ func (s *Service) verifyHere(ctx context.Context, id string, part uint32) (api.V
 }
 
 // verifyEndpoint has no timeout of its own, because reading all data may take minutes.
-var verifyEndpoint = route.Forwarding(peer.Endpoint[string, api.Verification]{
-	Method:         http.MethodPost,
-	Path:           api.PathPartitions + "{id}" + api.Verify,
-	URL:            func(id string) string { return api.PathPartitions + id + api.Verify },
-	Answer:         peer.JSON[api.Verification](),
-	MaxAnswerBytes: 1 << 20,
-	Lane:           peer.Long,
-})
+var verifyEndpoint = newVerifyEndpoint()
 
-// verifyThere sends the request to the primary.
+func newVerifyEndpoint() *peer.Endpoint[string, api.Verification] {
+	e := route.Forwarding(peer.Endpoint[string, api.Verification]{
+		Method:         http.MethodPost,
+		Path:           api.PathPartitions + "{id}" + api.Verify,
+		URL:            func(id string) string { return api.PathPartitions + id + api.Verify },
+		Answer:         peer.JSON[api.Verification](),
+		MaxAnswerBytes: 1 << 20,
+		Lane:           peer.Long,
+	})
+	e.DecodeError = errorOfPrimary
+	return e
+}
+
+// errorOfPrimary returns the error of package api that a refusal has, or else the refusal.
+func errorOfPrimary(r *peer.Refusal) error {
+	var body api.ErrorBody
+	if json.Unmarshal(r.Body, &body) != nil || body.Error == nil {
+		return r
+	}
+	return body.Error
+}
+
+// verifyThere sends the request to the primary, and passes on its errors unchanged.
 func (s *Service) verifyThere(ctx context.Context, addr, id string) (api.Verification, error) {
 	v, err := verifyEndpoint.Call(ctx, s.core.Engine.Peers(), addr, id)
 	if err == nil {
 		return v, nil
 	}
-	if refused, ok := errors.AsType[*api.Error](err); ok && refused.Code != api.CodeOutcomeUnknown {
+	if refused, ok := errors.AsType[*api.Error](err); ok {
 		return v, refused
 	}
 	return v, api.Errorf(api.CodeUnavailable, "%s: its primary does not answer: %v", id, err)
