@@ -90,9 +90,12 @@ func deleteRange(ctx context.Context, pages pager, store keyDeleter, req Range, 
 	return answer, err
 }
 
+// pageHandler returns how many keys of a page it has handled, even after an error.
+type pageHandler func(items []api.ScanItem) (int64, error)
+
 // walkRange passes the pages to handle, and sums the keys that it has handled. The pages grow, so that
 // a short timeout is enough for the first.
-func walkRange(ctx context.Context, pages pager, req Range, handle func([]api.ScanItem) (int64, error)) (keys int64, cursor string, err error) {
+func walkRange(ctx context.Context, pages pager, req Range, handle pageHandler) (keys int64, cursor string, err error) {
 	began := time.Now()
 	limited := req.Limit > 0
 	next := req.firstPage()
