@@ -1,0 +1,44 @@
+package route_test
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+)
+
+// probe is a feature with one route, which reports whether a key exists.
+type probe struct {
+	router *route.Router
+	closed bool
+}
+
+func newProbe(c *core.Core) (*probe, error) { return &probe{router: c.Router}, nil }
+
+func (p *probe) PeerRoutes(mux *http.ServeMux) {
+	mux.HandleFunc("POST /probe/{key}", func(w http.ResponseWriter, r *http.Request) {
+		if _, err := p.router.Get(r.Context(), route.Client{}, []byte(r.PathValue("key"))); err != nil {
+			w.WriteHeader(http.StatusGone)
+		}
+	})
+}
+
+func (p *probe) Close() { p.closed = true }
+
+func TestAddedFeatureReadsThroughEveryRouter(t *testing.T) {
+	nodes := storetest.StartWith(t, storetest.NewControl(1, "a", "b", "c"), newProbe, "a", "b", "c")
+	nodes["a"].Set("present", "value")
+	for id, p := range nodes {
+		for key, want := range map[string]int{"present": http.StatusOK, "absent": http.StatusGone} {
+			if got := p.Ask("/probe/"+key, "", ""); got != want {
+				t.Errorf("%s answers %d for %s, want %d", id, got, key, want)
+			}
+		}
+	}
+	nodes["c"].Kill()
+	if !nodes["c"].Feature.(*probe).closed {
+		t.Error("the feature outlives its node")
+	}
+}
