@@ -52,7 +52,7 @@ linters:
           list-mode: strict
           allow: ["$gostd"]
         flags:
-          files: ["$all", "!**/cmd/**", "!**/internal/notation/**", "!**/loadtest/**", "!**/examples/**", "!$test"]
+          files: ["$all", "!**/cmd/**", "!**/internal/cli/notation/**", "!**/loadtest/**", "!**/examples/**", "!$test"]
           deny:
             - pkg: flag
               desc: only programs read flags
@@ -81,12 +81,12 @@ linters:
         text: os\.(Exit|Getenv)
       # These test binaries also run as helper programs, for example to keep the
       # processors busy.
-      - path: ^(loadtest/internal/(wallclock/wallclock|wire/network|e2e/busy)|clusterkit/(clustertest/seedprocess|internal/companion/companion))_test\.go$
+      - path: ^(loadtest/internal/e2e/busy|clusterkit/(clustertest/seedprocess|internal/companion/companion))_test\.go$
         linters: [forbidigo]
         text: os\.(Exit|Getenv)
       # These tests sleep in a synctest bubble, where time.Sleep advances the
       # simulated clock.
-      - path: ^(replicated/(sim|copy|stop)|kvstore/internal/(history/history|resp/(login|backlog))|clusterkit/(internal/(raftnode/(log|votegate)|lease/session)|rereplication|(hook)?traps|clustertest/(clock|cluster|seed)|whileprimary|forward)|internal/(identity/identity|engine/(batch/batch|inflight/inflight|copies/snapshot_leases|route))|loadtest/internal/(load/(run|open)|wire/wire))_test\.go$
+      - path: ^(replicated/(sim|copy)|kvstore/internal/(feature/status/history/history|serve/resp/(login|backlog))|clusterkit/(internal/(raftnode/(log|votegate)|lease/session)|rereplication|hooktraps|clustertest/(clock|cluster|seed)|whileprimary|forward)|internal/engine/(batch/batch|inflight/inflight|copies/snapshot_leases)|loadtest/internal/(load/(run|open)|wire/wire))_test\.go$
         linters: [forbidigo]
         text: time\.Sleep
       # If a fake server cannot send its response, the client under test fails
