@@ -15,6 +15,7 @@ func (rt *Router) Execute(ctx context.Context, client Client, b api.Batch) ([]ap
 	caller := client.caller(ctx)
 	defer caller.Task.Close()
 	replies, err := rt.Do(caller, message.FromBatch(b))
+	defer caller.recycle() // not after a panic in Do, which may leave the call in use
 	if err != nil {
 		return nil, err
 	}

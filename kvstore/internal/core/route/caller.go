@@ -3,6 +3,7 @@ package route
 import (
 	"cmp"
 	"context"
+	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -72,12 +73,22 @@ type Client struct {
 	Rights command.Rights
 }
 
+// callers has unused callers. A caller is large, because it contains the memory for its call.
+var callers = sync.Pool{New: func() any { return new(Caller) }}
+
 // caller returns the caller for one request. Its task must be closed.
 func (c Client) caller(ctx context.Context) *Caller {
-	caller := &Caller{Context: ctx, Task: task.New(), Rights: c.Rights, Database: c.Database}
+	caller, _ := callers.Get().(*Caller)
+	*caller = Caller{Context: ctx, Task: task.New(), Rights: c.Rights, Database: c.Database}
 	if c.NoForward {
 		caller.Elsewhere = Refuse
 		caller.Forwarded = true
 	}
 	return caller
+}
+
+// recycle lets another [Client] use the caller. Its replies are then invalid.
+func (c *Caller) recycle() {
+	*c = Caller{}
+	callers.Put(c)
 }
