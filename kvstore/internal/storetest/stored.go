@@ -104,10 +104,11 @@ func numbers(all ...uint64) (b []byte) {
 	return b
 }
 
+// These are bytes that Fill writes to the disk, for [Node.Damage].
 var (
-	// FilledValue is part of the value header of "old 250". FilledCheckpoint is
-	// part of the checkpoint. Fill writes both.
-	FilledValue      = numbers(1, 251)
+	// FilledValue is part of the value header of "old 250".
+	FilledValue = numbers(1, 251)
+	// FilledCheckpoint is part of the checkpoint.
 	FilledCheckpoint = numbers(1, Filled, Filled)
 )
 
