@@ -3,7 +3,7 @@ package route
 import (
 	"errors"
 
-	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 

@@ -1,0 +1,107 @@
+package docs
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/fstest"
+)
+
+const (
+	guide         = "ARCHITECTURE.md"
+	maxGuideWords = 4000
+)
+
+// codeLink matches a link to a Go file whose text is a name in backquotes.
+var codeLink = regexp.MustCompile("\\[`([\\w.]+)`\\]\\(([^)]+\\.go)\\)")
+
+func TestGuideLinksToNamesThatExist(t *testing.T) {
+	if len(codeLink.FindAllString(prose(t, repository, guide), -1)) == 0 {
+		t.Fatal("the guide has no links to code")
+	}
+	for _, gone := range namesThatAreGone(t, repository) {
+		t.Error(gone)
+	}
+}
+
+func TestGuideIsShort(t *testing.T) {
+	text, err := fs.ReadFile(repository, guide)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if words := len(strings.Fields(string(text))); words > maxGuideWords {
+		t.Errorf("%s has %d words, at most %d are allowed: move details into a design", guide, words, maxGuideWords)
+	}
+}
+
+func TestNamesThatAreGoneAreFound(t *testing.T) {
+	got := namesThatAreGone(t, fstest.MapFS{
+		guide:  {Data: []byte("[`T`](a.go) [`p.T`](a.go) [`T.Do`](a.go) [`table`](a.go) [`Do`](a.go) [`T.Gone`](a.go) [`T`](b.go)")},
+		"a.go": {Data: []byte("package p\ntype T[K any] int\nfunc (*T[K]) Do() {}\nvar table = 1\n// Gone")},
+	})
+	want := []string{"a.go does not declare Do", "a.go does not declare T.Gone", "b.go does not declare T"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+// namesThatAreGone describes the links of the guide whose file does not declare the name in their text.
+func namesThatAreGone(t *testing.T, files fs.FS) (gone []string) {
+	t.Helper()
+	for _, found := range codeLink.FindAllStringSubmatch(prose(t, files, guide), -1) {
+		name, file := found[1], found[2]
+		if !slices.Contains(namesDeclaredIn(t, files, file), name) {
+			gone = append(gone, fmt.Sprintf("%s does not declare %s", file, name))
+		}
+	}
+	return gone
+}
+
+// namesDeclaredIn returns the methods of a file as Type.Method, and its other names with and without
+// their package.
+func namesDeclaredIn(t *testing.T, files fs.FS, name string) (names []string) {
+	t.Helper()
+	source, err := fs.ReadFile(files, name)
+	if err != nil {
+		return nil
+	}
+	file, err := parser.ParseFile(token.NewFileSet(), name, source, parser.SkipObjectResolution)
+	if err != nil {
+		t.Fatal(err)
+	}
+	add := func(id *ast.Ident) { names = append(names, id.Name, file.Name.Name+"."+id.Name) }
+	ast.Inspect(file, func(node ast.Node) bool {
+		switch node := node.(type) {
+		case *ast.FuncDecl:
+			if node.Recv == nil {
+				add(node.Name)
+			} else {
+				names = append(names, receiverType(node)+"."+node.Name.Name)
+			}
+			return false
+		case *ast.TypeSpec:
+			add(node.Name)
+		case *ast.ValueSpec:
+			for _, id := range node.Names {
+				add(id)
+			}
+		}
+		return true
+	})
+	return names
+}
+
+func receiverType(method *ast.FuncDecl) string {
+	for node := range ast.Preorder(method.Recv.List[0].Type) {
+		if id, ok := node.(*ast.Ident); ok {
+			return id.Name
+		}
+	}
+	return ""
+}

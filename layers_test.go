@@ -1,0 +1,127 @@
+package clusterkit_test
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+const store = "kvstore/internal/"
+
+// layer is a folder, and the folders of this module that its code may import. Every layer may also
+// import internal/base. Tests may import anything.
+type layer struct {
+	folder    string
+	mayImport []string
+}
+
+// The folders that all layers of the store above the disk may use.
+var belowStore = []string{"kvstore/api", "clusterkit", "internal/engine", "internal/peer"}
+
+// core has the packages of the core. Each may import those after it.
+var core = []string{"access", "route", "replica", "expiry", "primary", "txn", "execute", "command"}
+
+// layers returns the direction of all imports. The longest folder that has a package decides.
+func layers() []layer {
+	inStore := func(folders ...string) []string {
+		for i := range folders {
+			folders[i] = store + folders[i]
+		}
+		return slices.Concat(folders, belowStore)
+	}
+	all := []layer{
+		{"internal/base", nil},
+		{"internal/peer", []string{"internal/peer", "clusterkit/topology"}},
+		{"clusterkit", []string{"clusterkit"}},
+		{"clusterkit/clustertest", []string{"clusterkit", "."}},
+		{"internal/engine", []string{"internal/engine", "internal/peer", "clusterkit"}},
+		{"internal/cli", []string{"internal/cli", "kvstore/api"}},
+		{"replicated", []string{"replicated", "internal/engine", "internal/peer", "clusterkit"}},
+
+		{"kvstore/api", nil},
+		{store + "wire", []string{store + "wire", "kvstore/api", "internal/engine/partition", "internal/peer/upgrade"}},
+		{store + "disk", []string{store + "disk", store + "wire/effect", "internal/engine/partition", "internal/engine/wal", "internal/engine/logdir"}},
+		{store + "core", inStore("core", "disk", "wire")},
+		{store + "feature", inStore("feature", "core", "disk", "wire")},
+		{store + "serve", []string{store + "serve", store + "feature", store + "core", store + "wire", "kvstore/api", "clusterkit"}},
+		{store + "sim", []string{store + "sim", store + "core", store + "wire", "kvstore/api", "internal/engine/partition"}},
+		{store + "storetest", inStore("serve", "feature", "core", "disk", "wire")},
+	}
+	for i, name := range core {
+		allowed := []string{"disk", "wire"}
+		for _, lower := range core[i+1:] {
+			allowed = append(allowed, "core/"+lower)
+		}
+		all = append(all, layer{store + "core/" + name, inStore(allowed...)})
+	}
+	return all
+}
+
+// layerOf returns the layer of a package, or false if it is in none.
+func layerOf(path string) (found layer, ok bool) {
+	for _, l := range layers() {
+		if below(path, l.folder) && len(l.folder) > len(found.folder) {
+			found = l
+		}
+	}
+	return found, found.folder != ""
+}
+
+// ownPackages returns the packages of this module by their folders.
+func ownPackages(t *testing.T) map[string]goPackage {
+	t.Helper()
+	own := map[string]goPackage{}
+	for path, p := range builds(t) {
+		if folder, ok := strings.CutPrefix(path, module+"/"); ok {
+			own[folder] = p
+		}
+	}
+	return own
+}
+
+func TestLayers(t *testing.T) {
+	used := map[string]bool{}
+	for folder, p := range ownPackages(t) {
+		l, ok := layerOf(folder)
+		if !ok && below(folder, "internal", "kvstore/internal") && !below(folder, "internal/testkit") {
+			t.Errorf("%s is in no layer: move it into one of the folders that ARCHITECTURE.md lists", folder)
+		}
+		if l.folder == store+"core" && folder != l.folder {
+			t.Errorf("%s has no place in the order of the core", folder)
+		}
+		used[l.folder] = true
+		for _, path := range imported(p.Imports, module) {
+			other := cmp.Or(strings.TrimPrefix(path[len(module):], "/"), ".")
+			if ok && !below(other, "internal/base") && !below(other, l.mayImport...) {
+				t.Errorf("%s imports %s, but may only import internal/base and %v", folder, other, l.mayImport)
+			}
+		}
+	}
+	for _, l := range layers() {
+		if !used[l.folder] {
+			t.Errorf("there is no package in %s", l.folder)
+		}
+	}
+}
+
+func TestProgramsContainNoTestTools(t *testing.T) {
+	packages := builds(t)
+	for _, product := range []string{"", "/cmd/kvnode", "/cmd/kvctl", "/kvstore/objects", "/replicated"} {
+		tools := imported(packages[module+product].Deps, module+"/internal/testkit", module+"/"+store+"sim", module+"/"+store+"storetest")
+		if len(tools) > 0 {
+			t.Errorf("%s depends on %v", module+product, tools)
+		}
+	}
+}
+
+func TestPackagesOfStoreAndEngineAreSmall(t *testing.T) {
+	const maxFiles = 25
+	for folder, p := range ownPackages(t) {
+		files := slices.Concat(p.GoFiles, p.IgnoredGoFiles)
+		files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
+		if below(folder, "kvstore", "internal/engine") && len(files) > maxFiles {
+			t.Errorf("%s has %d files without its tests, at most %d are allowed: move a subject into a package of its own", folder, len(files), maxFiles)
+		}
+	}
+}
