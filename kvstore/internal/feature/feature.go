@@ -31,8 +31,8 @@
 //	}
 //
 // The node checks the user's role before it calls a handler: see [rest.Route]. The rights for keys
-// are the handler's job. It takes the session with access.From(r.Context()), and passes it to the
-// router as route.Client.Rights. A client without Rights may do everything.
+// are the handler's job. It passes access.ClientOf(r) to the router, which checks them. The zero
+// route.Client is the node itself, and may do everything.
 package feature
 
 import (

@@ -25,6 +25,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
@@ -38,13 +39,6 @@ import (
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// Feature is a feature that a test adds to a node. The node serves its routes, and closes it before
-// the core.
-type Feature interface {
-	PeerRoutes(mux *http.ServeMux)
-	Close()
-}
-
 // Node is one node with its HTTP server on a loopback address. It is killed when the test ends.
 type Node struct {
 	T       testing.TB
@@ -55,7 +49,7 @@ type Node struct {
 	// A test may change the following options before each Start.
 
 	// NewFeature, if set, creates the node's Feature.
-	NewFeature func(*core.Core) (Feature, error)
+	NewFeature func(*core.Core) (feature.Feature, error)
 	// Released makes the node lack the routes that release 1001d72 lacks.
 	Released bool
 	// StoreAfter is how long a write may stay in memory.
@@ -73,7 +67,7 @@ type Node struct {
 	Addr       string
 	Core       *core.Core
 	Router     *route.Router
-	Feature    Feature
+	Feature    feature.Feature
 	Keyspace   *keyspace.Keyspace
 	Scanner    *scan.Scanner
 	Watcher    *watch.Watcher
@@ -240,6 +234,9 @@ func (p *Node) routes() http.Handler {
 	counted.PathPrefix(engine.Path).Handler(internal)
 	counted.Handle(stream.Path, p.streams)
 	declared := slices.Concat(httpapi.KeyRoutes(p.Core.Router), p.Scanner.Routes(), p.Watcher.Routes(), p.Status.Routes())
+	if p.Feature != nil {
+		declared = append(declared, p.Feature.Routes()...)
+	}
 	counted.PathPrefix("/v1/").Handler(rest.NewRouter(declared...))
 	return r
 }
@@ -279,10 +276,10 @@ func StartLazy(t testing.TB, c *Control, ids ...string) map[string]*Node {
 }
 
 // StartWith is like Start, and adds a feature to each node.
-func StartWith[F Feature](t testing.TB, c *Control, newFeature func(*core.Core) (F, error), ids ...string) map[string]*Node {
+func StartWith[F feature.Feature](t testing.TB, c *Control, newFeature func(*core.Core) (F, error), ids ...string) map[string]*Node {
 	t.Helper()
 	return StartEach(t, c, ids, func(p *Node) {
-		p.NewFeature = func(c *core.Core) (Feature, error) { return newFeature(c) }
+		p.NewFeature = func(c *core.Core) (feature.Feature, error) { return newFeature(c) }
 	})
 }
 

@@ -187,3 +187,23 @@ func Delete(ctx context.Context, router *route.Router, key []byte) error {
 	_, err := router.Execute(ctx, route.Client{}, api.Batch{Commands: []api.Command{{Op: api.OpDelete, Key: key}}})
 	return err
 }
+
+// Fetch sends one request for any path to the node. It returns the status and the body, as in "200 ok".
+func (p *Node) Fetch(method, path, body string) string {
+	p.T.Helper()
+	req, err := http.NewRequestWithContext(Context(p.T), method, "http://"+p.Addr+path, strings.NewReader(body))
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	req.Close = true // so that no connection outlives the test
+	resp, err := http.DefaultClient.Do(req)
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	defer resp.Body.Close()
+	answer, err := io.ReadAll(resp.Body)
+	if err != nil {
+		p.T.Fatal(err)
+	}
+	return fmt.Sprintf("%d %s", resp.StatusCode, strings.TrimSpace(string(answer)))
+}

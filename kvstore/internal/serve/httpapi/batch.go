@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -17,7 +18,7 @@ func (s server) batch(w http.ResponseWriter, r *http.Request) {
 		rest.Fail(w, err)
 		return
 	}
-	req, err := clientOf(r)
+	req, err := access.ClientOf(r)
 	if err := cmp.Or(err, completeBatch(r, &b)); err != nil {
 		rest.Fail(w, err)
 		return
@@ -32,7 +33,7 @@ func (s server) mget(w http.ResponseWriter, r *http.Request) {
 		rest.Fail(w, err)
 		return
 	}
-	req, err := clientOf(r)
+	req, err := access.ClientOf(r)
 	if err != nil {
 		rest.Fail(w, err)
 		return

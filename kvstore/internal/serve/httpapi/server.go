@@ -97,23 +97,11 @@ func request(w http.ResponseWriter, r *http.Request) (route.Client, []byte, bool
 		rest.Fail(w, api.Errorf(api.CodeBadRequest, "key: %v; percent-encode the key", err))
 		return route.Client{}, nil, false
 	}
-	req, err := clientOf(r)
+	req, err := access.ClientOf(r)
 	if err != nil {
 		rest.Fail(w, err)
 	}
 	return req, []byte(key), err == nil
-}
-
-// clientOf returns the database, the routing and the rights of a request for keys. The store checks
-// the rights when it executes the request, which is after the body has arrived.
-func clientOf(r *http.Request) (route.Client, error) {
-	client := route.Client{NoForward: rest.NoForward(r), Rights: access.From(r.Context())}
-	if r.URL.RawQuery == "" {
-		return client, nil
-	}
-	var err error
-	client.Database, err = rest.Database(r.URL.Query())
-	return client, err
 }
 
 // executeBatch executes a batch under an ID that only the user of the request can repeat.

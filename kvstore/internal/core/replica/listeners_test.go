@@ -1,0 +1,49 @@
+package replica_test
+
+import (
+	"net/http"
+	"sync/atomic"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+)
+
+// deletions is a feature that counts the committed deletions on its node.
+type deletions struct {
+	feature.Base
+	count atomic.Int64
+}
+
+func newDeletions(c *core.Core) (*deletions, error) {
+	d := new(deletions)
+	c.Replicas.OnCommit(func(_ int, effects []effect.Effect) {
+		for _, e := range effects {
+			if e.Kind == effect.Delete {
+				d.count.Add(1)
+			}
+		}
+	})
+	return d, nil
+}
+
+func (d *deletions) Routes() []rest.Route {
+	get := func(w http.ResponseWriter, _ *http.Request) { rest.WriteJSON(w, d.count.Load()) }
+	return []rest.Route{{Path: "/v1/deletions", Methods: []rest.Method{rest.Get(get)}}}
+}
+
+func TestAFeatureHearsOfEachCommitOnEachReplica(t *testing.T) {
+	nodes := storetest.StartWith(t, storetest.NewControl(2, "a", "b", "c"), newDeletions, "a", "b", "c")
+	for _, key := range []string{"x", "y"} {
+		nodes["a"].Set(key, "value")
+		nodes["b"].Delete(key)
+	}
+	for id, node := range nodes {
+		storetest.Eventually(t, id+" has counted both deletions", func() bool {
+			return node.Fetch(http.MethodGet, "/v1/deletions", "") == "200 2"
+		})
+	}
+}
