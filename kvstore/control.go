@@ -27,7 +27,8 @@ const (
 // ControlOptions returns control with every option that the store needs. [New] calls it. A
 // program that creates the ClusterKit itself calls it before [Attach].
 func ControlOptions(control clusterkit.Options, o Options) clusterkit.Options {
-	control.ExternalHTTP, control.ManagedReplication = true, true
+	control.ExternalHTTP = true
+	control.ManagedReplication = true
 	control.Config = new(*cmp.Or(control.Config, new(clusterkit.Config)))
 	control.Config.Hash = cmp.Or(control.Config.Hash, clusterkit.HashCRC16Slots)
 	control.DataDir = cmp.Or(control.DataDir, o.DataDir)

@@ -59,7 +59,8 @@ func (p port) published(control clusterkit.Options) string {
 	host, number, err := net.SplitHostPort(addr)
 	httpHost, _, _ := net.SplitHostPort(port{addr: &control.HTTPAddr}.listenAddr(control))
 	// The advertised host leads to the HTTP port, and so not to a port on another interface.
-	ip, httpIP := net.ParseIP(host), net.ParseIP(httpHost)
+	ip := net.ParseIP(host)
+	httpIP := net.ParseIP(httpHost)
 	apart := ip != nil && httpIP != nil && !httpIP.IsUnspecified() && !ip.Equal(httpIP)
 	if err == nil && (control.AdvertiseAddr != "" && !apart || ip.IsUnspecified()) {
 		return net.JoinHostPort("", number)

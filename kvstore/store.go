@@ -83,7 +83,8 @@ func create(ctx context.Context, control clusterkit.Options, o Options) (s *Stor
 	if err != nil {
 		return nil, err
 	}
-	if s, err = Attach(ctx, ck, o); err != nil {
+	s, err = Attach(ctx, ck, o)
+	if err != nil {
 		return nil, errors.Join(err, ck.Stop())
 	}
 	s.listeners = chosen
@@ -119,13 +120,15 @@ func Attach(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Store, 
 	s := &Store{ck: ck, options: o}
 	s.closeOnce = sync.OnceValue(s.stop)
 	var err error
-	if s.client, err = client.New(client.Config{
+	s.client, err = client.New(client.Config{
 		Endpoints: []string{ck.Self().IP}, Dial: s.dial,
 		ShouldRetry: func(client.Retry) bool { return !s.closed.Load() },
-	}); err != nil {
+	})
+	if err != nil {
 		return nil, err
 	}
-	if s.node, err = OpenContext(ctx, ck, o); err != nil {
+	s.node, err = OpenContext(ctx, ck, o)
+	if err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -247,7 +250,8 @@ func (s *Store) Wait(ctx context.Context) error {
 	case <-ctx.Done():
 	case <-s.node.Failed():
 	case <-s.ck.Done():
-		if cause = s.ck.Err(); errors.Is(cause, clusterkit.ErrStopped) {
+		cause = s.ck.Err()
+		if errors.Is(cause, clusterkit.ErrStopped) {
 			cause = nil
 		}
 	case err := <-s.node.Served():

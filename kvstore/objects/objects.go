@@ -167,7 +167,8 @@ func (rt *runtime) Run(ctx context.Context, in command.Invocation) (command.Meth
 		if err := cmp.Or(err, rt.checkPause(ctx)); err != nil {
 			return command.MethodResult{}, err
 		}
-		in.Method, in.Arg = t.Method, t.Arg
+		in.Method = t.Method
+		in.Arg = t.Arg
 	}
 	typ, id := splitObjectKey(in.Key)
 	m := rt.app.methods[typ][in.Method]

@@ -72,7 +72,8 @@ func (t *task) coordinate(plan *command.Plan, o *operation, deadline time.Durati
 	answer := func(result []message.Reply, failure error) {
 		if !answered {
 			answered = true
-			replies, err = result, failure
+			replies = result
+			err = failure
 			t.wake()
 		}
 	}

@@ -28,7 +28,8 @@ func (t *task) ask(part uint32, timeout time.Duration, repeatable bool, serve ha
 			r, e := serve(there, c.now+timeout)
 			c.transmit(t.node, false, func() {
 				if !answered {
-					replies, err = r, e
+					replies = r
+					err = e
 					answered = true
 					t.wake()
 				}

@@ -64,7 +64,7 @@ func FillWith(t testing.TB, p *Node, n int, value func(i int) []byte) {
 	batch := storage.Batch{Through: partition.Position{Epoch: 1, LSN: uint64(n)}}
 	for i := range n {
 		set := effect.Effect{Kind: effect.Set, Key: command.UserKey(fmt.Append(nil, "old ", i)), Value: value(i)}
-		batch.Writes = append(batch.Writes, storage.Write{Op: set, Epoch: 1, LSN: uint64(i) + 1})
+		batch.Writes = append(batch.Writes, storage.Write{Effect: set, Epoch: 1, LSN: uint64(i) + 1})
 	}
 	if err := store.Apply([]storage.Batch{batch}); err != nil {
 		t.Fatal(err)

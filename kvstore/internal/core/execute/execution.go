@@ -71,7 +71,7 @@ func (e *Evaluator) Item(key []byte, want command.Want) (command.Item, error) {
 		}
 	}
 	e.saw = max(e.saw, w.at.LSN)
-	return command.ItemOf(w.op, w.at), nil
+	return command.ItemOf(w.effect, w.at), nil
 }
 
 // Effects returns the effects of the batch, which form one log entry. It is empty

@@ -21,8 +21,8 @@ type Pending struct {
 }
 
 type pendingWrite struct {
-	op effect.Effect
-	at partition.Position
+	effect effect.Effect
+	at     partition.Position
 }
 
 type pendingKey struct {

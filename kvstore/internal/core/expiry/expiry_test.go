@@ -147,7 +147,7 @@ func (w *world) Delete(_ context.Context, keys [][]byte) func() error {
 
 func (w *world) expiry(key string) uint64 {
 	if write, ok := w.unstored[key]; ok {
-		return write.Op.Expires
+		return write.Effect.Expires
 	}
 	return w.stored[key]
 }
@@ -158,7 +158,7 @@ func (w *world) commit(ops ...effect.Effect) {
 		w.lsn++
 		lsn = w.lsn
 		for _, o := range ops {
-			w.unstored[string(o.Key)] = storage.Write{Op: o, LSN: lsn}
+			w.unstored[string(o.Key)] = storage.Write{Effect: o, LSN: lsn}
 		}
 	})
 	w.schedule.Committed(lsn, ops)
@@ -189,7 +189,7 @@ func (w *world) store() {
 		w.stored = maps.Clone(w.stored)
 		for _, key := range slices.Sorted(maps.Keys(w.unstored)) {
 			write := w.unstored[key]
-			if writes, w.stored[key] = append(writes, write), write.Op.Expires; write.Op.Kind == effect.Delete {
+			if writes, w.stored[key] = append(writes, write), write.Effect.Expires; write.Effect.Kind == effect.Delete {
 				delete(w.stored, key)
 			}
 		}

@@ -145,13 +145,13 @@ func (s *Schedule) storedTimer(t *timer, expires uint64, sp *span, k *keeper) {
 func (s *Schedule) stored(writes []storage.Write, k *keeper) {
 	i := 0
 	for _, w := range writes {
-		i = s.spans.find(w.Op.Key, i)
+		i = s.spans.find(w.Effect.Key, i)
 		sp := s.spans.all[i]
 		// The timer of a later entry stays as it is.
-		if t := s.timers[string(w.Op.Key)]; t != nil && t.lsn <= w.LSN {
-			s.storedTimer(t, w.Op.Expires, sp, k)
+		if t := s.timers[string(w.Effect.Key)]; t != nil && t.lsn <= w.LSN {
+			s.storedTimer(t, w.Effect.Expires, sp, k)
 		}
-		sp.written(w.Op.Kind, k.now)
+		sp.written(w.Effect.Kind, k.now)
 		s.spans.enqueue(sp)
 	}
 	if s.spans.waiting.next() < s.spanAlarm {

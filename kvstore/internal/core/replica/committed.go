@@ -120,19 +120,19 @@ func (s *Snapshot) recentWrites(prefix, from []byte) func() storage.Entry {
 		from = prefix
 	}
 	first, _ := slices.BinarySearchFunc(s.recent, from, func(w storage.Write, key []byte) int {
-		return bytes.Compare(w.Op.Key, key)
+		return bytes.Compare(w.Effect.Key, key)
 	})
 	rest := s.recent[first:]
 	return func() storage.Entry {
-		if len(rest) == 0 || !bytes.HasPrefix(rest[0].Op.Key, prefix) {
+		if len(rest) == 0 || !bytes.HasPrefix(rest[0].Effect.Key, prefix) {
 			return storage.Entry{}
 		}
 		w := &rest[0]
 		rest = rest[1:]
-		return recentEntry(w.Op.Key, change{
-			kind:    w.Op.Kind,
-			value:   w.Op.Value,
-			expires: w.Op.Expires,
+		return recentEntry(w.Effect.Key, change{
+			kind:    w.Effect.Kind,
+			value:   w.Effect.Value,
+			expires: w.Effect.Expires,
 			at:      partition.Position{Epoch: w.Epoch, LSN: w.LSN},
 		})
 	}

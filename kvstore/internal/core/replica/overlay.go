@@ -57,9 +57,9 @@ func sortedWrites(keys map[string]change) []storage.Write {
 	writes := make([]storage.Write, 0, len(keys))
 	for key, c := range keys {
 		o := effect.Effect{Kind: c.kind, Key: []byte(key), Value: c.value, Expires: c.expires}
-		writes = append(writes, storage.Write{Op: o, Epoch: c.at.Epoch, LSN: c.at.LSN})
+		writes = append(writes, storage.Write{Effect: o, Epoch: c.at.Epoch, LSN: c.at.LSN})
 	}
-	slices.SortFunc(writes, func(a, b storage.Write) int { return bytes.Compare(a.Op.Key, b.Op.Key) })
+	slices.SortFunc(writes, func(a, b storage.Write) int { return bytes.Compare(a.Effect.Key, b.Effect.Key) })
 	return writes
 }
 

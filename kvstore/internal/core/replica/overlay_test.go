@@ -60,11 +60,11 @@ func TestOverlayHoldsWhatTheStorageLacks(t *testing.T) {
 				}
 				size := int64(0)
 				for _, w := range b.Writes {
-					want := last[string(w.Op.Key)]
-					if w.LSN != want.at.LSN || w.Op.Kind != want.op.Kind || string(w.Op.Value) != string(want.op.Value) {
+					want := last[string(w.Effect.Key)]
+					if w.LSN != want.at.LSN || w.Effect.Kind != want.op.Kind || string(w.Effect.Value) != string(want.op.Value) {
 						t.Fatalf("the batch has %+v, want %+v", w, want)
 					}
-					size += storage.Cost(len(w.Op.Key), len(w.Op.Value))
+					size += storage.Cost(len(w.Effect.Key), len(w.Effect.Value))
 				}
 				if size != frozen[0].size {
 					t.Fatalf("the table has size %d, its writes %d", frozen[0].size, size)

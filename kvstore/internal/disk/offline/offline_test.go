@@ -59,7 +59,7 @@ func TestReadFindsWritesWhereverACrashLeftThem(t *testing.T) {
 		s, err := storage.Open(storage.Options{Dir: running, StoreID: "store", MemTableBytes: 8 << 20})
 		must(t, err)
 		for _, lsn := range lsns {
-			must(t, s.Apply([]storage.Batch{{Partition: 7, Through: partition.Position{Epoch: 1, LSN: lsn}, Writes: []storage.Write{{Op: writes[lsn-1], Epoch: 1, LSN: lsn}}}}))
+			must(t, s.Apply([]storage.Batch{{Partition: 7, Through: partition.Position{Epoch: 1, LSN: lsn}, Writes: []storage.Write{{Effect: writes[lsn-1], Epoch: 1, LSN: lsn}}}}))
 		}
 		if len(lsns) > 1 {
 			err = os.CopyFS(filepath.Join(dir, "data"), os.DirFS(running))

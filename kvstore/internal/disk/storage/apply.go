@@ -16,9 +16,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// Write is one operation, with the position of the log entry that contains it.
+// Write is one effect, with the position of the log entry that contains it.
 type Write struct {
-	Op         effect.Effect
+	Effect     effect.Effect
 	Epoch, LSN uint64
 }
 
@@ -175,7 +175,7 @@ const checkpointCost = 4 + 1 + 4 + checkpointBytes + entryOverhead
 func (p *packer) addBatch(b *Batch) (added bool, err error) {
 	bytes, count := int64(0), len(b.Writes)
 	for i := range b.Writes {
-		bytes += Cost(len(b.Writes[i].Op.Key), len(b.Writes[i].Op.Value))
+		bytes += Cost(len(b.Writes[i].Effect.Key), len(b.Writes[i].Effect.Value))
 	}
 	if err := p.store.checkSize(bytes, count); err != nil {
 		return false, fmt.Errorf("partition %d: %w", b.Partition, err)
@@ -220,24 +220,24 @@ func (s *Store) newGeneration() uint64 {
 
 // write adds w to the transaction and updates the partition's sum.
 func (p *packer) write(g layout.Generation, sum *Sum, w *Write) error {
-	key := g.Key(w.Op.Key)
+	key := g.Key(w.Effect.Key)
 	id := p.store.recent.Fingerprint(key)
-	old, err := p.old(g, id, w.Op.Key)
+	old, err := p.old(g, id, w.Effect.Key)
 	if err != nil {
-		return fmt.Errorf("key %q of partition %d: %w", w.Op.Key, g.Partition, err)
+		return fmt.Errorf("key %q of partition %d: %w", w.Effect.Key, g.Partition, err)
 	}
 	if old.found {
 		sum.remove(old.hash)
 	}
 	p.uncommitted = true
 	var left current
-	switch w.Op.Kind {
+	switch w.Effect.Kind {
 	case effect.Set:
-		b, err := p.encode(g, w.Op.Key, Value{Data: w.Op.Value, Epoch: w.Epoch, LSN: w.LSN, Expires: w.Op.Expires})
+		b, err := p.encode(g, w.Effect.Key, Value{Data: w.Effect.Value, Epoch: w.Epoch, LSN: w.LSN, Expires: w.Effect.Expires})
 		if err != nil {
 			return err
 		}
-		left = describe(&p.hasher, b, w.Op.Key)
+		left = describe(&p.hasher, b, w.Effect.Key)
 		sum.add(left.hash)
 		err = p.txn.Set(key, b)
 		if err != nil {
@@ -251,12 +251,12 @@ func (p *packer) write(g layout.Generation, sum *Sum, w *Write) error {
 			return fmt.Errorf("storage: apply entry %d of partition %d: %w", w.LSN, g.Partition, err)
 		}
 	default:
-		return fmt.Errorf("storage: unknown operation %v", w.Op.Kind)
+		return fmt.Errorf("storage: unknown operation %v", w.Effect.Kind)
 	}
 	if old.at.Length > 0 {
 		p.replaced = append(p.replaced, old.at)
 	}
-	p.usage[g] = p.store.counting(p.store.counting(p.usage[g], 1, left.shape(w.Op.Key)), -1, old.shape(w.Op.Key))
+	p.usage[g] = p.store.counting(p.store.counting(p.usage[g], 1, left.shape(w.Effect.Key)), -1, old.shape(w.Effect.Key))
 	p.store.recent.Put(id, left)
 	return nil
 }

@@ -20,7 +20,7 @@ func TestCloseWithoutDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.closeTimeout = 100 * time.Millisecond
-	write := Write{Op: effect.Effect{Kind: effect.Set, Key: []byte("k"), Value: []byte("v")}, Epoch: 1, LSN: 1}
+	write := Write{Effect: effect.Effect{Kind: effect.Set, Key: []byte("k"), Value: []byte("v")}, Epoch: 1, LSN: 1}
 	if err := s.Apply([]Batch{{Partition: 1, Through: partition.Position{Epoch: 1, LSN: 1}, Writes: []Write{write}}}); err != nil {
 		t.Fatal(err)
 	}

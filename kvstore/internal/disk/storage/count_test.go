@@ -16,13 +16,13 @@ func (m usageModel) write(rng *rand.Rand, lsn uint64) (writes []Write, shapes []
 	for _, letter := range rng.Perm(26)[:10] {
 		key := string(rune(letter%4)) + strings.Repeat(string(rune('a'+letter)), 1+letter%3)
 		w := set(lsn, key, strings.Repeat("v", []int{0, 1, layout.LargeValue - 1, layout.LargeValue, 5000}[rng.IntN(5)]))
-		w.Op.Expires = rng.Uint64N(2)
+		w.Effect.Expires = rng.Uint64N(2)
 		exists := rng.IntN(3) > 0
 		if m[key] = w; !exists {
 			w = del(lsn, key)
 			delete(m, key)
 		}
-		writes, shapes = append(writes, w), append(shapes, Shape{w.Op.Key, len(w.Op.Value), exists, w.Op.Expires != 0})
+		writes, shapes = append(writes, w), append(shapes, Shape{w.Effect.Key, len(w.Effect.Value), exists, w.Effect.Expires != 0})
 	}
 	return writes, shapes
 }
@@ -36,7 +36,7 @@ func (m usageModel) usage() (all counted) {
 	for key, w := range m {
 		if int(key[0]) < len(all) {
 			u := &all[key[0]]
-			u.Keys, u.Expiring, u.Bytes = u.Keys+1, u.Expiring+int64(w.Op.Expires), u.Bytes+int64(len(key)+len(w.Op.Value))
+			u.Keys, u.Expiring, u.Bytes = u.Keys+1, u.Expiring+int64(w.Effect.Expires), u.Bytes+int64(len(key)+len(w.Effect.Value))
 		}
 	}
 	return all

@@ -9,7 +9,7 @@ func TestExpiriesShowTheNewestVersionsInARange(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir()})
 	expiring := func(lsn uint64, key string, expires uint64) Write {
 		w := set(lsn, key, "v")
-		w.Op.Expires = expires
+		w.Effect.Expires = expires
 		return w
 	}
 	mustApply(t, s, batch(0, expiring(1, "a", 1), expiring(1, "b", 2), expiring(1, "c", 3), expiring(1, "d", 4), expiring(1, "e", 5)), batch(1, set(1, "other", "v")))

@@ -95,15 +95,15 @@ func TestStoreAgainstModel(t *testing.T) {
 					b := Batch{Partition: anyPartition.Draw(t, "partition")}
 					p := get(b.Partition)
 					for range rapid.IntRange(0, 5).Draw(t, "writes") {
-						w := Write{Op: effect.Effect{Kind: effect.Delete, Key: []byte(key.Draw(t, "key"))}, Epoch: 1, LSN: p.position.LSN + 1}
-						delete(p.values, string(w.Op.Key))
+						w := Write{Effect: effect.Effect{Kind: effect.Delete, Key: []byte(key.Draw(t, "key"))}, Epoch: 1, LSN: p.position.LSN + 1}
+						delete(p.values, string(w.Effect.Key))
 						if rapid.IntRange(0, 2).Draw(t, "set") > 0 {
-							w.Op.Kind, w.Op.Value = effect.Set, []byte(rapid.StringN(0, 20, 40).Draw(t, "value"))
+							w.Effect.Kind, w.Effect.Value = effect.Set, []byte(rapid.StringN(0, 20, 40).Draw(t, "value"))
 							if rapid.Bool().Draw(t, "large") {
-								w.Op.Value = bytes.Repeat(append(w.Op.Value, 'x'), layout.LargeValue)[:layout.LargeValue+len(w.Op.Value)]
+								w.Effect.Value = bytes.Repeat(append(w.Effect.Value, 'x'), layout.LargeValue)[:layout.LargeValue+len(w.Effect.Value)]
 							}
-							w.Op.Expires = rapid.Uint64().Draw(t, "expires")
-							p.values[string(w.Op.Key)] = Value{Data: w.Op.Value, Epoch: 1, LSN: w.LSN, Expires: w.Op.Expires}
+							w.Effect.Expires = rapid.Uint64().Draw(t, "expires")
+							p.values[string(w.Effect.Key)] = Value{Data: w.Effect.Value, Epoch: 1, LSN: w.LSN, Expires: w.Effect.Expires}
 						}
 						if rapid.Bool().Draw(t, "ends the entry") {
 							p.position = partition.Position{Epoch: 1, LSN: w.LSN}

@@ -81,10 +81,10 @@ func TestHeadReadsNoLargeValue(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir()})
 	for i, size := range []int{0, layout.LargeValue - 1, layout.LargeValue, 100_000} {
 		w := set(uint64(i+1), "key", strings.Repeat("v", size))
-		w.Op.Expires = 7
+		w.Effect.Expires = 7
 		mustApply(t, s, batch(0, w))
 		v, got, err := s.Head(0, []byte("key"))
-		if err != nil || got != size || v.LSN != w.LSN || v.Expires != 7 || (v.Data == nil) != (size >= layout.LargeValue) || v.Data != nil && !bytes.Equal(v.Data, w.Op.Value) {
+		if err != nil || got != size || v.LSN != w.LSN || v.Expires != 7 || (v.Data == nil) != (size >= layout.LargeValue) || v.Data != nil && !bytes.Equal(v.Data, w.Effect.Value) {
 			t.Errorf("a value of %d bytes: %+v, %d, %v", size, v, got, err)
 		}
 	}
@@ -299,10 +299,10 @@ func TestEntryTooLargeIsRefused(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir(), MemTableBytes: 8 << 20})
 	value := string(make([]byte, 450<<10))
 	writes := []Write{set(1, "a", value), set(1, "b", value), set(1, "c", value)}
-	if err := s.CheckEntry([]effect.Effect{writes[0].Op, writes[1].Op, writes[2].Op}); !errors.Is(err, ErrTooLarge) {
+	if err := s.CheckEntry([]effect.Effect{writes[0].Effect, writes[1].Effect, writes[2].Effect}); !errors.Is(err, ErrTooLarge) {
 		t.Errorf("CheckEntry = %v, want ErrTooLarge", err)
 	}
-	if err := s.CheckEntry([]effect.Effect{writes[0].Op, writes[1].Op}); err != nil {
+	if err := s.CheckEntry([]effect.Effect{writes[0].Effect, writes[1].Effect}); err != nil {
 		t.Errorf("CheckEntry of two = %v", err)
 	}
 }

@@ -123,7 +123,7 @@ func (d *bareBadger) collect() error {
 func (d *bareBadger) write(writes []Write) error {
 	return d.db.Update(func(txn *badger.Txn) (err error) {
 		for _, w := range writes {
-			err = errors.Join(err, txn.Set(w.Op.Key, w.Op.Value))
+			err = errors.Join(err, txn.Set(w.Effect.Key, w.Effect.Value))
 		}
 		return err
 	})

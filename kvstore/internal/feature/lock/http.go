@@ -72,31 +72,35 @@ func authorize(r *http.Request, name string, id *api.RequestID) (*api.RequestID,
 
 func (h handlers) acquire(w http.ResponseWriter, r *http.Request, name string) (_ *api.Lock, err error) {
 	query := r.URL.Query()
-	req := Claim{Name: name, Returns: query.Has(api.QueryTicket)}
-	if req.TTL, err = lockTTL(r); err != nil {
+	claim := Claim{Name: name, Returns: query.Has(api.QueryTicket)}
+	claim.TTL, err = lockTTL(r)
+	if err != nil {
 		return nil, err
 	}
-	if req.ID, err = lockRequestID(r); err != nil {
+	claim.ID, err = lockRequestID(r)
+	if err != nil {
 		return nil, err
 	}
-	if req.Wait, err = lockWait(query); err != nil {
+	claim.Wait, err = lockWait(query)
+	if err != nil {
 		return nil, err
 	}
-	if req.Ticket, err = lockTicket(query); err != nil {
+	claim.Ticket, err = lockTicket(query)
+	if err != nil {
 		return nil, err
 	}
-	if req.Wait > 0 {
+	if claim.Wait > 0 {
 		// The server notices a disconnect only after the end of the body.
 		if _, err := io.Copy(io.Discard, http.MaxBytesReader(w, r.Body, rest.MaxDrained)); err != nil {
 			return nil, rest.CutShort("body", err)
 		}
-		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(req.Wait + rest.AnswerTimeout)) // it fails only if the connection is closed
+		_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(claim.Wait + rest.AnswerTimeout)) // it fails only if the connection is closed
 	}
-	req.ID, err = authorize(r, name, req.ID)
+	claim.ID, err = authorize(r, name, claim.ID)
 	if err != nil {
 		return nil, err
 	}
-	held, err := h.locks.Acquire(r.Context(), req)
+	held, err := h.locks.Acquire(r.Context(), claim)
 	return &held, err
 }
 
@@ -162,7 +166,8 @@ func (h handlers) get(_ http.ResponseWriter, r *http.Request, name string) (*api
 // holderOf returns the token and the ID of a request of the holder.
 func holderOf(r *http.Request) (token uint64, id *api.RequestID, err error) {
 	text := r.URL.Query().Get(api.QueryToken)
-	if token, err = strconv.ParseUint(text, 10, 64); err != nil {
+	token, err = strconv.ParseUint(text, 10, 64)
+	if err != nil {
 		return 0, nil, api.Errorf(api.CodeBadRequest, "query %s: %q is not the token of a lock", api.QueryToken, text)
 	}
 	id, err = rest.RequestID(r.Header)

@@ -33,13 +33,13 @@ func (sc *Scanner) Routes() []rest.Route {
 }
 
 // scanForUser reads one page with the rights of the user whose request has this context.
-func (sc *Scanner) scanForUser(ctx context.Context, req Query) (api.ScanAnswer, error) {
-	return scanAs(ctx, access.From(ctx), sc, req)
+func (sc *Scanner) scanForUser(ctx context.Context, query Query) (api.ScanAnswer, error) {
+	return scanAs(ctx, access.From(ctx), sc, query)
 }
 
 // scanHandler serves [api.PathScan].
 type scanHandler struct {
-	readPage func(ctx context.Context, req Query) (api.ScanAnswer, error)
+	readPage func(ctx context.Context, query Query) (api.ScanAnswer, error)
 }
 
 func (h scanHandler) route() rest.Route {
@@ -53,33 +53,33 @@ func (h scanHandler) route() rest.Route {
 }
 
 func (h scanHandler) scan(w http.ResponseWriter, r *http.Request) {
-	req, stream, err := scanRequest(r.URL.Query())
+	query, stream, err := scanRequest(r.URL.Query())
 	if err != nil {
 		rest.Fail(w, err)
 		return
 	}
-	req.NoForward = rest.NoForward(r)
+	query.NoForward = rest.NoForward(r)
 	if stream {
-		h.stream(w, r, req)
+		h.stream(w, r, query)
 		return
 	}
-	answer, err := h.readPage(r.Context(), req)
+	answer, err := h.readPage(r.Context(), query)
 	rest.Respond(w, pageInVersionOf(r, answer), err)
 }
 
 // stream sends the items of all pages, one in each line. The limit is that of a page, but in a
 // sorted scan that of all pages.
-func (h scanHandler) stream(w http.ResponseWriter, r *http.Request, req Query) {
-	pageItems := cmp.Or(req.Limit, api.MaxScanItems)
+func (h scanHandler) stream(w http.ResponseWriter, r *http.Request, query Query) {
+	pageItems := cmp.Or(query.Limit, api.MaxScanItems)
 	left := math.MaxInt
-	if req.Sorted {
+	if query.Sorted {
 		pageItems = sortedStreamItems
-		left = cmp.Or(req.Limit, left)
+		left = cmp.Or(query.Limit, left)
 	}
 	begun := false
 	for {
-		req.Limit = min(pageItems, left)
-		page, err := h.readPage(r.Context(), req)
+		query.Limit = min(pageItems, left)
+		page, err := h.readPage(r.Context(), query)
 		if err != nil && !begun {
 			rest.Fail(w, err)
 			return
@@ -107,9 +107,9 @@ func (h scanHandler) stream(w http.ResponseWriter, r *http.Request, req Query) {
 			return
 		}
 		// The cursor contains the prefix and the partition.
-		req.Cursor = page.Cursor
-		req.Prefix = nil
-		req.Partition = -1
+		query.Cursor = page.Cursor
+		query.Prefix = nil
+		query.Partition = -1
 	}
 }
 
@@ -119,52 +119,52 @@ func writeLine(w http.ResponseWriter, v any) {
 }
 
 // scanRequest reads the query of a scan.
-func scanRequest(query url.Values) (req Query, stream bool, err error) {
-	req, stream, err = scanOptions(query)
+func scanRequest(params url.Values) (query Query, stream bool, err error) {
+	query, stream, err = scanOptions(params)
 	if err != nil {
-		return req, stream, err
+		return query, stream, err
 	}
 	maxLimit := api.MaxScanItems
-	if req.Sorted && stream {
+	if query.Sorted && stream {
 		maxLimit = math.MaxInt
 	}
-	allDatabases := query.Get(api.QueryDatabase) == api.QueryAllDatabases
+	allDatabases := params.Get(api.QueryDatabase) == api.QueryAllDatabases
 	if allDatabases {
-		query.Del(api.QueryDatabase)
+		params.Del(api.QueryDatabase)
 	}
-	keys, err := rangeRequest(query, maxLimit)
-	req.Database = keys.Database
+	keys, err := rangeRequest(params, maxLimit)
+	query.Database = keys.Database
 	if allDatabases {
-		req.Database = api.AllDatabases
+		query.Database = api.AllDatabases
 	}
-	req.Prefix = keys.Prefix
-	req.Start = keys.Start
-	req.End = keys.End
-	req.Limit = keys.Limit
-	return req, stream, err
+	query.Prefix = keys.Prefix
+	query.Start = keys.Start
+	query.End = keys.End
+	query.Limit = keys.Limit
+	return query, stream, err
 }
 
 // scanOptions reads the parameters that only a scan has. The error is that of the first bad one.
-func scanOptions(query url.Values) (req Query, stream bool, err error) {
+func scanOptions(params url.Values) (query Query, stream bool, err error) {
 	flag := func(name string, ifAbsent bool) bool {
-		value, invalid := rest.Boolean(query, name, ifAbsent)
+		value, invalid := rest.Boolean(params, name, ifAbsent)
 		err = cmp.Or(err, invalid)
 		return value
 	}
-	hasKey := func(name string) bool { return query.Has(name) || query.Has(name+api.Base64Suffix) }
+	hasKey := func(name string) bool { return params.Has(name) || params.Has(name+api.Base64Suffix) }
 
-	req = Query{Partition: -1, Cursor: query.Get(api.QueryCursor)}
-	req.Newer = flag(api.QueryNewer, false)
-	req.KeysOnly = !flag(api.QueryValues, true)
-	req.Reverse = flag(api.QueryReverse, false)
-	needsOrder := req.Reverse || IsSorted(req.Cursor) || hasKey(api.QueryStart) || hasKey(api.QueryEnd)
-	req.Sorted = flag(api.QuerySorted, needsOrder || query.Has(api.QueryReverse))
+	query = Query{Partition: -1, Cursor: params.Get(api.QueryCursor)}
+	query.Newer = flag(api.QueryNewer, false)
+	query.KeysOnly = !flag(api.QueryValues, true)
+	query.Reverse = flag(api.QueryReverse, false)
+	needsOrder := query.Reverse || IsSorted(query.Cursor) || hasKey(api.QueryStart) || hasKey(api.QueryEnd)
+	query.Sorted = flag(api.QuerySorted, needsOrder || params.Has(api.QueryReverse))
 	stream = flag(api.QueryStream, false)
-	if err == nil && needsOrder && !req.Sorted {
+	if err == nil && needsOrder && !query.Sorted {
 		err = api.Errorf(api.CodeBadRequest, "query %s: a scan with %s, %s, %s or the cursor of a sorted scan is always sorted: leave it out", api.QuerySorted, api.QueryStart, api.QueryEnd, api.QueryReverse)
 	}
-	if err == nil && query.Has(api.QueryPartition) {
-		req.Partition, err = rest.Number(api.QueryPartition, query.Get(api.QueryPartition), 0, 1<<31-1)
+	if err == nil && params.Has(api.QueryPartition) {
+		query.Partition, err = rest.Number(api.QueryPartition, params.Get(api.QueryPartition), 0, 1<<31-1)
 	}
-	return req, stream, err
+	return query, stream, err
 }

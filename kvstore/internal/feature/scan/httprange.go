@@ -57,15 +57,15 @@ func checkDeletion(query url.Values, h http.Header) error {
 // serveRange returns a handler for work that takes as long as its range needs.
 func serveRange(work func(*http.Request, Range) (any, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		req, err := rangeRequest(r.URL.Query(), math.MaxInt)
+		keyRange, err := rangeRequest(r.URL.Query(), math.MaxInt)
 		if err != nil {
 			rest.Fail(w, err)
 			return
 		}
-		req.Rights = access.From(r.Context())
+		keyRange.Rights = access.From(r.Context())
 		out := http.NewResponseController(w)
 		_ = out.SetWriteDeadline(time.Time{}) // it fails only if the connection is closed, which ends the work
-		answer, err := work(r, req)
+		answer, err := work(r, keyRange)
 		_ = out.SetWriteDeadline(time.Now().Add(rest.AnswerTimeout))
 		rest.Respond(w, answer, err)
 	}

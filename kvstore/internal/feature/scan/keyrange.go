@@ -31,13 +31,13 @@ type keyDeleter interface {
 }
 
 // firstPage returns the query for the first page of the range, without a limit.
-func (req Range) firstPage() Query {
+func (keyRange Range) firstPage() Query {
 	return Query{
-		Database:  req.Database,
-		Prefix:    req.Prefix,
-		Start:     req.Start,
-		End:       req.End,
-		Cursor:    req.Cursor,
+		Database:  keyRange.Database,
+		Prefix:    keyRange.Prefix,
+		Start:     keyRange.Start,
+		End:       keyRange.End,
+		Cursor:    keyRange.Cursor,
 		Partition: -1,
 		Sorted:    true,
 		KeysOnly:  true,
@@ -45,8 +45,8 @@ func (req Range) firstPage() Query {
 }
 
 // CountRange returns the number of keys.
-func (sc *Scanner) CountRange(ctx context.Context, req Range) (api.CountAnswer, error) {
-	count, cursor, err := walkRange(ctx, sc, req, func(items []api.ScanItem) (int64, error) {
+func (sc *Scanner) CountRange(ctx context.Context, keyRange Range) (api.CountAnswer, error) {
+	count, cursor, err := walkRange(ctx, sc, keyRange, func(items []api.ScanItem) (int64, error) {
 		return int64(len(items)), nil
 	})
 	return api.CountAnswer{Count: count, Cursor: cursor}, err
@@ -55,20 +55,20 @@ func (sc *Scanner) CountRange(ctx context.Context, req Range) (api.CountAnswer, 
 // DeleteRange deletes the keys in ascending order, or only counts them in a dry run. It refuses a request
 // that has neither a prefix nor both bounds. If it fails after a deletion, the error is
 // [api.ErrOutcomeUnknown], because every other error says that nothing was executed.
-func (sc *Scanner) DeleteRange(ctx context.Context, req Range, dryRun bool) (api.DeleteAnswer, error) {
-	return deleteRange(ctx, sc, sc.core.Router, req, dryRun)
+func (sc *Scanner) DeleteRange(ctx context.Context, keyRange Range, dryRun bool) (api.DeleteAnswer, error) {
+	return deleteRange(ctx, sc, sc.core.Router, keyRange, dryRun)
 }
 
-func deleteRange(ctx context.Context, pages pager, store keyDeleter, req Range, dryRun bool) (answer api.DeleteAnswer, err error) {
-	if len(req.Prefix) == 0 && (len(req.Start) == 0 || len(req.End) == 0) {
+func deleteRange(ctx context.Context, pages pager, store keyDeleter, keyRange Range, dryRun bool) (answer api.DeleteAnswer, err error) {
+	if len(keyRange.Prefix) == 0 && (len(keyRange.Start) == 0 || len(keyRange.End) == 0) {
 		return answer, api.Errorf(api.CodeBadRequest, "prefix: it is missing, and nothing was deleted: give a prefix, or both start and end")
 	}
-	first := req.firstPage()
-	if err := checkRights(req.Rights, api.RoleReadWrite, first); err != nil {
+	first := keyRange.firstPage()
+	if err := checkRights(keyRange.Rights, api.RoleReadWrite, first); err != nil {
 		return answer, err
 	}
-	client := route.Client{Database: first.KeyDatabase(), Rights: req.Rights}
-	answer.Matched, answer.Cursor, err = walkRange(ctx, pages, req, func(items []api.ScanItem) (int64, error) {
+	client := route.Client{Database: first.KeyDatabase(), Rights: keyRange.Rights}
+	answer.Matched, answer.Cursor, err = walkRange(ctx, pages, keyRange, func(items []api.ScanItem) (int64, error) {
 		if dryRun {
 			return int64(len(items)), nil
 		}
@@ -95,16 +95,16 @@ type pageHandler func(items []api.ScanItem) (int64, error)
 
 // walkRange passes the pages to handle, and sums the keys that it has handled. The pages grow, so that
 // a short timeout is enough for the first.
-func walkRange(ctx context.Context, pages pager, req Range, handle pageHandler) (keys int64, cursor string, err error) {
+func walkRange(ctx context.Context, pages pager, keyRange Range, handle pageHandler) (keys int64, cursor string, err error) {
 	began := time.Now()
-	limited := req.Limit > 0
-	next := req.firstPage()
+	limited := keyRange.Limit > 0
+	next := keyRange.firstPage()
 	for size := api.MaxScanItems; ; size = min(2*size, MaxSortedItems) {
 		next.Limit = size
 		if limited {
-			next.Limit = min(size, req.Limit-int(keys))
+			next.Limit = min(size, keyRange.Limit-int(keys))
 		}
-		page, err := scanAs(ctx, req.Rights, pages, next)
+		page, err := scanAs(ctx, keyRange.Rights, pages, next)
 		if err == nil {
 			var handled int64
 			handled, err = handle(page.Items)
@@ -117,7 +117,7 @@ func walkRange(ctx context.Context, pages pager, req Range, handle pageHandler) 
 			return keys, "", err
 		case page.Cursor == "":
 			return keys, "", nil
-		case limited && (keys == int64(req.Limit) || quarterPassed(ctx, began)):
+		case limited && (keys == int64(keyRange.Limit) || quarterPassed(ctx, began)):
 			return keys, page.Cursor, nil
 		case ctx.Err() != nil:
 			return keys, "", api.Errorf(api.CodeUnavailable, "the time was not enough for all keys: allow more, or use %s and continue with the cursor", api.QueryLimit)

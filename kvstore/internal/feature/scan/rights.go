@@ -9,22 +9,22 @@ import (
 
 // pager reads one page of a scan, without a check of rights. [Scanner] implements it.
 type pager interface {
-	Scan(ctx context.Context, req Query) (api.ScanAnswer, error)
+	Scan(ctx context.Context, query Query) (api.ScanAnswer, error)
 }
 
 // scanAs reads one page for a user. Each page is checked, because rights can change during a scan.
-func scanAs(ctx context.Context, session *access.Session, pages pager, req Query) (api.ScanAnswer, error) {
-	if err := checkRights(session, api.RoleReadOnly, req); err != nil {
+func scanAs(ctx context.Context, session *access.Session, pages pager, query Query) (api.ScanAnswer, error) {
+	if err := checkRights(session, api.RoleReadOnly, query); err != nil {
 		return api.ScanAnswer{}, err
 	}
-	return pages.Scan(ctx, req)
+	return pages.Scan(ctx, query)
 }
 
 // checkRights returns an error unless the user has the role for all keys that the query can select.
-func checkRights(session *access.Session, role api.Role, req Query) error {
-	prefix, err := req.KeyPrefix()
+func checkRights(session *access.Session, role api.Role, query Query) error {
+	prefix, err := query.KeyPrefix()
 	if err != nil {
 		return err
 	}
-	return session.CheckPrefix(role, req.KeyDatabase(), prefix)
+	return session.CheckPrefix(role, query.KeyDatabase(), prefix)
 }

@@ -48,11 +48,11 @@ func TestScanMergesOverlayAndStorage(t *testing.T) {
 			}
 			at := partition.Position{Epoch: 1, LSN: lsn + 1}
 			if lsn < uint64(stored) {
-				if err := store.Apply([]storage.Batch{{Partition: next, Through: at, Writes: []storage.Write{{Op: w, Epoch: 1, LSN: at.LSN}}}}); err != nil {
+				if err := store.Apply([]storage.Batch{{Partition: next, Through: at, Writes: []storage.Write{{Effect: w, Epoch: 1, LSN: at.LSN}}}}); err != nil {
 					t.Fatal(err)
 				}
 			} else {
-				over[key] = storage.Write{Op: w, Epoch: 1, LSN: at.LSN}
+				over[key] = storage.Write{Effect: w, Epoch: 1, LSN: at.LSN}
 			}
 		}
 		prefix := rapid.SampledFrom([]string{"", "a", "ab", "b", "\xff", "c"}).Draw(t, "prefix")

@@ -31,25 +31,26 @@ func mayKeepWatching(r *http.Request, rights rest.Rights) error {
 
 // getEvents sends the changes of keys as server-sent events until the client disconnects.
 func (wr *Watcher) getEvents(w http.ResponseWriter, r *http.Request) {
-	query, out := r.URL.Query(), http.NewResponseController(w)
+	query := r.URL.Query()
+	out := http.NewResponseController(w)
 	db, err := rest.Database(query)
 	if err != nil {
 		rest.Fail(w, err)
 		return
 	}
-	req := Subscription{
+	subscription := Subscription{
 		Database: db,
 		Prefix:   []byte(query.Get(api.QueryPrefix)),
 		Cursor:   cmp.Or(r.Header.Get("Last-Event-ID"), query.Get(api.QueryCursor)),
 	}
 	session := access.From(r.Context())
-	if err := session.CheckPrefix(api.RoleReadOnly, req.Database, req.Prefix); err != nil {
+	if err := session.CheckPrefix(api.RoleReadOnly, subscription.Database, subscription.Prefix); err != nil {
 		rest.Fail(w, err)
 		return
 	}
 	begun := false
-	err = wr.Watch(r.Context(), req, func(e api.WatchEvent) error {
-		if err := session.CheckPrefix(api.RoleReadOnly, req.Database, req.Prefix); err != nil { // the rights may have changed
+	err = wr.Watch(r.Context(), subscription, func(e api.WatchEvent) error {
+		if err := session.CheckPrefix(api.RoleReadOnly, subscription.Database, subscription.Prefix); err != nil { // the rights may have changed
 			return err
 		}
 		if !begun {

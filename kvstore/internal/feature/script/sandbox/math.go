@@ -65,7 +65,8 @@ func unary(compute func(float64) float64, invalid float64) Native {
 // dyadic is [unary] for two numbers.
 func dyadic(compute func(x, y float64) float64) Native {
 	return func(f *Frame) int {
-		x, y := f.Number(1), f.Number(2)
+		x := f.Number(1)
+		y := f.Number(2)
 		n := compute(x, y)
 		if math.IsNaN(x) || math.IsNaN(y) {
 			n = x + y

@@ -202,7 +202,9 @@ func (c *compiler) numericLoop(s *ast.NumberForStmt) statement {
 	body := c.loopBody(s.Stmts)
 	line := s.Line()
 	return func(f *Frame) flow {
-		first, last, step := bounds[0].value(f), bounds[1].value(f), bounds[2].value(f)
+		first := bounds[0].value(f)
+		last := bounds[1].value(f)
+		step := bounds[2].value(f)
 		f.step(line)
 		n := f.loopBound(first, "initial value")
 		limit := f.loopBound(last, "limit")
@@ -238,7 +240,9 @@ func (c *compiler) genericLoop(s *ast.GenericForStmt) statement {
 		at := len(m.stack)
 		f.pushList(values)
 		m.setTop(at + 3)
-		iterator, state, control := m.stack[at], m.stack[at+1], m.stack[at+2]
+		iterator := m.stack[at]
+		state := m.stack[at+1]
+		control := m.stack[at+2]
 		m.setTop(at)
 		for {
 			f.step(line)

@@ -86,7 +86,8 @@ func (t *Table) Item(i int) Value {
 
 // length returns an n for which t[n+1] is nil, and t[n] is not unless n is 0.
 func (t *Table) length() int {
-	present, absent := 0, len(t.list)
+	present := 0
+	absent := len(t.list)
 	if absent == 0 || t.list[absent-1] != nil {
 		present, absent = absent, absent+1
 		for absent < 1<<53 && t.Item(absent) != nil {

@@ -112,7 +112,8 @@ func (s *sorter) less(a, b Value) bool {
 }
 
 func (s *sorter) swap(i, j int) {
-	a, b := s.list.Item(i), s.list.Item(j)
+	a := s.list.Item(i)
+	b := s.list.Item(j)
 	s.machine.SetItem(s.list, i, b)
 	s.machine.SetItem(s.list, j, a)
 }
@@ -156,7 +157,8 @@ func (s *sorter) sort(first, last int) {
 func (s *sorter) partition(first, middle, last int) int {
 	pivot := s.list.Item(middle)
 	s.swap(middle, last-1)
-	up, down := first+1, last-2
+	up := first + 1
+	down := last - 2
 	for {
 		for ; s.less(s.list.Item(up), pivot); up++ {
 			s.require(up <= last)
