@@ -6,11 +6,13 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 // probe is a feature with one route, which reports whether a key exists.
 type probe struct {
+	feature.Base
 	router *route.Router
 	closed bool
 }
