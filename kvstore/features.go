@@ -31,8 +31,8 @@ type features struct {
 }
 
 // open starts all features. One that uses another comes after it. The caller closes them before the
-// core, even after an error.
-func (f *features) open(c *core.Core) error {
+// core, even after an error. A feature with settings takes them from the options.
+func (f *features) open(c *core.Core, _ Options) error {
 	f.add(script.New(c))
 
 	scans, err := scan.New(c)

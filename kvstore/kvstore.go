@@ -201,7 +201,7 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 		served:      make(chan error, 3),
 		application: new(application),
 	}
-	if err := n.openFeatures(); err != nil {
+	if err := n.openFeatures(o); err != nil {
 		n.features.close()
 		return nil, errors.Join(err, store.Close())
 	}
@@ -251,8 +251,8 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 }
 
 // openFeatures starts the features, and collects the routes of the API.
-func (n *Node) openFeatures() error {
-	err := n.features.open(n.core)
+func (n *Node) openFeatures(o Options) error {
+	err := n.features.open(n.core, o)
 	if err != nil {
 		return err
 	}

@@ -318,16 +318,22 @@ func (c *comparison) align() {
 	c.t.Fatal("the store and Redis differ after their keys were deleted")
 }
 
-// The scripts use every command of the store.
-func TestScriptsCoverAllCommands(t *testing.T) {
-	// redis_lua_test.go compares the commands for Lua.
-	used := map[string]bool{"quit": true, "eval": true, "eval_ro": true, "evalsha": true, "evalsha_ro": true, "script": true}
+// withoutForms are the commands that other tests check: redis_lua_test.go compares those for Lua. A
+// command that Redis 7.0 lacks belongs here too.
+var withoutForms = []string{"quit", "eval", "eval_ro", "evalsha", "evalsha_ro", "script"}
+
+// The comparison with Redis uses every command of the store.
+func TestAgainstRedisCoversAllCommands(t *testing.T) {
+	used := map[string]bool{}
+	for _, name := range withoutForms {
+		used[name] = true
+	}
 	for _, s := range steps(strings.Join(slices.Concat(formsOnKeys, otherRedisForms), ";")) {
 		used[s.name()] = true
 	}
 	for _, info := range dialWire(t, start(t, "").redisAddr).do(steps("COMMAND"))[0].items {
 		if name := info.items[0].text; !used[name] {
-			t.Errorf("no form has the command %s", name)
+			t.Errorf("no form has the command %s: add one to formsOnKeys, or add the name to withoutForms if Redis 7.0 lacks it", name)
 		}
 	}
 }

@@ -7,7 +7,7 @@
 //
 //	to run commands on any keys       [route.Router.Do], [route.Router.Place], [route.Router.Execute]
 //	to read many keys of a partition  [replica.View], which [replica.Replica.Settle] returns
-//	to hear of each write             [replica.Node.OnCommit]
+//	to wake up after a write          [replica.Node.OnCommit]
 //	to read the log from a position   [engine.Replica.After]
 //	to reach another node             [engine.Node.Route] and [engine.Node.Peers]
 package core

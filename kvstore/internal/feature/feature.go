@@ -1,38 +1,42 @@
 // Package feature says what a node needs from each of its features. A feature is a folder below this
 // one. It builds on the core, and brings its own routes, metrics and tests.
 //
-// To add a feature:
-//
-//  1. Make a package in this folder, with a type that embeds [Base], and a function New that takes
-//     the *core.Core. New registers the metrics with the core's Metrics, and starts any background work.
-//  2. Write the methods of [Feature] that it needs. Routes goes into the file http.go.
-//  3. Add one line to the method open in kvstore/features.go.
-//  4. Describe the routes in serve/httpapi/openapi.json, and the feature in the manual. A test fails
-//     for a route without a description.
-//
-// This is a whole feature:
+// ARCHITECTURE.md lists the steps to add one. This is a whole feature, which counts visits in a key:
 //
 //	type Service struct {
 //		feature.Base
-//		core *core.Core
+//		core   *core.Core
+//		visits prometheus.Counter
 //	}
 //
-//	func New(c *core.Core) *Service { return &Service{core: c} }
+//	func New(c *core.Core) (*Service, error) {
+//		visits := prometheus.NewCounter(prometheus.CounterOpts{Name: "visits_total", Help: "Visits."})
+//		return &Service{core: c, visits: visits}, c.Metrics.Register(visits)
+//	}
 //
 //	func (s *Service) Routes() []rest.Route {
 //		return []rest.Route{{
-//			Path:    "/v1/hello",
-//			Methods: []rest.Method{rest.Get(s.getHello)},
+//			Path:    "/v1/visits",
+//			Methods: []rest.Method{rest.Post(s.visit)},
+//			Role:    api.RoleReadWrite,
 //		}}
 //	}
 //
-//	func (s *Service) getHello(w http.ResponseWriter, _ *http.Request) {
-//		rest.WriteJSON(w, map[string]string{"node": s.core.ID})
+//	func (s *Service) visit(w http.ResponseWriter, r *http.Request) {
+//		client, err := access.ClientOf(r)
+//		if err != nil {
+//			rest.Fail(w, err)
+//			return
+//		}
+//		s.visits.Inc()
+//		count := api.Command{Op: api.OpIncrement, Key: []byte("visits"), Delta: 1}
+//		results, err := s.core.Router.Execute(r.Context(), client, api.Batch{Commands: []api.Command{count}})
+//		rest.Respond(w, results, err)
 //	}
 //
-// The node checks the user's role before it calls a handler: see [rest.Route]. The rights for keys
-// are the handler's job. It passes access.ClientOf(r) to the router, which checks them. The zero
-// route.Client is the node itself, and may do everything.
+// The node checks the role before it calls a handler. Without Role, a POST is for operators, and is
+// logged as administration. The router checks the client's rights to the keys. The zero route.Client
+// is the node itself, and may do everything.
 package feature
 
 import (

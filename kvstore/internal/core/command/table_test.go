@@ -32,7 +32,7 @@ func TestEachRowIsComplete(t *testing.T) {
 	}
 }
 
-// TestScriptsCoverAllCommands of package kvstore does the same for the comparison with Redis.
+// TestAgainstRedisCoversAllCommands of package kvstore does the same for the comparison with Redis.
 func TestTheManualListsEachCommand(t *testing.T) {
 	const manual = "docs/reference/redis.md"
 	page, err := os.ReadFile("../../../../" + manual)

@@ -79,6 +79,7 @@ func (a *Attempt) Begin() error {
 		return err
 	}
 
+	// Step 6 may come at any time after the evaluation. With a valid lease, it is done here.
 	a.leased = a.result.IsRead() && a.Log.Leased(a.epoch)
 	return nil
 }
@@ -90,7 +91,8 @@ func (a *Attempt) Finish() ([]message.Reply, error) {
 		return nil, err
 	}
 
-	// 6. A commit proves that this node was still the primary. A read needs another proof.
+	// 6. A commit proves that this node was still the primary. A read needs the lease for that, or
+	// else the word of the other replicas.
 	if a.result.IsRead() && !a.leased {
 		if err := a.Log.Confirm(a.epoch); err != nil {
 			return nil, err
@@ -138,8 +140,8 @@ func (a *Attempt) awaitIntents(table *txn.Table, latches *latchSet) error {
 // errOutdated is returned if a value has expired while its request was evaluated.
 var errOutdated = errors.New("the evaluation is outdated")
 
-// append appends the effects, if there are any, and asks for news of the entry on which the answer
-// depends.
+// append appends the effects, if there are any. It then prepares the wait for the entry at
+// result.After: the request's own, or else the last pending one that it has read.
 func (a *Attempt) append(table *txn.Table) error {
 	result := &a.result
 	if a.Step == nil && result.After == 0 && len(result.Effects()) == 0 {

@@ -8,8 +8,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// Listener receives the effects of a committed entry, as soon as reads see them. It runs on every
-// replica, under the lock of the log. So it must not block, and must not keep the effects.
+// Listener receives the effects of a committed entry, as soon as reads see them. It runs under the
+// lock of the log. So it must not block, and must not keep the effects.
+//
+// The keys are stored keys, which begin with the byte of their space. [command.SplitKey] returns the
+// database and the client's key, or false for the store's own keys.
 type Listener func(partition int, effects []effect.Effect)
 
 // listeners are the functions that code above the core has registered. Commits read them without a
@@ -20,8 +23,13 @@ type listeners struct {
 	expiryGroup atomic.Pointer[func(key string) string]
 }
 
-// OnCommit adds a listener for all later commits. It gets no call for the keys of a snapshot, with
-// which a new or outdated replica begins.
+// OnCommit adds a listener for the commits of this node's replicas, primary or not. It suits waking
+// work that then reads the keys. It does not suit counting, because the calls are not exact:
+//
+//   - After a restart, the last entries of the log may be committed again.
+//   - There is no call for the keys of a snapshot, with which a new or outdated replica begins.
+//
+// To see each change once, read the log from a position with [engine.Replica.After], as watches do.
 func (n *Node) OnCommit(listener Listener) {
 	l := &n.listeners
 	l.adding.Lock()
