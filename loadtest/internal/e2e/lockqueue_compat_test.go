@@ -53,7 +53,14 @@ func TestCompatLocks(t *testing.T) {
 			// Today's client polls an old node.
 			q = newLockQueue(t, ctx, c, q.name)
 			for _, program := range []string{kvctl, old.kvctl} {
-				if cmd := q.kvctl(program, 1, "--wait", "1s"); cmd.Run() == nil || cmd.ProcessState.ExitCode() != 3 {
+				cmd := q.kvctl(program, 1, "--wait", "1s")
+				err := cmd.Run()
+				// The old program reports "unavailable" if its wait ends while a poll is under way.
+				for program == old.kvctl && cmd.ProcessState.ExitCode() == 4 && ctx.Err() == nil {
+					cmd = q.kvctl(program, 1, "--wait", "1s")
+					err = cmd.Run()
+				}
+				if err == nil || cmd.ProcessState.ExitCode() != 3 {
 					t.Errorf("%s ends with %v while the lock is held", program, cmd.ProcessState)
 				}
 			}
