@@ -62,7 +62,7 @@ func (n *Node) markSlow(m *clusterkit.Map, slow []string) {
 func (n *Node) stepAside(ctx context.Context) {
 	var (
 		wasSlow  bool // the verdict that was logged last
-		avoiding bool // the control plane was last told of at least one slow node
+		avoiding bool // the last report to the control plane named a slow node
 		retryAt  time.Time
 		leasedAt time.Time
 	)

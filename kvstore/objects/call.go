@@ -44,7 +44,8 @@ func (c *Call) Delete() { c.deleted = true }
 // was scheduled with a delay sees a time that is later by at least that delay.
 func (c *Call) Now() time.Time {
 	if c.now.IsZero() {
-		if c.now = c.rt.host.Engine.TimeOfDay(); c.now.Before(c.due) { // the clock of the sender is slightly ahead
+		c.now = c.rt.host.Engine.TimeOfDay()
+		if c.now.Before(c.due) { // the clock of the sender is slightly ahead
 			c.now = c.due
 		}
 	}

@@ -71,7 +71,13 @@ func TestOutdatedCopyOnAFullDiskIsDeleted(t *testing.T) {
 	storetest.Eventually(t, "the key is stored", func() bool { return full.Stored(0) > 0 })
 	full.Disk.SetFree(200 << 20)
 	leavesWhenFull(t, c, nodes["a"])
-	storetest.Eventually(t, "the outdated data are deleted", func() bool { return full.Stored(0) == 0 })
+	storetest.Eventually(t, "the outdated data are deleted", func() bool {
+		// On a slow machine, a replica can leave for being silent, and return before it has refused a write.
+		if m, _ := c.Current(); len(m.Partitions[0].InSync) == 3 {
+			leavesWhenFull(t, c, nodes["a"])
+		}
+		return full.Stored(0) == 0
+	})
 	full.Disk.SetFree(0)
 	c.WaitRebuilt(t, "c")
 	c.Elect(t, "c")

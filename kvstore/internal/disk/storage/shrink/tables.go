@@ -55,7 +55,7 @@ func (t Tables) mustShrink(free uint64) bool {
 	return t.Lasting() > t.Live+2*SlackBytes
 }
 
-// WorthReclaiming reports whether so many bytes of the tables are deleted that a rewrite pays.
+// WorthReclaiming reports whether enough of the tables is deleted for a rewrite to pay.
 func WorthReclaiming(deleted, tables int64) bool {
 	return deleted >= reclaimBytes && deleted > tables/reclaimShare
 }
