@@ -83,18 +83,39 @@ func (ck *ClusterKit) dialNode(ctx context.Context, network, address string, acc
 	if err != nil {
 		return nil, err
 	}
-	found, reusable, err := identify(ctx, conn, address)
-	if err == nil && (found.Node.RaftID != "" || !acceptNameless) {
-		err = found.check(m.ClusterUUID, expected)
+	check := func(conn net.Conn) (reusable bool, err error) {
+		found, reusable, err := identify(ctx, conn, address)
+		if err == nil && (found.Node.RaftID != "" || !acceptNameless) {
+			err = found.check(m.ClusterUUID, expected)
+		}
+		if err != nil {
+			return false, fmt.Errorf("%s at %s: %w", expected[0].ID, address, err)
+		}
+		return reusable, nil
+	}
+	reusable, err := check(conn)
+	if reusable {
+		return conn, nil
+	}
+	_ = conn.Close()
+	if err != nil {
+		return nil, err
+	}
+
+	// A node that stops closes each connection after one request, so the next one stays unchecked.
+	// It is the node's if the node still has the port afterwards.
+	conn, err = anyNode{ck}.DialContext(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	probe, err := anyNode{ck}.DialContext(ctx, network, address)
+	if err == nil {
+		_, err = check(probe)
+		_ = probe.Close()
 	}
 	if err != nil {
 		_ = conn.Close()
-		return nil, fmt.Errorf("%s at %s: %w", expected[0].ID, address, err)
-	}
-	if !reusable {
-		// A node that stops closes each connection after one request.
-		_ = conn.Close()
-		return anyNode{ck}.DialContext(ctx, network, address)
+		return nil, err
 	}
 	return conn, nil
 }

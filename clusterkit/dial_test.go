@@ -123,6 +123,16 @@ func TestOnlyTheIntendedNodeGetsARequest(t *testing.T) {
 		}
 	}
 
+	// Another cluster takes the port right after the stopping node has named itself.
+	port.replace(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		port.handler.Store(new(unrelated.Handler()))
+		stopping.ServeHTTP(w, r)
+	}))
+	before := port.requests.Load()
+	if err := postWork(caller.DialNode, port.addr()); err == nil || port.requests.Load() > before {
+		t.Errorf("the successor of a stopping node has got the request: %v", err)
+	}
+
 	// The server of an application may hide the routes of ClusterKit.
 	port.replace(http.NotFoundHandler())
 	succeeds(t, postWork(external.DialContext, port.addr()))
