@@ -22,6 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/internal/base/hostport"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/machine"
 	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 )
 
@@ -178,6 +179,9 @@ type Options struct {
 	// clock; this one only tells how much time has passed. Default: the clock of the
 	// machine, including the time that it was suspended.
 	Clock Clock
+	// Machine replaces the disk and the time of day of a store on this node. Only package
+	// clustertest can set it. Default: the real machine.
+	Machine machine.Machine
 }
 
 // Defaults of [Config].

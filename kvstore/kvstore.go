@@ -233,6 +233,7 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 		Engine: engine.Options{
 			Dir:            dir,
 			Dial:           ck.DialNode,
+			Machine:        ck.Options().Machine,
 			Logger:         o.Logger,
 			Registerer:     o.Registerer,
 			Migration:      migrations.Limits(migration.Settings(o.Migration), o.Logger),

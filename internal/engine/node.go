@@ -17,7 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/base/machine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/clock"
 	"github.com/skshohagmiah/clusterkit/internal/engine/compare"
 	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
@@ -64,15 +64,15 @@ type Options struct {
 	// MayLead reports whether the copy of a partition on another node could serve. The node
 	// prefers such copies when it hands a partition over. It must not block. Default: all could.
 	MayLead func(partition uint32, node string) bool
-	// LogFS is the file system of the log. Default [durable.OS].
-	LogFS durable.FS
+	// Machine has the disk of the log. Default: the real one.
+	Machine machine.Machine
 }
 
 // Clock is the cluster's clock on one node.
 type Clock = clock.Clock
 
-// NewClock returns a clock for [Options], which is not set yet.
-func NewClock() *Clock { return clock.New() }
+// NewClock returns a clock for [Options] that follows the real machine, and is not set yet.
+func NewClock() *Clock { return clock.New(machine.Machine{}) }
 
 // unknownIncarnation is the assignment of data whose log is missing. It differs
 // from every real assignment, so an in-sync copy is assigned again.
@@ -238,7 +238,7 @@ func (n *Node) recover(opts Options) error {
 	log, rec, err := logdir.Open(opts.Dir, logdir.Options{
 		MustExist:   opts.Cluster.Returning(),
 		RetainBytes: opts.LogRetainBytes,
-		FS:          opts.LogFS,
+		FS:          opts.Machine.Disk(),
 		Logger:      n.log,
 	})
 	if err != nil {

@@ -26,10 +26,14 @@ type streams struct {
 	offered *atomic.Bool
 	// endpoints has the endpoint for the ID of a node, where one is known.
 	endpoints sync.Map
+	// waiters has unused waiters. Clients do not share them, because a channel must stay in the
+	// synctest bubble that made it.
+	waiters sync.Pool
 }
 
 func newStreams(t *transport) *streams {
 	s := &streams{ring: t.ring, offered: t.offered}
+	s.waiters.New = newWaiter
 	s.pool = stream.Pool{
 		Dial:     t.http.DialContext,
 		Header:   http.Header{},
@@ -127,9 +131,9 @@ type waiter struct {
 	timer *time.Timer
 }
 
-var waiters = sync.Pool{New: func() any {
+func newWaiter() any {
 	return &waiter{woken: make(chan struct{}, 1), timer: time.NewTimer(time.Hour)}
-}}
+}
 
 // Wake is called when one of the calls is done. It does not block.
 func (w *waiter) Wake() {
@@ -152,9 +156,9 @@ type exchange struct {
 
 // run sends the batches, and waits for their answers. If they may be repeated, it gives up when
 // their node is silent.
-func run(ctx context.Context, deadline time.Time, repeatable bool, all ...*exchange) {
-	w, _ := waiters.Get().(*waiter)
-	defer waiters.Put(w)
+func (s *streams) run(ctx context.Context, deadline time.Time, repeatable bool, all ...*exchange) {
+	w, _ := s.waiters.Get().(*waiter)
+	defer s.waiters.Put(w)
 	defer w.timer.Stop()
 	left := time.Until(deadline)
 	w.timer.Reset(min(left, pollInterval))
@@ -252,7 +256,7 @@ func (c *Client) overStream(
 	x := exchange{conn: conn, database: c.database, batch: api.Batch{ID: op.id, Commands: commands}}
 	end := c.attemptEnd(ctx, op)
 	repeatable := !op.write || op.id != nil
-	run(ctx, end, repeatable, &x)
+	c.streams.run(ctx, end, repeatable, &x)
 	if x.err == nil {
 		return x.results, true, nil
 	}
@@ -312,7 +316,7 @@ func (c *Client) mgetOverStreams(ctx context.Context, op *operation, keys []stri
 	if len(all) == 0 || slices.ContainsFunc(all, func(x *exchange) bool { return !fitsStream(x.batch.Commands) }) {
 		return nil
 	}
-	run(ctx, c.attemptEnd(ctx, op), true, all...)
+	c.streams.run(ctx, c.attemptEnd(ctx, op), true, all...)
 	op.stall = stall.BeginAt[*api.Error](op.began)
 	results := make([]api.Result, len(keys))
 	size := 0

@@ -39,9 +39,9 @@ type answer struct {
 
 // ask returns the answer of a node, or nil if there is none in time.
 func (k *Keeper) ask(ctx context.Context, cluster string, other clusterkit.Node) *answer {
-	_, asked := readMachine()
+	_, asked := k.clock.readMachine()
 	reading, err := clockCall.Call(ctx, k.opts.Client, other.IP, cluster)
-	machine, at := readMachine()
+	machine, at := k.clock.readMachine()
 	if int64(at-asked) > clockTimeout.Microseconds() { // this process may have been paused
 		return nil
 	}
@@ -73,5 +73,5 @@ func (k *Keeper) serve(_ context.Context, cluster string) (clocksync.Reading, er
 	if local := k.opts.Cluster(); local != "" && local != cluster {
 		return clocksync.Reading{}, peer.Refuse(http.StatusConflict, "this node belongs to another cluster")
 	}
-	return k.reading(readMachine()), nil
+	return k.reading(k.clock.readMachine()), nil
 }

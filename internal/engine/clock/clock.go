@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/machine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/clocksync"
 )
 
@@ -19,6 +20,7 @@ const maxLogStep = clocksync.Second
 // Clock is the cluster's clock on one node. It advances steadily, whatever the wall clocks of
 // the machines do. A [Keeper] sets it.
 type Clock struct {
+	machine machine.Machine
 	// now is the cluster's clock, day the time of day, and logged the latest time in a committed
 	// entry. Each continues from its last setting.
 	now, day, logged Steady
@@ -30,11 +32,11 @@ type Clock struct {
 }
 
 // New returns a clock that is not set yet.
-func New() *Clock { return &Clock{} }
+func New(m machine.Machine) *Clock { return &Clock{machine: m} }
 
 // Now returns the time in milliseconds. It is 0 until the clock is set, and no replica serves
 // before that. Use it for durations: it can differ from the time of day.
-func (c *Clock) Now() uint64 { return c.now.Now() }
+func (c *Clock) Now() uint64 { return c.now.millis(c.machine) }
 
 // IsSet reports whether the clock has been set. It then stays set.
 func (c *Clock) IsSet() bool { return c.now.isSet() }
@@ -44,7 +46,7 @@ func (c *Clock) TimeOfDay() time.Time {
 	if !c.day.isSet() {
 		return time.Time{}
 	}
-	return c.day.read(monotonic()).Time()
+	return c.day.read(monotonic(c.machine)).Time()
 }
 
 // dayTolerance is how far, in milliseconds, DayOffset may be from the measured difference.
@@ -58,7 +60,7 @@ func (c *Clock) DayOffset() int64 { return c.dayOffset.Load() }
 // it is too far ahead to be right.
 func (c *Clock) Observe(ms uint64) {
 	t := clocksync.Micros(ms) * clocksync.Millisecond
-	at := monotonic()
+	at := monotonic(c.machine)
 	c.logged.advance(t, at)
 	if now := c.now.read(at); now != 0 && t-now <= maxLogStep {
 		c.now.advance(t, at)
@@ -93,12 +95,16 @@ type Steady struct {
 	origin atomic.Pointer[clocksync.Micros]
 }
 
-// Now returns the time in milliseconds.
-func (s *Steady) Now() uint64 { return uint64(s.read(monotonic()) / clocksync.Millisecond) }
+// Now returns the time in milliseconds, by the clock of the real machine.
+func (s *Steady) Now() uint64 { return s.millis(machine.Machine{}) }
+
+func (s *Steady) millis(m machine.Machine) uint64 {
+	return uint64(s.read(monotonic(m)) / clocksync.Millisecond)
+}
 
 // Observe moves the clock forward to a time in milliseconds.
 func (s *Steady) Observe(ms uint64) {
-	s.advance(clocksync.Micros(ms)*clocksync.Millisecond, monotonic())
+	s.advance(clocksync.Micros(ms)*clocksync.Millisecond, monotonic(machine.Machine{}))
 }
 
 func (s *Steady) isSet() bool { return s.origin.Load() != nil }

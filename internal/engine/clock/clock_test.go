@@ -7,17 +7,18 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/machine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/clocksync"
 )
 
 func TestEntriesMoveTheClockOnlyALittle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New()
+		c := New(machine.Machine{})
 		c.Observe(500)
 		if c.Now() != 0 || c.IsSet() {
 			t.Errorf("before the clock is set, it shows %d", c.Now())
 		}
-		c.apply(clocksync.Decision{Time: 10 * clocksync.Second}, monotonic())
+		c.apply(clocksync.Decision{Time: 10 * clocksync.Second}, monotonic(c.machine))
 		for _, step := range [][2]uint64{{9000, 10_000}, {10_020, 10_020}, {15_000, 10_020}} {
 			c.Observe(step[0])
 			if c.Now() != step[1] || !c.IsSet() {
@@ -50,8 +51,8 @@ func TestDamagedClockFileIsNotUsed(t *testing.T) {
 }
 
 func BenchmarkClock(b *testing.B) {
-	c := New()
-	c.apply(clocksync.Decision{Time: clocksync.Second}, monotonic())
+	c := New(machine.Machine{})
+	c.apply(clocksync.Decision{Time: clocksync.Second}, monotonic(c.machine))
 	for b.Loop() {
 		c.Observe(c.Now())
 	}
@@ -59,10 +60,10 @@ func BenchmarkClock(b *testing.B) {
 
 func TestDayOffsetIgnoresSmallChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New()
+		c := New(machine.Machine{})
 		for _, step := range [][2]int64{{0, 0}, {20, 0}, {-20, 0}, {5000, 5000}, {5010, 5000}, {-60, -60}} {
 			const now = 100 * clocksync.Second
-			if c.apply(clocksync.Decision{Time: now, Day: now + clocksync.Micros(step[0])*clocksync.Millisecond}, monotonic()); c.DayOffset() != step[1] {
+			if c.apply(clocksync.Decision{Time: now, Day: now + clocksync.Micros(step[0])*clocksync.Millisecond}, monotonic(c.machine)); c.DayOffset() != step[1] {
 				t.Errorf("with a difference of %d ms, the offset is %d, want %d", step[0], c.DayOffset(), step[1])
 			}
 		}

@@ -76,7 +76,7 @@ func NewKeeper(opts KeeperOptions) *Keeper {
 		opts.Logger.Warn("the saved time is ignored", "file", k.file, "err", err)
 	}
 	k.loaded = loaded
-	machine, at := readMachine()
+	machine, at := k.clock.readMachine()
 	k.firstWall.set(machine.Wall, at)
 	if loaded.Time != 0 {
 		k.sinceLoaded.set(loaded.Time, at)
@@ -112,7 +112,7 @@ func (k *Keeper) Run(ctx context.Context) {
 		return
 	case <-k.wake:
 	}
-	k.began = monotonic()
+	k.began = monotonic(k.clock.machine)
 	pause := minClockPause
 	for {
 		m := k.members.Load()
@@ -177,7 +177,7 @@ func (k *Keeper) reading(machine clocksync.Machine, at clocksync.Micros) clocksy
 // decide sets the clock, if the answers are enough for that.
 func (k *Keeper) decide(answers map[string]*answer, complete bool) {
 	m := k.members.Load()
-	machine, at := readMachine()
+	machine, at := k.clock.readMachine()
 	round := clocksync.Round{
 		Self:      k.reading(machine, at),
 		Members:   len(m.Nodes),
@@ -233,7 +233,7 @@ func (k *Keeper) Warnings() (messages []string) {
 
 // save writes the record if it is outdated. After an error, the next round tries again.
 func (k *Keeper) save() {
-	machine, at := readMachine()
+	machine, at := k.clock.readMachine()
 	now := clocksync.Record{Machine: machine, Time: k.clock.now.read(at)}
 	if now.Time == 0 || !k.written.Outdated(now) {
 		return

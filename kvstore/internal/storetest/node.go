@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/base/machine"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
@@ -108,7 +109,7 @@ func (p *Node) Start() {
 	p.registry = prometheus.NewRegistry()
 	p.Core, err = core.Open(p.Cluster, replica.Options{
 		Engine: engine.Options{
-			Dir: p.Dir, Dial: new(net.Dialer).DialContext, Logger: quiet(), Registerer: p.registry, LogFS: p.Disk,
+			Dir: p.Dir, Dial: new(net.Dialer).DialContext, Logger: quiet(), Registerer: p.registry, Machine: machine.New(p.Disk, nil),
 			Migration: migrations.Limits(migration.Defaults(), quiet()),
 		},
 		StoreAfter: p.StoreAfter, LazyExpiry: p.LazyExpiry,

@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/engine/clock"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/expiry"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
@@ -25,7 +25,7 @@ type Options struct {
 	// Engine configures the log and the replication. Its Dir, Cluster, Dial, Logger and Registerer
 	// are required. [Open] sets Storage and Clock.
 	Engine engine.Options
-	// Storage configures the data. [Open] sets Dir, StoreID, Free, Logger and CountBelow.
+	// Storage configures the data. [Open] sets Dir, StoreID, ValueFS, Free, Logger and CountBelow.
 	Storage storage.Options
 	// CacheBytes limits the cache of values that were read from the storage.
 	// Default 32 MiB.
@@ -78,7 +78,7 @@ func Open(opts Options) (*Node, error) {
 	n := &Node{
 		cluster: opts.Engine.Cluster,
 		log:     opts.Engine.Logger,
-		clock:   engine.NewClock(),
+		clock:   clock.New(opts.Engine.Machine),
 		storage: store,
 		cache:   newCache(cmp.Or(opts.CacheBytes, defaultCacheBytes)),
 	}
@@ -119,14 +119,11 @@ func openStorage(opts Options) (*storage.Store, error) {
 	if err := os.MkdirAll(opts.Engine.Dir, 0o750); err != nil {
 		return nil, fmt.Errorf("data directory: %w", err)
 	}
-	fs := opts.Engine.LogFS
-	if fs == nil {
-		fs = durable.OS
-	}
 	o := opts.Storage
 	o.Dir = DataDir(opts.Engine.Dir)
 	o.StoreID = opts.Engine.Cluster.Self().Store
-	o.Free = fs.Free
+	o.ValueFS = opts.Engine.Machine.Disk()
+	o.Free = o.ValueFS.Free
 	o.Logger = opts.Engine.Logger
 	o.CountBelow = []byte{command.SpacesEnd}
 	return storage.Open(o)

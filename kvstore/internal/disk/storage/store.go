@@ -115,6 +115,8 @@ type Options struct {
 	// ValueFileBytes is the maximum size of the files for large values, which are those of 64
 	// bytes or more. Default 128 MiB.
 	ValueFileBytes int64
+	// ValueFS is the file system of these files. Default [durable.OS].
+	ValueFS durable.FS
 	// Free returns the free space of the file system that contains a directory, in
 	// bytes. Default: ask the operating system.
 	Free func(dir string) (uint64, error)
@@ -296,7 +298,12 @@ func Open(opts Options) (_ *Store, err error) {
 	if err := compactions.CheckManifest(); err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
 	}
-	values, err := valuelog.Open(valuelog.Options{Dir: filepath.Join(opts.Dir, "values"), FileBytes: opts.ValueFileBytes, CacheBytes: pageCache()})
+	values, err := valuelog.Open(valuelog.Options{
+		Dir:        filepath.Join(opts.Dir, "values"),
+		FS:         opts.ValueFS,
+		FileBytes:  opts.ValueFileBytes,
+		CacheBytes: pageCache(),
+	})
 	if err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
 	}

@@ -3,8 +3,6 @@ package valuelog
 import (
 	"errors"
 	"slices"
-
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 )
 
 // Use records that the value at the location is in use. The log knows that already for
@@ -106,7 +104,7 @@ func (l *Log) Remove(number uint32) error {
 	if f == nil {
 		return nil
 	}
-	return errors.Join(durable.OS.Remove(f.name), f.Close())
+	return errors.Join(l.opts.FS.Remove(f.name), f.Close())
 }
 
 // UnusedBytes returns the size of the files that [Log.Unused] returns.

@@ -52,6 +52,8 @@ func (at Location) ValueBytes(keyBytes int) int { return int(at.Length) - record
 type Options struct {
 	// Dir contains the files, and must hold nothing else. It is created if absent.
 	Dir string
+	// FS is the file system. Default [durable.OS].
+	FS durable.FS
 	// FileBytes is the maximum size of a file. Default 128 MiB.
 	FileBytes int64
 	// CacheBytes is how much of the files the page cache can hold. While they are not larger,
@@ -111,11 +113,13 @@ func Open(opts Options) (*Log, error) {
 	if opts.FileBytes == 0 {
 		opts.FileBytes = defaultFileBytes
 	}
-	fs := durable.OS
-	if err := fs.MkdirAll(opts.Dir); err != nil {
+	if opts.FS == nil {
+		opts.FS = durable.OS
+	}
+	if err := opts.FS.MkdirAll(opts.Dir); err != nil {
 		return nil, fmt.Errorf("valuelog: create %s: %w", opts.Dir, err)
 	}
-	names, err := fs.List(opts.Dir)
+	names, err := opts.FS.List(opts.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("valuelog: list %s: %w", opts.Dir, err)
 	}
@@ -148,7 +152,7 @@ func (l *Log) resize(f *file, size int64) {
 
 func (l *Log) open(number uint32, create bool) (*file, error) {
 	name := filepath.Join(l.opts.Dir, fmt.Sprintf("%08x%s", number, suffix))
-	opened, err := durable.OS.Open(name, create)
+	opened, err := l.opts.FS.Open(name, create)
 	if err != nil {
 		return nil, err
 	}

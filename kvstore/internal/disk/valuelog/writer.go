@@ -69,7 +69,7 @@ func (w *Writer) create() error {
 	w.limit = l.fileBytes()
 	f, err := l.open(l.last+1, true)
 	if err == nil {
-		err = durable.OS.SyncDir(l.opts.Dir)
+		err = l.opts.FS.SyncDir(l.opts.Dir)
 		f.written = err != nil // so that it is removed
 	}
 	if err != nil {

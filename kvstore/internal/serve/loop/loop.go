@@ -6,6 +6,7 @@ import (
 	"net"
 	"runtime"
 	"sync"
+	"syscall"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -30,6 +31,12 @@ func (ls *Loops) Start() error {
 		ls.running.Go(l.run)
 	}
 	return nil
+}
+
+// Supports reports whether a loop could serve the connection. It needs a socket of the system.
+func Supports(conn net.Conn) bool {
+	_, ok := conn.(syscall.Conn)
+	return ok
 }
 
 // Take takes over a connection. The caller uses the result in its place, and calls start once.

@@ -144,9 +144,12 @@ type Server struct {
 	ports   []Port
 	clients map[*client]struct{}
 	loops   loop.Loops
-	nextID  int64
-	closing bool
-	wg      sync.WaitGroup
+	// loopsOnce starts the loops for the first socket. A server on a network in memory needs
+	// none, and their wait in the kernel would stop virtual time.
+	loopsOnce sync.Once
+	nextID    int64
+	closing   bool
+	wg        sync.WaitGroup
 }
 
 // New returns a server. Call [Server.Serve] to start it.
@@ -196,11 +199,6 @@ func (s *Server) Serve(l Port) error {
 		s.mu.Unlock()
 		return l.Close()
 	}
-	if len(s.ports) == 0 {
-		if err := s.loops.Start(); err != nil {
-			s.opts.Logger.Warn("cannot start an event loop: RESP clients get goroutines, which is slower", "err", err)
-		}
-	}
 	s.ports = append(s.ports, l)
 	s.wg.Add(1)
 	s.mu.Unlock()
@@ -239,6 +237,9 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	}
 	s.nextID++
 	c := &client{server: s, id: s.nextID, clustered: port.Cluster, arrival: s.arrivalOf(conn)}
+	if loop.Supports(conn) {
+		s.loopsOnce.Do(s.startLoops)
+	}
 	raw, start := s.loops.Take(conn)
 	c.conn = newSocket(c, raw, port.Secure)
 	c.in = input.NewReader(c.conn, input.MaxCommand)
@@ -266,6 +267,12 @@ func (s *Server) admit(conn net.Conn, port Port) {
 		}
 		c.serve()
 	})
+}
+
+func (s *Server) startLoops() {
+	if err := s.loops.Start(); err != nil {
+		s.opts.Logger.Warn("cannot start an event loop: RESP clients get goroutines, which is slower", "err", err)
+	}
 }
 
 func (s *Server) forget(c *client) {

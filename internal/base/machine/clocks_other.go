@@ -1,11 +1,11 @@
 //go:build !linux
 
-package clock
+package machine
 
-import "github.com/skshohagmiah/clusterkit/internal/engine/clocksync"
+import "time"
 
 // bootID returns "", so that each start of a node counts as a reboot.
 func bootID() string { return "" }
 
 // uptime returns zeros, because the uptime is unknown.
-func uptime() (total, asleep clocksync.Micros) { return 0, 0 }
+func uptime() (total, asleep time.Duration) { return 0, 0 }

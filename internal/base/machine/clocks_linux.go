@@ -1,13 +1,12 @@
-package clock
+package machine
 
 import (
 	"os"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
-
-	"github.com/skshohagmiah/clusterkit/internal/engine/clocksync"
 )
 
 // bootID identifies this boot of the machine. It returns "" if that is unknown.
@@ -17,11 +16,11 @@ var bootID = sync.OnceValue(func() string {
 })
 
 // uptime returns the time since the boot, and for how much of it the machine was suspended.
-func uptime() (total, asleep clocksync.Micros) {
-	read := func(clock int32) clocksync.Micros {
+func uptime() (total, asleep time.Duration) {
+	read := func(clock int32) time.Duration {
 		var t unix.Timespec
 		_ = unix.ClockGettime(clock, &t) // every kernel that Go supports has both clocks
-		return clocksync.Micros(t.Nano() / 1000)
+		return time.Duration(t.Nano())
 	}
 	total = read(unix.CLOCK_BOOTTIME)
 	return total, max(0, total-read(unix.CLOCK_MONOTONIC))

@@ -1,0 +1,30 @@
+// Package machine is what the engine and the store use of their computer, besides the network.
+// Package clustertest replaces it, to move time and to lose what was not synced.
+package machine
+
+import "github.com/skshohagmiah/clusterkit/internal/base/durable"
+
+// Machine has the disk and the clocks of one node. The zero value is the real machine.
+type Machine struct {
+	disk   durable.FS
+	clocks Clocks
+}
+
+// New returns a machine with these parts. A part that is nil is the real one.
+func New(disk durable.FS, clocks Clocks) Machine { return Machine{disk: disk, clocks: clocks} }
+
+// Disk returns the file system for the log and for large values.
+func (m Machine) Disk() durable.FS {
+	if m.disk == nil {
+		return durable.OS
+	}
+	return m.disk
+}
+
+// Clocks returns the clocks from which the cluster's clock is set.
+func (m Machine) Clocks() Clocks {
+	if m.clocks == nil {
+		return systemClocks{}
+	}
+	return m.clocks
+}
