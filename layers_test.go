@@ -34,7 +34,7 @@ func layers() []layer {
 		{"internal/base", nil},
 		{"internal/peer", []string{"internal/peer", "clusterkit/topology"}},
 		{"clusterkit", []string{"clusterkit"}},
-		{"clusterkit/clustertest", []string{"clusterkit", "."}},
+		{"clusterkit/clustertest", []string{"clusterkit", ".", "internal/testkit"}},
 		{"internal/engine", []string{"internal/engine", "internal/peer", "clusterkit"}},
 		{"internal/cli", []string{"internal/cli", "kvstore/api"}},
 		{"replicated", []string{"replicated", "internal/engine", "internal/peer", "clusterkit"}},
@@ -46,7 +46,7 @@ func layers() []layer {
 		{store + "feature", inStore("feature", "core", "disk", "wire")},
 		{store + "serve", []string{store + "serve", store + "feature", store + "core", store + "wire", "kvstore/api", "clusterkit"}},
 		{store + "sim", []string{store + "sim", store + "core", store + "wire", "kvstore/api", "internal/engine/partition"}},
-		{store + "storetest", inStore("serve", "feature", "core", "disk", "wire")},
+		{store + "storetest", append(inStore("serve", "feature", "core", "disk", "wire"), "internal/testkit")},
 	}
 	for i, name := range core {
 		allowed := []string{"disk", "wire"}

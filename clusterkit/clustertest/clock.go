@@ -10,7 +10,8 @@ import (
 // Clock is the clock that one node uses to measure leases. It follows Go's own clock
 // until a test changes it. Its methods may be called concurrently.
 //
-// It affects only leases. Timers and Raft follow Go's own clock. clusterkit guarantees
+// A store also sets the cluster's clock by it, and reads the time of day from it. Go's
+// timers and Raft follow Go's own clock. clusterkit guarantees
 // a single primary as long as the clocks of all nodes run at the same rate, within one
 // percent. The guarantee does not cover a clock that is off by more, or a clock that is
 // advanced on the leader.
@@ -20,6 +21,10 @@ type Clock struct {
 	shown time.Duration
 	at    time.Time
 	rate  float64
+	// wallOffset is how far the time of day is ahead of Go's.
+	wallOffset time.Duration
+	// boots counts the power failures.
+	boots int
 }
 
 var _ clusterkit.Clock = (*Clock)(nil)
@@ -50,6 +55,21 @@ func (c *Clock) Advance(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.shown += d
+	c.wallOffset += d
+}
+
+// ShiftTimeOfDay sets the time of day of the node forward or back, as an operator or a wrong
+// time service would. Leases do not depend on it.
+func (c *Clock) ShiftTimeOfDay(d time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.wallOffset += d
+}
+
+func (c *Clock) reboot() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.boots++
 }
 
 // SetRate changes the speed of the clock from now on: 1.01 is one percent too fast, and

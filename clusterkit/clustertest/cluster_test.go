@@ -43,7 +43,7 @@ func (c *Cluster) singlePrimary() {
 			for i := range c.Map().Partitions {
 				c.checkSinglePrimary(i)
 			}
-			time.Sleep(pollInterval)
+			time.Sleep(5 * time.Millisecond)
 		}
 	}()
 }
@@ -73,7 +73,7 @@ func primaryEpoch(node *clusterkit.ClusterKit, partition int) uint64 {
 
 // other returns a node that is not in not.
 func (c *Cluster) other(not ...string) string {
-	for _, id := range c.ids() {
+	for _, id := range c.IDs() {
 		if !slices.Contains(not, id) {
 			return id
 		}
@@ -128,7 +128,7 @@ func TestAnIsolatedPrimaryStepsDown(t *testing.T) {
 	inCluster(t, Config{}, func(t *testing.T, c *Cluster) {
 		c.singlePrimary()
 		old := c.Leader()
-		others := slices.DeleteFunc(c.ids(), func(id string) bool { return id == old })
+		others := slices.DeleteFunc(c.IDs(), func(id string) bool { return id == old })
 		c.Isolate(old)
 		c.WaitFor("other primaries", primaryElsewhere(old), others...)
 		if c.Node(old).HoldsLease() {
@@ -150,7 +150,7 @@ func TestASilentLeaderIsNotWaitedFor(t *testing.T) {
 	inCluster(t, Config{}, func(t *testing.T, c *Cluster) {
 		for round := range 10 {
 			old := c.Leader()
-			others := slices.DeleteFunc(c.ids(), func(id string) bool { return id == old })
+			others := slices.DeleteFunc(c.IDs(), func(id string) bool { return id == old })
 			time.Sleep(time.Duration(round) * 25 * time.Millisecond)
 			c.Isolate(old)
 			c.Eventually("another leader", func() bool { return slices.Contains(others, c.Leader()) })
@@ -175,7 +175,7 @@ func TestAMinorityHasNoPrimary(t *testing.T) {
 		few := []string{c.Leader(), c.other(c.Leader())}
 		c.Isolate(few...)
 		c.Eventually("end of the leases", func() bool { return !c.Node(few[0]).HoldsLease() && !c.Node(few[1]).HoldsLease() })
-		many := slices.DeleteFunc(c.ids(), func(id string) bool { return slices.Contains(few, id) })
+		many := slices.DeleteFunc(c.IDs(), func(id string) bool { return slices.Contains(few, id) })
 		c.WaitFor("primaries on the other side", func(m *clusterkit.Map) bool {
 			return primaryElsewhere(few[0])(m) && primaryElsewhere(few[1])(m)
 		}, many...)
@@ -188,7 +188,7 @@ func TestAPausedNodeIsReplaced(t *testing.T) {
 	inCluster(t, Config{}, func(t *testing.T, c *Cluster) {
 		c.singlePrimary()
 		old := c.other(c.Leader())
-		others := slices.DeleteFunc(c.ids(), func(id string) bool { return id == old })
+		others := slices.DeleteFunc(c.IDs(), func(id string) bool { return id == old })
 		c.Pause(old)
 		c.WaitFor("other primaries", primaryElsewhere(old), others...)
 		c.Resume(old)
@@ -222,7 +222,7 @@ func TestCuts(t *testing.T) {
 				} else {
 					time.Sleep(10 * time.Second)
 					if c.Leader() != leader || !c.Node(a).HoldsLease() || !c.Node(b).HoldsLease() {
-						t.Errorf("a cut between followers has changed the leader or ended a lease:\n%s", c.describe())
+						t.Errorf("a cut between followers has changed the leader or ended a lease:\n%s", c.Describe())
 					}
 				}
 				c.Heal()

@@ -17,7 +17,12 @@ import (
 var threeNodes = []string{"node-1", "node-2", "node-3"}
 
 // next returns the next process of a node, in which only node-1 has Bootstrap.
-func (c *Cluster) next(id string) *clusterkit.ClusterKit { return c.build(c.down(id), id == "node-1") }
+func (c *Cluster) next(id string) *clusterkit.ClusterKit {
+	if err := c.build(c.down(id), id == "node-1"); err != nil {
+		c.tb.Fatal(err)
+	}
+	return c.Node(id)
+}
 
 // startAndLookUp is the first program of an application.
 func startAndLookUp(t *testing.T, ck *clusterkit.ClusterKit) *clusterkit.Partition {

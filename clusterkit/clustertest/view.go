@@ -16,8 +16,18 @@ import (
 func (c *Cluster) Node(id string) *clusterkit.ClusterKit {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if m := c.members[id]; m != nil {
-		return m.kit
+	if m := c.members[id]; m != nil && m.process != nil {
+		return m.process.kit
+	}
+	return nil
+}
+
+// Application returns what [Config.Open] has returned for a running node, or nil while it is down.
+func (c *Cluster) Application(id string) Application {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if m := c.members[id]; m != nil && m.process != nil {
+		return m.process.app
 	}
 	return nil
 }
@@ -28,15 +38,15 @@ func (c *Cluster) Nodes() []*clusterkit.ClusterKit {
 	defer c.mu.Unlock()
 	var nodes []*clusterkit.ClusterKit
 	for _, id := range slices.Sorted(maps.Keys(c.members)) {
-		if kit := c.members[id].kit; kit != nil {
-			nodes = append(nodes, kit)
+		if p := c.members[id].process; p != nil {
+			nodes = append(nodes, p.kit)
 		}
 	}
 	return nodes
 }
 
-// ids returns all nodes, also those that are down.
-func (c *Cluster) ids() []string {
+// IDs returns the sorted IDs of all nodes, also of those that are down.
+func (c *Cluster) IDs() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Sorted(maps.Keys(c.members))
@@ -57,6 +67,12 @@ func (c *Cluster) Map() *clusterkit.Map {
 func (c *Cluster) Clock(id string) *Clock {
 	c.tb.Helper()
 	return c.member(id).clock
+}
+
+// Dir returns the data directory of a node.
+func (c *Cluster) Dir(id string) string {
+	c.tb.Helper()
+	return c.member(id).dir
 }
 
 // HTTPClient returns a client that is not on any node. It reaches the HTTP API of a
@@ -105,10 +121,10 @@ func (c *Cluster) leader() string {
 	return leader
 }
 
-// describe tells what the nodes are doing, and shows the newest map.
-func (c *Cluster) describe() string {
+// Describe tells what the nodes are doing, and shows the newest map.
+func (c *Cluster) Describe() string {
 	var b strings.Builder
-	for _, id := range c.ids() {
+	for _, id := range c.IDs() {
 		node := c.Node(id)
 		if node == nil {
 			fmt.Fprintf(&b, "%s: down\n", id)

@@ -1,16 +1,14 @@
 package clustertest
 
 import (
+	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
-
-// pollInterval is how often a condition is looked at.
-const pollInterval = 5 * time.Millisecond
 
 // Eventually waits until the condition is true. After Config.Timeout it fails the test
 // with the description and the state of the cluster. The condition runs in the
@@ -54,12 +52,17 @@ func (c *Cluster) WaitReady(ids ...string) {
 // first.
 func (c *Cluster) WaitHealthy() {
 	c.tb.Helper()
-	c.wait("a healthy cluster", func() string {
-		if reason := notReady(c.Nodes()); reason != "" {
-			return reason
-		}
-		return c.unsettled()
-	})
+	c.wait("a healthy cluster", c.unhealthy)
+}
+
+// CheckHealthy returns what [Cluster.WaitHealthy] would still wait for, or nil.
+func (c *Cluster) CheckHealthy() error { return asError(c.unhealthy()) }
+
+func (c *Cluster) unhealthy() string {
+	if reason := notReady(c.Nodes()); reason != "" {
+		return reason
+	}
+	return c.unsettled()
 }
 
 // WaitPrimary waits until IsPrimary is true for the key on one node, and returns the ID
@@ -95,21 +98,17 @@ func (c *Cluster) Leader() string {
 // wait waits until there is no reason left why the condition does not hold.
 func (c *Cluster) wait(what string, whyNot func() string) {
 	c.tb.Helper()
-	deadline := time.Now().Add(c.config.Timeout)
-	for {
-		reason := whyNot()
-		switch {
-		case reason == "":
-			return
-		case !time.Now().Before(deadline):
-			c.tb.Fatalf("clustertest: waited %s for %s: %s\n%s", c.config.Timeout, what, reason, c.describe())
-		}
-		select {
-		case <-c.tb.Context().Done():
-			c.tb.Fatalf("clustertest: the test ended while waiting for %s", what)
-		case <-time.After(pollInterval):
-		}
+	err := await.Poll(c.config.Timeout, func() error { return asError(whyNot()) })
+	if err != nil {
+		c.tb.Fatalf("clustertest: waited %s for %s: %v\n%s", c.config.Timeout, what, err, c.Describe())
 	}
+}
+
+func asError(reason string) error {
+	if reason == "" {
+		return nil
+	}
+	return errors.New(reason)
 }
 
 // named returns the nodes of these IDs, all that run if there are none.
@@ -120,7 +119,7 @@ func (c *Cluster) named(ids []string) []*clusterkit.ClusterKit {
 	}
 	nodes := make([]*clusterkit.ClusterKit, len(ids))
 	for i, id := range ids {
-		nodes[i] = c.running(id).kit
+		nodes[i] = c.running(id).process.kit
 	}
 	return nodes
 }

@@ -1,4 +1,4 @@
-package clustertest
+package memnet
 
 import (
 	"io"
@@ -9,9 +9,13 @@ import (
 	"time"
 )
 
-// window is how much data one direction of a connection can hold before the sender has
-// to wait.
-const window = 64 << 10
+const (
+	// window is how much data one direction of a connection can hold before the sender has
+	// to wait.
+	window = 64 << 10
+	// longWindow is the window on a way with a delay, where TCP would let it grow.
+	longWindow = 4 << 20
+)
 
 var (
 	errReset = os.NewSyscallError("read", syscall.ECONNRESET)
@@ -20,34 +24,54 @@ var (
 
 // conn is one end of a connection. Its fields are guarded by the network's lock.
 type conn struct {
-	host          *host
+	host          *Host
 	local, remote addr
 	peer          *conn
-	// out is the way from here to the peer.
-	out way
-	// received is the data from the peer that was not read yet.
-	received []byte
+	// out is the way from here to the peer, and server the host that has accepted the connection.
+	out    way
+	server string
+	// incoming has the data from the peer that were not read yet.
+	incoming queue
 	// closed is true after Close. broken is true if this end was reset, for example
 	// because its process died. The peer notices only when the way to it is open.
 	closed, broken bool
 	reads, writes  deadline
-	changed        *sync.Cond
+	// nextArrival wakes a reader that waits for delayed data. peerEnd also wakes a writer, when
+	// the end of the peer arrives.
+	nextArrival, peerEnd deadline
+	changed              *sync.Cond
 }
 
 // newConnPair is called with the lock held.
-func newConnPair(from *host, local addr, to *host, remote addr) (near, far *conn) {
-	near = &conn{host: from, local: local, remote: remote, out: way{from.name, to.name}, changed: sync.NewCond(&from.network.mu)}
-	far = &conn{host: to, local: remote, remote: local, out: near.out.back(), changed: sync.NewCond(&from.network.mu)}
-	near.peer, far.peer = far, near
-	from.conns[near], to.conns[far] = struct{}{}, struct{}{}
+func newConnPair(from *Host, local addr, to *Host, remote addr) (near, far *conn) {
+	near = newConn(from, local, remote, to.name)
+	far = newConn(to, remote, local, to.name)
+	near.peer = far
+	far.peer = near
 	return near, far
 }
+
+func newConn(h *Host, local, remote addr, server string) *conn {
+	c := &conn{
+		host:    h,
+		local:   local,
+		remote:  remote,
+		out:     way{local.host, remote.host},
+		server:  server,
+		changed: sync.NewCond(&h.network.mu),
+	}
+	h.conns[c] = struct{}{}
+	return c
+}
+
+// hears reports whether data from the peer can get here.
+func (c *conn) hears() bool { return !c.host.network.held(c.out.back(), c.server) }
 
 func (c *conn) Read(b []byte) (int, error) {
 	c.host.network.mu.Lock()
 	defer c.host.network.mu.Unlock()
 	for {
-		arrives := !c.host.network.held(c.out.back())
+		hears := c.hears()
 		switch {
 		case c.broken:
 			return 0, c.failed("read", errReset)
@@ -57,26 +81,30 @@ func (c *conn) Read(b []byte) (int, error) {
 			return 0, c.failed("read", os.ErrDeadlineExceeded)
 		case len(b) == 0:
 			return 0, nil
-		case arrives && c.peer.broken:
+		case hears && c.peer.broken && c.incoming.endArrived():
 			return 0, c.failed("read", errReset)
-		case arrives && len(c.received) > 0:
-			n := copy(b, c.received)
-			c.received = c.received[n:]
+		case hears && c.incoming.available() > 0:
 			c.peer.changed.Broadcast()
-			return n, nil
-		case arrives && c.peer.closed:
+			return c.incoming.read(b), nil
+		case hears && c.incoming.endArrived():
 			return 0, io.EOF
+		case hears:
+			c.nextArrival.set(c.incoming.next(), c.wake)
+			// A real clock may have reached the arrival since the checks above.
+			if c.nextArrival.passed() || c.incoming.available() > 0 {
+				continue
+			}
 		}
 		c.changed.Wait()
 	}
 }
 
 func (c *conn) Write(b []byte) (int, error) {
-	c.host.network.mu.Lock()
-	defer c.host.network.mu.Unlock()
+	n := c.host.network
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	written := 0
 	for {
-		knows := !c.host.network.held(c.out.back())
 		switch {
 		case c.broken:
 			return written, c.failed("write", errReset)
@@ -84,17 +112,28 @@ func (c *conn) Write(b []byte) (int, error) {
 			return written, c.failed("write", net.ErrClosed)
 		case c.writes.passed():
 			return written, c.failed("write", os.ErrDeadlineExceeded)
-		case knows && (c.peer.closed || c.peer.broken):
+		case c.incoming.endArrived() && c.hears():
 			return written, c.failed("write", errPipe)
 		}
-		n := min(len(b)-written, window-len(c.peer.received))
-		c.peer.received = append(c.peer.received, b[written:written+n]...)
-		c.peer.changed.Broadcast()
-		if written += n; written == len(b) {
+		fits := min(len(b)-written, c.room())
+		if fits > 0 {
+			c.peer.incoming.write(b[written:written+fits], n.arrival(c.out))
+			c.peer.changed.Broadcast()
+			written += fits
+		}
+		if written == len(b) {
 			return written, nil
 		}
 		c.changed.Wait()
 	}
+}
+
+// room returns how much more this end may send before the peer reads.
+func (c *conn) room() int {
+	if c.host.network.links[c.out].delay > 0 {
+		return longWindow - c.peer.incoming.size()
+	}
+	return window - c.peer.incoming.size()
 }
 
 func (c *conn) failed(op string, err error) error {
@@ -121,6 +160,13 @@ func (c *conn) reset() {
 // end is called with the lock held.
 func (c *conn) end() {
 	delete(c.host.conns, c)
+	arrival := c.host.network.arrival(c.out)
+	c.peer.incoming.end(arrival)
+	if !isDue(arrival) && !c.peer.closed && !c.peer.broken {
+		c.peer.peerEnd.set(arrival, c.peer.wake)
+	}
+	c.peerEnd.stop()
+	c.nextArrival.stop()
 	c.reads.stop()
 	c.writes.stop()
 	c.changed.Broadcast()
@@ -155,27 +201,3 @@ func (c *conn) wake() {
 	defer c.host.network.mu.Unlock()
 	c.changed.Broadcast()
 }
-
-// deadline is a moment after which an operation fails; the zero value is none.
-type deadline struct {
-	at    time.Time
-	timer *time.Timer
-}
-
-// set replaces the deadline, and calls wake when it passes later. A timer that fires at once is
-// not needed, and with the race detector it can crash Go 1.26 in a synctest bubble.
-func (d *deadline) set(at time.Time, wake func()) {
-	d.stop()
-	d.at = at
-	if wait := time.Until(at); !at.IsZero() && wait > 0 {
-		d.timer = time.AfterFunc(wait, wake)
-	}
-}
-
-func (d *deadline) stop() {
-	if d.timer != nil {
-		d.timer.Stop()
-	}
-}
-
-func (d *deadline) passed() bool { return !d.at.IsZero() && !time.Now().Before(d.at) }

@@ -1,4 +1,4 @@
-package clustertest
+package memnet
 
 import (
 	"bytes"
@@ -15,10 +15,10 @@ import (
 )
 
 // pair returns both ends of a connection from a to b.
-func pair(t *testing.T, n *network) (near, far net.Conn) {
+func pair(t *testing.T, n *Network) (near, far net.Conn) {
 	t.Helper()
-	a, b := n.attach("a"), n.attach("b")
-	t.Cleanup(n.killAll)
+	a, b := n.Attach("a"), n.Attach("b")
+	t.Cleanup(n.KillAll)
 	l, err := b.Listen("tcp", "b:80")
 	if err != nil {
 		t.Fatal(err)
@@ -33,9 +33,9 @@ func pair(t *testing.T, n *network) (near, far net.Conn) {
 }
 
 // inBubble runs a test on its own network.
-func inBubble(t *testing.T, test func(t *testing.T, n *network)) {
+func inBubble(t *testing.T, test func(t *testing.T, n *Network)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) { test(t, newNetwork()) })
+	synctest.Test(t, func(t *testing.T) { test(t, New()) })
 }
 
 // arrivals returns a channel with the data that this end of the connection
@@ -106,7 +106,7 @@ func expect(t *testing.T, when string, got []string, want ...string) {
 }
 
 func TestWhatIsSentArrives(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *network) {
+	inBubble(t, func(t *testing.T, n *Network) {
 		near, far := pair(t, n)
 		if near.RemoteAddr().String() != "b:80" || far.RemoteAddr().String() != near.LocalAddr().String() {
 			t.Errorf("the ends are called %s and %s", near.RemoteAddr(), far.RemoteAddr())
@@ -139,7 +139,7 @@ func TestWhatIsSentArrives(t *testing.T) {
 }
 
 func TestDeadlines(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *network) {
+	inBubble(t, func(t *testing.T, n *Network) {
 		near, far := pair(t, n)
 		start := time.Now()
 		if err := near.SetDeadline(start.Add(time.Second)); err != nil {
@@ -181,14 +181,12 @@ func TestACutHoldsUpAndLosesNothing(t *testing.T) {
 		{"elsewhere", []way{{"a", "c"}, {"c", "a"}}, true, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T, n *network) {
+			inBubble(t, func(t *testing.T, n *Network) {
 				near, far := pair(t, n)
 				atA, atB := arrivals(near), arrivals(far)
-				n.change(func() {
-					for _, w := range tt.cut {
-						n.cut[w] = true
-					}
-				})
+				for _, w := range tt.cut {
+					n.Cut(w.from, w.to)
+				}
 				send(t, near, "there")
 				send(t, far, "back")
 				if got := len(arrived(atB)) > 0; got != tt.there {
@@ -198,7 +196,7 @@ func TestACutHoldsUpAndLosesNothing(t *testing.T) {
 					t.Errorf("it arrived at a: %t", got)
 				}
 				_ = near.Close()
-				n.change(func() { clear(n.cut) })
+				n.Heal()
 				if tt.there {
 					expect(t, "after the cut", arrived(atB), "EOF")
 				} else {
@@ -210,11 +208,11 @@ func TestACutHoldsUpAndLosesNothing(t *testing.T) {
 }
 
 func TestDialsWaitForTheEndOfACut(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *network) {
+	inBubble(t, func(t *testing.T, n *Network) {
 		pair(t, n)
 		a := n.hosts["a"]
 		// The answer does not come back.
-		n.change(func() { n.cut[way{"b", "a"}] = true })
+		n.Cut("b", "a")
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if _, err := a.DialContext(ctx, "tcp", "b:80"); !errors.Is(err, context.DeadlineExceeded) {
@@ -226,7 +224,7 @@ func TestDialsWaitForTheEndOfACut(t *testing.T) {
 			dialled <- err
 		}()
 		synctest.Wait()
-		n.change(func() { clear(n.cut) })
+		n.Heal()
 		if err := <-dialled; err != nil {
 			t.Errorf("dial that outlasts the cut: %v", err)
 		}
@@ -234,10 +232,10 @@ func TestDialsWaitForTheEndOfACut(t *testing.T) {
 }
 
 func TestAPausedHostAcceptsNothing(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *network) {
+	inBubble(t, func(t *testing.T, n *Network) {
 		near, far := pair(t, n)
 		atA, atB := arrivals(near), arrivals(far)
-		n.change(func() { n.paused["b"] = true })
+		n.SetPaused("b", true)
 		send(t, near, "there")
 		send(t, far, "back")
 		second, err := n.hosts["a"].DialContext(t.Context(), "tcp", "b:80")
@@ -256,7 +254,7 @@ func TestAPausedHostAcceptsNothing(t *testing.T) {
 		if len(accepted) > 0 {
 			t.Error("a paused host has accepted a connection")
 		}
-		n.change(func() { delete(n.paused, "b") })
+		n.SetPaused("b", false)
 		expect(t, "at a afterwards", arrived(atA), "back")
 		expect(t, "at b afterwards", arrived(atB), "there")
 		expect(t, "on the new connection", arrived(arrivals(<-accepted)), "hello")
@@ -264,11 +262,11 @@ func TestAPausedHostAcceptsNothing(t *testing.T) {
 }
 
 func TestAHostThatDiesResetsItsConnections(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *network) {
+	inBubble(t, func(t *testing.T, n *Network) {
 		near, far := pair(t, n)
 		a, b := n.hosts["a"], n.hosts["b"]
 		atA, atB := arrivals(near), arrivals(far)
-		b.kill()
+		b.Kill()
 		expect(t, "at a", arrived(atA), "reset")
 		expect(t, "at b", arrived(atB), "reset")
 		if _, err := near.Write([]byte("x")); errno(err) != "broken pipe" {
@@ -284,7 +282,7 @@ func TestAHostThatDiesResetsItsConnections(t *testing.T) {
 			t.Errorf("dial and listen on it: %v, %v", dial, listen)
 		}
 		// The new listener gets nothing from the old one.
-		l, err := n.attach("b").Listen("tcp", ":80")
+		l, err := n.Attach("b").Listen("tcp", ":80")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -301,20 +299,21 @@ func TestAHostThatDiesResetsItsConnections(t *testing.T) {
 // TestADeathIsNotSeenThroughACut kills a host that is cut off. Its peers notice
 // the death only after the cut has ended.
 func TestADeathIsNotSeenThroughACut(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *network) {
+	inBubble(t, func(t *testing.T, n *Network) {
 		near, _ := pair(t, n)
 		atA := arrivals(near)
-		n.change(func() { n.cut[way{"a", "b"}], n.cut[way{"b", "a"}] = true, true })
-		n.hosts["b"].kill()
+		n.Cut("a", "b")
+		n.Cut("b", "a")
+		n.hosts["b"].Kill()
 		send(t, near, "x")
 		expect(t, "during the cut", arrived(atA))
-		n.change(func() { clear(n.cut) })
+		n.Heal()
 		expect(t, "after it", arrived(atA), "reset")
 	})
 }
 
 func TestNames(t *testing.T) {
-	inBubble(t, func(t *testing.T, n *network) {
+	inBubble(t, func(t *testing.T, n *Network) {
 		pair(t, n)
 		a, b := n.hosts["a"], n.hosts["b"]
 		var dns *net.DNSError

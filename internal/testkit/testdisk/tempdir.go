@@ -1,0 +1,34 @@
+package testdisk
+
+import (
+	"os"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+)
+
+// memoryDir is in memory on Linux. It is often small in containers, so it needs minFree bytes.
+const (
+	memoryDir = "/dev/shm"
+	minFree   = 2 << 30
+)
+
+// TempDir is like [testing.T.TempDir], but prefers a directory in memory. Raft and Badger sync
+// their files themselves, and there that takes no time.
+func TempDir(tb testing.TB) string {
+	tb.Helper()
+	free, err := durable.OS.Free(memoryDir)
+	if err != nil || free < minFree {
+		return tb.TempDir()
+	}
+	dir, err := os.MkdirTemp(memoryDir, "clustertest-")
+	if err != nil {
+		return tb.TempDir()
+	}
+	tb.Cleanup(func() {
+		if err := os.RemoveAll(dir); err != nil {
+			tb.Errorf("remove the directory of the test: %v", err)
+		}
+	})
+	return dir
+}
