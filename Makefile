@@ -23,7 +23,7 @@ test: ## run the most important tests with the race detector (about eight minute
 	@export GOFLAGS="$(GOFLAGS) -race" && $(GO) build ./cmd/... && $(GO) test -short -p 4 -shuffle=on -json ./... | $(GO) run ./internal/testkit/testreport
 
 # The tests that -short skips or shortens, and their packages.
-SLOW = short\.Skip|testing\.Short|rapid\.Check
+SLOW = short\.Skip|short\.Heavy|testing\.Short|rapid\.Check
 SLOW_TESTS = $(shell awk '/^func / { split($$2, name, /[^A-Za-z0-9]/) } /$(SLOW)/ { print name[1] }' $$(find . -name '*_test.go') | sort -u | paste -sd '|')
 SLOW_PACKAGES = $(shell grep -rlE '$(SLOW)' --include='*_test.go' . | xargs -n 1 dirname | sort -u)
 # These begin first, so that they do not run alone at the end.

@@ -48,7 +48,7 @@ func (p *ports) move(id string) {
 // them at other addresses, together or one after the other. Nodes that are down
 // together each have one other node in JoinAddr.
 func TestAddressesChangeInAnyOrder(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel() // each mostly waits for the disk

@@ -128,7 +128,7 @@ func (a *copier) look(m *clusterkit.Map) {
 // TestMovesSurviveKillsAtEveryStep kills the source of a copy, its target, or
 // the Raft leader, when a copy to a fourth node has reached a certain step.
 func TestMovesSurviveKillsAtEveryStep(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	const target = "node-4"
 	steps := map[string]func(a *copier, p *clusterkit.Partition) bool{
 		"assigned": func(_ *copier, p *clusterkit.Partition) bool {

@@ -41,7 +41,7 @@ func votersSeenBy(t *testing.T, c *clustertest.Cluster, node string) (ids []stri
 // TestNodesBeyondFiveReplaceLostVoters loses four of seven nodes. The cluster would not
 // survive this if the first five nodes kept their votes.
 func TestNodesBeyondFiveReplaceLostVoters(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	config := clustertest.Config{Nodes: 7, Timeout: 5 * time.Minute}
 	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
 		for range 4 {

@@ -3,10 +3,19 @@ package short
 
 import "testing"
 
-// Skip skips the calling test under `go test -short`, which `make test` uses.
+// Skip marks a long test. `make test` skips it, and `make test-long` runs it with the race detector.
 func Skip(tb testing.TB) {
 	tb.Helper()
 	if testing.Short() {
 		tb.Skip("takes too long for make test; make test-long runs it")
+	}
+}
+
+// Heavy marks a long test that the race detector would make too slow.
+// `make test` skips it, and `make test-long` runs it without the race detector.
+func Heavy(tb testing.TB) {
+	tb.Helper()
+	if testing.Short() {
+		tb.Skip("takes too long for make test; make test-long runs it without the race detector")
 	}
 }

@@ -130,7 +130,7 @@ func halfway(m api.Migration) bool { return m.Bytes > 3<<18 && m.Bytes < 6<<18 }
 // Each time it kills something while data is being copied.
 func TestFaultsInTheMiddleOfACopy(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	short.Heavy(t)
 	ctx := within(t, 6*time.Minute)
 	c := startCluster(t, ctx, 3, littleLog)
 	cl := clientOf(t, c, 0)

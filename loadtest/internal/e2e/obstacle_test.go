@@ -101,7 +101,7 @@ func hinder(t *testing.T, ctx context.Context, p *driver.Processes, obstacle fun
 // for writes, and then none.
 func TestTargetDiskFull(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	short.Heavy(t)
 	ctx := within(t, 4*time.Minute)
 	p := startDriven(t, ctx, driver.Options{})
 	if why := p.Lacks(nemesis.Filling); why != "" {
@@ -124,7 +124,7 @@ func TestTargetDiskFull(t *testing.T) {
 // one direction.
 func TestLinkCutInTheMiddleOfACopy(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	short.Heavy(t)
 	ctx := within(t, 6*time.Minute)
 	if why := driver.NamespacesLack(ctx); why != "" {
 		t.Skip(why)
@@ -152,7 +152,7 @@ func TestLinkCutInTheMiddleOfACopy(t *testing.T) {
 // partitions to the others, and frees their space.
 func TestFullNodeIsDrained(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	short.Heavy(t)
 	ctx := within(t, 4*time.Minute)
 	p := startDriven(t, ctx, driver.Options{Nodes: 4})
 	if why := p.Lacks(nemesis.Filling); why != "" {

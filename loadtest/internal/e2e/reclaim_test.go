@@ -30,7 +30,7 @@ func dataOnDisk(t *testing.T, c *localcluster.Cluster, i int) (size int64) {
 // data, and the drained node must free that space.
 func TestOldDataLeaveTheDisk(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	short.Heavy(t)
 	const (
 		many = 2 * blobs
 		held = many * blobBytes * 2 / 3

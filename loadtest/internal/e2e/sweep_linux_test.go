@@ -230,7 +230,7 @@ var sweepClusters = map[int]int{1: 6, 3: 2}
 // TestFileFaults makes each kind of operation on each kind of file fail once. The node
 // may go on, rebuild its copy, or end and be started again. It must lose nothing.
 func TestFileFaults(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	if why := filefault.Lacks(); why != "" {
 		t.Skip(why)
 	}

@@ -21,7 +21,7 @@ import (
 // fail for a while, but no answer and no backup may lack an acknowledged key.
 func TestFailedTable(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	short.Heavy(t)
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			t.Parallel()

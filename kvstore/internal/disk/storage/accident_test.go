@@ -48,7 +48,7 @@ func longKey(i int) string { return fmt.Sprintf("%06d%s", i*7919%100_000, string
 
 // Files are in the way of some tables of a compaction, while keys are written and read.
 func TestCompactionThatCannotCreateTablesLosesNothing(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	opts := Options{Dir: t.TempDir(), MemTableBytes: minMemTableBytes, ScrubBytesPerSecond: -1}
 	s := mustOpen(t, opts)
 	for table := 20; table < 40; table += 2 {
@@ -216,7 +216,7 @@ func TestMissingFilesCanBePutBack(t *testing.T) {
 // On a full disk, no further writes make Badger compact, and a file is worth rewriting long
 // before half of it is unused.
 func TestDeletionsFreeAFullDisk(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	for name, tc := range map[string]struct {
 		keys       int
 		tail, data int

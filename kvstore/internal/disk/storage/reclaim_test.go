@@ -31,7 +31,7 @@ func diskUsage(t testing.TB, dir string) (size int64) {
 // The disk space of dropped data is reclaimed after the last reader closes.
 // Other data is kept.
 func TestSpaceOfDroppedDataComesBack(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	t.Parallel() // it mostly waits
 	opts := Options{Dir: t.TempDir(), MemTableBytes: minMemTableBytes, CollectPerSecond: 1 << 20, ReclaimDelay: 100 * time.Millisecond}
 	s := mustOpen(t, opts)
@@ -71,7 +71,7 @@ func TestSpaceOfDroppedDataComesBack(t *testing.T) {
 // reclaimed as well: once for all partitions dropped in a row, and after the
 // last snapshot of them is closed.
 func TestSpaceComesBackFromFewTables(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	t.Parallel() // it mostly waits
 	opts := Options{Dir: t.TempDir(), CollectPerSecond: 1 << 20, ReclaimDelay: 100 * time.Millisecond}
 	s := mustOpen(t, opts)
@@ -127,7 +127,7 @@ func fillTables(t *testing.T, s *Store, partition uint32, mib int) int {
 // A compaction keeps deleted data while a reader has an older snapshot. The
 // space is reclaimed after that reader closes.
 func TestSpaceComesBackFromTheLowestLevel(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	t.Parallel() // it mostly waits
 	opts := Options{Dir: t.TempDir(), CollectPerSecond: 1 << 20, ReclaimDelay: 100 * time.Millisecond}
 	s := mustOpen(t, opts)
@@ -154,7 +154,7 @@ func TestSpaceComesBackFromTheLowestLevel(t *testing.T) {
 // Reclaiming needs free space first. With less free space than the reserve, the
 // store reclaims nothing and continues to work.
 func TestNothingIsReclaimedWithoutSpace(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	var full atomic.Bool
 	opts := Options{Dir: t.TempDir(), CollectPerSecond: 1 << 20, ReclaimDelay: time.Hour, Free: func(string) (uint64, error) {
 		if full.Load() {

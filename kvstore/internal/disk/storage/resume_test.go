@@ -23,7 +23,7 @@ func origin(snap *Snapshot) Origin {
 // A load that a crash interrupts at any step continues after the data on disk,
 // and ends with the same data.
 func TestLoadsResumeAfterACrashAtAnyStep(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	source := mustOpen(t, Options{Dir: t.TempDir()})
 	fill(t, source, 1, 500)
 	mustApply(t, source, batch(1, set(501, "long", strings.Repeat("x", inlineLimit-1))))
