@@ -287,3 +287,16 @@ func TestOptionsAreChecked(t *testing.T) {
 		})
 	}
 }
+
+func TestRecoveryFindsAnEntryThatEndsWithManyZeros(t *testing.T) {
+	opts := Options{Dir: t.TempDir(), SegmentBytes: 1 << 20}
+	l, _ := mustOpen(t, opts)
+	mustAppend(t, l, entry(1, 1, 1, string(make([]byte, 300<<10))))
+	if err := l.Close(); err != nil {
+		t.Fatal(err)
+	}
+	_, found := mustOpen(t, opts)
+	if last := found.Partitions[1].Last.LSN; last != 1 || found.Torn {
+		t.Errorf("the log ends at %d, torn: %t", last, found.Torn)
+	}
+}

@@ -109,7 +109,7 @@ func (r *recovery) keepDamaged() error {
 	}
 	last := r.segments[max(0, len(r.segments)-1):]
 	for _, s := range slices.Concat(last, r.leftovers) {
-		image, err := r.load(s)
+		image, err := r.load(s, s.size)
 		if err != nil {
 			return err
 		}

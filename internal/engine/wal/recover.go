@@ -171,12 +171,12 @@ func openSegment(opts Options, seq uint32) (*segment, error) {
 	return s, nil
 }
 
-// load returns the content of s. It is valid until the next call.
-func (r *recovery) load(s *segment) ([]byte, error) {
-	if int64(cap(r.buf)) < s.size {
-		r.buf = make([]byte, s.size)
+// load returns the first n bytes of s. They are valid until the next call.
+func (r *recovery) load(s *segment, n int64) ([]byte, error) {
+	if int64(cap(r.buf)) < n {
+		r.buf = make([]byte, n)
 	}
-	image := r.buf[:s.size]
+	image := r.buf[:n]
 	if _, err := s.file.ReadAt(image, 0); err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("wal: read %s: %w", s.name, err)
 	}
@@ -186,7 +186,11 @@ func (r *recovery) load(s *segment) ([]byte, error) {
 // read adds the groups of s to the indexes and returns their number. s must be
 // newer than all segments read before.
 func (r *recovery) read(s *segment) (groups int, err error) {
-	image, err := r.load(s)
+	used, err := durable.EndOfData(s.file, s.size) // the newest segments are mostly zeros
+	if err != nil {
+		return 0, fmt.Errorf("wal: read %s: %w", s.name, err)
+	}
+	image, err := r.load(s, used)
 	if err != nil {
 		return 0, err
 	}
@@ -195,6 +199,11 @@ func (r *recovery) read(s *segment) (groups int, err error) {
 		h, ok := parseHeader(tail(image, offset))
 		if !ok || !r.belongs(h, s) || !r.expects(h.seq) {
 			break
+		}
+		if end := offset + groupHeader + h.length; end > int64(len(image)) { // the group may end with zeros
+			if image, err = r.load(s, s.size); err != nil {
+				return groups, err
+			}
 		}
 		records, ok := cutGroup(image[offset+groupHeader:], h)
 		if !ok {

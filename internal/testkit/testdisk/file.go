@@ -1,7 +1,6 @@
 package testdisk
 
 import (
-	"bytes"
 	"errors"
 	"io"
 	"os"
@@ -79,7 +78,7 @@ func (f *file) WriteDirect(p []byte, off int64) error {
 		if err != nil {
 			return err
 		}
-		if off >= size && isZero(p) {
+		if off >= size && len(p) > 0 && durable.IsZero(p) {
 			return f.File.Truncate(end) // a hole takes neither time nor space
 		}
 		_, err = f.File.WriteAt(p, off)
@@ -87,13 +86,17 @@ func (f *file) WriteDirect(p []byte, off int64) error {
 	})
 }
 
-// isZero reports whether p has only zeros, and at least one. Then each byte equals the next.
-func isZero(p []byte) bool { return len(p) > 0 && p[0] == 0 && bytes.Equal(p[1:], p[:len(p)-1]) }
-
 func (f *file) Truncate(size int64) error {
 	return f.fs.change(func() error {
-		const anyEnd = 1 << 62
-		if _, err := f.remember(size, anyEnd); err != nil {
+		oldSize, err := f.Size()
+		if err != nil {
+			return err
+		}
+		end, err := durable.EndOfData(f, oldSize) // restoring the size restores the zeros
+		if err != nil {
+			return err
+		}
+		if _, err := f.remember(size, end); err != nil {
 			return err
 		}
 		return f.File.Truncate(size)

@@ -81,7 +81,7 @@ const (
 	defaultCollectPerSecond = 20_000
 	defaultReclaimDelay     = 20 * time.Second
 
-	// recentSets is the size of the cache of recent writes, which then takes 10 MiB and
+	// recentSets is the full size of the cache of recent writes, which then takes 10 MiB and
 	// holds 262,144 keys.
 	recentSets = 1 << 16
 

@@ -3,13 +3,21 @@
 // than the write itself.
 package recent
 
-import "hash/maphash"
+import (
+	"hash/maphash"
+	"slices"
+)
 
-// Cache has a fixed size. It may forget a key, but never returns an outdated item. It is not
-// safe for concurrent use.
+// firstSets is the number of buckets with which a cache starts.
+const firstSets = 256
+
+// Cache grows with its use, up to a fixed size. It may forget a key, but never returns an
+// outdated item. It is not safe for concurrent use.
 type Cache[T any] struct {
 	seeds [2]maphash.Seed
 	sets  []recentSet[T]
+	// maxSets limits the growth, and added counts the keys that Put did not find.
+	maxSets, added int
 }
 
 // recentSet is one bucket of the cache, with the most recently written key first.
@@ -25,11 +33,12 @@ type recentItem[T any] struct {
 // random.
 type Fingerprint [2]uint64
 
-// New returns a cache with this many buckets of four keys.
+// New returns a cache that grows to this many buckets of four keys.
 func New[T any](sets int) *Cache[T] {
 	return &Cache[T]{
-		seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
-		sets:  make([]recentSet[T], sets),
+		seeds:   [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()},
+		sets:    make([]recentSet[T], min(sets, firstSets)),
+		maxSets: sets,
 	}
 }
 
@@ -58,8 +67,28 @@ func (r *Cache[T]) Put(key Fingerprint, item T) {
 	for at < len(set)-1 && set[at].key != key {
 		at++
 	}
+	if set[at].key != key {
+		r.added++
+	}
 	copy(set[1:at+1], set[:at])
 	set[0] = recentItem[T]{key, item}
+	if r.added > len(r.sets) && len(r.sets) < r.maxSets {
+		r.grow()
+	}
+}
+
+// grow moves the items into four times as many buckets.
+func (r *Cache[T]) grow() {
+	old := r.sets
+	r.sets = make([]recentSet[T], min(4*len(old), r.maxSets))
+	r.added = 0
+	for i := range old {
+		for _, kept := range slices.Backward(old[i][:]) {
+			if kept.key != (Fingerprint{}) {
+				r.Put(kept.key, kept.item)
+			}
+		}
+	}
 }
 
 // Clear empties the cache.

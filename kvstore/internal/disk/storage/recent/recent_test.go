@@ -39,3 +39,24 @@ func TestRecentForgetsButIsNeverWrong(t *testing.T) {
 		}
 	})
 }
+
+func TestRecentKeepsItsItemsWhileItGrows(t *testing.T) {
+	const sets = 20 * firstSets
+	r := New[int](sets)
+	for i := range sets {
+		r.Put(r.Fingerprint(fmt.Append(nil, i)), i)
+	}
+	kept := 0
+	for i := range sets {
+		item, known := r.Get(r.Fingerprint(fmt.Append(nil, i)))
+		if known && item != i {
+			t.Fatalf("key %d has the item %d", i, item)
+		}
+		if known {
+			kept++
+		}
+	}
+	if len(r.sets) != sets || kept < sets*9/10 {
+		t.Errorf("%d buckets have %d of %d keys", len(r.sets), kept, sets)
+	}
+}
