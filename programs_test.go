@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
@@ -128,13 +129,13 @@ func (p *program) read(file string) string {
 
 // build compiles the sources, which are by file name, with the packages of this module.
 func (p *program) build(name string, sources map[string]string) {
-	args := []string{"build", "-ldflags=-w", "-o", filepath.Join(p.dir, name)}
+	var paths []string
 	for file, text := range sources {
 		path := filepath.Join(p.dir, file)
 		must(p.t, os.WriteFile(path, []byte(text), 0o600))
-		args = append(args, path)
+		paths = append(paths, path)
 	}
-	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
+	if out, err := gobuild.Command(p.t.Context(), filepath.Join(p.dir, name), paths...).CombinedOutput(); err != nil {
 		p.t.Fatalf("%v\n%s", err, out)
 	}
 }

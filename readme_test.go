@@ -3,19 +3,21 @@ package clusterkit_test
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 )
 
 // The commands are those of the README, with free ports and a longer file.
 func TestOneNodeOfTheREADMEGrowsAndIsKilled(t *testing.T) {
 	t.Parallel()
 	p := newProgram(t)
-	if out, err := exec.Command("go", "build", "-ldflags=-w", "-o", p.dir+"/bin/", "./cmd/kvnode", "./cmd/kvctl").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	must(t, os.Mkdir(filepath.Join(p.dir, "bin"), 0o700))
+	for _, name := range []string{"kvnode", "kvctl"} {
+		must(t, os.Symlink(gobuild.Program(t, "cmd/"+name), filepath.Join(p.dir, "bin", name)))
 	}
 	const rows = 1000
 	checkExport := func(export string) {

@@ -2,19 +2,16 @@ package main
 
 import (
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 func TestCompareMeasuresRealClusters(t *testing.T) {
 	short.Skip(t)
-	kvnode := filepath.Join(t.TempDir(), "kvnode")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", kvnode, "../cmd/kvnode").CombinedOutput(); err != nil {
-		t.Fatalf("build kvnode: %v\n%s", err, out)
-	}
+	kvnode := gobuild.Program(t, "cmd/kvnode")
 	var stdout, stderr strings.Builder
 	args := strings.Fields("compare --rows go,tls,valkey,transfer,etcd,dbsize,memory --keys 200 --rounds 1 --duration 30ms --env PARTITION_COUNT=3")
 	if etcd, err := exec.LookPath("etcd"); err == nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -83,9 +84,7 @@ func TestCoreDumpsMustBeAskedFor(t *testing.T) {
 	var limit unix.Rlimit
 	must(t, unix.Getrlimit(unix.RLIMIT_CORE, &limit))
 	program := filepath.Join(publicDir(t), "kvnode")
-	if out, err := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-w", "-o", program, ".").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	must(t, exec.CommandContext(t.Context(), "install", gobuild.Program(t, "cmd/kvnode"), program).Run())
 	for _, tc := range []struct {
 		name      string
 		traceback string

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
@@ -49,7 +50,7 @@ func flagsIn(help string) (flags []flag) {
 func TestCompatCommandsAndFlags(t *testing.T) {
 	forEach(t, release.All, func(t *testing.T, commit string) {
 		for _, program := range programs {
-			checked := requireCommand(t, release.Build(t, commit, program), buildToday(t, program), nil)
+			checked := requireCommand(t, release.Build(t, commit, program), gobuild.Program(t, program), nil)
 			requireAtLeast(t, "flags of "+program, checked, 50)
 		}
 	})
@@ -104,7 +105,7 @@ func TestCompatSettings(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "settings")
 		must(t, os.WriteFile(file, []byte(strings.Join(settings, "\n")), 0o600))
 		for _, env := range [][]string{settings, {"CONFIG_FILE=" + file}} {
-			requireKept(t, "setting", settingsRead(t, old, env), settingsRead(t, buildToday(t, kvnode), env), 30)
+			requireKept(t, "setting", settingsRead(t, old, env), settingsRead(t, gobuild.Program(t, kvnode), env), 30)
 		}
 	})
 }

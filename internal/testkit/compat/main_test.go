@@ -3,10 +3,8 @@
 package compat
 
 import (
-	"log"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,30 +18,6 @@ const (
 	// checkout is the root of today's source.
 	checkout = "../../.."
 )
-
-// binaries is the directory of today's programs, which all tests share.
-var binaries string
-
-func TestMain(m *testing.M) {
-	var err error
-	if binaries, err = os.MkdirTemp("", "compat-"); err != nil {
-		log.Fatal(err)
-	}
-	m.Run()
-	if err := os.RemoveAll(binaries); err != nil {
-		log.Fatal(err)
-	}
-}
-
-// buildToday returns the path of one of today's programs, such as "cmd/kvnode".
-func buildToday(t *testing.T, program string) string {
-	t.Helper()
-	binary := filepath.Join(binaries, filepath.Base(program))
-	if _, err := os.Stat(binary); err != nil {
-		goTool(t, checkout, "build", "-buildvcs=false", "-ldflags=-w", "-o", binary, "./"+program)
-	}
-	return binary
-}
 
 func goTool(t *testing.T, dir string, args ...string) string {
 	t.Helper()

@@ -8,13 +8,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
 // A scrape lacks the metrics that appear only after an event, so this test compares what
 // the packages register.
 func TestCompatRegisteredMetrics(t *testing.T) {
-	today := registeredMetrics(t, buildToday(t, "internal/testkit/compat/testdata/metrics"))
+	today := registeredMetrics(t, gobuild.Program(t, "internal/testkit/compat/testdata/metrics"))
 	forEach(t, release.Since(1), func(t *testing.T, commit string) {
 		old := registeredMetrics(t, release.BuildAgainst(t, commit, "testdata/metrics/main.go"))
 		requireKept(t, "metric", old, today, 80)

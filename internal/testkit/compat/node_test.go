@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
@@ -22,7 +23,7 @@ import (
 // also serves the routes and the metrics of the library.
 func TestCompatNode(t *testing.T) {
 	forEach(t, release.Since(1), func(t *testing.T, commit string) {
-		old, today := startNode(t, release.Build(t, commit, kvnode)), startNode(t, buildToday(t, kvnode))
+		old, today := startNode(t, release.Build(t, commit, kvnode)), startNode(t, gobuild.Program(t, kvnode))
 		old.waitWritable(t)
 		today.waitWritable(t)
 		t.Run("metrics", func(t *testing.T) { requireKept(t, "served metric", old.metrics(t), today.metrics(t), 50) })

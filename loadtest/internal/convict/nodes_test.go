@@ -6,10 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/driver"
@@ -27,7 +27,7 @@ func build(ctx context.Context, dir, rule string) (string, error) {
 			return "", err
 		}
 	}
-	out, err := exec.CommandContext(ctx, "go", "build", "-overlay", overlay, "-o", binary, "github.com/skshohagmiah/clusterkit/cmd/kvnode").CombinedOutput()
+	out, err := gobuild.Command(ctx, binary, "-overlay", overlay, "github.com/skshohagmiah/clusterkit/cmd/kvnode").CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("build kvnode: %w\n%s", err, out)
 	}

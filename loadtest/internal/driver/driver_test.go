@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
@@ -42,7 +43,7 @@ func start(t *testing.T, namespaces bool) *Processes {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	p, err := Start(ctx, Options{Binary: kvnode, Dir: t.TempDir(), Namespaces: namespaces})
+	p, err := Start(ctx, Options{Binary: gobuild.Program(t, "cmd/kvnode"), Dir: t.TempDir(), Namespaces: namespaces})
 	if err != nil {
 		t.Fatal(err)
 	}

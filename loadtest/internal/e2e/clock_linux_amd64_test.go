@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -165,11 +165,10 @@ func TestWrongClockDoesNotMoveReplicatedCommands(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
 	dir, began := t.TempDir(), time.Now()
-	out, err := exec.CommandContext(t.Context(), "go", "build", "-o", dir, "./testdata/dated").CombinedOutput()
-	must(t, string(out), err)
+	dated := gobuild.Program(t, testdata+"dated")
 	start := func(id, join string, by time.Duration) string {
 		addr := freeport.Addr(t)
-		cmd := exec.CommandContext(t.Context(), filepath.Join(dir, "dated"))
+		cmd := exec.CommandContext(t.Context(), dated)
 		cmd.Env = []string{"NODE_ID=" + id, "HTTP_ADDR=" + addr, "RAFT_ADDR=" + freeport.Addr(t), "JOIN_ADDR=" + join}
 		cmd.Dir, cmd.Stderr = dir, t.Output()
 		_, err := wallclock.Start(cmd, 0, by)

@@ -10,7 +10,6 @@ import (
 	"maps"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -18,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -282,10 +282,8 @@ func TestCompatProtocol0DamageNeitherSpreadsNorHides(t *testing.T) {
 
 func TestCompatProtocol0Application(t *testing.T) {
 	t.Parallel()
-	const source = "testdata/member/main.go"
-	old, today := release.BuildAgainst(t, release.Protocol0, source), filepath.Join(t.TempDir(), "member")
-	out, err := exec.CommandContext(t.Context(), "go", "build", "-o", today, source).CombinedOutput()
-	must(t, string(out), err)
+	old := release.BuildAgainst(t, release.Protocol0, "testdata/member/main.go")
+	today := gobuild.Program(t, testdata+"member")
 	for name, stop := range fullStops {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -1,20 +1,21 @@
 package e2e
 
 import (
-	"errors"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"testing"
 
 	"go.uber.org/goleak"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/filefault"
 )
 
 // kvnode and kvctl are the paths of the binaries under test.
 var kvnode, kvctl string
+
+// testdata is the folder of the programs that only these tests run.
+const testdata = "loadtest/internal/e2e/testdata/"
 
 func TestMain(m *testing.M) {
 	if err := filefault.Launch(); err != nil {
@@ -23,21 +24,17 @@ func TestMain(m *testing.M) {
 	if os.Getenv(spinVariable) != "" {
 		spin()
 	}
-	dir, err := os.MkdirTemp("", "clusterkit-e2e-")
+	kvnode = build("cmd/kvnode")
+	kvctl = build("cmd/kvctl")
+	goleak.VerifyTestMain(m)
+}
+
+func build(program string) string {
+	binary, err := gobuild.Shared(program)
 	if err != nil {
 		fatal(err)
 	}
-	kvnode, kvctl = filepath.Join(dir, "kvnode"), filepath.Join(dir, "kvctl")
-	const module = "github.com/skshohagmiah/clusterkit"
-	out, err := exec.Command("go", "build", "-o", dir+"/", module+"/cmd/kvnode", module+"/cmd/kvctl").CombinedOutput()
-	if err != nil {
-		fatal(fmt.Errorf("build the programs: %w\n%s", err, out))
-	}
-	code := m.Run()
-	if err := errors.Join(os.RemoveAll(dir), goleak.Find()); code == 0 && err != nil {
-		fatal(err)
-	}
-	os.Exit(code)
+	return binary
 }
 
 func fatal(err error) {

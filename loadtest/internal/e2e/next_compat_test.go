@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
@@ -16,9 +17,7 @@ import (
 // run beside.
 func TestCompatNextProtocol(t *testing.T) {
 	t.Parallel()
-	overlay, err := mutation.OverlayOf(t.TempDir(), mutation.NextRelease)
-	must(t, "overlay", err)
-	build := func(program string) string { return goBuild(t, "../../../"+program, "-overlay", overlay) }
+	build := func(program string) string { return gobuild.Program(t, program, mutation.NextRelease...) }
 	next := programs{build("cmd/kvnode"), build("cmd/kvctl"), protocol.Latest + 1}
 	cache, bank := build("examples/cache"), build("examples/bank")
 

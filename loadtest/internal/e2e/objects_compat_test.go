@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -75,7 +76,7 @@ func (b *bank) check() {
 
 func TestCompatObjects(t *testing.T) {
 	eachRelease(t, objectsSince, func(t *testing.T, r release.Release) {
-		today := goBuild(t, "../../../examples/bank")
+		today := gobuild.Program(t, "examples/bank")
 		t.Run("full stop", func(t *testing.T) { upgradeStoppedBank(t, r, today) })
 		t.Run("node by node", func(t *testing.T) {
 			b := startBank(t, r)

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/procfs"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -70,7 +71,7 @@ func TestObjectFigures(t *testing.T) {
 	if !*figures {
 		t.Skip("run make objects-bench")
 	}
-	binary := goBuild(t, "./testdata/objectload")
+	binary := gobuild.Program(t, testdata+"objectload")
 	t.Run("speed", func(t *testing.T) {
 		const count, rounds, duration = 100_000, 7, 5 * time.Second
 		nodes, store := startCaches(t, binary)

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
@@ -44,11 +45,9 @@ func startApplication(t *testing.T, example string, edits ...string) *applicatio
 	for i := 0; i < len(edits); i += 2 {
 		changes = append(changes, mutation.Edit{File: "examples/" + example + "/main.go", Old: edits[i], New: edits[i+1]})
 	}
-	overlay, err := mutation.OverlayOf(t.TempDir(), changes)
-	must(t, "overlay", err)
-	dir := "../../../examples/" + example
-	a := &application{t: t, next: goBuild(t, dir, "-overlay", overlay)}
-	a.start(goBuild(t, dir))
+	dir := "examples/" + example
+	a := &application{t: t, next: gobuild.Program(t, dir, changes...)}
+	a.start(gobuild.Program(t, dir))
 	return a
 }
 

@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
@@ -74,8 +75,8 @@ func newPods(t *testing.T) *pods {
 	k.names = serveNames(t, k.network.HostAddress(), k.set.Spec.ServiceName)
 
 	// The image contains static binaries, because it has no libraries.
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", k.image, "../../../cmd/kvnode", "../../../cmd/kvctl")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=")
+	build := gobuild.Command(t.Context(), k.image, "-race=false", "../../../cmd/kvnode", "../../../cmd/kvctl")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
 	out, err := build.CombinedOutput()
 	must(t, "build: "+string(out), err)
 	for range k.set.Spec.Replicas {

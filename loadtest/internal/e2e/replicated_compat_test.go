@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
@@ -110,7 +111,7 @@ func startFilledCaches(t *testing.T, binary string) ([]*cacheNode, cacheContents
 
 func TestCompatCacheRollingUpgrade(t *testing.T) {
 	eachRelease(t, protocol.OldestPeer, func(t *testing.T, r release.Release) {
-		old, today := release.Build(t, r.Commit, "examples/cache"), goBuild(t, "../../../examples/cache")
+		old, today := release.Build(t, r.Commit, "examples/cache"), gobuild.Program(t, "examples/cache")
 		nodes, contents := startFilledCaches(t, old)
 		staysLinearizable(t, contents.store, 50*time.Millisecond, func(answered func(int)) {
 			for _, step := range upgradeSteps {
@@ -130,7 +131,7 @@ func TestCompatCacheRollingUpgrade(t *testing.T) {
 
 func TestCompatCacheFullStop(t *testing.T) {
 	eachRelease(t, 1, func(t *testing.T, r release.Release) {
-		today := goBuild(t, "../../../examples/cache")
+		today := gobuild.Program(t, "examples/cache")
 		for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 			t.Run(signal.String(), func(t *testing.T) {
 				t.Parallel()
@@ -154,7 +155,7 @@ func upgradeStoppedCaches(t *testing.T, r release.Release, signal syscall.Signal
 // times and answers of commands.
 func TestCompatUpdateOnceKeepsItsAnswers(t *testing.T) {
 	eachRelease(t, 1, func(t *testing.T, r release.Release) {
-		today := goBuild(t, "./testdata/dated")
+		today := gobuild.Program(t, testdata+"dated")
 		nodes, _ := startCaches(t, release.BuildAgainst(t, r.Commit, "testdata/dated/main.go"))
 		executed := func(id string) (at string) {
 			nodehttp.Await(t, "an answer", func() bool { at = nodehttp.Get(nodes[0].addr, "/once/"+id); return at != "" })

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
@@ -137,7 +138,7 @@ func startCaches(t *testing.T, binary string) (nodes []*cacheNode, store cacheTa
 // fourth node joins. Their history must be linearizable.
 func TestReplicatedStateMachine(t *testing.T) {
 	t.Parallel()
-	cache := goBuild(t, "../../../examples/cache")
+	cache := gobuild.Program(t, "examples/cache")
 	nodes, store := startCaches(t, cache)
 	staysLinearizable(t, store, 2*time.Millisecond, func(answered func(int)) {
 		answered(500)

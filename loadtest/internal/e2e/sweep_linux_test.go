@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/filefault"
@@ -234,7 +235,7 @@ func TestFileFaults(t *testing.T) {
 	if why := filefault.Lacks(); why != "" {
 		t.Skip(why)
 	}
-	binary := editedNode(t, smallFiles)
+	binary := gobuild.Program(t, "cmd/kvnode", smallFiles...)
 	var (
 		seen     sync.Map
 		clusters sync.WaitGroup

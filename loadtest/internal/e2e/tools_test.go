@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
@@ -21,8 +22,8 @@ func TestToolsUseASecureClusterThroughOneNode(t *testing.T) {
 	ctx := within(t, 3*time.Minute)
 	c, joinToken := startSecure(t, ctx, kvnode)
 	node, home := c.Nodes()[1], t.TempDir()
-	loadtest, tokenFile := filepath.Join(home, "loadtest"), filepath.Join(home, "token")
-	must(t, "build", exec.CommandContext(ctx, "go", "build", "-o", loadtest, "../..").Run())
+	loadtest := gobuild.Program(t, "loadtest")
+	tokenFile := filepath.Join(home, "token")
 	must(t, "write", os.WriteFile(tokenFile, []byte("# the cluster\r\n"+joinToken+"\r\n"), 0o600))
 	command := func(env, program, args string) *exec.Cmd {
 		cmd := exec.CommandContext(ctx, program, strings.Fields(args)...)

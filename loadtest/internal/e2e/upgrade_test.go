@@ -2,10 +2,7 @@ package e2e
 
 import (
 	"net/http"
-	"os/exec"
-	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -14,35 +11,17 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
-
-// goBuild builds a program of this tree and returns its path.
-func goBuild(t *testing.T, dir string, flags ...string) string {
-	t.Helper()
-	binary := filepath.Join(t.TempDir(), filepath.Base(dir))
-	out, err := exec.CommandContext(t.Context(), "go", slices.Concat([]string{"build", "-ldflags=-w", "-o", binary}, flags, []string{dir})...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("build %s: %v\n%s", dir, err, out)
-	}
-	return binary
-}
-
-// editedNode builds kvnode with edits of its source.
-func editedNode(t *testing.T, edits []mutation.Edit) string {
-	t.Helper()
-	overlay, err := mutation.OverlayOf(t.TempDir(), edits)
-	must(t, "overlay", err)
-	return goBuild(t, "../../../cmd/kvnode", "-overlay", overlay)
-}
 
 // TestRollingUpgrade upgrades to a kvnode that knows one more protocol version.
 func TestRollingUpgrade(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	next := programs{editedNode(t, mutation.NextRelease), kvctl, protocol.Latest + 1}
-	rollingUpgrade(t, todaysPrograms(), next, goBuild(t, "./testdata/counters"))
+	next := programs{gobuild.Program(t, "cmd/kvnode", mutation.NextRelease...), kvctl, protocol.Latest + 1}
+	rollingUpgrade(t, todaysPrograms(), next, gobuild.Program(t, testdata+"counters"))
 }
 
 // upgradeSteps are the restarts of a rolling upgrade of three nodes.

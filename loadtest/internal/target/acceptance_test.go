@@ -17,6 +17,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
@@ -25,7 +26,7 @@ func TestMemory(t *testing.T) { accept(t, NewMemory()) }
 func TestCluster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	c, err := localcluster.Start(ctx, localcluster.Options{Binary: kvnode, Dir: t.TempDir()})
+	c, err := localcluster.Start(ctx, localcluster.Options{Binary: gobuild.Program(t, "cmd/kvnode"), Dir: t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +46,7 @@ func TestCluster(t *testing.T) {
 		}
 	}
 	t.Run("one server of a single node", func(t *testing.T) {
-		c, err := localcluster.Start(ctx, localcluster.Options{Binary: kvnode, Nodes: 1, Dir: t.TempDir()})
+		c, err := localcluster.Start(ctx, localcluster.Options{Binary: gobuild.Program(t, "cmd/kvnode"), Nodes: 1, Dir: t.TempDir()})
 		if err != nil {
 			t.Fatal(err)
 		}
