@@ -62,7 +62,7 @@ func (k *kvctl) withLogin(ctx context.Context, login identity.Login, do func(con
 	if err := k.check(); err != nil {
 		return err
 	}
-	transport := &http.Transport{}
+	transport := &http.Transport{DialContext: k.dial}
 	defer transport.CloseIdleConnections()
 	scheme, err := login.Prepare(transport)
 	if err != nil {

@@ -36,7 +36,7 @@ or AWS_ENDPOINT_URL_S3 names another service.`,
 			if bytesPerSecond != 0 && bytesPerSecond < backup.MinRate {
 				return usage(fmt.Errorf("--rate is %q: use 64KiB or more, because the nodes do not keep a snapshot for a slower reader", rate))
 			}
-			place, err := backup.PlaceAt(args[0], k.getenv)
+			place, err := backup.PlaceAt(args[0], k.getenv, k.dial)
 			if err != nil {
 				return usage(err)
 			}
@@ -123,7 +123,7 @@ func (k *kvctl) placeToRead(name string) (backup.Place, error) {
 		fmt.Fprintf(k.stderr, "kvctl: warning: this backup is on this machine, in %q: move it to the place that was meant\n", place)
 		return place, nil
 	}
-	return backup.PlaceAt(name, k.getenv)
+	return backup.PlaceAt(name, k.getenv, k.dial)
 }
 
 // warnOfTimers warns if objects may call each other during a backup or an export.

@@ -4,17 +4,15 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 )
 
 func TestBackupNeverTakesAURLForADirectory(t *testing.T) {
 	t.Chdir(t.TempDir())
-	endpoints := "--endpoints=" + freeport.Addr(t)
+	endpoints := "--endpoints=" + freeAddr()
 	want := func(command, place, text string, refused bool) {
 		t.Helper()
 		var said strings.Builder
-		code := run(t.Context(), append(strings.Fields(command), endpoints, place), func(string) string { return "" }, nil, &said, &said)
+		code := run(t.Context(), append(strings.Fields(command), endpoints, place), noEnv, loopback.DialContext, nil, &said, &said)
 		if (code == exitUsage) != refused || !strings.Contains(said.String(), text) {
 			t.Errorf("%s %q: exit code %d: %s", command, place, code, &said)
 		}

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/version"
 	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
@@ -23,6 +24,7 @@ const defaultTimeout = 10 * time.Second
 // kvctl is the state that all commands share.
 type kvctl struct {
 	getenv         func(string) string
+	dial           identity.DialFunc
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	endpoints      []string
@@ -32,10 +34,10 @@ type kvctl struct {
 }
 
 // run runs the program and returns its exit code. Data goes to stdout, and
-// everything else to stderr.
-func run(ctx context.Context, args []string, getenv func(string) string, stdin io.Reader, stdout, stderr io.Writer) int {
+// everything else to stderr. dial opens the connections to nodes and buckets.
+func run(ctx context.Context, args []string, getenv func(string) string, dial identity.DialFunc, stdin io.Reader, stdout, stderr io.Writer) int {
 	stdout, stderr = protect(stdout), protect(stderr)
-	k := &kvctl{getenv: getenv, stdin: stdin, stdout: stdout, stderr: stderr, notices: newNotices(stderr)}
+	k := &kvctl{getenv: getenv, dial: dial, stdin: stdin, stdout: stdout, stderr: stderr, notices: newNotices(stderr)}
 	started := false
 	root := k.rootCommand()
 	root.PersistentPreRun = func(*cobra.Command, []string) { started = true }
@@ -184,6 +186,7 @@ func (k *kvctl) newClientWith(cfg client.Config) (*client.Client, error) {
 		return nil, err
 	}
 	cfg.Endpoints, cfg.Token, cfg.JoinToken = k.endpoints, login.Token, login.JoinToken
+	cfg.Dial = k.dial
 	c, err := client.New(cfg)
 	if err != nil {
 		return nil, usage(err)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"strings"
 	"sync"
@@ -43,8 +42,8 @@ func newFakeS3(t *testing.T) *fakeS3 {
 	}
 	s.store = gofakes3.New(s.objects).Server()
 	s.rule = s.store.ServeHTTP
-	server := httptest.NewServer(s)
-	t.Cleanup(server.Close)
+	server := newServer(t, s)
+	server.Start()
 	s.url = server.URL
 	for name := range strings.FieldsSeq(`AWS_PROFILE AWS_DEFAULT_PROFILE AWS_CONFIG_FILE AWS_SHARED_CREDENTIALS_FILE
 		AWS_SESSION_TOKEN AWS_ACCESS_KEY AWS_SECRET_KEY AWS_IGNORE_CONFIGURED_ENDPOINT_URLS AWS_WEB_IDENTITY_TOKEN_FILE

@@ -51,7 +51,7 @@ func TestASignalEndsAnImportFromAnIdlePipe(t *testing.T) {
 		interrupt()
 	}()
 	args := []string{"import", "-", "--endpoints", serve(t, http.NotFound)}
-	if code := run(ctx, args, noEnv, stdin, io.Discard, io.Discard); code != exitInterrupted {
+	if code := run(ctx, args, noEnv, loopback.DialContext, stdin, io.Discard, io.Discard); code != exitInterrupted {
 		t.Errorf("exit code %d", code)
 	}
 }

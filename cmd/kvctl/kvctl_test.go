@@ -4,13 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -27,61 +24,11 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// serve returns the address of a node that is live and handles all other
-// requests with h.
-func serve(t *testing.T, h http.HandlerFunc) (addr string) {
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/livez" {
-			h(w, r)
-		}
-	}))
-	t.Cleanup(srv.Close)
-	return srv.Listener.Addr().String()
-}
-
 // answering returns a node that always responds with an error.
 func answering(t *testing.T, code api.Code) (addr string) {
 	return serve(t, func(w http.ResponseWriter, _ *http.Request) {
 		refuse(w, api.Errorf(code, "the node says %s", code))
 	})
-}
-
-// result is the result of one run of the program.
-type result struct {
-	code           int
-	stdout, stderr string
-}
-
-// transcript collects output. Like a file, it is safe for concurrent use.
-type transcript struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (tr *transcript) Write(p []byte) (int, error) {
-	tr.mu.Lock()
-	defer tr.mu.Unlock()
-	return tr.text.Write(p)
-}
-
-func (tr *transcript) String() string {
-	tr.mu.Lock()
-	defer tr.mu.Unlock()
-	return tr.text.String()
-}
-
-func noEnv(string) string { return "" }
-
-func kvctlRun(t *testing.T, stdin string, args ...string) result {
-	t.Helper()
-	return kvctlRunWith(t, noEnv, stdin, args...)
-}
-
-func kvctlRunWith(t *testing.T, getenv func(string) string, stdin string, args ...string) result {
-	t.Helper()
-	var stdout, stderr transcript
-	code := run(t.Context(), args, getenv, strings.NewReader(stdin), &stdout, &stderr)
-	return result{code, stdout.String(), stderr.String()}
 }
 
 func TestSetGetDel(t *testing.T) {
@@ -124,12 +71,7 @@ func TestSetGetDel(t *testing.T) {
 }
 
 func TestExitCodes(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	dead := l.Addr().String()
-	l.Close()
+	dead := freeAddr()
 	cut := serve(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 	tooLong := strings.Repeat("x", api.MaxKeyBytes+1)
 	for _, tc := range []struct {
@@ -196,12 +138,7 @@ func TestExitCodes(t *testing.T) {
 }
 
 func TestLoginWithoutANode(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
-	got := kvctlRun(t, ".token", "--endpoints", l.Addr().String(), "--timeout", "200ms", "login")
+	got := kvctlRun(t, ".token", "--endpoints", freeAddr(), "--timeout", "200ms", "login")
 	if got.code != exitUnavailable || !strings.Contains(got.stderr, "no node could answer") {
 		t.Errorf("%+v", got)
 	}
@@ -255,7 +192,7 @@ func TestInterrupted(t *testing.T) {
 	addr := serve(t, func(http.ResponseWriter, *http.Request) { interrupt(); <-release })
 	defer close(release)
 	var stderr strings.Builder
-	if got := run(ctx, []string{"--endpoints", addr, "set", "k", "v"}, noEnv, nil, io.Discard, &stderr); got != exitInterrupted {
+	if got := run(ctx, []string{"--endpoints", addr, "set", "k", "v"}, noEnv, loopback.DialContext, nil, io.Discard, &stderr); got != exitInterrupted {
 		t.Errorf("exit code %d: %s", got, &stderr)
 	}
 	if !strings.Contains(stderr.String(), "unknown") {
@@ -274,7 +211,7 @@ func TestInterruptedWhileReading(t *testing.T) {
 	var stderr strings.Builder
 	code := make(chan int)
 	go func() {
-		code <- run(ctx, []string{"--endpoints", addr, "--timeout", "1ns", "set", "k", "-"}, noEnv, stdin, io.Discard, &stderr)
+		code <- run(ctx, []string{"--endpoints", addr, "--timeout", "1ns", "set", "k", "-"}, noEnv, loopback.DialContext, stdin, io.Discard, &stderr)
 	}()
 	if _, err := typing.Write([]byte("begun")); err != nil {
 		t.Fatal(err)

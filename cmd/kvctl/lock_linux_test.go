@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"strings"
@@ -33,8 +34,8 @@ func (h *holder) jobRuns() bool {
 	return err == nil && !strings.Contains(string(stat), ") Z ")
 }
 
-func (h *holder) node(t *testing.T) string {
-	return serve(t, func(w http.ResponseWriter, r *http.Request) {
+func (h *holder) node(t *testing.T) http.HandlerFunc {
+	return live(func(w http.ResponseWriter, r *http.Request) {
 		fail := func(code api.Code) {
 			w.WriteHeader(code.Status())
 			json.NewEncoder(w).Encode(api.ErrorBody{Error: api.Errorf(code, "no")})
@@ -67,7 +68,9 @@ func hold(t *testing.T, trap, rest string) *holder {
 	t.Cleanup(cancel)
 	h := &holder{Cmd: exec.CommandContext(ctx, "/proc/self/exe")}
 	script := fmt.Sprintf(`echo $PPID $(setsid sh -c 'trap "%s" TERM; echo $$; exec sleep 90 >&-' &); %s`, trap, rest)
-	h.Args = []string{"kvctl", "--endpoints", h.node(t), "lock", "j", "--ttl", holderTTL.String(), "--", "sh", "-c", script}
+	node := httptest.NewServer(h.node(t)) // another process needs a real socket
+	t.Cleanup(node.Close)
+	h.Args = []string{"kvctl", "--endpoints", node.Listener.Addr().String(), "lock", "j", "--ttl", holderTTL.String(), "--", "sh", "-c", script}
 	h.Env, h.SysProcAttr = []string{"PATH=/usr/bin:/bin", "GORACE=atexit_sleep_ms=0"}, &syscall.SysProcAttr{Setpgid: true}
 	out, err := h.StdoutPipe()
 	if err == nil {
@@ -129,7 +132,7 @@ func TestWholeJobEndsBeforeTheLock(t *testing.T) {
 }
 
 func TestLockPassesStreamsAndFailuresOn(t *testing.T) {
-	addr := new(holder).node(t)
+	addr := serve(t, new(holder).node(t))
 	if got := kvctlRun(t, "\x1b", "--endpoints", addr, "lock", "j", "--", "cat"); got != (result{exitOK, "\x1b", ""}) {
 		t.Errorf("cat: %+v", got)
 	}

@@ -21,7 +21,7 @@ func (k *kvctl) environment() connect.Environment {
 }
 
 func (k *kvctl) nodes() connect.Nodes {
-	return connect.Nodes{Endpoints: k.endpoints, Timeout: k.timeout}
+	return connect.Nodes{Endpoints: k.endpoints, Timeout: k.timeout, Dial: k.dial}
 }
 
 // credentials returns how to log in to the cluster.
@@ -102,7 +102,7 @@ func (k *kvctl) authorityCommand() *cobra.Command {
 						return err
 					}
 				}
-				cert, err := a.login.Authority(ctx, a.endpoint())
+				cert, err := a.login.Authority(ctx, k.dial, a.endpoint())
 				if err != nil {
 					return err
 				}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,7 +22,7 @@ func TestTokenFileIsReadAsTheClusterReadsIt(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		srv := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+		srv := newServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 		srv.Listener = keys.Members(srv.Listener)
 		srv.Start()
 		env := map[string]string{connect.JoinTokenFileVar: file, connect.EndpointsVar: srv.Listener.Addr().String() + " # one node"}
@@ -31,7 +30,6 @@ func TestTokenFileIsReadAsTheClusterReadsIt(t *testing.T) {
 		if got.code != exitOK || strings.Contains(got.stderr, "warning") != (ofCluster == text) {
 			t.Errorf("%q: %+v", ofCluster, got)
 		}
-		srv.Close()
 	}
 }
 

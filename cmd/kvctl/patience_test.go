@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,7 +16,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -115,7 +113,7 @@ func reply(body string) http.HandlerFunc {
 const twoBlocked = `{"partitions":[{"partition":"partition-0","blocked":"no room"},{"partition":"partition-1","blocked":"no room"}]}`
 
 func TestEveryCommandNeedsOnlyOneEndpoint(t *testing.T) {
-	endpoints := freeport.Addr(t) + "," + serve(t, containers(t)) + "," + freeport.Addr(t)
+	endpoints := freeAddr() + "," + serve(t, containers(t)) + "," + freeAddr()
 	runAll(t, "", []string{"--endpoints", endpoints, "--timeout", "1m"}, func(command string, got result) {
 		if endedByNode := strings.Contains(got.stderr, api.ErrHistoryGone.Message); got.code != exitOK && !endedByNode {
 			t.Errorf("%s: %+v", command, got)
@@ -140,7 +138,7 @@ func TestEveryCommandFailsWithTheFix(t *testing.T) {
 	short.Skip(t)
 	// Which advice applies depends on timeouts, and so many commands at once can exceed those.
 	const unreachable = "(No node listens|Check that the nodes) at "
-	dead, stuck := freeport.Addr(t)+","+freeport.Addr(t), answering(t, api.CodeUnavailable)
+	dead, stuck := freeAddr()+","+freeAddr(), answering(t, api.CodeUnavailable)
 	for _, tc := range []struct {
 		name, endpoints, token, timeout string
 		code                            int
@@ -167,7 +165,7 @@ func TestEveryCommandFailsWithTheFix(t *testing.T) {
 
 func TestAnAbsentNodeIsNamed(t *testing.T) {
 	t.Parallel()
-	addr := freeport.Addr(t)
+	addr := freeAddr()
 	got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "2s", "set", "k", "v")
 	if !strings.Contains(got.stderr, "No node listens at "+addr) || !strings.Contains(got.stderr, "refused") {
 		t.Errorf("%+v", got)
@@ -176,9 +174,8 @@ func TestAnAbsentNodeIsNamed(t *testing.T) {
 
 func TestANodeThatHangsIsNotCalledAbsent(t *testing.T) {
 	t.Parallel()
-	hangs := httptest.NewUnstartedServer(nil) // it listens, and accepts nothing
-	defer hangs.Close()
-	got := kvctlRun(t, "", "--endpoints", hangs.Listener.Addr().String()+","+freeport.Addr(t), "--timeout", "1900ms", "set", "k", "v")
+	hangs := listen(t) // it accepts nothing
+	got := kvctlRun(t, "", "--endpoints", hangs.Addr().String()+","+freeAddr(), "--timeout", "1900ms", "set", "k", "v")
 	if !strings.Contains(got.stderr, "Check that the nodes") {
 		t.Errorf("%+v", got)
 	}
@@ -186,7 +183,7 @@ func TestANodeThatHangsIsNotCalledAbsent(t *testing.T) {
 
 // An operation that may take an hour retries no longer than any other.
 func TestLongOperationsStopRetrying(t *testing.T) {
-	k := &kvctl{getenv: noEnv, endpoints: []string{freeport.Addr(t)}, timeout: 50 * time.Millisecond, notices: newNotices(io.Discard)}
+	k := &kvctl{getenv: noEnv, dial: loopback.DialContext, endpoints: []string{freeAddr()}, timeout: 50 * time.Millisecond, notices: newNotices(io.Discard)}
 	c, err := k.newClient(verifyTimeout)
 	if err != nil {
 		t.Fatal(err)
@@ -285,7 +282,7 @@ func TestCommandsSayWhatTheyWaitFor(t *testing.T) {
 	} {
 		stderr := new(transcript)
 		expected[notice] = stderr
-		running.Go(func() { run(ctx, append(strings.Fields(line), "--endpoints", addr), noEnv, nil, io.Discard, stderr) })
+		running.Go(func() { run(ctx, append(strings.Fields(line), "--endpoints", addr), noEnv, loopback.DialContext, nil, io.Discard, stderr) })
 	}
 	for notice, stderr := range expected {
 		nodehttp.Await(t, notice, func() bool { return strings.Contains(stderr.String(), notice) })

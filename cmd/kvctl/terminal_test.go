@@ -18,7 +18,7 @@ func TestTerminalGetsNoControlCharacters(t *testing.T) {
 	})
 	args := []string{"get", "k", "--endpoints", addr}
 	var screen strings.Builder
-	run(t.Context(), args, noEnv, nil, terminal{&screen}, io.Discard)
+	run(t.Context(), args, noEnv, loopback.DialContext, nil, terminal{&screen}, io.Discard)
 	if want := `ä\x1b[2J\r\u007f\u009b\x9b\u202e` + "\t\n.\n"; screen.String() != want {
 		t.Errorf("a terminal gets %q, want %q", &screen, want)
 	}

@@ -64,8 +64,11 @@ func (l Login) Prepare(t *http.Transport) (scheme string, err error) {
 	}
 }
 
+// DialFunc opens a connection, like [net.Dialer.DialContext].
+type DialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
 // dialTLS connects to a node as a user.
-func dialTLS(ctx context.Context, dial func(context.Context, string, string) (net.Conn, error), authority, addr string) (*tls.Conn, error) {
+func dialTLS(ctx context.Context, dial DialFunc, authority, addr string) (*tls.Conn, error) {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return nil, err
@@ -92,7 +95,12 @@ func (l Login) DialTLS(ctx context.Context, dialer *net.Dialer, addr string) (*t
 
 // Try sends a request that every user may send, and returns the HTTP status of the answer.
 func (l Login) Try(ctx context.Context, addr string) (status int, err error) {
-	transport := new(http.Transport)
+	return l.TryWith(ctx, nil, addr)
+}
+
+// TryWith is like [Login.Try], and connects with dial. If dial is nil, it uses TCP.
+func (l Login) TryWith(ctx context.Context, dial DialFunc, addr string) (status int, err error) {
+	transport := &http.Transport{DialContext: dial}
 	defer transport.CloseIdleConnections()
 	scheme, err := l.Prepare(transport)
 	if err != nil {
@@ -175,7 +183,7 @@ func (l Login) Fingerprint() (string, error) {
 // Authority returns the certificates of the cluster's authorities in PEM format, for clients
 // that cannot verify a fingerprint. There is one for each token of the cluster. It asks the
 // node at addr if necessary.
-func (l Login) Authority(ctx context.Context, addr string) ([]byte, error) {
+func (l Login) Authority(ctx context.Context, dial DialFunc, addr string) ([]byte, error) {
 	var bundle []byte
 	if l.JoinToken != "" {
 		k, err := NewKeyring("", nil, l.JoinToken)
@@ -188,7 +196,7 @@ func (l Login) Authority(ctx context.Context, addr string) ([]byte, error) {
 		return bundle, nil
 	}
 	authority, _, _ := strings.Cut(l.Token, ".")
-	conn, err := dialTLS(ctx, new(net.Dialer).DialContext, authority, addr)
+	conn, err := dialTLS(ctx, dial, authority, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,8 @@ import (
 type Nodes struct {
 	Endpoints []string
 	Timeout   time.Duration
+	// Dial opens the connections. Default: TCP.
+	Dial identity.DialFunc
 }
 
 // Accepted returns the first of the logins that a node accepts. It asks all endpoints at once.
@@ -24,7 +26,7 @@ func (n Nodes) Accepted(ctx context.Context, logins ...identity.Login) (identity
 	for _, addr := range n.Endpoints {
 		asking.Go(func() {
 			for _, login := range logins {
-				if status, _ := login.Try(ctx, addr); status == http.StatusOK {
+				if status, _ := login.TryWith(ctx, n.Dial, addr); status == http.StatusOK {
 					found <- login
 					cancel()
 					return

@@ -15,12 +15,12 @@ type bucket struct {
 	name, prefix string
 }
 
-func bucketAt(url string, getenv func(string) string) (b bucket, err error) {
+func bucketAt(url string, getenv func(string) string, dial s3.DialFunc) (b bucket, err error) {
 	b.name, b.prefix, _ = strings.Cut(strings.TrimPrefix(url, "s3://"), "/")
 	if b.name == "" {
 		return b, fmt.Errorf("%q names no bucket: write s3://BUCKET/PREFIX", url)
 	}
-	b.client, err = s3.NewClient(getenv)
+	b.client, err = s3.NewClient(getenv, dial)
 	return b, err
 }
 

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/s3"
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 )
@@ -32,9 +33,9 @@ func writing(content []byte) func(io.Writer) error {
 }
 
 // PlaceAt returns a directory, or a part of a bucket if the name is like s3://bucket/prefix.
-func PlaceAt(name string, getenv func(string) string) (Place, error) {
+func PlaceAt(name string, getenv func(string) string, dial s3.DialFunc) (Place, error) {
 	if strings.HasPrefix(name, "s3://") {
-		return bucketAt(name, getenv)
+		return bucketAt(name, getenv, dial)
 	}
 	return directoryAt(name)
 }

@@ -2,9 +2,12 @@
 package s3
 
 import (
+	"context"
 	"crypto/x509"
 	"fmt"
+	"net"
 	"net/http"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -20,9 +23,12 @@ type Client struct {
 	path string
 }
 
+// DialFunc opens a connection, like [net.Dialer.DialContext].
+type DialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
+
 // NewClient returns a client with the settings in the environment and in the profile. It sends no
-// request.
-func NewClient(getenv func(string) string) (*Client, error) {
+// request. dial opens all its connections.
+func NewClient(getenv func(string) string, dial DialFunc) (*Client, error) {
 	s, err := readSettings(getenv)
 	if err != nil {
 		return nil, err
@@ -39,6 +45,7 @@ func NewClient(getenv func(string) string) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	transport.DialContext = withTimeout(dial)
 	source, err := chooseSource(getenv, s)
 	if err != nil {
 		return nil, err
@@ -54,6 +61,17 @@ func NewClient(getenv func(string) string) (*Client, error) {
 		return nil, err
 	}
 	return &Client{minio: client, path: endpoint.Path}, nil
+}
+
+// dialTimeout is the limit of minio-go's own dialer.
+const dialTimeout = 30 * time.Second
+
+func withTimeout(dial DialFunc) DialFunc {
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+		defer cancel()
+		return dial(ctx, network, address)
+	}
 }
 
 // trust replaces the root certificates with those in a file.

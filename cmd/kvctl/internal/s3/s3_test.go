@@ -113,7 +113,7 @@ func TestErrorsNameTheSetting(t *testing.T) {
 		{"", "AWS_ENDPOINT_URL=https://127.0.0.1:1 AWS_CA_BUNDLE=~/absent", "AWS_CA_BUNDLE"},
 		{"", "AWS_ENDPOINT_URL=https://127.0.0.1:1 AWS_CA_BUNDLE=~/.aws/config", "PEM"},
 	} {
-		if _, err := NewClient(environment(t, tc.config, tc.env)); err == nil || !strings.Contains(err.Error(), tc.want) {
+		if _, err := NewClient(environment(t, tc.config, tc.env), nil); err == nil || !strings.Contains(err.Error(), tc.want) {
 			t.Errorf("%+v: %v", tc, err)
 		}
 	}
