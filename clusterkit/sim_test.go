@@ -23,6 +23,8 @@ var (
 // TestSchedules simulates many random schedules. To replay one, and read it:
 //
 //	go test ./clusterkit -run TestSchedules -v -seeds 1 -seed N
+//
+//suite:sim
 func TestSchedules(t *testing.T) {
 	start, seeds := time.Now(), *simSeeds
 	if testing.Short() {

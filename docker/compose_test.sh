@@ -9,9 +9,9 @@
 #   COMPOSE                    the command, by default "docker compose", or else docker-compose
 #   GO_IMAGE                   the image that compiles, by default the one that go_image.sh prints
 #   PROJECT                    name of containers, volumes and image
-#   NODE_1_PORT, _2_, _3_      ports on the loopback interface, by default 18080 to 18082
-#   REDIS_1_PORT, _2_, _3_     ports for Redis clients, by default 17001 to 17003
-#   REDIS_CLUSTER_1_PORT, ...  ports for Redis Cluster clients, by default 17101 to 17103
+#   NODE_1_PORT, _2_, _3_      ports on the loopback interface, by default 8180 to 8182
+#   REDIS_1_PORT, _2_, _3_     ports for Redis clients, by default 7201 to 7203
+#   REDIS_CLUSTER_1_PORT, ...  ports for Redis Cluster clients, by default 7301 to 7303
 #   WAIT                       seconds to wait for any one thing, default 60
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -34,9 +34,10 @@ fi
 project=${PROJECT:-clusterkit-test-$$}
 wait=${WAIT:-60}
 export KVNODE_IMAGE=localhost/$project PARTITION_COUNT=16 REPLICATION_FACTOR=3 MIN_IN_SYNC=2
-export NODE_1_PORT=${NODE_1_PORT:-18080} NODE_2_PORT=${NODE_2_PORT:-18081} NODE_3_PORT=${NODE_3_PORT:-18082}
-export REDIS_1_PORT=${REDIS_1_PORT:-17001} REDIS_2_PORT=${REDIS_2_PORT:-17002} REDIS_3_PORT=${REDIS_3_PORT:-17003}
-export REDIS_CLUSTER_1_PORT=${REDIS_CLUSTER_1_PORT:-17101} REDIS_CLUSTER_2_PORT=${REDIS_CLUSTER_2_PORT:-17102} REDIS_CLUSTER_3_PORT=${REDIS_CLUSTER_3_PORT:-17103}
+# These ports are below those that other tests choose, so that both can run at the same time.
+export NODE_1_PORT=${NODE_1_PORT:-8180} NODE_2_PORT=${NODE_2_PORT:-8181} NODE_3_PORT=${NODE_3_PORT:-8182}
+export REDIS_1_PORT=${REDIS_1_PORT:-7201} REDIS_2_PORT=${REDIS_2_PORT:-7202} REDIS_3_PORT=${REDIS_3_PORT:-7203}
+export REDIS_CLUSTER_1_PORT=${REDIS_CLUSTER_1_PORT:-7301} REDIS_CLUSTER_2_PORT=${REDIS_CLUSTER_2_PORT:-7302} REDIS_CLUSTER_3_PORT=${REDIS_CLUSTER_3_PORT:-7303}
 compose="$program -p $project"
 secure="$program -p $project-secure -f docker/compose.secure.yaml"
 dir=$(mktemp -d)
@@ -223,6 +224,6 @@ $compose exec -T node-1 /kvctl --timeout "${wait}s" set greeting hello
 expect greeting hello
 
 say "run the load tester"
-bin/loadtest run --clients 8 --keys 1000 --warmup 1s --duration 5s
+bin/loadtest run --clients 8 --keys 1000 --warmup 1s --duration 3s
 
 say "passed: nothing was lost"

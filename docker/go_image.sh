@@ -3,9 +3,10 @@
 # no registry. If Docker has the image that the Dockerfile names, it prints that name.
 # Otherwise it assembles an image from the Go of this machine, which must run Linux.
 #
-# The assembled image has the modules of go.mod and their compiled packages, so a build needs
-# no network, and compiles only this repository. The image is used again until Go, go.sum or
-# this script changes. It takes about 800 MB; remove it with docker rmi.
+# The assembled image has the modules of go.mod, and a build cache with the packages of kvnode
+# and kvctl. So a build needs no network, and compiles only the packages whose source differs.
+# The image is used again until Go, go.sum or this script changes.
+# It takes about 800 MB; remove it with docker rmi.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -47,15 +48,23 @@ PATH=$goroot/bin:$PATH
 tar -C "$goroot" -ch --exclude=src/cmd --exclude=testdata --exclude='*_test.go' VERSION go.env bin/go pkg src |
 	tar -C "$root/usr/local/go" -x
 
+# The flags must be those of the Dockerfile, or the build compiles everything again.
+export CGO_ENABLED=0 GOFLAGS=-trimpath
+
+# Go finds a compiled package by a hash of its source and flags, so the image can use those of
+# this machine. The cache has two files for each: HASH-d is the package, and another one names HASH.
+compiled=$(go list -deps -export -f '{{.Export}}' ./cmd/kvnode ./cmd/kvctl | sed -n 's|.*/\([0-9a-f]*\)-d$|\1|p')
+mkdir -p "$root/go/cache"
+(
+	cd "$(go env GOCACHE)"
+	sed 's|^\(..\).*|\1/&-d|' <<<"$compiled"
+	grep -rlF --include='*-a' "$compiled" .
+) | tar -C "$(go env GOCACHE)" -c -T - | tar -C "$root/go/cache" -x
+
 # The module cache of this machine serves as the proxy, so only the modules of go.mod are copied.
 go mod download
 modules=$(go env GOMODCACHE)/cache/download
-export GOMODCACHE=$root/go/pkg/mod GOCACHE=$root/go/cache CGO_ENABLED=0
-GOPROXY=file://$modules go mod download
-
-# The flags must be those of the Dockerfile, or the build compiles everything again.
-export GOFLAGS=-trimpath
-go list -deps -f '{{if not (and .Module .Module.Main)}}{{.ImportPath}}{{end}}' ./cmd/kvnode ./cmd/kvctl | xargs go build
+GOMODCACHE=$root/go/pkg/mod GOPROXY=file://$modules go mod download
 
 outdated=$(docker images --format '{{.Repository}}:{{.Tag}}' "$repository")
 tar -C "$root" -c . |

@@ -293,6 +293,8 @@ func (s *seedCluster) check(t *testing.T) {
 
 // The documented store loses no acknowledged write, although nodes fail one
 // after the other.
+//
+//suite:documented
 func TestDocumentedStoreLosesNothing(t *testing.T) {
 	for name, inBackground := range map[string]bool{"copies in the hook": false, "copies with go": true} {
 		for event, change := range map[string]func(t *testing.T, s *seedCluster){

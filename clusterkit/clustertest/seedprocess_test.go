@@ -128,6 +128,8 @@ func (p *storeProcess) awaitEmpty(id string) {
 
 // The documented store, as processes under writes, through a join, a kill -9 of a node
 // and its return, a rolling restart, a drain and a decommission.
+//
+//suite:documented
 func TestDocumentedStoreAsProcesses(t *testing.T) {
 	short.Skip(t)
 	for name, inBackground := range map[string]bool{"copies in the hook": false, "copies with go": true} {

@@ -12,10 +12,10 @@ func Skip(tb testing.TB) {
 }
 
 // Heavy marks a long test that the race detector would make too slow.
-// `make test` skips it, and `make test-long` runs it without the race detector.
+// `make test` skips it, and `make test-heavy` runs it without the race detector.
 func Heavy(tb testing.TB) {
 	tb.Helper()
 	if testing.Short() {
-		tb.Skip("takes too long for make test; make test-long runs it without the race detector")
+		tb.Skip("takes too long for make test; make test-heavy runs it")
 	}
 }

@@ -26,6 +26,15 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
+// defaultSeeds returns the number of schedules in a test run. The race detector of
+// make test makes each of them ten times as slow.
+func defaultSeeds() uint64 {
+	if testing.Short() {
+		return 50
+	}
+	return 1000
+}
+
 // options returns the options for a seed. Different seeds use different
 // clusters.
 func options(seed uint64) Options {
@@ -88,8 +97,10 @@ func runAll(from, n uint64, options func(seed uint64) Options, found func(seed u
 // schedule with a trace:
 //
 //	go test ./kvstore/internal/sim -run TestSchedules -seeds 1 -seed N -show
+//
+//suite:sim
 func TestSchedules(t *testing.T) {
-	n := cmp.Or(*seeds, defaultSeeds)
+	n := cmp.Or(*seeds, defaultSeeds())
 	total := runSchedules(t, n, options)
 	t.Attr("shown", fmt.Sprintf("%d random schedules of the replication protocol, with crashes, cuts and lost disks, lost nothing", n))
 	if n >= 50 {
@@ -98,8 +109,10 @@ func TestSchedules(t *testing.T) {
 }
 
 // TestSchedulesOfTransactions is like TestSchedules, for several partitions.
+//
+//suite:sim
 func TestSchedulesOfTransactions(t *testing.T) {
-	n := cmp.Or(*seeds, defaultSeeds/5)
+	n := cmp.Or(*seeds, defaultSeeds()/5)
 	total := runSchedules(t, n, transactionOptions)
 	t.Attr("shown", fmt.Sprintf("%d random schedules of transactions across partitions were atomic and strictly serializable", n))
 	if n >= 50 {

@@ -30,6 +30,8 @@ const (
 // TestCoordinatorGap kills or stops a node while it coordinates transfers between a few
 // accounts. It measures the longest time in which an account accepts no write. The keys
 // of the node wait for a new primary. The others wait only if a transaction has locked them.
+//
+//suite:failover-bench
 func TestCoordinatorGap(t *testing.T) {
 	if !*figures {
 		t.Skip("this test only measures: use make failover-bench")

@@ -51,6 +51,8 @@ func cpuOfNodes(t *testing.T, c *localcluster.Cluster) (seconds float64) {
 }
 
 // TestExpiryFigures only measures: how late a watch hears of expiries among a million keys.
+//
+//suite:watch-bench
 func TestExpiryFigures(t *testing.T) {
 	if !*figures {
 		t.Skip("run make watch-bench")
@@ -95,6 +97,8 @@ func TestExpiryFigures(t *testing.T) {
 
 // TestWatchFigures only measures: writes without watches and with a thousand in turns, and the
 // delay with a thousand watches of one prefix.
+//
+//suite:watch-bench
 func TestWatchFigures(t *testing.T) {
 	if !*figures {
 		t.Skip("run make watch-bench")

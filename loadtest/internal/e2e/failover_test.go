@@ -16,6 +16,8 @@ import (
 // TestFailoverGap kills random nodes while a key of that node is written every
 // millisecond. It measures how long no write succeeds, with the companion process
 // and without it.
+//
+//suite:failover-bench
 func TestFailoverGap(t *testing.T) {
 	if !*figures {
 		t.Skip("this test only measures: use make failover-bench")

@@ -30,6 +30,8 @@ const (
 // TestForegroundDuringCopies adds a fourth node and measures the latency of
 // requests while partitions are copied to it, with a rate limit and without one.
 // It also measures while the old copies are deleted.
+//
+//suite:migration-bench
 func TestForegroundDuringCopies(t *testing.T) {
 	if !*figures {
 		t.Skip("this test only measures: use make migration-bench")

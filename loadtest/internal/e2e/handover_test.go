@@ -140,6 +140,8 @@ func quantiles(all []time.Duration) string {
 // long no write was acknowledged, with and without a hand-over. Both kinds of
 // windows have the same length, because a longer one would include more slow
 // moments of the disk.
+//
+//suite:migration-bench
 func TestHandOvers(t *testing.T) {
 	short.Skip(t)
 	ctx := within(t, time.Minute+time.Duration(*handOvers)*5*time.Second)

@@ -72,6 +72,7 @@ const each = 500
 
 var kills = flag.Int("kills", 5, "number of primaries that TestPrimaryKilled kills")
 
+//suite:soak
 func TestPrimaryKilled(t *testing.T) {
 	if testing.Short() {
 		*kills = 1

@@ -67,6 +67,8 @@ func spread(rounds []float64) string {
 }
 
 // TestObjectFigures only measures: calls beside SETs in turns, and the memory for a million of each.
+//
+//suite:objects-bench
 func TestObjectFigures(t *testing.T) {
 	if !*figures {
 		t.Skip("run make objects-bench")

@@ -1,0 +1,142 @@
+// Command suite runs one suite of this module's tests with `go test`, and prints a summary.
+//
+//	go run ./internal/testkit/suite NAME [./DIRECTORY ...] [flags of go test]
+//
+// The source of a test decides which suites have it:
+//
+//	short     every test
+//	long      a test that calls short.Skip
+//	heavy     a test that calls short.Heavy
+//	repeats   a test that -short only shortens, because it calls testing.Short or rapid.Check
+//	compat    a test whose file needs this build tag; likewise planted and convict
+//	any name  a test or benchmark with the line //suite:NAME in its doc comment
+//
+// A call in a helper of the same package counts too. The command fails if a test would run in
+// no suite. The Makefile has the flags of each suite. With -v, the output of the tests replaces
+// the summary.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+)
+
+// wrapFlag makes this program run one test binary: see [runBinary].
+const wrapFlag = "-wrap"
+
+func main() {
+	var err error
+	switch args := os.Args[1:]; {
+	case len(args) == 0:
+		err = errors.New("usage: suite NAME [./DIRECTORY ...] [flags of go test]")
+	case args[0] == wrapFlag:
+		err = runBinary(args[1], args[2], args[3:], os.Getenv("GOFLAGS"))
+	default:
+		err = runSuite(args[0], args[1:], os.Getenv("GOFLAGS"))
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "suite:", err)
+		os.Exit(1)
+	}
+}
+
+// runSuite runs `go test` on the packages that have tests of the suite.
+func runSuite(suite string, args []string, goflags string) error {
+	var roots []string
+	for len(args) > 0 && strings.HasPrefix(args[0], ".") {
+		roots = append(roots, args[0])
+		args = args[1:]
+	}
+	dirs, err := packagesOf(suite, roots)
+	if err != nil {
+		return err
+	}
+	self, err := os.Executable()
+	if err != nil {
+		return err
+	}
+
+	// The linter runs vet. Here it would analyze every dependency again.
+	cmd := exec.Command("go", "test", "-count=1", "-vet=off", "-exec", fmt.Sprintf("'%s' %s %s", self, wrapFlag, suite))
+	if slices.Contains(buildTags, suite) {
+		cmd.Args = append(cmd.Args, "-tags", suite)
+	}
+	cmd.Stderr = os.Stderr
+	cmd.Env = append(os.Environ(),
+		"GOFLAGS=-ldflags=-w "+goflags, // the programs that tests build link faster without DWARF
+		"GORACE=atexit_sleep_ms=0",     // by default, each process waits a second before it exits
+	)
+	if slices.Contains(args, "-v") {
+		cmd.Args = slices.Concat(cmd.Args, dirs, args)
+		cmd.Stdout = os.Stdout
+		return cmd.Run()
+	}
+	cmd.Args = slices.Concat(cmd.Args, []string{"-json"}, dirs, args)
+	return summarize(cmd)
+}
+
+// summarize runs `go test -json`, and prints its results.
+func summarize(cmd *exec.Cmd) error {
+	events, err := cmd.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	r := newReport(os.Stdout)
+	if err := errors.Join(r.read(events), events.Close()); err != nil {
+		return errors.Join(err, cmd.Wait())
+	}
+	err = cmd.Wait()
+	r.printTimes(cpuSeconds(cmd))
+	if !r.printResult() && err == nil {
+		return errors.New("the suite failed")
+	}
+	return err
+}
+
+// runBinary runs the tests of the suite in one test binary, and prints its CPU time.
+// `go test` calls it in the directory of the package. So each package has its own list of
+// tests, although two packages may use the same name.
+func runBinary(suite, binary string, args []string, goflags string) error {
+	cmd := exec.Command(binary)
+	if suite != shortSuite {
+		tests, err := readPackage(".")
+		if err != nil {
+			return err
+		}
+		cmd.Args = append(cmd.Args, selectFlags(namesIn(suite, tests))...)
+	}
+	cmd.Args = append(cmd.Args, args...)
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
+	if !slices.Contains(strings.Fields(goflags), "-race") {
+		// The programs that the tests build then share their compiled packages with `make build`.
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+	}
+	err := cmd.Run()
+	if cmd.ProcessState != nil {
+		fmt.Printf(cpuLine, cpuSeconds(cmd))
+	}
+	return err
+}
+
+// selectFlags returns the flags that make a test binary run only the named tests and benchmarks.
+func selectFlags(names []string) []string {
+	pattern := "^(" + strings.Join(names, "|") + ")$"
+	flags := []string{"-test.run=" + pattern}
+	if slices.ContainsFunc(names, isBenchmark) {
+		flags = append(flags, "-test.bench="+pattern)
+	}
+	return flags
+}
+
+// cpuSeconds returns the CPU time of an ended command, and of the processes that it waited for.
+func cpuSeconds(cmd *exec.Cmd) float64 {
+	return (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds()
+}
