@@ -37,10 +37,10 @@ func (l *Locks) Acquire(ctx context.Context, claim Claim) (api.Lock, error) {
 	if err := command.CheckKey(key(claim.Name)); err != nil {
 		return api.Lock{}, err
 	}
-	if !l.enter() {
+	if !l.requests.Enter() {
 		return api.Lock{}, errStopping
 	}
-	defer l.exit()
+	defer l.requests.Leave()
 	if claim.Wait == 0 && !claim.Returns {
 		return l.try(ctx, claim)
 	}
@@ -79,10 +79,10 @@ func (l *Locks) try(ctx context.Context, claim Claim) (api.Lock, error) {
 // Withdraw removes a waiter from the queue. If the request with this ID has got the lock, it also
 // releases that. The ticket may be zero, and the ID nil.
 func (l *Locks) Withdraw(name string, ticket Ticket, id *api.RequestID) error {
-	if !l.enter() {
+	if !l.requests.Enter() {
 		return errStopping
 	}
-	defer l.exit()
+	defer l.requests.Leave()
 	ctx, cancel := context.WithTimeout(l.running, takeTimeout) // the client does not wait long
 	defer cancel()
 	w := waiter{Ticket: ticket}

@@ -95,10 +95,10 @@ func (l *Locks) awaitEnd(ctx context.Context, target *engine.Route, stopping <-c
 
 // askLocal answers a question if this node is the primary.
 func (l *Locks) askLocal(ctx context.Context, q question) (answer, error) {
-	if !l.enter() {
+	if !l.requests.Enter() {
 		return answer{}, errStopping
 	}
-	defer l.exit()
+	defer l.requests.Leave()
 	partition, err := l.core.Router.Partition(key(string(q.Name)))
 	if err != nil {
 		return answer{}, err

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/gate"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -41,8 +42,8 @@ type Locks struct {
 	// waitsAllowed ends with EndWaits or Close.
 	waitsAllowed context.Context
 	endWaits     context.CancelFunc
-	// inUse is held for reading by each request that can outlast its connection.
-	inUse     sync.RWMutex
+	// requests counts those that can outlast their connection.
+	requests  gate.Gate
 	following sync.WaitGroup
 }
 
@@ -75,22 +76,9 @@ func (l *Locks) EndWaits() { l.endWaits() }
 // Close interrupts the requests, and waits for them.
 func (l *Locks) Close() {
 	l.stop()
-	l.inUse.Lock()
-	defer l.inUse.Unlock()
+	l.requests.Close()
 	l.following.Wait()
 }
-
-// enter begins a request, unless l is closed. The request ends with exit.
-func (l *Locks) enter() bool {
-	l.inUse.RLock()
-	if l.running.Err() != nil {
-		l.inUse.RUnlock()
-		return false
-	}
-	return true
-}
-
-func (l *Locks) exit() { l.inUse.RUnlock() }
 
 // Get returns a lock that is held, or [api.ErrNotFound].
 func (l *Locks) Get(ctx context.Context, name string) (api.Lock, error) {

@@ -3,9 +3,9 @@ package program
 
 import (
 	"context"
-	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/gate"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
@@ -36,10 +36,9 @@ type Host struct {
 
 	*core.Core
 
-	running context.Context
-	stop    context.CancelFunc
-	// inUse is held for reading by each request.
-	inUse sync.RWMutex
+	running  context.Context
+	stop     context.CancelFunc
+	requests gate.Gate
 }
 
 // NewHost returns the host of a node. The caller must close it.
@@ -96,8 +95,7 @@ func invoke(ctx context.Context, t *task.Task, deadline time.Time, p Program, in
 // Close ends the requests of the program, and waits for them.
 func (h *Host) Close() {
 	h.stop()
-	h.inUse.Lock()
-	defer h.inUse.Unlock()
+	h.requests.Close()
 }
 
 // Stopped reports whether the host is closed.
@@ -105,11 +103,10 @@ func (h *Host) Stopped() bool { return h.running.Err() != nil }
 
 // use calls f with a context that also ends when the node stops.
 func (h *Host) use(ctx context.Context, f func(context.Context) error) error {
-	h.inUse.RLock()
-	defer h.inUse.RUnlock()
-	if h.Stopped() {
+	if !h.requests.Enter() {
 		return api.Errorf(api.CodeUnavailable, "this node has stopped")
 	}
+	defer h.requests.Leave()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	unlink := context.AfterFunc(h.running, cancel)
