@@ -110,8 +110,8 @@ func votersOf(node *clusterkit.ClusterKit) []string {
 	return voters
 }
 
-// leader returns the node that leads in the highest term, "" if none does.
-func (c *Cluster) leader() string {
+// CurrentLeader returns the node that leads Raft in the highest term, or "" if none does.
+func (c *Cluster) CurrentLeader() string {
 	leader, term := "", uint64(0)
 	for _, node := range c.Nodes() {
 		if r := consensusOf(node); r.State == "Leader" && r.Term > term {

@@ -87,7 +87,7 @@ func (c *Cluster) Leader() string {
 	c.tb.Helper()
 	leader := ""
 	c.wait("a Raft leader", func() string {
-		if leader = c.leader(); leader == "" {
+		if leader = c.CurrentLeader(); leader == "" {
 			return "no node is the leader"
 		}
 		return ""

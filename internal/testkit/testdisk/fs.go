@@ -92,9 +92,13 @@ func (fs *FS) SyncDir(dir string) error {
 	return fs.change(func() error { return fs.disk.syncDir(filepath.Clean(dir)) })
 }
 
-// Free implements [durable.FS].
+// Free implements [durable.FS]. A killed process always has space, because a store on a full
+// disk would not release its files.
 func (fs *FS) Free(string) (uint64, error) {
 	fs.disk.mu.Lock()
 	defer fs.disk.mu.Unlock()
+	if fs.disk.mounted != fs {
+		return defaultFree, nil
+	}
 	return cmp.Or(fs.disk.free, defaultFree), nil
 }
