@@ -89,8 +89,13 @@ func dialTLS(ctx context.Context, dial DialFunc, authority, addr string) (*tls.C
 
 // DialTLS connects to a node of the cluster that issued the token of the user.
 func (l Login) DialTLS(ctx context.Context, dialer *net.Dialer, addr string) (*tls.Conn, error) {
+	return l.DialTLSOver(ctx, dialer.DialContext, addr)
+}
+
+// DialTLSOver is like [Login.DialTLS], on any network.
+func (l Login) DialTLSOver(ctx context.Context, dial func(context.Context, string, string) (net.Conn, error), addr string) (*tls.Conn, error) {
 	authority, _, _ := strings.Cut(l.Token, ".")
-	return dialTLS(ctx, dialer.DialContext, authority, addr)
+	return dialTLS(ctx, dial, authority, addr)
 }
 
 // Try sends a request that every user may send, and returns the HTTP status of the answer.

@@ -1,8 +1,10 @@
 package history
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +26,9 @@ type Config struct {
 	// Rate is the number of operations to start per second, at equal intervals, as
 	// long as a client is idle. With 0, each client sets its own pace.
 	Rate float64
+	// Pause, if set, replaces Think and Rate. It returns when a client may begin its next
+	// operation, or when the context ends.
+	Pause func(ctx context.Context, rng *rand.Rand) `json:"-"`
 	// Keys is the number of keys, or groups of keys, that each workload uses at a
 	// time. A small number causes contention.
 	Keys int

@@ -11,13 +11,14 @@ import (
 type pace struct {
 	think    time.Duration
 	interval time.Duration
+	custom   func(context.Context, *rand.Rand)
 
 	mu   sync.Mutex
 	next time.Time
 }
 
 func newPace(cfg Config) *pace {
-	p := &pace{think: cfg.Think, next: time.Now()}
+	p := &pace{think: cfg.Think, custom: cfg.Pause, next: time.Now()}
 	if cfg.Rate > 0 {
 		p.interval = time.Duration(float64(time.Second) / cfg.Rate)
 	}
@@ -28,6 +29,8 @@ func newPace(cfg Config) *pace {
 // ctx has ended.
 func (p *pace) wait(ctx context.Context, rng *rand.Rand) bool {
 	switch {
+	case p.custom != nil:
+		p.custom(ctx, rng)
 	case p.interval > 0:
 		p.mu.Lock()
 		at := p.next

@@ -16,6 +16,7 @@ import (
 // It is safe for concurrent use.
 type Recorder struct {
 	begun   time.Time
+	last    atomic.Int64
 	clients atomic.Int64
 	counts  [3]atomic.Int64
 
@@ -33,8 +34,17 @@ func NewRecorder(out io.Writer) *Recorder {
 	return &Recorder{begun: time.Now(), out: bufio.NewWriterSize(out, recorderBuffer)}
 }
 
-// Now returns the time on the recorder's clock.
-func (r *Recorder) Now() time.Duration { return time.Since(r.begun) }
+// Now returns the time on the recorder's clock. Each call returns a later one. So the history
+// keeps the order of operations also on virtual time, which stands still while they run.
+func (r *Recorder) Now() time.Duration {
+	for {
+		last := r.last.Load()
+		now := max(int64(time.Since(r.begun)), last+1)
+		if r.last.CompareAndSwap(last, now) {
+			return time.Duration(now)
+		}
+	}
+}
 
 // Since converts a time from [time.Now] to the recorder's clock.
 func (r *Recorder) Since(t time.Time) time.Duration { return t.Sub(r.begun) }

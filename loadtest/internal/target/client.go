@@ -16,12 +16,22 @@ type goClient struct {
 }
 
 func newClient(o Options) (*goClient, error) {
-	c, err := client.New(client.Config{Endpoints: o.Endpoints, Timeout: o.Timeout, Token: o.Login.Token, JoinToken: o.Login.JoinToken, RequestIDs: o.RequestIDs})
+	c, err := client.New(client.Config{
+		Endpoints:  o.Endpoints,
+		Timeout:    o.Timeout,
+		Token:      o.Login.Token,
+		JoinToken:  o.Login.JoinToken,
+		RequestIDs: o.RequestIDs,
+		Dial:       o.Dial,
+	})
 	if err != nil {
 		return nil, err
 	}
 	return &goClient{c, o.Timeout}, nil
 }
+
+// OfClient returns the store behind a Go client that exists. timeout limits each [Update].
+func OfClient(c *client.Client, timeout time.Duration) Target { return &goClient{c, timeout} }
 
 func (t *goClient) Supports(k Kind) bool { return k != Scan }
 

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"net"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
@@ -41,7 +40,7 @@ func newHTTP(o Options) (*httpTarget, error) {
 	protocols := new(http.Protocols)
 	protocols.SetHTTP1(true)
 	t := &httpTarget{nodes: o.Endpoints, rotation: newRotation(len(o.Endpoints)), timeout: o.Timeout, login: o.Login, transport: &http.Transport{
-		DialContext:         (&net.Dialer{Timeout: dialTimeout}).DialContext,
+		DialContext:         o.dialBriefly,
 		Protocols:           protocols,
 		DisableCompression:  true,
 		MaxIdleConnsPerHost: idleUnlimited,

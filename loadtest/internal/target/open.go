@@ -26,6 +26,25 @@ type Options struct {
 	// RequestIDs selects the writes that the Go client sends with a request ID. The other
 	// protocols send none.
 	RequestIDs client.RequestIDs
+	// Scripts makes the Redis protocols run each batch and transaction as a Lua script.
+	Scripts bool
+	// Dial opens the connections, like [net.Dialer.DialContext]. Default: TCP.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+}
+
+// dial connects to a node, for as long as the context allows.
+func (o Options) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if o.Dial != nil {
+		return o.Dial(ctx, network, address)
+	}
+	return new(net.Dialer).DialContext(ctx, network, address)
+}
+
+// dialBriefly is dial, within dialTimeout.
+func (o Options) dialBriefly(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	return o.dial(ctx, network, address)
 }
 
 // The protocols that [Open] supports.
@@ -65,7 +84,7 @@ func Open(ctx context.Context, protocol string, o Options) (Target, error) {
 	)
 	switch protocol {
 	case HTTP, Client:
-		if err = reach(ctx, o.Endpoints); err != nil {
+		if err = reach(ctx, o); err != nil {
 			break
 		}
 		if protocol == HTTP {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,17 +14,17 @@ const reachWithin = 3 * time.Second
 
 // reach returns nil if one of the endpoints accepts a connection. Otherwise it
 // returns ErrUnreachable with the reasons.
-func reach(ctx context.Context, endpoints []string) error {
+func reach(ctx context.Context, o Options) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, reachWithin, fmt.Errorf("no answer in %v", reachWithin))
 	defer cancel()
 	var (
 		reached atomic.Bool
 		dialing sync.WaitGroup
 	)
-	errs := make([]error, len(endpoints))
-	for i, addr := range endpoints {
+	errs := make([]error, len(o.Endpoints))
+	for i, addr := range o.Endpoints {
 		dialing.Go(func() {
-			conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+			conn, err := o.dial(ctx, "tcp", addr)
 			switch {
 			case err == nil:
 				_ = conn.Close()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/maintnotifications"
 )
 
 // server is a single server with the Redis protocol.
@@ -16,6 +17,8 @@ type server struct {
 	redis *redis.Client
 	// ifEqual is true if SET supports the condition IFEQ.
 	ifEqual bool
+	// scripts is [Options.Scripts].
+	scripts bool
 }
 
 // errNotConnected marks the error of an operation that got no connection.
@@ -29,15 +32,15 @@ func dialServer(addr string, o Options) *server {
 	if size == 0 {
 		size = idleUnlimited
 	}
-	return &server{redis: redis.NewClient(&redis.Options{
+	return &server{scripts: o.Scripts, redis: redis.NewClient(&redis.Options{
 		Addr:       addr,
 		Password:   o.Login.Token,
 		MaxRetries: -1,
 		Dialer: func(ctx context.Context, network, addr string) (conn net.Conn, err error) {
-			if dialer := (&net.Dialer{Timeout: dialTimeout}); o.Login.Token != "" {
-				conn, err = o.Login.DialTLS(ctx, dialer, addr)
+			if o.Login.Token != "" {
+				conn, err = o.Login.DialTLSOver(ctx, o.dialBriefly, addr)
 			} else {
-				conn, err = dialer.DialContext(ctx, network, addr)
+				conn, err = o.dialBriefly(ctx, network, addr)
 			}
 			if err != nil {
 				return nil, fmt.Errorf("%w: %w", errNotConnected, err)
@@ -53,6 +56,8 @@ func dialServer(addr string, o Options) *server {
 		PoolSize:              size,
 		PoolTimeout:           o.Timeout,
 		ConnMaxIdleTime:       time.Minute,
+		// Otherwise go-redis would look the name up itself, past Dialer.
+		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	})}
 }
 

@@ -20,6 +20,8 @@ func (s *server) transaction(ctx context.Context, op Op) (Result, error) {
 	switch {
 	case op.Kind == Update:
 		return s.update(ctx, op)
+	case s.scripts:
+		return s.script(ctx, op.Ops)
 	case op.Kind == Transaction && op.only(Get):
 		return s.mget(ctx, op.Ops)
 	case op.Kind == Transaction && op.only(Set):
@@ -45,16 +47,51 @@ func (s *server) mget(ctx context.Context, gets []Op) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	if len(values) != len(gets) {
-		return Result{}, fmt.Errorf("%d values for %d keys", len(values), len(gets))
+	return readAnswers(gets, values)
+}
+
+// readAnswers converts a list with one answer for each step.
+func readAnswers(steps []Op, answers []any) (r Result, err error) {
+	if len(answers) != len(steps) {
+		return Result{}, fmt.Errorf("%d values for %d keys", len(answers), len(steps))
 	}
-	r := Result{Results: make([]Result, len(gets))}
-	for i, value := range values {
-		if r.Results[i], err = readRESP(gets[i], value); err != nil {
+	r.Results = make([]Result, len(steps))
+	for i, answer := range answers {
+		if r.Results[i], err = readRESP(steps[i], answer); err != nil {
 			return Result{}, err
 		}
 	}
 	return r, nil
+}
+
+// runSteps is a script that runs one command on each of its keys. ARGV has the name of each
+// command, and then its argument or an empty string.
+const runSteps = `
+local answers = {}
+for i, key in ipairs(KEYS) do
+  local name, argument = ARGV[2*i-1], ARGV[2*i]
+  if name == 'GET' or name == 'DEL' then
+    answers[i] = redis.call(name, key)
+  else
+    answers[i] = redis.call(name, key, argument)
+  end
+end
+return answers`
+
+// script executes steps as one Lua script.
+func (s *server) script(ctx context.Context, steps []Op) (Result, error) {
+	var keys []string
+	var arguments []any
+	for _, step := range steps {
+		words := append(wordsOf(step), "")
+		keys = append(keys, step.Key)
+		arguments = append(arguments, words[0], words[2])
+	}
+	answers, err := s.redis.Eval(ctx, runSteps, keys, arguments...).Slice()
+	if err != nil {
+		return Result{}, err
+	}
+	return readAnswers(steps, answers)
 }
 
 // writeAll executes sets or deletes as one command.
