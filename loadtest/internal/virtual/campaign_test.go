@@ -1,0 +1,27 @@
+package virtual
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9/logging"
+)
+
+var (
+	firstSeed = flag.Uint64("seed", 1, "the seed of the first campaign")
+	seeds     = flag.Uint64("seeds", 200, "the number of campaigns; -short runs 4")
+	patience  = flag.Duration("patience", 2*time.Minute, "the real time for which virtual time may stand still")
+)
+
+func TestCampaigns(t *testing.T) {
+	logging.Disable()
+	count := *seeds
+	if testing.Short() {
+		count = min(count, 4)
+	}
+	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { Run(t, seed, *patience) })
+	}
+}

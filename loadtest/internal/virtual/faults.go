@@ -1,0 +1,64 @@
+package virtual
+
+// fault is something that happens to a cluster.
+type fault struct {
+	// weight is how often the fault is chosen, relative to the others.
+	weight int
+	// alone is set if no other fault may overlap with it.
+	alone bool
+	// possible reports whether the cluster must survive the fault now. nil means always.
+	possible func(*episode) bool
+	// begin begins the fault, and tells the episode how to end it.
+	begin func(*episode)
+}
+
+func faults() []fault {
+	return []fault{
+		{weight: 8, possible: hasFreeNode, begin: killNode},
+		{weight: 5, possible: hasFreeNode, begin: powerOffNode},
+		{weight: 4, possible: hasFreeNode, begin: powerOffMany},
+		{weight: 4, possible: hasFreeNode, begin: stopNode},
+		{weight: 5, possible: hasFreeNode, begin: pauseNode},
+		{weight: 5, possible: toleratesAbsence, begin: loseNodeForLong, alone: true},
+		{weight: 2, possible: toleratesAbsence, begin: restartInTurn, alone: true},
+		{weight: 3, begin: startForeignCluster, alone: true},
+
+		{weight: 5, begin: splitNetwork},
+		{weight: 5, begin: cutLinks},
+		{weight: 3, begin: closePorts},
+		{weight: 3, begin: slowLinks},
+		{weight: 3, begin: stallLinks},
+
+		{weight: 4, possible: mayLoseDisk, begin: wipeNode},
+		{weight: 2, possible: mayLoseDisk, begin: damageLog},
+		{weight: 3, possible: mayLoseDisk, begin: startWithoutVolume},
+		{weight: 10, possible: hasOnlyCopies, begin: damageOnlyCopy, alone: true},
+		{weight: 2, possible: hasFreeNode, begin: failDisk},
+		{weight: 2, begin: slowDisk},
+		{weight: 2, possible: hasFreeNode, begin: fillDisk},
+		{weight: 2, possible: hasRightClocks, begin: shiftClock},
+
+		{weight: 5, possible: mayGrow, begin: joinNode},
+		{weight: 6, possible: mayShrink, begin: removeNode},
+		{weight: 3, possible: mayShrink, begin: drainNode},
+		{weight: 2, possible: mayLoseDisk, begin: replaceMachine, alone: true},
+		{weight: 10, possible: hasOnlyCopies, begin: shrinkToOne, alone: true},
+	}
+}
+
+func hasFreeNode(e *episode) bool { return len(e.free()) > 0 }
+
+// toleratesAbsence reports whether the cluster must serve without any one of its nodes.
+func toleratesAbsence(e *episode) bool { return e.shape.copies > e.shape.minInSync }
+
+func mayLoseDisk(e *episode) bool { return e.shape.minInSync > 1 && !e.lossy && hasFreeNode(e) }
+
+func hasOnlyCopies(e *episode) bool { return e.shape.copies == 1 }
+
+// hasRightClocks keeps two wrong clocks from outvoting the right one.
+func hasRightClocks(e *episode) bool { return !e.wrongClock }
+
+func mayGrow(e *episode) bool { return len(e.members) < e.shape.capacity() }
+
+// mayShrink keeps enough nodes even if every taken one leaves.
+func mayShrink(e *episode) bool { return len(e.members)-len(e.taken) > minNodes && hasFreeNode(e) }

@@ -1,0 +1,79 @@
+package virtual
+
+import (
+	"context"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+)
+
+// operatorWaits is how long an operator waits for a change while faults are under way.
+const operatorWaits = 5 * time.Second
+
+func joinNode(e *episode) {
+	e.now("add a node", func() { e.story.tell("%s joins", e.join()) })
+}
+
+// removeNode decommissions a node, and switches it off as soon as that has succeeded.
+func removeNode(e *episode) {
+	id := e.take()
+	decommission := func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.Decommission(ctx, id) }
+	e.now("decommission "+e.name(id), func() {
+		err := e.operate(id, operatorWaits, decommission)
+		if err == nil {
+			e.story.tell("%s has left, and is switched off", id)
+			e.retire(id)
+			return
+		}
+		e.story.tell("%s has not left yet: %v", id, err)
+		e.leaving = append(e.leaving, id)
+		e.afterService("decommission "+id+" again", func() {
+			e.insist(id, decommission)
+			e.retire(id)
+		})
+	})
+	e.mute(id) // it logs an error when it learns of its removal
+}
+
+func drainNode(e *episode) {
+	id := e.take()
+	e.now("drain "+e.name(id), func() {
+		err := e.operate("", operatorWaits, func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.Drain(ctx, id) })
+		if err != nil {
+			e.story.tell("the drain has failed: %v", err)
+		}
+	})
+	e.afterService("undrain "+id, func() {
+		e.insist("", func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.Undrain(ctx, id) })
+	})
+}
+
+// replaceMachine loses a machine for good. An operator removes its node, and adds another.
+func replaceMachine(e *episode) {
+	id := e.takeDisk()
+	e.now("power off "+e.name(id)+" for good", func() { e.powerOff(id) })
+	e.later("remove "+id+", and add a node", func() {
+		e.insist(id, func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.Remove(ctx, id) })
+		e.retire(id)
+		e.story.tell("%s joins", e.join())
+	})
+}
+
+// shrinkToOne lets one node after the other leave, until the last one must serve alone.
+func shrinkToOne(e *episode) {
+	for len(e.members) > 1 {
+		id := e.take()
+		e.mute(id)
+		e.now(e.name(id)+" leaves, and is switched off", func() {
+			ctx, cancel := context.WithTimeout(e.t.Context(), healthyWithin)
+			defer cancel()
+			if err := e.cluster.Node(id).Decommission(ctx, id); err != nil {
+				e.fail(Unhealthy, id, "it cannot leave: %v", err)
+			}
+			e.retire(id)
+		})
+	}
+	for range minNodes - 1 {
+		e.afterService("add a node", func() { e.story.tell("%s joins", e.join()) })
+	}
+}

@@ -1,0 +1,139 @@
+package virtual
+
+import (
+	"path/filepath"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+)
+
+func killNode(e *episode) {
+	id := e.take()
+	e.now("kill "+e.name(id), func() { e.kill(id) })
+	e.restartLater(id)
+}
+
+func powerOffNode(e *episode) {
+	id := e.take()
+	e.now("power off "+e.name(id), func() { e.powerOff(id) })
+	e.restartLater(id)
+}
+
+// powerOffMany takes the power from a zone, or from all nodes.
+func powerOffMany(e *episode) {
+	ids := e.free()
+	if zone := e.cluster.Node(ids[0]).Self().Zone; zone != "" && e.rng.IntN(2) == 0 {
+		ids = e.inZone(ids, zone)
+	}
+	e.taken = append(e.taken, ids...)
+	e.now("power off "+list(ids), func() { e.powerOff(ids...) })
+	for _, id := range ids {
+		e.restartLater(id)
+	}
+}
+
+func (e *episode) inZone(ids []string, zone string) (found []string) {
+	for _, id := range ids {
+		if e.cluster.Node(id).Self().Zone == zone {
+			found = append(found, id)
+		}
+	}
+	return found
+}
+
+func stopNode(e *episode) {
+	id := e.take()
+	e.now("stop "+e.name(id), func() { e.cluster.Stop(id) })
+	e.restartLater(id)
+}
+
+func (e *episode) restartLater(id string) { e.later("start "+id, func() { e.restart(id) }) }
+
+func pauseNode(e *episode) {
+	id := e.take()
+	e.now("pause "+e.name(id), func() { e.cluster.Pause(id) })
+	e.later("resume "+id, func() { e.cluster.Resume(id) })
+}
+
+// loseNodeForLong keeps a node away until the others serve without it. Sometimes no program reads
+// their logs meanwhile.
+func loseNodeForLong(e *episode) {
+	id := e.take()
+	e.absent = id
+	if e.rng.IntN(2) == 0 {
+		e.blockLogs(e.free())
+	}
+	back := step{"start " + id, func() { e.restart(id) }}
+	switch e.rng.IntN(3) {
+	case 0:
+		e.now("kill "+e.name(id)+", which stays away", func() { e.kill(id) })
+	case 1:
+		e.now("power off "+e.name(id)+", which stays away", func() { e.powerOff(id) })
+	default:
+		e.now("pause "+e.name(id)+", which stays away", func() { e.cluster.Pause(id) })
+		back = step{"resume " + id, func() { e.cluster.Resume(id) }}
+	}
+	e.afterService(back.what, back.do)
+}
+
+func (e *episode) blockLogs(ids []string) {
+	for _, id := range ids {
+		e.story.tell("the log of %s blocks", e.name(id))
+		resume := e.process(id).log.block()
+		e.t.Cleanup(resume)
+		e.afterService("the log of "+id+" is read again", resume)
+	}
+}
+
+// restartInTurn restarts some nodes one after the other. Each must execute the first write it gets.
+func restartInTurn(e *episode) {
+	for range minNodes {
+		id := e.take()
+		e.now("restart "+e.name(id)+", and write through it at once", func() {
+			e.cluster.Stop(id)
+			e.restart(id)
+		})
+		if err := e.newRedis(id).Set(e.t.Context(), "first/"+id, "write", 0).Err(); err != nil {
+			e.story.found(Unserved, id, "it refuses its first write: %v", err)
+		}
+		e.demandHealth()
+	}
+}
+
+// startForeignCluster gives the address of a node to an unrelated cluster. Sometimes another node
+// dies too, so that a cluster of three keeps the old address in its map.
+func startForeignCluster(e *episode) {
+	id := e.take()
+	if e.rng.IntN(2) == 0 {
+		killNode(e)
+	}
+	dir := e.otherDir(id)
+	e.now("kill "+e.name(id)+", and start another cluster at its address", func() {
+		e.kill(id)
+		e.nextStart[id] = func(o *clusterkit.Options) {
+			o.DataDir = dir
+			o.JoinAddr = ""
+			o.Bootstrap = true
+			o.Config = &clusterkit.Config{PartitionCount: e.shape.partitions, ReplicationFactor: 1, MinInSync: 1}
+		}
+		e.restart(id)
+	})
+	e.later("end the other cluster, and start "+id, func() {
+		e.kill(id)
+		e.restart(id)
+	})
+}
+
+// otherDir returns the name of a new data directory, on the disk of a node.
+func (e *episode) otherDir(id string) string {
+	return filepath.Join(e.cluster.Dir(id)+".other", time.Now().Format("150405.000000"))
+}
+
+// shiftClock gives one node a wrong time of day. Nothing may depend on it.
+func shiftClock(e *episode) {
+	e.wrongClock = true
+	id := e.anyNode()
+	shift := oneOf(e.rng, -24*time.Hour, -5*time.Second, 5*time.Second, 24*time.Hour)
+	e.now("shift the time of day of "+e.name(id)+" by "+shift.String(), func() { e.cluster.Clock(id).ShiftTimeOfDay(shift) })
+	e.afterService("correct the time of day of "+id, func() { e.cluster.Clock(id).ShiftTimeOfDay(-shift) })
+}

@@ -1,0 +1,70 @@
+package virtual
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"time"
+)
+
+const (
+	minNodes = 3
+	maxNodes = 24
+	// spareNodes is how many nodes may join beyond the first ones.
+	spareNodes = 2
+)
+
+// shape is the cluster of a campaign before any fault.
+type shape struct {
+	nodes, partitions int
+	copies, minInSync int
+	zones             []string
+	// secure gives the cluster a token and a user, so that all traffic uses TLS.
+	secure bool
+	// linkDelay and diskDelay keep messages and writes under way when a fault begins.
+	linkDelay, diskDelay time.Duration
+	episodes             int
+}
+
+// chooseShape prefers small clusters, which are cheap and reach their limits soonest.
+func chooseShape(rng *rand.Rand) shape {
+	s := shape{
+		partitions: oneOf(rng, 2, 4, 4, 8, 16),
+		copies:     oneOf(rng, 1, 2, 3, 3, 3, 3, 3, 3, 3, 3),
+		secure:     rng.IntN(12) == 0,
+		linkDelay:  oneOf(rng, 0, 200*time.Microsecond, time.Millisecond, 5*time.Millisecond),
+		diskDelay:  oneOf(rng, 0, time.Millisecond, 4*time.Millisecond),
+		episodes:   2 + rng.IntN(2),
+	}
+	s.minInSync = min(2, s.copies)
+	switch draw := rng.IntN(100); {
+	case draw < 65 || s.copies == 1:
+		s.nodes = minNodes
+	case draw < 90:
+		s.nodes = 4 + rng.IntN(2)
+	case draw < 98:
+		s.nodes = 6 + rng.IntN(4)
+	default:
+		s.nodes = oneOf(rng, 12, 16, maxNodes)
+		s.partitions = 32
+		s.episodes = 2
+	}
+	if rng.IntN(3) == 0 {
+		s.zones = []string{"a", "b", "c"}
+	}
+	return s
+}
+
+// capacity is the most nodes that the cluster may have.
+func (s shape) capacity() int { return min(s.nodes+spareNodes, maxNodes) }
+
+func (s shape) String() string {
+	text := fmt.Sprintf("%d nodes, %d partitions, replication factor %d, links of %s, disks of %s",
+		s.nodes, s.partitions, s.copies, s.linkDelay, s.diskDelay)
+	if len(s.zones) > 0 {
+		text += fmt.Sprintf(", %d zones", len(s.zones))
+	}
+	if s.secure {
+		text += ", TLS"
+	}
+	return text
+}
