@@ -62,7 +62,7 @@ func update(dir string, edits []mutation.Edit) (binary string, err error) {
 	if err != nil {
 		return "", err
 	}
-	binary = filepath.Join(cache, dir)
+	binary = filepath.Join(cache, "bin", dir, filepath.Base(dir))
 	cmd := Command(context.Background(), binary, "-overlay", overlay, "./"+dir)
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
