@@ -13,7 +13,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 )
 
 type dialFunc = func(ctx context.Context, network, address string) (net.Conn, error)
@@ -50,7 +51,7 @@ func (p *replaceablePort) replace(h http.Handler) {
 func startOnLoopback(t *testing.T, o clusterkit.Options) *clusterkit.ClusterKit {
 	t.Helper()
 	o.RaftAddr = "127.0.0.1:0"
-	o.DataDir = t.TempDir()
+	o.DataDir = testdisk.TempDir(t)
 	ck, err := clusterkit.NewClusterKit(o)
 	succeeds(t, err)
 	t.Cleanup(func() { succeeds(t, ck.Stop()) })
@@ -77,7 +78,7 @@ func TestOnlyTheIntendedNodeGetsARequest(t *testing.T) {
 	caller := startOnLoopback(t, clusterkit.Options{NodeID: "node-2", HTTPAddr: "127.0.0.1:0", JoinAddr: port.addr()})
 	external := startOnLoopback(t, clusterkit.Options{NodeID: "node-3", HTTPAddr: "127.0.0.1:1", ExternalHTTP: true, JoinAddr: port.addr()})
 	unrelated := startOnLoopback(t, clusterkit.Options{NodeID: "node-1", HTTPAddr: "127.0.0.1:0", Bootstrap: true, Config: config})
-	nodehttp.Await(t, "a primary", func() bool { return caller.Map().Partitions[0].Primary == "node-1" })
+	await.True(t, "a primary", func() bool { return caller.Map().Partitions[0].Primary == "node-1" })
 
 	// asEarlierRelease answers as programs that do not know the question.
 	asEarlierRelease := func(ck *clusterkit.ClusterKit) http.Handler {

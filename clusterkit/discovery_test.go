@@ -7,13 +7,14 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 )
 
-// nameServer is a network with its own host names.
+// nameServer has the addresses of host names.
 type nameServer struct {
-	tcp.Network
 	mu    sync.Mutex
 	names map[string][]string
 	asked int
@@ -35,7 +36,19 @@ func (n *nameServer) LookupHost(_ context.Context, host string) ([]string, error
 	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
 }
 
-func (n *nameServer) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
+func (n *nameServer) lookups() int {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.asked
+}
+
+// namedNetwork is a network in memory that asks a nameServer.
+type namedNetwork struct {
+	*memnet.Host
+	*nameServer
+}
+
+func (n namedNetwork) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err == nil && net.ParseIP(host) == nil {
 		addrs, err := n.LookupHost(ctx, host)
@@ -44,61 +57,56 @@ func (n *nameServer) DialContext(ctx context.Context, network, addr string) (net
 		}
 		addr = net.JoinHostPort(addrs[0], port)
 	}
-	return n.Network.DialContext(ctx, network, addr)
-}
-
-func onHost(host, addr string) string {
-	_, port, _ := net.SplitHostPort(addr)
-	return net.JoinHostPort(host, port)
+	return n.Host.DialContext(ctx, network, addr)
 }
 
 // TestNamesAreResolvedAtEachDial moves the host name of a node to another
 // address.
 func TestNamesAreResolvedAtEachDial(t *testing.T) {
-	names := &nameServer{names: map[string][]string{"node-1": {"127.0.0.1"}, "node-2": {"127.0.0.1"}, "node-3": {"127.0.0.1"}}}
-	host := "127.0.0.1"
-	c := newTestCluster(t, Config{})
-	c.edit = func(o *Options) {
-		managed(o)
-		o.Network, o.AdvertiseAddr, o.HTTPAddr, o.RaftAddr = names, o.NodeID, onHost(host, o.HTTPAddr), onHost(host, o.RaftAddr)
-		if o.JoinAddr != "" {
-			o.JoinAddr = onHost("node-1", c.http["node-1"])
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		names := &nameServer{names: map[string][]string{}}
+		startAt := func(o Options, ip string) *ClusterKit {
+			names.set(o.NodeID, ip)
+			o.Network = namedNetwork{network.Attach(ip), names}
+			o.AdvertiseAddr = o.NodeID
+			o.HTTPAddr = ip + ":8080"
+			o.RaftAddr = ip + ":9001"
+			o.ManagedReplication = true
+			return startReady(t, o)
 		}
-	}
-	c.start(nil, three...)
-	c.ready(three...)
-	before := c.nodes["node-2"].Self().RaftAddr
-	c.kill("node-2")
-	host = "127.0.0.2"
-	names.set("node-2", host)
-	c.start(nil, "node-2")
-	c.ready("node-2")
-	if after := c.nodes["node-2"].Self().RaftAddr; after != before || !strings.HasPrefix(after, "node-2:") {
-		t.Errorf("%s became %s", before, after)
-	}
+		startAt(optionsOn(t, network, "node-1"), "10.0.0.1")
+		moving := optionsOn(t, network, "node-2")
+		ck := startAt(moving, "10.0.0.2")
+		startAt(optionsOn(t, network, "node-3"), "10.0.0.3")
+		before := ck.Self().RaftAddr
+		abort(t, ck)
+		if after := startAt(moving, "10.0.0.4").Self().RaftAddr; after != before || !strings.HasPrefix(after, "node-2:") {
+			t.Errorf("%s became %s", before, after)
+		}
+	})
 }
 
 func TestANameOfSeveralHostsIsEachOfThem(t *testing.T) {
-	names := &nameServer{names: map[string][]string{"cluster": {"127.0.0.3", "127.0.0.4"}}}
-	c := newTestCluster(t, Config{})
-	c.edit = func(o *Options) {
-		o.Network = names
-		if o.JoinAddr != "" {
-			o.JoinAddr = onHost("cluster", o.JoinAddr)
-		}
-	}
-	c.start(nil, "node-2")
-	names.mu.Lock()
-	before := names.asked
-	names.mu.Unlock()
-	c.eventually("another look-up", func() bool {
-		names.mu.Lock()
-		defer names.mu.Unlock()
-		return names.asked > before+2
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		names := &nameServer{names: map[string][]string{
+			"cluster": {"10.0.0.3", "10.0.0.4"}, "node-1": {"10.0.0.1"}, "node-2": {"10.0.0.2"},
+		}}
+		network.Attach("10.0.0.3") // it refuses connections
+		o := optionsOn(t, network, "node-2")
+		o.Network = namedNetwork{network.Attach("10.0.0.2"), names}
+		o.JoinAddr = "cluster:8080"
+		joiner := start(t, newNode(t, o))
+		before := names.lookups()
+		await.True(t, "another look-up", func() bool { return names.lookups() > before+2 })
+
+		o = optionsOn(t, network, "node-1")
+		o.Network = namedNetwork{network.Attach("10.0.0.1"), names}
+		startReady(t, o)
+		names.set("cluster", "10.0.0.3", "10.0.0.1")
+		ready(t, joiner)
 	})
-	c.start(nil, "node-1")
-	names.set("cluster", "127.0.0.3", "127.0.0.1")
-	c.ready("node-1", "node-2")
 }
 
 func TestCandidates(t *testing.T) {
@@ -123,7 +131,7 @@ func TestCandidates(t *testing.T) {
 		{"10.0.0.9:80, 10.0.0.4:80", "10.0.0.4:80"},
 	} {
 		ck, err := NewClusterKit(Options{
-			NodeID: "n1", HTTPAddr: "10.0.0.9:80", RaftAddr: "10.0.0.9:81", DataDir: t.TempDir(), JoinAddr: tt.join, Network: names,
+			NodeID: "n1", HTTPAddr: "10.0.0.9:80", RaftAddr: "10.0.0.9:81", DataDir: t.TempDir(), JoinAddr: tt.join, Network: namedNetwork{memnet.New().Attach("10.0.0.9"), names},
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -11,11 +11,14 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 )
 
 // tell returns a readable form of an event.
@@ -318,50 +321,59 @@ func (f *follower) failure() error {
 	return f.err
 }
 
-// TestEventsOfACluster lets a node join, be killed and return. On a busy
-// machine, other sessions may expire and other copies may be made, and
-// short-lived changes are skipped. So the test checks the state that results
-// from the events, not single events.
+// TestEventsOfACluster lets a node join, be killed and return. Short-lived changes
+// are skipped, so the test checks the state that results from the events, not single events.
 func TestEventsOfACluster(t *testing.T) {
-	t.Parallel()
-	c := newTestCluster(t, Config{PartitionCount: 4, ReplicationFactor: 3})
-	early := follower{belief: believe(statetest.Apply(t, statetest.NewMap(4, 3), statetest.Register("node-1", "s1", 1)))}
-	c.start(func(ck *ClusterKit) { ck.OnEvent(early.handle) }, "node-1")
-	copied := make(chan struct{})
-	c.start(func(ck *ClusterKit) { ck.OnPartitionChange(func(string, *Node, *Node) { <-copied }) }, "node-2")
-	c.eventually("news of copies to node-2", func() bool {
-		return early.believes(func(b *belief) bool { return b.alive["node-2"] && b.moving })
-	})
-	close(copied)
-	c.start(nil, "node-3")
-	c.ready(three...)
-	well := func(b *belief) bool {
-		return len(b.alive) == 3 && b.alive["node-1"] && b.alive["node-2"] && b.alive["node-3"] && !b.moving && b.health == Healthy
-	}
-	c.eventually("news of three nodes that are well", func() bool { return early.believes(well) })
-	c.electorate(3)
-	c.kill("node-2")
-	c.eventually("news of the loss of node-2", func() bool {
-		return early.believes(func(b *belief) bool { return !b.alive["node-2"] && b.health != Healthy })
-	})
-	lost := c.nodes["node-1"].Map().Version
-	var late eventLog
-	c.start(func(ck *ClusterKit) { ck.OnEvent(late.handle) }, "node-2")
-	c.eventually("news of its return", func() bool { return early.believes(well) })
-	c.eventually("news for the node that has returned", func() bool {
-		return slices.Contains(tellAll(late.all()), "health_changed to healthy")
-	})
-	if err := early.failure(); err != nil {
-		t.Error(err)
-	}
-	received := late.all()
-	for _, e := range received {
-		if e.MapVersion <= lost {
-			t.Errorf("the returned node heard history: %s of version %d, and it was lost in %d", tell(e), e.MapVersion, lost)
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		first := optionsOn(t, network, "node-1")
+		first.Config = &Config{PartitionCount: 4, ReplicationFactor: 3}
+		early := follower{belief: believe(statetest.Apply(t, statetest.NewMap(4, 3), statetest.Register("node-1", "s1", 1)))}
+		one := newNode(t, first)
+		one.OnEvent(early.handle)
+		start(t, one)
+		copied := make(chan struct{})
+		second := optionsOn(t, network, "node-2")
+		two := newNode(t, second)
+		two.OnPartitionChange(func(string, *Node, *Node) { <-copied })
+		start(t, two)
+		await.True(t, "news of copies to node-2", func() bool {
+			return early.believes(func(b *belief) bool { return b.alive["node-2"] && b.moving })
+		})
+		close(copied)
+		startReady(t, optionsOn(t, network, "node-3"))
+		well := func(b *belief) bool {
+			return len(b.alive) == 3 && b.alive["node-1"] && b.alive["node-2"] && b.alive["node-3"] && !b.moving && b.health == Healthy
 		}
-	}
-	ofItself := func(e Event) bool { return e.Node.ID == "node-2" }
-	if i := slices.IndexFunc(received, ofItself); i >= 0 && received[i].Kind != NodeLeft {
-		t.Errorf("the returned node heard of its own return: %s", tell(received[i]))
-	}
+		await.True(t, "news of three nodes that are well", func() bool { return early.believes(well) })
+		await.True(t, "three voters", func() bool {
+			return !slices.ContainsFunc(one.addressBook.Servers(), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
+		})
+		abort(t, two)
+		await.True(t, "news of the loss of node-2", func() bool {
+			return early.believes(func(b *belief) bool { return !b.alive["node-2"] && b.health != Healthy })
+		})
+		lost := one.Map().Version
+		var late eventLog
+		two = newNode(t, second)
+		two.OnEvent(late.handle)
+		start(t, two)
+		await.True(t, "news of its return", func() bool { return early.believes(well) })
+		await.True(t, "news for the node that has returned", func() bool {
+			return slices.Contains(tellAll(late.all()), "health_changed to healthy")
+		})
+		if err := early.failure(); err != nil {
+			t.Error(err)
+		}
+		received := late.all()
+		for _, e := range received {
+			if e.MapVersion <= lost {
+				t.Errorf("the returned node heard history: %s of version %d, and it was lost in %d", tell(e), e.MapVersion, lost)
+			}
+		}
+		ofItself := func(e Event) bool { return e.Node.ID == "node-2" }
+		if i := slices.IndexFunc(received, ofItself); i >= 0 && received[i].Kind != NodeLeft {
+			t.Errorf("the returned node heard of its own return: %s", tell(received[i]))
+		}
+	})
 }

@@ -1,5 +1,17 @@
 package clusterkit
 
+import (
+	"context"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+)
+
 // ObserveMaps registers f to be called with every map that this node applies.
 // Watch skips maps that were replaced before they were read. Call ObserveMaps
 // before Start; f must not block.
@@ -31,4 +43,67 @@ func (ck *ClusterKit) HasServer(raftID string) bool {
 		}
 	}
 	return false
+}
+
+// These are the messages with which a node announces its address.
+type (
+	AnnounceRequest = announceRequest
+	Claim           = claim
+)
+
+// These functions are for the tests of package clusterkit_test.
+var (
+	Announced = announced
+	ForkUUID  = forkUUID
+	HangDisk  = hangDisk
+	RaftDB    = raftDB
+	Samples   = samples
+)
+
+// Internals are the parts of a node that the tests of package clusterkit_test look at.
+type Internals struct {
+	ck *ClusterKit
+
+	AddressBook *addresses.Book
+	Addresses   *addresses.File
+	Dir         *datadir.Dir
+	Hooks       *hooks.Runner
+	// Process names this process in public. Only its companion knows Secret.
+	Process, Secret string
+}
+
+// Inside returns the internals of a node.
+func Inside(ck *ClusterKit) Internals {
+	return Internals{
+		ck: ck, AddressBook: ck.addressBook, Addresses: &ck.addresses, Dir: ck.dir,
+		Hooks: ck.hooks, Process: ck.process, Secret: ck.secret,
+	}
+}
+
+func (in Internals) Fail(err error) { in.ck.fail(err) }
+
+func (in Internals) Joined(m *Map) bool { return in.ck.joined(m) }
+
+func (in Internals) LogEnd() raftnode.LogEnd { return in.ck.logEnd() }
+
+func (in Internals) Streams() *raftnode.Streams { return in.ck.net.streams }
+
+// ManagesSessions reports whether the node does the work of the Raft leader.
+func (in Internals) ManagesSessions() bool { return in.ck.controller.sessionManager.Load() != nil }
+
+// SetVoterLoss sets how long a voter may be away. Call it before the start.
+func (in Internals) SetVoterLoss(d time.Duration) { in.ck.controller.serverTimeouts.Loss = d }
+
+// Proof returns what the companion of the node would send if the node ended.
+func (in Internals) Proof() companion.Proof { return in.ck.briefing().Proof }
+
+func (in Internals) ProcessEnded(ctx context.Context, report companion.Report) companion.Answer {
+	return in.ck.processEnded(ctx, report)
+}
+
+func (in Internals) Propose(ctx context.Context, c state.Command) error { return in.ck.propose(ctx, c) }
+
+func (in Internals) HandleAnnouncement(ctx context.Context, req AnnounceRequest) error {
+	_, err := in.ck.handleAnnouncement(ctx, req)
+	return err
 }

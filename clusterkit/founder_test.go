@@ -2,13 +2,16 @@ package clusterkit
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -17,46 +20,50 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 )
 
 // TestFounderCrashesBeforeItsFirstEntry kills the founder after Raft has stored
 // its configuration, and before the cluster is in the log.
 func TestFounderCrashesBeforeItsFirstEntry(t *testing.T) {
-	c := newTestCluster(t, Config{})
-	bootstrapped := c.crashFounder()
-	c.start(nil, "node-1", "node-2")
-	c.ready("node-1", "node-2")
-	for id, ck := range c.nodes {
-		if m := ck.Map(); m.ClusterUUID != bootstrapped.ClusterUUID || len(m.Partitions) != bootstrapped.Config.PartitionCount {
-			t.Errorf("%s is in cluster %q with %d partitions, want %q and %d", id, m.ClusterUUID, len(m.Partitions), bootstrapped.ClusterUUID, bootstrapped.Config.PartitionCount)
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		o := optionsOn(t, network, "node-1")
+		bootstrapped := crashFounder(t, o)
+		for _, ck := range []*ClusterKit{startReady(t, o), startReady(t, optionsOn(t, network, "node-2"))} {
+			if m := ck.Map(); m.ClusterUUID != bootstrapped.ClusterUUID || len(m.Partitions) != bootstrapped.Config.PartitionCount {
+				t.Errorf("%s is in cluster %q with %d partitions, want %q and %d", ck.GetMyNodeID(), m.ClusterUUID, len(m.Partitions), bootstrapped.ClusterUUID, bootstrapped.Config.PartitionCount)
+			}
 		}
-	}
+	})
 }
 
 // TestLeaderWithoutAClusterDecidesNothing makes a node the leader of a log that
 // contains no cluster, and that this node has not created.
 func TestLeaderWithoutAClusterDecidesNothing(t *testing.T) {
-	c := newTestCluster(t, Config{})
-	c.crashFounder()
-	dir, err := datadir.Open(c.options("node-1").DataDir, "node-1")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(dir.Update(func(id *datadir.Identity) { id.Founder = false }), dir.Close()); err != nil {
-		t.Fatal(err)
-	}
-	c.start(nil, "node-1")
-	ck := c.nodes["node-1"]
-	r := ck.addressBook.Raft.Load()
-	c.eventually("leadership", func() bool { return r.State() == raft.Leader })
-	if err := ck.controller.leadOnce(t.Context()); !errors.Is(err, ErrNoCluster) {
-		t.Errorf("got %v, want %v", err, ErrNoCluster)
-	}
-	if m := ck.Map(); m != nil {
-		t.Errorf("a cluster came from nowhere: %+v", m)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		o := aloneOptions(t)
+		crashFounder(t, o)
+		dir, err := datadir.Open(o.DataDir, "node-1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(dir.Update(func(id *datadir.Identity) { id.Founder = false }), dir.Close()); err != nil {
+			t.Fatal(err)
+		}
+		ck := start(t, newNode(t, o))
+		r := ck.addressBook.Raft.Load()
+		await.True(t, "leadership", func() bool { return r.State() == raft.Leader })
+		if err := ck.controller.leadOnce(t.Context()); !errors.Is(err, ErrNoCluster) {
+			t.Errorf("got %v, want %v", err, ErrNoCluster)
+		}
+		if m := ck.Map(); m != nil {
+			t.Errorf("a cluster came from nowhere: %+v", m)
+		}
+	})
 }
 
 func TestBootstrapNeedsAClusterAndPartitions(t *testing.T) {
@@ -72,22 +79,16 @@ func TestBootstrapNeedsAClusterAndPartitions(t *testing.T) {
 
 // crashFounder kills node-1 while it creates the cluster, and returns the
 // identity that it had stored.
-func (c *testCluster) crashFounder() datadir.Identity {
-	c.t.Helper()
-	ck, err := NewClusterKit(c.options("node-1"))
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	c.t.Cleanup(func() { _ = ck.Stop() })
+func crashFounder(t *testing.T, o Options) datadir.Identity {
+	t.Helper()
+	ck := newNode(t, o)
 	if _, err := ck.start(); err != nil {
-		c.t.Fatal(err)
+		t.Fatal(err)
 	}
 	id := ck.dir.Identity()
-	if err := ck.Abort(c.t.Context()); err != nil {
-		c.t.Fatal(err)
-	}
+	abort(t, ck)
 	if ck.Map() != nil {
-		c.t.Fatal("the founder has led before it could be ended")
+		t.Fatal("the founder has led before it could be ended")
 	}
 	return id
 }
@@ -98,10 +99,7 @@ const noCluster = `{"error":{"code":"no_cluster"}}`
 // TestCreatesAClusterOnlyIfAllPeersHaveNone starts a node with Bootstrap and
 // peers that respond in every possible way.
 func TestCreatesAClusterOnlyIfAllPeersHaveNone(t *testing.T) {
-	short.Skip(t)
-	t.Parallel()
 	const noLeader = `{"error":{"code":"no_leader"}}`
-	const down = ""
 	tests := []struct {
 		name       string
 		answers    []string
@@ -120,29 +118,27 @@ func TestCreatesAClusterOnlyIfAllPeersHaveNone(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			var peers []string
-			for _, answer := range tt.answers {
-				peer := freeport.Addr(t)
-				if answer != down {
-					peer = startPeer(t, answer)
-				}
-				peers = append(peers, peer)
-			}
-			if got := startFounder(t, peers, nil); got != tt.bootstraps {
+			if got := startFounder(t, tt.answers, nil); got != tt.bootstraps {
 				t.Errorf("bootstrapped: %v, want %v", got, tt.bootstraps)
 			}
 		})
 	}
 }
 
-// startPeer starts a server that answers each request with this error, and returns its address.
-func startPeer(t *testing.T, answer string) string {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.WriteHeader(http.StatusServiceUnavailable)
-		_, _ = io.WriteString(w, answer)
-	}))
-	t.Cleanup(server.Close)
-	return server.Listener.Addr().String()
+// down stands for a peer that does not run.
+const down = ""
+
+// startPeer starts an HTTP server on a new host, and returns its address.
+func startPeer(t *testing.T, network *memnet.Network, name string, handler http.HandlerFunc) string {
+	t.Helper()
+	listener, err := network.Attach(name).Listen("tcp", ":8080")
+	if err != nil {
+		t.Fatal(err)
+	}
+	server := &http.Server{Handler: handler, ReadHeaderTimeout: time.Minute}
+	go func() { _ = server.Serve(listener) }()
+	t.Cleanup(func() { _ = server.Close() })
+	return listener.Addr().String()
 }
 
 // TestFounderYieldsToWhomItHasAnswered checks that a node creates no cluster
@@ -157,7 +153,7 @@ func TestFounderYieldsToWhomItHasAnswered(t *testing.T) {
 		{`{"node_id":"node-0","store":"s","raft_addr":"127.0.0.1:1"}`, `"founder":"node-1/`, true},
 		{`{"node_id":"node-2","store":"s","raft_addr":"127.0.0.1:1","bootstrap":true}`, `"founder":"node-1/`, true},
 	} {
-		got := startFounder(t, []string{startPeer(t, noCluster)}, func(ck *ClusterKit) {
+		got := startFounder(t, []string{noCluster}, func(ck *ClusterKit) {
 			w := httptest.NewRecorder()
 			ck.Handler().ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/cluster/join", strings.NewReader(tt.request)))
 			if !strings.Contains(w.Body.String(), tt.answer) {
@@ -173,151 +169,188 @@ func TestFounderYieldsToWhomItHasAnswered(t *testing.T) {
 // TestTheFounderActsOnceItHasStarted uses the node immediately after Start, as
 // an application does.
 func TestTheFounderActsOnceItHasStarted(t *testing.T) {
-	short.Skip(t)
-	t.Parallel()
-	for range 5 {
-		c := newTestCluster(t, Config{})
-		c.start(nil, "node-1")
-		ck := c.nodes["node-1"]
-		for i := range ck.Map().Partitions {
-			if p := &ck.Map().Partitions[i]; !ck.IsPrimary(p) {
-				t.Fatalf("the only node is not the primary of %s, and holds its lease: %t", p.ID, ck.HoldsLease())
+	synctest.Test(t, func(t *testing.T) {
+		for range 5 {
+			ck := start(t, newNode(t, aloneOptions(t)))
+			for i := range ck.Map().Partitions {
+				if p := &ck.Map().Partitions[i]; !ck.IsPrimary(p) {
+					t.Fatalf("the only node is not the primary of %s, and holds its lease: %t", p.ID, ck.HoldsLease())
+				}
 			}
+			stop(t, ck)
 		}
-		c.stop("node-1")
-	}
+	})
 }
 
-// startFounder reports whether node-1 creates a cluster when it starts with
-// these peers.
-func startFounder(t *testing.T, peers []string, prepare func(*ClusterKit)) (bootstrapped bool) {
+// startFounder reports whether node-1 creates a cluster when it starts with peers that answer
+// each request with these errors.
+func startFounder(t *testing.T, answers []string, prepare func(*ClusterKit)) (bootstrapped bool) {
 	t.Helper()
-	c := newTestCluster(t, Config{})
-	c.edit = func(o *Options) { o.JoinAddr = strings.Join(peers, ",") }
-	c.start(prepare, "node-1")
-	defer c.stop("node-1")
-	return c.nodes["node-1"].dir.Identity().ClusterUUID != ""
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		var peers []string
+		for i, answer := range answers {
+			name := fmt.Sprint("peer-", i)
+			peers = append(peers, name+":8080")
+			if answer == down {
+				network.Attach(name)
+				continue
+			}
+			startPeer(t, network, name, func(w http.ResponseWriter, _ *http.Request) {
+				w.WriteHeader(http.StatusServiceUnavailable)
+				_, _ = io.WriteString(w, answer)
+			})
+		}
+		o := optionsOn(t, network, "node-1")
+		o.JoinAddr = strings.Join(peers, ",")
+		ck := newNode(t, o)
+		if prepare != nil {
+			prepare(ck)
+		}
+		start(t, ck)
+		bootstrapped = ck.dir.Identity().ClusterUUID != ""
+		stop(t, ck)
+	})
+	return bootstrapped
 }
 
 // TestTwoFoundersOfOneCluster starts two nodes with Bootstrap that know each
 // other, together and one after the other.
 func TestTwoFoundersOfOneCluster(t *testing.T) {
-	t.Parallel()
 	for _, order := range [][]string{{"node-1", "node-2"}, {"node-2", "node-1"}} {
-		c := newTestCluster(t, Config{})
-		c.edit = func(o *Options) {
-			o.Bootstrap = true
-			o.JoinAddr = c.http[map[string]string{"node-1": "node-2", "node-2": "node-1"}[o.NodeID]]
-		}
-		c.options("node-1")
-		c.options("node-2")
-		started := make(chan error, len(order))
-		for _, id := range order {
-			ck, err := NewClusterKit(c.options(id))
-			if err != nil {
-				t.Fatal(err)
+		synctest.Test(t, func(t *testing.T) {
+			network := memnet.New()
+			var nodes []*ClusterKit
+			var starts sync.WaitGroup
+			for i, id := range order {
+				o := optionsOn(t, network, id)
+				o.Bootstrap = true
+				o.JoinAddr = order[1-i] + ":8080"
+				ck := newNode(t, o)
+				nodes = append(nodes, ck)
+				starts.Go(func() {
+					if err := ck.Start(); err != nil {
+						t.Error(err)
+					}
+				})
 			}
-			t.Cleanup(func() { _ = ck.Stop() })
-			c.nodes[id] = ck
-			go func() { started <- ck.Start() }()
-		}
-		for range order {
-			if err := <-started; err != nil {
-				t.Fatal(err)
+			starts.Wait()
+			ready(t, nodes...)
+			if one, two := nodes[0].Map().ClusterUUID, nodes[1].Map().ClusterUUID; one != two {
+				t.Errorf("two clusters: %s and %s", one, two)
 			}
-		}
-		c.ready(order...)
-		if one, two := c.nodes["node-1"].Map().ClusterUUID, c.nodes["node-2"].Map().ClusterUUID; one != two {
-			t.Errorf("two clusters: %s and %s", one, two)
-		}
-		c.stop("node-2")
-		c.stop("node-1")
-	}
-}
-
-// TestFounderThatLostItsDiskJoinsItsCluster restarts the founder with an empty
-// disk while the others have no leader.
-func TestFounderThatLostItsDiskJoinsItsCluster(t *testing.T) {
-	short.Skip(t)
-	t.Parallel()
-	c := newTestCluster(t, Config{})
-	c.edit = func(o *Options) {
-		if o.NodeID == "node-1" {
-			o.JoinAddr = c.http["node-2"] + "," + c.http["node-3"]
-		}
-	}
-	c.options("node-2")
-	c.options("node-3")
-	c.start(nil, three...)
-	c.ready(three...)
-	// The two remaining nodes must know that they may vote for each other.
-	c.electorate(3)
-	bootstrapped := c.nodes["node-1"].Map().ClusterUUID
-	for _, id := range three {
-		c.kill(id)
-	}
-	if err := os.RemoveAll(filepath.Join(c.dir, "node-1")); err != nil {
-		t.Fatal(err)
-	}
-	c.start(nil, "node-2", "node-1")
-	if got := c.nodes["node-1"].dir.Identity().ClusterUUID; got != "" {
-		t.Fatalf("it is in cluster %s, while %s has no leader", got, bootstrapped)
-	}
-	c.start(nil, "node-3")
-	c.ready(three...)
-	if got := c.nodes["node-1"].Map().ClusterUUID; got != bootstrapped {
-		t.Errorf("it is in cluster %s, want %s", got, bootstrapped)
+			for _, ck := range nodes {
+				stop(t, ck)
+			}
+		})
 	}
 }
 
 // TestStopInterruptsStart stops a node that waits for the response of a silent
 // peer.
 func TestStopInterruptsStart(t *testing.T) {
-	asked := make(chan struct{}, 1)
-	silent := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
-		_, _ = io.Copy(io.Discard, r.Body)
-		asked <- struct{}{}
-		<-r.Context().Done()
-	}))
-	defer silent.Close()
-	next := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
-		t.Error("a node that stops has asked the next peer")
-	}))
-	defer next.Close()
-	c := newTestCluster(t, Config{})
-	c.edit = func(o *Options) { o.JoinAddr = silent.Listener.Addr().String() + "," + next.Listener.Addr().String() }
-	ck, err := NewClusterKit(c.options("node-1"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	started := make(chan error, 1)
-	go func() { started <- ck.Start() }()
-	<-asked
-	stop(t, ck)
-	if err := <-started; !errors.Is(err, ErrStopped) {
-		t.Errorf("start returned %v, want %v", err, ErrStopped)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		asked := make(chan struct{}, 1)
+		network := memnet.New()
+		silent := startPeer(t, network, "silent", func(_ http.ResponseWriter, r *http.Request) {
+			_, _ = io.Copy(io.Discard, r.Body)
+			asked <- struct{}{}
+			<-r.Context().Done()
+		})
+		next := startPeer(t, network, "next", func(http.ResponseWriter, *http.Request) {
+			t.Error("a node that stops has asked the next peer")
+		})
+		o := optionsOn(t, network, "node-1")
+		o.JoinAddr = silent + "," + next
+		ck := newNode(t, o)
+		started := make(chan error, 1)
+		go func() { started <- ck.Start() }()
+		<-asked
+		stop(t, ck)
+		if err := <-started; !errors.Is(err, ErrStopped) {
+			t.Errorf("start returned %v, want %v", err, ErrStopped)
+		}
+	})
 }
 
 // TestNodeThatStopsCreatesNoCluster stops a node, and only then sends the
 // response that would allow it to create a cluster.
 func TestNodeThatStopsCreatesNoCluster(t *testing.T) {
-	c := newTestCluster(t, Config{})
-	var ck *ClusterKit
-	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		ck.stopping.Store(true)
-		(&httpapi.Responder{ResponseWriter: w}).Fail(ErrNotReady)
-	}))
-	defer peer.Close()
-	c.edit = func(o *Options) { o.JoinAddr = peer.Listener.Addr().String() }
-	ck, err := NewClusterKit(c.options("node-1"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if bootstrapped, err := ck.start(); bootstrapped || !errors.Is(err, ErrStopped) {
-		t.Errorf("bootstrapped: %v, %v", bootstrapped, err)
-	}
-	if id := ck.dir.Identity(); id.Founder {
-		t.Errorf("a node that stops has created %s", id.ClusterUUID)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		o := optionsOn(t, network, "node-1")
+		var ck *ClusterKit
+		o.JoinAddr = startPeer(t, network, "peer", func(w http.ResponseWriter, _ *http.Request) {
+			ck.stopping.Store(true)
+			(&httpapi.Responder{ResponseWriter: w}).Fail(ErrNotReady)
+		})
+		ck = newNode(t, o)
+		if bootstrapped, err := ck.start(); bootstrapped || !errors.Is(err, ErrStopped) {
+			t.Errorf("bootstrapped: %v, %v", bootstrapped, err)
+		}
+		if id := ck.dir.Identity(); id.Founder {
+			t.Errorf("a node that stops has created %s", id.ClusterUUID)
+		}
+	})
+}
+
+func TestJoinersMayStartFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		var nodes []*ClusterKit
+		for _, id := range []string{"node-3", "node-2", "node-1"} {
+			nodes = append(nodes, start(t, newNode(t, optionsOn(t, network, id))))
+		}
+		ready(t, nodes...)
+		for _, ck := range nodes {
+			await.True(t, "three settled copies of each partition", func() bool {
+				m := ck.Map()
+				return !slices.ContainsFunc(m.Partitions, func(p Partition) bool { return !topology.Settled(m, &p) || len(p.InSync) != 3 })
+			})
+		}
+		for _, ck := range nodes {
+			id := ck.GetMyNodeID()
+			for i := range ck.Map().Partitions {
+				p := &ck.Map().Partitions[i]
+				if ck.IsPrimary(p) != (ck.GetPrimary(p).ID == id) || ck.IsReplica(p) == ck.IsPrimary(p) || len(ck.GetReplicas(p)) != 2 || len(ck.GetNodes(p)) != 3 {
+					t.Fatalf("%s sees itself wrongly in %+v", id, p)
+				}
+			}
+		}
+	})
+}
+
+func TestBootstrapBesidePeersJoinsTheirCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		first := startReady(t, optionsOn(t, network, "node-1"))
+		o := optionsOn(t, network, "node-2")
+		o.Bootstrap = true
+		second := startReady(t, o)
+		if one, two := first.Map().ClusterUUID, second.Map().ClusterUUID; one != two {
+			t.Errorf("two clusters: %s and %s", one, two)
+		}
+	})
+}
+
+func TestInterruptedFoundingIsFinished(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := aloneOptions(t)
+		ck := newNode(t, o)
+		config, err := configWithDefaults(Config{PartitionCount: 5})
+		if err != nil {
+			t.Fatal(err)
+		}
+		bootstrap := func(id *datadir.Identity) {
+			id.Founder, id.ClusterUUID, id.Protocol, id.Config = true, "the-cluster", protocol.Latest, &config
+		}
+		if err := errors.Join(ck.dir.Update(bootstrap), ck.Stop()); err != nil {
+			t.Fatal(err)
+		}
+		o.Bootstrap = false
+		ck = start(t, newNode(t, o))
+		if m := ck.Map(); m.ClusterUUID != "the-cluster" || len(m.Partitions) != 5 {
+			t.Errorf("founded %s with %d partitions", m.ClusterUUID, len(m.Partitions))
+		}
+	})
 }

@@ -201,7 +201,7 @@ func TestTrapReplayFiresOldHooks(t *testing.T) {
 				Options: func(o *clusterkit.Options) { o.ManagedReplication = true },
 				Prepare: func(ck *clusterkit.ClusterKit) {
 					hooks.record(ck)
-					go replicate(ck)
+					go replicate(context.Background(), ck)
 				},
 			}
 			inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
@@ -232,25 +232,5 @@ func TestTrapReplayFiresOldHooks(t *testing.T) {
 				}
 			})
 		})
-	}
-}
-
-// replicate is the application of a node with ManagedReplication. Its copies
-// are complete at once, and it hands primaries over when the map asks for it.
-func replicate(ck *clusterkit.ClusterKit) {
-	ctx := context.Background()
-	for m := range ck.Watch(ctx) {
-		for _, p := range m.Partitions {
-			if p.Primary != ck.GetMyNodeID() {
-				continue
-			}
-			wanted, ready := m.CurrentMember(&p, p.Desired[0])
-			switch {
-			case len(p.InSync) < len(p.Members):
-				_ = ck.ProposeInSync(ctx, clusterkit.InSyncChange{Partition: p.Index, Epoch: p.Epoch, Version: p.Version, InSync: p.Members})
-			case p.Desired[0] != p.Primary && ready && p.IsInSync(wanted) && m.Present(wanted):
-				_ = ck.Transfer(ctx, clusterkit.TransferRequest{Partition: p.Index, Epoch: p.Epoch, From: p.Primary, To: p.Desired[0]})
-			}
-		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,7 +15,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 )
 
 func TestTags(t *testing.T) {
@@ -95,58 +95,6 @@ func TestCondition(t *testing.T) {
 	}
 }
 
-// TestETagChangesOnFailover checks that a request with the tag from before a failover
-// returns the new primary, and not 304.
-func TestETagChangesOnFailover(t *testing.T) {
-	short.Skip(t)
-	t.Cleanup(http.DefaultClient.CloseIdleConnections)
-	c := startThree(t, nil)
-	leader := c.leader()
-	witness := three[slices.IndexFunc(three, func(id string) bool { return id != leader })]
-	key := ""
-	for i := 0; key == ""; i++ {
-		p, err := c.nodes[witness].GetPartition(fmt.Sprint(i))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if p.Primary == leader {
-			key = fmt.Sprint(i)
-		}
-	}
-	keyPath := "/partitions/key?key=" + key
-	paths := []string{"/cluster", "/nodes", "/nodes/" + leader, "/partitions", "/partitions/stats", keyPath, "/moves", "/metadata"}
-	before := make(map[string]string)
-	for _, path := range paths {
-		before[path] = c.ask(witness, path).header.Get("ETag")
-		if got := c.ask(witness, path, "If-None-Match", before[path]); got.status != http.StatusNotModified || got.header.Get("ETag") != before[path] {
-			t.Errorf("%s unchanged: %d, tag %s", path, got.status, got.header.Get("ETag"))
-		}
-	}
-	c.kill(leader)
-	c.eventually("failover", func() bool {
-		p, err := c.nodes[witness].GetPartition(key)
-		return err == nil && p.Primary != leader
-	})
-	for _, path := range paths {
-		got := c.ask(witness, path, "If-None-Match", before[path])
-		if got.status != http.StatusOK || got.header.Get("ETag") == before[path] {
-			t.Errorf("%s after the failover: %d, tag %s", path, got.status, got.header.Get("ETag"))
-		}
-	}
-	primary := c.ask(witness, keyPath, "If-None-Match", before[keyPath]).body["primary"].(map[string]any)
-	if primary["id"] == leader || primary["alive"] != true {
-		t.Errorf("the primary after the failover is %v", primary)
-	}
-	for node := range c.nodes {
-		c.eventually("equal tags on all nodes", func() bool {
-			return c.ask(node, "/partitions").header.Get("ETag") == c.ask(witness, "/partitions").header.Get("ETag")
-		})
-	}
-	if got := c.send(witness, http.MethodHead, "/partitions", ""); got.status != 200 || got.header.Get("ETag") == "" {
-		t.Errorf("HEAD: %d %v", got.status, got.header)
-	}
-}
-
 // pollNode returns a node, and a function that publishes a newer map on it.
 func pollNode(t *testing.T) (ck *ClusterKit, publish func() *Map) {
 	ck = newStopped(t)
@@ -166,7 +114,7 @@ func poll(ctx context.Context, t *testing.T, ck *ClusterKit, path string) (statu
 	t.Helper()
 	began := time.Now()
 	got := serve(t, ck, httptest.NewRequestWithContext(ctx, http.MethodGet, path, nil))
-	return got.status, time.Since(began)
+	return got.Status, time.Since(began)
 }
 
 func TestPolls(t *testing.T) {
@@ -281,38 +229,37 @@ func TestManyPollsAreOneRendering(t *testing.T) {
 	})
 }
 
-// TestStopEndsPolls uses real connections.
+// TestStopEndsPolls sends its polls over connections.
 func TestStopEndsPolls(t *testing.T) {
-	c := newTestCluster(t, Config{})
-	c.start(nil, "node-1")
-	c.ready("node-1")
-	c.settled(1)
-	ck := c.nodes["node-1"]
-	client := &http.Client{Transport: &http.Transport{}}
-	defer client.CloseIdleConnections()
-	const polls = 20
-	ended := make(chan error, polls)
-	for range polls {
-		go func() {
-			resp, err := client.Get(fmt.Sprintf("http://%s/partitions?wait=1m&version=%d", c.http["node-1"], ck.Map().Version+1000))
-			if err == nil {
-				err = resp.Body.Close()
-				if resp.StatusCode != http.StatusServiceUnavailable {
-					err = errors.New(resp.Status)
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		ck := startReady(t, optionsOn(t, network, "node-1"))
+		client := &http.Client{Transport: &http.Transport{DialContext: network.Attach("client").DialContext}}
+		defer client.CloseIdleConnections()
+		const polls = 20
+		ended := make(chan error, polls)
+		for range polls {
+			go func() {
+				resp, err := client.Get(fmt.Sprintf("http://%s/partitions?wait=1m&version=%d", ck.Self().IP, ck.Map().Version+1000))
+				if err == nil {
+					err = resp.Body.Close()
+					if resp.StatusCode != http.StatusServiceUnavailable {
+						err = errors.New(resp.Status)
+					}
 				}
-			}
-			ended <- err
-		}()
-	}
-	c.eventually("polls", func() bool { return ck.api.Requests.Waiting.Load() == polls })
-	began := time.Now()
-	c.stop("node-1")
-	if took := time.Since(began); took > stopTimeout/2 {
-		t.Errorf("the stop took %s", took)
-	}
-	for range polls {
-		if err := <-ended; err != nil {
-			t.Errorf("a poll ended with %v", err)
+				ended <- err
+			}()
 		}
-	}
+		await.True(t, "polls", func() bool { return ck.api.Requests.Waiting.Load() == polls })
+		began := time.Now()
+		stop(t, ck)
+		if took := time.Since(began); took > stopTimeout/2 {
+			t.Errorf("the stop took %s", took)
+		}
+		for range polls {
+			if err := <-ended; err != nil {
+				t.Errorf("a poll ended with %v", err)
+			}
+		}
+	})
 }

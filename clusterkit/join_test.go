@@ -1,10 +1,12 @@
 package clusterkit
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -15,50 +17,60 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 )
 
 // TestConflictTellsTheLease sends the request to the leader and to a follower.
 func TestConflictTellsTheLease(t *testing.T) {
-	c := newTestCluster(t, Config{LeaseDuration: 1500 * time.Millisecond})
-	c.start(nil, "node-1", "node-2")
-	c.ready("node-1", "node-2")
-	for _, id := range []string{"node-1", "node-2"} {
-		j := joiner{
-			http:    &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
-			addrs:   []string{c.http[id]},
-			request: joinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "other", RaftAddr: "127.0.0.1:1"},
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		o := optionsOn(t, network, "node-1")
+		o.Config = &Config{LeaseDuration: 1500 * time.Millisecond}
+		startReady(t, o)
+		startReady(t, optionsOn(t, network, "node-2"))
+		host := network.Attach("other")
+		for _, id := range []string{"node-1", "node-2"} {
+			j := joiner{
+				http:    &http.Client{Transport: &http.Transport{DialContext: host.DialContext, DisableKeepAlives: true}},
+				addrs:   []string{id + ":8080"},
+				request: joinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "other", RaftAddr: "other:9001"},
+			}
+			_, err := j.attempt(t.Context())
+			if refusal, ok := errors.AsType[lease.NodeIDInUse](err); !ok || refusal.Lease != o.Config.LeaseDuration || !errors.Is(err, fault.ErrNodeIDInUse) {
+				t.Errorf("%s: got %v, want a conflict with the lease %s", id, err, o.Config.LeaseDuration)
+			}
 		}
-		_, err := j.attempt(t.Context())
-		if refusal, ok := errors.AsType[lease.NodeIDInUse](err); !ok || refusal.Lease != c.config.LeaseDuration || !errors.Is(err, fault.ErrNodeIDInUse) {
-			t.Errorf("%s: got %v, want a conflict with the lease %s", id, err, c.config.LeaseDuration)
-		}
-	}
+	})
 }
 
 // TestRemovedBeforeItRegisteredAsksAgain restarts a node that was removed
 // before it had a session. It already had the leader's log.
 func TestRemovedBeforeItRegisteredAsksAgain(t *testing.T) {
-	c := newTestCluster(t, Config{})
-	c.start(nil, "node-1", "node-2")
-	c.ready("node-1", "node-2")
-	server := raft.ServerID(c.nodes["node-2"].serverID())
-	c.kill("node-2")
-	dir, err := datadir.Open(c.options("node-2").DataDir, "node-2")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(dir.Update(func(id *datadir.Identity) { id.Incarnation = 0 }), dir.Close()); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.nodes["node-1"].addressBook.Raft.Load().RemoveServer(server, 0, 0).Error(); err != nil {
-		t.Fatal(err)
-	}
-	// A leader continues to send to a server for a while after it has removed
-	// it.
-	c.stop("node-1")
-	c.start(nil, "node-1", "node-2")
-	c.ready("node-2")
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		first := optionsOn(t, network, "node-1")
+		second := optionsOn(t, network, "node-2")
+		one := startReady(t, first)
+		two := startReady(t, second)
+		server := raft.ServerID(two.serverID())
+		abort(t, two)
+		dir, err := datadir.Open(second.DataDir, "node-2")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(dir.Update(func(id *datadir.Identity) { id.Incarnation = 0 }), dir.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if err := one.addressBook.Raft.Load().RemoveServer(server, 0, 0).Error(); err != nil {
+			t.Fatal(err)
+		}
+		// A leader continues to send to a server for a while after it has removed
+		// it.
+		stop(t, one)
+		start(t, newNode(t, first))
+		startReady(t, second)
+	})
 }
 
 func TestJoinRefusals(t *testing.T) {
@@ -109,53 +121,114 @@ func TestJoinRefusals(t *testing.T) {
 // TestJoiningAgainChangesNothing repeats the join request of a node that is
 // already a member.
 func TestJoiningAgainChangesNothing(t *testing.T) {
-	c := newTestCluster(t, Config{})
-	c.start(nil, "node-1")
-	c.ready("node-1")
-	ck := c.nodes["node-1"]
-	req := joinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "s2", RaftAddr: freeport.Addr(t), HTTPAddr: freeport.Addr(t)}
-	var index uint64
-	for range 2 {
+	synctest.Test(t, func(t *testing.T) {
+		ck := startReady(t, aloneOptions(t))
+		req := joinRequest{Protocol: protocol.Latest, NodeID: "node-2", Store: "s2", RaftAddr: "node-2:9001", HTTPAddr: "node-2:8080"}
+		var index uint64
+		for range 2 {
+			if _, err := ck.admitAnywhere(t.Context(), req); err != nil {
+				t.Fatal(err)
+			}
+			before := index
+			index = ck.addressBook.Raft.Load().GetConfiguration().Index()
+			if before != 0 && index != before {
+				t.Error("Raft's configuration was changed again")
+			}
+		}
+		if n := len(ck.addressBook.Servers()); n != 2 {
+			t.Errorf("%d servers", n)
+		}
+		req.RaftAddr = "node-2:9002"
 		if _, err := ck.admitAnywhere(t.Context(), req); err != nil {
 			t.Fatal(err)
 		}
-		before := index
-		index = ck.addressBook.Raft.Load().GetConfiguration().Index()
-		if before != 0 && index != before {
-			t.Error("Raft's configuration was changed again")
+		if now := ck.addressBook.Raft.Load().GetConfiguration().Index(); now != index {
+			t.Error("the address of a server that Raft replicates to was changed")
 		}
-	}
-	if n := len(ck.addressBook.Servers()); n != 2 {
-		t.Errorf("%d servers", n)
-	}
-	req.RaftAddr = freeport.Addr(t)
-	if _, err := ck.admitAnywhere(t.Context(), req); err != nil {
-		t.Fatal(err)
-	}
-	if now := ck.addressBook.Raft.Load().GetConfiguration().Index(); now != index {
-		t.Error("the address of a server that Raft replicates to was changed")
-	}
+	})
 }
 
 // TestOldProgramIsRefused lets a node register again as if its program knew only an earlier
 // protocol version. The node was not removed, so the error must not match ErrLeft.
 func TestOldProgramIsRefused(t *testing.T) {
-	c := newTestCluster(t, Config{})
-	c.start(nil, "node-1", "node-2")
-	c.ready("node-1", "node-2")
-	old := c.nodes["node-2"]
-	self := *old.self.Load()
-	self.Protocol--
-	old.self.Store(&self)
-	if _, err := old.proposer.propose(t.Context(), state.EndSession{Sessions: []state.Session{old.sessionRef()}}); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		startReady(t, optionsOn(t, network, "node-1"))
+		old := startReady(t, optionsOn(t, network, "node-2"))
+		self := *old.self.Load()
+		self.Protocol--
+		old.self.Store(&self)
+		if _, err := old.proposer.propose(t.Context(), state.EndSession{Sessions: []state.Session{old.sessionRef()}}); err != nil {
+			t.Fatal(err)
+		}
+		select {
+		case <-old.Done():
+		case <-time.After(await.Timeout):
+			t.Fatal("the node continues")
+		}
+		if err := old.Err(); !errors.Is(err, ErrJoinRefused) || errors.Is(err, ErrLeft) {
+			t.Errorf("the node ended with %v", err)
+		}
+	})
+}
+
+func TestRefusedJoins(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		network := memnet.New()
+		first := optionsOn(t, network, "node-1")
+		first.Config = &Config{ClusterName: "one", PartitionCount: 8}
+		startReady(t, first)
+		two := startReady(t, optionsOn(t, network, "node-2"))
+		for field, edit := range map[string]func(*Options){
+			"Config.ClusterName":    func(o *Options) { o.Config = &Config{ClusterName: "two"} },
+			"Config.PartitionCount": func(o *Options) { o.Config = &Config{PartitionCount: 16} },
+			"Config.Hash":           func(o *Options) { o.Config = &Config{Hash: HashCRC16Slots} },
+			"NodeID":                func(o *Options) { o.NodeID = "node-2" },
+		} {
+			o := optionsOn(t, network, "node-9")
+			edit(&o)
+			expectRefusedJoin(t, o, field)
+		}
+		await.True(t, "the rightful node-2 to have its ID", func() bool {
+			n := two.Map().Node("node-2")
+			return n.Process == two.process && n.Alive && two.HoldsLease()
+		})
+	})
+}
+
+// expectRefusedJoin fails the test unless the node starts, and then ends with a refusal that
+// names the field.
+func expectRefusedJoin(t *testing.T, o Options, field string) {
+	t.Helper()
+	ck := newNode(t, o)
+	defer stop(t, ck)
+	if err := ck.Start(); err != nil {
 		t.Fatal(err)
 	}
-	select {
-	case <-old.Done():
-	case <-time.After(testWait):
-		t.Fatal("the node continues")
+	ctx, cancel := context.WithTimeout(t.Context(), await.Timeout)
+	defer cancel()
+	err := ck.Ready(ctx)
+	if !errors.Is(err, ErrJoinRefused) || !strings.Contains(err.Error(), field) || !errors.Is(ck.Err(), ErrJoinRefused) {
+		t.Fatalf("got %v, want a refusal that names %s", err, field)
 	}
-	if err := old.Err(); !errors.Is(err, ErrJoinRefused) || errors.Is(err, ErrLeft) {
-		t.Errorf("the node ended with %v", err)
+	select {
+	case <-ck.Done():
+	default:
+		t.Errorf("%s: Done is open", field)
+	}
+}
+
+// TestANodeRegistersWithWhatItWasToldAlone uses a map in which an earlier node
+// with the same ID is drained. A joining node sees such a map before it has
+// applied the whole log.
+func TestANodeRegistersWithWhatItWasToldAlone(t *testing.T) {
+	ck := newNode(t, aloneOptions(t))
+	ck.state.Set(statetest.Apply(t, statetest.NewMap(1, 3), statetest.Register("node-1", "removed", 1),
+		state.SetWeight{Node: "node-1", Weight: 7}))
+	drained := *ck.Map()
+	drained.Nodes[0].Draining = true
+	ck.state.Set(&drained)
+	if n := ck.session.Self(); n.Draining || n.Weight != 1 {
+		t.Errorf("it registers as %+v", n)
 	}
 }

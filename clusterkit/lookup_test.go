@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
@@ -73,21 +74,23 @@ func TestIsPrimaryJudgesOneMapByOneLease(t *testing.T) {
 }
 
 func TestGetPartitionByID(t *testing.T) {
-	c := newTestCluster(t, Config{PartitionCount: 4})
-	c.start(nil, "node-1")
-	ck := c.nodes["node-1"]
-	if p, err := ck.GetPartitionByID("partition-3"); err != nil || p.Index != 3 {
-		t.Errorf("partition-3: %+v, %v", p, err)
-	}
-	if _, err := ck.GetPartitionByID("partition-4"); !errors.Is(err, ErrNoPartition) {
-		t.Errorf("partition-4: %v", err)
-	}
-	if err := ck.Stop(); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := ck.GetPartitionByID("partition-3"); !errors.Is(err, ErrNotReady) {
-		t.Errorf("after the stop: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		o := aloneOptions(t)
+		o.Config = &Config{PartitionCount: 4}
+		ck := startReady(t, o)
+		if p, err := ck.GetPartitionByID("partition-3"); err != nil || p.Index != 3 {
+			t.Errorf("partition-3: %+v, %v", p, err)
+		}
+		if _, err := ck.GetPartitionByID("partition-4"); !errors.Is(err, ErrNoPartition) {
+			t.Errorf("partition-4: %v", err)
+		}
+		if err := ck.Stop(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := ck.GetPartitionByID("partition-3"); !errors.Is(err, ErrNotReady) {
+			t.Errorf("after the stop: %v", err)
+		}
+	})
 }
 
 // leasedKit returns a node with this map, in which n1 has the lease of its

@@ -1,13 +1,12 @@
 package clusterkit
 
 import (
-	"context"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
@@ -46,114 +45,35 @@ func samples(t *testing.T, g prometheus.Gatherer) map[string]float64 {
 }
 
 func TestMetricsAreWellNamed(t *testing.T) {
-	c := newTestCluster(t, Config{})
-	registry := prometheus.NewPedanticRegistry()
-	c.edit = func(o *Options) { o.Registerer = registry }
-	c.start(nil, "node-1")
-	c.ready("node-1")
-	c.settled(1)
-	c.ask("node-1", "/cluster")
-	families, err := registry.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
-	problems, err := promlint.NewWithMetricFamilies(families).Lint()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, p := range problems {
-		t.Errorf("%s: %s", p.Metric, p.Text)
-	}
-	for _, family := range families {
-		if !strings.HasPrefix(family.GetName(), "clusterkit_") {
-			t.Errorf("%s does not begin with clusterkit_", family.GetName())
+	synctest.Test(t, func(t *testing.T) {
+		o := aloneOptions(t)
+		registry := prometheus.NewPedanticRegistry()
+		o.Registerer = registry
+		ck := startReady(t, o)
+		serve(t, ck, httptest.NewRequest(http.MethodGet, "/cluster", nil))
+		families, err := registry.Gather()
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	if len(families) < 20 {
-		t.Errorf("there are %d metrics only", len(families))
-	}
-	c.stop("node-1")
-	if families, err := registry.Gather(); err != nil || len(families) != 0 {
-		t.Errorf("after the stop there are %d metrics, %v", len(families), err)
-	}
-}
-
-func TestMetricsOfACluster(t *testing.T) {
-	t.Cleanup(http.DefaultClient.CloseIdleConnections)
-	c := newTestCluster(t, Config{})
-	registries := make(map[string]*prometheus.Registry)
-	c.edit = func(o *Options) {
-		registries[o.NodeID] = prometheus.NewRegistry()
-		o.Registerer = registries[o.NodeID]
-	}
-	c.start(nil, three...)
-	c.ready(three...)
-	c.settled(3)
-	leader := c.leader()
-	witness := c.follower()
-	lost := len(slices.DeleteFunc(slices.Clone(c.nodes[witness].Map().Partitions), func(p Partition) bool { return p.Primary != leader }))
-	want := func(metric string, value float64) {
-		t.Helper()
-		c.eventually(metric, func() bool { return samples(t, registries[witness])[metric] == value })
-	}
-	want("clusterkit_nodes{state=alive}", 3)
-	want("clusterkit_cluster_partitions{condition=unavailable}", 0)
-	want("clusterkit_lease_held{}", 1)
-	want("clusterkit_raft_servers{suffrage=voter}", 3)
-	want("clusterkit_primary_changes_total{cause=failover}", 0)
-	want("clusterkit_moves{kind=copy,state=waiting}", 0)
-	if left := samples(t, registries[witness])["clusterkit_lease_remaining_seconds{}"]; left <= 0 || left > DefaultLeaseDuration.Seconds() {
-		t.Errorf("the lease lasts %v s", left)
-	}
-	if changes := samples(t, registries[witness])["clusterkit_map_changes_total{}"]; changes == 0 {
-		t.Error("no change of the map was counted")
-	}
-	c.kill(leader)
-	want("clusterkit_nodes{state=dead}", 1)
-	want("clusterkit_primary_changes_total{cause=failover}", float64(lost))
-	want("clusterkit_cluster_partitions{condition=under_replicated}", 16)
-	want("clusterkit_cluster_partitions{condition=without_primary}", 0)
-	if err := c.nodes[witness].PauseMoves(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	want("clusterkit_moves_paused{}", 1)
-	if got := c.ask(witness, "/metrics"); got.status != 200 || !strings.HasPrefix(got.header.Get("Content-Type"), "text/plain") {
-		t.Errorf("/metrics: %d %v", got.status, got.header)
-	}
-	for _, id := range three {
-		if id != leader {
-			c.stop(id)
+		problems, err := promlint.NewWithMetricFamilies(families).Lint()
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-}
-
-// TestMetricsOfHooks uses a hook that fails. Both the metrics and the health of
-// its node must report it.
-func TestMetricsOfHooks(t *testing.T) {
-	t.Cleanup(http.DefaultClient.CloseIdleConnections)
-	c := newTestCluster(t, Config{ReplicationFactor: 2, PartitionCount: 4})
-	registry := prometheus.NewRegistry()
-	c.edit = func(o *Options) {
-		if o.NodeID == "node-2" {
-			o.Registerer = registry
+		for _, p := range problems {
+			t.Errorf("%s: %s", p.Metric, p.Text)
 		}
-	}
-	c.start(nil, "node-1")
-	c.ready("node-1")
-	c.start(func(ck *ClusterKit) {
-		ck.HandlePartitionChange(func(_ context.Context, change PartitionChange) error {
-			if change.CopyTo.ID == "node-2" {
-				return errors.New("the disk is full")
+		for _, family := range families {
+			if !strings.HasPrefix(family.GetName(), "clusterkit_") {
+				t.Errorf("%s does not begin with clusterkit_", family.GetName())
 			}
-			return nil
-		})
-	}, "node-2")
-	c.ready("node-2")
-	c.eventually("four copies that fail", func() bool { return samples(t, registry)["clusterkit_hook_copies{phase=failed}"] == 4 })
-	c.eventually("the reason", func() bool {
-		copies := c.ask("node-2", "/health/detailed").body["copies"].([]any)
-		failed := slices.ContainsFunc(copies, func(one any) bool { return one.(map[string]any)["error"] == "the disk is full" })
-		return len(copies) == 4 && failed
+		}
+		if len(families) < 20 {
+			t.Errorf("there are %d metrics only", len(families))
+		}
+		stop(t, ck)
+		if families, err := registry.Gather(); err != nil || len(families) != 0 {
+			t.Errorf("after the stop there are %d metrics, %v", len(families), err)
+		}
 	})
 }
 

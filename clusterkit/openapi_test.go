@@ -7,10 +7,8 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"io"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"reflect"
 	"slices"
 	"strconv"
@@ -442,90 +440,4 @@ func TestExamplesAreValid(t *testing.T) {
 	if examples < 10 {
 		t.Errorf("there are %d examples only", examples)
 	}
-}
-
-// answer is the response of a node.
-type answer struct {
-	status int
-	header http.Header
-	body   map[string]any
-}
-
-func (a answer) code() any {
-	detail, _ := a.body["error"].(map[string]any)
-	return detail["code"]
-}
-
-func (a answer) message() string {
-	detail, _ := a.body["error"].(map[string]any)
-	message, _ := detail["message"].(string)
-	return message
-}
-
-// send sends a request to a node and checks the response against openapi.json.
-func (c *testCluster) send(node, method, path, body string, header ...string) answer {
-	c.t.Helper()
-	req, err := http.NewRequestWithContext(c.t.Context(), method, "http://"+c.http[node]+path, strings.NewReader(body))
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	for i := 0; i < len(header); i += 2 {
-		req.Header.Set(header[i], header[i+1])
-	}
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	read, err := io.ReadAll(resp.Body)
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	if err := checkAnswer(method, path, resp, read); err != nil {
-		c.t.Errorf("%s %s: %s: %v\n%s", method, path, resp.Status, err, read)
-	}
-	a := answer{status: resp.StatusCode, header: resp.Header}
-	if strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json") && method != http.MethodHead {
-		if err := json.Unmarshal(read, &a.body); err != nil {
-			c.t.Fatalf("%s %s: %v", method, path, err)
-		}
-	}
-	return a
-}
-
-// ask sends a GET request for the path to a node.
-func (c *testCluster) ask(node, path string, header ...string) answer {
-	c.t.Helper()
-	return c.send(node, http.MethodGet, path, "", header...)
-}
-
-// serve passes a request to a node that may not be listening, and checks the
-// response against openapi.json.
-func serve(t *testing.T, ck *ClusterKit, req *http.Request) answer {
-	t.Helper()
-	w := httptest.NewRecorder()
-	ck.Handler().ServeHTTP(w, req)
-	resp := w.Result()
-	defer resp.Body.Close()
-	if err := checkAnswer(req.Method, req.URL.Path, resp, w.Body.Bytes()); err != nil {
-		t.Errorf("%s %s: %s: %v\n%s", req.Method, req.URL, resp.Status, err, w.Body)
-	}
-	a := answer{status: w.Code, header: resp.Header}
-	if strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json") {
-		if err := json.Unmarshal(w.Body.Bytes(), &a.body); err != nil {
-			t.Fatalf("%s %s: %v", req.Method, req.URL, err)
-		}
-	}
-	return a
-}
-
-// newStopped returns a node that was not started.
-func newStopped(t *testing.T) *ClusterKit {
-	t.Helper()
-	ck, err := NewClusterKit(newTestCluster(t, Config{}).options("node-1"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { stop(t, ck) })
-	return ck
 }

@@ -2,6 +2,7 @@ package clusterkit
 
 import (
 	"errors"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -205,25 +206,21 @@ func TestIdentityStaysWithTheDirectory(t *testing.T) {
 	}
 }
 
+// TestPortInUse uses a real socket, because the error comes from the operating system.
 func TestPortInUse(t *testing.T) {
-	taken := newTestCluster(t, Config{})
-	taken.start(nil, "node-1")
-	for _, tt := range []struct {
-		field string
-		edit  func(*Options)
-	}{
-		{"RaftAddr", func(o *Options) { o.RaftAddr = taken.raft["node-1"] }},
-		{"HTTPAddr", func(o *Options) { o.HTTPAddr = taken.http["node-1"] }},
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	for field, edit := range map[string]func(*Options){
+		"RaftAddr": func(o *Options) { o.RaftAddr = taken.Addr().String() },
+		"HTTPAddr": func(o *Options) { o.HTTPAddr = taken.Addr().String() },
 	} {
-		o := taken.options("node-8")
-		tt.edit(&o)
-		o.DataDir = t.TempDir()
-		ck, err := NewClusterKit(o)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := ck.Start(); !errors.Is(err, ErrOptions) || !strings.Contains(err.Error(), tt.field) {
-			t.Errorf("want an error that names %s, got %v", tt.field, err)
+		o := Options{NodeID: "n1", HTTPAddr: "127.0.0.1:0", RaftAddr: "127.0.0.1:0", DataDir: t.TempDir(), Bootstrap: true}
+		edit(&o)
+		if err := newNode(t, o).Start(); !errors.Is(err, ErrOptions) || !strings.Contains(err.Error(), field) {
+			t.Errorf("want an error that names %s, got %v", field, err)
 		}
 	}
 }

@@ -13,16 +13,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 )
 
-// inCluster runs a test with a healthy cluster, in simulated time.
-func inCluster(t *testing.T, config clustertest.Config, test func(t *testing.T, c *clustertest.Cluster)) {
-	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.New(t, config)
-		c.WaitHealthy()
-		test(t, c)
-	})
-}
-
 // hookCall is one call of a hook: the node that it ran on, and its arguments.
 type hookCall struct{ on, partition, from, to string }
 

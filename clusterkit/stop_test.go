@@ -1,36 +1,34 @@
-package clusterkit
+package clusterkit_test
 
 import (
 	"context"
 	"fmt"
-	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 )
 
 // TestALeaderThatStopsWaitsForNothing stops leaders immediately after a change
 // of the map. At that moment, Raft still has entries for the state machine.
 func TestALeaderThatStopsWaitsForNothing(t *testing.T) {
-	short.Skip(t)
-	var wg sync.WaitGroup
-	for i := range 8 {
-		c := newTestCluster(t, Config{PartitionCount: 4})
-		c.start(nil, "node-1")
-		ck := c.nodes["node-1"]
-		wg.Go(func() {
+	synctest.Test(t, func(t *testing.T) {
+		for i := range 8 {
+			c := clustertest.New(t, clustertest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 4}})
+			ck := c.Node("node-1")
 			for n := range 20 {
 				if err := ck.SetMetadata(t.Context(), fmt.Sprint(n), "value"); err != nil {
 					t.Errorf("node %d: %v", i, err)
 				}
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-			defer cancel()
-			if err := ck.Shutdown(ctx); err != nil {
+			err := ck.Shutdown(ctx)
+			cancel()
+			if err != nil {
 				t.Errorf("node %d: %v", i, err)
 			}
-		})
-	}
-	wg.Wait()
+		}
+	})
 }

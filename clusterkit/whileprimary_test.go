@@ -166,7 +166,7 @@ func TestWhilePrimaryDelaysATransferOnlyOnce(t *testing.T) {
 		Options: func(o *clusterkit.Options) { o.ManagedReplication = true },
 		Prepare: func(ck *clusterkit.ClusterKit) {
 			ck.WhilePrimary(func(context.Context, *clusterkit.Partition) { <-release() })
-			go replicate(ck)
+			go replicate(context.Background(), ck)
 		},
 	}
 	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
