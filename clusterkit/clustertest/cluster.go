@@ -119,9 +119,12 @@ func (c *Cluster) Dial(ctx context.Context, network, address string) (net.Conn, 
 // stopAll ends the test.
 func (c *Cluster) stopAll() {
 	c.network.KillAll()
-	for _, node := range c.Nodes() {
-		if err := c.kill(c.member(node.GetMyNodeID())); err != nil {
-			c.tb.Errorf("clustertest: stop %s: %v", node.GetMyNodeID(), err)
+	for _, id := range c.IDs() {
+		if c.Node(id) == nil {
+			continue
+		}
+		if err := c.kill(c.member(id)); err != nil {
+			c.tb.Errorf("clustertest: stop %s: %v", id, err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), c.config.Timeout)
