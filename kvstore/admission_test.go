@@ -25,7 +25,7 @@ func TestNamesOfWebsites(t *testing.T) {
 
 // declaredRoutes returns the routes of a node with all features.
 func declaredRoutes(t *testing.T) *rest.Table {
-	return prepare(t, clusterkit.Options{NodeID: "node-1", Bootstrap: true, DataDir: t.TempDir()}).routes
+	return unstarted(t, clusterkit.Options{}, Options{}).node.routes
 }
 
 func roleFor(routes *rest.Table, method, path string) api.Role {

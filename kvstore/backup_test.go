@@ -1,28 +1,31 @@
-package kvstore
+package kvstore_test
 
 import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 func TestCutsAndChangesNeedTheRightToReadAllKeys(t *testing.T) {
-	w := start(t, identity.NewToken())
-	for name, tc := range map[string]struct {
-		prefixes  []string
-		databases []int
-		want      int
-	}{"all": {nil, nil, http.StatusOK}, "some": {[]string{"app/"}, nil, http.StatusForbidden}, "first": {nil, []int{0}, http.StatusForbidden}} {
-		token, err := w.users.Put(t.Context(), api.User{Name: name, Role: api.RoleReadOnly, Prefixes: tc.prefixes, Databases: tc.databases})
-		must(t, err)
-		for request, body := range map[string]string{"GET " + api.PathCut: "", "POST " + api.PathChanges: `{"logs":[{"partition":0}]}`} {
-			status, answer := w.send(identity.Login{Token: token}, request, strings.NewReader(body))
-			if status != tc.want || strings.Contains(answer, `"lsn"`) != (tc.want == http.StatusOK) {
-				t.Errorf("%s for %s keys: %d %s", request, name, status, answer)
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t, withToken(identity.NewToken()))
+		for name, tc := range map[string]struct {
+			prefixes  []string
+			databases []int
+			want      int
+		}{"all": {nil, nil, http.StatusOK}, "some": {[]string{"app/"}, nil, http.StatusForbidden}, "first": {nil, []int{0}, http.StatusForbidden}} {
+			token, err := w.Users().Put(t.Context(), api.User{Name: name, Role: api.RoleReadOnly, Prefixes: tc.prefixes, Databases: tc.databases})
+			must(t, err)
+			for request, body := range map[string]string{"GET " + api.PathCut: "", "POST " + api.PathChanges: `{"logs":[{"partition":0}]}`} {
+				status, answer := w.send(identity.Login{Token: token}, request, strings.NewReader(body))
+				if status != tc.want || strings.Contains(answer, `"lsn"`) != (tc.want == http.StatusOK) {
+					t.Errorf("%s for %s keys: %d %s", request, name, status, answer)
+				}
 			}
 		}
-	}
+	})
 }

@@ -1,9 +1,7 @@
-package kvstore
+package kvstore_test
 
 import (
-	"bufio"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"iter"
@@ -11,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
@@ -21,29 +20,22 @@ import (
 // The comparison with Redis covers the replies of commands in several databases. These tests cover
 // what Redis lacks.
 func TestDatabases(t *testing.T) {
-	w := start(t, identity.NewToken())
-	w.forbidPanics()
-	for _, test := range []struct {
-		name string
-		run  func(*testing.T, databaseWorld)
-	}{
-		{"no key stands for one of another database", testSeparateKeys},
-		{"cursors stay in their database", testCursorsOfDatabases},
-		{"watches and expiry", testWatchesOfDatabases},
-		{"rights", testRightsToDatabases},
-	} {
-		t.Run(test.name, func(t *testing.T) {
-			d := databaseWorld{world: w, t: t}
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t, withToken(identity.NewToken()))
+		w.forbidPanics()
+		for _, test := range []func(*testing.T, databaseWorld){
+			testSeparateKeys, testCursorsOfDatabases, testWatchesOfDatabases, testRightsToDatabases,
+		} {
+			d := databaseWorld{world: w}
 			d.root = d.user(api.User{Name: "root"})
 			d.root.expect("FLUSHALL", "OK")
-			test.run(t, d)
-		})
-	}
+			test(t, d)
+		}
+	})
 }
 
 type databaseWorld struct {
 	*world
-	t    *testing.T
 	root databaseUser
 }
 
@@ -55,17 +47,12 @@ type databaseUser struct {
 }
 
 func (d databaseWorld) user(u api.User) databaseUser {
-	_ = d.users.Delete(d.t.Context(), u.Name) // only a new user gets a token
+	_ = d.Users().Delete(d.t.Context(), u.Name) // only a new user gets a token
 	u.Role = api.RoleReadWrite
-	token, err := d.users.Put(d.t.Context(), u)
+	token, err := d.Users().Put(d.t.Context(), u)
 	must(d.t, err)
-	c, err := client.New(client.Config{Endpoints: []string{d.httpAddr}, Token: token, Timeout: time.Minute})
-	must(d.t, err)
-	d.t.Cleanup(c.Close)
-	conn, err := tls.Dial("tcp", d.redisAddr, &tls.Config{InsecureSkipVerify: true})
-	must(d.t, err)
-	d.t.Cleanup(func() { _ = conn.Close() })
-	user := databaseUser{c, &wire{d.t, conn, bufio.NewReader(conn)}, identity.Login{Token: token}}
+	c := d.client(client.Config{Token: token, Timeout: time.Minute})
+	user := databaseUser{c, newWire(d.t, d.dialTLS(d.redisAddr)), identity.Login{Token: token}}
 	user.expect("AUTH "+token, "OK")
 	return user
 }
@@ -196,7 +183,7 @@ func testRightsToDatabases(t *testing.T, d databaseWorld) {
 	app := d.user(api.User{Name: "app", Prefixes: []string{"app/"}})
 	app.expect("SELECT 1;GET app/k;MOVE app/k 3;COPY app/k app/k DB 3", "NOPERM 0 NOPERM NOPERM")
 	app.expect("MULTI;SET app/k x;SELECT 1;SET app/k x;EXEC;GET app/k", "OK QUEUED QUEUED QUEUED NOPERM 0")
-	_, err := d.users.Change(ctx, api.User{Name: "app", Databases: []int{1, 3}})
+	_, err := d.Users().Change(ctx, api.User{Name: "app", Databases: []int{1, 3}})
 	must(t, err)
 	app.expect("GET app/k;DBSIZE;KEYS *;FLUSHDB;WATCH app/k", "NOPERM NOPERM NOPERM NOPERM NOPERM")
 	app.expect("MULTI;SELECT 1;GET app/k;EXEC;KEYS *;GET secret;COPY app/k app/k DB 3;MOVE app/k 0", "OK QUEUED QUEUED OK,1 app/k NOPERM 1 NOPERM")
@@ -220,10 +207,10 @@ func testRightsToDatabases(t *testing.T, d databaseWorld) {
 		}
 	}
 	second.expect("SELECT 2", "OK")
-	_, err = d.users.Change(ctx, api.User{Name: "second", Databases: []int{4}})
+	_, err = d.Users().Change(ctx, api.User{Name: "second", Databases: []int{4}})
 	must(t, err)
 	second.expect("GET app/k;DBSIZE", "NOPERM NOPERM")
-	if _, err := d.users.Change(ctx, api.User{Name: "second", Databases: []int{api.Databases}}); !errors.Is(err, api.ErrBadRequest) {
+	if _, err := d.Users().Change(ctx, api.User{Name: "second", Databases: []int{api.Databases}}); !errors.Is(err, api.ErrBadRequest) {
 		t.Errorf("database %d was granted: %v", api.Databases, err)
 	}
 }

@@ -1,4 +1,4 @@
-package kvstore
+package kvstore_test
 
 import (
 	"encoding/json"
@@ -12,7 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/redis/go-redis/v9"
 
@@ -95,12 +95,6 @@ func (g generator) script(key string) [][]any {
 	return append(script, []any{"EXEC"})
 }
 
-func dialRedis(t *testing.T, addr string, protocol int) *redis.Client {
-	c := redis.NewClient(&redis.Options{Addr: addr, Protocol: protocol, PoolSize: 1, MaxRetries: -1, ReadTimeout: time.Minute})
-	t.Cleanup(func() { _ = c.Close() })
-	return c
-}
-
 // play sends the commands as a pipeline, and returns the last one with its answer.
 func play(t *testing.T, c *redis.Client, script [][]any) (last *redis.Cmd) {
 	t.Helper()
@@ -128,9 +122,10 @@ func (w *world) forbidPanics() {
 
 func TestRandomRedisCommands(t *testing.T) {
 	short.Skip(t)
-	w, g := start(t, ""), newGenerator(t)
+	t.Parallel()
+	w, g := start(t, onLoopback(t)), newGenerator(t)
 	w.forbidPanics()
-	clients := []*redis.Client{dialRedis(t, w.redisAddr, 2), dialRedis(t, w.redisAddr, 3)}
+	clients := []*redis.Client{w.redis(2), w.redis(3)}
 	table, err := clients[0].Command(t.Context()).Result()
 	must(t, err)
 	delete(table, "quit")
@@ -192,32 +187,34 @@ func (g generator) expand(form string, escape func(string) string) string {
 
 func TestRandomHTTPRequests(t *testing.T) {
 	short.Skip(t)
-	w, g := start(t, ""), newGenerator(t)
-	w.forbidPanics()
-	succeeded := 0
-	for range *fuzzRounds {
-		form := httpForms[g.IntN(len(httpForms))]
-		request, body := g.expand(form[0], url.QueryEscape), g.expand(form[1], strings.TrimSpace)
-		if body != "" && g.IntN(5) == 0 {
-			body = body[:g.IntN(len(body))] + g.anyWord() + body[g.IntN(len(body)):]
+	synctest.Test(t, func(t *testing.T) {
+		w, g := start(t), newGenerator(t)
+		w.forbidPanics()
+		succeeded := 0
+		for range *fuzzRounds {
+			form := httpForms[g.IntN(len(httpForms))]
+			request, body := g.expand(form[0], url.QueryEscape), g.expand(form[1], strings.TrimSpace)
+			if body != "" && g.IntN(5) == 0 {
+				body = body[:g.IntN(len(body))] + g.anyWord() + body[g.IntN(len(body)):]
+			}
+			var header []string
+			switch g.IntN(6) {
+			case 0:
+				header = []string{g.pick("If-Match", "If-None-Match", "Last-Event-ID", api.HeaderNoForward), g.word("word")}
+			case 1: // the same ID is soon used for another request
+				header = []string{api.HeaderClient, g.word("key"), api.HeaderSeq, g.word("number")}
+			}
+			status, text := w.send(anonymous, request, strings.NewReader(body), header...)
+			if status < http.StatusBadRequest {
+				succeeded++
+			}
+			explained := status < http.StatusBadRequest || text == "" || json.Valid([]byte(text)) || strings.Contains(request, engine.Path)
+			if status == 0 || status == http.StatusInternalServerError || strings.Contains(text, "internal error") || !explained {
+				t.Fatalf("%s %q %q: %d %s", request, header, body, status, text)
+			}
 		}
-		var header []string
-		switch g.IntN(6) {
-		case 0:
-			header = []string{g.pick("If-Match", "If-None-Match", "Last-Event-ID", api.HeaderNoForward), g.word("word")}
-		case 1: // the same ID is soon used for another request
-			header = []string{api.HeaderClient, g.word("key"), api.HeaderSeq, g.word("number")}
+		if succeeded < *fuzzRounds/5 {
+			t.Errorf("only %d requests have succeeded", succeeded)
 		}
-		status, text := w.send(anonymous, request, strings.NewReader(body), header...)
-		if status < http.StatusBadRequest {
-			succeeded++
-		}
-		explained := status < http.StatusBadRequest || text == "" || json.Valid([]byte(text)) || strings.Contains(request, engine.Path)
-		if status == 0 || status == http.StatusInternalServerError || strings.Contains(text, "internal error") || !explained {
-			t.Fatalf("%s %q %q: %d %s", request, header, body, status, text)
-		}
-	}
-	if succeeded < *fuzzRounds/5 {
-		t.Errorf("only %d requests have succeeded", succeeded)
-	}
+	})
 }

@@ -1,18 +1,16 @@
-package kvstore
+package kvstore_test
 
 import (
-	"errors"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -27,118 +25,110 @@ func (w *world) expect(request, body string, status int, part string, header ...
 
 func (w *world) setMetadata(key, value string) {
 	must(w.t, w.ck.SetMetadata(w.t.Context(), key, value))
-	nodehttp.Await(w.t, key, func() bool { return w.ck.Map().Metadata[key] == value })
+	await.True(w.t, key, func() bool { return w.ck.Map().Metadata[key] == value })
 }
 
 func startConverted(t *testing.T) *world {
 	t.Helper()
-	dir := t.TempDir()
-	must(t, os.WriteFile(filepath.Join(dir, "clusterkit-converted"), nil, 0o600))
-	return startIn(t, dir, "")
+	return start(t, func(control *clusterkit.Options, _ *kvstore.Options) {
+		must(t, os.MkdirAll(control.DataDir, 0o700))
+		must(t, os.WriteFile(filepath.Join(control.DataDir, "clusterkit-converted"), nil, 0o600))
+	})
 }
 
 func TestWhatDecidesTheAPIVersion(t *testing.T) {
-	t.Parallel()
-	w := startConverted(t)
-	w.expect("PUT /v1/kv/YWJj", "text", 204, "")
-	w.expect("PUT /v1/kv/abc", "old", 204, "")
-	const get, text, base64 = `{"commands":[{"op":"get","key":"YWJj"}]}`, `"value":"text"`, `"value":"b2xk"`
+	synctest.Test(t, func(t *testing.T) {
+		w := startConverted(t)
+		w.expect("PUT /v1/kv/YWJj", "text", 204, "")
+		w.expect("PUT /v1/kv/abc", "old", 204, "")
+		const get, text, base64 = `{"commands":[{"op":"get","key":"YWJj"}]}`, `"value":"text"`, `"value":"b2xk"`
 
-	nodehttp.Await(t, "a warning in the log", func() bool { return strings.Contains(w.logged(), "LEGACY_JSON") })
-	c, err := client.New(client.Config{Endpoints: []string{w.httpAddr}})
-	must(t, err)
-	defer c.Close()
-	for _, tt := range []struct {
-		setting *bool
-		status  int
-		want    string
-	}{{new(true), 200, base64}, {new(false), 200, text}, {nil, 400, "LEGACY_JSON=true"}} {
-		w.SetLegacyJSON(tt.setting)
-		w.expect("POST /v1/batch", get, tt.status, tt.want)
-		w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1")
-		w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000", "User-Agent", "curl")
-		w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000") // an old node that forwards
-		w.expect("POST /v1/batch", get, 200, text, api.HeaderAPIVersion, "1")
-		w.expect("POST /v1/batch", get, 200, base64, api.HeaderAPIVersion, "0")
-		w.expect("GET /cluster", "", 400, "upgrade the node", api.HeaderAPIVersion, "2")
-		w.expect("GET /v1/scan", "", 400, api.HeaderAPIVersion, api.HeaderAPIVersion, "1", api.HeaderAPIVersion, "0")
-		w.expect("GET /v1/scan?prefix=abc&stream=true", "", 200, `"key":"abc"`)
-		if got, err := c.MGet(t.Context(), "YWJj"); err != nil || string(got[0].Value) != "text" {
-			t.Errorf("the client reads %v, %v", got, err)
+		await.True(t, "a warning in the log", func() bool { return strings.Contains(w.logged(), "LEGACY_JSON") })
+		c := w.client(client.Config{})
+		for _, tt := range []struct {
+			setting *bool
+			status  int
+			want    string
+		}{{new(true), 200, base64}, {new(false), 200, text}, {nil, 400, "LEGACY_JSON=true"}} {
+			w.SetLegacyJSON(tt.setting)
+			w.expect("POST /v1/batch", get, tt.status, tt.want)
+			w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1")
+			w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000", "User-Agent", "curl")
+			w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000") // an old node that forwards
+			w.expect("POST /v1/batch", get, 200, text, api.HeaderAPIVersion, "1")
+			w.expect("POST /v1/batch", get, 200, base64, api.HeaderAPIVersion, "0")
+			w.expect("GET /cluster", "", 400, "upgrade the node", api.HeaderAPIVersion, "2")
+			w.expect("GET /v1/scan", "", 400, api.HeaderAPIVersion, api.HeaderAPIVersion, "1", api.HeaderAPIVersion, "0")
+			w.expect("GET /v1/scan?prefix=abc&stream=true", "", 200, `"key":"abc"`)
+			if got, err := c.MGet(t.Context(), "YWJj"); err != nil || string(got[0].Value) != "text" {
+				t.Errorf("the client reads %v, %v", got, err)
+			}
+			if got := strings.Join(w.Engine().Warnings(), "\n"); strings.Contains(got, "LEGACY_JSON") != (tt.setting == nil) {
+				t.Errorf("where the answer is %s, the warnings are %q", tt.want, got)
+			}
 		}
-		if got := strings.Join(w.core.Engine.Warnings(), "\n"); strings.Contains(got, "LEGACY_JSON") != (tt.setting == nil) {
-			t.Errorf("where the answer is %s, the warnings are %q", tt.want, got)
-		}
-	}
+	})
 }
 
 func TestConvertedClusterRefusesOnlyAmbiguousRequests(t *testing.T) {
-	t.Parallel()
-	w := startConverted(t)
-	for request, body := range map[string]string{
-		"POST /v1/batch":             `{"commands":[{"op":"set","key":"YWJj","value":"` + strings.Repeat("YWJj", 250_000) + `"}]}`,
-		"POST /v1/mget":              `{"keys":["YWJj"]}`,
-		"GET /v1/scan":               "",
-		"POST /v1/kv/k?op=increment": "",
-		"POST /v1/kv/k?op=set":       "v",
-		"POST /v1/kv/k?op=expire":    "",
-	} {
-		w.expect(request, body, 400, "LEGACY_JSON=false")
-	}
-	if status, keys := w.send(identity.Login{}, "GET /v1/scan?stream=true", nil); status != 200 || keys != "" {
-		t.Errorf("after refused requests, the store has %d %.100s", status, keys)
-	}
-	w.expect("PUT /v1/kv/k", "v", 204, "", api.HeaderTTL, "60000")
-	w.expect("GET /v1/kv/k", "", 200, "v")
-	w.expect("GET /v1/scan?values=false", "", 200, `"ttl_ms"`)
-	w.expect("POST /v1/kv/k?op=expire", "", 200, `"found":true`, api.HeaderTTL, "60000")
-	w.expect("POST /v1/kv/k?op=set&ttl=1h", "w", 200, `"value":"v"`)
-	w.expect("POST /v1/kv/k?op=check", "w", 200, "")
-	w.expect("DELETE /v1/kv/k", "", 204, "", api.HeaderTTL, "60000")
-	w.expect("POST /v1/locks/job?ttl=10s", "", 200, "token")
-	w.expect("GET /v1/batch", "", 405, "POST")
-}
-
-func TestNodeWithoutMapDoesNotGuess(t *testing.T) {
-	ck, err := clusterkit.NewClusterKit(clusterkit.Options{
-		NodeID: "node-1", HTTPAddr: freeport.Addr(t), RaftAddr: freeport.Addr(t), Bootstrap: true, DataDir: t.TempDir(),
+	synctest.Test(t, func(t *testing.T) {
+		w := startConverted(t)
+		for request, body := range map[string]string{
+			"POST /v1/batch":             `{"commands":[{"op":"set","key":"YWJj","value":"` + strings.Repeat("YWJj", 250_000) + `"}]}`,
+			"POST /v1/mget":              `{"keys":["YWJj"]}`,
+			"GET /v1/scan":               "",
+			"POST /v1/kv/k?op=increment": "",
+			"POST /v1/kv/k?op=set":       "v",
+			"POST /v1/kv/k?op=expire":    "",
+		} {
+			w.expect(request, body, 400, "LEGACY_JSON=false")
+		}
+		if status, keys := w.send(identity.Login{}, "GET /v1/scan?stream=true", nil); status != 200 || keys != "" {
+			t.Errorf("after refused requests, the store has %d %.100s", status, keys)
+		}
+		w.expect("PUT /v1/kv/k", "v", 204, "", api.HeaderTTL, "60000")
+		w.expect("GET /v1/kv/k", "", 200, "v")
+		w.expect("GET /v1/scan?values=false", "", 200, `"ttl_ms"`)
+		w.expect("POST /v1/kv/k?op=expire", "", 200, `"found":true`, api.HeaderTTL, "60000")
+		w.expect("POST /v1/kv/k?op=set&ttl=1h", "w", 200, `"value":"v"`)
+		w.expect("POST /v1/kv/k?op=check", "w", 200, "")
+		w.expect("DELETE /v1/kv/k", "", 204, "", api.HeaderTTL, "60000")
+		w.expect("POST /v1/locks/job?ttl=10s", "", 200, "token")
+		w.expect("GET /v1/batch", "", 405, "POST")
 	})
-	must(t, err)
-	defer func() { must(t, ck.Stop()) }()
-	if _, err := (&Node{ck: ck}).assumeLegacy(httptest.NewRequest(http.MethodPost, api.PathBatch, nil)); !errors.Is(err, api.ErrUnavailable) {
-		t.Errorf("got %v, want an error after which clients retry", err)
-	}
 }
 
 func TestLegacyRequestsKeepTheirMeaning(t *testing.T) {
-	t.Parallel()
-	w := start(t, "")
-	w.SetLegacyJSON(new(true))
-	// The old client leaves out an empty value and a delta of 0.
-	w.expect("POST /v1/batch", `{"commands":[{"op":"set","key":"/w=="}]}`, 200, "version")
-	w.expect("GET /v1/scan?prefix=%FF", "", 200, `{"key":"/w==","value":""`)
-	w.expect("POST /v1/batch", `{"commands":[{"op":"increment","key":"bg==","ttl_ms":1,"report":true,"value":"eA=="}]}`, 200, `"value":"MA=="`)
-	w.expect("POST /v1/kv/n?op=increment", "", 200, `"value":"MQ==","number":1`, api.HeaderTTL, "1")
-	w.expect("POST /v1/kv/n?op=expire", "", 200, `"found":true`)
-	w.expect("POST /v1/mget", `{"keys":["bg=="]}`, 200, `"value":"MQ=="`)
-	w.expect("GET /v1/kv/n?nocache=1", "", 200, "1")
-	w.expect("POST /v1/mget", `{"keys":["user:1"]}`, 400, api.HeaderAPIVersion)
-	w.expect("POST /v1/batch", `{"commands":[{"op":"check","key":"bg=="}]}`, 400, api.HeaderAPIVersion)
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		w.SetLegacyJSON(new(true))
+		// The old client leaves out an empty value and a delta of 0.
+		w.expect("POST /v1/batch", `{"commands":[{"op":"set","key":"/w=="}]}`, 200, "version")
+		w.expect("GET /v1/scan?prefix=%FF", "", 200, `{"key":"/w==","value":""`)
+		w.expect("POST /v1/batch", `{"commands":[{"op":"increment","key":"bg==","ttl_ms":1,"report":true,"value":"eA=="}]}`, 200, `"value":"MA=="`)
+		w.expect("POST /v1/kv/n?op=increment", "", 200, `"value":"MQ==","number":1`, api.HeaderTTL, "1")
+		w.expect("POST /v1/kv/n?op=expire", "", 200, `"found":true`)
+		w.expect("POST /v1/mget", `{"keys":["bg=="]}`, 200, `"value":"MQ=="`)
+		w.expect("GET /v1/kv/n?nocache=1", "", 200, "1")
+		w.expect("POST /v1/mget", `{"keys":["user:1"]}`, 400, api.HeaderAPIVersion)
+		w.expect("POST /v1/batch", `{"commands":[{"op":"check","key":"bg=="}]}`, 400, api.HeaderAPIVersion)
+	})
 }
 
 func TestP99MultipleIsAcceptedWithoutEffect(t *testing.T) {
-	t.Parallel()
-	w := start(t, "")
-	w.expect("PUT "+api.PathThrottle, `{"p99_multiple":3}`, 204, "")
-	if got := w.features.migrations.Migrations().Throttle.Override; got != nil {
-		t.Errorf("the throttle is %v", got)
-	}
-	nodehttp.Await(t, "a warning in the log", func() bool { return strings.Contains(w.logged(), "p99_multiple has no effect") })
-	w.setMetadata("kvstore/migration", `{"bytes_per_second":1048576,"p99_multiple":3}`)
-	w.expect("PUT "+api.PathThrottle, `{"copies":5,"p99_multiple":2}`, 204, "")
-	nodehttp.Await(t, "both limits", func() bool {
-		got := w.features.migrations.Migrations().Throttle
-		return got.BytesPerSecond == 1<<20 && got.Copies == 5
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		w.expect("PUT "+api.PathThrottle, `{"p99_multiple":3}`, 204, "")
+		if got := w.Migrations().Migrations().Throttle.Override; got != nil {
+			t.Errorf("the throttle is %v", got)
+		}
+		await.True(t, "a warning in the log", func() bool { return strings.Contains(w.logged(), "p99_multiple has no effect") })
+		w.setMetadata("kvstore/migration", `{"bytes_per_second":1048576,"p99_multiple":3}`)
+		w.expect("PUT "+api.PathThrottle, `{"copies":5,"p99_multiple":2}`, 204, "")
+		await.True(t, "both limits", func() bool {
+			got := w.Migrations().Migrations().Throttle
+			return got.BytesPerSecond == 1<<20 && got.Copies == 5
+		})
+		w.expect("GET "+api.PathMigrations, "", 200, `"rate":1048576`)
 	})
-	w.expect("GET "+api.PathMigrations, "", 200, `"rate":1048576`)
 }

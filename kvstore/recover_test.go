@@ -1,38 +1,30 @@
-package kvstore
+package kvstore_test
 
 import (
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
 func TestEmbeddedSurvivorIsRecovered(t *testing.T) {
-	short.Skip(t)
-	t.Parallel()
-	control, other := onFreePorts(t), onFreePorts(t)
-	control.Config = &clusterkit.Config{PartitionCount: 2}
-	first := embed(t, control, Options{})
-	must(t, first.Start(t.Context()))
-	other.NodeID, other.JoinAddr = "node-2", first.ClusterKit().Self().IP
-	second := embed(t, other, Options{})
-	must(t, second.Start(t.Context()))
-	for m := range second.ClusterKit().Watch(t.Context()) {
-		if m.Config.MinInSync == 2 {
-			break
-		}
-	}
-	_, err := first.Client().Set(t.Context(), "greeting", []byte("hello"))
-	must(t, err)
-	must(t, second.Close())
-	must(t, first.Close())
+	synctest.Test(t, func(t *testing.T) {
+		c := kvtest.New(t, kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 2}})
+		c.Add("node-2")
+		c.WaitFor("two required copies", func(m *clusterkit.Map) bool { return m.Config.MinInSync == 2 })
+		_, err := c.Store("node-1").Client().Set(t.Context(), "greeting", []byte("hello"))
+		must(t, err)
+		c.Stop("node-2")
+		c.Stop("node-1")
 
-	_, err = clusterkit.Recover(other.DataDir)
-	must(t, err)
-	second = embed(t, other, Options{})
-	must(t, second.Start(t.Context()))
-	expectValue(t, second, "greeting", "hello")
-	must(t, second.ClusterKit().SetMinInSync(t.Context(), 1))
-	_, err = second.Client().Set(t.Context(), "greeting", []byte("again"))
-	must(t, err)
+		_, err = clusterkit.Recover(c.Dir("node-2"))
+		must(t, err)
+		c.Restart("node-2")
+		survivor := c.Store("node-2")
+		expectValue(t, survivor, "greeting", "hello")
+		must(t, survivor.ClusterKit().SetMinInSync(t.Context(), 1))
+		_, err = survivor.Client().Set(t.Context(), "greeting", []byte("again"))
+		must(t, err)
+	})
 }

@@ -1,4 +1,4 @@
-package kvstore
+package kvstore_test
 
 import (
 	"context"
@@ -17,17 +17,18 @@ import (
 
 func TestRedisClientsOnThreeNodes(t *testing.T) {
 	short.Skip(t)
-	nodes := startThree(t)
+	t.Parallel()
+	nodes := startThree(t, onLoopback(t))
 	var plain []*redis.Client
 	for _, w := range nodes {
-		plain = append(plain, dialRedis(t, w.redisAddr, 3))
+		plain = append(plain, w.redis(3))
 	}
 	for name, test := range map[string]func(*testing.T, []*redis.Client){
 		"many keys of one tag":      func(t *testing.T, plain []*redis.Client) { testManyKeys(t, plain[0], "{tag}") },
 		"many keys of all slots":    func(t *testing.T, plain []*redis.Client) { testManyKeys(t, plain[0], "") },
 		"large values":              testLargeValues,
 		"a long transaction":        testLongTransaction,
-		"floats on a contended key": testContendedFloat,
+		"floats on a contended key": func(t *testing.T, _ []*redis.Client) { testContendedFloat(t, nodes) },
 		"cursors on other nodes":    testCursorsOnOtherNodes,
 		"each key once":             testEachKeyOnce,
 
@@ -130,11 +131,12 @@ func testLongTransaction(t *testing.T, plain []*redis.Client) {
 	wantNumber(t, plain[1].Exists(ctx, keys...), len(keys))
 }
 
-func testContendedFloat(t *testing.T, plain []*redis.Client) {
+func testContendedFloat(t *testing.T, nodes []*world) {
 	const clients, each = 50, 20
 	var wg sync.WaitGroup
 	for i := range clients {
-		c := dialRedis(t, plain[i%len(plain)].Options().Addr, 2)
+		c := nodes[i%len(nodes)].redis(2)
+		defer c.Close()
 		wg.Go(func() {
 			for range each {
 				if err := c.IncrByFloat(t.Context(), "sum", 0.25).Err(); err != nil {
@@ -145,7 +147,7 @@ func testContendedFloat(t *testing.T, plain []*redis.Client) {
 		})
 	}
 	wg.Wait()
-	if got, err := plain[0].Get(t.Context(), "sum").Result(); got != strconv.Itoa(clients*each/4) {
+	if got, err := nodes[0].redis(3).Get(t.Context(), "sum").Result(); got != strconv.Itoa(clients*each/4) {
 		t.Errorf("the sum is %s; %v", got, err)
 	}
 }

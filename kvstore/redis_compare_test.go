@@ -1,4 +1,4 @@
-package kvstore
+package kvstore_test
 
 import (
 	"bufio"
@@ -11,8 +11,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
@@ -21,13 +23,15 @@ import (
 // client uses one node, which forwards most commands.
 func TestAgainstRedis(t *testing.T) {
 	short.Skip(t)
+	t.Parallel()
 	theirs := startRedis(t)
-	newComparison(t, startThree(t)[0].redisAddr, theirs).run(*fuzzRounds / 6)
+	newComparison(t, startThree(t, onLoopback(t))[0].redisAddr, theirs).run(*fuzzRounds / 6)
 }
 
 func TestAgainstRedisBriefly(t *testing.T) {
+	t.Parallel()
 	theirs := startRedis(t)
-	w := start(t, "")
+	w := start(t, onLoopback(t))
 	w.forbidPanics()
 	newComparison(t, w.redisAddr, theirs).run(*fuzzRounds / 75)
 }
@@ -67,12 +71,15 @@ type wire struct {
 	in   *bufio.Reader
 }
 
+func newWire(t *testing.T, conn net.Conn) *wire { return &wire{t, conn, bufio.NewReader(conn)} }
+
+// dialWire connects to a port on loopback.
 func dialWire(t *testing.T, addr string) *wire {
-	conn, err := net.Dial("tcp", addr)
-	must(t, err)
-	t.Cleanup(func() { conn.Close() })
-	return &wire{t, conn, bufio.NewReader(conn)}
+	return newWire(t, connect(t, tcp.Network{}.DialContext, addr))
 }
+
+// wire connects to the Redis port of the node.
+func (w *world) wire() *wire { return newWire(w.t, connect(w.t, w.dial, w.redisAddr)) }
 
 // do sends commands as a pipeline, and returns their replies.
 func (w *wire) do(script []step) (replies []value) {
@@ -324,16 +331,18 @@ var withoutForms = []string{"quit", "eval", "eval_ro", "evalsha", "evalsha_ro", 
 
 // The comparison with Redis uses every command of the store.
 func TestAgainstRedisCoversAllCommands(t *testing.T) {
-	used := map[string]bool{}
-	for _, name := range withoutForms {
-		used[name] = true
-	}
-	for _, s := range steps(strings.Join(slices.Concat(formsOnKeys, otherRedisForms), ";")) {
-		used[s.name()] = true
-	}
-	for _, info := range dialWire(t, start(t, "").redisAddr).do(steps("COMMAND"))[0].items {
-		if name := info.items[0].text; !used[name] {
-			t.Errorf("no form has the command %s: add one to formsOnKeys, or add the name to withoutForms if Redis 7.0 lacks it", name)
+	synctest.Test(t, func(t *testing.T) {
+		used := map[string]bool{}
+		for _, name := range withoutForms {
+			used[name] = true
 		}
-	}
+		for _, s := range steps(strings.Join(slices.Concat(formsOnKeys, otherRedisForms), ";")) {
+			used[s.name()] = true
+		}
+		for _, info := range start(t).wire().do(steps("COMMAND"))[0].items {
+			if name := info.items[0].text; !used[name] {
+				t.Errorf("no form has the command %s: add one to formsOnKeys, or add the name to withoutForms if Redis 7.0 lacks it", name)
+			}
+		}
+	})
 }

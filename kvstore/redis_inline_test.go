@@ -1,4 +1,4 @@
-package kvstore
+package kvstore_test
 
 import (
 	"io"
@@ -12,8 +12,9 @@ import (
 // Random lines get the same replies from the store as from Redis, and end the connection in the
 // same cases.
 func TestInlineCommandsAgainstRedis(t *testing.T) {
+	t.Parallel()
 	theirs := startRedis(t)
-	ours := start(t, "").redisAddr
+	ours := start(t, onLoopback(t)).redisAddr
 	random := rand.New(rand.NewPCG(*fuzzSeed, 0))
 	echoed := 0
 	rounds := *fuzzRounds / 6

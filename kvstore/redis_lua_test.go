@@ -1,14 +1,14 @@
-package kvstore
+package kvstore_test
 
 import (
-	"context"
 	"fmt"
-	"net"
+	"net/http"
 	"os"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/redis/go-redis/v9"
 
@@ -165,46 +165,47 @@ func testClusterScripts(t *testing.T, plain []*redis.Client) {
 }
 
 func TestScriptsHaveTheRightsOfTheirCaller(t *testing.T) {
-	w, ctx := start(t, identity.NewToken()), t.Context()
-	login := func(role api.Role) *redis.Client {
-		token, err := w.users.Put(ctx, api.User{Name: string(role), Role: role, Prefixes: []string{"{k}own"}})
-		must(t, err)
-		c := redis.NewClient(&redis.Options{Addr: w.redisAddr, Password: token, Dialer: func(ctx context.Context, _, addr string) (net.Conn, error) {
-			return identity.Login{Token: token}.DialTLS(ctx, new(net.Dialer), addr)
-		}})
-		t.Cleanup(func() { _ = c.Close() })
-		return c
-	}
-	writer, reader := login(api.RoleReadWrite), login(api.RoleReadOnly)
-	for _, tc := range []struct {
-		by            *redis.Client
-		source, key   string
-		want, refusal string
-	}{
-		{by: writer, source: `redis.call("mset", KEYS[1], "a", "{k}own2", "b") return "done"`, key: "{k}own", want: "done"},
-		{by: reader, source: `return redis.call("get", KEYS[1]) .. redis.call("get", "{k}own2")`, key: "{k}own", want: "ab"},
-		// Only the run that lacks {k}own2 asks for the other key.
-		{by: reader, source: `return redis.call("get", "{k}own2") or redis.call("get", "{k}other")`, key: "{k}own", want: "b"},
-		{by: reader, source: `redis.call("del", KEYS[1])`, key: "{k}own", refusal: "NOPERM"},
-		{by: reader, source: `redis.call("del", "{k}own2")`, key: "{k}own", refusal: "NOPERM"},
-		{by: writer, source: `return 1`, key: "{k}other", refusal: "NOPERM"},
-		{by: writer, source: `redis.call("del", KEYS[1]) return redis.pcall("get", "{k}other")`, key: "{k}own", refusal: "NOPERM"},
-	} {
-		var queued *redis.Cmd
-		_, _ = tc.by.TxPipelined(ctx, func(p redis.Pipeliner) error { // the command has the error
-			queued = p.Eval(ctx, tc.source, []string{tc.key})
-			return nil
-		})
-		for _, cmd := range []*redis.Cmd{queued, tc.by.Eval(ctx, tc.source, []string{tc.key})} {
-			if got, err := cmd.Text(); tc.refusal != "" {
-				wantError(t, err, tc.refusal)
-			} else if got != tc.want {
-				t.Errorf("%s returns %q, %v", tc.source, got, err)
+	synctest.Test(t, func(t *testing.T) {
+		w, ctx := start(t, withToken(identity.NewToken())), t.Context()
+		login := func(role api.Role) *redis.Client {
+			token, err := w.Users().Put(ctx, api.User{Name: string(role), Role: role, Prefixes: []string{"{k}own"}})
+			must(t, err)
+			transport := &http.Transport{DialContext: w.dial}
+			_, err = identity.Login{Token: token}.Prepare(transport)
+			must(t, err)
+			return w.cluster.RedisWith(redis.Options{Addr: w.redisAddr, Password: token, Dialer: transport.DialTLSContext})
+		}
+		writer, reader := login(api.RoleReadWrite), login(api.RoleReadOnly)
+		for _, tc := range []struct {
+			by            *redis.Client
+			source, key   string
+			want, refusal string
+		}{
+			{by: writer, source: `redis.call("mset", KEYS[1], "a", "{k}own2", "b") return "done"`, key: "{k}own", want: "done"},
+			{by: reader, source: `return redis.call("get", KEYS[1]) .. redis.call("get", "{k}own2")`, key: "{k}own", want: "ab"},
+			// Only the run that lacks {k}own2 asks for the other key.
+			{by: reader, source: `return redis.call("get", "{k}own2") or redis.call("get", "{k}other")`, key: "{k}own", want: "b"},
+			{by: reader, source: `redis.call("del", KEYS[1])`, key: "{k}own", refusal: "NOPERM"},
+			{by: reader, source: `redis.call("del", "{k}own2")`, key: "{k}own", refusal: "NOPERM"},
+			{by: writer, source: `return 1`, key: "{k}other", refusal: "NOPERM"},
+			{by: writer, source: `redis.call("del", KEYS[1]) return redis.pcall("get", "{k}other")`, key: "{k}own", refusal: "NOPERM"},
+		} {
+			var queued *redis.Cmd
+			_, _ = tc.by.TxPipelined(ctx, func(p redis.Pipeliner) error { // the command has the error
+				queued = p.Eval(ctx, tc.source, []string{tc.key})
+				return nil
+			})
+			for _, cmd := range []*redis.Cmd{queued, tc.by.Eval(ctx, tc.source, []string{tc.key})} {
+				if got, err := cmd.Text(); tc.refusal != "" {
+					wantError(t, err, tc.refusal)
+				} else if got != tc.want {
+					t.Errorf("%s returns %q, %v", tc.source, got, err)
+				}
 			}
 		}
-	}
-	wantNumber(t, reader.Exists(ctx, "{k}own", "{k}own2"), 2)
-	wantError(t, reader.ScriptFlush(ctx).Err(), "NOPERM")
-	must(t, w.users.Delete(ctx, string(api.RoleReadOnly)))
-	wantError(t, reader.Eval(ctx, "return 1", nil).Err(), "NOAUTH")
+		wantNumber(t, reader.Exists(ctx, "{k}own", "{k}own2"), 2)
+		wantError(t, reader.ScriptFlush(ctx).Err(), "NOPERM")
+		must(t, w.Users().Delete(ctx, string(api.RoleReadOnly)))
+		wantError(t, reader.Eval(ctx, "return 1", nil).Err(), "NOAUTH")
+	})
 }

@@ -1,78 +1,82 @@
-package kvstore
+package kvstore_test
 
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 // phpredis turns the code ERR into false, so that code is only for what Redis refuses too.
 func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
-	w := start(t, "")
-	c := dialWire(t, w.redisAddr)
-	largest := strings.Repeat("v", api.MaxValueBytes)
-	longKey := strings.Repeat("k", api.MaxKeyBytes+1)
-	c.do(steps("HELLO 2;SET full " + largest))
-	eval := func(source string) []string { return []string{"EVAL", source, "1", "k"} }
-	for _, tc := range []struct {
-		want string
-		args []string
-	}{
-		{"UNSUPPORTED unknown command 'rpush'", []string{"rpush", "k", "job"}},
-		{"UNSUPPORTED unknown command 'JSON.SET'", []string{"JSON.SET", "k", "$", "1"}},
-		{"UNSUPPORTED unknown subcommand 'SET'", []string{"CONFIG", "SET", "save", ""}},
-		{"UNSUPPORTED syntax error", []string{"SET", "k", "new", "IFEQ", "old"}},
-		{"UNSUPPORTED key", []string{"SET", "", "v"}},
-		{"UNSUPPORTED Unknown Redis command", eval(`redis.call("rpush", KEYS[1], "job")`)},
-		{"UNSUPPORTED Unknown Redis command", eval(`return redis.pcall("keys", "*")`)},
-		{"UNSUPPORTED This Redis command", eval(`redis.call("move", KEYS[1], 1)`)},
-		{"UNSUPPORTED ", eval(`return coroutine.wrap(function() end)`)},
-		{"UNSUPPORTED ", eval(`return cmsgpack.unpack_one("")`)},
-		{"UNSUPPORTED ", eval(`cjson.encode_sparse_array(true)`)},
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		c := w.wire()
+		largest := strings.Repeat("v", api.MaxValueBytes)
+		longKey := strings.Repeat("k", api.MaxKeyBytes+1)
+		c.do(steps("HELLO 2;SET full " + largest))
+		eval := func(source string) []string { return []string{"EVAL", source, "1", "k"} }
+		for _, tc := range []struct {
+			want string
+			args []string
+		}{
+			{"UNSUPPORTED unknown command 'rpush'", []string{"rpush", "k", "job"}},
+			{"UNSUPPORTED unknown command 'JSON.SET'", []string{"JSON.SET", "k", "$", "1"}},
+			{"UNSUPPORTED unknown subcommand 'SET'", []string{"CONFIG", "SET", "save", ""}},
+			{"UNSUPPORTED syntax error", []string{"SET", "k", "new", "IFEQ", "old"}},
+			{"UNSUPPORTED key", []string{"SET", "", "v"}},
+			{"UNSUPPORTED Unknown Redis command", eval(`redis.call("rpush", KEYS[1], "job")`)},
+			{"UNSUPPORTED Unknown Redis command", eval(`return redis.pcall("keys", "*")`)},
+			{"UNSUPPORTED This Redis command", eval(`redis.call("move", KEYS[1], 1)`)},
+			{"UNSUPPORTED ", eval(`return coroutine.wrap(function() end)`)},
+			{"UNSUPPORTED ", eval(`return cmsgpack.unpack_one("")`)},
+			{"UNSUPPORTED ", eval(`cjson.encode_sparse_array(true)`)},
 
-		{"LIMIT key", []string{"SET", longKey, "v"}},
-		{"LIMIT value", []string{"SET", "k", largest + "v"}},
-		{"LIMIT value", []string{"APPEND", "full", "v"}},
-		{"LIMIT value", []string{"SETBIT", "k", "100000000", "1"}},
-		{"LIMIT the command", []string{"SET", "k", largest + largest}},
-		{"LIMIT commands", []string{"MSET", "{a}1", largest, "{a}2", largest, "{a}3", "v"}},
-		{"LIMIT commands", []string{"MSET", "a", largest, "b", largest, "c", "v"}},
-		{"LIMIT too many keys", strings.Fields("WATCH" + strings.Repeat(" k", api.MaxBatchCommands+1))},
-		{"LIMIT ", eval(`redis.call("set", KEYS[1], ("x"):rep(2^20))`)},
-		{"LIMIT ", eval(`redis.call("set", KEYS[1], ("x"):rep(2^22))`)},
-		{"LIMIT ", eval(`return ("x"):rep(5e6)`)},
-		{"LIMIT ", eval(`return ("x"):rep(1e8)`)},
-		{"LIMIT ", eval(`for i = 1, 2000 do redis.call("get", "{k}" .. i) end`)},
-		{"LIMIT ", eval("return 1 --" + strings.Repeat("x", 100_000))},
+			{"LIMIT key", []string{"SET", longKey, "v"}},
+			{"LIMIT value", []string{"SET", "k", largest + "v"}},
+			{"LIMIT value", []string{"APPEND", "full", "v"}},
+			{"LIMIT value", []string{"SETBIT", "k", "100000000", "1"}},
+			{"LIMIT the command", []string{"SET", "k", largest + largest}},
+			{"LIMIT commands", []string{"MSET", "{a}1", largest, "{a}2", largest, "{a}3", "v"}},
+			{"LIMIT commands", []string{"MSET", "a", largest, "b", largest, "c", "v"}},
+			{"LIMIT too many keys", strings.Fields("WATCH" + strings.Repeat(" k", api.MaxBatchCommands+1))},
+			{"LIMIT ", eval(`redis.call("set", KEYS[1], ("x"):rep(2^20))`)},
+			{"LIMIT ", eval(`redis.call("set", KEYS[1], ("x"):rep(2^22))`)},
+			{"LIMIT ", eval(`return ("x"):rep(5e6)`)},
+			{"LIMIT ", eval(`return ("x"):rep(1e8)`)},
+			{"LIMIT ", eval(`for i = 1, 2000 do redis.call("get", "{k}" .. i) end`)},
+			{"LIMIT ", eval("return 1 --" + strings.Repeat("x", 100_000))},
 
-		{"ERR unknown command 'NONSENSE'", []string{"NONSENSE"}},
-		{"ERR unknown command 'SENTINEL'", []string{"SENTINEL", "MASTERS"}},
-		{"ERR unknown command 'MODULE'", []string{"MODULE", "LIST"}},
-		{"ERR unknown subcommand", []string{"CLIENT", "MAINT_NOTIFICATIONS", "ON"}},
-		{"ERR syntax error", []string{"SET", "k", "v", "NX", "XX"}},
-		{"ERR key", []string{"GET", ""}},
-		{"ERR key", []string{"EXISTS", longKey}},
-		{"ERR Unknown Redis command", eval(`redis.call("nonsense")`)},
-		{"ERR ", eval(`table.nonsense()`)},
-		{"ERR user_script:1: the script ", eval(`error("the script fails")`)},
-	} {
-		if got := c.do([]step{{args: tc.args}})[0].raw; !strings.HasPrefix(got, "-"+tc.want) {
-			t.Errorf("%.60q: got %.200q, want %s", tc.args, got, tc.want)
+			{"ERR unknown command 'NONSENSE'", []string{"NONSENSE"}},
+			{"ERR unknown command 'SENTINEL'", []string{"SENTINEL", "MASTERS"}},
+			{"ERR unknown command 'MODULE'", []string{"MODULE", "LIST"}},
+			{"ERR unknown subcommand", []string{"CLIENT", "MAINT_NOTIFICATIONS", "ON"}},
+			{"ERR syntax error", []string{"SET", "k", "v", "NX", "XX"}},
+			{"ERR key", []string{"GET", ""}},
+			{"ERR key", []string{"EXISTS", longKey}},
+			{"ERR Unknown Redis command", eval(`redis.call("nonsense")`)},
+			{"ERR ", eval(`table.nonsense()`)},
+			{"ERR user_script:1: the script ", eval(`error("the script fails")`)},
+		} {
+			if got := c.do([]step{{args: tc.args}})[0].raw; !strings.HasPrefix(got, "-"+tc.want) {
+				t.Errorf("%.60q: got %.200q, want %s", tc.args, got, tc.want)
+			}
 		}
-	}
-	if got := c.do(steps("DBSIZE"))[0].text; got != "1" {
-		t.Errorf("there are %s keys", got)
-	}
-	if lines := strings.Count(w.logged(), "that Redis would execute"); lines == 0 || lines > 5 {
-		t.Errorf("the log has %d lines about the refusals", lines)
-	}
+		if got := c.do(steps("DBSIZE"))[0].text; got != "1" {
+			t.Errorf("there are %s keys", got)
+		}
+		if lines := strings.Count(w.logged(), "that Redis would execute"); lines == 0 || lines > 5 {
+			t.Errorf("the log has %d lines about the refusals", lines)
+		}
+	})
 }
 
 // Every command of a real Redis that uses data either works, or fails with another code than ERR.
 func TestNoCommandOnDataIsMerelyUnknown(t *testing.T) {
+	t.Parallel()
 	theirs := dialWire(t, startRedis(t))
-	ours := dialWire(t, start(t, "").redisAddr)
+	ours := start(t, onLoopback(t)).wire()
 	checked := 0
 	for _, category := range []string{"write", "read", "keyspace", "pubsub", "scripting", "blocking"} {
 		for _, name := range theirs.do(steps("ACL CAT " + category))[0].texts() {
@@ -93,25 +97,27 @@ func TestNoCommandOnDataIsMerelyUnknown(t *testing.T) {
 
 // phpredis sends neither HELLO nor CLIENT SETINFO, and raises only some forms of errors.
 func TestRefusalsForClientsThatDoNotIntroduceThemselves(t *testing.T) {
-	addr := start(t, "").redisAddr
-	const transaction = "MULTI;SET k v;SETRANGE k 2000000 v;EXEC"
-	for script, want := range map[string]string{
-		transaction:                                    "*2\r\n-LIMIT ",
-		"HELLO 2;" + transaction:                       "-LIMIT ",
-		"READONLY;" + transaction:                      "-LIMIT ",
-		"MULTI;RPUSH k v":                              "-UNSUPPORTED ",
-		"READONLY;RPUSH k v":                           "-CLUSTERDOWN UNSUPPORTED ",
-		"HELLO 2;READONLY;RPUSH k v":                   "-UNSUPPORTED ",
-		"MULTI;SET k v;INCR k;EXEC":                    "-ERR value is not an integer",
-		"CLIENT SETINFO LIB-NAME other;" + transaction: "-LIMIT ",
-	} {
-		c := dialWire(t, addr)
-		replies := c.do(steps(script))
-		if got := replies[len(replies)-1].raw; !strings.HasPrefix(got, want) {
-			t.Errorf("%s: got %q, want %q", script, got, want)
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		const transaction = "MULTI;SET k v;SETRANGE k 2000000 v;EXEC"
+		for script, want := range map[string]string{
+			transaction:                                    "*2\r\n-LIMIT ",
+			"HELLO 2;" + transaction:                       "-LIMIT ",
+			"READONLY;" + transaction:                      "-LIMIT ",
+			"MULTI;RPUSH k v":                              "-UNSUPPORTED ",
+			"READONLY;RPUSH k v":                           "-CLUSTERDOWN UNSUPPORTED ",
+			"HELLO 2;READONLY;RPUSH k v":                   "-UNSUPPORTED ",
+			"MULTI;SET k v;INCR k;EXEC":                    "-ERR value is not an integer",
+			"CLIENT SETINFO LIB-NAME other;" + transaction: "-LIMIT ",
+		} {
+			c := w.wire()
+			replies := c.do(steps(script))
+			if got := replies[len(replies)-1].raw; !strings.HasPrefix(got, want) {
+				t.Errorf("%s: got %q, want %q", script, got, want)
+			}
 		}
-	}
-	if got := dialWire(t, addr).do(steps("EXISTS k"))[0].text; got != "0" {
-		t.Error("a transaction that failed has written a key")
-	}
+		if got := w.wire().do(steps("EXISTS k"))[0].text; got != "0" {
+			t.Error("a transaction that failed has written a key")
+		}
+	})
 }

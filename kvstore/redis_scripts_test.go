@@ -1,4 +1,4 @@
-package kvstore
+package kvstore_test
 
 import (
 	"math/rand/v2"

@@ -1,16 +1,16 @@
-package kvstore
+package kvstore_test
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 // trackingScripts run on new connections. The first speaks version 3, and the second only writes.
@@ -76,7 +76,8 @@ func transcript(t *testing.T, addr, script string) []string {
 }
 
 func TestTrackingAgainstRedis(t *testing.T) {
-	theirs, ours := startRedis(t), start(t, "")
+	t.Parallel()
+	theirs, ours := startRedis(t), start(t, onLoopback(t))
 	ours.forbidPanics()
 	for i, script := range trackingScripts {
 		script = strings.ReplaceAll(script, " K", fmt.Sprintf(" {%d}", i))
@@ -88,27 +89,27 @@ func TestTrackingAgainstRedis(t *testing.T) {
 
 // The cache of go-redis follows writes through another node and API, also after a primary has gone.
 func TestCacheOfGoRedisInACluster(t *testing.T) {
-	short.Skip(t)
-	nodes := startThree(t)
-	c := redis.NewClient(&redis.Options{Addr: nodes[0].redisAddr, PoolSize: 1, ClientSideCacheConfig: &redis.ClientSideCacheConfig{}})
-	defer c.Close()
-	keys := strings.Fields("a b c d e f g h i j k l")
-	follow := func(value string) {
-		for _, key := range keys {
-			nodehttp.Await(t, "a write of "+key, func() bool {
-				status, _ := nodes[1].send(identity.Login{}, "PUT /v1/kv/"+key, strings.NewReader(value))
-				return status/100 == 2
+	synctest.Test(t, func(t *testing.T) {
+		nodes := startThree(t)
+		c := nodes[0].cluster.RedisWith(redis.Options{Addr: nodes[0].redisAddr, ClientSideCacheConfig: &redis.ClientSideCacheConfig{}})
+		keys := strings.Fields("a b c d e f g h i j k l")
+		follow := func(value string) {
+			for _, key := range keys {
+				await.True(t, "a write of "+key, func() bool {
+					status, _ := nodes[1].send(identity.Login{}, "PUT /v1/kv/"+key, strings.NewReader(value))
+					return status/100 == 2
+				})
+			}
+			await.True(t, "the value "+value+" from the cache", func() bool {
+				before := nodes[0].Status().ClientRequests()
+				stale := slices.ContainsFunc(keys, func(key string) bool { return c.Get(t.Context(), key).Val() != value })
+				return !stale && nodes[0].Status().ClientRequests() == before
 			})
 		}
-		nodehttp.Await(t, "the value "+value+" from the cache", func() bool {
-			before := nodes[0].features.status.ClientRequests()
-			stale := slices.ContainsFunc(keys, func(key string) bool { return c.Get(t.Context(), key).Val() != value })
-			return !stale && nodes[0].features.status.ClientRequests() == before
-		})
-	}
-	follow("first")
-	follow("second")
-	must(t, nodes[2].ck.Stop())
-	follow("third")
-	follow("fourth")
+		follow("first")
+		follow("second")
+		must(t, nodes[2].ck.Stop())
+		follow("third")
+		follow("fourth")
+	})
 }

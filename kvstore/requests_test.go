@@ -1,4 +1,4 @@
-package kvstore
+package kvstore_test
 
 import (
 	"fmt"
@@ -9,66 +9,72 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 var anonymous identity.Login
 
 func TestPanicFailsOnlyItsRequest(t *testing.T) {
-	w := start(t, "")
-	w.ck.HandleFunc("GET /early", func(http.ResponseWriter, *http.Request) { panic("bug") })
-	w.ck.HandleFunc("GET /late", func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprint(w, "the first part")
-		panic("bug")
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		w.ck.HandleFunc("GET /early", func(http.ResponseWriter, *http.Request) { panic("bug") })
+		w.ck.HandleFunc("GET /late", func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprint(w, "the first part")
+			panic("bug")
+		})
+		if status, text := w.send(anonymous, "GET /early", nil); !strings.Contains(text, `"outcome_unknown"`) {
+			t.Errorf("before the response: %d %s", status, text)
+		}
+		if status, text := w.send(anonymous, "GET /late", nil); status != 0 {
+			t.Errorf("a part looks like a whole response: %d %s", status, text)
+		}
+		if n := w.metric("kvstore_request_panics_total"); n != 2 {
+			t.Errorf("%v panics were counted", n)
+		}
+		await.True(t, "the stack in the log", func() bool { return strings.Contains(w.logged(), "requests_test.go") })
 	})
-	if status, text := w.send(anonymous, "GET /early", nil); !strings.Contains(text, `"outcome_unknown"`) {
-		t.Errorf("before the response: %d %s", status, text)
-	}
-	if status, text := w.send(anonymous, "GET /late", nil); status != 0 {
-		t.Errorf("a part looks like a whole response: %d %s", status, text)
-	}
-	if n := w.metric("kvstore_request_panics_total"); n != 2 {
-		t.Errorf("%v panics were counted", n)
-	}
-	nodehttp.Await(t, "the stack in the log", func() bool { return strings.Contains(w.logged(), "requests_test.go") })
 }
 
 func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 	short.Skip(t)
-	w := start(t, "")
-	w.send(anonymous, "PUT /v1/kv/large", strings.NewReader(strings.Repeat("x", 1_000_000)))
-	for _, tc := range []struct {
-		path, field, element string
-		count                int
-		want                 string
-	}{
-		{"/v1/batch", "commands", `{}`, 780_000, "commands: there are more than 1024"},
-		{"/v1/batch", "commands", `{"op":"append","key":"large","value":"x"}`, 1024, "the batch would write"},
-		{"/v1/batch", "commands", `{"op":"get","key":"k"}`, 1024, "results"},
-		{"/v1/mget", "keys", `""`, 780_000, "keys: there are more than 1024"},
-		{"/v1/mget", "keys_base64", `""`, 780_000, "keys_base64: there are more than 1024"},
-		{engine.Path + "changes", "after", `{}`, 340_000, "after: there are more than 16384"},
-		{"/moves/plan", "drain", `""`, 170_000, "drain: there are more than 20000"},
-	} {
-		body := fmt.Sprintf(`{%q:[%s%s]}`, tc.field, strings.Repeat(tc.element+",", tc.count-1), tc.element)
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		_, text := w.send(anonymous, "POST "+tc.path, strings.NewReader(body))
-		runtime.ReadMemStats(&after)
-		if used := after.TotalAlloc - before.TotalAlloc; used > 40<<20 || !strings.Contains(text, tc.want) {
-			t.Errorf("%s with %d of %s allocates %d MiB: %.200s", tc.path, tc.count, tc.element, used>>20, text)
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		w.send(anonymous, "PUT /v1/kv/large", strings.NewReader(strings.Repeat("x", 1_000_000)))
+		for _, tc := range []struct {
+			path, field, element string
+			count                int
+			want                 string
+		}{
+			{"/v1/batch", "commands", `{}`, 780_000, "commands: there are more than 1024"},
+			{"/v1/batch", "commands", `{"op":"append","key":"large","value":"x"}`, 1024, "the batch would write"},
+			{"/v1/batch", "commands", `{"op":"get","key":"k"}`, 1024, "results"},
+			{"/v1/mget", "keys", `""`, 780_000, "keys: there are more than 1024"},
+			{"/v1/mget", "keys_base64", `""`, 780_000, "keys_base64: there are more than 1024"},
+			{engine.Path + "changes", "after", `{}`, 340_000, "after: there are more than 16384"},
+			{"/moves/plan", "drain", `""`, 170_000, "drain: there are more than 20000"},
+		} {
+			body := fmt.Sprintf(`{%q:[%s%s]}`, tc.field, strings.Repeat(tc.element+",", tc.count-1), tc.element)
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			_, text := w.send(anonymous, "POST "+tc.path, strings.NewReader(body))
+			runtime.ReadMemStats(&after)
+			if used := after.TotalAlloc - before.TotalAlloc; used > 40<<20 || !strings.Contains(text, tc.want) {
+				t.Errorf("%s with %d of %s allocates %d MiB: %.200s", tc.path, tc.count, tc.element, used>>20, text)
+			}
 		}
-	}
+	})
 }
 
 func TestStreamsBehindNginx(t *testing.T) {
 	short.Skip(t)
-	w, dir, proxy := start(t, ""), t.TempDir(), freeport.Addr(t)
+	t.Parallel()
+	w, dir, proxy := start(t, onLoopback(t)), t.TempDir(), freeport.Addr(t)
 	config := filepath.Join(dir, "nginx.conf")
 	must(t, os.WriteFile(config, fmt.Appendf(nil, `daemon off; master_process off; pid pid; error_log stderr; events {}
 		http {
@@ -77,7 +83,7 @@ func TestStreamsBehindNginx(t *testing.T) {
 			server { listen %s; location / { proxy_pass http://%s; } }
 		}`, proxy, w.httpAddr), 0o600))
 	runServer(t, proxy, "nginx", "-p", dir, "-c", config)
-	next := watchOf(t, proxy, anonymous)
+	next := w.watch(proxy, anonymous)
 	w.send(anonymous, "PUT /v1/kv/first", strings.NewReader("v"))
 	if changes, err := next(); err != nil || changes[0].Key != "first" {
 		t.Errorf("got %v, %v", changes, err)
@@ -90,7 +96,7 @@ func TestStreamsBehindNginx(t *testing.T) {
 		resp, err := http.Get("http://" + proxy + "/v1/scan?stream=true")
 		must(t, err)
 		if cut {
-			must(t, w.http.Close())
+			must(t, w.HTTPServer().Close())
 		}
 		text, err := io.ReadAll(resp.Body)
 		resp.Body.Close()

@@ -1,4 +1,4 @@
-package kvstore
+package kvstore_test
 
 import (
 	"errors"
@@ -6,62 +6,67 @@ import (
 	"io"
 	"net/http"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 func TestWatchEndsWithTheTokenOfTheCluster(t *testing.T) {
-	old := identity.NewToken()
-	w := start(t, old)
-	next := watchOf(t, w.httpAddr, identity.Login{JoinToken: old})
-	must(t, w.ck.SetToken(identity.NewToken()))
-	if _, err := next(); !errors.Is(err, api.ErrUnauthenticated) {
-		t.Errorf("got %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		old := identity.NewToken()
+		w := start(t, withToken(old))
+		next := w.watch(w.httpAddr, identity.Login{JoinToken: old})
+		must(t, w.ck.SetToken(identity.NewToken()))
+		if _, err := next(); !errors.Is(err, api.ErrUnauthenticated) {
+			t.Errorf("got %v", err)
+		}
+	})
 }
 
 func TestOpenRequestsEndWithTheRightsOfTheirUser(t *testing.T) {
-	w, ctx := start(t, identity.NewToken()), t.Context()
-	for _, tc := range []struct {
-		name   string
-		change func(name string) error
-		want   *api.Error
-	}{
-		{"deleted", func(name string) error { return w.users.Delete(ctx, name) }, api.ErrUnauthenticated},
-		{"rotated", func(name string) error {
-			_, once := w.users.Rotate(ctx, name)
-			_, twice := w.users.Rotate(ctx, name)
-			return errors.Join(once, twice)
-		}, api.ErrUnauthenticated},
-		{"narrowed", func(name string) error {
-			_, err := w.users.Put(ctx, api.User{Name: name, Role: api.RoleReadOnly, Prefixes: []string{"app/"}})
-			return err
-		}, api.ErrForbidden},
-	} {
-		token, err := w.users.Put(ctx, api.User{Name: tc.name, Role: api.RoleAdmin})
-		must(t, err)
-		login, statuses := identity.Login{Token: token}, make(chan int, 2)
-		send := func(request string, body io.Reader, header ...string) {
-			status, _ := w.send(login, request, body, header...)
-			statuses <- status
-		}
-		next := watchOf(t, w.httpAddr, login)
-		go send("GET /metadata?wait=1m&version=1000000", http.NoBody)
-		nodehttp.Await(t, "the long poll", func() bool { return w.metric("clusterkit_http_waiting_requests") == 1 })
-		body, upload := io.Pipe()
-		go send("PUT /v1/users/late", body, "Expect", "100-continue")
-		fmt.Fprint(upload, `{"role":`) // it returns when the handler reads
+	synctest.Test(t, func(t *testing.T) {
+		w, ctx := start(t, withToken(identity.NewToken())), t.Context()
+		for _, tc := range []struct {
+			name   string
+			change func(name string) error
+			want   *api.Error
+		}{
+			{"deleted", func(name string) error { return w.Users().Delete(ctx, name) }, api.ErrUnauthenticated},
+			{"rotated", func(name string) error {
+				_, once := w.Users().Rotate(ctx, name)
+				_, twice := w.Users().Rotate(ctx, name)
+				return errors.Join(once, twice)
+			}, api.ErrUnauthenticated},
+			{"narrowed", func(name string) error {
+				_, err := w.Users().Put(ctx, api.User{Name: name, Role: api.RoleReadOnly, Prefixes: []string{"app/"}})
+				return err
+			}, api.ErrForbidden},
+		} {
+			token, err := w.Users().Put(ctx, api.User{Name: tc.name, Role: api.RoleAdmin})
+			must(t, err)
+			login, statuses := identity.Login{Token: token}, make(chan int, 2)
+			send := func(request string, body io.Reader, header ...string) {
+				status, _ := w.send(login, request, body, header...)
+				statuses <- status
+			}
+			next := w.watch(w.httpAddr, login)
+			go send("GET /metadata?wait=1m&version=1000000", http.NoBody)
+			await.True(t, "the long poll", func() bool { return w.metric("clusterkit_http_waiting_requests") == 1 })
+			body, upload := io.Pipe()
+			go send("PUT /v1/users/late", body, "Expect", "100-continue")
+			fmt.Fprint(upload, `{"role":`) // it returns when the handler reads
 
-		must(t, tc.change(tc.name))
-		fmt.Fprint(upload, `"admin"}`)
-		must(t, upload.Close())
-		if _, err := next(); !errors.Is(err, tc.want) {
-			t.Errorf("%s: the watch ends with %v", tc.name, err)
+			must(t, tc.change(tc.name))
+			fmt.Fprint(upload, `"admin"}`)
+			must(t, upload.Close())
+			if _, err := next(); !errors.Is(err, tc.want) {
+				t.Errorf("%s: the watch ends with %v", tc.name, err)
+			}
+			if a, b, want := <-statuses, <-statuses, tc.want.Code.Status(); a != want || b != want {
+				t.Errorf("%s: the long poll and the upload end with %d and %d, want %d", tc.name, a, b, want)
+			}
 		}
-		if a, b, want := <-statuses, <-statuses, tc.want.Code.Status(); a != want || b != want {
-			t.Errorf("%s: the long poll and the upload end with %d and %d, want %d", tc.name, a, b, want)
-		}
-	}
+	})
 }

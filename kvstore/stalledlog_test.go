@@ -1,11 +1,13 @@
-package kvstore
+package kvstore_test
 
 import (
 	"log/slog"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore"
 )
 
 // stalledOutput blocks each write until it is closed.
@@ -17,20 +19,16 @@ func (s stalledOutput) Write(p []byte) (int, error) {
 }
 
 func TestStoreWorksAndClosesWhileItsOwnLoggerIsStalled(t *testing.T) {
-	short.Skip(t)
-	t.Parallel()
-	output := make(stalledOutput)
-	defer close(output)
-	control := clusterkit.Options{DataDir: t.TempDir(), HTTPAddr: ":0", RaftAddr: "127.0.0.1:0", Logger: slog.New(slog.DiscardHandler)}
-	logger := slog.New(slog.NewTextHandler(output, &slog.HandlerOptions{Level: slog.LevelDebug}))
-	store, err := Start(t.Context(), control, Options{Logger: logger, SlowRequest: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := store.Client().Set(t.Context(), "key", []byte("value")); err != nil {
-		t.Error(err)
-	}
-	if err := store.Close(); err != nil {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		output := make(stalledOutput)
+		defer close(output)
+		w := start(t, func(_ *clusterkit.Options, o *kvstore.Options) {
+			o.Logger = slog.New(slog.NewTextHandler(output, &slog.HandlerOptions{Level: slog.LevelDebug}))
+			o.SlowRequest = 1
+		})
+		w.cluster.Disk("node-1").SetDelay(time.Millisecond) // so that the request is slow
+		_, err := w.store.Client().Set(t.Context(), "key", []byte("value"))
+		must(t, err)
+		must(t, w.store.Close())
+	})
 }

@@ -1,4 +1,4 @@
-package kvstore
+package kvstore_test
 
 import (
 	"bytes"
@@ -6,17 +6,14 @@ import (
 	"errors"
 	"net"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -26,7 +23,7 @@ import (
 
 // streamAs opens a stream, or returns why the node refuses it.
 func (w *world) streamAs(login identity.Login) (conn *stream.Conn, err error) {
-	transport := &http.Transport{DialContext: new(net.Dialer).DialContext}
+	transport := &http.Transport{DialContext: w.dial}
 	_, err = login.Prepare(transport)
 	must(w.t, err)
 	pool := &stream.Pool{Dial: transport.DialContext, Header: http.Header{}}
@@ -35,7 +32,7 @@ func (w *world) streamAs(login identity.Login) (conn *stream.Conn, err error) {
 	}
 	w.t.Cleanup(pool.Close)
 	_, connecting := pool.Get(w.httpAddr)
-	nodehttp.Await(w.t, "the handshake", func() bool {
+	await.True(w.t, "the handshake", func() bool {
 		conn, err = pool.Get(w.httpAddr)
 		return !errors.Is(err, connecting)
 	})
@@ -59,74 +56,78 @@ func words(line string) message.Request {
 }
 
 func TestStreamHasTheRightsOfItsUser(t *testing.T) {
-	w, ctx := start(t, identity.NewToken()), t.Context()
-	open := func(u api.User) *stream.Conn {
-		token, err := w.users.Put(ctx, u)
-		must(t, err)
-		conn, err := w.streamAs(identity.Login{Token: token})
-		must(t, err)
-		return conn
-	}
-	if _, err := w.streamAs(identity.Login{}); err == nil {
-		t.Error("a stream opens without a login")
-	}
-	writer := open(api.User{Name: "writer", Role: api.RoleReadWrite, Prefixes: []string{"app/"}})
-	reader := open(api.User{Name: "reader", Role: api.RoleReadOnly})
-	for _, tc := range []struct {
-		conn    *stream.Conn
-		request message.Request
-		want    error
-	}{
-		{writer, words("set app/{a} 1"), nil},
-		{reader, words("get app/{a}"), nil},
-		{reader, words("set app/{a} 1"), api.ErrForbidden},
-		{reader, message.FromBatch(api.Batch{Commands: []api.Command{{Op: api.OpDelete, Key: []byte("app/{a}")}}}), api.ErrForbidden},
-		{writer, words("get other"), api.ErrForbidden},
-		{writer, words("rename app/{a} other{a}"), api.ErrForbidden},
-		{writer, words("flushall"), api.ErrBadRequest},
-		{writer, words("get"), api.ErrBadRequest},
-		{writer, words(""), api.ErrBadRequest},
-		{writer, words("op.set app/a 1 2"), api.ErrBadRequest},
-		{writer, message.Request{}, api.ErrBadRequest},
-	} {
-		if _, err := ask(tc.conn, tc.request); !errors.Is(err, tc.want) {
-			t.Errorf("%q: %v, want %v", tc.request.Commands, err, tc.want)
+	synctest.Test(t, func(t *testing.T) {
+		w, ctx := start(t, withToken(identity.NewToken())), t.Context()
+		open := func(u api.User) *stream.Conn {
+			token, err := w.Users().Put(ctx, u)
+			must(t, err)
+			conn, err := w.streamAs(identity.Login{Token: token})
+			must(t, err)
+			return conn
 		}
-	}
-
-	increment := message.FromBatch(api.Batch{ID: &api.RequestID{Client: "c", Seq: 1}, Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("app/n"), Delta: 1}}})
-	for i, conn := range []*stream.Conn{writer, writer, open(api.User{Name: "other", Role: api.RoleReadWrite})} {
-		if replies, err := ask(conn, increment); err != nil || replies[0].Result.Number != int64(1+i/2) {
-			t.Errorf("request %d with the same ID: %+v, %v", i, message.Results(replies), err)
+		if _, err := w.streamAs(identity.Login{}); err == nil {
+			t.Error("a stream opens without a login")
 		}
-	}
+		writer := open(api.User{Name: "writer", Role: api.RoleReadWrite, Prefixes: []string{"app/"}})
+		reader := open(api.User{Name: "reader", Role: api.RoleReadOnly})
+		for _, tc := range []struct {
+			conn    *stream.Conn
+			request message.Request
+			want    error
+		}{
+			{writer, words("set app/{a} 1"), nil},
+			{reader, words("get app/{a}"), nil},
+			{reader, words("set app/{a} 1"), api.ErrForbidden},
+			{reader, message.FromBatch(api.Batch{Commands: []api.Command{{Op: api.OpDelete, Key: []byte("app/{a}")}}}), api.ErrForbidden},
+			{writer, words("get other"), api.ErrForbidden},
+			{writer, words("rename app/{a} other{a}"), api.ErrForbidden},
+			{writer, words("flushall"), api.ErrBadRequest},
+			{writer, words("get"), api.ErrBadRequest},
+			{writer, words(""), api.ErrBadRequest},
+			{writer, words("op.set app/a 1 2"), api.ErrBadRequest},
+			{writer, message.Request{}, api.ErrBadRequest},
+		} {
+			if _, err := ask(tc.conn, tc.request); !errors.Is(err, tc.want) {
+				t.Errorf("%q: %v, want %v", tc.request.Commands, err, tc.want)
+			}
+		}
 
-	must(t, w.users.Delete(ctx, "reader"))
-	if _, err := ask(reader, words("get app/{a}")); err == nil {
-		t.Error("a deleted user still reads")
-	}
-	nodehttp.Await(t, "the end of its stream", func() bool { return !reader.Usable() })
+		increment := message.FromBatch(api.Batch{ID: &api.RequestID{Client: "c", Seq: 1}, Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("app/n"), Delta: 1}}})
+		for i, conn := range []*stream.Conn{writer, writer, open(api.User{Name: "other", Role: api.RoleReadWrite})} {
+			if replies, err := ask(conn, increment); err != nil || replies[0].Result.Number != int64(1+i/2) {
+				t.Errorf("request %d with the same ID: %+v, %v", i, message.Results(replies), err)
+			}
+		}
+
+		must(t, w.Users().Delete(ctx, "reader"))
+		if _, err := ask(reader, words("get app/{a}")); err == nil {
+			t.Error("a deleted user still reads")
+		}
+		await.True(t, "the end of its stream", func() bool { return !reader.Usable() })
+	})
 }
 
 func TestStreamEndsWithTheTokenOfTheCluster(t *testing.T) {
-	old := identity.NewToken()
-	w := start(t, old)
-	conn, err := w.streamAs(identity.Login{JoinToken: old})
-	must(t, err)
-	_, err = ask(conn, words("set k v"))
-	must(t, err)
-	must(t, w.ck.SetToken(identity.NewToken()))
-	if _, err := ask(conn, words("get k")); err == nil {
-		t.Error("the old token still reads")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		old := identity.NewToken()
+		w := start(t, withToken(old))
+		conn, err := w.streamAs(identity.Login{JoinToken: old})
+		must(t, err)
+		_, err = ask(conn, words("set k v"))
+		must(t, err)
+		must(t, w.ck.SetToken(identity.NewToken()))
+		if _, err := ask(conn, words("get k")); err == nil {
+			t.Error("the old token still reads")
+		}
+	})
 }
 
 // proxied returns a client that reaches the node through a proxy, and a function that makes a round of
 // operations and reports whether none of them was an HTTP request.
 func (w *world) proxied(passesStreams bool) (cl *client.Client, round func() (streamed bool)) {
 	var requests atomic.Int64
-	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: w.httpAddr})
-	server := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+	proxy := w.proxy()
+	cl = w.clientBehind(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != stream.Path {
 			requests.Add(1)
 		} else if !passesStreams {
@@ -134,10 +135,6 @@ func (w *world) proxied(passesStreams bool) (cl *client.Client, round func() (st
 		}
 		proxy.ServeHTTP(rw, r)
 	}))
-	w.t.Cleanup(server.Close)
-	cl, err := client.New(client.Config{Endpoints: []string{server.Listener.Addr().String()}})
-	must(w.t, err)
-	w.t.Cleanup(cl.Close)
 	return cl, func() bool {
 		t, ctx, before := w.t, w.t.Context(), requests.Load()
 		value := bytes.Repeat([]byte("v"), 100_000)
@@ -158,68 +155,75 @@ func (w *world) proxied(passesStreams bool) (cl *client.Client, round func() (st
 }
 
 func TestClientUsesAStreamWhereItCan(t *testing.T) {
-	w := start(t, "")
-	cl, round := w.proxied(true)
-	for range 2 { // a client can be used after Close
-		nodehttp.Await(t, "a round without HTTP", round)
-		cl.Close()
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		cl, round := w.proxied(true)
+		for range 2 { // a client can be used after Close
+			await.True(t, "a round without HTTP", round)
+			cl.Close()
+		}
+		if _, err := cl.MGet(t.Context()); !errors.Is(err, api.ErrBadRequest) || !strings.Contains(err.Error(), "use 1 to 1024") {
+			t.Errorf("no keys: %v", err)
+		}
+		_, round = w.proxied(false)
+		for i := range 5 {
+			if round() {
+				t.Errorf("round %d has passed the proxy by", i)
+			}
+		}
+	})
+}
+
+// relayed is a connection through a relay that drops all bytes while it hangs.
+type relayed struct {
+	net.Conn
+	// streamed is set when a read has passed on a stream.
+	hangs, streamed *atomic.Bool
+}
+
+func (r relayed) Write(b []byte) (int, error) {
+	if r.hangs.Load() {
+		return len(b), nil
 	}
-	if _, err := cl.MGet(t.Context()); !errors.Is(err, api.ErrBadRequest) || !strings.Contains(err.Error(), "use 1 to 1024") {
-		t.Errorf("no keys: %v", err)
-	}
-	_, round = w.proxied(false)
-	for i := range 5 {
-		if round() {
-			t.Errorf("round %d has passed the proxy by", i)
+	r.streamed.CompareAndSwap(false, bytes.Contains(b, []byte("op.get")))
+	return r.Conn.Write(b)
+}
+
+func (r relayed) Read(b []byte) (int, error) {
+	for {
+		n, err := r.Conn.Read(b)
+		if err != nil || !r.hangs.Load() {
+			return n, err
 		}
 	}
 }
 
 // The first endpoint is a relay that stops passing bytes, like a node that hangs.
 func TestClientLeavesAnEndpointThatHangs(t *testing.T) {
-	t.Parallel()
-	w := start(t, "")
-	relay, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	var hangs, streamed atomic.Bool
-	var relaying sync.WaitGroup
-	t.Cleanup(relaying.Wait)
-	defer relay.Close()
-	pass := func(to, from net.Conn) {
-		defer to.Close()
-		defer context.AfterFunc(t.Context(), func() { from.Close() })()
-		for buf := make([]byte, 4096); ; {
-			n, err := from.Read(buf)
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		const relayAddr = "relay:80"
+		var hangs, streamed atomic.Bool
+		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+			if address != relayAddr {
+				return w.dial(ctx, network, address)
+			}
+			conn, err := w.dial(ctx, network, w.httpAddr)
 			if err != nil {
-				return
+				return nil, err
 			}
-			if !hangs.Load() {
-				streamed.CompareAndSwap(false, bytes.Contains(buf[:n], []byte("op.get")))
-				_, _ = to.Write(buf[:n])
-			}
+			return relayed{conn, &hangs, &streamed}, nil
 		}
-	}
-	relaying.Go(func() {
-		for near, err := relay.Accept(); err == nil; near, err = relay.Accept() {
-			if far, err := net.Dial("tcp", w.httpAddr); err == nil {
-				relaying.Go(func() { pass(near, far) })
-				relaying.Go(func() { pass(far, near) })
-			}
-		}
+		cl := w.client(client.Config{Endpoints: []string{relayAddr, w.httpAddr}, Dial: dial, Timeout: time.Minute, ReadTimeout: time.Hour})
+		await.True(t, "a stream", func() bool {
+			_, err := cl.Get(t.Context(), "n")
+			return errors.Is(err, api.ErrNotFound) && streamed.Load()
+		})
+		hangs.Store(true)
+		errs := make(chan error, 3)
+		go func() { errs <- errOf(cl.Increment(t.Context(), "n", 1)) }()
+		go func() { errs <- errOf(cl.MGet(t.Context(), "a", "b")) }()
+		go func() { errs <- errOf(cl.Batch(t.Context(), api.Command{Op: api.OpGet, Key: []byte("a")})) }()
+		must(t, errors.Join(<-errs, <-errs, <-errs))
 	})
-	cl, err := client.New(client.Config{Endpoints: []string{relay.Addr().String(), w.httpAddr}, Timeout: time.Minute, ReadTimeout: time.Hour})
-	must(t, err)
-	defer cl.Close()
-	nodehttp.Await(t, "a stream", func() bool {
-		_, err := cl.Get(t.Context(), "n")
-		return errors.Is(err, api.ErrNotFound) && streamed.Load()
-	})
-	hangs.Store(true)
-	errs := make(chan error, 3)
-	go func() { errs <- second(cl.Increment(t.Context(), "n", 1)) }()
-	go func() { errs <- second(cl.MGet(t.Context(), "a", "b")) }()
-	go func() { errs <- second(cl.Batch(t.Context(), api.Command{Op: api.OpGet, Key: []byte("a")})) }()
-	must(t, errors.Join(<-errs, <-errs, <-errs))
 }
-
-func second[T any](_ T, err error) error { return err }

@@ -1,4 +1,4 @@
-package kvstore
+package kvstore_test
 
 import (
 	"bytes"
@@ -13,11 +13,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -28,35 +28,40 @@ type txWorld struct {
 	t      *testing.T
 	ctx    context.Context
 	prefix string
+	// writers are the goroutines of keepBusy. They end with ctx.
+	writers *sync.WaitGroup
 }
 
 func TestTransactionsOfTheGoClient(t *testing.T) {
-	nodes := startThree(t)
-	c, err := client.New(client.Config{Endpoints: []string{nodes[0].httpAddr}, Timeout: time.Minute})
-	must(t, err)
-	defer c.Close()
-	for name, test := range map[string]func(txWorld){
-		"own writes":      testReadsShowOwnWrites,
-		"expiry":          testExpiryInTransactions,
-		"failures":        testFailedTransactionsWriteNothing,
-		"conflicts":       testEachKindOfChangeIsAConflict,
-		"mixed moments":   testFailuresOfMixedMomentsAreDropped,
-		"true panic":      testPanicOfATrueStateGoesOn,
-		"busy view":       testViewEndsHoweverBusyItsKeysAre,
-		"busy pointer":    testUpdateEndsIfABusyKeyNamesTheNext,
-		"database":        testTransactionStaysInItsDatabase,
-		"locks":           testLostLockIsNoConflict,
-		"limits":          testLimitsOfATransaction,
-		"large values":    testViewOfMoreThanOneAnswer,
-		"large and small": testLargeUpdateEndsBesideSmallOnes,
-	} {
-		t.Run(name, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := startThree(t)
+		c := nodes[0].client(client.Config{Timeout: time.Minute})
+		for name, test := range map[string]func(txWorld){
+			"own writes":      testReadsShowOwnWrites,
+			"expiry":          testExpiryInTransactions,
+			"failures":        testFailedTransactionsWriteNothing,
+			"conflicts":       testEachKindOfChangeIsAConflict,
+			"mixed moments":   testFailuresOfMixedMomentsAreDropped,
+			"true panic":      testPanicOfATrueStateGoesOn,
+			"busy view":       testViewEndsHoweverBusyItsKeysAre,
+			"busy pointer":    testUpdateEndsIfABusyKeyNamesTheNext,
+			"database":        testTransactionStaysInItsDatabase,
+			"locks":           testLostLockIsNoConflict,
+			"limits":          testLimitsOfATransaction,
+			"large values":    testViewOfMoreThanOneAnswer,
+			"large and small": testLargeUpdateEndsBesideSmallOnes,
+		} {
+			t.Log("case:", name)
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-			defer cancel()
-			test(txWorld{c, t, ctx, name + "/"})
-		})
-	}
-	t.Run("home", func(t *testing.T) { testBatchGoesStraightToItsHome(t, c, nodes) })
+			var writers sync.WaitGroup
+			func() {
+				defer writers.Wait()
+				defer cancel()
+				test(txWorld{c, t, ctx, name + "/", &writers})
+			}()
+		}
+		testBatchGoesStraightToItsHome(t, c, nodes)
+	})
 }
 
 // The client's endpoint is the first node, and the batch begins with a key of yet another primary.
@@ -78,7 +83,7 @@ func testBatchGoesStraightToItsHome(t *testing.T, c *client.Client, nodes []*wor
 		first++
 	}
 	before := primaryOf(home).metric("kvstore_client_requests_total")
-	nodehttp.Await(t, "a batch that no node forwards", func() bool {
+	await.True(t, "a batch that no node forwards", func() bool {
 		must(t, errOf(c.Batch(t.Context(), readIn(first), readIn(home))))
 		return primaryOf(home).metric("kvstore_client_requests_total") > before
 	})
@@ -322,15 +327,14 @@ func testUpdateEndsIfABusyKeyNamesTheNext(w txWorld) {
 // keepBusy repeats a write in some goroutines until the test ends, and counts the writes.
 func (w txWorld) keepBusy(writers uint64, write func(*rand.Rand) error) *atomic.Int64 {
 	var writes atomic.Int64
-	var running sync.WaitGroup
-	w.t.Cleanup(running.Wait)
 	for seed := range writers {
-		running.Go(func() {
-			for random := rand.New(rand.NewPCG(seed, 0)); w.t.Context().Err() == nil; writes.Add(1) {
+		w.writers.Go(func() {
+			for random := rand.New(rand.NewPCG(seed, 0)); w.ctx.Err() == nil; writes.Add(1) {
 				if err := write(random); err != nil && w.ctx.Err() == nil {
 					w.t.Error(err)
 					return
 				}
+				<-time.After(10 * time.Millisecond) // virtual time passes only while all goroutines wait
 			}
 		})
 	}
@@ -339,9 +343,8 @@ func (w txWorld) keepBusy(writers uint64, write func(*rand.Rand) error) *atomic.
 
 // letOthersRun waits for a few writes, unless a reservation delays them.
 func letOthersRun(writes *atomic.Int64) {
-	for before, end := writes.Load(), time.Now().Add(200*time.Millisecond); writes.Load() < before+5 && time.Now().Before(end); {
-		<-time.After(time.Millisecond)
-	}
+	enough := writes.Load() + 5
+	_ = await.Poll(200*time.Millisecond, await.Check(func() bool { return writes.Load() >= enough }))
 }
 
 func testTransactionStaysInItsDatabase(w txWorld) {
@@ -419,7 +422,6 @@ func testLimitsOfATransaction(w txWorld) {
 
 // The validation would be refused if it transferred the values.
 func testViewOfMoreThanOneAnswer(w txWorld) {
-	short.Skip(w.t)
 	k := w.keys(5)
 	for _, key := range k {
 		w.setAll(strings.Repeat("x", api.MaxAnswerBytes/len(k)+1), key)

@@ -1,37 +1,36 @@
-package kvstore
+package kvstore_test
 
 import (
+	"bytes"
 	"context"
+	"crypto/tls"
 	"io"
 	"iter"
 	"log/slog"
 	"net"
 	"net/http"
-	"os"
+	"net/http/httputil"
+	"net/url"
 	"os/exec"
-	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
+	"github.com/skshohagmiah/clusterkit/internal/base/tcp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
+	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
-
-// world is a node in this process.
-type world struct {
-	*Node
-	t                   *testing.T
-	httpAddr, redisAddr string
-	registry            *prometheus.Registry
-	logFile             string
-}
 
 func must(t *testing.T, err error) {
 	t.Helper()
@@ -40,88 +39,113 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// start starts a node. It has users if it has a token.
-func start(t *testing.T, token string) *world {
-	t.Helper()
-	return startIn(t, t.TempDir(), token)
+// world is one node of a [kvtest.Cluster], as its clients and its operator see it.
+type world struct {
+	*kvstore.Node
+	t       *testing.T
+	cluster *kvtest.Cluster
+	store   *kvstore.Store
+	ck      *clusterkit.ClusterKit
+
+	httpAddr, redisAddr string
+	dial                dialer
+	// warnings has the warnings and errors of all nodes.
+	warnings *logBuffer
 }
 
-func startIn(t *testing.T, dir, token string) *world {
-	t.Helper()
-	w := launch(t, clusterkit.Options{
-		NodeID: "node-1", Bootstrap: true, DataDir: dir, Token: token,
-		Config: &clusterkit.Config{PartitionCount: 4, ReplicationFactor: 1, MinInSync: 1, Hash: clusterkit.HashCRC16Slots},
-	})
-	nodehttp.Await(t, "all partitions", func() bool {
-		return w.metric("kvstore_partitions_served") == 4
-	})
-	return w
+type dialer func(ctx context.Context, network, address string) (net.Conn, error)
+
+// option changes the options of each node.
+type option func(*clusterkit.Options, *kvstore.Options)
+
+// withToken gives the cluster users.
+func withToken(token string) option {
+	return func(control *clusterkit.Options, _ *kvstore.Options) { control.Token = token }
 }
 
-// startThree starts a cluster of three nodes. Each is the primary of two partitions, and has a
-// second port for Redis Cluster clients.
-func startThree(t *testing.T) (nodes []*world) {
-	t.Helper()
-	for _, id := range []string{"node-1", "node-2", "node-3"} {
-		second, err := net.Listen("tcp", "127.0.0.1:0")
-		must(t, err)
-		o := clusterkit.Options{
-			NodeID: id, Bootstrap: nodes == nil, DataDir: t.TempDir(), Services: map[string]string{RedisClusterService: second.Addr().String()},
-			Config: &clusterkit.Config{PartitionCount: 6, ReplicationFactor: 3, MinInSync: 2, Hash: clusterkit.HashCRC16Slots},
+// onLoopback puts the nodes on real sockets, which other programs and the event loop need. The
+// test cannot run in a bubble then, and faults of the network have no effect.
+func onLoopback(t *testing.T) option {
+	var first string
+	return func(control *clusterkit.Options, o *kvstore.Options) {
+		control.Network = nil
+		control.HTTPAddr = freeport.Addr(t)
+		control.RaftAddr = freeport.Addr(t)
+		control.JoinAddr = first
+		o.RedisAddr = freeport.Addr(t)
+		o.RedisClusterAddr = freeport.Addr(t)
+		if first == "" {
+			first = control.HTTPAddr
 		}
-		if nodes != nil {
-			o.JoinAddr = nodes[0].httpAddr
-		}
-		w := launch(t, o)
-		w.ServeRedisCluster(second)
-		w.forbidPanics()
-		nodes = append(nodes, w)
 	}
+}
+
+// alone is the configuration of a cluster of one node.
+var alone = clusterkit.Config{PartitionCount: 4, ReplicationFactor: 1, MinInSync: 1}
+
+// start starts a cluster of one node.
+func start(t *testing.T, options ...option) *world {
+	t.Helper()
+	return startCluster(t, kvtest.Config{Nodes: 1, Cluster: alone}, options...)[0]
+}
+
+// startThree starts a cluster of three nodes. Each is the primary of two partitions.
+func startThree(t *testing.T, options ...option) []*world {
+	t.Helper()
+	nodes := startCluster(t, kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 6}}, options...)
 	for _, w := range nodes {
-		nodehttp.AwaitSettled(t, w.httpAddr, len(nodes))
-		nodehttp.Await(t, "two partitions on each node", func() bool { return w.metric("kvstore_partitions_served") == 2 })
+		w.forbidPanics()
 	}
 	return nodes
 }
 
-// launch completes the options, and starts a node without waiting for its cluster.
-func launch(t *testing.T, o clusterkit.Options) *world {
+// startCluster returns when all partitions are served. The first node must close without an
+// error at the end of the test.
+func startCluster(t *testing.T, config kvtest.Config, options ...option) []*world {
 	t.Helper()
-	w := prepare(t, o)
-	must(t, w.ck.StartInBackground())
-	return w
+	warnings := new(logBuffer)
+	config.Timeout = await.Timeout
+	config.Options = func(control *clusterkit.Options, o *kvstore.Options) {
+		recorder := slog.NewTextHandler(warnings, &slog.HandlerOptions{Level: slog.LevelWarn})
+		control.Logger = slog.New(slog.NewMultiHandler(control.Logger.Handler(), recorder))
+		control.Registerer = prometheus.NewRegistry()
+		control.Grow = false
+		o.AllowFlush = true
+		for _, change := range options {
+			change(control, o)
+		}
+	}
+	c := kvtest.New(t, config)
+	var nodes []*world
+	for _, id := range c.IDs() {
+		w := worldOf(t, c, id)
+		w.warnings = warnings
+		nodes = append(nodes, w)
+	}
+	t.Cleanup(func() { must(t, nodes[0].store.Close()) })
+	share := float64(len(c.Map().Partitions) / len(nodes))
+	for _, w := range nodes {
+		await.True(t, "the partitions of each node", func() bool { return w.metric("kvstore_partitions_served") == share })
+	}
+	return nodes
 }
 
-// prepare returns a node that serves its ports, and whose ClusterKit has not started.
-func prepare(t *testing.T, o clusterkit.Options) *world {
-	t.Helper()
-	web, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	redis, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	file, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	must(t, err)
-	w := &world{t: t, httpAddr: web.Addr().String(), redisAddr: redis.Addr().String(), registry: prometheus.NewRegistry(), logFile: file.Name()}
-	log := slog.New(slog.NewTextHandler(file, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	o.HTTPAddr, o.RaftAddr, o.Logger, o.Registerer = w.httpAddr, freeport.Addr(t), log, w.registry
-	o.ExternalHTTP, o.ManagedReplication = true, true
-	ck, err := clusterkit.NewClusterKit(o)
-	must(t, err)
-	w.Node, err = Open(ck, Options{DataDir: o.DataDir, Anonymous: o.Token == "", AllowFlush: true, Logger: log, Registerer: w.registry})
-	must(t, err)
-	t.Cleanup(func() {
-		must(t, w.Close())
-		must(t, ck.Stop())
-		must(t, file.Close())
-	})
-	w.ServeHTTP(web)
-	w.ServeRedis(redis)
+// worldOf returns a running node.
+func worldOf(t *testing.T, c *kvtest.Cluster, id string) *world {
+	store := c.Store(id)
+	w := &world{Node: store.Node(), t: t, cluster: c, store: store, ck: store.ClusterKit(), dial: c.Dial}
+	control := w.ck.Options()
+	w.httpAddr = control.HTTPAddr
+	w.redisAddr = control.Services[kvstore.RedisService]
+	if _, inMemory := control.Network.(*memnet.Host); !inMemory {
+		w.dial = tcp.Network{}.DialContext
+	}
 	return w
 }
 
 // metric returns the value of a counter or a gauge without labels.
 func (w *world) metric(name string) float64 {
-	families, err := w.registry.Gather()
+	families, err := w.ck.Options().Registerer.(prometheus.Gatherer).Gather()
 	must(w.t, err)
 	for _, f := range families {
 		if f.GetName() == name {
@@ -132,17 +156,92 @@ func (w *world) metric(name string) float64 {
 	return 0
 }
 
+// logBuffer is a log that a test may read while nodes write to it.
+type logBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (b *logBuffer) Write(line []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.text.Write(line)
+}
+
+// logged returns the warnings and errors in the log.
 func (w *world) logged() string {
-	logqueue.Of(w.log).Flush()
-	text, err := os.ReadFile(w.logFile)
+	logqueue.Of(w.ck.Logger()).Flush()
+	w.warnings.mu.Lock()
+	defer w.warnings.mu.Unlock()
+	return w.warnings.text.String()
+}
+
+// client returns a Go client. Its endpoint is this node, unless the config names others.
+func (w *world) client(config client.Config) *client.Client {
+	if config.Endpoints == nil {
+		config.Endpoints = []string{w.httpAddr}
+	}
+	if config.Dial == nil {
+		config.Dial = w.dial
+	}
+	return w.cluster.ClientWith(config)
+}
+
+// redis returns a go-redis client that repeats no command.
+func (w *world) redis(protocol int) *redis.Client {
+	return w.cluster.RedisWith(redis.Options{Addr: w.redisAddr, Dialer: w.dial, Protocol: protocol, MaxRetries: -1, ReadTimeout: time.Minute})
+}
+
+// connect opens a connection that is closed at the end of the test.
+func connect(t *testing.T, dial dialer, addr string) net.Conn {
+	conn, err := dial(t.Context(), "tcp", addr)
+	must(t, err)
+	t.Cleanup(func() { conn.Close() })
+	return conn
+}
+
+// dialTLS connects to a port of the node, and accepts any certificate.
+func (w *world) dialTLS(addr string) *tls.Conn {
+	conn := tls.Client(connect(w.t, w.dial, addr), &tls.Config{InsecureSkipVerify: true})
+	must(w.t, conn.Handshake())
+	return conn
+}
+
+// proxy returns a reverse proxy for the HTTP port of the node.
+func (w *world) proxy() *httputil.ReverseProxy {
+	transport := &http.Transport{DialContext: w.dial}
+	w.t.Cleanup(transport.CloseIdleConnections)
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: w.httpAddr})
+	proxy.Transport = transport
+	return proxy
+}
+
+// clientBehind returns a Go client whose endpoint is a server with this handler.
+func (w *world) clientBehind(handler http.Handler) *client.Client {
+	const addr = "proxy:80"
+	host := memnet.New().Attach("proxy")
+	listener, err := host.Listen("tcp", addr)
 	must(w.t, err)
-	return string(text)
+	server := &http.Server{Handler: handler}
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = server.Serve(listener) }) // it ends with the host
+	w.t.Cleanup(func() {
+		host.Kill()
+		serving.Wait()
+	})
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		if address == addr {
+			return host.DialContext(ctx, network, address)
+		}
+		return w.dial(ctx, network, address)
+	}
+	return w.client(client.Config{Endpoints: []string{addr}, Dial: dial})
 }
 
 // send returns the status and the body of a response, or 0 and the error. header has names
 // and values in turn.
 func (w *world) send(login identity.Login, request string, body io.Reader, header ...string) (int, string) {
-	transport := &http.Transport{ExpectContinueTimeout: time.Minute}
+	transport := &http.Transport{DialContext: w.dial, ExpectContinueTimeout: time.Minute}
 	defer transport.CloseIdleConnections()
 	scheme, err := login.Prepare(transport)
 	if err != nil {
@@ -172,18 +271,18 @@ func (w *world) send(login identity.Login, request string, body io.Reader, heade
 	return resp.StatusCode, string(text)
 }
 
-// watchOf begins a watch of all keys. The function returns its next changes, or its error.
-func watchOf(t *testing.T, addr string, login identity.Login) func() ([]client.Change, error) {
+// watch begins a watch of all keys. The function returns its next changes, or its error.
+func (w *world) watch(addr string, login identity.Login) func() ([]client.Change, error) {
+	t := w.t
 	t.Helper()
-	c, err := client.New(client.Config{Endpoints: []string{addr}, Token: login.Token, JoinToken: login.JoinToken})
-	must(t, err)
+	c := w.client(client.Config{Endpoints: []string{addr}, Token: login.Token, JoinToken: login.JoinToken})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	next, stop := iter.Pull2(c.Watch(ctx, "", ""))
 	t.Cleanup(func() {
 		cancel()
 		stop()
 	})
-	_, err, _ = next()
+	_, err, _ := next()
 	must(t, err)
 	return func() ([]client.Change, error) {
 		for {
@@ -205,7 +304,7 @@ func runServer(t *testing.T, addr, program string, args ...string) {
 	cmd.Dir, cmd.Stderr = t.TempDir(), t.Output()
 	must(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() })
-	nodehttp.Await(t, program, func() bool {
+	await.True(t, program, func() bool {
 		conn, err := net.Dial("tcp", addr)
 		return err == nil && conn.Close() == nil
 	})
