@@ -9,9 +9,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
@@ -77,10 +79,12 @@ func TestCompactionThatCannotCreateTablesLosesNothing(t *testing.T) {
 		write(i)
 	}
 	again := 0
-	eventually(t, "level zero is compacted", func() bool {
-		s.recent.Clear() // so that the writes read the tables
-		mustApply(t, s, batch(1, set(1, longKey(again), fmt.Sprint(again))))
-		again = (again + 1) % keys
+	await.True(t, "level zero is compacted", func() bool {
+		for range 20 {
+			s.recent.Clear() // so that the writes read the tables
+			mustApply(t, s, batch(1, set(1, longKey(again), fmt.Sprint(again))))
+			again = (again + 1) % keys
+		}
 		return s.db.Levels()[6].NumTables > 0
 	})
 	_, err := s.Verify(t.Context(), 1)
@@ -132,7 +136,7 @@ func TestLostValueFileTakesNoOtherValuesWithIt(t *testing.T) {
 	check(t, os.Remove(filesOf(t, opts.Dir, "values/*")[0]))
 	s = mustOpen(t, opts)
 	check(t, transfer(t, source, s, 1).Commit())
-	eventually(t, "the damaged copy is deleted", func() bool { return s.Garbage().Generations == 0 })
+	await.True(t, "the damaged copy is deleted", func() bool { return s.Garbage().Generations == 0 })
 	for i := range 25 {
 		mustApply(t, s, batch(1, del(uint64(100+i), fmt.Sprint(i))))
 	}
@@ -146,34 +150,36 @@ func TestLostValueFileTakesNoOtherValuesWithIt(t *testing.T) {
 }
 
 func TestOpenSnapshotKeepsOnlyItsOwnValues(t *testing.T) {
-	const keys, size = 64, 16 << 10
-	s := mustOpen(t, Options{Dir: t.TempDir(), ValueFileBytes: keys * size / 4})
-	write := func(round int) {
-		var writes []Write
-		for i := range keys {
-			writes = append(writes, set(uint64(round+1), fmt.Sprint(i), strings.Repeat(fmt.Sprint(round), size)))
+	synctest.Test(t, func(t *testing.T) {
+		const keys, size = 64, 16 << 10
+		s := mustOpen(t, Options{Dir: t.TempDir(), ValueFileBytes: keys * size / 4})
+		write := func(round int) {
+			var writes []Write
+			for i := range keys {
+				writes = append(writes, set(uint64(round+1), fmt.Sprint(i), strings.Repeat(fmt.Sprint(round), size)))
+			}
+			mustApply(t, s, batch(1, writes...))
 		}
-		mustApply(t, s, batch(1, writes...))
-	}
-	write(0)
-	r, err := s.ReadSnapshot(1)
-	check(t, err)
-	defer r.Close()
-	for round := 1; round < 10; round++ {
-		write(round)
-	}
-	eventually(t, "the values take three times their size at most", func() bool {
-		files, _ := s.values.Sizes()
-		return files <= 3*keys*size
+		write(0)
+		r, err := s.ReadSnapshot(1)
+		check(t, err)
+		defer r.Close()
+		for round := 1; round < 10; round++ {
+			write(round)
+		}
+		await.True(t, "the values take three times their size at most", func() bool {
+			files, _ := s.values.Sizes()
+			return files <= 3*keys*size
+		})
+		old := 0
+		check(t, r.Items(nil, nil, false, func(i Item) bool {
+			old += strings.Count(string(i.Data), "0")
+			return true
+		}))
+		if old != keys*size {
+			t.Errorf("the snapshot shows %d of %d bytes", old, keys*size)
+		}
 	})
-	old := 0
-	check(t, r.Items(nil, nil, false, func(i Item) bool {
-		old += strings.Count(string(i.Data), "0")
-		return true
-	}))
-	if old != keys*size {
-		t.Errorf("the snapshot shows %d of %d bytes", old, keys*size)
-	}
 }
 
 // A crash or a full disk can leave a file that was created and never written.
@@ -226,27 +232,29 @@ func TestDeletionsFreeAFullDisk(t *testing.T) {
 		"tables":       {18_000, 4000, 1, func(s *Store) int64 { return s.tableSpace().Size() }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := mustOpen(t, Options{Dir: t.TempDir(), MemTableBytes: minMemTableBytes, Free: func(string) (uint64, error) { return 380 << 20, nil }})
-			tail, data := strings.Repeat("k", tc.tail), strings.Repeat("v", tc.data)
-			each := func(step int, write func(key string) Write) {
-				for from := 0; from < tc.keys; from += 150 {
-					var writes []Write
-					for i := from; i < from+150; i += step {
-						writes = append(writes, write(fmt.Sprint(i, tail)))
+			synctest.Test(t, func(t *testing.T) {
+				s := mustOpen(t, Options{Dir: t.TempDir(), MemTableBytes: minMemTableBytes, Free: func(string) (uint64, error) { return 380 << 20, nil }})
+				tail, data := strings.Repeat("k", tc.tail), strings.Repeat("v", tc.data)
+				each := func(step int, write func(key string) Write) {
+					for from := 0; from < tc.keys; from += 150 {
+						var writes []Write
+						for i := from; i < from+150; i += step {
+							writes = append(writes, write(fmt.Sprint(i, tail)))
+						}
+						mustApply(t, s, batch(1, writes...))
 					}
-					mustApply(t, s, batch(1, writes...))
 				}
-			}
-			each(1, func(key string) Write { return set(1, key, data) })
-			if tc.tail > 0 {
-				check(t, s.writeOut(t.Context()))
-			}
-			each(3, func(key string) Write { return del(2, key) })
-			written := int64(tc.keys * (tc.data + 2*tc.tail)) // such keys are in the index as well
-			eventually(t, "a fifth of the space is free", func() bool { return tc.size(s) < written*4/5 })
-			if n := len(dump(t, s, 1)); n != tc.keys*2/3 {
-				t.Errorf("%d of %d keys are left", n, tc.keys*2/3)
-			}
+				each(1, func(key string) Write { return set(1, key, data) })
+				if tc.tail > 0 {
+					check(t, s.writeOut(t.Context()))
+				}
+				each(3, func(key string) Write { return del(2, key) })
+				written := int64(tc.keys * (tc.data + 2*tc.tail)) // such keys are in the index as well
+				await.True(t, "a fifth of the space is free", func() bool { return tc.size(s) < written*4/5 })
+				if n := len(dump(t, s, 1)); n != tc.keys*2/3 {
+					t.Errorf("%d of %d keys are left", n, tc.keys*2/3)
+				}
+			})
 		})
 	}
 }
@@ -269,36 +277,40 @@ func TestKeysAreCheckedPageByPage(t *testing.T) {
 }
 
 func TestSlowScrubKeepsNoSnapshot(t *testing.T) {
-	opts := Options{Dir: t.TempDir(), ScrubBytesPerSecond: 1}
-	s := mustOpen(t, opts)
-	value := strings.Repeat("v", 4*scrubStep)
-	mustApply(t, s, batch(1, set(1, "a", value), set(2, "b", value)))
-	mustClose(t, s)
-	s = mustOpen(t, opts)
-	eventually(t, "the scrub has begun", func() bool { n, _ := s.Scrubbed(); return n > 0 })
-	mustApply(t, s, batch(1, del(3, "a"), del(4, "b")))
-	eventually(t, "the values are removed", func() bool { size, _ := s.values.Sizes(); return size == 0 })
+	synctest.Test(t, func(t *testing.T) {
+		opts := Options{Dir: t.TempDir(), ScrubBytesPerSecond: 1}
+		s := mustOpen(t, opts)
+		value := strings.Repeat("v", 4*scrubStep)
+		mustApply(t, s, batch(1, set(1, "a", value), set(2, "b", value)))
+		mustClose(t, s)
+		s = mustOpen(t, opts)
+		await.True(t, "the scrub has begun", func() bool { n, _ := s.Scrubbed(); return n > 0 })
+		mustApply(t, s, batch(1, del(3, "a"), del(4, "b")))
+		await.True(t, "the values are removed", func() bool { size, _ := s.values.Sizes(); return size == 0 })
+	})
 }
 
 func TestFullDiskMovesNoValuesThatASnapshotKeeps(t *testing.T) {
-	const file = 64 << 10
-	var asked atomic.Int64
-	s := mustOpen(t, Options{Dir: t.TempDir(), ValueFileBytes: file, Free: func(string) (uint64, error) { asked.Add(1); return 380 << 20, nil }})
-	var sets, deletions []Write
-	for i := range 300 {
-		if sets = append(sets, set(1, fmt.Sprint(i), strings.Repeat("v", 4000))); i%3 == 0 {
-			deletions = append(deletions, del(2, fmt.Sprint(i)))
+	synctest.Test(t, func(t *testing.T) {
+		const file = 64 << 10
+		var asked atomic.Int64
+		s := mustOpen(t, Options{Dir: t.TempDir(), ValueFileBytes: file, Free: func(string) (uint64, error) { asked.Add(1); return 380 << 20, nil }})
+		var sets, deletions []Write
+		for i := range 300 {
+			if sets = append(sets, set(1, fmt.Sprint(i), strings.Repeat("v", 4000))); i%3 == 0 {
+				deletions = append(deletions, del(2, fmt.Sprint(i)))
+			}
 		}
-	}
-	mustApply(t, s, batch(1, sets...))
-	before, _ := s.values.Sizes()
-	check(t, s.withSnapshot(1, func(*ReadSnapshot) error {
-		mustApply(t, s, batch(1, deletions...))
-		eventually(t, "the collector has had many turns", func() bool { signal(s.unused); return asked.Load() > 100 })
-		if size, _ := s.values.Sizes(); size > before+file || !s.SnapshotsAreCostly() {
-			t.Errorf("the files have grown from %d to %d bytes, costly is %v", before, size, s.SnapshotsAreCostly())
-		}
-		return nil
-	}))
-	eventually(t, "the space is free", func() bool { size, _ := s.values.Sizes(); return size < before*4/5 })
+		mustApply(t, s, batch(1, sets...))
+		before, _ := s.values.Sizes()
+		check(t, s.withSnapshot(1, func(*ReadSnapshot) error {
+			mustApply(t, s, batch(1, deletions...))
+			await.True(t, "the collector has had many turns", func() bool { signal(s.unused); return asked.Load() > 100 })
+			if size, _ := s.values.Sizes(); size > before+file || !s.SnapshotsAreCostly() {
+				t.Errorf("the files have grown from %d to %d bytes, costly is %v", before, size, s.SnapshotsAreCostly())
+			}
+			return nil
+		}))
+		await.True(t, "the space is free", func() bool { size, _ := s.values.Sizes(); return size < before*4/5 })
+	})
 }

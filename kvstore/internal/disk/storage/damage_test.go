@@ -11,6 +11,7 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
@@ -293,7 +294,7 @@ func TestLostCheckpoint(t *testing.T) {
 				t.Fatal(err)
 			}
 			mustApply(t, s, batch(1, set(1, "new", "value")))
-			eventually(t, "the lost data are collected", func() bool { return rawKeys(s, 1) == 1 })
+			await.True(t, "the lost data are collected", func() bool { return rawKeys(s, 1) == 1 })
 			mustClose(t, s)
 			s = mustOpen(t, Options{Dir: dir})
 			if all := s.DamagedPartitions(); len(all) > 0 {
@@ -320,7 +321,7 @@ func TestRemainsOfADamagedCopyDoNotCondemnTheNextOne(t *testing.T) {
 		check(t, s.Drop(1))
 		check(t, transfer(t, source, s, 1).Commit())
 		for restart := range 2 {
-			eventually(t, "the old copy is collected", func() bool { return s.Garbage().Generations == 0 })
+			await.True(t, "the old copy is collected", func() bool { return s.Garbage().Generations == 0 })
 			mustClose(t, s)
 			s = mustOpen(t, opts)
 			if err := s.Damaged(1); err != nil {

@@ -4,12 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"testing"
 
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
@@ -66,7 +67,6 @@ func transfer(t testing.TB, from, to *Store, partition uint32) *Loader {
 }
 
 func TestLoadReplacesAPartition(t *testing.T) {
-	short.Skip(t)
 	source := mustOpen(t, Options{Dir: t.TempDir()})
 	fill(t, source, 1, 3000)
 	mustApply(t, source, batch(1, set(3001, "long", string(make([]byte, 1<<20-1)))))
@@ -91,14 +91,14 @@ func TestLoadReplacesAPartition(t *testing.T) {
 		wantValue(t, s, 1, "key 000001", "value 1")
 		wantValue(t, s, 1, "long", string(make([]byte, 1<<20-1)))
 		wantValue(t, s, 2, "key 000001", "untouched")
-		if got, want := fmt.Sprint(dump(t, s, 1)), fmt.Sprint(dump(t, source, 1)); got != want {
+		if !reflect.DeepEqual(dump(t, s, 1), dump(t, source, 1)) {
 			t.Error("the copies differ")
 		}
 		from, _ := source.Checkpoint(1)
 		if c, _ := s.Checkpoint(1); c.Position != (partition.Position{Epoch: 1, LSN: 3001}) || c.Sum != from.Sum {
 			t.Errorf("the checkpoint is %+v, want that of the source, %+v", c, from)
 		}
-		eventually(t, "the old generation is deleted", func() bool { return rawKeys(s, 1) == 3001 })
+		await.True(t, "the old generation is deleted", func() bool { return rawKeys(s, 1) == 3001 })
 		mustClose(t, s)
 		s = mustOpen(t, opts)
 	}
@@ -118,13 +118,13 @@ func TestAbortedAndForgottenLoadsAreCollected(t *testing.T) {
 	s := mustOpen(t, opts)
 	mustApply(t, s, batch(1, set(1, "a", "kept")))
 	transfer(t, source, s, 1).Abort()
-	eventually(t, "the aborted load is deleted", func() bool { return rawKeys(s, 1) == 1 })
+	await.True(t, "the aborted load is deleted", func() bool { return rawKeys(s, 1) == 1 })
 
 	l := transfer(t, source, s, 1)
 	crashed := Options{Dir: copyDir(t, opts.Dir)}
 	l.Abort()
 	s = mustOpen(t, crashed)
-	eventually(t, "the load that a crash cut off is deleted", func() bool { return rawKeys(s, 1) == 1 })
+	await.True(t, "the load that a crash cut off is deleted", func() bool { return rawKeys(s, 1) == 1 })
 	wantValue(t, s, 1, "a", "kept")
 }
 
@@ -175,7 +175,7 @@ func TestDrop(t *testing.T) {
 	if _, err := s.Snapshot(1); !errors.Is(err, ErrNotFound) {
 		t.Errorf("Snapshot of a dropped partition = %v, want ErrNotFound", err)
 	}
-	eventually(t, "the data are deleted", func() bool { return rawKeys(s, 1) == 0 })
+	await.True(t, "the data are deleted", func() bool { return rawKeys(s, 1) == 0 })
 	if items, err := readAll(snap); err != nil || len(items) != 2500 {
 		t.Errorf("an older snapshot has %d items, %v, want 2500", len(items), err)
 	}

@@ -13,6 +13,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/recent"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
@@ -64,12 +65,12 @@ func differs(s *Store, model map[uint32]*modelPartition) string {
 }
 
 func TestStoreAgainstModel(t *testing.T) {
-	root, runs := t.TempDir(), 0
+	root, runs := testdisk.TempDir(t), 0
 	rapid.Check(t, func(t *rapid.T) {
 		runs++
 		dir := filepath.Join(root, fmt.Sprint(runs))
 		defer func() { _ = os.RemoveAll(dir) }()
-		opts := Options{Dir: dir, StoreID: "store", ValueFileBytes: 16 << 10}
+		opts := Options{Dir: dir, StoreID: "store", MemTableBytes: minMemTableBytes, ValueFileBytes: 16 << 10}
 		s, err := Open(opts)
 		if err != nil {
 			t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
@@ -124,7 +125,7 @@ func TestScrubRunsByItself(t *testing.T) {
 	s := mustOpen(t, Options{Dir: t.TempDir(), ScrubEvery: time.Millisecond})
 	mustApply(t, s, batch(1, set(1, "a", "value")))
 	spoil(t, s, 1, "a")
-	eventually(t, "the damage is found", func() bool { return s.Damaged(1) != nil })
+	await.True(t, "the damage is found", func() bool { return s.Damaged(1) != nil })
 }
 
 func TestReadsAndSnapshotsReportDamage(t *testing.T) {

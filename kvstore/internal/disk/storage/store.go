@@ -258,11 +258,10 @@ type Store struct {
 
 	// closed is closed after Badger is. Close waits for it, for at most
 	// closeTimeout.
-	closed       chan struct{}
-	closeTimeout time.Duration
+	closed chan struct{}
 }
 
-// closeTimeout is the default limit for closing Badger. It leaves ample time to
+// closeTimeout is the limit for closing Badger. It leaves ample time to
 // write the memtables to a busy disk.
 const closeTimeout = 15 * time.Second
 
@@ -330,8 +329,6 @@ func Open(opts Options) (_ *Store, err error) {
 		noticed: make(chan struct{}, 1),
 		unused:  make(chan struct{}, 1),
 		closed:  make(chan struct{}),
-
-		closeTimeout: closeTimeout,
 
 		collectLimit: rate.NewLimiter(0, collectBatch),
 		paddingLimit: rate.NewLimiter(paddingBytesPerSecond, inlineLimit),
@@ -402,7 +399,7 @@ func (s *Store) Close() error {
 		s.flattening.Wait()
 		err = s.closeFiles()
 	}()
-	timeout := time.NewTimer(s.closeTimeout)
+	timeout := time.NewTimer(closeTimeout)
 	defer timeout.Stop()
 	select {
 	case <-s.closed:

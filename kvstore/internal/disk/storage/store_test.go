@@ -7,11 +7,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"go.uber.org/goleak"
 
@@ -129,21 +129,6 @@ func next(snap *Snapshot, maxBytes int) ([]Item, error) {
 		return nil, err
 	}
 	return DecodeChunk(chunk)
-}
-
-// eventually polls a condition that another goroutine will make true.
-func eventually(t testing.TB, what string, condition func() bool) {
-	t.Helper()
-	deadline := time.After(3 * time.Minute)
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for !condition() {
-		select {
-		case <-poll.C:
-		case <-deadline:
-			t.Fatalf("never: %s", what)
-		}
-	}
 }
 
 // copyDir copies the files of a store as a crash at this moment would leave
@@ -284,6 +269,7 @@ func TestGetsDuringApplies(t *testing.T) {
 					return
 				}
 				last = v.LSN
+				runtime.Gosched()
 			}
 		})
 	}

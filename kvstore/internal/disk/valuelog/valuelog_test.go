@@ -6,10 +6,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 )
 
 func mustOpen(t testing.TB, opts Options) *Log {
@@ -35,7 +38,7 @@ func (l *Log) numbers() []uint32 {
 // Records of any size, with a flush after any of them, can be read one by one and in
 // order, also after the log was opened again and the records were counted.
 func TestRecordsOfAnySize(t *testing.T) {
-	root, runs := t.TempDir(), 0
+	root, runs := testdisk.TempDir(t), 0
 	rapid.Check(t, func(t *rapid.T) {
 		runs++
 		opts := Options{Dir: filepath.Join(root, fmt.Sprint(runs)), FileBytes: 8 << 10}
@@ -73,7 +76,7 @@ func TestRecordsOfAnySize(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if fmt.Sprint(got) != fmt.Sprint(want) {
+			if !reflect.DeepEqual(got, want) {
 				t.Fatalf("the files contain %v, want %v", got, want)
 			}
 			if err := l.Close(); err != nil {
