@@ -4,13 +4,12 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"runtime"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 // source holds messages by partition.
@@ -74,17 +73,11 @@ func startSender(t *testing.T, addr string, src *source) *Sender {
 // itself.
 func idle(t *testing.T, s *Sender) {
 	t.Helper()
-	for deadline := time.Now().Add(testTimeout); ; runtime.Gosched() {
+	await.True(t, "the sender to come to rest", func() bool {
 		s.mu.Lock()
-		holder := s.holder
-		s.mu.Unlock()
-		if holder == byNobody {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("the sender does not come to rest")
-		}
-	}
+		defer s.mu.Unlock()
+		return s.holder == byNobody
+	})
 }
 
 // numbered returns a message with a number, so that a test can identify it.

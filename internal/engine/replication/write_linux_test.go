@@ -2,15 +2,21 @@ package replication
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"net"
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
-// socketPair returns both ends of a connection.
+const (
+	bufferBytes     = 64 << 10
+	moreThanABuffer = 32 * bufferBytes
+)
+
+// socketPair returns both ends of a connection with small buffers.
 func socketPair(t *testing.T) (near, far net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -26,6 +32,9 @@ func socketPair(t *testing.T) (near, far net.Conn) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { far.Close() })
+	if err := errors.Join(near.(*net.TCPConn).SetWriteBuffer(bufferBytes), far.(*net.TCPConn).SetReadBuffer(bufferBytes)); err != nil {
+		t.Fatal(err)
+	}
 	return near, far
 }
 
@@ -45,14 +54,13 @@ func fill(t *testing.T, w *promptWriter, p []byte) (taken int) {
 }
 
 func TestWriteNow(t *testing.T) {
-	short.Skip(t)
 	near, far := socketPair(t)
 	w := newPromptWriter(near)
 	// This deadline belongs to another write. An immediate write ignores it.
 	if err := near.SetWriteDeadline(time.Now().Add(-time.Second)); err != nil {
 		t.Fatal(err)
 	}
-	sent := make([]byte, 64<<20)
+	sent := make([]byte, moreThanABuffer)
 	for i := range sent {
 		sent[i] = byte(i * i >> 8)
 	}
@@ -90,7 +98,7 @@ func TestWriteNowToAClosedSocket(t *testing.T) {
 	}{
 		{"closed here", func(near, _ net.Conn) { near.Close() }},
 		{"closed here while it was full", func(near, _ net.Conn) {
-			fill(t, newPromptWriter(near), make([]byte, 64<<20))
+			fill(t, newPromptWriter(near), make([]byte, moreThanABuffer))
 			near.Close()
 		}},
 		{"closed by the peer", func(_, far net.Conn) { far.Close() }},
@@ -99,11 +107,7 @@ func TestWriteNowToAClosedSocket(t *testing.T) {
 			near, far := socketPair(t)
 			w := newPromptWriter(near)
 			tc.end(near, far)
-			for deadline := time.Now().Add(testTimeout); w.write([]byte("data")) > 0; {
-				if time.Now().After(deadline) {
-					t.Fatal("a closed socket takes data")
-				}
-			}
+			await.True(t, "the socket to refuse data", func() bool { return w.write([]byte("data")) == 0 })
 			if _, err := near.Write([]byte("data")); err == nil {
 				t.Error("who waits learns nothing of it")
 			}

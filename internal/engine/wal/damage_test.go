@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // damaged is a log of several segments with a list of all its groups.
@@ -134,17 +135,26 @@ func (d *damaged) wantVerdict(t *testing.T, what string, fs *memFS, keep int) {
 	}
 }
 
-// damageStep is the distance between damaged bytes. It is odd, so that all bits
-// of a byte are tested.
-func damageStep(short bool) int {
-	if short {
-		return 11
-	}
-	return 1
+// This test is a sample of the next two. Its step is odd, so that it flips each bit of a byte.
+func TestSampledDamageGetsItsVerdict(t *testing.T) {
+	const step = 11
+	d := writeForDamage(t)
+	d.flipBytes(t, step)
+	d.truncateFiles(t, step)
 }
 
 func TestEveryFlippedByteGetsItsVerdict(t *testing.T) {
-	d, step := writeForDamage(t), damageStep(testing.Short())
+	short.Heavy(t)
+	writeForDamage(t).flipBytes(t, 1)
+}
+
+func TestEveryTruncationGetsItsVerdict(t *testing.T) {
+	short.Heavy(t)
+	writeForDamage(t).truncateFiles(t, 1)
+}
+
+// flipBytes damages one byte at a time, at the distance step, and checks each verdict.
+func (d *damaged) flipBytes(t *testing.T, step int) {
 	final := len(d.groups) - 1
 	for _, file := range d.fs.list() {
 		for offset := 0; offset < len(d.fs.names[file].data); offset += step {
@@ -166,8 +176,8 @@ func TestEveryFlippedByteGetsItsVerdict(t *testing.T) {
 	}
 }
 
-func TestEveryTruncationGetsItsVerdict(t *testing.T) {
-	d, step := writeForDamage(t), damageStep(testing.Short())
+// truncateFiles cuts each file to each multiple of step, and checks each verdict.
+func (d *damaged) truncateFiles(t *testing.T, step int) {
 	final := len(d.groups) - 1
 	for _, file := range d.fs.list() {
 		for size := 0; size < len(d.fs.names[file].data); size += step {
@@ -180,8 +190,8 @@ func TestEveryTruncationGetsItsVerdict(t *testing.T) {
 			if keep < final && file != d.groups[final].file {
 				keep = -1
 			}
-			short := d.copy(file, func(b []byte) []byte { return b[:size] })
-			d.wantVerdict(t, fmt.Sprintf("%s, cut to %d bytes", file, size), short, keep)
+			cut := d.copy(file, func(b []byte) []byte { return b[:size] })
+			d.wantVerdict(t, fmt.Sprintf("%s, cut to %d bytes", file, size), cut, keep)
 		}
 	}
 }

@@ -6,23 +6,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
-)
 
-// eventually polls a condition that another goroutine will make true.
-func eventually(t testing.TB, what string, condition func() bool) {
-	t.Helper()
-	deadline := time.After(time.Minute)
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for !condition() {
-		select {
-		case <-poll.C:
-		case <-deadline:
-			t.Fatalf("never: %s", what)
-		}
-	}
-}
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+)
 
 func TestWriteErrorIsFailStop(t *testing.T) {
 	for _, op := range []string{"write", "sync"} {
@@ -31,7 +17,7 @@ func TestWriteErrorIsFailStop(t *testing.T) {
 				fs := newMemFS()
 				l, _ := mustOpen(t, Options{Dir: "log", FS: fs})
 				mustAppend(t, l, entry(1, 1, 1, "acknowledged"))
-				eventually(t, "the next segment is prepared", l.prepared)
+				await.True(t, "the next segment is prepared", l.prepared)
 				fs.setFault(func(got, _ string) error {
 					if got == op {
 						return cause
@@ -64,7 +50,7 @@ func TestFailureToPrepareASegmentIsFailStop(t *testing.T) {
 			fs := newMemFS()
 			l, _ := mustOpen(t, Options{Dir: "log", FS: fs, SegmentBytes: 4 << 10})
 			mustAppend(t, l, entry(1, 1, 1, "a"))
-			eventually(t, "the next segment is prepared", l.prepared)
+			await.True(t, "the next segment is prepared", l.prepared)
 			fs.setFault(func(got, name string) error {
 				third := strings.HasSuffix(name, "00000003"+segmentSuffix)
 				if got == op && (third || op == "syncdir") {
@@ -73,7 +59,7 @@ func TestFailureToPrepareASegmentIsFailStop(t *testing.T) {
 				return nil
 			})
 			lsn := uint64(2)
-			eventually(t, "the log fails", func() bool {
+			await.True(t, "the log fails", func() bool {
 				err := l.Append([]Record{entry(1, 1, lsn, string(make([]byte, 500)))})
 				lsn++
 				return errors.Is(err, ErrFailed) && errors.Is(err, syscall.EIO)
@@ -110,11 +96,11 @@ func TestFullDiskIsRefusedCleanly(t *testing.T) {
 			fs := newMemFS()
 			l, _ := mustOpen(t, Options{Dir: "log", FS: fs, SegmentBytes: 4 << 10})
 			mustAppend(t, l, entry(1, 1, 1, "a"))
-			eventually(t, "the next segment is prepared", l.prepared)
+			await.True(t, "the next segment is prepared", l.prepared)
 			fill(fs, true)
 			lsn := uint64(2)
 			var err error
-			eventually(t, "an entry is refused", func() bool {
+			await.True(t, "an entry is refused", func() bool {
 				if err = l.Append([]Record{entry(1, 1, lsn, string(make([]byte, 500)))}); err == nil {
 					lsn++
 				}
@@ -127,7 +113,7 @@ func TestFullDiskIsRefusedCleanly(t *testing.T) {
 				t.Errorf("the log holds %d entries, want the %d acknowledged", held, lsn-1)
 			}
 			fill(fs, false)
-			eventually(t, "entries are taken again", func() bool {
+			await.True(t, "entries are taken again", func() bool {
 				return l.Append([]Record{entry(1, 1, lsn, "b")}) == nil
 			})
 		})
@@ -145,7 +131,7 @@ func TestLogGoesOnInItsOwnSpace(t *testing.T) {
 	fs.setFree(1 << 20)
 	l.SaveSpace(true)
 	for lsn := range uint64(100) {
-		eventually(t, "an entry fits", func() bool {
+		await.True(t, "an entry fits", func() bool {
 			return l.Append([]Record{entry(1, 1, lsn+41, string(make([]byte, 500)))}) == nil
 		})
 		l.Applied(1, lsn+41)

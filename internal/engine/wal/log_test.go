@@ -7,9 +7,10 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-
 	"go.uber.org/goleak"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -197,7 +198,7 @@ func TestReadDuringAWrite(t *testing.T) {
 	fs := newMemFS()
 	l, _ := mustOpen(t, Options{Dir: "log", FS: fs})
 	mustAppend(t, l, entry(1, 1, 1, "a"), entry(1, 1, 2, "b"))
-	eventually(t, "the next segment is prepared", l.prepared)
+	await.True(t, "the next segment is prepared", l.prepared)
 	goOn, result := begin(l, fs, entry(1, 2, 2, "in place of b"), entry(1, 2, 3, "c"))
 	wantContents(t, l, 1, "1.1=a", "1.2=b")
 	close(goOn)
@@ -213,7 +214,7 @@ func TestCloseDuringAWrite(t *testing.T) {
 			fs := newMemFS()
 			l, _ := mustOpen(t, Options{Dir: "log", FS: fs})
 			mustAppend(t, l, entry(1, 1, 1, "a"))
-			eventually(t, "the next segment is prepared", l.prepared)
+			await.True(t, "the next segment is prepared", l.prepared)
 			goOn, result := begin(l, fs, entry(1, 1, 2, "b"))
 			if fails {
 				l.mu.Lock()
@@ -222,7 +223,7 @@ func TestCloseDuringAWrite(t *testing.T) {
 			}
 			closed := make(chan error, 1)
 			go func() { closed <- l.Close() }()
-			eventually(t, "Close has begun", func() bool {
+			await.True(t, "Close has begun", func() bool {
 				l.mu.Lock()
 				defer l.mu.Unlock()
 				return l.closing

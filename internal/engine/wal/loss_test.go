@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 func withHighWater(fs *memFS) Options {
@@ -24,7 +25,7 @@ func writeEntries(t *testing.T, n uint64, replicated bool) *memFS {
 	for lsn := range n {
 		mustAppend(t, l, entry(1, 1, lsn+1, strings.Repeat("v", 600)))
 	}
-	eventually(t, "the next segment is prepared", l.prepared)
+	await.True(t, "the next segment is prepared", l.prepared)
 	if err := l.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 // fillLog appends n entries of 500 bytes to partition 1, starting at lsn. In
@@ -36,7 +37,7 @@ func TestAppliedSegmentsAreWrittenAnew(t *testing.T) {
 		lsn = fillLog(t, l, lsn, 4)
 		l.Applied(1, lsn-1)
 		l.Applied(9, 1)
-		eventually(t, "no more is held than is retained", func() bool {
+		await.True(t, "no more is held than is retained", func() bool {
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			return l.next != nil && l.held() <= opts.RetainBytes+opts.SegmentBytes
@@ -84,18 +85,18 @@ func TestWhatIsNotAppliedOrIsPinnedStays(t *testing.T) {
 	release := l.Pin(1, 20)
 	second := l.Pin(1, 30)
 	l.Applied(1, lsn-1)
-	eventually(t, "entries below the pin are dropped", func() bool { return l.FirstLSN(1) > 10 })
+	await.True(t, "entries below the pin are dropped", func() bool { return l.FirstLSN(1) > 10 })
 	if first := l.FirstLSN(1); first > 21 {
 		t.Errorf("the log begins at %d, pinned above 20", first)
 	}
 	release()
 	release()
-	eventually(t, "entries below the second pin are dropped", func() bool { return l.FirstLSN(1) > 21 })
+	await.True(t, "entries below the second pin are dropped", func() bool { return l.FirstLSN(1) > 21 })
 	if first := l.FirstLSN(1); first > 31 {
 		t.Errorf("the log begins at %d, pinned above 30", first)
 	}
 	second()
-	eventually(t, "entries are dropped", func() bool { return l.FirstLSN(1) > 31 })
+	await.True(t, "entries are dropped", func() bool { return l.FirstLSN(1) > 31 })
 }
 
 func TestOneUnappliedPartitionHoldsOnlyItsSegments(t *testing.T) {
@@ -104,13 +105,13 @@ func TestOneUnappliedPartitionHoldsOnlyItsSegments(t *testing.T) {
 	mustAppend(t, l, entry(2, 1, 1, "not applied"))
 	lsn = fillLog(t, l, lsn, 40)
 	l.Applied(1, lsn-1)
-	eventually(t, "older segments are dropped", func() bool { return l.FirstLSN(1) > 10 })
+	await.True(t, "older segments are dropped", func() bool { return l.FirstLSN(1) > 10 })
 	wantContents(t, l, 2, "1.1=not applied")
 	if first := l.FirstLSN(1); first > 22 {
 		t.Errorf("the log of partition 1 begins at %d, beyond the segment that partition 2 needs", first)
 	}
 	l.Applied(2, 1)
-	eventually(t, "the segments are dropped", func() bool { return l.FirstLSN(1) > 30 && l.FirstLSN(2) == 2 })
+	await.True(t, "the segments are dropped", func() bool { return l.FirstLSN(1) > 30 && l.FirstLSN(2) == 2 })
 }
 
 func TestWhatIsReplacedStaysUntilTheReplacementIsDurable(t *testing.T) {
@@ -124,7 +125,7 @@ func TestWhatIsReplacedStaysUntilTheReplacementIsDurable(t *testing.T) {
 			mustAppend(t, l, entry(2, 1, 1, "in the first segment"))
 			fillLog(t, l, 1, 20)
 			l.Applied(1, 20)
-			eventually(t, "the next segment is prepared", l.prepared)
+			await.True(t, "the next segment is prepared", l.prepared)
 			goOn, result := begin(l, fs, replacement)
 			if l.oldestIsRetirable() {
 				t.Error("the replaced entry may go before the replacement is durable")
@@ -152,7 +153,7 @@ func TestManyRestartsLeaveFewSegments(t *testing.T) {
 		l, _ := mustOpen(t, opts)
 		mustAppend(t, l, entry(1, 1, i+1, "x"))
 		l.Applied(1, i+1)
-		eventually(t, "no more is held than is retained", func() bool {
+		await.True(t, "no more is held than is retained", func() bool {
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			return l.held() <= opts.RetainBytes
@@ -172,7 +173,7 @@ func TestSegmentsStayUntilTheNextHeadIsDurable(t *testing.T) {
 	mustAppend(t, l, entry(1, 1, 1, string(make([]byte, 1900))))
 	mustAppend(t, l, StateRecord(1, []byte("kept in the head")))
 	l.Applied(1, 1)
-	eventually(t, "the next segment is prepared", l.prepared)
+	await.True(t, "the next segment is prepared", l.prepared)
 	goOn, result := begin(l, fs, entry(1, 1, 2, string(make([]byte, 1900))))
 	if l.oldestIsRetirable() {
 		t.Error("the first segment may go before the head of the second is durable")
@@ -199,12 +200,12 @@ func TestShortenFreesAppliedSegmentsOnce(t *testing.T) {
 	full := files()
 	l.Applied(1, 10)
 	l.Shorten(0)
-	eventually(t, "applied entries are dropped", func() bool { return l.FirstLSN(1) > 1 })
+	await.True(t, "applied entries are dropped", func() bool { return l.FirstLSN(1) > 1 })
 	if first := l.FirstLSN(1); first > 11 {
 		t.Errorf("the log begins at %d, after entries that are not applied", first)
 	}
 	l.Applied(1, lsn-1)
-	eventually(t, "two segments and the next one remain", func() bool { return files() == 3 })
+	await.True(t, "two segments and the next one remain", func() bool { return files() == 3 })
 	first := l.FirstLSN(1)
 	lsn = fillLog(t, l, lsn, 20)
 	l.Applied(1, lsn-1)
