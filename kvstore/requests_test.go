@@ -42,7 +42,6 @@ func TestPanicFailsOnlyItsRequest(t *testing.T) {
 }
 
 func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
-	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := start(t)
 		w.send(anonymous, "PUT /v1/kv/large", strings.NewReader(strings.Repeat("x", 1_000_000)))
@@ -72,7 +71,7 @@ func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 }
 
 func TestStreamsBehindNginx(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	t.Parallel()
 	w, dir, proxy := start(t, onLoopback(t)), t.TempDir(), freeport.Addr(t)
 	config := filepath.Join(dir, "nginx.conf")

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
@@ -42,18 +42,6 @@ func startUnprivileged(t *testing.T, program string, env environment, before str
 	must(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() })
 	return cmd.Process.Pid
-}
-
-// awaitProcess fails the test if the condition does not come true.
-func awaitProcess(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for !condition() {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out: %s", what)
-		}
-		<-time.After(20 * time.Millisecond)
-	}
 }
 
 // companionOf returns the PID of the node's child with the name of a companion, or 0.
@@ -99,14 +87,14 @@ func TestCoreDumpsMustBeAskedFor(t *testing.T) {
 			env := valid(t).with("COMPANION", "true", "GOTRACEBACK", tc.traceback, "DATA_DIR", filepath.Join(publicDir(t), "data"))
 			node := startUnprivileged(t, program, env, tc.ulimit)
 			var metrics string
-			awaitProcess(t, "the node answers", func() bool {
+			await.True(t, "the node answers", func() bool {
 				metrics, _ = ask(t, env, "", http.MethodGet, "/metrics", "")
 				return strings.Contains(metrics, "go_goroutines")
 			})
 			if got := canDump(t, node); got != tc.want {
 				t.Fatalf("the node can dump its core: %t, want %t", got, tc.want)
 			}
-			awaitProcess(t, "the companion has its name, and dumps only if the node does", func() bool {
+			await.True(t, "the companion has its name, and dumps only if the node does", func() bool {
 				companion := companionOf(t, node)
 				return companion != 0 && canDump(t, companion) == tc.want
 			})

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 )
 
 func TestOnlyANodeWithoutClusterSettingsCreatesItsOwnCluster(t *testing.T) {
@@ -23,7 +25,7 @@ func TestOnlyANodeWithoutClusterSettingsCreatesItsOwnCluster(t *testing.T) {
 		check(name, value, "")
 	}
 	for name, value := range map[string]string{
-		"BOOTSTRAP": "false", "JOIN_ADDR": "localhost:1", "CLUSTER_NAME": "shop", "PARTITION_COUNT": "16", "REPLICATION_FACTOR": "3",
+		"BOOTSTRAP": "false", "JOIN_ADDR": freeport.Addr(t), "CLUSTER_NAME": "shop", "PARTITION_COUNT": "16", "REPLICATION_FACTOR": "3",
 		"MIN_IN_SYNC": "1", "ZONE": "a", "WEIGHT": "1", "ADVERTISE_ADDR": "a", "JOIN_TOKEN": "x", "JOIN_TOKEN_FILE": "x", "INSECURE": "true",
 		"HTTP_ADDR": "0.0.0.0:8080", "RAFT_ADDR": "0.0.0.0:9001", "RESP_ADDR": "0.0.0.0:6379",
 	} {

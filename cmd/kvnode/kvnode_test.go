@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net"
@@ -18,6 +19,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 )
 
@@ -147,7 +149,7 @@ func TestBadConfiguration(t *testing.T) {
 		{"RAFT_ADDR", []string{"RAFT_ADDR", "nonsense"}, nil, []string{"RAFT_ADDR", `"nonsense"`, "host:port"}},
 		{"RAFT_ADDR by flag", nil, []string{"--raft-addr", "127.0.0.1:http-x"}, []string{"RAFT_ADDR"}},
 		{"JOIN_ADDR", []string{"JOIN_ADDR", "nowhere"}, nil, []string{"JOIN_ADDR", `"nowhere"`, "host:port"}},
-		{"exposed without a token", []string{"HTTP_ADDR", "0.0.0.0:8080", "BOOTSTRAP", "false", "JOIN_ADDR", "127.0.0.1:9"}, nil, []string{"JOIN_TOKEN is missing", "join-token"}},
+		{"exposed without a token", []string{"HTTP_ADDR", "0.0.0.0:8080", "BOOTSTRAP", "false", "JOIN_ADDR", freeport.Addr(t)}, nil, []string{"JOIN_TOKEN is missing", "join-token"}},
 		{"short token", []string{"JOIN_TOKEN", "short"}, nil, []string{"JOIN_TOKEN", "at least 16"}},
 		{"insecure with a token", []string{"JOIN_TOKEN", "a token that is long enough", "INSECURE", "true"}, nil, []string{"INSECURE", "leave one of them out"}},
 		{"missing certificate", []string{"TLS_CERT_FILE", "/none.pem"}, nil, []string{"TLS_CERT_FILE", "no such file"}},
@@ -213,20 +215,16 @@ func start(t *testing.T, env environment) (log *output, stop func() int) {
 	stdout, stderr := new(output), new(output)
 	code := make(chan int, 1)
 	go func() { code <- run(ctx, nil, env.getenv, stdout, stderr) }()
-	ticker := time.NewTicker(20 * time.Millisecond)
-	defer ticker.Stop()
-	deadline := time.After(time.Minute)
-	for !strings.Contains(stderr.String(), "node is listening") {
-		select {
-		case <-ticker.C:
-		case got := <-code:
-			cancel()
-			t.Fatalf("exit code %d:\n%s", got, stderr.String())
-		case <-deadline:
-			cancel()
-			t.Fatalf("the node does not start:\n%s", stderr.String())
+	t.Cleanup(cancel)
+	await.NoError(t, "the start of the node", func() error {
+		if len(code) > 0 {
+			t.Fatalf("exit code %d:\n%s", <-code, stderr)
 		}
-	}
+		if !strings.Contains(stderr.String(), "node is listening") {
+			return fmt.Errorf("the log has:\n%s", stderr)
+		}
+		return nil
+	})
 	return stderr, func() int {
 		cancel()
 		got := <-code

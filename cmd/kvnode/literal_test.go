@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -28,31 +30,41 @@ func must(t *testing.T, err error) {
 
 func awaitLog(t *testing.T, log *output, text string, times int) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); strings.Count(log.String(), text) < times; <-time.After(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("the log lacks %q:\n%s", text, log)
+	await.NoError(t, text, func() error {
+		if logged := log.String(); strings.Count(logged, text) < times {
+			return fmt.Errorf("the log has:\n%s", logged)
 		}
-	}
+		return nil
+	})
 }
 
 // ask sends a request with a token of the cluster, or "". It retries while the node is unavailable.
-func ask(t *testing.T, env environment, token, method, path, body string) (string, error) {
+func ask(t *testing.T, env environment, token, method, path, body string) (answer string, err error) {
+	t.Helper()
+	await.True(t, "an available node", func() bool {
+		var status int
+		status, answer, err = send(t, env, token, method, path, body)
+		return status != http.StatusServiceUnavailable
+	})
+	return answer, err
+}
+
+// send sends a request once.
+func send(t *testing.T, env environment, token, method, path, body string) (status int, answer string, err error) {
 	t.Helper()
 	transport := &http.Transport{DisableKeepAlives: true}
-	_, err := identity.Login{JoinToken: token}.Prepare(transport)
+	_, err = identity.Login{JoinToken: token}.Prepare(transport)
 	must(t, err)
-	for deadline := time.Now().Add(time.Minute); ; <-time.After(20 * time.Millisecond) {
-		req, err := http.NewRequestWithContext(t.Context(), method, "http://"+env["HTTP_ADDR"]+path, strings.NewReader(body))
-		must(t, err)
-		resp, err := transport.RoundTrip(req)
-		if err != nil {
-			return "", err
-		}
-		answer, err := io.ReadAll(resp.Body)
-		if resp.Body.Close(); resp.StatusCode != http.StatusServiceUnavailable || time.Now().After(deadline) {
-			return string(answer), err
-		}
+	req, err := http.NewRequestWithContext(t.Context(), method, "http://"+env["HTTP_ADDR"]+path, strings.NewReader(body))
+	must(t, err)
+	client := &http.Client{Transport: transport, Timeout: 30 * time.Second}
+	resp, err := client.Do(req)
+	if err != nil {
+		return 0, "", err
 	}
+	defer resp.Body.Close()
+	text, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(text), err
 }
 
 // status returns the answer with the warnings. The node must have the token.

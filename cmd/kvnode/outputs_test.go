@@ -9,8 +9,8 @@ import (
 	"regexp"
 	"syscall"
 	"testing"
-	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
@@ -49,24 +49,13 @@ func startWriting(t *testing.T, env environment, w *os.File) *exec.Cmd {
 func awaitAnswer(t *testing.T, env environment, method, path, pattern string) {
 	t.Helper()
 	want := regexp.MustCompile(pattern)
-	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 10 * time.Second}
-	var last string
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); <-time.After(50 * time.Millisecond) {
-		req, err := http.NewRequestWithContext(t.Context(), method, "http://"+env["HTTP_ADDR"]+path, nil)
-		must(t, err)
-		resp, err := client.Do(req)
-		if err != nil {
-			last = err.Error()
-			continue
+	await.NoError(t, fmt.Sprintf("%s %s to answer %q", method, path, pattern), func() error {
+		status, answer, err := send(t, env, "", method, path, "")
+		if err == nil && (status >= http.StatusMultipleChoices || !want.MatchString(answer)) {
+			return fmt.Errorf("%d %.2000s", status, answer)
 		}
-		body, _ := io.ReadAll(resp.Body)
-		_ = resp.Body.Close()
-		if resp.StatusCode < http.StatusMultipleChoices && want.Match(body) {
-			return
-		}
-		last = resp.Status + " " + string(body)
-	}
-	t.Fatalf("%s %s does not answer %q: %.2000s", method, path, pattern, last)
+		return err
+	})
 }
 
 func wantCleanStop(t *testing.T, node *exec.Cmd) {

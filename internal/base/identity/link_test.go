@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 func setTokens(t *testing.T, k *Keyring, tokens string) {
@@ -72,7 +72,7 @@ func TestConnectionsEndWithTheirToken(t *testing.T) {
 	if err := kept(); err != nil {
 		t.Errorf("with the current token: %v", err)
 	}
-	nodehttp.Await(t, "the keyring to forget closed connections", func() bool {
+	await.True(t, "the keyring to forget closed connections", func() bool {
 		old.mu.Lock()
 		defer old.mu.Unlock()
 		return len(old.links) <= 3 // the test has not closed its own ends yet
@@ -112,5 +112,5 @@ func TestConnectionsAreRenewedBeforeTheirTokenIsRemoved(t *testing.T) {
 		t.Error("a connection with the first token ends")
 	}
 	setTokens(t, node, second+","+first)
-	nodehttp.Await(t, "a response that ends the connection", closes)
+	await.True(t, "a response that ends the connection", closes)
 }

@@ -6,13 +6,11 @@ import (
 	"io"
 	"net/http"
 	"testing"
-	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
-// timeout limits each request and each call of Await.
-const timeout = time.Minute
-
-var client = http.Client{Timeout: timeout, Transport: &http.Transport{DisableKeepAlives: true}}
+var client = http.Client{Timeout: await.Timeout, Transport: &http.Transport{DisableKeepAlives: true}}
 
 // Get returns the body of a response with status 200, or "" after any failure.
 func Get(addr, path string) string {
@@ -28,14 +26,10 @@ func Get(addr, path string) string {
 	return string(body)
 }
 
-// Await waits until the condition holds. The test fails after a minute.
+// Await is [await.True].
 func Await(t testing.TB, what string, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(timeout); !condition(); <-time.After(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("waited %s for %s", timeout, what)
-		}
-	}
+	await.True(t, what, condition)
 }
 
 // AwaitSettled waits until the cluster can survive the loss of a node: the node at addr
@@ -43,7 +37,7 @@ func Await(t testing.TB, what string, condition func() bool) {
 // copies in the right place. nodes is the expected number of nodes.
 func AwaitSettled(t testing.TB, addr string, nodes int) {
 	t.Helper()
-	Await(t, "a settled cluster", func() bool {
+	await.True(t, "a settled cluster", func() bool {
 		var raft struct{ Servers []struct{ Voter bool } }
 		var stats struct {
 			Moving          int

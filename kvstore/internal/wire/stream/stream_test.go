@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -82,7 +82,7 @@ func startNode(t *testing.T) *echoNode {
 
 func (n *echoNode) connect(t *testing.T) (conn *Conn) {
 	t.Helper()
-	nodehttp.Await(t, "a stream", func() bool {
+	await.True(t, "a stream", func() bool {
 		conn, _ = n.pool.Get(n.addr)
 		return conn != nil
 	})
@@ -142,7 +142,7 @@ func TestEachCallerGetsItsAnswerWhileOneWaits(t *testing.T) {
 	if conn.Identity != (Identity{"c", "n"}) {
 		t.Errorf("the node is %v", conn.Identity)
 	}
-	nodehttp.Await(t, "the routes", func() bool { return n.pool.Routes() != nil })
+	await.True(t, "the routes", func() bool { return n.pool.Routes() != nil })
 }
 
 func TestSmallMessagePassesALargeOne(t *testing.T) {
@@ -172,7 +172,7 @@ func TestSmallMessagePassesALargeOne(t *testing.T) {
 func TestPipelinedRequestIsPlacedBeforeItsAnswer(t *testing.T) {
 	conn := startNode(t).connect(t)
 	s := send(conn, "wait", Options{Pipelined: true})
-	nodehttp.Await(t, "its place", func() bool {
+	await.True(t, "its place", func() bool {
 		size, placed := s.Placed()
 		return placed && size == len("wait")
 	})
@@ -186,7 +186,7 @@ func TestGoodbyeLosesNoAnswer(t *testing.T) {
 	conn := n.connect(t)
 	waiting := send(conn, "wait", Options{})
 	(<-n.served).Goodbye()
-	nodehttp.Await(t, "the goodbye", func() bool { return !conn.Usable() })
+	await.True(t, "the goodbye", func() bool { return !conn.Usable() })
 	if _, err := send(conn, "late", Options{}).wait(); !errors.Is(err, ErrNotSent) {
 		t.Errorf("a request after it: %v", err)
 	}
@@ -214,7 +214,7 @@ func TestNodeThatHangsGetsNoNewRequests(t *testing.T) {
 	conn := n.connect(t)
 	waiting := send(conn, "wait", Options{})
 	n.hang.Lock()
-	nodehttp.Await(t, "the silence", func() bool { return !conn.Usable() })
+	await.True(t, "the silence", func() bool { return !conn.Usable() })
 	n.hang.Unlock()
 	close(n.release)
 	waiting.want(t, "wait")
@@ -254,7 +254,7 @@ func TestServerWithoutStreamsIsNotAskedOften(t *testing.T) {
 		_, err := pool.Get(server.Listener.Addr().String())
 		return strings.Contains(fmt.Sprint(err), "404")
 	}
-	nodehttp.Await(t, "the refusal", refused)
+	await.True(t, "the refusal", refused)
 	refused()
 	if pool.Close(); dials.Load() != 1 {
 		t.Errorf("%d dials", dials.Load())
