@@ -53,9 +53,10 @@ test-repeats: ## run with all their cases the tests that make test shortens
 compat: ## check that the data and programs of every release work with this tree (about eight minutes on two cores, more at first; needs the git history)
 	@$(SUITE) compat $(TESTFLAGS) -parallel 4
 
+SMOKE = bin/loadtest faults --seed $(SEED) --rate 100 --think 150ms --max-unavailable 1m
 faults-smoke: build ## inject every fault once, briefly, if this machine supports it (three minutes)
-	bin/loadtest faults --hold 1s --hold-max 2s --seed $(SEED) --at-most 6m --max-unavailable 1m
-	bin/loadtest faults --target resp --faults kill:primary,pause:primary --hold 2s --hold-max 2s --seed $(SEED) --max-unavailable 1m
+	$(SMOKE) --hold 1s --hold-max 2s --at-most 6m
+	$(SMOKE) --hold 2s --hold-max 2s --target resp --faults kill:primary,pause:primary
 
 compose-test: ## run docker compose up, kill a node, and run the load tester; skipped without Docker
 	docker/compose_test.sh

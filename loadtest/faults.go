@@ -49,7 +49,7 @@ type faultsOptions struct {
 
 func faultsCommand(stdout io.Writer) *cobra.Command {
 	o := faultsOptions{
-		campaign: campaign.Options{Rounds: 1, RecoverWithin: 2 * time.Minute, Rate: 200},
+		campaign: campaign.Options{Rounds: 1, RecoverWithin: 2 * time.Minute, Rate: 200, Think: 20 * time.Millisecond},
 		plan:     nemesis.Plan{Hold: nemesis.Span{Min: 3 * time.Second, Max: 6 * time.Second}, Calm: nemesis.Span{Min: time.Second, Max: 2 * time.Second}},
 	}
 	cmd := &cobra.Command{
@@ -86,6 +86,7 @@ func faultsCommand(stdout io.Writer) *cobra.Command {
 	f.DurationVar(&o.plan.Hold.Max, "hold-max", o.plan.Hold.Max, "maximum duration of a fault")
 	f.DurationVar(&o.campaign.RecoverWithin, "recover-within", o.campaign.RecoverWithin, "time limit for each of: starting a fault, ending it, and the recovery of the cluster; the run fails when it is exceeded")
 	f.Float64Var(&o.campaign.Rate, "rate", o.campaign.Rate, "operations per second of the load")
+	f.DurationVar(&o.campaign.Think, "think", o.campaign.Think, "average pause of each client whose history is recorded; a longer one needs less processor time")
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes")
 	f.StringVar(&o.binary, binaryFlag, besideThis("kvnode"), "path of the kvnode program")
 	f.StringVar(&o.campaign.Kvctl, "kvctl", "", "path of the kvctl program that takes backups during the faults (default: the one beside kvnode; no backups if there is none)")
@@ -125,6 +126,9 @@ func (o *faultsOptions) check() error {
 	}
 	if o.campaign.Rate <= 0 || o.campaign.RecoverWithin <= 0 || o.campaign.MaxUnavailable < 0 || o.campaign.AtMost < 0 {
 		return errors.New("--rate and --recover-within must be more than 0, and --max-unavailable and --at-most must not be negative")
+	}
+	if o.campaign.Think <= 0 {
+		return fmt.Errorf("--think is %v: use more than 0, or the history is too long to check", o.campaign.Think)
 	}
 	if !slices.Contains(drivers(), o.driver) {
 		return fmt.Errorf("--driver is %q: use one of: %s", o.driver, strings.Join(drivers(), ", "))

@@ -22,6 +22,7 @@ func TestFaultsUsage(t *testing.T) {
 		{[]string{"--target", "memcached"}, `--target is "memcached": use one of: http, client, resp, resp-cluster`},
 		{[]string{"--nodes", "2"}, "--nodes is 2"},
 		{[]string{"--rate", "0"}, "--rate and --recover-within"},
+		{[]string{"--think", "0"}, "--think is 0s"},
 		{[]string{"--hold", "-1s"}, "hold is -1s"},
 		{[]string{"--kvnode", "/nowhere/kvnode"}, "--kvnode is"},
 		{[]string{"--kvnode", os.Args[0], "--kvctl", "/nowhere/kvctl"}, "--kvctl is"},

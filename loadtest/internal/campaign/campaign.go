@@ -59,6 +59,9 @@ type Options struct {
 	MaxUnavailable time.Duration
 	// Rate is the number of operations per second of the load with a fixed rate.
 	Rate float64
+	// Think is the average pause of each client of the recorded load. That load must be
+	// slow, because its history is checked.
+	Think time.Duration
 	// Kvctl is the path of the program that takes backups, or "" for none.
 	Kvctl string
 	// Dir receives the recorded history and the findings in it.
@@ -101,13 +104,11 @@ type Window struct {
 	Unavailable time.Duration `json:"unavailable_ns"`
 }
 
-// The settings of the loads. The recorded load is slow, because its history
-// must be checked.
+// The settings of the loads.
 const (
 	operationWithin = 5 * time.Second
 	finalWithin     = 2 * time.Minute
 	verifyWithin    = 30 * time.Second
-	recordedThink   = 20 * time.Millisecond
 	loadClients     = 2000
 	loadKeys        = 500
 )
@@ -255,7 +256,7 @@ func newRecording(o Options, store target.Target, transactions bool) (*recording
 	}
 	h := &recording{file: f, recorder: history.NewRecorder(f), done: make(chan struct{})}
 	cfg := history.Defaults(store, fmt.Sprintf("campaign-%d", time.Now().UnixNano()))
-	cfg.Think, cfg.Seed = recordedThink, o.Plan.Seed
+	cfg.Think, cfg.Seed = o.Think, o.Plan.Seed
 	if !transactions {
 		cfg = cfg.WithoutTransactions()
 	}

@@ -137,7 +137,7 @@ func TestProcessesInNamespaces(t *testing.T) {
 	}
 }
 
-// write keeps writing keys until stop is called.
+// write writes up to 200 keys a second until stop is called.
 func write(t *testing.T, p *Processes) (stop func()) {
 	t.Helper()
 	c, err := client.New(client.Config{Endpoints: p.Endpoints(), Timeout: time.Second})
@@ -149,6 +149,7 @@ func write(t *testing.T, p *Processes) (stop func()) {
 	writing.Go(func() {
 		for i := 0; ctx.Err() == nil; i++ {
 			_, _ = c.Set(ctx, fmt.Sprint("key ", i%1000), []byte("value")) // failures are expected during faults
+			<-time.After(5 * time.Millisecond)
 		}
 	})
 	return sync.OnceFunc(func() {

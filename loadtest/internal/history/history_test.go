@@ -13,7 +13,6 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
 )
 
@@ -110,10 +109,10 @@ func FuzzRead(f *testing.F) {
 }
 
 func TestRecorderFails(t *testing.T) {
-	short.Skip(t)
 	r := NewRecorder(full{})
-	for i := range 100_000 {
-		r.Add(&Operation{Client: i, Op: target.Op{Kind: target.Get, Key: "k"}})
+	value := bytes.Repeat([]byte("x"), recorderBuffer/10)
+	for i := range 20 {
+		r.Add(&Operation{Client: i, Op: target.Op{Kind: target.Set, Key: "k", Value: value}})
 	}
 	if err := r.Close(); !errors.Is(err, errFull) {
 		t.Errorf("%v", err)

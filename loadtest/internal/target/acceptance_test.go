@@ -17,6 +17,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
@@ -73,7 +74,7 @@ func TestRedis(t *testing.T) {
 		if err := cl.ClusterAddSlotsRange(t.Context(), 0, slotCount-1).Err(); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, func() bool { return strings.Contains(cl.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
+		await.True(t, "the Redis cluster", func() bool { return strings.Contains(cl.ClusterInfo(t.Context()).Val(), "cluster_state:ok") })
 		if err := cl.Close(); err != nil {
 			t.Fatal(err)
 		}
@@ -121,12 +122,12 @@ func startRedis(t *testing.T, binary, clustered string) (addr string) {
 		_ = cmd.Wait()
 		_ = log.Close()
 	})
-	eventually(t, func() bool {
+	await.NoError(t, "the Redis server", func() error {
 		conn, err := net.Dial("tcp", addr)
 		if err == nil {
 			conn.Close()
 		}
-		return err == nil
+		return err
 	})
 	return addr
 }
@@ -138,19 +139,6 @@ func busPort(port int) int {
 		return port - 10000
 	}
 	return port + 10000
-}
-
-func eventually(t *testing.T, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(20 * time.Second); !ok(); {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for the condition")
-		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-t.Context().Done():
-		}
-	}
 }
 
 // accept is the acceptance test for targets.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -275,7 +276,7 @@ func TestConnectionsAreBounded(t *testing.T) {
 			}
 		})
 	}
-	eventually(t, func() bool { return under.Load() == 3 })
+	await.True(t, "three operations", func() bool { return under.Load() == 3 })
 	waiting, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 	defer cancel()
 	if _, err := store.Do(waiting, Op{Kind: Set, Key: "k"}); OutcomeOf(err) != Failed {
