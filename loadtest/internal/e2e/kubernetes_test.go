@@ -270,8 +270,9 @@ func TestKubernetesSchema(t *testing.T) {
 		{"replicas: 3", "replicas: three", "cannot unmarshal string"},
 		{"nodeTaintsPolicy: Honor", "", "counts tainted machines"},
 	} {
-		validate := exec.CommandContext(within(t, 5*time.Minute), "go", "run", "-C", "../../../packaging/kubernetes/validate", ".")
-		validate.Env = append(os.Environ(), "GOFLAGS=") // make test sets -race
+		// The packages of Kubernetes are large, and compile faster without optimizations.
+		validate := exec.CommandContext(within(t, 10*time.Minute), "go", "run", "-C", "../../../packaging/kubernetes/validate",
+			"-race=false", "-gcflags=all=-N -l -dwarf=false", "-gcflags=std=", ".")
 		validate.Stdin = strings.NewReader(strings.Replace(string(text), tc.field, tc.wrong, 1))
 		out, err := validate.CombinedOutput()
 		if (err == nil) != (tc.complaint == "") || !strings.Contains(string(out), tc.complaint) {
