@@ -161,7 +161,11 @@ func demand(t *testing.T, total Counts, from, to count) {
 
 // TestReplay checks that a seed always gives the same schedule.
 func TestReplay(t *testing.T) {
-	for seed := range uint64(16) {
+	plain, withTransactions := uint64(16), uint64(3)
+	if testing.Short() {
+		plain, withTransactions = 4, 1
+	}
+	for seed := range plain {
 		a, b := Run(options(seed)), Run(options(seed))
 		if a != b {
 			t.Errorf("seed %d: %+v and then %+v", seed, a, b)
@@ -170,7 +174,7 @@ func TestReplay(t *testing.T) {
 			t.Errorf("seeds %d and %d have the same schedule", seed, seed+100)
 		}
 	}
-	for seed := range uint64(3) {
+	for seed := range withTransactions {
 		if a, b := Run(transactionOptions(seed)), Run(transactionOptions(seed)); a != b {
 			t.Errorf("seed %d with transactions: %+v and then %+v", seed, a, b)
 		}

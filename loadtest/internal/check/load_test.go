@@ -110,6 +110,10 @@ func silent(target.Op, execute) (target.Result, error) {
 
 // A correct store always passes, even if some outcomes remain unknown.
 func TestRightStores(t *testing.T) {
+	operations := 3000
+	if testing.Short() {
+		operations = 600
+	}
 	var lost atomic.Uint64
 	for _, tc := range []struct {
 		name   string
@@ -132,12 +136,12 @@ func TestRightStores(t *testing.T) {
 		}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			ops := record(t, random(t), 3000, tc.change, sometimes, tc.fault)
+			ops := record(t, random(t), operations, tc.change, sometimes, tc.fault)
 			v, err := History(ops, Options{})
 			if err != nil || v.Outcome() != Passed {
 				t.Errorf("%+v, %v", v, err)
 			}
-			if v.OK+v.Failed+v.Unknown != len(ops) || v.OK < 2000 {
+			if v.OK+v.Failed+v.Unknown != len(ops) || v.OK < operations*2/3 {
 				t.Errorf("%+v of %d operations", v, len(ops))
 			}
 		})

@@ -19,12 +19,14 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
 func TestMemory(t *testing.T) { accept(t, NewMemory()) }
 
 func TestCluster(t *testing.T) {
+	short.Skip(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	c, err := localcluster.Start(ctx, localcluster.Options{Binary: gobuild.Program(t, "cmd/kvnode"), Dir: t.TempDir()})
