@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 )
@@ -19,12 +20,19 @@ const (
 	second = "the second token of the cluster"
 )
 
+// derived has a function for each token, which derives its authority at the first call.
+var derived sync.Map
+
+// deriveOnce is newAuthority, which is slow on purpose, with a cache.
+func deriveOnce(token string) (*Authority, error) {
+	derive, _ := derived.LoadOrStore(token, sync.OnceValues(func() (*Authority, error) { return newAuthority(token) }))
+	return derive.(func() (*Authority, error))()
+}
+
 func keyring(t *testing.T, name, tokens string) *Keyring {
 	t.Helper()
-	k, err := NewKeyring(name, []string{"127.0.0.1", "node.example"}, tokens)
-	if err != nil {
-		t.Fatal(err)
-	}
+	k := emptyKeyring(name, []string{"127.0.0.1", "node.example"}, deriveOnce)
+	setTokens(t, k, tokens)
 	return k
 }
 

@@ -26,6 +26,8 @@ const handshakeTimeout = 3 * time.Second
 type Keyring struct {
 	name  string
 	hosts []string
+	// derive returns the authority of a token.
+	derive func(token string) (*Authority, error)
 	// GetCertificate, if not nil, returns the certificate for clients, in place of one from
 	// the authority. Set it before the first use.
 	GetCertificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)
@@ -47,8 +49,12 @@ type configs struct {
 // NewKeyring returns the identity of a member. hosts are the names and IP addresses
 // that clients use for it. For tokens see [Keyring.SetTokens].
 func NewKeyring(name string, hosts []string, tokens string) (*Keyring, error) {
-	k := &Keyring{name: name, hosts: hosts, links: map[*link]struct{}{}}
+	k := emptyKeyring(name, hosts, newAuthority)
 	return k, k.SetTokens(tokens)
+}
+
+func emptyKeyring(name string, hosts []string, derive func(token string) (*Authority, error)) *Keyring {
+	return &Keyring{name: name, hosts: hosts, derive: derive, links: map[*link]struct{}{}}
 }
 
 // CheckTokens returns an error if the list has a token that is too short.
@@ -70,7 +76,7 @@ func (k *Keyring) SetTokens(tokens string) error {
 	}
 	var authorities []*Authority
 	for token := range strings.SplitSeq(tokens, ",") {
-		a, err := newAuthority(strings.TrimSpace(token))
+		a, err := k.derive(strings.TrimSpace(token))
 		if err != nil {
 			return err
 		}
