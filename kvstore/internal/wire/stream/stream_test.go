@@ -9,14 +9,15 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -30,13 +31,12 @@ func must(t *testing.T, err error) {
 
 // echoNode answers a request with its first argument. For "wait", it first waits for release.
 type echoNode struct {
-	addr    string
 	pool    *Pool
 	release chan struct{}
 	served  chan *Served
 	ended   chan error
-	// hang blocks the next ping.
-	hang sync.Mutex
+	// hangs makes pings wait for release.
+	hangs atomic.Bool
 }
 
 func (n *echoNode) Execute(t *task.Task, r *Incoming) {
@@ -55,27 +55,39 @@ func (n *echoNode) Execute(t *task.Task, r *Incoming) {
 func (n *echoNode) EndPipeline(*task.Task) { close(n.release) }
 
 func (n *echoNode) Ping(version uint64, _ bool) *Routes {
-	n.hang.Lock()
-	defer n.hang.Unlock()
+	if n.hangs.Load() {
+		<-n.release
+	}
 	if version > 0 {
 		return nil
 	}
 	return &Routes{Version: 1, Cluster: "c", Nodes: []Node{{ID: "n", Alive: true}}, Primaries: []int{0}}
 }
 
+const nodeAddr = "node:80"
+
+// serve runs a server at nodeAddr in a new network, and returns the host of its clients.
+func serve(t *testing.T, handler http.Handler) *memnet.Host {
+	t.Helper()
+	network := memnet.New()
+	listener, err := network.Attach("node").Listen("tcp", nodeAddr)
+	must(t, err)
+	go func() { _ = http.Serve(listener, handler) }() // it ends with the network
+	t.Cleanup(network.KillAll)
+	return network.Attach("client")
+}
+
 func startNode(t *testing.T) *echoNode {
 	t.Helper()
 	n := &echoNode{release: make(chan struct{}), served: make(chan *Served, 16), ended: make(chan error, 16)}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	host := serve(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if conn, err := Accept(w, Identity{"c", "n"}); err == nil {
 			s := NewServed(conn, new(atomic.Int64))
 			n.served <- s
 			n.ended <- s.Serve(n)
 		}
 	}))
-	t.Cleanup(server.Close)
-	n.addr = server.Listener.Addr().String()
-	n.pool = &Pool{Dial: new(net.Dialer).DialContext, Header: http.Header{}, Seeds: []string{n.addr}}
+	n.pool = &Pool{Dial: host.DialContext, Header: http.Header{}, Seeds: []string{nodeAddr}}
 	t.Cleanup(n.pool.Close)
 	return n
 }
@@ -83,7 +95,7 @@ func startNode(t *testing.T) *echoNode {
 func (n *echoNode) connect(t *testing.T) (conn *Conn) {
 	t.Helper()
 	await.True(t, "a stream", func() bool {
-		conn, _ = n.pool.Get(n.addr)
+		conn, _ = n.pool.Get(nodeAddr)
 		return conn != nil
 	})
 	return conn
@@ -124,25 +136,27 @@ func (s *sent) want(t *testing.T, want string) {
 }
 
 func TestEachCallerGetsItsAnswerWhileOneWaits(t *testing.T) {
-	n := startNode(t)
-	conn := n.connect(t)
-	waiting := send(conn, "wait", Options{})
-	var callers sync.WaitGroup
-	for caller := range 16 {
-		callers.Go(func() {
-			for i, size := range []int{0, 100, frameBytes - 20, frameBytes, 10, 10 * frameBytes, 10} {
-				arg := fmt.Sprint(caller, " ", i, strings.Repeat(string(rune('a'+caller)), size))
-				send(conn, arg, Options{}).want(t, arg)
-			}
-		})
-	}
-	callers.Wait()
-	close(n.release)
-	waiting.want(t, "wait")
-	if conn.Identity != (Identity{"c", "n"}) {
-		t.Errorf("the node is %v", conn.Identity)
-	}
-	await.True(t, "the routes", func() bool { return n.pool.Routes() != nil })
+	synctest.Test(t, func(t *testing.T) {
+		n := startNode(t)
+		conn := n.connect(t)
+		waiting := send(conn, "wait", Options{})
+		var callers sync.WaitGroup
+		for caller := range 16 {
+			callers.Go(func() {
+				for i, size := range []int{0, 100, frameBytes - 20, frameBytes, 10, 10 * frameBytes, 10} {
+					arg := fmt.Sprint(caller, " ", i, strings.Repeat(string(rune('a'+caller)), size))
+					send(conn, arg, Options{}).want(t, arg)
+				}
+			})
+		}
+		callers.Wait()
+		close(n.release)
+		waiting.want(t, "wait")
+		if conn.Identity != (Identity{"c", "n"}) {
+			t.Errorf("the node is %v", conn.Identity)
+		}
+		await.True(t, "the routes", func() bool { return n.pool.Routes() != nil })
+	})
 }
 
 func TestSmallMessagePassesALargeOne(t *testing.T) {
@@ -170,93 +184,102 @@ func TestSmallMessagePassesALargeOne(t *testing.T) {
 }
 
 func TestPipelinedRequestIsPlacedBeforeItsAnswer(t *testing.T) {
-	conn := startNode(t).connect(t)
-	s := send(conn, "wait", Options{Pipelined: true})
-	await.True(t, "its place", func() bool {
-		size, placed := s.Placed()
-		return placed && size == len("wait")
+	synctest.Test(t, func(t *testing.T) {
+		conn := startNode(t).connect(t)
+		s := send(conn, "wait", Options{Pipelined: true})
+		await.True(t, "its place", func() bool {
+			size, placed := s.Placed()
+			return placed && size == len("wait")
+		})
+		conn.EndPipeline()
+		conn.Flush()
+		s.want(t, "wait")
 	})
-	conn.EndPipeline()
-	conn.Flush()
-	s.want(t, "wait")
 }
 
 func TestGoodbyeLosesNoAnswer(t *testing.T) {
-	n := startNode(t)
-	conn := n.connect(t)
-	waiting := send(conn, "wait", Options{})
-	(<-n.served).Goodbye()
-	await.True(t, "the goodbye", func() bool { return !conn.Usable() })
-	if _, err := send(conn, "late", Options{}).wait(); !errors.Is(err, ErrNotSent) {
-		t.Errorf("a request after it: %v", err)
-	}
-	close(n.release)
-	waiting.want(t, "wait")
-	if err := <-n.ended; !errors.Is(err, io.EOF) && !strings.Contains(err.Error(), "reset") {
-		t.Errorf("the client should close the stream: %v", err)
-	}
-	send(n.connect(t), "again", Options{}).want(t, "again")
+	synctest.Test(t, func(t *testing.T) {
+		n := startNode(t)
+		conn := n.connect(t)
+		waiting := send(conn, "wait", Options{})
+		(<-n.served).Goodbye()
+		await.True(t, "the goodbye", func() bool { return !conn.Usable() })
+		if _, err := send(conn, "late", Options{}).wait(); !errors.Is(err, ErrNotSent) {
+			t.Errorf("a request after it: %v", err)
+		}
+		close(n.release)
+		waiting.want(t, "wait")
+		if err := <-n.ended; !errors.Is(err, io.EOF) && !strings.Contains(err.Error(), "reset") {
+			t.Errorf("the client should close the stream: %v", err)
+		}
+		send(n.connect(t), "again", Options{}).want(t, "again")
+	})
 }
 
 func TestBrokenStreamLeavesTheOutcomeUnknown(t *testing.T) {
-	n := startNode(t)
-	defer close(n.release)
-	waiting := send(n.connect(t), "wait", Options{})
-	must(t, (<-n.served).out.conn.Close())
-	if _, err := waiting.wait(); !errors.Is(err, ErrLost) {
-		t.Errorf("got %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := startNode(t)
+		defer close(n.release)
+		waiting := send(n.connect(t), "wait", Options{})
+		must(t, (<-n.served).out.conn.Close())
+		if _, err := waiting.wait(); !errors.Is(err, ErrLost) {
+			t.Errorf("got %v", err)
+		}
+	})
 }
 
 func TestNodeThatHangsGetsNoNewRequests(t *testing.T) {
-	t.Parallel()
-	n := startNode(t)
-	conn := n.connect(t)
-	waiting := send(conn, "wait", Options{})
-	n.hang.Lock()
-	await.True(t, "the silence", func() bool { return !conn.Usable() })
-	n.hang.Unlock()
-	close(n.release)
-	waiting.want(t, "wait")
+	synctest.Test(t, func(t *testing.T) {
+		n := startNode(t)
+		conn := n.connect(t)
+		waiting := send(conn, "wait", Options{})
+		n.hangs.Store(true)
+		await.True(t, "the silence", func() bool { return !conn.Usable() })
+		close(n.release)
+		waiting.want(t, "wait")
+	})
 }
 
 func TestBadFramesEndTheStream(t *testing.T) {
-	n := startNode(t)
-	part := appendFrame(nil, kindRequest|inParts|unfinished, 1, make([]byte, frameBytes))
-	for want, frames := range map[string][]byte{
-		"unknown kind":    appendFrame(nil, 63, 1, nil),
-		"cut short":       appendFrame(nil, kindRequest, 1, []byte{0}),
-		"damaged":         appendFrame(nil, kindRequest, 1, []byte{0, 0, 0, 0, 0, 0, 9}),
-		"of 4294967295":   {byte(kindRequest), 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff},
-		"of 4227072 byte": bytes.Repeat(part, 1+maxRequestBytes/frameBytes),
-	} {
-		conn, err := net.Dial("tcp", n.addr)
-		must(t, err)
-		_, err = handshake(t.Context(), conn, n.addr, http.Header{})
-		must(t, err)
-		_, _ = conn.Write(frames)
-		if err := <-n.ended; !strings.Contains(err.Error(), want) {
-			t.Errorf("got %v, want %s", err, want)
+	synctest.Test(t, func(t *testing.T) {
+		n := startNode(t)
+		part := appendFrame(nil, kindRequest|inParts|unfinished, 1, make([]byte, frameBytes))
+		for want, frames := range map[string][]byte{
+			"unknown kind":    appendFrame(nil, 63, 1, nil),
+			"cut short":       appendFrame(nil, kindRequest, 1, []byte{0}),
+			"damaged":         appendFrame(nil, kindRequest, 1, []byte{0, 0, 0, 0, 0, 0, 9}),
+			"of 4294967295":   {byte(kindRequest), 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff},
+			"of 4227072 byte": bytes.Repeat(part, 1+maxRequestBytes/frameBytes),
+		} {
+			conn, err := n.pool.Dial(t.Context(), "tcp", nodeAddr)
+			must(t, err)
+			_, err = handshake(t.Context(), conn, nodeAddr, http.Header{})
+			must(t, err)
+			_, _ = conn.Write(frames)
+			if err := <-n.ended; !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %s", err, want)
+			}
+			must(t, conn.Close())
 		}
-		must(t, conn.Close())
-	}
+	})
 }
 
 func TestServerWithoutStreamsIsNotAskedOften(t *testing.T) {
-	server := httptest.NewServer(http.NotFoundHandler())
-	defer server.Close()
-	var dials atomic.Int64
-	pool := Pool{Header: http.Header{}, MinPause: time.Hour, MaxPause: time.Hour, Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
-		dials.Add(1)
-		return new(net.Dialer).DialContext(ctx, network, addr)
-	}}
-	refused := func() bool {
-		_, err := pool.Get(server.Listener.Addr().String())
-		return strings.Contains(fmt.Sprint(err), "404")
-	}
-	await.True(t, "the refusal", refused)
-	refused()
-	if pool.Close(); dials.Load() != 1 {
-		t.Errorf("%d dials", dials.Load())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		host := serve(t, http.NotFoundHandler())
+		var dials atomic.Int64
+		pool := Pool{Header: http.Header{}, MinPause: time.Hour, MaxPause: time.Hour, Dial: func(ctx context.Context, network, addr string) (net.Conn, error) {
+			dials.Add(1)
+			return host.DialContext(ctx, network, addr)
+		}}
+		refused := func() bool {
+			_, err := pool.Get(nodeAddr)
+			return strings.Contains(fmt.Sprint(err), "404")
+		}
+		await.True(t, "the refusal", refused)
+		refused()
+		if pool.Close(); dials.Load() != 1 {
+			t.Errorf("%d dials", dials.Load())
+		}
+	})
 }
