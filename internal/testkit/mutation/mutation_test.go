@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -20,7 +21,7 @@ import (
 func TestRulesFit(t *testing.T) {
 	check := typeChecker(t)
 	names := map[string]bool{}
-	for _, r := range Rules {
+	for _, r := range slices.Concat(Rules, OrdinaryEvents) {
 		if names[r.Name] {
 			t.Errorf("two rules are called %s", r.Name)
 		}
@@ -45,7 +46,7 @@ func typeChecker(t *testing.T) func(edited map[string]string) error {
 	t.Helper()
 	list := exec.CommandContext(t.Context(), "go", "list", "-export", "-deps", "-f", "{{.ImportPath}} {{.Export}}")
 	list.Dir = "../../.."
-	for _, r := range Rules {
+	for _, r := range slices.Concat(Rules, OrdinaryEvents) {
 		for _, e := range r.Edits {
 			list.Args = append(list.Args, "./"+filepath.Dir(e.File))
 		}

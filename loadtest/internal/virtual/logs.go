@@ -2,6 +2,7 @@ package virtual
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
 	"os"
 	"sync"
@@ -26,7 +27,7 @@ type processLog struct {
 	node string
 	// killed drops what the process logs while it releases its files.
 	killed atomic.Bool
-	// stall, while it is set, blocks each write until the channel is closed.
+	// stall, while it is set, blocks each line until the channel is closed.
 	stall atomic.Pointer[chan struct{}]
 	// text is guarded by all.mu.
 	text bytes.Buffer
@@ -41,12 +42,29 @@ func (l *logs) open(node string) *processLog {
 	return p
 }
 
-func (p *processLog) logger() *slog.Logger { return slog.New(slog.NewTextHandler(p, nil)) }
+func (p *processLog) logger() *slog.Logger {
+	return slog.New(blockingHandler{slog.NewTextHandler(p, nil), p})
+}
 
-func (p *processLog) Write(line []byte) (int, error) {
-	if stall := p.stall.Load(); stall != nil {
+// blockingHandler waits while a log is blocked. The writer could not, because the text handler
+// holds a mutex when it calls that.
+type blockingHandler struct {
+	slog.Handler
+	log *processLog
+}
+
+func (h blockingHandler) Handle(ctx context.Context, r slog.Record) error {
+	if stall := h.log.stall.Load(); stall != nil {
 		<-*stall
 	}
+	return h.Handler.Handle(ctx, r)
+}
+
+func (h blockingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return blockingHandler{h.Handler.WithAttrs(attrs), h.log}
+}
+
+func (p *processLog) Write(line []byte) (int, error) {
 	if p.killed.Load() {
 		return len(line), nil
 	}

@@ -1,0 +1,70 @@
+package mutation
+
+// OrdinaryEvents are faults in the code around the protocols, which the simulator does not run.
+// The campaigns on virtual time must find them. Release 0.2.0 had all but the last two.
+var OrdinaryEvents = []Rule{
+	{
+		Name: "any-node-answers", Broken: "a node does not check who answers at the address of another",
+		Edits: []Edit{{
+			"clusterkit/dial.go",
+			"err = found.check(m.ClusterUUID, expected)",
+			"_ = found.check(m.ClusterUUID, expected)",
+		}},
+	},
+	{
+		Name: "leave-before-raft", Broken: "a removal succeeds while Raft still needs the vote of the node",
+		Edits: []Edit{{
+			"clusterkit/removal.go",
+			"	ctx, cancel := bounded(ctx)\n	defer cancel()\n	for ctx.Err() == nil {\n",
+			"	for false {\n",
+		}},
+	},
+	{
+		Name: "log-without-queue", Broken: "a node waits for the reader of its log",
+		Edits: []Edit{{
+			"internal/base/logqueue/handler.go",
+			"	attrs, size := freezeAll(slices.Collect(r.Attrs))\n",
+			"	if true {\n		return h.write(ctx, r)\n	}\n	attrs, size := freezeAll(slices.Collect(r.Attrs))\n",
+		}},
+	},
+	{
+		Name: "drop-damaged-log", Broken: "the only copy takes a damaged log for an empty one",
+		Edits: []Edit{{
+			"internal/engine/wal/loss.go",
+			`	if r.opts.HighWaterFile == "" {`,
+			"	if true {",
+		}},
+	},
+	{
+		Name: "never-rejoin", Broken: "a node that has once started without its volume never rejoins",
+		Edits: []Edit{{
+			"clusterkit/announce.go",
+			"conflict = rejoin.try(ck.inCluster)",
+			"_ = rejoin",
+		}},
+	},
+	{
+		Name: "no-wait-for-map", Broken: "a starting node refuses requests until it has a map",
+		Edits: []Edit{{
+			"kvstore/internal/core/route/start.go",
+			"	defer close(rt.started)\n",
+			"	close(rt.started)\n",
+		}},
+	},
+	{
+		Name: "log-not-synced", Broken: "the log is written and not synced",
+		Edits: []Edit{{
+			"internal/engine/wal/append.go",
+			"g.segment.file.WriteSync(g.buf, g.offset)",
+			"g.segment.file.WriteDirect(g.buf, g.offset)",
+		}},
+	},
+	{
+		Name: "values-not-synced", Broken: "large values are written and not synced",
+		Edits: []Edit{{
+			"kvstore/internal/disk/valuelog/writer.go",
+			"w.ended(w.file.Sync())",
+			"w.ended(nil)",
+		}},
+	},
+}
