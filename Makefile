@@ -86,10 +86,14 @@ check: ## run everything that must pass before a commit: format, tidy, vet, lint
 
 # Longer searches for faults.
 
-.PHONY: sim documented planted convict faults faults-long soak fuzz redis-suites
+.PHONY: sim campaigns documented planted convict convict-virtual faults faults-long soak fuzz redis-suites
 SEEDS ?= 100000
 sim: ## run many random schedules of the control plane, replication and transactions (SEEDS=100000 SEED=1)
 	$(SUITE) sim $(MEASURE) -seeds $(SEEDS) -seed $(SEED)
+
+CAMPAIGNS ?= 5000
+campaigns: ## run seeded campaigns of faults on virtual time (about a second each, CAMPAIGNS=5000 SEED=1)
+	$(GO) test ./loadtest/internal/virtual -count 1 -timeout 0 -seeds $(CAMPAIGNS) -seed $(SEED)
 
 SETS ?= 10
 documented: ## test the store from the documentation with every fault, SETS=10 times (fifteen minutes)
@@ -100,7 +104,10 @@ planted: ## break one rule at a time, and record which check finds it and how so
 	$(SUITE) planted ./kvstore/internal/sim -timeout 30m -table PLANTED.md
 
 convict: ## test stores that are known to be wrong, and record which check finds it (five minutes)
-	$(SUITE) convict -v -timeout 30m -table ../../CONVICTED.md
+	$(SUITE) convict ./loadtest/internal/convict -v -timeout 30m -table ../../CONVICTED.md
+
+convict-virtual: ## put one fault at a time into the store, and record which campaign finds it (ten minutes)
+	$(SUITE) convict ./loadtest/internal/virtual -v -timeout 0 -table CONVICTED.md
 
 FAULTS ?= all
 TARGET ?= client

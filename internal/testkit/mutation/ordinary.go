@@ -31,8 +31,8 @@ var OrdinaryEvents = []Rule{
 		Name: "drop-damaged-log", Broken: "the only copy takes a damaged log for an empty one",
 		Edits: []Edit{{
 			"internal/engine/wal/loss.go",
-			`	if r.opts.HighWaterFile == "" {`,
-			"	if true {",
+			`if check.loss == "" || check.replicated || check.consent {`,
+			"if true {",
 		}},
 	},
 	{
@@ -49,6 +49,10 @@ var OrdinaryEvents = []Rule{
 			"kvstore/internal/core/route/start.go",
 			"	defer close(rt.started)\n",
 			"	close(rt.started)\n",
+		}, {
+			"kvstore/internal/serve/resp/starting.go",
+			"if c.server.hasMap() || !c.needsMap(a) {",
+			"if true {",
 		}},
 	},
 	{

@@ -19,6 +19,8 @@ func faults() []fault {
 		{weight: 4, possible: hasFreeNode, begin: powerOffMany},
 		{weight: 4, possible: hasFreeNode, begin: stopNode},
 		{weight: 5, possible: hasFreeNode, begin: pauseNode},
+		{weight: 4, possible: hasFreeNode, begin: crashRepeatedly},
+		{weight: 4, possible: hasFreeNode, begin: chasePrimaries},
 		{weight: 5, possible: toleratesAbsence, begin: loseNodeForLong, alone: true},
 		{weight: 2, possible: toleratesAbsence, begin: restartInTurn, alone: true},
 		{weight: 3, begin: startForeignCluster, alone: true},
@@ -32,7 +34,7 @@ func faults() []fault {
 		{weight: 4, possible: mayLoseDisk, begin: wipeNode},
 		{weight: 2, possible: mayLoseDisk, begin: damageLog},
 		{weight: 3, possible: mayLoseDisk, begin: startWithoutVolume},
-		{weight: 10, possible: hasOnlyCopies, begin: damageOnlyCopy, alone: true},
+		{weight: 15, possible: hasOnlyCopies, begin: damageOnlyCopy, alone: true},
 		{weight: 2, possible: hasFreeNode, begin: failDisk},
 		{weight: 2, begin: slowDisk},
 		{weight: 2, possible: hasFreeNode, begin: fillDisk},
@@ -41,8 +43,9 @@ func faults() []fault {
 		{weight: 5, possible: mayGrow, begin: joinNode},
 		{weight: 6, possible: mayShrink, begin: removeNode},
 		{weight: 3, possible: mayShrink, begin: drainNode},
+		{weight: 3, begin: changeWeight},
 		{weight: 2, possible: mayLoseDisk, begin: replaceMachine, alone: true},
-		{weight: 10, possible: hasOnlyCopies, begin: shrinkToOne, alone: true},
+		{weight: 30, possible: hasOnlyCopies, begin: shrinkToOne, alone: true},
 	}
 }
 

@@ -2,6 +2,7 @@ package virtual
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
@@ -45,6 +46,18 @@ func drainNode(e *episode) {
 	})
 	e.afterService("undrain "+id, func() {
 		e.insist("", func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.Undrain(ctx, id) })
+	})
+}
+
+// changeWeight moves copies and primaries to a node, or away from it.
+func changeWeight(e *episode) {
+	id := e.anyNode()
+	weight := oneOf(e.rng, 1, 2, 10)
+	e.now(fmt.Sprintf("give %s the weight %d", e.name(id), weight), func() {
+		err := e.operate("", operatorWaits, func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.SetWeight(ctx, id, weight) })
+		if err != nil {
+			e.story.tell("the change has failed: %v", err)
+		}
 	})
 }
 

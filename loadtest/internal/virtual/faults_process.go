@@ -1,10 +1,15 @@
 package virtual
 
 import (
+	"fmt"
+	"net/http"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 func killNode(e *episode) {
@@ -55,6 +60,45 @@ func pauseNode(e *episode) {
 	e.later("resume "+id, func() { e.cluster.Resume(id) })
 }
 
+// crashRepeatedly takes the power from a node again and again, also while it still recovers.
+func crashRepeatedly(e *episode) {
+	id := e.take()
+	for range 3 {
+		e.now("power off "+e.name(id)+", and start it at once", func() {
+			e.powerOff(id)
+			e.restart(id)
+		})
+		<-time.After(oneOf(e.rng, 0, between(e.rng, 0, 300*time.Millisecond), between(e.rng, 0, 2*time.Second)))
+	}
+}
+
+// chasePrimaries kills the primary of a partition, and then each successor as soon as the map names it.
+func chasePrimaries(e *episode) {
+	partition := e.rng.IntN(e.shape.partitions)
+	for range 3 {
+		id, found := e.awaitPrimary(partition)
+		if !found {
+			return
+		}
+		e.taken = append(e.taken, id)
+		e.now(fmt.Sprintf("kill %s, the primary of partition-%d, and start it at once", e.name(id), partition), func() {
+			e.kill(id)
+			e.restart(id)
+		})
+	}
+}
+
+// awaitPrimary waits a few seconds for a primary that no fault has taken.
+func (e *episode) awaitPrimary(partition int) (id string, found bool) {
+	err := await.Poll(3*time.Second, await.Check(func() bool {
+		if m := e.cluster.Map(); m != nil {
+			id = m.Partitions[partition].Primary
+		}
+		return slices.Contains(e.free(), id)
+	}))
+	return id, err == nil
+}
+
 // loseNodeForLong keeps a node away until the others serve without it. Sometimes no program reads
 // their logs meanwhile.
 func loseNodeForLong(e *episode) {
@@ -93,11 +137,20 @@ func restartInTurn(e *episode) {
 			e.cluster.Stop(id)
 			e.restart(id)
 		})
-		if err := e.newRedis(id).Set(e.t.Context(), "first/"+id, "write", 0).Err(); err != nil {
+		if err := e.writeOnce(id); err != nil {
 			e.story.found(Unserved, id, "it refuses its first write: %v", err)
 		}
 		e.demandHealth()
 	}
+}
+
+// writeOnce sends one write to a node, with a client that repeats nothing.
+func (e *episode) writeOnce(id string) error {
+	if e.rng.IntN(2) == 0 {
+		return e.newRedis(id).Incr(e.t.Context(), "first").Err()
+	}
+	path := fmt.Sprintf("%sfirst?%s=%s", api.PathKV, api.QueryOp, api.OpIncrement)
+	return e.newHTTP(e.t, e.login).call(e.t.Context(), id, http.MethodPost, path, nil, new(api.Result))
 }
 
 // startForeignCluster gives the address of a node to an unrelated cluster. Sometimes another node

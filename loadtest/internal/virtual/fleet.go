@@ -14,6 +14,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
@@ -82,6 +83,9 @@ func (f *fleet) open(control clusterkit.Options, o kvstore.Options) (_ *kvstore.
 	control.Logger = p.log.logger()
 	if f.shape.secure {
 		control.Token = joinToken
+	}
+	if f.shape.slowCopies {
+		o.Migration = kvstore.Migration{BytesPerSecond: migration.MinBytesPerSecond, Copies: 1}
 	}
 	if change := f.nextStart[id]; change != nil {
 		delete(f.nextStart, id)

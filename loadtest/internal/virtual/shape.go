@@ -22,7 +22,9 @@ type shape struct {
 	secure bool
 	// linkDelay and diskDelay keep messages and writes under way when a fault begins.
 	linkDelay, diskDelay time.Duration
-	episodes             int
+	// slowCopies makes the copy of a partition last long enough for a fault to hit it.
+	slowCopies bool
+	episodes   int
 }
 
 // chooseShape prefers small clusters, which are cheap and reach their limits soonest.
@@ -33,6 +35,7 @@ func chooseShape(rng *rand.Rand) shape {
 		secure:     rng.IntN(12) == 0,
 		linkDelay:  oneOf(rng, 0, 200*time.Microsecond, time.Millisecond, 5*time.Millisecond),
 		diskDelay:  oneOf(rng, 0, time.Millisecond, 4*time.Millisecond),
+		slowCopies: rng.IntN(3) == 0,
 		episodes:   2 + rng.IntN(2),
 	}
 	s.minInSync = min(2, s.copies)
@@ -62,6 +65,9 @@ func (s shape) String() string {
 		s.nodes, s.partitions, s.copies, s.linkDelay, s.diskDelay)
 	if len(s.zones) > 0 {
 		text += fmt.Sprintf(", %d zones", len(s.zones))
+	}
+	if s.slowCopies {
+		text += ", slow copies"
 	}
 	if s.secure {
 		text += ", TLS"
