@@ -9,9 +9,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 )
 
 var errLost = errors.New("the compare-and-set has failed")
@@ -19,18 +21,22 @@ var errLost = errors.New("the compare-and-set has failed")
 // Control is an in-memory control plane. It has one map, which changes by
 // compare-and-set.
 type Control struct {
+	// Network connects the nodes. The host name of a node is its ID.
+	Network *memnet.Network
+	clocks  clocks
+
 	mu      sync.Mutex
 	m       *clusterkit.Map
 	changed chan struct{}
-	// If KeepInSync is set, silent members stay in the in-sync sets. So a slow
-	// machine does not change the test.
+	// If KeepInSync is set, silent members stay in the in-sync sets. So writes
+	// wait for them.
 	KeepInSync atomic.Bool
 }
 
 // NewControl returns a control plane in which every node has a copy of each
 // partition. The nodes are primaries in turn.
 func NewControl(partitions int, ids ...string) *Control {
-	c := &Control{changed: make(chan struct{})}
+	c := &Control{Network: memnet.New(), clocks: clocks{boot: time.Now()}, changed: make(chan struct{})}
 	m := &clusterkit.Map{
 		Version: 1, ClusterUUID: "5d7e1c1e", Protocol: protocol.Latest,
 		Config: clusterkit.Config{PartitionCount: partitions, ReplicationFactor: len(ids), MinInSync: min(2, len(ids)), Hash: clusterkit.HashCRC16Slots},
@@ -134,8 +140,7 @@ func (c *Control) Depose(id string) {
 }
 
 // Elect makes node id the primary of every partition, in a new epoch. Only an
-// in-sync member can lead. So Elect waits if the node is not in-sync, for
-// example because it was silent on a slow machine.
+// in-sync member can lead, so Elect waits until the node is in sync.
 func (c *Control) Elect(t testing.TB, id string) {
 	t.Helper()
 	c.WaitFor(t, id+" is elected", func(*clusterkit.Map) bool {
@@ -159,10 +164,20 @@ type Handle struct {
 	id           string
 	Session      atomic.Uint64                  // the incarnation of the process
 	LeaseExpired atomic.Bool                    // the lease has expired
+	HasRun       bool                           // the node has been in the cluster before its start
 	Frozen       atomic.Pointer[clusterkit.Map] // if set, the node sees no later map
-	MapCalls     atomic.Int64                   // counts the calls of Map
 	Past         []*clusterkit.Map              // shown before the current one
 	hooks        hooks
+	// killed is set from the end of a process until the next start.
+	killed atomic.Bool
+}
+
+// change refuses the changes that a killed process proposes while it closes.
+func (h *Handle) change(f func(*clusterkit.Map) error) error {
+	if h.killed.Load() {
+		return errLost
+	}
+	return h.Control.change(f)
 }
 
 // Handle returns a new connection for a node.
@@ -170,7 +185,6 @@ func (c *Control) Handle(id string) *Handle { return &Handle{Control: c, id: id}
 
 // Map returns the map that the node knows.
 func (h *Handle) Map() *clusterkit.Map {
-	h.MapCalls.Add(1)
 	if m := h.Frozen.Load(); m != nil {
 		return m
 	}
@@ -223,8 +237,9 @@ func (h *Handle) Self() clusterkit.Node {
 // HoldsLease is true unless the test has set LeaseExpired.
 func (h *Handle) HoldsLease() bool { return !h.LeaseExpired.Load() }
 
-// Returning is false, because tests start nodes with empty disks in a cluster that exists.
-func (h *Handle) Returning() bool { return false }
+// Returning is false unless the test has set HasRun. Most tests start nodes with empty disks in a
+// cluster that exists.
+func (h *Handle) Returning() bool { return h.HasRun }
 
 // CheckMajority always succeeds.
 func (*Handle) CheckMajority() error { return nil }
@@ -251,8 +266,7 @@ func (h *Handle) Transfer(_ context.Context, t clusterkit.TransferRequest) error
 		if p.Epoch != t.Epoch || p.Primary != t.From {
 			return errLost
 		}
-		// A node that has not started yet cannot lead. On a slow machine, a
-		// primary may look for a successor before the others have started.
+		// A node that has not started yet cannot lead.
 		candidates := slices.DeleteFunc(slices.Clone(p.InSync), func(c clusterkit.Member) bool {
 			return !m.Present(c) || m.Node(c.Node).Incarnation == 0
 		})

@@ -1,21 +1,28 @@
-// Package storetest runs a cluster of real cores in the process of a test. Each [Node] has its own
-// directory and serves HTTP on a loopback address. A [Control] replaces the control plane, so the
-// test decides which node is a primary. Only tests import this package, from a package whose name
-// ends in _test.
+// Package storetest runs real cores under a scripted control plane, in a [testing/synctest] bubble.
+// It is for tests that decide the map themselves, or that look inside a node. Other tests use
+// package kvtest, which has the same network and disks, and the real control plane.
+//
+// A [Control] has the map, so the test decides which node is a primary. Only tests import this
+// package, from a package whose name ends in _test.
 //
 //	func TestMain(m *testing.M) { storetest.Main(m) }
 //
 //	func TestCountSurvivesAFailover(t *testing.T) {
-//		c := storetest.NewControl(4, "a", "b", "c")
-//		nodes := storetest.StartWith(t, c, counter.New, "a", "b", "c")
-//		nodes["a"].Set("key", "value")
-//		nodes["a"].Kill()
-//		c.Depose("a")
-//		n, err := nodes["b"].Feature.(*counter.Counter).Count(storetest.Context(t))
-//		...
+//		synctest.Test(t, func(t *testing.T) {
+//			c := storetest.NewControl(4, "a", "b", "c")
+//			nodes := storetest.StartWith(t, c, counter.New, "a", "b", "c")
+//			nodes["a"].Set("key", "value")
+//			nodes["a"].Kill()
+//			c.Depose("a")
+//			n, err := nodes["b"].Feature.(*counter.Counter).Count(storetest.Context(t))
+//			...
+//		})
 //	}
 //
-// A test that needs no [Feature] of its own calls [Start].
+// A test that needs no [Node.Feature] of its own calls [Start].
+//
+// Time stands still while a goroutine computes. A write of the log takes a millisecond, so a loop
+// of writes lets time pass. A loop of reads needs a pause.
 package storetest
 
 import (

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
@@ -35,23 +36,7 @@ func (p *Node) Metric(name, label string) float64 {
 // WaitApplied waits until all committed entries are in the storage.
 func (p *Node) WaitApplied() {
 	p.T.Helper()
-	const backlog = "kvstore_apply_backlog_bytes"
-	for deadline := time.After(Timeout); ; {
-		families, err := p.registry.Gather()
-		if err != nil {
-			p.T.Fatal(err)
-		}
-		for _, f := range families {
-			if f.GetName() == backlog && f.GetMetric()[0].GetGauge().GetValue() == 0 {
-				return
-			}
-		}
-		select {
-		case <-deadline:
-			p.T.Fatalf("%s keeps a backlog", p.ID)
-		case <-time.After(time.Millisecond):
-		}
-	}
+	await.True(p.T, p.ID+" has stored its backlog", func() bool { return p.Metric("kvstore_apply_backlog_bytes", "") == 0 })
 }
 
 // Stored returns the number of items that the node's storage has for a

@@ -6,23 +6,24 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/gorilla/mux"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/base/machine"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
-	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -40,12 +41,15 @@ import (
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// Node is one node with its HTTP server on a loopback address. It is killed when the test ends.
+// logDelay is how long a write of the log takes, until a test sets another delay on [Node.Disk].
+const logDelay = time.Millisecond
+
+// Node is one node with its HTTP server. It is killed when the test ends.
 type Node struct {
 	T       testing.TB
 	ID, Dir string
 	Cluster *Handle
-	Disk    *Disk
+	Disk    *testdisk.Disk
 
 	// A test may change the following options before each Start.
 
@@ -77,23 +81,34 @@ type Node struct {
 
 	// registry contains the metrics of the node.
 	registry *prometheus.Registry
+	// features are in the order in which they were opened.
+	features []feature.Feature
 	streams  *streamapi.Server
 	server   *http.Server
 	serving  sync.WaitGroup
-	requests sync.WaitGroup
+	// endRequests cancels the contexts of the server's requests.
+	endRequests context.CancelFunc
+	// transport carries the requests of the test.
+	transport *http.Transport
 
-	mu   sync.Mutex
-	deaf bool
-	// closed is the server that was killed last. It can still start a handler, which must not
-	// add to requests while kill waits.
-	closed   *http.Server
-	hijacked []net.Conn // connections on which other nodes replicate to this one
+	// host is the running process on the network. It is nil on the real machine.
+	host        *memnet.Host
+	realMachine bool
 }
 
 // NewNode returns a node that has not been started, with an empty disk.
 func NewNode(t testing.TB, c *Control, id string) *Node {
 	t.Helper()
-	p := &Node{T: t, ID: id, Dir: t.TempDir(), Cluster: &Handle{Control: c, id: id}, Disk: &Disk{FS: durable.OS}, StoreAfter: 100 * time.Millisecond}
+	dir := testdisk.TempDir(t)
+	p := &Node{
+		T:          t,
+		ID:         id,
+		Dir:        filepath.Join(dir, id),
+		Cluster:    c.Handle(id),
+		Disk:       testdisk.New(filepath.Join(dir, "trash")),
+		StoreAfter: 100 * time.Millisecond,
+	}
+	p.Disk.SetDelay(logDelay)
 	t.Cleanup(p.Kill)
 	return p
 }
@@ -101,47 +116,64 @@ func NewNode(t testing.TB, c *Control, id string) *Node {
 // Start starts the node with the data on its disk, at a new address.
 func (p *Node) Start() {
 	p.T.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		p.T.Fatal(err)
+	if err := p.TryStart(); err != nil {
+		p.T.Fatalf("%s does not start: %v", p.ID, err)
 	}
+}
+
+// TryStart is like Start, for a node that may refuse its disk.
+func (p *Node) TryStart() error {
 	session := p.Cluster.Session.Add(1)
-	p.registry = prometheus.NewRegistry()
-	p.Core, err = core.Open(p.Cluster, replica.Options{
-		Engine: engine.Options{
-			Dir: p.Dir, Dial: new(net.Dialer).DialContext, Logger: quiet(), Registerer: p.registry, Machine: machine.New(p.Disk, nil),
-			Migration: migrations.Limits(migration.Defaults(), quiet()),
-		},
-		StoreAfter: p.StoreAfter, LazyExpiry: p.LazyExpiry,
-	})
+	p.Cluster.killed.Store(false)
+	network, addr, computer := p.boot(session)
+	l, err := network.Listen("tcp", addr)
 	if err != nil {
-		l.Close()
-		p.T.Fatalf("%s does not open: %v", p.ID, err)
+		return err
 	}
-	p.Router = p.Core.Router
-	if err := p.openFeatures(); err != nil {
-		l.Close()
-		err = errors.Join(err, p.Core.Close())
-		p.Core = nil
-		p.T.Fatalf("the features of %s do not open: %v", p.ID, err)
+	if err := p.open(network, computer); err != nil {
+		return errors.Join(err, l.Close(), p.Disk.Forget())
 	}
-	p.streams = streamapi.New(p.Core, connlimit.New(100), func(*http.Request) bool { return true })
-	p.Addr = l.Addr().String()
-	p.server = &http.Server{Handler: p.routes(), ReadHeaderTimeout: Timeout, ErrorLog: slog.NewLogLogger(quiet().Handler(), slog.LevelInfo)}
-	p.server.ConnContext = connlimit.New(1).ConnContext
-	server := p.server
-	p.serving.Go(func() { _ = server.Serve(l) })
+	p.transport = &http.Transport{DialContext: network.DialContext, MaxIdleConnsPerHost: 100}
+	p.serve(l)
 	p.Cluster.Update(func(m *clusterkit.Map) {
-		m.Nodes = slices.Clone(m.Nodes)
-		if m.Node(p.ID).Protocol = protocol.Latest; p.Released {
+		m.Node(p.ID).Protocol = protocol.Latest
+		if p.Released {
 			m.Node(p.ID).Protocol = protocol.OldestPeer
 		}
 	})
 	p.Cluster.OpenSession(p.ID, p.Addr, session)
 	p.Cluster.hooks.run(p.Cluster, p.Core.Engine.Migrate)
+	return nil
 }
 
-// openFeatures creates the features of the node. closeFeatures closes them.
+// open opens the core and the features.
+func (p *Node) open(network clusterkit.Network, computer machine.Machine) error {
+	p.registry = prometheus.NewRegistry()
+	var err error
+	p.Core, err = core.Open(p.Cluster, replica.Options{
+		Engine: engine.Options{
+			Dir:        p.Dir,
+			Dial:       network.DialContext,
+			Machine:    computer,
+			Logger:     quiet(),
+			Registerer: p.registry,
+			Migration:  migrations.Limits(migration.Defaults(), quiet()),
+		},
+		StoreAfter: p.StoreAfter,
+		LazyExpiry: p.LazyExpiry,
+	})
+	if err != nil {
+		return err
+	}
+	p.Router = p.Core.Router
+	if err := p.openFeatures(); err != nil {
+		err = errors.Join(err, p.Core.Close())
+		p.Core = nil
+		return err
+	}
+	return nil
+}
+
 func (p *Node) openFeatures() error {
 	var failures [4]error
 	p.Scanner, failures[0] = scan.New(p.Core)
@@ -149,119 +181,93 @@ func (p *Node) openFeatures() error {
 	p.Migrations, failures[2] = migrations.New(p.Core)
 	p.Keyspace = keyspace.New(p.Core, p.Scanner)
 	p.Watcher = watch.New(p.Core)
+	p.features = []feature.Feature{p.Scanner, p.Status, p.Migrations, p.Keyspace, p.Watcher}
 	if p.NewFeature != nil {
 		p.Feature, failures[3] = p.NewFeature(p.Core)
+		p.features = append(p.features, p.Feature)
 	}
 	return errors.Join(failures[:]...)
 }
 
-func (p *Node) closeFeatures() {
-	if p.Feature != nil {
-		p.Feature.Close()
+// serve starts the HTTP server.
+func (p *Node) serve(l net.Listener) {
+	conns := connlimit.New(100)
+	requests, cancel := context.WithCancel(context.Background())
+	p.endRequests = cancel
+	p.Addr = l.Addr().String()
+	p.streams = streamapi.New(p.Core, conns, func(*http.Request) bool { return true })
+	p.server = &http.Server{
+		Handler:           p.routes(),
+		BaseContext:       func(net.Listener) context.Context { return requests },
+		ConnContext:       conns.ConnContext,
+		ReadHeaderTimeout: await.Timeout,
+		ErrorLog:          slog.NewLogLogger(quiet().Handler(), slog.LevelInfo),
 	}
-	p.Watcher.Close()
-	p.Keyspace.Close()
-	p.Status.Close()
-	p.Scanner.Close()
-}
-
-// replicate serves a connection on which another node replicates to this one.
-func (p *Node) replicate(next http.Handler) http.HandlerFunc {
-	return func(w http.ResponseWriter, r *http.Request) {
-		p.mu.Lock()
-		if p.hijacked = append(p.hijacked, connlimit.ConnOf(r)); p.deaf {
-			connlimit.ConnOf(r).Close()
-		}
-		p.mu.Unlock()
-		next.ServeHTTP(w, r)
-	}
-}
-
-// Deafen blocks all messages of other nodes from now on. Clients can still
-// reach the node.
-func (p *Node) Deafen() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.deaf = true
-	for _, conn := range p.hijacked {
-		conn.Close()
-	}
+	p.serving.Go(func() { _ = p.server.Serve(l) })
 }
 
 func (p *Node) routes() http.Handler {
-	r := mux.NewRouter().UseEncodedPath().SkipClean(true)
-	r.Handle(replication.Path, p.replicate(p.Core.Engine.Handler()))
-	r.Handle(engine.RoomPath, p.Core.Engine.Handler())
-	r.Handle(api.PathPartitionStates, rest.NewRouter(p.Status.Routes()...))
-	counted := r.NewRoute().Subrouter()
-	counted.Use(func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
-			p.mu.Lock()
-			if server, _ := req.Context().Value(http.ServerContextKey).(*http.Server); server == p.closed {
-				p.mu.Unlock()
-				panic(http.ErrAbortHandler)
-			}
-			p.requests.Add(1)
-			p.mu.Unlock()
-			defer p.requests.Done()
-			next.ServeHTTP(w, req)
-		})
-	})
-	if p.Feature != nil {
-		added := http.NewServeMux()
-		p.Feature.PeerRoutes(added)
-		counted.MatcherFunc(func(req *http.Request, _ *mux.RouteMatch) bool {
-			_, pattern := added.Handler(req)
-			return pattern != ""
-		}).Handler(added)
+	routes := httpapi.KeyRoutes(p.Router)
+	peers := http.NewServeMux()
+	for _, f := range p.features {
+		if p.Released && f == p.Keyspace {
+			continue
+		}
+		routes = append(routes, f.Routes()...)
+		f.PeerRoutes(peers)
 	}
-	snapshots := p.Core.Engine.Handler()
+	ofEngine := p.Core.Engine.Handler()
+	peers.Handle(engine.Path, ofEngine)
 	if p.WrapSnapshots != nil {
-		snapshots = p.WrapSnapshots(snapshots)
+		peers.Handle(engine.SnapshotPath, p.WrapSnapshots(ofEngine))
 	}
-	counted.Handle(engine.SnapshotPath, snapshots)
-	copies := p.Core.Engine.Handler()
 	if p.WrapCopies != nil {
-		copies = p.WrapCopies(copies)
+		peers.Handle(engine.CopiesPath, p.WrapCopies(ofEngine))
 	}
-	counted.PathPrefix(engine.CopiesPath).Handler(copies)
-	internal := http.NewServeMux()
-	if !p.Released {
-		p.Keyspace.PeerRoutes(internal)
-	}
-	p.Scanner.PeerRoutes(internal)
-	p.Watcher.PeerRoutes(internal)
-	internal.Handle(engine.Path, p.Core.Engine.Handler())
-	counted.PathPrefix(engine.Path).Handler(internal)
-	counted.Handle(stream.Path, p.streams)
-	declared := slices.Concat(httpapi.KeyRoutes(p.Core.Router), p.Scanner.Routes(), p.Watcher.Routes(), p.Status.Routes())
-	if p.Feature != nil {
-		declared = append(declared, p.Feature.Routes()...)
-	}
-	counted.PathPrefix("/v1/").Handler(rest.NewRouter(declared...))
+	r := rest.NewRouter(routes...)
+	r.PathPrefix(engine.Path).Handler(peers)
+	r.Handle(stream.Path, p.streams)
 	return r
 }
 
-// Kill closes all connections and ends the node, without a hand-over.
+// Deafen holds back all that other nodes send to this one on their own connections. The node's
+// connections still work, and so do the requests of the test.
+func (p *Node) Deafen() { p.Cluster.Network.ClosePorts(p.ID) }
+
+// Kill breaks all connections and closes the node, without a hand-over. The test may then change
+// its files.
 func (p *Node) Kill() {
 	if p.Core == nil {
 		return
 	}
-	defer p.Cluster.hooks.stop()
-	p.mu.Lock()
-	p.closed = p.server
-	p.mu.Unlock()
-	_ = p.server.Close()
+	p.Cluster.killed.Store(true)
+	if p.host != nil {
+		p.host.Kill()
+	}
+	p.stopServing()
+	for _, f := range slices.Backward(p.features) {
+		f.Close()
+	}
+	diskFailed := errors.Is(p.Core.Engine.Failure(), wal.ErrFailed)
+	if err := p.Core.Close(); err != nil && !diskFailed {
+		p.T.Errorf("%s: close: %v", p.ID, err)
+	}
+	p.Core = nil
+	p.Cluster.hooks.stop()
+	if err := p.Disk.Forget(); err != nil {
+		p.T.Error(err)
+	}
+}
+
+// stopServing ends all requests and streams, and waits for them.
+func (p *Node) stopServing() {
+	p.endRequests()
+	p.transport.CloseIdleConnections()
+	_ = p.server.Shutdown(context.Background()) // it fails if the host has closed the listener
 	p.serving.Wait()
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	p.streams.Shutdown(ended)
-	p.requests.Wait()
-	p.closeFeatures()
-	if err := p.Core.Close(); err != nil && !errors.Is(err, p.Disk.broken()) {
-		p.T.Errorf("%s: close: %v", p.ID, err)
-	}
-	p.Core = nil
 }
 
 // Start starts a node for each ID.
@@ -296,9 +302,12 @@ func StartEach(t testing.TB, c *Control, ids []string, configure func(*Node)) ma
 	return all
 }
 
-// Options returns the options for a core that a test opens itself.
-func Options(dir string) replica.Options {
-	return replica.Options{Engine: engine.Options{Dir: dir, Dial: new(net.Dialer).DialContext, Logger: quiet()}}
+// Options returns the options for a core that a test opens itself, in place of the node. That
+// core reaches no other node.
+func (p *Node) Options() replica.Options {
+	network, _, computer := p.boot(0)
+	p.host.Kill()
+	return replica.Options{Engine: engine.Options{Dir: p.Dir, Dial: network.DialContext, Machine: computer, Logger: quiet()}}
 }
 
 // StartInMemory starts three nodes that store writes and delete expired values only when they

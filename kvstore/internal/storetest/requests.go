@@ -6,70 +6,79 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 )
 
-// Request sends one request to the node's HTTP address.
-func (p *Node) Request(ctx context.Context, method, key, value string) (string, error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+p.Addr+api.PathKV+url.PathEscape(key), strings.NewReader(value))
+// Dial opens a connection from the node's host, for a client of the test.
+func (p *Node) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return p.transport.DialContext(ctx, network, address)
+}
+
+// send sends one request to the node's HTTP address, from the node's own host.
+func (p *Node) send(ctx context.Context, method, path, body string, header http.Header) (status int, answer string, err error) {
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+p.Addr+path, strings.NewReader(body))
 	if err != nil {
-		return "", err
+		return 0, "", err
 	}
-	req.Close = true // so that no connection outlives the test
-	resp, err := http.DefaultClient.Do(req)
+	maps.Copy(req.Header, header)
+	resp, err := p.transport.RoundTrip(req)
 	if err != nil {
-		return "", err
+		return 0, "", err
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(resp.Body)
+	read, err := io.ReadAll(resp.Body)
+	return resp.StatusCode, string(read), err
+}
+
+// Request sends one request for a key to the node's HTTP address.
+func (p *Node) Request(ctx context.Context, method, key, value string) (string, error) {
+	status, body, err := p.send(ctx, method, api.PathKV+url.PathEscape(key), value, nil)
 	switch {
 	case err != nil:
 		return "", err
-	case resp.StatusCode == http.StatusNotFound:
+	case status == http.StatusNotFound:
 		return "", api.ErrNotFound
-	case resp.StatusCode == http.StatusServiceUnavailable:
-		return "", fmt.Errorf("%s: %w: %s", resp.Status, api.ErrUnavailable, body)
-	case resp.StatusCode >= 300:
-		return "", fmt.Errorf("%s: %s", resp.Status, body)
+	case status == http.StatusServiceUnavailable:
+		return "", fmt.Errorf("%d %w: %s", status, api.ErrUnavailable, body)
+	case status >= 300:
+		return "", fmt.Errorf("%d %s", status, body)
 	}
-	return string(body), nil
+	return body, nil
 }
 
-// Insist repeats a request while it is refused. The router waits for a primary,
-// but a busy machine may need longer to elect one.
-func (p *Node) Insist(method, key, value string) (string, error) {
-	p.T.Helper()
-	for ctx := Context(p.T); ; {
-		got, err := p.Request(ctx, method, key, value)
-		if !errors.Is(err, api.ErrUnavailable) || ctx.Err() != nil {
-			return got, err
-		}
-	}
+// Insist repeats a request while it is refused.
+func (p *Node) Insist(method, key, value string) (got string, err error) {
+	repeat(func() bool {
+		got, err = p.Request(p.T.Context(), method, key, value)
+		return errors.Is(err, api.ErrUnavailable)
+	})
+	return got, err
+}
+
+// repeat calls attempt while it asks for that, at most for [await.Timeout].
+func repeat(attempt func() (again bool)) {
+	done := func() bool { return !attempt() }
+	_ = await.Poll(await.Timeout, await.Check(done)) // the caller has the error of the last attempt
 }
 
 // Ask sends an internal request, as from another node of the cluster, and
 // returns the status of the response.
 func (p *Node) Ask(path, cluster, body string) int {
 	p.T.Helper()
-	req, err := http.NewRequestWithContext(p.T.Context(), http.MethodPost, "http://"+p.Addr+path, strings.NewReader(body))
+	status, _, err := p.send(Context(p.T), http.MethodPost, path, body, http.Header{"Clusterkit-Cluster": {cluster}})
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	req.Close = true // so that no connection outlives the test
-	req.Header.Set("Clusterkit-Cluster", cluster)
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		p.T.Fatal(err)
-	}
-	resp.Body.Close()
-	return resp.StatusCode
+	return status
 }
 
 // Set writes a key over HTTP, or fails the test.
@@ -114,16 +123,16 @@ func (p *Node) Execute(c api.Command) (api.Result, error) {
 // Repeat executes a batch until it returns none of the given errors, and
 // returns its first result.
 func (p *Node) Repeat(b api.Batch, errs ...error) (api.Result, error) {
-	p.T.Helper()
-	for ctx := Context(p.T); ; {
-		results, err := p.Router.Execute(ctx, route.Client{}, b)
-		switch {
-		case err == nil:
-			return results[0], nil
-		case ctx.Err() != nil || !slices.ContainsFunc(errs, func(again error) bool { return errors.Is(err, again) }):
-			return api.Result{}, err
-		}
+	var results []api.Result
+	var err error
+	repeat(func() bool {
+		results, err = p.Router.Execute(Context(p.T), route.Client{}, b)
+		return slices.ContainsFunc(errs, func(again error) bool { return errors.Is(err, again) })
+	})
+	if err != nil {
+		return api.Result{}, err
 	}
+	return results[0], nil
 }
 
 // ScanAll reads all pages and returns the items by key. It checks that the keys of
@@ -191,19 +200,9 @@ func Delete(ctx context.Context, router *route.Router, key []byte) error {
 // Fetch sends one request for any path to the node. It returns the status and the body, as in "200 ok".
 func (p *Node) Fetch(method, path, body string) string {
 	p.T.Helper()
-	req, err := http.NewRequestWithContext(Context(p.T), method, "http://"+p.Addr+path, strings.NewReader(body))
+	status, answer, err := p.send(Context(p.T), method, path, body, nil)
 	if err != nil {
 		p.T.Fatal(err)
 	}
-	req.Close = true // so that no connection outlives the test
-	resp, err := http.DefaultClient.Do(req)
-	if err != nil {
-		p.T.Fatal(err)
-	}
-	defer resp.Body.Close()
-	answer, err := io.ReadAll(resp.Body)
-	if err != nil {
-		p.T.Fatal(err)
-	}
-	return fmt.Sprintf("%d %s", resp.StatusCode, strings.TrimSpace(string(answer)))
+	return fmt.Sprintf("%d %s", status, strings.TrimSpace(answer))
 }

@@ -3,6 +3,7 @@ package storetest
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
@@ -57,7 +59,7 @@ func FillBut(t *testing.T, p *Node, key string) {
 // FillWith is like Fill, with n values.
 func FillWith(t testing.TB, p *Node, n int, value func(i int) []byte) {
 	t.Helper()
-	store, err := storage.Open(storage.Options{Dir: filepath.Join(p.Dir, "data"), StoreID: "disk-" + p.ID})
+	store, err := storage.Open(StorageOptions(p.Dir, p.ID))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,19 +74,27 @@ func FillWith(t testing.TB, p *Node, n int, value func(i int) []byte) {
 	if err := store.Close(); err != nil {
 		t.Fatal(err)
 	}
-	log, _, err := wal.Open(wal.Options{Dir: filepath.Join(p.Dir, "log")})
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = log.Append([]wal.Record{
+	p.AppendToLog(
 		wal.ResetRecord(0, partition.Position{Epoch: 1, LSN: uint64(n)}),
 		wal.StateRecord(0, partition.State{Promise: 1, Incarnation: 1}.Encode()),
-	})
+	)
+}
+
+// StorageOptions opens the storage in the directory of a node that is down. Its memtable is the
+// smallest, because the allocation is most of the time that a short use takes.
+func StorageOptions(dir, id string) storage.Options {
+	return storage.Options{Dir: replica.DataDir(dir), StoreID: "disk-" + id, MemTableBytes: 8 << 20}
+}
+
+// AppendToLog adds a few records to the log of a node that is down.
+func (p *Node) AppendToLog(records ...wal.Record) {
+	p.T.Helper()
+	log, _, err := wal.Open(wal.Options{Dir: filepath.Join(p.Dir, "log"), SegmentBytes: 64 << 10})
 	if err != nil {
-		t.Fatal(err)
+		p.T.Fatal(err)
 	}
-	if err := log.Close(); err != nil {
-		t.Fatal(err)
+	if err := errors.Join(log.Append(records), log.Close()); err != nil {
+		p.T.Fatal(err)
 	}
 }
 

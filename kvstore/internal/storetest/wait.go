@@ -4,52 +4,29 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
-// Timeout is how long a test waits for something that must happen.
-const Timeout = time.Minute
-
-// Context returns a context that ends with the test, or after [Timeout].
+// Context returns a context that ends with the test, or after [await.Timeout].
 func Context(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), Timeout)
+	ctx, cancel := context.WithTimeout(t.Context(), await.Timeout)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// Eventually polls a condition that another goroutine will make true.
-func Eventually(t testing.TB, what string, condition func() bool) {
-	t.Helper()
-	deadline := time.After(Timeout)
-	poll := time.NewTicker(10 * time.Millisecond)
-	defer poll.Stop()
-	for !condition() {
-		select {
-		case <-poll.C:
-		case <-deadline:
-			t.Fatalf("never: %s", what)
-		}
-	}
 }
 
 // WaitFor waits until the map satisfies the condition.
 func (c *Control) WaitFor(t testing.TB, what string, ok func(*clusterkit.Map) bool) {
 	t.Helper()
-	deadline := time.After(Timeout)
-	for {
-		m, changed := c.Current()
-		if ok(m) {
-			return
+	await.NoError(t, what, func() error {
+		m, _ := c.Current()
+		if !ok(m) {
+			return fmt.Errorf("the partitions are %+v", m.Partitions)
 		}
-		select {
-		case <-changed:
-		case <-deadline:
-			t.Fatalf("it did not happen that %s: %+v", what, m.Partitions)
-		}
-	}
+		return nil
+	})
 }
 
 // WaitInSync waits until every partition has n members in sync.

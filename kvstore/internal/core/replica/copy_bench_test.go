@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
@@ -31,6 +32,7 @@ func benchmarkCopy(b *testing.B, items, size int) {
 		p.Members, p.InSync, p.Epoch, m.Config.MinInSync = alone, alone, 2, 1
 	})
 	source := storetest.NewNode(b, c, "a")
+	source.UseRealMachine()
 	value := bytes.Repeat([]byte("v"), size)
 	storetest.FillWith(b, source, items, func(int) []byte { return value })
 	source.Start()
@@ -44,6 +46,7 @@ func benchmarkCopy(b *testing.B, items, size int) {
 	for b.Loop() {
 		b.StopTimer()
 		target := storetest.NewNode(b, c, "c")
+		target.UseRealMachine()
 		incarnation++
 		target.Cluster.Session.Store(incarnation)
 		target.Start()
@@ -52,11 +55,11 @@ func benchmarkCopy(b *testing.B, items, size int) {
 			p.Members = append(alone[:1:1], storetest.MemberOn("c", incarnation))
 			return true
 		})
-		storetest.Eventually(b, "the copy waits", func() bool { return target.Migration().Waiting != "" })
+		await.True(b, "the copy waits", func() bool { return target.Migration().Waiting != "" })
 		began := time.Now()
 		b.StartTimer()
 		pause(c, false)
-		storetest.Eventually(b, "the snapshot is there", func() bool {
+		await.True(b, "the snapshot is there", func() bool {
 			phase := target.Migration().Phase
 			return phase != "copying snapshot" && phase != "waiting"
 		})

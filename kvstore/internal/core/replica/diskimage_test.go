@@ -2,6 +2,7 @@ package replica_test
 
 import (
 	"bytes"
+	"io"
 	"io/fs"
 	"maps"
 	"math/rand/v2"
@@ -38,14 +39,32 @@ func readImage(t *testing.T, dir string) diskImage {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		content, err := os.ReadFile(filepath.Join(dir, name))
+		f, err := readFile(filepath.Join(dir, name))
 		if os.IsNotExist(err) {
 			return nil // a running node has renamed it
 		}
-		image[name] = fileImage{used: bytes.Clone(bytes.TrimRight(content, "\x00")), size: int64(len(content))}
+		image[name] = f
 		return err
 	}))
 	return image
+}
+
+func readFile(path string) (fileImage, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return fileImage{}, err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return fileImage{}, err
+	}
+	end, err := durable.EndOfData(f, info.Size())
+	if err != nil {
+		return fileImage{}, err
+	}
+	content, err := io.ReadAll(io.LimitReader(f, end))
+	return fileImage{used: bytes.TrimRight(content, "\x00"), size: info.Size()}, err
 }
 
 func (image diskImage) writeTo(t *testing.T, dir string) {

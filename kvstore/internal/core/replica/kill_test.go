@@ -8,10 +8,14 @@ import (
 	"strconv"
 	"sync"
 	"testing"
+	"testing/synctest"
+	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
+
+// writePause is the time between two writes of a client under load.
+const writePause = 10 * time.Millisecond
 
 // writer writes increasing numbers to one key and records the outcomes.
 type writer struct {
@@ -47,51 +51,53 @@ func (w *writer) check(t *testing.T, p *storetest.Node) {
 // Each node is killed in turn while clients write. No acknowledged write is
 // lost.
 func TestKillsUnderLoad(t *testing.T) {
-	short.Skip(t)
-	ids := []string{"a", "b", "c"}
-	c := storetest.NewControl(4, ids...)
-	nodes := storetest.Start(t, c, ids...)
-	writers := make([]*writer, 8)
-	for i := range writers {
-		writers[i] = &writer{key: fmt.Sprint("key ", i), unknown: map[int]bool{}}
-	}
-	for round, victim := range ids {
-		var up []*storetest.Node
-		for _, id := range ids {
-			if id != victim {
-				up = append(up, nodes[id])
+	synctest.Test(t, func(t *testing.T) {
+		ids := []string{"a", "b", "c"}
+		c := storetest.NewControl(4, ids...)
+		nodes := storetest.Start(t, c, ids...)
+		writers := make([]*writer, 8)
+		for i := range writers {
+			writers[i] = &writer{key: fmt.Sprint("key ", i), unknown: map[int]bool{}}
+		}
+		for round, victim := range ids {
+			var up []*storetest.Node
+			for _, id := range ids {
+				if id != victim {
+					up = append(up, nodes[id])
+				}
+			}
+			stop := make(chan struct{})
+			var busy sync.WaitGroup
+			for _, w := range writers {
+				busy.Go(func() {
+					for n := round * 1_000_000; ; n++ {
+						w.write(t, n, up)
+						select {
+						case <-stop:
+							return
+						case <-time.After(writePause):
+						}
+					}
+				})
+			}
+			<-time.After(5 * writePause)
+			nodes[victim].Kill()
+			c.Depose(victim)
+			c.WaitInSync(t, 2)
+			nodes[victim].Start()
+			c.WaitInSync(t, 3)
+			close(stop)
+			busy.Wait()
+			for _, w := range writers {
+				w.check(t, nodes[victim])
 			}
 		}
-		stop := make(chan struct{})
-		var busy sync.WaitGroup
+		c.Elect(t, "a")
 		for _, w := range writers {
-			busy.Go(func() {
-				for n := round * 1_000_000; ; n++ {
-					w.write(t, n, up)
-					select {
-					case <-stop:
-						return
-					default:
-					}
-				}
-			})
+			if w.acked < 2_000_000 {
+				t.Errorf("%s: nothing was acknowledged in the last round", w.key)
+			}
+			w.check(t, nodes["b"])
 		}
-		nodes[victim].Kill()
-		c.Depose(victim)
-		c.WaitInSync(t, 2)
-		nodes[victim].Start()
-		c.WaitInSync(t, 3)
-		close(stop)
-		busy.Wait()
-		for _, w := range writers {
-			w.check(t, nodes[victim])
-		}
-	}
-	c.Elect(t, "a")
-	for _, w := range writers {
-		if w.acked < 2_000_000 {
-			t.Errorf("%s: nothing was acknowledged in the last round", w.key)
-		}
-		w.check(t, nodes["b"])
-	}
+	})
 }

@@ -12,12 +12,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
@@ -84,11 +85,6 @@ func lastCopies(t *testing.T) (copies []lastCopy) {
 	return copies
 }
 
-// returning is the control plane of a node that has run before.
-type returning struct{ *storetest.Handle }
-
-func (returning) Returning() bool { return true }
-
 // newLastCopy returns the only node of a cluster, with this disk. It has not been started.
 func newLastCopy(t *testing.T, image diskImage) *storetest.Node {
 	c := storetest.NewControl(1, "a")
@@ -101,22 +97,17 @@ func newLastCopy(t *testing.T, image diskImage) *storetest.Node {
 	return p
 }
 
-// tryStart starts the node, or returns why it refuses its disk.
+// tryStart starts the node as one that has run before, or returns why it refuses its disk.
 func tryStart(p *storetest.Node) error {
-	n, err := core.Open(returning{p.Cluster}, storetest.Options(p.Dir))
-	if err != nil {
-		return err
-	}
-	noError(p.T, n.Close())
-	p.Start()
-	return nil
+	p.Cluster.HasRun = true
+	return p.TryStart()
 }
 
 // readAll fails the test if a key has a wrong value, or is wrongly absent. It returns the number of
 // keys that are answered with an error.
 func readAll(p *storetest.Node, want map[string]string) (refused int) {
 	p.T.Helper()
-	storetest.Eventually(p.T, "the node serves, or knows that it cannot", func() bool {
+	await.True(p.T, "the node serves, or knows that it cannot", func() bool {
 		reason := p.Core.Engine.Blocked(0)
 		return reason == "" || strings.Contains(reason, "damaged") || p.Core.Engine.Failure() != nil
 	})
@@ -154,8 +145,10 @@ func chooseVictims(image diskImage, random *rand.Rand) (pattern string, victims 
 
 // Whatever happens to its files, the last copy never answers with an earlier state. If it refuses to
 // start, it destroys nothing: with the files put back, it has all keys.
+//
+// The test runs outside a bubble, because Badger leaves goroutines behind when it refuses a directory.
 func TestDamageNeverHidesWritesOfTheLastCopy(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	copies := lastCopies(t)
 	for seed := range *damageSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -198,61 +191,63 @@ func TestDamageNeverHidesWritesOfTheLastCopy(t *testing.T) {
 func wantUnchanged(t *testing.T, dir string, files diskImage) {
 	t.Helper()
 	for name, f := range files {
-		content, err := os.ReadFile(filepath.Join(dir, name))
-		if !f.unreadable && (err != nil || int64(len(content)) != f.size || !bytes.HasPrefix(content, f.used)) {
+		now, err := readFile(filepath.Join(dir, name))
+		if !f.unreadable && (err != nil || now.size != f.size || !bytes.Equal(now.used, bytes.TrimRight(f.used, "\x00"))) {
 			t.Errorf("the node has changed %s: %v", name, err)
 		}
 	}
 }
 
 func TestLastCopyGoesOnOnlyWhenItsLossIsAccepted(t *testing.T) {
-	t.Parallel()
-	p := storetest.NewNode(t, storetest.NewControl(1, "a"), "a")
-	p.StoreAfter = time.Hour
-	p.Start()
-	p.Set("key", "value")
-	image := readImage(t, p.Dir)
-	flipped := fileDamages[len(fileDamages)-1]
-	p = newLastCopy(t, image.damaged(image.matching("log"), flipped, rand.New(rand.NewPCG(1, 1))))
+	synctest.Test(t, func(t *testing.T) {
+		p := storetest.NewNode(t, storetest.NewControl(1, "a"), "a")
+		p.StoreAfter = time.Hour
+		p.Start()
+		p.Set("key", "value")
+		image := readImage(t, p.Dir)
+		flipped := fileDamages[len(fileDamages)-1]
+		p = newLastCopy(t, image.damaged(image.matching("log"), flipped, rand.New(rand.NewPCG(1, 1))))
 
-	consent := filepath.Join(p.Dir, "log.accept-loss")
-	if err := tryStart(p); !errors.Is(err, clusterkit.ErrDataDir) || !strings.Contains(err.Error(), consent) {
-		t.Fatalf("the node starts with %v", err)
-	}
-	noError(t, os.WriteFile(consent, nil, 0o600))
-	p.Start()
-	p.WantAbsent("key")
-	if warnings := strings.Join(p.Core.Engine.Warnings(), "\n"); !strings.Contains(warnings, "lost acknowledged writes") {
-		t.Errorf("the warnings are %q", warnings)
-	}
-	kept := readImage(t, filepath.Join(p.Dir, "log.damaged"))
-	if len(kept) != 1 || !bytes.Contains(kept[kept.names()[0]].used, []byte("value")) {
-		t.Errorf("the damaged segment is not among %v", kept.names())
-	}
+		consent := filepath.Join(p.Dir, "log.accept-loss")
+		if err := tryStart(p); !errors.Is(err, clusterkit.ErrDataDir) || !strings.Contains(err.Error(), consent) {
+			t.Fatalf("the node starts with %v", err)
+		}
+		noError(t, os.WriteFile(consent, nil, 0o600))
+		p.Start()
+		p.WantAbsent("key")
+		if warnings := strings.Join(p.Core.Engine.Warnings(), "\n"); !strings.Contains(warnings, "lost acknowledged writes") {
+			t.Errorf("the warnings are %q", warnings)
+		}
+		kept := readImage(t, filepath.Join(p.Dir, "log.damaged"))
+		if len(kept) != 1 || !bytes.Contains(kept[kept.names()[0]].used, []byte("value")) {
+			t.Errorf("the damaged segment is not among %v", kept.names())
+		}
+	})
 }
 
 // The log remembers whether other nodes have its writes, because the node has no map when it opens.
 func TestLostLogIsRepairedOnlyWhileOtherCopiesAreInSync(t *testing.T) {
-	t.Parallel()
-	c := storetest.NewControl(1, "a", "b")
-	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
-	nodes := storetest.Start(t, c, "a", "b")
-	a := nodes["a"]
-	a.Set("key", "on both")
-	a.Kill()
-	noError(t, os.RemoveAll(filepath.Join(a.Dir, "log")))
-	a.Start()
-	a.Want("key", "on both")
-	c.WaitInSync(t, 2)
-	c.Elect(t, "a")
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(1, "a", "b")
+		c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+		nodes := storetest.Start(t, c, "a", "b")
+		a := nodes["a"]
+		a.Set("key", "on both")
+		a.Kill()
+		noError(t, os.RemoveAll(filepath.Join(a.Dir, "log")))
+		a.Start()
+		a.Want("key", "on both")
+		c.WaitInSync(t, 2)
+		c.Elect(t, "a")
 
-	nodes["b"].Kill()
-	c.Depose("b")
-	c.WaitInSync(t, 1)
-	overwrite(a, "key", "only on a")
-	a.Kill()
-	noError(t, os.RemoveAll(filepath.Join(a.Dir, "log")))
-	if err := tryStart(a); !errors.Is(err, clusterkit.ErrDataDir) {
-		t.Errorf("the node starts with %v", err)
-	}
+		nodes["b"].Kill()
+		c.Depose("b")
+		c.WaitInSync(t, 1)
+		overwrite(a, "key", "only on a")
+		a.Kill()
+		noError(t, os.RemoveAll(filepath.Join(a.Dir, "log")))
+		if err := tryStart(a); !errors.Is(err, clusterkit.ErrDataDir) {
+			t.Errorf("the node starts with %v", err)
+		}
+	})
 }

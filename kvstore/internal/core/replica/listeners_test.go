@@ -4,7 +4,9 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
@@ -36,14 +38,16 @@ func (d *deletions) Routes() []rest.Route {
 }
 
 func TestAFeatureHearsOfEachCommitOnEachReplica(t *testing.T) {
-	nodes := storetest.StartWith(t, storetest.NewControl(2, "a", "b", "c"), newDeletions, "a", "b", "c")
-	for _, key := range []string{"x", "y"} {
-		nodes["a"].Set(key, "value")
-		nodes["b"].Delete(key)
-	}
-	for id, node := range nodes {
-		storetest.Eventually(t, id+" has counted both deletions", func() bool {
-			return node.Fetch(http.MethodGet, "/v1/deletions", "") == "200 2"
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		nodes := storetest.StartWith(t, storetest.NewControl(2, "a", "b", "c"), newDeletions, "a", "b", "c")
+		for _, key := range []string{"x", "y"} {
+			nodes["a"].Set(key, "value")
+			nodes["b"].Delete(key)
+		}
+		for id, node := range nodes {
+			await.True(t, id+" has counted both deletions", func() bool {
+				return node.Fetch(http.MethodGet, "/v1/deletions", "") == "200 2"
+			})
+		}
+	})
 }

@@ -7,8 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
@@ -36,72 +38,80 @@ func loseKey(p *storetest.Node) {
 }
 
 func TestPrimaryThatLostAKeyIsRebuilt(t *testing.T) {
-	c, nodes := storetest.Replicated(t)
-	loseKey(nodes["a"])
-	for _, p := range nodes {
-		p.Start()
-	}
-	c.WaitRebuilt(t, "a")
-	c.Elect(t, "a")
-	if _, err := nodes["a"].Insist("GET", "old 250", ""); err != nil {
-		t.Errorf("the lost key: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := storetest.Replicated(t)
+		loseKey(nodes["a"])
+		for _, p := range nodes {
+			p.Start()
+		}
+		c.WaitRebuilt(t, "a")
+		c.Elect(t, "a")
+		if _, err := nodes["a"].Insist("GET", "old 250", ""); err != nil {
+			t.Errorf("the lost key: %v", err)
+		}
+	})
 }
 
 func TestBackupOfALastCopyThatLostAKeyFails(t *testing.T) {
-	c, nodes := storetest.SecondEpoch(t, "a")
-	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
-	a := nodes["a"]
-	storetest.Fill(t, a)
-	a.Start()
-	storetest.Eventually(t, "the first scrub is over", a.Scrubbed)
-	loseKey(a)
-	if _, _, err := a.ScanAll(scan.Query{Partition: -1}); err == nil || !strings.Contains(err.Error(), "missing") {
-		t.Errorf("the scan ends with %v", err)
-	}
-	for _, op := range []api.Op{api.OpGet, api.OpIncrement} {
-		if _, err := a.Router.Execute(storetest.Context(t), route.Client{}, one(api.Command{Op: op, Key: []byte("old 250")})); !errors.Is(err, api.ErrUnavailable) {
-			t.Errorf("%s of the lost key: %v", op, err)
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := storetest.SecondEpoch(t, "a")
+		c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+		a := nodes["a"]
+		storetest.Fill(t, a)
+		a.Start()
+		await.True(t, "the first scrub is over", a.Scrubbed)
+		loseKey(a)
+		if _, _, err := a.ScanAll(scan.Query{Partition: -1}); err == nil || !strings.Contains(err.Error(), "missing") {
+			t.Errorf("the scan ends with %v", err)
 		}
-	}
-	if warnings := strings.Join(a.Core.Engine.Warnings(), "\n"); !strings.Contains(warnings, "partition-0 is damaged") {
-		t.Errorf("the warnings are %q", warnings)
-	}
+		for _, op := range []api.Op{api.OpGet, api.OpIncrement} {
+			if _, err := a.Router.Execute(storetest.Context(t), route.Client{}, one(api.Command{Op: op, Key: []byte("old 250")})); !errors.Is(err, api.ErrUnavailable) {
+				t.Errorf("%s of the lost key: %v", op, err)
+			}
+		}
+		if warnings := strings.Join(a.Core.Engine.Warnings(), "\n"); !strings.Contains(warnings, "partition-0 is damaged") {
+			t.Errorf("the warnings are %q", warnings)
+		}
+	})
 }
 
 func TestLastCopyThatLostItsFilesAnswersWithAnError(t *testing.T) {
-	c, nodes := storetest.SecondEpoch(t, "a")
-	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
-	a := nodes["a"]
-	storetest.Fill(t, a)
-	a.Start()
-	a.Set("new", "value")
-	a.Kill()
-	if err := os.RemoveAll(filepath.Join(a.Dir, "data")); err != nil {
-		t.Fatal(err)
-	}
-	for range 2 {
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := storetest.SecondEpoch(t, "a")
+		c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+		a := nodes["a"]
+		storetest.Fill(t, a)
 		a.Start()
-		if reason := a.Core.Engine.Blocked(0); a.Core.Engine.Replica(0) != nil || !strings.Contains(reason, "damaged") {
-			t.Errorf("the copy may serve, and is blocked because %q", reason)
-		}
+		a.Set("new", "value")
 		a.Kill()
-	}
+		if err := os.RemoveAll(filepath.Join(a.Dir, "data")); err != nil {
+			t.Fatal(err)
+		}
+		for range 2 {
+			a.Start()
+			if reason := a.Core.Engine.Blocked(0); a.Core.Engine.Replica(0) != nil || !strings.Contains(reason, "damaged") {
+				t.Errorf("the copy may serve, and is blocked because %q", reason)
+			}
+			a.Kill()
+		}
+	})
 }
 
 func TestLastCopyThatLostItsLogWarns(t *testing.T) {
-	c, nodes := storetest.SecondEpoch(t, "a")
-	c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
-	a := nodes["a"]
-	storetest.Fill(t, a)
-	if err := os.RemoveAll(filepath.Join(a.Dir, "log")); err != nil {
-		t.Fatal(err)
-	}
-	a.Start()
-	a.Set("new", "value")
-	if warnings := strings.Join(a.Core.Engine.Warnings(), "\n"); !strings.Contains(warnings, "writes may be missing") {
-		t.Errorf("the warnings are %q", warnings)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := storetest.SecondEpoch(t, "a")
+		c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
+		a := nodes["a"]
+		storetest.Fill(t, a)
+		if err := os.RemoveAll(filepath.Join(a.Dir, "log")); err != nil {
+			t.Fatal(err)
+		}
+		a.Start()
+		a.Set("new", "value")
+		if warnings := strings.Join(a.Core.Engine.Warnings(), "\n"); !strings.Contains(warnings, "writes may be missing") {
+			t.Errorf("the warnings are %q", warnings)
+		}
+	})
 }
 
 func one(c api.Command) api.Batch { return api.Batch{Commands: []api.Command{c}} }

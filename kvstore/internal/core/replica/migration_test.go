@@ -5,14 +5,16 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
@@ -31,72 +33,69 @@ func pause(c *storetest.Control, paused bool) {
 // A copy continues where it was after a pause, a kill of its target and a
 // broken connection.
 func TestCopiesGoOnWhereTheyWere(t *testing.T) {
-	short.Skip(t)
-	c, nodes := withoutLogOf(t, largeItems, large)
-	// Both have the data, and either can be the source.
-	givenBy := map[string]*atomic.Int64{"a": {}, "b": {}}
-	for _, id := range []string{"a", "b"} {
-		nodes[id].WrapSnapshots = func(next http.Handler) http.Handler {
-			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				next.ServeHTTP(&countingWriter{w, givenBy[id]}, r)
-			})
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := withoutLogOf(t, largeItems, large)
+		// Both have the data, and either can be the source.
+		givenBy := map[string]*atomic.Int64{"a": {}, "b": {}}
+		for _, id := range []string{"a", "b"} {
+			nodes[id].WrapSnapshots = func(next http.Handler) http.Handler {
+				return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					next.ServeHTTP(&countingWriter{w, givenBy[id]}, r)
+				})
+			}
+			nodes[id].Start()
 		}
-		nodes[id].Start()
-	}
-	nodes["a"].Throttle(1 << 20)
-	target := nodes["c"]
-	target.Start()
-	storetest.Eventually(t, "half of it is there", func() bool { return target.Migration().Bytes > largeItems*largeBytes/2 })
-	pause(c, true)
-	storetest.Eventually(t, "the copy is paused", func() bool { return strings.Contains(target.Migration().Waiting, "paused") })
-	var durable uint64
-	storetest.Eventually(t, "what was copied is durable", func() bool {
-		durable = unfinished(t, target)
-		return durable > largeItems*largeBytes/2
-	})
-	paused := target.Migration()
-	given := givenBy[paused.Source]
-	if given == nil || given.Load() < largeItems*largeBytes/2 {
-		t.Fatalf("the copy is shown with a source that has not sent it: %+v", paused)
-	}
-	if paused.Phase != "waiting" || paused.Total < largeItems*largeBytes || paused.Bytes >= paused.Total {
-		t.Errorf("the copy is shown as %+v", paused)
-	}
+		nodes["a"].Throttle(1 << 20)
+		target := nodes["c"]
+		target.Start()
+		await.True(t, "half of it is there", func() bool { return target.Migration().Bytes > largeItems*largeBytes/2 })
+		pause(c, true)
+		await.True(t, "the copy is paused", func() bool { return strings.Contains(target.Migration().Waiting, "paused") })
+		var durable uint64
+		await.True(t, "what was copied is durable", func() bool {
+			durable = unfinished(t, target)
+			return durable > largeItems*largeBytes/2
+		})
+		paused := target.Migration()
+		given := givenBy[paused.Source]
+		if given == nil || given.Load() < largeItems*largeBytes/2 {
+			t.Fatalf("the copy is shown with a source that has not sent it: %+v", paused)
+		}
+		if paused.Phase != "waiting" || paused.Total < largeItems*largeBytes || paused.Bytes >= paused.Total {
+			t.Errorf("the copy is shown as %+v", paused)
+		}
 
-	crashed := filepath.Join(t.TempDir(), "crashed")
-	if err := os.CopyFS(crashed, os.DirFS(target.Dir)); err != nil {
-		t.Fatal(err)
-	}
-	target.Kill()
-	target.Dir = crashed
-	before := given.Load()
-	target.Start()
-	storetest.Eventually(t, "it waits for the end of the pause", func() bool { return strings.Contains(target.Migration().Waiting, "paused") })
-	nodes["a"].Throttle(0)
-	pause(c, false)
-	c.WaitInSync(t, 3)
-	if rest := given.Load() - before; rest > int64(largeItems*(largeBytes+100)-durable) {
-		t.Errorf("%d bytes were given after the kill, with %d of %d there already", rest, durable, largeItems*largeBytes)
-	}
-	if got := uint64(target.Metric("kvstore_migration_resumed_bytes_total", "")); got < durable {
-		t.Errorf("it went on behind %d bytes, %d were durable", got, durable)
-	}
-	c.Elect(t, "c")
-	for i := range largeItems {
-		target.Want(fmt.Sprint("old ", i), string(large(i)))
-	}
-	storetest.Eventually(t, "the source holds nothing any more", func() bool { return len(nodes["a"].Migrations.Migrations().Giving) == 0 })
+		crashed := readImage(t, target.Dir)
+		target.Kill()
+		noError(t, os.RemoveAll(target.Dir))
+		crashed.writeTo(t, target.Dir)
+		before := given.Load()
+		target.Start()
+		await.True(t, "it waits for the end of the pause", func() bool { return strings.Contains(target.Migration().Waiting, "paused") })
+		nodes["a"].Throttle(0)
+		pause(c, false)
+		c.WaitInSync(t, 3)
+		if rest := given.Load() - before; rest > int64(largeItems*(largeBytes+100)-durable) {
+			t.Errorf("%d bytes were given after the kill, with %d of %d there already", rest, durable, largeItems*largeBytes)
+		}
+		if got := uint64(target.Metric("kvstore_migration_resumed_bytes_total", "")); got < durable {
+			t.Errorf("it went on behind %d bytes, %d were durable", got, durable)
+		}
+		c.Elect(t, "c")
+		for i := range largeItems {
+			target.Want(fmt.Sprint("old ", i), string(large(i)))
+		}
+		await.True(t, "the source holds nothing any more", func() bool { return len(nodes["a"].Migrations.Migrations().Giving) == 0 })
+	})
 }
 
 // unfinished returns how many bytes of an unfinished copy would be on the disk
 // of a node after a crash now.
 func unfinished(t *testing.T, p *storetest.Node) uint64 {
 	t.Helper()
-	dir := filepath.Join(t.TempDir(), "data")
-	if err := os.CopyFS(dir, os.DirFS(filepath.Join(p.Dir, "data"))); err != nil {
-		t.Fatal(err)
-	}
-	store, err := storage.Open(storage.Options{Dir: dir, StoreID: "disk-" + p.ID})
+	dir := testdisk.TempDir(t)
+	readImage(t, p.Dir).matching("data").writeTo(t, dir)
+	store, err := storage.Open(storetest.StorageOptions(dir, p.ID))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,103 +124,108 @@ func (w *countingWriter) Write(p []byte) (int, error) {
 // When the source restarts, its snapshot is gone and the copy starts from the
 // beginning. When the source does not return, the copy uses another source.
 func TestCopiesSurviveTheirSource(t *testing.T) {
-	short.Skip(t)
 	for _, dies := range []bool{false, true} {
 		t.Run(fmt.Sprintf("dies=%v", dies), func(t *testing.T) {
-			c, nodes := withoutLogOf(t, largeItems, large)
-			for _, id := range []string{"a", "b"} {
-				nodes[id].Start()
-			}
-			nodes["b"].Throttle(1 << 20)
-			nodes["c"].Start()
-			storetest.Eventually(t, "a part is there", func() bool { return nodes["c"].Migration().Bytes > 0 })
-			nodes["a"].Kill()
-			c.Depose("a")
-			if !dies {
-				nodes["a"].Start()
-			}
-			nodes["b"].Throttle(0)
-			c.WaitFor(t, "c is in sync", func(m *clusterkit.Map) bool { return m.Partitions[0].IsInSync(storetest.MemberOn("c", 1)) })
-			c.Elect(t, "c")
-			for i := range largeItems {
-				nodes["b"].Want(fmt.Sprint("old ", i), string(large(i)))
-			}
+			synctest.Test(t, func(t *testing.T) {
+				c, nodes := withoutLogOf(t, largeItems, large)
+				for _, id := range []string{"a", "b"} {
+					nodes[id].Start()
+				}
+				nodes["b"].Throttle(1 << 20)
+				nodes["c"].Start()
+				await.True(t, "a part is there", func() bool { return nodes["c"].Migration().Bytes > 0 })
+				nodes["a"].Kill()
+				c.Depose("a")
+				if !dies {
+					nodes["a"].Start()
+				}
+				nodes["b"].Throttle(0)
+				c.WaitFor(t, "c is in sync", func(m *clusterkit.Map) bool { return m.Partitions[0].IsInSync(storetest.MemberOn("c", 1)) })
+				c.Elect(t, "c")
+				for i := range largeItems {
+					nodes["b"].Want(fmt.Sprint("old ", i), string(large(i)))
+				}
+			})
 		})
 	}
 }
 
 // Writes that arrive during a copy are in the copy.
 func TestCopiesUnderWrites(t *testing.T) {
-	short.Skip(t)
-	c, nodes := withoutLogOf(t, largeItems, large)
-	for _, id := range []string{"a", "b"} {
-		nodes[id].Start()
-	}
-	nodes["a"].Throttle(2 << 20)
-	nodes["c"].Start()
-	stop := make(chan struct{})
-	var writers sync.WaitGroup
-	var last [3]int
-	for w := range last {
-		writers.Go(func() {
-			for i := 1; ; i++ {
-				select {
-				case <-stop:
-					return
-				default:
-				}
-				if _, err := nodes["b"].Request(t.Context(), http.MethodPut, fmt.Sprint("old ", w*100), fmt.Sprint("new ", i)); err != nil {
-					t.Errorf("a write during the copy: %v", err)
-					return
-				}
-				last[w] = i
-			}
-		})
-	}
-	c.WaitInSync(t, 3)
-	close(stop)
-	writers.Wait()
-	c.Elect(t, "c")
-	for i := range largeItems {
-		want := string(large(i))
-		if i%100 == 0 && i/100 < len(last) {
-			want = fmt.Sprint("new ", last[i/100])
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := withoutLogOf(t, largeItems, large)
+		for _, id := range []string{"a", "b"} {
+			nodes[id].Start()
 		}
-		nodes["c"].Want(fmt.Sprint("old ", i), want)
-	}
+		nodes["a"].Throttle(2 << 20)
+		nodes["c"].Start()
+		stop := make(chan struct{})
+		var writers sync.WaitGroup
+		var last [3]int
+		for w := range last {
+			writers.Go(func() {
+				for i := 1; ; i++ {
+					select {
+					case <-stop:
+						return
+					case <-time.After(writePause):
+					}
+					if _, err := nodes["b"].Request(t.Context(), http.MethodPut, fmt.Sprint("old ", w*100), fmt.Sprint("new ", i)); err != nil {
+						t.Errorf("a write during the copy: %v", err)
+						return
+					}
+					last[w] = i
+				}
+			})
+		}
+		c.WaitInSync(t, 3)
+		close(stop)
+		writers.Wait()
+		c.Elect(t, "c")
+		for i := range largeItems {
+			want := string(large(i))
+			if i%100 == 0 && i/100 < len(last) {
+				want = fmt.Sprint("new ", last[i/100])
+			}
+			nodes["c"].Want(fmt.Sprint("old ", i), want)
+		}
+	})
 }
 
 // A cancelled copy leaves nothing behind, neither on its target nor on its
 // source.
 func TestCopiesThatAreNotWantedEnd(t *testing.T) {
-	c, nodes := withoutLogOf(t, largeItems, large)
-	for _, id := range []string{"a", "b"} {
-		nodes[id].Start()
-	}
-	nodes["a"].Throttle(1 << 20)
-	nodes["c"].Start()
-	storetest.Eventually(t, "a part is there", func() bool { return nodes["c"].Migration().Bytes > 0 })
-	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
-		p.Members = []clusterkit.Member{storetest.MemberOn("a", 1), storetest.MemberOn("b", 1)}
-		return true
-	})
-	storetest.Eventually(t, "nothing is left of it", func() bool {
-		return len(nodes["c"].Migrations.Migrations().Migrations) == 0 && len(nodes["a"].Migrations.Migrations().Giving) == 0 &&
-			nodes["c"].Migrations.Migrations().Garbage.Copies == 0
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := withoutLogOf(t, largeItems, large)
+		for _, id := range []string{"a", "b"} {
+			nodes[id].Start()
+		}
+		nodes["a"].Throttle(1 << 20)
+		nodes["c"].Start()
+		await.True(t, "a part is there", func() bool { return nodes["c"].Migration().Bytes > 0 })
+		c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+			p.Members = []clusterkit.Member{storetest.MemberOn("a", 1), storetest.MemberOn("b", 1)}
+			return true
+		})
+		await.True(t, "nothing is left of it", func() bool {
+			return len(nodes["c"].Migrations.Migrations().Migrations) == 0 && len(nodes["a"].Migrations.Migrations().Giving) == 0 &&
+				nodes["c"].Migrations.Migrations().Garbage.Copies == 0
+		})
 	})
 }
 
 // Damage on the disk of the source is detected. The copy is refused, and the
 // partition is copied from another node.
 func TestDamagedSourcesAreRefused(t *testing.T) {
-	short.Skip(t)
-	c, nodes := withoutLog(t)
-	nodes["a"].Damage(storetest.FilledValue)
-	for _, id := range []string{"a", "b", "c"} {
-		nodes[id].Start()
-	}
-	c.WaitRebuilt(t, "a")
-	c.WaitInSync(t, 3)
-	c.Elect(t, "c")
-	storetest.WantFilled(t, nodes["c"])
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := withoutLog(t)
+		nodes["a"].Damage(storetest.FilledValue)
+		for _, id := range []string{"a", "b", "c"} {
+			nodes[id].Start()
+		}
+		c.WaitRebuilt(t, "a")
+		c.WaitInSync(t, 3)
+		c.Elect(t, "c")
+		storetest.WantFilled(t, nodes["c"])
+	})
 }

@@ -9,10 +9,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
@@ -20,134 +21,132 @@ import (
 )
 
 func TestEveryNodeTakesEveryKey(t *testing.T) {
-	c := storetest.NewControl(4, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	for id, writer := range nodes {
-		for i := range 8 {
-			writer.Set(fmt.Sprintf("%s/%d", id, i), "by "+id)
-		}
-	}
-	for _, reader := range nodes {
-		for id := range nodes {
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(4, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		for id, writer := range nodes {
 			for i := range 8 {
-				reader.Want(fmt.Sprintf("%s/%d", id, i), "by "+id)
+				writer.Set(fmt.Sprintf("%s/%d", id, i), "by "+id)
 			}
 		}
-	}
-	nodes["a"].Delete("b/3")
-	nodes["a"].Delete("never written")
-	nodes["b"].Set("c/1", "again")
-	for _, reader := range nodes {
-		reader.WantAbsent("b/3")
-		reader.WantAbsent("never written")
-		reader.Want("c/1", "again")
-	}
+		for _, reader := range nodes {
+			for id := range nodes {
+				for i := range 8 {
+					reader.Want(fmt.Sprintf("%s/%d", id, i), "by "+id)
+				}
+			}
+		}
+		nodes["a"].Delete("b/3")
+		nodes["a"].Delete("never written")
+		nodes["b"].Set("c/1", "again")
+		for _, reader := range nodes {
+			reader.WantAbsent("b/3")
+			reader.WantAbsent("never written")
+			reader.Want("c/1", "again")
+		}
+	})
 }
 
 func TestNodeReturnsAndCatchesUp(t *testing.T) {
-	c := storetest.NewControl(4, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	for i := range 20 {
-		nodes["b"].Set(fmt.Sprintf("before %d", i), "1")
-	}
-	nodes["a"].Kill()
-	c.Depose("a")
-	nodes["b"].Set("before 0", "2")
-	c.WaitInSync(t, 2)
-	for i := range 20 {
-		nodes["c"].Set(fmt.Sprintf("after %d", i), "3")
-	}
-	nodes["c"].Delete("before 1")
-	nodes["a"].Start()
-	c.WaitInSync(t, 3)
-	c.Elect(t, "a") // so that a reads its own data
-	for i := range 20 {
-		nodes["a"].Want(fmt.Sprintf("after %d", i), "3")
-	}
-	for i := 2; i < 20; i++ {
-		nodes["b"].Want(fmt.Sprintf("before %d", i), "1")
-	}
-	nodes["b"].Want("before 0", "2")
-	nodes["b"].WantAbsent("before 1")
-	nodes["c"].Set("at last", "4")
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(4, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		for i := range 20 {
+			nodes["b"].Set(fmt.Sprintf("before %d", i), "1")
+		}
+		nodes["a"].Kill()
+		c.Depose("a")
+		nodes["b"].Set("before 0", "2")
+		c.WaitInSync(t, 2)
+		for i := range 20 {
+			nodes["c"].Set(fmt.Sprintf("after %d", i), "3")
+		}
+		nodes["c"].Delete("before 1")
+		nodes["a"].Start()
+		c.WaitInSync(t, 3)
+		c.Elect(t, "a") // so that a reads its own data
+		for i := range 20 {
+			nodes["a"].Want(fmt.Sprintf("after %d", i), "3")
+		}
+		for i := 2; i < 20; i++ {
+			nodes["b"].Want(fmt.Sprintf("before %d", i), "1")
+		}
+		nodes["b"].Want("before 0", "2")
+		nodes["b"].WantAbsent("before 1")
+		nodes["c"].Set("at last", "4")
+	})
 }
 
 func TestEverythingIsThereAfterAPowerCut(t *testing.T) {
-	c := storetest.NewControl(4, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	for i := range 30 {
-		nodes["a"].Set(fmt.Sprint(i), "kept")
-	}
-	nodes["a"].Delete("7")
-	for _, p := range nodes {
-		p.Kill()
-	}
-	for _, p := range nodes {
-		p.Start()
-	}
-	c.Elect(t, "c")
-	for i := range 30 {
-		if i != 7 {
-			nodes["b"].Want(fmt.Sprint(i), "kept")
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(4, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		for i := range 30 {
+			nodes["a"].Set(fmt.Sprint(i), "kept")
 		}
-	}
-	nodes["b"].WantAbsent("7")
+		nodes["a"].Delete("7")
+		for _, p := range nodes {
+			p.Kill()
+		}
+		for _, p := range nodes {
+			p.Start()
+		}
+		c.Elect(t, "c")
+		for i := range 30 {
+			if i != 7 {
+				nodes["b"].Want(fmt.Sprint(i), "kept")
+			}
+		}
+		nodes["b"].WantAbsent("7")
+	})
 }
 
 // Without its lease, a primary asks its peers. If another primary was elected
 // meanwhile, it does not answer.
 func TestReadsWithoutALease(t *testing.T) {
-	short.Skip(t)
-	c := storetest.NewControl(1, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	nodes["a"].Set("key", "old")
-	for _, p := range nodes {
-		p.Cluster.LeaseExpired.Store(true)
-	}
-	nodes["b"].Want("key", "old")
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(1, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		nodes["a"].Set("key", "old")
+		for _, p := range nodes {
+			p.Cluster.LeaseExpired.Store(true)
+		}
+		nodes["b"].Want("key", "old")
 
-	m, _ := c.Current()
-	nodes["a"].Cluster.Frozen.Store(m)
-	nodes["a"].Deafen()
-	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
-		p.Primary, p.Epoch, p.InSync = "b", p.Epoch+1, []clusterkit.Member{storetest.MemberOn("b", 1), storetest.MemberOn("c", 1)}
-		return true
+		m, _ := c.Current()
+		nodes["a"].Cluster.Frozen.Store(m)
+		nodes["a"].Deafen()
+		c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+			p.Primary, p.Epoch, p.InSync = "b", p.Epoch+1, []clusterkit.Member{storetest.MemberOn("b", 1), storetest.MemberOn("c", 1)}
+			return true
+		})
+		nodes["b"].Set("key", "new")
+		if got, err := nodes["a"].Request(t.Context(), http.MethodGet, "key", ""); err == nil {
+			t.Errorf("the deposed primary answers %q", got)
+		}
+		nodes["c"].Want("key", "new")
 	})
-	nodes["b"].Set("key", "new")
-	if got, err := nodes["a"].Request(t.Context(), http.MethodGet, "key", ""); err == nil {
-		t.Errorf("the deposed primary answers %q", got)
-	}
-	nodes["c"].Want("key", "new")
 }
 
 func TestWritesWithoutEnoughReplicas(t *testing.T) {
-	c := storetest.NewControl(1, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	nodes["c"].Kill()
-	c.Depose("c")
-	c.WaitInSync(t, 2) // the dead member leaves the in-sync set
-	nodes["a"].Set("key", "old")
-	nodes["b"].Kill()
-	for attempt := 1; ; attempt++ {
-		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-		_, err := storetest.Set(ctx, nodes["a"].Router, []byte("key"), []byte("new"))
-		cancel()
-		if errors.Is(err, api.ErrOutcomeUnknown) {
-			break
-		}
-		if !errors.Is(err, api.ErrUnavailable) || attempt == 20 {
-			t.Fatalf("a write that was begun: %v, want that its outcome is unknown", err)
-		}
-		// The write was refused, because b had already been silent for too
-		// long.
-		nodes["b"].Start()
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(1, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		nodes["c"].Kill()
+		c.Depose("c")
+		c.WaitInSync(t, 2) // the dead member leaves the in-sync set
 		nodes["a"].Set("key", "old")
 		nodes["b"].Kill()
-	}
-	nodes["a"].Want("key", "old") // the write is not committed yet
-	nodes["b"].Start()
-	nodes["a"].Set("other", "value")
-	nodes["a"].Want("key", "new") // now it is committed
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		defer cancel()
+		if _, err := storetest.Set(ctx, nodes["a"].Router, []byte("key"), []byte("new")); !errors.Is(err, api.ErrOutcomeUnknown) {
+			t.Fatalf("a write that was begun: %v, want that its outcome is unknown", err)
+		}
+		nodes["a"].Want("key", "old") // the write is not committed yet
+		nodes["b"].Start()
+		nodes["a"].Set("other", "value")
+		nodes["a"].Want("key", "new") // now it is committed
+	})
 }
 
 // writeAll writes through every node until stop is called. No write may fail.
@@ -178,173 +177,176 @@ func writeAll(t *testing.T, nodes map[string]*storetest.Node) (stop func()) {
 // A write sends to the peers under the locks of replicas, while new maps change
 // the set of peers. This must not deadlock.
 func TestWritesWhileMapsCome(t *testing.T) {
-	short.Skip(t)
-	c := storetest.NewControl(4, "a", "b", "c")
-	c.KeepInSync.Store(true)
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	nodes["a"].Set("0", "0")
-	done, written := make(chan struct{}), make(chan struct{})
-	var writers sync.WaitGroup
-	for id, p := range nodes {
-		for i := range 4 {
-			writers.Go(func() {
-				for ctx := storetest.Context(t); ; {
-					if _, err := storetest.Set(ctx, p.Router, []byte(fmt.Sprintf("%s/%d", id, i)), []byte("value")); err != nil {
-						t.Errorf("a write while maps come: %v", err)
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(4, "a", "b", "c")
+		c.KeepInSync.Store(true)
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		nodes["a"].Set("0", "0")
+		done, written := make(chan struct{}), make(chan struct{})
+		var writers sync.WaitGroup
+		for id, p := range nodes {
+			for i := range 4 {
+				writers.Go(func() {
+					for ctx := storetest.Context(t); ; {
+						if _, err := storetest.Set(ctx, p.Router, []byte(fmt.Sprintf("%s/%d", id, i)), []byte("value")); err != nil {
+							t.Errorf("a write while maps come: %v", err)
+						}
+						select {
+						case written <- struct{}{}:
+						case <-done:
+							return
+						}
 					}
-					select {
-					case written <- struct{}{}:
-					case <-done:
-						return
-					}
+				})
+			}
+		}
+		for range 50 {
+			c.Update(func(m *clusterkit.Map) {
+				if m.Node("d") == nil {
+					m.Nodes = append(m.Nodes, clusterkit.Node{ID: "d", Store: "disk-d", IP: nodes["a"].Addr})
+				} else {
+					m.Nodes = slices.DeleteFunc(m.Nodes, func(n clusterkit.Node) bool { return n.ID == "d" })
 				}
 			})
-		}
-	}
-	for range 50 {
-		c.Update(func(m *clusterkit.Map) {
-			if m.Node("d") == nil {
-				m.Nodes = append(m.Nodes, clusterkit.Node{ID: "d", Store: "disk-d", IP: nodes["a"].Addr})
-			} else {
-				m.Nodes = slices.DeleteFunc(m.Nodes, func(n clusterkit.Node) bool { return n.ID == "d" })
-			}
-		})
-		for range 2 * 4 * len(nodes) {
-			select {
-			case <-written:
-			case <-time.After(storetest.Timeout):
-				t.Fatal("nothing is written any more")
+			for range 2 * 4 * len(nodes) {
+				select {
+				case <-written:
+				case <-time.After(await.Timeout):
+					t.Fatal("nothing is written any more")
+				}
 			}
 		}
-	}
-	close(done)
-	writers.Wait()
-	nodes["b"].Want("c/3", "value")
+		close(done)
+		writers.Wait()
+		nodes["b"].Want("c/3", "value")
+	})
 }
 
 // The map asks for another primary. The role moves there without a failed
 // request.
 func TestHandOverUnderLoad(t *testing.T) {
-	c := storetest.NewControl(2, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	nodes["c"].Set("0", "0")
-	stop := writeAll(t, nodes)
-	for _, to := range []string{"c", "b"} {
-		c.UpdatePartitions(func(p *clusterkit.Partition) bool {
-			p.Desired = []string{to, "a", "b", "c"}
-			return true
-		})
-		c.WaitFor(t, "the primaries move to "+to, func(m *clusterkit.Map) bool {
-			return m.Partitions[0].Primary == to && m.Partitions[1].Primary == to
-		})
-	}
-	stop()
-	nodes["a"].Want("0", "0")
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(2, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		nodes["c"].Set("0", "0")
+		stop := writeAll(t, nodes)
+		for _, to := range []string{"c", "b"} {
+			c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+				p.Desired = []string{to, "a", "b", "c"}
+				return true
+			})
+			c.WaitFor(t, "the primaries move to "+to, func(m *clusterkit.Map) bool {
+				return m.Partitions[0].Primary == to && m.Partitions[1].Primary == to
+			})
+		}
+		stop()
+		nodes["a"].Want("0", "0")
+	})
 }
 
 // A node that is about to stop hands its primaries over and leaves the in-sync
 // sets. No request fails.
 func TestStoppingNodeStandsAside(t *testing.T) {
-	c := storetest.NewControl(4, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	nodes["b"].Set("0", "0")
-	stop := writeAll(t, nodes)
-	needed := func(id string) (n int) {
-		m, _ := c.Current()
-		for _, p := range m.Partitions {
-			if p.Primary == id || slices.Contains(p.InSync, storetest.MemberOn(id, 1)) {
-				n++
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(4, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		nodes["b"].Set("0", "0")
+		stop := writeAll(t, nodes)
+		needed := func(id string) (n int) {
+			m, _ := c.Current()
+			for _, p := range m.Partitions {
+				if p.Primary == id || slices.Contains(p.InSync, storetest.MemberOn(id, 1)) {
+					n++
+				}
 			}
+			return n
 		}
-		return n
-	}
-	for i, id := range []string{"a", "b"} {
-		c.Update(func(m *clusterkit.Map) { m.Nodes = slices.Clone(m.Nodes); m.Nodes[i].Stopping = true })
-		for {
-			_, changed := c.Current()
-			if err := nodes[id].Core.Engine.HandOver(t.Context()); err != nil {
+		for i, id := range []string{"a", "b"} {
+			c.Update(func(m *clusterkit.Map) { m.Nodes = slices.Clone(m.Nodes); m.Nodes[i].Stopping = true })
+			if err := nodes[id].Core.Engine.HandOver(storetest.Context(t)); err != nil {
 				t.Fatal(err)
 			}
-			if needed(id) == 0 {
-				break
+			if n := needed(id); n > 0 {
+				t.Fatalf("%d partitions still need %s", n, id)
 			}
-			// Another copy was too slow and has left the in-sync set for a moment. The
-			// partition needs this node until that copy is back.
-			select {
-			case <-changed:
-			case <-time.After(storetest.Timeout):
-				t.Fatalf("%d partitions still need %s", needed(id), id)
-			}
+			c.Update(func(m *clusterkit.Map) { m.Nodes = slices.Clone(m.Nodes); m.Nodes[i].Stopping = false })
+			c.WaitInSync(t, 3)
 		}
-		c.Update(func(m *clusterkit.Map) { m.Nodes = slices.Clone(m.Nodes); m.Nodes[i].Stopping = false })
-		c.WaitInSync(t, 3)
-	}
-	stop()
-	nodes["c"].Want("0", "0")
+		stop()
+		nodes["c"].Want("0", "0")
+	})
 }
 
 // A copy with a new assignment starts empty and then copies all data.
 func TestReleasedCopyIsMadeAnew(t *testing.T) {
-	c := storetest.NewControl(1, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	nodes["a"].Set("key", "1")
-	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
-		p.Members = []clusterkit.Member{storetest.MemberOn("a", 1), storetest.MemberOn("b", 1)}
-		p.InSync = p.Members
-		return true
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(1, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		nodes["a"].Set("key", "1")
+		c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+			p.Members = []clusterkit.Member{storetest.MemberOn("a", 1), storetest.MemberOn("b", 1)}
+			p.InSync = p.Members
+			return true
+		})
+		nodes["a"].Set("key", "2")
+		c.UpdatePartitions(func(p *clusterkit.Partition) bool {
+			p.Members = append(p.Members[:2:2], storetest.MemberOn("c", 2))
+			return true
+		})
+		c.WaitInSync(t, 3)
+		c.Elect(t, "c")
+		nodes["c"].Want("key", "2")
 	})
-	nodes["a"].Set("key", "2")
-	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
-		p.Members = append(p.Members[:2:2], storetest.MemberOn("c", 2))
-		return true
-	})
-	c.WaitInSync(t, 3)
-	c.Elect(t, "c")
-	nodes["c"].Want("key", "2")
 }
 
 // When a node starts, Raft replays old maps. They must not make the node
 // release copies that were assigned later.
 func TestMapsOfThePastReleaseNothing(t *testing.T) {
-	c := storetest.NewControl(1, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	m, _ := c.Current()
-	past := *m
-	past.Partitions = slices.Clone(m.Partitions)
-	past.Partitions[0].Version = 0
-	past.Partitions[0].Members = []clusterkit.Member{storetest.MemberOn("a", 1), storetest.MemberOn("b", 1)}
-	past.Partitions[0].InSync = past.Partitions[0].Members
-	nodes["a"].Set("key", "value")
-	for _, p := range nodes {
-		p.Kill()
-	}
-	nodes["c"].Cluster.Past = []*clusterkit.Map{&past, &past}
-	nodes["c"].Start()
-	nodes["b"].Start()
-	c.Elect(t, "c")
-	nodes["a"].Start()
-	nodes["c"].Want("key", "value")
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(1, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		m, _ := c.Current()
+		past := *m
+		past.Partitions = slices.Clone(m.Partitions)
+		past.Partitions[0].Version = 0
+		past.Partitions[0].Members = []clusterkit.Member{storetest.MemberOn("a", 1), storetest.MemberOn("b", 1)}
+		past.Partitions[0].InSync = past.Partitions[0].Members
+		nodes["a"].Set("key", "value")
+		for _, p := range nodes {
+			p.Kill()
+		}
+		nodes["c"].Cluster.Past = []*clusterkit.Map{&past, &past}
+		nodes["c"].Start()
+		nodes["b"].Start()
+		c.Elect(t, "c")
+		nodes["a"].Start()
+		nodes["c"].Want("key", "value")
+	})
 }
 
 func TestDiskThatMustNotTakePart(t *testing.T) {
-	c := storetest.NewControl(1, "a")
-	a := storetest.NewNode(t, c, "a")
-	a.Start()
-	a.Set("key", "value")
-	a.Kill()
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(1, "a")
+		a := storetest.NewNode(t, c, "a")
+		a.Start()
+		a.Set("key", "value")
+		a.Kill()
 
-	stranger := c.Handle("b")
-	if n, err := core.Open(stranger, storetest.Options(a.Dir)); !errors.Is(err, storage.ErrOtherStore) {
-		t.Errorf("opened by another store: %v, %v", n, err)
-	}
+		stranger := c.Handle("b")
+		if n, err := core.Open(stranger, a.Options()); !errors.Is(err, storage.ErrOtherStore) {
+			t.Errorf("opened by another store: %v, %v", n, err)
+		}
+	})
 }
 
 func TestHeadOfAStoredValue(t *testing.T) {
-	c := storetest.NewControl(1, "a")
-	a := storetest.NewNode(t, c, "a")
-	a.Start()
-	a.Set("k", strings.Repeat("v", 1000))
-	a.WaitApplied()
-	a.Core.Replicas.SlowStorage()
-	a.Redis().Want("1000 1 1001", "STRLEN k", "EXISTS k", "APPEND k w")
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(1, "a")
+		a := storetest.NewNode(t, c, "a")
+		a.Start()
+		a.Set("k", strings.Repeat("v", 1000))
+		a.WaitApplied()
+		a.Core.Replicas.SlowStorage()
+		a.Redis().Want("1000 1 1001", "STRLEN k", "EXISTS k", "APPEND k w")
+	})
 }

@@ -5,9 +5,11 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
@@ -15,23 +17,24 @@ import (
 // replica and for the primary, and for a damaged value and a damaged
 // checkpoint.
 func TestDamagedCopiesAreMadeAnew(t *testing.T) {
-	short.Skip(t)
 	for name, what := range map[string][]byte{"value": storetest.FilledValue, "checkpoint": storetest.FilledCheckpoint} {
 		for _, victim := range []string{"a", "b"} {
 			t.Run(name+" on "+victim, func(t *testing.T) {
-				c, nodes := storetest.Replicated(t)
-				nodes[victim].Damage(what)
-				for _, p := range nodes {
-					p.Start()
-				}
-				nodes["c"].Set("new", "1")
-				c.WaitRebuilt(t, victim)
-				nodes["c"].Set("newer", "2")
-				wantKept(t, c, nodes[victim])
-				m, _ := c.Current()
-				if again, _ := m.Partitions[0].MemberOf(victim); !m.Partitions[0].IsInSync(again) {
-					t.Errorf("%s has left again: %+v", victim, m.Partitions[0])
-				}
+				synctest.Test(t, func(t *testing.T) {
+					c, nodes := storetest.Replicated(t)
+					nodes[victim].Damage(what)
+					for _, p := range nodes {
+						p.Start()
+					}
+					nodes["c"].Set("new", "1")
+					c.WaitRebuilt(t, victim)
+					nodes["c"].Set("newer", "2")
+					wantKept(t, c, nodes[victim])
+					m, _ := c.Current()
+					if again, _ := m.Partitions[0].MemberOf(victim); !m.Partitions[0].IsInSync(again) {
+						t.Errorf("%s has left again: %+v", victim, m.Partitions[0])
+					}
+				})
 			})
 		}
 	}
@@ -39,42 +42,48 @@ func TestDamagedCopiesAreMadeAnew(t *testing.T) {
 
 // The last complete copy is kept. It continues to serve the undamaged data.
 func TestTheLastCopyIsKept(t *testing.T) {
-	_, nodes := storetest.SecondEpoch(t, "a")
-	a := nodes["a"]
-	storetest.Fill(t, a)
-	a.Damage(storetest.FilledValue)
-	a.Start()
-	a.Set("new", "1")
-	storetest.Eventually(t, "the damage is known", func() bool {
-		_, err := a.Request(t.Context(), http.MethodGet, "old 250", "")
-		return err != nil && strings.Contains(err.Error(), "corrupt")
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes := storetest.SecondEpoch(t, "a")
+		a := nodes["a"]
+		storetest.Fill(t, a)
+		a.Damage(storetest.FilledValue)
+		a.Start()
+		a.Set("new", "1")
+		await.True(t, "the damage is known", func() bool {
+			_, err := a.Request(t.Context(), http.MethodGet, "old 250", "")
+			return err != nil && strings.Contains(err.Error(), "corrupt")
+		})
+		a.Want("old 251", "251")
+		a.Want("new", "1")
+		a.Set("old 250", "mended")
+		a.Want("old 250", "mended")
+		if err := a.Core.Engine.Failure(); err != nil {
+			t.Error(err)
+		}
 	})
-	a.Want("old 251", "251")
-	a.Want("new", "1")
-	a.Set("old 250", "mended")
-	a.Want("old 250", "mended")
-	if err := a.Core.Engine.Failure(); err != nil {
-		t.Error(err)
-	}
 }
 
 // If the process ends while a copy is rebuilt, the next process continues.
 func TestMakingACopyAnewSurvivesCrashes(t *testing.T) {
-	short.Skip(t)
-	c, nodes := storetest.Replicated(t)
-	b := nodes["b"]
-	b.Damage(storetest.FilledValue)
-	for _, p := range nodes {
-		p.Start()
-	}
-	c.WaitFor(t, "the copy has left the in-sync set", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 2 })
-	for range 4 {
-		b.Kill()
-		b.Start()
-	}
-	c.WaitRebuilt(t, "b")
-	c.Elect(t, "b")
-	storetest.WantFilled(t, b)
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := storetest.Replicated(t)
+		b := nodes["b"]
+		b.Damage(storetest.FilledValue)
+		const step = 20 * time.Millisecond
+		b.Disk.SetDelay(step)
+		for _, p := range nodes {
+			p.Start()
+		}
+		c.WaitFor(t, "the copy has left the in-sync set", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 2 })
+		for steps := range time.Duration(4) {
+			<-time.After(steps * step)
+			b.Kill()
+			b.Start()
+		}
+		c.WaitRebuilt(t, "b")
+		c.Elect(t, "b")
+		storetest.WantFilled(t, b)
+	})
 }
 
 // withoutLog returns a cluster in which a and b are in sync. The disk of c is

@@ -4,9 +4,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
@@ -34,58 +35,61 @@ func (g gate) before(next http.Handler) http.Handler {
 // A copy leaves enough disk space for writes. While it waits for space, it says
 // so, whatever the source sends. Then it continues where it was.
 func TestCopiesWaitForRoom(t *testing.T) {
-	short.Skip(t)
-	c, nodes := withoutLogOf(t, largeItems, large)
-	chunks := newGate()
-	nodes["a"].WrapSnapshots = chunks.before
-	for _, id := range []string{"a", "b"} {
-		nodes[id].Start()
-	}
-	nodes["a"].Throttle(512 << 10) // chunks of a quarter of a megabyte
-	target := nodes["c"]
-	target.Start()
-	waits := func() bool {
-		m := target.Migration()
-		return m.Phase == "copying snapshot" && strings.Contains(m.Waiting, "space")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := withoutLogOf(t, largeItems, large)
+		chunks := newGate()
+		nodes["a"].WrapSnapshots = chunks.before
+		for _, id := range []string{"a", "b"} {
+			nodes[id].Start()
+		}
+		nodes["a"].Throttle(512 << 10) // chunks of a quarter of a megabyte
+		target := nodes["c"]
+		target.Start()
+		waits := func() bool {
+			m := target.Migration()
+			return m.Phase == "copying snapshot" && strings.Contains(m.Waiting, "space")
+		}
 
-	chunks.pass <- struct{}{}
-	storetest.Eventually(t, "a part is there", func() bool { return target.Migration().Bytes > 0 })
-	had := target.Migration().Bytes
-	<-chunks.came
-	target.Disk.SetFree(engine.WriteReserve + 64<<20)
-	<-chunks.came
-	chunks.pass <- struct{}{}
-	<-chunks.came // so the last chunk has arrived
-	storetest.Eventually(t, "the copy waits for space", waits)
-	chunks.pass <- struct{}{}
-	<-chunks.came
-	if m := target.Migration(); !waits() || m.Bytes != had {
-		t.Errorf("without space, and with a source that sends, it is shown as %+v", m)
-	}
-	target.Disk.SetFree(0)
-	storetest.Eventually(t, "it waits for space no longer", func() bool { return !waits() && target.Migration().Bytes > had })
-	close(chunks.pass)
-	c.WaitInSync(t, 3)
-	if failures := target.Metric("kvstore_migration_failures_total", ""); failures != 0 {
-		t.Errorf("%v attempts have failed", failures)
-	}
-	c.Elect(t, "c")
-	target.Want("old 0", string(large(0)))
-	target.Want("old 599", string(large(largeItems-1)))
+		chunks.pass <- struct{}{}
+		await.True(t, "a part is there", func() bool { return target.Migration().Bytes > 0 })
+		had := target.Migration().Bytes
+		<-chunks.came
+		target.Disk.SetFree(engine.WriteReserve + 64<<20)
+		<-chunks.came
+		chunks.pass <- struct{}{}
+		<-chunks.came // so the last chunk has arrived
+		await.True(t, "the copy waits for space", waits)
+		chunks.pass <- struct{}{}
+		<-chunks.came
+		if m := target.Migration(); !waits() || m.Bytes != had {
+			t.Errorf("without space, and with a source that sends, it is shown as %+v", m)
+		}
+		target.Disk.SetFree(0)
+		await.True(t, "it waits for space no longer", func() bool { return !waits() && target.Migration().Bytes > had })
+		close(chunks.pass)
+		c.WaitInSync(t, 3)
+		if failures := target.Metric("kvstore_migration_failures_total", ""); failures != 0 {
+			t.Errorf("%v attempts have failed", failures)
+		}
+		c.Elect(t, "c")
+		target.Want("old 0", string(large(0)))
+		target.Want("old 599", string(large(largeItems-1)))
+	})
 }
 
 // A replica that catches up by log also reports that it waits for space.
 func TestCatchingUpWaitsForRoom(t *testing.T) {
-	c := storetest.NewControl(1, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	target := nodes["c"]
-	target.Disk.SetFull(true)
-	leavesWhenFull(t, c, nodes["a"])
-	storetest.Eventually(t, "it waits for space", func() bool {
-		m := target.Migration()
-		return m.Phase == "catching up by log" && strings.Contains(m.Waiting, "space")
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(1, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		target := nodes["c"]
+		target.Disk.SetFree(almostNothing)
+		leavesWhenFull(t, c, nodes["a"])
+		await.True(t, "it waits for space", func() bool {
+			m := target.Migration()
+			return m.Phase == "catching up by log" && strings.Contains(m.Waiting, "space")
+		})
+		target.Disk.SetFree(0)
+		c.WaitInSync(t, 3)
 	})
-	target.Disk.SetFull(false)
-	c.WaitInSync(t, 3)
 }

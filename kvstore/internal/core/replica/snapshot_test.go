@@ -5,22 +5,23 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 func TestSnapshotWhenTheLogNoLongerReachesBack(t *testing.T) {
-	short.Skip(t)
-	c, nodes := withoutLog(t)
-	nodes["a"].Start()
-	nodes["b"].Start()
-	nodes["a"].Set("new", "1")
-	nodes["c"].Start()
-	nodes["a"].Set("newer", "2")
-	c.WaitInSync(t, 3)
-	wantKept(t, c, nodes["c"])
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := withoutLog(t)
+		nodes["a"].Start()
+		nodes["b"].Start()
+		nodes["a"].Set("new", "1")
+		nodes["c"].Start()
+		nodes["a"].Set("newer", "2")
+		c.WaitInSync(t, 3)
+		wantKept(t, c, nodes["c"])
+	})
 }
 
 // cutWriter closes the connection after a number of bytes.
@@ -72,72 +73,76 @@ func (w digestWriter) Write(p []byte) (int, error) {
 // A chunk that is incomplete or damaged is requested again. A copy whose digest
 // does not match its source is not used.
 func TestSpoiltSnapshotsAreFetchedAgain(t *testing.T) {
-	spoilt := map[string][]func(http.ResponseWriter) http.ResponseWriter{
-		http.MethodGet: {
-			func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, 0} },
-			func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, 16} },
-			func(w http.ResponseWriter) http.ResponseWriter { return &flipWriter{w, 1000} },
-			func(w http.ResponseWriter) http.ResponseWriter { return &flipWriter{w, 2} }, // the number of items
-			func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, 1000} },
-		},
-		http.MethodPost: {
-			func(w http.ResponseWriter) http.ResponseWriter { return digestWriter{w} },
-		},
-	}
-	c, nodes := withoutLog(t)
-	var mu sync.Mutex
-	asked := map[string]int{}
-	nodes["a"].WrapSnapshots = func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			mu.Lock()
-			if n := asked[r.Method]; n < len(spoilt[r.Method]) {
-				w = spoilt[r.Method][n](w)
-			}
-			asked[r.Method]++
-			mu.Unlock()
-			next.ServeHTTP(w, r)
-		})
-	}
-	for _, id := range []string{"a", "b", "c"} {
-		nodes[id].Start()
-	}
-	c.WaitInSync(t, 3)
-	mu.Lock()
-	for method, all := range spoilt {
-		if n := asked[method]; n <= len(all) {
-			t.Errorf("c is in-sync after %d requests %s, all of them spoilt", n, method)
+	synctest.Test(t, func(t *testing.T) {
+		spoilt := map[string][]func(http.ResponseWriter) http.ResponseWriter{
+			http.MethodGet: {
+				func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, 0} },
+				func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, 16} },
+				func(w http.ResponseWriter) http.ResponseWriter { return &flipWriter{w, 1000} },
+				func(w http.ResponseWriter) http.ResponseWriter { return &flipWriter{w, 2} }, // the number of items
+				func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, 1000} },
+			},
+			http.MethodPost: {
+				func(w http.ResponseWriter) http.ResponseWriter { return digestWriter{w} },
+			},
 		}
-	}
-	mu.Unlock()
-	if got := nodes["c"].Metric("kvstore_migration_failures_total", "digest"); got != 1 {
-		t.Errorf("%v copies were refused, want 1", got)
-	}
-	// net/http repeats some requests by itself when a reused connection breaks.
-	// These are not counted.
-	if got := nodes["c"].Metric("kvstore_migration_repeated_chunks_total", ""); got < 2 {
-		t.Errorf("%v chunks were asked for again", got)
-	}
-	c.Elect(t, "c")
-	storetest.WantFilled(t, nodes["c"])
+		c, nodes := withoutLog(t)
+		var mu sync.Mutex
+		asked := map[string]int{}
+		nodes["a"].WrapSnapshots = func(next http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				mu.Lock()
+				if n := asked[r.Method]; n < len(spoilt[r.Method]) {
+					w = spoilt[r.Method][n](w)
+				}
+				asked[r.Method]++
+				mu.Unlock()
+				next.ServeHTTP(w, r)
+			})
+		}
+		for _, id := range []string{"a", "b", "c"} {
+			nodes[id].Start()
+		}
+		c.WaitInSync(t, 3)
+		mu.Lock()
+		for method, all := range spoilt {
+			if n := asked[method]; n <= len(all) {
+				t.Errorf("c is in-sync after %d requests %s, all of them spoilt", n, method)
+			}
+		}
+		mu.Unlock()
+		if got := nodes["c"].Metric("kvstore_migration_failures_total", "digest"); got != 1 {
+			t.Errorf("%v copies were refused, want 1", got)
+		}
+		// net/http repeats some requests by itself when a reused connection breaks.
+		// These are not counted.
+		if got := nodes["c"].Metric("kvstore_migration_repeated_chunks_total", ""); got < 2 {
+			t.Errorf("%v chunks were asked for again", got)
+		}
+		c.Elect(t, "c")
+		storetest.WantFilled(t, nodes["c"])
+	})
 }
 
 func TestSnapshotsAreForTheSameCluster(t *testing.T) {
-	c := storetest.NewControl(1, "a")
-	a := storetest.NewNode(t, c, "a")
-	a.Start()
-	m, _ := c.Current()
-	for _, tc := range []struct {
-		cluster, query string
-		status         int
-	}{
-		{"", "?partition=0", http.StatusForbidden},
-		{"another", "?partition=0", http.StatusForbidden},
-		{m.ClusterUUID, "?partition=7", http.StatusNotFound},
-		{m.ClusterUUID, "?partition=-1", http.StatusNotFound},
-		{m.ClusterUUID, "", http.StatusNotFound},
-	} {
-		if got := a.Ask(engine.SnapshotPath+tc.query, tc.cluster, ""); got != tc.status {
-			t.Errorf("cluster %q, %q: answered %d, want %d", tc.cluster, tc.query, got, tc.status)
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(1, "a")
+		a := storetest.NewNode(t, c, "a")
+		a.Start()
+		m, _ := c.Current()
+		for _, tc := range []struct {
+			cluster, query string
+			status         int
+		}{
+			{"", "?partition=0", http.StatusForbidden},
+			{"another", "?partition=0", http.StatusForbidden},
+			{m.ClusterUUID, "?partition=7", http.StatusNotFound},
+			{m.ClusterUUID, "?partition=-1", http.StatusNotFound},
+			{m.ClusterUUID, "", http.StatusNotFound},
+		} {
+			if got := a.Ask(engine.SnapshotPath+tc.query, tc.cluster, ""); got != tc.status {
+				t.Errorf("cluster %q, %q: answered %d, want %d", tc.cluster, tc.query, got, tc.status)
+			}
 		}
-	}
+	})
 }

@@ -73,7 +73,7 @@ func benchCluster(b *testing.B) (nodes []*storetest.Node, routers []*route.Route
 	b.Helper()
 	ids := []string{"a", "b", "c"}
 	c := storetest.NewControl(15, ids...)
-	all := storetest.Start(b, c, ids...)
+	all := storetest.StartEach(b, c, ids, (*storetest.Node).UseRealMachine)
 	for _, id := range ids {
 		nodes = append(nodes, all[id])
 		routers = append(routers, all[id].Router)

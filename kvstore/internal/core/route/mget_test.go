@@ -5,63 +5,64 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 func TestMGet(t *testing.T) {
-	short.Skip(t)
-	c := storetest.NewControl(4, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	var keys [][]byte
-	for i := range 40 {
-		keys = append(keys, fmt.Append(nil, i))
-		if i%3 != 0 {
-			nodes["a"].Set(fmt.Sprint(i), fmt.Sprint("value of ", i))
-		}
-	}
-	keys = append(keys, keys[1])
-	for id, p := range nodes {
-		results, err := p.Router.MGet(storetest.Context(t), route.Client{}, keys)
-		if err != nil || len(results) != len(keys) {
-			t.Fatalf("%s: %d results, %v", id, len(results), err)
-		}
-		for i, r := range results {
-			k := i % 40
-			if i == 40 {
-				k = 1
-			}
-			if r.Found != (k%3 != 0) || r.Found && string(r.Value) != fmt.Sprint("value of ", k) {
-				t.Errorf("%s: key %d is %+v", id, k, r)
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(4, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		var keys [][]byte
+		for i := range 40 {
+			keys = append(keys, fmt.Append(nil, i))
+			if i%3 != 0 {
+				nodes["a"].Set(fmt.Sprint(i), fmt.Sprint("value of ", i))
 			}
 		}
-	}
-	for name, tt := range map[string]struct {
-		keys [][]byte
-		err  error
-	}{
-		"no keys":      {nil, api.ErrBadRequest},
-		"too many":     {make([][]byte, api.MaxBatchCommands+1), api.ErrBadRequest},
-		"an empty key": {[][]byte{nil}, api.ErrBadRequest},
-		"a long key":   {[][]byte{make([]byte, api.MaxKeyBytes+1)}, api.ErrTooLarge},
-	} {
-		if _, err := nodes["a"].Router.MGet(storetest.Context(t), route.Client{}, tt.keys); !errors.Is(err, tt.err) {
-			t.Errorf("%s: %v", name, err)
+		keys = append(keys, keys[1])
+		for id, p := range nodes {
+			results, err := p.Router.MGet(storetest.Context(t), route.Client{}, keys)
+			if err != nil || len(results) != len(keys) {
+				t.Fatalf("%s: %d results, %v", id, len(results), err)
+			}
+			for i, r := range results {
+				k := i % 40
+				if i == 40 {
+					k = 1
+				}
+				if r.Found != (k%3 != 0) || r.Found && string(r.Value) != fmt.Sprint("value of ", k) {
+					t.Errorf("%s: key %d is %+v", id, k, r)
+				}
+			}
 		}
-	}
-	if _, err := nodes["a"].Router.MGet(storetest.Context(t), route.Client{NoForward: true}, keys); !errors.Is(err, api.ErrNotPrimary) {
-		t.Errorf("without forwarding: %v", err)
-	}
-	large := bytes.Repeat([]byte("x"), api.MaxValueBytes)
-	for i := range 6 {
-		if _, err := storetest.Set(storetest.Context(t), nodes["a"].Router, keys[i], large); err != nil {
-			t.Fatal(err)
+		for name, tt := range map[string]struct {
+			keys [][]byte
+			err  error
+		}{
+			"no keys":      {nil, api.ErrBadRequest},
+			"too many":     {make([][]byte, api.MaxBatchCommands+1), api.ErrBadRequest},
+			"an empty key": {[][]byte{nil}, api.ErrBadRequest},
+			"a long key":   {[][]byte{make([]byte, api.MaxKeyBytes+1)}, api.ErrTooLarge},
+		} {
+			if _, err := nodes["a"].Router.MGet(storetest.Context(t), route.Client{}, tt.keys); !errors.Is(err, tt.err) {
+				t.Errorf("%s: %v", name, err)
+			}
 		}
-	}
-	if _, err := nodes["a"].Router.MGet(storetest.Context(t), route.Client{}, keys); !errors.Is(err, api.ErrTooLarge) {
-		t.Errorf("more than an answer holds: %v", err)
-	}
+		if _, err := nodes["a"].Router.MGet(storetest.Context(t), route.Client{NoForward: true}, keys); !errors.Is(err, api.ErrNotPrimary) {
+			t.Errorf("without forwarding: %v", err)
+		}
+		large := bytes.Repeat([]byte("x"), api.MaxValueBytes)
+		for i := range 6 {
+			if _, err := storetest.Set(storetest.Context(t), nodes["a"].Router, keys[i], large); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if _, err := nodes["a"].Router.MGet(storetest.Context(t), route.Client{}, keys); !errors.Is(err, api.ErrTooLarge) {
+			t.Errorf("more than an answer holds: %v", err)
+		}
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -25,20 +26,23 @@ func (unjoined) Watch(ctx context.Context) <-chan *clusterkit.Map {
 }
 
 func TestRequestWithoutKeysIsRefusedWithoutAMap(t *testing.T) {
-	n, err := core.Open(unjoined{storetest.NewControl(1, "a").Handle("a")}, storetest.Options(t.TempDir()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	router, by := n.Router, &route.Caller{Context: storetest.Context(t), Task: task.New()}
-	t.Cleanup(func() {
-		by.Task.Close()
-		if err := n.Close(); err != nil {
-			t.Error(err)
+	synctest.Test(t, func(t *testing.T) {
+		a := storetest.NewNode(t, storetest.NewControl(1, "a"), "a")
+		n, err := core.Open(unjoined{a.Cluster}, a.Options())
+		if err != nil {
+			t.Fatal(err)
+		}
+		router, by := n.Router, &route.Caller{Context: storetest.Context(t), Task: task.New()}
+		t.Cleanup(func() {
+			by.Task.Close()
+			if err := n.Close(); err != nil {
+				t.Error(err)
+			}
+		})
+		for by.Database = range 2 {
+			if _, err := router.Do(by, storetest.Parse("EVAL return 0")); !errors.Is(err, api.ErrUnavailable) {
+				t.Errorf("database %d: %v", by.Database, err)
+			}
 		}
 	})
-	for by.Database = range 2 {
-		if _, err := router.Do(by, storetest.Parse("EVAL return 0")); !errors.Is(err, api.ErrUnavailable) {
-			t.Errorf("database %d: %v", by.Database, err)
-		}
-	}
 }

@@ -8,9 +8,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
@@ -34,12 +36,10 @@ func batch(p *storetest.Node, id *api.RequestID, commands ...api.Command) ([]api
 	return p.Router.Execute(storetest.Context(p.T), route.Client{}, api.Batch{ID: id, Commands: commands})
 }
 
-func TestTransactionsAcrossPartitions(t *testing.T) {
-	c := storetest.NewControl(3, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	a := nodes["a"]
-
-	t.Run("commands see all keys", func(*testing.T) {
+func TestTransactionSeesAllKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(3, "a", "b", "c")
+		a := storetest.Start(t, c, "a", "b", "c")["a"]
 		r, k := a.Redis(), keysApart(a, "plain")
 		all := strings.Join(k, " ")
 		r.Want("OK", fmt.Sprintf("MSET %s 1 %s 2", k[0], k[1]))
@@ -52,8 +52,13 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 		r.Want("3", "DEL "+all)
 		r.Want("0", "EXISTS "+all)
 	})
+}
 
-	t.Run("a repetition gets the first answer with the stored versions", func(t *testing.T) {
+func TestRepeatedTransactionGetsTheFirstAnswerWithTheStoredVersions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(3, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		a := nodes["a"]
 		var commands []api.Command
 		for _, key := range keysApart(a, "once") {
 			commands = append(commands, api.Command{Op: api.OpIncrement, Key: []byte(key), Delta: 1})
@@ -71,8 +76,12 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 			}
 		}
 	})
+}
 
-	t.Run("a request ID that is used for other keys is refused", func(t *testing.T) {
+func TestRequestIDThatIsUsedForOtherKeysIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(3, "a", "b", "c")
+		a := storetest.Start(t, c, "a", "b", "c")["a"]
 		id, one, other := &api.RequestID{Client: "reused"}, keysApart(a, "one"), keysApart(a, "other")
 		set := func(key string) api.Command { return api.Command{Op: api.OpSet, Key: []byte(key), Value: []byte("v")} }
 		if _, err := batch(a, id, set(one[0]), set(one[2])); err != nil {
@@ -85,8 +94,12 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 		}
 		a.WantAbsent(other[0])
 	})
+}
 
-	t.Run("a thousand keys, and too much", func(t *testing.T) {
+func TestTransactionOfAThousandKeysAndOfTooMuch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(3, "a", "b", "c")
+		a := storetest.Start(t, c, "a", "b", "c")["a"]
 		mset, r := "MSET", a.Redis()
 		for i := range 1000 {
 			mset += fmt.Sprintf(" many%d %d", i, i)
@@ -107,8 +120,13 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 		r.Want("too_large", grow...)
 		r.Want("0", "EXISTS "+strings.Join(k, " "))
 	})
+}
 
-	t.Run("transfers in all directions keep the total", func(t *testing.T) {
+func TestTransfersInAllDirectionsKeepTheTotal(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(3, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		a := nodes["a"]
 		k := keysApart(a, "account")
 		a.Redis().Want("OK", fmt.Sprintf("MSET %s 0 %s 0 %s 0", k[0], k[1], k[2]))
 		var clients sync.WaitGroup
@@ -131,20 +149,26 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 		}
 		clients.Wait()
 	})
+}
 
-	t.Run("the mark changes with each transaction", func(t *testing.T) {
+func TestMarkChangesWithEachTransaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(3, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		a := nodes["a"]
 		k := keysApart(a, "mark")
 		mark := func() (mark string) {
-			storetest.Eventually(t, "transactions pause", func() bool {
+			await.True(t, "transactions pause", func() bool {
 				var err error
 				mark, err = a.Router.BetweenTransactions(storetest.Context(t), func(context.Context) error { return nil })
 				return err == nil
 			})
 			return mark
 		}
+		a.Redis().Want("OK", fmt.Sprintf("MSET %s 0 %s 0", k[0], k[2]))
 		first := mark()
 		a.Set(k[0], "alone")
-		storetest.Eventually(t, "the decisions are deleted", func() bool { return nodes["c"].Records(2, txn.DecisionSpace) == 0 })
+		await.True(t, "the decisions are deleted", func() bool { return nodes["c"].Records(2, txn.DecisionSpace) == 0 })
 		if second := mark(); second != first {
 			t.Errorf("the mark has changed from %s to %s without a transaction", first, second)
 		}
@@ -153,10 +177,13 @@ func TestTransactionsAcrossPartitions(t *testing.T) {
 			t.Error("the mark is the same after a transaction")
 		}
 	})
+}
 
-	t.Run("before protocol 2 they are refused", func(t *testing.T) {
+func TestTransactionsAreRefusedBeforeProtocol2(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(3, "a", "b", "c")
+		a := storetest.Start(t, c, "a", "b", "c")["a"]
 		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
-		defer c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.Latest })
 		k := keysApart(a, "old")
 		_, err := batch(a, nil, api.Command{Op: api.OpDelete, Key: []byte(k[0])}, api.Command{Op: api.OpDelete, Key: []byte(k[1])})
 		if !errors.Is(err, api.ErrBadRequest) || !strings.Contains(err.Error(), "upgrade") {
@@ -174,62 +201,66 @@ func halfway(t *testing.T, nodes map[string]*storetest.Node) (keys []string, dec
 	t.Cleanup(decide)
 	r.Elsewhere = route.Refuse
 	go func() { answer <- r.Do(fmt.Sprintf("MSET %s new %s new", keys[0], keys[1])) }()
-	storetest.Eventually(t, "the intent is stored", func() bool { return nodes["b"].Records(1, txn.IntentSpace) == 1 })
+	await.True(t, "the intent is stored", func() bool { return nodes["b"].Records(1, txn.IntentSpace) == 1 })
 	return keys, decide, answer
 }
 
 func TestKeysOfADeposedCoordinatorAreReleased(t *testing.T) {
-	c := storetest.NewControl(3, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	keys, decide, answer := halfway(t, nodes)
-	c.Depose("c")
-	nodes["a"].Want(keys[0], "old")
-	nodes["a"].Set(keys[0], "later")
-	decide()
-	if got := <-answer; got != string(api.CodeNotPrimary) {
-		t.Errorf("the deposed coordinator answers %s", got)
-	}
-	nodes["a"].Redis().Want("later old", "MGET "+strings.Join(keys, " "))
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(3, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		keys, decide, answer := halfway(t, nodes)
+		c.Depose("c")
+		nodes["a"].Want(keys[0], "old")
+		nodes["a"].Set(keys[0], "later")
+		decide()
+		if got := <-answer; got != string(api.CodeNotPrimary) {
+			t.Errorf("the deposed coordinator answers %s", got)
+		}
+		nodes["a"].Redis().Want("later old", "MGET "+strings.Join(keys, " "))
+	})
 }
 
 func TestDecisionOutlivesCoordinatorAndParticipant(t *testing.T) {
-	c := storetest.NewControl(3, "a", "b", "c")
-	nodes := storetest.Start(t, c, "a", "b", "c")
-	keys, decide, answer := halfway(t, nodes)
-	lead := func(id string) {
-		c.Update(func(m *clusterkit.Map) {
-			p := &m.Partitions[1]
-			p.Primary, p.Epoch, p.Version = id, p.Epoch+1, p.Version+1
-		})
-	}
-	lead("")
-	decide()
-	if got := <-answer; got != "OK" {
-		t.Fatalf("the client gets %s", got)
-	}
-	nodes["c"].Kill()
-	lead("a")
-	// The home has no primary, so the scan has to wait.
-	scanned := make(chan string, 1)
-	go func() {
-		for ctx := storetest.Context(t); ; {
-			page, err := nodes["b"].Scanner.Scan(ctx, scan.Query{Partition: 1})
-			if err == nil || ctx.Err() != nil {
-				scanned <- string(page.Items[0].Value)
-				return
-			}
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(3, "a", "b", "c")
+		nodes := storetest.Start(t, c, "a", "b", "c")
+		keys, decide, answer := halfway(t, nodes)
+		lead := func(id string) {
+			c.Update(func(m *clusterkit.Map) {
+				p := &m.Partitions[1]
+				p.Primary, p.Epoch, p.Version = id, p.Epoch+1, p.Version+1
+			})
 		}
-	}()
-	storetest.Eventually(t, "the metric shows the transaction", func() bool { return nodes["a"].Metric("kvstore_stuck_transactions", "") == 1 })
-	if _, err := nodes["b"].Scanner.Scan(storetest.Context(t), scan.Query{Partition: 1, Prefix: []byte("other")}); err != nil {
-		t.Errorf("a scan of other keys: %v", err)
-	}
-	c.Depose("c")
-	if got := <-scanned; got != "new" {
-		t.Errorf("a scan after the answer finds %s", got)
-	}
-	nodes["b"].Want(keys[0], "new")
-	storetest.Eventually(t, "the records are deleted", func() bool {
-		return nodes["a"].Records(1, txn.IntentSpace)+nodes["a"].Records(2, txn.DecisionSpace) == 0
+		lead("")
+		decide()
+		if got := <-answer; got != "OK" {
+			t.Fatalf("the client gets %s", got)
+		}
+		nodes["c"].Kill()
+		lead("a")
+		// The home has no primary, so the scan has to wait.
+		scanned := make(chan string, 1)
+		go func() {
+			for ctx := storetest.Context(t); ; {
+				page, err := nodes["b"].Scanner.Scan(ctx, scan.Query{Partition: 1})
+				if err == nil || ctx.Err() != nil {
+					scanned <- string(page.Items[0].Value)
+					return
+				}
+			}
+		}()
+		await.True(t, "the metric shows the transaction", func() bool { return nodes["a"].Metric("kvstore_stuck_transactions", "") == 1 })
+		if _, err := nodes["b"].Scanner.Scan(storetest.Context(t), scan.Query{Partition: 1, Prefix: []byte("other")}); err != nil {
+			t.Errorf("a scan of other keys: %v", err)
+		}
+		c.Depose("c")
+		if got := <-scanned; got != "new" {
+			t.Errorf("a scan after the answer finds %s", got)
+		}
+		nodes["b"].Want(keys[0], "new")
+		await.True(t, "the records are deleted", func() bool {
+			return nodes["a"].Records(1, txn.IntentSpace)+nodes["a"].Records(2, txn.DecisionSpace) == 0
+		})
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
@@ -21,7 +22,7 @@ import (
 // For each key with the prefix, a scan shows the newest write, whether it is in
 // memory or in the storage.
 func TestScanMergesOverlayAndStorage(t *testing.T) {
-	store, err := storage.Open(storage.Options{Dir: t.TempDir(), StoreID: "store"})
+	store, err := storage.Open(storage.Options{Dir: testdisk.TempDir(t), StoreID: "store"})
 	if err != nil {
 		t.Fatal(err)
 	}

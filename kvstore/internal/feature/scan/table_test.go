@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 )
@@ -12,7 +13,7 @@ import (
 // A snapshot is kept as long as its client reads new pages. The storage cannot be
 // closed before all snapshots are, so none is forgotten.
 func TestScansEndWithoutProgress(t *testing.T) {
-	store, err := storage.Open(storage.Options{Dir: t.TempDir(), StoreID: "s"})
+	store, err := storage.Open(storage.Options{Dir: testdisk.TempDir(t), StoreID: "s"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +56,7 @@ func TestScansEndWithoutProgress(t *testing.T) {
 
 // A scan that needs its snapshot keeps it, however many others begin that do not.
 func TestReplaceableScansAreDroppedFirst(t *testing.T) {
-	store, err := storage.Open(storage.Options{Dir: t.TempDir(), StoreID: "s"})
+	store, err := storage.Open(storage.Options{Dir: testdisk.TempDir(t), StoreID: "s"})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -90,7 +91,7 @@ func TestReplaceableScansAreDroppedFirst(t *testing.T) {
 }
 
 func TestOnlyScansInUseKeepCostlySnapshots(t *testing.T) {
-	store, err := storage.Open(storage.Options{Dir: t.TempDir(), StoreID: "s"})
+	store, err := storage.Open(storage.Options{Dir: testdisk.TempDir(t), StoreID: "s"})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,8 +3,9 @@ package status_test
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
@@ -14,21 +15,21 @@ import (
 // primary does not know all in-sync members of the latest map.
 func verify(p *storetest.Node) api.Verification {
 	p.T.Helper()
-	c, err := client.New(client.Config{Endpoints: []string{p.Addr}, Timeout: storetest.Timeout})
+	c, err := client.New(client.Config{Endpoints: []string{p.Addr}, Dial: p.Dial, Timeout: await.Timeout})
 	if err != nil {
 		p.T.Fatal(err)
 	}
 	defer c.Close()
 	m, _ := p.Cluster.Current()
-	for ctx := storetest.Context(p.T); ; {
-		v, err := c.Verify(ctx, "partition-0")
+	var v api.Verification
+	await.True(p.T, "all in-sync copies are compared", func() bool {
+		v, err = c.Verify(storetest.Context(p.T), "partition-0")
 		if err != nil {
 			p.T.Fatal(err)
 		}
-		if len(v.Copies) >= len(m.Partitions[0].InSync) {
-			return v
-		}
-	}
+		return len(v.Copies) >= len(m.Partitions[0].InSync)
+	})
+	return v
 }
 
 func wantStates(t *testing.T, v api.Verification, want map[string]api.CopyState) {
@@ -49,66 +50,69 @@ func wantStates(t *testing.T, v api.Verification, want map[string]api.CopyState)
 }
 
 func TestVerify(t *testing.T) {
-	short.Skip(t)
-	c, nodes := storetest.Replicated(t)
-	c.KeepInSync.Store(true)
-	for _, p := range nodes {
-		p.Start()
-	}
-	nodes["c"].Set("new", "1")
-	v := verify(nodes["b"]) // b is not the primary
-	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
-	for _, c := range v.Copies {
-		if c.Primary != (c.Node == "a") || c.Items != storetest.Filled+1 || c.Bytes == 0 || c.Digest != v.Copies[0].Digest {
-			t.Errorf("the copy on %s: %+v", c.Node, c)
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := storetest.Replicated(t)
+		c.KeepInSync.Store(true)
+		for _, p := range nodes {
+			p.Start()
 		}
-	}
-	if again := verify(nodes["a"]); again.Position != v.Position {
-		t.Errorf("the partition rests at %s and then at %s", v.Position, again.Position)
-	}
+		nodes["c"].Set("new", "1")
+		v := verify(nodes["b"]) // b is not the primary
+		wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
+		for _, c := range v.Copies {
+			if c.Primary != (c.Node == "a") || c.Items != storetest.Filled+1 || c.Bytes == 0 || c.Digest != v.Copies[0].Digest {
+				t.Errorf("the copy on %s: %+v", c.Node, c)
+			}
+		}
+		if again := verify(nodes["a"]); again.Position != v.Position {
+			t.Errorf("the partition rests at %s and then at %s", v.Position, again.Position)
+		}
+	})
 }
 
 func TestVerifyRefuses(t *testing.T) {
-	short.Skip(t)
-	c := storetest.NewControl(1, "a", "b")
-	nodes := storetest.Start(t, c, "a", "b")
-	nodes["a"].Set("key", "value")
-	for id, want := range map[string]error{"partition-1": api.ErrNotFound, "": api.ErrNotFound} {
-		if _, err := nodes["a"].Status.Verify(t.Context(), id, false); !errors.Is(err, want) {
-			t.Errorf("verify %q: %v, want %v", id, err, want)
+	synctest.Test(t, func(t *testing.T) {
+		c := storetest.NewControl(1, "a", "b")
+		nodes := storetest.Start(t, c, "a", "b")
+		nodes["a"].Set("key", "value")
+		for id, want := range map[string]error{"partition-1": api.ErrNotFound, "": api.ErrNotFound} {
+			if _, err := nodes["a"].Status.Verify(t.Context(), id, false); !errors.Is(err, want) {
+				t.Errorf("verify %q: %v, want %v", id, err, want)
+			}
 		}
-	}
-	if _, err := nodes["b"].Status.Verify(t.Context(), "partition-0", true); !errors.Is(err, api.ErrNotPrimary) {
-		t.Errorf("verify at a replica that must not forward: %v", err)
-	}
-	nodes["b"].Kill()
-	wantStates(t, verify(nodes["a"]), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyNotReachable})
+		if _, err := nodes["b"].Status.Verify(t.Context(), "partition-0", true); !errors.Is(err, api.ErrNotPrimary) {
+			t.Errorf("verify at a replica that must not forward: %v", err)
+		}
+		nodes["b"].Kill()
+		wantStates(t, verify(nodes["a"]), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyNotReachable})
+	})
 }
 
 // Damage on the disk of a replica is found, and the copy is rebuilt.
 func TestVerifyFindsDamage(t *testing.T) {
-	short.Skip(t)
-	c, nodes := storetest.Replicated(t)
-	c.KeepInSync.Store(true)
-	nodes["b"].Damage(storetest.FilledValue)
-	for _, p := range nodes {
-		p.Start()
-	}
-	nodes["c"].Set("new", "1")
-	v := verify(nodes["a"])
-	m, _ := c.Current()
-	anew, _ := m.Partitions[0].MemberOf("b")
-	for _, copied := range v.Copies {
-		// The scrub may find the damage first. Then the copy may be rebuilt
-		// before it is compared.
-		if copied.Node == "b" && copied.State != api.CopyDamaged && anew.Incarnation == 1 {
-			t.Errorf("the damaged copy is %+v", copied)
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := storetest.Replicated(t)
+		c.KeepInSync.Store(true)
+		nodes["b"].Damage(storetest.FilledValue)
+		for _, p := range nodes {
+			p.Start()
 		}
-	}
-	c.WaitRebuilt(t, "b")
-	wantStates(t, verify(nodes["a"]), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
-	c.Elect(t, "b")
-	storetest.WantFilled(t, nodes["b"])
+		nodes["c"].Set("new", "1")
+		v := verify(nodes["a"])
+		m, _ := c.Current()
+		anew, _ := m.Partitions[0].MemberOf("b")
+		for _, copied := range v.Copies {
+			// The scrub may find the damage first. Then the copy may be rebuilt
+			// before it is compared.
+			if copied.Node == "b" && copied.State != api.CopyDamaged && anew.Incarnation == 1 {
+				t.Errorf("the damaged copy is %+v", copied)
+			}
+		}
+		c.WaitRebuilt(t, "b")
+		wantStates(t, verify(nodes["a"]), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
+		c.Elect(t, "b")
+		storetest.WantFilled(t, nodes["b"])
+	})
 }
 
 // unequal starts a cluster of in-sync copies. The copy on the node other
@@ -130,43 +134,47 @@ func unequal(t *testing.T, other string, ids ...string) (*storetest.Control, map
 }
 
 func TestVerifyRepairsAReplicaThatDiffersFromTheRest(t *testing.T) {
-	short.Skip(t)
-	c, nodes := unequal(t, "b", "a", "b", "c")
-	v := verify(nodes["a"])
-	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers, "c": api.CopyOK})
-	c.WaitRebuilt(t, "b")
-	wantStates(t, verify(nodes["a"]), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
-	c.Elect(t, "b")
-	storetest.WantFilled(t, nodes["b"])
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := unequal(t, "b", "a", "b", "c")
+		v := verify(nodes["a"])
+		wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers, "c": api.CopyOK})
+		c.WaitRebuilt(t, "b")
+		wantStates(t, verify(nodes["a"]), map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyOK, "c": api.CopyOK})
+		c.Elect(t, "b")
+		storetest.WantFilled(t, nodes["b"])
+	})
 }
 
 // If the primary differs from the other copies, nothing is repaired
 // automatically. An operator has to decide, by moving the primary.
 func TestVerifyLeavesADifferentPrimaryToAnOperator(t *testing.T) {
-	short.Skip(t)
-	c, nodes := unequal(t, "a", "a", "b", "c")
-	v := verify(nodes["a"])
-	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers, "c": api.CopyDiffers})
-	for _, copied := range v.Copies {
-		if copied.Remade {
-			t.Errorf("the copy on %s is made anew", copied.Node)
+	synctest.Test(t, func(t *testing.T) {
+		c, nodes := unequal(t, "a", "a", "b", "c")
+		v := verify(nodes["a"])
+		wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers, "c": api.CopyDiffers})
+		for _, copied := range v.Copies {
+			if copied.Remade {
+				t.Errorf("the copy on %s is made anew", copied.Node)
+			}
 		}
-	}
-	nodes["a"].Want("old 250", "other")
-	c.Elect(t, "b")
-	wantStates(t, verify(nodes["b"]), map[string]api.CopyState{"a": api.CopyDiffers, "b": api.CopyOK, "c": api.CopyOK})
-	c.WaitRebuilt(t, "a")
-	c.Elect(t, "a")
-	storetest.WantFilled(t, nodes["a"])
+		nodes["a"].Want("old 250", "other")
+		c.Elect(t, "b")
+		wantStates(t, verify(nodes["b"]), map[string]api.CopyState{"a": api.CopyDiffers, "b": api.CopyOK, "c": api.CopyOK})
+		c.WaitRebuilt(t, "a")
+		c.Elect(t, "a")
+		storetest.WantFilled(t, nodes["a"])
+	})
 }
 
 func TestVerifyOfTwoDecidesNothing(t *testing.T) {
-	_, nodes := unequal(t, "b", "a", "b")
-	v := verify(nodes["a"])
-	wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers})
-	for _, copied := range v.Copies {
-		if copied.Remade {
-			t.Errorf("one copy is given up on the word of the other: %+v", copied)
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes := unequal(t, "b", "a", "b")
+		v := verify(nodes["a"])
+		wantStates(t, v, map[string]api.CopyState{"a": api.CopyOK, "b": api.CopyDiffers})
+		for _, copied := range v.Copies {
+			if copied.Remade {
+				t.Errorf("one copy is given up on the word of the other: %+v", copied)
+			}
 		}
-	}
+	})
 }

@@ -13,6 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
@@ -87,7 +88,7 @@ func TestPipelineThatIsSentBeforeAnyAnswerIsRead(t *testing.T) {
 					c.expect("+OK\r\n" + bulk(value(round)))
 				}
 				c.want("PING", "+PONG")
-				eventually(t, "little memory is counted", func() bool { return server.memory.Load() <= 2*input.KeptBuffer })
+				await.True(t, "little memory is counted", func() bool { return server.memory.Load() <= 2*input.KeptBuffer })
 			})
 		})
 	}
@@ -144,7 +145,7 @@ func TestPipelineBeyondTheMemoryForClients(t *testing.T) {
 		if executed := server.opts.Keyspace.(*store).begun.Load(); executed != int64(increments) {
 			t.Errorf("%d increments were executed, and %d answered", executed, increments)
 		}
-		eventually(t, "no memory is counted", func() bool { return server.memory.Load() == 0 })
+		await.True(t, "no memory is counted", func() bool { return server.memory.Load() == 0 })
 	})
 }
 

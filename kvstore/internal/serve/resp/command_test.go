@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -403,7 +404,7 @@ func TestMemoryOfTransactions(t *testing.T) {
 	for range 3 {
 		c.want("ECHO "+strings.Repeat("x", size), "+QUEUED")
 	}
-	eventually(t, "the queued answer counts as memory", func() bool { return server.memory.Load() >= size })
+	await.True(t, "the queued answer counts as memory", func() bool { return server.memory.Load() >= size })
 	c.want("ECHO x", tooLarge)
 	c.want("EXEC", "-EXECABORT Transaction discarded because of previous errors.")
 
@@ -417,7 +418,7 @@ func TestMemoryOfTransactions(t *testing.T) {
 	for range api.MaxBatchCommands {
 		c.want("WATCH "+key, "+OK")
 	}
-	eventually(t, "the watched keys count as memory", func() bool { return server.memory.Load() >= api.MaxBatchCommands*api.MaxKeyBytes })
+	await.True(t, "the watched keys count as memory", func() bool { return server.memory.Load() >= api.MaxBatchCommands*api.MaxKeyBytes })
 	c.want("WATCH k", "-LIMIT too many keys are watched: at most 1024 are allowed, and these were not added")
 	c.want("UNWATCH", "+OK")
 	c.want("WATCH k", "+OK")

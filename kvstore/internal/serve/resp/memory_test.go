@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 )
 
@@ -32,7 +33,7 @@ func TestClientsThatHoldMemoryAreClosed(t *testing.T) {
 				for _, c := range all[1:] {
 					fmt.Fprint(c.conn, input) // it fails if the client is closed already
 				}
-				eventually(t, "some clients are closed", func() bool {
+				await.True(t, "some clients are closed", func() bool {
 					server.mu.Lock()
 					defer server.mu.Unlock()
 					return len(server.clients) < len(all) && server.memory.Load() <= most
@@ -41,7 +42,7 @@ func TestClientsThatHoldMemoryAreClosed(t *testing.T) {
 				for _, c := range all {
 					c.conn.Close()
 				}
-				eventually(t, "no memory is counted", func() bool { return server.memory.Load() == 0 })
+				await.True(t, "no memory is counted", func() bool { return server.memory.Load() == 0 })
 			})
 		})
 	}
@@ -60,7 +61,7 @@ func TestAnswersThatDoNotFit(t *testing.T) {
 		c.want("MGET b"+strings.Repeat(" a", 20), "-"+string(errNoMemory))
 		c.want("KEYS *", "-"+string(errNoMemory))
 		c.want("MGET b c", "[nil nil]")
-		eventually(t, "the answers no longer count", func() bool { return server.memory.Load() <= input.KeptBuffer })
+		await.True(t, "the answers no longer count", func() bool { return server.memory.Load() <= input.KeptBuffer })
 	})
 }
 
@@ -99,9 +100,9 @@ func TestIdleClientKeepsLittle(t *testing.T) {
 		for idle = range server.clients {
 		}
 		server.mu.Unlock()
-		eventually(t, "little memory is counted", func() bool { return server.memory.Load() <= input.KeptBuffer })
+		await.True(t, "little memory is counted", func() bool { return server.memory.Load() <= input.KeptBuffer })
 		c.conn.Close()
-		eventually(t, "the client is gone", server.empty)
+		await.True(t, "the client is gone", server.empty)
 		if cap(idle.answers) > keptAnswers || idle.held != 0 || idle.single[0] != nil {
 			t.Errorf("the client keeps room for %d answers, %d bytes of them, and the command %.20q", cap(idle.answers), idle.held, idle.single)
 		}

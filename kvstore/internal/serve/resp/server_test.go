@@ -19,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
@@ -262,11 +263,11 @@ func TestTooManyClients(t *testing.T) {
 		for i := range most {
 			c := dial(t, addr)
 			c.send("SET k v")
-			eventually(t, "the client is busy", func() bool { return int(s.inFlight.Load()) > i })
+			await.True(t, "the client is busy", func() bool { return int(s.inFlight.Load()) > i })
 			busy = append(busy, c)
 		}
 		idle.closed()
-		eventually(t, "all clients wait for a commit", server.conns.Crowded)
+		await.True(t, "all clients wait for a commit", server.conns.Crowded)
 		refused := dial(t, addr)
 		if got := refused.receive(); got != "-ERR max number of clients reached" {
 			t.Errorf("with %d busy clients: %s", most, got)
@@ -280,7 +281,7 @@ func TestTooManyClients(t *testing.T) {
 		}
 		busy[0].want("QUIT", "+OK")
 		busy[0].closed()
-		eventually(t, "there is room for another", func() bool {
+		await.True(t, "there is room for another", func() bool {
 			another := dial(t, addr)
 			another.send("PING")
 			return another.receive() == "+PONG"
@@ -323,18 +324,6 @@ func TestLargeAnswersAreSentAtOnce(t *testing.T) {
 	})
 }
 
-// eventually waits until the condition is true.
-func eventually(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.After(limit); !ok(); {
-		select {
-		case <-deadline:
-			t.Fatalf("timed out waiting until %s", what)
-		case <-time.After(time.Millisecond):
-		}
-	}
-}
-
 // empty reports whether the server has no clients.
 func (s *Server) empty() bool {
 	s.mu.Lock()
@@ -364,7 +353,7 @@ func TestWriteTimeout(t *testing.T) {
 				}
 			}
 		}()
-		eventually(t, "the client is gone", server.empty)
+		await.True(t, "the client is gone", server.empty)
 	})
 }
 
@@ -376,7 +365,7 @@ func TestShutdownAnswersCommandsInFlight(t *testing.T) {
 		idle, busy := dial(t, addr), dial(t, addr)
 		idle.want("PING", "+PONG")
 		busy.send("SET k v")
-		eventually(t, "the write is in flight", func() bool { return s.begun.Load() == 1 })
+		await.True(t, "the write is in flight", func() bool { return s.begun.Load() == 1 })
 		done := make(chan error, 1)
 		go func() { done <- server.Shutdown(t.Context()) }()
 		idle.closed()
@@ -430,7 +419,7 @@ func TestOneClientWaitsAlone(t *testing.T) {
 		_, addr := serve(t, listen, s, nil)
 		held, other := dial(t, addr), dial(t, addr)
 		held.send("SET k v", "PING", "GET k")
-		eventually(t, "the write is in flight", func() bool { return s.begun.Load() == 1 })
+		await.True(t, "the write is in flight", func() bool { return s.begun.Load() == 1 })
 		other.want("PING", "+PONG")
 		other.want("GET absent", "nil")
 		close(s.hold)
@@ -521,7 +510,7 @@ func TestClientsComeAndGo(t *testing.T) {
 			})
 		}
 		clients.Wait()
-		eventually(t, "all clients are gone", server.empty)
+		await.True(t, "all clients are gone", server.empty)
 		stop()
 	})
 }
@@ -533,7 +522,7 @@ func TestShutdownWithWaitingClients(t *testing.T) {
 		server, addr := serve(t, listen, s, nil)
 		c := dial(t, addr)
 		c.send("SET k v")
-		eventually(t, "the write is in flight", func() bool { return s.begun.Load() == 1 })
+		await.True(t, "the write is in flight", func() bool { return s.begun.Load() == 1 })
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
 		if err := server.Shutdown(ctx); !errors.Is(err, context.DeadlineExceeded) {
@@ -559,7 +548,7 @@ func TestShutdownBesideAStream(t *testing.T) {
 				}
 			}
 		})
-		eventually(t, "writes are in flight", func() bool { return s.begun.Load() > 1000 })
+		await.True(t, "writes are in flight", func() bool { return s.begun.Load() > 1000 })
 		ctx, cancel := context.WithTimeout(t.Context(), limit)
 		defer cancel()
 		if err := server.Shutdown(ctx); err != nil {
@@ -579,7 +568,7 @@ func TestClientsThatDoNotReadTheirAnswers(t *testing.T) {
 		c := dial(t, addr)
 		c.want("SET k "+strings.Repeat("v", api.MaxValueBytes), "+OK")
 		c.send(slices.Repeat([]string{"GET k"}, 100)...)
-		eventually(t, "the client is gone", func() bool {
+		await.True(t, "the client is gone", func() bool {
 			_, _ = io.WriteString(c.conn, "\r\n")
 			return server.empty()
 		})

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -56,7 +57,7 @@ func TestCommandsWaitForTheFirstMap(t *testing.T) {
 				c := dial(t, addr)
 				commands := strings.Split(tc.commands, ";")
 				c.send(commands...)
-				eventually(t, "the command waits", func() bool { return node.asked.Load() > 10 })
+				await.True(t, "the command waits", func() bool { return node.asked.Load() > 10 })
 				dial(t, addr).want("QUIT", "+OK") // the loop is not blocked
 				node.current.Store(testMap())
 				got := ""

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 type dialer func(t *testing.T, addr string) *talker
@@ -55,7 +57,7 @@ func TestShutdownAfterAWriteTimeout(t *testing.T) {
 		s, mget := large()
 		server, addr := serve(t, listen, s, func(o *Options) { o.WriteTimeout = 100 * time.Millisecond })
 		dial(t, addr).send(slices.Repeat([]string{mget}, 20)...)
-		eventually(t, "the client is gone", func() bool { return s.begun.Load() > 0 && server.empty() })
+		await.True(t, "the client is gone", func() bool { return s.begun.Load() > 0 && server.empty() })
 		ctx, cancel := context.WithTimeout(t.Context(), 4*time.Second)
 		defer cancel()
 		if err := server.Shutdown(ctx); err != nil {

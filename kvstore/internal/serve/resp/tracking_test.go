@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
@@ -76,7 +77,7 @@ func TestInvalidationFollowsTheReplyThatItOutdates(t *testing.T) {
 		s.commit <- struct{}{}
 		c, written := startTracking(t, listen, dial, s)
 		c.send("SET other x", "GET k")
-		eventually(t, "the read has begun", func() bool { return s.begun.Load() == 3 })
+		await.True(t, "the read has begun", func() bool { return s.begun.Load() == 3 })
 		written()
 		close(s.commit)
 		if got := c.receive() + c.receive(); got != "+OK_" {
