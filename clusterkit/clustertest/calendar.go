@@ -8,19 +8,32 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/machine"
 )
 
+// maxSkipped keeps the clocks within the range of a [time.Duration].
+const maxSkipped = 200 * 366 * 24 * time.Hour
+
 // calendar has the time that all nodes of a cluster have skipped.
-type calendar struct{ skipped atomic.Int64 }
+type calendar struct {
+	skipped atomic.Int64
+	jumped  machine.Signal
+}
 
 func (c *calendar) ahead() time.Duration { return time.Duration(c.skipped.Load()) }
 
 // Skip moves the clocks by which stores expire values and run timers, on all nodes at once.
 // It takes no time, however long d is. Leases, Go's timers and time.Now do not notice it.
+//
+// To a store it looks like an outage: the timers of objects run late, and Skip does not wait for
+// them. Advance of package kvtest runs each timer at its time.
 func (c *Cluster) Skip(d time.Duration) {
 	c.tb.Helper()
 	if d < 0 {
 		c.tb.Fatalf("clustertest: Skip: %s is negative: time cannot run backwards", d)
 	}
+	if d > maxSkipped-c.day.ahead() {
+		c.tb.Fatalf("clustertest: Skip: %s is too long: a cluster can skip 200 years in all", d)
+	}
 	c.day.skipped.Add(int64(d))
+	c.day.jumped.Send()
 }
 
 // Now returns the time of day in the cluster: that of time.Now, plus all that was skipped.
@@ -33,6 +46,8 @@ type machineClocks struct {
 }
 
 func (m machineClocks) Uptime() time.Duration { return m.clock.Now() + m.day.ahead() }
+
+func (m machineClocks) Resumed() <-chan struct{} { return m.day.jumped.Next() }
 
 func (m machineClocks) Read() machine.Reading {
 	ahead := m.day.ahead()

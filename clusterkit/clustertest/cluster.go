@@ -63,6 +63,8 @@ type Cluster struct {
 	outside *memnet.Host
 	client  *http.Client
 	day     *calendar
+	// claimed has the variables of the process that the nodes use.
+	claimed []*claim
 
 	mu      sync.Mutex
 	members map[string]*member
@@ -84,6 +86,12 @@ type member struct {
 // at the end of the test.
 func New(tb testing.TB, config Config) *Cluster {
 	tb.Helper()
+	if config.Nodes < 0 {
+		tb.Fatalf("clustertest: Config.Nodes is %d: it cannot be negative", config.Nodes)
+	}
+	if config.Timeout < 0 {
+		tb.Fatalf("clustertest: Config.Timeout is %s: it cannot be negative", config.Timeout)
+	}
 	config.Nodes = cmp.Or(config.Nodes, defaultNodes)
 	config.Timeout = cmp.Or(config.Timeout, defaultTimeout)
 	if config.Open == nil {
@@ -118,6 +126,9 @@ func (c *Cluster) Dial(ctx context.Context, network, address string) (net.Conn, 
 
 // stopAll ends the test.
 func (c *Cluster) stopAll() {
+	for _, claimed := range c.claimed {
+		defer claimed.release()
+	}
 	c.network.KillAll()
 	for _, id := range c.IDs() {
 		if c.Node(id) == nil {

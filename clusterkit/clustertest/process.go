@@ -137,7 +137,7 @@ func (c *Cluster) options(m *member, p *process) clusterkit.Options {
 		Logger:   slog.New(slog.NewTextHandler(p, nil)),
 		Network:  p.host,
 		Clock:    m.clock,
-		Machine:  machine.New(m.disk.Mount(), machineClocks{m.clock, c.day}),
+		Machine:  machine.New(m.disk.Mount(), machineClocks{m.clock, c.day}).In(world{c}),
 
 		ReReplicationDelay: ReReplicationDelay,
 	}

@@ -12,6 +12,9 @@ type Clocks interface {
 	Uptime() time.Duration
 	// Read returns what all clocks show. It may make system calls.
 	Read() Reading
+	// Resumed returns a channel that is closed when Uptime next jumps over a suspension of the
+	// machine. Go's timers stand still during a suspension, so code that waits for a date needs it.
+	Resumed() <-chan struct{}
 }
 
 // Reading is what the clocks of a machine show at one moment.
@@ -28,6 +31,7 @@ var (
 	uptimeAtStart, suspendedAtStart = uptime()
 	// suspended is how long the machine was suspended since processStart.
 	suspended atomic.Int64
+	resumed   Signal
 )
 
 // systemClocks are the clocks of the operating system.
@@ -42,10 +46,13 @@ func (c systemClocks) Read() Reading {
 	return Reading{Wall: time.Now(), Uptime: c.Uptime(), Boot: bootID()}
 }
 
+func (systemClocks) Resumed() <-chan struct{} { return resumed.Next() }
+
 // countSuspension updates suspended, if the machine was suspended for more than a second.
 func countSuspension() {
 	_, total := uptime()
 	if since := int64(total - suspendedAtStart); since > suspended.Load()+int64(time.Second) {
 		suspended.Store(since)
+		resumed.Send()
 	}
 }

@@ -8,6 +8,15 @@ import "github.com/skshohagmiah/clusterkit/internal/base/durable"
 type Machine struct {
 	disk   durable.FS
 	clocks Clocks
+	world  World
+}
+
+// World is a group of machines that one process simulates. They run the nodes of one cluster, and
+// share the variables of the process.
+type World interface {
+	// Claim reserves a variable of the process until the world ends. It waits while an unrelated
+	// world has reserved it.
+	Claim(variable any)
 }
 
 // New returns a machine with these parts. A part that is nil is the real one.
@@ -28,3 +37,12 @@ func (m Machine) Clocks() Clocks {
 	}
 	return m.clocks
 }
+
+// In returns the same machine as a part of a world.
+func (m Machine) In(w World) Machine {
+	m.world = w
+	return m
+}
+
+// World returns the world of the machine, or nil if the machine has the process to itself.
+func (m Machine) World() World { return m.world }
