@@ -271,6 +271,7 @@ func (n *Node) prepareHTTP() {
 	n.streams = streamapi.New(n.core, conns, n.ck.FromNode)
 	n.http = &http.Server{
 		Handler:           n.handler(conns),
+		BaseContext:       func(net.Listener) context.Context { return n.features.program.NewContext(context.Background()) },
 		ConnState:         conns.ConnState,
 		ConnContext:       conns.ConnContext,
 		ReadHeaderTimeout: readHeaderTimeout,

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
@@ -144,6 +145,15 @@ func (s *Store) ClusterKit() *clusterkit.ClusterKit { return s.ck }
 
 // Node returns the node, for its settings and warnings. The store serves and closes it.
 func (s *Store) Node() *Node { return s.node }
+
+// Now returns the time of day of most nodes, or that of this machine until the node has started.
+// Unlike [time.Now], it follows a test of package kvtest that moves the time.
+func (s *Store) Now() time.Time {
+	if now := s.node.core.Engine.TimeOfDay(); !now.IsZero() {
+		return now
+	}
+	return s.ck.Options().Machine.Clocks().Read().Wall
+}
 
 // HandleFunc adds a route of the application to the HTTP port of the node. The pattern is one of
 // [http.ServeMux]. Call it before [Store.Start]. It panics if the path belongs to the store, such

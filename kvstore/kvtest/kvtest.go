@@ -1,22 +1,11 @@
-// Package kvtest runs real nodes of the store inside one test, on virtual time. It is
-// [clustertest] with a [kvstore.Store] on each node, so it has the same faults and waits.
-//
-//	func TestFailover(t *testing.T) {
-//		synctest.Test(t, func(t *testing.T) {
-//			c := kvtest.New(t, kvtest.Config{})
-//			kv := c.Client()
-//			kv.Set(t.Context(), "greeting", []byte("hello"))
-//			c.Kill(c.WaitPrimary("greeting"))
-//			item, err := kv.Get(t.Context(), "greeting")
-//			...
-//		})
-//	}
 package kvtest
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -39,11 +28,14 @@ type Config struct {
 	// all required fields are set.
 	Options func(control *clusterkit.Options, o *kvstore.Options)
 	// Open opens the store of a node before each start, and does not start it. It is the place
-	// for an application's own setup. Default [kvstore.New].
+	// for an application's own setup, such as its routes. It must pass the options on, and may add
+	// to them. Default [kvstore.New].
 	Open func(control clusterkit.Options, o kvstore.Options) (*kvstore.Store, error)
 	// Timeout limits each wait, and the time that a node has to stop. Default 30 s.
 	Timeout time.Duration
 }
+
+const defaultTimeout = 30 * time.Second
 
 // The ports of each node. Its host name is its ID.
 const (
@@ -64,19 +56,20 @@ func RedisClusterAddr(id string) string { return net.JoinHostPort(id, redisClust
 // Cluster is a [clustertest.Cluster] whose nodes run the store.
 type Cluster struct {
 	*clustertest.Cluster
-	tb testing.TB
+	tb      testing.TB
+	timeout time.Duration
 }
 
 // New starts a cluster, and returns when it is healthy. It is stopped at the end of the test.
 func New(tb testing.TB, config Config) *Cluster {
 	tb.Helper()
-	c := &Cluster{tb: tb}
+	c := &Cluster{tb: tb, timeout: cmp.Or(config.Timeout, defaultTimeout)}
 	c.Cluster = clustertest.New(tb, clustertest.Config{
 		Nodes:   config.Nodes,
 		Cluster: config.Cluster,
 		Zones:   config.Zones,
 		Open:    config.openNode,
-		Timeout: config.Timeout,
+		Timeout: c.timeout,
 	})
 	c.WaitHealthy()
 	return c
@@ -102,8 +95,13 @@ func (config Config) openNode(control clusterkit.Options) (clustertest.Applicati
 		open = kvstore.New
 	}
 	store, err := open(control, o)
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, err
+	case store == nil:
+		return nil, errors.New("kvtest: Config.Open has returned neither a store nor an error")
+	case store.ClusterKit().Options().Machine.World() == nil:
+		return nil, errors.Join(errors.New("kvtest: Config.Open has replaced the options of the node: pass on those that it gets"), store.Close())
 	}
 	return node{store}, nil
 }
@@ -124,17 +122,21 @@ func (c *Cluster) Store(id string) *kvstore.Store {
 }
 
 // Client returns a new client that is not on any node, and is closed at the end of the test. Its
-// endpoints are the given nodes, or all that exist now.
+// endpoints are the given nodes, or all that exist now. If the nodes have a Token, it has all rights.
 func (c *Cluster) Client(ids ...string) *client.Client {
 	c.tb.Helper()
 	var config client.Config
+	if running := c.Nodes(); len(running) > 0 {
+		config.JoinToken = running[0].Options().Token
+	}
 	for _, id := range ids {
+		c.checkNode(id)
 		config.Endpoints = append(config.Endpoints, HTTPAddr(id))
 	}
 	return c.ClientWith(config)
 }
 
-// ClientWith is like [Cluster.Client], with other settings. It fills in Dial and Endpoints.
+// ClientWith is like [Cluster.Client], with other settings. It fills in only Dial and Endpoints.
 func (c *Cluster) ClientWith(config client.Config) *client.Client {
 	c.tb.Helper()
 	if config.Dial == nil {
@@ -151,4 +153,12 @@ func (c *Cluster) ClientWith(config client.Config) *client.Client {
 	}
 	c.tb.Cleanup(kv.Close)
 	return kv
+}
+
+// checkNode ends the test if a node does not exist.
+func (c *Cluster) checkNode(id string) {
+	c.tb.Helper()
+	if !slices.Contains(c.IDs(), id) {
+		c.tb.Fatalf("kvtest: there is no node %q", id)
+	}
 }

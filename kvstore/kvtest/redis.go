@@ -16,6 +16,8 @@ func noMaintenance() *maintnotifications.Config {
 
 // Redis returns a new go-redis client of one node. It is closed at the end of the test.
 func (c *Cluster) Redis(id string) *redis.Client {
+	c.tb.Helper()
+	c.checkNode(id)
 	return c.RedisWith(redis.Options{Addr: RedisAddr(id)})
 }
 

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,7 +14,11 @@ import (
 )
 
 // Call is one run of a method. It is valid until the method returns, and not safe for concurrent use.
+//
+// A unit test can pass &Call{} or the result of [NewCall] to the function of a method. Such a call
+// belongs to no node, and its object does not exist yet. [Func.Scheduled] shows what it has scheduled.
 type Call struct {
+	// rt and ctx are nil if the call belongs to no node.
 	rt      *runtime
 	ctx     context.Context
 	key, id string
@@ -27,8 +32,12 @@ type Call struct {
 	returned atomic.Bool
 }
 
-// ID returns the ID of the object.
-func (c *Call) ID() string { return c.id }
+// NewCall returns a call that belongs to no node, with the results of [Call.ID] and [Call.Now].
+// The defaults are "unnamed" and [time.Now].
+func NewCall(id string, now time.Time) *Call { return &Call{id: id, now: now} }
+
+// ID returns the ID of the object. It is never empty.
+func (c *Call) ID() string { return cmp.Or(c.id, "unnamed") }
 
 // Exists reports whether the object existed before this call. An object begins to exist when a
 // method changes its zero value, or calls [Call.Create].
@@ -44,7 +53,7 @@ func (c *Call) Delete() { c.deleted = true }
 // was scheduled with a delay sees a time that is later by at least that delay.
 func (c *Call) Now() time.Time {
 	if c.now.IsZero() {
-		c.now = c.rt.host.Engine.TimeOfDay()
+		c.now = c.timeOfDay()
 		if c.now.Before(c.due) { // the clock of the sender is slightly ahead
 			c.now = c.due
 		}
@@ -52,9 +61,22 @@ func (c *Call) Now() time.Time {
 	return c.now.UTC()
 }
 
+func (c *Call) timeOfDay() time.Time {
+	if c.rt == nil {
+		return time.Now()
+	}
+	return c.rt.host.Engine.TimeOfDay()
+}
+
 // Context returns a context that ends when the caller's time is up, or when the node stops. The
 // changes of the method are then dropped, and the next call of the object can begin.
-func (c *Call) Context() context.Context { return context.WithValue(c.ctx, inMethod{}, true) }
+func (c *Call) Context() context.Context {
+	ctx := context.Background()
+	if c.rt != nil {
+		ctx = c.rt.host.NewContext(c.ctx)
+	}
+	return context.WithValue(ctx, inMethod{}, true)
+}
 
 type inMethod struct{}
 

@@ -1,7 +1,6 @@
 package objects
 
 import (
-	"fmt"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/timerkey"
 )
 
 // The keys in the store:
@@ -48,23 +48,9 @@ func splitObjectKey(key string) (typ, id string) {
 	return typ, id
 }
 
-// dueDigits is the width of a time in milliseconds since 1970.
-const dueDigits = 14
-
 // timerKey returns a new key in the slot of another key.
 func timerKey(due time.Time, beside string) string {
-	millis := due.Add(time.Millisecond - 1).UnixMilli()
-	return fmt.Sprintf("%s%0*d-%s%s", api.TimerPrefix, dueDigits, millis, uuid.Must(uuid.NewV7()), tagOf(beside))
-}
-
-// dueOf returns when a timer is due. ok is false for other keys.
-func dueOf(key []byte) (due time.Time, ok bool) {
-	const start, end = len(api.TimerPrefix), len(api.TimerPrefix) + dueDigits
-	if len(key) < end || string(key[:start]) != api.TimerPrefix {
-		return due, false
-	}
-	millis, err := strconv.ParseInt(string(key[start:end]), 10, 64)
-	return time.UnixMilli(millis), err == nil
+	return timerkey.Prefix(due) + "-" + uuid.Must(uuid.NewV7()).String() + tagOf(beside)
 }
 
 func receiptKey(timer, receiver string) string {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/timerkey"
 	"github.com/skshohagmiah/clusterkit/kvstore/objects/internal/codec"
 )
 
@@ -113,7 +114,7 @@ func (f *Func[A, R]) CallOnce(ctx context.Context, id string, arg A, requestID s
 }
 
 func (f *Func[A, R]) call(ctx context.Context, id string, arg A, requestID string) (result R, err error) {
-	rt, key, err := f.app.reach(f.typ, id)
+	rt, key, err := f.app.reach(ctx, f.typ, id)
 	encoded, invalid := encode("the argument", &arg)
 	if err := cmp.Or(err, invalid, checkOutsideMethod(ctx)); err != nil {
 		return result, err
@@ -143,4 +144,41 @@ func (f *Func[A, R]) Schedule(c *Call, delay time.Duration, id string, arg A) {
 	if c.invalid = cmp.Or(c.invalid, err, invalid); c.invalid == nil {
 		c.schedule(c.Now().Add(max(0, delay)), timer{Object: key, Method: f.name, Arg: encoded})
 	}
+}
+
+// Timer is a call that a method has scheduled: the arguments of [Func.Schedule].
+type Timer[A any] struct {
+	// Delay is rounded to milliseconds.
+	Delay time.Duration
+	ID    string
+	Arg   A
+}
+
+// Scheduled returns the calls of this method that c has scheduled so far, in that order. If one of
+// the scheduled calls is invalid, it returns the error with which c would fail.
+func (f *Func[A, R]) Scheduled(c *Call) ([]Timer[A], error) {
+	if c.invalid != nil {
+		return nil, c.invalid
+	}
+	var timers []Timer[A]
+	for _, write := range c.writes {
+		due, isTimer := timerkey.Due([]byte(write.Key))
+		if !isTimer {
+			continue
+		}
+		t, err := decodeTimer(write.Key, write.Value)
+		if err != nil {
+			return nil, err
+		}
+		typ, id := splitObjectKey(t.Object)
+		if typ != f.typ || t.Method != f.name {
+			continue
+		}
+		arg, err := codec.Decode[A](t.Arg)
+		if err != nil {
+			return nil, err
+		}
+		timers = append(timers, Timer[A]{Delay: due.Sub(c.Now()).Truncate(time.Millisecond), ID: id, Arg: arg})
+	}
+	return timers, nil
 }

@@ -20,6 +20,8 @@
 //
 // Each object is one key of [kvstore], with JSON as its value. So objects are on disk, and backups,
 // kvctl and the console show them.
+//
+// Package [github.com/skshohagmiah/clusterkit/kvstore/kvtest] tests an application on virtual time.
 package objects
 
 import (
@@ -40,17 +42,19 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/program"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/timerkey"
 )
 
 // App has the types and methods of an application. Define all of them, and then call [App.Open].
-// A test that runs several nodes in one process makes an App for each.
+// It runs on one node at a time, or on all nodes of a cluster of package kvtest.
 type App struct {
 	mu sync.Mutex
 	// methods has the methods by the name of their type, and then by their own.
 	methods  map[string]map[string]method
 	problems []error
-	// running is set by Open. The fields above do not change afterwards.
-	running atomic.Pointer[runtime]
+	// opened is set by Open. The fields above do not change afterwards.
+	opened atomic.Bool
+	nodes  nodes
 }
 
 // method is a method without its Go types. It gets the JSON of the argument.
@@ -67,7 +71,7 @@ func (a *App) define(what, name string, add func() bool, problems ...error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch {
-	case a.running.Load() != nil:
+	case a.opened.Load():
 		panic(fmt.Sprintf("objects: %s is defined after App.Open: define it before", what))
 	case !validName.MatchString(name):
 		problems = append(problems, errors.New("the name is invalid: use 1 to 64 ASCII letters, digits, '.', '_' and '-'"))
@@ -87,10 +91,14 @@ func (a *App) define(what, name string, add func() bool, problems ...error) {
 // The error is [ErrInvalid] if a definition is wrong, for example if a type would not survive
 // encoding. Open then writes nothing. An App can be opened again after its store is closed.
 func (a *App) Open(control clusterkit.Options, o kvstore.Options) (*kvstore.Store, error) {
+	world := control.Machine.World()
+	if world != nil {
+		world.Claim(a)
+	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if rt := a.running.Load(); rt != nil && !rt.host.Stopped() {
-		return nil, api.Errorf(api.CodeBadRequest, "the App is open already: close its store, or make an App for each node")
+	if !a.nodes.admit(world) {
+		return nil, api.Errorf(api.CodeBadRequest, "the App is open already: close its store, or make another App; only the nodes of one kvtest cluster can share an App")
 	}
 	if err := errors.Join(a.problems...); err != nil {
 		return nil, err
@@ -102,18 +110,20 @@ func (a *App) Open(control clusterkit.Options, o kvstore.Options) (*kvstore.Stor
 	if err != nil {
 		return nil, err
 	}
-	rt := newRuntime(a, store.Client())
+	rt := newRuntime(a, store)
 	if err := store.Node().Install(rt); err != nil {
 		return nil, errors.Join(err, store.Close())
 	}
 	store.ClusterKit().WhilePrimary(rt.timers.serve)
-	a.running.Store(rt)
+	a.opened.Store(true)
+	a.nodes.add(rt)
 	return store, nil
 }
 
 // runtime is an App on an open node.
 type runtime struct {
 	app     *App
+	kit     *clusterkit.ClusterKit
 	host    *program.Host
 	timers  *timers
 	client  *client.Client
@@ -122,22 +132,12 @@ type runtime struct {
 	callers callers
 }
 
-// reach returns the runtime and the key for a request to an object.
-func (a *App) reach(typ, id string) (*runtime, string, error) {
-	rt := a.running.Load()
-	if rt == nil {
-		return nil, "", api.Errorf(api.CodeUnavailable, "the App is not open: call App.Open and Store.Start first")
-	}
-	key, err := objectKey(typ, id)
-	return rt, key, err
-}
-
-func newRuntime(a *App, c *client.Client) *runtime {
+func newRuntime(a *App, store *kvstore.Store) *runtime {
 	calls := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "object_calls_total",
 		Help: "Methods that this node has run, by type, method and outcome: ok, refused or panic.",
 	}, []string{"type", "method", "outcome"})
-	return &runtime{app: a, client: c, calls: calls}
+	return &runtime{app: a, kit: store.ClusterKit(), client: store.Client(), calls: calls}
 }
 
 // Attach implements [program.Program].
@@ -151,6 +151,9 @@ func (rt *runtime) Attach(host *program.Host) error {
 	host.Engine.AddWarnings(rt.timers.warnings)
 	return nil
 }
+
+// Detach implements [program.Program].
+func (rt *runtime) Detach() { rt.app.nodes.remove(rt) }
 
 // Written implements [program.Program].
 func (rt *runtime) Written(partition int, key []byte) { rt.timers.written(partition, key) }
@@ -176,7 +179,7 @@ func (rt *runtime) Run(ctx context.Context, in command.Invocation) (command.Meth
 		return command.MethodResult{}, incompatible("the program on %s has no method %q for the type %q: call it when all nodes run a version that has it", rt.host.ID, in.Method, typ)
 	}
 	c := &Call{rt: rt, ctx: ctx, key: in.Key, id: id, exists: in.Value != nil}
-	c.due, _ = dueOf([]byte(in.Timer))
+	c.due, _ = timerkey.Due([]byte(in.Timer))
 	result, err := c.run(m, typ, in)
 	effects := command.MethodResult{Answer: append([]byte{answerResult}, result...), Writes: c.writes}
 	switch refused, ok := errors.AsType[*refusal](err); {

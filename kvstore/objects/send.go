@@ -83,9 +83,15 @@ func (rt *runtime) repeat(ctx context.Context, args ...[]byte) (answer []byte, u
 		}
 		unknown = unknown || errors.Is(err, api.ErrOutcomeUnknown)
 		transient := errors.Is(err, api.ErrOutcomeUnknown) || errors.Is(err, api.ErrUnavailable)
-		if !transient || rt.host.Stopped() || time.Since(failed) > retryFor || time.Now().After(deadline) || !pause(ctx, retryDelay) {
+		late := time.Since(failed) > retryFor || time.Now().After(deadline)
+		if !transient || late || !pause(ctx, retryDelay) {
 			return nil, unknown, conclude(ctx, err, unknown)
 		}
+		next, closed := rt.app.node(ctx)
+		if closed != nil || next.host.Stopped() {
+			return nil, unknown, conclude(ctx, err, unknown)
+		}
+		rt = next
 	}
 }
 

@@ -12,7 +12,9 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/machine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/timerkey"
 )
 
 const (
@@ -34,6 +36,7 @@ const (
 // timers finds the scheduled calls that are due in the partitions that this node leads.
 type timers struct {
 	*runtime
+	clocks     machine.Clocks
 	outcomes   *prometheus.CounterVec
 	delivering chan struct{}
 	// senders has the *sender of each partition that this node leads.
@@ -51,6 +54,7 @@ type problem struct {
 
 func newTimers(rt *runtime) *timers {
 	return &timers{
+		clocks:  rt.kit.Options().Machine.Clocks(),
 		runtime: rt, delivering: make(chan struct{}, maxDelivering), problems: map[string]*problem{},
 		outcomes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "object_timers_total",
@@ -61,7 +65,7 @@ func newTimers(rt *runtime) *timers {
 
 // written tells the sender of a partition about a new timer or receipt.
 func (t *timers) written(partition int, key []byte) {
-	due, isTimer := dueOf(key)
+	due, isTimer := timerkey.Due(key)
 	if !isTimer && !bytes.HasPrefix(key, []byte(api.ReceiptPrefix)) {
 		return
 	}
@@ -128,13 +132,18 @@ func (t *timers) serve(ctx context.Context, p *clusterkit.Partition) {
 	s.workers.Go(func() { s.tidy(ctx) })
 	for s.awaitSearch(ctx) {
 		began := time.Now()
+		resumed := t.clocks.Resumed()
 		err := s.search(ctx)
 		rest := min(searchRest*time.Since(began), searchAgain)
 		if err != nil {
 			rest = searchAgain
 			s.searchBy(time.Time{})
 		}
-		pause(ctx, rest)
+		select {
+		case <-time.After(rest):
+		case <-resumed:
+		case <-ctx.Done():
+		}
 	}
 }
 
@@ -159,6 +168,7 @@ func signal(c chan struct{}) {
 // awaitSearch returns true when it is time for a search, and false when the context ends.
 func (s *sender) awaitSearch(ctx context.Context) bool {
 	for ctx.Err() == nil {
+		resumed := s.clocks.Resumed()
 		now := s.host.Engine.TimeOfDay()
 		s.mu.Lock()
 		left := s.next.Sub(now)
@@ -171,6 +181,7 @@ func (s *sender) awaitSearch(ctx context.Context) bool {
 		}
 		select {
 		case <-time.After(min(left, 10*time.Second)): // the time of day can jump
+		case <-resumed:
 		case <-s.wake:
 		case <-ctx.Done():
 		}
@@ -184,7 +195,7 @@ func (s *sender) search(ctx context.Context) (failure error) {
 	full := map[string]bool{} // receivers whose later timers must wait for one that did not fit
 	err := s.host.Each(ctx, s.partition, api.TimerPrefix, func(item api.ScanItem) bool {
 		key := string(item.Key)
-		if due, ok := dueOf(item.Key); ok && due.After(s.host.Engine.TimeOfDay()) {
+		if due, ok := timerkey.Due(item.Key); ok && due.After(s.host.Engine.TimeOfDay()) {
 			s.searchBy(due)
 			return false
 		}

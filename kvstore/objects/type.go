@@ -34,7 +34,7 @@ func Define[T any](app *App, name string) *Type[T] {
 
 // Get returns the value of an object, or [ErrNotFound]. It shows every call that has returned before.
 func (t *Type[T]) Get(ctx context.Context, id string) (value T, err error) {
-	rt, key, err := t.app.reach(t.name, id)
+	rt, key, err := t.app.reach(ctx, t.name, id)
 	if err != nil {
 		return value, err
 	}
@@ -65,7 +65,7 @@ type Object[T any] struct {
 // The iterator continues after [ErrIncompatible], which concerns one object, and ends after other errors.
 func (t *Type[T]) List(ctx context.Context, prefix string) iter.Seq2[Object[T], error] {
 	return func(yield func(Object[T], error) bool) {
-		rt, _, err := t.app.reach(t.name, prefix+"*")
+		rt, _, err := t.app.reach(ctx, t.name, prefix+"*")
 		if err != nil {
 			yield(Object[T]{}, err)
 			return
@@ -85,7 +85,7 @@ func (t *Type[T]) List(ctx context.Context, prefix string) iter.Seq2[Object[T], 
 
 // Delete deletes an object, if it exists. The calls that it has scheduled still arrive.
 func (t *Type[T]) Delete(ctx context.Context, id string) error {
-	rt, key, err := t.app.reach(t.name, id)
+	rt, key, err := t.app.reach(ctx, t.name, id)
 	if err == nil {
 		err = checkOutsideMethod(ctx)
 	}

@@ -22,6 +22,8 @@ import (
 type Program interface {
 	// Attach gives the program its host, before the node serves.
 	Attach(host *Host) error
+	// Detach is called when the node stops, before the running requests of the program end.
+	Detach()
 	// Run runs a method, on a goroutine of its own. When the context ends, the node drops the result.
 	Run(ctx context.Context, in command.Invocation) (command.MethodResult, error)
 	// Written receives each key that a committed entry sets. It must not block, nor keep the key.
@@ -36,6 +38,8 @@ type Host struct {
 
 	*core.Core
 
+	// program is nil until Install.
+	program  Program
 	running  context.Context
 	stop     context.CancelFunc
 	requests gate.Gate
@@ -47,11 +51,28 @@ func NewHost(c *core.Core) *Host {
 	return &Host{Core: c, running: running, stop: stop}
 }
 
+type hostKey struct{}
+
+// NewContext returns a context for code of the application that runs on this node.
+func (h *Host) NewContext(parent context.Context) context.Context {
+	return context.WithValue(parent, hostKey{}, h)
+}
+
+// FromContext returns the program of the node that has made the context, or nil.
+func FromContext(ctx context.Context) Program {
+	h, ok := ctx.Value(hostKey{}).(*Host)
+	if !ok {
+		return nil
+	}
+	return h.program
+}
+
 // Install makes the node run a program. It is called once, before the node serves.
 func (h *Host) Install(p Program) error {
 	if err := p.Attach(h); err != nil {
 		return err
 	}
+	h.program = p
 	h.Router.HandleMethods(func(ctx context.Context, t *task.Task, deadline time.Time) command.Methods {
 		return func(in command.Invocation) (command.MethodResult, error) { return invoke(ctx, t, deadline, p, in) }
 	})
@@ -94,6 +115,9 @@ func invoke(ctx context.Context, t *task.Task, deadline time.Time, p Program, in
 
 // Close ends the requests of the program, and waits for them.
 func (h *Host) Close() {
+	if h.program != nil {
+		h.program.Detach()
+	}
 	h.stop()
 	h.requests.Close()
 }

@@ -2,18 +2,20 @@ package objects
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
 type account struct {
@@ -23,12 +25,12 @@ type account struct {
 
 var errFunds = errors.New("insufficient funds")
 
-// bank is a node in this process.
+// bank is the application of the tests, and its cluster after start.
 type bank struct {
+	*kvtest.Cluster
 	t        *testing.T
 	app      *App
-	control  clusterkit.Options
-	store    *kvstore.Store
+	kv       *client.Client
 	accounts *Type[account]
 	add      *Func[int, int]
 	// do runs the script that has the name in its argument.
@@ -52,10 +54,6 @@ func named(f script) string {
 
 func newBank(t *testing.T) *bank {
 	b := &bank{t: t, app: NewApp()}
-	b.control = clusterkit.Options{
-		NodeID: "node-1", DataDir: t.TempDir(), HTTPAddr: freeport.Addr(t), RaftAddr: freeport.Addr(t),
-		Config: &clusterkit.Config{PartitionCount: 3}, Logger: slog.New(slog.NewTextHandler(b, &slog.HandlerOptions{Level: slog.LevelWarn})),
-	}
 	b.accounts = Define[account](b.app, "account")
 	b.add = Method(b.accounts, "add", func(_ *Call, a *account, amount int) (int, error) {
 		if a.Balance += amount; a.Balance < 0 {
@@ -78,42 +76,38 @@ func (b *bank) Write(p []byte) (int, error) {
 }
 
 func (b *bank) hasLogged(text string) bool {
+	synctest.Wait() // lines pass through a queue
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return strings.Contains(b.logged.String(), text)
 }
 
-func (b *bank) start() *bank {
+// start starts a cluster with TLS, in which each node leads a partition.
+func (b *bank) start(nodes int) *bank {
 	b.t.Helper()
-	store, err := b.app.Open(b.control, kvstore.Options{})
-	must(b.t, err)
-	b.t.Cleanup(func() { must(b.t, store.Close()) })
-	must(b.t, store.Start(b.t.Context()))
-	b.store = store
+	b.Cluster = kvtest.New(b.t, kvtest.Config{
+		Nodes:   nodes,
+		Cluster: clusterkit.Config{PartitionCount: 3},
+		Open:    b.app.Open,
+		Options: func(control *clusterkit.Options, _ *kvstore.Options) {
+			control.Token = "a token of the test cluster"
+			control.Logger = slog.New(slog.NewTextHandler(b, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		},
+	})
+	b.kv = b.Client()
 	return b
 }
 
-// startThree starts a cluster with TLS, in which each node leads a partition.
-func startThree(t *testing.T) (nodes []*bank) {
-	for i := range 3 {
-		b := newBank(t)
-		b.control.NodeID, b.control.Token = fmt.Sprint("node-", i+1), "a token of the test cluster"
-		if i > 0 {
-			b.control.JoinAddr = nodes[0].control.HTTPAddr
-		}
-		nodes = append(nodes, b.start())
+// onEachNode returns contexts like those of handlers. Each sends calls through its own node.
+func (b *bank) onEachNode() (contexts []context.Context) {
+	for _, rt := range b.app.nodes.all() {
+		contexts = append(contexts, rt.host.NewContext(b.t.Context()))
 	}
-	nodehttp.Await(t, "a partition on each node", func() bool {
-		primaries := map[string]bool{}
-		for _, p := range nodes[0].store.ClusterKit().Map().Partitions {
-			if len(p.InSync) == 3 {
-				primaries[p.Primary] = true
-			}
-		}
-		return len(primaries) == 3
-	})
-	return nodes
+	return contexts
 }
+
+// runtime returns the runtime of the only node.
+func (b *bank) runtime() *runtime { return b.app.nodes.all()[0] }
 
 func (b *bank) run(id string, f script) error {
 	_, err := b.do.Call(b.t.Context(), id, named(f))
@@ -140,7 +134,7 @@ func (b *bank) expect(id string, want int) {
 
 func (b *bank) keys(prefix string) (keys []string) {
 	b.t.Helper()
-	for item, err := range b.store.Client().Scan(b.t.Context(), prefix, client.ScanOptions{Newer: true}) {
+	for item, err := range b.kv.Scan(b.t.Context(), prefix, client.ScanOptions{Newer: true}) {
 		must(b.t, err)
 		keys = append(keys, item.Key)
 	}
@@ -150,12 +144,12 @@ func (b *bank) keys(prefix string) (keys []string) {
 // awaitDelivery waits until no timer and no receipt is left.
 func (b *bank) awaitDelivery() {
 	b.t.Helper()
-	nodehttp.Await(b.t, "all timers", func() bool { return len(b.keys("object.")) == 0 })
+	await.True(b.t, "all timers", func() bool { return len(b.keys("object.")) == 0 })
 }
 
 func (b *bank) set(key, value string) {
 	b.t.Helper()
-	_, err := b.store.Client().Set(b.t.Context(), key, []byte(value))
+	_, err := b.kv.Set(b.t.Context(), key, []byte(value))
 	must(b.t, err)
 }
 

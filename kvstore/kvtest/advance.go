@@ -1,0 +1,145 @@
+package kvtest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/timerkey"
+)
+
+const (
+	// tick is the resolution of timers and of expiry.
+	tick = time.Millisecond
+	// maxFailures is how often Advance stops for a timer that fails. After that, the timer is
+	// repeated once a minute, which would make 1440 stops in a day.
+	maxFailures = 7
+	// scanTimeout limits one search for timers. Another node may be able to answer.
+	scanTimeout = 2 * time.Second
+)
+
+// Advance lets d pass on the clock of the store. It stops at each timer of package objects, and
+// waits until the timer has run. So timers run in order and see their own time, also those that
+// other timers schedule. Afterwards, values and locks with a shorter lifetime are gone.
+// Advance(0) only waits for the timers that are due.
+//
+// The clock ends a few milliseconds later than d, and more if timers have to wait. Like
+// [clustertest.Cluster.Skip], Advance does not move leases, Go's timers or time.Now.
+//
+// A timer that fails is repeated on time for a minute. After that, it is repeated only at the
+// stops of other timers, and at the end. Advance waits for a failover. It fails the test if a
+// partition stays unavailable or a method does not return: use Skip for that.
+func (c *Cluster) Advance(d time.Duration) {
+	c.tb.Helper()
+	if d < 0 {
+		c.tb.Fatalf("kvtest: Advance: %s is negative: time cannot run backwards", d)
+	}
+	start := time.Now()
+	next := c.runDueTimers()
+	left := min(d, never-2*tick) + 2*tick // timers and lifetimes are rounded up
+	left -= time.Since(start)
+	for left > 0 {
+		step := min(left, next)
+		c.Skip(step)
+		next = c.runDueTimers()
+		// Any further wait may have delayed a timer. It does not count, or a chain would lose its end.
+		left -= step + tick
+	}
+}
+
+// never is the time until the next timer if there is none.
+const never = time.Duration(1<<63 - 1)
+
+// runDueTimers waits until no timer is due, and returns the time until the next stop.
+func (c *Cluster) runDueTimers() (next time.Duration) {
+	c.tb.Helper()
+	var previous timers
+	err := await.Poll(c.timeout, func() error {
+		<-time.After(tick) // in a bubble, this waits until the nodes are idle
+		store := c.reachableStore()
+		if store == nil {
+			return errors.New("no node has contact with a majority")
+		}
+		began := time.Now()
+		found, err := readTimers(store.Client())
+		if err != nil {
+			return err
+		}
+		// While time passes, a timer can schedule another in a partition that the scan has left.
+		complete := time.Since(began) == 0 || previous != nil && maps.Equal(found, previous)
+		previous = found
+		next, err = found.untilNext(store.Now())
+		if err == nil && !complete {
+			return errors.New("the timers keep changing")
+		}
+		return err
+	})
+	if err != nil {
+		c.tb.Fatalf("kvtest: Advance: waited %s for the timers that are due: %v\n%s", c.timeout, err, c.Describe())
+	}
+	return next
+}
+
+// reachableStore returns the store of a node that holds its lease, or nil.
+func (c *Cluster) reachableStore() *kvstore.Store {
+	for _, n := range c.Nodes() {
+		if n.HoldsLease() {
+			return c.Store(n.GetMyNodeID())
+		}
+	}
+	return nil
+}
+
+// timers are the timers that will run, by their keys.
+type timers map[string]timer
+
+// timer is what Advance needs to know of a timer.
+type timer struct {
+	due      time.Time
+	Object   string `json:"object"`
+	Method   string `json:"method"`
+	Failures int    `json:"failures"`
+}
+
+// readTimers returns the stored timers, or none while they are paused.
+func readTimers(kv *client.Client) (timers, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), scanTimeout)
+	defer cancel()
+	found := timers{}
+	_, err := kv.Get(ctx, api.TimersPausedKey)
+	if !errors.Is(err, api.ErrNotFound) {
+		return found, err
+	}
+	for item, err := range kv.Scan(ctx, api.TimerPrefix, client.ScanOptions{Newer: true}) {
+		if err != nil {
+			return nil, err
+		}
+		due, ok := timerkey.Due([]byte(item.Key))
+		t := timer{due: due}
+		if ok && json.Unmarshal(item.Data, &t) == nil && t.Object != "" { // the store ignores other keys too
+			found[item.Key] = t
+		}
+	}
+	return found, nil
+}
+
+// untilNext returns the time until the next stop, or an error that names a timer that is due.
+func (all timers) untilNext(now time.Time) (time.Duration, error) {
+	next := never
+	for _, t := range all {
+		if !t.due.After(now) {
+			return 0, fmt.Errorf("the call of %q on %s has not ended", t.Method, t.Object)
+		}
+		if t.Failures < maxFailures {
+			next = min(next, t.due.Sub(now))
+		}
+	}
+	return next, nil
+}

@@ -1,0 +1,89 @@
+package kvtest_test
+
+import (
+	"fmt"
+	"math"
+	"runtime"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+)
+
+// failing is a test that records why it would have ended.
+type failing struct {
+	*testing.T
+	failure string
+}
+
+func (f *failing) Fatalf(format string, args ...any) {
+	f.failure = fmt.Sprintf(format, args...)
+	runtime.Goexit()
+}
+
+// expect checks that do ends the test with a message.
+func (f *failing) expect(message string, do func()) {
+	f.Helper()
+	f.failure = ""
+	var doing sync.WaitGroup
+	doing.Go(do)
+	doing.Wait()
+	if !strings.Contains(f.failure, message) {
+		f.Errorf("the failure is %q, want %q", f.failure, message)
+	}
+}
+
+func TestABadConfigIsExplained(t *testing.T) {
+	nothing := func(clusterkit.Options, kvstore.Options) (*kvstore.Store, error) { return nil, nil }
+	ownOptions := func(control clusterkit.Options, _ kvstore.Options) (*kvstore.Store, error) {
+		own := clusterkit.Options{DataDir: control.DataDir, Logger: control.Logger, HTTPAddr: "127.0.0.1:0", RaftAddr: "127.0.0.1:0"}
+		return kvstore.New(own, kvstore.Options{})
+	}
+	synctest.Test(t, func(t *testing.T) {
+		f := &failing{T: t}
+		for message, config := range map[string]kvtest.Config{
+			"Config.Nodes is -1":       {Nodes: -1},
+			"Config.Timeout is -1s":    {Timeout: -time.Second},
+			"PartitionCount":           {Cluster: clusterkit.Config{PartitionCount: -1}},
+			"neither a store nor":      {Open: nothing},
+			"has replaced the options": {Open: ownOptions},
+		} {
+			f.expect(message, func() { kvtest.New(f, config) })
+		}
+	})
+}
+
+func TestMisuseIsExplained(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &failing{T: t}
+		c := kvtest.New(f, kvtest.Config{Nodes: 2, Open: app.Open, Timeout: 10 * time.Second})
+		f.expect("Advance: -1s is negative", func() { c.Advance(-time.Second) })
+		f.expect("Skip: -1s is negative", func() { c.Skip(-time.Second) })
+		f.expect("200 years", func() { c.Advance(math.MaxInt64) })
+		f.expect(`there is no node "node-9"`, func() { c.Client("node-9") })
+		f.expect(`there is no node "node-9"`, func() { c.Redis("node-9") })
+		f.expect("the App is open already", func() { kvtest.New(f, kvtest.Config{Open: app.Open}) })
+
+		begin(t, "a", hop{Delay: time.Minute, Path: []string{hanging}})
+		f.expect(`the call of "note" on object/diary/hanging has not ended`, func() { c.Advance(time.Hour) })
+		c.Kill("node-2")
+		f.expect("no node has contact with a majority", func() { c.Advance(time.Hour) })
+	})
+}
+
+func TestClientsWorkWithAToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		withToken := func(control *clusterkit.Options, _ *kvstore.Options) { control.Token = "a token of the test cluster" }
+		c := kvtest.New(t, kvtest.Config{Nodes: 2, Options: withToken, Open: app.Open})
+		_, err := c.Client().Set(t.Context(), "k", []byte("v"))
+		must(t, err)
+		begin(t, "a", hop{Delay: time.Hour, Path: []string{"a"}})
+		c.Advance(time.Hour)
+		expectTimes(t, "a", 2, time.Hour, time.Millisecond)
+	})
+}
