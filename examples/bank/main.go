@@ -64,15 +64,11 @@ func pay(method *objects.Func[payment, int64]) http.HandlerFunc {
 	}
 }
 
-func main() {
-	id := os.Getenv("NODE_ID")
-	store, err := app.Open(clusterkit.Options{
-		NodeID: id, HTTPAddr: os.Getenv("HTTP_ADDR"), RaftAddr: os.Getenv("RAFT_ADDR"), DataDir: "data-" + id,
-		JoinAddr:  cmp.Or(os.Getenv("JOIN_ADDR"), "localhost:8080,localhost:8081,localhost:8082"),
-		Bootstrap: id == "node-1", // only if no node of JoinAddr has a cluster
-	}, kvstore.Options{})
+// open opens the store of a node, and adds the routes. The tests use it too.
+func open(control clusterkit.Options, o kvstore.Options) (*kvstore.Store, error) {
+	store, err := app.Open(control, o)
 	if err != nil {
-		log.Fatal(err)
+		return nil, err
 	}
 	store.HandleFunc("POST /accounts/{id}/deposit", pay(deposit))
 	store.HandleFunc("POST /accounts/{id}/transfer", pay(transfer))
@@ -80,6 +76,19 @@ func main() {
 		a, err := accounts.Get(r.Context(), r.PathValue("id"))
 		objects.WriteHTTP(w, a, err)
 	})
+	return store, nil
+}
+
+func main() {
+	id := os.Getenv("NODE_ID")
+	store, err := open(clusterkit.Options{
+		NodeID: id, HTTPAddr: os.Getenv("HTTP_ADDR"), RaftAddr: os.Getenv("RAFT_ADDR"), DataDir: "data-" + id,
+		JoinAddr:  cmp.Or(os.Getenv("JOIN_ADDR"), "localhost:8080,localhost:8081,localhost:8082"),
+		Bootstrap: id == "node-1", // only if no node of JoinAddr has a cluster
+	}, kvstore.Options{})
+	if err != nil {
+		log.Fatal(err)
+	}
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err = store.Start(interrupted); err == nil {

@@ -28,16 +28,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-func main() {
-	id := os.Getenv("NODE_ID")
-	store, err := kvstore.New(clusterkit.Options{
-		NodeID: id, HTTPAddr: os.Getenv("HTTP_ADDR"), RaftAddr: os.Getenv("RAFT_ADDR"), DataDir: "data-" + id,
-		JoinAddr:  cmp.Or(os.Getenv("JOIN_ADDR"), "localhost:8080,localhost:8081,localhost:8082"),
-		Bootstrap: id == "node-1", // only if no node of JoinAddr has a cluster
-		Token:     os.Getenv("JOIN_TOKEN"),
-	}, kvstore.Options{RedisAddr: os.Getenv("RESP_ADDR")})
+// open opens the store of a node, and adds the routes. The tests use it too.
+func open(control clusterkit.Options, o kvstore.Options) (*kvstore.Store, error) {
+	store, err := kvstore.New(control, o)
 	if err != nil {
-		log.Fatal(err)
+		return nil, err
 	}
 	// These routes need no credentials, so the prefix keeps their clients away from other keys.
 	const prefix = "embedded/"
@@ -54,6 +49,20 @@ func main() {
 		value, err := store.Client().Get(r.Context(), prefix+r.PathValue("key"))
 		answer(w, value.Data, err)
 	})
+	return store, nil
+}
+
+func main() {
+	id := os.Getenv("NODE_ID")
+	store, err := open(clusterkit.Options{
+		NodeID: id, HTTPAddr: os.Getenv("HTTP_ADDR"), RaftAddr: os.Getenv("RAFT_ADDR"), DataDir: "data-" + id,
+		JoinAddr:  cmp.Or(os.Getenv("JOIN_ADDR"), "localhost:8080,localhost:8081,localhost:8082"),
+		Bootstrap: id == "node-1", // only if no node of JoinAddr has a cluster
+		Token:     os.Getenv("JOIN_TOKEN"),
+	}, kvstore.Options{RedisAddr: os.Getenv("RESP_ADDR")})
+	if err != nil {
+		log.Fatal(err)
+	}
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err = store.Start(interrupted); err == nil {

@@ -74,9 +74,21 @@ func serve[R any](method *objects.Func[string, R], field string) http.HandlerFun
 	}
 }
 
+// open opens the store of a node, and adds the routes. The tests use it too.
+func open(control clusterkit.Options, o kvstore.Options) (*kvstore.Store, error) {
+	store, err := app.Open(control, o)
+	if err != nil {
+		return nil, err
+	}
+	store.HandleFunc("POST /queues/{id}/put", serve(put, "body"))
+	store.HandleFunc("POST /queues/{id}/take", serve(take, "timeout"))
+	store.HandleFunc("POST /queues/{id}/done", serve(done, "ticket"))
+	return store, nil
+}
+
 func main() {
 	id := os.Getenv("NODE_ID")
-	store, err := app.Open(clusterkit.Options{
+	store, err := open(clusterkit.Options{
 		NodeID: id, HTTPAddr: os.Getenv("HTTP_ADDR"), RaftAddr: os.Getenv("RAFT_ADDR"), DataDir: "data-" + id,
 		JoinAddr:  cmp.Or(os.Getenv("JOIN_ADDR"), "localhost:8080,localhost:8081,localhost:8082"),
 		Bootstrap: id == "node-1", // only if no node of JoinAddr has a cluster
@@ -84,9 +96,6 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	store.HandleFunc("POST /queues/{id}/put", serve(put, "body"))
-	store.HandleFunc("POST /queues/{id}/take", serve(take, "timeout"))
-	store.HandleFunc("POST /queues/{id}/done", serve(done, "ticket"))
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err = store.Start(interrupted); err == nil {

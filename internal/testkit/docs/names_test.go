@@ -15,7 +15,7 @@ import (
 var (
 	publicPackages = []string{
 		".", "clusterkit", "clusterkit/topology", "clusterkit/clustertest",
-		"kvstore", "kvstore/api", "kvstore/client", "kvstore/objects",
+		"kvstore", "kvstore/api", "kvstore/client", "kvstore/objects", "kvstore/kvtest",
 		"replicated", "replicated/replicatedtest",
 	}
 

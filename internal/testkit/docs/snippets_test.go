@@ -1,0 +1,32 @@
+package docs
+
+import (
+	"path"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var (
+	goBlock  = regexp.MustCompile("(?s)```go\n(.*?)```")
+	testLink = regexp.MustCompile(`\]\(([^)]+_test\.go)\)`)
+)
+
+func TestThePageOnTestingShowsOnlyCodeOfItsTests(t *testing.T) {
+	const page = "docs/use/testing.md"
+	text := read(t, repository, page)
+	var tests strings.Builder
+	for _, link := range testLink.FindAllStringSubmatch(text, -1) {
+		tests.WriteString(read(t, repository, path.Join(path.Dir(page), link[1])))
+	}
+	unindent := strings.NewReplacer("\t", "").Replace
+	blocks := goBlock.FindAllStringSubmatch(text, -1)
+	if len(blocks) == 0 {
+		t.Fatalf("%s has no code", page)
+	}
+	for _, block := range blocks {
+		if !strings.Contains(unindent(tests.String()), unindent(block[1])) {
+			t.Errorf("%s: no test that it links has this code:\n%s", page, block[1])
+		}
+	}
+}
