@@ -37,3 +37,6 @@ func (c clocks) Uptime() time.Duration { return time.Hour + time.Since(c.boot) }
 func (c clocks) Read() machine.Reading {
 	return machine.Reading{Wall: time.Now(), Uptime: c.Uptime(), Boot: "boot"}
 }
+
+// Resumed returns nil, because these machines are never suspended.
+func (clocks) Resumed() <-chan struct{} { return nil }
