@@ -129,7 +129,7 @@ func TestAdministration(t *testing.T) {
 		{"cluster wait --for balanced --timeout 50ms", map[string]string{"GET /partitions/stats": stats}, exitUnhealthy, nil, "1 of 2 partitions still have to move"},
 		{"cluster wait --for ever", nil, exitUsage, nil, "use healthy or balanced"},
 	} {
-		t.Run(tc.args, func(t *testing.T) {
+		runInBubble(t, tc.args, func(t *testing.T) {
 			got := kvctlRun(t, "", append([]string{"--endpoints", script(t, tc.answers)}, strings.Fields(tc.args)...)...)
 			if got.code != tc.code || !strings.Contains(got.stderr, tc.stderr) {
 				t.Errorf("%+v, want code %d and %q", got, tc.code, tc.stderr)
@@ -147,22 +147,24 @@ func TestAdministration(t *testing.T) {
 }
 
 func TestAdministrationAsksTheNextNode(t *testing.T) {
-	var asked atomic.Int32
-	busy := serve(t, func(w http.ResponseWriter, _ *http.Request) {
-		asked.Add(1)
-		w.WriteHeader(http.StatusServiceUnavailable)
-		io.WriteString(w, `{"error":{"code":"no_leader","message":"none is elected"}}`)
+	synctest.Test(t, func(t *testing.T) {
+		var asked atomic.Int32
+		busy := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			asked.Add(1)
+			w.WriteHeader(http.StatusServiceUnavailable)
+			io.WriteString(w, `{"error":{"code":"no_leader","message":"none is elected"}}`)
+		})
+		ready := script(t, map[string]string{"POST /nodes/n1/drain": "204"})
+		if got := kvctlRun(t, "", "--endpoints", busy+","+ready, "node", "drain", "n1"); got.code != exitOK || asked.Load() != 1 {
+			t.Errorf("%+v, the first node got %d requests", got, asked.Load())
+		}
+		if got := kvctlRun(t, "", "--endpoints", busy, "--timeout", "250ms", "node", "drain", "n1"); got.code != exitUnavailable || !strings.Contains(got.stderr, "none is elected") {
+			t.Errorf("%+v", got)
+		}
+		if got := kvctlRun(t, "", "--endpoints", answering(t, api.CodeForbidden), "node", "drain", "n1"); got.code != exitAuthentication {
+			t.Errorf("%+v", got)
+		}
 	})
-	ready := script(t, map[string]string{"POST /nodes/n1/drain": "204"})
-	if got := kvctlRun(t, "", "--endpoints", busy+","+ready, "node", "drain", "n1"); got.code != exitOK || asked.Load() != 1 {
-		t.Errorf("%+v, the first node got %d requests", got, asked.Load())
-	}
-	if got := kvctlRun(t, "", "--endpoints", busy, "--timeout", "250ms", "node", "drain", "n1"); got.code != exitUnavailable || !strings.Contains(got.stderr, "none is elected") {
-		t.Errorf("%+v", got)
-	}
-	if got := kvctlRun(t, "", "--endpoints", answering(t, api.CodeForbidden), "node", "drain", "n1"); got.code != exitAuthentication {
-		t.Errorf("%+v", got)
-	}
 }
 
 func TestWebServerConfirmsNoChangeOfANode(t *testing.T) {

@@ -10,15 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
-
-// singleNode configures a cluster of one node.
-func singleNode(partitions int) kvtest.Config {
-	return kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: partitions, ReplicationFactor: 1}}
-}
 
 // TestCopiesKeepDatabases copies the keys of several databases with a backup, and with exports.
 func TestCopiesKeepDatabases(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"go.uber.org/goleak"
 
@@ -71,30 +72,36 @@ func TestSetGetDel(t *testing.T) {
 }
 
 func TestExitCodes(t *testing.T) {
-	dead := freeAddr()
-	cut := serve(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
+	// Each row starts its node in its own bubble.
+	type node func(*testing.T) (addr string)
+	at := func(addr string) node { return func(*testing.T) string { return addr } }
+	serving := func(h http.HandlerFunc) node { return func(t *testing.T) string { return serve(t, h) } }
+	refusing := func(code api.Code) node { return func(t *testing.T) string { return answering(t, code) } }
+	deadAddr := freeAddr()
+	dead := at(deadAddr)
+	cut := serving(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) })
 	tooLong := strings.Repeat("x", api.MaxKeyBytes+1)
 	for _, tc := range []struct {
 		name   string
-		addr   string
+		node   node
 		args   []string
 		want   int
 		stderr string
 	}{
-		{"absent", answering(t, api.CodeNotFound), []string{"get", "k"}, exitNotFound, `"k"`},
-		{"condition", answering(t, api.CodeConditionFailed), []string{"set", "k", "v"}, exitNotFound, "condition"},
-		{"down", dead, []string{"set", "k", "v"}, exitUnavailable, dead},
-		{"unavailable", answering(t, api.CodeUnavailable), []string{"del", "k"}, exitUnavailable, "says unavailable"},
-		{"unavailable for a read", answering(t, api.CodeOutcomeUnknown), []string{"get", "k"}, exitUnavailable, ""},
+		{"absent", refusing(api.CodeNotFound), []string{"get", "k"}, exitNotFound, `"k"`},
+		{"condition", refusing(api.CodeConditionFailed), []string{"set", "k", "v"}, exitNotFound, "condition"},
+		{"down", dead, []string{"set", "k", "v"}, exitUnavailable, deadAddr},
+		{"unavailable", refusing(api.CodeUnavailable), []string{"del", "k"}, exitUnavailable, "says unavailable"},
+		{"unavailable for a read", refusing(api.CodeOutcomeUnknown), []string{"get", "k"}, exitUnavailable, ""},
 		{"no status", dead, []string{"cluster", "status"}, exitUnavailable, ""},
-		{"no nodes", dead, []string{"node", "ls"}, exitUnavailable, "kvctl: no node could answer in time: " + dead},
-		{"no cluster to wait for", dead, []string{"cluster", "wait"}, exitUnhealthy, dead},
-		{"unauthenticated", answering(t, api.CodeUnauthenticated), []string{"get", "k"}, exitAuthentication, "Use kvctl login"},
-		{"forbidden", answering(t, api.CodeForbidden), []string{"set", "k", "v"}, exitAuthentication, ""},
-		{"unknown", answering(t, api.CodeOutcomeUnknown), []string{"set", "k", "v"}, exitOutcomeUnknown, ""},
+		{"no nodes", dead, []string{"node", "ls"}, exitUnavailable, "kvctl: no node could answer in time: " + deadAddr},
+		{"no cluster to wait for", dead, []string{"cluster", "wait"}, exitUnhealthy, deadAddr},
+		{"unauthenticated", refusing(api.CodeUnauthenticated), []string{"get", "k"}, exitAuthentication, "Use kvctl login"},
+		{"forbidden", refusing(api.CodeForbidden), []string{"set", "k", "v"}, exitAuthentication, ""},
+		{"unknown", refusing(api.CodeOutcomeUnknown), []string{"set", "k", "v"}, exitOutcomeUnknown, ""},
 		{"no answer", cut, []string{"del", "k"}, exitOutcomeUnknown, "unknown"},
-		{"refused", answering(t, api.CodeBadRequest), []string{"get", "k"}, exitUsage, ""},
-		{"not a node", serve(t, http.NotFound), []string{"get", "k"}, exitError, "404"},
+		{"refused", refusing(api.CodeBadRequest), []string{"get", "k"}, exitUsage, ""},
+		{"not a node", serving(http.NotFound), []string{"get", "k"}, exitError, "404"},
 		{"empty key", dead, []string{"set", "", "v"}, exitUsage, "key is empty"},
 		{"long key", dead, []string{"get", tooLong}, exitUsage, "4096"},
 		{"long value", dead, []string{"set", "k", strings.Repeat("x", api.MaxValueBytes+1)}, exitUsage, "value has more than 1048575 bytes"},
@@ -110,8 +117,8 @@ func TestExitCodes(t *testing.T) {
 		{"nothing to run", dead, []string{"lock", "name"}, exitUsage, "COMMAND is missing"},
 		{"output", dead, []string{"cluster", "status", "--output", "xml"}, exitUsage, "json"},
 		{"output of a list", dead, []string{"node", "ls", "--output", "xml"}, exitUsage, `--output is "xml": use table or json`},
-		{"endpoint", "http://x", []string{"get", "k"}, exitUsage, "host:port"},
-		{"endpoint for an operator", "http://x", []string{"node", "ls"}, exitUsage, "host:port"},
+		{"endpoint", at("http://x"), []string{"get", "k"}, exitUsage, "host:port"},
+		{"endpoint for an operator", at("http://x"), []string{"node", "ls"}, exitUsage, "host:port"},
 		{"timeout", dead, []string{"--timeout", "0s", "get", "k"}, exitUsage, "--timeout"},
 		{"duration", dead, []string{"--timeout", "soon", "get", "k"}, exitUsage, `--timeout is "soon": use a duration`},
 		{"slow backup", dead, []string{"backup", "dir", "--rate", "1KiB"}, exitUsage, "use 64KiB or more"},
@@ -120,13 +127,8 @@ func TestExitCodes(t *testing.T) {
 		{"help on less", dead, []string{"help", "cluster", "nosuch"}, exitUsage, `unknown command "nosuch"`},
 		{"help on more", dead, []string{"help", "get", "k"}, exitUsage, `unexpected argument "k"`},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
-			t.Parallel()
-			timeout := "2s"
-			if tc.addr == dead {
-				timeout = "500ms"
-			}
-			got := kvctlRun(t, "", append([]string{"--endpoints", tc.addr, "--timeout", timeout}, tc.args...)...)
+		runInBubble(t, tc.name, func(t *testing.T) {
+			got := kvctlRun(t, "", append([]string{"--endpoints", tc.node(t), "--timeout", "2s"}, tc.args...)...)
 			if got.code != tc.want || !strings.Contains(got.stderr, tc.stderr) {
 				t.Errorf("exit code %d, want %d; stderr: %s", got.code, tc.want, got.stderr)
 			}
@@ -138,10 +140,12 @@ func TestExitCodes(t *testing.T) {
 }
 
 func TestLoginWithoutANode(t *testing.T) {
-	got := kvctlRun(t, ".token", "--endpoints", freeAddr(), "--timeout", "200ms", "login")
-	if got.code != exitUnavailable || !strings.Contains(got.stderr, "no node could answer") {
-		t.Errorf("%+v", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		got := kvctlRun(t, ".token", "--endpoints", freeAddr(), "--timeout", "200ms", "login")
+		if got.code != exitUnavailable || !strings.Contains(got.stderr, "no node could answer") {
+			t.Errorf("%+v", got)
+		}
+	})
 }
 
 // The hint about "--" is shown only where it helps.
@@ -284,7 +288,7 @@ func TestStatus(t *testing.T) {
 		{"no leader and a dead node", "", "node-3", full, exitUnhealthy, "this is the last known state", "leader", "", ""},
 		{"blocked", "node-1", "", full, exitUnhealthy, "partition-1 accepts no writes: node-3 does not follow", "node-3 does not follow", "", "node-3 does not follow"},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
+		runInBubble(t, tc.name, func(t *testing.T) {
 			addr := fakeCluster(t, tc.leader, tc.dead, tc.inSync, tc.blocked)
 			got := kvctlRun(t, "", "--endpoints", addr, "cluster", "status")
 			if waited := kvctlRun(t, "", "--endpoints", addr, "--timeout", "300ms", "cluster", "wait"); waited.code != got.code {

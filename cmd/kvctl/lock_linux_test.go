@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -111,15 +112,19 @@ func TestWholeJobEndsBeforeTheLock(t *testing.T) {
 			t.Parallel()
 			h := hold(t, tc.trap, tc.rest)
 			// The guard has a process group of its own soon after the command has started.
-			for group := h.Process.Pid; group == h.Process.Pid; <-time.After(time.Millisecond) {
-				group, _ = syscall.Getpgid(h.guard)
-			}
+			await.True(t, "the process group of the guard", func() bool {
+				group, _ := syscall.Getpgid(h.guard)
+				return group != h.Process.Pid
+			})
 			tc.event(h)
-			for seen := time.Now(); h.jobRuns(); seen = <-time.After(10 * time.Millisecond) {
-				if seen.Sub(*h.renewed.Load()) > holderTTL {
+			await.True(t, "the end of the job", func() bool {
+				seen := time.Now()
+				runs := h.jobRuns()
+				if runs && seen.Sub(*h.renewed.Load()) > holderTTL {
 					t.Fatal("the lock has expired while the job runs")
 				}
-			}
+				return !runs
+			})
 			send(syscall.SIGCONT)(h)
 			if err := h.Wait(); h.ProcessState.ExitCode() != tc.code {
 				t.Errorf("%v, want exit code %d", err, tc.code)

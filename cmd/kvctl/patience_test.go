@@ -13,11 +13,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -122,40 +122,49 @@ func TestEveryCommandNeedsOnlyOneEndpoint(t *testing.T) {
 }
 
 func TestMigrationsAreListedDespiteACutLink(t *testing.T) {
-	cutOff := containersBut(t, map[string]http.HandlerFunc{
-		api.PathMigrations: func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrUnavailable) },
-	})
-	for endpoints, want := range map[string]int{cutOff: exitUnavailable, cutOff + "," + serve(t, containers(t)): exitOK} {
-		for _, command := range []string{"ls", "throttle"} {
-			if got := kvctlRun(t, "", "--endpoints", endpoints, "migration", command); got.code != want {
-				t.Errorf("%s: %+v, want exit code %d", command, got, want)
+	synctest.Test(t, func(t *testing.T) {
+		cutOff := containersBut(t, map[string]http.HandlerFunc{
+			api.PathMigrations: func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrUnavailable) },
+		})
+		for endpoints, want := range map[string]int{cutOff: exitUnavailable, cutOff + "," + serve(t, containers(t)): exitOK} {
+			for _, command := range []string{"ls", "throttle"} {
+				if got := kvctlRun(t, "", "--endpoints", endpoints, "migration", command); got.code != want {
+					t.Errorf("%s: %+v, want exit code %d", command, got, want)
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestEveryCommandFailsWithTheFix(t *testing.T) {
-	short.Skip(t)
-	// Which advice applies depends on timeouts, and so many commands at once can exceed those.
+	// Which advice applies depends on timeouts, which may end an attempt to connect.
 	const unreachable = "(No node listens|Check that the nodes) at "
-	dead, stuck := freeAddr()+","+freeAddr(), answering(t, api.CodeUnavailable)
+	dead := freeAddr() + "," + freeAddr()
 	for _, tc := range []struct {
-		name, endpoints, token, timeout string
-		code                            int
-		fix                             string
+		name string
+		// answer is the error of the first endpoint, if a node listens there.
+		answer         api.Code
+		token, timeout string
+		code           int
+		fix            string
 	}{
-		{"no node", dead, "a.b", "5s", exitUnavailable, unreachable + strings.ReplaceAll(dead, ",", ", ")},
-		{"no partition serves", stuck + "," + dead, "", "5s", exitUnavailable, unreachable + stuck},
-		{"no token", answering(t, api.CodeUnauthenticated), "", "1h", exitAuthentication, "Use kvctl login"},
-		{"token of another cluster", stuck + "," + dead, "a.b", "1h", exitAuthentication, "KVCTL_TOKEN is set"},
+		{"no node", "", "a.b", "5s", exitUnavailable, unreachable + "ENDPOINTS"},
+		{"no partition serves", api.CodeUnavailable, "", "5s", exitUnavailable, unreachable + "ENDPOINTS"},
+		{"no token", api.CodeUnauthenticated, "", "1h", exitAuthentication, "Use kvctl login"},
+		{"token of another cluster", api.CodeUnavailable, "a.b", "1h", exitAuthentication, "KVCTL_TOKEN is set"},
 	} {
-		t.Run(tc.name, func(t *testing.T) {
-			runAll(t, tc.token, []string{"--endpoints", tc.endpoints, "--timeout", tc.timeout}, func(command string, got result) {
+		runInBubble(t, tc.name, func(t *testing.T) {
+			endpoints := dead
+			if tc.answer != "" {
+				endpoints = answering(t, tc.answer) + "," + dead
+			}
+			fix := regexp.MustCompile(strings.ReplaceAll(tc.fix, "ENDPOINTS", strings.ReplaceAll(endpoints, ",", ", ")))
+			runAll(t, tc.token, []string{"--endpoints", endpoints, "--timeout", tc.timeout}, func(command string, got result) {
 				codes := []int{tc.code}
 				if tc.code == exitUnavailable { // cluster wait has its own code, and the timeout may cut a write off
 					codes = append(codes, exitUnhealthy, exitOutcomeUnknown)
 				}
-				if !slices.Contains(codes, got.code) || !regexp.MustCompile(tc.fix).MatchString(got.stderr) {
+				if !slices.Contains(codes, got.code) || !fix.MatchString(got.stderr) {
 					t.Errorf("%s: %+v", command, got)
 				}
 			})
@@ -164,127 +173,136 @@ func TestEveryCommandFailsWithTheFix(t *testing.T) {
 }
 
 func TestAnAbsentNodeIsNamed(t *testing.T) {
-	t.Parallel()
-	addr := freeAddr()
-	got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "2s", "set", "k", "v")
-	if !strings.Contains(got.stderr, "No node listens at "+addr) || !strings.Contains(got.stderr, "refused") {
-		t.Errorf("%+v", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		addr := freeAddr()
+		got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "2s", "set", "k", "v")
+		if !strings.Contains(got.stderr, "No node listens at "+addr) || !strings.Contains(got.stderr, "refused") {
+			t.Errorf("%+v", got)
+		}
+	})
 }
 
 func TestANodeThatHangsIsNotCalledAbsent(t *testing.T) {
-	t.Parallel()
-	hangs := listen(t) // it accepts nothing
-	got := kvctlRun(t, "", "--endpoints", hangs.Addr().String()+","+freeAddr(), "--timeout", "1900ms", "set", "k", "v")
-	if !strings.Contains(got.stderr, "Check that the nodes") {
-		t.Errorf("%+v", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		hangs := listen(t) // it accepts nothing
+		got := kvctlRun(t, "", "--endpoints", hangs.Addr().String()+","+freeAddr(), "--timeout", "1900ms", "set", "k", "v")
+		if !strings.Contains(got.stderr, "Check that the nodes") {
+			t.Errorf("%+v", got)
+		}
+	})
 }
 
 // An operation that may take an hour retries no longer than any other.
 func TestLongOperationsStopRetrying(t *testing.T) {
-	k := &kvctl{getenv: noEnv, dial: loopback.DialContext, endpoints: []string{freeAddr()}, timeout: 50 * time.Millisecond, notices: newNotices(io.Discard)}
-	c, err := k.newClient(verifyTimeout)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	if _, err := c.Verify(t.Context(), "partition-0"); !errors.Is(err, api.ErrUnavailable) {
-		t.Error(err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		k := &kvctl{getenv: noEnv, dial: loopback.DialContext, endpoints: []string{freeAddr()}, timeout: 50 * time.Millisecond, notices: newNotices(io.Discard)}
+		c, err := k.newClient(verifyTimeout)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer c.Close()
+		if _, err := c.Verify(t.Context(), "partition-0"); !errors.Is(err, api.ErrUnavailable) {
+			t.Error(err)
+		}
+	})
 }
 
 func TestLongCommandsFailWhenTheNodesVanish(t *testing.T) {
-	t.Parallel()
-	var running sync.WaitGroup
-	for lastPath, args := range map[string][]string{
-		api.Verify: {"partition", "verify", "--all"}, api.PathScan: {"backup", t.TempDir()},
-		"/decommission": {"node", "decommission", "n2"}, api.PathMigrations: {"migration", "watch"},
-	} {
-		var gone atomic.Bool
-		healthy := containers(t)
-		addr := serve(t, func(w http.ResponseWriter, r *http.Request) {
-			if gone.Load() || strings.HasSuffix(r.URL.Path, lastPath) {
-				gone.Store(true)
-				panic(http.ErrAbortHandler)
-			}
-			healthy(w, r)
-		})
-		running.Go(func() {
-			got := kvctlRun(t, "", append(args, "--endpoints", addr, "--timeout", "2s")...)
-			if got.code != exitUnavailable || !strings.Contains(got.stderr, "Check that the nodes at "+addr) {
-				t.Errorf("%s: %+v", args, got)
-			}
-		})
-	}
-	running.Wait()
+	synctest.Test(t, func(t *testing.T) {
+		var running sync.WaitGroup
+		for lastPath, args := range map[string][]string{
+			api.Verify: {"partition", "verify", "--all"}, api.PathScan: {"backup", t.TempDir()},
+			"/decommission": {"node", "decommission", "n2"}, api.PathMigrations: {"migration", "watch"},
+		} {
+			var gone atomic.Bool
+			healthy := containers(t)
+			addr := serve(t, func(w http.ResponseWriter, r *http.Request) {
+				if gone.Load() || strings.HasSuffix(r.URL.Path, lastPath) {
+					gone.Store(true)
+					panic(http.ErrAbortHandler)
+				}
+				healthy(w, r)
+			})
+			running.Go(func() {
+				got := kvctlRun(t, "", append(args, "--endpoints", addr, "--timeout", "2s")...)
+				if got.code != exitUnavailable || !strings.Contains(got.stderr, "Check that the nodes at "+addr) {
+					t.Errorf("%s: %+v", args, got)
+				}
+			})
+		}
+		running.Wait()
+	})
 }
 
 func TestVerifyWaitsOnceForAllUnavailablePartitions(t *testing.T) {
-	t.Parallel()
-	addr := containersBut(t, map[string]http.HandlerFunc{
-		api.PathPartitionStates:             reply(twoBlocked),
-		"/v1/partitions/partition-0/verify": func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrUnavailable) },
+	synctest.Test(t, func(t *testing.T) {
+		addr := containersBut(t, map[string]http.HandlerFunc{
+			api.PathPartitionStates:             reply(twoBlocked),
+			"/v1/partitions/partition-0/verify": func(w http.ResponseWriter, _ *http.Request) { refuse(w, api.ErrUnavailable) },
+		})
+		got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "3s", "partition", "verify", "--all")
+		if got.code != exitUnavailable || !strings.Contains(got.stdout, "partition-1 is unavailable: no room") || strings.Count(got.stdout, " ok ") != 1 {
+			t.Errorf("%+v", got)
+		}
 	})
-	got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "3s", "partition", "verify", "--all")
-	if got.code != exitUnavailable || !strings.Contains(got.stdout, "partition-1 is unavailable: no room") || strings.Count(got.stdout, " ok ") != 1 {
-		t.Errorf("%+v", got)
-	}
 }
 
 func TestVerifyLeavesANodeThatHangs(t *testing.T) {
-	t.Parallel()
-	var asked atomic.Bool
-	addr := containersBut(t, map[string]http.HandlerFunc{
-		"/cluster": reply(`{"leader":"n1","nodes":[{"id":"n2","alive":false}]}`),
-		"/v1/partitions/partition-0/verify": func(w http.ResponseWriter, r *http.Request) {
-			if !asked.Swap(true) {
-				<-r.Context().Done()
-			}
-			io.WriteString(w, `{"ok":true}`)
-		},
+	synctest.Test(t, func(t *testing.T) {
+		var asked atomic.Bool
+		addr := containersBut(t, map[string]http.HandlerFunc{
+			"/cluster": reply(`{"leader":"n1","nodes":[{"id":"n2","alive":false}]}`),
+			"/v1/partitions/partition-0/verify": func(w http.ResponseWriter, r *http.Request) {
+				if !asked.Swap(true) {
+					<-r.Context().Done()
+				}
+				io.WriteString(w, `{"ok":true}`)
+			},
+		})
+		if got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "3s", "partition", "verify", "partition-0"); got.code != exitOK {
+			t.Errorf("%+v", got)
+		}
 	})
-	if got := kvctlRun(t, "", "--endpoints", addr, "--timeout", "3s", "partition", "verify", "partition-0"); got.code != exitOK {
-		t.Errorf("%+v", got)
-	}
 }
 
 func TestCommandsSayWhatTheyWaitFor(t *testing.T) {
-	t.Parallel()
-	short.Skip(t)
-	var begun atomic.Bool
-	addr := containersBut(t, map[string]http.HandlerFunc{
-		api.PathPartitionStates: reply(twoBlocked),
-		api.PathLocks:           reply(`{}`),
-		"/moves":                reply(`{"moves":[{}]}`),
-		api.PathWatch: func(w http.ResponseWriter, r *http.Request) {
-			lost := r.URL.Query().Get(api.QueryPrefix) == "lost"
-			if lost && begun.Swap(true) {
-				panic(http.ErrAbortHandler)
-			}
-			io.WriteString(w, "data: {\"number\":1}\n\n")
-			if w.(http.Flusher).Flush(); !lost {
-				<-r.Context().Done()
-			}
-		},
+	synctest.Test(t, func(t *testing.T) {
+		var begun atomic.Bool
+		addr := containersBut(t, map[string]http.HandlerFunc{
+			api.PathPartitionStates: reply(twoBlocked),
+			api.PathLocks:           reply(`{}`),
+			"/moves":                reply(`{"moves":[{}]}`),
+			api.PathWatch: func(w http.ResponseWriter, r *http.Request) {
+				lost := r.URL.Query().Get(api.QueryPrefix) == "lost"
+				if lost && begun.Swap(true) {
+					panic(http.ErrAbortHandler)
+				}
+				io.WriteString(w, "data: {\"number\":1}\n\n")
+				if w.(http.Flusher).Flush(); !lost {
+					<-r.Context().Done()
+				}
+			},
+		})
+		ctx, interrupt := context.WithCancel(t.Context())
+		var running sync.WaitGroup
+		defer running.Wait()
+		defer interrupt()
+		expected := map[string]*transcript{}
+		for line, notice := range map[string]string{
+			"lock l true":               `waiting until the lock "l" is free`,
+			"cluster wait --timeout 1h": "partition-0 accepts no writes: no room",
+			"migration watch":           "waiting until no move is pending",
+			"watch lost":                "the watch waits for the cluster at " + addr + ": EOF",
+			"watch --timeout 4s":        "partition-0 is unavailable: no room",
+		} {
+			stderr := new(transcript)
+			expected[notice] = stderr
+			running.Go(func() {
+				run(ctx, append(strings.Fields(line), "--endpoints", addr), noEnv, loopback.DialContext, nil, io.Discard, stderr)
+			})
+		}
+		for notice, stderr := range expected {
+			await.True(t, notice, func() bool { return strings.Contains(stderr.String(), notice) })
+		}
 	})
-	ctx, interrupt := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer interrupt()
-	expected := map[string]*transcript{}
-	for line, notice := range map[string]string{
-		"lock l true":               `waiting until the lock "l" is free`,
-		"cluster wait --timeout 1h": "partition-0 accepts no writes: no room",
-		"migration watch":           "waiting until no move is pending",
-		"watch lost":                "the watch waits for the cluster at " + addr + ": EOF",
-		"watch --timeout 4s":        "partition-0 is unavailable: no room",
-	} {
-		stderr := new(transcript)
-		expected[notice] = stderr
-		running.Go(func() { run(ctx, append(strings.Fields(line), "--endpoints", addr), noEnv, loopback.DialContext, nil, io.Discard, stderr) })
-	}
-	for notice, stderr := range expected {
-		nodehttp.Await(t, notice, func() bool { return strings.Contains(stderr.String(), notice) })
-	}
 }

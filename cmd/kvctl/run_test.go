@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -10,8 +11,15 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
+	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
@@ -61,6 +69,12 @@ func live(h http.HandlerFunc) http.HandlerFunc {
 			h(w, r)
 		}
 	}
+}
+
+// runInBubble runs a subtest on virtual time.
+func runInBubble(t *testing.T, name string, test func(*testing.T)) {
+	t.Helper()
+	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
 func must(t *testing.T, what string, err error) {
@@ -161,5 +175,55 @@ func (o operator) refused(why string, args ...string) {
 	o.t.Helper()
 	if got := o.try(o.t.Context(), "", args...); got.code == exitOK || !strings.Contains(got.stderr, why) {
 		o.t.Errorf("kvctl %s: %+v, want an error with %q", strings.Join(args, " "), got, why)
+	}
+}
+
+// request sends one HTTP request to node-1 with the token of the operator.
+func (o operator) request(method, path, body string) (status int, answer string) {
+	o.t.Helper()
+	login := identity.Login{Token: o.env[connect.TokenVar], JoinToken: o.env[connect.JoinTokenVar]}
+	transport := &http.Transport{DialContext: o.dial, DisableKeepAlives: true}
+	scheme, err := login.Prepare(transport)
+	must(o.t, "log in", err)
+	url := scheme + "://" + kvtest.HTTPAddr("node-1") + path
+	req, err := http.NewRequestWithContext(o.t.Context(), method, url, strings.NewReader(body))
+	must(o.t, "request", err)
+	login.Authorize(req.Header)
+	resp, err := transport.RoundTrip(req)
+	must(o.t, method+" "+path, err)
+	defer resp.Body.Close()
+	content, err := io.ReadAll(resp.Body)
+	must(o.t, "read the answer", err)
+	return resp.StatusCode, string(content)
+}
+
+// createUser runs kvctl user create, and returns the token.
+func (o operator) createUser(args ...string) (token string) {
+	o.t.Helper()
+	token, _, _ = strings.Cut(o.run(append([]string{"user", "create"}, args...)...), "\n")
+	return token
+}
+
+// singleNode configures a cluster of one node.
+func singleNode(partitions int) kvtest.Config {
+	return kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: partitions, ReplicationFactor: 1}}
+}
+
+// threeNodes configures a cluster in which each node has a copy of each partition.
+func threeNodes(partitions int) kvtest.Config {
+	return kvtest.Config{Cluster: clusterkit.Config{PartitionCount: partitions}}
+}
+
+// secure makes a cluster let only users in.
+func secure(config kvtest.Config, joinToken string) kvtest.Config {
+	config.Options = func(control *clusterkit.Options, _ *kvstore.Options) { control.Token = joinToken }
+	return config
+}
+
+// delayClients makes each request take time. Otherwise a whole command would run at one instant,
+// and no write of another client would fall into it.
+func delayClients(c *kvtest.Cluster) {
+	for _, id := range c.IDs() {
+		c.SetDelay(clustertest.Outside, id, 5*time.Millisecond)
 	}
 }

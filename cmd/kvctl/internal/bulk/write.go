@@ -65,7 +65,7 @@ func (c *Cluster) Write(ctx context.Context, records Records, o WriteOptions) (C
 }
 
 func (c *Cluster) write(ctx context.Context, records Records, o WriteOptions) (Counts, error) {
-	w := writer{Cluster: c, WriteOptions: o}
+	w := writer{Cluster: c, WriteOptions: o, reading: make(chan struct{}, 1)}
 	group, ctx := errgroup.WithContext(ctx)
 	inFlight := semaphore.NewWeighted(inFlightBytes)
 	err := inBatches(records, c.Partitions, func(b batch) error {
@@ -134,8 +134,8 @@ type writer struct {
 	*Cluster
 	WriteOptions
 	// reading admits one read at a time. Its answer may have api.MaxAnswerBytes, however small
-	// the records are.
-	reading sync.Mutex
+	// the records are. It is no mutex, because its holder waits for the network.
+	reading chan struct{}
 	mu      sync.Mutex
 	counts  Counts
 }
@@ -207,9 +207,9 @@ func (w *writer) compare(ctx context.Context, records []Record, plan []Outcome) 
 	for i, r := range records {
 		keys[i] = r.Key
 	}
-	w.reading.Lock()
+	w.reading <- struct{}{}
 	results, err := w.client.Database(records[0].Database).MGet(ctx, keys...)
-	w.reading.Unlock()
+	<-w.reading
 	if errors.Is(err, api.ErrTooLarge) || errors.Is(err, api.ErrForbidden) {
 		half := len(records) / 2
 		if half == 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
@@ -77,19 +78,12 @@ func (p *redisProcess) do(command ...any) string {
 // await repeats a command until its answer contains the text.
 func (p *redisProcess) await(text string, command ...any) {
 	p.t.Helper()
-	ctx, cancel := context.WithTimeout(p.t.Context(), time.Minute)
-	defer cancel()
-	for {
-		answer := p.Do(ctx, command...)
-		if strings.Contains(fmt.Sprint(answer.Val()), text) {
-			return
+	await.NoError(p.t, fmt.Sprintf("%q", text), func() error {
+		if answer := p.Do(p.t.Context(), command...); !strings.Contains(fmt.Sprint(answer.Val()), text) {
+			return fmt.Errorf("the answer is %v", answer)
 		}
-		select {
-		case <-time.After(10 * time.Millisecond):
-		case <-ctx.Done():
-			p.t.Fatalf("no %q in %v", text, answer)
-		}
-	}
+		return nil
+	})
 }
 
 // fill writes severalPages keys that begin with the prefix.
