@@ -18,6 +18,7 @@ import (
 	"math/big"
 	"net"
 	"strings"
+	"sync/atomic"
 	"time"
 )
 
@@ -47,6 +48,29 @@ func NewToken() string {
 type Authority struct {
 	cert *x509.Certificate
 	key  crypto.Signer
+}
+
+// derivation is a token and its authority.
+type derivation struct {
+	token     string
+	authority *Authority
+}
+
+// lastDerived spares a program with several clients, such as kvctl, a slow derivation for each.
+// It has only one entry, so a node does not keep the key of a token that was replaced.
+var lastDerived atomic.Pointer[derivation]
+
+// authorityOf returns the authority of a token. Callers may share it, because it never changes.
+func authorityOf(token string) (*Authority, error) {
+	if last := lastDerived.Load(); last != nil && last.token == token {
+		return last.authority, nil
+	}
+	a, err := newAuthority(token)
+	if err != nil {
+		return nil, err
+	}
+	lastDerived.Store(&derivation{token, a})
+	return a, nil
 }
 
 // newAuthority derives the authority from a token. It takes some time, so that weak tokens are hard to guess.

@@ -49,7 +49,7 @@ type configs struct {
 // NewKeyring returns the identity of a member. hosts are the names and IP addresses
 // that clients use for it. For tokens see [Keyring.SetTokens].
 func NewKeyring(name string, hosts []string, tokens string) (*Keyring, error) {
-	k := emptyKeyring(name, hosts, newAuthority)
+	k := emptyKeyring(name, hosts, authorityOf)
 	return k, k.SetTokens(tokens)
 }
 
