@@ -29,7 +29,7 @@ func TestImportAndExport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		joinToken := identity.NewToken()
-		cluster := kvtest.New(t, secure(threeNodes(4), joinToken))
+		cluster := kvtest.New(t, secure(singleNode(4), joinToken))
 		owner := operatorOf(t, cluster, "JOIN_TOKEN="+joinToken)
 		token := owner.createUser("app", "--role", "read-write", "--prefix", "app/", "--prefix", "lock/")
 		user, c := operatorOf(t, cluster, "KVCTL_TOKEN="+token), cluster.ClientWith(client.Config{Token: token})

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -23,33 +24,42 @@ func valueInEachPartition(size int) http.HandlerFunc {
 }
 
 func TestExportWarnsIfItMaySplitATransaction(t *testing.T) {
-	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
 	cut := reply(`{"mark":"1"}`)
 	refusal := func(e *api.Error) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) { refuse(w, e) }
 	}
 	for name, tc := range map[string]struct {
-		cut       http.HandlerFunc
-		valueSize int
-		flags     string
-		reason    string
+		cut    http.HandlerFunc
+		flags  string
+		reason string
 	}{
 		"a small export needs no TMPDIR": {cut: cut},
-		"a large one does":               {cut: cut, valueSize: 3 << 20, reason: "TMPDIR"},
 		"an old cluster":                 {cut: refusal(api.ErrNotFound), reason: "0.2.0"},
 		"an unfinished upgrade":          {cut: reply(`{}`), reason: "0.2.0"},
 		"missing rights":                 {cut: refusal(api.ErrForbidden), reason: "may read all keys"},
 		"the user accepts it":            {cut: refusal(api.ErrForbidden), flags: "--split-transactions"},
 	} {
-		addr := containersBut(t, map[string]http.HandlerFunc{
-			api.PathCut:     tc.cut,
-			api.PathChanges: reply(`{"logs":[{"partition":0,"reached":{"epoch":1,"lsn":1}}]}`),
-			api.PathScan:    valueInEachPartition(tc.valueSize),
-		})
-		got := kvctlRun(t, "", strings.Fields("export --prefix k --timeout 1m --endpoints "+addr+" "+tc.flags)...)
-		warned := strings.Contains(got.stderr, "half a transaction")
-		if got.code != exitOK || strings.Count(got.stdout, "\n") != 3 || warned != (tc.reason != "") || !strings.Contains(got.stderr, tc.reason) {
-			t.Errorf("%s: exit code %d, %d bytes, %s", name, got.code, len(got.stdout), got.stderr)
-		}
+		t.Run(name, func(t *testing.T) { expectExportWarning(t, tc.cut, 0, tc.flags, tc.reason) })
+	}
+}
+
+func TestLargeExportWarnsWithoutATemporaryDirectory(t *testing.T) {
+	short.Heavy(t)
+	expectExportWarning(t, reply(`{"mark":"1"}`), 3<<20, "", "TMPDIR")
+}
+
+// expectExportWarning exports three values while TMPDIR is missing. Without a reason, it expects no warning.
+func expectExportWarning(t *testing.T, cut http.HandlerFunc, valueSize int, flags, reason string) {
+	t.Helper()
+	t.Setenv("TMPDIR", filepath.Join(t.TempDir(), "missing"))
+	addr := containersBut(t, map[string]http.HandlerFunc{
+		api.PathCut:     cut,
+		api.PathChanges: reply(`{"logs":[{"partition":0,"reached":{"epoch":1,"lsn":1}}]}`),
+		api.PathScan:    valueInEachPartition(valueSize),
+	})
+	got := kvctlRun(t, "", strings.Fields("export --prefix k --timeout 1m --endpoints "+addr+" "+flags)...)
+	warned := strings.Contains(got.stderr, "half a transaction")
+	if got.code != exitOK || strings.Count(got.stdout, "\n") != 3 || warned != (reason != "") || !strings.Contains(got.stderr, reason) {
+		t.Errorf("exit code %d, %d bytes, %s", got.code, len(got.stdout), got.stderr)
 	}
 }
