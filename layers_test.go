@@ -47,6 +47,7 @@ func layers() []layer {
 		{store + "serve", []string{store + "serve", store + "feature", store + "core", store + "wire", "kvstore/api", "clusterkit"}},
 		{store + "sim", []string{store + "sim", store + "core", store + "wire", "kvstore/api", "internal/engine/partition"}},
 		{store + "storetest", append(inStore("serve", "feature", "core", "disk", "wire"), "internal/testkit")},
+		{store + "scenarios", nil},
 	}
 	for i, name := range core {
 		allowed := []string{"disk", "wire"}

@@ -1,0 +1,57 @@
+package scenarios
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+)
+
+// A primary dies after it has sent writes to its replicas, and before it has answered. The clients
+// repeat these writes, and each counts once.
+func TestIncrementsAreExecutedOnce(t *testing.T) {
+	t.Parallel()
+	run(t, partitions(3), func(_ *testing.T, w *world) {
+		l := w.startLoad()
+		for _, leads := range []bool{false, true} {
+			l.awaitWrites()
+			victim := w.Leader()
+			if !leads {
+				victim = w.otherThan(victim)
+			}
+			w.CutOneWay(victim, clustertest.Outside)
+			<-time.After(5 * loadInterval)
+			w.PowerOff(victim)
+			w.Heal()
+			l.awaitWrites()
+			w.Restart(victim)
+			w.settle()
+		}
+		l.finish()
+	})
+}
+
+// Without a majority, the map still shows the dead node as up. The error must not count it.
+func TestErrorNamesTheDeadOneOfTwoNodes(t *testing.T) {
+	t.Parallel()
+	config := kvtest.Config{Nodes: 2, Cluster: clusterkit.Config{PartitionCount: 1, ReplicationFactor: 2, MinInSync: 2}}
+	run(t, config, func(t *testing.T, w *world) {
+		primary := w.WaitPrimary("a")
+		dead := w.otherThan(primary)
+		w.Kill(dead)
+		var answer string
+		w.Eventually("a write to be refused", func() bool {
+			var status int
+			status, answer = w.request(primary, http.MethodPut, api.PathKV+"a", "x")
+			return status == http.StatusServiceUnavailable && !strings.Contains(answer, "unknown")
+		})
+		if want := "writes need 2 in-sync copies, 1 left: the primary gets no acknowledgements from " + dead; !strings.Contains(answer, want) {
+			t.Errorf("the answer is %s, want %q", answer, want)
+		}
+	})
+}

@@ -1,0 +1,191 @@
+package scenarios
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+)
+
+// requestTimeout is longer than any fault in these tests.
+const requestTimeout = 30 * time.Second
+
+// world is a cluster, and a client that knows its first nodes.
+type world struct {
+	*kvtest.Cluster
+	t  *testing.T
+	kv *client.Client
+}
+
+// run runs a story in a bubble with a new cluster.
+func run(t *testing.T, config kvtest.Config, story func(t *testing.T, w *world)) {
+	t.Helper()
+	options := config.Options
+	config.Options = func(control *clusterkit.Options, o *kvstore.Options) {
+		// With the shorter delay of clustertest, a node would lose its copies in the middle of a story.
+		control.ReReplicationDelay = clusterkit.DefaultReReplicationDelay
+		if options != nil {
+			options(control, o)
+		}
+	}
+	config.Timeout = await.Timeout
+	synctest.Test(t, func(t *testing.T) {
+		c := kvtest.New(t, config)
+		story(t, &world{Cluster: c, t: t, kv: c.ClientWith(client.Config{Timeout: requestTimeout})})
+	})
+}
+
+// partitions returns the configuration of three nodes with a number of partitions.
+func partitions(count int) kvtest.Config {
+	return kvtest.Config{Cluster: clusterkit.Config{PartitionCount: count}}
+}
+
+func must(t *testing.T, what string, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatalf("%s: %v", what, err)
+	}
+}
+
+// restart kills those of the nodes that run, and then starts all of them.
+func (w *world) restart(ids ...string) {
+	w.t.Helper()
+	for _, id := range ids {
+		if w.Node(id) != nil {
+			w.Kill(id)
+		}
+	}
+	for _, id := range ids {
+		w.Restart(id)
+	}
+}
+
+// operator returns a node that runs, for changes of the cluster.
+func (w *world) operator() *clusterkit.ClusterKit { return w.Nodes()[0] }
+
+// awaitStatus waits until the status has a leader and meets a condition, and returns it.
+func (w *world) awaitStatus(what string, reached func(*client.Status) bool) (status *client.Status) {
+	w.t.Helper()
+	w.Eventually(what, func() bool {
+		var err error
+		status, err = w.kv.Status(w.t.Context())
+		return err == nil && status.Leader != "" && reached(status)
+	})
+	return status
+}
+
+// settle waits until all copies and primaries are on their planned nodes, and accept writes.
+func (w *world) settle() {
+	w.t.Helper()
+	<-time.After(250 * time.Millisecond) // the leader plans after a change
+	w.WaitHealthy()
+	w.awaitStatus("all partitions to be healthy", func(s *client.Status) bool {
+		for _, p := range s.Partitions {
+			if s.Health(p) != client.Healthy {
+				return false
+			}
+		}
+		return len(w.Map().Moves()) == 0
+	})
+}
+
+// verify compares the copies of all partitions. That also moves their data from the log to the storage.
+func (w *world) verify() {
+	w.t.Helper()
+	for _, p := range w.Map().Partitions {
+		v, err := w.kv.Verify(w.t.Context(), p.ID)
+		must(w.t, "verify "+p.ID, err)
+		first := v.Copies[0]
+		for _, c := range v.Copies {
+			if c.State != api.CopyOK || c.Digest != first.Digest || c.Items != first.Items {
+				w.t.Errorf("%s has the copies %+v and %+v", p.ID, first, c)
+			}
+		}
+	}
+}
+
+// request sends one HTTP request to a node, without retries.
+func (w *world) request(id, method, path, body string) (status int, answer string) {
+	w.t.Helper()
+	req, err := http.NewRequestWithContext(w.t.Context(), method, "http://"+kvtest.HTTPAddr(id)+path, strings.NewReader(body))
+	must(w.t, "request", err)
+	req.Close = true
+	resp, err := w.HTTPClient().Do(req)
+	must(w.t, method+" "+path, err)
+	defer resp.Body.Close()
+	content, err := io.ReadAll(resp.Body)
+	must(w.t, "read the answer", err)
+	return resp.StatusCode, string(content)
+}
+
+func (w *world) get(id, path string) string {
+	w.t.Helper()
+	_, answer := w.request(id, http.MethodGet, path, "")
+	return answer
+}
+
+func (w *world) getJSON(id, path string, to any) {
+	w.t.Helper()
+	must(w.t, "decode "+path, json.Unmarshal([]byte(w.get(id, path)), to))
+}
+
+// metric returns the sum of a node's metric over all labels. It fails if there is no such metric.
+func (w *world) metric(id, name string) float64 {
+	w.t.Helper()
+	sum, found := w.findMetric(id, name)
+	if !found {
+		w.t.Fatalf("%s has no metric %s", id, name)
+	}
+	return sum
+}
+
+func (w *world) findMetric(id, name string) (sum float64, found bool) {
+	w.t.Helper()
+	for line := range strings.Lines(w.get(id, "/metrics")) {
+		if !strings.HasPrefix(line, name+" ") && !strings.HasPrefix(line, name+"{") {
+			continue
+		}
+		fields := strings.Fields(line)
+		value, err := strconv.ParseFloat(fields[len(fields)-1], 64)
+		must(w.t, line, err)
+		sum += value
+		found = true
+	}
+	return sum, found
+}
+
+// spreadKeys is a number of keys of which every partition has some.
+const spreadKeys = 64
+
+// setAll gives a value to spreadKeys keys. It repeats writes that fail.
+func (w *world) setAll(prefix, value string) {
+	w.t.Helper()
+	for i := range spreadKeys {
+		await.NoError(w.t, "a write", func() error {
+			_, err := w.kv.Set(w.t.Context(), fmt.Sprint(prefix, i), []byte(value))
+			return err
+		})
+	}
+}
+
+func (w *world) wantAll(prefix, value string) {
+	w.t.Helper()
+	for i := range spreadKeys {
+		key := fmt.Sprint(prefix, i)
+		if got, err := w.kv.Get(w.t.Context(), key); err != nil || string(got.Data) != value {
+			w.t.Fatalf("%s is %q, %v, want %q", key, got.Data, err, value)
+		}
+	}
+}
