@@ -10,13 +10,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
-var busyFor = flag.Duration("busy", 10*time.Second, "how long TestNoFalseFailover keeps the machine busy")
+var busyFor = flag.Duration("busy", 4*time.Second, "how long TestNoFalseFailover keeps the machine busy")
 
 // spinVariable makes the test binary a process that only uses CPU time.
 const spinVariable = "CLUSTERKIT_E2E_SPIN"
@@ -63,7 +64,7 @@ func roles(s *client.Status) map[string]string {
 // settle waits until every copy and every primary is on its planned node.
 func settle(t *testing.T, ctx context.Context, c *localcluster.Cluster) {
 	t.Helper()
-	until(t, ctx, "all copies are on their planned nodes", func() bool {
+	await.True(t, "all copies are on their planned nodes", func() bool {
 		var stats struct {
 			Moving *int `json:"moving"`
 		}

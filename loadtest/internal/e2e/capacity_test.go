@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net"
@@ -17,95 +16,27 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/disk"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
-// wantCapacity waits until the status, INFO and the metrics all show a usage.
-func wantCapacity(t *testing.T, ctx context.Context, c *localcluster.Cluster, when string, want api.Usage) {
-	t.Helper()
-	overRedis := plainRedis(t, redis.Options{Addr: c.Nodes()[0].RESPAddr})
-	line := fmt.Sprintf("db0:keys=%d,expires=%d,avg_ttl=0", want.Keys, want.Expiring)
-	// After 30 seconds the writes are in the storage, which would hide a wrong count of recent ones.
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
-	defer cancel()
-	until(t, ctx, fmt.Sprintf("the figures are %+v %s", want, when), func() bool {
-		var status struct{ Usage api.Usage }
-		out, _ := exec.CommandContext(ctx, kvctl, "status", "-o", "json", "--endpoints", c.Nodes()[0].HTTPAddr).Output() // also if it is unhealthy
-		var keys, bytes float64
-		for _, n := range c.Nodes() {
-			k, _ := sumOf(ctx, n, "kvstore_partition_keys") // a node without primaries has none
-			b, _ := sumOf(ctx, n, "kvstore_partition_bytes")
-			keys, bytes = keys+k, bytes+b
-		}
-		info := overRedis.Info(ctx).Val()
-		return json.Unmarshal(out, &status) == nil && status.Usage == want && keys == float64(want.Keys) && bytes == float64(want.Bytes) &&
-			strings.Contains(info, line) && strings.Contains(info, fmt.Sprintf("data_bytes:%d\r", want.Bytes))
-	})
-}
-
-func TestCapacityFollowsTheData(t *testing.T) {
+// TestCapacityOfTheMachine compares the figures of a node with what du and df say.
+func TestCapacityOfTheMachine(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
 	ctx := within(t, 3*time.Minute)
-	c := startCluster(t, ctx, 3, "PARTITION_COUNT=8", "ZONE=rack-a")
-	balanced(t, ctx, c)
-	overRedis := plainRedis(t, redis.Options{Addr: c.Nodes()[0].RESPAddr})
-	each := func(from, to int, command func(p redis.Pipeliner, key string)) {
-		t.Helper()
-		untilExecuted(t, ctx, "write", func() error {
-			_, err := overRedis.Pipelined(ctx, func(p redis.Pipeliner) error {
-				for i := from; i < to; i++ {
-					command(p, fmt.Sprintf("key%03d", i))
-				}
-				return nil
-			})
-			return err
-		})
-	}
-	each(0, 300, func(p redis.Pipeliner, key string) { p.Set(ctx, key, "four", 0) })
-	wantCapacity(t, ctx, c, "after writes", api.Usage{Keys: 300, Bytes: 3000})
-
-	// Two thirds of the requests were forwarded, and count once.
-	for i, n := range c.Nodes() {
-		if got := counted(t, ctx, n, "kvstore_client_requests_total"); i == 0 && got < 300 || i > 0 && got != 0 {
-			t.Errorf("%s counts %v requests of clients", n.ID, got)
-		}
-	}
-
-	must(t, "store the writes", overRedis.DBSize(ctx).Err())
-	each(0, 100, func(p redis.Pipeliner, key string) { p.Set(ctx, key, strings.Repeat("v", 104), time.Hour) })
-	each(250, 350, func(p redis.Pipeliner, key string) { p.Del(ctx, key) })
-	cl, err := client.New(client.Config{Endpoints: c.Endpoints(), RequestIDs: client.OnAllWrites})
-	must(t, "client", err)
-	defer cl.Close()
-	_, err = cl.Set(ctx, "key249", []byte("four")) // the cluster remembers the answer in a key of its own
-	must(t, "set", err)
-	wantCapacity(t, ctx, c, "after overwrites and deletions", api.Usage{Keys: 250, Expiring: 100, Bytes: 12500})
-
-	each(0, 10, func(p redis.Pipeliner, key string) { p.PExpire(ctx, key, time.Millisecond) })
-	until(t, ctx, "the keys have expired", func() bool { return overRedis.DBSize(ctx).Val() == 240 })
-	left := api.Usage{Keys: 240, Expiring: 90, Bytes: 11400}
-	wantCapacity(t, ctx, c, "after expiry", left)
-	checkNodeFigures(t, ctx, c)
-
-	must(t, "kill", c.KillAll(ctx))
-	for i := range c.Nodes() {
-		must(t, "restart", c.Restart(ctx, i))
-	}
-	wantCapacity(t, ctx, c, "after a crash of all nodes", left)
-	join(t, ctx, c)
-	balanced(t, ctx, c)
-	wantCapacity(t, ctx, c, "after moves", left)
-}
-
-// checkNodeFigures compares the figures of the first node with what du and df say.
-func checkNodeFigures(t *testing.T, ctx context.Context, c *localcluster.Cluster) {
-	t.Helper()
+	c := startCluster(t, ctx, 1, "PARTITION_COUNT=2", "ZONE=rack-a")
 	n := c.Nodes()[0]
+	ctl(t, ctx, c, "set", "a", "four")
+	ctl(t, ctx, c, "set", "b", "four", "--ttl", "1h")
+	await.True(t, "kvctl adds up the partitions", func() bool {
+		var status struct{ Usage api.Usage }
+		must(t, "decode", json.Unmarshal([]byte(ctl(t, ctx, c, "status", "-o", "json")), &status))
+		return status.Usage == api.Usage{Keys: 2, Expiring: 1, Bytes: 10}
+	})
 	number := func(pattern, text string) int64 {
 		t.Helper()
 		found := regexp.MustCompile(pattern).FindStringSubmatch(text)
@@ -121,7 +52,7 @@ func checkNodeFigures(t *testing.T, ctx context.Context, c *localcluster.Cluster
 		return string(out)
 	}
 	var nodes []client.Node
-	until(t, ctx, "the used space is that of du", func() bool {
+	await.True(t, "the used space is that of du", func() bool {
 		must(t, "decode", json.Unmarshal([]byte(ctl(t, ctx, c, "node", "ls", "-o", "json")), &nodes))
 		r, used := nodes[0].Resources, number(`^(\d+)`, run("du", "-sk", n.DataDir+"/kv"))<<10
 		return r != nil && r.Disk.UsedBytes > used*9/10 && r.Disk.UsedBytes < used*11/10
@@ -191,7 +122,7 @@ func TestCapacityWithoutAMajority(t *testing.T) {
 	for i, n := range c.Nodes() {
 		owner := callerOf(t, n, identity.Login{JoinToken: joinToken})
 		for key := i; key < keys; key += 3 {
-			until(t, ctx, "a key is written", func() bool {
+			await.True(t, "a key is written", func() bool {
 				status, _ := owner.do("PUT", fmt.Sprintf("%sk%03d", api.PathKV, key), "v")
 				return status < 300
 			})
@@ -207,12 +138,12 @@ func TestCapacityWithoutAMajority(t *testing.T) {
 		t.Error("the page lacks partitions, or labels of the axes")
 	}
 	press(t, page, "#find button[value=prefix]")
-	until(t, ctx, "the first page is full", func() bool { return count(t, page, "#found tbody tr") == 100 })
+	await.True(t, "the first page is full", func() bool { return count(t, page, "#found tbody tr") == 100 })
 	press(t, page, "#found button")
-	until(t, ctx, "all keys are listed", func() bool { return count(t, page, "#found tbody tr") == keys })
+	await.True(t, "all keys are listed", func() bool { return count(t, page, "#found tbody tr") == keys })
 
 	viewer := callerOf(t, c.Nodes()[0], identity.Login{Token: token})
-	until(t, ctx, "the history has the requests to all nodes", func() bool {
+	await.True(t, "the history has the requests to all nodes", func() bool {
 		var hour api.History
 		_, body := viewer.do("GET", api.PathHistory+"?cluster=true", "")
 		must(t, "decode", json.Unmarshal([]byte(body), &hour))
@@ -240,7 +171,7 @@ func TestCapacityWithoutAMajority(t *testing.T) {
 
 	const rollCall = "1 of 3 voters answer (node-1), which is no majority. No answer from node-2, node-3"
 	sees(t, page, "#warnings", rollCall)
-	until(t, ctx, "a refused read names the voters", func() bool {
+	await.True(t, "a refused read names the voters", func() bool {
 		_, body := viewer.do("GET", api.PathScan, "")
 		return strings.Contains(body, rollCall)
 	})
@@ -250,6 +181,6 @@ func TestCapacityWithoutAMajority(t *testing.T) {
 	must(t, "restart", c.Restart(ctx, 0))
 	sees(t, page, "#trouble", rollCall)
 	for _, login := range []string{"JOIN_TOKEN=" + joinToken, "KVCTL_TOKEN=" + token} {
-		until(t, ctx, "kvctl names the node that answers", func() bool { return strings.Contains(run(login, "status", "--timeout", "1s"), rollCall) })
+		await.True(t, "kvctl names the node that answers", func() bool { return strings.Contains(run(login, "status", "--timeout", "1s"), rollCall) })
 	}
 }

@@ -1,22 +1,19 @@
 package e2e
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
@@ -28,7 +25,6 @@ type clockStory struct {
 	*localcluster.Cluster
 	t       *testing.T
 	ctx     context.Context
-	clocks  map[int]*wallclock.Clock
 	written []check.Expiring
 }
 
@@ -41,7 +37,7 @@ func newClockStory(t *testing.T, nodes int) *clockStory {
 	t.Helper()
 	short.Skip(t)
 	c := newCluster(t, nodes, "PARTITION_COUNT=6", fmt.Sprint("REPLICATION_FACTOR=", nodes), "JOIN_TOKEN="+identity.NewToken())
-	return &clockStory{Cluster: c, t: t, ctx: within(t, 3*time.Minute), clocks: map[int]*wallclock.Clock{}}
+	return &clockStory{Cluster: c, t: t, ctx: within(t, 3*time.Minute)}
 }
 
 // restart kills the nodes that run, and then starts all of them in order.
@@ -54,13 +50,12 @@ func (s *clockStory) restart(nodes ahead) {
 	}
 	for i, n := range s.Nodes() {
 		if by, ok := nodes[i]; ok {
-			clock, err := n.StartAhead(s.ctx, by)
+			_, err := n.StartAhead(s.ctx, by)
 			must(s.t, "start", err)
-			s.clocks[i] = clock
 		}
 	}
 	must(s.t, "wait", s.WaitInSync(s.ctx))
-	until(s.t, s.ctx, "each node is a primary", func() bool {
+	await.True(s.t, "each node is a primary", func() bool {
 		primaries := map[string]bool{}
 		if status, err := s.Status(s.ctx); err == nil {
 			for _, p := range status.Partitions {
@@ -84,59 +79,13 @@ func (s *clockStory) survives(nodes ahead) {
 	}
 }
 
-// warns waits until the status and the log of node i have a warning.
-func (s *clockStory) warns(i int, text string) {
-	s.t.Helper()
-	until(s.t, s.ctx, "status and log say: "+text, func() bool {
-		status, err := s.Status(s.ctx)
-		log, _ := os.ReadFile(s.Nodes()[i].LogFile)
-		return err == nil && strings.Contains(fmt.Sprint(status.Warnings), text) && bytes.Contains(log, []byte(text))
-	})
-}
-
-func TestWrongClockOfOneNodeInThree(t *testing.T) {
-	t.Parallel()
-	s := newClockStory(t, 3)
-	s.survives(ahead{0: to1970(), 1: 0, 2: 0})
-	cl := clientOf(t, s.Cluster, 1)
-	lock, err := cl.TryLock(s.ctx, "job", time.Hour)
-	must(t, "lock", err)
-
-	s.survives(ahead{0: 2 * time.Hour})
-	s.warns(1, "the clock of node-1 is 2h0m0s ahead")
-	must(t, "correct the clock", s.clocks[0].Set(0))
-	until(t, s.ctx, "the warning ends", func() bool {
-		status, err := s.Status(s.ctx)
-		return err == nil && !strings.Contains(fmt.Sprint(status.Warnings), "the clock of")
-	})
-	s.survives(ahead{0: 10 * 365 * 24 * time.Hour, 1: 0, 2: 0})
-	if _, err := cl.TryLock(s.ctx, "job", time.Hour); err == nil {
-		t.Error("the lock was given out again")
-	}
-	must(t, "unlock", lock.Unlock(s.ctx))
-
-	s.restart(ahead{0: 0, 1: 2 * time.Hour, 2: 2 * time.Hour})
-	if _, err := cl.Get(s.ctx, "0-0"); !errors.Is(err, api.ErrNotFound) {
-		t.Errorf("most clocks say that the cluster was down for two hours, and a key has not expired: %v", err)
-	}
-}
-
-func TestWrongClockOfOneNodeInTwo(t *testing.T) {
+// Only processes show that a node reads the clocks of its machine, and that TLS works with wrong
+// ones. Package scenarios has the other stories of wrong clocks.
+func TestWrongClocksOfProcesses(t *testing.T) {
 	t.Parallel()
 	s := newClockStory(t, 2)
 	s.survives(ahead{0: 0, 1: to1970()})
-	s.survives(ahead{0: 0, 1: 0})
-	s.survives(ahead{0: 2 * time.Hour, 1: 0})
-}
-
-func TestWrongClockOfTheOnlyNode(t *testing.T) {
-	t.Parallel()
-	s := newClockStory(t, 1)
-	s.survives(ahead{0: 0})
-	s.survives(ahead{0: 2 * time.Hour})
-	s.warns(0, "the clock of node-1 is 2h0m0s ahead")
-	s.survives(ahead{0: to1970()})
-	s.survives(ahead{0: 0})
+	s.survives(ahead{0: 10 * 365 * 24 * time.Hour, 1: 0})
 }
 
 func TestWrongClockOfKvctlLosesNothingInABackup(t *testing.T) {
@@ -178,7 +127,7 @@ func TestWrongClockDoesNotMoveReplicatedCommands(t *testing.T) {
 	}
 	first := start("node-1", "", 0)
 	executed := func(id int) (at time.Time) {
-		nodehttp.Await(t, "an answer", func() bool {
+		await.True(t, "an answer", func() bool {
 			return at.UnmarshalText([]byte(nodehttp.Get(first, fmt.Sprint("/once/", id)))) == nil
 		})
 		return at
@@ -198,5 +147,5 @@ func TestWrongClockDoesNotMoveReplicatedCommands(t *testing.T) {
 			t.Fatalf("the request of %v was executed again at %v", want, at)
 		}
 	}
-	nodehttp.Await(t, "a warning", func() bool { return strings.Contains(nodehttp.Get(wrong, "/warnings"), "the clock of c is") })
+	await.True(t, "a warning", func() bool { return strings.Contains(nodehttp.Get(wrong, "/warnings"), "the clock of c is") })
 }

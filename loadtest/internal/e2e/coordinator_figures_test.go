@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
@@ -85,7 +86,7 @@ func loseCoordinator(t *testing.T, ctx context.Context, c *localcluster.Cluster,
 	end := pause(t, ctx, coordinatorGone)
 	for _, p := range probes {
 		var gap time.Duration
-		until(t, ctx, p.key+" is usable", func() (usable bool) {
+		await.True(t, p.key+" is usable", func() (usable bool) {
 			gap, usable = p.longestGap(fault, end)
 			return usable
 		})

@@ -12,6 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
@@ -24,7 +25,6 @@ type counting struct {
 	name     string
 	clients  []*client.Client
 	counters [2 * countersOfKind]counter
-	progress progress
 	stop     context.CancelFunc
 	wg       sync.WaitGroup
 }
@@ -32,6 +32,8 @@ type counting struct {
 const (
 	countersOfKind  = 4
 	countingClients = 8
+	// countingPause is the time from the answer to a client until its next write.
+	countingPause = 25 * time.Millisecond
 	// requestTimeout is the timeout of a request. It is longer than any fault in these
 	// tests.
 	requestTimeout = 30 * time.Second
@@ -44,7 +46,7 @@ func (n *counting) key(i int) string { return fmt.Sprintf("counter %s %d", n.nam
 // startCounting starts the load, which continues until finish is called.
 func startCounting(t *testing.T, ctx context.Context, c *localcluster.Cluster) *counting {
 	n := &counting{t: t, name: t.Name()}
-	load, stop := context.WithCancel(ctx)
+	running, stop := context.WithCancel(ctx)
 	n.stop = stop
 	t.Cleanup(n.end)
 	for w := range countingClients {
@@ -52,8 +54,9 @@ func startCounting(t *testing.T, ctx context.Context, c *localcluster.Cluster) *
 		must(t, "client", err)
 		n.clients = append(n.clients, cl)
 		n.wg.Go(func() {
-			for i := w; load.Err() == nil; i++ {
+			for i := w; running.Err() == nil; i++ {
 				n.add(ctx, cl, i%len(n.counters))
+				<-time.After(countingPause)
 			}
 		})
 	}
@@ -80,7 +83,6 @@ func (n *counting) add(ctx context.Context, cl *client.Client, i int) {
 	switch {
 	case err == nil:
 		n.counters[i].acknowledged.Add(1)
-		n.progress.acknowledged.Add(1)
 	case errors.Is(err, api.ErrConditionFailed):
 	case errors.Is(err, api.ErrOutcomeUnknown):
 		n.counters[i].unknown.Add(1)
@@ -125,5 +127,22 @@ func (n *counting) finish(ctx context.Context) {
 			n.t.Errorf("%s: %d writes have an unknown outcome, although they can be retried", n.key(i), unknown)
 		}
 	}
-	n.t.Logf("%d increments and conditional writes", n.progress.acknowledged.Load())
+}
+
+// underLoad runs do while clients write. It fails the test if a write is lost
+// or executed twice, or if a request fails despite retries.
+func underLoad(t *testing.T, ctx context.Context, c *localcluster.Cluster, do func()) {
+	t.Helper()
+	n := startCounting(t, ctx, c)
+	p := new(progress)
+	result, err := load.During(ctx, writers(), p.over(storeOf(t, c)), func(ctx context.Context) error {
+		if err := p.wait(ctx, each); err != nil {
+			return err
+		}
+		do()
+		return p.wait(ctx, each)
+	})
+	n.finish(ctx)
+	must(t, "load", err)
+	mustPass(t, result)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/procfs"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
@@ -87,7 +88,7 @@ func TestExpiryFigures(t *testing.T) {
 		var late time.Duration
 		during := foreground(t, ctx, c, func(context.Context) error {
 			late = r.await(ctx)
-			until(t, ctx, "the wave is deleted", func() bool { return deleted.Load() == million })
+			await.True(t, "the wave is deleted", func() bool { return deleted.Load() == million })
 			t.Logf("a million keys that expire at once were reported in %v", time.Since(wave).Round(time.Millisecond))
 			return nil
 		}).All.Latencies.Summary()

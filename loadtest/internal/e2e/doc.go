@@ -1,3 +1,7 @@
 // Package e2e holds the end-to-end tests. They run real kvnode processes with
 // disks and sockets, as in production, and use them only from the outside.
+//
+// They check what only processes show: signals, flags, files, sockets and upgrades.
+// A test that only waits for elections, copies or clocks belongs into
+// kvstore/internal/scenarios, where time is virtual.
 package e2e

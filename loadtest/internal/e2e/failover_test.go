@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
@@ -48,7 +49,7 @@ func killUnderWrites(t *testing.T, ctx context.Context, c *localcluster.Cluster,
 	victim, key := c.Nodes()[i].ID, ""
 	must(t, "wait", c.WaitInSync(ctx))
 	// After a restart, a node gets its partitions back a little later.
-	until(t, ctx, victim+" is the primary of a partition", func() bool {
+	await.True(t, victim+" is the primary of a partition", func() bool {
 		status, err := c.Status(ctx)
 		must(t, "status", err)
 		key, led = keyOn(status, victim), status.Leader == victim

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
@@ -87,7 +88,7 @@ func TestForegroundDuringCopies(t *testing.T) {
 func awaitDeletion(t *testing.T, ctx context.Context, c *localcluster.Cluster, but int) {
 	t.Helper()
 	for i, n := range c.Nodes() {
-		until(t, ctx, n.ID+" has deleted its old copies", func() bool {
+		await.True(t, n.ID+" has deleted its old copies", func() bool {
 			return i == but ||
 				counted(t, ctx, n, "kvstore_migration_garbage_deleted_keys_total") > 0 && counted(t, ctx, n, "kvstore_migration_garbage_copies") == 0
 		})

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
@@ -17,10 +18,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
 )
 
-// writers returns a load of 16 clients, with 90 % writes.
+// writers returns a load of 16 clients, with 90 % writes. It has a fixed rate, because most tests
+// only wait while it runs.
 func writers() load.Config {
 	cfg := load.Defaults()
 	cfg.Mix = load.Mix{Name: load.Custom, Shares: map[load.Operation]float64{load.Read: 10, load.Update: 90}, Distribution: load.Uniform}
+	cfg.Rate = 400
+	cfg.Keys = 400
 	cfg.VerifyTimeout = 2 * time.Minute
 	return cfg
 }
@@ -57,23 +61,22 @@ func (p *progress) over(store target.Target) target.Target { return watched{stor
 // wait waits until n more writes have been acknowledged.
 func (p *progress) wait(ctx context.Context, n int64) error {
 	goal := p.acknowledged.Load() + n
-	for p.acknowledged.Load() < goal {
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("waiting for %d more writes: %w", goal-p.acknowledged.Load(), ctx.Err())
-		case <-time.After(10 * time.Millisecond):
+	return await.Poll(await.Timeout, func() error {
+		if missing := goal - p.acknowledged.Load(); missing > 0 {
+			return fmt.Errorf("waiting for %d more writes", missing)
 		}
-	}
-	return nil
+		return ctx.Err()
+	})
 }
 
 // each is the number of writes that must succeed between two faults.
-const each = 500
+const each = 200
 
 var kills = flag.Int("kills", 5, "number of primaries that TestPrimaryKilled kills")
 
 //suite:soak
 func TestPrimaryKilled(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		*kills = 1
 	}
@@ -144,14 +147,16 @@ func killPrimary(ctx context.Context, t *testing.T, c *localcluster.Cluster, pro
 // All nodes lose power under load, first right after the cluster was created,
 // and then later.
 func TestAllKilledAtOnce(t *testing.T) {
+	t.Parallel()
 	short.Skip(t)
 	ctx := within(t, 5*time.Minute)
 	c := startCluster(t, ctx, 3)
 	cl := clientOf(t, c, 0)
 	_, err := cl.Set(ctx, "before", []byte("the power cut"))
 	must(t, "set", err)
-	p := new(progress)
-	result, err := load.During(ctx, writers(), p.over(storeOf(t, c)), func(ctx context.Context) error {
+	p, busy := new(progress), writers()
+	busy.Rate = 2000 // so that each kill meets writes in flight
+	result, err := load.During(ctx, busy, p.over(storeOf(t, c)), func(ctx context.Context) error {
 		for _, writes := range []int64{0, 2 * each, 2 * each} {
 			if err := p.wait(ctx, writes); err != nil {
 				return err

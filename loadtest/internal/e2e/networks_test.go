@@ -22,6 +22,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -103,7 +104,7 @@ func TestCertificatesForRealClients(t *testing.T) {
 	for step, tokens := range [][]string{{old}, {old, next}, {next, old}, {next}} {
 		must(t, "write", os.WriteFile(file+".new", []byte(strings.Join(tokens, ",")), 0o600))
 		must(t, "rename", os.Rename(file+".new", file))
-		until(t, ctx, "the node has read the file", func() bool {
+		await.True(t, "the node has read the file", func() bool {
 			log, err := os.ReadFile(n.LogFile)
 			return err == nil && strings.Count(string(log), "token replaced") == step
 		})
@@ -139,16 +140,16 @@ func useAllSlots(t *testing.T, ctx context.Context, addr string, config *tls.Con
 	defer func() { must(t, "close", cl.Close()) }()
 	for i := range keys {
 		key := fmt.Sprint("key-", i)
-		until(t, ctx, "redis-cli has written "+key, func() bool {
+		await.True(t, "redis-cli has written "+key, func() bool {
 			out, err := runWith(ctx, nil, "redis-cli", slices.Concat(cliArgs, []string{"-c", "-h", host, "-p", port, "set", key, addr})...)
 			if out != "OK\n" && !strings.HasPrefix(out, "CLUSTERDOWN") && !strings.HasPrefix(out, "UNKNOWN") {
 				t.Fatalf("redis-cli: %v: %s", err, out)
 			}
 			return out == "OK\n"
 		})
-		until(t, ctx, "go-redis has read "+key, func() bool { return cl.Get(ctx, key).Val() == addr })
+		await.True(t, "go-redis has read "+key, func() bool { return cl.Get(ctx, key).Val() == addr })
 	}
-	until(t, ctx, "go-redis counts each key once", func() bool {
+	await.True(t, "go-redis counts each key once", func() bool {
 		cl.ReloadState(ctx)
 		return cl.DBSize(ctx).Val() == keys
 	})
@@ -223,7 +224,7 @@ func TestClusterBehindALoadBalancer(t *testing.T) {
 	must(t, "create a user", err)
 	a, b := c.Nodes()[0], c.Nodes()[1]
 	for _, n := range c.Nodes() {
-		until(t, ctx, n.ID+" knows the user", func() bool {
+		await.True(t, n.ID+" knows the user", func() bool {
 			status, _ := login.Try(ctx, n.HTTPAddr)
 			return status == http.StatusOK
 		})

@@ -23,6 +23,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -203,7 +204,7 @@ func (k *pods) enter(p *pod, do func() error) error {
 // awaitReady waits until the readiness probe succeeds.
 func (k *pods) awaitReady(ctx context.Context, p *pod) {
 	k.t.Helper()
-	until(k.t, ctx, p.name+" is ready", func() bool {
+	await.True(k.t, p.name+" is ready", func() bool {
 		return probed(ctx, "http://"+p.address+":8080"+k.set.Spec.Template.Spec.Containers[0].ReadinessProbe.HTTPGet.Path)
 	})
 	endpoint := p.address + ":8080"
@@ -290,7 +291,7 @@ func (k *pods) awaitHealthy(ctx context.Context) (cluster string) {
 		c, err := client.New(client.Config{Endpoints: []string{p.address + ":8080"}, JoinToken: k.token})
 		must(k.t, "client", err)
 		defer c.Close()
-		until(k.t, ctx, p.name+" sees a healthy cluster", func() bool {
+		await.True(k.t, p.name+" sees a healthy cluster", func() bool {
 			status, err := c.Status(ctx)
 			if err != nil || len(status.Nodes) != len(k.all) || slices.ContainsFunc(status.Nodes, func(n client.Node) bool { return !n.Alive }) {
 				return false
@@ -434,6 +435,7 @@ func (s *nameServer) answer(query []byte, from net.Addr) ([]byte, error) {
 
 // TestKubernetesPods runs the StatefulSet from its first start to the loss of a volume.
 func TestKubernetesPods(t *testing.T) {
+	t.Parallel()
 	short.Skip(t)
 	if why := wire.Lacks(t.Context()); why != "" {
 		t.Skip(why)
@@ -444,7 +446,7 @@ func TestKubernetesPods(t *testing.T) {
 	// The pods start one after the other, the last one first.
 	for _, p := range slices.Backward(k.all) {
 		k.start(ctx, p)
-		until(t, ctx, p.name+" is alive", func() bool { return probed(ctx, "http://"+p.address+":8080/livez") })
+		await.True(t, p.name+" is alive", func() bool { return probed(ctx, "http://"+p.address+":8080/livez") })
 	}
 	k.awaitHealthy(ctx)
 	k.fail(ctx)
@@ -464,7 +466,7 @@ func TestKubernetesPods(t *testing.T) {
 	must(t, "open", err)
 	defer store.Close()
 	light := load.Defaults()
-	light.Clients, light.Keys = 4, 200
+	light.Clients, light.Keys, light.Rate = 4, 200, 200
 	result, err := load.During(ctx, light, store, func(ctx context.Context) error {
 		for _, p := range slices.Backward(k.all) {
 			k.delete(ctx, p)
@@ -494,7 +496,7 @@ func TestKubernetesPods(t *testing.T) {
 	k.mountVolume(empty)
 	before := empty.log()
 	k.start(ctx, empty)
-	until(t, ctx, "the empty node looks for a cluster", func() bool {
+	await.True(t, "the empty node looks for a cluster", func() bool {
 		return strings.Contains(strings.TrimPrefix(empty.log(), before), "no cluster created or joined yet")
 	})
 	for _, p := range k.all[1:] {

@@ -13,12 +13,14 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -106,7 +108,7 @@ func recoverOneOfThree(t *testing.T, program string) {
 		}
 		must(t, "start", c.Restart(ctx, 2))
 		wantAll(t, ctx, cl, "key", "before")
-		until(t, ctx, "a value expires", func() bool { _, err := cl.Get(ctx, "brief"); return errors.Is(err, api.ErrNotFound) })
+		await.True(t, "a value expires", func() bool { _, err := cl.Get(ctx, "brief"); return errors.Is(err, api.ErrNotFound) })
 		status, answer := callerOf(t, survivor, identity.Login{Token: login}).do("PUT", api.PathKV+"key0", "refused")
 		if status != http.StatusServiceUnavailable || !strings.Contains(answer, "writes need 2 in-sync copies, and it has 1") {
 			t.Fatalf("a write with one copy: %d %s", status, answer)
@@ -161,7 +163,7 @@ func TestTwoOfFiveAreRecovered(t *testing.T) {
 	must(t, "report", err)
 	must(t, "start", errors.Join(c.Restart(ctx, early), c.Restart(ctx, 4)))
 	want := map[clusterkit.Loss]string{clusterkit.LossPossible: "new", clusterkit.LossLikely: "old"}
-	for i := range forgetKeys {
+	for i := range spreadKeys {
 		key := fmt.Sprint("key", i)
 		loss := report.Partitions[topology.PartitionOf(report.Config.Hash, key, len(report.Partitions))].Loss
 		if got, err := cl.Get(ctx, key); string(got.Data) != want[loss] || err != nil && !errors.Is(err, api.ErrNotFound) {
@@ -172,4 +174,35 @@ func TestTwoOfFiveAreRecovered(t *testing.T) {
 	ctl("cluster", "wait", "--for", "balanced")
 	setAll(t, ctx, cl, "key", "after")
 	ctl("partition", "verify", "--all")
+}
+
+// spreadKeys is a number of keys of which every partition has some.
+const spreadKeys = 100
+
+// setAll writes spreadKeys keys concurrently. It retries writes of unknown
+// outcome.
+func setAll(t *testing.T, ctx context.Context, cl *client.Client, key, value string) {
+	t.Helper()
+	errs := make([]error, spreadKeys)
+	var wg sync.WaitGroup
+	for i := range errs {
+		wg.Go(func() {
+			for again := true; again; again = errors.Is(errs[i], api.ErrOutcomeUnknown) && ctx.Err() == nil {
+				_, errs[i] = cl.Set(ctx, fmt.Sprint(key, i), []byte(value))
+			}
+		})
+	}
+	wg.Wait()
+	for _, err := range errs {
+		must(t, "set", err)
+	}
+}
+
+func wantAll(t *testing.T, ctx context.Context, cl *client.Client, key, value string) {
+	t.Helper()
+	for i := range spreadKeys {
+		if got, err := cl.Get(ctx, fmt.Sprint(key, i)); err != nil || string(got.Data) != value {
+			t.Errorf("%s%d is %q, %v, want %q", key, i, got.Data, err, value)
+		}
+	}
 }

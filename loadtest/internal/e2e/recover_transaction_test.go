@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -54,9 +55,9 @@ func TestRecoveryReportsAndFreesTheKeysOfALostDecision(t *testing.T) {
 		_, err := cl.MGet(ctx, key)
 		return err == nil
 	}
-	until(t, ctx, "the home hangs with a lock", func() bool {
+	await.True(t, "the home hangs with a lock", func() bool {
 		must(t, "continue", c.Continue(home))
-		until(t, ctx, "a transaction ends", func() bool { _, err := cl.Get(ctx, locked); return err == nil })
+		await.True(t, "a transaction ends", func() bool { _, err := cl.Get(ctx, locked); return err == nil })
 		must(t, "pause", c.Pause(home))
 		return !answers(locked) && answers(neighbor) && !answers(locked)
 	})
@@ -71,5 +72,5 @@ func TestRecoveryReportsAndFreesTheKeysOfALostDecision(t *testing.T) {
 	}
 	recoverNode(t, ctx, c, survivor, "--yes", want...)
 	must(t, "start", c.Restart(ctx, survivor))
-	until(t, ctx, "the key is free", func() bool { _, err := cl.Set(ctx, locked, []byte("free")); return err == nil })
+	await.True(t, "the key is free", func() bool { _, err := cl.Set(ctx, locked, []byte("free")); return err == nil })
 }

@@ -7,6 +7,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 // TestReload changes the file with the settings of a running node.
@@ -27,7 +29,7 @@ func TestReload(t *testing.T) {
 	}
 	logged := func(text string) {
 		t.Helper()
-		until(t, ctx, "the log has "+text, func() bool { return strings.Contains(log(), text) })
+		await.True(t, "the log has "+text, func() bool { return strings.Contains(log(), text) })
 	}
 
 	write("SLOW_REQUEST=1ns", "CLEANUP_KEYS_PER_SECOND=5")

@@ -16,6 +16,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -250,7 +251,7 @@ func TestTokenIsReplacedUnderLoad(t *testing.T) {
 		} {
 			write(step.tokens)
 			for _, n := range c.Nodes() {
-				until(t, ctx, n.ID+" has read the file", func() bool { return accepts(n, step.probe) == step.accepted })
+				await.True(t, n.ID+" has read the file", func() bool { return accepts(n, step.probe) == step.accepted })
 			}
 		}
 	})

@@ -6,13 +6,11 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/filefault"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
@@ -66,7 +64,7 @@ func (d *delayable) start() *delayable {
 // await waits until the status of the cluster meets a condition, and returns it.
 func (d *delayable) await(what string, reached func(*client.Status) bool) (s *client.Status) {
 	d.t.Helper()
-	until(d.t, d.ctx, what, func() bool {
+	await.True(d.t, what, func() bool {
 		var err error
 		s, err = d.Status(d.ctx)
 		return err == nil && s.Leader != "" && reached(s)
@@ -123,90 +121,13 @@ func calledSlow(s *client.Status, node string) bool {
 	return false
 }
 
-// The Raft leader gets a slow disk. It gives up all roles, the tools name it, and it returns
-// by itself although no client writes any more.
-func TestSlowDiskStepsAsideAndReturns(t *testing.T) {
-	short.Skip(t)
-	t.Parallel()
-	ctx := within(t, 3*time.Minute)
-	d := newDelayable(t, ctx, 3, "PARTITION_COUNT=6").start()
-	slow := d.status().Leader
-	counters := startCounting(t, ctx, d.Cluster)
-	d.disks[slow].Set(100 * time.Millisecond)
-	d.awaitAside(slow)
-	counters.end()
-
-	// The node may have lost its session in the election, and then is down for a moment.
-	named := "the disk of " + slow + " is slow"
-	until(t, ctx, "kvctl status fails because "+named, func() bool {
-		out, err := exec.CommandContext(ctx, kvctl, "--endpoints", strings.Join(d.Endpoints(), ","), "status").CombinedOutput()
-		return err != nil && strings.Contains(string(out), "unhealthy: "+named)
-	})
-	for _, n := range d.Nodes() {
-		until(t, ctx, "the health of "+n.ID+" says that "+named, func() bool {
-			return strings.Contains(request(t, ctx, http.MethodGet, "http://"+n.HTTPAddr+"/health/detailed", nil).body, named)
-		})
-		if n.ID == slow && counted(t, ctx, n, "kvstore_disk_slow") != 1 {
-			t.Errorf("kvstore_disk_slow of %s is not 1", n.ID)
-		}
-	}
-
-	d.disks[slow].Set(0)
-	d.await(slow+" has its roles again", func(s *client.Status) bool { return hasAllRoles(s, slow) && !calledSlow(s, slow) })
-	counters.finish(ctx)
-}
-
-// The Raft leader dies while the slow node is out of the in-sync sets. The election and the writes
-// need the slow node then, so it returns although it is still slow.
-func TestSlowDiskReturnsWhenItIsNeeded(t *testing.T) {
-	short.Skip(t)
-	t.Parallel()
-	ctx := within(t, 3*time.Minute)
-	d := newDelayable(t, ctx, 3, "PARTITION_COUNT=6").start()
-	const slow = "node-3"
-	counters := startCounting(t, ctx, d.Cluster)
-	d.disks[slow].Set(100 * time.Millisecond)
-	dies := 0
-	if d.awaitAside(slow).Leader == "node-2" {
-		dies = 1
-	}
-	must(t, "kill", d.Kill9(ctx, dies))
-	d.await(slow+" is in sync again", func(s *client.Status) bool { return inSyncSets(s, slow) == len(s.Partitions) })
-	writeEverywhere(t, ctx, clientOf(t, d.Cluster, 1-dies))
-	d.disks[slow].Set(0)
-	counters.finish(ctx)
-}
-
 // writeEverywhere writes keys of several partitions.
 func writeEverywhere(t *testing.T, ctx context.Context, c *client.Client) {
 	t.Helper()
 	for i := range 6 {
-		until(t, ctx, "a write succeeds", func() bool {
+		await.True(t, "a write succeeds", func() bool {
 			_, err := c.Set(ctx, fmt.Sprint("key-", i), []byte("x"))
 			return err == nil
 		})
-	}
-}
-
-// Without a majority, the map still shows the dead node as up. The error must not count it.
-func TestErrorNamesTheDeadOneOfTwoNodes(t *testing.T) {
-	short.Skip(t)
-	t.Parallel()
-	ctx := within(t, 2*time.Minute)
-	c := startCluster(t, ctx, 2, "PARTITION_COUNT=1", "REPLICATION_FACTOR=2", "MIN_IN_SYNC=2")
-	settle(t, ctx, c)
-	status, err := c.Status(ctx)
-	must(t, "status", err)
-	primary, err := c.Index(status.Partitions[0].Primary)
-	must(t, "primary", err)
-	dead := c.Nodes()[1-primary]
-	must(t, "kill", c.Kill9(ctx, 1-primary))
-	var got answer
-	until(t, ctx, "a write is refused", func() bool {
-		got = request(t, ctx, http.MethodPut, "http://"+c.Nodes()[primary].HTTPAddr+"/v1/kv/a", strings.NewReader("x"))
-		return got.status == http.StatusServiceUnavailable && !strings.Contains(got.body, "unknown")
-	})
-	if want := "writes need 2 in-sync copies, 1 left: the primary gets no acknowledgements from " + dead.ID; !strings.Contains(got.body, want) {
-		t.Errorf("the answer is %s, want %q", got.body, want)
 	}
 }

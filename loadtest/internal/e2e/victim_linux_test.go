@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
@@ -150,7 +151,7 @@ func (v *victim) suffer(t *testing.T, f fileFault) {
 		v.work()
 	}
 	var hit string
-	until(t, v.ctx, "the fault fires", func() bool { hit = v.provoke(f.phase); return hit != "" })
+	await.True(t, "the fault fires", func() bool { hit = v.provoke(f.phase); return hit != "" })
 	t.Logf("%s of %s failed", f.op, hit)
 	v.readBack()
 	// After a recovery, the next fault's recovery usually does this.

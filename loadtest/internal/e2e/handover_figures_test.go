@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
@@ -143,7 +143,9 @@ func quantiles(all []time.Duration) string {
 //
 //suite:migration-bench
 func TestHandOvers(t *testing.T) {
-	short.Skip(t)
+	if !*figures {
+		t.Skip("this test only measures: use make migration-bench")
+	}
 	ctx := within(t, time.Minute+time.Duration(*handOvers)*5*time.Second)
 	c := startCluster(t, ctx, 3)
 	balanced(t, ctx, c)
@@ -209,7 +211,7 @@ func pause(t *testing.T, ctx context.Context, d time.Duration) time.Time {
 
 func awaitPrimary(t *testing.T, ctx context.Context, c *localcluster.Cluster, index int, node string) {
 	t.Helper()
-	until(t, ctx, node+" is the primary", func() bool {
+	await.True(t, node+" is the primary", func() bool {
 		s, err := c.Status(ctx)
 		must(t, "status", err)
 		return s.Partitions[index].Primary == node

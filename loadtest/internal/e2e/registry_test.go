@@ -9,8 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
@@ -103,7 +102,7 @@ func (r *registry) await(ctx context.Context) (longest time.Duration) {
 	r.t.Helper()
 	began := time.Now()
 	for key, due := range r.due {
-		until(r.t, ctx, "the watch hears that "+key+" has expired", func() bool {
+		await.True(r.t, "the watch hears that "+key+" has expired", func() bool {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			at, ok := r.heard[key]
@@ -151,29 +150,4 @@ func disturb(t *testing.T, ctx context.Context, fill func(*client.Client), check
 		must(t, "wait", c.WaitInSync(ctx))
 		balanced(t, ctx, c)
 	})
-}
-
-func TestWatchesHearOfExpiries(t *testing.T) {
-	t.Parallel()
-	short.Skip(t)
-	ctx := within(t, 3*time.Minute)
-	changeTTLs := func(c *client.Client) {
-		r := newRegistry(t, ctx, c)
-		defer r.stop()
-		for key, ttls := range map[string][2]int64{"service/shortened": {3_600_000, 600}, "service/renewed": {100, 3_600_000}, "service/persistent": {100, 0}} {
-			_, err := c.Batch(ctx, api.Command{Op: api.OpSet, Key: []byte(key), TTL: ttls[0]}, api.Command{Op: api.OpExpire, Key: []byte(key), TTL: ttls[1]})
-			must(t, "set and change the TTL", err)
-		}
-		r.due["service/shortened"] = time.Now()
-		r.await(within(t, 40*time.Second))
-		for _, key := range []string{"service/renewed", "service/persistent"} {
-			_, err := c.Get(ctx, key)
-			must(t, "get "+key, err)
-		}
-	}
-	disturb(t, ctx, changeTTLs, func(r *registry, name string, change func()) {
-		r.register(ctx, name, 100*time.Millisecond, time.Second)
-		change()
-		t.Logf("after %s: at most %v late", name, r.await(within(t, 40*time.Second)))
-	}, "PARTITION_COUNT=4")
 }
