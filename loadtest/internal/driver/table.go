@@ -18,7 +18,7 @@ func (p *Processes) FailTable(ctx context.Context, node string) (what string, er
 		return "", err
 	}
 	defer cl.Close()
-	f, err := failedtable.Inject(ctx, p.cluster, i, cl)
+	f, err := failedtable.Inject(ctx, p.cluster, i, cl, failedtable.KeyBytes)
 	if err != nil {
 		return "", err
 	}

@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/filefault"
 )
@@ -206,23 +205,6 @@ func fileFaults(nodes int, wide bool) (faults []fileFault) {
 		}
 	}
 	return faults
-}
-
-// smallFiles lets a node fill, compact and remove its files after a few hundred writes.
-var smallFiles = []mutation.Edit{
-	{File: "internal/engine/wal/log.go", Old: "defaultSegmentBytes = 16 << 20", New: "defaultSegmentBytes = 1 << 20"},
-	{File: "internal/engine/partition/replica.go", Old: "MaxBatchBytes: 1 << 20, MaxInflightBytes: 8 << 20", New: "MaxBatchBytes: 64 << 10, MaxInflightBytes: 128 << 10"},
-	{File: "internal/engine/partition/replica.go", Old: "TailBytes:     1 << 20", New: "TailBytes: 1"},
-	{File: "internal/engine/commitlog.go", Old: "maxAppend = 4 << 20", New: "maxAppend = 64 << 10"},
-	{File: "kvstore/internal/disk/valuelog/valuelog.go", Old: "defaultFileBytes = 128 << 20", New: "defaultFileBytes = 128 << 10"},
-	{File: "kvstore/internal/disk/storage/store.go", Old: "= 16 << 20", New: "= 1 << 20"},
-	{File: "kvstore/internal/disk/storage/store.go", Old: "= 8 << 20", New: "= 1 << 20"},
-	{File: "kvstore/internal/disk/storage/badger.go", Old: "inlineLimit = 1 << 20", New: "inlineLimit = 64 << 10"},
-	{File: "kvstore/internal/disk/storage/badger.go", Old: "numLevelZeroTables = 8", New: "numLevelZeroTables = 2"},
-	{File: "kvstore/internal/disk/storage/badger.go", Old: " 2 << 20", New: " 128 << 10"},
-	{File: "kvstore/internal/core/replica/node.go", Old: "defaultCacheBytes = 32 << 20", New: "defaultCacheBytes = 1 << 10"},
-	{File: "clusterkit/internal/raftnode/store.go", Old: "c.SnapshotThreshold = snapshotThreshold", New: "c.SnapshotThreshold, c.SnapshotInterval = 4, 100*time.Millisecond"},
-	{File: "clusterkit/internal/raftnode/store.go", Old: "c.TrailingLogs = trailingLogs", New: "c.TrailingLogs = 2"},
 }
 
 // sweepClusters is how many clusters of each size run at once. They mostly wait for elections.

@@ -10,6 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -17,20 +20,45 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
+// smallFiles lets a node fill, compact and remove its files after a few hundred writes.
+var smallFiles = []mutation.Edit{
+	{File: "internal/engine/wal/log.go", Old: "defaultSegmentBytes = 16 << 20", New: "defaultSegmentBytes = 1 << 20"},
+	{File: "internal/engine/partition/replica.go", Old: "MaxBatchBytes: 1 << 20, MaxInflightBytes: 8 << 20", New: "MaxBatchBytes: 64 << 10, MaxInflightBytes: 128 << 10"},
+	{File: "internal/engine/partition/replica.go", Old: "TailBytes:     1 << 20", New: "TailBytes: 1"},
+	{File: "internal/engine/commitlog.go", Old: "maxAppend = 4 << 20", New: "maxAppend = 64 << 10"},
+	{File: "kvstore/internal/disk/valuelog/valuelog.go", Old: "defaultFileBytes = 128 << 20", New: "defaultFileBytes = 128 << 10"},
+	{File: "kvstore/internal/disk/storage/store.go", Old: "= 16 << 20", New: "= 1 << 20"},
+	{File: "kvstore/internal/disk/storage/store.go", Old: "= 8 << 20", New: "= 1 << 20"},
+	{File: "kvstore/internal/disk/storage/badger.go", Old: "inlineLimit = 1 << 20", New: "inlineLimit = 64 << 10"},
+	{File: "kvstore/internal/disk/storage/badger.go", Old: "numLevelZeroTables = 8", New: "numLevelZeroTables = 2"},
+	{File: "kvstore/internal/disk/storage/badger.go", Old: " 2 << 20", New: " 128 << 10"},
+	{File: "kvstore/internal/core/replica/node.go", Old: "defaultCacheBytes = 32 << 20", New: "defaultCacheBytes = 1 << 10"},
+	{File: "clusterkit/internal/raftnode/store.go", Old: "c.SnapshotThreshold = snapshotThreshold", New: "c.SnapshotThreshold, c.SnapshotInterval = 4, 100*time.Millisecond"},
+	{File: "clusterkit/internal/raftnode/store.go", Old: "c.TrailingLogs = trailingLogs", New: "c.TrailingLogs = 2"},
+}
+
+// smallKeyBytes is the length of keys that fill a memtable of smallFiles.
+const smallKeyBytes = 150
+
 // TestFailedTable keeps the primary from creating one table of a compaction. Requests may
 // fail for a while, but no answer and no backup may lack an acknowledged key.
 func TestFailedTable(t *testing.T) {
 	t.Parallel()
 	short.Heavy(t)
+	binary := gobuild.Program(t, "cmd/kvnode", smallFiles...)
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			t.Parallel()
 			ctx := within(t, 5*time.Minute)
-			c := startCluster(t, ctx, nodes, "PARTITION_COUNT=1")
+			c := newCluster(t, nodes, "PARTITION_COUNT=1")
+			for i := range c.Nodes() {
+				c.Install(i, binary)
+				must(t, "start", c.Restart(ctx, i))
+			}
 			lead := func(ctx context.Context) error { return leadFirstPartition(ctx, c, c.Nodes()[0].ID) }
-			until(t, ctx, "the first node is the primary", func() bool { return lead(ctx) == nil })
+			await.True(t, "the first node is the primary", func() bool { return lead(ctx) == nil })
 			cl := clientOf(t, c, 0)
-			f, err := failedtable.Inject(ctx, c, 0, cl)
+			f, err := failedtable.Inject(ctx, c, 0, cl, smallKeyBytes)
 			must(t, "fail a table", err)
 
 			b, dir := backups{t, ctx, nil}, t.TempDir()

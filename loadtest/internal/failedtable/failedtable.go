@@ -25,10 +25,12 @@ import (
 // Count is the value of each counter.
 const Count = "41"
 
+// KeyBytes is the length of the long keys for a regular kvnode.
+const KeyBytes = 4000
+
 const (
-	counters     = 3500
-	longKeyBytes = 4000
-	batchKeys    = 100
+	counters  = 3500
+	batchKeys = 100
 	// maxPasses limits how often the long keys are written. A node that is no longer
 	// the primary needs the most.
 	maxPasses = 60
@@ -46,15 +48,17 @@ type Fault struct {
 	// Ends is how often the node ended and was started again.
 	Ends int
 
-	cluster *localcluster.Cluster
-	node    int
-	client  *client.Client
+	cluster  *localcluster.Cluster
+	node     int
+	client   *client.Client
+	keyBytes int
 }
 
 // Inject writes until a table of node i has failed. That node must be a primary. Inject
-// returns an error if a counter reads as absent meanwhile.
-func Inject(ctx context.Context, c *localcluster.Cluster, i int, cl *client.Client) (*Fault, error) {
-	f := &Fault{cluster: c, node: i, client: cl}
+// returns an error if a counter reads as absent meanwhile. keyBytes is [KeyBytes], or less for
+// a node with smaller memtables: all long keys together should nearly fill one.
+func Inject(ctx context.Context, c *localcluster.Cluster, i int, cl *client.Client, keyBytes int) (*Fault, error) {
+	f := &Fault{cluster: c, node: i, client: cl, keyBytes: keyBytes}
 	if err := f.chooseCounters(ctx); err != nil {
 		return nil, err
 	}
@@ -103,7 +107,7 @@ func (f *Fault) compact(ctx context.Context, o *obstacle) error {
 		if met, err := o.advance(); met || err != nil {
 			return err
 		}
-		if err := f.write(ctx, "MSET", longKeyBytes, ""); err != nil {
+		if err := f.write(ctx, "MSET", f.keyBytes, ""); err != nil {
 			return err
 		}
 		if o.met() {
@@ -194,7 +198,7 @@ func (f *Fault) ReadBack(ctx context.Context) error {
 
 // Clear deletes the keys that Inject has written.
 func (f *Fault) Clear(ctx context.Context) error {
-	return errors.Join(f.write(ctx, "DEL", longKeyBytes), f.write(ctx, "DEL", 0))
+	return errors.Join(f.write(ctx, "DEL", f.keyBytes), f.write(ctx, "DEL", 0))
 }
 
 // pause waits for d. It returns false if ctx ends first.
