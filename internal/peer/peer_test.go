@@ -6,15 +6,16 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"reflect"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 )
 
 type textEndpoint = peer.Endpoint[string, string]
@@ -27,13 +28,19 @@ func echo(_ context.Context, text string) (string, error) { return text, nil }
 
 func cluster(uuid string) func() string { return func() string { return uuid } }
 
-// start runs a server, and returns its address and a client of the cluster "ours".
+// start runs a server in a new network, and returns its address and a client of the cluster "ours".
 func start(t *testing.T, handler http.Handler) (*peer.Client, string) {
-	server := httptest.NewServer(handler)
-	t.Cleanup(server.Close)
-	client := peer.NewClient(new(net.Dialer).DialContext, cluster("ours"))
+	const addr = "node:80"
+	network := memnet.New()
+	t.Cleanup(network.KillAll)
+	listener, err := network.Attach("node").Listen("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() { _ = http.Serve(listener, handler) }() // it ends with the network
+	client := peer.NewClient(network.Attach("caller").DialContext, cluster("ours"))
 	t.Cleanup(client.Close)
-	return client, server.Listener.Addr().String()
+	return client, addr
 }
 
 // outcome names the kind of an error. It is "" for none, and has two names if it is ambiguous.
@@ -103,16 +110,18 @@ func TestCallWithoutUsableAnswerIsUnknownUnlessItOnlyReads(t *testing.T) {
 		}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			client, addr := start(t, tc.handler)
-			for readOnly, want := range map[bool]string{false: "unknown", true: "not executed"} {
-				endpoint := newEndpoint()
-				endpoint.Timeout = tc.timeout
-				endpoint.ReadOnly = readOnly
-				_, err := endpoint.Call(t.Context(), client, addr, "hello")
-				if outcome(err) != want || !errors.Is(err, tc.cause) {
-					t.Errorf("got %q, want %q: %v", outcome(err), want, err)
+			synctest.Test(t, func(t *testing.T) {
+				client, addr := start(t, tc.handler)
+				for readOnly, want := range map[bool]string{false: "unknown", true: "not executed"} {
+					endpoint := newEndpoint()
+					endpoint.Timeout = tc.timeout
+					endpoint.ReadOnly = readOnly
+					_, err := endpoint.Call(t.Context(), client, addr, "hello")
+					if outcome(err) != want || !errors.Is(err, tc.cause) {
+						t.Errorf("got %q, want %q: %v", outcome(err), want, err)
+					}
 				}
-			}
+			})
 		})
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -41,14 +42,20 @@ func newClientWith(t *testing.T, cfg Config) *Client {
 // fakeNode returns the address of a live node that responds with serve, and a
 // counter of its requests.
 func fakeNode(t *testing.T, serve func(w http.ResponseWriter, r *http.Request, nth int64)) (addr string, requests *atomic.Int64) {
-	requests = new(atomic.Int64)
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	handler, requests := liveNode(serve)
+	srv := httptest.NewServer(handler)
+	t.Cleanup(srv.Close)
+	return srv.Listener.Addr().String(), requests
+}
+
+// liveNode returns a handler that answers probes itself, and counts the other requests.
+func liveNode(serve func(w http.ResponseWriter, r *http.Request, nth int64)) (http.Handler, *atomic.Int64) {
+	requests := new(atomic.Int64)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != pathLive {
 			serve(w, r, requests.Add(1))
 		}
-	}))
-	t.Cleanup(srv.Close)
-	return srv.Listener.Addr().String(), requests
+	}), requests
 }
 
 func fail(w http.ResponseWriter, code api.Code) {
@@ -187,13 +194,15 @@ func TestCertainFailuresRotate(t *testing.T) {
 }
 
 func TestDeadlineAfterCertainFailuresOnly(t *testing.T) {
-	busy, _ := fakeNode(t, func(w http.ResponseWriter, _ *http.Request, _ int64) { fail(w, api.CodeUnavailable) })
-	for name, endpoints := range map[string][]string{
-		"refused connections": {deadAddr(t)},
-		"unavailable":         {busy},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := newClientWith(t, Config{Endpoints: endpoints, Timeout: time.Second})
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNetwork(t)
+		busy, _ := n.node(func(w http.ResponseWriter, _ *http.Request, _ int64) { fail(w, api.CodeUnavailable) })
+		for name, endpoints := range map[string][]string{
+			"refused connections": {n.dead()},
+			"unavailable":         {busy},
+		} {
+			t.Log("case:", name)
+			c := n.client(Config{Endpoints: endpoints, Timeout: time.Second})
 			_, err := c.Set(t.Context(), "k", nil)
 			if !errors.Is(err, api.ErrUnavailable) || errors.Is(err, api.ErrOutcomeUnknown) || !IsCertain(err) {
 				t.Errorf("Set: %v", err)
@@ -202,22 +211,23 @@ func TestDeadlineAfterCertainFailuresOnly(t *testing.T) {
 				t.Errorf("the error does not say that time was up and what was last seen: %v", err)
 			}
 			wantPlain(t, err)
-		})
-	}
+		}
+	})
 }
 
 // If one node has responded with an error and another is down, the client
 // reports the response.
 func TestMostTellingCauseIsReported(t *testing.T) {
-	busy, _ := fakeNode(t, func(w http.ResponseWriter, _ *http.Request, _ int64) { fail(w, api.CodeUnavailable) })
-	for name, endpoints := range map[string][]string{
-		"answer first":       {busy, deadAddr(t), frozenAddr(t)},
-		"answer last":        {frozenAddr(t), deadAddr(t), busy},
-		"answer in between":  {deadAddr(t), busy, frozenAddr(t)},
-		"answer again, then": {busy, deadAddr(t)},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNetwork(t)
+		busy, _ := n.node(func(w http.ResponseWriter, _ *http.Request, _ int64) { fail(w, api.CodeUnavailable) })
+		for name, endpoints := range map[string][]string{
+			"answer first":       {busy, n.dead(), n.frozen()},
+			"answer last":        {n.frozen(), n.dead(), busy},
+			"answer in between":  {n.dead(), busy, n.frozen()},
+			"answer again, then": {busy, n.dead()},
+		} {
+			t.Log("case:", name)
 			// The operation ends after every other node has failed since the
 			// busy one responded. It must not end during a request, because the
 			// outcome would then be unknown.
@@ -225,12 +235,12 @@ func TestMostTellingCauseIsReported(t *testing.T) {
 			defer cancel()
 			retries := &retriesSince{answer: "the fake says unavailable", left: len(endpoints), end: cancel}
 			logger := slog.New(slog.NewTextHandler(retries, &slog.HandlerOptions{Level: slog.LevelDebug}))
-			err := newClientWith(t, Config{Endpoints: endpoints, Timeout: time.Minute, Logger: logger}).Delete(ctx, "k")
+			err := n.client(Config{Endpoints: endpoints, Timeout: time.Minute, Logger: logger}).Delete(ctx, "k")
 			if !errors.Is(err, api.ErrUnavailable) || !strings.Contains(err.Error(), "the fake says unavailable") {
 				t.Errorf("Delete: %v", err)
 			}
-		})
-	}
+		}
+	})
 }
 
 // retriesSince reads the log of a client. It starts to count at the retry whose
@@ -266,35 +276,41 @@ func TestCancelledBeforeSending(t *testing.T) {
 // A node accepts the request but does not respond. At the deadline, the outcome
 // is unknown, and the next operation uses another node.
 func TestSilentNode(t *testing.T) {
-	release := make(chan struct{})
-	silent, requests := fakeNode(t, func(http.ResponseWriter, *http.Request, int64) { <-release })
-	defer close(release)
-	other, _ := fakeNode(t, func(w http.ResponseWriter, _ *http.Request, _ int64) { stored(w) })
-	c := newClientWith(t, Config{Endpoints: []string{silent, other}})
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
-	_, err := c.Set(ctx, "k", []byte("v"))
-	if !errors.Is(err, api.ErrOutcomeUnknown) || !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("Set: %v", err)
-	}
-	wantPlain(t, err)
-	if _, err := c.Set(t.Context(), "k", []byte("v")); err != nil || requests.Load() != 1 {
-		t.Errorf("second Set: %v, %d requests to the silent node", err, requests.Load())
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNetwork(t)
+		release := make(chan struct{})
+		silent, requests := n.node(func(http.ResponseWriter, *http.Request, int64) { <-release })
+		defer close(release)
+		other, _ := n.node(func(w http.ResponseWriter, _ *http.Request, _ int64) { stored(w) })
+		c := n.client(Config{Endpoints: []string{silent, other}})
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		_, err := c.Set(ctx, "k", []byte("v"))
+		if !errors.Is(err, api.ErrOutcomeUnknown) || !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("Set: %v", err)
+		}
+		wantPlain(t, err)
+		if _, err := c.Set(t.Context(), "k", []byte("v")); err != nil || requests.Load() != 1 {
+			t.Errorf("second Set: %v, %d requests to the silent node", err, requests.Load())
+		}
+	})
 }
 
 func TestReadLeavesSilentNode(t *testing.T) {
-	release := make(chan struct{})
-	silent, _ := fakeNode(t, func(http.ResponseWriter, *http.Request, int64) { <-release })
-	defer close(release)
-	other, _ := fakeNode(t, func(w http.ResponseWriter, _ *http.Request, _ int64) {
-		w.Header().Set(api.HeaderVersion, "1.1")
-		w.Write([]byte("v"))
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNetwork(t)
+		release := make(chan struct{})
+		silent, _ := n.node(func(http.ResponseWriter, *http.Request, int64) { <-release })
+		defer close(release)
+		other, _ := n.node(func(w http.ResponseWriter, _ *http.Request, _ int64) {
+			w.Header().Set(api.HeaderVersion, "1.1")
+			w.Write([]byte("v"))
+		})
+		c := n.client(Config{Endpoints: []string{silent, other}, ReadTimeout: 50 * time.Millisecond})
+		if v, err := c.Get(t.Context(), "k"); err != nil || string(v.Data) != "v" {
+			t.Errorf("Get: %q, %v", v.Data, err)
+		}
 	})
-	c := newClientWith(t, Config{Endpoints: []string{silent, other}, ReadTimeout: 50 * time.Millisecond})
-	if v, err := c.Get(t.Context(), "k"); err != nil || string(v.Data) != "v" {
-		t.Errorf("Get: %q, %v", v.Data, err)
-	}
 }
 
 func TestAmbiguousAnswersOfWrites(t *testing.T) {
@@ -488,29 +504,31 @@ func TestHealth(t *testing.T) {
 
 // A node that is cut off does not know the leader, but another node may.
 func TestStatusOfNodeWithLeader(t *testing.T) {
-	node := func(name, leader string) string {
-		addr, _ := fakeNode(t, func(w http.ResponseWriter, r *http.Request, _ int64) {
-			fmt.Fprintf(w, `{"cluster_name":%q,"leader":%q}`, name, leader)
-		})
-		return addr
-	}
-	for name, tc := range map[string]struct {
-		endpoints    []string
-		from, leader string
-	}{
-		"the first knows":       {[]string{node("first", "node-1"), node("second", "node-1")}, "first", "node-1"},
-		"the last knows":        {[]string{node("first", ""), deadAddr(t), node("third", "node-3")}, "third", "node-3"},
-		"the others are frozen": {[]string{frozenAddr(t), frozenAddr(t), node("third", "")}, "third", ""},
-		"none knows the leader": {[]string{node("first", ""), node("second", ""), deadAddr(t)}, "first", ""},
-		"the only one":          {[]string{node("first", "")}, "first", ""},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s, err := newClient(t, tc.endpoints...).Status(t.Context())
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNetwork(t)
+		node := func(name, leader string) string {
+			addr, _ := n.node(func(w http.ResponseWriter, r *http.Request, _ int64) {
+				fmt.Fprintf(w, `{"cluster_name":%q,"leader":%q}`, name, leader)
+			})
+			return addr
+		}
+		for name, tc := range map[string]struct {
+			endpoints    []string
+			from, leader string
+		}{
+			"the first knows":       {[]string{node("first", "node-1"), node("second", "node-1")}, "first", "node-1"},
+			"the last knows":        {[]string{node("first", ""), n.dead(), node("third", "node-3")}, "third", "node-3"},
+			"the others are frozen": {[]string{n.frozen(), n.frozen(), node("third", "")}, "third", ""},
+			"none knows the leader": {[]string{node("first", ""), node("second", ""), n.dead()}, "first", ""},
+			"the only one":          {[]string{node("first", "")}, "first", ""},
+		} {
+			t.Log("case:", name)
+			s, err := n.client(Config{Endpoints: tc.endpoints}).Status(t.Context())
 			if err != nil || s.ClusterName != tc.from || s.Leader != tc.leader {
 				t.Errorf("got %+v, %v, want that of %s with leader %q", s, err, tc.from, tc.leader)
 			}
-		})
-	}
+		}
+	})
 }
 
 func TestRetriesAreLogged(t *testing.T) {

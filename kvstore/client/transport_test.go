@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
@@ -15,40 +14,33 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// frozenAddr returns an address where the kernel accepts connections and no
-// process responds, like that of a stopped process.
-func frozenAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	return l.Addr().String()
-}
-
 func TestWritesLeaveFrozenNode(t *testing.T) {
-	other, requests := fakeNode(t, func(w http.ResponseWriter, _ *http.Request, _ int64) { stored(w) })
-	for name, write := range map[string]func(*Client) error{
-		"set":    func(c *Client) error { _, err := c.Set(t.Context(), "k", []byte("v")); return err },
-		"delete": func(c *Client) error { return c.Delete(t.Context(), "k") },
-	} {
-		t.Run(name, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNetwork(t)
+		other, requests := n.node(func(w http.ResponseWriter, _ *http.Request, _ int64) { stored(w) })
+		for name, write := range map[string]func(*Client) error{
+			"set":    func(c *Client) error { _, err := c.Set(t.Context(), "k", []byte("v")); return err },
+			"delete": func(c *Client) error { return c.Delete(t.Context(), "k") },
+		} {
+			t.Log("case:", name)
 			before := requests.Load()
-			if err := write(newClient(t, frozenAddr(t), other)); err != nil || requests.Load() != before+1 {
+			if err := write(n.client(Config{Endpoints: []string{n.frozen(), other}})); err != nil || requests.Load() != before+1 {
 				t.Errorf("%v, %d requests at the other node", err, requests.Load()-before)
 			}
-		})
-	}
+		}
+	})
 }
 
 // The client sends no request to a node that does not respond, so the outcome
 // is certain.
 func TestOnlyFrozenNodes(t *testing.T) {
-	c := newClientWith(t, Config{Endpoints: []string{frozenAddr(t)}, Timeout: 200 * time.Millisecond})
-	if err := c.Delete(t.Context(), "k"); !errors.Is(err, api.ErrUnavailable) || !IsCertain(err) {
-		t.Errorf("Delete: %v", err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNetwork(t)
+		c := n.client(Config{Endpoints: []string{n.frozen()}, Timeout: 200 * time.Millisecond})
+		if err := c.Delete(t.Context(), "k"); !errors.Is(err, api.ErrUnavailable) || !IsCertain(err) {
+			t.Errorf("Delete: %v", err)
+		}
+	})
 }
 
 func TestInterruptedWhileProbing(t *testing.T) {
@@ -68,40 +60,42 @@ func TestInterruptedWhileProbing(t *testing.T) {
 // The client probes a node only before its first write. Later, earlier
 // responses, also to reads, show that the node is alive.
 func TestProbesAreRare(t *testing.T) {
-	var probes, writes atomic.Int64
-	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case r.URL.Path == pathLive:
-			probes.Add(1)
-		case r.Method == http.MethodGet:
-			fail(w, api.CodeNotFound)
-		default:
-			writes.Add(1)
-			stored(w)
-		}
-	}))
-	defer srv.Close()
-	for _, readsFirst := range []bool{false, true} {
-		probes.Store(0)
-		writes.Store(0)
-		c := newClient(t, srv.Listener.Addr().String())
-		want := int64(1)
-		if readsFirst {
-			want = 0
-			if _, err := c.Get(t.Context(), "k"); !errors.Is(err, api.ErrNotFound) {
-				t.Fatal(err)
+	synctest.Test(t, func(t *testing.T) {
+		n := newFakeNetwork(t)
+		var probes, writes atomic.Int64
+		addr := n.serve(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.URL.Path == pathLive:
+				probes.Add(1)
+			case r.Method == http.MethodGet:
+				fail(w, api.CodeNotFound)
+			default:
+				writes.Add(1)
+				stored(w)
 			}
-		}
-		for range 5 {
-			if _, err := c.Set(t.Context(), "k", nil); err != nil {
-				t.Fatal(err)
+		}))
+		for _, readsFirst := range []bool{false, true} {
+			probes.Store(0)
+			writes.Store(0)
+			c := n.client(Config{Endpoints: []string{addr}})
+			want := int64(1)
+			if readsFirst {
+				want = 0
+				if _, err := c.Get(t.Context(), "k"); !errors.Is(err, api.ErrNotFound) {
+					t.Fatal(err)
+				}
 			}
+			for range 5 {
+				if _, err := c.Set(t.Context(), "k", nil); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if probes.Load() != want || writes.Load() != 5 {
+				t.Errorf("%d probes and %d writes, want %d and 5", probes.Load(), writes.Load(), want)
+			}
+			c.Close()
 		}
-		if probes.Load() != want || writes.Load() != 5 {
-			t.Errorf("%d probes and %d writes, want %d and 5", probes.Load(), writes.Load(), want)
-		}
-		c.Close()
-	}
+	})
 }
 
 func TestAnswersAreForgotten(t *testing.T) {
