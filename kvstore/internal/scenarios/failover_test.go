@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
@@ -25,7 +26,8 @@ func TestIncrementsAreExecutedOnce(t *testing.T) {
 				victim = w.otherThan(victim)
 			}
 			w.CutOneWay(victim, clustertest.Outside)
-			<-time.After(5 * loadInterval)
+			inside := w.Store(w.otherThan(victim)).Client()
+			w.Eventually("a write that is executed and not answered", func() bool { return l.unanswered(inside) })
 			w.PowerOff(victim)
 			w.Heal()
 			l.awaitWrites()
@@ -34,6 +36,19 @@ func TestIncrementsAreExecutedOnce(t *testing.T) {
 		}
 		l.finish()
 	})
+}
+
+// unanswered reports whether a counter has a write that its client still waits for.
+func (l *load) unanswered(kv *client.Client) bool {
+	for _, c := range l.counters[:countersOfKind] { // those with increments
+		count, _, err := readCounter(l.w.t.Context(), kv, c.key)
+		must(l.w.t, "read "+c.key, err)
+		<-time.After(time.Millisecond) // an answer that is under way arrives
+		if count > c.acknowledged.Load() {
+			return true
+		}
+	}
+	return false
 }
 
 // Without a majority, the map still shows the dead node as up. The error must not count it.
