@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -108,12 +107,6 @@ func newBanks(t *testing.T, nodes int, first rules) *banks {
 	return b
 }
 
-func (b *banks) ids() []string {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return slices.Sorted(maps.Keys(b.stores))
-}
-
 // try sends a command to a running node.
 func (b *banks) try(command string) ([]byte, error) {
 	return b.store(b.Nodes()[0].GetMyNodeID()).Update(b.t.Context(), "key", []byte(command))
@@ -137,7 +130,7 @@ func (b *banks) do(command string) string {
 // refuse sends a command to each node, with and without an ID. All must refuse it.
 func (b *banks) refuse(command, why string) {
 	b.t.Helper()
-	for _, id := range b.ids() {
+	for _, id := range b.IDs() {
 		_, err := b.store(id).Update(b.t.Context(), "key", []byte(command))
 		_, errOnce := b.store(id).UpdateOnce(b.t.Context(), "key", []byte(command), command)
 		for _, err := range []error{err, errOnce} {
@@ -164,8 +157,8 @@ func (b *banks) deploy(r rules, end func(id string), ids ...string) {
 // roll deploys other rules to one node after the other.
 func (b *banks) roll(r rules) {
 	b.t.Helper()
-	for _, id := range b.ids() {
-		b.deploy(r, b.stop, id)
+	for _, id := range b.IDs() {
+		b.deploy(r, b.Stop, id)
 	}
 }
 
@@ -204,5 +197,5 @@ func (b *banks) warns(id, text string) {
 // follower returns a node that is not the primary.
 func (b *banks) follower() string {
 	primary := b.WaitPrimary("key")
-	return slices.DeleteFunc(b.ids(), func(id string) bool { return id == primary })[0]
+	return slices.DeleteFunc(b.IDs(), func(id string) bool { return id == primary })[0]
 }

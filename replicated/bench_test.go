@@ -12,6 +12,7 @@ import (
 func BenchmarkUpdate(b *testing.B) {
 	defer func(save int, log uint64) { minSaveBytes, maxLogBytes = save, log }(minSaveBytes, maxLogBytes)
 	minSaveBytes, maxLogBytes = 4<<20, 64<<20
+	useFullSegments(b)
 	for name, viewEvery := range map[string]int64{"only": 1 << 62, "with views": 2} {
 		c := newCluster(b, 3, clusterkit.Config{PartitionCount: 4}, newValues, Options{})
 		c.WaitHealthy()

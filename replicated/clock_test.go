@@ -27,7 +27,7 @@ func TestTimePassesWhileTheOnlyNodeIsDown(t *testing.T) {
 			if warnings := c.store(id).Warnings(); len(warnings) > 0 {
 				t.Error(warnings)
 			}
-			c.kill(id)
+			c.Kill(id)
 			<-time.After(time.Hour)
 			c.Restart(id)
 		}

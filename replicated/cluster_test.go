@@ -21,6 +21,8 @@ import (
 func TestMain(m *testing.M) {
 	// Write snapshots often, and keep little of the log.
 	minSaveBytes, maxLogBytes, retainLogBytes = 2<<10, 16<<10, 1
+	// Each start fills or reads whole files of the log.
+	logSegmentBytes = 512 << 10
 	compareEvery = 5 * time.Second
 	goleak.VerifyTestMain(m)
 }
@@ -59,7 +61,6 @@ type cluster[S StateMachine] struct {
 	options *Options
 
 	mu     sync.Mutex
-	dirs   map[string]string
 	stores map[string]*Store[S]
 	log    buffer // the errors that the stores have logged
 }
@@ -90,40 +91,46 @@ func newCluster[S StateMachine](t testing.TB, nodes int, config clusterkit.Confi
 // newClusterOf calls version at each start of a node, to get the program that it runs.
 func newClusterOf[S StateMachine](t testing.TB, nodes int, config clusterkit.Config, version func() func() S, o *Options, change ...func(*clusterkit.Options)) *cluster[S] {
 	t.Helper()
-	c := &cluster[S]{t: t, options: o, dirs: map[string]string{}, stores: map[string]*Store[S]{}}
+	c := &cluster[S]{t: t, options: o, stores: map[string]*Store[S]{}}
 	log := slog.New(slog.NewTextHandler(io.MultiWriter(t.Output(), &c.log), &slog.HandlerOptions{Level: slog.LevelError}))
-	c.Cluster = clustertest.New(t, clustertest.Config{
-		Nodes: nodes, Cluster: config, Timeout: 2 * time.Minute,
-		Options: func(o *clusterkit.Options) {
-			o.ManagedReplication, o.Logger = true, slog.New(slog.DiscardHandler)
-			for _, f := range change {
-				f(o)
-			}
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			c.dirs[o.NodeID] = o.DataDir
-		},
-		Prepare: func(ck *clusterkit.ClusterKit) {
-			id := ck.GetMyNodeID()
-			c.mu.Lock()
-			defer c.mu.Unlock()
-			o := *o
-			o.Logger = log.With("node", id)
-			s, err := Attach(ck, c.dirs[id], version(), o)
-			if err != nil {
-				t.Fatal(err)
-			}
-			c.stores[id] = s
-		},
-	})
-	t.Cleanup(func() {
-		var closing sync.WaitGroup
-		for _, s := range c.stores {
-			closing.Go(func() { _ = s.Close() })
+	open := func(control clusterkit.Options) (clustertest.Application, error) {
+		control.Logger = slog.New(slog.DiscardHandler)
+		for _, f := range change {
+			f(&control)
 		}
-		closing.Wait()
-	})
+		o := *o
+		o.Logger = log.With("node", control.NodeID)
+		s, err := Open(control, version(), o)
+		if err != nil {
+			return nil, err
+		}
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.stores[control.NodeID] = s
+		return application[S]{s}, nil
+	}
+	c.Cluster = clustertest.New(t, clustertest.Config{Nodes: nodes, Cluster: config, Open: open, Timeout: 2 * time.Minute})
 	return c
+}
+
+// application is a Store as a [clustertest.Application].
+type application[S StateMachine] struct{ *Store[S] }
+
+func (a application[S]) Start() error { return a.ck.StartInBackground() }
+
+func (a application[S]) Stop(context.Context) error {
+	if errors.Is(a.ck.Err(), clusterkit.ErrStopped) {
+		a.node.Fail(errors.New("killed by the test")) // so that Close writes nothing
+	}
+	return a.Close()
+}
+
+// useFullSegments gives the log its normal files until the end of the test. The largest commands
+// need them.
+func useFullSegments(tb testing.TB) {
+	small := logSegmentBytes
+	logSegmentBytes = 0
+	tb.Cleanup(func() { logSegmentBytes = small })
 }
 
 // store returns the store of a node, also while the node is down.
@@ -131,23 +138,6 @@ func (c *cluster[S]) store(id string) *Store[S] {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.stores[id]
-}
-
-// kill ends a node like kill -9.
-func (c *cluster[S]) kill(id string) {
-	c.t.Helper()
-	c.Kill(id)
-	c.store(id).node.Fail(errors.New("killed by the test")) // so that Close writes nothing
-	_ = c.store(id).Close()
-}
-
-// stop ends a node cleanly.
-func (c *cluster[S]) stop(id string) {
-	c.t.Helper()
-	if err := c.store(id).Close(); err != nil {
-		c.t.Errorf("close %s: %v", id, err)
-	}
-	c.Stop(id)
 }
 
 // view calls f at the primary of the key.
@@ -160,9 +150,7 @@ func (c *cluster[S]) view(key string, f func(S)) {
 
 // snapshot returns the name of the file with the snapshot of partition-0.
 func (c *cluster[S]) snapshot(id string) string {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return filepath.Join(c.dirs[id], "replicated", "state", "partition-0.snapshot")
+	return filepath.Join(c.Dir(id), "replicated", "state", "partition-0.snapshot")
 }
 
 // holds reports whether the copy of partition-0 on a node, which need not be the primary,

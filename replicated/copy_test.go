@@ -38,13 +38,14 @@ func (v values) Restore(r io.Reader) error  { return gob.NewDecoder(r).Decode(&v
 // onePartition is the configuration of the tests that look into the files.
 var onePartition = clusterkit.Config{PartitionCount: 1}
 
-// fill writes more than the log keeps, and returns the values.
-func fill(c *cluster[values]) values {
+// fill writes 24 values of this size, and returns the four that are left. With a sixteenth of a
+// file of the log or more, that is more than the log keeps.
+func fill(c *cluster[values], size int) values {
 	c.t.Helper()
 	want := values{}
-	for i := range 24 { // a file of the log has 16 MiB
+	for i := range 24 {
 		key := fmt.Sprintf("key-%d", i%4)
-		want[key] = bytes.Repeat([]byte{byte(i)}, MaxDataBytes)
+		want[key] = bytes.Repeat([]byte{byte(i)}, size)
 		if _, err := c.store("node-1").Update(context.Background(), key, want[key]); err != nil {
 			c.t.Fatal(err)
 		}
@@ -70,13 +71,14 @@ func received(s *Store[values]) engine.Copy {
 // middle, and continues where it was.
 func TestCopyContinuesAfterARestart(t *testing.T) {
 	short.Skip(t)
+	useFullSegments(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2, onePartition, newValues, Options{CopyBytesPerSecond: 512 << 10})
 		c.WaitHealthy()
-		want := fill(c)
+		want := fill(c, MaxDataBytes)
 		c.Add("node-3")
 		c.Eventually("half a copy", func() bool { return received(c.store("node-3")).Bytes > 2<<20 })
-		c.stop("node-3")
+		c.Stop("node-3")
 		c.Restart("node-3")
 		c.Eventually("the copy to continue", func() bool { return received(c.store("node-3")).Resumed > 2<<20 })
 		c.WaitHealthy()
@@ -106,8 +108,8 @@ func TestDamagedSnapshotsAreReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, onePartition, newValues, Options{})
 		c.WaitHealthy()
-		want := fill(c)
-		c.kill("node-3")
+		want := fill(c, 64<<10)
+		c.Kill("node-3")
 		for _, id := range []string{"node-1", "node-2", "node-3"} {
 			flip(t, c.snapshot(id))
 		}
@@ -146,12 +148,13 @@ func TestCopiesThatDifferAreReported(t *testing.T) {
 // A partition returns to a node before the node has deleted its earlier copy.
 func TestPartitionReturnsEarly(t *testing.T) {
 	short.Skip(t)
+	useFullSegments(t)
 	synctest.Test(t, func(t *testing.T) {
 		config := onePartition
 		config.ReplicationFactor = 2
 		c := newCluster(t, 3, config, newValues, Options{CopyBytesPerSecond: 1 << 20})
 		c.WaitHealthy()
-		want := fill(c)
+		want := fill(c, MaxDataBytes)
 		p := c.Map().Partitions[0]
 		left, other := p.InSync[1].Node, ""
 		for _, n := range c.Nodes() {
@@ -196,7 +199,7 @@ func TestWrongCopyIsReplacedAfterARestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.store("node-3").machines.MarkCorrupt(0, 0, "it differs")
-		c.kill("node-3")
+		c.Kill("node-3")
 		if _, err := os.Stat(c.snapshot("node-3")); !errors.Is(err, os.ErrNotExist) {
 			t.Fatalf("node-3 has written a snapshot: %v", err)
 		}

@@ -24,7 +24,7 @@ func TestLooserRuleAcceptsNoPastRefusal(t *testing.T) {
 		b := newBanks(t, 2, rules{})
 		b.do("deposit 1000")
 		b.refuse("pay 3000", "insufficient funds")
-		b.deploy(generous, b.kill, b.ids()...)
+		b.deploy(generous, b.Kill, b.IDs()...)
 		b.expect(1000)
 		if _, err := b.store("node-1").UpdateOnce(t.Context(), "key", []byte("pay 3000"), "pay 3000"); !errors.Is(err, ErrRefused) {
 			t.Errorf("the repetition of a refused request: %v", err)
@@ -35,20 +35,18 @@ func TestLooserRuleAcceptsNoPastRefusal(t *testing.T) {
 }
 
 func TestStricterRuleUndoesNoPayment(t *testing.T) {
+	short.Skip(t)
 	strict := rules{fee: 1}
 	for name, deploy := range map[string]func(*banks){
-		"all stop": func(b *banks) { b.deploy(strict, b.stop, b.ids()...) },
+		"all stop": func(b *banks) { b.deploy(strict, b.Stop, b.IDs()...) },
 		"rolling":  func(b *banks) { b.roll(strict) },
-		"one dies": func(b *banks) { b.deploy(strict, b.kill, b.WaitPrimary("key")) },
+		"one dies": func(b *banks) { b.deploy(strict, b.Kill, b.WaitPrimary("key")) },
 	} {
 		for nodes := 1; nodes <= 3; nodes++ {
 			if nodes == 1 && name != "all stop" || nodes == 3 && name != "one dies" { // TestDeployUnderLoad has three
 				continue
 			}
 			t.Run(fmt.Sprint(name, "/", nodes), func(t *testing.T) {
-				if nodes > 1 {
-					short.Skip(t)
-				}
 				synctest.Test(t, func(t *testing.T) {
 					b := newBanks(t, nodes, generous)
 					b.do("pay 3000")
@@ -76,8 +74,8 @@ func TestReplayThatAnswersDifferentlyStopsAndKeepsItsData(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBanks(t, 2, generous)
 		b.do("pay 3000")
-		b.deploy(rules{}, b.kill, b.ids()...)
-		for _, id := range b.ids() {
+		b.deploy(rules{}, b.Kill, b.IDs()...)
+		for _, id := range b.IDs() {
 			b.warns(id, "start the version that accepted")
 		}
 		_, err := b.try("deposit 1")
@@ -87,9 +85,9 @@ func TestReplayThatAnswersDifferentlyStopsAndKeepsItsData(t *testing.T) {
 				t.Errorf("a stopped copy answers %v", err)
 			}
 		}
-		b.deploy(generous, b.stop, b.ids()...)
+		b.deploy(generous, b.Stop, b.IDs()...)
 		b.expect(-3000)
-		b.deploy(rules{}, b.stop, b.ids()...)
+		b.deploy(rules{}, b.Stop, b.IDs()...)
 		b.expect(-3000)
 	})
 }
@@ -101,7 +99,7 @@ func TestOperatorAcceptsChangedAnswers(t *testing.T) {
 		b.do("deposit 1000")
 		b.do("pay 3000")
 		b.options.AcceptChangedAnswers = true
-		b.deploy(rules{}, b.kill, "node-1")
+		b.deploy(rules{}, b.Kill, "node-1")
 		b.expect(1000)
 	})
 }
@@ -113,7 +111,7 @@ func (b *banks) payWhile(f func()) int {
 	var clients sync.WaitGroup
 	ctx, cancel := context.WithCancel(b.t.Context())
 	defer cancel()
-	ids := b.ids()
+	ids := b.IDs()
 	for client := range 4 {
 		clients.Go(func() {
 			for request, attempt := 0, client; b.t.Context().Err() == nil; attempt++ {
@@ -141,7 +139,7 @@ func TestDeployUnderLoad(t *testing.T) {
 	short.Skip(t)
 	for name, deploy := range map[string]func(*banks){
 		"rolling":  func(b *banks) { b.roll(rules{}); b.roll(generous) },
-		"all stop": func(b *banks) { b.deploy(rules{}, b.stop, b.ids()...) },
+		"all stop": func(b *banks) { b.deploy(rules{}, b.Stop, b.IDs()...) },
 	} {
 		for _, archive := range []int{0, 2 * maxCarriedBytes} {
 			t.Run(fmt.Sprint(name, "/", archive), func(t *testing.T) {
@@ -149,7 +147,7 @@ func TestDeployUnderLoad(t *testing.T) {
 					b := newBanks(t, 3, generous)
 					b.do(fmt.Sprint("archive ", archive))
 					b.expect(-b.payWhile(func() { deploy(b) }))
-					for _, id := range b.ids() {
+					for _, id := range b.IDs() {
 						b.Eventually("no warnings on "+id, func() bool { return len(b.store(id).Warnings()) == 0 })
 					}
 					if strings.Contains(b.log.String(), "is replaced") {
@@ -170,7 +168,7 @@ func TestPartitionMovesToANewVersion(t *testing.T) {
 			t.Fatal(err)
 		}
 		b.WaitHealthy()
-		b.deploy(rules{}, b.stop, "node-2")
+		b.deploy(rules{}, b.Stop, "node-2")
 		moveTo := func(to string) {
 			if from := b.Map().Partitions[0].Primary; from != to {
 				if _, err := b.Node(from).Relocate(t.Context(), 0, clusterkit.Relocation{From: from, To: to}); err != nil {
@@ -218,13 +216,13 @@ func TestUncommittedCommandSurvivesADeploy(t *testing.T) {
 		if err != nil {
 			t.Error(err)
 		}
-		b.stop(primary)
+		b.Stop(primary)
 		if err := <-paid; !errors.Is(err, ErrOutcomeUnknown) {
 			t.Error(err)
 		}
-		b.stop(follower)
+		b.Stop(follower)
 		b.Heal()
-		b.deploy(rules{}, func(string) {}, b.ids()...)
+		b.deploy(rules{}, func(string) {}, b.IDs()...)
 		b.expect(-11)
 	})
 }
@@ -238,15 +236,15 @@ func TestCopyOfAnOldVersionStopsAndItsNodeContinues(t *testing.T) {
 		b := newBanks(t, 3, newer)
 		old := b.WaitPrimary("key") // the plan prefers it
 		b.next.Store(&rules{})
-		b.kill(old)
+		b.Kill(old)
 		b.do("bonus 5")
 		b.Restart(old)
 		b.warns(old, "start the newer version")
 		b.next.Store(&newer)
-		for _, id := range b.ids() {
+		for _, id := range b.IDs() {
 			b.WaitFor("three copies", func(m *clusterkit.Map) bool { return len(m.Partitions[0].InSync) == 3 })
 			if id != old {
-				b.kill(id)
+				b.Kill(id)
 				b.do("deposit 1")
 				b.Restart(id)
 				b.WaitReady()
@@ -255,7 +253,7 @@ func TestCopyOfAnOldVersionStopsAndItsNodeContinues(t *testing.T) {
 		if err := b.store(old).node.Failure(); err != nil {
 			t.Error(err)
 		}
-		b.deploy(newer, b.stop, old)
+		b.deploy(newer, b.Stop, old)
 		b.expect(7)
 	})
 }
@@ -267,17 +265,17 @@ func TestRestartedCopyTakesTheStateOfThePrimary(t *testing.T) {
 		next := rules{overdraft: generous.overdraft, fee: 1}
 		b.do("pay 1")
 		primary := b.WaitPrimary("key")
-		b.deploy(next, b.stop, primary)
+		b.deploy(next, b.Stop, primary)
 		b.WaitFor("the first primary", func(m *clusterkit.Map) bool { return m.Partitions[0].Primary == primary })
 		b.do("pay 1")
-		for _, id := range b.ids() {
+		for _, id := range b.IDs() {
 			if id != primary {
-				b.deploy(next, b.stop, id)
+				b.deploy(next, b.Stop, id)
 				<-time.After(2 * tickEvery) // a command would make the copy doubt its state anyway
 				b.do("pay 1")
 			}
 		}
-		b.kill(primary)
+		b.Kill(primary)
 		b.WaitPrimary("key")
 		b.expect(-7)
 	})
@@ -301,8 +299,8 @@ func TestVersionThatRenamesAFieldStopsAndKeepsTheData(t *testing.T) {
 		c := newClusterOf(t, 2, onePartition, func() func() StateMachine { return version }, &Options{}, func(*clusterkit.Options) {})
 		deploy := func(create func() StateMachine) error {
 			<-time.After(time.Second) // until both copies know what is committed
-			c.stop("node-1")
-			c.stop("node-2")
+			c.Stop("node-1")
+			c.Stop("node-2")
 			version = create
 			c.Restart("node-1")
 			c.Restart("node-2")

@@ -28,7 +28,7 @@ func TestOneNodeGrowsToThreeAndShrinksAgain(t *testing.T) {
 		if got := strings.Join(c.store("node-1").Warnings(), "\n"); !strings.Contains(got, "JoinAddr="+c.Map().Node("node-2").IP) {
 			t.Errorf("the first node warns %q", got)
 		}
-		c.kill("node-1")
+		c.Kill("node-1")
 		c.WaitPrimary("k")
 		update("node-2", "without the first")
 		if got := c.Map().Config.MinInSync; got != 2 {

@@ -21,7 +21,7 @@ func TestRefusedCommandsLeaveNoTrace(t *testing.T) {
 		b.expect(1000)
 		b.Eventually("the stack of the panic in the log", func() bool { return strings.Contains(b.log.String(), "bank_test.go") })
 		b.warns(b.WaitPrimary("key"), "bank.Balance")
-		b.deploy(rules{}, b.kill, b.ids()...)
+		b.deploy(rules{}, b.Kill, b.IDs()...)
 		b.expect(1000)
 	})
 }
@@ -32,20 +32,20 @@ func TestUncheckedRefusalsKeepTheCopiesEqual(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBanks(t, 2, rules{})
 		b.do(fmt.Sprint("archive ", 2*maxCheckedBytes))
-		b.deploy(rules{}, b.stop, b.ids()...)
+		b.deploy(rules{}, b.Stop, b.IDs()...)
 		b.do("deposit 1000")
 		if _, err := b.try("debit-and-refuse 200"); !errors.Is(err, ErrRefused) {
 			t.Fatal(err)
 		}
 		b.expect(800)
-		b.deploy(rules{}, b.kill, b.ids()...)
+		b.deploy(rules{}, b.Kill, b.IDs()...)
 		b.expect(800)
 
-		b.deploy(generous, b.stop, b.follower())
+		b.deploy(generous, b.Stop, b.follower())
 		b.refuse("pay 3000", "insufficient funds")
 		b.do("deposit 1")
 		b.expect(801)
-		b.deploy(generous, b.kill, b.ids()...)
+		b.deploy(generous, b.Kill, b.IDs()...)
 		b.expect(801)
 	})
 }
@@ -56,16 +56,16 @@ func TestLossySnapshotKeepsTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBanks(t, 1, rules{})
 		b.do("deposit 1")
-		b.deploy(rules{}, b.stop, "node-1") // this snapshot is complete, but the fixed version cannot read it
+		b.deploy(rules{}, b.Stop, "node-1") // this snapshot is complete, but the fixed version cannot read it
 		b.do("award 7")
 		b.warns("node-1", "bank.points")
 		b.do("deposit " + strings.Repeat("0", 4*minSaveBytes))
 		b.Add("node-2")
 		b.WaitHealthy()
-		for _, id := range b.ids() {
-			b.deploy(rules{savesPoints: true}, b.stop, id)
+		for _, id := range b.IDs() {
+			b.deploy(rules{savesPoints: true}, b.Stop, id)
 			b.do("deposit 1")
-			for _, id := range b.ids() {
+			for _, id := range b.IDs() {
 				b.Eventually("the points on "+id, func() bool { return holds(b.store(id), func(s *bank) bool { return s.points == 7 }) })
 			}
 		}
@@ -87,7 +87,7 @@ func TestOnlyNodeNoticesTheOrderOfAMap(t *testing.T) {
 			case 10:
 				b.warns("node-1", "get different answers")
 			case 15:
-				b.deploy(rules{}, b.kill, "node-1")
+				b.deploy(rules{}, b.Kill, "node-1")
 			}
 		}
 		if len(popped) != 20 || popped[""] {
@@ -119,9 +119,6 @@ func TestStateInMapOrderIsNoticed(t *testing.T) {
 func TestQueueInMapOrderLosesNoJob(t *testing.T) {
 	for _, archive := range []int{0, 2 * maxCarriedBytes} {
 		t.Run(fmt.Sprint(archive), func(t *testing.T) {
-			if archive > 0 {
-				short.Skip(t)
-			}
 			synctest.Test(t, func(t *testing.T) {
 				const jobs = 40
 				b := newBanks(t, 3, rules{})
@@ -138,7 +135,7 @@ func TestQueueInMapOrderLosesNoJob(t *testing.T) {
 				b.Eventually("a repair", func() bool {
 					return holds(b.store(follower), func(s *bank) bool { return len(s.Jobs) == jobs/2 })
 				})
-				b.kill(b.WaitPrimary("key"))
+				b.Kill(b.WaitPrimary("key"))
 				b.WaitPrimary("key")
 				for range jobs / 2 {
 					popped[b.do("pop")] = true

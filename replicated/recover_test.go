@@ -23,11 +23,11 @@ func TestSurvivorServesViewsUntilNodesJoin(t *testing.T) {
 			}
 		}
 		update("node-1", "kept", "")
-		c.stop("node-3")
+		c.Stop("node-3")
 		update("node-1", "lost", "kept")
-		c.kill("node-1")
-		c.kill("node-2")
-		if r, err := clusterkit.Recover(c.dirs["node-3"]); err != nil || r.Partitions[0].Loss == clusterkit.LossNone {
+		c.Kill("node-1")
+		c.Kill("node-2")
+		if r, err := clusterkit.Recover(c.Dir("node-3")); err != nil || r.Partitions[0].Loss == clusterkit.LossNone {
 			t.Fatalf("%+v, %v", r, err)
 		}
 		for range 2 {
@@ -40,7 +40,7 @@ func TestSurvivorServesViewsUntilNodesJoin(t *testing.T) {
 			if _, err := c.store("node-3").Update(t.Context(), "k", []byte("refused")); !errors.Is(err, ErrUnavailable) || !strings.Contains(err.Error(), "only reads") {
 				t.Fatalf("an update with one copy: %v", err)
 			}
-			c.kill("node-3")
+			c.Kill("node-3")
 		}
 		c.Restart("node-3")
 		for _, id := range []string{"node-1", "node-2"} {

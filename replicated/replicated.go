@@ -186,8 +186,9 @@ func Attach[S StateMachine](ck *clusterkit.ClusterKit, dataDir string, create fu
 	s.node, err = engine.Open(engine.Options{
 		Dir: dir, Cluster: ck, Storage: s.machines, Dial: ck.DialNode, Logger: s.log,
 		Clock: s.machines.clock, ClockTracksDay: true, MayLead: s.machines.unfit.mayLead,
-		Registerer: prometheus.WrapRegistererWithPrefix("replicated_", o.Registerer),
-		Migration:  func(*clusterkit.Map) migration.Settings { return limits }, LogRetainBytes: retainLogBytes,
+		Registerer:     prometheus.WrapRegistererWithPrefix("replicated_", o.Registerer),
+		Migration:      func(*clusterkit.Map) migration.Settings { return limits },
+		LogRetainBytes: retainLogBytes, LogSegmentBytes: logSegmentBytes,
 	})
 	if err != nil {
 		s.machines.close()

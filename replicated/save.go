@@ -20,6 +20,8 @@ var (
 	minSaveBytes = 4 << 20
 	// retainLogBytes is how much of the log is kept for replicas that are behind.
 	retainLogBytes int64 = 256 << 20
+	// logSegmentBytes is the size of a file of the log. 0 selects the default of the engine.
+	logSegmentBytes int64
 )
 
 const (

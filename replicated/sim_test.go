@@ -69,7 +69,7 @@ func (s *simulation) client(ctx context.Context, client int, random *rand.Rand) 
 	for i := 0; ctx.Err() == nil; i++ {
 		key, began := keys[random.IntN(len(keys))], time.Now()
 		h := s.keys[key]
-		ids := slices.Sorted(maps.Keys(s.dirsNow()))
+		ids := s.started()
 		at := func() *Store[*ledger] { return s.store(ids[random.IntN(len(ids))]) }
 		tag := fmt.Sprintf("%d-%d", client, i)
 		action := random.IntN(3)
@@ -117,10 +117,11 @@ func (s *simulation) client(ctx context.Context, client int, random *rand.Rand) 
 	}
 }
 
-func (s *simulation) dirsNow() map[string]string {
+// started returns the nodes that have a store. A node that is being added may have none yet.
+func (s *simulation) started() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return maps.Clone(s.dirs)
+	return slices.Sorted(maps.Keys(s.stores))
 }
 
 func (s *simulation) updated(h *history, client int, began time.Time, tag string, answer []byte, err error) {
@@ -167,7 +168,7 @@ func (s *simulation) delay(id string, d time.Duration) {
 
 // fault lets something happen to a node, and ends it again.
 func (s *simulation) fault(random *rand.Rand) {
-	ids := slices.Sorted(maps.Keys(s.dirsNow()))
+	ids := s.started()
 	id := ids[random.IntN(len(ids))]
 	for _, behind := range ids {
 		if behind != id {
@@ -178,11 +179,11 @@ func (s *simulation) fault(random *rand.Rand) {
 	pause := func() { time.Sleep(time.Duration(random.IntN(int(4 * time.Second)))) }
 	switch kind := random.IntN(7); kind {
 	case 0:
-		s.kill(id)
+		s.Kill(id)
 		pause()
 		s.Restart(id)
 	case 1:
-		s.stop(id)
+		s.Stop(id)
 		pause()
 		s.Restart(id)
 	case 2:
@@ -195,7 +196,7 @@ func (s *simulation) fault(random *rand.Rand) {
 		s.Resume(id)
 	case 4: // a power failure of all nodes
 		for _, id := range ids {
-			s.kill(id)
+			s.Kill(id)
 		}
 		for _, id := range ids {
 			s.Restart(id)
@@ -206,7 +207,7 @@ func (s *simulation) fault(random *rand.Rand) {
 		_ = s.Nodes()[0].Undrain(context.Background(), id)
 	case 6: // a lost disk
 		s.WaitHealthy()
-		s.kill(id)
+		s.Kill(id)
 		s.Wipe(id)
 		s.Restart(id)
 	}

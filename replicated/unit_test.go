@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/replicated/internal/statediff"
 )
 
@@ -88,7 +89,7 @@ var ledgers = program[*ledger]{create: newLedger}
 
 func writeSome(t *testing.T) (name string) {
 	t.Helper()
-	name = filepath.Join(t.TempDir(), "partition-0.snapshot")
+	name = filepath.Join(testdisk.TempDir(t), "partition-0.snapshot")
 	l, known := someState()
 	s := &state[*ledger]{program: ledgers, app: l, known: *known, header: someHeader}
 	if _, err := s.write(name); err != nil {
@@ -285,7 +286,7 @@ func TestAttachNamesTheWrongOption(t *testing.T) {
 		"ManagedReplication": {},
 		"CopyBytesPerSecond": {managed: true, o: Options{CopyBytesPerSecond: 1}},
 	} {
-		dir := t.TempDir()
+		dir := testdisk.TempDir(t)
 		ck, err := clusterkit.NewClusterKit(clusterkit.Options{
 			NodeID: "node-1", HTTPAddr: ":0", RaftAddr: ":0", DataDir: dir, Bootstrap: true, ManagedReplication: tt.managed,
 		})
@@ -303,7 +304,7 @@ func TestAttachNamesTheWrongOption(t *testing.T) {
 
 // A program can give up between Open and Run.
 func TestCloseWithoutRun(t *testing.T) {
-	dir := t.TempDir()
+	dir := testdisk.TempDir(t)
 	for range 2 {
 		s, err := Open(clusterkit.Options{
 			NodeID: "node-1", HTTPAddr: ":0", RaftAddr: ":0", DataDir: dir, Bootstrap: true, Logger: slog.New(slog.DiscardHandler),

@@ -61,6 +61,8 @@ type Options struct {
 	// LogRetainBytes is how much of the log is kept so that replicas can catch
 	// up from it. See [wal.Options].
 	LogRetainBytes int64
+	// LogSegmentBytes is the size of a file of the log. See [wal.Options].
+	LogSegmentBytes int64
 	// MayLead reports whether the copy of a partition on another node could serve. The node
 	// prefers such copies when it hands a partition over. It must not block. Default: all could.
 	MayLead func(partition uint32, node string) bool
@@ -236,10 +238,11 @@ func (n *Node) recover(opts Options) error {
 		return fmt.Errorf("data directory: %w", err)
 	}
 	log, rec, err := logdir.Open(opts.Dir, logdir.Options{
-		MustExist:   opts.Cluster.Returning(),
-		RetainBytes: opts.LogRetainBytes,
-		FS:          opts.Machine.Disk(),
-		Logger:      n.log,
+		MustExist:    opts.Cluster.Returning(),
+		RetainBytes:  opts.LogRetainBytes,
+		SegmentBytes: opts.LogSegmentBytes,
+		FS:           opts.Machine.Disk(),
+		Logger:       n.log,
 	})
 	if err != nil {
 		return err
