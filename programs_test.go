@@ -12,6 +12,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
@@ -176,7 +177,7 @@ func (p *program) shell(line string) string {
 // awaitOutput waits until the process of a node has printed the pattern, and returns its last group.
 func (p *program) awaitOutput(id, pattern string) string {
 	var found []string
-	nodehttp.Await(p.t, id+" to print "+pattern, func() bool {
+	await.True(p.t, id+" to print "+pattern, func() bool {
 		text, _ := os.ReadFile(p.running[id].Stdout.(*os.File).Name())
 		found = regexp.MustCompile(pattern).FindStringSubmatch(string(text))
 		return found != nil
@@ -230,7 +231,7 @@ func (p *program) clusterOf(id string) string {
 	var health struct {
 		UUID string `json:"cluster_uuid"`
 	}
-	nodehttp.Await(p.t, id+" to be in a cluster", func() bool {
+	await.True(p.t, id+" to be in a cluster", func() bool {
 		return json.Unmarshal([]byte(nodehttp.Get(p.addrs[id], "/health/detailed")), &health) == nil && health.UUID != ""
 	})
 	return health.UUID
@@ -238,7 +239,7 @@ func (p *program) clusterOf(id string) string {
 
 // commonAnswer waits until all running nodes give the same answer, and returns it.
 func (p *program) commonAnswer(path string) (answer string) {
-	nodehttp.Await(p.t, "all nodes to agree on "+path, func() bool {
+	await.True(p.t, "all nodes to agree on "+path, func() bool {
 		answers := map[string]bool{}
 		for id := range p.running {
 			answer = nodehttp.Get(p.addrs[id], path)

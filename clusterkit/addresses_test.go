@@ -99,7 +99,7 @@ func TestNodesSwapAddresses(t *testing.T) {
 // them at other addresses, together or one after the other. Nodes that are down
 // together each have one other node in JoinAddr.
 func TestAddressesChangeInAnyOrder(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { changeAddresses(t, rand.New(rand.NewPCG(seed, 0))) })

@@ -24,10 +24,11 @@ var three = []string{"node-1", "node-2", "node-3"}
 
 var inside = clusterkit.Inside
 
-// fewPartitions configures three nodes with four partitions. Each partition costs entries in Raft.
-func fewPartitions() clustertest.Config {
-	return clustertest.Config{Cluster: clusterkit.Config{PartitionCount: 4}}
-}
+// fourPartitions makes a test cheaper, because each partition costs entries in Raft.
+var fourPartitions = clusterkit.Config{PartitionCount: 4}
+
+// fewPartitions configures three nodes with four partitions.
+func fewPartitions() clustertest.Config { return clustertest.Config{Cluster: fourPartitions} }
 
 // inCluster runs a test with a healthy cluster, in simulated time.
 func inCluster(t *testing.T, config clustertest.Config, test func(t *testing.T, c *clustertest.Cluster)) {

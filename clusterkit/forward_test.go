@@ -49,7 +49,7 @@ func (e *executions) routes(ck *clusterkit.ClusterKit) {
 // executed twice.
 func TestForwardExecutesOnce(t *testing.T) {
 	e := &executions{count: map[string]int{}}
-	inCluster(t, clustertest.Config{Prepare: e.routes}, func(t *testing.T, c *clustertest.Cluster) {
+	inCluster(t, clustertest.Config{Cluster: fourPartitions, Prepare: e.routes}, func(t *testing.T, c *clustertest.Cluster) {
 		stop := make(chan struct{})
 		status := make([]map[string]int, 4)
 		var clients sync.WaitGroup

@@ -106,7 +106,7 @@ func TestAHookMayEndItsNode(t *testing.T) {
 		t.Run(end, func(t *testing.T) {
 			var called atomic.Bool
 			var returned atomic.Pointer[error]
-			config := clustertest.Config{Prepare: func(ck *clusterkit.ClusterKit) {
+			config := clustertest.Config{Cluster: fourPartitions, Prepare: func(ck *clusterkit.ClusterKit) {
 				ck.OnPartitionChange(func(_ string, from, to *clusterkit.Node) {
 					if from == nil || to.ID != "node-4" || ck.GetMyNodeID() != "node-4" || called.Swap(true) {
 						return
@@ -141,7 +141,7 @@ func TestAHookMayEndItsNode(t *testing.T) {
 
 func TestTrapPrimaryFlipsBeforeTheHookHasReturned(t *testing.T) {
 	hooks := newHookCalls()
-	inCluster(t, clustertest.Config{Prepare: hooks.record}, func(t *testing.T, c *clustertest.Cluster) {
+	inCluster(t, clustertest.Config{Cluster: fourPartitions, Prepare: hooks.record}, func(t *testing.T, c *clustertest.Cluster) {
 		hooks.hold()
 		c.Add("node-4")
 		c.Eventually("hooks on node-4", func() bool { return len(hooks.on("node-4")) > 0 })
@@ -198,6 +198,7 @@ func TestTrapReplayFiresOldHooks(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			hooks := newHookCalls()
 			config := clustertest.Config{
+				Cluster: fourPartitions,
 				Options: func(o *clusterkit.Options) { o.ManagedReplication = true },
 				Prepare: func(ck *clusterkit.ClusterKit) {
 					hooks.record(ck)

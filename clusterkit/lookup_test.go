@@ -11,12 +11,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state/statetest"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // TestIsPrimaryJudgesOneMapByOneLease repeatedly ends the session and the role of a
 // node and opens another session, while another goroutine calls IsPrimary. The lease of
 // the later session must not count for the map of the earlier one.
 func TestIsPrimaryJudgesOneMapByOneLease(t *testing.T) {
+	short.Heavy(t)
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2)) // the goroutines must run side by side
 	primary := statetest.Apply(t, statetest.NewMap(1, 3),
 		statetest.Register("n1", "s1", 1), statetest.Register("n2", "s2", 1),
 		state.Plan{Term: statetest.Term, Desired: []state.PlannedNodes{{Partition: 0, Nodes: []string{"n1", "n2"}}}})

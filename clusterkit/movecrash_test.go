@@ -154,7 +154,6 @@ func TestMovesSurviveKillsAtEveryStep(t *testing.T) {
 	for name, reached := range steps {
 		for _, victim := range []string{"source", "target", "leader"} {
 			t.Run(name+", and the "+victim+" dies", func(t *testing.T) {
-				t.Parallel() // each mostly waits for the disk
 				a := &copier{made: make(map[copyOf]bool), early: make(map[copyOf]bool)}
 				inCluster(t, clustertest.Config{Prepare: a.prepare}, func(t *testing.T, c *clustertest.Cluster) {
 					c.WaitHealthy() // otherwise the target could replace a copy that is not made yet

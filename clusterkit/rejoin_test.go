@@ -42,7 +42,7 @@ func TestNodeRejoinsAfterAStartWithoutItsVolume(t *testing.T) {
 					o.JoinAddr = ""
 				}
 			}
-			inCluster(t, clustertest.Config{Options: options}, func(t *testing.T, c *clustertest.Cluster) {
+			inCluster(t, clustertest.Config{Cluster: fourPartitions, Options: options}, func(t *testing.T, c *clustertest.Cluster) {
 				store := c.Node("node-1").StoreID()
 				v.startUnmounted(c, "node-1")
 				c.Restart("node-1")
@@ -75,7 +75,7 @@ func TestOnlyCopiesReturnWithTheVolume(t *testing.T) {
 
 func TestVolumeRejoinsAfterItsStandInWasRemoved(t *testing.T) {
 	var v volumes
-	inCluster(t, clustertest.Config{Nodes: 4, Options: v.options}, func(t *testing.T, c *clustertest.Cluster) {
+	inCluster(t, clustertest.Config{Cluster: fourPartitions, Nodes: 4, Options: v.options}, func(t *testing.T, c *clustertest.Cluster) {
 		v.startUnmounted(c, "node-2")
 		c.Eventually("the removal", func() bool { return c.Node("node-1").Remove(t.Context(), "node-2") == nil })
 		c.Restart("node-2")
@@ -90,7 +90,7 @@ func TestReplacedNodeEndsWhileItsReplacementRuns(t *testing.T) {
 			o.NodeID = "node-2"
 		}
 	}
-	inCluster(t, clustertest.Config{Options: options}, func(t *testing.T, c *clustertest.Cluster) {
+	inCluster(t, clustertest.Config{Cluster: fourPartitions, Options: options}, func(t *testing.T, c *clustertest.Cluster) {
 		replaced := c.Node("node-2").Self().RaftID
 		c.Kill("node-2")
 		spare := c.Add("spare")

@@ -16,7 +16,8 @@ func TestADeadNodeKeepsItsPlaceForTheDelay(t *testing.T) {
 	short.Skip(t)
 	const delay = time.Minute
 	config := clustertest.Config{
-		Nodes: 4, Timeout: 3 * delay,
+		Cluster: fourPartitions,
+		Nodes:   4, Timeout: 3 * delay,
 		Options: func(o *clusterkit.Options) { o.ReReplicationDelay = delay },
 	}
 	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {

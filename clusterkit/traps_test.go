@@ -22,7 +22,7 @@ import (
 // about hooks are in hooktraps_test.go.
 
 func TestTrapNoFailoverInThreeNodesWithThreeCopies(t *testing.T) {
-	inCluster(t, clustertest.Config{}, func(t *testing.T, c *clustertest.Cluster) {
+	inCluster(t, fewPartitions(), func(t *testing.T, c *clustertest.Cluster) {
 		for _, id := range []string{"node-1", "node-2", "node-3"} {
 			before := c.Map()
 			c.Kill(id)
@@ -67,6 +67,7 @@ func TestTrapProbesTakeHealthyNodesDown(t *testing.T) {
 				}()
 			}
 			config := clustertest.Config{
+				Cluster: fourPartitions,
 				Options: func(o *clusterkit.Options) {
 					o.ExternalHTTP = true
 					options.Store(o.NodeID, *o)
@@ -137,7 +138,7 @@ func TestTrapPortWithoutHostIsDialledAsLocalhost(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			var mu sync.Mutex
 			addresses := make(map[string]bool)
-			config := clustertest.Config{Options: func(o *clusterkit.Options) {
+			config := clustertest.Config{Cluster: fourPartitions, Options: func(o *clusterkit.Options) {
 				edit(o)
 				o.Network = dialled{o.Network, func(address string) {
 					mu.Lock()
@@ -185,7 +186,7 @@ func TestTrapAnotherNodesRaftIDAfterASnapshot(t *testing.T) {
 	short.Skip(t)
 	var dir string
 	last := func(o *clusterkit.Options) { dir = o.DataDir }
-	inCluster(t, clustertest.Config{Options: last}, func(t *testing.T, c *clustertest.Cluster) {
+	inCluster(t, clustertest.Config{Cluster: fourPartitions, Options: last}, func(t *testing.T, c *clustertest.Cluster) {
 		takeSnapshots(c)
 		c.Add("node-4")
 		c.WaitHealthy()

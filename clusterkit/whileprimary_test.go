@@ -11,7 +11,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // shift is one call of a WhilePrimary function.
@@ -79,11 +78,9 @@ func TestWhilePrimaryNeverTwiceAtOnce(t *testing.T) {
 		"pause": func(c *clustertest.Cluster) { c.Pause("node-1"); time.Sleep(5 * time.Second); c.Resume("node-1") },
 	} {
 		t.Run(name, func(t *testing.T) {
-			if name != "join" && name != "cut" {
-				short.Skip(t)
-			}
 			r := &roster{t: t, planned: name == "join" || name == "stop", last: map[string]*shift{}}
-			config := clustertest.Config{Prepare: func(ck *clusterkit.ClusterKit) { ck.WhilePrimary(r.work(ck.GetMyNodeID())) }}
+			config := fewPartitions()
+			config.Prepare = func(ck *clusterkit.ClusterKit) { ck.WhilePrimary(r.work(ck.GetMyNodeID())) }
 			inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
 				r.t = t
 				c.WaitHealthy()
@@ -107,7 +104,8 @@ func TestWhilePrimaryNeverTwiceAtOnce(t *testing.T) {
 // advance. The context must end soon after the machine resumes.
 func TestWhilePrimaryEndsAfterASuspension(t *testing.T) {
 	r := &roster{t: t, last: map[string]*shift{}}
-	config := clustertest.Config{Prepare: func(ck *clusterkit.ClusterKit) { ck.WhilePrimary(r.work(ck.GetMyNodeID())) }}
+	config := fewPartitions()
+	config.Prepare = func(ck *clusterkit.ClusterKit) { ck.WhilePrimary(r.work(ck.GetMyNodeID())) }
 	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
 		c.Eventually("a call for each partition", func() bool { return r.all(c.Map()) })
 		lease := c.Map().Config.LeaseDuration

@@ -17,6 +17,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
+// fewPartitions makes a test cheaper, because each partition costs entries in Raft.
+var fewPartitions = Config{Cluster: clusterkit.Config{PartitionCount: 4}}
+
 // inCluster runs a test with a healthy cluster of three nodes in simulated
 // time.
 func inCluster(t *testing.T, config Config, test func(t *testing.T, c *Cluster)) {
@@ -98,7 +101,7 @@ func TestNodesLeaveAndReturn(t *testing.T) {
 	for how, leave := range ways {
 		for _, who := range []string{"the leader", "a follower"} {
 			t.Run(who+" "+how, func(t *testing.T) {
-				inCluster(t, Config{}, func(t *testing.T, c *Cluster) {
+				inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
 					c.singlePrimary()
 					id := c.Leader()
 					if who == "a follower" {
@@ -125,7 +128,7 @@ func TestNodesLeaveAndReturn(t *testing.T) {
 }
 
 func TestAnIsolatedPrimaryStepsDown(t *testing.T) {
-	inCluster(t, Config{}, func(t *testing.T, c *Cluster) {
+	inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
 		c.singlePrimary()
 		old := c.Leader()
 		others := slices.DeleteFunc(c.IDs(), func(id string) bool { return id == old })
@@ -147,7 +150,7 @@ func TestAnIsolatedPrimaryStepsDown(t *testing.T) {
 // moment it went silent.
 func TestASilentLeaderIsNotWaitedFor(t *testing.T) {
 	short.Skip(t)
-	inCluster(t, Config{}, func(t *testing.T, c *Cluster) {
+	inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
 		for round := range 10 {
 			old := c.Leader()
 			others := slices.DeleteFunc(c.IDs(), func(id string) bool { return id == old })
@@ -170,7 +173,7 @@ func TestASilentLeaderIsNotWaitedFor(t *testing.T) {
 
 func TestAMinorityHasNoPrimary(t *testing.T) {
 	short.Skip(t)
-	inCluster(t, Config{Nodes: 5}, func(t *testing.T, c *Cluster) {
+	inCluster(t, Config{Nodes: 5, Cluster: fewPartitions.Cluster}, func(t *testing.T, c *Cluster) {
 		c.singlePrimary()
 		few := []string{c.Leader(), c.other(c.Leader())}
 		c.Isolate(few...)
@@ -185,7 +188,7 @@ func TestAMinorityHasNoPrimary(t *testing.T) {
 }
 
 func TestAPausedNodeIsReplaced(t *testing.T) {
-	inCluster(t, Config{}, func(t *testing.T, c *Cluster) {
+	inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
 		c.singlePrimary()
 		old := c.other(c.Leader())
 		others := slices.DeleteFunc(c.IDs(), func(id string) bool { return id == old })
@@ -211,7 +214,7 @@ func TestCuts(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			inCluster(t, Config{}, func(t *testing.T, c *Cluster) {
+			inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
 				c.singlePrimary()
 				leader := c.Leader()
 				a := c.other(leader)
@@ -266,7 +269,7 @@ func TestAddedNodesTakeTheirShare(t *testing.T) {
 }
 
 func TestAClockThatLeapsEndsTheLease(t *testing.T) {
-	inCluster(t, Config{}, func(t *testing.T, c *Cluster) {
+	inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
 		id := c.other(c.Leader())
 		c.Clock(id).Advance(c.Map().Config.LeaseDuration)
 		if c.Node(id).HoldsLease() {
@@ -277,7 +280,7 @@ func TestAClockThatLeapsEndsTheLease(t *testing.T) {
 }
 
 func TestClocksWithinTheirToleranceDeposeNobody(t *testing.T) {
-	inCluster(t, Config{}, func(t *testing.T, c *Cluster) {
+	inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
 		c.singlePrimary()
 		c.Clock("node-1").SetRate(1.01)
 		c.Clock("node-2").SetRate(0.99)
@@ -298,7 +301,7 @@ func TestClocksWithinTheirToleranceDeposeNobody(t *testing.T) {
 }
 
 func TestHTTPClient(t *testing.T) {
-	inCluster(t, Config{}, func(t *testing.T, c *Cluster) {
+	inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
 		leader := c.Leader()
 		c.Isolate(leader)
 		resp, err := c.HTTPClient().Get("http://" + leader + ":8080/consensus/leader")
@@ -360,7 +363,7 @@ func (c *Cluster) failure(do func()) string {
 
 func TestFailuresSayWhatWasWaitedFor(t *testing.T) {
 	short.Skip(t)
-	inCluster(t, Config{}, func(t *testing.T, c *Cluster) {
+	inCluster(t, fewPartitions, func(t *testing.T, c *Cluster) {
 		c.Kill("node-3")
 		c.WaitHealthy()
 		never := func(*clusterkit.Map) bool { return false }
@@ -369,7 +372,7 @@ func TestFailuresSayWhatWasWaitedFor(t *testing.T) {
 			do   func()
 			want []string
 		}{
-			{"WaitFor", func() { c.WaitFor("the moon", never, "node-2") }, []string{"waited 30s for the moon", "the condition is false on node-2", "node-3: down", "node-1: Raft", "lease true", "partition-15: epoch"}},
+			{"WaitFor", func() { c.WaitFor("the moon", never, "node-2") }, []string{"waited 30s for the moon", "the condition is false on node-2", "node-3: down", "node-1: Raft", "lease true", "partition-3: epoch"}},
 			{"Eventually", func() { c.Eventually("the moon", func() bool { return false }) }, []string{"waited 30s for the moon", "partition-0: epoch"}},
 			{"WaitHealthy", func() {
 				c.Isolate("node-2")

@@ -17,7 +17,6 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // DistributedKV is the store from the project's documentation. Set is an exact
@@ -221,7 +220,7 @@ func newSeedCluster(t *testing.T, inBackground bool) *seedCluster {
 		},
 		Prepare: func(ck *clusterkit.ClusterKit) {
 			network := networks[ck.GetMyNodeID()]
-			transport := latency{&http.Transport{DialContext: network.DialContext, DisableKeepAlives: true}}
+			transport := latency{&http.Transport{DialContext: network.DialContext, MaxIdleConnsPerHost: 8}}
 			kv := &DistributedKV{ck: ck, store: map[string]string{}, client: &http.Client{Transport: transport, Timeout: 2 * time.Second}}
 			ck.OnPartitionChange(kv.hook(inBackground))
 			l, err := network.Listen("tcp", ck.Self().IP)
@@ -335,17 +334,19 @@ func TestDocumentedStoreLosesNothing(t *testing.T) {
 				s.Kill("node-3")
 			},
 		} {
+			if testing.Short() && (event != "rolling restart" || !inBackground) {
+				continue
+			}
 			t.Run(name+"/"+event, func(t *testing.T) {
-				if event != "rolling restart" || !inBackground {
-					short.Skip(t)
-				}
 				synctest.Test(t, func(t *testing.T) {
 					s := newSeedCluster(t, inBackground)
 					s.WaitHealthy()
 					s.write()
-					time.Sleep(3 * time.Second)
+					time.Sleep(time.Second)
 					change(t, s)
-					time.Sleep(5 * time.Second)
+					time.Sleep(2 * time.Second)
+					s.WaitHealthy()
+					time.Sleep(time.Second / 2)
 					s.check(t)
 				})
 			})

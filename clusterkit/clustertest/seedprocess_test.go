@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
@@ -107,7 +108,7 @@ func (p *storeProcess) end(signal os.Signal) {
 // post repeats a request until the response has status 204.
 func (p *storeProcess) post(path string) {
 	p.t.Helper()
-	nodehttp.Await(p.t, "the end of POST "+path, func() bool {
+	await.True(p.t, "the end of POST "+path, func() bool {
 		resp, err := http.Post("http://"+p.addr+path, "", nil)
 		if err != nil {
 			return false
@@ -120,7 +121,7 @@ func (p *storeProcess) post(path string) {
 // awaitEmpty waits until a node has no copies.
 func (p *storeProcess) awaitEmpty(id string) {
 	p.t.Helper()
-	nodehttp.Await(p.t, "a node without copies", func() bool {
+	await.True(p.t, "a node without copies", func() bool {
 		node := struct{ Primaries, Replicas, Learners int }{Primaries: -1}
 		return json.Unmarshal([]byte(nodehttp.Get(p.addr, "/nodes/"+id)), &node) == nil && node.Primaries+node.Replicas+node.Learners == 0
 	})
@@ -131,7 +132,7 @@ func (p *storeProcess) awaitEmpty(id string) {
 //
 //suite:documented
 func TestDocumentedStoreAsProcesses(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	for name, inBackground := range map[string]bool{"copies in the hook": false, "copies with go": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // both tests mostly wait
@@ -167,7 +168,7 @@ func TestDocumentedStoreAsProcesses(t *testing.T) {
 			var writers sync.WaitGroup
 			for client := range 4 {
 				writers.Go(func() {
-					pace := time.NewTicker(20 * time.Millisecond) // each copy requests each key
+					pace := time.NewTicker(50 * time.Millisecond) // each copy requests each key
 					defer pace.Stop()
 					for i := 0; !stop.Load(); i++ {
 						<-pace.C

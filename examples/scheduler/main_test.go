@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 )
@@ -85,7 +86,7 @@ func TestSchedulerSurvivesAKill(t *testing.T) {
 		processes["scheduler on "+id] = cmd
 	}
 	nodehttp.AwaitSettled(t, addrs[0], 3)
-	nodehttp.Await(t, "a call of each URL", func() bool {
+	await.True(t, "a call of each URL", func() bool {
 		return s.each(paths, func(path string) bool { return s.calls[path] > 0 })
 	})
 
@@ -95,7 +96,7 @@ func TestSchedulerSurvivesAKill(t *testing.T) {
 	if err := processes[victim].Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	nodehttp.Await(t, "further calls of all URLs, none by "+victim, func() bool {
+	await.True(t, "further calls of all URLs, none by "+victim, func() bool {
 		return s.each(paths, func(path string) bool { return s.node[path] != victim && s.calls[path] > before[path]+10 })
 	})
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
@@ -123,7 +124,7 @@ func startCluster(t *testing.T, attr *syscall.SysProcAttr) []*node {
 // awaitVoters waits until the node has its lease, and knows three Raft voters.
 func (n *node) awaitVoters(t *testing.T) {
 	t.Helper()
-	nodehttp.Await(t, "three voters", func() bool {
+	await.True(t, "three voters", func() bool {
 		var raft struct{ Servers []struct{ Voter bool } }
 		_ = json.Unmarshal([]byte(nodehttp.Get(n.HTTPAddr, "/consensus/stats")), &raft)
 		voters := 0
@@ -141,7 +142,7 @@ func (n *node) awaitVoters(t *testing.T) {
 func awaitEnd(t *testing.T, by, of *node) {
 	t.Helper()
 	killed := time.Now()
-	nodehttp.Await(t, "the end of the session of "+of.NodeID, func() bool {
+	await.True(t, "the end of the session of "+of.NodeID, func() bool {
 		var seen struct{ Alive *bool }
 		return json.Unmarshal([]byte(nodehttp.Get(by.HTTPAddr, "/nodes/"+of.NodeID)), &seen) == nil && seen.Alive != nil && !*seen.Alive
 	})

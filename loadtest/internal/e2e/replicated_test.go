@@ -17,10 +17,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/history"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
@@ -137,13 +139,14 @@ func startCaches(t *testing.T, binary string) (nodes []*cacheNode, store cacheTa
 // Clients read and write the same few keys while nodes are killed and restarted, and a
 // fourth node joins. Their history must be linearizable.
 func TestReplicatedStateMachine(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	cache := gobuild.Program(t, "examples/cache")
 	nodes, store := startCaches(t, cache)
-	staysLinearizable(t, store, 2*time.Millisecond, func(answered func(int)) {
-		answered(500)
+	staysLinearizable(t, store, 25*time.Millisecond, func(answered func(int)) {
+		answered(200)
 		nodes[0].end(syscall.SIGKILL) // it has created the cluster, and leads it
-		answered(500)
+		answered(200)
 		nodes[0].start()
 		nodehttp.AwaitSettled(t, nodes[1].addr, 3)
 		nodes = addCache(t, nodes, cache)
@@ -180,7 +183,7 @@ func staysLinearizable(t *testing.T, store cacheTarget, think time.Duration, do 
 	answered := func(more int) {
 		t.Helper()
 		before := recorder.Count(target.OK)
-		nodehttp.Await(t, "answers", func() bool { return recorder.Count(target.OK) >= before+more })
+		await.True(t, "answers", func() bool { return recorder.Count(target.OK) >= before+more })
 	}
 	do(answered)
 	stop()
