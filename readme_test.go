@@ -9,10 +9,12 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // The commands are those of the README, with free ports and a longer file.
 func TestOneNodeOfTheREADMEGrowsAndIsKilled(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	p := newProgram(t)
 	must(t, os.Mkdir(filepath.Join(p.dir, "bin"), 0o700))

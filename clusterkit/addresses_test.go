@@ -22,6 +22,7 @@ import (
 )
 
 func TestClusterReturnsOnOtherAddresses(t *testing.T) {
+	short.Skip(t)
 	for name, joins := range map[string]map[string][]string{
 		"one knows two":       {"node-1": {"node-2", "node-3"}},
 		"each knows the next": {"node-1": {"node-2"}, "node-2": {"node-3"}},

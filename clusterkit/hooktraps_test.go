@@ -54,6 +54,7 @@ func callEverything(ctx context.Context, ck *clusterkit.ClusterKit, partition *c
 }
 
 func TestTrapFiftyHooksThatCallBackDeadlock(t *testing.T) {
+	short.Skip(t)
 	const hooks = 50
 	var inside, called atomic.Int64
 	var together chan struct{}
@@ -140,6 +141,7 @@ func TestAHookMayEndItsNode(t *testing.T) {
 }
 
 func TestTrapPrimaryFlipsBeforeTheHookHasReturned(t *testing.T) {
+	short.Skip(t)
 	hooks := newHookCalls()
 	inCluster(t, clustertest.Config{Cluster: fourPartitions, Prepare: hooks.record}, func(t *testing.T, c *clustertest.Cluster) {
 		hooks.hold()
@@ -161,6 +163,7 @@ func TestTrapPrimaryFlipsBeforeTheHookHasReturned(t *testing.T) {
 }
 
 func TestTrapPromotedReplicaIsNoSource(t *testing.T) {
+	short.Skip(t)
 	hooks := newHookCalls()
 	config := clustertest.Config{Prepare: hooks.record, Cluster: clusterkit.Config{ReplicationFactor: 2}}
 	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {

@@ -12,10 +12,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // TestAdministrationOverHTTP sends all requests of an operator to a follower.
 func TestAdministrationOverHTTP(t *testing.T) {
+	short.Skip(t)
 	inCluster(t, fourNodes(), func(t *testing.T, c *clustertest.Cluster) {
 		via := otherThan(c, c.Leader())
 		do := func(method, path, body string, status int) clusterkit.Answer {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // entryKey is the key of a log entry in the database.
@@ -27,6 +28,7 @@ func changeEntry(tx *bbolt.Tx) error {
 }
 
 func TestALeaderWhoseDiskHangsIsReplaced(t *testing.T) {
+	short.Skip(t)
 	t.Parallel()
 	c := newManagedCluster(t, fewPartitions())
 	hung := c.Leader()

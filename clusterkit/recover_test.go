@@ -77,6 +77,7 @@ func (d *doomed) serves(r *clusterkit.Recovery) {
 }
 
 func TestOneSurvivorIsRecoveredTwice(t *testing.T) {
+	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		d := newDoomed(t, 3)
 		dir := d.options["node-3"].DataDir

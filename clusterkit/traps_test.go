@@ -42,6 +42,7 @@ func TestTrapNoFailoverInThreeNodesWithThreeCopies(t *testing.T) {
 // TestTrapProbesTakeHealthyNodesDown sends health requests to nodes that cannot
 // respond. The nodes must stay healthy.
 func TestTrapProbesTakeHealthyNodesDown(t *testing.T) {
+	short.Skip(t)
 	tests := map[string]func(w http.ResponseWriter, r *http.Request){
 		"blocked": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
 		"failing": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusServiceUnavailable) },
@@ -236,6 +237,7 @@ func checkRaftIDs(t *testing.T, c *clustertest.Cluster) {
 }
 
 func TestTrapLopsidedPlacement(t *testing.T) {
+	short.Skip(t)
 	inCluster(t, clustertest.Config{}, func(t *testing.T, c *clustertest.Cluster) {
 		checkLevel(t, c.Map())
 		for _, more := range [][]string{{"node-4", "node-5"}, {"node-6", "node-7"}} {

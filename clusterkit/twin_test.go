@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 )
 
@@ -89,6 +90,7 @@ func (f *firewall) DialContext(ctx context.Context, network, addr string) (net.C
 }
 
 func TestCopiesOfRunningNodesAreRefused(t *testing.T) {
+	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		l := newLayout(t, three...)
 		config := l.config()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // shift is one call of a WhilePrimary function.
@@ -70,6 +71,7 @@ func (r *roster) all(m *clusterkit.Map) bool {
 }
 
 func TestWhilePrimaryNeverTwiceAtOnce(t *testing.T) {
+	short.Skip(t)
 	for name, event := range map[string]func(c *clustertest.Cluster){
 		"join":  func(c *clustertest.Cluster) { c.Add("node-4") },
 		"stop":  func(c *clustertest.Cluster) { c.Stop("node-1"); c.Restart("node-1") },

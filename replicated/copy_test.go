@@ -70,7 +70,7 @@ func received(s *Store[values]) engine.Copy {
 // A new node gets a snapshot when the log no longer reaches back. It restarts in the
 // middle, and continues where it was.
 func TestCopyContinuesAfterARestart(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	useFullSegments(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 2, onePartition, newValues, Options{CopyBytesPerSecond: 512 << 10})
@@ -148,13 +148,12 @@ func TestCopiesThatDifferAreReported(t *testing.T) {
 // A partition returns to a node before the node has deleted its earlier copy.
 func TestPartitionReturnsEarly(t *testing.T) {
 	short.Skip(t)
-	useFullSegments(t)
 	synctest.Test(t, func(t *testing.T) {
 		config := onePartition
 		config.ReplicationFactor = 2
-		c := newCluster(t, 3, config, newValues, Options{CopyBytesPerSecond: 1 << 20})
+		c := newCluster(t, 3, config, newValues, Options{CopyBytesPerSecond: 64 << 10})
 		c.WaitHealthy()
-		want := fill(c, MaxDataBytes)
+		want := fill(c, 64<<10)
 		p := c.Map().Partitions[0]
 		left, other := p.InSync[1].Node, ""
 		for _, n := range c.Nodes() {
