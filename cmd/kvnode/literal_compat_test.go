@@ -34,14 +34,22 @@ func TestCompatUpgradedNodeKeepsItsValues(t *testing.T) {
 				must(t, os.Rename(dir+`" # fast`, dir))
 			}
 			log, stop := start(t, env.with("BOOTSTRAP", ""))
-			for _, said := range []string{status(t, env, placeholder), log.String()} {
-				for word, want := range map[string]bool{"JOIN_TOKEN or": true, "ZONE:": true, "CLUSTER_NAME:": true, "DATA_DIR:": !renamed, "paste": false} {
+			words := map[string]bool{"JOIN_TOKEN or": true, "ZONE:": true, "CLUSTER_NAME:": true, "DATA_DIR:": !renamed, "paste": false}
+			answer := status(t, env, placeholder)
+			// The node writes its log in the background.
+			for word, want := range words {
+				if want {
+					awaitLog(t, log, word, 1)
+				}
+			}
+			stop()
+			for _, said := range []string{answer, log.String()} {
+				for word, want := range words {
 					if strings.Contains(said, word) != want {
 						t.Errorf("mentions %q: %v, want %v: %s", word, !want, want, said)
 					}
 				}
 			}
-			stop()
 		}
 	})
 	t.Run("octal numbers and backslashes", func(t *testing.T) {

@@ -27,9 +27,9 @@ var accepted = []string{
 }
 
 func TestCompatGoAPI(t *testing.T) {
-	today := importable(t, checkout, "./...")
+	today := importable(t, checkout, nil, "./...")
 	forEach(t, release.Since(1), func(t *testing.T, commit string) {
-		old := importable(t, release.Source(t, commit), "./...")
+		old := importableIn(t, commit, "./...")
 		for _, change := range apidiff.ModuleChanges(old, today).Changes {
 			if !change.Compatible {
 				t.Error("apidiff:", change.Message)
@@ -39,7 +39,7 @@ func TestCompatGoAPI(t *testing.T) {
 	})
 	// Many types of this release have moved behind aliases, which apidiff reports as breaks.
 	t.Run(release.All[0].Number, func(t *testing.T) {
-		requireShapes(t, importable(t, release.Source(t, release.Protocol0), keptOfProtocol0...), today)
+		requireShapes(t, importableIn(t, release.Protocol0, keptOfProtocol0...), today)
 	})
 }
 
@@ -62,13 +62,21 @@ func requireShapes(t *testing.T, old, today *apidiff.Module) {
 	requireAtLeast(t, "named types", len(diff.seen), 50)
 }
 
+// importableIn is like importable, for a release.
+func importableIn(t *testing.T, commit string, patterns ...string) (m *apidiff.Module) {
+	t.Helper()
+	release.Compile(t, commit, func(source string, flags []string) { m = importable(t, source, flags, patterns...) })
+	return m
+}
+
 // importable loads those packages of a source tree that other modules can import.
-func importable(t *testing.T, dir string, patterns ...string) *apidiff.Module {
+func importable(t *testing.T, dir string, flags []string, patterns ...string) *apidiff.Module {
 	t.Helper()
 	const libraries = `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`
 	paths := strings.Fields(goTool(t, dir, append([]string{"list", "-find", "-f", libraries}, patterns...)...))
 	paths = slices.DeleteFunc(paths, isInternal)
-	loaded, err := packages.Load(&packages.Config{Context: t.Context(), Dir: dir, Mode: packages.NeedName | packages.NeedTypes}, paths...)
+	config := &packages.Config{Context: t.Context(), Dir: dir, BuildFlags: flags, Mode: packages.NeedName | packages.NeedTypes}
+	loaded, err := packages.Load(config, paths...)
 	must(t, err)
 	m := &apidiff.Module{Path: module}
 	for _, p := range loaded {

@@ -4,6 +4,7 @@ package compat
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net/http"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
@@ -51,16 +53,13 @@ func startNode(t *testing.T, binary string) node {
 
 func (n node) waitWritable(t *testing.T) {
 	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for now := range time.Tick(20 * time.Millisecond) {
+	await.NoError(t, "a write", func() error {
 		r, err := n.try(t, http.MethodPut, "/v1/kv/ready")
-		if err == nil && r.ok() {
-			return
+		if err == nil && !r.ok() {
+			return fmt.Errorf("kvnode answers %v", r)
 		}
-		if now.After(deadline) {
-			t.Fatalf("kvnode accepts no write: %v, %v", r, err)
-		}
-	}
+		return err
+	})
 }
 
 type response struct {

@@ -4,14 +4,17 @@
 package release
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 )
 
@@ -50,14 +53,14 @@ func Since(protocol int) []Release {
 // caller must not change it.
 func Source(t *testing.T, commit string) string {
 	t.Helper()
-	return cached(t, filepath.Join(commit, "source"), func(dir string) {
+	return cached(t, commit, "source", func(dir string) {
 		archive := filepath.Join(t.TempDir(), "source.tar")
 		git := exec.CommandContext(t.Context(), "git", "archive", "--prefix", filepath.Base(dir)+"/", "--output", archive, commit)
-		git.Dir = run(t, ".", "git", "rev-parse", "--show-toplevel")
+		git.Dir = run(t, ".", exec.CommandContext(t.Context(), "git", "rev-parse", "--show-toplevel"))
 		if out, err := git.CombinedOutput(); err != nil {
 			t.Fatalf("read release %s (a shallow clone needs git fetch --unshallow): %v\n%s", commit, err, out)
 		}
-		run(t, filepath.Dir(dir), "tar", "-xf", archive)
+		run(t, filepath.Dir(dir), exec.CommandContext(t.Context(), "tar", "-xf", archive))
 	})
 }
 
@@ -65,21 +68,7 @@ func Source(t *testing.T, commit string) string {
 // no race detector, whatever GOFLAGS says.
 func Build(t *testing.T, commit, program string) string {
 	t.Helper()
-	return cached(t, filepath.Join(commit, runtime.Version()+"-"+runtime.GOARCH, program), func(binary string) {
-		build(t, Source(t, commit), binary, "./"+program)
-	})
-}
-
-// BuildEdited is like [Build], with edits of the source. It is for data that the released
-// program writes only after a long time.
-func BuildEdited(t *testing.T, commit, program string, edits ...mutation.Edit) string {
-	t.Helper()
-	source, dir := Source(t, commit), t.TempDir()
-	overlay, err := mutation.OverlayFor(source, dir, edits)
-	must(t, err)
-	binary := filepath.Join(dir, filepath.Base(program))
-	build(t, source, binary, "-overlay", overlay, "./"+program)
-	return binary
+	return build(t, commit, filepath.Base(program), "./"+program)
 }
 
 // BuildAgainst builds the program in one Go file with the packages of a release, and
@@ -88,49 +77,92 @@ func BuildAgainst(t *testing.T, commit, file string) string {
 	t.Helper()
 	file, err := filepath.Abs(file)
 	must(t, err)
-	binary := filepath.Join(t.TempDir(), filepath.Base(filepath.Dir(file)))
-	build(t, Source(t, commit), binary, file)
-	return binary
-}
-
-// build compiles like a plain "go build", so both share the dependencies in Go's build cache.
-func build(t *testing.T, source, binary string, args ...string) {
-	t.Helper()
-	run(t, source, append([]string{"go", "build", "-race=false", "-buildvcs=false", "-ldflags=-w", "-o", binary}, args...)...)
-}
-
-// cached returns the path of a file or directory in the cache, and calls create if it is
-// missing. Other processes wait meanwhile. The entry appears only when create has returned.
-func cached(t *testing.T, name string, create func(path string)) string {
-	t.Helper()
-	root, err := os.UserCacheDir()
+	text, err := os.ReadFile(file)
 	must(t, err)
-	path := filepath.Join(root, "clusterkit", "releases", name)
-	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	lock, err := os.Create(path + ".lock")
+	return build(t, commit, filepath.Base(filepath.Dir(file))+"-"+digest(text), file)
+}
+
+// EditedNode returns a kvnode of a release that leaves data which the released one leaves
+// only after a long time, or by chance:
+//
+//   - Raft takes a snapshot after every change, not after thousands.
+//   - A transaction hangs after all participants have committed their intents, and logs "stalled".
+//     It hangs before its decision if its keys end in "undecided", and after the commit of the
+//     decision if they end in "committed".
+func EditedNode(t *testing.T, commit string) string {
+	t.Helper()
+	kvnode := Build(t, commit, "cmd/kvnode")
+	link := filepath.Join(t.TempDir(), editedName)
+	must(t, os.Symlink(kvnode, link))
+	return link
+}
+
+// Compile calls do with the directory and the flags for a go command on a release. With these
+// flags, all commands share one compilation. Other callers wait meanwhile, so that they do too.
+func Compile(t *testing.T, commit string, do func(source string, flags []string)) {
+	t.Helper()
+	source := Source(t, commit)
+	dir, lock, err := gobuild.Lock(filepath.Join("releases", commit, "overlay"))
 	must(t, err)
 	defer func() { must(t, lock.Close()) }()
-	must(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
+	overlay, err := mutation.OverlayFor(source, dir, byCommit(t, commit).edits())
+	must(t, err)
+	do(source, []string{"-race=false", "-overlay", overlay, quickly})
+}
+
+// quickly saves a quarter of the time to compile: no inlining, and no data for debuggers. It leaves
+// out the dependencies, which the releases share with this tree in Go's build cache.
+const quickly = "-gcflags=github.com/skshohagmiah/clusterkit/...=-l -dwarf=false"
+
+// build returns the path of the program with this name, and builds it from main if it is missing.
+func build(t *testing.T, commit, name, main string) string {
+	t.Helper()
+	variant := digest(fmt.Append(nil, runtime.Version(), runtime.GOARCH, byCommit(t, commit).edits()))
+	return cached(t, filepath.Join(commit, variant, name), name, func(binary string) {
+		Compile(t, commit, func(source string, flags []string) {
+			run(t, source, gobuild.Command(t.Context(), binary, append(flags, main)...))
+		})
+	})
+}
+
+func byCommit(t *testing.T, commit string) Release {
+	t.Helper()
+	i := slices.IndexFunc(All, func(r Release) bool { return r.Commit == commit })
+	if i < 0 {
+		t.Fatalf("%s is no release", commit)
+	}
+	return All[i]
+}
+
+func digest(data []byte) string { return fmt.Sprintf("%.8x", sha256.Sum256(data)) }
+
+// cached returns the path of a file or directory in a folder of the cache, and calls create if it
+// is missing. Other callers for that folder wait meanwhile. The entry appears only when create has returned.
+func cached(t *testing.T, folder, name string, create func(path string)) string {
+	t.Helper()
+	dir, lock, err := gobuild.Lock(filepath.Join("releases", folder))
+	must(t, err)
+	defer func() { must(t, lock.Close()) }()
+	path := filepath.Join(dir, name)
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
 	// The name is unique because a command of an interrupted test may still be writing.
-	scratch, err := os.MkdirTemp(filepath.Dir(path), "partial-") //nolint:usetesting // a rename needs the same file system
+	scratch, err := os.MkdirTemp(dir, "partial-") //nolint:usetesting // a rename needs the same file system
 	must(t, err)
 	defer func() { must(t, os.RemoveAll(scratch)) }()
-	partial := filepath.Join(scratch, filepath.Base(path))
+	partial := filepath.Join(scratch, name)
 	create(partial)
 	must(t, os.Rename(partial, path))
 	return path
 }
 
-func run(t *testing.T, dir string, command ...string) string {
+func run(t *testing.T, dir string, cmd *exec.Cmd) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
 	cmd.Dir = dir
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		t.Fatalf("%v in %s: %v\n%s", command, dir, err, out)
+		t.Fatalf("%v in %s: %v\n%s", cmd, dir, err, out)
 	}
 	return strings.TrimSpace(string(out))
 }

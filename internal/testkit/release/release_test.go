@@ -13,7 +13,7 @@ func TestCacheCreatesOnceAndKeepsNothingUnfinished(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", "")
 	var callers sync.WaitGroup
 	callers.Go(func() {
-		cached(t, "entry", func(path string) {
+		cached(t, "folder", "entry", func(path string) {
 			must(t, os.WriteFile(path, []byte("half"), 0o600))
 			runtime.Goexit() // as t.Fatal does
 		})
@@ -22,7 +22,7 @@ func TestCacheCreatesOnceAndKeepsNothingUnfinished(t *testing.T) {
 	var created atomic.Int32
 	for range 8 {
 		callers.Go(func() {
-			got, err := os.ReadFile(cached(t, "entry", func(path string) {
+			got, err := os.ReadFile(cached(t, "folder", "entry", func(path string) {
 				created.Add(1)
 				must(t, os.WriteFile(path, []byte("whole"), 0o600))
 			}))

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
@@ -38,7 +39,7 @@ func legacyJSON(t *testing.T, converted bool) {
 	old, current := c.Nodes()[0], c.Nodes()[1]
 	must(t, "start", old.Start(ctx))
 	if converted {
-		until(t, ctx, "the cluster exists", func() bool { return strings.Contains(old.LogTail(), "node is listening") })
+		await.True(t, "the cluster exists", func() bool { return strings.Contains(old.LogTail(), "node is listening") })
 		must(t, "stop", c.Stop(ctx, 0))
 		c.Install(0, kvnode)
 		must(t, "start", old.Start(ctx))
@@ -81,7 +82,7 @@ func legacyJSON(t *testing.T, converted bool) {
 	for _, step := range []step{{"true", base64Ctl, "read as API version 0"}, unset, {"false", textCtl, "results"}} {
 		must(t, "write", os.WriteFile(file, []byte("LEGACY_JSON="+step.setting), 0o600))
 		must(t, "send SIGHUP", syscall.Kill(current.PID(), syscall.SIGHUP))
-		until(t, ctx, "the setting applies", func() bool {
+		await.True(t, "the setting applies", func() bool {
 			return strings.Contains(request(t, ctx, "POST", "http://"+current.HTTPAddr+"/v1/mget", strings.NewReader(`{"keys":["a:"]}`)).body, step.answer)
 		})
 		works(kvctl, current)

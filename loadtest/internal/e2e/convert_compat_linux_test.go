@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/disk"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/filefault"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
@@ -104,7 +105,7 @@ func TestCompatConversionIsInterruptedAtEveryStep(t *testing.T) {
 			for starts := 0; len(in.arm(n)) == starts; starts++ {
 				listening := o.logged("node is listening")
 				_ = o.start(0, kvnode)
-				until(t, o.ctx, "the node ends or runs", func() bool { return !n.Running() || o.logged("node is listening") > listening })
+				await.True(t, "the node ends or runs", func() bool { return !n.Running() || o.logged("node is listening") > listening })
 				if n.Running() {
 					break
 				}

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
@@ -91,7 +91,7 @@ func (o *oldCluster) grow() {
 	for i, size := range []int{0, 1, 63, 64, 65, 300, 5000, 70_000, api.MaxValueBytes - 30, api.MaxValueBytes - 29, api.MaxValueBytes} {
 		key, ttl, began := fmt.Sprint(prefix, i), time.Duration(i%3)*time.Hour, time.Now()
 		stored := datum{value: bytes.Repeat(fmt.Appendf(nil, "<value %d>", len(o.data)), size/8+1)[:size]}
-		untilExecuted(o.t, o.ctx, "write", func() error {
+		await.NoError(o.t, "write", func() error {
 			// No pipeline: the client would repeat its refused commands after the others.
 			return errors.Join(
 				rdb.Set(o.ctx, key, "overwritten", time.Minute).Err(),
@@ -143,13 +143,13 @@ func TestCompatProtocol0IsConverted(t *testing.T) {
 	for name, stop := range fullStops {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			eager := release.BuildEdited(t, release.Protocol0, "cmd/kvnode", mutation.Edit{File: "clusterkit/raftstore.go", Old: eagerRaftSnapshots.Old, New: eagerRaftSnapshots.New})
+			eager := release.EditedNode(t, release.Protocol0)
 			o := startOld(t, newCluster(t, 3, "PARTITION_COUNT=4", "LOG_RETAIN_BYTES=1"))
 			// The first keys get into tables, and one node has a Raft snapshot.
 			must(t, "stop", o.StopAll(o.ctx))
 			must(t, "start", o.start(0, eager))
 			o.startAll(o.old)
-			until(t, o.ctx, "there is a Raft snapshot", func() bool {
+			await.True(t, "there is a Raft snapshot", func() bool {
 				found, err := filepath.Glob(filepath.Join(o.Nodes()[0].DataDir, "raft", "snapshots", "*[0-9]"))
 				return err == nil && len(found) > 0
 			})
@@ -188,7 +188,7 @@ func TestCompatProtocol0NeverRunsBesideToday(t *testing.T) {
 	must(t, "stop", o.StopAll(o.ctx))
 	starts := o.logged("node is listening")
 	must(t, "start", o.start(0, kvnode))
-	until(t, o.ctx, "the node is converted", func() bool { return o.logged("node is listening") > starts })
+	await.True(t, "the node is converted", func() bool { return o.logged("node is listening") > starts })
 	must(t, "start", o.start(1, o.old))
 	must(t, "wait for the end", o.AwaitEnd(o.ctx, 0))
 	must(t, "start", o.start(2, o.old))
@@ -207,7 +207,7 @@ func TestCompatProtocol0NeverRunsBesideToday(t *testing.T) {
 	must(t, "wait", o.WaitReady(o.ctx))
 	o.refuses(empty, o.old, "start the newer program")
 	must(t, "start", o.start(2, o.old))
-	until(t, o.ctx, "the old node is refused", func() bool { return o.logged("start the program that its other nodes run") > 0 })
+	await.True(t, "the old node is refused", func() bool { return o.logged("start the program that its other nodes run") > 0 })
 	o.data.grow(t, o.ctx, clientOf(t, o.Cluster, 0))
 	must(t, "kill", o.Kill9(o.ctx, 2))
 	o.startAll(kvnode)
@@ -293,11 +293,11 @@ func TestCompatProtocol0Application(t *testing.T) {
 			}
 			o.startAll(old)
 			for i := range 64 {
-				until(t, o.ctx, "metadata are set", func() bool { return call(0, http.MethodPost, fmt.Sprint("/set/", i)) == "<nil>" })
+				await.True(t, "metadata are set", func() bool { return call(0, http.MethodPost, fmt.Sprint("/set/", i)) == "<nil>" })
 			}
 			// Today's limit is higher, but this entry must stay refused.
-			until(t, o.ctx, "the limit is reached", func() bool { return strings.Contains(call(0, http.MethodPost, "/set/64"), "delete one first") })
-			until(t, o.ctx, "the node has all", func() bool { return strings.Contains(call(0, http.MethodGet, "/state"), "64 entries") })
+			await.True(t, "the limit is reached", func() bool { return strings.Contains(call(0, http.MethodPost, "/set/64"), "delete one first") })
+			await.True(t, "the node has all", func() bool { return strings.Contains(call(0, http.MethodGet, "/state"), "64 entries") })
 			before, emptied := call(0, http.MethodGet, "/state"), o.logged("starts empty")
 			must(t, "stop", stop(o.Cluster, o.ctx))
 			o.startAll(today)

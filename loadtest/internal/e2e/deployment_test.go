@@ -13,6 +13,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
@@ -97,7 +98,7 @@ func (d *deployment) status() *client.Status {
 
 func (d *deployment) awaitProtocol(version int) {
 	d.t.Helper()
-	until(d.t, d.ctx, fmt.Sprint("the cluster uses protocol version ", version), func() bool { return d.status().Protocol == version })
+	await.True(d.t, fmt.Sprint("the cluster uses protocol version ", version), func() bool { return d.status().Protocol == version })
 }
 
 // membership describes the cluster and its nodes. A node that starts over gets another RaftID.
@@ -139,7 +140,7 @@ func (d *deployment) checkRights(n *localcluster.Node) {
 		{"a deleted user", d.tokens.deleted, http.MethodGet, http.StatusUnauthorized},
 	} {
 		user := callerOf(d.t, n, identity.Login{Token: tc.token})
-		until(d.t, d.ctx, n.ID+" is available", func() bool {
+		await.True(d.t, n.ID+" is available", func() bool {
 			got, answer := user.do(tc.method, "/v1/kv/absent", "")
 			if got != tc.want && got != http.StatusServiceUnavailable {
 				d.t.Fatalf("%s on %s as %s: %d %s, want %d", tc.method, n.ID, tc.name, got, answer, tc.want)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
@@ -76,7 +77,7 @@ func upgradeWithoutANode(t *testing.T, r release.Release, next programs) {
 	}
 
 	o.startAll(next.kvnode)
-	until(t, o.ctx, "the cluster uses the next protocol version", func() bool { return o.protocol() == next.protocol })
+	await.True(t, "the cluster uses the next protocol version", func() bool { return o.protocol() == next.protocol })
 	_, err := o.Add()
 	must(t, "add", err)
 	o.startAll(next.kvnode)

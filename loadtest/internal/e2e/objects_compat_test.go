@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -54,7 +55,7 @@ func (b *bank) leaveTimers() {
 	b.t.Helper()
 	b.kvctl("set", api.TimersPausedKey, "1")
 	// The nodes notice the pause after a moment.
-	until(b.t, b.t.Context(), "timers are left", func() bool {
+	await.True(b.t, "timers are left", func() bool {
 		b.transfer()
 		return len(b.values(api.TimerPrefix)) >= 2*len(b.balances)
 	})

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
@@ -32,7 +33,7 @@ type cacheContents struct {
 // do repeats a request until it succeeds.
 func (c cacheContents) do(op target.Op) (result target.Result) {
 	c.t.Helper()
-	nodehttp.Await(c.t, "an answer about "+op.Key, func() bool {
+	await.True(c.t, "an answer about "+op.Key, func() bool {
 		var err error
 		result, err = c.store.Do(c.t.Context(), op)
 		return err == nil
@@ -105,7 +106,7 @@ func startFilledCaches(t *testing.T, binary string) ([]*cacheNode, cacheContents
 	nodes, store := startCaches(t, binary)
 	contents := cacheContents{t, store, map[string][]byte{}}
 	contents.grow()
-	nodehttp.Await(t, "snapshots", func() bool { return haveSnapshots(t, nodes, replicated.MaxDataBytes) })
+	await.True(t, "snapshots", func() bool { return haveSnapshots(t, nodes, replicated.MaxDataBytes) })
 	return nodes, contents
 }
 
@@ -158,13 +159,13 @@ func TestCompatUpdateOnceKeepsItsAnswers(t *testing.T) {
 		today := gobuild.Program(t, testdata+"dated")
 		nodes, _ := startCaches(t, release.BuildAgainst(t, r.Commit, "testdata/dated/main.go"))
 		executed := func(id string) (at string) {
-			nodehttp.Await(t, "an answer", func() bool { at = nodehttp.Get(nodes[0].addr, "/once/"+id); return at != "" })
+			await.True(t, "an answer", func() bool { at = nodehttp.Get(nodes[0].addr, "/once/"+id); return at != "" })
 			return at
 		}
 		// Each repetition goes into the log, so a long ID soon causes a snapshot.
 		saved := strings.Repeat("s", replicated.MaxKeyBytes)
 		want := map[string]string{saved: executed(saved)}
-		nodehttp.Await(t, "snapshots", func() bool {
+		await.True(t, "snapshots", func() bool {
 			var requests sync.WaitGroup
 			for range 32 {
 				requests.Go(func() { nodehttp.Get(nodes[0].addr, "/once/"+saved) })

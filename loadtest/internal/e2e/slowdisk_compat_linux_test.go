@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -29,9 +30,9 @@ func TestCompatSlowDiskStepsAsideAfterTheUpgrade(t *testing.T) {
 			health, err := get(ctx, "http://"+d.Nodes()[2].HTTPAddr+"/health/detailed")
 			return err == nil && strings.Contains(string(health), "Writes wait for it until all nodes are upgraded")
 		}
-		until(t, ctx, slow+" warns", warns)
+		await.True(t, slow+" warns", warns)
 		// A stall of the machine can also change roles, but they return to a node that does not step aside.
-		until(t, ctx, slow+" keeps its roles during a second of writes", func() bool {
+		await.True(t, slow+" keeps its roles during a second of writes", func() bool {
 			before := d.versions()
 			for range 4 {
 				writeEverywhere(t, ctx, cl)

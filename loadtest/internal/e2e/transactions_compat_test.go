@@ -9,36 +9,16 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
-// coordinatorFile is the path in the earlier releases, to which the edits apply.
-const coordinatorFile = "kvstore/internal/txn/coordinator.go"
-
-// stallingCoordinator makes a transaction hang for good after all participants have committed
-// their intents. It hangs before its decision if its keys end in "undecided", and after the
-// commit of the decision if they end in "committed".
-var stallingCoordinator = []mutation.Edit{
-	{File: coordinatorFile, Old: "\tdecide := c.decide(id, locks)\n", New: "\tc.stall(\"undecided\")\n\tdecide := c.decide(id, locks)\n"},
-	{File: coordinatorFile, Old: "\tcase decide.answered:\n", New: "\tcase decide.answered:\n\t\tc.stall(\"committed\")\n"},
-	{File: coordinatorFile, Old: "\t\"slices\"\n", New: "\t\"slices\"\n\t\"strings\"\n"},
-	{File: coordinatorFile, Old: "func (c *coordinator) others()", New: `func (c *coordinator) stall(stage string) {
-	if key := string(c.parts[0].wants[0].Key); strings.HasSuffix(key, stage) && c.request.Writes {
-		println("stalled: " + key[strings.Index(key, "db"):][:4] + stage)
-		select {}
-	}
-}
-
-func (c *coordinator) others()`},
-}
-
 // stalledTransaction overwrites keys of several partitions in one database.
 type stalledTransaction struct {
 	database int
-	stage    string // see stallingCoordinator
+	stage    string // see release.EditedNode
 }
 
 func (s stalledTransaction) keys() (keys []string) {
@@ -76,7 +56,7 @@ func TestCompatTransactionsInFlight(t *testing.T) {
 // upgradeWithIntents kills all nodes of a release while their logs have intents, with and
 // without a decision. The other kvnode must complete the first kind, and drop the second.
 func upgradeWithIntents(t *testing.T, r release.Release, binary string) {
-	o := startFilled(t, newCluster(t, 3, "PARTITION_COUNT=4"), editedNodeOf(t, r))
+	o := startFilled(t, newCluster(t, 3, "PARTITION_COUNT=4"), release.EditedNode(t, r.Commit))
 	ctl(t, o.ctx, o.Cluster, "cluster", "wait", "--for", "balanced")
 	transactions := []stalledTransaction{{0, "undecided"}, {0, "committed"}, {7, "undecided"}, {7, "committed"}}
 	cl := clientOf(t, o.Cluster, 0)
@@ -94,7 +74,7 @@ func upgradeWithIntents(t *testing.T, r release.Release, binary string) {
 		own := clientOf(t, o.Cluster, 0) // a stalled request holds up its connection
 		clients.Go(func() { _ = s.set(waiting, own, "after") })
 		line := fmt.Sprintf("stalled: db%02d%s", s.database, s.stage)
-		until(t, o.ctx, "a node logs "+line, func() bool { return o.logged(line) > 0 })
+		await.True(t, "a node logs "+line, func() bool { return o.logged(line) > 0 })
 	}
 	must(t, "kill", o.KillAll(o.ctx))
 	giveUp()

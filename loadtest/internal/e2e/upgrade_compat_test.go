@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
 )
 
@@ -62,29 +62,11 @@ func TestCompatRollingUpgrade(t *testing.T) {
 	})
 }
 
-// eagerRaftSnapshots lets Raft take a snapshot after every change, not after thousands.
-var eagerRaftSnapshots = mutation.Edit{
-	File: "clusterkit/internal/raftnode/store.go",
-	Old:  "c.SnapshotThreshold = snapshotThreshold",
-	New:  "c.SnapshotThreshold, c.SnapshotInterval = 1, 200*time.Millisecond",
-}
-
-// editedNodeOf builds the kvnode of a release with the edits of all tests, so that they share
-// one compilation. No edit changes a format.
-func editedNodeOf(t *testing.T, r release.Release) string {
-	t.Helper()
-	edits := []mutation.Edit{eagerRaftSnapshots}
-	if r.Protocol >= protocol.Transactions {
-		edits = append(edits, stallingCoordinator...)
-	}
-	return release.BuildEdited(t, r.Commit, "cmd/kvnode", edits...)
-}
-
 // awaitRaftSnapshots waits until every node has a Raft snapshot that includes users.
 func (d *deployment) awaitRaftSnapshots() {
 	d.t.Helper()
 	for _, n := range d.Nodes() {
-		until(d.t, d.ctx, n.ID+" has a Raft snapshot", func() bool {
+		await.True(d.t, n.ID+" has a Raft snapshot", func() bool {
 			files, err := filepath.Glob(filepath.Join(n.DataDir, "raft", "snapshots", "*[0-9]", "state.bin"))
 			must(d.t, "list the snapshots", err)
 			return slices.ContainsFunc(files, func(file string) bool {
@@ -113,7 +95,7 @@ func TestCompatFullStop(t *testing.T) {
 func upgradeAfterFullStop(t *testing.T, r release.Release, stop fullStop, to programs) {
 	old := programsOf(t, r)
 	edited := old
-	edited.kvnode = editedNodeOf(t, r)
+	edited.kvnode = release.EditedNode(t, r.Commit)
 	d := startDeployment(t, edited)
 	start := func(binary string) {
 		for i := range d.Nodes() {
@@ -153,7 +135,7 @@ func TestCompatPartitionsMoveBetweenReleases(t *testing.T) {
 		must(t, "wait", c.WaitInSync(ctx))
 		for _, n := range c.Nodes() {
 			ctl(t, ctx, c, "node", "drain", n.ID)
-			until(t, ctx, n.ID+" is empty", func() bool {
+			await.True(t, n.ID+" is empty", func() bool {
 				s, err := c.Status(ctx)
 				return err == nil && len(copiesOf(s)[n.ID]) == 0
 			})

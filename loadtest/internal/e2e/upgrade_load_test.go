@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -91,7 +92,7 @@ func (l *upgradeLoad) check() {
 	l.counters.check()
 	for _, ledger := range l.ledgers {
 		goal := ledger.committed.Load() + 3
-		until(l.d.t, l.d.ctx, "more transactions are committed", func() bool {
+		await.True(l.d.t, "more transactions are committed", func() bool {
 			must(l.d.t, "a transaction", context.Cause(l.failed))
 			return ledger.committed.Load() >= goal
 		})

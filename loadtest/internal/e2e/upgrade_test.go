@@ -11,6 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/mutation"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
@@ -81,7 +82,7 @@ func rollingUpgrade(t *testing.T, from, to programs, counters string) {
 	c.kvctl = to.kvctl
 	for _, copies := range []int{3, 2} {
 		c.ctl("cluster", "set", "--yes", "--min-in-sync", strconv.Itoa(copies))
-		until(t, ctx, "min-in-sync has changed", func() bool { return c.status().MinInSync == copies })
+		await.True(t, "min-in-sync has changed", func() bool { return c.status().MinInSync == copies })
 	}
 	c.kvctl = from.kvctl
 	load.check()
