@@ -22,7 +22,7 @@ func TestCompatCapacityOfAReleaseIsUnknown(t *testing.T) {
 		must(t, "wait", c.WaitInSync(ctx))
 		balanced(t, ctx, c)
 		old, current := c.Nodes()[0], c.Nodes()[1]
-		await.True(t, "only the figures of the release are unknown", func() bool {
+		await.True(t, "figures of all but the release", func() bool {
 			var states api.PartitionStates
 			decode(t, request(t, ctx, "GET", "http://"+current.HTTPAddr+api.PathPartitionStates, nil), &states)
 			right := len(states.Nodes) == 2

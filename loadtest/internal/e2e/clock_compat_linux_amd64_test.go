@@ -12,8 +12,8 @@ import (
 
 func TestCompatWrongClockDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
-	s := newClockStory(t, 3)
 	old := release.Build(t, release.Protocol1, "cmd/kvnode")
+	s := newClockStory(t, 3)
 	for i := range 3 {
 		s.Install(i, old)
 	}

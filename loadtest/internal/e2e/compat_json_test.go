@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
@@ -39,7 +41,7 @@ func legacyJSON(t *testing.T, converted bool) {
 	old, current := c.Nodes()[0], c.Nodes()[1]
 	must(t, "start", old.Start(ctx))
 	if converted {
-		await.True(t, "the cluster exists", func() bool { return strings.Contains(old.LogTail(), "node is listening") })
+		await.True(t, "the cluster", func() bool { return strings.Contains(old.LogTail(), "node is listening") })
 		must(t, "stop", c.Stop(ctx, 0))
 		c.Install(0, kvnode)
 		must(t, "start", old.Start(ctx))
@@ -63,14 +65,24 @@ func legacyJSON(t *testing.T, converted bool) {
 		if ctl == base64Ctl {
 			printed = "MTAwMQ=="
 		}
+		var keys []string
 		for _, tag := range "abcd" { // keys of several partitions, so that the node forwards some
 			written++
 			key := fmt.Sprintf("{%c}%d", tag, written)
+			keys = append(keys, key)
 			run(ctl, n, "set --ttl 1h "+key+" 1000", 0, "")
 			run(ctl, n, "incr "+key, 0, "1001")
 			run(ctl, n, "mget "+key, 0, printed)
-			run(ctl, n, "scan", 0, key)
-			run(kvctl, n, "get "+key, 0, "1001")
+			if got := request(t, ctx, "GET", "http://"+n.HTTPAddr+api.PathKV+url.PathEscape(key), nil); got.body != "1001" {
+				t.Fatalf("%s on %s: %d %q", key, n.ID, got.status, got.body)
+			}
+		}
+		run(kvctl, n, "get "+keys[0], 0, "1001")
+		listed := run(ctl, n, "scan", 0, "")
+		for _, key := range keys {
+			if !strings.Contains(listed, key) {
+				t.Fatalf("%s scan on %s lacks %s:\n%s", ctl, n.ID, key, listed)
+			}
 		}
 	}
 	run(kvctl, current, "cluster wait --for balanced --timeout 1m", 0, "")
@@ -82,7 +94,7 @@ func legacyJSON(t *testing.T, converted bool) {
 	for _, step := range []step{{"true", base64Ctl, "read as API version 0"}, unset, {"false", textCtl, "results"}} {
 		must(t, "write", os.WriteFile(file, []byte("LEGACY_JSON="+step.setting), 0o600))
 		must(t, "send SIGHUP", syscall.Kill(current.PID(), syscall.SIGHUP))
-		await.True(t, "the setting applies", func() bool {
+		await.True(t, "the new setting", func() bool {
 			return strings.Contains(request(t, ctx, "POST", "http://"+current.HTTPAddr+"/v1/mget", strings.NewReader(`{"keys":["a:"]}`)).body, step.answer)
 		})
 		works(kvctl, current)

@@ -24,7 +24,7 @@ import (
 func crashedOldNode(t *testing.T, place localcluster.Place) *oldCluster {
 	t.Helper()
 	c, err := localcluster.New(localcluster.Options{
-		Binary: kvnode, Nodes: 1, Dir: t.TempDir(), Env: []string{"PARTITION_COUNT=2", "COMPANION=false"},
+		Binary: kvnode, Nodes: 1, Dir: nodesDir(t), Env: []string{"PARTITION_COUNT=2", "COMPANION=false"},
 		Place: func(string) (localcluster.Place, error) { return place, nil },
 	})
 	must(t, "cluster", err)
@@ -105,7 +105,7 @@ func TestCompatConversionIsInterruptedAtEveryStep(t *testing.T) {
 			for starts := 0; len(in.arm(n)) == starts; starts++ {
 				listening := o.logged("node is listening")
 				_ = o.start(0, kvnode)
-				await.True(t, "the node ends or runs", func() bool { return !n.Running() || o.logged("node is listening") > listening })
+				await.True(t, "the node to end or run", func() bool { return !n.Running() || o.logged("node is listening") > listening })
 				if n.Running() {
 					break
 				}

@@ -91,7 +91,7 @@ func (o *oldCluster) grow() {
 	for i, size := range []int{0, 1, 63, 64, 65, 300, 5000, 70_000, api.MaxValueBytes - 30, api.MaxValueBytes - 29, api.MaxValueBytes} {
 		key, ttl, began := fmt.Sprint(prefix, i), time.Duration(i%3)*time.Hour, time.Now()
 		stored := datum{value: bytes.Repeat(fmt.Appendf(nil, "<value %d>", len(o.data)), size/8+1)[:size]}
-		await.NoError(o.t, "write", func() error {
+		await.NoError(o.t, "a write", func() error {
 			// No pipeline: the client would repeat its refused commands after the others.
 			return errors.Join(
 				rdb.Set(o.ctx, key, "overwritten", time.Minute).Err(),
@@ -115,11 +115,7 @@ func (o *oldCluster) check() {
 	o.t.Helper()
 	o.data.check(o.t, o.ctx, clientOf(o.t, o.Cluster, 0))
 	ctl(o.t, o.ctx, o.Cluster, "cluster", "wait", "--for", "balanced")
-	s, err := o.Status(o.ctx)
-	must(o.t, "status", err)
-	for _, p := range s.Partitions {
-		ctl(o.t, o.ctx, o.Cluster, "partition", "verify", p.ID)
-	}
+	ctl(o.t, o.ctx, o.Cluster, "partition", "verify", "--all")
 	if o.logged("old data of a partition are damaged")+o.logged("earlier state") > 0 {
 		o.t.Error("a node has reported damage or a reset disk")
 	}
@@ -149,7 +145,7 @@ func TestCompatProtocol0IsConverted(t *testing.T) {
 			must(t, "stop", o.StopAll(o.ctx))
 			must(t, "start", o.start(0, eager))
 			o.startAll(o.old)
-			await.True(t, "there is a Raft snapshot", func() bool {
+			await.True(t, "a Raft snapshot", func() bool {
 				found, err := filepath.Glob(filepath.Join(o.Nodes()[0].DataDir, "raft", "snapshots", "*[0-9]"))
 				return err == nil && len(found) > 0
 			})
@@ -188,7 +184,7 @@ func TestCompatProtocol0NeverRunsBesideToday(t *testing.T) {
 	must(t, "stop", o.StopAll(o.ctx))
 	starts := o.logged("node is listening")
 	must(t, "start", o.start(0, kvnode))
-	await.True(t, "the node is converted", func() bool { return o.logged("node is listening") > starts })
+	await.True(t, "the conversion", func() bool { return o.logged("node is listening") > starts })
 	must(t, "start", o.start(1, o.old))
 	must(t, "wait for the end", o.AwaitEnd(o.ctx, 0))
 	must(t, "start", o.start(2, o.old))
@@ -207,7 +203,7 @@ func TestCompatProtocol0NeverRunsBesideToday(t *testing.T) {
 	must(t, "wait", o.WaitReady(o.ctx))
 	o.refuses(empty, o.old, "start the newer program")
 	must(t, "start", o.start(2, o.old))
-	await.True(t, "the old node is refused", func() bool { return o.logged("start the program that its other nodes run") > 0 })
+	await.True(t, "the refusal of the old node", func() bool { return o.logged("start the program that its other nodes run") > 0 })
 	o.data.grow(t, o.ctx, clientOf(t, o.Cluster, 0))
 	must(t, "kill", o.Kill9(o.ctx, 2))
 	o.startAll(kvnode)
@@ -217,9 +213,10 @@ func TestCompatProtocol0NeverRunsBesideToday(t *testing.T) {
 // Each release marks the large values of the other one as damaged, and then gives up.
 func TestCompatProtocol0AfterTheWrongProgram(t *testing.T) {
 	t.Parallel()
+	wrong := release.Build(t, release.Protocol1, "cmd/kvnode")
 	o := startOld(t, newCluster(t, 1, "PARTITION_COUNT=2"))
 	o.flush()
-	o.refuses(0, release.Build(t, release.Protocol1, "cmd/kvnode"), "wal: corrupt")
+	o.refuses(0, wrong, "wal: corrupt")
 	o.startAll(kvnode)
 	o.check()
 	must(t, "stop", o.StopAll(o.ctx))
@@ -293,11 +290,11 @@ func TestCompatProtocol0Application(t *testing.T) {
 			}
 			o.startAll(old)
 			for i := range 64 {
-				await.True(t, "metadata are set", func() bool { return call(0, http.MethodPost, fmt.Sprint("/set/", i)) == "<nil>" })
+				await.True(t, "a write of metadata", func() bool { return call(0, http.MethodPost, fmt.Sprint("/set/", i)) == "<nil>" })
 			}
 			// Today's limit is higher, but this entry must stay refused.
-			await.True(t, "the limit is reached", func() bool { return strings.Contains(call(0, http.MethodPost, "/set/64"), "delete one first") })
-			await.True(t, "the node has all", func() bool { return strings.Contains(call(0, http.MethodGet, "/state"), "64 entries") })
+			await.True(t, "the limit", func() bool { return strings.Contains(call(0, http.MethodPost, "/set/64"), "delete one first") })
+			await.True(t, "all metadata", func() bool { return strings.Contains(call(0, http.MethodGet, "/state"), "64 entries") })
 			before, emptied := call(0, http.MethodGet, "/state"), o.logged("starts empty")
 			must(t, "stop", stop(o.Cluster, o.ctx))
 			o.startAll(today)

@@ -98,7 +98,7 @@ func (d *deployment) status() *client.Status {
 
 func (d *deployment) awaitProtocol(version int) {
 	d.t.Helper()
-	await.True(d.t, fmt.Sprint("the cluster uses protocol version ", version), func() bool { return d.status().Protocol == version })
+	await.True(d.t, fmt.Sprint("protocol version ", version), func() bool { return d.status().Protocol == version })
 }
 
 // membership describes the cluster and its nodes. A node that starts over gets another RaftID.
@@ -140,7 +140,7 @@ func (d *deployment) checkRights(n *localcluster.Node) {
 		{"a deleted user", d.tokens.deleted, http.MethodGet, http.StatusUnauthorized},
 	} {
 		user := callerOf(d.t, n, identity.Login{Token: tc.token})
-		await.True(d.t, n.ID+" is available", func() bool {
+		await.True(d.t, "an answer of "+n.ID, func() bool {
 			got, answer := user.do(tc.method, "/v1/kv/absent", "")
 			if got != tc.want && got != http.StatusServiceUnavailable {
 				d.t.Fatalf("%s on %s as %s: %d %s, want %d", tc.method, n.ID, tc.name, got, answer, tc.want)

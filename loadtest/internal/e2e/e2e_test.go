@@ -21,11 +21,14 @@ func within(t *testing.T, d time.Duration) context.Context {
 	return ctx
 }
 
+// nodesDir returns a directory for the data of nodes. With the tag compat, it is in memory.
+var nodesDir = testing.TB.TempDir
+
 // newCluster prepares a cluster that is removed when the test ends. If the test
 // fails, it prints the last log lines of the nodes.
 func newCluster(t *testing.T, nodes int, env ...string) *localcluster.Cluster {
 	t.Helper()
-	c, err := localcluster.New(localcluster.Options{Binary: kvnode, Nodes: nodes, Dir: t.TempDir(), Env: env})
+	c, err := localcluster.New(localcluster.Options{Binary: kvnode, Nodes: nodes, Dir: nodesDir(t), Env: env})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,18 +10,16 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
 // TestCompatLocks lets the clients and nodes of both releases share a lock. Node 0 is upgraded.
 func TestCompatLocks(t *testing.T) {
 	eachPeerWithout(t, protocol.LockQueues, func(t *testing.T, r release.Release) {
 		ctx, old := within(t, 3*time.Minute), programsOf(t, r)
-		c, err := localcluster.New(localcluster.Options{Binary: old.kvnode, Nodes: 3, Dir: t.TempDir(), Env: []string{"PARTITION_COUNT=6"}})
-		must(t, "cluster", err)
-		t.Cleanup(c.Close)
-		for _, n := range c.Nodes() {
-			must(t, "start", n.Start(ctx))
+		c := newCluster(t, 3, "PARTITION_COUNT=6")
+		for i := range c.Nodes() {
+			c.Install(i, old.kvnode)
+			must(t, "start", c.Restart(ctx, i))
 		}
 		must(t, "wait", c.WaitInSync(ctx))
 		must(t, "stop", c.Stop(ctx, 0))

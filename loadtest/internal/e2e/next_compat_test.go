@@ -77,7 +77,7 @@ func upgradeWithoutANode(t *testing.T, r release.Release, next programs) {
 	}
 
 	o.startAll(next.kvnode)
-	await.True(t, "the cluster uses the next protocol version", func() bool { return o.protocol() == next.protocol })
+	await.True(t, "the next protocol version", func() bool { return o.protocol() == next.protocol })
 	_, err := o.Add()
 	must(t, "add", err)
 	o.startAll(next.kvnode)

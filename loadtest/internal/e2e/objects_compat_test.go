@@ -55,7 +55,7 @@ func (b *bank) leaveTimers() {
 	b.t.Helper()
 	b.kvctl("set", api.TimersPausedKey, "1")
 	// The nodes notice the pause after a moment.
-	await.True(b.t, "timers are left", func() bool {
+	await.True(b.t, "stored timers", func() bool {
 		b.transfer()
 		return len(b.values(api.TimerPrefix)) >= 2*len(b.balances)
 	})
@@ -78,8 +78,12 @@ func (b *bank) check() {
 func TestCompatObjects(t *testing.T) {
 	eachRelease(t, objectsSince, func(t *testing.T, r release.Release) {
 		today := gobuild.Program(t, "examples/bank")
-		t.Run("full stop", func(t *testing.T) { upgradeStoppedBank(t, r, today) })
+		t.Run("full stop", func(t *testing.T) {
+			t.Parallel()
+			upgradeStoppedBank(t, r, today)
+		})
 		t.Run("node by node", func(t *testing.T) {
+			t.Parallel()
 			b := startBank(t, r)
 			for _, n := range b.nodes {
 				b.transfer()
@@ -89,6 +93,7 @@ func TestCompatObjects(t *testing.T) {
 			b.check()
 		})
 		t.Run("backup", func(t *testing.T) {
+			t.Parallel()
 			b, dir := startBank(t, r), t.TempDir()
 			b.leaveTimers()
 			out, err := exec.CommandContext(t.Context(), programsOf(t, r).kvctl, "backup", dir, "--endpoints", strings.Join(b.addrs, ",")).CombinedOutput()

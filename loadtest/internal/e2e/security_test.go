@@ -61,7 +61,7 @@ func (c *caller) do(method, path, body string) (status int, answer string) {
 func startSecure(t *testing.T, ctx context.Context, binary string) (c *localcluster.Cluster, token string) {
 	t.Helper()
 	token = identity.NewToken()
-	c, err := localcluster.New(localcluster.Options{Binary: binary, Dir: t.TempDir(), JoinToken: token, Env: []string{"ANONYMOUS=false", "PARTITION_COUNT=4"}})
+	c, err := localcluster.New(localcluster.Options{Binary: binary, Dir: nodesDir(t), JoinToken: token, Env: []string{"ANONYMOUS=false", "PARTITION_COUNT=4"}})
 	must(t, "cluster", err)
 	t.Cleanup(func() {
 		c.Close()

@@ -30,9 +30,9 @@ func TestCompatSlowDiskStepsAsideAfterTheUpgrade(t *testing.T) {
 			health, err := get(ctx, "http://"+d.Nodes()[2].HTTPAddr+"/health/detailed")
 			return err == nil && strings.Contains(string(health), "Writes wait for it until all nodes are upgraded")
 		}
-		await.True(t, slow+" warns", warns)
+		await.True(t, "the warning of "+slow, warns)
 		// A stall of the machine can also change roles, but they return to a node that does not step aside.
-		await.True(t, slow+" keeps its roles during a second of writes", func() bool {
+		await.True(t, slow+" to keep its roles during a second of writes", func() bool {
 			before := d.versions()
 			for range 4 {
 				writeEverywhere(t, ctx, cl)

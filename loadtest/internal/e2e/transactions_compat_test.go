@@ -74,7 +74,7 @@ func upgradeWithIntents(t *testing.T, r release.Release, binary string) {
 		own := clientOf(t, o.Cluster, 0) // a stalled request holds up its connection
 		clients.Go(func() { _ = s.set(waiting, own, "after") })
 		line := fmt.Sprintf("stalled: db%02d%s", s.database, s.stage)
-		await.True(t, "a node logs "+line, func() bool { return o.logged(line) > 0 })
+		await.True(t, "the log line "+line, func() bool { return o.logged(line) > 0 })
 	}
 	must(t, "kill", o.KillAll(o.ctx))
 	giveUp()

@@ -13,7 +13,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 )
+
+// No test of an upgrade cuts the power, so none needs to wait for a disk.
+func init() { nodesDir = testdisk.TempDir }
 
 // eachRelease runs a parallel subtest for each release since a protocol version.
 func eachRelease(t *testing.T, since int, test func(*testing.T, release.Release)) {
@@ -44,6 +48,7 @@ func inParallel(t *testing.T, releases []release.Release, test func(*testing.T, 
 	for _, r := range releases {
 		t.Run(r.Number, func(t *testing.T) {
 			t.Parallel()
+			programsOf(t, r) // before the timeouts of the test begin
 			test(t, r)
 		})
 	}
@@ -66,7 +71,7 @@ func TestCompatRollingUpgrade(t *testing.T) {
 func (d *deployment) awaitRaftSnapshots() {
 	d.t.Helper()
 	for _, n := range d.Nodes() {
-		await.True(d.t, n.ID+" has a Raft snapshot", func() bool {
+		await.True(d.t, "a Raft snapshot of "+n.ID, func() bool {
 			files, err := filepath.Glob(filepath.Join(n.DataDir, "raft", "snapshots", "*[0-9]", "state.bin"))
 			must(d.t, "list the snapshots", err)
 			return slices.ContainsFunc(files, func(file string) bool {
@@ -96,6 +101,7 @@ func upgradeAfterFullStop(t *testing.T, r release.Release, stop fullStop, to pro
 	old := programsOf(t, r)
 	edited := old
 	edited.kvnode = release.EditedNode(t, r.Commit)
+	counters := release.BuildAgainst(t, r.Commit, countersSource)
 	d := startDeployment(t, edited)
 	start := func(binary string) {
 		for i := range d.Nodes() {
@@ -108,7 +114,7 @@ func upgradeAfterFullStop(t *testing.T, r release.Release, stop fullStop, to pro
 	// A clean stop moves the first keys into tables. Later ones may be only in the log.
 	must(t, "stop", d.StopAll(d.ctx))
 	start(old.kvnode)
-	load := d.startLoad(release.BuildAgainst(t, r.Commit, countersSource), time.Hour)
+	load := d.startLoad(counters, time.Hour)
 	d.grow()
 	must(t, "stop", stop(d.Cluster, d.ctx))
 	start(to.kvnode)
@@ -135,7 +141,7 @@ func TestCompatPartitionsMoveBetweenReleases(t *testing.T) {
 		must(t, "wait", c.WaitInSync(ctx))
 		for _, n := range c.Nodes() {
 			ctl(t, ctx, c, "node", "drain", n.ID)
-			await.True(t, n.ID+" is empty", func() bool {
+			await.True(t, n.ID+" to be empty", func() bool {
 				s, err := c.Status(ctx)
 				return err == nil && len(copiesOf(s)[n.ID]) == 0
 			})

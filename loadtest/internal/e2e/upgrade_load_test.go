@@ -35,7 +35,7 @@ type ledger struct {
 
 const (
 	ledgerKeys     = 8
-	ledgerInterval = 20 * time.Millisecond
+	ledgerInterval = 100 * time.Millisecond
 )
 
 // startLoad returns when all writers have made progress. counters is a build of testdata/counters.
@@ -89,12 +89,15 @@ func (l *ledger) write(ctx context.Context, stopping *atomic.Bool) error {
 // check waits until every writer has made more writes.
 func (l *upgradeLoad) check() {
 	l.d.t.Helper()
-	l.counters.check()
+	var goals []int64
 	for _, ledger := range l.ledgers {
-		goal := ledger.committed.Load() + 3
-		await.True(l.d.t, "more transactions are committed", func() bool {
+		goals = append(goals, ledger.committed.Load()+3)
+	}
+	l.counters.check()
+	for i, ledger := range l.ledgers {
+		await.True(l.d.t, "more transactions", func() bool {
 			must(l.d.t, "a transaction", context.Cause(l.failed))
-			return ledger.committed.Load() >= goal
+			return ledger.committed.Load() >= goals[i]
 		})
 	}
 }

@@ -82,7 +82,7 @@ func rollingUpgrade(t *testing.T, from, to programs, counters string) {
 	c.kvctl = to.kvctl
 	for _, copies := range []int{3, 2} {
 		c.ctl("cluster", "set", "--yes", "--min-in-sync", strconv.Itoa(copies))
-		await.True(t, "min-in-sync has changed", func() bool { return c.status().MinInSync == copies })
+		await.True(t, "the new min-in-sync", func() bool { return c.status().MinInSync == copies })
 	}
 	c.kvctl = from.kvctl
 	load.check()
