@@ -14,6 +14,7 @@ import (
 // bubble. Disk and Deafen then have no effect.
 func (p *Node) UseRealMachine() {
 	p.realMachine = true
+	p.LargeValues = true
 	p.Dir = p.T.TempDir()
 	p.T.Cleanup(p.Kill) // before the directory is removed
 }

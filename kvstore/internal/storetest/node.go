@@ -27,6 +27,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
@@ -43,6 +44,9 @@ func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
 // logDelay is how long a write of the log takes, until a test sets another delay on [Node.Disk].
 const logDelay = time.Millisecond
+
+// smallMemTable is the smallest memtable of the storage. To allocate one is most of a node's start.
+const smallMemTable = 8 << 20
 
 // Node is one node with its HTTP server. It is killed when the test ends.
 type Node struct {
@@ -61,6 +65,8 @@ type Node struct {
 	StoreAfter time.Duration
 	// LazyExpiry keeps expired values until a request meets them.
 	LazyExpiry bool
+	// LargeValues gives the storage its default memtable, which values of a megabyte need.
+	LargeValues bool
 	// WrapSnapshots, if set, wraps the handler that serves the node's snapshots.
 	WrapSnapshots func(http.Handler) http.Handler
 	// WrapCopies, if set, wraps the handler for requests about the node's
@@ -149,6 +155,10 @@ func (p *Node) TryStart() error {
 // open opens the core and the features.
 func (p *Node) open(network clusterkit.Network, computer machine.Machine) error {
 	p.registry = prometheus.NewRegistry()
+	var data storage.Options
+	if !p.LargeValues {
+		data.MemTableBytes = smallMemTable
+	}
 	var err error
 	p.Core, err = core.Open(p.Cluster, replica.Options{
 		Engine: engine.Options{
@@ -159,6 +169,7 @@ func (p *Node) open(network clusterkit.Network, computer machine.Machine) error 
 			Registerer: p.registry,
 			Migration:  migrations.Limits(migration.Defaults(), quiet()),
 		},
+		Storage:    data,
 		StoreAfter: p.StoreAfter,
 		LazyExpiry: p.LazyExpiry,
 	})
@@ -282,6 +293,12 @@ func StartLazy(t testing.TB, c *Control, ids ...string) map[string]*Node {
 	return StartEach(t, c, ids, func(p *Node) { p.LazyExpiry = true })
 }
 
+// StartLarge is Start for tests with the largest values or batches.
+func StartLarge(t testing.TB, c *Control, ids ...string) map[string]*Node {
+	t.Helper()
+	return StartEach(t, c, ids, func(p *Node) { p.LargeValues = true })
+}
+
 // StartWith is like Start, and adds a feature to each node.
 func StartWith[F feature.Feature](t testing.TB, c *Control, newFeature func(*core.Core) (F, error), ids ...string) map[string]*Node {
 	t.Helper()
@@ -318,7 +335,10 @@ func StartInMemory(t *testing.T, released string) (*Control, []*Node) {
 	var nodes []*Node
 	for _, id := range []string{"a", "b", "c"} {
 		p := NewNode(t, c, id)
-		p.StoreAfter, p.LazyExpiry, p.Released = time.Hour, true, id == released
+		p.StoreAfter = time.Hour
+		p.LazyExpiry = true
+		p.LargeValues = true
+		p.Released = id == released
 		p.Start()
 		nodes = append(nodes, p)
 	}

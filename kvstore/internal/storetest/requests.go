@@ -126,7 +126,7 @@ func (p *Node) Repeat(b api.Batch, errs ...error) (api.Result, error) {
 	var results []api.Result
 	var err error
 	repeat(func() bool {
-		results, err = p.Router.Execute(Context(p.T), route.Client{}, b)
+		results, err = p.Router.Execute(p.T.Context(), route.Client{}, b)
 		return slices.ContainsFunc(errs, func(again error) bool { return errors.Is(err, again) })
 	})
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
@@ -80,10 +81,9 @@ func FillWith(t testing.TB, p *Node, n int, value func(i int) []byte) {
 	)
 }
 
-// StorageOptions opens the storage in the directory of a node that is down. Its memtable is the
-// smallest, because the allocation is most of the time that a short use takes.
+// StorageOptions returns the options to open the storage in the directory of a node that is down.
 func StorageOptions(dir, id string) storage.Options {
-	return storage.Options{Dir: replica.DataDir(dir), StoreID: "disk-" + id, MemTableBytes: 8 << 20}
+	return storage.Options{Dir: replica.DataDir(dir), StoreID: "disk-" + id, MemTableBytes: smallMemTable}
 }
 
 // AppendToLog adds a few records to the log of a node that is down.
@@ -101,8 +101,18 @@ func (p *Node) AppendToLog(records ...wal.Record) {
 // WantFilled fails the test unless the node returns all values that Fill has written.
 func WantFilled(t *testing.T, p *Node) {
 	t.Helper()
-	for i := range Filled {
-		p.Want(fmt.Sprint("old ", i), fmt.Sprint(i))
+	WantFilledWith(t, p, Filled, func(i int) []byte { return fmt.Append(nil, i) })
+}
+
+// WantFilledWith is like WantFilled, for the values of FillWith.
+func WantFilledWith(t *testing.T, p *Node, n int, value func(i int) []byte) {
+	t.Helper()
+	for i := range n {
+		key := fmt.Append(nil, "old ", i)
+		got, err := p.Execute(api.Command{Op: api.OpGet, Key: key})
+		if err != nil || !bytes.Equal(got.Value, value(i)) {
+			t.Fatalf("get %s through %s: %.30q, %v, want %.30q", key, p.ID, got.Value, err, value(i))
+		}
 	}
 }
 

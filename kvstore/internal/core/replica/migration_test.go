@@ -53,6 +53,7 @@ func TestCopiesGoOnWhereTheyWere(t *testing.T) {
 		await.True(t, "the copy is paused", func() bool { return strings.Contains(target.Migration().Waiting, "paused") })
 		var durable uint64
 		await.True(t, "what was copied is durable", func() bool {
+			<-time.After(time.Second) // each check opens a copy of the storage
 			durable = unfinished(t, target)
 			return durable > largeItems*largeBytes/2
 		})
@@ -82,9 +83,7 @@ func TestCopiesGoOnWhereTheyWere(t *testing.T) {
 			t.Errorf("it went on behind %d bytes, %d were durable", got, durable)
 		}
 		c.Elect(t, "c")
-		for i := range largeItems {
-			target.Want(fmt.Sprint("old ", i), string(large(i)))
-		}
+		storetest.WantFilledWith(t, target, largeItems, large)
 		await.True(t, "the source holds nothing any more", func() bool { return len(nodes["a"].Migrations.Migrations().Giving) == 0 })
 	})
 }
@@ -142,9 +141,7 @@ func TestCopiesSurviveTheirSource(t *testing.T) {
 				nodes["b"].Throttle(0)
 				c.WaitFor(t, "c is in sync", func(m *clusterkit.Map) bool { return m.Partitions[0].IsInSync(storetest.MemberOn("c", 1)) })
 				c.Elect(t, "c")
-				for i := range largeItems {
-					nodes["b"].Want(fmt.Sprint("old ", i), string(large(i)))
-				}
+				storetest.WantFilledWith(t, nodes["b"], largeItems, large)
 			})
 		})
 	}
@@ -182,13 +179,12 @@ func TestCopiesUnderWrites(t *testing.T) {
 		close(stop)
 		writers.Wait()
 		c.Elect(t, "c")
-		for i := range largeItems {
-			want := string(large(i))
+		storetest.WantFilledWith(t, nodes["c"], largeItems, func(i int) []byte {
 			if i%100 == 0 && i/100 < len(last) {
-				want = fmt.Sprint("new ", last[i/100])
+				return fmt.Append(nil, "new ", last[i/100])
 			}
-			nodes["c"].Want(fmt.Sprint("old ", i), want)
-		}
+			return large(i)
+		})
 	})
 }
 

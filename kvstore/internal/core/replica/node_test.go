@@ -154,6 +154,7 @@ func writeAll(t *testing.T, nodes map[string]*storetest.Node) (stop func()) {
 	done := make(chan struct{})
 	var writers sync.WaitGroup
 	for id, p := range nodes {
+		p.Disk.SetDelay(writePause) // so writes are always in flight, and few
 		writers.Go(func() {
 			for i := 0; ; i++ {
 				select {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
@@ -17,6 +18,7 @@ import (
 // replica and for the primary, and for a damaged value and a damaged
 // checkpoint.
 func TestDamagedCopiesAreMadeAnew(t *testing.T) {
+	short.Skip(t)
 	for name, what := range map[string][]byte{"value": storetest.FilledValue, "checkpoint": storetest.FilledCheckpoint} {
 		for _, victim := range []string{"a", "b"} {
 			t.Run(name+" on "+victim, func(t *testing.T) {

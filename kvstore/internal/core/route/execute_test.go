@@ -137,7 +137,7 @@ func TestBatchesOfOnePartition(t *testing.T) {
 func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(1, "a", "b", "c")
-		nodes := storetest.Start(t, c, "a", "b", "c")
+		nodes := storetest.StartLarge(t, c, "a", "b", "c")
 		big := make([]byte, api.MaxValueBytes)
 		var gets []api.Command
 		for i := range 17 {
@@ -172,7 +172,7 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 func TestBatchesWhoseEffectsAreTooLarge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(1, "a", "b", "c")
-		nodes := storetest.Start(t, c, "a", "b", "c")
+		nodes := storetest.StartLarge(t, c, "a", "b", "c")
 		big := make([]byte, api.MaxValueBytes)
 		var expiries []api.Command
 		for i := range 3 {

@@ -15,7 +15,7 @@ import (
 func TestMGet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(4, "a", "b", "c")
-		nodes := storetest.Start(t, c, "a", "b", "c")
+		nodes := storetest.StartLarge(t, c, "a", "b", "c")
 		var keys [][]byte
 		for i := range 40 {
 			keys = append(keys, fmt.Append(nil, i))

@@ -99,7 +99,7 @@ func TestRequestIDThatIsUsedForOtherKeysIsRefused(t *testing.T) {
 func TestTransactionOfAThousandKeysAndOfTooMuch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(3, "a", "b", "c")
-		a := storetest.Start(t, c, "a", "b", "c")["a"]
+		a := storetest.StartLarge(t, c, "a", "b", "c")["a"]
 		mset, r := "MSET", a.Redis()
 		for i := range 1000 {
 			mset += fmt.Sprintf(" many%d %d", i, i)

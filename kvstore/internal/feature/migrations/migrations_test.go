@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
@@ -90,7 +91,7 @@ func TestCatchingUpByLogIsThrottled(t *testing.T) {
 func TestCatchingUpAgainIsThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(1, "a", "b", "c")
-		nodes := storetest.Start(t, c, "a", "b", "c")
+		nodes := storetest.StartLarge(t, c, "a", "b", "c")
 		learner := nodes["c"]
 		learner.Kill()
 		c.WaitInSync(t, 2)
@@ -129,9 +130,10 @@ func withFourthNode(t *testing.T) (c *storetest.Control, nodes map[string]*store
 	c = storetest.NewControl(1, "a", "b", "c", "d")
 	three := []clusterkit.Member{storetest.MemberOn("a", 1), storetest.MemberOn("b", 1), storetest.MemberOn("c", 1)}
 	c.Update(func(m *clusterkit.Map) { m.Partitions[0].Members, m.Partitions[0].InSync = three, three })
-	nodes = storetest.Start(t, c, "a", "b", "c")
+	nodes = storetest.StartLarge(t, c, "a", "b", "c")
 	return c, nodes, func() {
 		nodes["d"] = storetest.NewNode(t, c, "d")
+		nodes["d"].LargeValues = true
 		nodes["d"].Start()
 		c.UpdatePartitions(func(p *clusterkit.Partition) bool {
 			p.Members = append(slices.Clone(three), storetest.MemberOn("d", 1))
@@ -144,7 +146,7 @@ func withFourthNode(t *testing.T) (c *storetest.Control, nodes map[string]*store
 // still in the log.
 func TestNewNodeGetsLargeValuesAtTheRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const values, rate = 16, 4 << 20
+		const values, rate = 8, 2 << 20
 		c, nodes, join := withFourthNode(t)
 		for i := range values {
 			nodes["a"].Set(fmt.Sprint("key ", i), strings.Repeat("v", api.MaxValueBytes))
@@ -168,6 +170,7 @@ func TestNewNodeGetsLargeValuesAtTheRate(t *testing.T) {
 
 // A new copy gets in sync while many clients write without a pause.
 func TestNewNodeJoinsUnderManyWriters(t *testing.T) {
+	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		c, nodes, join := withFourthNode(t)
 		a, stop := nodes["a"], make(chan struct{})

@@ -99,7 +99,7 @@ func TestScan(t *testing.T) {
 func TestScanOfLargeValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := storetest.NewControl(1, "a")
-		nodes := storetest.Start(t, c, "a")
+		nodes := storetest.StartLarge(t, c, "a")
 		want := map[string]string{}
 		for i, size := range []int{api.MaxValueBytes, 10, 400 << 10, 400 << 10, 400 << 10, api.MaxValueBytes} {
 			key := fmt.Sprint("key ", i)
