@@ -9,12 +9,14 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
 func TestFullDisksTakeDeletions(t *testing.T) {
+	short.Skip(t)
 	for name, free := range map[string]map[string]uint64{
 		"all at the reserve":    {"a": 380, "b": 380, "c": 380},
 		"all far below":         {"a": 140, "b": 200, "c": 140},

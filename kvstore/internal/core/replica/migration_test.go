@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
@@ -123,6 +124,7 @@ func (w *countingWriter) Write(p []byte) (int, error) {
 // When the source restarts, its snapshot is gone and the copy starts from the
 // beginning. When the source does not return, the copy uses another source.
 func TestCopiesSurviveTheirSource(t *testing.T) {
+	short.Skip(t)
 	for _, dies := range []bool{false, true} {
 		t.Run(fmt.Sprintf("dies=%v", dies), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -93,7 +93,7 @@ func linesOf(r message.Reply) (lines []string) {
 
 // A failure names a seed. To see that program, add -seed N -programs 1 -v.
 func TestRandomProgramsLikeRedis(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	const maxFailures = 10
 	theirs, ours := startRedis(t), newPatientPrimary()
 	var failures, completed, lines uint64

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
@@ -66,6 +67,7 @@ const followedKeys = 4
 // Watches share feeds while others begin, fall behind, and continue from old cursors. Node b
 // answers like release 1001d72, and the primaries change.
 func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
+	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		const rounds = 12
 		c, nodes := storetest.NewControl(4, "a", "b", "c"), []*storetest.Node{}

@@ -433,7 +433,7 @@ func TestBatch(t *testing.T) {
 
 // The largest value fits into a batch, even if JSON escapes all of it.
 func TestLargestValueInABatch(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	base, store := start(t, nil)
 	for _, c := range []string{`"`, "<", "\x00", "\xff", "\u2028"} {
 		value := []byte(strings.Repeat(c, api.MaxValueBytes/len(c)))

@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 )
 
 // When the clients together use too much memory, the server closes those that have made it
 // wait for the longest time.
 func TestClientsThatHoldMemoryAreClosed(t *testing.T) {
+	short.Skip(t)
 	const most, clients = 2 << 20, 8
 	s, mget := large()
 	set := encode("SET k " + strings.Repeat("x", 500_000))

@@ -29,7 +29,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // limit is how long a test waits for something that must happen.
-const limit = 20 * time.Second
+const limit = await.Timeout
 
 // listener returns the port of a server.
 type listener func(t *testing.T) Port
@@ -223,12 +223,8 @@ func TestAnswersThatFillNoBuffer(t *testing.T) {
 			c.send("GET k", "MGET k k k")
 		}
 		for range 3 {
-			if got := c.receive(); len(got) != len(value)+2 {
-				t.Fatalf("an answer of %d bytes", len(got))
-			}
-			if got := c.receive(); len(got) != 3*(len(value)+3)+1 {
-				t.Fatalf("an answer of %d bytes", len(got))
-			}
+			c.expect(bulk(value))
+			c.expect("*3\r\n" + strings.Repeat(bulk(value), 3))
 		}
 		c.want("SET k "+value+"v", "-LIMIT value: 1048576 bytes, at most 1048575 are allowed")
 		c.want("SET k "+value+value, "-LIMIT the command is too large")
