@@ -65,6 +65,7 @@ func damageLog(e *episode) {
 // damageOnlyCopy damages a log that no other node has. The node must refuse it, and leave it as it is.
 func damageOnlyCopy(e *episode) {
 	id := e.takeDisk()
+	e.logs.damaged.Store(true) // a node without copies starts, and reports the damage
 	e.now("stop "+e.name(id)+", and damage each sector of its log", func() { e.cluster.Stop(id) })
 	repair := e.flipBits(id, allSectors)
 	e.later("start "+id, func() {
