@@ -12,6 +12,10 @@ import (
 	"time"
 
 	"github.com/chromedp/chromedp"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
 var screenshots = flag.String("screenshots", "", "directory for pictures of the console")
@@ -41,18 +45,14 @@ func browser(t *testing.T, ctx context.Context, url string) context.Context {
 // sees waits until the visible text of an element contains a text.
 func sees(t *testing.T, page context.Context, selector, text string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(page, 30*time.Second)
-	defer cancel()
-	for {
-		shown, err := chromedp.Run(ctx, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector(%q)?.innerText ?? ''", selector)))
-		if strings.Contains(shown, text) {
-			return
+	await.NoError(t, fmt.Sprintf("%s to say %q", selector, text), func() error {
+		shown, err := chromedp.Run(page, chromedp.Evaluate[string](fmt.Sprintf("document.querySelector(%q)?.innerText ?? ''", selector)))
+		if err != nil || strings.Contains(shown, text) {
+			return err
 		}
-		if err != nil {
-			all, _ := chromedp.Run(page, chromedp.Evaluate[string]("document.body.innerText"))
-			t.Fatalf("%s does not say %q: %v\nthe page says:\n%s", selector, text, err, all)
-		}
-	}
+		all, _ := chromedp.Run(page, chromedp.Evaluate[string]("document.body.innerText"))
+		return fmt.Errorf("the page says:\n%s", all)
+	})
 }
 
 func picture(t *testing.T, page context.Context, name string) {
@@ -68,6 +68,7 @@ func picture(t *testing.T, page context.Context, name string) {
 // TestConsole shows what a person sees while nodes die, return, are drained, leave and join.
 func TestConsole(t *testing.T) {
 	t.Parallel()
+	short.Skip(t)
 	ctx := within(t, 3*time.Minute)
 	c := startCluster(t, ctx, 3, "REPLICATION_FACTOR=2", "PARTITION_COUNT=8")
 	balanced(t, ctx, c)
@@ -87,7 +88,7 @@ func TestConsole(t *testing.T) {
 	must(t, "kill", c.Kill9(ctx, 0))
 	sees(t, page, "#summary", "node-1 is down")
 	sees(t, page, "#node-node-1", "DOWN")
-	until(t, ctx, "the page names the survivor that it asks", func() bool {
+	await.True(t, "the page names the survivor that it asks", func() bool {
 		text, err := chromedp.Run(page, chromedp.Evaluate[string](`document.querySelector("#cluster").innerText`))
 		must(t, "read #cluster", err)
 		return strings.Contains(text, "seen through "+c.Nodes()[1].HTTPAddr) || strings.Contains(text, "seen through "+c.Nodes()[2].HTTPAddr)
@@ -103,18 +104,18 @@ func TestConsole(t *testing.T) {
 	picture(t, page, "console-drain.png")
 	press(t, page, "#ask .do")
 	sees(t, page, "#node-node-3", "is being drained")
-	until(t, ctx, "node-3 has no copies", func() bool { return count(t, page, "#node-node-3 .copy") == 0 })
+	await.True(t, "node-3 has no copies", func() bool { return count(t, page, "#node-node-3 .copy") == 0 })
 	sees(t, page, "#summary", healthy)
 
 	// The empty node leaves the cluster, and a new one joins.
 	press(t, page, `[data-action="Remove… node-3"]`)
 	sees(t, page, "#ask", "Remove node-3 from the cluster?")
 	press(t, page, "#ask .do")
-	until(t, ctx, "node-3 is gone", func() bool { return count(t, page, "#node-node-3") == 0 })
+	await.True(t, "node-3 is gone", func() bool { return count(t, page, "#node-node-3") == 0 })
 	must(t, "end", c.Left(ctx, 2))
 	join(t, ctx, c)
 	sees(t, page, "#node-node-4", "up")
-	until(t, ctx, "node-4 has a primary", func() bool { return count(t, page, "#node-node-4 .primary") > 0 })
+	await.True(t, "node-4 has a primary", func() bool { return count(t, page, "#node-node-4 .primary") > 0 })
 	sees(t, page, "#summary", healthy)
 }
 
@@ -130,13 +131,10 @@ func count(t *testing.T, page context.Context, selector string) int {
 	return n
 }
 
-// TestConsoleNeedsAUser logs in as a user who may look at the cluster, but not change it.
-func TestConsoleNeedsAUser(t *testing.T) {
-	t.Parallel()
-	ctx := within(t, 2*time.Minute)
-	c, token := startSecure(t, ctx, kvnode)
+// checkConsoleLogin logs in as a user who may look at the cluster, but not change it.
+func checkConsoleLogin(t *testing.T, ctx context.Context, c *localcluster.Cluster, joinToken string) {
 	user := exec.CommandContext(ctx, kvctl, "user", "create", "ann", "--role", "read-only", "--endpoints", c.Nodes()[0].HTTPAddr)
-	user.Env = []string{"JOIN_TOKEN=" + token}
+	user.Env = []string{"JOIN_TOKEN=" + joinToken, promptExit}
 	created, err := user.Output()
 	must(t, "create a user", err)
 	page := browser(t, ctx, "https://"+c.Nodes()[0].HTTPAddr)

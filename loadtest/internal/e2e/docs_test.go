@@ -8,9 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
 // notHere are commands of the documentation that this test does not run.
@@ -45,12 +44,8 @@ func commandsIn(t *testing.T, file string) (commands []string) {
 	return commands
 }
 
-// TestCommandsOfTheDocumentation runs the commands as they are printed.
-func TestCommandsOfTheDocumentation(t *testing.T) {
-	t.Parallel()
-	short.Skip(t)
-	ctx := within(t, 2*time.Minute)
-	c := startCluster(t, ctx, 3)
+// runCommandsOfTheDocumentation runs the commands as they are printed.
+func runCommandsOfTheDocumentation(t *testing.T, ctx context.Context, c *localcluster.Cluster) {
 	addresses := strings.NewReplacer("bin/kvctl", kvctl, "curl ", "curl --fail-with-body --silent --show-error ",
 		"localhost:8080", c.Nodes()[0].HTTPAddr, "localhost:8081", c.Nodes()[1].HTTPAddr, "localhost:8082", c.Nodes()[2].HTTPAddr)
 	_, noCurl := exec.LookPath("curl")
@@ -71,7 +66,7 @@ func TestCommandsOfTheDocumentation(t *testing.T) {
 			}
 			sh := exec.CommandContext(ctx, "sh", "-c", addresses.Replace(command))
 			sh.Dir = dir
-			sh.Env = append(os.Environ(), "KVCTL_ENDPOINTS="+strings.Join(c.Endpoints(), ","))
+			sh.Env = append(os.Environ(), promptExit, "KVCTL_ENDPOINTS="+strings.Join(c.Endpoints(), ","))
 			if out, err := sh.CombinedOutput(); err != nil {
 				t.Errorf("%s: %v\n%s", command, err, out)
 			}

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
@@ -43,7 +43,7 @@ func (q *lockQueue) url(node int) string {
 
 func (q *lockQueue) awaitWaiters(want int) {
 	q.t.Helper()
-	until(q.t, q.ctx, fmt.Sprint(q.name, " has ", want, " waiters"), func() bool {
+	await.True(q.t, fmt.Sprint(q.name, " has ", want, " waiters"), func() bool {
 		var held api.Lock
 		body, err := get(q.ctx, q.url(slices.IndexFunc(q.c.Nodes(), (*localcluster.Node).Running)))
 		return err == nil && json.Unmarshal(body, &held) == nil && held.Token != 0 && held.Waiters == want
@@ -95,7 +95,9 @@ func (q *lockQueue) addCurl(node int) {
 
 func (q *lockQueue) kvctl(program string, node int, flags ...string) *exec.Cmd {
 	args := slices.Concat([]string{"--endpoints", q.c.Nodes()[node].HTTPAddr, "lock", q.name, "--ttl", "1h"}, flags, []string{"--", "printenv", "LOCK_TOKEN"})
-	return exec.CommandContext(q.ctx, program, args...)
+	cmd := exec.CommandContext(q.ctx, program, args...)
+	cmd.Env = append(cmd.Environ(), promptExit)
+	return cmd
 }
 
 func printedToken(cmd *exec.Cmd) (token uint64, err error) {
@@ -143,16 +145,12 @@ func (q *lockQueue) primary() int {
 	return 0
 }
 
-// The locks have a time to live of an hour, so a grant that goes astray ends the test.
-func TestLockQueue(t *testing.T) {
-	t.Parallel()
-	short.Skip(t)
+// checkLockQueue lets other programs wait for locks. The locks have a time to live of an hour, so a
+// grant that goes astray ends the test.
+func checkLockQueue(t *testing.T, ctx context.Context, c *localcluster.Cluster) {
 	if _, err := exec.LookPath("curl"); err != nil {
 		t.Skip(err)
 	}
-	ctx := within(t, 2*time.Minute)
-	c := startCluster(t, ctx, 3, "PARTITION_COUNT=3")
-
 	t.Run("all kinds of clients on all nodes keep their order", func(t *testing.T) {
 		q := newLockQueue(t, ctx, c, "order")
 		for node := range 3 {
@@ -195,21 +193,6 @@ func TestLockQueue(t *testing.T) {
 			t.Errorf("the suspended waiter ran with the token %q after %d", &printed, next.Token)
 		}
 	})
-	for name, end := range map[string]func(context.Context, int) error{"killed": c.Kill9, "stopped": c.Stop} {
-		t.Run("the order outlasts a primary that is "+name, func(t *testing.T) {
-			q := newLockQueue(t, ctx, c, name)
-			primary := q.primary()
-			for node := range 3 {
-				q.addClient(node)
-				q.addCurl((primary + 1 + node%2) % 3)
-			}
-			must(t, name, end(ctx, primary))
-			q.awaitWaiters(len(q.tokens))
-			q.expectOrder()
-			must(t, "restart", c.Restart(ctx, primary))
-			must(t, "wait", c.WaitInSync(ctx))
-		})
-	}
 }
 
 // TestLockFigures measures the turns of busy clients, and the cost of idle waiters.

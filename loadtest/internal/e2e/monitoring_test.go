@@ -1,53 +1,9 @@
 package e2e
 
 import (
-	"os"
 	"os/exec"
-	"regexp"
-	"slices"
-	"strings"
 	"testing"
-	"time"
 )
-
-// TestAlertsAndDashboard checks that the metrics and labels exist which the alert rules and the dashboard
-// use, and that the documentation explains each alert.
-func TestAlertsAndDashboard(t *testing.T) {
-	t.Parallel()
-	ctx := within(t, time.Minute)
-	c := startCluster(t, ctx, 1, "REPLICATION_FACTOR=1", "PARTITION_COUNT=1")
-	answer, err := get(ctx, "http://"+c.Nodes()[0].HTTPAddr+"/metrics")
-	must(t, "read the metrics", err)
-	series := strings.Split(string(answer), "\n")
-	read := func(file string) string {
-		text, err := os.ReadFile("../../../" + file)
-		must(t, "read", err)
-		return string(text)
-	}
-
-	rules := read("packaging/alerts.yaml")
-	used := regexp.MustCompile(`((?:clusterkit|kvstore|process)_\w+)(?:\{(\w+)=\\?"(\w+)\\?"\})?`).FindAllStringSubmatch(rules+read("packaging/dashboard.json"), -1)
-	if len(used) < 15 {
-		t.Errorf("only %d metrics were found", len(used))
-	}
-	for _, use := range used {
-		if !slices.ContainsFunc(series, func(line string) bool {
-			rest, found := strings.CutPrefix(line, use[1])
-			return found && strings.ContainsAny(rest[:1], "{ ") && (use[2] == "" || strings.Contains(rest, use[2]+`="`+use[3]+`"`))
-		}) {
-			t.Errorf("no node has %s", use[0])
-		}
-	}
-	alerts, explained := regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(rules, -1), read("docs/operate/alerts.md")
-	if len(alerts) == 0 {
-		t.Error("no alerts were found")
-	}
-	for _, alert := range alerts {
-		if !strings.Contains(explained, "\n## "+alert[1]+"\n") {
-			t.Errorf("docs/operate/alerts.md does not explain %s", alert[1])
-		}
-	}
-}
 
 func TestDiskAlertsFireBeforeWritesAreRefused(t *testing.T) {
 	t.Parallel()

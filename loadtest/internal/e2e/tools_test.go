@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"context"
 	"net/http"
 	"os"
 	"os/exec"
@@ -13,21 +14,41 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
 )
 
-func TestToolsUseASecureClusterThroughOneNode(t *testing.T) {
+// promptExit keeps a program with the race detector from sleeping for a second at its end.
+const promptExit = "GORACE=atexit_sleep_ms=0"
+
+// TestProgramsUseACluster runs curl, kvctl and a Go program against one cluster.
+func TestProgramsUseACluster(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	ctx := within(t, 3*time.Minute)
-	c, joinToken := startSecure(t, ctx, kvnode)
-	node, home := c.Nodes()[1], t.TempDir()
+	ctx := within(t, 4*time.Minute)
+	c := startCluster(t, ctx, 3)
+	t.Run("lock queue", func(t *testing.T) { checkLockQueue(t, ctx, c) })
+	t.Run("commands of the documentation", func(t *testing.T) { runCommandsOfTheDocumentation(t, ctx, c) })
+}
+
+// TestProgramsUseASecureCluster runs kvctl, loadtest and a browser against one cluster with users.
+func TestProgramsUseASecureCluster(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
 	loadtest := gobuild.Program(t, "loadtest")
+	ctx := within(t, 4*time.Minute)
+	c, joinToken := startSecure(t, ctx, kvnode)
+	t.Run("the tools need only one node", func(t *testing.T) { checkTools(t, ctx, c, joinToken, loadtest) })
+	t.Run("the console needs a user", func(t *testing.T) { checkConsoleLogin(t, ctx, c, joinToken) })
+}
+
+func checkTools(t *testing.T, ctx context.Context, c *localcluster.Cluster, joinToken, loadtest string) {
+	node, home := c.Nodes()[1], t.TempDir()
 	tokenFile := filepath.Join(home, "token")
 	must(t, "write", os.WriteFile(tokenFile, []byte("# the cluster\r\n"+joinToken+"\r\n"), 0o600))
 	command := func(env, program, args string) *exec.Cmd {
 		cmd := exec.CommandContext(ctx, program, strings.Fields(args)...)
-		cmd.Env = []string{"KVCTL_ENDPOINTS=" + node.HTTPAddr, env}
+		cmd.Env = []string{"KVCTL_ENDPOINTS=" + node.HTTPAddr, promptExit, env}
 		return cmd
 	}
 	operate := func(args string) string {
