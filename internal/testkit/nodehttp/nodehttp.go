@@ -26,12 +26,6 @@ func Get(addr, path string) string {
 	return string(body)
 }
 
-// Await is [await.True].
-func Await(t testing.TB, what string, condition func() bool) {
-	t.Helper()
-	await.True(t, what, condition)
-}
-
 // AwaitSettled waits until the cluster can survive the loss of a node: the node at addr
 // has joined, all nodes are alive and vote in Raft, and every partition has all its
 // copies in the right place. nodes is the expected number of nodes.
