@@ -2,6 +2,7 @@ package kvtest_test
 
 import (
 	"errors"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -104,6 +105,9 @@ func TestAdvanceFollowsChainsOverSlowLinksAndAWrongTimeOfDay(t *testing.T) {
 				c.SetDelay(from, to, 2*time.Millisecond)
 			}
 		}
+		c.Eventually("the new time of day", func() bool {
+			return !slices.ContainsFunc(c.IDs(), func(id string) bool { return time.Since(c.Store(id).Now()) < time.Minute })
+		})
 		begin(t, "a", hop{Path: []string{"b", "c", "d", "e", "f", "g", "end"}})
 		c.Advance(0)
 		expectTimes(t, "end", 1, 0, 0)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
@@ -236,6 +237,7 @@ func (d *deployment) suffer(work func()) {
 
 // Every account ends with exactly the transfers that were accepted.
 func TestABankKeepsItsSumThroughFaultsAndADeploy(t *testing.T) {
+	short.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		d := deploy(t)
 		var want [10]atomic.Int64
@@ -272,6 +274,7 @@ func TestABankKeepsItsSumThroughFaultsAndADeploy(t *testing.T) {
 
 // Workers drop a third of their jobs. Each job that was put must be done in time exactly once.
 func TestAQueueLosesNoJobThroughFaultsAndADeploy(t *testing.T) {
+	short.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		d := deploy(t)
 		const queues = 8
