@@ -1,6 +1,6 @@
 //go:build race
 
-package clustertest
+package memnet
 
 import "runtime"
 
