@@ -36,7 +36,7 @@ clean: ## remove bin/
 # What CI runs.
 
 .PHONY: test test-long test-heavy test-repeats compat faults-smoke compose-test typecheck linter lint check
-test: ## run the most important tests with the race detector (about eight minutes on two cores, more at first)
+test: ## run the most important tests with the race detector (about six minutes on two cores, more at first)
 	@# The programs come first, or go test and the first test would both compile them.
 	@$(RACE) $(GO) list -export ./cmd/... >/dev/null
 	@$(RACE) $(SUITE) short $(TESTFLAGS) -short

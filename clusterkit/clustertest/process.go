@@ -170,8 +170,9 @@ func (c *Cluster) Stop(id string) {
 	}
 }
 
-// Kill ends a node like kill -9: its connections break, and its directory stays as it
-// is. A running hook of the node continues, without a network.
+// Kill ends a node like kill -9: its connections break, and the log of a store stays as it
+// is. A running hook of the node continues, without a network. Badger and Raft may still
+// complete writes while they close their files.
 func (c *Cluster) Kill(id string) {
 	c.tb.Helper()
 	if err := c.kill(c.running(id)); err != nil {

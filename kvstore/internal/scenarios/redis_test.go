@@ -21,6 +21,8 @@ func (w *world) clusterClient() *redis.ClusterClient {
 	o := redis.ClusterOptions{
 		Dialer:                     w.Dial,
 		ClusterStateReloadInterval: time.Second,
+		// After as many failed dials, go-redis repeats the last error for a second, even if the node is back.
+		PoolSize: 1000,
 		// Otherwise go-redis asks the real DNS for the names of the nodes.
 		MaintNotificationsConfig: &maintnotifications.Config{Mode: maintnotifications.ModeDisabled},
 	}
