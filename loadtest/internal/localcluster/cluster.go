@@ -238,7 +238,14 @@ func (c *Cluster) KillAll(ctx context.Context) error {
 }
 
 // Pause suspends the process of node i until Continue is called.
-func (c *Cluster) Pause(i int) error { return c.Nodes()[i].send(syscall.SIGSTOP) }
+func (c *Cluster) Pause(i int) error {
+	n := c.Nodes()[i]
+	if err := n.send(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	awaitStop(n.PID())
+	return nil
+}
 
 // Continue resumes node i after Pause.
 func (c *Cluster) Continue(i int) error { return c.Nodes()[i].send(syscall.SIGCONT) }
