@@ -51,7 +51,7 @@ test-repeats: ## run with all their cases the tests that make test shortens
 	@$(SUITE) repeats $(TESTFLAGS)
 
 compat: ## check that the data and programs of every release work with this tree (needs the git history)
-	@$(SUITE) compat $(TESTFLAGS) -parallel 8
+	@$(SUITE) compat $(TESTFLAGS) -parallel 4
 
 SMOKE = bin/loadtest faults --seed $(SEED) --rate 100 --think 150ms --max-unavailable 1m
 faults-smoke: build ## inject every fault once, briefly, if this machine supports it (three minutes)
