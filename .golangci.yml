@@ -103,7 +103,7 @@ linters:
         linters: [errcheck]
         source: ^\s*defer .*\.Close\(\)
       # The interface demands a result that this example does not need.
-      - path: ^examples/
+      - path: ^examples/|(^|/)example_test\.go$
         linters: [unparam]
         text: always nil
       # Tests state all values at the call, even if they are always the same.

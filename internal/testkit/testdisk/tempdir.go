@@ -21,7 +21,7 @@ func TempDir(tb testing.TB) string {
 	if err != nil || free < minFree {
 		return tb.TempDir()
 	}
-	dir, err := os.MkdirTemp(memoryDir, "clustertest-")
+	dir, err := os.MkdirTemp(memoryDir, "clustertest-") //nolint:usetesting // tb.TempDir cannot choose the file system
 	if err != nil {
 		return tb.TempDir()
 	}

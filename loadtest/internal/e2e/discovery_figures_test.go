@@ -66,7 +66,7 @@ func TestExpiryFigures(t *testing.T) {
 			r.register(ctx, name, time.Second, 4*time.Second)
 			change()
 			r.register(ctx, name+", later", 100*time.Millisecond, time.Second)
-			t.Logf("after %s: at most %v late", name, r.await(ctx))
+			t.Logf("after %s: at most %v late", name, r.await())
 		})
 	})
 	t.Run("wave", func(t *testing.T) {
@@ -87,7 +87,7 @@ func TestExpiryFigures(t *testing.T) {
 		}).All.Latencies.Summary()
 		var late time.Duration
 		during := foreground(t, ctx, c, func(context.Context) error {
-			late = r.await(ctx)
+			late = r.await()
 			await.True(t, "the wave is deleted", func() bool { return deleted.Load() == million })
 			t.Logf("a million keys that expire at once were reported in %v", time.Since(wave).Round(time.Millisecond))
 			return nil

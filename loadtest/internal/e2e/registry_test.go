@@ -98,7 +98,7 @@ func (r *registry) register(ctx context.Context, name string, from, to time.Dura
 
 // await waits for all expiries. It returns the longest delay after an expiry, or after the
 // call if that is later. No client reads the keys.
-func (r *registry) await(ctx context.Context) (longest time.Duration) {
+func (r *registry) await() (longest time.Duration) {
 	r.t.Helper()
 	began := time.Now()
 	for key, due := range r.due {
