@@ -3,6 +3,7 @@ package kvstore_test
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,7 +18,10 @@ import (
 
 func TestRedisClientsOnThreeNodes(t *testing.T) {
 	short.Skip(t)
-	t.Parallel()
+	// The race detector leaves one thread, for the sake of bubbles. Three nodes on real time would
+	// miss their deadlines on it. No bubble runs beside a test that is not parallel.
+	threads := runtime.GOMAXPROCS(runtime.NumCPU())
+	t.Cleanup(func() { runtime.GOMAXPROCS(threads) })
 	nodes := startThree(t, onLoopback(t))
 	var plain []*redis.Client
 	for _, w := range nodes {

@@ -435,7 +435,6 @@ func (s *nameServer) answer(query []byte, from net.Addr) ([]byte, error) {
 
 // TestKubernetesPods runs the StatefulSet from its first start to the loss of a volume.
 func TestKubernetesPods(t *testing.T) {
-	t.Parallel()
 	short.Skip(t)
 	if why := wire.Lacks(t.Context()); why != "" {
 		t.Skip(why)
