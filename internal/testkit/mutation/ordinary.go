@@ -4,7 +4,7 @@ package mutation
 // The campaigns on virtual time must find them. Release 0.2.0 had all but the last two.
 var OrdinaryEvents = []Rule{
 	{
-		Name: "any-node-answers", Broken: "a node does not check who answers at the address of another",
+		Name: "any-node-answers", Broken: "a node does not check which node answers at an address",
 		Edits: []Edit{{
 			"clusterkit/dial.go",
 			"err = found.check(m.ClusterUUID, expected)",

@@ -132,7 +132,7 @@ func count(t *testing.T, page context.Context, selector string) int {
 	return n
 }
 
-// checkConsoleLogin logs in as a user who may look at the cluster, but not change it.
+// checkConsoleLogin logs in as a read-only user, and sees the cluster.
 func checkConsoleLogin(t *testing.T, ctx context.Context, c *localcluster.Cluster, joinToken string) {
 	user := exec.CommandContext(ctx, kvctl, "user", "create", "ann", "--role", "read-only", "--endpoints", c.Nodes()[0].HTTPAddr)
 	user.Env = []string{"JOIN_TOKEN=" + joinToken, promptExit}
