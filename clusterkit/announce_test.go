@@ -22,7 +22,7 @@ import (
 // TestAnnouncementsAreChecked sends announcements to a node over HTTP.
 func TestAnnouncementsAreChecked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		ck := startReady(t, optionsOn(t, network, "node-1"))
 		other := startReady(t, optionsOn(t, network, "node-2"))
 		await.True(t, "node-2 in the map", func() bool { return ck.Map().Node("node-2") != nil })

@@ -64,7 +64,7 @@ func (n namedNetwork) DialContext(ctx context.Context, network, addr string) (ne
 // address.
 func TestNamesAreResolvedAtEachDial(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		names := &nameServer{names: map[string][]string{}}
 		startAt := func(o Options, ip string) *ClusterKit {
 			names.set(o.NodeID, ip)
@@ -89,7 +89,7 @@ func TestNamesAreResolvedAtEachDial(t *testing.T) {
 
 func TestANameOfSeveralHostsIsEachOfThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		names := &nameServer{names: map[string][]string{
 			"cluster": {"10.0.0.3", "10.0.0.4"}, "node-1": {"10.0.0.1"}, "node-2": {"10.0.0.2"},
 		}}
@@ -131,7 +131,7 @@ func TestCandidates(t *testing.T) {
 		{"10.0.0.9:80, 10.0.0.4:80", "10.0.0.4:80"},
 	} {
 		ck, err := NewClusterKit(Options{
-			NodeID: "n1", HTTPAddr: "10.0.0.9:80", RaftAddr: "10.0.0.9:81", DataDir: t.TempDir(), JoinAddr: tt.join, Network: namedNetwork{memnet.New().Attach("10.0.0.9"), names},
+			NodeID: "n1", HTTPAddr: "10.0.0.9:80", RaftAddr: "10.0.0.9:81", DataDir: t.TempDir(), JoinAddr: tt.join, Network: namedNetwork{memnet.ForTest(t).Attach("10.0.0.9"), names},
 		})
 		if err != nil {
 			t.Fatal(err)

@@ -325,7 +325,7 @@ func (f *follower) failure() error {
 // are skipped, so the test checks the state that results from the events, not single events.
 func TestEventsOfACluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		first := optionsOn(t, network, "node-1")
 		first.Config = &Config{PartitionCount: 4, ReplicationFactor: 3}
 		early := follower{belief: believe(statetest.Apply(t, statetest.NewMap(4, 3), statetest.Register("node-1", "s1", 1)))}

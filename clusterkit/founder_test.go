@@ -30,7 +30,7 @@ import (
 // its configuration, and before the cluster is in the log.
 func TestFounderCrashesBeforeItsFirstEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		o := optionsOn(t, network, "node-1")
 		bootstrapped := crashFounder(t, o)
 		for _, ck := range []*ClusterKit{startReady(t, o), startReady(t, optionsOn(t, network, "node-2"))} {
@@ -187,7 +187,7 @@ func TestTheFounderActsOnceItHasStarted(t *testing.T) {
 func startFounder(t *testing.T, answers []string, prepare func(*ClusterKit)) (bootstrapped bool) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		var peers []string
 		for i, answer := range answers {
 			name := fmt.Sprint("peer-", i)
@@ -219,7 +219,7 @@ func startFounder(t *testing.T, answers []string, prepare func(*ClusterKit)) (bo
 func TestTwoFoundersOfOneCluster(t *testing.T) {
 	for _, order := range [][]string{{"node-1", "node-2"}, {"node-2", "node-1"}} {
 		synctest.Test(t, func(t *testing.T) {
-			network := memnet.New()
+			network := memnet.ForTest(t)
 			var nodes []*ClusterKit
 			var starts sync.WaitGroup
 			for i, id := range order {
@@ -251,7 +251,7 @@ func TestTwoFoundersOfOneCluster(t *testing.T) {
 func TestStopInterruptsStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		asked := make(chan struct{}, 1)
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		silent := startPeer(t, network, "silent", func(_ http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
 			asked <- struct{}{}
@@ -277,7 +277,7 @@ func TestStopInterruptsStart(t *testing.T) {
 // response that would allow it to create a cluster.
 func TestNodeThatStopsCreatesNoCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		o := optionsOn(t, network, "node-1")
 		var ck *ClusterKit
 		o.JoinAddr = startPeer(t, network, "peer", func(w http.ResponseWriter, _ *http.Request) {
@@ -296,7 +296,7 @@ func TestNodeThatStopsCreatesNoCluster(t *testing.T) {
 
 func TestJoinersMayStartFirst(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		var nodes []*ClusterKit
 		for _, id := range []string{"node-3", "node-2", "node-1"} {
 			nodes = append(nodes, start(t, newNode(t, optionsOn(t, network, id))))
@@ -322,7 +322,7 @@ func TestJoinersMayStartFirst(t *testing.T) {
 
 func TestBootstrapBesidePeersJoinsTheirCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		first := startReady(t, optionsOn(t, network, "node-1"))
 		o := optionsOn(t, network, "node-2")
 		o.Bootstrap = true

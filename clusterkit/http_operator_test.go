@@ -6,7 +6,6 @@ import (
 	"net/url"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
@@ -104,7 +103,6 @@ func TestAdministrationOverHTTP(t *testing.T) {
 // TestRefusalsOverHTTP sends requests that must fail, and checks the errors.
 func TestRefusalsOverHTTP(t *testing.T) {
 	inCluster(t, clustertest.Config{}, func(t *testing.T, c *clustertest.Cluster) {
-		t.Cleanup(func() { <-time.After(time.Second) }) // net/http lingers after a body that is too large
 		via := otherThan(c, c.Leader())
 		p := c.Node(via).Map().Partitions[0]
 		for _, tt := range []struct {

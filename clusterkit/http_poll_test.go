@@ -232,7 +232,7 @@ func TestManyPollsAreOneRendering(t *testing.T) {
 // TestStopEndsPolls sends its polls over connections.
 func TestStopEndsPolls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		ck := startReady(t, optionsOn(t, network, "node-1"))
 		client := &http.Client{Transport: &http.Transport{DialContext: network.Attach("client").DialContext}}
 		defer client.CloseIdleConnections()

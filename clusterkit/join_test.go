@@ -24,7 +24,7 @@ import (
 // TestConflictTellsTheLease sends the request to the leader and to a follower.
 func TestConflictTellsTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		o := optionsOn(t, network, "node-1")
 		o.Config = &Config{LeaseDuration: 1500 * time.Millisecond}
 		startReady(t, o)
@@ -48,7 +48,7 @@ func TestConflictTellsTheLease(t *testing.T) {
 // before it had a session. It already had the leader's log.
 func TestRemovedBeforeItRegisteredAsksAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		first := optionsOn(t, network, "node-1")
 		second := optionsOn(t, network, "node-2")
 		one := startReady(t, first)
@@ -152,7 +152,7 @@ func TestJoiningAgainChangesNothing(t *testing.T) {
 // protocol version. The node was not removed, so the error must not match ErrLeft.
 func TestOldProgramIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		startReady(t, optionsOn(t, network, "node-1"))
 		old := startReady(t, optionsOn(t, network, "node-2"))
 		self := *old.self.Load()
@@ -174,7 +174,7 @@ func TestOldProgramIsRefused(t *testing.T) {
 
 func TestRefusedJoins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		network := memnet.New()
+		network := memnet.ForTest(t)
 		first := optionsOn(t, network, "node-1")
 		first.Config = &Config{ClusterName: "one", PartitionCount: 8}
 		startReady(t, first)

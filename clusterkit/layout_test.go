@@ -26,8 +26,7 @@ type layout struct {
 
 // newLayout returns a layout in which the other nodes join node-1.
 func newLayout(t *testing.T, ids ...string) *layout {
-	host := memnet.New().Attach("shared")
-	t.Cleanup(host.Kill)
+	host := memnet.ForTest(t).Attach("shared")
 	return newLayoutOn(t, host, ids...)
 }
 

@@ -38,7 +38,7 @@ func optionsOn(t *testing.T, network *memnet.Network, id string) Options {
 // aloneOptions returns the options of a node that has a network to itself.
 func aloneOptions(t *testing.T) Options {
 	t.Helper()
-	return optionsOn(t, memnet.New(), "node-1")
+	return optionsOn(t, memnet.ForTest(t), "node-1")
 }
 
 // goClock follows Go's clock, and so the virtual time of a bubble.

@@ -219,7 +219,7 @@ func (w *world) proxy() *httputil.ReverseProxy {
 // clientBehind returns a Go client whose endpoint is a server with this handler.
 func (w *world) clientBehind(handler http.Handler) *client.Client {
 	const addr = "proxy:80"
-	host := memnet.New().Attach("proxy")
+	host := memnet.ForTest(w.t).Attach("proxy")
 	listener, err := host.Listen("tcp", addr)
 	must(w.t, err)
 	server := &http.Server{Handler: handler}

@@ -101,7 +101,7 @@ func New(tb testing.TB, config Config) *Cluster {
 		tb:      tb,
 		config:  config,
 		dir:     testdisk.TempDir(tb),
-		network: memnet.New(),
+		network: memnet.ForTest(tb),
 		day:     new(calendar),
 		members: make(map[string]*member),
 	}

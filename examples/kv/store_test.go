@@ -20,7 +20,6 @@ import (
 
 func newCluster(t *testing.T) *clustertest.Cluster {
 	t.Helper()
-	t.Cleanup(func() { <-time.After(time.Second) }) // net/http lingers after a body that is too large
 	c := clustertest.New(t, clustertest.Config{
 		Cluster: clusterkit.Config{PartitionCount: 4},
 		Options: func(o *clusterkit.Options) { o.VolatileStore = true },

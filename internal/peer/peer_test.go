@@ -31,8 +31,7 @@ func cluster(uuid string) func() string { return func() string { return uuid } }
 // start runs a server in a new network, and returns its address and a client of the cluster "ours".
 func start(t *testing.T, handler http.Handler) (*peer.Client, string) {
 	const addr = "node:80"
-	network := memnet.New()
-	t.Cleanup(network.KillAll)
+	network := memnet.ForTest(t)
 	listener, err := network.Attach("node").Listen("tcp", addr)
 	if err != nil {
 		t.Fatal(err)

@@ -16,8 +16,7 @@ type fakeNetwork struct {
 }
 
 func newFakeNetwork(t *testing.T) *fakeNetwork {
-	network := memnet.New()
-	t.Cleanup(network.KillAll)
+	network := memnet.ForTest(t)
 	return &fakeNetwork{t: t, nodes: network.Attach("node"), caller: network.Attach("caller")}
 }
 

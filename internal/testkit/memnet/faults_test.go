@@ -5,7 +5,9 @@ import (
 	"errors"
 	"io"
 	"net"
+	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -111,4 +113,25 @@ func TestAPowerFailureIsSilentUntilTheHostReturns(t *testing.T) {
 		n.Attach("b")
 		expect(t, "after the boot", arrived(atA), "reset")
 	})
+}
+
+// Without the wait of ForTest, the bubble panics.
+func TestABubbleOutlastsWhatStillSleeps(t *testing.T) {
+	var dialed error
+	inBubble(t, func(_ *testing.T, n *Network) {
+		a := n.Attach("a")
+		n.Attach("b")
+		n.Stall("a", "b", 30*time.Second)
+		go func() { _, dialed = a.DialContext(context.Background(), "tcp", "b:80") }()
+		synctest.Wait()
+	})
+	if !errors.Is(dialed, syscall.ENETDOWN) {
+		t.Errorf("the dial has ended with %v", dialed)
+	}
+}
+
+func TestOnlyABubbleHasVirtualTime(t *testing.T) {
+	if isVirtual(time.Now()) {
+		t.Error("the real time is taken for virtual, so each test would wait a minute")
+	}
 }

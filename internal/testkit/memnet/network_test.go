@@ -18,7 +18,6 @@ import (
 func pair(t *testing.T, n *Network) (near, far net.Conn) {
 	t.Helper()
 	a, b := n.Attach("a"), n.Attach("b")
-	t.Cleanup(n.KillAll)
 	l, err := b.Listen("tcp", "b:80")
 	if err != nil {
 		t.Fatal(err)
@@ -35,7 +34,7 @@ func pair(t *testing.T, n *Network) (near, far net.Conn) {
 // inBubble runs a test on its own network.
 func inBubble(t *testing.T, test func(t *testing.T, n *Network)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) { test(t, New()) })
+	synctest.Test(t, func(t *testing.T) { test(t, ForTest(t)) })
 }
 
 // arrivals returns a channel with the data that this end of the connection

@@ -35,8 +35,8 @@ type Control struct {
 
 // NewControl returns a control plane in which every node has a copy of each
 // partition. The nodes are primaries in turn.
-func NewControl(partitions int, ids ...string) *Control {
-	c := &Control{Network: memnet.New(), clocks: clocks{boot: time.Now()}, changed: make(chan struct{})}
+func NewControl(t testing.TB, partitions int, ids ...string) *Control {
+	c := &Control{Network: memnet.ForTest(t), clocks: clocks{boot: time.Now()}, changed: make(chan struct{})}
 	m := &clusterkit.Map{
 		Version: 1, ClusterUUID: "5d7e1c1e", Protocol: protocol.Latest,
 		Config: clusterkit.Config{PartitionCount: partitions, ReplicationFactor: len(ids), MinInSync: min(2, len(ids)), Hash: clusterkit.HashCRC16Slots},

@@ -9,7 +9,7 @@
 //
 //	func TestCountSurvivesAFailover(t *testing.T) {
 //		synctest.Test(t, func(t *testing.T) {
-//			c := storetest.NewControl(4, "a", "b", "c")
+//			c := storetest.NewControl(t, 4, "a", "b", "c")
 //			nodes := storetest.StartWith(t, c, counter.New, "a", "b", "c")
 //			nodes["a"].Set("key", "value")
 //			nodes["a"].Kill()

@@ -331,7 +331,7 @@ func (p *Node) Options() replica.Options {
 // must. The node named by released lacks the routes of package keyspace.
 func StartInMemory(t *testing.T, released string) (*Control, []*Node) {
 	t.Helper()
-	c := NewControl(4, "a", "b", "c")
+	c := NewControl(t, 4, "a", "b", "c")
 	var nodes []*Node
 	for _, id := range []string{"a", "b", "c"} {
 		p := NewNode(t, c, id)

@@ -27,7 +27,7 @@ const Filled = 500
 // which Fill has written.
 func SecondEpoch(t testing.TB, ids ...string) (*Control, map[string]*Node) {
 	t.Helper()
-	c := NewControl(1, ids...)
+	c := NewControl(t, 1, ids...)
 	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
 		p.Epoch = 2
 		return true

@@ -65,18 +65,6 @@ func must(t *testing.T, what string, err error) {
 	}
 }
 
-// until polls a condition, and fails the test if ctx ends first.
-func until(t *testing.T, ctx context.Context, what string, reached func() bool) {
-	t.Helper()
-	for !reached() {
-		select {
-		case <-ctx.Done():
-			t.Fatalf("timed out waiting until %s", what)
-		case <-time.After(20 * time.Millisecond):
-		}
-	}
-}
-
 // clientOf returns a client that starts with the i-th node that has not left
 // the cluster.
 func clientOf(t *testing.T, c *localcluster.Cluster, i int) *client.Client {

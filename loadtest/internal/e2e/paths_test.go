@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 func plainRedis(t *testing.T, o redis.Options) *redis.Client {
@@ -32,7 +34,7 @@ func (d *deployment) checkRedis() {
 		for i := range 12 {
 			key := fmt.Sprintf("app/{%d}%d", i, rand.Uint64())
 			var all []redis.Cmder
-			untilExecuted(d.t, d.ctx, "a pipeline on "+n.ID, func() (err error) {
+			await.NoError(d.t, "a pipeline on "+n.ID, func() (err error) {
 				all, err = cl.Pipelined(d.ctx, func(p redis.Pipeliner) error {
 					for _, command := range [][]any{
 						{"set", key, "1"}, {"incr", key}, {"incrbyfloat", key, "0.5"}, {"setrange", key, 0, "7"},

@@ -1,13 +1,11 @@
 package e2e
 
 import (
-	"context"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
@@ -21,10 +19,4 @@ func redisOf(t *testing.T, c *localcluster.Cluster) *redis.ClusterClient {
 	cl := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addrs, ClusterStateReloadInterval: time.Second})
 	t.Cleanup(func() { must(t, "close", cl.Close()) })
 	return cl
-}
-
-// untilExecuted retries do until it succeeds. do must be safe to repeat.
-func untilExecuted(t *testing.T, _ context.Context, what string, do func() error) {
-	t.Helper()
-	await.NoError(t, what, do)
 }

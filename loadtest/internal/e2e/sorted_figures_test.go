@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io/fs"
 	"path/filepath"
@@ -11,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -107,9 +107,7 @@ func TestSpaceFigures(t *testing.T) {
 			show(way)
 			began := time.Now()
 			defer func() { show(fmt.Sprint(time.Since(began).Round(time.Second), " later")) }()
-			soon, cancel := context.WithTimeout(ctx, 4*time.Minute)
-			defer cancel()
-			until(t, soon, "the space is free", done)
+			await.Within(t, 4*time.Minute, "free space", await.Check(done))
 		})
 	}
 }

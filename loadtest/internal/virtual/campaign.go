@@ -68,8 +68,6 @@ func Run(t *testing.T, seed uint64, patience time.Duration) {
 func (c *campaign) run() {
 	c.story.begin()
 	c.t.Cleanup(func() { c.story.report(c.t) })
-	// go-redis leaves goroutines that sleep, and a bubble must outlast all of its own.
-	c.t.Cleanup(func() { <-time.After(time.Minute) })
 	c.fleet = newFleet(c.t, c.shape, c.story)
 	c.client = c.newClient(servedWithin)
 	c.startWorkloads()

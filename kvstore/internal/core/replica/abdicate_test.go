@@ -13,7 +13,7 @@ import (
 // lost.
 func TestPrimaryThatHearsNobodyAbdicates(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		nodes["a"].Set("key", "1")
 		nodes["a"].Deafen()

@@ -78,7 +78,7 @@ func TestCopyIsNotInSyncUncompared(t *testing.T) {
 // at once, although the last one before is not due in the storage yet.
 func TestCopyIsComparedWhileWritesWaitForIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := map[string]*storetest.Node{}
 		for _, id := range []string{"a", "b", "c"} {
 			nodes[id] = storetest.NewNode(t, c, id)
@@ -98,7 +98,7 @@ func TestCopyIsComparedWhileWritesWaitForIt(t *testing.T) {
 
 func TestQuestionsAboutCopies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a")
+		c := storetest.NewControl(t, 1, "a")
 		a := storetest.NewNode(t, c, "a")
 		a.Start()
 		a.Set("key", "value")

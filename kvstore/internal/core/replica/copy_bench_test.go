@@ -25,7 +25,7 @@ func BenchmarkCopy(b *testing.B) {
 }
 
 func benchmarkCopy(b *testing.B, items, size int) {
-	c := storetest.NewControl(1, "a", "c")
+	c := storetest.NewControl(b, 1, "a", "c")
 	alone := []clusterkit.Member{storetest.MemberOn("a", 1)}
 	c.Update(func(m *clusterkit.Map) {
 		p := &m.Partitions[0]

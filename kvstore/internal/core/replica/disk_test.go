@@ -22,7 +22,7 @@ func TestFailedDiskStopsTheNode(t *testing.T) {
 	for op, cause := range map[string]error{"write": syscall.ENOSPC, "sync": syscall.EIO} {
 		t.Run(op+" "+cause.Error(), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := storetest.NewControl(1, "a", "b", "c")
+				c := storetest.NewControl(t, 1, "a", "b", "c")
 				nodes := storetest.Start(t, c, "a", "b", "c")
 				a := nodes["a"]
 				a.Set("key", "old")
@@ -80,7 +80,7 @@ func leavesWhenFull(t *testing.T, c *storetest.Control, primary *storetest.Node)
 // space again. Another node can replace it.
 func TestPrimaryWithAFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		a := nodes["a"]
 		a.Set("key", "value")
@@ -114,7 +114,7 @@ func TestPrimaryWithAFullDisk(t *testing.T) {
 // space again.
 func TestReplicaWithAFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		nodes["a"].Set("key", "1")
 		nodes["b"].Disk.SetFree(almostNothing)

@@ -18,7 +18,7 @@ import (
 func TestExpiredValuesAreDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys = 300
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		deleted, done := map[string]bool{}, errors.New("all are deleted")
 		err := nodes["b"].Watcher.Watch(storetest.Context(t), watch.Subscription{}, func(e api.WatchEvent) error {
@@ -60,7 +60,7 @@ func setWithTTL(p *storetest.Node, key string, ttl time.Duration) {
 // No client reads the key, and no write of it is in the overlay of the node that deletes it.
 func TestAStoredValueExpiresAfterARestartAndAFailover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		b := nodes["b"]
 		b.Set("lasting", "")

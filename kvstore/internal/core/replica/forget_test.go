@@ -76,7 +76,7 @@ func TestDiskThatForgets(t *testing.T) {
 			for _, victim := range []string{"a", "b"} {
 				t.Run(fmt.Sprintf("%s/%s/all restart %v", name, victim, together), func(t *testing.T) {
 					synctest.Test(t, func(t *testing.T) {
-						c := storetest.NewControl(1, "a", "b", "c")
+						c := storetest.NewControl(t, 1, "a", "b", "c")
 						nodes := storetest.Start(t, c, "a", "b", "c")
 						for i := range keys {
 							overwrite(nodes["a"], fmt.Sprint("key ", i), "old")
@@ -145,7 +145,7 @@ func TestRestoredDataEndBeforeTheLog(t *testing.T) {
 // data with those of the new primary.
 func TestCopiesThatContradictThePrimaryAreReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		overwrite(nodes["a"], "key", "old")
 		c.WaitInSync(t, 3) // so c has the value

@@ -26,7 +26,7 @@ func TestFullDisksTakeDeletions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := storetest.NewControl(1, "a", "b", "c")
+				c := storetest.NewControl(t, 1, "a", "b", "c")
 				nodes := storetest.Start(t, c, "a", "b", "c")
 				a := nodes["a"]
 				for _, k := range []string{"kept", "deleted"} {
@@ -66,7 +66,7 @@ func TestFullDisksTakeDeletions(t *testing.T) {
 // Deletions do not reach a copy that has left the in-sync set, so it frees its space itself.
 func TestOutdatedCopyOnAFullDiskIsDeleted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		full := nodes["c"]
 		nodes["a"].Set("key", "value")

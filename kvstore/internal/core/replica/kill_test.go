@@ -53,7 +53,7 @@ func (w *writer) check(t *testing.T, p *storetest.Node) {
 func TestKillsUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ids := []string{"a", "b", "c"}
-		c := storetest.NewControl(4, ids...)
+		c := storetest.NewControl(t, 4, ids...)
 		nodes := storetest.Start(t, c, ids...)
 		writers := make([]*writer, 8)
 		for i := range writers {

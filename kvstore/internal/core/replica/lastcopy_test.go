@@ -56,7 +56,7 @@ func lastCopies(t *testing.T) (copies []lastCopy) {
 		copies = append(copies, lastCopy{name, readImage(t, p.Dir), maps.Clone(want)})
 	}
 
-	young := storetest.NewNode(t, storetest.NewControl(1, "a"), "a")
+	young := storetest.NewNode(t, storetest.NewControl(t, 1, "a"), "a")
 	young.StoreAfter = time.Hour
 	young.Start()
 	writeSome(young, want, random)
@@ -87,7 +87,7 @@ func lastCopies(t *testing.T) (copies []lastCopy) {
 
 // newLastCopy returns the only node of a cluster, with this disk. It has not been started.
 func newLastCopy(t *testing.T, image diskImage) *storetest.Node {
-	c := storetest.NewControl(1, "a")
+	c := storetest.NewControl(t, 1, "a")
 	c.UpdatePartitions(func(p *clusterkit.Partition) bool {
 		p.Epoch = 100
 		return true
@@ -200,7 +200,7 @@ func wantUnchanged(t *testing.T, dir string, files diskImage) {
 
 func TestLastCopyGoesOnOnlyWhenItsLossIsAccepted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := storetest.NewNode(t, storetest.NewControl(1, "a"), "a")
+		p := storetest.NewNode(t, storetest.NewControl(t, 1, "a"), "a")
 		p.StoreAfter = time.Hour
 		p.Start()
 		p.Set("key", "value")
@@ -228,7 +228,7 @@ func TestLastCopyGoesOnOnlyWhenItsLossIsAccepted(t *testing.T) {
 // The log remembers whether other nodes have its writes, because the node has no map when it opens.
 func TestLostLogIsRepairedOnlyWhileOtherCopiesAreInSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b")
+		c := storetest.NewControl(t, 1, "a", "b")
 		c.Update(func(m *clusterkit.Map) { m.Config.MinInSync = 1 })
 		nodes := storetest.Start(t, c, "a", "b")
 		a := nodes["a"]

@@ -39,7 +39,7 @@ func (d *deletions) Routes() []rest.Route {
 
 func TestAFeatureHearsOfEachCommitOnEachReplica(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := storetest.StartWith(t, storetest.NewControl(2, "a", "b", "c"), newDeletions, "a", "b", "c")
+		nodes := storetest.StartWith(t, storetest.NewControl(t, 2, "a", "b", "c"), newDeletions, "a", "b", "c")
 		for _, key := range []string{"x", "y"} {
 			nodes["a"].Set(key, "value")
 			nodes["b"].Delete(key)

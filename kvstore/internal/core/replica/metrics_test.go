@@ -12,7 +12,7 @@ import (
 
 func TestMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a")
+		c := storetest.NewControl(t, 1, "a")
 		a := storetest.NewNode(t, c, "a")
 		a.Start()
 		a.Set("key", "value")

@@ -22,7 +22,7 @@ import (
 
 func TestEveryNodeTakesEveryKey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(4, "a", "b", "c")
+		c := storetest.NewControl(t, 4, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		for id, writer := range nodes {
 			for i := range 8 {
@@ -49,7 +49,7 @@ func TestEveryNodeTakesEveryKey(t *testing.T) {
 
 func TestNodeReturnsAndCatchesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(4, "a", "b", "c")
+		c := storetest.NewControl(t, 4, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		for i := range 20 {
 			nodes["b"].Set(fmt.Sprintf("before %d", i), "1")
@@ -79,7 +79,7 @@ func TestNodeReturnsAndCatchesUp(t *testing.T) {
 
 func TestEverythingIsThereAfterAPowerCut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(4, "a", "b", "c")
+		c := storetest.NewControl(t, 4, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		for i := range 30 {
 			nodes["a"].Set(fmt.Sprint(i), "kept")
@@ -105,7 +105,7 @@ func TestEverythingIsThereAfterAPowerCut(t *testing.T) {
 // meanwhile, it does not answer.
 func TestReadsWithoutALease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		nodes["a"].Set("key", "old")
 		for _, p := range nodes {
@@ -130,7 +130,7 @@ func TestReadsWithoutALease(t *testing.T) {
 
 func TestWritesWithoutEnoughReplicas(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		nodes["c"].Kill()
 		c.Depose("c")
@@ -179,7 +179,7 @@ func writeAll(t *testing.T, nodes map[string]*storetest.Node) (stop func()) {
 // the set of peers. This must not deadlock.
 func TestWritesWhileMapsCome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(4, "a", "b", "c")
+		c := storetest.NewControl(t, 4, "a", "b", "c")
 		c.KeepInSync.Store(true)
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		nodes["a"].Set("0", "0")
@@ -227,7 +227,7 @@ func TestWritesWhileMapsCome(t *testing.T) {
 // request.
 func TestHandOverUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(2, "a", "b", "c")
+		c := storetest.NewControl(t, 2, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		nodes["c"].Set("0", "0")
 		stop := writeAll(t, nodes)
@@ -249,7 +249,7 @@ func TestHandOverUnderLoad(t *testing.T) {
 // sets. No request fails.
 func TestStoppingNodeStandsAside(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(4, "a", "b", "c")
+		c := storetest.NewControl(t, 4, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		nodes["b"].Set("0", "0")
 		stop := writeAll(t, nodes)
@@ -281,7 +281,7 @@ func TestStoppingNodeStandsAside(t *testing.T) {
 // A copy with a new assignment starts empty and then copies all data.
 func TestReleasedCopyIsMadeAnew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		nodes["a"].Set("key", "1")
 		c.UpdatePartitions(func(p *clusterkit.Partition) bool {
@@ -304,7 +304,7 @@ func TestReleasedCopyIsMadeAnew(t *testing.T) {
 // release copies that were assigned later.
 func TestMapsOfThePastReleaseNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		m, _ := c.Current()
 		past := *m
@@ -327,7 +327,7 @@ func TestMapsOfThePastReleaseNothing(t *testing.T) {
 
 func TestDiskThatMustNotTakePart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a")
+		c := storetest.NewControl(t, 1, "a")
 		a := storetest.NewNode(t, c, "a")
 		a.Start()
 		a.Set("key", "value")
@@ -342,7 +342,7 @@ func TestDiskThatMustNotTakePart(t *testing.T) {
 
 func TestHeadOfAStoredValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a")
+		c := storetest.NewControl(t, 1, "a")
 		a := storetest.NewNode(t, c, "a")
 		a.Start()
 		a.Set("k", strings.Repeat("v", 1000))

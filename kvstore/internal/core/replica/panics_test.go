@@ -11,7 +11,7 @@ import (
 
 func TestOnlyAPanicInTheProtocolStopsTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := storetest.Start(t, storetest.NewControl(1, "a", "b", "c"), "a", "b", "c")["a"]
+		a := storetest.Start(t, storetest.NewControl(t, 1, "a", "b", "c"), "a", "b", "c")["a"]
 		for _, op := range []api.Op{api.OpGet, api.OpSet} {
 			a.Set("other", "the replica is not locked")
 			err := func() (err error) {

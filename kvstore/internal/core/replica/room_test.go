@@ -80,7 +80,7 @@ func TestCopiesWaitForRoom(t *testing.T) {
 // A replica that catches up by log also reports that it waits for space.
 func TestCatchingUpWaitsForRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		target := nodes["c"]
 		target.Disk.SetFree(almostNothing)

@@ -126,7 +126,7 @@ func TestSpoiltSnapshotsAreFetchedAgain(t *testing.T) {
 
 func TestSnapshotsAreForTheSameCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a")
+		c := storetest.NewControl(t, 1, "a")
 		a := storetest.NewNode(t, c, "a")
 		a.Start()
 		m, _ := c.Current()

@@ -19,7 +19,7 @@ func fewestAllocations(f func()) int {
 }
 
 func TestAllocationsOfLocalRequests(t *testing.T) {
-	a := storetest.NewNode(t, storetest.NewControl(1, "a"), "a")
+	a := storetest.NewNode(t, storetest.NewControl(t, 1, "a"), "a")
 	a.UseRealMachine() // the test disk allocates too
 	a.StoreAfter = time.Hour
 	a.Start()

@@ -72,7 +72,7 @@ func BenchmarkGet(b *testing.B) {
 func benchCluster(b *testing.B) (nodes []*storetest.Node, routers []*route.Router) {
 	b.Helper()
 	ids := []string{"a", "b", "c"}
-	c := storetest.NewControl(15, ids...)
+	c := storetest.NewControl(b, 15, ids...)
 	all := storetest.StartEach(b, c, ids, (*storetest.Node).UseRealMachine)
 	for _, id := range ids {
 		nodes = append(nodes, all[id])

@@ -21,7 +21,7 @@ func in(p *storetest.Node, database int) *storetest.Redis {
 
 func TestCommandsUseTheirOwnDatabase(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		k := keysApart(nodes["a"], "plain")
 		all, zero, one := strings.Join(k, " "), in(nodes["a"], 0), in(nodes["b"], 1)
@@ -35,7 +35,7 @@ func TestCommandsUseTheirOwnDatabase(t *testing.T) {
 
 func TestTransfersBetweenDatabasesKeepTheTotal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		k := keysApart(nodes["a"], "account")
 		var clients sync.WaitGroup
@@ -57,7 +57,7 @@ func TestTransfersBetweenDatabasesKeepTheTotal(t *testing.T) {
 
 func TestBeforeProtocol2ThereIsOnlyDatabase0(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
 		in(nodes["a"], 1).Want("conflict", "SET k v")

@@ -21,7 +21,7 @@ import (
 // the same time, by increments and by compare-and-set.
 func TestIncrementsAndSwapsFromEverywhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		const each = 40
 		key := []byte("counter")
@@ -63,7 +63,7 @@ func TestIncrementsAndSwapsFromEverywhere(t *testing.T) {
 
 func TestARepeatedBatchIsExecutedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		b := api.Batch{ID: &api.RequestID{Client: "client", Seq: 1}, Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("k"), Delta: 3}}}
 		want := func(id, when string) {
@@ -86,7 +86,7 @@ func TestARepeatedBatchIsExecutedOnce(t *testing.T) {
 // A request that times out while its data is read was not executed.
 func TestALateRequestIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := storetest.NewNode(t, storetest.NewControl(1, "a"), "a")
+		a := storetest.NewNode(t, storetest.NewControl(t, 1, "a"), "a")
 		a.Start()
 		a.Set("k", "v")
 		late, cancel := context.WithCancel(t.Context())
@@ -101,7 +101,7 @@ func TestALateRequestIsRefused(t *testing.T) {
 
 func TestExpiredValuesAreGoneEverywhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.StartLazy(t, c, "a", "b", "c")
 		if _, err := nodes["b"].Execute(api.Command{Op: api.OpSet, Key: []byte("k"), Value: []byte("v"), TTL: 1}); err != nil {
 			t.Fatal(err)
@@ -121,7 +121,7 @@ func TestExpiredValuesAreGoneEverywhere(t *testing.T) {
 
 func TestBatchesOfOnePartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(4, "a", "b", "c")
+		c := storetest.NewControl(t, 4, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		absent := api.Command{Op: api.OpSet, Key: []byte("one"), Value: []byte("x"), If: api.IfAbsent}
 		twice := api.Batch{Commands: []api.Command{absent, absent}}
@@ -136,7 +136,7 @@ func TestBatchesOfOnePartition(t *testing.T) {
 // memory.
 func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.StartLarge(t, c, "a", "b", "c")
 		big := make([]byte, api.MaxValueBytes)
 		var gets []api.Command
@@ -171,7 +171,7 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 // transaction. The batch is refused before any replica has it in its log.
 func TestBatchesWhoseEffectsAreTooLarge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.StartLarge(t, c, "a", "b", "c")
 		big := make([]byte, api.MaxValueBytes)
 		var expiries []api.Command

@@ -35,7 +35,7 @@ func (p *probe) Close() { p.closed = true }
 
 func TestAddedFeatureReadsThroughEveryRouter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := storetest.StartWith(t, storetest.NewControl(1, "a", "b", "c"), newProbe, "a", "b", "c")
+		nodes := storetest.StartWith(t, storetest.NewControl(t, 1, "a", "b", "c"), newProbe, "a", "b", "c")
 		nodes["a"].Set("present", "value")
 		for id, p := range nodes {
 			for key, want := range map[string]int{"present": http.StatusOK, "absent": http.StatusGone} {

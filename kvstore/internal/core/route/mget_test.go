@@ -14,7 +14,7 @@ import (
 
 func TestMGet(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(4, "a", "b", "c")
+		c := storetest.NewControl(t, 4, "a", "b", "c")
 		nodes := storetest.StartLarge(t, c, "a", "b", "c")
 		var keys [][]byte
 		for i := range 40 {

@@ -27,7 +27,7 @@ func (unjoined) Watch(ctx context.Context) <-chan *clusterkit.Map {
 
 func TestRequestWithoutKeysIsRefusedWithoutAMap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := storetest.NewNode(t, storetest.NewControl(1, "a"), "a")
+		a := storetest.NewNode(t, storetest.NewControl(t, 1, "a"), "a")
 		n, err := core.Open(unjoined{a.Cluster}, a.Options())
 		if err != nil {
 			t.Fatal(err)

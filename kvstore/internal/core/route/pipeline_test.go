@@ -26,7 +26,7 @@ func keyOn(p *storetest.Node, primary string) string {
 
 func TestPipelineKeepsTheOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := storetest.Start(t, storetest.NewControl(3, "a", "b", "c"), "a", "b", "c")
+		nodes := storetest.Start(t, storetest.NewControl(t, 3, "a", "b", "c"), "a", "b", "c")
 		r := nodes["a"].Redis()
 		keys := []string{keyOn(r.Node, "a"), keyOn(r.Node, "b"), keyOn(r.Node, "c")}
 		const rounds = 30
@@ -73,7 +73,7 @@ func TestReadsWaitForPlacedWritesOnly(t *testing.T) {
 	for _, entry := range []string{"a", "b"} {
 		t.Run("through "+entry, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := storetest.NewControl(1, "a", "b", "c")
+				c := storetest.NewControl(t, 1, "a", "b", "c")
 				c.KeepInSync.Store(true)
 				nodes := storetest.Start(t, c, "a", "b", "c")
 				nodes["b"].Set("k", "old")
@@ -103,7 +103,7 @@ func TestReadsWaitForPlacedWritesOnly(t *testing.T) {
 // If the client's node crashed, it would lose a write that the other replicas lack, without an error.
 func TestWriteLeavesTheNodeAfterEarlierOnesThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		c.KeepInSync.Store(true)
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		r := nodes["a"].Redis()
@@ -128,7 +128,7 @@ func TestWriteLeavesTheNodeAfterEarlierOnesThere(t *testing.T) {
 
 func TestCallersThatAreRedirected(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		nodes["a"].Set("k", "v")
 		r := nodes["b"].Redis()
@@ -151,7 +151,7 @@ func TestCallersThatAreRedirected(t *testing.T) {
 
 func TestPipelineWithoutALease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := storetest.Start(t, storetest.NewControl(1, "a", "b", "c"), "a", "b", "c")
+		nodes := storetest.Start(t, storetest.NewControl(t, 1, "a", "b", "c"), "a", "b", "c")
 		nodes["a"].Set("k", "v")
 		nodes["a"].Cluster.LeaseExpired.Store(true)
 		for _, p := range nodes {
@@ -165,7 +165,7 @@ func TestPipelineWithoutALease(t *testing.T) {
 
 func TestWatchSeesAKeyThatCameAndWent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		nodes["b"].Set("other", "v")
 		r := nodes["b"].Redis()
@@ -188,7 +188,7 @@ func TestWatchSeesAKeyThatCameAndWent(t *testing.T) {
 // During an upgrade, a new node runs the commands for a primary that only knows batches.
 func TestCommandsOnAnOldPrimary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b")
+		c := storetest.NewControl(t, 1, "a", "b")
 		a, b := storetest.NewNode(t, c, "a"), storetest.NewNode(t, c, "b")
 		a.Released = true
 		a.Start()

@@ -84,7 +84,7 @@ func refuse(w http.ResponseWriter, code api.Code) {
 // of the primary refuses connections.
 func routerTo(t *testing.T, p *primary) (*route.Router, *storetest.Node) {
 	t.Helper()
-	c := storetest.NewControl(1, "b", "a")
+	c := storetest.NewControl(t, 1, "b", "a")
 	if p == nil {
 		c.Network.Attach("b")
 	} else {

@@ -38,7 +38,7 @@ func batch(p *storetest.Node, id *api.RequestID, commands ...api.Command) ([]api
 
 func TestTransactionSeesAllKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		a := storetest.Start(t, c, "a", "b", "c")["a"]
 		r, k := a.Redis(), keysApart(a, "plain")
 		all := strings.Join(k, " ")
@@ -56,7 +56,7 @@ func TestTransactionSeesAllKeys(t *testing.T) {
 
 func TestRepeatedTransactionGetsTheFirstAnswerWithTheStoredVersions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		a := nodes["a"]
 		var commands []api.Command
@@ -80,7 +80,7 @@ func TestRepeatedTransactionGetsTheFirstAnswerWithTheStoredVersions(t *testing.T
 
 func TestRequestIDThatIsUsedForOtherKeysIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		a := storetest.Start(t, c, "a", "b", "c")["a"]
 		id, one, other := &api.RequestID{Client: "reused"}, keysApart(a, "one"), keysApart(a, "other")
 		set := func(key string) api.Command { return api.Command{Op: api.OpSet, Key: []byte(key), Value: []byte("v")} }
@@ -98,7 +98,7 @@ func TestRequestIDThatIsUsedForOtherKeysIsRefused(t *testing.T) {
 
 func TestTransactionOfAThousandKeysAndOfTooMuch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		a := storetest.StartLarge(t, c, "a", "b", "c")["a"]
 		mset, r := "MSET", a.Redis()
 		for i := range 1000 {
@@ -124,7 +124,7 @@ func TestTransactionOfAThousandKeysAndOfTooMuch(t *testing.T) {
 
 func TestTransfersInAllDirectionsKeepTheTotal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		a := nodes["a"]
 		k := keysApart(a, "account")
@@ -153,7 +153,7 @@ func TestTransfersInAllDirectionsKeepTheTotal(t *testing.T) {
 
 func TestMarkChangesWithEachTransaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		a := nodes["a"]
 		k := keysApart(a, "mark")
@@ -181,7 +181,7 @@ func TestMarkChangesWithEachTransaction(t *testing.T) {
 
 func TestTransactionsAreRefusedBeforeProtocol2(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		a := storetest.Start(t, c, "a", "b", "c")["a"]
 		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
 		k := keysApart(a, "old")
@@ -207,7 +207,7 @@ func halfway(t *testing.T, nodes map[string]*storetest.Node) (keys []string, dec
 
 func TestKeysOfADeposedCoordinatorAreReleased(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		keys, decide, answer := halfway(t, nodes)
 		c.Depose("c")
@@ -223,7 +223,7 @@ func TestKeysOfADeposedCoordinatorAreReleased(t *testing.T) {
 
 func TestDecisionOutlivesCoordinatorAndParticipant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(3, "a", "b", "c")
+		c := storetest.NewControl(t, 3, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		keys, decide, answer := halfway(t, nodes)
 		lead := func(id string) {

@@ -188,7 +188,7 @@ func TestKeyspaceCountScansWhereAPrimaryCannotCount(t *testing.T) {
 // A count needs the lease or a confirmation, like any read.
 func TestKeyspaceCountOfAnUnconfirmedPrimary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := storetest.Start(t, storetest.NewControl(1, "a", "b", "c"), "a", "b", "c")
+		nodes := storetest.Start(t, storetest.NewControl(t, 1, "a", "b", "c"), "a", "b", "c")
 		a := nodes["a"]
 		a.Set("k", "v")
 		wantCount(a, keyspace.View{}, 1)

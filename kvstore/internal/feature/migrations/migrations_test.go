@@ -21,7 +21,7 @@ import (
 
 func TestThrottlesAreForAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b")
+		c := storetest.NewControl(t, 1, "a", "b")
 		nodes := storetest.Start(t, c, "a", "b")
 		rate, copies, impossible := int64(1<<20), 5, int64(1)
 		if err := nodes["a"].Migrations.Throttle(t.Context(), api.Throttle{BytesPerSecond: &impossible}); !errors.Is(err, api.ErrBadRequest) {
@@ -58,7 +58,7 @@ func TestThrottlesAreForAllNodes(t *testing.T) {
 // to complete despite new writes.
 func TestCatchingUpByLogIsThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		nodes["c"].Kill()
 		c.WaitInSync(t, 2)
@@ -90,7 +90,7 @@ func TestCatchingUpByLogIsThrottled(t *testing.T) {
 // missed at the copy rate, too.
 func TestCatchingUpAgainIsThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.StartLarge(t, c, "a", "b", "c")
 		learner := nodes["c"]
 		learner.Kill()
@@ -127,7 +127,7 @@ func TestCatchingUpAgainIsThrottled(t *testing.T) {
 // withFourthNode starts a, b and c with one partition, and returns a function
 // that starts d and assigns a copy to it.
 func withFourthNode(t *testing.T) (c *storetest.Control, nodes map[string]*storetest.Node, join func()) {
-	c = storetest.NewControl(1, "a", "b", "c", "d")
+	c = storetest.NewControl(t, 1, "a", "b", "c", "d")
 	three := []clusterkit.Member{storetest.MemberOn("a", 1), storetest.MemberOn("b", 1), storetest.MemberOn("c", 1)}
 	c.Update(func(m *clusterkit.Map) { m.Partitions[0].Members, m.Partitions[0].InSync = three, three })
 	nodes = storetest.StartLarge(t, c, "a", "b", "c")

@@ -42,7 +42,7 @@ func all2(prefix string) scan.Query {
 
 func TestScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(4, "a", "b", "c")
+		c := storetest.NewControl(t, 4, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		everything, under, tagged := map[string]string{}, map[string]string{}, map[string]string{}
 		for i := range 60 {
@@ -98,7 +98,7 @@ func TestScan(t *testing.T) {
 // size limit.
 func TestScanOfLargeValues(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a")
+		c := storetest.NewControl(t, 1, "a")
 		nodes := storetest.StartLarge(t, c, "a")
 		want := map[string]string{}
 		for i, size := range []int{api.MaxValueBytes, 10, 400 << 10, 400 << 10, 400 << 10, api.MaxValueBytes} {
@@ -119,7 +119,7 @@ func TestScanOfLargeValues(t *testing.T) {
 // node for the next page do not change it.
 func TestScanShowsOneState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		want := map[string]string{}
 		for i := range 10 {
@@ -161,7 +161,7 @@ func TestScanShowsOneState(t *testing.T) {
 // during the scan.
 func TestScanOfWhatChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		for i := range 5 {
 			nodes["a"].Set(fmt.Sprint("m", i), "between")
@@ -208,7 +208,7 @@ func TestScanOfWhatChanges(t *testing.T) {
 // replicas, so that no later primary can show them.
 func TestScanDeletesWhatHasRunOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.StartLazy(t, c, "a", "b", "c")
 		want := map[string]string{"last": "stays"}
 		for i := range 5 {
@@ -243,7 +243,7 @@ func TestScanDeletesWhatHasRunOut(t *testing.T) {
 // with another clock may have shown the item, so the scan fails.
 func TestScanThatMeetsWhatHasRunOutTooLate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.StartLazy(t, c, "a", "b", "c")
 		for _, key := range []string{"1", "2"} {
 			nodes["a"].Set(key, "stays")
@@ -277,7 +277,7 @@ func TestScanThatMeetsWhatHasRunOutTooLate(t *testing.T) {
 
 func TestScanWithoutItsSnapshot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		for i := range 6 {
 			nodes["a"].Set(fmt.Sprint(i), "v")
@@ -319,7 +319,7 @@ func TestScanWithoutItsSnapshot(t *testing.T) {
 // its epoch.
 func TestScanNeedsLeaseOrConfirmation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b", "c")
+		c := storetest.NewControl(t, 1, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		want := map[string]string{"k": "v"}
 		nodes["a"].Set("k", "v")
@@ -337,7 +337,7 @@ func TestScanNeedsLeaseOrConfirmation(t *testing.T) {
 
 func TestScansThatAreRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(4, "a", "b", "c")
+		c := storetest.NewControl(t, 4, "a", "b", "c")
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		for i := range 40 {
 			nodes["a"].Set(fmt.Sprint("k", i), "v")

@@ -72,7 +72,7 @@ func TestVerify(t *testing.T) {
 
 func TestVerifyRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := storetest.NewControl(1, "a", "b")
+		c := storetest.NewControl(t, 1, "a", "b")
 		nodes := storetest.Start(t, c, "a", "b")
 		nodes["a"].Set("key", "value")
 		for id, want := range map[string]error{"partition-1": api.ErrNotFound, "": api.ErrNotFound} {

@@ -70,7 +70,7 @@ func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
 	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		const rounds = 12
-		c, nodes := storetest.NewControl(4, "a", "b", "c"), []*storetest.Node{}
+		c, nodes := storetest.NewControl(t, 4, "a", "b", "c"), []*storetest.Node{}
 		for _, id := range []string{"a", "b", "c"} {
 			p := storetest.NewNode(t, c, id)
 			p.Released = id == "b"
@@ -129,7 +129,7 @@ func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
 
 func TestPanicInAGoroutineOfARequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := storetest.Start(t, storetest.NewControl(1, "a", "b", "c"), "a", "b", "c")["a"]
+		a := storetest.Start(t, storetest.NewControl(t, 1, "a", "b", "c"), "a", "b", "c")["a"]
 		a.Set("k", "v")
 		err := a.Watcher.Watch(storetest.Context(t), watch.Subscription{}, func(e api.WatchEvent) error {
 			if e.Number > 1 {

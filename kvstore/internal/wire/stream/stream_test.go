@@ -69,11 +69,10 @@ const nodeAddr = "node:80"
 // serve runs a server at nodeAddr in a new network, and returns the host of its clients.
 func serve(t *testing.T, handler http.Handler) *memnet.Host {
 	t.Helper()
-	network := memnet.New()
+	network := memnet.ForTest(t)
 	listener, err := network.Attach("node").Listen("tcp", nodeAddr)
 	must(t, err)
 	go func() { _ = http.Serve(listener, handler) }() // it ends with the network
-	t.Cleanup(network.KillAll)
 	return network.Attach("client")
 }
 
