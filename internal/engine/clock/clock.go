@@ -27,6 +27,8 @@ type Clock struct {
 	// used is set when data may depend on the clock. Until then, it follows the wall clocks, so
 	// that the first node of a new cluster does not decide alone.
 	used atomic.Bool
+	// followsLog lifts maxLogStep: see [clocksync.Decision].
+	followsLog atomic.Bool
 	// dayOffset is the result of DayOffset.
 	dayOffset atomic.Int64
 }
@@ -62,7 +64,8 @@ func (c *Clock) Observe(ms uint64) {
 	t := clocksync.Micros(ms) * clocksync.Millisecond
 	at := monotonic(c.machine)
 	c.logged.advance(t, at)
-	if now := c.now.read(at); now != 0 && t-now <= maxLogStep {
+	now := c.now.read(at)
+	if now != 0 && (t-now <= maxLogStep || c.followsLog.Load()) {
 		c.now.advance(t, at)
 	}
 	if !c.used.Load() {
@@ -72,6 +75,7 @@ func (c *Clock) Observe(ms uint64) {
 
 // apply sets the clock to a decision for the monotonic time at.
 func (c *Clock) apply(d clocksync.Decision, at clocksync.Micros) {
+	c.followsLog.Store(d.FollowsLog)
 	c.day.set(d.Day, at)
 	if d.Time.Near(c.now.read(at)) {
 		c.now.advance(d.Time, at)

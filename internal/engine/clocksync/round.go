@@ -33,6 +33,9 @@ type Decision struct {
 	Time, Day Micros
 	// Running reports that the cluster's clock was already in use.
 	Running bool
+	// FollowsLog reports that half of the nodes do not compare clocks. Their clocks jump to the
+	// time of any entry, so this node's must too.
+	FollowsLog bool
 }
 
 // Decide returns the cluster's clock and time of day, or false if it needs more answers.
@@ -53,8 +56,9 @@ func (r Round) Decide() (Decision, bool) {
 	if day := r.trustedDay(); r.TracksDay && day != 0 && !day.Near(d.Time) {
 		d.Time = day
 	}
-	if 2*len(r.legacy()) >= r.Members {
-		d.Time = max(d.Time, r.Self.Logged) // as these nodes do
+	d.FollowsLog = 2*len(r.legacy()) >= r.Members
+	if d.FollowsLog {
+		d.Time = max(d.Time, r.Self.Logged)
 	}
 	d.Day = r.day(d.Time)
 	return d, true

@@ -18,11 +18,20 @@ func TestCompatWrongClockDuringAnUpgrade(t *testing.T) {
 		s.Install(i, old)
 	}
 	s.restart(ahead{0: 2 * time.Hour, 1: 0, 2: 0})
-	_, err := check.WriteExpiring(s.ctx, clientOf(t, s.Cluster, 0), "these move all old nodes ahead-")
-	must(t, "write", err)
+	// Old nodes tell their time only in the entries that they write.
+	spreadTheTime := func() {
+		_, err := check.WriteExpiring(s.ctx, clientOf(t, s.Cluster, 0), "unchecked-")
+		must(t, "write", err)
+	}
+	spreadTheTime()
 	s.survives(nil)
-	for i, by := range []time.Duration{5 * time.Hour, 0, 0} {
+
+	s.Install(0, kvnode)
+	s.restart(ahead{0: 5 * time.Hour})
+	spreadTheTime()
+	s.survives(nil)
+	for _, i := range []int{1, 2} {
 		s.Install(i, kvnode)
-		s.survives(ahead{i: by})
+		s.survives(ahead{i: 0})
 	}
 }
