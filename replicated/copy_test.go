@@ -67,20 +67,30 @@ func received(s *Store[values]) engine.Copy {
 	return engine.Copy{}
 }
 
-// A new node gets a snapshot when the log no longer reaches back. It restarts in the
-// middle, and continues where it was.
 func TestCopyContinuesAfterARestart(t *testing.T) {
+	short.Skip(t)
+	restartDuringACopy(t, 128<<10)
+}
+
+func TestCopyOfTheLargestValuesContinuesAfterARestart(t *testing.T) {
 	short.Heavy(t)
 	useFullSegments(t)
+	restartDuringACopy(t, MaxDataBytes)
+}
+
+// restartDuringACopy adds a node that gets a snapshot, because the log no longer reaches back. The
+// node restarts in the middle, and must continue where it was. size is that of each value.
+func restartDuringACopy(t *testing.T, size int) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, 2, onePartition, newValues, Options{CopyBytesPerSecond: 512 << 10})
+		c := newCluster(t, 2, onePartition, newValues, Options{CopyBytesPerSecond: int64(size / 2)})
 		c.WaitHealthy()
-		want := fill(c, MaxDataBytes)
+		want := fill(c, size)
+		half := uint64(len(want) * size / 2)
 		c.Add("node-3")
-		c.Eventually("half a copy", func() bool { return received(c.store("node-3")).Bytes > 2<<20 })
+		c.Eventually("half a copy", func() bool { return received(c.store("node-3")).Bytes > half })
 		c.Stop("node-3")
 		c.Restart("node-3")
-		c.Eventually("the copy to continue", func() bool { return received(c.store("node-3")).Resumed > 2<<20 })
+		c.Eventually("the copy to continue", func() bool { return received(c.store("node-3")).Resumed > half })
 		c.WaitHealthy()
 		if !has(c.store("node-3"), want) {
 			t.Error("the new copy has other values")
