@@ -172,10 +172,13 @@ func TestWaitThatEndsLeavesTheQueue(t *testing.T) {
 	})
 }
 
+// A grant takes two writes. The client disconnects before them, during each, and after them.
 func TestNodeReleasesAGrantForADisconnectedClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		const write = 10 * time.Millisecond
 		w, ctx := start(t), t.Context()
-		for range 20 {
+		w.cluster.Disk("node-1").SetDelay(write)
+		for patience := time.Duration(0); patience <= 3*write; patience += write / 2 {
 			held := w.postLock("gone?ttl=1h&wait=1m", 200)
 			waiting, cancel := context.WithCancel(ctx)
 			got := make(chan api.Lock)
@@ -188,6 +191,7 @@ func TestNodeReleasesAGrantForADisconnectedClient(t *testing.T) {
 			}()
 			w.awaitWaiters("gone", 1)
 			must(t, w.Locks().Release(ctx, "gone", held.Token, nil))
+			<-time.After(patience)
 			cancel()
 			if l := <-got; l.Token != 0 {
 				must(t, w.Locks().Release(ctx, "gone", l.Token, nil))
