@@ -1,6 +1,9 @@
 package main
 
 import (
+	"encoding/json"
+	"net/http"
+	"net/url"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,6 +39,37 @@ func TestAJobThatIsDoneNeverReturns(t *testing.T) {
 		c.Advance(24 * time.Hour)
 		expectReady(t, 0)
 	})
+}
+
+func TestARequestCountsOnceOnAllNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kvtest.New(t, kvtest.Config{Open: open})
+		ready := postToAll[int](t, c, "put", url.Values{"body": {"hello"}, "request": {"1"}})
+		taken := postToAll[lease](t, c, "take", url.Values{"timeout": {"10m"}, "request": {"2"}})
+		if ready != 1 || taken.Body != "hello" {
+			t.Errorf("%d jobs were ready, and %+v was taken", ready, taken)
+		}
+
+		c.Advance(9 * time.Minute)
+		if !postToAll[bool](t, c, "done", url.Values{"ticket": {taken.Ticket}, "request": {"3"}}) {
+			t.Error("the job was not done in time")
+		}
+		expectReady(t, 0)
+	})
+}
+
+// postToAll sends the same request to each node, and returns the last answer.
+func postToAll[R any](t *testing.T, c *kvtest.Cluster, method string, form url.Values) (answer R) {
+	t.Helper()
+	for _, node := range c.IDs() {
+		resp := must(c.HTTPClient().PostForm("http://"+node+":8080/queues/mail/"+method, form))
+		err := json.NewDecoder(resp.Body).Decode(&answer)
+		resp.Body.Close()
+		if err != nil || resp.StatusCode != http.StatusOK {
+			t.Fatalf("%s answers %s with %s, %v", node, method, resp.Status, err)
+		}
+	}
+	return answer
 }
 
 func expectReady(t *testing.T, want int) {
