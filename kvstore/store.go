@@ -34,8 +34,8 @@ type Store struct {
 
 	watching  sync.WaitGroup
 	closeOnce func() error
-	// closed is set when the client can no longer succeed.
-	closed atomic.Bool
+	// endClient is called when the client can no longer succeed.
+	endClient context.CancelFunc
 }
 
 // Start is [New] and then [Store.Start]. The context limits only the start. The store runs until
@@ -120,10 +120,14 @@ func Attach(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Store, 
 	}
 	s := &Store{ck: ck, options: o}
 	s.closeOnce = sync.OnceValue(s.stop)
+	lifetime, endClient := context.WithCancel(context.Background())
+	s.endClient = endClient
 	var err error
 	s.client, err = client.New(client.Config{
-		Endpoints: []string{ck.Self().IP}, Dial: s.dial,
-		ShouldRetry: func(client.Retry) bool { return !s.closed.Load() },
+		Endpoints:   []string{ck.Self().IP},
+		Dial:        s.dial,
+		ShouldRetry: func(client.Retry) bool { return lifetime.Err() == nil },
+		Lifetime:    lifetime,
 	})
 	if err != nil {
 		return nil, err
@@ -137,7 +141,7 @@ func Attach(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Store, 
 
 // Client returns a client with all rights, which only this process can use. It connects as this
 // node, so it needs no credentials and follows [clusterkit.ClusterKit.SetToken]. It works from
-// [Store.Start] until [Store.Close], which closes it.
+// [Store.Start] until [Store.Close], which closes it and ends the contexts of its locks.
 func (s *Store) Client() *client.Client { return s.client }
 
 // ClusterKit returns the control plane of this node.
@@ -294,7 +298,7 @@ func (s *Store) stop() error {
 	defer cancel()
 	s.node.application.stop(running)
 	s.local.Store(nil)
-	s.closed.Store(true)
+	s.endClient()
 	err := s.node.Close()
 	s.client.Close()
 	s.listeners.close()

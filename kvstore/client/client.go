@@ -88,6 +88,9 @@ type Config struct {
 	// returns false, the operation fails as if its time were up. It runs on the goroutine of
 	// each operation, and must not block. Default: always retry.
 	ShouldRetry func(Retry) bool
+	// Lifetime limits how long the client renews its locks. When it ends, so does the context of
+	// each [Lock]. Default: a lock is renewed until Unlock, also after [Client.Close].
+	Lifetime context.Context
 }
 
 // Retry describes an operation whose attempts have failed so far.
@@ -130,6 +133,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.ShouldRetry == nil {
 		c.ShouldRetry = func(Retry) bool { return true }
+	}
+	if c.Lifetime == nil {
+		c.Lifetime = context.Background()
 	}
 	return c
 }

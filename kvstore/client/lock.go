@@ -100,6 +100,8 @@ func (c *Client) renewLock(ctx context.Context, name string, token uint64, ttl t
 func (l *Lock) renew(ttl time.Duration) {
 	defer close(l.done)
 	defer l.cancel()
+	stopWatching := context.AfterFunc(l.client.config.Lifetime, l.cancel)
+	defer stopWatching()
 	for l.ctx.Err() == nil {
 		// A renewal is due when two thirds of the time remain, however long the last one took.
 		expires := l.Expires()
