@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -154,7 +156,7 @@ func (c *Cluster) member(id string) *member {
 	defer c.mu.Unlock()
 	m := c.members[id]
 	if m == nil {
-		c.tb.Fatalf("clustertest: there is no node %q", id)
+		c.tb.Fatalf("clustertest: there is no node %q: use one of %v", id, slices.Sorted(maps.Keys(c.members)))
 	}
 	return m
 }

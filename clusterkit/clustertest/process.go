@@ -185,6 +185,9 @@ func (c *Cluster) Kill(id string) {
 // application writes itself lose nothing.
 func (c *Cluster) PowerOff(ids ...string) {
 	c.tb.Helper()
+	if len(ids) == 0 {
+		c.tb.Fatalf("clustertest: PowerOff names no node: for all of them, pass c.IDs()...")
+	}
 	for _, id := range ids {
 		m := c.running(id)
 		m.process.killed.Store(true)

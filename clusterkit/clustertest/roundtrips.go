@@ -1,6 +1,10 @@
 package clustertest
 
-import "time"
+import (
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
+)
 
 // probeDelay is the delay of each link while round trips are counted. It is long against the
 // pauses in which a node gathers writes, and short against a lease.
@@ -14,6 +18,10 @@ const probeDelay = 10 * time.Millisecond
 // So a pause of f counts too, as one trip for each 20 ms. The first request to a node also opens
 // connections: run it once before you count.
 func (c *Cluster) RoundTrips(f func()) int {
+	c.tb.Helper()
+	if !memnet.InBubble() {
+		c.tb.Fatalf("clustertest: RoundTrips needs virtual time: run the test in synctest.Test")
+	}
 	for _, from := range c.IDs() {
 		for _, to := range c.IDs() {
 			if from != to {

@@ -134,6 +134,9 @@ func (c *Cluster) Describe() string {
 		if m := node.Map(); m != nil {
 			fmt.Fprintf(&b, ", map %d", m.Version)
 		}
+		if c.network.IsPaused(id) {
+			b.WriteString(", paused until Resume")
+		}
 		if err := node.Err(); err != nil {
 			fmt.Fprintf(&b, ", %v", err)
 		}

@@ -1,18 +1,12 @@
 package kvtest
 
 import (
-	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/timerkey"
 )
 
 const (
@@ -21,6 +15,8 @@ const (
 	// maxFailures is how often Advance stops for a timer that fails. After that, the timer is
 	// repeated once a minute, which would make 1440 stops in a day.
 	maxFailures = 7
+	// maxStops keeps one call of Advance within about ten real seconds.
+	maxStops = 3000
 	// scanTimeout limits one search for timers. Another node may be able to answer.
 	scanTimeout = 2 * time.Second
 )
@@ -35,7 +31,9 @@ const (
 //
 // A timer that fails is repeated on time for a minute. After that, it is repeated only at the
 // stops of other timers, and at the end. Advance waits for a failover. It fails the test if a
-// partition stays unavailable or a method does not return: use Skip for that.
+// partition stays unavailable, or a method panics or does not return: use Skip for that.
+//
+// Each stop takes a few real milliseconds, so Advance also fails the test after 3000 stops.
 func (c *Cluster) Advance(d time.Duration) {
 	c.tb.Helper()
 	if d < 0 {
@@ -45,8 +43,12 @@ func (c *Cluster) Advance(d time.Duration) {
 	next := c.runDueTimers()
 	left := min(d, never-2*tick) + 2*tick // timers and lifetimes are rounded up
 	left -= time.Since(start)
-	for left > 0 {
-		step := min(left, next)
+	for stops := 0; left > 0; stops++ {
+		if stops == maxStops {
+			c.tb.Fatalf("kvtest: Advance: %d stops for timers have left %s of %s, and the next is for %s: "+
+				"use Skip to jump over timers, or several calls of Advance", stops, left, d, next.timer)
+		}
+		step := min(left, next.in)
 		c.Skip(step)
 		next = c.runDueTimers()
 		// Any further wait may have delayed a timer. It does not count, or a chain would lose its end.
@@ -57,8 +59,14 @@ func (c *Cluster) Advance(d time.Duration) {
 // never is the time until the next timer if there is none.
 const never = time.Duration(1<<63 - 1)
 
-// runDueTimers waits until no timer is due, and returns the time until the next stop.
-func (c *Cluster) runDueTimers() (next time.Duration) {
+// stop is when Advance must wait for a timer.
+type stop struct {
+	in    time.Duration
+	timer timer
+}
+
+// runDueTimers waits until no timer is due, and returns the next stop.
+func (c *Cluster) runDueTimers() (next stop) {
 	c.tb.Helper()
 	var previous timers
 	err := await.Poll(c.timeout, func() error {
@@ -72,10 +80,13 @@ func (c *Cluster) runDueTimers() (next time.Duration) {
 		if err != nil {
 			return err
 		}
+		if t, ok := found.panicked(); ok {
+			c.tb.Fatalf("kvtest: Advance: %s: %s. The log of the node has the stack", t, t.Error)
+		}
 		// While time passes, a timer can schedule another in a partition that the scan has left.
 		complete := time.Since(began) == 0 || previous != nil && maps.Equal(found, previous)
 		previous = found
-		next, err = found.untilNext(store.Now())
+		next, err = found.nextStop(store.Now())
 		if err == nil && !complete {
 			return errors.New("the timers keep changing")
 		}
@@ -95,51 +106,4 @@ func (c *Cluster) reachableStore() *kvstore.Store {
 		}
 	}
 	return nil
-}
-
-// timers are the timers that will run, by their keys.
-type timers map[string]timer
-
-// timer is what Advance needs to know of a timer.
-type timer struct {
-	due      time.Time
-	Object   string `json:"object"`
-	Method   string `json:"method"`
-	Failures int    `json:"failures"`
-}
-
-// readTimers returns the stored timers, or none while they are paused.
-func readTimers(kv *client.Client) (timers, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), scanTimeout)
-	defer cancel()
-	found := timers{}
-	_, err := kv.Get(ctx, api.TimersPausedKey)
-	if !errors.Is(err, api.ErrNotFound) {
-		return found, err
-	}
-	for item, err := range kv.Scan(ctx, api.TimerPrefix, client.ScanOptions{Newer: true}) {
-		if err != nil {
-			return nil, err
-		}
-		due, ok := timerkey.Due([]byte(item.Key))
-		t := timer{due: due}
-		if ok && json.Unmarshal(item.Data, &t) == nil && t.Object != "" { // the store ignores other keys too
-			found[item.Key] = t
-		}
-	}
-	return found, nil
-}
-
-// untilNext returns the time until the next stop, or an error that names a timer that is due.
-func (all timers) untilNext(now time.Time) (time.Duration, error) {
-	next := never
-	for _, t := range all {
-		if !t.due.After(now) {
-			return 0, fmt.Errorf("the call of %q on %s has not ended", t.Method, t.Object)
-		}
-		if t.Failures < maxFailures {
-			next = min(next, t.due.Sub(now))
-		}
-	}
-	return next, nil
 }

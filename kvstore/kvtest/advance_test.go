@@ -33,8 +33,8 @@ var (
 	failures atomic.Int64
 )
 
-// The calls of the diary broken fail, and those of the diary hanging do not return.
-const broken, hanging = "broken", "hanging"
+// The calls of these diaries fail, panic, and do not return.
+const broken, panicking, hanging = "broken", "panicking", "hanging"
 
 func init() {
 	note = objects.Method(diaries, "note", func(c *objects.Call, d *diary, h hop) (objects.None, error) {
@@ -43,6 +43,8 @@ func init() {
 		case c.ID() == broken:
 			failures.Add(1)
 			return objects.None{}, errors.New("the diary is broken")
+		case c.ID() == panicking:
+			panic("no ink")
 		case c.ID() == hanging:
 			<-c.Context().Done()
 		case h.Forever:

@@ -33,5 +33,5 @@
 // takes milliseconds. Outside a bubble, the same test runs in real time.
 //
 // Each virtual second still has its heartbeats, so a day of them would take minutes.
-// [Cluster.Advance] moves only the clock of the store, and is fast for any duration.
+// [Cluster.Advance] moves only the clock of the store, and takes a few milliseconds for each timer.
 package kvtest

@@ -136,11 +136,15 @@ func (c *Cluster) Client(ids ...string) *client.Client {
 	return c.ClientWith(config)
 }
 
-// ClientWith is like [Cluster.Client], with other settings. It fills in only Dial and Endpoints.
+// ClientWith is like [Cluster.Client], with other settings. It fills in only Dial, Endpoints
+// and Lifetime.
 func (c *Cluster) ClientWith(config client.Config) *client.Client {
 	c.tb.Helper()
 	if config.Dial == nil {
 		config.Dial = c.Dial
+	}
+	if config.Lifetime == nil {
+		config.Lifetime = c.tb.Context()
 	}
 	if len(config.Endpoints) == 0 {
 		for _, id := range c.IDs() {
@@ -159,6 +163,6 @@ func (c *Cluster) ClientWith(config client.Config) *client.Client {
 func (c *Cluster) checkNode(id string) {
 	c.tb.Helper()
 	if !slices.Contains(c.IDs(), id) {
-		c.tb.Fatalf("kvtest: there is no node %q", id)
+		c.tb.Fatalf("kvtest: there is no node %q: use one of %v", id, c.IDs())
 	}
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
@@ -67,12 +69,64 @@ func TestMisuseIsExplained(t *testing.T) {
 		f.expect("200 years", func() { c.Advance(math.MaxInt64) })
 		f.expect(`there is no node "node-9"`, func() { c.Client("node-9") })
 		f.expect(`there is no node "node-9"`, func() { c.Redis("node-9") })
+		f.expect("PowerOff names no node", func() { c.PowerOff() })
 		f.expect("the App is open already", func() { kvtest.New(f, kvtest.Config{Open: app.Open}) })
 
 		begin(t, "a", hop{Delay: time.Minute, Path: []string{hanging}})
 		f.expect(`the call of "note" on object/diary/hanging has not ended`, func() { c.Advance(time.Hour) })
 		c.Kill("node-2")
 		f.expect("no node has contact with a majority", func() { c.Advance(time.Hour) })
+	})
+}
+
+func TestAdvanceReportsATimerThatPanics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &failing{T: t}
+		c := kvtest.New(f, kvtest.Config{Nodes: 1, Open: app.Open})
+		begin(t, "a", hop{Delay: time.Minute, Path: []string{panicking}})
+		f.expect("object/diary/panicking: failed: the method has panicked: no ink", func() { c.Advance(time.Hour) })
+	})
+}
+
+func TestAdvanceNamesATimerThatIsTooFrequent(t *testing.T) {
+	short.Heavy(t)
+	synctest.Test(t, func(t *testing.T) {
+		f := &failing{T: t}
+		c := kvtest.New(f, kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 1}, Open: app.Open})
+		begin(t, "busy", hop{Delay: time.Second, Forever: true})
+		f.expect("object/diary/busy: use Skip", func() { c.Advance(24 * time.Hour) })
+	})
+}
+
+func TestRoundTripsNeedABubble(t *testing.T) {
+	f := &failing{T: t}
+	c := kvtest.New(f, kvtest.Config{Nodes: 1})
+	f.expect("needs virtual time", func() { c.RoundTrips(func() {}) })
+}
+
+// A goroutine that still renews a lock would make the bubble panic.
+func TestLocksEndWithTheirNodeOrTheTest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kvtest.New(t, kvtest.Config{})
+		_, err := c.Client().Lock(t.Context(), "forgotten", time.Hour)
+		must(t, err)
+		held, err := c.Store("node-2").Client().Lock(t.Context(), "job", time.Hour)
+		must(t, err)
+		c.Kill("node-2")
+		synctest.Wait()
+		if held.Context().Err() == nil {
+			t.Error("a store that has ended still holds its lock")
+		}
+	})
+}
+
+func TestTheRedisClusterClientFollowsAFailover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kvtest.New(t, kvtest.Config{})
+		r := c.RedisCluster()
+		must(t, r.Set(t.Context(), "k", "v", 0).Err())
+		c.Kill(c.WaitPrimary("k"))
+		await.Within(t, 10*time.Second, "a read", func() error { return r.Get(t.Context(), "k").Err() })
 	})
 }
 

@@ -1,6 +1,8 @@
 package kvtest
 
 import (
+	"time"
+
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
 )
@@ -34,9 +36,14 @@ func (c *Cluster) RedisWith(o redis.Options) *redis.Client {
 }
 
 // RedisCluster returns a new go-redis client that sends each command to the primary of its key.
-// It is closed at the end of the test.
+// It notices a failover within a second, and is closed at the end of the test.
 func (c *Cluster) RedisCluster() *redis.ClusterClient {
-	o := redis.ClusterOptions{Dialer: c.Dial, PoolSize: redisPoolSize, MaintNotificationsConfig: noMaintenance()}
+	o := redis.ClusterOptions{
+		Dialer:                     c.Dial,
+		PoolSize:                   redisPoolSize,
+		MaintNotificationsConfig:   noMaintenance(),
+		ClusterStateReloadInterval: time.Second,
+	}
 	for _, id := range c.IDs() {
 		o.Addrs = append(o.Addrs, RedisClusterAddr(id))
 	}

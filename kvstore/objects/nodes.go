@@ -54,7 +54,7 @@ func (a *App) node(ctx context.Context) (*runtime, error) {
 	case len(open) == 0 && a.opened.Load():
 		return nil, api.Errorf(api.CodeUnavailable, "this node has stopped")
 	case len(open) == 0:
-		return nil, api.Errorf(api.CodeUnavailable, "the App is not open: call App.Open and Store.Start first")
+		return nil, api.Errorf(api.CodeUnavailable, "the App is not open: call App.Open and Store.Start first, or in a test set kvtest.Config.Open")
 	}
 	for _, rt := range open[1:] {
 		if rt.kit.HoldsLease() {

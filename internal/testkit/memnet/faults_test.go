@@ -131,7 +131,7 @@ func TestABubbleOutlastsWhatStillSleeps(t *testing.T) {
 }
 
 func TestOnlyABubbleHasVirtualTime(t *testing.T) {
-	if isVirtual(time.Now()) {
+	if InBubble() {
 		t.Error("the real time is taken for virtual, so each test would wait a minute")
 	}
 }

@@ -98,6 +98,13 @@ func (n *Network) Heal() {
 // a kernel answers them and not a process.
 func (n *Network) SetPaused(name string, paused bool) { n.change(func() { n.paused[name] = paused }) }
 
+// IsPaused reports what [Network.SetPaused] has set for a host.
+func (n *Network) IsPaused(name string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.paused[name]
+}
+
 // KillAll kills every host.
 func (n *Network) KillAll() {
 	n.mu.Lock()

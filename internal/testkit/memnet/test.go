@@ -22,7 +22,7 @@ func ForTest(tb testing.TB) *Network {
 	if _, second := lingers.LoadOrStore(test, true); !second {
 		tb.Cleanup(func() {
 			lingers.Delete(test)
-			if isVirtual(time.Now()) {
+			if InBubble() {
 				<-time.After(lingering)
 			}
 		})
@@ -32,6 +32,9 @@ func ForTest(tb testing.TB) *Network {
 	return n
 }
 
-// isVirtual reports whether a result of time.Now is from a bubble. Only there does it lack a
+// InBubble reports whether the caller runs on virtual time. Only there does time.Now lack a
 // monotonic reading.
-func isVirtual(now time.Time) bool { return now.String() == now.Round(0).String() }
+func InBubble() bool {
+	now := time.Now()
+	return now.String() == now.Round(0).String()
+}
