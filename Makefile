@@ -76,6 +76,8 @@ $(LINTER):
 lint: $(LINTER) ## run the linters on the code that is new since release 1001d72, tests included
 	@# With -race, they read the packages that make test has compiled.
 	$(RACE) $(LINTER) run --new-from-rev 1001d72
+	@# The suites turn off the vet of go test, which covers the older code too.
+	$(RACE) $(LINTER) run --enable-only govet
 
 check: ## run everything that must pass before a commit: format, tidy, vet, lint and test
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt on these files"; exit 1; }

@@ -62,8 +62,11 @@ func TestARequestCountsOnceOnAllNodes(t *testing.T) {
 func postToAll[R any](t *testing.T, c *kvtest.Cluster, method string, form url.Values) (answer R) {
 	t.Helper()
 	for _, node := range c.IDs() {
-		resp := must(c.HTTPClient().PostForm("http://"+node+":8080/queues/mail/"+method, form))
-		err := json.NewDecoder(resp.Body).Decode(&answer)
+		resp, err := c.HTTPClient().PostForm("http://"+node+":8080/queues/mail/"+method, form)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = json.NewDecoder(resp.Body).Decode(&answer)
 		resp.Body.Close()
 		if err != nil || resp.StatusCode != http.StatusOK {
 			t.Fatalf("%s answers %s with %s, %v", node, method, resp.Status, err)

@@ -12,6 +12,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 func must(t *testing.T, err error) {
@@ -121,6 +123,7 @@ func TestRoundTripsOfReadsAndWrites(t *testing.T) {
 }
 
 func TestAnIdleClusterStaysHealthy(t *testing.T) {
+	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := kvtest.New(t, kvtest.Config{})
 		<-time.After(100 * time.Second)

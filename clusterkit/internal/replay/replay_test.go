@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 const testLimit = 2 * MaxKept
@@ -32,6 +34,7 @@ func limited(next func(*http.Request)) func(*http.Request) {
 // Each handler runs on real servers: with both protocols, with and without a length, and
 // with Record before it, after it, or not at all.
 func TestBodyIsWholeOrAnError(t *testing.T) {
+	short.Skip(t)
 	const small, refused = "z=1&a=b%20c", "an error"
 	large := strings.Repeat("x", MaxKept) + small
 	for _, tt := range []struct {

@@ -14,11 +14,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
 // TestRulesFit shows that a refactoring has not disarmed a rule. If it fails,
 // adapt the edits of that rule to the new code.
 func TestRulesFit(t *testing.T) {
+	short.Heavy(t)
 	check := typeChecker(t)
 	names := map[string]bool{}
 	for _, r := range slices.Concat(Rules, OrdinaryEvents) {

@@ -22,7 +22,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/release"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/history"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
@@ -139,7 +138,6 @@ func startCaches(t *testing.T, binary string) (nodes []*cacheNode, store cacheTa
 // Clients read and write the same few keys while nodes are killed and restarted, and a
 // fourth node joins. Their history must be linearizable.
 func TestReplicatedStateMachine(t *testing.T) {
-	short.Skip(t)
 	t.Parallel()
 	cache := gobuild.Program(t, "examples/cache")
 	nodes, store := startCaches(t, cache)

@@ -11,7 +11,7 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first campaign")
-	seeds     = flag.Uint64("seeds", 200, "the number of campaigns; -short runs 4")
+	seeds     = flag.Uint64("seeds", 200, "the number of campaigns; -short runs 2")
 	patience  = flag.Duration("patience", 2*time.Minute, "the real time for which virtual time may stand still")
 )
 
@@ -19,7 +19,7 @@ func TestCampaigns(t *testing.T) {
 	logging.Disable()
 	count := *seeds
 	if testing.Short() {
-		count = min(count, 4)
+		count = min(count, 2)
 	}
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { Run(t, seed, *patience) })
