@@ -65,10 +65,20 @@ func (c *Client) tryLock(ctx context.Context, name string, ttl time.Duration) (*
 	if err != nil {
 		return nil, err
 	}
-	if time.Since(began) >= ttl {
+	expires := earliestExpiry(began, ttl)
+	if !time.Now().Before(expires) {
 		return nil, errLateAnswer
 	}
-	return c.hold(ctx, name, held.Token, ttl, began.Add(ttl)), nil
+	return c.hold(ctx, name, held.Token, ttl, expires), nil
+}
+
+// earliestExpiry returns how long the client may count on a lock that it has asked for at a time.
+// The cluster can end the lock before the time to live has passed here. Its clock may run faster,
+// and a new primary may be ahead of the old one by the delay of a link.
+func earliestExpiry(asked time.Time, ttl time.Duration) time.Time {
+	drift := ttl / 1000
+	skew := min(ttl/10, time.Second)
+	return asked.Add(ttl - drift - skew)
 }
 
 // hold returns a lock that the client has got, and begins to renew it.
@@ -120,7 +130,7 @@ func (l *Lock) renew(ttl time.Duration) {
 			return
 		}
 		if err == nil {
-			l.expires.Store(new(began.Add(ttl)))
+			l.expires.Store(new(earliestExpiry(began, ttl)))
 		}
 	}
 }
@@ -131,7 +141,8 @@ func (l *Lock) token() string { return strconv.FormatUint(l.Token, 10) }
 func (l *Lock) Context() context.Context { return l.ctx }
 
 // Expires returns the earliest time at which the lock can expire. Each renewal moves it.
-// Work that needs time to stop should begin to stop before then.
+// Work that needs time to stop should begin to stop before then. It allows for clocks that
+// differ by a tenth of the time to live, and by at most a second.
 func (l *Lock) Expires() time.Time { return *l.expires.Load() }
 
 // Check returns a command that fails if the lock is no longer held. Put it first in a

@@ -133,14 +133,15 @@ func (w *lockWaiter) ask(ctx context.Context, ttl, wait time.Duration) (*Lock, e
 		return nil, api.Errorf(api.CodeBadRequest, "the answer has no token")
 	}
 	// The node has measured the remaining time after the request began, but perhaps much later.
-	expires := began.Add(time.Duration(held.TTL) * time.Millisecond)
+	expires := earliestExpiry(began, time.Duration(held.TTL)*time.Millisecond)
 	if ttl == w.ttl && time.Until(expires) > 2*ttl/3 {
 		return w.client.hold(ctx, w.name, held.Token, w.ttl, expires), nil
 	}
 	began = time.Now()
 	err = w.client.renewLock(ctx, w.name, held.Token, w.ttl)
-	if err == nil && time.Since(began) < w.ttl {
-		return w.client.hold(ctx, w.name, held.Token, w.ttl, began.Add(w.ttl)), nil
+	expires = earliestExpiry(began, w.ttl)
+	if err == nil && time.Now().Before(expires) {
+		return w.client.hold(ctx, w.name, held.Token, w.ttl, expires), nil
 	}
 	if ctx.Err() == nil { // otherwise the caller withdraws
 		w.withdraw(ctx)
