@@ -36,7 +36,7 @@ clean: ## remove bin/
 # What CI runs.
 
 .PHONY: test test-long test-heavy test-repeats compat faults-smoke compose-test typecheck linter lint check
-test: ## run the most important tests with the race detector (about six minutes on two cores, more at first)
+test: ## run the most important tests with the race detector (under five minutes on two cores, more at first)
 	@# The programs come first, or go test and the first test would both compile them.
 	@$(RACE) $(GO) list -export ./cmd/... >/dev/null
 	@$(RACE) $(SUITE) short $(TESTFLAGS) -short
@@ -108,7 +108,7 @@ planted: ## break one rule at a time, and record which check finds it and how so
 convict: ## test stores that are known to be wrong, and record which check finds it (five minutes)
 	$(SUITE) convict ./loadtest/internal/convict -v -timeout 30m -table ../../CONVICTED.md
 
-convict-virtual: ## put one fault at a time into the store, and record which campaign finds it
+convict-virtual: ## put one fault at a time into the store, and record which campaign finds it (seven minutes)
 	$(SUITE) convict ./loadtest/internal/virtual -v -timeout 0 -table CONVICTED.md
 
 FAULTS ?= all
