@@ -86,7 +86,7 @@ linters:
         text: os\.(Exit|Getenv)
       # These tests sleep in a synctest bubble, where time.Sleep advances the
       # simulated clock.
-      - path: ^(replicated/(sim|copy)|kvstore/internal/(feature/status/history/history|serve/resp/(login|backlog))|clusterkit/(internal/(raftnode/(log|votegate)|lease/session)|rereplication|hooktraps|clustertest/(clock|cluster|seed)|whileprimary|forward)|internal/engine/(batch/batch|inflight/inflight|copies/snapshot_leases)|loadtest/internal/(load/(run|open)|wire/wire))_test\.go$
+      - path: ^(replicated/(sim|copy)|kvstore/internal/(feature/status/history/history|scenarios/lockclock|serve/resp/(login|backlog))|clusterkit/(internal/(raftnode/(log|votegate)|lease/session)|rereplication|hooktraps|clustertest/(clock|cluster|seed)|whileprimary|forward)|internal/engine/(batch/batch|inflight/inflight|copies/snapshot_leases)|loadtest/internal/(load/(run|open)|wire/wire))_test\.go$
         linters: [forbidigo]
         text: time\.Sleep
       # If a fake server cannot send its response, the client under test fails

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -24,9 +25,17 @@ var waysToHold = map[string]func(t *testing.T, c *client.Client, name string) (*
 	},
 	"renewal": func(t *testing.T, c *client.Client, name string) (*client.Lock, error) {
 		lock, err := c.Lock(t.Context(), name, clockedLockLife)
-		time.Sleep(clockedLockLife / 2)
+		if err == nil {
+			awaitRenewal(t, lock)
+		}
 		return lock, err
 	},
+}
+
+func awaitRenewal(t *testing.T, lock *client.Lock) {
+	t.Helper()
+	granted := lock.Expires()
+	await.True(t, "a renewal", func() bool { return lock.Expires().After(granted) })
 }
 
 // expectNoOverlap cuts off the holder, and lets a node take its lock.
@@ -81,8 +90,7 @@ func TestHolderGivesUpBeforeAPrimaryWithALaterClockEndsItsLock(t *testing.T) {
 		holder, err := w.Client(distant).Lock(t.Context(), name, clockedLockLife)
 		must(t, "lock", err)
 		// The second write of a grant is late enough to hide the difference, but a renewal is not.
-		granted := holder.Expires()
-		w.Eventually("a renewal", func() bool { return holder.Expires().After(granted) })
+		awaitRenewal(t, holder)
 		w.Kill(distant)
 		w.expectNoOverlap(t, holder, "node-1")
 	})
