@@ -55,6 +55,11 @@ func (c *Cluster) ClosePorts(id string) {
 	c.network.ClosePorts(c.member(id).id)
 }
 
+// UseTCPBackoff makes connections as slow to recover from a cut as those of Linux, which repeats
+// dropped packets at intervals that double. Data can then wait as long again as the cut has lasted.
+// Without it, they arrive at [Cluster.Heal].
+func (c *Cluster) UseTCPBackoff() { c.network.UseBackoff() }
+
 // Heal removes all cuts, delays and stalls, and opens all ports.
 func (c *Cluster) Heal() { c.network.Heal() }
 

@@ -36,6 +36,8 @@ type conn struct {
 	// because its process died. The peer notices only when the way to it is open.
 	closed, broken bool
 	reads, writes  deadline
+	// droppedAt is when this end sent the first data that a fault is still dropping, or zero.
+	droppedAt time.Time
 	// nextArrival wakes a reader that waits for delayed data. peerEnd also wakes a writer, when
 	// the end of the peer arrives.
 	nextArrival, peerEnd deadline
@@ -117,6 +119,7 @@ func (c *conn) Write(b []byte) (int, error) {
 		}
 		fits := min(len(b)-written, c.room())
 		if fits > 0 {
+			c.noteDrop()
 			c.peer.incoming.write(b[written:written+fits], n.arrival(c.out))
 			c.peer.changed.Broadcast()
 			written += fits

@@ -22,6 +22,8 @@ type Network struct {
 	links map[way]link
 	// paused has the hosts whose process stands still, and closed those whose ports drop all traffic.
 	paused, closed map[string]bool
+	// backoff is set if a sender repeats dropped packets ever more rarely.
+	backoff bool
 	// changed wakes waiting dials when a way, a host or a listener has changed.
 	changed *sync.Cond
 }
@@ -126,6 +128,7 @@ func (n *Network) change(f func()) {
 			l.changed.Broadcast()
 		}
 		for c := range h.conns {
+			c.retransmit()
 			c.changed.Broadcast()
 		}
 	}

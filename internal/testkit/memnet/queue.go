@@ -14,6 +14,8 @@ type queue struct {
 	delayed []packet
 	// delayedBytes is the size of all delayed packets.
 	delayedBytes int
+	// heldUntil is when the sender repeats data that were dropped. Nothing arrives before that.
+	heldUntil time.Time
 	// ended is set when the sender has ended. The reader learns that at endsAt, after all data.
 	ended  bool
 	endsAt time.Time
@@ -48,6 +50,9 @@ func (q *queue) end(arrival time.Time) {
 
 // available returns how many bytes have arrived and were not read.
 func (q *queue) available() int {
+	if !isDue(q.heldUntil) {
+		return 0
+	}
 	for len(q.delayed) > 0 && isDue(q.delayed[0].arrival) {
 		q.delayedBytes -= q.delayed[0].size
 		q.delayed = q.delayed[1:]
@@ -66,6 +71,9 @@ func (q *queue) endArrived() bool {
 
 // next returns when the next packet or the end arrives, or the zero time if none is under way.
 func (q *queue) next() time.Time {
+	if !isDue(q.heldUntil) {
+		return q.heldUntil
+	}
 	if len(q.delayed) > 0 {
 		return q.delayed[0].arrival
 	}

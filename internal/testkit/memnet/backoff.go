@@ -1,0 +1,59 @@
+package memnet
+
+import (
+	"context"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+)
+
+// The intervals after which Linux repeats a packet. Each is twice the one before.
+const (
+	firstDataInterval = 200 * time.Millisecond
+	firstDialInterval = time.Second
+	maxInterval       = 2 * time.Minute
+)
+
+// UseBackoff makes data and dials that a fault has dropped wait for their next repetition, even if
+// the fault ends earlier.
+func (n *Network) UseBackoff() { n.change(func() { n.backoff = true }) }
+
+// noteDrop records when a fault first drops what this end sends. The caller holds the lock.
+func (c *conn) noteDrop() {
+	n := c.host.network
+	if n.backoff && c.droppedAt.IsZero() && n.dropped(c.out, c.server) {
+		c.droppedAt = time.Now()
+	}
+}
+
+// retransmit schedules the arrival of dropped data if their fault has ended. The caller holds the lock.
+func (c *conn) retransmit() {
+	if c.droppedAt.IsZero() || c.host.network.dropped(c.out, c.server) {
+		return
+	}
+	at := c.droppedAt
+	for interval := firstDataInterval; at.Before(time.Now()); interval = min(2*interval, maxInterval) {
+		at = at.Add(interval)
+	}
+	c.peer.incoming.heldUntil = at
+	c.droppedAt = time.Time{}
+}
+
+// repeatDial waits until a repetition of the first packet of a connection gets through.
+func (n *Network) repeatDial(ctx context.Context, there way) error {
+	for interval := firstDialInterval; n.dropsDial(there); interval = min(2*interval, maxInterval) {
+		if err := sleep.For(ctx, interval); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (n *Network) dropsDial(there way) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.backoff || n.hosts[there.to] == nil {
+		return false
+	}
+	return n.dropped(there, there.to) || n.dropped(there.back(), there.to)
+}
