@@ -290,6 +290,7 @@ func (n *Node) prepareRedis(o Options) {
 	redis := resp.Options{
 		Node:        n.ck.GetMyNodeID(),
 		Map:         n.ck.Map,
+		Primary:     n.core.Engine.LikelyPrimary,
 		Starting:    n.core.Router.Starting,
 		Now:         n.core.Engine.TimeOfDay,
 		Logger:      n.log,

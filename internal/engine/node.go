@@ -118,6 +118,7 @@ type Node struct {
 
 	// changed is announced when a role or the map changes.
 	changed  Changes
+	contact  contact
 	inflight inflight.Writes
 	space    *diskspace.Watch
 	disks    *slowdisk.Watch

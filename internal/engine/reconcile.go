@@ -69,6 +69,7 @@ func (n *Node) reconcile(ctx context.Context) {
 // Frequent heartbeats, each in its own frame, would cost half a core for 1,024 idle partitions.
 func (n *Node) tick() {
 	now, leased := time.Since(n.started), n.cluster.HoldsLease()
+	n.contact.observe(leased)
 	var o Outbox
 	for _, r := range n.allReplicas() {
 		r.tick(&o, now, leased)
@@ -144,8 +145,8 @@ func (n *Node) present(m *clusterkit.Map) bool {
 	return n.session != 0 && node.Incarnation >= n.session
 }
 
-// balance hands over partitions for which the map prefers another primary, unless the disk
-// of that node is slow.
+// balance hands over partitions for which the map prefers another primary, unless that
+// node is slow.
 func (n *Node) balance() {
 	m := n.cluster.Map()
 	if m == nil {

@@ -57,6 +57,19 @@ func (r *Replica) Obstacle() string {
 	return ""
 }
 
+// PossibleSuccessors returns the nodes that may have replaced this primary without its knowledge:
+// the in-sync members that do not answer it. If it has stopped leading, it returns all other ones.
+func (r *Replica) PossibleSuccessors() (nodes []string) {
+	leads := r.role != Follower && r.role != Relinquished
+	for _, m := range r.view.InSync {
+		p := r.peer(m)
+		if m != r.self && (!leads || p != nil && r.silent(p)) {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	return nodes
+}
+
 // surveyObstacle says why a survey has not ended.
 func (r *Replica) surveyObstacle() string {
 	if missing := r.names(func(p *progress) bool { return !p.surveyed }); missing != "" {

@@ -172,6 +172,11 @@ func (c *call) begin() {
 func (c *call) attempt() error {
 	isLocal := c.route.Replica != nil
 	target := c.route.Primary
+	if isLocal && c.elsewhere == Redirect {
+		if likely := c.router.engine.LikelyPrimary(c.router.cluster.Map(), c.route.Partition); likely != nil && likely.ID != target.ID {
+			return ErrNotPrimary(likely)
+		}
+	}
 	switch {
 	case isLocal && c.coordinated:
 		return c.coordinate(replica.Of(c.route.Replica))

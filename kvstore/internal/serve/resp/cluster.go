@@ -24,14 +24,21 @@ type slotRange struct {
 	primary     *clusterkit.Node
 }
 
+// PrimaryFunc returns the node of the map that serves a partition, or nil.
+type PrimaryFunc func(*clusterkit.Map, *clusterkit.Partition) *clusterkit.Node
+
+func primaryInMap(m *clusterkit.Map, p *clusterkit.Partition) *clusterkit.Node {
+	return m.Node(p.Primary)
+}
+
 // ranges returns the slots that have a primary, in order. Adjacent slots with the
 // same primary form one range.
-func ranges(m *clusterkit.Map) (all []slotRange) {
+func ranges(m *clusterkit.Map, primary PrimaryFunc) (all []slotRange) {
 	if m == nil {
 		return nil
 	}
 	for i := range m.Partitions {
-		n := m.Node(m.Partitions[i].Primary)
+		n := primary(m, &m.Partitions[i])
 		if n == nil {
 			continue
 		}
@@ -67,11 +74,11 @@ func (c *client) elsewhere(key []byte) error {
 	if m == nil || c.caller.Elsewhere != route.Redirect {
 		return nil
 	}
-	primary := m.Partitions[slotOf(key)*len(m.Partitions)/slots].Primary
-	if primary == "" || primary == c.server.opts.Node {
+	primary := c.server.opts.Primary(m, &m.Partitions[slotOf(key)*len(m.Partitions)/slots])
+	if primary == nil || primary.ID == c.server.opts.Node {
 		return nil
 	}
-	return refusal(c.wording(api.ErrNotPrimary.With("primary", primary), key))
+	return refusal(c.wording(api.ErrNotPrimary.With("primary", primary.ID), key))
 }
 
 // cluster implements CLUSTER.
@@ -86,7 +93,7 @@ func (c *client) cluster(a args) (reply, error) {
 	if m == nil { // a client would remember an empty list of slots, and not ask another node
 		return reply{}, errNoMap
 	}
-	v := viewOf(m, c.server.opts.Node, c.arrival)
+	v := viewOf(m, c.server.opts.Node, c.arrival, c.server.opts.Primary)
 	if command.Is(a[1], "MYID") {
 		return message.Value(idOf(v.self)), nil
 	}
@@ -110,8 +117,8 @@ type view struct {
 	ranges  []slotRange
 }
 
-func viewOf(m *clusterkit.Map, self string, a layout.Arrival) view {
-	v := view{layout.For(m, self, a), self, m.Version, m.Nodes, ranges(m)}
+func viewOf(m *clusterkit.Map, self string, a layout.Arrival, primary PrimaryFunc) view {
+	v := view{layout.For(m, self, a), self, m.Version, m.Nodes, ranges(m, primary)}
 	if own := m.Node(self); v.AsOne { // the client can reach another node with each connection, so all give one ID
 		v.self = m.ClusterUUID
 		v.nodes = []clusterkit.Node{{ID: v.self, Alive: true, Services: own.Services}}
@@ -185,7 +192,7 @@ func clusterState(m *clusterkit.Map) string {
 	if m != nil {
 		nodes = len(m.Nodes)
 	}
-	for _, r := range ranges(m) {
+	for _, r := range ranges(m, primaryInMap) {
 		if n := r.last - r.first + 1; r.primary.Alive {
 			served += n
 			serving[r.primary.ID] = true

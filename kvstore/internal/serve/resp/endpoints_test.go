@@ -35,7 +35,7 @@ func TestClientsGetEndpointsThatTheyCanReach(t *testing.T) {
 			addr, down := strings.CutPrefix(addr, "-")
 			m.Nodes = append(m.Nodes, clusterkit.Node{ID: fmt.Sprint(i), Alive: !down, Services: map[string]string{Service: addr}})
 		}
-		v, got := viewOf(m, "0", tc.arrival), ""
+		v, got := viewOf(m, "0", tc.arrival, primaryInMap), ""
 		for line := range strings.Lines(v.nodeLines()) {
 			got += strings.TrimSuffix(strings.Fields(line)[1], "@0") + " "
 		}

@@ -76,6 +76,9 @@ type Options struct {
 	// Map returns the latest cluster map, or nil if there is none yet. Its hash
 	// must be [clusterkit.HashCRC16Slots].
 	Map func() *clusterkit.Map
+	// Primary returns the node to which cluster clients should turn for a partition, or nil. Default:
+	// the primary in the map.
+	Primary PrimaryFunc
 	// Starting, if set, reports that the map may still be an old one from the replay of the Raft log.
 	Starting func() bool
 	Store    Store
@@ -156,6 +159,9 @@ type Server struct {
 func New(o Options) *Server {
 	if o.Now == nil {
 		o.Now = time.Now
+	}
+	if o.Primary == nil {
+		o.Primary = primaryInMap
 	}
 	if o.Timeout == 0 {
 		o.Timeout = 2500 * time.Millisecond
