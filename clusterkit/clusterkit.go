@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
@@ -58,6 +59,11 @@ type ClusterKit struct {
 	proposer    *proposer
 	addressBook *addresses.Book
 	addresses   addresses.File
+	links       *links.Monitor
+	// dialer opens all connections of this node.
+	dialer *links.Dialer
+	// callsHTTP is set once the application has connected to the HTTP port of another node.
+	callsHTTP atomic.Bool
 	// identity is nil without a Token.
 	identity *identity.Keyring
 	// certificates is nil unless clients see a certificate of Options.GetCertificate.
@@ -172,6 +178,8 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.state = &state.Machine{Published: ck.published, Failed: ck.fail}
 	ck.watch = state.NewWatchers(ck.state.Map)
 	ck.addressBook, ck.addresses = &addresses.Book{State: ck.state}, addresses.NewFile(opts.DataDir, ck.log)
+	ck.dialer = links.NewDialer(ck.dialNetwork)
+	ck.links = newMonitor(ck)
 	ck.http = &http.Client{Transport: &http.Transport{DialContext: anyNode{ck}.DialContext, DisableKeepAlives: true}}
 	ck.forwards = newForwards(ck)
 	ck.proposer = &proposer{pending: &ck.pendingApplies}
@@ -194,12 +202,14 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 		Self: func() Node { return *ck.self.Load() }, Dir: dir, State: ck.state, Clock: ck.clock, Log: ck.log,
 		Propose: ck.proposer.propose, Renew: ck.renewAnywhere, Applied: ck.appliedIndex, Confirm: ck.hooks.ConfirmedVersion,
 		AwaitMap: ck.awaitMap, Changed: ck.ready.Notify, DropCopies: !opts.ManagedReplication,
+		StaysOut: func() bool { return ck.links.State().Role().Out },
 	}
 	ck.controller = &controller{
 		state: ck.state, addressBook: ck.addressBook, proposer: ck.proposer, clock: ck.clock, log: ck.log, watch: ck.watch,
 		serverID: raft.ServerID(ck.serverID()), managed: opts.ManagedReplication,
 		reReplicationDelay: opts.ReReplicationDelay, serverTimeouts: voters.DefaultTimeouts,
 		converted:        dir.Converted,
+		answersPings:     ck.answersPings,
 		bootstrapCommand: func() state.Bootstrap { return bootstrapCommand(dir) },
 	}
 	ck.proposer.precheck, ck.proposer.amend = ck.controller.precheck, ck.controller.amendForked
@@ -325,6 +335,8 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	ck.wg.Go(func() { ck.resign(r) })
 	ck.wg.Go(func() { ck.hooks.Cursor.Run(ck.ctx) })
 	ck.wg.Go(ck.announce)
+	ck.wg.Go(func() { ck.links.Run(ck.inCluster, ck.logRole) })
+	ck.wg.Go(func() { ck.keepYielding(ck.inCluster, r) })
 	if !ck.awaitsSurvivors() {
 		ck.wg.Go(func() { ck.voteGate.Expire(ck.ctx) })
 	}

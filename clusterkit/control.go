@@ -46,7 +46,7 @@ type leaderAPI interface {
 // controlHandler handles the requests of other nodes. handleAnnouncement handles
 // announcements, and processEnded the reports of companions, on any node. process is the ID
 // of this process.
-func controlHandler(api leaderAPI, process string, handleAnnouncement func(context.Context, announceRequest) (announceResponse, error), processEnded func(context.Context, companion.Report) companion.Answer) http.Handler {
+func controlHandler(api leaderAPI, process string, handleAnnouncement func(context.Context, announceRequest) (announceResponse, error), processEnded func(context.Context, companion.Report) companion.Answer) *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST "+pathRenew, func(w http.ResponseWriter, r *http.Request) {
 		var req lease.RenewRequest

@@ -41,6 +41,7 @@ type controller struct {
 	// this node creates one.
 	bootstrapCommand func() state.Bootstrap
 	converted        func() bool
+	answersPings     func(state.Session) bool
 
 	// sessionManager is nil while this node is not the leader.
 	sessionManager atomic.Pointer[lease.Manager]
@@ -118,6 +119,7 @@ func (c *controller) leadOnce(ctx context.Context) error {
 		return err
 	}
 	sm := lease.NewManager(term, c.clock, c.state, c.proposer.apply, !c.managed, c.log)
+	sm.Answers = c.answersPings
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c.sessionManager.Store(sm)

@@ -79,6 +79,7 @@ func (ck *ClusterKit) dialNode(ctx context.Context, network, address string, acc
 	if len(expected) > 1 && expected[0].Alive && !acceptNameless {
 		return nil, fmt.Errorf("both %s and %s have the address %s, until the session of one expires", expected[0].ID, expected[1].ID, address)
 	}
+	ck.callsHTTP.Store(true)
 	conn, err := anyNode{ck}.DialContext(ctx, network, address)
 	if err != nil {
 		return nil, err

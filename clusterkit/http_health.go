@@ -52,7 +52,7 @@ func (ck *ClusterKit) checkMembership() httpapi.Check {
 	return httpapi.Checked("membership", err == nil, fmt.Sprintf("this node is no longer part of the cluster: %v", err))
 }
 
-// readiness returns the separate checks behind [ClusterKit.HoldsLease].
+// readiness returns the separate checks behind [ClusterKit.HoldsLease], and that of the links.
 func (ck *ClusterKit) readiness() []httpapi.Check {
 	m := ck.Map()
 	return []httpapi.Check{
@@ -61,13 +61,14 @@ func (ck *ClusterKit) readiness() []httpapi.Check {
 		httpapi.Checked("map", m != nil, ErrNotReady.Error()),
 		httpapi.Checked("session", m != nil && ck.joined(m), "this node has no open session: it has not registered yet, or its session expired"),
 		httpapi.Checked("lease", ck.session.HoldsIn(m), "this node holds no lease: it has not joined yet, or cannot reach the leader"),
+		ck.checkLinks(m),
 	}
 }
 
 // healthAnswer is this node's view of itself and of the partitions.
 type healthAnswer struct {
 	// Status is "ok", "degraded" where a partition has no primary or too few
-	// copies, or "not_ready" where this node holds no lease.
+	// copies, or "not_ready" where /readyz fails.
 	Status      string          `json:"status"`
 	Node        Node            `json:"node"`
 	Ready       bool            `json:"ready"`
@@ -88,7 +89,8 @@ func (a *api) healthDetailed(w *httpapi.Responder, r *http.Request) error {
 	}
 	health := healthAnswer{Status: "ok", Node: a.ck.Self(), HoldsLease: a.ck.HoldsLease(), Copies: a.ck.ownCopies()}
 	health.Leader, _ = a.ck.leaderNode()
-	health.Ready, health.Warnings = health.HoldsLease, a.ck.healthWarnings()
+	health.Ready = health.HoldsLease && a.ck.checkLinks(a.ck.Map()).Status != httpapi.CheckFailed
+	health.Warnings = a.ck.healthWarnings()
 	if m := a.ck.Map(); m != nil {
 		stats := summarize(m)
 		health.MapVersion, health.ClusterUUID, health.Partitions = m.Version, m.ClusterUUID, &stats

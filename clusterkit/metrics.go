@@ -40,6 +40,7 @@ var (
 	metricCommitted  = desc("raft_commit_index", "Index of the last entry that this node knows to be committed.")
 	metricContact    = desc("raft_last_contact_seconds", "Time since this node last heard from the Raft leader, 0 on the leader itself.")
 	metricServers    = desc("raft_servers", "Raft servers, by whether they vote.", "suffrage")
+	metricBadLinks   = desc("bad_links", "Links between this node and others that run, by whether they are cut or slow.", "problem")
 	metricDropped    = desc("log_lines_dropped_total", "Log lines that were lost, because the log was not read in time or could not be written.")
 
 	metricCertificateExpiry  = desc("certificate_expiry_timestamp_seconds", "Earliest end of a certificate in the chain for clients. It is +Inf if none expires, as with the cluster's own authority.")
@@ -55,7 +56,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		metricMapVersion, metricNodes, metricDraining, metricPartitions, metricHealth, metricForced, metricMoves, metricPaused, metricCopies,
 		metricLease, metricLeaseLeft, metricRenewals,
-		metricLeader, metricTerm, metricApplied, metricCommitted, metricContact, metricServers,
+		metricLeader, metricTerm, metricApplied, metricCommitted, metricContact, metricServers, metricBadLinks,
 		metricDropped, metricCertificateExpiry, metricCertificateProblem,
 	} {
 		ch <- d
@@ -80,6 +81,9 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	m.ck.api.Requests.Collect(ch)
 	s := scrape(ch)
 	s.session(m.ck)
+	cut, slow := m.ck.links.State().Count()
+	s.gauge(metricBadLinks, float64(cut), "cut")
+	s.gauge(metricBadLinks, float64(slow), "slow")
 	s.counter(metricDropped, m.ck.logs.Dropped())
 	s.certificates(m.ck.certificates.Report())
 	if r := m.ck.addressBook.Raft.Load(); r != nil {

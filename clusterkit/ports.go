@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 )
@@ -88,7 +89,9 @@ func (p *ports) transport(ck *ClusterKit, log hclog.Logger) *raftnode.Transport 
 
 // serve answers on both ports.
 func (p *ports) serve(ck *ClusterKit) {
-	p.control = &http.Server{Handler: controlHandler(ck.controller, ck.process, ck.handleAnnouncement, ck.processEnded), ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: idleTimeout}
+	control := controlHandler(ck.controller, ck.process, ck.handleAnnouncement, ck.processEnded)
+	control.Handle("POST "+links.Path, ck.links)
+	p.control = &http.Server{Handler: control, ReadHeaderTimeout: readHeaderTimeout, IdleTimeout: idleTimeout}
 	p.control.ErrorLog = slog.NewLogLogger(ck.log.Handler(), slog.LevelWarn)
 	p.wg.Go(func() { _ = p.control.Serve(p.streams.Requests()) })
 	if p.apiListener == nil {

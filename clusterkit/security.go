@@ -28,8 +28,13 @@ func (d anyNode) DialContext(ctx context.Context, network, address string) (net.
 	return d.ck.secure(ctx, conn, address)
 }
 
-// dial connects without TLS. A fork sends nothing to the hosts of its original.
+// dial connects without TLS.
 func (ck *ClusterKit) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return ck.dialer.DialContext(ctx, network, address)
+}
+
+// dialNetwork connects over [Options.Network]. A fork sends nothing to the hosts of its original.
+func (ck *ClusterKit) dialNetwork(ctx context.Context, network, address string) (net.Conn, error) {
 	if addresses.IsErased(address) {
 		return nil, errAddressErased
 	}

@@ -25,7 +25,7 @@ func (ck *ClusterKit) AvoidSlowNodes(ctx context.Context, slow ...string) error 
 	if r == nil || m == nil {
 		return nil
 	}
-	fit, majority := fastVoters(m, ck.addressBook.Servers(), slow)
+	fit, majority := fastVoters(m, ck.addressBook.Servers(), slices.Concat(slow, ck.links.State().Followers()))
 	selfSlow := slices.Contains(slow, ck.opts.NodeID)
 	config := r.ReloadableConfig()
 	if config.ElectionTimeout = raftnode.ElectionTimeout; len(slow) > 0 && !selfSlow && len(fit) <= majority {
@@ -38,18 +38,7 @@ func (ck *ClusterKit) AvoidSlowNodes(ctx context.Context, slow ...string) error 
 		return nil
 	}
 	to := fit[r.LastIndex()%uint64(len(fit))] // a repeated call may try another one
-	ended := make(chan error, 1)
-	// Raft answers only when its disk does.
-	go func() { ended <- r.LeadershipTransferToServer(to.ID, to.Address).Error() }()
-	select {
-	case err := <-ended:
-		if err != nil {
-			return fmt.Errorf("transfer the Raft leadership to %s: %w", to.ID, err)
-		}
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return ck.transferLeadershipTo(ctx, r, to.ID)
 }
 
 // fastVoters returns the voters that stay up and are not slow, and the size of a majority.

@@ -22,6 +22,7 @@ type Cluster interface {
 	Returning() bool
 	HoldsLease() bool
 	CheckMajority() error
+	SlowNodes() []string
 
 	proposals.ControlPlane
 	AvoidSlowNodes(ctx context.Context, slow ...string) error

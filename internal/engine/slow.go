@@ -21,9 +21,15 @@ const (
 	leaseGrace = 5 * time.Second
 )
 
-// slowNodes returns the nodes that writes should not wait for, perhaps with this one. There
-// are none while nodes of an older release may run: they would hand partitions back.
+// slowNodes returns the nodes that writes should not wait for, perhaps with this one. Their disks
+// or their links are slow.
 func (n *Node) slowNodes(m *clusterkit.Map) []string {
+	return slices.Concat(n.slowDisks(m), n.cluster.SlowNodes())
+}
+
+// slowDisks returns the nodes whose disks are slow. There are none while nodes of an older release
+// may run: they would hand partitions back.
+func (n *Node) slowDisks(m *clusterkit.Map) []string {
 	if m.Protocol < protocol.SlowDisks {
 		return nil
 	}
@@ -55,8 +61,8 @@ func (n *Node) markSlow(m *clusterkit.Map, slow []string) {
 	n.Flush(&o)
 }
 
-// stepAside gives up the roles of this node while its disk is slow, and tells the control plane
-// about all slow nodes, until the context ends. The hand-overs begin first. A slow Raft leader
+// stepAside gives up the roles of this node while it is slow, and tells the control plane
+// about all slow disks, until the context ends. The hand-overs begin first. A slow Raft leader
 // may lose its session before it has learned of its successor, and the writes that it still had
 // would end with an unknown outcome.
 func (n *Node) stepAside(ctx context.Context) {
@@ -83,9 +89,9 @@ func (n *Node) stepAside(ctx context.Context) {
 		if slices.Contains(slow, n.self.Node) && time.Since(leasedAt) < leaseGrace {
 			n.handOverAll(m, slow)
 		}
-		if (len(slow) > 0 || avoiding) && time.Now().After(retryAt) {
-			avoiding = len(slow) > 0
-			if !n.avoid(ctx, slow) {
+		if disks := n.slowDisks(m); (len(disks) > 0 || avoiding) && time.Now().After(retryAt) {
+			avoiding = len(disks) > 0
+			if !n.avoid(ctx, disks) {
 				retryAt = time.Now().Add(yieldAgain)
 			}
 		}

@@ -39,6 +39,8 @@ type Client struct {
 	// Changed is called when the lease may have become valid or invalid.
 	Changed    func()
 	DropCopies bool
+	// StaysOut reports whether the node should do without a session for now. It may be nil.
+	StaysOut func() bool
 
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -112,6 +114,10 @@ func (s *Client) run(ctx context.Context) error {
 	var inUse Conflict
 	t := NewLocalSession(s.Self().ID, s.Dir.Identity().Incarnation)
 	for ctx.Err() == nil {
+		if s.staysOut() {
+			wait.Sleep(ctx, wait.MaxRetry)
+			continue
+		}
 		if t.Open {
 			s.keep(ctx, &t)
 			continue
@@ -168,43 +174,4 @@ func (s *Client) open(ctx context.Context, t *LocalSession) error {
 	return nil
 }
 
-// keep renews the session once, and then waits until the next renewal is due.
-func (s *Client) keep(ctx context.Context, t *LocalSession) {
-	lease := s.leaseDuration()
-	asked := s.Clock.Now()
-	// An answer that takes longer than the lease would grant one that has already
-	// expired.
-	resp, err := s.renewOnce(ctx, t.Session, lease)
-	if err != nil {
-		s.Failures.Add(1)
-		s.Log.Debug("cannot renew the session, retrying", "error", err)
-		wait.Sleep(ctx, lease/RenewalsPerLease/10)
-		return
-	}
-	ended := t.Session
-	if t.Renewed(asked, resp); !t.Open {
-		s.Log.Warn("the leader ended the session of this node, opening a new one", "incarnation", ended.Incarnation)
-		s.Changed()
-		return
-	}
-	s.Renewals.Add(1)
-	granted := t.Lease
-	s.Lease.Store(&granted)
-	s.MinMapVersion.Store(resp.Version)
-	s.Changed()
-	wait.Sleep(ctx, resp.Again)
-}
-
-func (s *Client) renewOnce(ctx context.Context, ref state.Session, timeout time.Duration) (RenewResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	req := RenewRequest{Session: ref, Applied: s.Applied(), Version: s.State.Map().Version}
-	if s.Confirm != nil {
-		req.Version = s.Confirm(req.Version)
-	}
-	resp, err := s.Renew(ctx, req)
-	if err == nil {
-		err = fault.FromCode(resp.Code, resp.Message)
-	}
-	return resp, err
-}
+func (s *Client) staysOut() bool { return s.StaysOut != nil && s.StaysOut() }

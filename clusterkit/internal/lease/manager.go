@@ -18,7 +18,11 @@ import (
 // renews and ends them, so no session is ended while its renewal is in progress. The
 // Table makes the decisions.
 type Manager struct {
-	Term       uint64
+	Term uint64
+	// Answers reports whether the process of a session is known to run. It may be nil, and must be
+	// set before Run.
+	Answers func(state.Session) bool
+
 	clock      Clock
 	state      *state.Machine
 	apply      func(ctx context.Context, c state.Command) (state.Result, error)
@@ -187,6 +191,9 @@ func (sm *Manager) ending() (state.EndSession, bool) {
 	now := sm.clock.Now()
 	sm.mu.Lock()
 	defer sm.mu.Unlock()
+	if sm.Answers != nil {
+		sm.table.SpareUnheard(now, sm.Answers)
+	}
 	return sm.table.Ending(m, now)
 }
 

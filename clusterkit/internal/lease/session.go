@@ -66,5 +66,8 @@ func (t *LocalSession) Renewed(asked time.Duration, resp RenewResponse) {
 		t.Session.Incarnation++
 		return
 	}
-	t.Lease = Lease{Session: t.Session, Until: asked + resp.Lease}
+	granted := Lease{Session: t.Session, Until: asked + resp.Lease}
+	if granted.Session != t.Lease.Session || granted.Until > t.Lease.Until { // answers can overtake each other
+		t.Lease = granted
+	}
 }

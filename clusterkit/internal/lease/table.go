@@ -51,6 +51,8 @@ type Table struct {
 	// returned is when each node first asked to be registered again while its previous
 	// session was open.
 	returned map[state.Session]time.Duration
+	// began is when the term began.
+	began time.Duration
 	// lastCheck is when the leader last looked for expired sessions.
 	lastCheck time.Duration
 	// pauses counts the pauses of the leader since the last renewal of each session.
@@ -72,6 +74,7 @@ func NewTable(term uint64, m *topology.Map, now time.Duration, dropCopies bool) 
 		renewedAt:  make(map[state.Session]time.Duration),
 		pauses:     make(map[state.Session]int),
 		returned:   make(map[state.Session]time.Duration),
+		began:      now,
 		lastCheck:  now,
 	}
 	t.follow(m, now)
@@ -168,6 +171,28 @@ func (t *Table) Ending(m *topology.Map, now time.Duration) (state.EndSession, bo
 	t.follow(m, now)
 	expired := t.expired(now)
 	return state.EndSession{Term: t.term, Sessions: expired, DropCopies: t.dropCopies}, len(expired) > 0
+}
+
+// maxUnheard limits how long [Table.SpareUnheard] keeps a session without a renewal.
+const maxUnheard = 8 * time.Second
+
+// SpareUnheard extends the sessions of the nodes that run and do not renew, if they are at least
+// half of all. Then this leader is probably the one that cannot be reached, and will step down.
+// Ending their sessions would give it every partition. Extending a session is always safe.
+func (t *Table) SpareUnheard(now time.Duration, answers func(state.Session) bool) {
+	var unheard []state.Session
+	for s := range t.Granted {
+		silence := now - max(t.renewedAt[s], t.began)
+		if silence > t.Wait/2 && silence < t.Wait+maxUnheard && answers(s) {
+			unheard = append(unheard, s)
+		}
+	}
+	if 2*len(unheard) < len(t.Granted) {
+		return
+	}
+	for _, s := range unheard {
+		t.Granted[s] = max(t.Granted[s], now-t.Wait/2)
+	}
 }
 
 // expired returns the sessions that may be ended now, ordered by node.

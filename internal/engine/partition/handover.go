@@ -24,7 +24,7 @@ const handOverAgain = 5 * time.Second
 //
 // From then on the primary rejects new writes. Once every entry is committed and on
 // the target's disk, it gives up the epoch for good and requests the transfer. If
-// it does not get that far in time, it accepts writes again, unless its disk is slow.
+// it does not get that far in time, it accepts writes again, unless its node is slow.
 func (r *Replica) HandOver(to Member, timeout time.Duration) bool {
 	p := r.peer(to)
 	if r.role != Serving || r.handover.draining || r.now < r.handover.notBefore || r.proposal != nil ||

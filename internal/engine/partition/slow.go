@@ -2,7 +2,7 @@ package partition
 
 import "slices"
 
-// SetSlow sets the nodes whose disks are slow, which may include this one. A primary does
+// SetSlow sets the nodes whose disks or links are slow, which may include this one. A primary does
 // without them while it has enough other members. They still receive all entries, so that
 // they can return at once. The replica keeps the slice and does not change it.
 func (r *Replica) SetSlow(nodes []string) { r.slowNodes = nodes }
@@ -18,7 +18,7 @@ func (r *Replica) answering() []Member {
 }
 
 // removeSlow proposes to remove all slow members from the in-sync set. It does so only if
-// writes then wait for no slow disk, because the partition has fewer copies afterwards.
+// writes then wait for no slow node, because the partition has fewer copies afterwards.
 func (r *Replica) removeSlow() {
 	if r.proposal != nil || r.slow(r.self) || !slices.ContainsFunc(r.view.InSync, r.slow) {
 		return

@@ -244,6 +244,9 @@ func (h *Handle) Returning() bool { return h.HasRun }
 // CheckMajority always succeeds.
 func (*Handle) CheckMajority() error { return nil }
 
+// SlowNodes returns no nodes, because this control plane watches no links.
+func (*Handle) SlowNodes() []string { return nil }
+
 // AvoidSlowNodes does nothing, because this control plane has no leader.
 func (*Handle) AvoidSlowNodes(context.Context, ...string) error { return nil }
 

@@ -1,0 +1,149 @@
+package links
+
+import (
+	"cmp"
+	"slices"
+)
+
+// Decide returns the roles of the servers that should leave work to others.
+//
+// It chooses the best group of servers that all reach each other. The other servers stay out.
+// Within that group it chooses the best one without slow links, and the rest is avoided. A group
+// needs a majority of the voters. If there is none, standing aside would not help, and nobody does.
+func Decide(v *View) map[string]Role {
+	roles := map[string]Role{}
+	running := v.running()
+	cuts := v.uselessLinks()
+	connected := v.bestGroup(running, cuts)
+	if connected == nil {
+		return roles
+	}
+	if fast := v.bestGroup(connected, v.slowLinks()); fast != nil {
+		for _, server := range connected.without(fast...) {
+			roles[server] = Role{Avoided: true, Follows: true}
+		}
+	}
+	for _, server := range running.without(connected...) {
+		needed := v.hasLastCopy(server, connected)
+		roles[server] = Role{Out: !needed, Avoided: true, Follows: true}
+		if needed {
+			v.chooseLeaderFor(server, cuts, roles)
+		}
+	}
+	return roles
+}
+
+// hasLastCopy reports whether a group lacks a partition that the server has.
+func (v *View) hasLastCopy(server string, group servers) bool {
+	joined := append(slices.Clone(group), server)
+	return v.copiesIn(joined).complete > v.copiesIn(group).complete
+}
+
+// chooseLeaderFor keeps the Raft leadership from the servers that cannot renew the session of a
+// needed one, if some voter can renew all sessions.
+func (v *View) chooseLeaderFor(needed string, cuts badLinks, roles map[string]Role) {
+	reachesAll := func(voter string) bool {
+		_, runs := v.Reports[voter]
+		return runs && len(cuts[voter]) == 0
+	}
+	if !slices.ContainsFunc(v.Voters, reachesAll) {
+		return
+	}
+	for _, server := range cuts[needed] {
+		role := roles[server]
+		role.Follows = true
+		roles[server] = role
+	}
+}
+
+// IsSpare reports whether the servers that are not out lose nothing without this one: neither
+// their majority, nor a partition.
+func (v *View) IsSpare(server string) bool {
+	all := v.running().only(func(other string) bool { return other == server || !v.Reports[other].Role.Out })
+	others := all.without(server)
+	return v.hasMajority(others) && v.copiesIn(others) == v.copiesIn(all)
+}
+
+// maxGroups limits the search, whose effort can double with each bad link. It tries large groups first.
+const maxGroups = 256
+
+// bestGroup returns the best subset of the candidates that has a majority and no bad link, or nil.
+func (v *View) bestGroup(candidates servers, bad badLinks) servers {
+	var best *group
+	tried := 0
+	var search func(members servers)
+	search = func(members servers) {
+		if tried >= maxGroups || !v.hasMajority(members) {
+			return
+		}
+		worst, found := members.worst(bad)
+		if found { // either it leaves, or the other ends of its bad links do
+			search(members.without(worst))
+			search(members.without(bad[worst]...))
+			return
+		}
+		tried++
+		if g := v.rate(members); best == nil || g.compare(best) > 0 {
+			best = g
+		}
+	}
+	search(candidates)
+	if best == nil {
+		return nil
+	}
+	return best.members
+}
+
+// worst returns the server with the most bad links within the set, and whether any has one.
+func (s servers) worst(bad badLinks) (worst string, found bool) {
+	most := 0
+	for _, server := range s {
+		if count := len(servers(bad[server]).only(s.has)); count > most {
+			worst, most = server, count
+		}
+	}
+	return worst, most > 0
+}
+
+// group is a set of servers without bad links, and what speaks for it.
+type group struct {
+	members servers
+	copies
+	// lossless counts the members whose links mostly lose no packets.
+	lossless int
+	// active counts the members that have a session and have not stood aside.
+	active int
+	// leads is 1 if the Raft leader is a member.
+	leads int
+}
+
+func (v *View) rate(members servers) *group {
+	g := &group{members: members, copies: v.copiesIn(members)}
+	for _, server := range members {
+		report := v.Reports[server]
+		if !report.Lossy {
+			g.lossless++
+		}
+		if v.hasSession(server) && !report.Role.Avoided {
+			g.active++
+		}
+		if server == v.Leader {
+			g.leads = 1
+		}
+	}
+	return g
+}
+
+// compare is positive if g is better. Of two groups that serve equally well, the one that changes
+// the fewest roles wins, so a choice stays once it is made.
+func (g *group) compare(other *group) int {
+	return cmp.Or(
+		cmp.Compare(g.complete, other.complete),
+		cmp.Compare(g.writable, other.writable),
+		cmp.Compare(len(g.members), len(other.members)),
+		cmp.Compare(g.lossless, other.lossless),
+		cmp.Compare(g.active, other.active),
+		cmp.Compare(g.leads, other.leads),
+		slices.Compare(other.members, g.members),
+	)
+}

@@ -1,0 +1,74 @@
+package links
+
+import "time"
+
+// Interval is the time between two decisions of a node.
+const Interval = 250 * time.Millisecond
+
+const (
+	// outAfter and asideAfter are how long [Decide] must ask for a role before the node takes it.
+	// That covers the time in which the reports about one event arrive.
+	outAfter   = 1500 * time.Millisecond
+	asideAfter = 3 * time.Second
+
+	// minProbation is how long a node keeps a role after its cause has ended. Each relapse within
+	// maxProbation doubles that time, up to maxProbation.
+	minProbation = 5 * time.Second
+	maxProbation = 5 * time.Minute
+)
+
+// judge turns the roles that [Decide] asks of this node into roles that do not flap. It has no
+// clock, so a pause of the process is no evidence. The zero value is ready for use.
+type judge struct {
+	out, avoided, follows latch
+}
+
+// observe advances the judge by one [Interval], and returns the role to take. spare is called for
+// a node that is only out on probation, which ends as soon as the cluster needs the node.
+func (j *judge) observe(wanted Role, lease time.Duration, spare func() bool) Role {
+	j.out.observe(wanted.Out, max(outAfter, lease))
+	j.avoided.observe(wanted.Avoided && !wanted.Out, asideAfter)
+	j.follows.observe(wanted.Follows && !wanted.Out, asideAfter)
+	if j.out.set && !wanted.Out && !spare() {
+		j.out.release()
+	}
+	return Role{Out: j.out.set, Avoided: j.out.set || j.avoided.set, Follows: j.out.set || j.follows.set}
+}
+
+// latch is set after a condition has held for some time, and released after a probation.
+type latch struct {
+	set bool
+	// contrary is how long the condition has contradicted set without interruption.
+	contrary time.Duration
+	// released is the time since the last release.
+	released  time.Duration
+	probation time.Duration
+}
+
+func (l *latch) observe(condition bool, setAfter time.Duration) {
+	if !l.set {
+		l.released += Interval
+	}
+	if condition == l.set {
+		l.contrary = 0
+		return
+	}
+	l.contrary += Interval
+	switch {
+	case l.set && l.contrary >= l.probation:
+		l.release()
+	case !l.set && l.contrary >= setAfter:
+		if l.released >= maxProbation {
+			l.probation = 0
+		}
+		l.set = true
+		l.contrary = 0
+		l.probation = min(max(2*l.probation, minProbation), maxProbation)
+	}
+}
+
+func (l *latch) release() {
+	l.set = false
+	l.contrary = 0
+	l.released = 0
+}

@@ -1,0 +1,58 @@
+package links
+
+import (
+	"context"
+	"time"
+)
+
+const (
+	// answerTimeout limits a ping and a dial. A link that has failed for that long is cut.
+	answerTimeout = 2 * time.Second
+	// reportLasts is how long a server counts as running after its last report.
+	reportLasts = 2 * time.Second
+)
+
+// link is what this node knows about another server. The lock of the [Monitor] guards its fields.
+type link struct {
+	server string
+	stop   context.CancelFunc
+	// suspected wakes the check of the ports.
+	suspected chan struct{} // one slot
+
+	history history
+	// pingsFail and portsFail are when the first of the current failures began, or zero.
+	pingsFail, portsFail time.Time
+	// oldRelease is set if the server answers, but knows no pings.
+	oldRelease bool
+	// process is the ID of the one that has last answered a ping, at the time answered.
+	process  string
+	answered time.Time
+
+	// report is the newest one of the server. It came from the server itself at the time heard,
+	// or through another one at the time relayed.
+	report         Report
+	heard, relayed time.Time
+}
+
+// failsSince returns when the current failure of the link began, or zero if it works.
+func (l *link) failsSince() time.Time { return earliest(l.pingsFail, l.portsFail) }
+
+// hasFailedFor reports whether the link has been failing for some time.
+func (l *link) hasFailedFor(d time.Duration, now time.Time) bool {
+	since := l.failsSince()
+	return !since.IsZero() && now.Sub(since) >= d
+}
+
+// isHeard reports whether the server has recently sent its report itself.
+func (l *link) isHeard(now time.Time) bool { return now.Sub(l.heard) < reportLasts }
+
+// runs reports whether the report of the server is current.
+func (l *link) runs(now time.Time) bool { return l.isHeard(now) || now.Sub(l.relayed) < reportLasts }
+
+// earliest returns the earlier of two times, and ignores a zero one.
+func earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
+	}
+	return a
+}

@@ -1,0 +1,57 @@
+package links
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
+	"github.com/skshohagmiah/clusterkit/internal/peer/upgrade"
+)
+
+// Path is the control call that turns a connection into one for pings. Releases without it answer 404.
+const Path = "/links"
+
+var pings = upgrade.Protocol{Name: "clusterkit-links", Method: http.MethodPost, Path: Path}
+
+const maxMessageBytes = 1 << 20
+
+// message is a ping or its answer, and one line of JSON.
+type message struct {
+	Report
+	// Process is the ID of the sender's process.
+	Process string `json:"process"`
+	// Stalled is set if the sender has just waited for a processor.
+	Stalled bool `json:"stalled,omitempty"`
+	// Relayed are the reports of servers that the sender hears, and the receiver does not reach.
+	Relayed []Report `json:"relayed,omitempty"`
+}
+
+// pingConn sends and receives messages.
+type pingConn struct {
+	net.Conn
+	lines   *bufio.Scanner
+	encoder *json.Encoder
+}
+
+func newPingConn(conn net.Conn) *pingConn {
+	lines := bufio.NewScanner(conn)
+	lines.Buffer(nil, maxMessageBytes)
+	return &pingConn{Conn: conn, lines: lines, encoder: json.NewEncoder(conn)}
+}
+
+func (c *pingConn) send(m message) error { return c.encoder.Encode(m) }
+
+func (c *pingConn) receive() (m message, err error) {
+	if !c.lines.Scan() {
+		return m, cmp.Or(c.lines.Err(), io.EOF)
+	}
+	if err := jsonlimit.Check(c.lines.Bytes()); err != nil {
+		return m, err
+	}
+	err = json.Unmarshal(c.lines.Bytes(), &m)
+	return m, err
+}

@@ -1,0 +1,194 @@
+package links
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+)
+
+// Node is what a [Monitor] needs from its node. All fields are required, and no function may block
+// except Connect.
+type Node struct {
+	// Server is the Raft ID of the node, and Process the ID of its process.
+	Server, Process string
+	// Cluster returns the cluster as the node knows it now.
+	Cluster func() Cluster
+	// Ports returns the addresses of a server on which the given process is known to run.
+	Ports func(server, process string) Ports
+	// Connect opens a connection for control calls to a server. It has its own timeout.
+	Connect func(ctx context.Context, server string) (net.Conn, error)
+	// Dialer opens all connections of the node.
+	Dialer *Dialer
+}
+
+// Cluster is the membership of a cluster.
+type Cluster struct {
+	// Servers are all of Raft's configuration, and Voters those that vote.
+	Servers, Voters []string
+	// Leader is the Raft leader, or "".
+	Leader string
+	// Map may be nil.
+	Map *topology.Map
+	// Joined is set while the map shows a session of this process.
+	Joined bool
+}
+
+// Ports are the addresses of a server.
+type Ports struct {
+	Raft, HTTP string
+	// NeedsHTTP is set if this node must be able to connect to HTTP.
+	NeedsHTTP bool
+}
+
+// addressGrace is how long a node takes no role after the first session of its process. Only that
+// session tells all other nodes its address.
+const addressGrace = 3 * time.Second
+
+// Monitor watches the links of one node. Its methods may be called concurrently.
+type Monitor struct {
+	node      Node
+	stalls    stalls
+	state     atomic.Pointer[State]
+	answering sync.WaitGroup
+
+	// Only Run uses judge and joinedAt.
+	judge    judge
+	joinedAt time.Time
+
+	mu    sync.Mutex
+	links map[string]*link
+	// alert is set while any link has lost a ping.
+	alert  bool
+	closed bool
+}
+
+// NewMonitor returns a monitor that knows no links until it runs.
+func NewMonitor(node Node) *Monitor {
+	m := &Monitor{node: node, links: map[string]*link{}}
+	m.state.Store(&State{own: Report{Server: node.Server}})
+	return m
+}
+
+// State returns the latest state. It takes no lock.
+func (m *Monitor) State() *State { return m.state.Load() }
+
+// Run watches the links until the context ends, and calls decided after each decision. The
+// connections of other nodes must be closed before it can return.
+func (m *Monitor) Run(ctx context.Context, decided func(before, now *State)) {
+	var probes sync.WaitGroup
+	defer m.close()
+	defer probes.Wait()
+	probes.Go(func() { m.stalls.run(ctx) })
+	ticker := time.NewTicker(Interval)
+	defer ticker.Stop()
+	for {
+		cluster := m.node.Cluster()
+		m.follow(ctx, cluster.Servers, &probes)
+		next := m.observe(cluster, time.Now())
+		m.decide(next, cluster, time.Now())
+		decided(m.state.Swap(next), next)
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+	}
+}
+
+func (m *Monitor) close() {
+	m.mu.Lock()
+	m.closed = true
+	m.mu.Unlock()
+	m.answering.Wait()
+}
+
+// follow starts to probe new servers, and forgets those that have left.
+func (m *Monitor) follow(ctx context.Context, all []string, probes *sync.WaitGroup) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for server, l := range m.links {
+		if !slices.Contains(all, server) {
+			l.stop()
+			delete(m.links, server)
+		}
+	}
+	for _, server := range all {
+		if server != m.node.Server && m.links[server] == nil {
+			m.links[server] = m.startLink(ctx, server, probes)
+		}
+	}
+}
+
+func (m *Monitor) startLink(ctx context.Context, server string, probes *sync.WaitGroup) *link {
+	ctx, stop := context.WithCancel(ctx)
+	l := &link{server: server, stop: stop, suspected: make(chan struct{}, 1)}
+	check := &portCheck{monitor: m, link: l}
+	probes.Go(func() { m.keepPinging(ctx, l) })
+	probes.Go(func() { check.run(ctx) })
+	return l
+}
+
+// observe returns the state of the links, with the role that this node has had so far.
+func (m *Monitor) observe(cluster Cluster, now time.Time) *State {
+	before := m.State().own
+	s := &State{
+		own:  Report{Server: m.node.Server, Role: before.Role},
+		view: View{Reports: map[string]Report{}, Voters: cluster.Voters, Leader: cluster.Leader, Map: cluster.Map},
+	}
+	var qualities []quality
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, server := range slices.Sorted(maps.Keys(m.links)) {
+		l := m.links[server]
+		if l.runs(now) {
+			s.view.Reports[server] = l.report
+		}
+		if l.hasFailedFor(longCut, now) {
+			s.longCuts = append(s.longCuts, server)
+		}
+		if l.hasFailedFor(answerTimeout, now) {
+			s.own.Unreachable = append(s.own.Unreachable, server)
+		} else if q := l.history.quality(now); q.known {
+			q.server = server
+			qualities = append(qualities, q)
+		}
+		s.mixed = s.mixed || l.oldRelease
+	}
+	m.alert = slices.ContainsFunc(qualities, func(q quality) bool { return q.lost > 0 })
+	s.own.Slow, s.own.Lossy = findSlow(qualities, before)
+	s.view.Reports[m.node.Server] = s.own
+	return s
+}
+
+// decide gives this node its role in a state that is not published yet.
+func (m *Monitor) decide(s *State, cluster Cluster, now time.Time) {
+	if m.joinedAt.IsZero() && cluster.Joined {
+		m.joinedAt = now
+	}
+	if m.joinedAt.IsZero() || now.Sub(m.joinedAt) < addressGrace {
+		return
+	}
+	self := m.node.Server
+	var wanted Role
+	if cut, slow := s.Count(); cut+slow > 0 { // a node without bad links is in the best group
+		wanted = Decide(&s.view)[self]
+	}
+	lease := cmp.Or(cluster.Map, new(topology.Map)).Config.LeaseDuration
+	s.own.Role = m.judge.observe(wanted, lease, func() bool { return s.view.IsSpare(self) })
+	s.view.Reports[self] = s.own
+}
+
+// Answers reports whether a process has answered a ping within the last second.
+func (m *Monitor) Answers(server, process string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	l := m.links[server]
+	return l != nil && l.process == process && l.pingsFail.IsZero() && time.Since(l.answered) < time.Second
+}

@@ -1,0 +1,185 @@
+package links
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+	"github.com/skshohagmiah/clusterkit/internal/peer/upgrade"
+)
+
+const (
+	// A node pings each other one every calmPings, or every alertPings after a ping was lost: only
+	// many pings show a loss of a few percent. In a large cluster, it waits pausePerLink for each
+	// of its links, up to rarePings.
+	calmPings    = 250 * time.Millisecond
+	alertPings   = 50 * time.Millisecond
+	rarePings    = 750 * time.Millisecond
+	pausePerLink = 15 * time.Millisecond
+	// retryPause follows an attempt that has failed at once.
+	retryPause = 500 * time.Millisecond
+)
+
+// keepPinging pings a server until the context ends.
+func (m *Monitor) keepPinging(ctx context.Context, l *link) {
+	for ctx.Err() == nil {
+		began, err := m.pingOverNewConn(ctx, l)
+		m.pingFailed(l, began, err)
+		wait.Sleep(ctx, retryPause-time.Since(began))
+	}
+}
+
+// pingOverNewConn pings until that fails. It returns when the failed attempt began.
+func (m *Monitor) pingOverNewConn(ctx context.Context, l *link) (began time.Time, err error) {
+	began = time.Now()
+	conn, err := m.connect(ctx, l.server)
+	if err != nil {
+		return began, err
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	for {
+		began = time.Now()
+		_ = conn.SetDeadline(began.Add(answerTimeout)) // a broken connection fails below
+		if err := conn.send(m.messageFor(l.server)); err != nil {
+			return began, err
+		}
+		answer, err := conn.receive()
+		if err != nil {
+			return began, err
+		}
+		pause := m.pingAnswered(l, answer, began)
+		wait.Sleep(ctx, pause-time.Since(began))
+	}
+}
+
+func (m *Monitor) connect(ctx context.Context, server string) (*pingConn, error) {
+	conn, err := m.node.Connect(ctx, server)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	if _, err := pings.Open(ctx, conn, "node", nil); err != nil {
+		_ = conn.Close()
+		return nil, err
+	}
+	return newPingConn(conn), nil
+}
+
+// pingAnswered records an answer, and returns the time from this ping to the next.
+func (m *Monitor) pingAnswered(l *link, answer message, began time.Time) time.Duration {
+	now := time.Now()
+	stalled := answer.Stalled || m.stalls.recently(now)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.record(answer, now)
+	l.history = l.history.add(now, now.Sub(began), stalled)
+	l.pingsFail = time.Time{}
+	l.oldRelease = false
+	l.process = answer.Process
+	l.answered = now
+
+	shared := min(time.Duration(len(m.links))*pausePerLink, rarePings)
+	switch {
+	case l.history.quality(now).lost > 0:
+		return alertPings
+	case m.alert:
+		return max(alertPings, shared)
+	default:
+		return max(calmPings, shared)
+	}
+}
+
+func (m *Monitor) pingFailed(l *link, began time.Time, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	l.oldRelease = errors.As(err, new(*upgrade.Refusal))
+	if l.oldRelease {
+		l.pingsFail = time.Time{}
+		return
+	}
+	l.pingsFail = earliest(l.pingsFail, began)
+	if time.Since(began) >= answerTimeout {
+		select {
+		case l.suspected <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// ServeHTTP answers the pings of another node, until its connection ends.
+func (m *Monitor) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if !pings.Requested(r) || !m.beginAnswering() {
+		http.Error(w, "this call is for the pings between running nodes", http.StatusBadRequest)
+		return
+	}
+	defer m.answering.Done()
+	hijacked, _, err := http.NewResponseController(w).Hijack()
+	if err != nil {
+		return
+	}
+	defer hijacked.Close()
+	if pings.Confirm(hijacked, nil) != nil {
+		return
+	}
+	conn := newPingConn(hijacked)
+	for m.answer(conn) == nil {
+	}
+}
+
+func (m *Monitor) beginAnswering() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.closed {
+		m.answering.Add(1)
+	}
+	return !m.closed
+}
+
+// answer waits for one ping, and answers it.
+func (m *Monitor) answer(conn *pingConn) error {
+	_ = conn.SetDeadline(time.Now().Add(5 * answerTimeout)) // a broken connection fails below
+	ping, err := conn.receive()
+	if err != nil {
+		return err
+	}
+	m.mu.Lock()
+	m.record(ping, time.Now())
+	m.mu.Unlock()
+	return conn.send(m.messageFor(ping.Server))
+}
+
+// record keeps the reports of a message, for known servers. The caller holds the lock.
+func (m *Monitor) record(received message, now time.Time) {
+	if l := m.links[received.Server]; l != nil {
+		l.report = received.Report
+		l.heard = now
+	}
+	for _, report := range received.Relayed {
+		if l := m.links[report.Server]; l != nil && now.Sub(l.heard) > rarePings {
+			l.report = report
+			l.relayed = now
+		}
+	}
+}
+
+// messageFor returns the next ping or answer for a server.
+func (m *Monitor) messageFor(server string) message {
+	now := time.Now()
+	next := message{Report: m.State().own, Process: m.node.Process, Stalled: m.stalls.recently(now)}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	receiver := m.links[server]
+	if receiver == nil {
+		return next
+	}
+	for _, missed := range receiver.report.Unreachable {
+		if l := m.links[missed]; l != nil && l.isHeard(now) && len(next.Relayed) < len(m.links) {
+			next.Relayed = append(next.Relayed, l.report)
+		}
+	}
+	return next
+}

@@ -1,0 +1,111 @@
+package links
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+const (
+	// The round trip of a link is the shortest one within roundTripWindow, which a busy processor
+	// hardly changes. It is too long from twice the usual one plus delayMargin.
+	roundTripWindow = 3 * time.Second
+	delayMargin     = 20 * time.Millisecond
+
+	// TCP hides a lost packet as a delay of 200 ms or more. So a ping counts as lost if it takes
+	// lostAfter longer than the round trip.
+	lostAfter  = 150 * time.Millisecond
+	lossWindow = 10 * time.Second
+	// A link loses packets if at least minLost pings in lossWindow are lost, and their share is
+	// lossFactor times the usual one. It has recovered below fewLost.
+	minLost    = 8
+	fewLost    = 2
+	lossFactor = 5
+)
+
+// ping is one that was answered.
+type ping struct {
+	answered time.Time
+	took     time.Duration
+	lost     bool
+}
+
+// history has the pings of one link within lossWindow, oldest first.
+type history []ping
+
+// add records a ping. If one of the two processes has stalled meanwhile, a delay says nothing
+// about the link.
+func (h history) add(now time.Time, took time.Duration, stalled bool) history {
+	h = h.since(now.Add(-lossWindow))
+	before := h.quality(now)
+	lost := !stalled && before.known && took >= before.roundTrip+lostAfter
+	return append(h, ping{answered: now, took: took, lost: lost})
+}
+
+func (h history) since(t time.Time) history {
+	for len(h) > 0 && h[0].answered.Before(t) {
+		h = h[1:]
+	}
+	return h
+}
+
+// quality summarizes the recent pings of a link.
+type quality struct {
+	server string
+	// known is false if no ping was answered within roundTripWindow.
+	known     bool
+	roundTrip time.Duration
+	lost      int
+	lostShare float64
+}
+
+func (h history) quality(now time.Time) (q quality) {
+	h = h.since(now.Add(-lossWindow))
+	recent := h.since(now.Add(-roundTripWindow))
+	if len(recent) == 0 {
+		return q
+	}
+	q.known = true
+	q.roundTrip = slices.MinFunc(recent, func(a, b ping) int { return cmp.Compare(a.took, b.took) }).took
+	for _, p := range h {
+		if p.lost {
+			q.lost++
+		}
+	}
+	q.lostShare = float64(q.lost) / float64(len(h))
+	return q
+}
+
+// findSlow compares the known links of a node with each other, so that equal delay or loss on all
+// of them finds nothing. before is the node's last report: a slow link stays so at half of the limits.
+func findSlow(links []quality, before Report) (slow []SlowLink, lossy bool) {
+	if len(links) == 0 {
+		return nil, false
+	}
+	usualTrip := median(links, func(q quality) time.Duration { return q.roundTrip })
+	usualShare := median(links, func(q quality) float64 { return q.lostShare })
+	for _, q := range links {
+		extraTrip := usualTrip + delayMargin
+		lostLimit, shareLimit := minLost, lossFactor*usualShare
+		if _, wasSlow := before.slowLink(q.server); wasSlow {
+			extraTrip /= 2
+			lostLimit, shareLimit = fewLost, shareLimit/2
+		}
+		delays := q.roundTrip >= usualTrip+extraTrip
+		loses := q.lost >= lostLimit && q.lostShare >= shareLimit
+		if delays || loses {
+			slow = append(slow, SlowLink{Server: q.server, RoundTrip: q.roundTrip, Usual: usualTrip, Loses: !delays})
+		}
+	}
+	return slow, median(links, func(q quality) int { return q.lost }) >= fewLost
+}
+
+// median returns the middle value, or the lower of two.
+func median[T cmp.Ordered](links []quality, value func(quality) T) T {
+	values := make([]T, len(links))
+	for i, q := range links {
+		values[i] = value(q)
+	}
+	slices.Sort(values)
+	return values[(len(values)-1)/2]
+}

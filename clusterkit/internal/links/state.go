@@ -1,0 +1,82 @@
+package links
+
+import (
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+)
+
+// longCut is the age of a cut by which one of its ends would have lost its session, if it could.
+const longCut = 6 * time.Second
+
+// State is the result of one decision. It is immutable. Its methods name nodes by their IDs, unless
+// they say otherwise.
+type State struct {
+	own  Report
+	view View
+	// longCuts are the servers that have been unreachable for longCut.
+	longCuts []string
+	// mixed is set if a server runs a release without pings.
+	mixed bool
+}
+
+// Role returns the role of this node.
+func (s *State) Role() Role { return s.own.Role }
+
+// Avoided returns the nodes that writes should not wait for, perhaps with this one. There are none
+// while a node of an earlier release runs, because that would hand partitions back to them.
+func (s *State) Avoided() []string {
+	if s.mixed {
+		return nil
+	}
+	return s.nodesWith(func(r Role) bool { return r.Avoided })
+}
+
+// Followers returns the nodes that should not be the Raft leader.
+func (s *State) Followers() []string { return s.nodesWith(func(r Role) bool { return r.Follows }) }
+
+func (s *State) nodesWith(match func(Role) bool) (ids []string) {
+	for server, report := range s.view.Reports {
+		if match(report.Role) {
+			ids = append(ids, raftnode.NodeIDOf(server))
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// Successors returns the Raft IDs of the other voters that could be the leader.
+func (s *State) Successors() []string {
+	return s.view.running().only(func(server string) bool {
+		fit := !s.view.Reports[server].Role.Follows && s.own.reaches(server)
+		return fit && server != s.own.Server && slices.Contains(s.view.Voters, server)
+	})
+}
+
+// OutOfReach returns the nodes that this one has not reached for a long time, although others do.
+func (s *State) OutOfReach() []string {
+	return nodeIDs(servers(s.longCuts).only(func(server string) bool {
+		for other, report := range s.view.Reports {
+			if other != server && report.reaches(server) {
+				return true
+			}
+		}
+		return false
+	}))
+}
+
+// Count returns the number of this node's cut links and slow links to nodes that run.
+func (s *State) Count() (cut, slow int) {
+	return len(s.view.cuts()[s.own.Server]), len(s.view.slowLinks()[s.own.Server])
+}
+
+// nodeIDs returns the sorted IDs of the nodes of some servers.
+func nodeIDs(all []string) []string {
+	var ids []string
+	for _, server := range all {
+		ids = append(ids, raftnode.NodeIDOf(server))
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}

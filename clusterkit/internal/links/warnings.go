@@ -1,0 +1,100 @@
+package links
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+)
+
+const staysOut = " runs, but stays out of the cluster until that is fixed"
+
+// Warnings describes the bad links between running nodes, and the nodes that still stand aside after
+// theirs have recovered. All links of one node make one warning. Each begins with "the network",
+// which kvctl recognizes.
+func (s *State) Warnings() (warnings []string) {
+	v := &s.view
+	cuts, slow := v.cuts(), v.slowLinks()
+	v.eachEnd(cuts, func(server string, others servers) {
+		warnings = append(warnings, v.describeCuts(server, others))
+	})
+	v.eachEnd(slow, func(server string, others servers) {
+		warnings = append(warnings, v.describeSlow(server, others, s.mixed))
+	})
+	for _, server := range v.running() {
+		if v.Reports[server].Role.Avoided && len(cuts[server])+len(slow[server]) == 0 {
+			warnings = append(warnings, fmt.Sprintf("the network of %s has recovered: the node returns to its roles if that lasts", raftnode.NodeIDOf(server)))
+		}
+	}
+	return warnings
+}
+
+// eachEnd passes each bad link to describe once, with the end that has stood aside or has the most.
+func (v *View) eachEnd(bad badLinks, describe func(server string, others servers)) {
+	left := v.running()
+	for {
+		server, found := left.worst(bad)
+		if !found {
+			return
+		}
+		others := left.only(func(other string) bool { return slices.Contains(bad[server], other) })
+		if len(others) == 1 && v.Reports[others[0]].Role.Avoided {
+			server, others = others[0], servers{server}
+		}
+		describe(server, others)
+		left = left.without(server)
+	}
+}
+
+func (v *View) describeCuts(server string, others servers) string {
+	name, report := raftnode.NodeIDOf(server), v.Reports[server]
+	outward := others.only(func(other string) bool { return !report.reaches(other) })
+	inward := others.only(func(other string) bool { return !v.Reports[other].reaches(server) })
+	var links []string
+	if both := outward.only(inward.has); len(both) > 0 {
+		links = append(links, "between "+name+" and "+list(both))
+	}
+	if from := outward.without(inward...); len(from) > 0 {
+		links = append(links, "from "+name+" to "+list(from))
+	}
+	if to := inward.without(outward...); len(to) > 0 {
+		links = append(links, "from "+list(to)+" to "+name)
+	}
+	effect := "Some requests fail"
+	if report.Role.Out {
+		effect = name + staysOut
+	}
+	return fmt.Sprintf("the network is cut %s. %s: check routes and firewalls for the Raft and HTTP ports", strings.Join(links, ", and "), effect)
+}
+
+func (v *View) describeSlow(server string, others servers, mixed bool) string {
+	name := raftnode.NodeIDOf(server)
+	link, seenByOther := v.Reports[others[0]].slowLink(server)
+	if !seenByOther {
+		link, _ = v.Reports[server].slowLink(others[0])
+	}
+	cause := fmt.Sprintf("a round trip takes %v, and %v on other links", link.RoundTrip.Round(time.Millisecond), link.Usual.Round(10*time.Microsecond))
+	if link.Loses {
+		cause = "the links lose packets"
+	}
+	effect := "Writes wait for that"
+	switch role := v.Reports[server].Role; {
+	case role.Out:
+		effect = name + staysOut
+	case role.Avoided && !mixed:
+		effect = name + " leaves its roles to others where it can"
+	}
+	return fmt.Sprintf("the network is slow between %s and %s: %s. %s: check the network, or drain %s", name, list(others), cause, effect, name)
+}
+
+// list names the nodes of a few servers, and counts the rest.
+func list(all servers) string {
+	const named = 4
+	ids := nodeIDs(all)
+	if len(ids) > named {
+		return fmt.Sprintf("%s and %d more", strings.Join(ids[:named-1], ", "), len(ids)-named+1)
+	}
+	return strings.Join(ids, ", ")
+}

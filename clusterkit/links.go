@@ -1,0 +1,128 @@
+package clusterkit
+
+import (
+	"context"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/links"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
+)
+
+// SlowNodes returns the IDs of the nodes whose links are much worse than those between the others,
+// perhaps with this one. An application with Options.ManagedReplication should keep its writes from
+// waiting for them. The result is advice, and can differ between nodes for a moment.
+func (ck *ClusterKit) SlowNodes() []string { return ck.links.State().Avoided() }
+
+// newMonitor returns the monitor of this node's links.
+func newMonitor(ck *ClusterKit) *links.Monitor {
+	return links.NewMonitor(links.Node{
+		Server:  ck.serverID(),
+		Process: ck.process,
+		Cluster: ck.membership,
+		Ports:   ck.portsOf,
+		Connect: ck.connectForPings,
+		Dialer:  ck.dialer,
+	})
+}
+
+func (ck *ClusterKit) membership() links.Cluster {
+	_, leader := ck.addressBook.Raft.Load().LeaderWithID()
+	cluster := links.Cluster{Leader: string(leader), Map: ck.Map(), Joined: ck.registered()}
+	for _, server := range ck.addressBook.Servers() {
+		cluster.Servers = append(cluster.Servers, string(server.ID))
+		if server.Suffrage == raft.Voter {
+			cluster.Voters = append(cluster.Voters, string(server.ID))
+		}
+	}
+	return cluster
+}
+
+// portsOf returns the addresses of a server. The one for HTTP is certain only if the map shows the
+// same process, and matters only if the application calls other nodes there.
+func (ck *ClusterKit) portsOf(server, process string) (ports links.Ports) {
+	if peer, err := ck.addressBook.ServerAddr(raft.ServerID(server)); err == nil {
+		_, ports.Raft = raftnode.SplitPeerAddr(string(peer))
+	}
+	m := ck.Map()
+	if m == nil {
+		return ports
+	}
+	if n := m.Node(raftnode.NodeIDOf(server)); n != nil {
+		ports.HTTP = n.IP
+		ports.NeedsHTTP = ck.callsHTTP.Load() && n.Process == process && !n.Stopping
+	}
+	return ports
+}
+
+func (ck *ClusterKit) connectForPings(ctx context.Context, server string) (net.Conn, error) {
+	peer, err := ck.addressBook.ServerAddr(raft.ServerID(server))
+	if err != nil {
+		return nil, err
+	}
+	return ck.net.streams.Dial(ctx, string(peer), raftnode.StreamControl)
+}
+
+// logRole logs a change of this node's role.
+func (ck *ClusterKit) logRole(before, now *links.State) {
+	switch role := now.Role(); {
+	case role == before.Role():
+	case role == links.Role{}:
+		ck.log.Info("this node returns to the roles that it had given up because of its links")
+	default:
+		ck.log.Warn("this node gives up roles because of its links", "session", role.Out, "writes", role.Avoided, "raft_leadership", role.Follows, "links", now.Warnings())
+	}
+}
+
+// yieldAgain is the pause after a transfer of the Raft leadership, during which Raft commits nothing.
+const yieldAgain = time.Second
+
+// keepYielding transfers the Raft leadership whenever this node has it and should not.
+func (ck *ClusterKit) keepYielding(ctx context.Context, r *raft.Raft) {
+	for attempt := 0; ctx.Err() == nil; attempt++ {
+		wait.Sleep(ctx, links.Interval)
+		current := ck.links.State()
+		if !current.Role().Follows || r.State() != raft.Leader {
+			continue
+		}
+		successors := current.Successors()
+		if len(successors) == 0 {
+			continue
+		}
+		if err := ck.transferLeadershipTo(ctx, r, raft.ServerID(successors[attempt%len(successors)])); err != nil {
+			ck.log.Debug("this node still leads the control plane, despite its links", "error", err)
+		}
+		wait.Sleep(ctx, yieldAgain)
+	}
+}
+
+// answersPings reports whether the process of a session runs, and this node reaches it.
+func (ck *ClusterKit) answersPings(session state.Session) bool {
+	n := ck.Map().Node(session.Node)
+	return n != nil && ck.links.Answers(n.RaftID, n.Process)
+}
+
+// checkLinks fails while the links of this node keep it from serving keys that other nodes serve.
+// The map may be nil.
+func (ck *ClusterKit) checkLinks(m *Map) httpapi.Check {
+	current := ck.links.State()
+	if current.Role().Out {
+		return httpapi.Checked("links", false, "this node stays out of the cluster, because of a bad link to another node: see the warnings in /health/detailed")
+	}
+	primaries := slices.DeleteFunc(current.OutOfReach(), func(id string) bool { return !isLivePrimary(m, id) })
+	return httpapi.Checked("links", len(primaries) == 0, "this node cannot reach the primaries on "+strings.Join(primaries, ", "))
+}
+
+func isLivePrimary(m *Map, id string) bool {
+	if m == nil || m.Node(id) == nil || !m.Node(id).Alive {
+		return false
+	}
+	return slices.ContainsFunc(m.Partitions, func(p Partition) bool { return p.Primary == id })
+}
