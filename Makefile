@@ -142,7 +142,7 @@ redis-suites: ## run test suites for Redis servers from SUITES=dir (one minute)
 
 # Measurements.
 
-.PHONY: bench compare failover-bench migration-bench objects-bench watch-bench
+.PHONY: bench compare failover-bench migration-bench network-bench objects-bench watch-bench
 bench: ## run the benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
@@ -156,6 +156,9 @@ HANDOVERS ?= 50
 migration-bench: ## measure hand-overs, the latency during copies, and the speed of copies (seven minutes, HANDOVERS=50)
 	$(SUITE) migration-bench $(MEASURE) -figures -handovers $(HANDOVERS)
 	for round in 1 2 3; do $(SUITE) copy-bench $(MEASURE) -benchtime 5x || exit 1; done
+
+network-bench: ## measure what bad links do to clusters in network namespaces (five minutes; needs root)
+	$(SUITE) network-bench $(MEASURE) -parallel 1 -figures
 
 objects-bench: ## compare calls of objects with SETs, and the memory for a million of each (ten minutes)
 	$(SUITE) objects-bench $(MEASURE) -figures

@@ -40,7 +40,7 @@ type faultsOptions struct {
 	faults, driver, binary, dir string
 	composeFile                 string
 	html, json, table           string
-	nodes                       int
+	nodes, zones                int
 	seed                        uint64
 	list                        bool
 	campaign                    campaign.Options
@@ -88,6 +88,7 @@ func faultsCommand(stdout io.Writer) *cobra.Command {
 	f.Float64Var(&o.campaign.Rate, "rate", o.campaign.Rate, "operations per second of the load")
 	f.DurationVar(&o.campaign.Think, "think", o.campaign.Think, "average pause of each client whose history is recorded; a longer one needs less processor time")
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes")
+	f.IntVar(&o.zones, "zones", 0, "number of zones, which the nodes get in turn; without zones, partition:zone cuts off one node")
 	f.StringVar(&o.binary, binaryFlag, besideThis("kvnode"), "path of the kvnode program")
 	f.StringVar(&o.campaign.Kvctl, "kvctl", "", "path of the kvctl program that takes backups during the faults (default: the one beside kvnode; no backups if there is none)")
 	f.StringVar(&o.composeFile, "compose-file", "docker/compose.yaml", "compose file for the driver compose")
@@ -123,6 +124,9 @@ func (o *faultsOptions) check() error {
 	}
 	if o.nodes < 3 {
 		return fmt.Errorf("--nodes is %d: use at least 3, because a smaller cluster cannot survive a fault", o.nodes)
+	}
+	if o.zones != 0 && (o.zones < 3 || o.driver == inContainers) {
+		return fmt.Errorf("--zones is %d: use at least 3, because fewer cannot survive the loss of one, and not with --driver %s", o.zones, inContainers)
 	}
 	if o.campaign.Rate <= 0 || o.campaign.RecoverWithin <= 0 || o.campaign.MaxUnavailable < 0 || o.campaign.AtMost < 0 {
 		return errors.New("--rate and --recover-within must be more than 0, and --max-unavailable and --at-most must not be negative")
@@ -213,7 +217,7 @@ func (o *faultsOptions) start(ctx context.Context, dir string, log *slog.Logger)
 		c, err := driver.StartContainers(ctx, driver.ContainerOptions{File: o.composeFile, Environ: os.Environ(), Dir: dir, Log: log})
 		return c, "containers", err
 	}
-	options := driver.Options{Binary: o.binary, Nodes: o.nodes, Dir: dir, Seed: o.seed, Log: log}
+	options := driver.Options{Binary: o.binary, Nodes: o.nodes, Zones: o.zones, Dir: dir, Seed: o.seed, Log: log}
 	// The fault failed-table writes so much that the default log would fill the small disks.
 	options.Env = []string{"LOG_RETAIN_BYTES=67108864"}
 	options.DelayableDisks = slices.ContainsFunc(o.plan.Strikes, func(s nemesis.Strike) bool {

@@ -33,6 +33,8 @@ type Options struct {
 	Dir string
 	// Env is added to the environment of every node, as NAME=value.
 	Env []string
+	// Zones is the number of zones, which the nodes get in turn. With 0, they have none.
+	Zones int
 	// Namespaces gives each node its own network namespace, so that the links
 	// between nodes can be cut.
 	Namespaces bool
@@ -58,6 +60,7 @@ type Processes struct {
 	disks    map[string]*disk.Disk
 	clocks   map[int]*wallclock.Clock
 	delayers map[string]*filefault.Delayer
+	zones    map[string]string
 }
 
 const usualNodes = 3
@@ -75,6 +78,7 @@ func Start(ctx context.Context, o Options) (*Processes, error) {
 	raisePriority()
 	p := &Processes{
 		options: o, disks: map[string]*disk.Disk{}, clocks: map[int]*wallclock.Clock{}, delayers: map[string]*filefault.Delayer{},
+		zones:   map[string]string{},
 		noDisks: disk.Lacks(ctx), noNetwork: "processes on the loopback interface share it: use network namespaces",
 	}
 	if err := p.start(ctx); err != nil {
@@ -136,6 +140,9 @@ func (p *Processes) place(ctx context.Context, id string) (localcluster.Place, e
 			return place, err
 		}
 	}
+	if p.options.Zones > 0 {
+		place.Env = []string{"ZONE=" + p.zoneOf(id)}
+	}
 	if p.noDelays() == "" {
 		d, err := p.delayer(id)
 		if err != nil {
@@ -144,6 +151,16 @@ func (p *Processes) place(ctx context.Context, id string) (localcluster.Place, e
 		place.Enter = append(place.Enter, d.Enter()...)
 	}
 	return place, nil
+}
+
+// zoneOf returns the zone of a node, which stays the same when the node returns.
+func (p *Processes) zoneOf(id string) string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.zones[id] == "" {
+		p.zones[id] = fmt.Sprint("zone-", len(p.zones)%p.options.Zones+1)
+	}
+	return p.zones[id]
 }
 
 // Close ends all processes, and removes networks and disks with their data.
@@ -298,49 +315,3 @@ func (p *Processes) Jump(node string, by time.Duration) error {
 		return c.Set(c.Offset() + by)
 	})
 }
-
-// Cut drops every packet on the links.
-func (p *Processes) Cut(links ...nemesis.Link) error { return p.shape(wire.Shape{Cut: true}, links) }
-
-// Shape delays, loses or reorders packets on the links.
-func (p *Processes) Shape(s nemesis.Shape, links ...nemesis.Link) error {
-	return p.shape(wire.Shape{Delay: s.Delay, Loss: s.Loss, Reorder: s.Reorder}, links)
-}
-
-func (p *Processes) shape(s wire.Shape, links []nemesis.Link) error {
-	for _, l := range links {
-		if err := p.network.Shape(l.From, l.To, s); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// Isolate cuts a node off from the other nodes and from this machine.
-func (p *Processes) Isolate(_ context.Context, node string) error {
-	return p.shape(wire.Shape{Cut: true}, p.around(node))
-}
-
-// Unite ends the isolation.
-func (p *Processes) Unite(context.Context, string) error {
-	_, err := p.Mend()
-	return err
-}
-
-// around returns all links of a node, including those to this machine.
-func (p *Processes) around(node string) []nemesis.Link {
-	links := []nemesis.Link{{From: node, To: wire.Host}, {From: wire.Host, To: node}}
-	for _, n := range p.Nodes() {
-		if n != node {
-			links = append(links, nemesis.Link{From: node, To: n}, nemesis.Link{From: n, To: node})
-		}
-	}
-	return links
-}
-
-// Mend ends the effects of Cut and Shape.
-func (p *Processes) Mend() (int64, error) { return p.network.Mend(), nil }
-
-// NamespacesLack returns why nodes cannot have network namespaces, "" if they
-// can.
-func NamespacesLack(ctx context.Context) string { return wire.Lacks(ctx) }

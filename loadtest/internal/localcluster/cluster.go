@@ -57,6 +57,8 @@ type Place struct {
 	// Enter is the start of a command line that runs the rest of it in this place,
 	// such as a network namespace.
 	Enter []string
+	// Env is added to the environment of this node, as NAME=value.
+	Env []string
 	// DataDir is the data directory of the node. "" is a directory in that of the
 	// cluster.
 	DataDir string

@@ -80,7 +80,7 @@ func newNode(i int, o Options) (*Node, error) {
 		name:    fmt.Sprintf("Server-%d", i+1),
 		founder: i == 0,
 		command: append(slices.Clone(place.Enter), o.Binary),
-		env:     o.Env,
+		env:     slices.Concat(o.Env, place.Env),
 		log:     o.Log,
 	}
 	if o.JoinToken != "" {

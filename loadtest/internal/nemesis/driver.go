@@ -93,13 +93,16 @@ type Shape struct {
 	Loss, Reorder float64
 }
 
-// Network controls the links between nodes. It does not affect clients.
+// Network controls the links between nodes. Only ClosePorts affects clients.
 type Network interface {
+	// ClosePorts drops every packet to the ports of a node that other nodes use. The node's own
+	// connections still work.
+	ClosePorts(node string) error
 	// Cut drops every packet on the links.
 	Cut(links ...Link) error
 	// Shape delays, loses or reorders packets on the links.
 	Shape(s Shape, links ...Link) error
-	// Mend ends the effects of Cut and Shape, and returns how many packets they
+	// Mend ends the effects of the other methods, and returns how many packets they
 	// affected.
 	Mend() (met int64, err error)
 }

@@ -163,6 +163,11 @@ func (f *fake) Resume(nodes ...string) error { return f.change("resume", f.still
 
 func (f *fake) Cut(links ...Link) error { return f.Shape(Shape{Loss: 1}, links...) }
 
+func (f *fake) ClosePorts(node string) error {
+	others := slices.DeleteFunc(f.Nodes(), func(n string) bool { return n == node })
+	return f.Cut(links(others, []string{node})...)
+}
+
 func (f *fake) Shape(s Shape, links ...Link) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

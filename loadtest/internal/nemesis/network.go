@@ -3,6 +3,7 @@ package nemesis
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -14,16 +15,20 @@ const (
 	primaryFromReplicas = "primary-from-replicas"
 	primaryFromLeader   = "primary-from-leader"
 	isolated            = "isolated"
+	closedPorts         = "closed-ports"
+	oneLink             = "link"
+	zone                = "zone"
 
 	delay   = "delay"
 	loss    = "loss"
 	reorder = "reorder"
+	oneNode = "one-node"
 )
 
 var networkFaults = []fault{
 	{
 		name: "partition", does: "drop packets between nodes",
-		variants: []string{halves, oneWay, bridge, primaryFromReplicas, primaryFromLeader, isolated},
+		variants: []string{halves, oneWay, bridge, primaryFromReplicas, primaryFromLeader, isolated, closedPorts, oneLink, zone},
 		needs: func(s Spec) []Means {
 			if s.Variant == isolated {
 				return []Means{Isolating}
@@ -34,7 +39,7 @@ var networkFaults = []fault{
 	},
 	{
 		name: "netem", does: "delay, lose or reorder packets between nodes",
-		variants: []string{delay, loss, reorder},
+		variants: []string{delay, loss, reorder, oneNode},
 		params:   map[string]func(string) error{delay: positiveDuration, loss: percentage, reorder: percentage},
 		needs:    needs(Shaping),
 		begin:    shape,
@@ -50,6 +55,11 @@ func part(ctx context.Context, s *scene) error {
 	}
 	d := s.driver.(Network)
 	s.mend(d)
+	if s.spec.Variant == closedPorts {
+		node := s.leader()
+		s.hit(node)
+		return d.ClosePorts(node)
+	}
 	return d.Cut(s.cuts()...)
 }
 
@@ -66,7 +76,7 @@ func (s *scene) mend(d Network) {
 	})
 }
 
-// cuts returns the links that a partition drops. The variants halves and bridge
+// cuts returns the links that a partition drops. The variants halves, bridge and zone
 // separate groups of nodes. The others cut links of a single node.
 func (s *scene) cuts() []Link {
 	nodes := s.driver.Nodes()
@@ -100,10 +110,32 @@ func (s *scene) cuts() []Link {
 		p := s.busiest(l)
 		s.hit(p, l)
 		return between([]string{p}, []string{l})
+	case oneLink:
+		l := s.leader()
+		followers := slices.DeleteFunc(nodes, func(n string) bool { return n == l })
+		s.hit(followers[:2]...)
+		return between(followers[:1], followers[1:2])
+	case zone:
+		lost := s.zoneOf(s.leader())
+		s.hit(lost...)
+		return between(lost, slices.DeleteFunc(nodes, func(n string) bool { return slices.Contains(lost, n) }))
 	default:
 		s.hit(nodes[:middle]...)
 		return between(nodes[:middle], nodes[middle:])
 	}
+}
+
+// zoneOf returns the nodes in the zone of a node. One without a zone is alone.
+func (s *scene) zoneOf(node string) []string {
+	zones := map[string]string{}
+	for _, n := range s.status.Nodes {
+		zones[n.ID] = n.Zone
+	}
+	if zones[node] == "" {
+		return []string{node}
+	}
+	s.note("zone %s", zones[node])
+	return slices.DeleteFunc(s.driver.Nodes(), func(n string) bool { return zones[n] != zones[node] })
 }
 
 func links(from, to []string) []Link {
@@ -136,13 +168,26 @@ func shape(_ context.Context, s *scene) error {
 		sh.Loss = max(sh.Loss, usualLoss)
 	case reorder:
 		sh.Reorder = max(sh.Reorder, usualReorder)
+	case oneNode:
+		if sh == (Shape{}) {
+			sh.Delay = usualDelay
+		}
 	}
 	if sh.Reorder > 0 && sh.Delay == 0 {
 		sh.Delay = usualDelay / 2 // only delayed packets can be overtaken
 	}
 	s.note("delay %v, loss %v%%, reorder %v%%", sh.Delay, sh.Loss*100, sh.Reorder*100)
-	s.hit(s.driver.Nodes()...)
 	s.mend(d)
+	if s.spec.Variant == oneNode {
+		node := s.busiest("")
+		s.hit(node)
+		s.undo(func(ctx context.Context) error {
+			s.noteRoles(ctx, node)
+			return nil
+		})
+		return d.Shape(sh, between([]string{node}, s.others(node))...)
+	}
 	nodes := s.driver.Nodes()
+	s.hit(nodes...)
 	return d.Shape(sh, links(nodes, nodes)...)
 }

@@ -12,8 +12,10 @@
 package wire
 
 import (
+	"encoding/binary"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +25,8 @@ import (
 type Shape struct {
 	// Cut drops all packets.
 	Cut bool
+	// ClosedPorts drops the TCP packets to these ports, like a firewall.
+	ClosedPorts []uint16
 	// Delay is added to the travel time of each packet.
 	Delay time.Duration
 	// Loss is the share of packets that are dropped. Reorder is the share of
@@ -61,7 +65,7 @@ func (l *link) carry(data []byte, delayed func(*link)) {
 	}
 	l.met.Add(1)
 	switch {
-	case s.Cut, s.Loss > 0 && l.random.Float64() < s.Loss:
+	case s.Cut, goesToPort(data, s.ClosedPorts), s.Loss > 0 && l.random.Float64() < s.Loss:
 		return
 	case s.Delay == 0, s.Reorder > 0 && l.random.Float64() < s.Reorder:
 		l.to.send(data)
@@ -75,6 +79,16 @@ func (l *link) carry(data []byte, delayed func(*link)) {
 	case l.late <- packet{time.Now().Add(s.Delay), append([]byte(nil), data...)}:
 	default:
 	}
+}
+
+// goesToPort reports whether an IPv4 packet is for one of some TCP ports.
+func goesToPort(data []byte, ports []uint16) bool {
+	const tcp = 6
+	if len(ports) == 0 || data[9] != tcp {
+		return false
+	}
+	headerBytes := 4 * int(data[0]&0x0f)
+	return len(data) >= headerBytes+4 && slices.Contains(ports, binary.BigEndian.Uint16(data[headerBytes+2:]))
 }
 
 // deliver sends delayed packets when they are due, until closed is closed.
