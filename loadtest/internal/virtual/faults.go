@@ -30,6 +30,7 @@ func faults() []fault {
 		{weight: 3, begin: closePorts},
 		{weight: 3, begin: slowLinks},
 		{weight: 3, begin: stallLinks},
+		{weight: 10, possible: toleratesAbsence, begin: keepLinksBad, alone: true},
 
 		{weight: 4, possible: mayLoseDisk, begin: wipeNode},
 		{weight: 2, possible: mayLoseDisk, begin: damageLog},

@@ -69,6 +69,9 @@ func newFleet(t *testing.T, s shape, story *story) *fleet {
 		f.mute(f.cluster.IDs()...)
 	})
 	f.members = f.cluster.IDs()
+	if s.backoff {
+		f.cluster.UseTCPBackoff()
+	}
 	f.restoreLinksAndDisks()
 	if s.secure {
 		f.login = f.createUser(t)

@@ -24,7 +24,9 @@ type shape struct {
 	linkDelay, diskDelay time.Duration
 	// slowCopies makes the copy of a partition last long enough for a fault to hit it.
 	slowCopies bool
-	episodes   int
+	// backoff makes connections as slow to recover from a cut as those of Linux.
+	backoff  bool
+	episodes int
 }
 
 // chooseShape prefers small clusters, which are cheap and reach their limits soonest.
@@ -54,6 +56,7 @@ func chooseShape(rng *rand.Rand) shape {
 	if rng.IntN(3) == 0 {
 		s.zones = []string{"a", "b", "c"}
 	}
+	s.backoff = rng.IntN(2) == 0
 	return s
 }
 
@@ -68,6 +71,9 @@ func (s shape) String() string {
 	}
 	if s.slowCopies {
 		text += ", slow copies"
+	}
+	if s.backoff {
+		text += ", TCP backoff"
 	}
 	if s.secure {
 		text += ", TLS"

@@ -19,6 +19,8 @@ const (
 	Unserved check.Kind = "unserved"
 	// Unhealthy is a cluster that did not return to its full state.
 	Unhealthy check.Kind = "unhealthy"
+	// Flapping is a role that changed again, although the faults had stayed the same.
+	Flapping check.Kind = "flapping"
 	// BrokenPromise is a feature that did not do what the manual says.
 	BrokenPromise check.Kind = "broken promise"
 )
