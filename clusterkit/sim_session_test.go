@@ -66,6 +66,9 @@ func (n *simNode) open() {
 // about an earlier node with the same ID.
 func (n *simNode) self(incarnation uint64) Node {
 	self := Node{ID: n.name, Store: n.store, RaftID: n.raftID, RaftAddr: n.name + ":1", Incarnation: incarnation, Process: n.processID()}
+	if zones := n.w.opt.zones; zones != "" {
+		self.Zone = string(zones[n.id%len(zones)])
+	}
 	if n.m == nil {
 		return self
 	}

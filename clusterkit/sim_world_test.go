@@ -33,6 +33,8 @@ type simOptions struct {
 	companions bool
 	// grows is Options.Grow. It also lets operators change MinInSync.
 	grows bool
+	// zones has one letter for the zone of each node. It is "" for a cluster without zones.
+	zones string
 	// faults is how long faults occur before all of them end.
 	faults time.Duration
 	// broken is a rule that this run breaks.
@@ -62,6 +64,10 @@ func simOptionsOf(seed uint64) simOptions {
 	}
 	if rng.IntN(3) == 0 {
 		o.reReplicate = 2 * time.Second
+	}
+	if rng.IntN(3) == 0 {
+		// With these, the first voters are too many or badly spread.
+		o.zones = []string{"abcaabc", "aaabcbc", "aabcaaa"}[rng.IntN(3)]
 	}
 	return o
 }

@@ -39,8 +39,9 @@ func (c *Cluster) WaitFor(what string, condition func(m *clusterkit.Map) bool, i
 
 // WaitReady waits until each given node holds its lease and votes in Raft, according to
 // all of them. Without arguments it waits for all running nodes. With more than five
-// nodes, five voters are enough. Afterwards the cluster survives the loss of any nodes
-// that leaves a majority.
+// nodes, five voters are enough. With zones, it waits until the votes are spread over
+// them, which may leave three voters. Afterwards the cluster survives the loss of any
+// nodes that leaves a majority of the voters.
 func (c *Cluster) WaitReady(ids ...string) {
 	c.tb.Helper()
 	c.wait("the nodes to be ready", func() string { return notReady(c.named(ids)) })
@@ -132,11 +133,41 @@ func notReady(nodes []*clusterkit.ClusterKit) string {
 		}
 	}
 	for _, node := range nodes {
-		voting := votersOf(node)
-		for _, other := range nodes {
-			if id := other.GetMyNodeID(); len(voting) < voters.Max && !slices.Contains(voting, id) {
-				return fmt.Sprintf("%s is not a voter according to %s", id, node.GetMyNodeID())
-			}
+		if reason := votesPending(node.Map(), votersOf(node), nodes); reason != "" {
+			return fmt.Sprintf("%s according to %s", reason, node.GetMyNodeID())
+		}
+	}
+	return ""
+}
+
+// votesPending returns which of the nodes is still to get a vote, or that a vote is still to be
+// taken away. It returns "" if the votes are in place.
+func votesPending(m *clusterkit.Map, voting []string, nodes []*clusterkit.ClusterKit) string {
+	all, up, votes := voters.Zones{}, voters.Zones{}, voters.Zones{}
+	votersUp := 0
+	for _, n := range m.Nodes {
+		all[n.Zone]++
+		if !n.Alive {
+			continue
+		}
+		up[n.Zone]++
+		if slices.Contains(voting, n.ID) {
+			votes[n.Zone]++
+			votersUp++
+		}
+	}
+	limit := min(all.Limit(), up.Limit())
+	if len(voting) >= voters.Max {
+		limit = voters.Max
+	}
+	if len(all) > 1 && len(voting) > limit {
+		return "too many nodes vote"
+	}
+	for _, node := range nodes {
+		id := node.GetMyNodeID()
+		spreads := votersUp == len(voting) && votes.CanSpread(node.Options().Zone)
+		if !slices.Contains(voting, id) && (len(voting) < limit || spreads) {
+			return id + " is not a voter"
 		}
 	}
 	return ""

@@ -46,6 +46,9 @@ var DefaultTimeouts = Timeouts{Probation: 5 * time.Second, Loss: time.Minute}
 type Server struct {
 	id    raft.ServerID
 	voter bool
+	// member is true if a node of the map has this Raft ID. zone is the zone of that node.
+	member bool
+	zone   string
 	// self is true for this leader.
 	self bool
 	// live is true if its node has an open session with this Raft ID.
@@ -102,36 +105,42 @@ func (c Change) Apply(r *raft.Raft, prevIndex uint64) raft.Future {
 // lowers the quorum by one. So a lost voter is replaced by a promotion followed by a
 // demotion. If no other node can vote, the lost voter keeps its vote, unless the number
 // of voters is even.
+//
+// Within that rule, the votes are spread over the zones. A promotion goes to the zone with
+// the fewest voters, and a demotion to the one with the most. A vote moves in the same two
+// steps. The leader never has to give up its own: another voter is in an equally full zone.
 func Next(servers []Server) (Change, bool) {
 	t := tally(servers)
-	first := func(kind changeKind, when func(Server) bool) (Change, bool) {
-		i := slices.IndexFunc(servers, when)
-		if i < 0 {
-			return Change{}, false
-		}
-		return Change{Kind: kind, Id: servers[i].id, address: servers[i].address}, true
-	}
+	limit := limitOf(servers)
+	zones := zonesOf(servers, Server.keepsVote)
+	emptiest := emptiestFirst(servers, zones)
+	fullest := fullestFirst(servers, zones)
+
 	canTake := t.live >= quorum(t.voters-1)
 	even := t.voters%2 == 0 || t.voters > Max
-	surplus := t.voters > Max
-	room := t.voters <= Max && t.voters-t.leaving < Max && t.live >= quorum(t.voters)
+	surplus := t.voters > limit && even
+	room := t.voters <= limit && t.voters-t.leaving < limit && t.live >= quorum(t.voters)
 	enough := t.voters < fewVoters && t.voters+t.caughtUp >= fewVoters
+	complete := t.voters == limit && t.live == limit
 	for _, rule := range []struct {
-		kind changeKind
-		when func(Server) bool
+		kind  changeKind
+		among []Server
+		when  func(Server) bool
 	}{
-		{Removal, func(s Server) bool { return s.removed && s.self }},
-		{Removal, func(s Server) bool { return (s.useless || s.removed) && !s.voter }},
-		{Removal, func(s Server) bool { return s.useless && canTake }},
-		{Removal, func(s Server) bool { return s.removed && canTake && even }},
-		{Demotion, func(s Server) bool { return s.voter && s.lost && canTake && even }},
-		{Demotion, func(s Server) bool { return s.voter && !s.self && !s.live && surplus }},
-		{Demotion, func(s Server) bool { return s.voter && !s.self && surplus }},
-		{Promotion, func(s Server) bool { return !s.voter && room && (s.proven || s.caughtUp && enough) }},
-		{Removal, func(s Server) bool { return s.removed && canTake }},
+		{Removal, servers, func(s Server) bool { return s.removed && s.self }},
+		{Removal, servers, func(s Server) bool { return (s.useless || s.removed) && !s.voter }},
+		{Removal, servers, func(s Server) bool { return s.useless && canTake }},
+		{Removal, servers, func(s Server) bool { return s.removed && canTake && even }},
+		{Demotion, servers, func(s Server) bool { return s.voter && s.lost && canTake && even }},
+		{Demotion, servers, func(s Server) bool { return s.voter && !s.self && !s.live && surplus }},
+		{Demotion, fullest, func(s Server) bool { return s.voter && !s.self && surplus }},
+		{Promotion, emptiest, func(s Server) bool { return !s.voter && room && (s.proven || s.caughtUp && enough) }},
+		{Removal, servers, func(s Server) bool { return s.removed && canTake }},
+		{Promotion, emptiest, func(s Server) bool { return !s.voter && s.proven && complete && zones.CanSpread(s.zone) }},
 	} {
-		if change, ok := first(rule.kind, rule.when); ok {
-			return change, true
+		if i := slices.IndexFunc(rule.among, rule.when); i >= 0 {
+			s := rule.among[i]
+			return Change{Kind: rule.kind, Id: s.id, address: s.address}, true
 		}
 	}
 	return Change{}, false
@@ -265,6 +274,10 @@ func (w *Watch) look(s raft.Server, m *topology.Map, caughtUp func(topology.Node
 
 	lasts := now - is.since
 	out := Server{id: s.ID, voter: s.Suffrage == raft.Voter, self: s.ID == w.Self, address: s.Address}
+	if registered {
+		out.member = true
+		out.zone = n.Zone
+	}
 	out.live = registered && n.Alive
 	out.caughtUp = registered && caught
 	out.proven = out.caughtUp && lasts >= w.timeouts.Probation

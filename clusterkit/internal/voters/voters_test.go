@@ -17,13 +17,18 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// parseServers reads servers as "id: word ...", separated by commas.
+// parseServers reads servers as "id: word ...", separated by commas. An ID such as "a.1" is in zone a.
 func parseServers(text string) []Server {
 	var out []Server
 	for part := range strings.SplitSeq(text, ", ") {
 		id, words, _ := strings.Cut(part, ": ")
 		has := func(word string) bool { return slices.Contains(strings.Fields(words), word) }
+		zone, _, hasZone := strings.Cut(id, ".")
+		if !hasZone {
+			zone = ""
+		}
 		out = append(out, Server{
+			member: !has("useless") && !has("removed"), zone: zone,
 			id: raft.ServerID(id), voter: has("voter"), self: has("self"), live: has("live") || has("caught-up") || has("proven"),
 			caughtUp: has("caught-up") || has("proven"), proven: has("proven"), lost: has("lost"), useless: has("useless"), removed: has("removed"),
 		})
@@ -79,14 +84,15 @@ func TestServerChanges(t *testing.T) {
 // vote.
 func TestServerChangesKeepTheQuorum(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		servers := []Server{{id: "founder", voter: true, self: true, live: true, caughtUp: true, proven: true}}
+		zones := rapid.SampledFrom([]string{"", "a", "b", "c", "d"}[:rapid.IntRange(1, 5).Draw(t, "zones")])
+		servers := []Server{{id: "founder", member: true, zone: zones.Draw(t, "zone"), voter: true, self: true, live: true, caughtUp: true, proven: true}}
 		for joined := range rapid.IntRange(1, 80).Draw(t, "steps") {
 			if change, ok := Next(servers); ok && rapid.IntRange(0, 2).Draw(t, "takes part") > 0 {
 				servers = changeChecked(t, servers, change)
 				continue
 			}
 			if len(servers) < 9 && rapid.IntRange(0, 3).Draw(t, "joins") == 0 {
-				servers = append(servers, Server{id: raft.ServerID(fmt.Sprintf("s%d", joined))})
+				servers = append(servers, Server{id: raft.ServerID(fmt.Sprintf("s%d", joined)), zone: zones.Draw(t, "zone")})
 			}
 			turnServer(t, &servers[rapid.IntRange(0, len(servers)-1).Draw(t, "server")])
 		}
@@ -103,7 +109,7 @@ func TestServerChangesKeepTheQuorum(t *testing.T) {
 
 // turnServer changes the state of a server.
 func turnServer(t *rapid.T, s *Server) {
-	*s = Server{id: s.id, voter: s.voter, self: s.self}
+	*s = Server{id: s.id, zone: s.zone, voter: s.voter, self: s.self}
 	switch condition := rapid.IntRange(0, 7).Draw(t, "condition"); {
 	case s.self, condition >= 5:
 		s.live, s.caughtUp, s.proven = true, true, true
@@ -118,14 +124,13 @@ func turnServer(t *rapid.T, s *Server) {
 	default:
 		s.live, s.caughtUp = true, true
 	}
+	s.member = !s.useless && !s.removed
 }
 
-func changeChecked(t *rapid.T, before []Server, change Change) []Server {
+// changed returns the servers after a change.
+func changed(before []Server, change Change) []Server {
 	after := slices.Clone(before)
 	i := slices.IndexFunc(after, func(s Server) bool { return s.id == change.Id })
-	if after[i].self && (change.Kind == Removal || change.Kind == Demotion) {
-		t.Fatalf("the leader ends itself: %+v", change)
-	}
 	switch change.Kind {
 	case Promotion:
 		after[i].voter = true
@@ -133,6 +138,14 @@ func changeChecked(t *rapid.T, before []Server, change Change) []Server {
 		after[i].voter = false
 	case Removal:
 		after = slices.Delete(after, i, i+1)
+	}
+	return after
+}
+
+func changeChecked(t *rapid.T, before []Server, change Change) []Server {
+	after := changed(before, change)
+	if !slices.ContainsFunc(after, func(s Server) bool { return s.self && s.voter }) {
+		t.Fatalf("the leader ends itself: %+v", change)
 	}
 	for name, votes := range map[string]func(Server) bool{
 		"live":          func(s Server) bool { return s.live },
