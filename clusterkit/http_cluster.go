@@ -24,12 +24,14 @@ type clusterAnswer struct {
 	Config      Config `json:"config"`
 	// Leader is the ID of the Raft leader, "" if this node knows of none.
 	Leader string `json:"leader"`
-	Nodes  []Node `json:"nodes"`
+	// Voters are the IDs of the nodes that vote in Raft.
+	Voters []string `json:"voters"`
+	Nodes  []Node   `json:"nodes"`
 }
 
 func viewCluster(s mapView) any {
 	m := s.m
-	return clusterAnswer{m.Config.ClusterName, m.ClusterUUID, m.Version, m.Protocol, m.Config, s.leader, m.Nodes}
+	return clusterAnswer{m.Config.ClusterName, m.ClusterUUID, m.Version, m.Protocol, m.Config, s.leader, s.voters, m.Nodes}
 }
 
 // nodeView is a node and what it holds.

@@ -2,6 +2,7 @@ package clusterkit
 
 import (
 	"fmt"
+	"hash/crc32"
 	"net/http"
 	"slices"
 	"strconv"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 )
 
 // maxWait limits how long a request may wait for a newer map.
@@ -20,24 +22,33 @@ const maxWait = time.Minute
 // responses, on all nodes.
 type mapView struct {
 	m *Map
-	// leader is "" if the response does not contain it.
+	// leader and voters are empty if the response does not contain them. They change
+	// without a new version of the map.
 	leader string
+	voters []string
 }
 
-// tag identifies a view. Its text is the ETag "cluster:version:leader", where the last
-// part is missing if there is no leader.
+// tag identifies a view. Its text is the ETag "cluster:version:leader:voters", without the
+// last parts if the view lacks them.
 type tag struct {
 	cluster string
 	version uint64
-	leader  string
+	// raft is the leader, and a checksum of the voters.
+	raft string
 }
 
-func (s mapView) tag() tag { return tag{s.m.ClusterUUID, s.m.Version, s.leader} }
+func (s mapView) tag() tag {
+	t := tag{s.m.ClusterUUID, s.m.Version, s.leader}
+	if len(s.voters) > 0 {
+		t.raft += fmt.Sprintf(":%08x", crc32.ChecksumIEEE([]byte(strings.Join(s.voters, " "))))
+	}
+	return t
+}
 
 func (t tag) String() string {
 	name := t.cluster + ":" + strconv.FormatUint(t.version, 10)
-	if t.leader != "" {
-		name += ":" + t.leader
+	if t.raft != "" {
+		name += ":" + t.raft
 	}
 	return `"` + name + `"`
 }
@@ -47,9 +58,9 @@ func parseTag(s string) (tag, bool) {
 	s, quoted := strings.CutPrefix(strings.TrimPrefix(strings.TrimSpace(s), "W/"), `"`)
 	s, closed := strings.CutSuffix(s, `"`)
 	cluster, rest, _ := strings.Cut(s, ":")
-	number, leader, _ := strings.Cut(rest, ":")
+	number, raft, _ := strings.Cut(rest, ":")
 	version, err := strconv.ParseUint(number, 10, 64)
-	return tag{cluster, version, leader}, quoted && closed && err == nil
+	return tag{cluster, version, raft}, quoted && closed && err == nil
 }
 
 // covers reports whether a client with t needs no response for other, because other is
@@ -103,8 +114,8 @@ func (c condition) covered(s mapView) (tag, bool) {
 
 // await waits until there is a view that is newer than what the client has, and
 // returns it. At the end of the wait, or if the client disconnects, it returns the last
-// one, with covered set to true and the client's tag. A change of only the leader does
-// not end the wait.
+// one, with covered set to true and the client's tag. A change of only the leader or
+// the voters does not end the wait.
 func (a *api) await(r *http.Request, c condition, look func() mapView) (s mapView, by tag, covered bool, err error) {
 	a.Requests.Waiting.Add(1)
 	defer a.Requests.Waiting.Add(-1)
@@ -139,7 +150,7 @@ func (a *api) view(show func(mapView) any) httpapi.Endpoint {
 	return a.cached(false, show)
 }
 
-// viewWithLeader is like view, for responses that also contain the leader.
+// viewWithLeader is like view, for responses that also contain the leader and the voters.
 func (a *api) viewWithLeader(show func(mapView) any) httpapi.Endpoint {
 	return a.cached(true, show)
 }
@@ -165,8 +176,9 @@ func (a *api) viewOf(show func(*http.Request, *Map) (any, error)) httpapi.Endpoi
 func (a *api) polled(withLeader bool, body func(*http.Request, mapView) ([]byte, error)) httpapi.Endpoint {
 	look := func() mapView {
 		s := mapView{m: a.ck.Map()}
-		if withLeader {
+		if withLeader && s.m != nil {
 			s.leader, _ = a.ck.leaderNode()
+			s.voters = voters.NodeIDs(s.m, a.ck.addressBook.Servers())
 		}
 		return s
 	}

@@ -40,6 +40,16 @@ func TestTags(t *testing.T) {
 	}
 }
 
+func TestOtherVotersAreANewView(t *testing.T) {
+	before := mapView{m: statetest.NewMap(4, 2), leader: "n1", voters: []string{"n1", "n2", "n3"}}
+	after := before
+	after.voters = []string{"n1", "n2", "n4"}
+	held, _ := parseTag(before.tag().String())
+	if !held.covers(before.tag()) || held.covers(after.tag()) {
+		t.Errorf("%s must cover %s, and not %s", held, before.tag(), after.tag())
+	}
+}
+
 func FuzzTag(f *testing.F) {
 	f.Add(`"c:7:node-1"`)
 	f.Add(`W/"5f0c:18446744073709551615"`)
@@ -88,7 +98,7 @@ func TestCondition(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		by, covered := c.covered(mapView{m, tt.leader})
+		by, covered := c.covered(mapView{m: m, leader: tt.leader})
 		if covered != (tt.covered != "") || covered && by.String() != tt.covered {
 			t.Errorf("%s: %v by %s, want %q", tt.name, covered, by, tt.covered)
 		}
@@ -182,7 +192,7 @@ func TestPollForTheFirstMap(t *testing.T) {
 func TestTheLeaderShowsAtTheEndOfAWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ck, publish := pollNode(t)
-		now := mapView{publish(), "node-1"}
+		now := mapView{m: publish(), leader: "node-1"}
 		c := condition{tags: []tag{now.tag()}, wait: 10 * time.Second}
 		began := time.Now()
 		look := func() mapView {

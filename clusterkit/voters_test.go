@@ -80,3 +80,27 @@ func TestTwoOfThreeVotersAreRemovedAtOnce(t *testing.T) {
 		c.Eventually("only one node votes", func() bool { return len(votersSeenBy(t, c, stays)) == 1 })
 	})
 }
+
+// With four voters, the two nodes of zone a would be half of them.
+func TestFourNodesSurviveTheLossOfTheirLargestZone(t *testing.T) {
+	config := fewPartitions()
+	config.Zones = []string{"a", "a", "b", "c"}
+	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
+		first := c.Node("node-1")
+		if warnings := first.ClusterWarnings(); len(warnings) == 0 || !strings.Contains(warnings[0], "add a node in a third zone") {
+			t.Errorf("with two zones, the warnings are %q", warnings)
+		}
+		c.Add("node-4")
+		c.WaitHealthy()
+		if voters := votersSeenBy(t, c, "node-1"); len(voters) != 3 {
+			t.Errorf("the voters are %v", voters)
+		}
+		if warnings := strings.Join(first.ClusterWarnings(), "\n"); strings.Contains(warnings, "would stop the cluster") {
+			t.Errorf("with three zones, the warnings are %q", warnings)
+		}
+
+		c.Kill("node-1")
+		c.Kill("node-2")
+		c.Eventually("a change without zone a", func() bool { return c.Node("node-3").SetMetadata(t.Context(), "zone a", "lost") == nil })
+	})
+}

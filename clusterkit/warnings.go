@@ -3,6 +3,7 @@ package clusterkit
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -10,10 +11,10 @@ import (
 // joined, it also returns the options that do not fit the cluster, and signs that the node has
 // created a second cluster.
 func (ck *ClusterKit) Warnings() []string {
-	return append(ck.clusterWarnings(), ck.certificates.Report().Warnings()...)
+	return append(ck.membershipWarnings(), ck.certificates.Report().Warnings()...)
 }
 
-func (ck *ClusterKit) clusterWarnings() []string {
+func (ck *ClusterKit) membershipWarnings() []string {
 	m := ck.Map()
 	if m == nil || !ck.joined(m) {
 		return nil
@@ -30,16 +31,17 @@ func (ck *ClusterKit) clusterWarnings() []string {
 	return warnings
 }
 
-// HandleWarnings sets the source of the warnings in GET /health/detailed. The default is
-// [ClusterKit.Warnings]. The source is called concurrently, and must not block. Package replicated
-// calls HandleWarnings for its applications.
+// HandleWarnings sets the source of this node's warnings in GET /health/detailed. The default is
+// [ClusterKit.Warnings], and [ClusterKit.ClusterWarnings] always follow. The source is called
+// concurrently, and must not block. Package replicated calls HandleWarnings for its applications.
 func (ck *ClusterKit) HandleWarnings(source func() []string) { ck.warningSource.Store(&source) }
 
 func (ck *ClusterKit) healthWarnings() []string {
+	own := ck.Warnings
 	if source := ck.warningSource.Load(); source != nil && *source != nil {
-		return (*source)()
+		own = *source
 	}
-	return ck.Warnings()
+	return slices.Concat(own(), ck.ClusterWarnings())
 }
 
 func (s *settings) warnings(m *Map) (warnings []string) {
@@ -55,6 +57,9 @@ func (s *settings) warnings(m *Map) (warnings []string) {
 		if o.set != 0 && o.set != o.used {
 			warnings = append(warnings, fmt.Sprintf("%s=%d is ignored, because the cluster has recorded %d: remove the setting, or change the cluster with %s", o.field, o.set, o.used, o.method))
 		}
+	}
+	if set, used := config.LeaseDuration, m.Config.LeaseDuration; set != 0 && set != used {
+		warnings = append(warnings, fmt.Sprintf("Config.LeaseDuration=%s is ignored, because the cluster has recorded %s: remove the setting. Only a new cluster can have another lease", set, used))
 	}
 	if s.Grow && len(s.joinAddrs) == 0 && len(m.Nodes) > 1 {
 		warning := fmt.Sprintf("this node would create a second cluster if it lost its disk: add NodeID=%s JoinAddr=%s to its settings", s.NodeID, joinAddrFor(m, s.NodeID))

@@ -287,6 +287,18 @@ func (w *Watch) look(s raft.Server, m *topology.Map, caughtUp func(topology.Node
 	return out
 }
 
+// NodeIDs returns the IDs of the nodes that vote, sorted. The vote of a lost disk belongs to no node.
+func NodeIDs(m *topology.Map, servers []raft.Server) []string {
+	ids := []string{}
+	for _, s := range servers {
+		if n := nodeOfServer(m, s.ID); s.Suffrage == raft.Voter && n != nil && n.RaftID == string(s.ID) {
+			ids = append(ids, n.ID)
+		}
+	}
+	slices.Sort(ids)
+	return ids
+}
+
 // WasRemoved reports whether the node of this server was removed from the cluster.
 func WasRemoved(m *topology.Map, id raft.ServerID) bool {
 	return slices.ContainsFunc(m.Removed, func(gone topology.RemovedNode) bool { return gone.RaftID == string(id) })
