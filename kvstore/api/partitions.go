@@ -11,17 +11,20 @@ type PartitionStates struct {
 	Partitions []PartitionState `json:"partitions"`
 	// Nodes is empty if the node that was asked runs release 0.1.0.
 	Nodes []NodeState `json:"nodes,omitempty"`
-	// Warnings are those of all nodes that answered.
+	// Warnings are those of the cluster, and then those of all nodes that answered.
 	Warnings []Warning `json:"warnings,omitempty"`
 	// Time is the time of day of most nodes, or zero if the node does not know it.
 	Time time.Time `json:"time,omitzero"`
 }
 
-// Warning is a problem of a node that an operator should fix, such as a full disk.
+// Warning is a problem that an operator should fix, such as a full disk.
 type Warning struct {
+	// Node is the ID of the node that reports the problem.
 	Node string `json:"node"`
 	// Message names the problem and the fix.
 	Message string `json:"message"`
+	// Cluster is true if the problem concerns the whole cluster, and not Node in particular.
+	Cluster bool `json:"cluster,omitempty"`
 }
 
 // PartitionState is the state of a partition as its primary reports it.

@@ -32,10 +32,13 @@ type Status struct {
 	// Leader is the ID of the node that leads the control plane. It is "" if no
 	// node that answered knows a leader. The places of the partitions are then the
 	// last known ones, and may be outdated.
-	Leader     string      `json:"leader"`
+	Leader string `json:"leader"`
+	// Voters are the IDs of the nodes that vote in Raft. A majority of them must be up. It is
+	// empty if the node that answered runs release 0.2.0 or an earlier one.
+	Voters     []string    `json:"voters,omitempty"`
 	Nodes      []Node      `json:"nodes"`
 	Partitions []Partition `json:"partitions"`
-	// Warnings are problems of nodes that an operator should fix.
+	// Warnings are problems of the cluster and of nodes that an operator should fix.
 	Warnings []api.Warning `json:"warnings,omitempty"`
 	// Time is the time of day of most nodes, or zero if it is unknown.
 	Time time.Time `json:"time,omitzero"`
@@ -100,8 +103,9 @@ type clusterAnswer struct {
 		MinInSync         int `json:"min_in_sync"`
 		PendingMinInSync  int `json:"pending_min_in_sync"`
 	} `json:"config"`
-	Leader string `json:"leader"`
-	Nodes  []Node `json:"nodes"`
+	Leader string   `json:"leader"`
+	Voters []string `json:"voters"`
+	Nodes  []Node   `json:"nodes"`
 }
 
 // Status returns the state of the cluster, if possible from a node that knows the
@@ -148,6 +152,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		MinInSync:         cluster.Config.MinInSync,
 		PendingMinInSync:  cluster.Config.PendingMinInSync,
 		Leader:            cluster.Leader,
+		Voters:            cluster.Voters,
 		Nodes:             cluster.Nodes,
 		Partitions:        partitions.Partitions,
 		Warnings:          states.Warnings,

@@ -32,6 +32,7 @@ type Cluster interface {
 	route.Cluster
 	SetMetadata(ctx context.Context, key, value string) error
 	DeleteMetadata(ctx context.Context, key string) error
+	ClusterWarnings() []string
 }
 
 // Core is the core of one node. Its fields never change.

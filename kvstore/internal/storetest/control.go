@@ -241,6 +241,9 @@ func (h *Handle) HoldsLease() bool { return !h.LeaseExpired.Load() }
 // cluster that exists.
 func (h *Handle) Returning() bool { return h.HasRun }
 
+// ClusterWarnings returns none.
+func (*Handle) ClusterWarnings() []string { return nil }
+
 // CheckMajority always succeeds.
 func (*Handle) CheckMajority() error { return nil }
 

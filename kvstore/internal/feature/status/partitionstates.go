@@ -21,8 +21,8 @@ var statesEndpoint = route.Forwarding(peer.Endpoint[peer.None, api.PartitionStat
 })
 
 // PartitionStates reports the states of all partitions and nodes, and the warnings of the
-// nodes. If noForward is set, it reports only on this node and the partitions that it leads.
-// The error is of package api.
+// cluster and the nodes. If noForward is set, it reports only on this node and the partitions
+// that it leads. The error is of package api.
 func (s *Service) PartitionStates(ctx context.Context, noForward bool) (api.PartitionStates, error) {
 	c := s.core
 	m, err := c.Map()
@@ -62,6 +62,7 @@ func (s *Service) PartitionStates(ctx context.Context, noForward bool) (api.Part
 		out.Warnings = append(out.Warnings, api.Warning{Node: c.ID, Message: err.Error()})
 	}
 	slices.SortStableFunc(out.Warnings, func(a, b api.Warning) int { return cmp.Compare(a.Node, b.Node) })
+	out.Warnings = append(s.clusterWarnings(), out.Warnings...)
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
 		state, ok := byID[p.ID]
@@ -71,6 +72,15 @@ func (s *Service) PartitionStates(ctx context.Context, noForward bool) (api.Part
 		out.Partitions[i] = state
 	}
 	return out, nil
+}
+
+// clusterWarnings returns the problems of the whole cluster. Only the node that collects the states
+// adds them, so that each appears once.
+func (s *Service) clusterWarnings() (warnings []api.Warning) {
+	for _, message := range s.core.Cluster.ClusterWarnings() {
+		warnings = append(warnings, api.Warning{Node: s.core.ID, Message: message, Cluster: true})
+	}
+	return warnings
 }
 
 // noAnswer returns the reason why the primary of a partition reported no state.
