@@ -170,7 +170,9 @@ func (ck *ClusterKit) bootstrapOrJoin() (bootstrapped bool, err error) {
 // before Raft has its first configuration, and that is there before the first command.
 func (ck *ClusterKit) bootstrap() error {
 	if !ck.dir.Identity().Founder {
-		config, err := configWithDefaults(ck.opts.wanted)
+		wanted := ck.opts.wanted
+		wanted.PartitionCount = cmp.Or(wanted.PartitionCount, ck.opts.BootstrapPartitionCount)
+		config, err := configWithDefaults(wanted)
 		if err != nil {
 			return err
 		}

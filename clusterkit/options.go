@@ -71,6 +71,10 @@ type Options struct {
 	// they set a cluster name, partition count or hash that differs from the cluster's,
 	// they refuse to start or to join.
 	Config *Config
+	// BootstrapPartitionCount is the number of partitions if this node creates a cluster and
+	// Config.PartitionCount is 0. Unlike that field, it never keeps the node out of an
+	// existing cluster. So the same options suit old and new clusters. Default 16.
+	BootstrapPartitionCount int
 
 	// Grow lets a cluster begin with one node. Without data and without a JoinAddr, the node
 	// creates a cluster that accepts writes with one copy. Nodes that join get the other
@@ -251,6 +255,9 @@ func (o Options) resolve() (settings, error) {
 	}
 	if _, err := configWithDefaults(s.wanted); err != nil {
 		return s, err
+	}
+	if o.BootstrapPartitionCount < 0 || o.BootstrapPartitionCount > MaxPartitions {
+		return s, fault.Option("BootstrapPartitionCount", "%d is out of range: use 1 to %d", o.BootstrapPartitionCount, MaxPartitions)
 	}
 	s.Bootstrap = o.Bootstrap || o.Grow && len(s.joinAddrs) == 0
 	if len(o.Zone) > maxZone {

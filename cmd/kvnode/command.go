@@ -130,6 +130,7 @@ func noArgs(cmd *cobra.Command, args []string) error {
 var settings = map[string]string{
 	"Config.ClusterName": "CLUSTER_NAME", "Config.PartitionCount": "PARTITION_COUNT",
 	"Config.ReplicationFactor": "REPLICATION_FACTOR", "Config.MinInSync": "MIN_IN_SYNC",
+	"Config.LeaseDuration": "LEASE_DURATION", "BootstrapPartitionCount": "BOOTSTRAP_PARTITION_COUNT",
 	"NodeID": "NODE_ID", "NodeName": "NODE_NAME", "HTTPAddr": "HTTP_ADDR", "RaftAddr": "RAFT_ADDR",
 	"JoinAddr": "JOIN_ADDR", "DataDir": "DATA_DIR", "AdvertiseAddr": "ADVERTISE_ADDR", "Bootstrap": "BOOTSTRAP", "Services": "RESP_ADDR", "Token": "JOIN_TOKEN", "Zone": "ZONE", "Weight": "WEIGHT",
 	"HostNames": "HOST_NAMES", "RedisAddr": "RESP_ADDR", "RedisAdvertiseAddr": "RESP_ADVERTISE_ADDR",

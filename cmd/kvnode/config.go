@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -66,8 +67,10 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.StringVar(&c.control.DataDir, "data-dir", defaultDataDir, "directory for all data of this node")
 	f.StringVar(&c.control.Config.ClusterName, "cluster-name", "", `name of the cluster (default "clusterkit")`)
 	f.IntVar(&c.control.Config.PartitionCount, "partition-count", 0, "number of partitions; it cannot change after bootstrap (default 16)")
+	f.IntVar(&c.control.BootstrapPartitionCount, "bootstrap-partition-count", 0, "number of partitions if this node creates a cluster without --partition-count; an existing cluster may have any number (default 16)")
 	f.IntVar(&c.control.Config.ReplicationFactor, "replication-factor", 0, "number of copies of each partition in a new cluster; kvctl cluster set changes it (default 3)")
 	f.IntVar(&c.control.Config.MinInSync, "min-in-sync", 0, "minimum number of in-sync copies; with fewer, a partition accepts no writes. It applies to a new cluster; kvctl cluster set changes it (default 2, or 1 if the replication factor is 1)")
+	f.DurationVar(&c.control.Config.LeaseDuration, "lease-duration", 0, "how long a primary serves without contact to the Raft leader, 100ms to 1m; a longer lease tolerates slower networks, and delays failovers. It applies to a new cluster (default 1s)")
 	f.IntVar(&c.store.ScrubBytesPerSecond, "scrub-bytes-per-second", 0, "rate of the daily background check of all stored data; negative disables it (default 4194304)")
 	f.Int64Var(&c.store.Migration.BytesPerSecond, "migration-bytes-per-second", kvstore.DefaultMigration().BytesPerSecond, "maximum rate at which this node receives partition copies, and the same for sending; 0: unlimited. kvctl migration throttle changes it for all nodes")
 	f.IntVar(&c.store.Migration.Copies, "migration-copies", kvstore.DefaultMigration().Copies, "maximum number of partition copies this node receives at the same time, and the same for sending")
@@ -107,10 +110,14 @@ func (c *config) validate(set func(flag string) bool) error {
 	}
 	for flag, value := range map[string]int{
 		"weight": c.control.Weight, "partition-count": c.control.Config.PartitionCount, "replication-factor": c.control.Config.ReplicationFactor, "min-in-sync": c.control.Config.MinInSync,
+		"bootstrap-partition-count": c.control.BootstrapPartitionCount,
 	} {
 		if set(flag) && value < 1 {
 			return fmt.Errorf("%s: %d is too small: use 1 or more", settingName(flag), value)
 		}
+	}
+	if set("lease-duration") && c.control.Config.LeaseDuration == 0 {
+		return errors.New("LEASE_DURATION: 0s is out of range: use 100ms to 1m")
 	}
 	if c.store.SlowRequest < 0 {
 		return fmt.Errorf("SLOW_REQUEST: %v is negative: use 0 to log no slow requests", c.store.SlowRequest)

@@ -18,7 +18,7 @@ const firstNodeID = "node-1"
 // its own, a forgotten JOIN_ADDR or a lost disk would split the data.
 var clusterSettings = []string{
 	"NODE_ID", "BOOTSTRAP", "JOIN_ADDR", "CLUSTER_NAME", "PARTITION_COUNT", "REPLICATION_FACTOR", "MIN_IN_SYNC",
-	"ZONE", "WEIGHT", "ADVERTISE_ADDR", tokenSetting, "JOIN_TOKEN_FILE", "INSECURE",
+	"LEASE_DURATION", "ZONE", "WEIGHT", "ADVERTISE_ADDR", tokenSetting, "JOIN_TOKEN_FILE", "INSECURE",
 }
 
 // defaultToFirstNode makes a new node without cluster settings the first node of a cluster

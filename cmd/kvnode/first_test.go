@@ -21,12 +21,12 @@ func TestOnlyANodeWithoutClusterSettingsCreatesItsOwnCluster(t *testing.T) {
 			t.Errorf("%s=%s: exit code %d and %q, want %q", name, value, code, &stderr, refusal)
 		}
 	}
-	for name, value := range map[string]string{"LOG_LEVEL": "debug", "HTTP_ADDR": "localhost:8000", "RESP_ADDR": ":6379", "ANONYMOUS": "no"} {
+	for name, value := range map[string]string{"LOG_LEVEL": "debug", "HTTP_ADDR": "localhost:8000", "RESP_ADDR": ":6379", "ANONYMOUS": "no", "BOOTSTRAP_PARTITION_COUNT": "256"} {
 		check(name, value, "")
 	}
 	for name, value := range map[string]string{
 		"BOOTSTRAP": "false", "JOIN_ADDR": freeport.Addr(t), "CLUSTER_NAME": "shop", "PARTITION_COUNT": "16", "REPLICATION_FACTOR": "3",
-		"MIN_IN_SYNC": "1", "ZONE": "a", "WEIGHT": "1", "ADVERTISE_ADDR": "a", "JOIN_TOKEN": "x", "JOIN_TOKEN_FILE": "x", "INSECURE": "true",
+		"MIN_IN_SYNC": "1", "LEASE_DURATION": "2s", "ZONE": "a", "WEIGHT": "1", "ADVERTISE_ADDR": "a", "JOIN_TOKEN": "x", "JOIN_TOKEN_FILE": "x", "INSECURE": "true",
 		"HTTP_ADDR": "0.0.0.0:8080", "RAFT_ADDR": "0.0.0.0:9001", "RESP_ADDR": "0.0.0.0:6379",
 	} {
 		check(name, value, "and "+name+" is")

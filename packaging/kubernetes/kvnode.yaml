@@ -122,6 +122,8 @@ spec:
             # One of these nodes creates the cluster, but only when all of them run and none has
             # data. Later nodes join them.
             - {name: BOOTSTRAP, value: "true"}
+            # It counts only when the cluster is created. An existing cluster keeps its number.
+            - {name: BOOTSTRAP_PARTITION_COUNT, value: "256"}
             - name: JOIN_ADDR
               value: >-
                 kvnode-0.kvnode-nodes.$(NAMESPACE).svc:8080,

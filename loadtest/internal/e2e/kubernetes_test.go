@@ -208,6 +208,9 @@ func TestKubernetesManifests(t *testing.T) {
 			t.Errorf("%s is no setting of kvnode, and no other variable uses it", v.Name)
 		}
 	}
+	if settings["BOOTSTRAP_PARTITION_COUNT"] != "256" || settings["PARTITION_COUNT"] != "" {
+		t.Errorf("a new cluster must get 256 partitions, and an existing one must keep its number: %v", settings)
+	}
 	for i := range m.set.Spec.Replicas {
 		pod := fmt.Sprintf("%s-%d", m.set.Metadata.Name, i)
 		name := pod + "." + m.nodes.Metadata.Name + ".default.svc"
