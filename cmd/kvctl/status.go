@@ -112,7 +112,7 @@ func printTable(w io.Writer, s *client.Status) error {
 		s.ClusterName, s.ClusterUUID, s.Protocol, s.Version, s.ReplicationFactor, s.MinInSync)
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	fmt.Fprintln(tw, "NODE\tADDRESS\tALIVE\tLEADER\tPRIMARIES\tREPLICAS\tZONE\t"+resourceTitles)
-	nodes := slices.SortedFunc(slices.Values(s.Nodes), func(a, b client.Node) int { return cmp.Compare(a.ID, b.ID) })
+	nodes := slices.SortedFunc(slices.Values(s.Nodes), func(a, b client.Node) int { return compareIDs(a.ID, b.ID) })
 	for _, n := range nodes {
 		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%d\t%d\t%s\t%s\n",
 			n.ID, n.IP, aliveCell(s, n), mark(n.ID == s.Leader, "yes", "-"), t.primaries[n.ID], t.replicas[n.ID], orDash(cell(w, n.Zone)), resourceCells(w, n.Resources))
@@ -120,12 +120,15 @@ func printTable(w io.Writer, s *client.Status) error {
 	if err := tw.Flush(); err != nil {
 		return err
 	}
+	if note := votersNote(s, nodes); note != "" {
+		printNote(w, note)
+	}
 	fmt.Fprintf(w, "\n%s\n", dataNote(s.Partitions))
 	if note := answersNote(nodes); note != "" {
-		fmt.Fprintf(w, "\n%s\n", note)
+		printNote(w, note)
 	}
-	for _, warning := range s.Warnings {
-		fmt.Fprintf(w, "\nWarning from %s: %s\n", warning.Node, cell(w, warning.Message))
+	for _, note := range warningNotes(s) {
+		printNote(w, note)
 	}
 	if s.Leader == "" {
 		_, err := fmt.Fprintf(w, "\nPartitions: %d unknown\n", t.health[client.Unknown])
@@ -139,10 +142,8 @@ func printTable(w io.Writer, s *client.Status) error {
 	}
 	_, err := fmt.Fprintf(w, "\nPartitions: %d healthy, %d under-replicated, %d unavailable\n",
 		t.health[client.Healthy], t.health[client.UnderReplicated], t.health[client.Unavailable])
-	for _, p := range s.Partitions {
-		if p.Blocked != "" {
-			fmt.Fprintf(w, "  %s accepts no writes: %s\n", p.ID, p.Blocked)
-		}
+	for _, note := range blockedNotes(s.Partitions) {
+		fmt.Fprintf(w, "  %s\n", note)
 	}
 	return err
 }
