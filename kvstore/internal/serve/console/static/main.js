@@ -8,6 +8,7 @@ import { drawMoves, watchMoves } from './moves.js'
 import { drawNodes } from './nodes.js'
 import { find, say } from './page.js'
 import { summary, understand } from './state.js'
+import { warningText } from './warnings.js'
 
 const every = 1000
 const historyEvery = 10
@@ -51,7 +52,7 @@ async function update() {
   const { bad, text } = summary(state, history?.events ?? [])
   say('#cluster', `${cluster.cluster_name}, seen through ${source()}`)
   say('#summary', text)
-  say('#warnings', (states.warnings ?? []).map((w) => `Warning from ${w.node}: ${w.message}`).join('\n\n'))
+  say('#warnings', warningText(states.warnings ?? [], cluster.nodes.length))
   find('#summary').classList.toggle('bad', bad)
   document.title = `${bad ? '⚠ ' : ''}${cluster.cluster_name}`
   drawNodes(state, act)

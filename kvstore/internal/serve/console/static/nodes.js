@@ -8,6 +8,8 @@ import { showPartition } from './moves.js'
 const words = { primary: 'primary', replica: 'replica', learner: 'incomplete copy' }
 // many is the number of partitions from which on the copies are shown without their numbers.
 const many = 128
+// crowd is the number of nodes above which the cards are small, so that a screen shows most of them.
+const crowd = 12
 // drawn has the cards on the page by node. A card is only drawn again if more than its figures
 // have changed.
 const drawn = new Map()
@@ -21,11 +23,13 @@ export function drawNodes(state, act) {
     drawn.get(n.id).card.querySelector('dl').replaceChildren(...figures(n))
     return drawn.get(n.id).card
   })
+  cards.forEach((c, i) => c.classList.toggle('first', state.nodes[i].zone !== state.nodes[i - 1]?.zone))
   const nodes = find('#nodes')
   if (cards.length === nodes.children.length && cards.every((c, i) => c === nodes.children[i])) return
   const focused = document.activeElement?.dataset?.action
   nodes.replaceChildren(...cards)
   nodes.classList.toggle('many', state.total > many)
+  nodes.classList.toggle('crowd', cards.length > crowd)
   if (focused) nodes.querySelector(`[data-action="${CSS.escape(focused)}"]`)?.focus()
 }
 
@@ -33,6 +37,7 @@ function card(node, state, act) {
   const about = [node.condition, node.ip]
   if (node.name !== node.id) about.unshift(node.name)
   if (node.id === state.cluster.leader) about.push('leads the cluster')
+  else if (node.votes) about.push('votes')
   if (node.draining) about.push('is being drained')
   const buttons = node.draining ? [button(node, 'Undrain…', () => undrain(act, node))] : [button(node, 'Drain…', () => drain(act, node))]
   if (node.draining && !node.copies.length) buttons.push(button(node, 'Remove…', () => remove(act, node)))

@@ -13,6 +13,9 @@ export const number = (n) => n.toLocaleString('en')
 
 export const plural = (n, one, many = `${one}s`) => `${number(n)} ${n === 1 ? one : many}`
 
+// byID puts node-2 before node-10.
+export const byID = new Intl.Collator('en', { numeric: true }).compare
+
 // say shows a text, or hides the element if there is none.
 export function say(selector, text) {
   if (find(selector).textContent !== text) find(selector).textContent = text // screen readers read each change

@@ -1,7 +1,7 @@
 // What the answers of the cluster mean.
 
 import { isLow } from './capacity.js'
-import { clock, plural } from './page.js'
+import { byID, clock, plural } from './page.js'
 
 // understand combines the answers: each node gets its copies, and each partition says why it
 // takes no writes, if it does not.
@@ -9,15 +9,16 @@ export function understand({ cluster, partitions, states, copies }) {
   const blocked = new Map(states.partitions.map((p) => [p.partition, p.blocked]))
   const copying = new Map(copies.map((c) => [`${c.partition} ${c.node}`, c]))
   const reported = new Map(states.nodes?.map((n) => [n.node, n]))
-  const nodes = cluster.nodes.map((n) => ({ ...n, ...presence(n, reported.get(n.id), cluster.leader), copies: [] }))
-  const byID = new Map(nodes.map((n) => [n.id, n]))
+  const nodes = cluster.nodes.map((n) => ({ ...n, ...presence(n, reported.get(n.id), cluster.leader), votes: cluster.voters?.includes(n.id), copies: [] }))
+  nodes.sort((a, b) => byID(a.zone ?? '', b.zone ?? '') || byID(a.id, b.id))
+  const nodeOf = new Map(nodes.map((n) => [n.id, n]))
   const wanted = Math.min(cluster.config.replication_factor, nodes.length)
   let few = 0
   for (const p of partitions.partitions) {
     const inSync = new Set(p.in_sync.map((m) => m.node))
     let complete = 0
     for (const m of p.members) {
-      const node = byID.get(m.node)
+      const node = nodeOf.get(m.node)
       const role = !inSync.has(m.node) ? 'learner' : m.node === p.primary ? 'primary' : 'replica'
       if (role !== 'learner' && node?.alive) complete++
       node?.copies.push({ partition: p.id, number: p.index, role, blocked: blocked.get(p.id), copying: copying.get(`${p.id} ${m.node}`) })
@@ -36,19 +37,38 @@ function presence(node, report, leader) {
   return { alive, silent, condition, resources: report?.resources }
 }
 
+// named is the highest number of nodes that the summary lists.
+const named = 3
+
+// names lists a few nodes. It counts many, and names their zones if they fill these.
+function names(some, all) {
+  if (some.length <= named) return some.map((n) => n.id).join(', ')
+  const zones = [...new Set(some.map((n) => n.zone))]
+  const whole = zones.every(Boolean) && all.filter((n) => zones.includes(n.zone)).length === some.length
+  if (!whole) return `${some.length} of ${all.length} nodes`
+  return `all ${some.length} nodes of ${zones.length === 1 ? 'zone' : 'the zones'} ${zones.join(', ')}`
+}
+
 // summary says in one sentence whether something is wrong. The events are those of the last hour.
 export function summary({ cluster, nodes, few, total, stuck }, events) {
   const parts = []
-  const silent = nodes.filter((n) => n.silent).map((n) => n.id)
-  if (silent.length) parts.push(`no answer from ${silent.join(', ')}`)
-  for (const n of nodes.filter((n) => !n.alive && !n.silent)) {
-    const event = events.findLast((e) => e.text === `${n.id} is down`)
-    parts.push(`${n.id} is down${event ? ` since ${clock(event.time)}` : ''}`)
+  const silent = nodes.filter((n) => n.silent)
+  if (silent.length) parts.push(`no answer from ${names(silent, nodes)}`)
+  const down = nodes.filter((n) => !n.alive && !n.silent)
+  if (down.length > named) {
+    parts.push(`${names(down, nodes)} are down`)
+  } else {
+    for (const n of down) {
+      const event = events.findLast((e) => e.text === `${n.id} is down`)
+      parts.push(`${n.id} is down${event ? ` since ${clock(event.time)}` : ''}`)
+    }
   }
   if (!cluster.leader) parts.push('the nodes have elected no leader, so the cluster cannot react to failures')
   if (stuck.length) parts.push(`${plural(stuck.length, 'partition takes', 'partitions take')} no writes (${stuck[0][0]}: ${stuck[0][1]})`)
   if (few) parts.push(`${plural(few, 'partition has', 'partitions have')} too few copies`)
-  for (const n of nodes.filter((n) => isLow(n.resources?.disk))) parts.push(`the disk of ${n.id} is running out of space`)
+  const low = nodes.filter((n) => isLow(n.resources?.disk))
+  if (low.length === 1) parts.push(`the disk of ${low[0].id} is running out of space`)
+  if (low.length > 1) parts.push(`the disks of ${names(low, nodes)} are running out of space`)
   if (parts.length) return { bad: true, text: parts.join('; ') }
   return { bad: false, text: `All ${plural(total, 'partition')} take writes and have all their copies` }
 }
