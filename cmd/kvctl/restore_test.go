@@ -357,3 +357,25 @@ func secureBucket(t *testing.T) []string {
 		"AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=secret", "AWS_EC2_METADATA_DISABLED=true",
 	}
 }
+
+// TestRestoreIntoMorePartitions follows the steps of the manual to a larger number of partitions.
+func TestRestoreIntoMorePartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const keys = 100
+		from, to := kvtest.New(t, singleNode(2)), kvtest.New(t, singleNode(32))
+		source, restored := from.Client(), to.Client()
+		for i := range keys {
+			_, err := source.Set(t.Context(), "key-"+strconv.Itoa(i), []byte(strconv.Itoa(i)))
+			must(t, "set", err)
+		}
+
+		place := t.TempDir()
+		operatorOf(t, from).run("backup", place, "--users")
+		operatorOf(t, to).run("restore", place, "--users")
+		for i := range keys {
+			if got, err := restored.Get(t.Context(), "key-"+strconv.Itoa(i)); err != nil || string(got.Data) != strconv.Itoa(i) {
+				t.Fatalf("key-%d is %q, %v", i, got.Data, err)
+			}
+		}
+	})
+}
