@@ -7,15 +7,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 )
 
-// ClusterWarnings returns the problems of the cluster as a whole, each with its fix: a zone whose
-// loss would stop the cluster or its partitions, and too few partitions for the nodes. All nodes
-// find the same ones, so a report on several nodes should ask only one. It does not block.
+// ClusterWarnings returns the problems of the cluster as a whole, each with its fix: cut or slow links,
+// a zone whose loss would stop the cluster or its partitions, and too few partitions for the nodes.
+// All nodes find the same ones, so a report on several nodes should ask only one. It does not block.
 //
 // [ClusterKit.Warnings] returns the problems of this node.
 func (ck *ClusterKit) ClusterWarnings() []string {
-	return slices.Concat(
-		ck.layoutWarnings(),
-	)
+	return slices.Concat(ck.links.State().Warnings(), ck.layoutWarnings())
 }
 
 // layoutWarnings returns nothing until this node has joined, because its map may be outdated.

@@ -46,7 +46,7 @@ func TestHandlerBeforeTheCluster(t *testing.T) {
 	}
 	verbose := serve(t, ck, httptest.NewRequest(http.MethodGet, "/readyz?verbose", nil))
 	checks := verbose.Body["error"].(map[string]any)["checks"].([]any)
-	if first := checks[0].(map[string]any); len(checks) != 5 || first["name"] != "running" || first["status"] != "failed" || first["reason"] == "" {
+	if first := checks[0].(map[string]any); len(checks) != 6 || first["name"] != "running" || first["status"] != "failed" || first["reason"] == "" {
 		t.Errorf("%v", verbose.Body)
 	}
 	if ck.GetPrimary(nil) != nil || ck.GetReplicas(nil) != nil || ck.GetNodes(nil) != nil || ck.IsPrimary(nil) || ck.IsReplica(nil) || ck.HoldsLease() {

@@ -26,6 +26,7 @@ func newMonitor(ck *ClusterKit) *links.Monitor {
 	return links.NewMonitor(links.Node{
 		Server:  ck.serverID(),
 		Process: ck.process,
+		Distant: ck.opts.Distant,
 		Cluster: ck.membership,
 		Ports:   ck.portsOf,
 		Connect: ck.connectForPings,

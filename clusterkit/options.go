@@ -101,6 +101,9 @@ type Options struct {
 	// Zone names the failure domain of the node, such as a rack. The copies of a
 	// partition are spread over the zones. Nodes without a zone share the zone "".
 	Zone string
+	// Distant means that the node is far from the others on purpose. It then stays in the in-sync
+	// sets and keeps its primaries, although its links are much slower: see [ClusterKit.SlowNodes].
+	Distant bool
 	// Weight is the capacity of the node relative to the others, 1 to 1000. It counts
 	// only when the node joins; [ClusterKit.SetWeight] changes it later. Default 1.
 	Weight int

@@ -32,7 +32,7 @@ func (k *kvctl) statusCommand() *cobra.Command {
 	print := map[string]func(io.Writer, *client.Status) error{"table": printTable, "json": printJSON}
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show nodes, partitions and capacity; exit code 5 if a node is down, or a partition is unavailable or lacks copies",
+		Short: "Show nodes, partitions and capacity; exit code 5 if a node is down, a link is cut, or a partition is unavailable or lacks copies",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if print[output] == nil {
 				return fmt.Errorf("--output is %q: use table or json", output)
@@ -59,10 +59,13 @@ func (k *kvctl) statusCommand() *cobra.Command {
 const noLeader = "The control plane has no leader: this is the last known state"
 
 // diagnose returns errUnhealthy with the reason if the cluster has no leader, a
-// node is down, a partition accepts no writes, or a copy is missing.
+// link is cut, a node is down, a partition accepts no writes, or a copy is missing.
 func diagnose(s *client.Status) error {
 	if s.Leader == "" {
 		return fmt.Errorf("%w: the control plane has no leader", errUnhealthy)
+	}
+	if err := badNetwork(s, "the network is cut"); err != nil {
+		return err
 	}
 	for _, n := range s.Nodes {
 		if !n.Alive {
@@ -75,7 +78,7 @@ func diagnose(s *client.Status) error {
 			reason := cmp.Or(p.Blocked, fmt.Sprintf("it has no live primary, or fewer than %d in-sync copies", s.MinInSync))
 			return fmt.Errorf("%w: %s accepts no writes: %s", errUnhealthy, p.ID, reason)
 		case client.UnderReplicated:
-			return cmp.Or(slowDisk(s), fmt.Errorf("%w: %s has only %d in-sync copies", errUnhealthy, p.ID, len(p.InSync)))
+			return cmp.Or(slowDisk(s), badNetwork(s, "the network is slow"), fmt.Errorf("%w: %s has only %d in-sync copies", errUnhealthy, p.ID, len(p.InSync)))
 		}
 	}
 	return slowDisk(s)

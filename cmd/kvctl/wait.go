@@ -121,6 +121,18 @@ func slowDisk(s *client.Status) error {
 	return nil
 }
 
+// badNetwork returns errUnhealthy with the first sentence of a warning about links, if one begins
+// with these words.
+func badNetwork(s *client.Status, words string) error {
+	for _, w := range s.Warnings {
+		if w.Cluster && strings.HasPrefix(w.Message, words) {
+			problem, _, _ := strings.Cut(w.Message, ". ")
+			return fmt.Errorf("%w: %s", errUnhealthy, problem)
+		}
+	}
+	return nil
+}
+
 // balanced returns errUnhealthy while copies or primaries still have to move.
 func (a *admin) balanced(ctx context.Context) error {
 	var stats struct {

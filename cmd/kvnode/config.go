@@ -55,6 +55,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.StringVar(&c.control.NodeID, "node-id", "", "unique ID of this node; it must never change")
 	f.StringVar(&c.control.NodeName, "node-name", "", "human-readable name of this node (default: the ID)")
 	f.StringVar(&c.control.Zone, "zone", "", "failure domain of this node, such as a rack; the copies of a partition are in different zones if possible")
+	f.BoolVar(&c.control.Distant, "distant", false, "this node is far from the others on purpose: it keeps its roles, and writes wait for it, although its links are much slower")
 	f.IntVar(&c.control.Weight, "weight", 0, "capacity of this node relative to the others, 1 to 1000; it counts when the node joins, and kvctl node weight changes it (default 1)")
 	f.StringVar(&c.ConfigFile, "config-file", "", "file with settings, in lines like NODE_ID=node-1")
 	f.StringVar(&c.control.HTTPAddr, "http-addr", ":8080", "listen address of the HTTP API; without a host, the host of --raft-addr is used")

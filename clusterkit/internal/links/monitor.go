@@ -13,11 +13,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// Node is what a [Monitor] needs from its node. All fields are required, and no function may block
-// except Connect.
+// Node is what a [Monitor] needs from its node. No function may block, except Connect.
 type Node struct {
 	// Server is the Raft ID of the node, and Process the ID of its process.
 	Server, Process string
+	// Distant is set if long round trips to the node are intended.
+	Distant bool
 	// Cluster returns the cluster as the node knows it now.
 	Cluster func() Cluster
 	// Ports returns the addresses of a server on which the given process is known to run.
@@ -139,7 +140,7 @@ func (m *Monitor) startLink(ctx context.Context, server string, probes *sync.Wai
 func (m *Monitor) observe(cluster Cluster, now time.Time) *State {
 	before := m.State().own
 	s := &State{
-		own:  Report{Server: m.node.Server, Role: before.Role},
+		own:  Report{Server: m.node.Server, Role: before.Role, Distant: m.node.Distant},
 		view: View{Reports: map[string]Report{}, Voters: cluster.Voters, Leader: cluster.Leader, Map: cluster.Map},
 	}
 	var qualities []quality

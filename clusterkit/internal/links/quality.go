@@ -94,7 +94,7 @@ func findSlow(links []quality, before Report) (slow []SlowLink, lossy bool) {
 		delays := q.roundTrip >= usualTrip+extraTrip
 		loses := q.lost >= lostLimit && q.lostShare >= shareLimit
 		if delays || loses {
-			slow = append(slow, SlowLink{Server: q.server, RoundTrip: q.roundTrip, Usual: usualTrip, Loses: !delays})
+			slow = append(slow, SlowLink{Server: q.server, RoundTrip: q.roundTrip, Usual: usualTrip, Loses: loses})
 		}
 	}
 	return slow, median(links, func(q quality) int { return q.lost }) >= fewLost

@@ -32,6 +32,8 @@ type Report struct {
 	Unreachable []string `json:"unreachable,omitempty"`
 	// Slow are the links that are much worse than the node's other links.
 	Slow []SlowLink `json:"slow,omitempty"`
+	// Distant is set if the node is far from the others on purpose.
+	Distant bool `json:"distant,omitempty"`
 	// Lossy is set if most links of the node lose packets.
 	Lossy bool `json:"lossy,omitempty"`
 }
@@ -42,7 +44,7 @@ type SlowLink struct {
 	// RoundTrip is that of the link, and Usual that of the node's other links.
 	RoundTrip time.Duration `json:"round_trip_ns"`
 	Usual     time.Duration `json:"usual_ns"`
-	// Loses is set if lost packets make the link slow, and not its round trip.
+	// Loses is set if the link loses packets. Otherwise its round trip is too long.
 	Loses bool `json:"loses,omitempty"`
 }
 

@@ -89,7 +89,9 @@ func (v *View) uselessLinks() badLinks {
 func (v *View) addSlowLinks(to badLinks, minRoundTrip time.Duration) {
 	for server, report := range v.Reports {
 		for _, link := range report.Slow {
-			if _, runs := v.Reports[link.Server]; runs && link.RoundTrip >= minRoundTrip {
+			other, runs := v.Reports[link.Server]
+			intended := (report.Distant || other.Distant) && !link.Loses
+			if runs && !intended && link.RoundTrip >= minRoundTrip {
 				to.add(server, link.Server)
 			}
 		}

@@ -12,8 +12,7 @@ import (
 const staysOut = " runs, but stays out of the cluster until that is fixed"
 
 // Warnings describes the bad links between running nodes, and the nodes that still stand aside after
-// theirs have recovered. All links of one node make one warning. Each begins with "the network",
-// which kvctl recognizes.
+// theirs have recovered. All links of one node make one warning. kvctl recognizes the first four words.
 func (s *State) Warnings() (warnings []string) {
 	v := &s.view
 	cuts, slow := v.cuts(), v.slowLinks()

@@ -105,7 +105,7 @@ func (w *world) wantWarning(through string, words ...string) {
 		w.getJSON(through, api.PathPartitionStates, &states)
 		for _, word := range words {
 			if len(states.Warnings) != 1 || !strings.Contains(states.Warnings[0].Message, word) {
-				return fmt.Errorf("the warnings are %q, want one with %q", states.Warnings, word)
+				return fmt.Errorf("the warnings are %v, want one with %q", states.Warnings, word)
 			}
 		}
 		return nil
