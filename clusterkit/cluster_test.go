@@ -11,11 +11,13 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
@@ -81,6 +83,7 @@ func replicate(ctx context.Context, ck *clusterkit.ClusterKit) {
 			wanted, ready := m.CurrentMember(&p, p.Desired[0])
 			switch {
 			case len(p.InSync) < len(p.Members):
+				wait.Sleep(ctx, copyTime)
 				_ = ck.ProposeInSync(ctx, clusterkit.InSyncChange{Partition: p.Index, Epoch: p.Epoch, Version: p.Version, InSync: p.Members})
 			case p.Desired[0] != p.Primary && ready && p.IsInSync(wanted) && m.Present(wanted):
 				_ = ck.Transfer(ctx, clusterkit.TransferRequest{Partition: p.Index, Epoch: p.Epoch, From: p.Primary, To: p.Desired[0]})
@@ -88,6 +91,9 @@ func replicate(ctx context.Context, ck *clusterkit.ClusterKit) {
 		}
 	}
 }
+
+// copyTime is how long replicate takes for a copy, so that its hook is called first.
+const copyTime = time.Millisecond
 
 func kill(c *clustertest.Cluster, ids ...string) {
 	for _, id := range ids {

@@ -102,7 +102,7 @@ func TestHTTPEndpoints(t *testing.T) {
 			{"/livez", 200, wantStatus("ok")},
 			{"/livez?verbose", 200, wantChecks("membership")},
 			{"/readyz", 200, wantStatus("ready")},
-			{"/readyz?verbose", 200, wantChecks("running", "membership", "map", "session", "lease")},
+			{"/readyz?verbose", 200, wantChecks("running", "membership", "map", "session", "lease", "links")},
 			{"/health/detailed", 200, func(t *testing.T, body map[string]any) {
 				if body["status"] != "ok" || body["holds_lease"] != true || body["node"].(map[string]any)["id"] != "node-2" {
 					t.Errorf("%v", body)

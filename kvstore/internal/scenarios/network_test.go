@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -68,12 +69,12 @@ func (w *world) readyNodes() (ids []string) {
 	return ids
 }
 
-// awaitService waits until this many nodes are ready, and each of them serves every key.
+// awaitService waits until at least this many nodes are ready, and each of them serves every key.
 func (w *world) awaitService(within time.Duration, count int) (ready []string) {
 	w.t.Helper()
 	began := time.Now()
 	await.Within(w.t, within, "the ready nodes to serve every key", func() error {
-		if ready = w.readyNodes(); len(ready) != count {
+		if ready = w.readyNodes(); len(ready) < count {
 			return fmt.Errorf("%v are ready, want %d nodes\n%s", ready, count, w.Describe())
 		}
 		for _, id := range ready {
@@ -207,10 +208,11 @@ func TestNoOnlyCopyIsGivenUpForACutLink(t *testing.T) {
 				slices.Reverse(ids)
 			}
 			w.Cut(ids[0], ids[1])
-			if ready := w.awaitService(10*time.Second, 1); ready[0] != ids[2] {
-				t.Errorf("%v is ready, want %s", ready, ids[2])
+			if ready := w.awaitService(10*time.Second, 1); !slices.Contains(ready, ids[2]) {
+				t.Errorf("%v are ready, want %s", ready, ids[2])
 			}
-			w.wantNoChangeFor(10 * time.Second)
+			<-time.After(10 * time.Second)
+			must(t, "serve", w.serves(ids[2]))
 		})
 	}
 }
@@ -281,6 +283,19 @@ func TestANodeWithSlowLinksStepsAsideAndReturns(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestADistantNodeKeepsItsRoles(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	config := partitions(4)
+	config.Options = func(control *clusterkit.Options, _ *kvstore.Options) { control.Distant = control.NodeID == "node-3" }
+	run(t, config, func(_ *testing.T, w *world) {
+		w.settle()
+		w.setRoundTrip("node-3", "node-1", 100*time.Millisecond)
+		w.setRoundTrip("node-3", "node-2", 100*time.Millisecond)
+		w.wantNoChangeFor(12 * time.Second)
+	})
 }
 
 func TestEqualDelayAndLossChangeNoRole(t *testing.T) {

@@ -1,0 +1,71 @@
+package clusterkit_test
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+)
+
+// awaitOut waits until the other nodes lead every partition, and have taken one node for down.
+func awaitOut(t *testing.T, c *clustertest.Cluster, out func(id string) bool) {
+	t.Helper()
+	await.Within(t, 10*time.Second, "one node to be out", await.Check(func() bool {
+		m := c.Map()
+		down := slices.DeleteFunc(slices.Clone(m.Nodes), func(n clusterkit.Node) bool { return n.Alive })
+		return len(down) == 1 && out(down[0].ID) && m.Health().Unavailable == 0
+	}))
+}
+
+// Without ManagedReplication, the end of a session drops the node's copies. A leader that ended all
+// other sessions would have the only ones.
+func TestALeaderWithClosedPortsEndsNoSession(t *testing.T) {
+	inCluster(t, clustertest.Config{Cluster: fourPartitions}, func(t *testing.T, c *clustertest.Cluster) {
+		closed, before := c.Leader(), c.Map()
+		c.ClosePorts(closed)
+		awaitOut(t, c, func(id string) bool { return id == closed })
+		for _, n := range c.Map().Nodes {
+			if n.Incarnation != before.Node(n.ID).Incarnation {
+				t.Errorf("%s has lost its session", n.ID)
+			}
+		}
+	})
+}
+
+// The primary of such an application sends each write to all members that are up.
+func TestOneEndOfACutLinkCountsAsDown(t *testing.T) {
+	inCluster(t, clustertest.Config{Cluster: fourPartitions}, func(t *testing.T, c *clustertest.Cluster) {
+		leader := c.Leader()
+		a := otherThan(c, leader)
+		b := otherThan(c, leader, a)
+		c.Cut(a, b)
+		awaitOut(t, c, func(id string) bool { return id != leader })
+		warnings := c.Node(leader).ClusterWarnings()
+		if len(warnings) != 1 || !strings.Contains(warnings[0], a) || !strings.Contains(warnings[0], b) {
+			t.Errorf("the warnings are %q", warnings)
+		}
+		c.Heal()
+		c.WaitHealthy()
+	})
+}
+
+func TestAnApplicationMayListenAfterItIsReady(t *testing.T) {
+	config := clustertest.Config{Cluster: fourPartitions, Options: func(o *clusterkit.Options) { o.ExternalHTTP = o.NodeID == "node-3" }}
+	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
+		caller := http.Client{Transport: &http.Transport{DialContext: c.Node("node-1").DialContext}}
+		if resp, err := caller.Get("http://node-3:8080/"); err == nil {
+			resp.Body.Close()
+			t.Fatal("node-3 listens")
+		}
+		before := c.Map().Version
+		<-time.After(15 * time.Second)
+		if c.Map().Version != before {
+			t.Errorf("roles have changed:\n%s", c.Describe())
+		}
+	})
+}
