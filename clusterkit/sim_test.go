@@ -83,6 +83,7 @@ func TestDeposedLeaderHears(t *testing.T) {
 	for seed := range uint64(50) {
 		opt := simOptionsOf(seed)
 		opt.joiners = 0
+		opt.zones = "" // the first three nodes must keep their votes
 		w := newSimWorld(opt)
 		w.healing = true
 		for _, n := range w.nodes {

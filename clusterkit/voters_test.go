@@ -104,3 +104,22 @@ func TestFourNodesSurviveTheLossOfTheirLargestZone(t *testing.T) {
 		c.Eventually("a change without zone a", func() bool { return c.Node("node-3").SetMetadata(t.Context(), "zone a", "lost") == nil })
 	})
 }
+
+func TestAVoteMovesToANewZone(t *testing.T) {
+	config := fewPartitions()
+	config.Nodes = 5
+	config.Zones = []string{"a", "a", "a", "b", "b", "c"}
+	inCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
+		leader := c.Leader()
+		c.Add("node-6")
+		c.WaitHealthy()
+		if voters := votersSeenBy(t, c, leader); len(voters) != 5 || !slices.Contains(voters, "node-6") || c.Leader() != leader {
+			t.Errorf("the voters are %v, and the leader %s was %s before", voters, c.Leader(), leader)
+		}
+
+		for _, id := range []string{"node-1", "node-2", "node-3"} {
+			c.Kill(id)
+		}
+		c.Eventually("a change without zone a", func() bool { return c.Node("node-6").SetMetadata(t.Context(), "zone a", "lost") == nil })
+	})
+}
