@@ -77,7 +77,7 @@ func (w *wired) roles() (leader *localcluster.Node, followers []*localcluster.No
 	must(w.t, "status", err)
 	i, err := w.Index(s.Leader)
 	must(w.t, "leader", err)
-	return w.Nodes()[i], slices.Delete(w.Nodes(), i, i+1)
+	return w.Nodes()[i], slices.Delete(slices.Clone(w.Nodes()), i, i+1)
 }
 
 // shape changes the links between two groups of nodes, in both directions.
