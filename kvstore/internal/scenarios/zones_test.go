@@ -35,7 +35,7 @@ func votesByZone(s *client.Status) string {
 }
 
 func TestNineNodesSurviveTheLossOfEachZone(t *testing.T) {
-	short.Skip(t)
+	short.Heavy(t)
 	config := partitions(9)
 	config.Zones = strings.Split("abcaabbcc", "")
 	run(t, config, func(t *testing.T, w *world) {
