@@ -230,17 +230,20 @@ func (c *copying) pull(ctx context.Context, from *source, l Loader) error {
 	return failed
 }
 
-// read requests one chunk after another. It repeats requests that failed or
-// returned damaged data.
+// read receives one chunk after another. It asks again for chunks that were lost or
+// damaged.
 func (c *copying) read(ctx context.Context, from *source, pin string, after []byte, chunks chan<- received, free <-chan []byte) error {
+	remote := &chunkReader{from: from, pin: pin, after: after}
+	defer remote.hangUp()
 	var buf []byte
 	holds := false // whether buf is ours; it may be nil at first
 	heard, spoilt := time.Now(), 0
 	for {
-		switch paused, err := c.yield(ctx); {
-		case err != nil:
-			return err
-		case paused:
+		if c.standing().Paused {
+			remote.hangUp()
+			if err := c.yield(ctx); err != nil {
+				return err
+			}
 			heard = time.Now()
 		}
 		if !holds {
@@ -253,7 +256,7 @@ func (c *copying) read(ctx context.Context, from *source, pin string, after []by
 		}
 		asked := time.Now()
 		c.owed(true)
-		chunk, filled, err := from.chunk(ctx, pin, after, buf)
+		chunk, filled, err := remote.next(ctx, buf)
 		c.owed(false)
 		buf = filled
 		switch {
@@ -262,7 +265,6 @@ func (c *copying) read(ctx context.Context, from *source, pin string, after []by
 		case err == nil:
 			c.stall("")
 			spoilt = 0
-			after = append(after[:0], chunk.End()...)
 			select {
 			case chunks <- received{chunk, buf}:
 				holds = false
@@ -287,14 +289,10 @@ func (c *copying) read(ctx context.Context, from *source, pin string, after []by
 	}
 }
 
-// yield gives up the slot during a pause and waits for a new one. It reports
-// whether there was a pause.
-func (c *copying) yield(ctx context.Context) (paused bool, err error) {
-	if !c.standing().Paused {
-		return false, nil
-	}
+// yield gives up the slot during a pause and waits for a new one.
+func (c *copying) yield(ctx context.Context) error {
 	c.manager.slots.release(c)
-	return true, c.manager.slots.acquire(ctx, c)
+	return c.manager.slots.acquire(ctx, c)
 }
 
 // write adds the chunks to the loaded data.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"runtime"
 	"testing"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 )
@@ -18,11 +17,11 @@ func FuzzReadChunk(f *testing.F) {
 	f.Add(chunk, int64(maxChunkBytes))
 	f.Add(chunk, int64(-1))
 	s := &source{manager: newManager(f, migration.Settings{}), heard: func() {}}
-	stalled := time.NewTimer(time.Hour)
+	r := &chunkReader{from: s, cancel: func() {}}
 	f.Fuzz(func(t *testing.T, b []byte, length int64) {
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
-		_, _ = s.read(t.Context(), bytes.NewReader(b), length, nil, stalled)
+		_, _ = r.read(t.Context(), bytes.NewReader(b), length, nil)
 		runtime.ReadMemStats(&after)
 		if used := after.TotalAlloc - before.TotalAlloc; used > uint64(64*len(b)+256<<10) {
 			t.Errorf("%d bytes made it allocate %d", len(b), used)

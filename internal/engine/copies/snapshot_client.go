@@ -3,10 +3,8 @@ package copies
 import (
 	"bytes"
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -25,7 +23,7 @@ var (
 	holdCall    = snapshotCall(http.MethodPost, askTimeout, peer.JSON[heldSnapshot]())
 	keepCall    = snapshotCall(http.MethodPut, askTimeout, peer.Encoding[peer.None]{})
 	releaseCall = snapshotCall(http.MethodDelete, askTimeout, peer.Encoding[peer.None]{})
-	// chunkCall has no timeout, because the throttle decides how long a chunk takes.
+	// chunkCall has no timeout, because the throttle decides how long the chunks take.
 	chunkCall = snapshotCall(http.MethodGet, 0, peer.Encoding[peer.None]{})
 )
 
@@ -143,70 +141,4 @@ func (s *source) keep(ctx context.Context, pin string, taken bool) error {
 // request is lost, the snapshot times out.
 func (s *source) release(ctx context.Context, pin string) {
 	_, _ = ask(ctx, s, releaseCall, url.Values{"pin": {pin}})
-}
-
-// chunk reads the chunk after a cursor into buf. It returns nil at the end. The
-// chunk shares memory with buf. In addition to the errors of ask, an error may
-// wrap errSpoilt.
-func (s *source) chunk(ctx context.Context, pin string, after, buf []byte) (Chunk, []byte, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stalled := time.AfterFunc(partTimeout, cancel)
-	defer stalled.Stop()
-	addr, err := s.address()
-	if err != nil {
-		return nil, buf, err
-	}
-	resp, err := chunkCall.Open(ctx, s.manager.client, addr, url.Values{
-		"pin": {pin}, "after": {base64.RawURLEncoding.EncodeToString(after)},
-		"bytes": {strconv.Itoa(s.manager.throttle.chunkBytes())},
-	})
-	if err != nil {
-		return nil, buf, s.failure(err)
-	}
-	defer resp.Close()
-	if resp.Status == http.StatusNoContent {
-		return nil, buf, nil
-	}
-	buf, err = s.read(ctx, resp, resp.Length, buf[:0], stalled)
-	if err != nil {
-		return nil, buf, fmt.Errorf("%w: a chunk was cut short: %w", errUnreachable, err)
-	}
-	chunk, err := s.manager.storage.DecodeChunk(buf)
-	if err != nil {
-		return nil, buf, fmt.Errorf("%w: %w", errSpoilt, err)
-	}
-	return chunk, buf, nil
-}
-
-// read reads the response body at the throttled rate for copies. It allocates
-// memory as the data arrive, not by the announced length.
-func (s *source) read(ctx context.Context, body io.Reader, length int64, buf []byte, stalled *time.Timer) ([]byte, error) {
-	throttle := s.manager.throttle
-	if length > maxChunkBytes {
-		return buf, fmt.Errorf("%d bytes, at most %d are allowed", length, maxChunkBytes)
-	}
-	for {
-		part := throttle.part()
-		if cap(buf)-len(buf) < part {
-			grown := make([]byte, len(buf), max(2*cap(buf), len(buf)+part))
-			buf = grown[:copy(grown, buf)]
-		}
-		n, err := io.ReadAtLeast(body, buf[len(buf):len(buf)+part], 1)
-		buf = buf[:len(buf)+n]
-		s.manager.metrics.in.Add(float64(n))
-		s.heard()
-		if taken := take(ctx, throttle.in, n); taken != nil {
-			return buf, taken
-		}
-		stalled.Reset(partTimeout)
-		switch {
-		case errors.Is(err, io.EOF):
-			return buf, nil
-		case err != nil:
-			return buf, err
-		case len(buf) > maxChunkBytes:
-			return buf, fmt.Errorf("more than %d bytes", maxChunkBytes)
-		}
-	}
 }

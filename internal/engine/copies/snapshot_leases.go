@@ -26,6 +26,7 @@ const (
 var (
 	errSnapshotGone = errors.New("the source no longer holds the snapshot")
 	errBusy         = errors.New("this node already sends the maximum number of snapshots")
+	errOvertaken    = errors.New("a later request reads the snapshot")
 )
 
 // snapshotLeases holds the snapshots that this node serves to other nodes. Each
@@ -62,6 +63,8 @@ type snapshotLease struct {
 
 	mu   sync.Mutex
 	snap Snapshot // nil when only the log is still needed
+	// turn counts the calls of first. Only the latest caller knows the position of snap.
+	turn uint64
 }
 
 func newSnapshotLeases(m *Manager) *snapshotLeases {
@@ -199,14 +202,35 @@ func (h *snapshotLease) count(n int) {
 	h.sentAt.Store(time.Now().UnixNano())
 }
 
-// chunk appends the chunk after a key to buf. At the end it returns io.EOF.
-func (h *snapshotLease) chunk(buf, after []byte, size int) ([]byte, error) {
+// first appends the chunk after a key to buf. At the end it returns io.EOF. It begins a turn, in
+// which the caller can read on with next.
+func (h *snapshotLease) first(buf, after []byte, size int) (chunk []byte, turn uint64, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.turn++
+	if h.snap != nil {
+		h.snap.After(after)
+	}
+	chunk, err = h.read(buf, size)
+	return chunk, h.turn, err
+}
+
+// next is like first, for the chunk that follows the last one of a turn. It returns errOvertaken
+// if another turn has begun, because the request of a broken connection may still be running.
+func (h *snapshotLease) next(buf []byte, turn uint64, size int) ([]byte, error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if turn != h.turn {
+		return buf, errOvertaken
+	}
+	return h.read(buf, size)
+}
+
+// read appends the chunk at the position of the snapshot to buf. The caller holds the lock.
+func (h *snapshotLease) read(buf []byte, size int) ([]byte, error) {
 	if h.snap == nil {
 		return buf, errSnapshotGone
 	}
-	h.snap.After(after)
 	buf, err := h.snap.Next(buf, size)
 	if err != nil && !errors.Is(err, io.EOF) {
 		err = errors.Join(errDamagedSource, err)

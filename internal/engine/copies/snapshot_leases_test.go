@@ -43,7 +43,7 @@ func TestSnapshotsAreHeldWhileTheyAreAskedFor(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(2 * snapshotIdle)
-		if chunk, err := held.chunk(nil, nil, 100); err != nil || len(chunk) == 0 {
+		if chunk, _, err := held.first(nil, nil, 100); err != nil || len(chunk) == 0 {
 			t.Errorf("it has gone while it is used: %v", err)
 		}
 		done()
@@ -52,7 +52,7 @@ func TestSnapshotsAreHeldWhileTheyAreAskedFor(t *testing.T) {
 		if _, _, err := m.leases.use(held.id); !errors.Is(err, errSnapshotGone) {
 			t.Errorf("nobody has asked for it for a minute: %v", err)
 		}
-		if _, err := held.chunk(nil, nil, 100); !errors.Is(err, errSnapshotGone) {
+		if _, _, err := held.first(nil, nil, 100); !errors.Is(err, errSnapshotGone) {
 			t.Errorf("its data are still there: %v", err)
 		}
 	})
@@ -75,7 +75,7 @@ func TestSnapshotsAreFewAtATime(t *testing.T) {
 	// A lease that only keeps the log does not count towards the limit. If a
 	// node asks for a second snapshot, it loses its first.
 	m.leases.taken(second)
-	if _, err := second.chunk(nil, nil, 100); !errors.Is(err, errSnapshotGone) {
+	if _, _, err := second.first(nil, nil, 100); !errors.Is(err, errSnapshotGone) {
 		t.Errorf("the data of one that was taken: %v", err)
 	}
 	again := hold(t, m, "e")
@@ -113,7 +113,7 @@ func TestChunksOfASnapshot(t *testing.T) {
 	held := hold(t, m, "b")
 	var after []byte
 	for i := range 10 {
-		chunk, err := held.chunk(nil, after, 1)
+		chunk, _, err := held.first(nil, after, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -122,7 +122,20 @@ func TestChunksOfASnapshot(t *testing.T) {
 		}
 		after = chunk
 	}
-	if _, err := held.chunk(nil, after, 1); !errors.Is(err, io.EOF) {
+	if _, _, err := held.first(nil, after, 1); !errors.Is(err, io.EOF) {
 		t.Errorf("behind the last comes %v", err)
+	}
+}
+
+// The request of a broken connection may still run when the target has asked again.
+func TestOnlyTheLatestRequestReadsOn(t *testing.T) {
+	held := hold(t, newManager(t, migration.Settings{Copies: 2}), "b")
+	_, earlier, _ := held.first(nil, []byte("5"), 1)
+	_, later, _ := held.first(nil, []byte("2"), 1)
+	if chunk, err := held.next(nil, earlier, 1); !errors.Is(err, errOvertaken) {
+		t.Errorf("the earlier request reads %q, %v", chunk, err)
+	}
+	if chunk, err := held.next(nil, later, 1); err != nil || string(chunk) != "4" {
+		t.Errorf("the later request reads %q, %v, want 4", chunk, err)
 	}
 }

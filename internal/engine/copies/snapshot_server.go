@@ -1,14 +1,11 @@
 package copies
 
 import (
-	"context"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"strconv"
-	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
@@ -20,6 +17,7 @@ import (
 //
 //	POST   ?partition=5&node=b&store=...   opens a snapshot and returns a heldSnapshot
 //	GET    ?pin=...&after=...&bytes=...    returns the chunk after a key, or 204 at the end
+//	GET    ?...&stream=true                returns that chunk and some that follow, see [streamType]
 //	PUT    ?pin=...[&taken=true]           keeps the snapshot, or only the log above it
 //	DELETE ?pin=...                        releases it
 //
@@ -48,9 +46,6 @@ type heldSnapshot struct {
 	Digest uint64 `json:"digest,string"`
 }
 
-// chunkBuffers holds buffers for encoding chunks.
-var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
-
 // ServeHTTP serves snapshots to other nodes at the throttled rate for
 // copies.
 func (m *Manager) ServeHTTP(w http.ResponseWriter, req *http.Request) {
@@ -74,7 +69,7 @@ func (m *Manager) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 			http.Error(w, "after is not base64, or bytes is not 1 to 8388608", http.StatusBadRequest)
 			return
 		}
-		err = m.sendChunk(w, req, q.Get("pin"), after, size)
+		err = m.sendChunks(req.Context(), w, chunkRequest{pin: q.Get("pin"), after: after, size: size, stream: q.Has("stream")})
 	case http.MethodPut:
 		held, done, gone := m.leases.use(q.Get("pin"))
 		if err = gone; err == nil {
@@ -117,54 +112,4 @@ func (m *Manager) holdSnapshot(w http.ResponseWriter, part uint32, to replicatio
 		m.leases.release(held.id) // the other node did not get the ID
 	}
 	return nil
-}
-
-// sendChunk reads one chunk of a snapshot, and writes it as the response.
-func (m *Manager) sendChunk(w http.ResponseWriter, req *http.Request, id string, after []byte, size int) error {
-	held, done, err := m.leases.use(id)
-	if err != nil {
-		return err
-	}
-	defer done()
-	buf, _ := chunkBuffers.Get().(*[]byte)
-	defer chunkBuffers.Put(buf)
-	*buf, err = held.chunk((*buf)[:0], after, size)
-	if errors.Is(err, io.EOF) {
-		w.WriteHeader(http.StatusNoContent)
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	m.writeChunk(req.Context(), w, held, *buf)
-	return nil
-}
-
-// writeChunk writes a chunk at the throttled rate. If the response is cut short, the
-// receiver notices it by the Content-Length.
-func (m *Manager) writeChunk(ctx context.Context, w http.ResponseWriter, held *snapshotLease, chunk []byte) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(m.ctx, cancel)()
-	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Content-Length", strconv.Itoa(len(chunk)))
-	rc := http.NewResponseController(w)
-	for rest := chunk; len(rest) > 0; {
-		part := rest[:min(len(rest), m.throttle.part())]
-		if take(ctx, m.throttle.out, len(part)) != nil {
-			return
-		}
-		if err := rc.SetWriteDeadline(time.Now().Add(partTimeout)); err != nil && !errors.Is(err, http.ErrNotSupported) {
-			return
-		}
-		if _, err := w.Write(part); err != nil {
-			return
-		}
-		if m.throttle.bounded() {
-			_ = rc.Flush() // do not buffer: the next part may be delayed by the throttle
-		}
-		m.metrics.out.Add(float64(len(part)))
-		held.count(len(part))
-		rest = rest[len(part):]
-	}
 }

@@ -70,9 +70,6 @@ func (t *throttle) rate() float64 {
 // part returns how many bytes to send or read before the limit is checked again.
 func (t *throttle) part() int { return migration.Burst(t.rate()) }
 
-// bounded reports whether the rate is limited.
-func (t *throttle) bounded() bool { return !math.IsInf(t.rate(), 1) }
-
 // chunkBytes returns the size of the next chunk to request.
 func (t *throttle) chunkBytes() int { return migration.ChunkBytes(t.rate()) }
 

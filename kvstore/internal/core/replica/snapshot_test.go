@@ -79,7 +79,8 @@ func TestSpoiltSnapshotsAreFetchedAgain(t *testing.T) {
 				func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, 0} },
 				func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, 16} },
 				func(w http.ResponseWriter) http.ResponseWriter { return &flipWriter{w, 1000} },
-				func(w http.ResponseWriter) http.ResponseWriter { return &flipWriter{w, 2} }, // the number of items
+				func(w http.ResponseWriter) http.ResponseWriter { return &flipWriter{w, 2} }, // the length
+				func(w http.ResponseWriter) http.ResponseWriter { return &flipWriter{w, 6} }, // the number of items
 				func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, 1000} },
 			},
 			http.MethodPost: {

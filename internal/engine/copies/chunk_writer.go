@@ -1,0 +1,134 @@
+package copies
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+)
+
+const (
+	// streamType is the content type of a response with one or more chunks. Each follows its
+	// length, in lengthBytes and little-endian. Any other response is one bare chunk: earlier
+	// releases neither ask for a stream nor send one.
+	//
+	// A stream may end after any chunk, and does not say why. The target asks for the rest, and the
+	// status of that response reports the end of the snapshot or an error.
+	streamType  = "application/vnd.clusterkit.chunks"
+	lengthBytes = 4
+	// streamTime is how long a stream takes new chunks. Its end costs a round trip. In return, the
+	// source notices a snapshot that was released, and the size of the chunks follows the rate.
+	streamTime = 5 * time.Second
+)
+
+// chunkRequest asks for the chunk after a key, of about size bytes. With stream, it also asks for
+// the chunks that follow.
+type chunkRequest struct {
+	pin    string
+	after  []byte
+	size   int
+	stream bool
+}
+
+// chunkBuffers holds buffers for encoding chunks.
+var chunkBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// sendChunks answers a request for chunks. It returns an error only if it has written nothing.
+func (m *Manager) sendChunks(ctx context.Context, w http.ResponseWriter, req chunkRequest) error {
+	held, done, err := m.leases.use(req.pin)
+	if err != nil {
+		return err
+	}
+	defer done()
+	buf, _ := chunkBuffers.Get().(*[]byte)
+	defer chunkBuffers.Put(buf)
+	var turn uint64
+	*buf, turn, err = held.first((*buf)[:0], req.after, req.size)
+	if errors.Is(err, io.EOF) {
+		w.WriteHeader(http.StatusNoContent)
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(m.ctx, cancel)()
+	out := chunkWriter{manager: m, held: held, response: w}
+	if req.stream {
+		out.stream(ctx, buf, turn, req.size)
+	} else {
+		out.single(ctx, *buf)
+	}
+	return nil
+}
+
+// chunkWriter writes the chunks of one response. It reports no errors, because the target notices
+// by the announced length that a chunk was cut short.
+type chunkWriter struct {
+	manager  *Manager
+	held     *snapshotLease
+	response http.ResponseWriter
+}
+
+// single writes one bare chunk.
+func (w chunkWriter) single(ctx context.Context, chunk []byte) {
+	w.response.Header().Set("Content-Type", "application/octet-stream")
+	w.response.Header().Set("Content-Length", strconv.Itoa(len(chunk)))
+	_ = w.write(ctx, chunk)
+}
+
+// stream writes the chunk in buf, and then the next ones of its turn.
+func (w chunkWriter) stream(ctx context.Context, buf *[]byte, turn uint64, size int) {
+	w.response.Header().Set("Content-Type", streamType)
+	end := time.Now().Add(streamTime)
+	for {
+		err := w.send(binary.LittleEndian.AppendUint32(nil, uint32(len(*buf))))
+		if err == nil {
+			err = w.write(ctx, *buf)
+		}
+		if err != nil || time.Now().After(end) {
+			return
+		}
+		if *buf, err = w.held.next((*buf)[:0], turn, size); err != nil {
+			return
+		}
+	}
+}
+
+// write sends a chunk at the throttled rate.
+func (w chunkWriter) write(ctx context.Context, chunk []byte) error {
+	throttle := w.manager.throttle
+	for len(chunk) > 0 {
+		part := chunk[:min(len(chunk), throttle.part())]
+		if err := take(ctx, throttle.out, len(part)); err != nil {
+			return err
+		}
+		if err := w.send(part); err != nil {
+			return err
+		}
+		w.manager.metrics.out.Add(float64(len(part)))
+		w.held.count(len(part))
+		chunk = chunk[len(part):]
+	}
+	return nil
+}
+
+// send passes bytes to the connection. It does not buffer them, because the throttle or the storage
+// may delay the next ones.
+func (w chunkWriter) send(b []byte) error {
+	control := http.NewResponseController(w.response)
+	if err := control.SetWriteDeadline(time.Now().Add(partTimeout)); err != nil && !errors.Is(err, http.ErrNotSupported) {
+		return err
+	}
+	if _, err := w.response.Write(b); err != nil {
+		return err
+	}
+	_ = control.Flush() // the next write reports a broken connection
+	return nil
+}
