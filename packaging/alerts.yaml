@@ -86,6 +86,11 @@ groups:
         for: 5m
         labels: {severity: ticket}
         annotations: {summary: "The disk of {{ $labels.instance }} is much slower than the others"}
+      - alert: BadLink
+        expr: clusterkit_bad_links > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations: {summary: "{{ $labels.instance }} has {{ $labels.problem }} links to other nodes"}
       - alert: MovesPaused
         expr: max(clusterkit_moves_paused) == 1
         for: 2h

@@ -59,8 +59,8 @@ func lacksOnlyCopies(m *topology.Map, n *topology.Node) bool {
 	return false
 }
 
-// underReplicated returns the dead nodes with a copy of a partition that has fewer than
-// MinInSync in-sync copies up.
+// underReplicated returns the dead nodes with a copy or a planned copy of a partition that has
+// fewer than MinInSync in-sync copies up.
 func underReplicated(m *topology.Map) map[string]bool {
 	nodes := make(map[string]bool)
 	for i := range m.Partitions {
@@ -77,6 +77,11 @@ func underReplicated(m *topology.Map) map[string]bool {
 		for _, c := range p.Members {
 			if !m.Present(c) {
 				nodes[c.Node] = true
+			}
+		}
+		for _, id := range p.Desired {
+			if n := m.Node(id); n != nil && !n.Alive {
+				nodes[id] = true
 			}
 		}
 	}

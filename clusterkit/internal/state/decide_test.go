@@ -47,6 +47,20 @@ func TestPlaceable(t *testing.T) {
 	}
 }
 
+func TestAPartitionThatAcceptsNoWritesWaitsForNoDeadNode(t *testing.T) {
+	m := &topology.Map{Config: topology.Config{ReplicationFactor: 3, MinInSync: 2}}
+	since := map[string]time.Duration{"n1": 0, "n2": 0, "n3": 0}
+	for _, id := range []string{"n1", "n2", "n3", "n4", "n5", "n6"} {
+		_, dead := since[id]
+		m.Nodes = append(m.Nodes, topology.Node{ID: id, Weight: 1, Alive: !dead})
+	}
+	copies := []topology.Member{{Node: "n1"}, {Node: "n2"}, {Node: "n4"}}
+	m.Partitions = []topology.Partition{{Members: copies, InSync: copies, Desired: []string{"n4", "n3", "n5"}}}
+	if got := state.Placeable(m, since, 0, time.Minute); !slices.Equal(got, statetest.Nodes("n4", "n5", "n6")) {
+		t.Errorf("got %v", got)
+	}
+}
+
 func TestPlanIsKeptAndSpreads(t *testing.T) {
 	m := statetest.FourNodes(t)
 	if changes, err := state.Replan(m, statetest.Nodes("n1", "n2", "n3")); err != nil || len(changes) != 0 {

@@ -22,6 +22,8 @@ const distantBytes = 256 << 20
 
 // TestDistantCopyFigures only measures. It copies one partition without a rate limit over links
 // with a delay, in turns with a plain TCP stream of the same size over the same link.
+//
+//suite:network-bench
 func TestDistantCopyFigures(t *testing.T) {
 	if !*figures {
 		t.Skip("this test only measures: use -figures")
@@ -127,15 +129,14 @@ func inNamespace[S any](t *testing.T, namespace string, open func() (S, error)) 
 	file, err := os.Open(namespace)
 	must(t, "namespace", err)
 	defer file.Close()
-	var thread errgroup.Group
-	thread.Go(func() (err error) {
-		runtime.LockOSThread() // without an unlock, the thread ends with the goroutine
-		if err := unix.Setns(int(file.Fd()), unix.CLONE_NEWNET); err != nil {
-			return err
-		}
-		socket, err = open()
-		return err
-	})
-	must(t, "open a socket in "+namespace, thread.Wait())
+	runtime.LockOSThread()
+	own, err := os.Open("/proc/thread-self/ns/net")
+	must(t, "own namespace", err)
+	defer own.Close()
+	must(t, "enter "+namespace, unix.Setns(int(file.Fd()), unix.CLONE_NEWNET))
+	socket, err = open()
+	must(t, "leave "+namespace, unix.Setns(int(own.Fd()), unix.CLONE_NEWNET))
+	runtime.UnlockOSThread() // a thread that ends takes the nodes with it that it has started
+	must(t, "open a socket in "+namespace, err)
 	return socket
 }
