@@ -60,6 +60,8 @@ type ClusterKit struct {
 	addressBook *addresses.Book
 	addresses   addresses.File
 	links       *links.Monitor
+	// mustFollow is signalled while the links of this node forbid it to lead Raft.
+	mustFollow chan struct{}
 	// dialer opens all connections of this node.
 	dialer *links.Dialer
 	// callsHTTP is set once the application has connected to the HTTP port of another node.
@@ -180,6 +182,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.addressBook, ck.addresses = &addresses.Book{State: ck.state}, addresses.NewFile(opts.DataDir, ck.log)
 	ck.dialer = links.NewDialer(ck.dialNetwork)
 	ck.links = newMonitor(ck)
+	ck.mustFollow = make(chan struct{}, 1)
 	ck.http = &http.Client{Transport: &http.Transport{DialContext: anyNode{ck}.DialContext, DisableKeepAlives: true}}
 	ck.forwards = newForwards(ck)
 	ck.proposer = &proposer{pending: &ck.pendingApplies}
@@ -335,7 +338,7 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	ck.wg.Go(func() { ck.resign(r) })
 	ck.wg.Go(func() { ck.hooks.Cursor.Run(ck.ctx) })
 	ck.wg.Go(ck.announce)
-	ck.wg.Go(func() { ck.links.Run(ck.inCluster, ck.logRole) })
+	ck.wg.Go(func() { ck.links.Run(ck.inCluster, ck.takeRole) })
 	ck.wg.Go(func() { ck.keepYielding(ck.inCluster, r) })
 	if !ck.awaitsSurvivors() {
 		ck.wg.Go(func() { ck.voteGate.Expire(ck.ctx) })

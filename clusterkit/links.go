@@ -71,8 +71,14 @@ func (ck *ClusterKit) connectForPings(ctx context.Context, server string) (net.C
 	return ck.net.streams.Dial(ctx, string(peer), raftnode.StreamControl)
 }
 
-// logRole logs a change of this node's role.
-func (ck *ClusterKit) logRole(before, now *links.State) {
+// takeRole is called after each decision about the links. The session reads the role itself.
+func (ck *ClusterKit) takeRole(before, now *links.State) {
+	if now.Role().Follows {
+		select {
+		case ck.mustFollow <- struct{}{}:
+		default:
+		}
+	}
 	switch role := now.Role(); {
 	case role == before.Role():
 	case role == links.Role{}:
@@ -88,7 +94,10 @@ const yieldAgain = time.Second
 // keepYielding transfers the Raft leadership whenever this node has it and should not.
 func (ck *ClusterKit) keepYielding(ctx context.Context, r *raft.Raft) {
 	for attempt := 0; ctx.Err() == nil; attempt++ {
-		wait.Sleep(ctx, links.Interval)
+		select {
+		case <-ctx.Done():
+		case <-ck.mustFollow:
+		}
 		current := ck.links.State()
 		if !current.Role().Follows || r.State() != raft.Leader {
 			continue

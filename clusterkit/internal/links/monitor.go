@@ -87,19 +87,13 @@ func (m *Monitor) Run(ctx context.Context, decided func(before, now *State)) {
 	defer m.close()
 	defer probes.Wait()
 	probes.Go(func() { m.stalls.run(ctx) })
-	ticker := time.NewTicker(Interval)
-	defer ticker.Stop()
-	for {
+	for ctx.Err() == nil {
 		cluster := m.node.Cluster()
 		m.follow(ctx, cluster.Servers, &probes)
 		next := m.observe(cluster, time.Now())
 		m.decide(next, cluster, time.Now())
 		decided(m.state.Swap(next), next)
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+		awaitBeat(ctx, Interval)
 	}
 }
 

@@ -12,12 +12,12 @@ import (
 
 const (
 	// A node pings each other one every calmPings, or every alertPings after a ping was lost: only
-	// many pings show a loss of a few percent. In a large cluster, it waits pausePerLink for each
-	// of its links, up to rarePings.
-	calmPings    = 250 * time.Millisecond
-	alertPings   = 50 * time.Millisecond
-	rarePings    = 750 * time.Millisecond
-	pausePerLink = 15 * time.Millisecond
+	// many pings show a loss of a few percent. Links without a loss wait that long for each
+	// linksPerPause of the node's links, up to rarePings.
+	calmPings     = 250 * time.Millisecond
+	alertPings    = 50 * time.Millisecond
+	rarePings     = 750 * time.Millisecond
+	linksPerPause = 4
 	// retryPause follows an attempt that has failed at once.
 	retryPause = 500 * time.Millisecond
 )
@@ -50,9 +50,15 @@ func (m *Monitor) pingOverNewConn(ctx context.Context, l *link) (began time.Time
 		if err != nil {
 			return began, err
 		}
-		pause := m.pingAnswered(l, answer, began)
-		wait.Sleep(ctx, pause-time.Since(began))
+		awaitBeat(ctx, m.pingAnswered(l, answer, began))
 	}
+}
+
+// awaitBeat waits until the time of day is a multiple of the period. So all links of a node, and
+// often all nodes, act at the same moment. Waking a thread costs more than a ping.
+func awaitBeat(ctx context.Context, period time.Duration) {
+	now := time.Now()
+	wait.Sleep(ctx, now.Truncate(period).Add(period).Sub(now))
 }
 
 func (m *Monitor) connect(ctx context.Context, server string) (*pingConn, error) {
@@ -69,7 +75,7 @@ func (m *Monitor) connect(ctx context.Context, server string) (*pingConn, error)
 	return newPingConn(conn), nil
 }
 
-// pingAnswered records an answer, and returns the time from this ping to the next.
+// pingAnswered records an answer, and returns the period of the next ping.
 func (m *Monitor) pingAnswered(l *link, answer message, began time.Time) time.Duration {
 	now := time.Now()
 	stalled := answer.Stalled || m.stalls.recently(now)
@@ -82,14 +88,14 @@ func (m *Monitor) pingAnswered(l *link, answer message, began time.Time) time.Du
 	l.process = answer.Process
 	l.answered = now
 
-	shared := min(time.Duration(len(m.links))*pausePerLink, rarePings)
+	pauses := time.Duration(max(1, len(m.links)/linksPerPause))
 	switch {
 	case l.history.quality(now).lost > 0:
 		return alertPings
 	case m.alert:
-		return max(alertPings, shared)
+		return min(pauses*alertPings, rarePings)
 	default:
-		return max(calmPings, shared)
+		return min(pauses*calmPings, rarePings)
 	}
 }
 

@@ -24,20 +24,14 @@ type stalls struct {
 
 // run watches the process until the context ends.
 func (s *stalls) run(ctx context.Context) {
-	ticker := time.NewTicker(stallTick)
-	defer ticker.Stop()
-	for {
+	for ctx.Err() == nil {
 		runtime.Gosched() // a goroutine that has read from the network waits in the same queue
 		now := time.Now()
 		if s.overdue(now) {
 			s.stalled.Store(&now)
 		}
 		s.ticked.Store(&now)
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		}
+		awaitBeat(ctx, stallTick)
 	}
 }
 

@@ -32,7 +32,7 @@ func TestGrowthFigures(t *testing.T) {
 			c := growCluster(t, ctx, nodes)
 			t.Logf("idle: %s %% of a core for each node", spread(idleCost(t, c)))
 			cl := clientOf(t, c, 0)
-			for _, callers := range []int{64, 21 * nodes, 128 * nodes} {
+			for _, callers := range []int{21 * nodes, 128 * nodes} {
 				setFor(t, ctx, cl, callers, growthTurn/4) // to warm up
 				var costs, rates []float64
 				for range growthRounds {

@@ -303,7 +303,7 @@ func TestEqualDelayFigures(t *testing.T) {
 	}{
 		"200ms":   {wire.Shape{Delay: 100 * time.Millisecond}, "1s"},
 		"400ms":   {wire.Shape{Delay: 200 * time.Millisecond}, "3s"},
-		"5% loss": {wire.Shape{Loss: 0.05}, "3s"},
+		"5% loss": {wire.Shape{Loss: 0.05}, "1s"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -49,7 +49,7 @@ async function update() {
   const answering = states.nodes?.filter((n) => n.answers).map((n) => n.node) ?? []
   const copies = await copiesOf(answering.filter((id) => moves.moves.some((m) => m.kind === 'copy' && m.node === id)))
   const state = understand({ cluster, partitions, states, copies })
-  const { bad, text } = summary(state, history?.events ?? [])
+  const { bad, text } = summary(state, history?.events ?? [], states.warnings ?? [])
   say('#cluster', `${cluster.cluster_name}, seen through ${source()}`)
   say('#summary', text)
   say('#warnings', warningText(states.warnings ?? [], cluster.nodes.length))

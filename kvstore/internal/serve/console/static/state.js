@@ -50,8 +50,9 @@ function names(some, all) {
 }
 
 // summary says in one sentence whether something is wrong. The events are those of the last hour.
-export function summary({ cluster, nodes, few, total, stuck }, events) {
-  const parts = []
+export function summary({ cluster, nodes, few, total, stuck }, events, warnings) {
+  const badLinks = warnings.filter((w) => w.cluster && /^the network is (cut|slow)/.test(w.message))
+  const parts = badLinks.slice(0, 1).map((w) => w.message.split(/[.:] /)[0])
   const silent = nodes.filter((n) => n.silent)
   if (silent.length) parts.push(`no answer from ${names(silent, nodes)}`)
   const down = nodes.filter((n) => !n.alive && !n.silent)
