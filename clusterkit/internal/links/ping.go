@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
@@ -102,7 +103,8 @@ func (m *Monitor) pingAnswered(l *link, answer message, began time.Time) time.Du
 func (m *Monitor) pingFailed(l *link, began time.Time, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	l.oldRelease = errors.As(err, new(*upgrade.Refusal))
+	refusal, refused := errors.AsType[*upgrade.Refusal](err)
+	l.oldRelease = refused && strings.HasPrefix(refusal.Status, "404")
 	if l.oldRelease {
 		l.pingsFail = time.Time{}
 		return
