@@ -59,6 +59,7 @@ func (ck *ClusterKit) portsOf(server, process string) (ports links.Ports) {
 	if n := m.Node(raftnode.NodeIDOf(server)); n != nil {
 		ports.HTTP = n.IP
 		ports.NeedsHTTP = ck.callsHTTP.Load() && n.Process == process && !n.Stopping
+		ports.MayListenLate = !ck.opts.ManagedReplication // replicas must listen from the start
 	}
 	return ports
 }

@@ -69,7 +69,7 @@ func diagnose(s *client.Status) error {
 	}
 	for _, n := range s.Nodes {
 		if !n.Alive {
-			return fmt.Errorf("%w: %s is down", errUnhealthy, n.ID)
+			return cmp.Or(badNetwork(s, "the network of "+n.ID+" "), fmt.Errorf("%w: %s is down", errUnhealthy, n.ID))
 		}
 	}
 	for _, p := range s.Partitions {

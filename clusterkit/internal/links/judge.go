@@ -11,6 +11,10 @@ const (
 	outAfter   = 1500 * time.Millisecond
 	asideAfter = 3 * time.Second
 
+	// outMemory is how much longer the evidence against a node takes to fade than to build up. So a
+	// link that keeps failing for a few seconds adds up.
+	outMemory = 16
+
 	// minProbation is how long a node keeps a role after its cause has ended. Each relapse within
 	// maxProbation doubles that time, up to maxProbation.
 	minProbation = 5 * time.Second
@@ -26,9 +30,9 @@ type judge struct {
 // observe advances the judge by one [Interval], and returns the role to take. spare is called for
 // a node that is only out on probation, which ends as soon as the cluster needs the node.
 func (j *judge) observe(wanted Role, lease time.Duration, spare func() bool) Role {
-	j.out.observe(wanted.Out, max(outAfter, lease))
-	j.avoided.observe(wanted.Avoided && !wanted.Out, asideAfter)
-	j.follows.observe(wanted.Follows && !wanted.Out, asideAfter)
+	j.out.observe(wanted.Out, max(outAfter, lease), Interval/outMemory)
+	j.avoided.observe(wanted.Avoided && !wanted.Out, asideAfter, asideAfter)
+	j.follows.observe(wanted.Follows && !wanted.Out, asideAfter, asideAfter)
 	if j.out.set && !wanted.Out && !spare() {
 		j.out.release()
 	}
@@ -38,37 +42,41 @@ func (j *judge) observe(wanted Role, lease time.Duration, spare func() bool) Rol
 // latch is set after a condition has held for some time, and released after a probation.
 type latch struct {
 	set bool
-	// contrary is how long the condition has contradicted set without interruption.
-	contrary time.Duration
+	// evidence is how long the condition has held while the latch was not set.
+	evidence time.Duration
+	// recovered is how long it has not held since then, without interruption.
+	recovered time.Duration
 	// released is the time since the last release.
 	released  time.Duration
 	probation time.Duration
 }
 
-func (l *latch) observe(condition bool, setAfter time.Duration) {
-	if !l.set {
-		l.released += Interval
-	}
-	if condition == l.set {
-		l.contrary = 0
-		return
-	}
-	l.contrary += Interval
+// observe advances the latch by one [Interval]. Without the condition, the evidence falls by fade.
+func (l *latch) observe(condition bool, setAfter, fade time.Duration) {
 	switch {
-	case l.set && l.contrary >= l.probation:
-		l.release()
-	case !l.set && l.contrary >= setAfter:
-		if l.released >= maxProbation {
-			l.probation = 0
+	case l.set && condition:
+		l.recovered = 0
+	case l.set:
+		l.recovered += Interval
+		if l.recovered >= l.probation {
+			l.release()
 		}
-		l.set = true
-		l.contrary = 0
-		l.probation = min(max(2*l.probation, minProbation), maxProbation)
+	case condition:
+		l.evidence += Interval
+		if l.evidence >= setAfter {
+			l.engage()
+		}
+	default:
+		l.evidence = max(0, l.evidence-fade)
+		l.released += Interval
 	}
 }
 
-func (l *latch) release() {
-	l.set = false
-	l.contrary = 0
-	l.released = 0
+func (l *latch) engage() {
+	if l.released >= maxProbation {
+		l.probation = 0
+	}
+	*l = latch{set: true, probation: min(max(2*l.probation, minProbation), maxProbation)}
 }
+
+func (l *latch) release() { *l = latch{probation: l.probation} }

@@ -34,8 +34,8 @@ func TestProbationDoublesWithEachRelapse(t *testing.T) {
 
 func TestAShortTroubleChangesNoRole(t *testing.T) {
 	var j judge
-	for i := range 100 {
-		trouble := i%6 != 0
+	for i := range 1000 {
+		trouble := i%90 < 5
 		if role := j.observe(Role{Out: trouble, Avoided: trouble, Follows: trouble}, time.Second, nil); role != (Role{}) {
 			t.Fatalf("step %d: %+v", i, role)
 		}

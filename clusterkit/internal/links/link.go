@@ -8,6 +8,8 @@ import (
 const (
 	// answerTimeout limits a ping and a dial. A link that has failed for that long is cut.
 	answerTimeout = 2 * time.Second
+	// missedAfter is the silence after which a node asks the others for the report of a server.
+	missedAfter = time.Second
 	// reportLasts is how long a server counts as running after its last report.
 	reportLasts = 2 * time.Second
 )
@@ -32,22 +34,38 @@ type link struct {
 	// or through another one at the time relayed.
 	report         Report
 	heard, relayed time.Time
+	// missed are the servers whose reports it has last asked for.
+	missed []string
+	// cutSince is since when the link has been cut although the server runs, or zero.
+	cutSince time.Time
 }
 
 // failsSince returns when the current failure of the link began, or zero if it works.
 func (l *link) failsSince() time.Time { return earliest(l.pingsFail, l.portsFail) }
 
-// hasFailedFor reports whether the link has been failing for some time.
-func (l *link) hasFailedFor(d time.Duration, now time.Time) bool {
+// isUnreachable reports whether the link has been failing for answerTimeout.
+func (l *link) isUnreachable(now time.Time) bool {
 	since := l.failsSince()
-	return !since.IsZero() && now.Sub(since) >= d
+	return !since.IsZero() && now.Sub(since) >= answerTimeout
+}
+
+// observeCut returns how long the server has been unreachable although it runs.
+func (l *link) observeCut(now time.Time) time.Duration {
+	if !l.isUnreachable(now) || !l.runs(now) {
+		l.cutSince = time.Time{}
+		return 0
+	}
+	l.cutSince = earliest(l.cutSince, now)
+	return now.Sub(l.cutSince)
 }
 
 // isHeard reports whether the server has recently sent its report itself.
-func (l *link) isHeard(now time.Time) bool { return now.Sub(l.heard) < reportLasts }
+func (l *link) isHeard(now time.Time) bool { return now.Sub(l.heard) < missedAfter }
 
 // runs reports whether the report of the server is current.
-func (l *link) runs(now time.Time) bool { return l.isHeard(now) || now.Sub(l.relayed) < reportLasts }
+func (l *link) runs(now time.Time) bool {
+	return now.Sub(l.heard) < reportLasts || now.Sub(l.relayed) < reportLasts
+}
 
 // earliest returns the earlier of two times, and ignores a zero one.
 func earliest(a, b time.Time) time.Time {

@@ -26,7 +26,9 @@ type message struct {
 	Process string `json:"process"`
 	// Stalled is set if the sender has just waited for a processor.
 	Stalled bool `json:"stalled,omitempty"`
-	// Relayed are the reports of servers that the sender hears, and the receiver does not reach.
+	// Missed are the servers that the sender does not hear at the moment.
+	Missed []string `json:"missed,omitempty"`
+	// Relayed are the reports of servers that the sender hears, and the receiver has missed.
 	Relayed []Report `json:"relayed,omitempty"`
 }
 

@@ -46,6 +46,8 @@ type Ports struct {
 	Raft, HTTP string
 	// NeedsHTTP is set if this node must be able to connect to HTTP.
 	NeedsHTTP bool
+	// MayListenLate is set if the application can work for a long time before it listens on HTTP.
+	MayListenLate bool
 }
 
 // addressGrace is how long a node takes no role after the first session of its process. Only that
@@ -145,14 +147,17 @@ func (m *Monitor) observe(cluster Cluster, now time.Time) *State {
 		if l.runs(now) {
 			s.view.Reports[server] = l.report
 		}
-		if l.hasFailedFor(longCut, now) {
+		if l.observeCut(now) >= longCut {
 			s.longCuts = append(s.longCuts, server)
 		}
-		if l.hasFailedFor(answerTimeout, now) {
+		if l.isUnreachable(now) {
 			s.own.Unreachable = append(s.own.Unreachable, server)
 		} else if q := l.history.quality(now); q.known {
 			q.server = server
 			qualities = append(qualities, q)
+		}
+		if !l.isHeard(now) {
+			s.missed = append(s.missed, server)
 		}
 		s.mixed = s.mixed || l.oldRelease
 	}
@@ -185,5 +190,5 @@ func (m *Monitor) Answers(server, process string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	l := m.links[server]
-	return l != nil && l.process == process && l.pingsFail.IsZero() && time.Since(l.answered) < time.Second
+	return l != nil && l.process == process && l.pingsFail.IsZero() && time.Since(l.answered) < missedAfter
 }

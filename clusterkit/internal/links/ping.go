@@ -165,9 +165,10 @@ func (m *Monitor) record(received message, now time.Time) {
 	if l := m.links[received.Server]; l != nil {
 		l.report = received.Report
 		l.heard = now
+		l.missed = received.Missed
 	}
 	for _, report := range received.Relayed {
-		if l := m.links[report.Server]; l != nil && now.Sub(l.heard) > rarePings {
+		if l := m.links[report.Server]; l != nil && !l.isHeard(now) {
 			l.report = report
 			l.relayed = now
 		}
@@ -177,14 +178,15 @@ func (m *Monitor) record(received message, now time.Time) {
 // messageFor returns the next ping or answer for a server.
 func (m *Monitor) messageFor(server string) message {
 	now := time.Now()
-	next := message{Report: m.State().own, Process: m.node.Process, Stalled: m.stalls.recently(now)}
+	state := m.State()
+	next := message{Report: state.own, Missed: state.missed, Process: m.node.Process, Stalled: m.stalls.recently(now)}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	receiver := m.links[server]
 	if receiver == nil {
 		return next
 	}
-	for _, missed := range receiver.report.Unreachable {
+	for _, missed := range receiver.missed {
 		if l := m.links[missed]; l != nil && l.isHeard(now) && len(next.Relayed) < len(m.links) {
 			next.Relayed = append(next.Relayed, l.report)
 		}

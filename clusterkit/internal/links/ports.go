@@ -83,8 +83,8 @@ func (c *portCheck) check(ctx context.Context) (open bool) {
 	return open
 }
 
-// httpOpen reports whether the HTTP port is open, or need not be. A process that refuses its first
-// connection is still starting, and may wait for its session before it listens.
+// httpOpen reports whether the HTTP port is open, or need not be. A process that has refused every
+// connection so far may still be starting, and may wait for its roles before it listens.
 func (c *portCheck) httpOpen(ctx context.Context, ports Ports, process string) bool {
 	if !ports.NeedsHTTP {
 		return true
@@ -94,7 +94,8 @@ func (c *portCheck) httpOpen(ctx context.Context, ports Ports, process string) b
 		c.listens = process
 		return true
 	}
-	return c.listens != process && time.Since(began) < answerTimeout
+	refused := time.Since(began) < answerTimeout
+	return refused && ports.MayListenLate && c.listens != process
 }
 
 // endOutage replaces the connections that have waited through a long outage.

@@ -7,15 +7,17 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 )
 
-// longCut is the age of a cut by which one of its ends would have lost its session, if it could.
-const longCut = 6 * time.Second
+// longCut is the time in which one end of a known cut would have lost its session, if it could.
+const longCut = 4 * time.Second
 
 // State is the result of one decision. It is immutable. Its methods name nodes by their IDs, unless
 // they say otherwise.
 type State struct {
 	own  Report
 	view View
-	// longCuts are the servers that have been unreachable for longCut.
+	// missed are the servers that this node does not hear itself.
+	missed []string
+	// longCuts are the running servers that have been unreachable for longCut.
 	longCuts []string
 	// mixed is set if a server runs a release without pings.
 	mixed bool

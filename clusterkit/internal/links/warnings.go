@@ -24,7 +24,7 @@ func (s *State) Warnings() (warnings []string) {
 	})
 	for _, server := range v.running() {
 		if v.Reports[server].Role.Avoided && len(cuts[server])+len(slow[server]) == 0 {
-			warnings = append(warnings, fmt.Sprintf("the network of %s has recovered: the node returns to its roles if that lasts", raftnode.NodeIDOf(server)))
+			warnings = append(warnings, fmt.Sprintf("the network of %s has recovered, but the node still stands aside. It returns if that lasts: for five seconds, or up to five minutes after repeated faults", raftnode.NodeIDOf(server)))
 		}
 	}
 	return warnings
@@ -62,7 +62,7 @@ func (v *View) describeCuts(server string, others servers) string {
 		links = append(links, "from "+list(to)+" to "+name)
 	}
 	effect := "Some requests fail"
-	if report.Role.Out {
+	if report.Role.Out || !v.hasSession(server) {
 		effect = name + staysOut
 	}
 	return fmt.Sprintf("the network is cut %s. %s: check routes and firewalls for the Raft and HTTP ports", strings.Join(links, ", and "), effect)

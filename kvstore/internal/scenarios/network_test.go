@@ -181,6 +181,46 @@ func TestACutLinkLeavesOneNodeOut(t *testing.T) {
 	}
 }
 
+func TestALinkThatFlapsKeepsOneNodeOut(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	run(t, partitions(2), func(_ *testing.T, w *world) {
+		leader := w.Leader()
+		flap := func(times int) {
+			for range times {
+				w.Cut(leader, w.others(leader)[0])
+				<-time.After(3 * time.Second)
+				w.Heal()
+				<-time.After(3 * time.Second)
+			}
+		}
+		flap(6)
+		before := w.Map().Version
+		flap(3)
+		if m := w.Map(); m.Version != before || m.Health().DeadNodes != 1 {
+			w.t.Errorf("roles still change since map %d:\n%s", before, w.Describe())
+		}
+	})
+}
+
+func TestTheReturnOfANodeLeavesTheOthersReady(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	run(t, partitions(4), func(t *testing.T, w *world) {
+		w.UseTCPBackoff()
+		lost := w.others(w.Leader())[0]
+		w.Isolate(lost)
+		<-time.After(8 * time.Second)
+		w.Heal()
+		for range 60 {
+			<-time.After(50 * time.Millisecond)
+			if ready := slices.DeleteFunc(w.readyNodes(), func(id string) bool { return id == lost }); len(ready) < 2 {
+				t.Fatalf("only %v are ready", ready)
+			}
+		}
+	})
+}
+
 func TestANodeThatStaysOutReturnsWhenItIsNeeded(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)

@@ -78,7 +78,7 @@ func TestParseRefuses(t *testing.T) {
 
 func TestCatalogue(t *testing.T) {
 	lines := strings.Join(Catalogue(), "\n")
-	for _, want := range []string{"kill:primary|replica|leader|both|all\tkill processes", "restart\trestart one node", "netem:delay|loss|reorder\t"} {
+	for _, want := range []string{"kill:primary|replica|leader|both|all\tkill processes", "restart\trestart one node", "netem:delay|loss|reorder|one-node\t"} {
 		if !strings.Contains(lines, want) {
 			t.Errorf("there is no %q in\n%s", want, lines)
 		}
