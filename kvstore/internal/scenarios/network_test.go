@@ -183,7 +183,7 @@ func TestACutLinkLeavesOneNodeOut(t *testing.T) {
 
 func TestALinkThatFlapsKeepsOneNodeOut(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	short.Heavy(t)
 	run(t, partitions(2), func(_ *testing.T, w *world) {
 		leader := w.Leader()
 		flap := func(times int) {
@@ -239,7 +239,7 @@ func TestANodeThatStaysOutReturnsWhenItIsNeeded(t *testing.T) {
 
 func TestNoOnlyCopyIsGivenUpForACutLink(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	short.Heavy(t)
 	config := kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 3, ReplicationFactor: 1}}
 	for _, withLeader := range []bool{false, true} {
 		run(t, config, func(t *testing.T, w *world) {
@@ -286,7 +286,7 @@ func (w *world) losePackets(ids ...string) (stop func()) {
 
 func TestANodeWithSlowLinksStepsAsideAndReturns(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	short.Heavy(t)
 	faults := map[string]func(w *world, slow string) (end func()){
 		"lose": func(w *world, slow string) func() { return w.losePackets(slow) },
 		"round trip": func(w *world, slow string) func() {
@@ -327,7 +327,7 @@ func TestANodeWithSlowLinksStepsAsideAndReturns(t *testing.T) {
 
 func TestADistantNodeKeepsItsRoles(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	short.Heavy(t)
 	config := partitions(4)
 	config.Options = func(control *clusterkit.Options, _ *kvstore.Options) { control.Distant = control.NodeID == "node-3" }
 	run(t, config, func(_ *testing.T, w *world) {
@@ -340,7 +340,7 @@ func TestADistantNodeKeepsItsRoles(t *testing.T) {
 
 func TestEqualDelayAndLossChangeNoRole(t *testing.T) {
 	t.Parallel()
-	short.Skip(t)
+	short.Heavy(t)
 	run(t, partitions(4), func(t *testing.T, w *world) {
 		stop := w.losePackets(w.IDs()...)
 		w.wantNoChangeFor(20 * time.Second)
