@@ -205,7 +205,7 @@ func TestCuts(t *testing.T) {
 	tests := []struct {
 		name string
 		cut  func(c *Cluster, leader, a, b string)
-		// deposed is the node that loses its lease: "a", or "" if none does.
+		// deposed is the node that loses its lease: "a", or "" if either follower may.
 		deposed string
 	}{
 		{"between two followers", func(c *Cluster, _, a, b string) { c.Cut(a, b) }, ""},
@@ -224,8 +224,8 @@ func TestCuts(t *testing.T) {
 					c.WaitFor("other primaries", primaryElsewhere(a), b)
 				} else {
 					time.Sleep(10 * time.Second)
-					if c.Leader() != leader || !c.Node(a).HoldsLease() || !c.Node(b).HoldsLease() {
-						t.Errorf("a cut between followers has changed the leader or ended a lease:\n%s", c.Describe())
+					if c.Leader() != leader || c.Node(a).HoldsLease() == c.Node(b).HoldsLease() {
+						t.Errorf("a cut between followers must keep the leader, and end one lease:\n%s", c.Describe())
 					}
 				}
 				c.Heal()
