@@ -13,12 +13,12 @@ import (
 // nodes that are up and not drained, and dead nodes that keep their place.
 //
 // A dead node keeps its place for the delay. It loses it earlier if it is drained or if
-// a partition on it has too few copies left. If the other nodes are too few for the
-// replication factor, drained and dead nodes keep their copies. deadSince contains the
-// dead nodes.
+// any partition has too few copies left, whose new ones must not wait for a dead node.
+// If the other nodes are too few for the replication factor, drained and dead nodes keep their
+// copies. deadSince contains the dead nodes.
 func Placeable(m *topology.Map, deadSince map[string]time.Duration, now, delay time.Duration) []placement.Node {
 	var nodes, drained, lost []placement.Node
-	urgent := underReplicated(m)
+	urgent := lacksCopies(m)
 	for i := range m.Nodes {
 		n := &m.Nodes[i]
 		place := placement.Node{ID: n.ID, Weight: n.Weight, Zone: n.Zone}
@@ -28,7 +28,7 @@ func Placeable(m *topology.Map, deadSince map[string]time.Duration, now, delay t
 			lost = append(lost, place)
 		case !dead && n.Draining:
 			drained = append(drained, place)
-		case !dead, !n.Draining && now < since+delay && !urgent[n.ID]:
+		case !dead, !n.Draining && now < since+delay && !urgent:
 			nodes = append(nodes, place)
 		default:
 			lost = append(lost, place)
@@ -59,33 +59,17 @@ func lacksOnlyCopies(m *topology.Map, n *topology.Node) bool {
 	return false
 }
 
-// underReplicated returns the dead nodes with a copy or a planned copy of a partition that has
-// fewer than MinInSync in-sync copies up.
-func underReplicated(m *topology.Map) map[string]bool {
-	nodes := make(map[string]bool)
+// lacksCopies reports whether a partition has lost a copy, and has fewer than MinInSync in-sync
+// copies up.
+func lacksCopies(m *topology.Map) bool {
+	absent := func(c topology.Member) bool { return !m.Present(c) }
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
-		present := 0
-		for _, c := range p.InSync {
-			if m.Present(c) {
-				present++
-			}
-		}
-		if present >= m.Config.MinInSync {
-			continue
-		}
-		for _, c := range p.Members {
-			if !m.Present(c) {
-				nodes[c.Node] = true
-			}
-		}
-		for _, id := range p.Desired {
-			if n := m.Node(id); n != nil && !n.Alive {
-				nodes[id] = true
-			}
+		if topology.LiveInSync(m, p) < m.Config.MinInSync && slices.ContainsFunc(p.Members, absent) {
+			return true
 		}
 	}
-	return nodes
+	return false
 }
 
 // Replan returns the partitions whose plan changes when copies may be placed on the
