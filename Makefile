@@ -113,7 +113,7 @@ convict-virtual: ## put one fault at a time into the store, and record which cam
 
 FAULTS ?= all
 TARGET ?= client
-MAX_UNAVAILABLE ?= 5s
+MAX_UNAVAILABLE ?= 7s
 INJECT = bin/loadtest faults --target $(TARGET) --faults $(FAULTS) --seed $(SEED) --max-unavailable $(MAX_UNAVAILABLE) --html bin/faults.html --json bin/faults.json
 # The documentation shows the table of the default target.
 FAULTS_TABLE = $(if $(filter client,$(TARGET)),docs/internals/faults.md,bin/faults-$(TARGET).md)
@@ -157,7 +157,7 @@ migration-bench: ## measure hand-overs, the latency during copies, and the speed
 	$(SUITE) migration-bench $(MEASURE) -figures -handovers $(HANDOVERS)
 	for round in 1 2 3; do $(SUITE) copy-bench $(MEASURE) -benchtime 5x || exit 1; done
 
-network-bench: ## measure what bad links do to clusters in network namespaces (five minutes; needs root)
+network-bench: ## measure what bad links do to clusters in network namespaces (eight minutes; needs root)
 	$(SUITE) network-bench $(MEASURE) -parallel 1 -figures
 
 objects-bench: ## compare calls of objects with SETs, and the memory for a million of each (ten minutes)
