@@ -11,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
-// Copies warns if partitions have so many copies in one zone that its loss would destroy them or
+// Copies warns if the loss of one zone would destroy all copies of some partitions, or
 // stop their writes. It judges the plan, which stays the same while copies move or a node restarts.
 func Copies(m *topology.Map) []string {
 	if !hasZones(m) {

@@ -9,7 +9,7 @@ import (
 //
 // It chooses the best group of servers that all reach each other. The other servers stay out.
 // Within that group it chooses the best one without slow links, and the rest is avoided. A group
-// needs a majority of the voters. If there is none, standing aside would not help, and nobody does.
+// needs a majority of the voters. If there is none, standing aside would not help, and no server does.
 func Decide(v *View) map[string]Role {
 	roles := map[string]Role{}
 	running := v.running()

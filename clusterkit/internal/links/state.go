@@ -56,7 +56,8 @@ func (s *State) Successors() []string {
 	})
 }
 
-// OutOfReach returns the nodes that this one has not reached for a long time, although others do.
+// OutOfReach returns the nodes that this one cannot reach, although others can. It omits cuts
+// that are younger than longCut.
 func (s *State) OutOfReach() []string {
 	return nodeIDs(servers(s.longCuts).only(func(server string) bool {
 		for other, report := range s.view.Reports {

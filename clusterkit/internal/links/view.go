@@ -11,8 +11,8 @@ import (
 
 // View is the network as one node knows it. It is immutable.
 type View struct {
-	// Reports has the servers that are known to run, including this one. A server that nobody
-	// hears is down, and its links do not count.
+	// Reports has the servers that are known to run, including this one. A server that no other
+	// one hears is down, and its links do not count.
 	Reports map[string]Report
 	Voters  []string
 	// Leader is the Raft leader, or "".
