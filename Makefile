@@ -53,8 +53,6 @@ test-repeats: ## run with all their cases the tests that make test shortens
 compat: ## check that the data and programs of every release work with this tree (needs the git history)
 	@$(SUITE) compat $(TESTFLAGS) -parallel 4
 
-# With seed 1, a node can crash: Badger panics when failed-table compacts what corrupt:table has damaged.
-faults-smoke: SEED = 3
 SMOKE = bin/loadtest faults --seed $(SEED) --rate 100 --think 150ms --max-unavailable 1m
 faults-smoke: build ## inject every fault once, briefly, if this machine supports it (three minutes)
 	$(SMOKE) --hold 1s --hold-max 2s --at-most 6m

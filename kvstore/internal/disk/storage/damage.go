@@ -87,6 +87,8 @@ func (s *Store) MarkCorrupt(partition uint32, number uint64, why string) {
 
 // recordDamage writes newly noticed damage to disk, and then calls OnDamage for it.
 func (s *Store) recordDamage() error {
+	s.recording.Lock()
+	defer s.recording.Unlock()
 	for partition := range s.DamagedPartitions() {
 		cause, err := s.mark(partition)
 		if err != nil {

@@ -53,6 +53,7 @@ func (s *Store) reportDamage(ctx context.Context) {
 		if err := s.recordDamage(); err != nil {
 			return
 		}
+		signal(s.doubted)
 	}
 }
 
@@ -67,6 +68,7 @@ func (s *Store) Scrub(ctx context.Context) error {
 			return err
 		}
 	}
+	signal(s.doubted) // a block may have only entries that no partition needs
 	s.passes.Add(1)
 	return nil
 }

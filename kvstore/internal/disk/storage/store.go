@@ -20,7 +20,8 @@
 //
 // The packages below have the parts that need no open store: layout has the keys and values
 // in Badger, chunk the format of snapshots, recent a cache for writes, and shrink the rules
-// for rewriting tables. guard checks compactions, and protocol0 converts old data.
+// for rewriting tables. guard checks compactions, mend rewrites damaged blocks, and
+// protocol0 converts old data.
 package storage
 
 import (
@@ -138,8 +139,8 @@ type Options struct {
 	CountBelow []byte
 	// OnDamage is called when the data of a partition are found to be damaged, once
 	// until the data are replaced. It is not called for damage that was recorded
-	// before Open: see [Store.DamagedPartitions]. All calls come from one
-	// goroutine. Default none.
+	// before Open: see [Store.DamagedPartitions]. Calls never overlap.
+	// Default none.
 	OnDamage func(partition uint32, cause error)
 	// Logger receives the messages of the store and of Badger. Default none.
 	Logger *slog.Logger
@@ -206,6 +207,9 @@ type Store struct {
 	// recent describes the items of recently written keys. Its user holds writeLock.
 	recent *recent.Cache[current]
 
+	// recording is held while damage is recorded and reported.
+	recording sync.Mutex
+
 	mu             sync.Mutex
 	failed         error
 	closing        bool
@@ -237,6 +241,7 @@ type Store struct {
 	background sync.WaitGroup
 	collect    chan struct{}
 	noticed    chan struct{}
+	doubted    chan struct{}
 	unused     chan struct{}
 	// counted is closed after the census, and broken when the store has failed.
 	counted, broken chan struct{}
@@ -297,6 +302,12 @@ func Open(opts Options) (_ *Store, err error) {
 	if err := compactions.CheckManifest(); err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
 	}
+	mended := mendBeforeOpen(opts, compactions)
+	if !mended {
+		if err := compactions.ExpectCrash(); err != nil {
+			return nil, fmt.Errorf("storage: %w", err)
+		}
+	}
 	values, err := valuelog.Open(valuelog.Options{
 		Dir:        filepath.Join(opts.Dir, "values"),
 		FS:         opts.ValueFS,
@@ -327,6 +338,7 @@ func Open(opts Options) (_ *Store, err error) {
 		broken:  make(chan struct{}),
 		collect: make(chan struct{}, 1),
 		noticed: make(chan struct{}, 1),
+		doubted: make(chan struct{}, 1),
 		unused:  make(chan struct{}, 1),
 		closed:  make(chan struct{}),
 
@@ -362,6 +374,10 @@ func Open(opts Options) (_ *Store, err error) {
 	s.background.Go(func() { s.scrubAgain(ctx) })
 	s.background.Go(func() { s.reportDamage(ctx) })
 	s.background.Go(func() { s.collectValues(ctx) })
+	s.background.Go(func() { s.mendAgain(ctx) })
+	if !mended {
+		signal(s.doubted)
+	}
 	return s, nil
 }
 

@@ -103,8 +103,18 @@ func (g *Guard) Pause() (unchecked bool) {
 	for g.running.Load() != nil {
 		g.idle.Wait()
 	}
-	return g.marker.has(uncheckedCompaction)
+	return g.Unchecked()
 }
+
+// Unchecked reports whether an earlier process may have ended during a compaction.
+func (g *Guard) Unchecked() bool { return g.marker.has(uncheckedCompaction) }
+
+// ExpectCrash makes [Guard.Unchecked] true for the next process, until [Guard.ExpectNoCrash]. A
+// compaction can crash on a damaged block before the guard hears of it.
+func (g *Guard) ExpectCrash() error { return g.marker.set(unmendedTables) }
+
+// ExpectNoCrash undoes [Guard.ExpectCrash].
+func (g *Guard) ExpectNoCrash() { g.marker.clear(unmendedTables) }
 
 // Verified records that the caller knows what unchecked compactions have lost.
 func (g *Guard) Verified() { g.marker.clear(uncheckedCompaction) }

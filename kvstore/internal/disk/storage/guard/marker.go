@@ -18,6 +18,8 @@ const (
 	uncheckedCompaction
 	// doubtfulManifest: Badger has reported an error, see [Guard.CheckManifest].
 	doubtfulManifest
+	// unmendedTables: a compaction may crash on a damaged block.
+	unmendedTables
 )
 
 // marker is an empty file that exists while there is a reason for it.
