@@ -39,6 +39,9 @@ func (j *judge) observe(wanted Role, lease time.Duration, spare func() bool) Rol
 	return Role{Out: j.out.set, Avoided: j.out.set || j.avoided.set, Follows: j.out.set || j.follows.set}
 }
 
+// restartProbation keeps a node out for the whole probation from now on.
+func (j *judge) restartProbation() { j.out.recovered = 0 }
+
 // latch is set after a condition has held for some time, and released after a probation.
 type latch struct {
 	set bool

@@ -181,6 +181,9 @@ func (m *Monitor) decide(s *State, cluster Cluster, now time.Time) {
 		wanted = Decide(&s.view)[self]
 	}
 	lease := cmp.Or(cluster.Map, new(topology.Map)).Config.LeaseDuration
+	if s.missesActiveServer() { // a link that flaps may never be cut for long enough to count
+		m.judge.restartProbation()
+	}
 	s.own.Role = m.judge.observe(wanted, lease, func() bool { return s.view.IsSpare(self) })
 	s.view.Reports[self] = s.own
 }

@@ -74,6 +74,14 @@ func (s *State) Count() (cut, slow int) {
 	return len(s.view.cuts()[s.own.Server]), len(s.view.slowLinks()[s.own.Server])
 }
 
+// missesActiveServer reports whether this node does not hear a server that runs and has all its roles.
+func (s *State) missesActiveServer() bool {
+	return slices.ContainsFunc(s.missed, func(server string) bool {
+		report, runs := s.view.Reports[server]
+		return runs && !report.Role.Avoided
+	})
+}
+
 // nodeIDs returns the sorted IDs of the nodes of some servers.
 func nodeIDs(all []string) []string {
 	var ids []string
