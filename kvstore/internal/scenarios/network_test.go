@@ -2,6 +2,7 @@ package scenarios
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -88,6 +89,17 @@ func (w *world) awaitService(within time.Duration, count int) (ready []string) {
 	return ready
 }
 
+// awaitOneDown waits for the end of a session. Its node may have handed over its partitions before.
+func (w *world) awaitOneDown() {
+	w.t.Helper()
+	await.Within(w.t, 5*time.Second, "a session to end", func() error {
+		if w.Map().Health().DeadNodes != 1 {
+			return errors.New(w.Describe())
+		}
+		return nil
+	})
+}
+
 // wantNoChangeFor fails if a role or a session changes.
 func (w *world) wantNoChangeFor(d time.Duration) {
 	w.t.Helper()
@@ -141,6 +153,7 @@ func TestALeaderWithClosedPortsStepsDownAndStaysOut(t *testing.T) {
 			t.Fatalf("%v are ready", ready)
 		}
 		w.wantWarning(ready[0], "to "+closed)
+		w.awaitOneDown()
 		w.wantNoChangeFor(15 * time.Second)
 
 		w.Heal()
@@ -171,6 +184,7 @@ func TestACutLinkLeavesOneNodeOut(t *testing.T) {
 				for _, id := range w.IDs() {
 					w.wantWarning(id, a, b)
 				}
+				w.awaitOneDown()
 				w.wantNoChangeFor(10 * time.Second)
 
 				w.Heal()
