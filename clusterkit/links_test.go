@@ -69,3 +69,15 @@ func TestAnApplicationMayListenAfterItIsReady(t *testing.T) {
 		}
 	})
 }
+
+// A firewall that refuses connections from the start looks like that.
+func TestAReplicaThatNeverListensStaysOut(t *testing.T) {
+	config := clustertest.Config{Cluster: fourPartitions, Options: func(o *clusterkit.Options) { o.ExternalHTTP = o.NodeID == "node-3" }}
+	inManagedCluster(t, config, func(t *testing.T, c *clustertest.Cluster) {
+		if conn, err := c.Node("node-1").DialContext(t.Context(), "tcp", "node-3:8080"); err == nil {
+			conn.Close()
+			t.Fatal("node-3 listens")
+		}
+		awaitOut(t, c, func(id string) bool { return id == "node-3" })
+	})
+}

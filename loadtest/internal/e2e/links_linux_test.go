@@ -197,6 +197,43 @@ func TestACutBetweenFollowers(t *testing.T) {
 	must(t, "shape", w.network.Shape(followers[0].ID, followers[1].ID, wire.Shape{Cut: true}))
 	w.timed("the ready nodes serve", 10*time.Second, func() error { return w.checkService(w.Nodes(), 2) })
 	w.wantWarning(leader, "the network is cut", followers[0].ID, followers[1].ID)
+	for _, n := range w.Nodes() {
+		if w.ask(n, http.MethodGet, "/readyz") == nil {
+			w.timed("MULTI through "+n.ID, time.Second, func() error { return w.transact(n, leader) })
+			continue
+		}
+		began := time.Now()
+		err := w.transact(n, leader)
+		t.Logf("MULTI through %s, which is out, ends after %v with %v", n.ID, time.Since(began).Round(100*time.Millisecond), err)
+		if _, answered := errors.AsType[redis.Error](err); err != nil && !answered {
+			t.Error("the transaction has got no answer")
+		}
+	}
+}
+
+// transact writes keys of all partitions in one transaction of a plain Redis client, and reads them back.
+func (w *wired) transact(writer, reader *localcluster.Node) error {
+	connect := func(n *localcluster.Node) *redis.Client {
+		plain := redis.NewClient(&redis.Options{Addr: n.RESPAddr, ReadTimeout: time.Minute, MaxRetries: -1})
+		w.t.Cleanup(func() { plain.Close() })
+		return plain
+	}
+	var keys []string
+	_, err := connect(writer).TxPipelined(w.ctx, func(multi redis.Pipeliner) error {
+		for i := range 48 {
+			keys = append(keys, fmt.Sprint("key-", i))
+			multi.Set(w.ctx, keys[i], writer.ID, 0)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	values, err := connect(reader).MGet(w.ctx, keys...).Result()
+	if slices.ContainsFunc(values, func(value any) bool { return value != writer.ID }) {
+		w.t.Errorf("after the transaction through %s, the values are %v", writer.ID, values)
+	}
+	return err
 }
 
 //suite:network-bench
