@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/dgraph-io/badger/v4/table"
@@ -23,22 +24,31 @@ import (
 // a compaction.
 const mendWait = 250 * time.Millisecond
 
-// mendBeforeOpen mends the tables before Badger can compact them, and reports whether it has seen
-// them all. It leaves the blocks that may have checkpoints, which the census needs to find lost items.
+// mendBeforeOpen mends the tables before Badger can compact them, and reports whether it has mended
+// them all. It changes nothing if the store's own keys may be damaged: the census needs those to
+// find lost items, and Open may have to refuse the directory.
 func mendBeforeOpen(o Options, compactions *guard.Guard) (complete bool) {
+	var damaged []mend.Block
 	deadline := time.Now().Add(mendWait)
 	for _, name := range tableFiles(o.Dir) {
 		if time.Now().After(deadline) && !compactions.Unchecked() {
 			return false
 		}
 		blocks, _ := mend.Find(name) // the census reports what cannot be read
-		for _, b := range blocks {
-			if _, onlyItems := layout.ParseGeneration(b.Last); onlyItems {
-				mendBlock(b, o.Logger)
-			}
-		}
+		damaged = append(damaged, blocks...)
+	}
+	if slices.ContainsFunc(damaged, mayHaveOwnKeys) {
+		return false
+	}
+	for _, b := range damaged {
+		mendBlock(b, o.Logger)
 	}
 	return true
+}
+
+func mayHaveOwnKeys(b mend.Block) bool {
+	_, isItem := layout.ParseGeneration(b.Last)
+	return !isItem
 }
 
 // mendAgain is the goroutine that mends the tables whenever they may be damaged.
