@@ -186,6 +186,9 @@ func (m *Monitor) decide(s *State, cluster Cluster, now time.Time) {
 	}
 	s.own.Role = m.judge.observe(wanted, lease, func() bool { return s.view.IsSpare(self) })
 	s.view.Reports[self] = s.own
+	if before := m.State(); before.Role().Avoided && s.Role().Avoided {
+		s.avoidedFor = before.avoidedFor + Interval
+	}
 }
 
 // Answers reports whether a process has answered a ping within the last second.

@@ -10,6 +10,9 @@ import (
 // longCut is the time in which one end of a known cut would have lost its session, if it could.
 const longCut = 4 * time.Second
 
+// spreadsWithin is how long the other nodes may take to learn a new role.
+const spreadsWithin = 2 * time.Second
+
 // State is the result of one decision. It is immutable. Its methods name nodes by their IDs, unless
 // they say otherwise.
 type State struct {
@@ -21,18 +24,26 @@ type State struct {
 	longCuts []string
 	// mixed is set if a server runs a release without pings.
 	mixed bool
+	// avoidedFor is how long this node has been avoided.
+	avoidedFor time.Duration
 }
 
 // Role returns the role of this node.
 func (s *State) Role() Role { return s.own.Role }
 
-// Avoided returns the nodes that writes should not wait for, perhaps with this one. There are none
-// while a node of an earlier release runs, because that would hand partitions back to them.
+// Avoided returns the nodes that writes should not wait for. A node that does not know of them would
+// hand partitions back. So this node is among them only after spreadsWithin, and there are none
+// while a node of an earlier release runs.
 func (s *State) Avoided() []string {
 	if s.mixed {
 		return nil
 	}
-	return s.nodesWith(func(r Role) bool { return r.Avoided })
+	avoided := s.nodesWith(func(r Role) bool { return r.Avoided })
+	if s.avoidedFor >= spreadsWithin {
+		return avoided
+	}
+	self := raftnode.NodeIDOf(s.own.Server)
+	return slices.DeleteFunc(avoided, func(id string) bool { return id == self })
 }
 
 // Followers returns the nodes that should not be the Raft leader.

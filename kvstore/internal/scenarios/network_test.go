@@ -195,6 +195,24 @@ func TestACutLinkLeavesOneNodeOut(t *testing.T) {
 	}
 }
 
+// The node must not hand partitions over before the others know that it stands aside.
+func TestNoPartitionReturnsToANodeThatStandsAside(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	run(t, partitions(12), func(t *testing.T, w *world) {
+		w.settle()
+		before, followers := w.Map(), w.others(w.Leader())
+		w.Cut(followers[0], followers[1])
+		w.awaitService(10*time.Second, 2)
+		w.awaitOneDown()
+		for i, p := range w.Map().Partitions {
+			if changes := p.Epoch - before.Partitions[i].Epoch; changes > 1 {
+				t.Errorf("%s has changed its primary %d times", p.ID, changes)
+			}
+		}
+	})
+}
+
 func TestALinkThatFlapsKeepsOneNodeOut(t *testing.T) {
 	t.Parallel()
 	short.Heavy(t)
