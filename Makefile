@@ -95,7 +95,7 @@ sim: ## run many random schedules of the control plane, replication and transact
 
 CAMPAIGNS ?= 5000
 campaigns: ## run seeded campaigns of faults on virtual time (about a second each, CAMPAIGNS=5000 SEED=1)
-	$(GO) test ./loadtest/internal/virtual -count 1 -timeout 0 -seeds $(CAMPAIGNS) -seed $(SEED)
+	$(GO) test ./loadtest/internal/virtual -vet=off -count 1 -timeout 0 -seeds $(CAMPAIGNS) -seed $(SEED) $(ARGS)
 
 SETS ?= 10
 documented: ## test the store from the documentation with every fault, SETS=10 times (fifteen minutes)

@@ -3,10 +3,12 @@ package virtual
 import (
 	"flag"
 	"fmt"
+	"runtime"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9/logging"
+	"golang.org/x/sync/errgroup"
 )
 
 var (
@@ -21,7 +23,14 @@ func TestCampaigns(t *testing.T) {
 	if testing.Short() {
 		count = min(count, 2)
 	}
+	// Unlike t.Parallel, this keeps the order of the seeds, and lets -failfast stop the rest.
+	var campaigns errgroup.Group
+	campaigns.SetLimit(runtime.GOMAXPROCS(0))
 	for seed := *firstSeed; seed < *firstSeed+count; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { Run(t, seed, *patience) })
+		campaigns.Go(func() error {
+			t.Run(fmt.Sprint(seed), func(t *testing.T) { Run(t, seed, *patience) })
+			return nil
+		})
 	}
+	_ = campaigns.Wait() // the subtests report their failures
 }
