@@ -30,7 +30,7 @@ func keepLinksBad(e *episode) {
 			e.spoilLinks(id)
 		}
 	}
-	e.demandServiceOfReadyNodes()
+	e.demandServiceOfReadyNodes(victims)
 	e.demandSteadyRoles(victims)
 }
 
@@ -68,6 +68,17 @@ func servesWithout(m *clusterkit.Map, voters, victims []string) bool {
 	return 2*len(victims) < len(m.Nodes) && 2*spared(voters) > len(voters)
 }
 
+// hasCopiesWithout reports whether each partition has enough members on the other nodes.
+func hasCopiesWithout(m *clusterkit.Map, victims []string) bool {
+	isVictim := func(member clusterkit.Member) bool { return slices.Contains(victims, member.Node) }
+	for _, p := range m.Partitions {
+		if len(slices.DeleteFunc(slices.Clone(p.Members), isVictim)) < m.Config.MinInSync {
+			return false
+		}
+	}
+	return true
+}
+
 // spoilLinks closes the ports of a node, delays all its links, or cuts some of them.
 func (e *episode) spoilLinks(id string) {
 	switch e.rng.IntN(5) {
@@ -97,19 +108,20 @@ func (e *episode) cutLink(a, b string) {
 	}
 }
 
-func (e *episode) demandServiceOfReadyNodes() {
+func (e *episode) demandServiceOfReadyNodes(victims []string) {
 	began := time.Now()
-	if err := await.Poll(servedWithin, e.checkReadyNodes); err != nil {
+	if err := await.Poll(servedWithin, func() error { return e.checkReadyNodes(victims) }); err != nil {
 		e.fail(Unserved, "the cluster", "%s after the links became bad:\n%v", servedWithin, err)
 	}
 	e.story.tell("%s are ready and serve every partition, after %s", list(e.ready()), time.Since(began).Round(time.Millisecond))
 }
 
 // checkReadyNodes returns an error unless most nodes are ready, and each of these serves every partition.
-func (e *episode) checkReadyNodes() error {
+// Fewer are enough if a victim, as the leader, has meanwhile given up copies that the others would need.
+func (e *episode) checkReadyNodes(victims []string) error {
 	<-time.After(5 * probePause) // each attempt costs many requests
 	ready := e.ready()
-	if 2*len(ready) <= len(e.members) {
+	if len(ready) == 0 || 2*len(ready) <= len(e.members) && hasCopiesWithout(e.cluster.Map(), victims) {
 		return fmt.Errorf("only %s are ready", list(ready))
 	}
 	errs := make([]error, len(ready))
@@ -169,7 +181,7 @@ func (e *episode) demandSteadyRoles(victims []string) {
 			}
 		}
 	}
-	if err := await.Poll(2*probeWithin, e.checkReadyNodes); err != nil {
+	if err := await.Poll(2*probeWithin, func() error { return e.checkReadyNodes(victims) }); err != nil {
 		e.fail(Unserved, "the cluster", "while the links stay bad:\n%v", err)
 	}
 }
