@@ -220,7 +220,7 @@ func TestACutBetweenFollowers(t *testing.T) {
 func (w *wired) transact(writer, reader *localcluster.Node) error {
 	connect := func(n *localcluster.Node) *redis.Client {
 		plain := redis.NewClient(&redis.Options{Addr: n.RESPAddr, ReadTimeout: time.Minute, MaxRetries: -1})
-		w.t.Cleanup(func() { plain.Close() })
+		w.t.Cleanup(func() { must(w.t, "close", plain.Close()) })
 		return plain
 	}
 	var keys []string
