@@ -3,8 +3,6 @@ package memnet
 import (
 	"context"
 	"time"
-
-	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
 // The intervals after which Linux repeats a packet. Each is twice the one before.
@@ -39,19 +37,22 @@ func (c *conn) retransmit() {
 	c.droppedAt = time.Time{}
 }
 
-// repeatDial waits until a repetition of the first packet of a connection gets through.
-func (n *Network) repeatDial(ctx context.Context, there way) error {
-	for interval := firstDialInterval; n.dropsDial(there); interval = min(2*interval, maxInterval) {
-		if err := sleep.For(ctx, interval); err != nil {
-			return err
+// repeatDial waits until a repetition of the first packet of a connection gets through, or until the
+// context or the host ends. The caller holds the lock, and wakes the dials when the context ends.
+func (h *Host) repeatDial(ctx context.Context, there way) {
+	n := h.network
+	wanted := func() bool { return ctx.Err() == nil && !h.down }
+	for interval := firstDialInterval; wanted() && n.dropsDial(there); interval = min(2*interval, maxInterval) {
+		due := time.Now().Add(interval)
+		timer := time.AfterFunc(interval, n.wakeDials)
+		for wanted() && time.Now().Before(due) {
+			n.changed.Wait()
 		}
+		timer.Stop()
 	}
-	return nil
 }
 
 func (n *Network) dropsDial(there way) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
 	if !n.backoff || n.hosts[there.to] == nil {
 		return false
 	}

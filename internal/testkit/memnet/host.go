@@ -128,12 +128,10 @@ func (h *Host) dial(ctx context.Context, name string, port int) (net.Conn, error
 			return nil, err
 		}
 	}
-	if err := n.repeatDial(ctx, there); err != nil {
-		return nil, err
-	}
 	defer context.AfterFunc(ctx, n.wakeDials)()
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	h.repeatDial(ctx, there)
 	for {
 		target := n.hosts[name]
 		switch {
