@@ -7,6 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 )
@@ -48,11 +49,15 @@ type PartitionChange struct {
 //		store[key] = copied
 //	}
 //
-// The copy is complete, and its node may become the primary, when all hooks have
-// returned and the goroutines that they started have ended. Goroutines that already
-// existed, or that a timer starts, are not included. Goroutines that a connection pool
-// keeps, as some database drivers and gRPC do, are included for as long as they run. In
-// both cases, set [Options.ExplicitAcknowledge].
+// The copy is complete, and its node may become the primary, when all hooks have returned and
+// each goroutine that they started has ended or is idle in a library. A goroutine is idle in a
+// library if a library has started it, it runs no code of the application, and it waits. So
+// "go copyPartition()" and the tasks of an errgroup are awaited, and the background goroutines
+// of a database are not.
+//
+// Work that the hook hands to a library's background, to a goroutine that already existed, or to
+// a timer, is not seen: wait for it in the hook, for example with Flush. Start lasting goroutines
+// of your own with [ClusterKit.Detach]. With [Options.ExplicitAcknowledge], no goroutine is awaited.
 //
 // If copyFrom has stopped answering by then, the hook is called again with another source.
 // No other failure is noticed: a hook that logs an error and returns loses data. Use
@@ -68,6 +73,7 @@ func (ck *ClusterKit) OnPartitionChange(hook func(partitionID string, copyFrom *
 	if hook == nil {
 		panic("clusterkit: OnPartitionChange: the hook is nil")
 	}
+	ck.hooks.Include(hook)
 	ck.hooks.Add(func(_ context.Context, c hooks.Change) error {
 		hook(c.PartitionID, c.CopyFrom, &c.CopyTo)
 		return nil
@@ -75,11 +81,11 @@ func (ck *ClusterKit) OnPartitionChange(hook func(partitionID string, copyFrom *
 }
 
 // HandlePartitionChange adds a hook that copies data and can fail. It is called like a
-// hook of [ClusterKit.OnPartitionChange]. If it returns an error or panics, the error
-// is logged and the hook is called again. The delay between calls doubles up to 30
-// seconds, and ends early when there is another node to copy from. With
-// [Options.ExplicitAcknowledge], the copy is complete when the application calls
-// [ClusterKit.Acknowledge], not when the hooks return.
+// hook of [ClusterKit.OnPartitionChange], and its goroutines are awaited by the same rule.
+// If it returns an error or panics, the error is logged and the hook is called again. The
+// delay between calls doubles up to 30 seconds, and ends early when there is another node
+// to copy from. With [Options.ExplicitAcknowledge], the copy is complete when the
+// application calls [ClusterKit.Acknowledge], not when the hooks return.
 //
 // The context ends when the node stops, and when the copy is no longer needed. The
 // result of the hook is then ignored. It also ends when the copy is complete and the
@@ -103,8 +109,17 @@ func (ck *ClusterKit) HandlePartitionChange(hook func(ctx context.Context, chang
 	if hook == nil {
 		panic("clusterkit: HandlePartitionChange: the hook is nil")
 	}
+	ck.hooks.Include(hook)
 	ck.hooks.Add(func(ctx context.Context, change hooks.Change) error { return hook(ctx, PartitionChange(change)) })
 }
+
+// Detach calls f and waits for it. No copy waits for the goroutines that f starts. A hook uses it
+// for goroutines that outlive the copy:
+//
+//	ck.Detach(func() { go collectGarbage(db) })
+//
+// A copy that waits for such a goroutine names it in [ClusterKit.Moves] and [ClusterKit.Warnings].
+func (ck *ClusterKit) Detach(f func()) { spawned.Detach(f) }
 
 // Acknowledge reports that a copy is complete. It is used with
 // [Options.ExplicitAcknowledge]. The copy must contain everything that CopyFrom had,

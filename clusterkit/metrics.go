@@ -43,6 +43,8 @@ var (
 	metricBadLinks   = desc("bad_links", "Links between this node and others that run, by whether they are cut or slow.", "problem")
 	metricDropped    = desc("log_lines_dropped_total", "Log lines that were lost, because the log was not read in time or could not be written.")
 
+	metricGoroutineWait = desc("hook_goroutine_wait_seconds", "How long a copy has waited for a goroutine that its hook started; "+hooks.GoroutineFix+".", "partition", "goroutine")
+
 	metricCertificateExpiry  = desc("certificate_expiry_timestamp_seconds", "Earliest end of a certificate in the chain for clients. It is +Inf if none expires, as with the cluster's own authority.")
 	metricCertificateProblem = desc("certificate_problem", "1 while the certificate for clients has this problem.", "problem")
 )
@@ -57,7 +59,7 @@ func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 		metricMapVersion, metricNodes, metricDraining, metricPartitions, metricHealth, metricForced, metricMoves, metricPaused, metricCopies,
 		metricLease, metricLeaseLeft, metricRenewals,
 		metricLeader, metricTerm, metricApplied, metricCommitted, metricContact, metricServers, metricBadLinks,
-		metricDropped, metricCertificateExpiry, metricCertificateProblem,
+		metricDropped, metricGoroutineWait, metricCertificateExpiry, metricCertificateProblem,
 	} {
 		ch <- d
 	}
@@ -97,6 +99,9 @@ func (m *metrics) Collect(ch chan<- prometheus.Metric) {
 	s.cluster(current, m.ck.GetMyNodeID())
 	s.moves(current)
 	s.copies(m.ck.ownCopies())
+	for _, w := range m.ck.hooks.GoroutineWaits() {
+		s.gauge(metricGoroutineWait, time.Since(w.Since).Seconds(), w.PartitionID, w.Goroutine.Function)
+	}
 }
 
 func (s scrape) session(ck *ClusterKit) {

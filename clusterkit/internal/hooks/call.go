@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
@@ -177,6 +178,7 @@ func another(source, last *topology.Node) bool {
 func (h *Runner) callHooks(j *copyJob, hooks []Hook, change Change) ([]Hook, error) {
 	acknowledges := h.Acknowledge != nil && h.isOwn(j) && change.CopyFrom != nil
 	errs := make([]error, len(hooks))
+	watches := make([]*spawned.Watch, len(hooks))
 	var wg sync.WaitGroup
 	for i, hook := range hooks {
 		wg.Go(func() {
@@ -189,14 +191,16 @@ func (h *Runner) callHooks(j *copyJob, hooks []Hook, change Change) ([]Hook, err
 				protect(&errs[i], func() error { return hook(j.ctx, own) })
 				return
 			}
-			call := fmt.Sprintf("%s/%d/%d/%d", change.PartitionID, change.Member.Incarnation, change.Attempt, i)
-			defer h.noteIfAbandoned(j, call)
-			h.goroutines.labelled(j.ctx, call, func(ctx context.Context) { protect(&errs[i], func() error { return hook(ctx, own) }) }, func(function string) {
-				h.log.Warn("a partition hook has returned, but goroutines that it started are still running: the copy is complete when they end; if they belong to a connection pool, or to decide this yourself, set ExplicitAcknowledge and call Acknowledge", "partition", change.PartitionID, "goroutine", function)
+			watches[i] = h.application.Watch()
+			watches[i].Run(j.ctx, func(ctx context.Context) {
+				protect(&errs[i], func() error { return hook(ctx, own) })
 			})
 		})
 	}
 	wg.Wait()
+	if acknowledges {
+		h.awaitGoroutines(j, watches)
+	}
 	var failed []Hook
 	for i, err := range errs {
 		if err != nil {
@@ -215,16 +219,6 @@ func protect(err *error, hook func() error) {
 		}
 	}()
 	*err = hook()
-}
-
-// noteIfAbandoned records the label of a call whose goroutines may still run, because the copy
-// was cancelled before they ended.
-func (h *Runner) noteIfAbandoned(j *copyJob, call string) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if j.ctx.Err() != nil && len(h.releaseHooks) > 0 {
-		h.abandoned[j.partition] = append(h.abandoned[j.partition], call)
-	}
 }
 
 // returned records the outcome of a call. It returns false if the copy is no longer

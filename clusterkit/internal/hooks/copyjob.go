@@ -7,14 +7,16 @@ import (
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // copyJob is one copy that the hooks of this node are called for. The lock of the
 // runner guards the fields that change.
 type copyJob struct {
-	partition int
-	member    topology.Member
+	partition   int
+	partitionID string
+	member      topology.Member
 	// initial is true if the partition starts empty. The copy is then in sync already,
 	// and there is nothing to copy.
 	initial bool
@@ -29,6 +31,9 @@ type copyJob struct {
 	since time.Time
 	calls int
 	err   error
+	// awaited is set while the hooks have returned and this goroutine of theirs still works.
+	awaited      spawned.Goroutine
+	awaitedSince time.Time
 }
 
 // Phase is the progress of the hooks with a copy.
@@ -72,6 +77,8 @@ type copyProgress struct {
 	Attempt int
 	// Err is the error of the last call, or nil.
 	Err error
+	// Awaited is a goroutine that still works after its hook has returned, or zero.
+	Awaited spawned.Goroutine
 }
 
 // Progress returns the progress of a copy, and false if the hooks are not called for
@@ -81,7 +88,7 @@ func (h *Runner) Progress(partition int, c topology.Member) (copyProgress, bool)
 	defer h.mu.Unlock()
 	for _, j := range h.jobs[partition] {
 		if j.member == c {
-			return copyProgress{Phase: j.phase, Since: j.since, Attempt: j.calls, Err: j.err}, true
+			return copyProgress{Phase: j.phase, Since: j.since, Attempt: j.calls, Err: j.err, Awaited: j.awaited}, true
 		}
 	}
 	return copyProgress{}, false
@@ -92,6 +99,8 @@ func (h *Runner) Progress(partition int, c topology.Member) (copyProgress, bool)
 func (h *Runner) Waiting(partition int, c topology.Member) string {
 	p, ok := h.Progress(partition, c)
 	switch {
+	case ok && p.Awaited.Function != "":
+		return fmt.Sprintf("its hook has returned, but the goroutine %s still works, at %s: %s", p.Awaited.Function, p.Awaited.Line, GoroutineFix)
 	case ok && p.Phase == PhaseQueued:
 		return "the hooks for an earlier copy of the partition have not returned"
 	case ok && p.Phase == PhaseFailed:

@@ -2,7 +2,6 @@ package hooks
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
@@ -73,22 +72,20 @@ func (h *Runner) beginRelease(partition int) *releaseCall {
 // cancelled. They could store data during the release, or after it.
 func (h *Runner) copiersRemain(partition int) bool {
 	h.mu.Lock()
-	calls := h.abandoned[partition]
+	watches := h.abandoned[partition]
 	due := h.releaseIsDue(partition)
 	h.mu.Unlock()
-	if len(calls) == 0 || !due {
-		return len(calls) > 0
+	if len(watches) == 0 || !due {
+		return len(watches) > 0
 	}
-	stacks := h.goroutines.after(time.Now().Add(-time.Nanosecond))
-	remain := slices.ContainsFunc(calls, func(call string) bool { return working(stacks, call) != "" })
+	watches, working := unfinished(watches)
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if r := h.releases[partition]; remain && r != nil {
+	h.abandoned[partition] = watches
+	if r := h.releases[partition]; r != nil && working.Function != "" {
 		r.postpone()
-	} else if !remain {
-		delete(h.abandoned, partition)
 	}
-	return remain
+	return len(watches) > 0
 }
 
 // postpone delays the next call for longer each time.

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
@@ -37,10 +38,11 @@ type Runner struct {
 	StillRunning func(ctx context.Context, n *topology.Node) bool
 	Cursor       *Cursor
 	// Node and Fence are needed only with release hooks.
-	Node       Node
-	Fence      *Fence
-	log        *slog.Logger
-	goroutines goroutineProfile
+	Node  Node
+	Fence *Fence
+	// application decides which goroutines of a hook are awaited.
+	application *spawned.Application
+	log         *slog.Logger
 	// changed is notified when there is a newer map.
 	changed *wait.Broadcast
 
@@ -56,8 +58,8 @@ type Runner struct {
 	// releases contains the partitions to release, and releasing those whose hooks run.
 	releases  map[int]*release
 	releasing map[int]*releaseCall
-	// abandoned contains the labels of cancelled calls of the copy hooks, by partition.
-	abandoned map[int][]string
+	// abandoned contains the watches of cancelled calls of the copy hooks, by partition.
+	abandoned map[int][]*spawned.Watch
 	// emptyStarts contains, for each partition that started empty and is still fenced, the
 	// version of a map that shows the start.
 	emptyStarts map[int]uint64
@@ -77,9 +79,9 @@ type Runner struct {
 // of this node's session.
 func NewRunner(node, store string, joined func(*topology.Map) bool, log *slog.Logger) *Runner {
 	h := &Runner{
-		node: node, store: store, joined: joined, log: log,
+		node: node, store: store, joined: joined, log: log, application: spawned.NewApplication(),
 		changed: wait.NewBroadcast(), jobs: make(map[int][]*copyJob), busy: make(map[int]bool),
-		releases: make(map[int]*release), releasing: make(map[int]*releaseCall), abandoned: make(map[int][]string), emptyStarts: make(map[int]uint64),
+		releases: make(map[int]*release), releasing: make(map[int]*releaseCall), abandoned: make(map[int][]*spawned.Watch), emptyStarts: make(map[int]uint64),
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	return h
@@ -91,6 +93,15 @@ func (h *Runner) Add(hook Hook) {
 	defer h.mu.Unlock()
 	h.refuseIfSealed()
 	h.hooks = append(h.hooks, hook)
+}
+
+// Include records that the module of a function is a part of the application, and no library.
+// It panics after seal.
+func (h *Runner) Include(function any) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.refuseIfSealed()
+	h.application.Include(function)
 }
 
 func (h *Runner) refuseIfSealed() {
@@ -166,7 +177,7 @@ func (h *Runner) enqueue(p *topology.Partition, c topology.Member, initial bool)
 	if known || !h.newest.Present(c) {
 		return
 	}
-	j := &copyJob{partition: p.Index, member: c, initial: initial, reason: p.Reason, version: h.newest.Version, phase: PhaseQueued, since: time.Now()}
+	j := &copyJob{partition: p.Index, partitionID: p.ID, member: c, initial: initial, reason: p.Reason, version: h.newest.Version, phase: PhaseQueued, since: time.Now()}
 	j.ctx, j.end = context.WithCancel(h.ctx)
 	h.jobs[p.Index] = append(h.jobs[p.Index], j)
 	h.startWork(p.Index)
