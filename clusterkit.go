@@ -154,7 +154,8 @@ func (ck *ClusterKit) GetMyNodeID() string { return ck.ClusterKit.GetMyNodeID() 
 //
 // If the hook returns an error, it is called again. If it returns nil, the copy counts as
 // complete and the node can become the primary. So return an error unless everything was
-// copied.
+// copied. Goroutines that the hook has started are awaited: see
+// [ClusterKit.OnPartitionChange].
 //
 // During the copy, the node also receives new writes, and it may still have old values
 // from an earlier assignment. So give each value a version, and keep the higher one.
@@ -163,12 +164,27 @@ func (ck *ClusterKit) HandlePartitionChange(hook func(ctx context.Context, chang
 }
 
 // OnPartitionChange is like [ClusterKit.HandlePartitionChange], for a hook that cannot
-// fail. The copy counts as complete when the hook and the goroutines that it started have
-// returned. If the hook reads from the network, it must retry until it has everything, or
+// fail. If the hook reads from the network, it must retry until it has everything, or
 // use HandlePartitionChange.
+//
+// The copy is complete, and its node may become the primary, when all hooks have returned and
+// each goroutine that they started has ended or is idle in a library. A goroutine is idle in a
+// library if a library has started it, it runs no code of the application, and it waits. So
+// "go copyPartition()" and the tasks of an errgroup are awaited, and the background goroutines
+// of a database are not.
+//
+// Work that the hook hands to a library's background, to a goroutine that already existed, or to
+// a timer, is not seen: wait for it in the hook, for example with Flush. Start lasting goroutines
+// of your own with [ClusterKit.Detach].
 func (ck *ClusterKit) OnPartitionChange(hook func(partitionID string, copyFrom *Node, copyTo *Node)) {
 	ck.ClusterKit.OnPartitionChange(hook)
 }
+
+// Detach calls f and waits for it. No copy waits for the goroutines that f starts. A hook uses it
+// for goroutines that outlive the copy:
+//
+//	ck.Detach(func() { go collectGarbage(db) })
+func (ck *ClusterKit) Detach(f func()) { ck.ClusterKit.Detach(f) }
 
 // HandlePartitionRelease adds a hook that deletes this node's data of a partition. Call it before
 // [ClusterKit.Start]. The hook is called when the partition has left this node and is safe on the
@@ -210,6 +226,23 @@ func (ck *ClusterKit) Forward(w http.ResponseWriter, r *http.Request, partition 
 	ck.ClusterKit.Forward(w, r, partition)
 }
 
+// Replicate makes one write on all copies of a partition that this node leads. It calls write for
+// the replicas, and then for this node. Each call must store the value with its version, unless
+// that node already has a higher one. The write may be acknowledged if Replicate returns nil.
+// [clusterkit.ClusterKit.Replicate] has the errors and the time limit.
+func (ck *ClusterKit) Replicate(ctx context.Context, partition *Partition, write func(ctx context.Context, node *Node, version Version) error) error {
+	return ck.ClusterKit.Replicate(ctx, partition, write)
+}
+
+// NewEndpoint serves a function that the nodes call on each other. Every node calls it with the
+// same name before [ClusterKit.Start]. [clusterkit.NewEndpoint] has the format and the limits.
+func NewEndpoint[Request, Response any](ck *ClusterKit, name string, handler func(ctx context.Context, request Request) (Response, error)) *Endpoint[Request, Response] {
+	return clusterkit.NewEndpoint(ck.ClusterKit, name, handler)
+}
+
+// Endpoint is a function of the application that its nodes call on each other.
+type Endpoint[Request, Response any] = clusterkit.Endpoint[Request, Response]
+
 // The types of the library.
 type (
 	// Options configure one node. [clusterkit.Options] explains the fields. Set
@@ -234,6 +267,8 @@ type (
 	// PartitionChange describes a copy of a partition that a node has to make.
 	// [clusterkit.PartitionChange] explains the fields.
 	PartitionChange = clusterkit.PartitionChange
+	// Version orders the writes of one partition.
+	Version = clusterkit.Version
 	// Event is a change in the cluster, such as a node that joined.
 	Event = clusterkit.Event
 	// EventKind is the kind of an Event.
@@ -288,6 +323,7 @@ var (
 	ErrNoLeader    = clusterkit.ErrNoLeader
 	ErrNoNode      = clusterkit.ErrNoNode
 	ErrNoPartition = clusterkit.ErrNoPartition
+	ErrNotPrimary  = clusterkit.ErrNotPrimary
 	ErrNotReady    = clusterkit.ErrNotReady
 	ErrOptions     = clusterkit.ErrOptions
 	ErrRefused     = clusterkit.ErrRefused

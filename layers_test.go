@@ -33,7 +33,7 @@ func layers() []layer {
 	all := []layer{
 		{"internal/base", nil},
 		{"internal/peer", []string{"internal/peer", "clusterkit/topology"}},
-		{"clusterkit", []string{"clusterkit", "internal/peer/upgrade"}},
+		{"clusterkit", []string{"clusterkit", "internal/peer"}},
 		{"clusterkit/clustertest", []string{"clusterkit", ".", "internal/testkit"}},
 		{"internal/engine", []string{"internal/engine", "internal/peer", "clusterkit"}},
 		{"internal/cli", []string{"internal/cli", "kvstore/api"}},

@@ -26,6 +26,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
 // ClusterKit is one node of a cluster. Its methods may be called concurrently.
@@ -74,7 +75,11 @@ type ClusterKit struct {
 	http *http.Client
 	// forwards holds the connections of Forward.
 	forwards *http.Transport
-	metrics  *metrics
+	// peers holds the connections of endpoints.
+	peers *peer.Client
+	// writes counts the calls of Replicate. No epoch outlasts a process, so it can begin at 0.
+	writes  atomic.Uint64
+	metrics *metrics
 	// ready is notified whenever HoldsLease may have changed.
 	ready *wait.Broadcast
 	// self describes this node as configured, without its session.
@@ -185,6 +190,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.mustFollow = make(chan struct{}, 1)
 	ck.http = &http.Client{Transport: &http.Transport{DialContext: anyNode{ck}.DialContext, DisableKeepAlives: true}}
 	ck.forwards = newForwards(ck)
+	ck.peers = peer.NewClient(ck.DialContext, ck.clusterUUID)
 	ck.proposer = &proposer{pending: &ck.pendingApplies}
 	ck.hooks = hooks.NewRunner(opts.NodeID, ck.storeID, ck.joined, ck.log)
 	if !opts.ManagedReplication && !opts.ExplicitAcknowledge {

@@ -38,7 +38,7 @@ type nameplate struct {
 }
 
 func (ck *ClusterKit) nameplate() nameplate {
-	own := nameplate{ClusterUUID: ck.dir.Identity().ClusterUUID}
+	own := nameplate{ClusterUUID: ck.clusterUUID()}
 	own.Node.RaftID = ck.serverID()
 	return own
 }

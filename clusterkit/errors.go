@@ -26,6 +26,9 @@ var (
 	// ErrNotReady is returned while this node cannot be sure that its map is current.
 	// Send the request to another node, or again later.
 	ErrNotReady = fault.ErrNotReady
+	// ErrNotPrimary is returned by [ClusterKit.Replicate] when this node is not the primary of
+	// the partition. Nothing was written.
+	ErrNotPrimary = fault.ErrNotPrimary
 )
 
 // Errors of methods that change the nodes or partitions, such as [ClusterKit.Drain].
@@ -56,7 +59,8 @@ var (
 	ErrStale = fault.ErrStale
 	// ErrUnknown is returned when it is not known whether the change was made. It may
 	// also still be made. Every change is conditional, so it can be repeated safely,
-	// and the map shows the outcome.
+	// and the map shows the outcome. [ClusterKit.Replicate] returns it for a write that
+	// may be on some copies.
 	ErrUnknown = fault.ErrUnknown
 	// ErrNoLeader is returned when no leader could be reached. Nothing was changed.
 	ErrNoLeader = fault.ErrNoLeader

@@ -167,6 +167,7 @@ func (ck *ClusterKit) release() error {
 	errs = append(errs, ck.session.Stop(context.Background()))
 	ck.watch.Close()
 	ck.forwards.CloseIdleConnections()
+	ck.peers.Close()
 	ck.wg.Wait()
 	_ = ck.pendingApplies.Wait(context.Background())
 	errs = append(errs, ck.hooks.Cursor.Flush())

@@ -1,14 +1,15 @@
 package main
 
 import (
-	"maps"
+	"slices"
 	"sync"
+
+	"github.com/skshohagmiah/clusterkit"
 )
 
-// entry is a value with its version: the epoch of the primary that wrote it, then a counter.
 type entry struct {
-	Value          []byte
-	Epoch, Counter uint64
+	Value   []byte
+	Version clusterkit.Version
 }
 
 // entries are entries of one partition, by key.
@@ -29,7 +30,7 @@ func (m *memory) merge(partitionID string, arrived entries) {
 	}
 	held := m.partitions[partitionID]
 	for key, e := range arrived {
-		if old := held[key]; e.Epoch > old.Epoch || e.Epoch == old.Epoch && e.Counter > old.Counter {
+		if e.Version.After(held[key].Version) {
 			held[key] = e
 		}
 	}
@@ -58,8 +59,21 @@ func (m *memory) counts() map[string]int {
 	return counts
 }
 
-func (m *memory) snapshot(partitionID string) entries {
+// after returns up to limit entries, with the lowest keys above start.
+func (m *memory) after(partitionID, start string, limit int) entries {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	return maps.Clone(m.partitions[partitionID])
+	held := m.partitions[partitionID]
+	var keys []string
+	for key := range held {
+		if key > start {
+			keys = append(keys, key)
+		}
+	}
+	slices.Sort(keys)
+	batch := entries{}
+	for _, key := range keys[:min(limit, len(keys))] {
+		batch[key] = held[key]
+	}
+	return batch
 }

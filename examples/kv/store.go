@@ -3,42 +3,35 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
-	"log"
 	"net/http"
-	"sync/atomic"
-	"time"
 
 	"github.com/skshohagmiah/clusterkit"
 )
 
-const (
-	maxValueBytes = 1 << 20
-	// writeTimeout is the limit of GetPartition. A slower write may have missed a new copy.
-	writeTimeout = time.Second
-	copyTimeout  = 10 * time.Second
-	retryDelay   = 200 * time.Millisecond
-)
+const maxValueBytes = 1 << 20
 
 type store struct {
-	ck      *clusterkit.ClusterKit
-	client  *http.Client
-	local   memory
-	counter atomic.Uint64
+	ck    *clusterkit.ClusterKit
+	local memory
+	// The nodes call these on each other.
+	write *clusterkit.Endpoint[write, struct{}]
+	read  *clusterkit.Endpoint[cursor, entries]
+}
+
+// write is one value for one copy of a partition.
+type write struct {
+	PartitionID string
+	Entries     entries
 }
 
 // serveStore adds an empty store to a node that is not started yet.
 func serveStore(ck *clusterkit.ClusterKit) {
-	s := &store{
-		ck:     ck,
-		client: &http.Client{Transport: &http.Transport{DialContext: ck.DialContext}, Timeout: copyTimeout},
-		local:  memory{partitions: map[string]entries{}},
-	}
+	s := &store{ck: ck, local: memory{partitions: map[string]entries{}}}
+	s.write = clusterkit.NewEndpoint(ck, "write", s.receiveWrite)
+	s.read = clusterkit.NewEndpoint(ck, "read", s.sendEntries)
 	ck.HandleFunc("PUT /kv/{key}", orUnavailable(s.set))
 	ck.HandleFunc("GET /kv/{key}", orUnavailable(s.get))
-	ck.HandleFunc("POST /copies/{partition}", s.nodesOnly(orUnavailable(s.receiveWrite)))
-	ck.HandleFunc("GET /copies/{partition}", s.nodesOnly(orUnavailable(s.sendPartition)))
 	ck.HandleFunc("GET /stored", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(s.local.counts()) })
 	ck.OnPartitionChange(s.copyPartition)
 	ck.HandlePartitionRelease(func(_ context.Context, partitionID string) error {
@@ -49,13 +42,13 @@ func serveStore(ck *clusterkit.ClusterKit) {
 
 // set acknowledges a value when the primary and all replicas have it.
 func (s *store) set(w http.ResponseWriter, r *http.Request) error {
+	key := r.PathValue("key")
 	value, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxValueBytes))
 	if err != nil {
 		http.Error(w, "cannot read a value of up to 1 MiB: "+err.Error(), http.StatusBadRequest)
 		return nil
 	}
-	deadline := time.Now().Add(writeTimeout)
-	partition, err := s.ck.GetPartition(r.PathValue("key"))
+	partition, err := s.ck.GetPartition(key)
 	if err != nil {
 		return err
 	}
@@ -63,19 +56,15 @@ func (s *store) set(w http.ResponseWriter, r *http.Request) error {
 		s.ck.Forward(w, r, partition)
 		return nil
 	}
-	ctx, cancel := context.WithDeadline(r.Context(), deadline)
-	defer cancel()
-	write := entries{r.PathValue("key"): {Value: value, Epoch: partition.Epoch, Counter: s.counter.Add(1)}}
-	for _, replica := range s.ck.GetReplicas(partition) {
-		if err := s.sendWrite(ctx, &replica, partition.ID, write); err != nil {
-			return err
-		}
-	}
-	s.local.merge(partition.ID, write) // last, so that readers see only what the replicas have
-	if !s.ck.IsPrimary(partition) || time.Now().After(deadline) {
-		return errors.New("the write was too slow, or the primary has changed: repeat it")
-	}
-	return nil
+	return s.ck.Replicate(r.Context(), partition, func(ctx context.Context, node *clusterkit.Node, version clusterkit.Version) error {
+		_, err := s.write.Call(ctx, node, write{partition.ID, entries{key: {value, version}}})
+		return err
+	})
+}
+
+func (s *store) receiveWrite(_ context.Context, w write) (struct{}, error) {
+	s.local.merge(w.PartitionID, w.Entries)
+	return struct{}{}, nil
 }
 
 // get reads before it asks IsPrimary. No other primary can then have written before the read.
@@ -94,36 +83,6 @@ func (s *store) get(w http.ResponseWriter, r *http.Request) error {
 		_, _ = w.Write(value)
 	}
 	return nil
-}
-
-// copyPartition is the copy hook. The copy counts as complete when the hook returns, so it retries
-// for as long as this node needs the data.
-func (s *store) copyPartition(partitionID string, copyFrom, copyTo *clusterkit.Node) {
-	if copyTo.ID != s.ck.GetMyNodeID() || copyFrom == nil {
-		return // another node copies, or the partition starts empty
-	}
-	for {
-		err := s.fetchPartition(copyFrom, partitionID)
-		if err == nil {
-			return
-		}
-		log.Printf("cannot copy %s yet: %v", partitionID, err)
-		select {
-		case <-s.ck.Done():
-			return
-		case <-time.After(retryDelay):
-		}
-		partition, err := s.ck.GetPartitionByID(partitionID)
-		if err != nil {
-			continue
-		}
-		if !s.ck.IsReplica(partition) {
-			return
-		}
-		if primary := s.ck.GetPrimary(partition); primary != nil {
-			copyFrom = primary
-		}
-	}
 }
 
 // orUnavailable answers an error with status 503, which tells the client to try again.

@@ -90,7 +90,7 @@ func TestAcknowledgedValuesOutliveAllProcesses(t *testing.T) {
 
 func TestAfterAJoinEachNodeKeepsOnlyItsPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const keys = 40
+		const keys = 6 * batchSize // several batches for a partition
 		c, perPartition := newCluster(t), map[string]int{}
 		for i := range keys {
 			key := strconv.Itoa(i)
@@ -148,9 +148,13 @@ func TestValuesUpToTheLimitAreStoredAsSent(t *testing.T) {
 
 func TestLateCopyKeepsTheNewerWrite(t *testing.T) {
 	m := memory{partitions: map[string]entries{}}
-	for _, e := range []entry{{[]byte("old"), 1, 8}, {[]byte("newest"), 2, 2}, {[]byte("late"), 2, 1}, {[]byte("late"), 1, 9}} {
-		m.merge("partition-0", entries{"key": e})
+	merge := func(value string, epoch, counter uint64) {
+		m.merge("partition-0", entries{"key": {[]byte(value), clusterkit.Version{Epoch: epoch, Counter: counter}}})
 	}
+	merge("old", 1, 8)
+	merge("newest", 2, 2)
+	merge("late", 2, 1)
+	merge("late", 1, 9)
 	if got, _ := m.value("partition-0", "key"); string(got) != "newest" {
 		t.Errorf("the value is %q", got)
 	}

@@ -15,6 +15,7 @@ var (
 	ErrDataDir           = errors.New("data directory cannot be used")
 	ErrJoinRefused       = errors.New("join refused")
 	ErrNotReady          = errors.New("no current cluster map: this node has not joined yet, cannot reach the leader, or has stopped")
+	ErrNotPrimary        = errors.New("this node is not the primary of the partition, and has written nothing")
 	ErrRefused           = errors.New("refused")
 	ErrNoNode      error = refusal("no such node")
 	ErrNoPartition error = refusal("no such partition")

@@ -85,8 +85,8 @@ func (h *Runner) complete(j *copyJob) bool {
 	}
 }
 
-// requestTime is how long a request that started with an earlier map may take.
-const requestTime = time.Second
+// RequestTime is how long a request that started with an earlier map may take.
+const RequestTime = time.Second
 
 const writersPoll = 20 * time.Millisecond
 
@@ -105,7 +105,7 @@ func (h *Runner) awaitWriters(j *copyJob) bool {
 		}
 	}
 	if !j.initial {
-		wait.Sleep(j.ctx, requestTime)
+		wait.Sleep(j.ctx, RequestTime)
 	}
 	return j.ctx.Err() == nil
 }

@@ -126,7 +126,7 @@ func (h *Runner) poll() bool {
 	h.clearFences(confirmed)
 	for partition, r := range h.releases {
 		if r.due.IsZero() && (left || r.version <= confirmed) {
-			r.due = time.Now().Add(requestTime)
+			r.due = time.Now().Add(RequestTime)
 		}
 		if h.releaseIsDue(partition) {
 			h.startWork(partition)

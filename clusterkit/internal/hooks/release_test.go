@@ -135,7 +135,7 @@ func TestReleaseWaitsForOlderRequestsAndIsRepeatedUntilItSucceeds(t *testing.T) 
 			return nil
 		})
 		r.start()
-		r.expect(requestTime-time.Millisecond, 0, "while requests may run")
+		r.expect(RequestTime-time.Millisecond, 0, "while requests may run")
 		r.expect(10*time.Second, 4, "after three failures")
 		r.assign("n2")
 		r.cancel("n2")
@@ -158,7 +158,7 @@ func TestCopyOfAReturningPartitionBeginsASecondAfterItsRelease(t *testing.T) {
 		after(t, 10*time.Second)
 		close(finish)
 		// The release may have deleted a write that the primary has not stored yet.
-		after(t, requestTime-time.Millisecond)
+		after(t, RequestTime-time.Millisecond)
 		copies.want(t, "before all writes have ended")
 		r.expect(10*time.Second, 1, "while the node has a copy")
 		copies.want(t, "afterwards", "partition-0: n2 from n1")

@@ -1,0 +1,118 @@
+package clusterkit
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+
+	"github.com/skshohagmiah/clusterkit/internal/peer"
+)
+
+// maxEndpointBytes limits the encoded request of an [Endpoint], and its response.
+const maxEndpointBytes = 32 << 20
+
+var endpointName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
+
+// Endpoint is a function of the application that its nodes call on each other, for example to
+// store a write or to read a part of a partition.
+type Endpoint[Request, Response any] struct {
+	ck      *ClusterKit
+	name    string
+	route   peer.Endpoint[Request, Response]
+	handler func(context.Context, Request) (Response, error)
+}
+
+// NewEndpoint serves a function at POST /clusterkit/endpoints/NAME. Every node calls it with the
+// same name before [ClusterKit.Start]. With a [Options.Token], calls use TLS, and only nodes can
+// make them.
+//
+// Requests and responses travel in the format of [encoding/gob], which sends only exported fields.
+// Each can have up to 32 MiB. Use struct{} for one without content. NewEndpoint panics if the name
+// is in use, or has other characters than letters, digits, "-" and "_".
+func NewEndpoint[Request, Response any](ck *ClusterKit, name string, handler func(ctx context.Context, request Request) (Response, error)) *Endpoint[Request, Response] {
+	if !endpointName.MatchString(name) {
+		panic(fmt.Sprintf("clusterkit: NewEndpoint: the name %q is not valid: use letters, digits, - and _", name))
+	}
+	if handler == nil {
+		panic("clusterkit: NewEndpoint: the handler of " + name + " is nil")
+	}
+	e := &Endpoint[Request, Response]{ck: ck, name: name, handler: handler}
+	e.route = peer.Endpoint[Request, Response]{
+		Method:           http.MethodPost,
+		Path:             "/clusterkit/endpoints/" + name,
+		Question:         boundedGob[Request]("request"),
+		Answer:           boundedGob[Response]("response"),
+		MaxQuestionBytes: maxEndpointBytes,
+		MaxAnswerBytes:   maxEndpointBytes,
+		Lane:             peer.Long, // a handler may call further endpoints
+	}
+	serve := peer.SameCluster(ck.clusterUUID, e.route.Serve(handler))
+	ck.HandleFunc(e.route.Pattern(), func(w http.ResponseWriter, r *http.Request) {
+		if !ck.FromNode(r) {
+			http.Error(w, "this route is for the nodes of the cluster", http.StatusForbidden)
+			return
+		}
+		serve.ServeHTTP(w, r)
+	})
+	return e
+}
+
+// Call runs the function on a node, which may be this one, and never repeats it. Only the context
+// limits how long that takes. After an error, the function may or may not have run. An error of
+// the function arrives as its text.
+func (e *Endpoint[Request, Response]) Call(ctx context.Context, node *Node, request Request) (response Response, err error) {
+	switch {
+	case node == nil:
+		return response, fmt.Errorf("call %s: the node is nil", e.name)
+	case node.ID == e.ck.GetMyNodeID():
+		response, err = e.callHere(ctx, request)
+	default:
+		response, err = e.route.Call(ctx, e.ck.peers, node.IP, request)
+	}
+	if err != nil {
+		return response, fmt.Errorf("call %s on %s: %w", e.name, node.ID, err)
+	}
+	return response, nil
+}
+
+// callHere encodes the values and flattens the error, so that this node acts like the others.
+func (e *Endpoint[Request, Response]) callHere(ctx context.Context, request Request) (Response, error) {
+	var none Response
+	request, err := transcode(e.route.Question, request)
+	if err != nil {
+		return none, err
+	}
+	response, err := e.handler(ctx, request)
+	if err != nil {
+		return none, errors.New(err.Error())
+	}
+	return transcode(e.route.Answer, response)
+}
+
+func transcode[T any](encoding peer.Encoding[T], value T) (T, error) {
+	encoded, err := encoding.Encode(value)
+	if err != nil {
+		var none T
+		return none, err
+	}
+	return encoding.Decode(encoded)
+}
+
+// boundedGob refuses a large value before it is sent. what names the value in the error.
+func boundedGob[T any](what string) peer.Encoding[T] {
+	encoding := peer.Gob[T]()
+	encode := encoding.Encode
+	encoding.Encode = func(value T) ([]byte, error) {
+		encoded, err := encode(value)
+		if len(encoded) > maxEndpointBytes {
+			return nil, fmt.Errorf("the %s has %d bytes, and the limit is %d: send it in parts", what, len(encoded), maxEndpointBytes)
+		}
+		return encoded, err
+	}
+	return encoding
+}
+
+// clusterUUID is "" until the node has joined for the first time.
+func (ck *ClusterKit) clusterUUID() string { return ck.dir.Identity().ClusterUUID }
