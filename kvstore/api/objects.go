@@ -8,6 +8,8 @@ const (
 	TimerPrefix = "object.timer/"
 	// ReceiptPrefix begins the keys that show which of these calls have arrived.
 	ReceiptPrefix = "object.receipt/"
+	// TimerNamePrefix begins the keys that say which of these calls has a name.
+	TimerNamePrefix = "object.named/"
 	// TimersPausedKey holds back all timers while it exists.
 	TimersPausedKey = "object.paused"
 )

@@ -22,6 +22,8 @@ type Call struct {
 	rt      *runtime
 	ctx     context.Context
 	key, id string
+	// read is [command.Invocation.Read].
+	read func(key string) ([]byte, error)
 	// due is the time of the timer that makes this call, if there is one.
 	now, due time.Time
 
@@ -93,25 +95,37 @@ func (c *Call) store(value []byte) {
 }
 
 func (c *Call) schedule(due time.Time, t timer) {
-	if c.returned.Load() {
-		c.rt.log.Error("a call was scheduled after its method had returned, and is dropped: call Schedule in the method", "object", c.key, "method", t.Method)
-		return
+	if !c.hasReturned() {
+		c.writes = append(c.writes, command.Write{Key: timerKey(due, c.key), Value: t.encode()})
 	}
-	c.writes = append(c.writes, command.Write{Key: timerKey(due, c.key), Value: t.encode()})
+}
+
+// hasReturned reports whether it is too late to change a timer, and logs that mistake.
+func (c *Call) hasReturned() bool {
+	returned := c.returned.Load()
+	if returned {
+		c.rt.log.Error("a timer was changed after its method had returned, and the change is dropped: call Schedule, SetTimer and CancelTimer in the method", "object", c.key)
+	}
+	return returned
 }
 
 // run runs a method and counts it. A panic becomes a refusal.
-func (c *Call) run(m method, typ string, in command.Invocation) (result []byte, err error) {
-	outcome := "ok"
+func (c *Call) run(m *method, in command.Invocation) (result []byte, err error) {
+	outcome := "panic" // also if the method ends its goroutine
 	defer func() {
 		c.returned.Store(true)
-		if value := recover(); value != nil {
-			c.rt.log.Error("a method has panicked, so its call has no effect", "object", in.Key, "method", in.Method, "panic", value, "stack", string(debug.Stack()))
-			outcome, err = "panic", refuse(errors.New(fmt.Sprint("the method has panicked: ", value)))
-		} else if err != nil {
-			outcome = "refused"
+		value := recover()
+		if outcome == "panic" {
+			c.rt.log.Error("a method has panicked, so its call has no effect", "object", in.Key, "method", m.name, "panic", value, "stack", string(debug.Stack()))
+			c.rt.panics.WithLabelValues(m.typ.name, m.name).Inc()
+			err = refuse(errors.New(fmt.Sprint("the method has panicked: ", value)))
 		}
-		c.rt.calls.WithLabelValues(typ, in.Method, outcome).Inc()
+		c.rt.calls.WithLabelValues(m.typ.name, m.name, outcome).Inc()
 	}()
-	return m(c, in.Value, in.Arg)
+	result, err = m.run(c, in.Value, in.Arg)
+	outcome = "ok"
+	if err != nil {
+		outcome = "refused"
+	}
+	return result, err
 }

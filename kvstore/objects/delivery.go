@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
@@ -37,9 +38,18 @@ type timer struct {
 	Failures int            `json:"failures,omitempty"`
 	// Error is the last failure, for operators.
 	Error string `json:"error,omitempty"`
+	// Name and First are set for a named timer. First is the key that it had before any failure.
+	//
+	// Both are stored as part of the method: "METHOD FIRST NAME". A release without named timers drops
+	// unknown fields, and would deliver a cancelled timer. It keeps an unknown method, and postpones it.
+	Name  string `json:"-"`
+	First string `json:"-"`
 }
 
 func (t timer) encode() []byte {
+	if t.Name != "" {
+		t.Method = strings.Join([]string{t.Method, t.First, t.Name}, " ")
+	}
 	data, _ := codec.Encode(&t) // its parts are valid UTF-8 and JSON
 	return data
 }
@@ -48,6 +58,9 @@ func decodeTimer(key string, data []byte) (timer, error) {
 	t, err := codec.Decode[timer](data)
 	if typ, id := splitObjectKey(t.Object); err != nil || typ == "" || id == "" || len(t.Arg) == 0 {
 		return t, fmt.Errorf("the value of %s is no timer: delete that key", key)
+	}
+	if parts := strings.SplitN(t.Method, " ", 3); len(parts) == 3 {
+		t.Method, t.First, t.Name = parts[0], parts[1], parts[2]
 	}
 	return t, nil
 }

@@ -42,7 +42,7 @@ func incompatible(format string, args ...any) error {
 }
 
 func errUnreadable(key string, cause error) error {
-	return incompatible("the value of %s does not fit its type: %v; run the version that has written it, and use a new field for a new type", key, cause)
+	return incompatible("the value of %s does not fit its type: %v; run the version that has written it, or convert it with objects.Migrate", key, cause)
 }
 
 func errUnencodable(what string, cause error) error {

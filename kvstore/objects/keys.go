@@ -1,6 +1,8 @@
 package objects
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"strconv"
 	"strings"
 	"sync"
@@ -19,6 +21,7 @@ import (
 //	object/TYPE/ID                     the value
 //	object.timer/DUE-UUID{TAG}         a scheduled call, in the slot of the object that has scheduled it
 //	object.receipt/{TAG}DUE-UUID{TAG}  its outcome, in the slot of the object that has received it
+//	object.named/{TAG}HASH             the name of a timer, in the slot of its object
 //
 // DUE has a fixed width, and the UUIDs of a process ascend. So a partition lists its timers in the
 // order in which they are due.
@@ -51,6 +54,17 @@ func splitObjectKey(key string) (typ, id string) {
 // timerKey returns a new key in the slot of another key.
 func timerKey(due time.Time, beside string) string {
 	return timerkey.Prefix(due) + "-" + uuid.Must(uuid.NewV7()).String() + tagOf(beside)
+}
+
+// isTimerBeside reports whether [timerKey] can have returned a key.
+func isTimerBeside(key, beside string) bool {
+	return strings.HasPrefix(key, api.TimerPrefix) && topology.Slot(key) == topology.Slot(beside)
+}
+
+// nameKey returns the key for a name that an object gives to a timer. Both can be too long for a key.
+func nameKey(object, name string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%q %q", object, name))
+	return fmt.Sprintf("%s%s%x", api.TimerNamePrefix, tagOf(object), sum)
 }
 
 func receiptKey(timer, receiver string) string {

@@ -17,12 +17,21 @@ type None = struct{}
 
 // Func is a method with an argument A and a result R. It works on every node, and may be called
 // concurrently.
-type Func[A, R any] struct {
-	app       *App
-	typ, name string
+type Func[A, R any] struct{ *method }
+
+// method is a method without its Go types.
+type method struct {
+	typ *definition
+	// storedName is the name in timers and requests. It differs from name after [Func.Formerly].
+	name, storedName string
+	// run gets the stored object and the JSON of the argument.
+	run func(c *Call, stored, arg []byte) (result []byte, err error)
+	// checkArg returns an error if run would refuse the JSON of an argument.
+	checkArg func(arg []byte) error
 }
 
-// Method adds a method to a type. Timers store the name, so it must stay the same in later releases.
+// Method adds a method to a type. Timers store the name, so a later release that changes it
+// needs [Func.Formerly].
 //
 // f gets a copy of the value, which is zero if the object does not exist. Its maps are not nil. If f
 // returns no error, the changes of the value and the scheduled calls are stored together. After an
@@ -31,28 +40,60 @@ type Func[A, R any] struct {
 // If the primary changes before the commit, f runs again on the next one, and only one run counts.
 // So whatever f does outside of its object must be safe to repeat.
 func Method[T, A, R any](t *Type[T], name string, f func(c *Call, value *T, arg A) (R, error)) *Func[A, R] {
+	m := &method{typ: t.definition, name: name, storedName: name, run: untyped(t.definition, f)}
+	m.checkArg = func(arg []byte) error {
+		_, err := openWhole[A](arg)
+		return err
+	}
 	t.app.define(fmt.Sprintf("method %q of type %q", name, t.name), name, func() bool {
-		methods := t.app.methods[t.name]
-		_, taken := methods[name]
-		if methods != nil { // else the name of the type was refused
-			methods[name] = untyped(f)
-		}
-		return !taken
+		return t.addMethod(name, m)
 	}, codec.Check[A](), codec.Check[R]())
-	return &Func[A, R]{t.app, t.name, name}
+	return &Func[A, R]{m}
+}
+
+// Formerly declares the name that the method had in earlier releases, and returns f. Timers and request
+// IDs keep using that name, so those of both releases work with both, during a deploy and after a rollback.
+// After several renames, declare the first name.
+func (f *Func[A, R]) Formerly(name string) *Func[A, R] {
+	f.typ.app.define(fmt.Sprintf("earlier name %q of method %q of type %q", name, f.name, f.typ.name), name, func() bool {
+		first := f.storedName == f.name
+		f.storedName = name
+		return first && f.typ.addMethod(name, f.method)
+	})
+	return f
+}
+
+// openWhole decodes JSON, and returns an error if T lacks one of its fields.
+func openWhole[T any](data []byte) (*codec.Document[T], error) {
+	document, err := codec.Open[T](data)
+	if err != nil {
+		return nil, err
+	}
+	return document, document.Whole()
+}
+
+// openObject decodes the stored object of a call, and warns of the parts that T cannot read.
+func openObject[T any](c *Call, d *definition, stored []byte) (object *codec.Document[T], err error) {
+	current, err := d.upgrade(stored)
+	if err == nil {
+		object, err = codec.Open[T](current)
+	}
+	if err != nil {
+		c.rt.audit.notice(c.key, codec.Unread{}, err)
+		return nil, errUnreadable(c.key, err)
+	}
+	c.rt.audit.notice(c.key, object.Unread, nil)
+	return object, nil
 }
 
 // untyped returns f between the decoding of its inputs and the encoding of its outputs.
-func untyped[T, A, R any](f func(*Call, *T, A) (R, error)) method {
+func untyped[T, A, R any](d *definition, f func(*Call, *T, A) (R, error)) func(*Call, []byte, []byte) ([]byte, error) {
 	return func(c *Call, stored, encodedArg []byte) ([]byte, error) {
-		object, err := codec.Open[T](stored)
+		object, err := openObject[T](c, d, stored)
 		if err != nil {
-			return nil, errUnreadable(c.key, err)
+			return nil, err
 		}
-		arg, err := codec.Open[A](encodedArg)
-		if err == nil {
-			err = arg.Whole()
-		}
+		arg, err := openWhole[A](encodedArg)
 		if err != nil {
 			return nil, incompatible("the argument does not fit the method on %s: %v; %s", c.rt.host.ID, err, fixVersions)
 		}
@@ -68,10 +109,12 @@ func untyped[T, A, R any](f func(*Call, *T, A) (R, error)) method {
 			c.store(nil)
 		case errors.Is(err, codec.ErrUnknownField):
 			return nil, incompatible("%s on %s: %v; %s", c.key, c.rt.host.ID, err, fixVersions)
+		case errors.Is(err, codec.ErrRounded):
+			return nil, errUnreadable(c.key, err)
 		case err != nil:
 			return nil, errUnencodable("the value of "+c.key, err)
 		case changed || c.created && !c.exists:
-			c.store(value)
+			c.store(withVersion(d.version, value))
 		}
 		return encode("the result", &result)
 	}
@@ -105,7 +148,11 @@ func (f *Func[A, R]) Call(ctx context.Context, id string, arg A) (R, error) {
 
 // CallOnce is [Func.Call] for a request that the application may repeat, also on another node. For ten
 // minutes, further calls of this method with the same id and requestID return the first result or
-// refusal, and run nothing.
+// refusal, and run nothing, whatever their argument is.
+//
+// So requestID must be unique among all clients. Let the client make a random one for each request,
+// such as [crypto/rand.Text] or a UUID, and send it with each repetition. With a counter, two clients
+// would collide, and the second would get the result of the first.
 func (f *Func[A, R]) CallOnce(ctx context.Context, id string, arg A, requestID string) (result R, err error) {
 	if requestID == "" {
 		return result, api.Errorf(api.CodeBadRequest, "requestID: must not be empty")
@@ -114,12 +161,12 @@ func (f *Func[A, R]) CallOnce(ctx context.Context, id string, arg A, requestID s
 }
 
 func (f *Func[A, R]) call(ctx context.Context, id string, arg A, requestID string) (result R, err error) {
-	rt, key, err := f.app.reach(ctx, f.typ, id)
+	rt, key, err := f.typ.app.reach(ctx, f.typ.storedName, id)
 	encoded, invalid := encode("the argument", &arg)
 	if err := cmp.Or(err, invalid, checkOutsideMethod(ctx)); err != nil {
 		return result, err
 	}
-	answer, err := rt.send(ctx, key, f.name, encoded, requestID)
+	answer, err := rt.send(ctx, key, f.storedName, encoded, requestID)
 	if err != nil {
 		return result, err
 	}
@@ -137,12 +184,13 @@ func (f *Func[A, R]) call(ctx context.Context, id string, arg A, requestID strin
 // another method or in this one, whose changes are stored in the same commit as the timer.
 //
 // The scheduled call takes effect once, through crashes, failovers and moves. While it returns an
-// error, it is repeated with pauses of up to a minute. Its result is dropped.
+// error, it is repeated with pauses of up to a minute. Its result is dropped. For a call that can be
+// cancelled or replaced, use [Func.SetTimer].
 func (f *Func[A, R]) Schedule(c *Call, delay time.Duration, id string, arg A) {
-	key, err := objectKey(f.typ, id)
+	key, err := objectKey(f.typ.storedName, id)
 	encoded, invalid := encode("the argument of a scheduled call", &arg)
 	if c.invalid = cmp.Or(c.invalid, err, invalid); c.invalid == nil {
-		c.schedule(c.Now().Add(max(0, delay)), timer{Object: key, Method: f.name, Arg: encoded})
+		c.schedule(c.Now().Add(max(0, delay)), timer{Object: key, Method: f.storedName, Arg: encoded})
 	}
 }
 
@@ -154,8 +202,8 @@ type Timer[A any] struct {
 	Arg   A
 }
 
-// Scheduled returns the calls of this method that c has scheduled so far, in that order. If one of
-// the scheduled calls is invalid, it returns the error with which c would fail.
+// Scheduled returns the calls of this method that c has scheduled or set so far and not cancelled, in
+// that order. If one of the scheduled calls is invalid, it returns the error with which c would fail.
 func (f *Func[A, R]) Scheduled(c *Call) ([]Timer[A], error) {
 	if c.invalid != nil {
 		return nil, c.invalid
@@ -163,7 +211,7 @@ func (f *Func[A, R]) Scheduled(c *Call) ([]Timer[A], error) {
 	var timers []Timer[A]
 	for _, write := range c.writes {
 		due, isTimer := timerkey.Due([]byte(write.Key))
-		if !isTimer {
+		if !isTimer || write.Value == nil {
 			continue
 		}
 		t, err := decodeTimer(write.Key, write.Value)
@@ -171,7 +219,7 @@ func (f *Func[A, R]) Scheduled(c *Call) ([]Timer[A], error) {
 			return nil, err
 		}
 		typ, id := splitObjectKey(t.Object)
-		if typ != f.typ || t.Method != f.name {
+		if typ != f.typ.storedName || t.Method != f.storedName {
 			continue
 		}
 		arg, err := codec.Decode[A](t.Arg)

@@ -31,6 +31,7 @@ import (
 	"fmt"
 	"log/slog"
 	"regexp"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -49,19 +50,43 @@ import (
 // It runs on one node at a time, or on all nodes of a cluster of package kvtest.
 type App struct {
 	mu sync.Mutex
-	// methods has the methods by the name of their type, and then by their own.
-	methods  map[string]map[string]method
+	// types are in the order of their definitions, and stored has them by the names in their keys.
+	types    []*definition
+	stored   map[string]*definition
 	problems []error
 	// opened is set by Open. The fields above do not change afterwards.
 	opened atomic.Bool
 	nodes  nodes
 }
 
-// method is a method without its Go types. It gets the JSON of the argument.
-type method func(c *Call, value, arg []byte) (result []byte, err error)
-
 // NewApp returns an application without types.
-func NewApp() *App { return &App{methods: map[string]map[string]method{}} }
+func NewApp() *App { return &App{stored: map[string]*definition{}} }
+
+// addType reports whether the name was free.
+func (a *App) addType(storedName string, d *definition) bool {
+	_, taken := a.stored[storedName]
+	a.stored[storedName] = d
+	return !taken
+}
+
+// method returns the method that a timer or a request names, or nil.
+func (a *App) method(storedType, name string) *method {
+	if d := a.stored[storedType]; d != nil {
+		return d.methods[name]
+	}
+	return nil
+}
+
+// check returns the mistakes in the definitions.
+func (a *App) check() error {
+	mistakes := slices.Clone(a.problems)
+	for _, d := range a.types {
+		if err := d.checkMigrations(); err != nil {
+			mistakes = append(mistakes, api.Errorf(api.CodeBadRequest, "type %q: %v", d.name, err))
+		}
+	}
+	return errors.Join(mistakes...)
+}
 
 var validName = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
@@ -100,7 +125,7 @@ func (a *App) Open(control clusterkit.Options, o kvstore.Options) (*kvstore.Stor
 	if !a.nodes.admit(world) {
 		return nil, api.Errorf(api.CodeBadRequest, "the App is open already: close its store, or make another App; only the nodes of one kvtest cluster can share an App")
 	}
-	if err := errors.Join(a.problems...); err != nil {
+	if err := a.check(); err != nil {
 		return nil, err
 	}
 	if c := control.Config; c != nil && c.Hash != "" && c.Hash != clusterkit.HashCRC16Slots {
@@ -115,6 +140,7 @@ func (a *App) Open(control clusterkit.Options, o kvstore.Options) (*kvstore.Stor
 		return nil, errors.Join(err, store.Close())
 	}
 	store.ClusterKit().WhilePrimary(rt.timers.serve)
+	store.ClusterKit().WhilePrimary(rt.audit.serve)
 	a.opened.Store(true)
 	a.nodes.add(rt)
 	return store, nil
@@ -126,9 +152,11 @@ type runtime struct {
 	kit     *clusterkit.ClusterKit
 	host    *program.Host
 	timers  *timers
+	audit   *audit
 	client  *client.Client
 	log     *slog.Logger
 	calls   *prometheus.CounterVec
+	panics  *prometheus.CounterVec
 	callers callers
 }
 
@@ -137,7 +165,16 @@ func newRuntime(a *App, store *kvstore.Store) *runtime {
 		Name: "object_calls_total",
 		Help: "Methods that this node has run, by type, method and outcome: ok, refused or panic.",
 	}, []string{"type", "method", "outcome"})
-	return &runtime{app: a, kit: store.ClusterKit(), client: store.Client(), calls: calls}
+	panics := prometheus.NewCounterVec(prometheus.CounterOpts{
+		Name: "object_panics_total",
+		Help: "Methods that have panicked on this node, by type and method.",
+	}, []string{"type", "method"})
+	for _, d := range a.types {
+		for _, m := range d.methods {
+			panics.WithLabelValues(d.name, m.name) // an alert sees the first panic only as a rise from 0
+		}
+	}
+	return &runtime{app: a, kit: store.ClusterKit(), client: store.Client(), calls: calls, panics: panics}
 }
 
 // Attach implements [program.Program].
@@ -145,21 +182,33 @@ func (rt *runtime) Attach(host *program.Host) error {
 	rt.host = host
 	rt.log = host.Log
 	rt.timers = newTimers(rt)
-	if err := errors.Join(host.Metrics.Register(rt.calls), host.Metrics.Register(rt.timers.outcomes)); err != nil {
+	rt.audit = newAudit(rt)
+	if err := errors.Join(host.Metrics.Register(rt.calls), host.Metrics.Register(rt.panics), host.Metrics.Register(rt.timers.outcomes)); err != nil {
 		return err
 	}
-	host.Engine.AddWarnings(rt.timers.warnings)
+	host.Engine.AddWarnings(rt.warnings)
 	return nil
+}
+
+func (rt *runtime) warnings() []string {
+	all := slices.Concat(rt.timers.problems.warnings(), rt.audit.warnings())
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // Detach implements [program.Program].
 func (rt *runtime) Detach() { rt.app.nodes.remove(rt) }
 
 // Written implements [program.Program].
-func (rt *runtime) Written(partition int, key []byte) { rt.timers.written(partition, key) }
+func (rt *runtime) Written(partition int, key []byte) {
+	rt.timers.written(partition, key)
+	rt.audit.written(partition, key)
+}
 
 // Run runs a method on this node, which is the primary. It implements [program.Program].
 func (rt *runtime) Run(ctx context.Context, in command.Invocation) (command.MethodResult, error) {
+	typ, id := splitObjectKey(in.Key)
+	c := &Call{rt: rt, ctx: ctx, key: in.Key, id: id, read: in.Read, exists: in.Value != nil}
 	if in.Timer != "" {
 		// The receipt was absent, and it outlasts the timer. So if the timer still exists now, this
 		// call has not arrived before, however late this attempt is.
@@ -170,17 +219,18 @@ func (rt *runtime) Run(ctx context.Context, in command.Invocation) (command.Meth
 		if err := cmp.Or(err, rt.checkPause(ctx)); err != nil {
 			return command.MethodResult{}, err
 		}
+		if wanted, err := c.claim(t); !wanted {
+			return command.MethodResult{}, err
+		}
 		in.Method = t.Method
 		in.Arg = t.Arg
 	}
-	typ, id := splitObjectKey(in.Key)
-	m := rt.app.methods[typ][in.Method]
+	m := rt.app.method(typ, in.Method)
 	if m == nil {
 		return command.MethodResult{}, incompatible("the program on %s has no method %q for the type %q: call it when all nodes run a version that has it", rt.host.ID, in.Method, typ)
 	}
-	c := &Call{rt: rt, ctx: ctx, key: in.Key, id: id, exists: in.Value != nil}
 	c.due, _ = timerkey.Due([]byte(in.Timer))
-	result, err := c.run(m, typ, in)
+	result, err := c.run(m, in)
 	effects := command.MethodResult{Answer: append([]byte{answerResult}, result...), Writes: c.writes}
 	switch refused, ok := errors.AsType[*refusal](err); {
 	case ok && in.Timer == "":

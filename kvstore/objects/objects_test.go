@@ -129,8 +129,8 @@ func TestOlderVersionKeepsOrRefusesWhatItDoesNotKnow(t *testing.T) {
 		b.set("object/account/ann", `{"Balance":1,"Limit":500}`)
 		must(t, errorOf(b.add.Call(t.Context(), "ann", 1)))
 		type newer struct{ Balance, Limit int }
-		expectError(t, errorOf((&Func[newer, None]{b.app, replace.typ, replace.name}).Call(t.Context(), "ann", newer{5, 7})), ErrIncompatible, `"Limit"`)
-		expectError(t, errorOf((&Func[int, int]{b.app, "account", "ad"}).Call(t.Context(), "ann", 1)), ErrIncompatible, `no method "ad"`)
+		expectError(t, errorOf((&Func[newer, None]{replace.method}).Call(t.Context(), "ann", newer{5, 7})), ErrIncompatible, `"Limit"`)
+		expectError(t, errorOf((&Func[int, int]{&method{typ: replace.typ, storedName: "ad"}}).Call(t.Context(), "ann", 1)), ErrIncompatible, `no method "ad"`)
 		if v, err := b.kv.Get(t.Context(), "object/account/ann"); string(v.Data) != `{"Balance":2,"Limit":500,"Log":[]}` {
 			t.Errorf("the value is %s, %v", v.Data, err)
 		}

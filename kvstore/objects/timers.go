@@ -4,12 +4,10 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/time/rate"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/machine"
@@ -38,24 +36,17 @@ type timers struct {
 	*runtime
 	clocks     machine.Clocks
 	outcomes   *prometheus.CounterVec
+	problems   *problems
 	delivering chan struct{}
 	// senders has the *sender of each partition that this node leads.
 	senders sync.Map
-
-	mu sync.Mutex
-	// problems are the reasons why due calls have not taken effect, by their texts.
-	problems map[string]*problem
-}
-
-type problem struct {
-	until   time.Time
-	logging rate.Sometimes
 }
 
 func newTimers(rt *runtime) *timers {
 	return &timers{
-		clocks:  rt.kit.Options().Machine.Clocks(),
-		runtime: rt, delivering: make(chan struct{}, maxDelivering), problems: map[string]*problem{},
+		clocks:   rt.kit.Options().Machine.Clocks(),
+		problems: newProblems(rt.log),
+		runtime:  rt, delivering: make(chan struct{}, maxDelivering),
 		outcomes: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "object_timers_total",
 			Help: "Scheduled calls that this node has delivered, by outcome: ok, or failed and scheduled again.",
@@ -75,32 +66,6 @@ func (t *timers) written(partition int, key []byte) {
 	} else if leads {
 		signal(s.untidy)
 	}
-}
-
-// report logs a problem, and makes it a warning for some time. Warnings are public, so only the log
-// has the details.
-func (t *timers) report(text string, lasts time.Duration, details ...any) {
-	t.mu.Lock()
-	p := t.problems[text]
-	if p == nil {
-		p = &problem{logging: rate.Sometimes{Interval: 5 * time.Second}}
-		t.problems[text] = p
-	}
-	p.until = time.Now().Add(lasts)
-	t.mu.Unlock()
-	p.logging.Do(func() { t.log.Warn(text, details...) })
-}
-
-func (t *timers) warnings() (all []string) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for text, p := range t.problems {
-		if time.Now().Before(p.until) {
-			all = append(all, text)
-		}
-	}
-	slices.Sort(all)
-	return all
 }
 
 // sender delivers the timers of one partition, while this node is its primary.
@@ -201,11 +166,11 @@ func (s *sender) search(ctx context.Context) (failure error) {
 		}
 		t, err := decodeTimer(key, item.Value)
 		if err != nil {
-			s.report("a key among the timers is no timer: see the log, and delete it", time.Minute, "err", err)
+			s.problems.report("a key among the timers is no timer: see the log, and delete it", time.Minute, "err", err)
 			return true
 		}
 		if failure = checkPause(); failure == errPaused { //nolint:errorlint // errors.Is compares only the code
-			s.report(failure.Error(), 8*searchAgain)
+			s.problems.report(failure.Error(), 8*searchAgain)
 		}
 		return failure == nil && (full[t.Object] || s.take(ctx, key, t.Object, full))
 	})
@@ -274,7 +239,7 @@ func (s *sender) finish(ctx context.Context, key, receiver, failure string) {
 	outcome := "ok"
 	if failure != "" {
 		outcome = "failed"
-		s.report("a scheduled call has failed in the last minute, and is repeated: the log names it; correct the method or delete the timer", maxBackoff+10*time.Second, "timer", key, "object", receiver, "err", failure)
+		s.problems.report("a scheduled call has failed in the last minute, and is repeated: the log names it; correct the method or delete the timer", maxBackoff+10*time.Second, "timer", key, "object", receiver, "err", failure)
 	}
 	s.outcomes.WithLabelValues(outcome).Inc()
 	for s.settle(ctx, key, receiver, failure) != nil && pause(ctx, searchAgain) {

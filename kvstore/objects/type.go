@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"reflect"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -13,28 +14,72 @@ import (
 
 // Type is all objects whose value is a T. Each has an ID, which is any text. The methods of a Type
 // work on every node, and may be called concurrently.
-type Type[T any] struct {
-	app  *App
-	name string
+type Type[T any] struct{ *definition }
+
+// definition is a type without its Go type. It does not change after [App.Open].
+type definition struct {
+	app *App
+	// storedName is the name in keys. It differs from name after [Type.Formerly].
+	name, storedName string
+	goType           reflect.Type
+	// methods has each method under its name and its stored name.
+	methods map[string]*method
+	// migrations are by the version to which they lead, and version is the latest one.
+	migrations map[int]migration
+	version    int
+	// inspect returns what the Go type cannot read of a stored object.
+	inspect func(stored []byte) (codec.Unread, error)
 }
 
-// Define adds a type to an application. The name is stored, so it must stay the same in later
-// releases. T may get new fields, and a release that does not know them keeps them.
+// addMethod reports whether the name was free.
+func (d *definition) addMethod(name string, m *method) bool {
+	_, taken := d.methods[name]
+	d.methods[name] = m
+	return !taken
+}
+
+// Define adds a type to an application. The name is stored, so a later release that changes it needs
+// [Type.Formerly]. T may get new fields, and a release that does not know them keeps them. Other
+// changes of T need [Migrate]. A node warns of stored data that its program cannot read.
 //
 // [App.Open] refuses a T that would not survive encoding as JSON, such as one with an unexported
 // field. The tag `json:"-"` marks a field that is not stored.
 func Define[T any](app *App, name string) *Type[T] {
+	t := &Type[T]{&definition{
+		app: app, name: name, storedName: name, goType: reflect.TypeFor[T](),
+		methods: map[string]*method{}, migrations: map[int]migration{}, version: firstVersion,
+	}}
+	t.inspect = func(stored []byte) (unread codec.Unread, err error) {
+		err = safely(func() (err error) {
+			_, unread, err = t.decode(stored)
+			return err
+		})
+		return unread, err
+	}
 	app.define(fmt.Sprintf("type %q", name), name, func() bool {
-		_, taken := app.methods[name]
-		app.methods[name] = map[string]method{}
-		return !taken
+		app.types = append(app.types, t.definition)
+		return app.addType(name, t.definition)
 	}, codec.Check[T]())
-	return &Type[T]{app, name}
+	return t
+}
+
+// Formerly declares the name that the type had in earlier releases, and returns t. All its objects keep
+// that name in their keys, so both releases see the same objects, during a deploy and after a rollback.
+// After several renames, declare the first name.
+func (t *Type[T]) Formerly(name string) *Type[T] {
+	t.app.define(fmt.Sprintf("earlier name %q of type %q", name, t.name), name, func() bool {
+		first := t.storedName == t.name
+		free := t.app.addType(name, t.definition)
+		delete(t.app.stored, t.name)
+		t.storedName = name
+		return first && free
+	})
+	return t
 }
 
 // Get returns the value of an object, or [ErrNotFound]. It shows every call that has returned before.
 func (t *Type[T]) Get(ctx context.Context, id string) (value T, err error) {
-	rt, key, err := t.app.reach(ctx, t.name, id)
+	rt, key, err := t.app.reach(ctx, t.storedName, id)
 	if err != nil {
 		return value, err
 	}
@@ -42,15 +87,28 @@ func (t *Type[T]) Get(ctx context.Context, id string) (value T, err error) {
 	if err != nil {
 		return value, err
 	}
-	return t.decode(key, stored.Data)
+	return t.read(rt, key, stored.Data)
 }
 
-func (t *Type[T]) decode(key string, data []byte) (T, error) {
-	value, err := codec.Decode[T](data)
+// read returns the value of a stored object, and warns of the parts that T cannot read.
+func (t *Type[T]) read(rt *runtime, key string, stored []byte) (T, error) {
+	value, unread, err := t.decode(stored)
+	rt.audit.notice(key, unread, err)
 	if err != nil {
 		err = errUnreadable(key, err)
 	}
 	return value, err
+}
+
+func (t *Type[T]) decode(stored []byte) (value T, unread codec.Unread, err error) {
+	current, err := t.upgrade(stored)
+	if err != nil {
+		return value, unread, err
+	}
+	if value, err = codec.Decode[T](current); err != nil {
+		return value, unread, err
+	}
+	return value, codec.Compare(current, &value), nil
 }
 
 // Object is an object as [Type.List] has found it.
@@ -65,16 +123,16 @@ type Object[T any] struct {
 // The iterator continues after [ErrIncompatible], which concerns one object, and ends after other errors.
 func (t *Type[T]) List(ctx context.Context, prefix string) iter.Seq2[Object[T], error] {
 	return func(yield func(Object[T], error) bool) {
-		rt, _, err := t.app.reach(ctx, t.name, prefix+"*")
+		rt, _, err := t.app.reach(ctx, t.storedName, prefix+"*")
 		if err != nil {
 			yield(Object[T]{}, err)
 			return
 		}
-		for item, err := range rt.client.Scan(ctx, typePrefix(t.name)+prefix, client.ScanOptions{Newer: true}) {
+		for item, err := range rt.client.Scan(ctx, typePrefix(t.storedName)+prefix, client.ScanOptions{Newer: true}) {
 			var o Object[T]
 			if err == nil {
 				_, o.ID = splitObjectKey(item.Key)
-				o.Value, err = t.decode(item.Key, item.Data)
+				o.Value, err = t.read(rt, item.Key, item.Data)
 			}
 			if !yield(o, err) {
 				return
@@ -85,7 +143,7 @@ func (t *Type[T]) List(ctx context.Context, prefix string) iter.Seq2[Object[T], 
 
 // Delete deletes an object, if it exists. The calls that it has scheduled still arrive.
 func (t *Type[T]) Delete(ctx context.Context, id string) error {
-	rt, key, err := t.app.reach(ctx, t.name, id)
+	rt, key, err := t.app.reach(ctx, t.storedName, id)
 	if err == nil {
 		err = checkOutsideMethod(ctx)
 	}

@@ -35,12 +35,16 @@ type Invocation struct {
 	// Timer is set for [Deliver], and Method and Arg for [Call].
 	Timer, Method string
 	Arg           []byte
+	// Read returns the value of another key, or nil, with the writes that are not committed yet. That
+	// key has no latch. So it must be in the same partition, and only calls on Key may write it.
+	Read func(key string) ([]byte, error)
 }
 
 // MethodResult is what a method has done.
 type MethodResult struct {
 	Answer []byte
-	// Writes may have other keys than that of the invocation. These are new, and in the same partition.
+	// Writes may have other keys than that of the invocation. These are in the same partition, and have
+	// no latches, so their order with the writes of other requests must not matter.
 	Writes []Write
 }
 
@@ -142,6 +146,16 @@ func deliver(tx *Tx, args message.Args) (message.Reply, error) {
 	return message.Value(failure), nil
 }
 
+// readLatest implements [Invocation.Read].
+func (tx *Tx) readLatest(key string) ([]byte, error) {
+	item, err := tx.source.Item(appendKey(nil, tx.space, []byte(key)), Want{Value: true, Latest: true})
+	if err != nil {
+		tx.failure = err
+		return nil, err
+	}
+	return bytes.Clone(item.Data), nil
+}
+
 // invoke runs a method on the value of a key, and records its writes.
 func (tx *Tx) invoke(key []byte, in Invocation) (answer []byte, err error) {
 	item := tx.Get(key)
@@ -152,10 +166,14 @@ func (tx *Tx) invoke(key []byte, in Invocation) (answer []byte, err error) {
 		return nil, refuse("the primary of %q runs a program without objects: start the application on all nodes", key)
 	}
 	in.Key = string(key)
+	in.Read = tx.readLatest
 	if item.Found {
 		in.Value = append([]byte{}, item.Data...)
 	}
 	result, err := tx.methods(in)
+	if tx.failure != nil {
+		return nil, tx.failure
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -94,6 +94,8 @@ func invoke(ctx context.Context, t *task.Task, deadline time.Time, p Program, in
 	defer cancel()
 	var result command.MethodResult
 	var err error = api.Errorf(api.CodeBadRequest, "the method has ended its goroutine instead of returning")
+	reads := make(chan func(), 1)
+	in.Read = onTask(running, t, reads, in.Read)
 	done := make(chan struct{})
 	go func() { // nothing waits for a method that hangs, because it has only its copy of the value
 		defer t.Wake()
@@ -104,6 +106,8 @@ func invoke(ctx context.Context, t *task.Task, deadline time.Time, p Program, in
 		select {
 		case <-done:
 			return result, err
+		case read := <-reads:
+			read()
 		default:
 		}
 	}
@@ -111,6 +115,31 @@ func invoke(ctx context.Context, t *task.Task, deadline time.Time, p Program, in
 		return command.MethodResult{}, api.Errorf(api.CodeUnavailable, "the call on %q was cancelled, so it has no effect", in.Key)
 	}
 	return command.MethodResult{}, api.Errorf(api.CodeTimeout, "the method on %q did not return in time, so it has no effect", in.Key)
+}
+
+// onTask returns a function through which a method lets the task of its request read a key. Only the
+// task may use the state of the request, which can end while the method still runs.
+func onTask(running context.Context, t *task.Task, reads chan<- func(), read func(string) ([]byte, error)) func(string) ([]byte, error) {
+	return func(key string) ([]byte, error) {
+		var value []byte
+		var err error
+		done := make(chan struct{})
+		job := func() {
+			value, err = read(key)
+			close(done)
+		}
+		select {
+		case reads <- job:
+			t.Wake()
+		case <-running.Done():
+		}
+		select {
+		case <-done:
+			return value, err
+		case <-running.Done():
+			return nil, api.Errorf(api.CodeUnavailable, "the call has ended, so it has no effect")
+		}
+	}
 }
 
 // Close ends the requests of the program, and waits for them.

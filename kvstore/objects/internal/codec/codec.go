@@ -31,6 +31,8 @@ type Document[T any] struct {
 	Value T
 	// known is the JSON of Value before any edit. It lacks what only stored has.
 	stored, known []byte
+	// Unread is what Value lacks of the stored JSON.
+	Unread Unread
 }
 
 // Open decodes JSON. With nil, the value is zero. Maps in the value are empty rather than nil.
@@ -41,19 +43,27 @@ func Open[T any](stored []byte) (d *Document[T], err error) {
 			return nil, err
 		}
 	}
-	if d.known, err = Encode(&d.Value); err == nil && !bytes.Equal(d.known, stored) {
+	if d.known, err = Encode(&d.Value); err != nil {
+		return nil, err
+	}
+	if !bytes.Equal(d.known, stored) {
+		d.Unread = compare[T](stored, d.known)
 		d.Value, err = Decode[T](d.known)
 	}
 	return d, err
 }
 
 // Save returns the JSON of the edited value, with the stored fields that its type does not know. The
-// error is [ErrUnknownField] if it is not certain where one of them belongs now.
+// error is [ErrUnknownField] if it is not certain where one of them belongs now. It is
+// [ErrRounded] if the value has changed, and decoding has rounded a number.
 func (d *Document[T]) Save() (data []byte, changed bool, err error) {
 	if data, err = Encode(&d.Value); err != nil {
 		return nil, false, err
 	}
 	changed = !bytes.Equal(data, d.known)
+	if changed && d.Unread.Rounded != "" {
+		return nil, true, fmt.Errorf("%w: %s", ErrRounded, d.Unread.Rounded)
+	}
 	if d.stored != nil && !bytes.Equal(d.stored, d.known) {
 		data, err = keepUnknown(d.stored, d.known, data)
 	}
