@@ -76,6 +76,10 @@ groups:
         expr: increase(kvstore_request_panics_total[1h]) > 0
         labels: {severity: ticket}
         annotations: {summary: "Requests have failed on {{ $labels.instance }} because of a bug"}
+      - alert: MethodsPanic
+        expr: increase(kvstore_object_panics_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations: {summary: "The method {{ $labels.method }} of {{ $labels.type }} has panicked on {{ $labels.instance }}"}
       - alert: SlowWrites
         expr: histogram_quantile(0.99, sum by (le) (rate(kvstore_request_duration_seconds_bucket{op="set"}[5m]))) > 0.5
         for: 10m

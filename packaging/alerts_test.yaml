@@ -76,3 +76,17 @@ tests:
           - exp_labels: {instance: a, severity: ticket}
             exp_annotations: {summary: "a loses lines of its log"}
       - {alertname: LogLinesDropped, eval_time: 80m}
+  # The method withdraw panics once after 10 minutes. The method deposit only refuses calls.
+  - interval: 1m
+    input_series:
+      - {series: 'kvstore_object_panics_total{instance="a",type="account",method="withdraw"}', values: 0x9 1x90}
+      - {series: 'kvstore_object_panics_total{instance="a",type="account",method="deposit"}', values: 0x100}
+      - {series: 'kvstore_object_calls_total{instance="a",type="account",method="deposit",outcome="refused"}', values: 0+5x100}
+    alert_rule_test:
+      - {alertname: MethodsPanic, eval_time: 9m}
+      - alertname: MethodsPanic
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {instance: a, type: account, method: withdraw, severity: ticket}
+            exp_annotations: {summary: "The method withdraw of account has panicked on a"}
+      - {alertname: MethodsPanic, eval_time: 80m}

@@ -9,13 +9,16 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+	"github.com/skshohagmiah/clusterkit/kvstore/objects"
 )
 
 // TestAlertsAndDashboard checks that the metrics and labels exist which the alert rules and the dashboard
 // use, and that the documentation explains each alert.
 func TestAlertsAndDashboard(t *testing.T) {
 	var series []string
-	config := kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 1, ReplicationFactor: 1}}
+	app := objects.NewApp() // only a node with methods has their metrics
+	objects.Method(objects.Define[int](app, "number"), "read", func(_ *objects.Call, n *int, _ objects.None) (int, error) { return *n, nil })
+	config := kvtest.Config{Nodes: 1, Open: app.Open, Cluster: clusterkit.Config{PartitionCount: 1, ReplicationFactor: 1}}
 	run(t, config, func(_ *testing.T, w *world) { series = strings.Split(w.get("node-1", "/metrics"), "\n") })
 	read := func(file string) string {
 		text, err := os.ReadFile("../../../" + file)
