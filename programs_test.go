@@ -40,8 +40,21 @@ func TestProgramOfTheREADME(t *testing.T) {
 func TestApplicationOfTheREADME(t *testing.T) {
 	t.Parallel()
 	short.Skip(t)
-	if got := newProgram(t).pasteREADME("## Write an application", "bank"); got != "1000\n200\n" {
+	p := newProgram(t)
+	if got := p.pasteREADME("## Write an application", "bank"); got != "1000\n200\n" {
 		t.Errorf("curl printed %q", got)
+	}
+	status := func(request string) string {
+		return p.shell(p.ports.Replace("curl -sL --path-as-is -o /dev/null -w '%{http_code}' " + request))
+	}
+	const account = "/v1/kv/object/account/ann"
+	for _, path := range []string{account, "/accounts/.." + account, "/v1/scan", "/cluster", "/metrics", "/console/"} {
+		if private, public := status("localhost:8080"+path), status("localhost:8000"+path); private != "200" || public != "404" {
+			t.Errorf("%s has the status %s on HTTP_ADDR, and %s on APP_ADDR", path, private, public)
+		}
+	}
+	if got := status("-X DELETE localhost:8000" + account); got != "404" {
+		t.Errorf("deleting an account on APP_ADDR has the status %s", got)
 	}
 }
 
@@ -106,7 +119,7 @@ func newProgram(t *testing.T) *program {
 	called := httptest.NewServer(http.NotFoundHandler()) // by the scheduler
 	t.Cleanup(called.Close)
 	pairs := []string{"http://localhost:3000", called.URL}
-	for _, port := range []string{":8080", ":8081", ":8082", ":9001", ":9002", ":9003"} {
+	for _, port := range []string{":8000", ":8001", ":8002", ":8080", ":8081", ":8082", ":9001", ":9002", ":9003"} {
 		pairs = append(pairs, port, strings.TrimPrefix(freeport.Addr(t), "127.0.0.1"))
 	}
 	p := &program{

@@ -56,14 +56,19 @@ func (a *application) before(store http.Handler) http.Handler {
 			store.ServeHTTP(w, r)
 			return
 		}
-		entered := a.enter()
-		if !entered {
-			rest.Fail(w, api.Errorf(api.CodeUnavailable, "this node is stopping, the request was not executed: use another node"))
-			return
-		}
-		defer a.running.Done()
-		a.routes.ServeHTTP(w, r)
+		a.ServeHTTP(w, r)
 	})
+}
+
+// ServeHTTP serves the routes of the application, and none of the store.
+func (a *application) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	entered := a.enter()
+	if !entered {
+		rest.Fail(w, api.Errorf(api.CodeUnavailable, "this node is stopping, the request was not executed: use another node"))
+		return
+	}
+	defer a.running.Done()
+	a.routes.ServeHTTP(w, r)
 }
 
 // enter counts a running request, unless the node is stopping.

@@ -165,9 +165,16 @@ func (s *Store) Now() time.Time {
 //
 // The store asks for no credentials on these routes, even with a Token: the handler decides what
 // each client may do. Changes that a browser sends for a page of another site are refused.
+//
+// A proxy in front of that port also publishes the keys and the cluster API. Give it [Store.Routes].
 func (s *Store) HandleFunc(pattern string, handler http.HandlerFunc) {
 	s.node.application.handle(pattern, handler)
 }
+
+// Routes returns a handler with the routes of [Store.HandleFunc], and none of the store. Serve it on
+// a port of its own, for a proxy or for the clients of the application. [Store.Close] waits for its
+// running requests too, and it answers later ones with status 503.
+func (s *Store) Routes() http.Handler { return s.node.recoverPanics(s.node.application) }
 
 // Start listens, starts the node, and waits until requests work. Like
 // [clusterkit.ClusterKit.Start], it returns nil after a few seconds if other nodes are missing, and
