@@ -4,9 +4,13 @@
 //	NODE_ID=node-1 HTTP_ADDR=:8080 RAFT_ADDR=:9001 ./bank &
 //	NODE_ID=node-2 HTTP_ADDR=:8081 RAFT_ADDR=:9002 ./bank &
 //	NODE_ID=node-3 HTTP_ADDR=:8082 RAFT_ADDR=:9003 ./bank &
-//	curl -fs --retry 5 --retry-all-errors localhost:8080/accounts/ann/deposit -d amount=1000 -d request=1
-//	curl -fs --retry 5 --retry-all-errors localhost:8081/accounts/ann/transfer -d amount=300 -d to=bob -d request=2
+//	curl -fs --retry 5 --retry-all-errors localhost:8080/accounts/ann/deposit -d amount=1000 -d request=$(openssl rand -hex 16)
+//	curl -fs --retry 5 --retry-all-errors localhost:8081/accounts/ann/transfer -d amount=300 -d to=bob -d request=$(openssl rand -hex 16)
 //	curl -fs --retry 5 --retry-all-errors localhost:8082/accounts/bob
+//
+// A request ID must be unique among all clients, so it is random. curl repeats it with each retry.
+//
+// HTTP_ADDR also has the API of the store. For a proxy, set APP_ADDR, which has only the routes above.
 package main
 
 import (
@@ -19,6 +23,7 @@ import (
 	"os/signal"
 	"strconv"
 	"syscall"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore"
@@ -51,7 +56,7 @@ var (
 	})
 )
 
-// pay serves a method. A client can repeat a request with the same number on any node.
+// pay serves a method. A client can repeat a request with the same ID on any node.
 func pay(method *objects.Func[payment, int64]) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		amount, err := strconv.ParseInt(r.FormValue("amount"), 10, 32)
@@ -91,10 +96,14 @@ func main() {
 	}
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err = store.Start(interrupted); err == nil {
-		err = store.Wait(interrupted)
+	if err := store.Start(interrupted); err != nil {
+		log.Fatal(err)
 	}
-	if err != nil {
+	if addr := os.Getenv("APP_ADDR"); addr != "" {
+		public := &http.Server{Addr: addr, Handler: store.Routes(), ReadHeaderTimeout: 10 * time.Second}
+		go func() { log.Fatal(public.ListenAndServe()) }()
+	}
+	if err := store.Wait(interrupted); err != nil {
 		log.Fatal(err)
 	}
 }

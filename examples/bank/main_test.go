@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"errors"
 	"net/http"
 	"net/url"
@@ -41,7 +42,7 @@ func TestARefusedTransferChangesNothing(t *testing.T) {
 func TestARequestCountsOnceOnAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := kvtest.New(t, kvtest.Config{Open: open})
-		form := url.Values{"amount": {"1000"}, "request": {"1"}}
+		form := url.Values{"amount": {"1000"}, "request": {rand.Text()}}
 		for _, node := range c.IDs() {
 			resp, err := c.HTTPClient().PostForm("http://"+node+":8080/accounts/ann/deposit", form)
 			if err != nil || resp.StatusCode != http.StatusOK {

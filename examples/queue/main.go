@@ -5,8 +5,12 @@
 //	NODE_ID=node-1 HTTP_ADDR=:8080 RAFT_ADDR=:9001 ./queue &
 //	NODE_ID=node-2 HTTP_ADDR=:8081 RAFT_ADDR=:9002 ./queue &
 //	NODE_ID=node-3 HTTP_ADDR=:8082 RAFT_ADDR=:9003 ./queue &
-//	curl -fs --retry 5 --retry-all-errors localhost:8080/queues/mail/put -d body=hello -d request=1
-//	curl -fs --retry 5 --retry-all-errors localhost:8081/queues/mail/take -d timeout=30s -d request=2
+//	curl -fs --retry 5 --retry-all-errors localhost:8080/queues/mail/put -d body=hello -d request=$(openssl rand -hex 16)
+//	curl -fs --retry 5 --retry-all-errors localhost:8081/queues/mail/take -d timeout=30s -d request=$(openssl rand -hex 16)
+//
+// A request ID must be unique among all clients, so it is random. curl repeats it with each retry.
+//
+// HTTP_ADDR also has the API of the store. For a proxy, set APP_ADDR, which has only the routes above.
 package main
 
 import (
@@ -49,12 +53,14 @@ var (
 		}
 		ticket := rand.Text()
 		q.Taken[ticket], q.Ready = q.Ready[0], q.Ready[1:]
-		expire.Schedule(c, hidden, c.ID(), ticket)
+		expire.SetTimer(c, ticket, hidden, ticket) // the ticket is its name and its argument
 		return lease{ticket, q.Taken[ticket].Body}, nil
 	})
-	done = objects.Method(queues, "done", func(_ *objects.Call, q *queue, ticket string) (inTime bool, _ error) {
-		_, inTime = q.Taken[ticket]
-		delete(q.Taken, ticket)
+	done = objects.Method(queues, "done", func(c *objects.Call, q *queue, ticket string) (inTime bool, _ error) {
+		if _, inTime = q.Taken[ticket]; inTime {
+			delete(q.Taken, ticket)
+			c.CancelTimer(ticket)
+		}
 		return inTime, nil
 	})
 	expire = objects.Method(queues, "expire", func(_ *objects.Call, q *queue, ticket string) (objects.None, error) {
@@ -66,7 +72,7 @@ var (
 	})
 )
 
-// serve passes a field of the form to a method. A client can repeat a request with the same number.
+// serve passes a field of the form to a method. A client can repeat a request with the same ID.
 func serve[R any](method *objects.Func[string, R], field string) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		result, err := method.CallOnce(r.Context(), r.PathValue("id"), r.FormValue(field), r.FormValue("request"))
@@ -98,10 +104,14 @@ func main() {
 	}
 	interrupted, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err = store.Start(interrupted); err == nil {
-		err = store.Wait(interrupted)
+	if err := store.Start(interrupted); err != nil {
+		log.Fatal(err)
 	}
-	if err != nil {
+	if addr := os.Getenv("APP_ADDR"); addr != "" {
+		public := &http.Server{Addr: addr, Handler: store.Routes(), ReadHeaderTimeout: 10 * time.Second}
+		go func() { log.Fatal(public.ListenAndServe()) }()
+	}
+	if err := store.Wait(interrupted); err != nil {
 		log.Fatal(err)
 	}
 }

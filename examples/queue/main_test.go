@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"net/http"
 	"net/url"
@@ -8,6 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
@@ -35,6 +38,9 @@ func TestAJobThatIsDoneNeverReturns(t *testing.T) {
 		must(put.Call(t.Context(), "mail", "hello"))
 		taken := must(take.Call(t.Context(), "mail", "10m"))
 		must(done.Call(t.Context(), "mail", taken.Ticket))
+		for item, err := range c.Client().Scan(t.Context(), api.TimerPrefix, client.ScanOptions{}) {
+			t.Errorf("the timer %s is left, %v", item.Key, err)
+		}
 
 		c.Advance(24 * time.Hour)
 		expectReady(t, 0)
@@ -44,14 +50,14 @@ func TestAJobThatIsDoneNeverReturns(t *testing.T) {
 func TestARequestCountsOnceOnAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := kvtest.New(t, kvtest.Config{Open: open})
-		ready := postToAll[int](t, c, "put", url.Values{"body": {"hello"}, "request": {"1"}})
-		taken := postToAll[lease](t, c, "take", url.Values{"timeout": {"10m"}, "request": {"2"}})
+		ready := postToAll[int](t, c, "put", url.Values{"body": {"hello"}, "request": {rand.Text()}})
+		taken := postToAll[lease](t, c, "take", url.Values{"timeout": {"10m"}, "request": {rand.Text()}})
 		if ready != 1 || taken.Body != "hello" {
 			t.Errorf("%d jobs were ready, and %+v was taken", ready, taken)
 		}
 
 		c.Advance(9 * time.Minute)
-		if !postToAll[bool](t, c, "done", url.Values{"ticket": {taken.Ticket}, "request": {"3"}}) {
+		if !postToAll[bool](t, c, "done", url.Values{"ticket": {taken.Ticket}, "request": {rand.Text()}}) {
 			t.Error("the job was not done in time")
 		}
 		expectReady(t, 0)
