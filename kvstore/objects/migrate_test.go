@@ -2,6 +2,7 @@ package objects
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 	"github.com/skshohagmiah/clusterkit/kvstore/objects/internal/codec"
 )
 
@@ -52,6 +54,60 @@ func TestRenamesSurviveADeployAndARollback(t *testing.T) {
 		b.replace(second)
 		if ann, err := wallets.Get(ctx, "ann"); ann.Cents != 1005 {
 			t.Errorf("after the rollback, ann has %d, %v", ann.Cents, err)
+		}
+	})
+}
+
+// node-1 is upgraded and then killed, so the old release inherits objects that the new one has written.
+func TestTwoReleasesTogetherCountEveryCallOrRefuseIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b, second := newBank(t), NewApp()
+		wallets := Define[centsAccount](second, "wallet").Formerly("account")
+		credit := Method(wallets, "credit", addCents).Formerly("add")
+		Migrate(wallets, 2, toCents)
+		apps := map[string]*App{"node-1": b.app, "node-2": b.app, "node-3": b.app}
+		c := kvtest.New(t, kvtest.Config{
+			Cluster: clusterkit.Config{PartitionCount: 3},
+			Open: func(control clusterkit.Options, o kvstore.Options) (*kvstore.Store, error) {
+				return apps[control.NodeID].Open(control, o)
+			},
+		})
+		upgrade := func(id string) {
+			c.Stop(id)
+			apps[id] = second
+			c.Restart(id)
+			c.WaitHealthy()
+		}
+		var want [12]int
+		addToAll := func(add *Func[int, int]) (refused int) {
+			for i := range want {
+				got, err := add.Call(t.Context(), fmt.Sprint(i), 5)
+				if errors.Is(err, ErrIncompatible) {
+					refused++
+					continue
+				}
+				want[i] += 5
+				if got != want[i] {
+					t.Errorf("account %d has %d, %v, want %d", i, got, err, want[i])
+				}
+			}
+			return refused
+		}
+		addToAll(b.add)
+		upgrade("node-1")
+		if refused := addToAll(b.add) + addToAll(credit); refused > 0 {
+			t.Errorf("%d calls were refused during the deploy", refused)
+		}
+		c.Kill("node-1")
+		if addToAll(b.add) == 0 {
+			t.Error("the old release has met no migrated object")
+		}
+		c.Restart("node-1")
+		c.WaitHealthy()
+		upgrade("node-2")
+		upgrade("node-3")
+		if refused := addToAll(credit); refused > 0 {
+			t.Errorf("%d calls were refused after the deploy", refused)
 		}
 	})
 }
