@@ -141,7 +141,7 @@ func (a *api) routes() []route {
 		{post, "/partitions/{id}/accept-data-loss", a.acceptDataLoss},
 		{post, "/partitions/{id}/move", a.relocate},
 
-		{get, "/moves", a.view(viewMoves)},
+		{get, "/moves", a.moves()},
 		{post, "/moves/pause", change(ck.PauseMoves)},
 		{post, "/moves/resume", change(ck.ResumeMoves)},
 		{post, "/moves/cancel", a.cancelMoves},

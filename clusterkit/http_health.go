@@ -81,17 +81,31 @@ type healthAnswer struct {
 	Copies []copyStats `json:"copies"`
 	// Warnings are the problems that an operator should fix. They do not change the status.
 	Warnings []string `json:"warnings,omitempty"`
+	// Survey is there if the request has the parameter survey.
+	Survey *surveyAnswer `json:"survey,omitempty"`
 }
 
 func (a *api) healthDetailed(w *httpapi.Responder, r *http.Request) error {
 	if r.Header.Get(identifyHeader) != "" {
 		return w.JSON(http.StatusOK, a.ck.nameplate())
 	}
-	health := healthAnswer{Status: "ok", Node: a.ck.Self(), HoldsLease: a.ck.HoldsLease(), Copies: a.ck.ownCopies()}
-	health.Leader, _ = a.ck.leaderNode()
-	health.Ready = health.HoldsLease && a.ck.checkLinks(a.ck.Map()).Status != httpapi.CheckFailed
-	health.Warnings = a.ck.healthWarnings()
-	if m := a.ck.Map(); m != nil {
+	health := a.ck.ownHealth()
+	if r.URL.Query().Has("survey") {
+		m := a.ck.Map()
+		if m == nil {
+			return a.ck.errNoMap()
+		}
+		health.Survey = a.ck.survey(r.Context(), m)
+	}
+	return w.JSON(http.StatusOK, health)
+}
+
+func (ck *ClusterKit) ownHealth() healthAnswer {
+	health := healthAnswer{Status: "ok", Node: ck.Self(), HoldsLease: ck.HoldsLease(), Copies: ck.ownCopies()}
+	health.Leader, _ = ck.leaderNode()
+	health.Ready = health.HoldsLease && ck.checkLinks(ck.Map()).Status != httpapi.CheckFailed
+	health.Warnings = ck.healthWarnings()
+	if m := ck.Map(); m != nil {
 		stats := summarize(m)
 		health.MapVersion, health.ClusterUUID, health.Partitions = m.Version, m.ClusterUUID, &stats
 		if stats.WithoutPrimary > 0 || stats.UnderReplicated > 0 {
@@ -101,5 +115,5 @@ func (a *api) healthDetailed(w *httpapi.Responder, r *http.Request) error {
 	if !health.Ready {
 		health.Status = "not_ready"
 	}
-	return w.JSON(http.StatusOK, health)
+	return health
 }

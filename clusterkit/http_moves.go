@@ -5,6 +5,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 type movesAnswer struct {
@@ -14,12 +15,26 @@ type movesAnswer struct {
 	Moves  []Move `json:"moves"`
 }
 
-func viewMoves(s mapView) any {
-	moves := s.m.Moves()
+func newMovesAnswer(m *Map, moves []Move) movesAnswer {
 	if moves == nil {
 		moves = []Move{}
 	}
-	return movesAnswer{s.m.Version, s.m.Paused, moves}
+	return movesAnswer{m.Version, m.Paused, moves}
+}
+
+// moves lists the moves, with the reasons that only the hooks of their nodes know. The store
+// reports on its copies itself, so there the map is enough.
+func (a *api) moves() httpapi.Endpoint {
+	ofMap := a.view(func(s mapView) any { return newMovesAnswer(s.m, s.m.Moves()) })
+	ofNodes := a.viewOf(func(r *http.Request, m *Map) (any, error) {
+		return newMovesAnswer(m, a.ck.surveyMoves(r.Context(), m)), nil
+	})
+	return func(w *httpapi.Responder, r *http.Request) error {
+		if w.Header().Get(protocol.StoreHeader) == protocol.WithStore {
+			return ofMap(w, r)
+		}
+		return ofNodes(w, r)
+	}
 }
 
 // cancelMoves cancels all moves if no partitions are named.

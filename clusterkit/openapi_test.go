@@ -303,6 +303,7 @@ func TestSchemasAreTheTypes(t *testing.T) {
 		"RaftServer": serverView{}, "Consensus": consensusAnswer{}, "Check": httpapi.Check{}, "Probe": probeAnswer{},
 		"Health": healthAnswer{}, "Copy": copyStats{}, "JoinRequest": joinRequest{}, "Error": httpapi.ErrorBody{},
 		"Relocation": Relocation{}, "Relocated": Relocated{},
+		"Survey": surveyAnswer{}, "PartitionState": partitionState{}, "NodeState": nodeState{}, "Warning": warning{},
 		"Announcement": addresses.Announcement{}, "AnnounceRequest": announceRequest{},
 		"AnnounceAnswer": struct {
 			Known  []addresses.Announcement `json:"known,omitempty"`

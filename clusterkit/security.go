@@ -114,7 +114,7 @@ func (s settings) hosts() []string {
 func (a *api) guard(path string, e httpapi.Endpoint) httpapi.Endpoint {
 	return func(w *httpapi.Responder, r *http.Request) error {
 		if !a.ck.serves(path, r) {
-			return httpapi.Error{Code: fault.CodeForbidden, Message: "only nodes and tools with the cluster's token may do this: start them with the token"}
+			return httpapi.Error{Code: fault.CodeForbidden, Message: "only nodes and tools with the cluster's token may do this: start them with the token, which kvctl reads from JOIN_TOKEN"}
 		}
 		return e(w, r)
 	}
@@ -127,6 +127,8 @@ func (ck *ClusterKit) serves(path string, r *http.Request) bool {
 		return true
 	case path == pathJoinHTTP, path == pathAnnounceHTTP:
 		return false
+	case ck.identity.FromConsole(r):
+		return true
 	default:
 		return ck.opts.ExternalHTTP || ck.opts.Insecure || isLoopback(ck.opts.HTTPAddr)
 	}

@@ -104,6 +104,8 @@ type copyStats struct {
 	Attempt int `json:"attempt"`
 	// Error is why the last call failed.
 	Error string `json:"error,omitempty"`
+	// Waiting is as in [ClusterKit.Moves].
+	Waiting string `json:"waiting,omitempty"`
 }
 
 // ownCopies returns the copies on this node that hooks are called for, in the
@@ -125,6 +127,7 @@ func (ck *ClusterKit) ownCopies() []copyStats {
 			continue
 		}
 		stats := copyStats{Partition: p.ID, Phase: progress.Phase, Since: progress.Since, Attempt: progress.Attempt}
+		stats.Waiting = ck.hooks.Waiting(i, c)
 		if progress.Err != nil {
 			stats.Error = progress.Err.Error()
 		}

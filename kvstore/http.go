@@ -10,6 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/console"
@@ -122,6 +123,14 @@ func (n *Node) router() http.Handler {
 	httpapi.RegisterOpenAPI(r, clusterkit.OpenAPI())
 	httpapi.RegisterUnknown(r)
 	console.Register(r)
-	r.PathPrefix("/").Handler(n.ck.Handler())
+	r.PathPrefix("/").Handler(announceStore(n.ck.Handler()))
 	return r
+}
+
+// announceStore tells clusterkit and its clients that this port also serves the store.
+func announceStore(control http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set(protocol.StoreHeader, protocol.WithStore)
+		control.ServeHTTP(w, r)
+	})
 }

@@ -42,6 +42,8 @@ type admin struct {
 	shouldRetry func(client.Retry) bool
 	// failures counts the failed attempts, and so selects the current endpoint.
 	failures atomic.Uint64
+	// libraryOnly is set when a node has answered that it has no store.
+	libraryOnly atomic.Bool
 }
 
 // withAdmin is asAdmin with the timeout applied to do.
@@ -170,6 +172,9 @@ func (a *admin) ask(ctx context.Context, addr, method, path string, body []byte,
 		return 0, fmt.Errorf("%w: %s: %w", errAskAgain, addr, err)
 	}
 	defer resp.Body.Close()
+	if withoutStore(resp) {
+		a.libraryOnly.Store(true)
+	}
 	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxAdminBytes))
 	if err != nil {
 		return 0, fmt.Errorf("%w: %s: %w", errAskAgain, addr, err)

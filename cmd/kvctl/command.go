@@ -79,9 +79,16 @@ func (k *kvctl) rootCommand() *cobra.Command {
 	f := root.PersistentFlags()
 	f.StringSliceVar(&k.endpoints, "endpoints", k.environment().Endpoints(), connect.EndpointsHelp+"; kvctl login saves them")
 	f.DurationVar(&k.timeout, "timeout", defaultTimeout, "time limit of the command, including retries during a failover; for long commands, of each request")
-	addGroup(root, "Keys:", append(k.withDatabase(k.setCommand(), k.getCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(), k.scanCommand(), k.countCommand(), k.watchCommand(), k.batchCommand(), k.importCommand(), k.exportCommand()), k.lockCommand())...)
-	addGroup(root, "Cluster:", k.statusCommand(), k.backupCommand(), k.restoreCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand())
-	addGroup(root, "Users and tokens:", k.userCommand(), k.tokenCommand(), k.loginCommand(), k.logoutCommand(), k.authorityCommand())
+	keys := k.withDatabase(
+		k.setCommand(), k.getCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(),
+		k.scanCommand(), k.countCommand(), k.watchCommand(), k.batchCommand(), k.importCommand(), k.exportCommand(),
+	)
+	keys = k.needStore(noKeys, append(keys, k.lockCommand())...)
+	backups := k.needStore(noBackups, k.backupCommand(), k.restoreCommand())
+	users := k.needStore(noUsers, k.userCommand(), k.loginCommand())
+	addGroup(root, "Keys:", keys...)
+	addGroup(root, "Cluster:", append(backups, k.statusCommand(), k.locateCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand())...)
+	addGroup(root, "Users and tokens:", append(users, k.tokenCommand(), k.logoutCommand(), k.authorityCommand())...)
 	addAliases(root)
 	notation.ApplyAll(root)
 	return root

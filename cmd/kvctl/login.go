@@ -116,7 +116,7 @@ func (k *kvctl) authorityCommand() *cobra.Command {
 func (k *kvctl) tokenCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "token",
-		Short: "Create the token that the nodes of a cluster share",
+		Short: "Create the token that the nodes of a cluster share, or print the one for the console",
 		Args:  needsCommand,
 		Run:   func(*cobra.Command, []string) {},
 	}
@@ -129,5 +129,36 @@ func (k *kvctl) tokenCommand() *cobra.Command {
 			return err
 		},
 	})
+	cmd.AddCommand(k.consoleTokenCommand())
 	return cmd
+}
+
+func (k *kvctl) consoleTokenCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "console",
+		Short: "Print the token for the console of an application that imports clusterkit alone",
+		Long: `Print the token for the console of an application that imports clusterkit alone.
+It follows from JOIN_TOKEN. It allows everything that the console and kvctl do, but no node can join with it.
+The console of the key-value store takes the token of a user instead.`,
+		Args: named(),
+		RunE: func(*cobra.Command, []string) error {
+			login, err := k.credentials()
+			if err != nil {
+				return err
+			}
+			if login.JoinToken == "" {
+				return usage(errors.New(connect.JoinTokenVar + " is not set: set it to the Token of the application"))
+			}
+			keyring, err := identity.NewKeyring("", nil, login.JoinToken)
+			if err != nil {
+				return usage(err)
+			}
+			token, err := keyring.Authority().ConsoleToken()
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprintln(k.stdout, token)
+			return err
+		},
+	}
 }

@@ -29,11 +29,11 @@ func (k *kvctl) migrationCommand() *cobra.Command {
 	cmd.AddCommand(
 		k.migrationListCommand(),
 		k.migrationWatchCommand(),
-		k.throttleCommand(),
 		post("pause", "Pause all moves, except copies for partitions that have too few", "/moves/pause"),
 		post("resume", "Resume paused moves", "/moves/resume"),
 		post("cancel", "Pause all moves and discard unfinished copies", "/moves/cancel"),
 	)
+	cmd.AddCommand(k.needStore(noThrottle, k.throttleCommand())...)
 	return cmd
 }
 

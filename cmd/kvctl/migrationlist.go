@@ -40,6 +40,8 @@ type migrations struct {
 	nodes map[string]api.Migrations
 	// silent has the error of each node that did not answer.
 	silent map[string]error
+	// libraryOnly is true if an application makes the copies. Their progress is then unknown.
+	libraryOnly bool
 }
 
 // migrations requests the moves from any node, and the copies from every node.
@@ -47,6 +49,9 @@ func (a *admin) migrations(ctx context.Context) (*migrations, error) {
 	var m moves
 	if _, err := a.call(ctx, http.MethodGet, "/moves", nil, &m); err != nil {
 		return nil, err
+	}
+	if a.libraryOnly.Load() {
+		return &migrations{moves: m, libraryOnly: true}, nil
 	}
 	return a.withCopies(ctx, m)
 }
@@ -247,10 +252,11 @@ func (l *migrations) print(w io.Writer) error {
 		return err
 	}
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(tw, "PARTITION\tMOVE\tNODE\tFROM\tPHASE\tPROGRESS\tRATE\tETA\tWAITING BECAUSE")
+	fmt.Fprintln(tw, "PARTITION\tMOVE\tNODE\tFROM"+storeColumns(l.libraryOnly, "PHASE\tPROGRESS\tRATE\tETA")+"\tWAITING BECAUSE")
 	for _, r := range rows {
-		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
-			r.Partition, r.Kind, r.Node, orDash(r.From), r.phase(), r.progress(), r.rate(), r.eta(), orDash(r.why()))
+		progress := strings.Join([]string{r.phase(), r.progress(), r.rate(), r.eta()}, "\t")
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%s%s\t%s\n",
+			r.Partition, r.Kind, r.Node, orDash(r.From), storeColumns(l.libraryOnly, progress), orDash(cell(w, r.why())))
 	}
 	return tw.Flush()
 }

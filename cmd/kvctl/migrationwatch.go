@@ -90,11 +90,15 @@ func showLines(w io.Writer) func(*migrations) error {
 			if r.why() != "" {
 				waiting++
 			}
-			if r.copying == nil {
+			ofApplication := l.libraryOnly && r.Kind == "copy"
+			if r.copying == nil && !ofApplication {
 				continue
 			}
 			name := r.Partition + " " + r.Node
-			line := fmt.Sprintf("%s: %s <- %s: %s, %s, %s, ETA %s", r.Partition, r.Node, orDash(r.From), r.phase(), r.progress(), r.rate(), r.eta())
+			line := fmt.Sprintf("%s: %s <- %s", r.Partition, r.Node, orDash(r.From))
+			if !ofApplication {
+				line += fmt.Sprintf(": %s, %s, %s, ETA %s", r.phase(), r.progress(), r.rate(), r.eta())
+			}
 			if why := r.why(); why != "" {
 				line += ", waiting because " + why
 			}

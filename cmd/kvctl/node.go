@@ -83,7 +83,7 @@ func (k *kvctl) nodeListCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return k.print(o, nodes, func() error { return printNodes(k.stdout, nodes, loads) })
+			return k.print(o, nodes, func() error { return printNodes(k.stdout, nodes, loads, a.libraryOnly.Load()) })
 		})
 	}
 	return cmd
@@ -111,8 +111,15 @@ func (a *admin) nodes(ctx context.Context) ([]node, map[string]load, error) {
 }
 
 // states returns the states of the partitions and nodes. They are empty if the node cannot give
-// them, as in release d6d9e75.
+// them, as in release d6d9e75. An earlier request must have shown whether there is a store.
 func (a *admin) states(ctx context.Context) (states api.PartitionStates) {
+	if a.libraryOnly.Load() {
+		var survey api.Survey
+		if _, err := a.call(ctx, http.MethodGet, api.PathSurvey, nil, &survey); err != nil {
+			return api.PartitionStates{}
+		}
+		return survey.States
+	}
 	if _, err := a.call(ctx, http.MethodGet, api.PathPartitionStates, nil, &states); err != nil {
 		return api.PartitionStates{}
 	}
@@ -154,12 +161,12 @@ func (a *admin) skipSilent(ctx context.Context) {
 	}
 }
 
-func printNodes(w io.Writer, nodes []node, loads map[string]load) error {
+func printNodes(w io.Writer, nodes []node, loads map[string]load, libraryOnly bool) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(tw, "NODE\tADDRESS\tSTATE\tZONE\tWEIGHT\tPRIMARIES\tREPLICAS\tLEARNERS\t"+resourceTitles)
+	fmt.Fprintln(tw, "NODE\tADDRESS\tSTATE\tZONE\tWEIGHT\tPRIMARIES\tREPLICAS\tLEARNERS"+storeColumns(libraryOnly, resourceTitles))
 	for _, n := range nodes {
 		l := loads[n.ID]
-		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d\t%s\n", n.ID, n.IP, n.state(l), orDash(n.Zone), n.Weight, l.Primaries, l.Replicas, l.Learners, resourceCells(w, n.Resources))
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%d\t%d\t%d\t%d%s\n", n.ID, n.IP, n.state(l), orDash(n.Zone), n.Weight, l.Primaries, l.Replicas, l.Learners, storeColumns(libraryOnly, resourceCells(w, n.Resources)))
 	}
 	return tw.Flush()
 }

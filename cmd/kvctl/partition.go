@@ -22,7 +22,8 @@ func (k *kvctl) partitionCommand() *cobra.Command {
 		Args:  needsCommand,
 		Run:   func(*cobra.Command, []string) {},
 	}
-	cmd.AddCommand(k.partitionListCommand(), k.partitionDescribeCommand(), k.partitionMoveCommand(), k.partitionVerifyCommand(), k.rebalanceCommand())
+	cmd.AddCommand(k.partitionListCommand(), k.partitionDescribeCommand(), k.partitionMoveCommand(), k.rebalanceCommand())
+	cmd.AddCommand(k.needStore(noVerify, k.partitionVerifyCommand())...)
 	return cmd
 }
 
@@ -47,7 +48,7 @@ func (k *kvctl) partitionListCommand() *cobra.Command {
 
 func printPartitions(w io.Writer, s *client.Status) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(tw, "PARTITION\tHEALTH\tEPOCH\tPRIMARY\tREPLICAS\tLEARNERS\tKEYS\tSIZE")
+	fmt.Fprintln(tw, "PARTITION\tHEALTH\tEPOCH\tPRIMARY\tREPLICAS\tLEARNERS"+storeColumns(s.LibraryOnly, "KEYS\tSIZE"))
 	for _, p := range s.Partitions {
 		inSync := make(map[client.Member]bool)
 		for _, m := range p.InSync {
@@ -62,7 +63,7 @@ func printPartitions(w io.Writer, s *client.Status) error {
 				replicas = append(replicas, m.Node)
 			}
 		}
-		fmt.Fprintf(tw, "%s\t%s\t%d\t%s\t%s\t%s\t%s\n", p.ID, s.Health(p), p.Epoch, orDash(p.Primary), orDash(strings.Join(replicas, ",")), orDash(strings.Join(learners, ",")), usageCells(p.Usage))
+		fmt.Fprintf(tw, "%s\t%s\t%d\t%s\t%s\t%s%s\n", p.ID, s.Health(p), p.Epoch, orDash(p.Primary), orDash(strings.Join(replicas, ",")), orDash(strings.Join(learners, ",")), storeColumns(s.LibraryOnly, usageCells(p.Usage)))
 	}
 	return tw.Flush()
 }

@@ -114,11 +114,11 @@ func printTable(w io.Writer, s *client.Status) error {
 	fmt.Fprintf(w, "Cluster %s (%s), protocol version %d, map version %d, replication factor %d, min in sync %d\n\n",
 		s.ClusterName, s.ClusterUUID, s.Protocol, s.Version, s.ReplicationFactor, s.MinInSync)
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(tw, "NODE\tADDRESS\tALIVE\tLEADER\tPRIMARIES\tREPLICAS\tZONE\t"+resourceTitles)
+	fmt.Fprintln(tw, "NODE\tADDRESS\tALIVE\tLEADER\tPRIMARIES\tREPLICAS\tZONE"+storeColumns(s.LibraryOnly, resourceTitles))
 	nodes := slices.SortedFunc(slices.Values(s.Nodes), func(a, b client.Node) int { return compareIDs(a.ID, b.ID) })
 	for _, n := range nodes {
-		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%d\t%d\t%s\t%s\n",
-			n.ID, n.IP, aliveCell(s, n), mark(n.ID == s.Leader, "yes", "-"), t.primaries[n.ID], t.replicas[n.ID], orDash(cell(w, n.Zone)), resourceCells(w, n.Resources))
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%d\t%d\t%s%s\n",
+			n.ID, n.IP, aliveCell(s, n), mark(n.ID == s.Leader, "yes", "-"), t.primaries[n.ID], t.replicas[n.ID], orDash(cell(w, n.Zone)), storeColumns(s.LibraryOnly, resourceCells(w, n.Resources)))
 	}
 	if err := tw.Flush(); err != nil {
 		return err
@@ -126,11 +126,13 @@ func printTable(w io.Writer, s *client.Status) error {
 	if note := votersNote(s, nodes); note != "" {
 		printNote(w, note)
 	}
-	fmt.Fprintf(w, "\n%s\n", dataNote(s.Partitions))
+	if !s.LibraryOnly {
+		fmt.Fprintf(w, "\n%s\n", dataNote(s.Partitions))
+	}
 	if note := answersNote(nodes); note != "" {
 		printNote(w, note)
 	}
-	for _, note := range warningNotes(s) {
+	for _, note := range slices.Concat(warningNotes(s), waitingNotes(s.WaitingCopies)) {
 		printNote(w, note)
 	}
 	if s.Leader == "" {

@@ -93,6 +93,25 @@ func warningNotes(s *client.Status) (notes []string) {
 	return notes
 }
 
+// waitingNotes returns a line for each node and reason for which copies wait.
+func waitingNotes(copies []client.WaitingCopy) (notes []string) {
+	var groups []group
+	for _, c := range copies {
+		groups = addTo(groups, c.Node+": "+c.Waiting, c.Partition)
+	}
+	for i, g := range groups {
+		if i == reasonsShown {
+			return append(notes, "More copies wait for other reasons (kvctl migration ls lists all)")
+		}
+		partitions := strings.Join(g.ids[:min(len(g.ids), partitionsShown)], ", ")
+		if more := len(g.ids) - partitionsShown; more > 0 {
+			partitions += fmt.Sprintf(" and %d more", more)
+		}
+		notes = append(notes, fmt.Sprintf("Waiting to copy %s to %s", partitions, g.text))
+	}
+	return notes
+}
+
 // blockedNotes returns a line for each reason why partitions accept no writes, the most frequent first.
 func blockedNotes(partitions []client.Partition) (notes []string) {
 	var groups []group

@@ -6,6 +6,15 @@ import "time"
 // collects the states from the primaries.
 const PathPartitionStates = "/v1/partitions"
 
+// PathSurvey answers GET with [Survey]. It is a route of clusterkit, and replaces
+// [PathPartitionStates] where an application imports clusterkit alone.
+const PathSurvey = "/health/detailed?survey"
+
+// Survey has the states that clusterkit knows: all but the usage, the resources and the time.
+type Survey struct {
+	States PartitionStates `json:"survey"`
+}
+
 // PartitionStates reports for each partition whether it accepts writes, and what it holds.
 type PartitionStates struct {
 	Partitions []PartitionState `json:"partitions"`

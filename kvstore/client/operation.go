@@ -17,6 +17,7 @@ import (
 	"github.com/hashicorp/go-retryablehttp"
 
 	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -251,6 +252,7 @@ func (op *operation) receive(resp *http.Response) (*answer, error) {
 		return nil, fmt.Errorf("the answer is longer than %d bytes", limit)
 	}
 	a := &answer{status: resp.StatusCode, version: resp.Header.Get(api.HeaderVersion), body: body}
+	a.libraryOnly = resp.Header.Get(protocol.StoreHeader) == protocol.NoStore
 	if ms, err := strconv.ParseInt(resp.Header.Get(api.HeaderTTL), 10, 64); err == nil {
 		a.ttl = time.Duration(ms) * time.Millisecond
 	}

@@ -42,6 +42,20 @@ type Status struct {
 	Warnings []api.Warning `json:"warnings,omitempty"`
 	// Time is the time of day of most nodes, or zero if it is unknown.
 	Time time.Time `json:"time,omitzero"`
+	// LibraryOnly is true if the nodes run an application that imports clusterkit alone. They
+	// have no keys, and report no Usage and no Resources.
+	LibraryOnly bool `json:"library_only,omitempty"`
+	// WaitingCopies are only set with LibraryOnly. The store reports them at [api.PathMigrations].
+	WaitingCopies []WaitingCopy `json:"waiting_copies,omitempty"`
+}
+
+// WaitingCopy is a copy of a partition that makes no progress.
+type WaitingCopy struct {
+	Partition string `json:"partition"`
+	// Node is the ID of the node that gets the copy.
+	Node string `json:"node"`
+	// Waiting is the reason, such as a goroutine of a hook that still works.
+	Waiting string `json:"waiting"`
 }
 
 // Node is one member of the cluster.
@@ -120,12 +134,18 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		Version    uint64      `json:"version"`
 		Partitions []Partition `json:"partitions"`
 	}
-	if err := c.getJSON(ctx, "/partitions", &partitions); err != nil {
+	answer, err := c.getAnswer(ctx, "/partitions", &partitions)
+	if err != nil {
 		return nil, fmt.Errorf("cluster status: %w", err)
 	}
 	var states api.PartitionStates
-	// Release 0.0.1 lacks this route, and its status is needed before an upgrade.
-	if err := c.getJSON(ctx, api.PathPartitionStates, &states); err != nil && !isMissingRoute(err) {
+	var waiting []WaitingCopy
+	if answer.libraryOnly {
+		states, waiting, err = c.libraryStates(ctx)
+	} else {
+		states, err = c.storeStates(ctx)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("cluster status: %w", err)
 	}
 	for i := range partitions.Partitions {
@@ -157,18 +177,60 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		Partitions:        partitions.Partitions,
 		Warnings:          states.Warnings,
 		Time:              states.Time,
+		LibraryOnly:       answer.libraryOnly,
+		WaitingCopies:     waiting,
 	}, nil
 }
 
+// storeStates returns what the nodes of a store report.
+func (c *Client) storeStates(ctx context.Context) (api.PartitionStates, error) {
+	var states api.PartitionStates
+	err := c.getJSON(ctx, api.PathPartitionStates, &states)
+	if isMissingRoute(err) { // release 0.0.1 lacks it, and its status is needed before an upgrade
+		return api.PartitionStates{}, nil
+	}
+	return states, err
+}
+
+// libraryStates returns what the nodes of an application without the store report.
+func (c *Client) libraryStates(ctx context.Context) (api.PartitionStates, []WaitingCopy, error) {
+	var health api.Survey
+	if err := c.getJSON(ctx, api.PathSurvey, &health); err != nil {
+		return api.PartitionStates{}, nil, err
+	}
+	var pending struct {
+		Moves []struct {
+			WaitingCopy
+			Kind string `json:"kind"`
+		} `json:"moves"`
+	}
+	if err := c.getJSON(ctx, "/moves", &pending); err != nil {
+		return api.PartitionStates{}, nil, err
+	}
+	var waiting []WaitingCopy
+	for _, move := range pending.Moves {
+		if move.Kind == "copy" && move.Waiting != "" {
+			waiting = append(waiting, move.WaitingCopy)
+		}
+	}
+	return health.States, waiting, nil
+}
+
 func (c *Client) getJSON(ctx context.Context, path string, to any) error {
+	_, err := c.getAnswer(ctx, path, to)
+	return err
+}
+
+// getAnswer is like getJSON, and also returns the answer.
+func (c *Client) getAnswer(ctx context.Context, path string, to any) (*answer, error) {
 	a, err := c.do(ctx, c.reads, http.MethodGet, path, nil, &operation{probe: true, maxAnswer: maxStatusBytes})
 	if err != nil {
-		return fmt.Errorf("%s %s: %w", http.MethodGet, path, err)
+		return nil, fmt.Errorf("%s %s: %w", http.MethodGet, path, err)
 	}
 	if err := json.Unmarshal(a.body, to); err != nil {
-		return fmt.Errorf("%s %s: %w", http.MethodGet, path, err)
+		return nil, fmt.Errorf("%s %s: %w", http.MethodGet, path, err)
 	}
-	return nil
+	return a, nil
 }
 
 // Health is the state of one partition.

@@ -48,6 +48,8 @@ type answer struct {
 	version string
 	ttl     time.Duration
 	body    []byte
+	// libraryOnly is true if the node says that it has no store.
+	libraryOnly bool
 	// apiErr is the decoded error of an unsuccessful answer. If there is none, the
 	// answer did not come from a node.
 	apiErr *api.Error

@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // answerTimeout is how long a client may take to receive the response.
@@ -47,6 +48,9 @@ func (a *Endpoints) Handler(route string, e Endpoint) http.Handler {
 		began := time.Now()
 		w := &Responder{ResponseWriter: rw}
 		w.Within(0)
+		if w.Header().Get(protocol.StoreHeader) == "" {
+			w.Header().Set(protocol.StoreHeader, protocol.NoStore)
+		}
 		err := a.origins.Check(r)
 		if err != nil {
 			err = Error{fault.CodeForbidden, err.Error() + ": a web page of another site cannot change the cluster"}

@@ -67,7 +67,7 @@ func (s *Service) PartitionStates(ctx context.Context, noForward bool) (api.Part
 		p := &m.Partitions[i]
 		state, ok := byID[p.ID]
 		if !ok {
-			state = api.PartitionState{Partition: p.ID, Primary: p.Primary, Blocked: noAnswer(m, p)}
+			state = api.PartitionState{Partition: p.ID, Primary: p.Primary, Blocked: peer.SilentPrimary(m, p)}
 		}
 		out.Partitions[i] = state
 	}
@@ -81,19 +81,6 @@ func (s *Service) clusterWarnings() (warnings []api.Warning) {
 		warnings = append(warnings, api.Warning{Node: s.core.ID, Message: message, Cluster: true})
 	}
 	return warnings
-}
-
-// noAnswer returns the reason why the primary of a partition reported no state.
-func noAnswer(m *clusterkit.Map, p *clusterkit.Partition) string {
-	n := m.Node(p.Primary)
-	switch {
-	case n == nil:
-		return "it has no primary: " + p.Reason
-	case !n.Alive:
-		return "its primary " + n.ID + " is down"
-	default:
-		return "its primary " + n.ID + " does not answer"
-	}
 }
 
 // ownStates reports on this node, and on the partitions that it leads according to the map.
@@ -117,7 +104,7 @@ func (s *Service) statesOf(ctx context.Context, n *clusterkit.Node) (api.Partiti
 		return api.PartitionStates{}, nil // it runs, but has no map yet
 	}
 	if len(answer.Nodes) > 0 && answer.Nodes[0].Node != n.ID {
-		return api.PartitionStates{}, errDown // another node has its address now
+		return api.PartitionStates{}, peer.ErrDown // another node has its address now
 	}
 	return answer, err
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"path/filepath"
 	"sync"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -74,27 +73,15 @@ func (s *Service) Close() {
 	s.recording.Wait()
 }
 
-// askTimeout is how long to wait for the report of another node.
-const askTimeout = time.Second
-
-var errDown = errors.New("the node is down")
-
-// askNodes calls ask for all nodes at once, and returns the results in the order of the map.
-// It skips dead nodes, unless this node has no lease: the map may then be outdated.
+// askNodes is [peer.Survey], for which a panic is the error of one node.
 func askNodes[T any](
 	ctx context.Context,
 	c *core.Core,
 	m *clusterkit.Map,
 	ask func(context.Context, *clusterkit.Node) (T, error),
 ) []peer.Result[T] {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	outdated := !c.Cluster.HoldsLease()
-	return peer.AskAll(ctx, m.Nodes, func(ctx context.Context, n *clusterkit.Node) (answer T, err error) {
+	return peer.Survey(ctx, c.ID, c.Cluster.HoldsLease(), m, func(ctx context.Context, n *clusterkit.Node) (answer T, err error) {
 		defer c.Router.Recover(func(panicked error) { err = panicked })
-		if !n.Alive && !outdated && n.ID != c.ID {
-			return answer, errDown
-		}
 		return ask(ctx, n)
 	})
 }

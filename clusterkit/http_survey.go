@@ -1,0 +1,151 @@
+package clusterkit
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
+)
+
+// The map does not show whether a node answers, what it warns of, or why its hooks wait. A survey
+// asks the nodes for that. It adds no route, because an application may already use any free path.
+
+// maxHealthBytes limits the answer of another node.
+const maxHealthBytes = 16 << 20
+
+// surveyAnswer is what the nodes report. It has the fields of the store's GET /v1/partitions, so
+// kvctl and the console read both in the same way.
+type surveyAnswer struct {
+	Partitions []partitionState `json:"partitions"`
+	Nodes      []nodeState      `json:"nodes"`
+	// Warnings are those of the cluster, and then those of all nodes that answered.
+	Warnings []warning `json:"warnings,omitempty"`
+}
+
+type partitionState struct {
+	Partition string `json:"partition"`
+	Primary   string `json:"primary"`
+	// Blocked is the reason why the partition is not served, or "" if it is.
+	Blocked string `json:"blocked,omitempty"`
+}
+
+type nodeState struct {
+	Node    string `json:"node"`
+	Answers bool   `json:"answers"`
+}
+
+type warning struct {
+	Node    string `json:"node"`
+	Message string `json:"message"`
+	// Cluster is true if the problem concerns the whole cluster, and not Node in particular.
+	Cluster bool `json:"cluster,omitempty"`
+}
+
+// survey asks all nodes of the map.
+func (ck *ClusterKit) survey(ctx context.Context, m *Map) *surveyAnswer {
+	var s surveyAnswer
+	ofCluster := ck.ClusterWarnings()
+	for _, message := range ofCluster {
+		s.Warnings = append(s.Warnings, warning{Node: ck.opts.NodeID, Message: message, Cluster: true})
+	}
+	if err := ck.CheckMajority(); err != nil {
+		s.Warnings = append(s.Warnings, warning{Node: ck.opts.NodeID, Message: err.Error()})
+	}
+	reports := map[string]healthAnswer{}
+	for _, result := range peer.Survey(ctx, ck.opts.NodeID, ck.HoldsLease(), m, ck.healthOf) {
+		id := result.Node.ID
+		s.Nodes = append(s.Nodes, nodeState{Node: id, Answers: result.Err == nil})
+		if result.Err != nil {
+			continue
+		}
+		reports[id] = result.Answer
+		for _, message := range result.Answer.Warnings {
+			if !slices.Contains(ofCluster, message) {
+				s.Warnings = append(s.Warnings, warning{Node: id, Message: message})
+			}
+		}
+	}
+	for i := range m.Partitions {
+		p := &m.Partitions[i]
+		s.Partitions = append(s.Partitions, partitionState{Partition: p.ID, Primary: p.Primary, Blocked: whyBlocked(m, p, reports)})
+	}
+	return &s
+}
+
+// whyBlocked returns the reason why a partition is not served, or "". reports are by node ID.
+func whyBlocked(m *Map, p *Partition, reports map[string]healthAnswer) string {
+	report, answered := reports[p.Primary]
+	complete := topology.LiveInSync(m, p)
+	needed := max(1, m.Config.MinInSync)
+	switch {
+	case !answered:
+		return peer.SilentPrimary(m, p)
+	case !report.HoldsLease:
+		return "its primary " + p.Primary + " holds no lease"
+	case complete < needed:
+		return fmt.Sprintf("it needs %d complete copies on nodes that are up, and has %d", needed, complete)
+	default:
+		return ""
+	}
+}
+
+// surveyMoves returns the moves of the map. A copy in progress has the reason for which the hooks
+// of its node wait.
+func (ck *ClusterKit) surveyMoves(ctx context.Context, m *Map) []Move {
+	moves := m.Moves()
+	copying := map[string][]*Move{} // by node ID
+	for i := range moves {
+		if move := &moves[i]; move.Kind == placement.StepCopy && move.Waiting == "" {
+			copying[move.Node] = append(copying[move.Node], move)
+		}
+	}
+	ask := func(ctx context.Context, n *Node) (healthAnswer, error) {
+		if len(copying[n.ID]) == 0 {
+			return healthAnswer{}, nil
+		}
+		return ck.healthOf(ctx, n)
+	}
+	for _, result := range peer.Survey(ctx, ck.opts.NodeID, ck.HoldsLease(), m, ask) {
+		waiting := map[string]string{} // by partition ID
+		for _, c := range result.Answer.Copies {
+			waiting[c.Partition] = c.Waiting
+		}
+		for _, move := range copying[result.Node.ID] {
+			move.Waiting = waiting[move.Partition]
+			if result.Err != nil {
+				move.Waiting = move.Node + " does not answer"
+			}
+		}
+	}
+	return moves
+}
+
+// healthOf returns the report of a node on itself. Nodes of all releases give one.
+func (ck *ClusterKit) healthOf(ctx context.Context, n *Node) (healthAnswer, error) {
+	if n.ID == ck.opts.NodeID {
+		return ck.ownHealth(), nil
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.IP+identifyPath, http.NoBody)
+	if err != nil {
+		return healthAnswer{}, err
+	}
+	resp, err := ck.http.Do(req)
+	if err != nil {
+		return healthAnswer{}, err
+	}
+	defer resp.Body.Close()
+	var health healthAnswer
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxHealthBytes)).Decode(&health); err != nil {
+		return healthAnswer{}, fmt.Errorf("%s: %w", n.IP, err)
+	}
+	if health.Node.RaftID != n.RaftID {
+		return healthAnswer{}, fmt.Errorf("%s is not the server at %s", n.ID, n.IP)
+	}
+	return health, nil
+}

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+)
+
+// An application that imports clusterkit alone has nodes, partitions and moves, but no store.
+// All paths of the store belong to the application there, so kvctl must not send requests to them.
+
+// Why a command needs the store.
+const (
+	noKeys     = "The application keeps its data itself, so use its own API. kvctl locate KEY says which nodes hold a key"
+	noBackups  = "The application keeps its data itself, so use the tools of its storage"
+	noUsers    = "There are no users: set JOIN_TOKEN to the Token of the application, if it has one"
+	noVerify   = "The application keeps its data itself, so only it can compare the copies"
+	noThrottle = "The application makes the copies itself, so limit the rate in its hook. kvctl migration pause holds moves back"
+)
+
+// storeCheckTimeout limits the wait for a node that says whether it has the store.
+const storeCheckTimeout = 500 * time.Millisecond
+
+// needStore makes commands fail with the reason if the cluster has no store. It includes the
+// subcommands of a command that only groups them.
+func (k *kvctl) needStore(reason string, commands ...*cobra.Command) []*cobra.Command {
+	for _, cmd := range commands {
+		if cmd.RunE == nil {
+			k.needStore(reason, cmd.Commands()...)
+			continue
+		}
+		cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
+			if k.check() != nil || !k.lacksStore(cmd.Context()) {
+				return nil // the command reports its own errors
+			}
+			return fmt.Errorf("%q needs the key-value store, but this cluster runs an application that imports clusterkit alone. %s", cmd.CommandPath(), reason)
+		}
+	}
+	return commands
+}
+
+// lacksStore reports whether the first node that answers has no store. Every node answers /livez
+// without credentials.
+func (k *kvctl) lacksStore(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, min(storeCheckTimeout, k.timeout/4))
+	defer cancel()
+	transport := &http.Transport{DialContext: k.dial, DisableKeepAlives: true}
+	defer transport.CloseIdleConnections()
+	var lacks bool
+	var first sync.Once
+	var asking sync.WaitGroup
+	for _, addr := range k.endpoints {
+		asking.Go(func() {
+			req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+addr+"/livez", http.NoBody)
+			if err != nil {
+				return
+			}
+			resp, err := transport.RoundTrip(req)
+			if err != nil {
+				return
+			}
+			defer resp.Body.Close()
+			first.Do(func() { lacks = withoutStore(resp) })
+			cancel()
+		})
+	}
+	asking.Wait()
+	return lacks
+}
+
+// storeColumns returns the end of a row with cells that only the store can fill, or "" without it.
+func storeColumns(libraryOnly bool, cells string) string {
+	if libraryOnly {
+		return ""
+	}
+	return "\t" + cells
+}
+
+// withoutStore reports whether a response is from an application that imports clusterkit alone.
+func withoutStore(resp *http.Response) bool {
+	return resp.Header.Get(protocol.StoreHeader) == protocol.NoStore
+}

@@ -1,0 +1,13 @@
+package protocol
+
+// StoreHeader is in each response of clusterkit's HTTP API. It tells tools whether the port also
+// serves the key-value store. Release 0.3.0 and earlier ones do not send it.
+const StoreHeader = "Clusterkit-Store"
+
+// The values of [StoreHeader].
+const (
+	// WithStore is set by the store, before it passes a request to clusterkit.
+	WithStore = "kvstore"
+	// NoStore means that all other paths belong to an application, so tools must not use them.
+	NoStore = "none"
+)
