@@ -77,6 +77,7 @@ func TestDependencies(t *testing.T) {
 		not, but []string
 	}{
 		{tree: module + "/clusterkit", not: []string{badger, module + "/kvstore", module + "/cmd", module + "/loadtest"}},
+		{tree: module + "/console", not: []string{badger, raft, module}, but: []string{module + "/internal/console"}},
 		{tree: module + "/internal/engine", not: []string{badger, module + "/kvstore", module + "/replicated", module + "/cmd", module + "/loadtest"}},
 		{tree: module + "/replicated", not: []string{badger, module + "/kvstore", module + "/cmd", module + "/loadtest"}},
 		{
@@ -134,6 +135,15 @@ func TestDependencies(t *testing.T) {
 	for _, dep := range []string{badger + "/v4", raft, module + "/kvstore/internal/disk/storage"} {
 		if !slices.Contains(packages[module+"/cmd/kvnode"].Deps, dep) {
 			t.Errorf("kvnode does not seem to depend on %s; is the list complete?", dep)
+		}
+	}
+}
+
+func TestLibraryAloneHasNoConsoleAndNoStore(t *testing.T) {
+	packages := builds(t)
+	for _, library := range []string{module, module + "/clusterkit", module + "/replicated"} {
+		if found := imported(packages[library].Deps, module+"/console", module+"/internal/console", module+"/kvstore", badger); len(found) > 0 {
+			t.Errorf("%s depends on %v", library, found)
 		}
 	}
 }

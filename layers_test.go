@@ -36,6 +36,8 @@ func layers() []layer {
 		{"clusterkit", []string{"clusterkit", "internal/peer"}},
 		{"clusterkit/clustertest", []string{"clusterkit", ".", "internal/testkit"}},
 		{"internal/engine", []string{"internal/engine", "internal/peer", "clusterkit"}},
+		{"internal/console", nil},
+		{"console", []string{"internal/console"}},
 		{"internal/cli", []string{"internal/cli", "kvstore/api"}},
 		{"replicated", []string{"replicated", "internal/engine", "internal/peer", "clusterkit"}},
 
@@ -108,7 +110,7 @@ func TestLayers(t *testing.T) {
 
 func TestProgramsContainNoTestTools(t *testing.T) {
 	packages := builds(t)
-	for _, product := range []string{"", "/cmd/kvnode", "/cmd/kvctl", "/kvstore/objects", "/replicated"} {
+	for _, product := range []string{"", "/cmd/kvnode", "/cmd/kvctl", "/kvstore/objects", "/replicated", "/console"} {
 		tools := imported(packages[module+product].Deps, module+"/internal/testkit", module+"/"+store+"sim", module+"/"+store+"storetest")
 		if len(tools) > 0 {
 			t.Errorf("%s depends on %v", module+product, tools)

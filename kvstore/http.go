@@ -11,9 +11,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/console"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/console"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
@@ -122,7 +122,9 @@ func (n *Node) router() http.Handler {
 	r.Handle(stream.Path, n.streams)
 	httpapi.RegisterOpenAPI(r, clusterkit.OpenAPI())
 	httpapi.RegisterUnknown(r)
-	console.Register(r)
+	page := console.ForStore()
+	r.Path("/").Methods(http.MethodGet, http.MethodHead).Handler(page)
+	r.PathPrefix(console.Path).Methods(http.MethodGet, http.MethodHead).Handler(page)
 	r.PathPrefix("/").Handler(announceStore(n.ck.Handler()))
 	return r
 }

@@ -1,7 +1,7 @@
 package protocol
 
 // StoreHeader is in each response of clusterkit's HTTP API. It tells tools whether the port also
-// serves the key-value store. Release 0.3.0 and earlier ones do not send it.
+// serves the key-value store. Release 0.2.0 and earlier ones do not send it.
 const StoreHeader = "Clusterkit-Store"
 
 // The values of [StoreHeader].

@@ -2,11 +2,14 @@
 
 import { ask } from './api.js'
 import { holds } from './capacity.js'
-import { bytes, confirmed, element, find, plural, say, table } from './page.js'
+import { bytes, confirmed, element, find, libraryOnly, plural, say, table } from './page.js'
 
 const megabyte = 1e6
 
 const kinds = { copy: (node) => `a copy for ${node}`, hand_over: (node) => `${node} becomes the primary`, release: (node) => `${node} deletes its copy` }
+
+// columns leaves out the progress where an application makes the copies, because it is unknown.
+const columns = ([partition, what, ...rest]) => [partition, what, ...libraryOnly ? rest.slice(-1) : rest]
 
 // drawMoves lists what the cluster still moves. copies are those that the nodes are receiving.
 // Moves that wait for the same reason share a row. Those in progress are first.
@@ -19,13 +22,15 @@ export function drawMoves({ paused, moves }, copies) {
     const progress = c?.total ? [`${bytes(c.bytes)} of ${bytes(c.total)}`, `${bytes(c.rate)}/s`, c.eta_seconds ? `${Math.ceil(c.eta_seconds)} s` : '']
       : [c?.behind ? `${plural(c.behind, 'entry', 'entries')} behind` : '', '', '']
     const waiting = c ? c.waiting : m.waiting
-    const state = waiting ? `waits: ${waiting}` : c ? c.phase : 'is starting'
+    const state = waiting ? `waits: ${waiting}` : c ? c.phase : libraryOnly ? 'is in progress' : 'is starting'
     const same = c ? m.partition : `${what} ${state}`
     if (rows.has(same)) rows.get(same)[0] += `, ${m.index}`
     else rows.set(same, [`${m.index}`, what, ...progress, state])
   }
   say('#still', `${paused ? 'All moves are paused.' : ''}${rows.size ? '' : ' Nothing is on the move.'}`.trim())
-  find('#moves').replaceChildren(...rows.size ? [table(['Partition', 'What', 'Progress', 'Rate', 'Left', 'State'], [...rows.values()].sort((a, b) => !a[2] - !b[2]))] : [])
+  const titles = columns(['Partition', 'What', 'Progress', 'Rate', 'Left', 'State'])
+  const sorted = [...rows.values()].sort((a, b) => !a[2] - !b[2])
+  find('#moves').replaceChildren(...rows.size ? [table(titles, sorted.map(columns))] : [])
   find('#pause').textContent = paused ? 'Resume' : 'Pause…'
 }
 
@@ -65,7 +70,7 @@ export async function showPartition(id, state, act) {
   const roles = copies.map((c) => `${c.node} ${c.role === 'primary' ? 'is the primary' : c.role === 'replica' ? 'has a copy' : 'is making a copy'}`).join(', ')
   const why = copies[0]?.blocked ? ` It takes no writes: ${copies[0].blocked}.` : ''
   const usage = state.usage.get(id)
-  if (await confirmed(id, `${usage ? `${holds(usage)}. ` : ''}${roles}.${why}`, [verify, result, move], others.length ? 'Move' : '')) {
+  if (await confirmed(id, `${usage ? `${holds(usage)}. ` : ''}${roles}.${why}`, libraryOnly ? [move] : [verify, result, move], others.length ? 'Move' : '')) {
     await act(() => ask(`/partitions/${id}/move`, { method: 'POST', body: { from: from.value, to: to.value } }))
   }
 }

@@ -1,5 +1,7 @@
 // Requests to the cluster. If the node that served the page does not answer, another one does.
 
+import { libraryOnly } from './page.js'
+
 const timeout = 4000
 const headStart = 100
 let nodes = [location.origin]
@@ -31,21 +33,22 @@ async function login(why) {
 // ask sends a request and returns the answer. It throws Refused or Unreachable. If the current node
 // fails, it tries the others that answer, unless once is set.
 export async function ask(path, options = {}) {
-  const { method = 'GET', body, raw, once, within = timeout } = options
+  const { method = 'GET', body, raw, once, cache, within = timeout } = options
   let why, unready
-  for (let node = nodes[0], failed = []; node; node = !once && await firstToAnswer(failed)) {
+  for (let node = nodes[0], failed = []; node; node = !once && !libraryOnly && await firstToAnswer(failed)) {
     failed.push(node)
     const sent = token
     let answer
     try {
-      answer = await send(node, path, { method, body: body && JSON.stringify(body), signal: AbortSignal.timeout(within) })
+      answer = await send(node, path, { method, cache, body: body && JSON.stringify(body), signal: AbortSignal.timeout(within) })
     } catch (error) {
       why = error.message
       continue
     }
-    if (answer.status === 401) {
-      if (location.protocol === 'http:') throw new Refused(await reason(answer)) // never send a token without TLS
-      if (sent === token) await login(await reason(answer)) // otherwise the user has logged in since
+    if (answer.status === (libraryOnly ? 403 : 401) && (method === 'GET' || !libraryOnly)) {
+      const refusal = libraryOnly ? libraryRefusal() : await reason(answer)
+      if (location.protocol === 'http:') throw new Refused(refusal) // never send a token without TLS
+      if (sent === token) await login(refusal) // otherwise the user has logged in since
       return ask(path, options)
     }
     if (answer.status === 503 && method === 'GET') {
@@ -58,7 +61,19 @@ export async function ask(path, options = {}) {
     const text = await answer.text()
     return text && JSON.parse(text)
   }
-  throw new Unreachable(unready ?? `No node answers: ${why}`)
+  throw new Unreachable(unready ?? `${libraryOnly ? `${location.host} does not answer` : 'No node answers'}: ${why}`)
+}
+
+function libraryRefusal() {
+  if (location.protocol === 'http:') return `This cluster has a token: open https://${location.host}${location.pathname}`
+  return 'That is not the token of this console.'
+}
+
+// goToAnotherNode opens the console of a node that answers. The library answers only the page
+// that it has served itself.
+export async function goToAnotherNode() {
+  const node = await firstToAnswer([location.origin])
+  if (node) location.replace(node + location.pathname)
 }
 
 // firstToAnswer returns a node that answers and has not failed, or undefined. It asks them with
@@ -67,7 +82,8 @@ function firstToAnswer(failed) {
   const signal = AbortSignal.timeout(timeout)
   return Promise.any(nodes.filter((node) => !failed.includes(node)).map(async (node, i) => {
     await new Promise((done) => setTimeout(done, i * headStart))
-    await send(node, '/cluster', { signal })
+    if (!libraryOnly) await send(node, '/cluster', { signal })
+    else if (!(await fetch(node + location.pathname, { signal, cache: 'no-store' })).ok) throw new Refused('it has no console')
     return node
   })).catch(() => undefined)
 }

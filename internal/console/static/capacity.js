@@ -1,6 +1,6 @@
 // What the nodes have left, and what the partitions hold.
 
-import { bytes, element, find, number, plural, say, table } from './page.js'
+import { bytes, element, find, libraryOnly, number, plural, say, table } from './page.js'
 
 const unknown = 'unknown'
 let drawnRows
@@ -9,7 +9,8 @@ let drawnRows
 export function figures({ zone, resources }) {
   const disk = resources?.disk
   const limit = resources?.memory_limit_bytes ? ` of ${bytes(resources.memory_limit_bytes)}` : ''
-  const rows = {
+  const rows = libraryOnly ? { Zone: [zone || 'none'] } : {
+    Data: [disk ? bytes(disk.used_bytes) : unknown],
     Disk: disk ? diskFigures(disk) : [unknown],
     Memory: [resources ? bytes(resources.memory_bytes) + limit : unknown],
     Zone: [zone || 'none'],
@@ -21,10 +22,11 @@ export function figures({ zone, resources }) {
 
 export const isLow = (disk) => disk !== undefined && disk.free_bytes < disk.low_bytes
 
+// diskFigures describes the whole disk, which other programs may fill too.
 function diskFigures(disk) {
-  const { used_bytes: used, free_bytes: free, total_bytes: total } = disk
+  const { free_bytes: free, total_bytes: total } = disk
   const full = element('meter', { max: total, value: total - free, high: total - disk.low_bytes, optimum: 0, ariaLabel: 'How full the disk is' })
-  return [element('span', { className: isLow(disk) ? 'low' : '' }, `${bytes(used)} used, ${bytes(free)} free of ${bytes(total)}`), full]
+  return [element('span', { className: isLow(disk) ? 'low' : '' }, `${Math.round(100 * (total - free) / total)}\u00a0% full, ${bytes(free)} free of ${bytes(total)}`), full]
 }
 
 function uptime(seconds) {

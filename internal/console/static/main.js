@@ -1,12 +1,12 @@
 // The page asks the cluster every second and draws the answers.
 
-import { ask, know, Refused, source, Unreachable } from './api.js'
+import { ask, goToAnotherNode, know, Refused, source, Unreachable } from './api.js'
 import { drawPartitions } from './capacity.js'
 import { drawHistory } from './charts.js'
 import { watchForm } from './keys.js'
 import { drawMoves, watchMoves } from './moves.js'
 import { drawNodes } from './nodes.js'
-import { find, say } from './page.js'
+import { find, libraryOnly, say } from './page.js'
 import { summary, understand } from './state.js'
 import { warningText } from './warnings.js'
 
@@ -42,12 +42,19 @@ async function lastHour() {
   }
 }
 
+// reports returns what the nodes say about themselves and their partitions.
+async function reports() {
+  return libraryOnly ? (await ask('/health/detailed?survey')).survey : ask('/v1/partitions')
+}
+
 // update draws the current state, and reports whether the cluster has changed since the last time.
 async function update() {
-  const [cluster, partitions, states, moves] = await Promise.all(['/cluster', '/partitions', '/v1/partitions', '/moves'].map((path) => ask(path)))
+  // The reason why a move waits changes without a new ETag.
+  const [cluster, partitions, states, moves] = await Promise.all([ask('/cluster'), ask('/partitions'), reports(), ask('/moves', { cache: 'no-store' })])
   know(cluster.nodes.map((n) => n.ip))
   const answering = states.nodes?.filter((n) => n.answers).map((n) => n.node) ?? []
-  const copies = await copiesOf(answering.filter((id) => moves.moves.some((m) => m.kind === 'copy' && m.node === id)))
+  const receiving = answering.filter((id) => moves.moves.some((m) => m.kind === 'copy' && m.node === id))
+  const copies = libraryOnly ? [] : await copiesOf(receiving)
   const state = understand({ cluster, partitions, states, copies })
   const { bad, text } = summary(state, history?.events ?? [], states.warnings ?? [])
   say('#cluster', `${cluster.cluster_name}, seen through ${source()}`)
@@ -57,7 +64,7 @@ async function update() {
   document.title = `${bad ? '⚠ ' : ''}${cluster.cluster_name}`
   drawNodes(state, act)
   drawMoves(moves, copies)
-  drawPartitions(states.partitions)
+  if (!libraryOnly) drawPartitions(states.partitions)
   const changed = version !== cluster.version
   version = cluster.version
   return changed
@@ -67,7 +74,7 @@ async function run() {
   for (let turn = 0; ; turn++) {
     try {
       const changed = await update()
-      if (changed || turn % historyEvery === 0) {
+      if (!libraryOnly && (changed || turn % historyEvery === 0)) {
         history = await lastHour()
         drawHistory(history)
       }
@@ -75,6 +82,7 @@ async function run() {
     } catch (error) {
       console.error(error)
       say('#trouble', `${error.message}. This is the last known state; the page keeps trying.`)
+      if (libraryOnly && error instanceof Unreachable) await goToAnotherNode()
     }
     await new Promise((done) => setTimeout(done, every))
   }

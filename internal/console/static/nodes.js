@@ -2,7 +2,7 @@
 
 import { ask } from './api.js'
 import { figures } from './capacity.js'
-import { confirmed, element, find, plural } from './page.js'
+import { confirmed, element, find, libraryOnly, plural } from './page.js'
 import { showPartition } from './moves.js'
 
 const words = { primary: 'primary', replica: 'replica', learner: 'incomplete copy' }
@@ -57,7 +57,7 @@ function counts(copies) {
 function copy({ partition, number, role, blocked, copying }, node, act) {
   const e = element('button', { className: `copy ${role}${blocked ? ' stuck' : ''}`, textContent: number, onclick: () => showPartition(partition, latest, act) })
   let title = `${partition}: ${words[role]}`
-  if (role === 'learner') {
+  if (role === 'learner' && !libraryOnly) {
     const share = copying?.total ? Math.min(1, copying.bytes / copying.total) : 0
     const bar = element('i')
     bar.style.height = `${100 * share}%`

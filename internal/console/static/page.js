@@ -2,6 +2,10 @@
 
 export const find = (selector) => document.querySelector(selector)
 
+// libraryOnly is true if an application serves the page that imports clusterkit alone. All paths
+// of the store belong to that application.
+export const libraryOnly = document.documentElement.classList.contains('library')
+
 // element creates an element with properties and children.
 export function element(name, properties = {}, ...children) {
   const e = Object.assign(document.createElement(name), properties)
@@ -34,7 +38,12 @@ export const clock = (time) => new Date(time).toLocaleTimeString([], { hour12: f
 
 // table creates a table from the titles of its columns and the texts of its rows.
 export function table(titles, rows) {
-  const cells = (name, texts) => element('tr', {}, ...texts.map((textContent) => element(name, { textContent })))
+  const cell = (name, textContent, column) => {
+    const e = element(name, { textContent })
+    e.dataset.title = titles[column] // a narrow screen may show it in place of the head
+    return e
+  }
+  const cells = (name, texts) => element('tr', {}, ...texts.map((text, column) => cell(name, text, column)))
   return element('div', { className: 'wide' }, element('table', {},
     element('thead', {}, cells('th', titles)), element('tbody', {}, ...rows.map((row) => cells('td', row)))))
 }

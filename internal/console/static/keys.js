@@ -1,7 +1,7 @@
 // Look up a key, or list the keys with a prefix.
 
 import { ask, Refused } from './api.js'
-import { bytes, element, find, table } from './page.js'
+import { bytes, element, find, libraryOnly, table } from './page.js'
 
 const shown = 64 << 10
 const pageKeys = 100
@@ -24,6 +24,7 @@ async function look(key) {
   if (!key) return ['Type a key.']
   const place = await ask(`/partitions/key?key=${encodeURIComponent(key)}`)
   const where = element('p', { textContent: `${place.partition.id}, primary on ${place.primary?.id ?? place.partition.primary}, copies on ${place.partition.members.map((m) => m.node).join(', ')}` })
+  if (libraryOnly) return [where]
   let answer
   try {
     answer = await ask(`/v1/kv/${encodeURIComponent(key)}`, { raw: true })

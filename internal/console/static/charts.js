@@ -1,6 +1,6 @@
 // The last hour: two charts with the events on the same time axis.
 
-import { clock, element, find, number } from './page.js'
+import { clock, element, find, number, plural, say } from './page.js'
 
 const minute = 60e3
 // The margins of a chart hold the labels of its axes. All sizes are in pixels.
@@ -24,7 +24,8 @@ export function drawHistory(history) {
   chart('#latencies', axis, 'ms', { p99: latency('p99'), p50: latency('p50') })
   const last = samples.at(-1)
   const errors = samples.reduce((n, s) => n + s.errors, 0)
-  find('#rate').textContent = last ? `${number(Math.round(rate.at(-1)[1]))}${errors ? `, ${number(errors)} failed in this time` : ''}` : ''
+  find('#rate').textContent = last ? `${number(Math.round(rate.at(-1)[1]))} now` : ''
+  say('#failed', errors ? `Failed in the last hour: ${plural(errors, 'request')}` : '')
   find('#latency').textContent = last?.requests ? `99 % within ${milliseconds(last.p99)} (solid), half within ${milliseconds(last.p50)} (dashed)` : ''
   find('#events').replaceChildren(...events.toReversed().map((e) =>
     element('li', {}, element('time', { dateTime: e.time, textContent: clock(e.time) }), e.text)))

@@ -1,0 +1,55 @@
+// Package console is the web page on which people see the cluster. It only uses the HTTP API
+// of the nodes. The store serves it, and so does the public package console for applications.
+package console
+
+import (
+	"embed"
+	"html"
+	"io"
+	"io/fs"
+	"net/http"
+	"strings"
+)
+
+// Path is the path of the files that the page of the store needs.
+const Path = "/console/"
+
+// policy lets the page ask other nodes too when this one is gone. It uses no other server.
+const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src *; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+
+//go:embed static
+var files embed.FS
+
+//go:embed static/index.html
+var index string
+
+// ForStore returns the handler for / and for all below [Path].
+func ForStore() http.Handler { return handler(Path, index) }
+
+// ForLibrary returns the handler for all below path, which ends with a slash. Its page shows only
+// what exists without the store.
+func ForLibrary(path string) http.Handler {
+	adapt := strings.NewReplacer(`"`+Path, `"`+html.EscapeString(path), "<html ", `<html class="library" `)
+	return handler(path, adapt.Replace(index))
+}
+
+// handler serves the page at / and at path, and its files below path.
+func handler(path, page string) http.Handler {
+	static, err := fs.Sub(files, "static")
+	if err != nil {
+		panic(err) // the directory is part of the program
+	}
+	serveFile := http.StripPrefix(path, http.FileServerFS(static))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Security-Policy", policy)
+		w.Header().Set("Cache-Control", "no-cache")
+		// The page of another node looks for this one. Nothing here depends on the cluster.
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		if r.URL.Path != "/" && r.URL.Path != path {
+			serveFile.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		_, _ = io.WriteString(w, page) // it fails only if the browser is gone
+	})
+}
