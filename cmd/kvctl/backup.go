@@ -27,7 +27,7 @@ Buckets of all services with the interface of S3 work. The credentials and the r
 AWS's tools, such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION. AWS_ENDPOINT_URL
 or AWS_ENDPOINT_URL_S3 names another service.`,
 		Example: "  kvctl backup /backups/monday --rate 20MiB\n  kvctl backup verify /backups/monday\n  kvctl restore /backups/monday",
-		Args:    named("DIRECTORY"),
+		Args:    notACommand(named("DIRECTORY")),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			bytesPerSecond, err := notation.Size[int64](rate)
 			if err != nil {
@@ -55,7 +55,7 @@ or AWS_ENDPOINT_URL_S3 names another service.`,
 	cmd.AddCommand(&cobra.Command{
 		Use:   "verify DIRECTORY|s3://BUCKET/PREFIX",
 		Short: "Check that a backup is complete and not damaged",
-		Args:  named("DIRECTORY"),
+		Args:  notACommand(named("DIRECTORY")),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			place, err := k.placeToRead(args[0])
 			if err != nil {
@@ -90,7 +90,7 @@ func (k *kvctl) restoreCommand() *cobra.Command {
 		Short: "Write the keys of a backup into an empty cluster of any size",
 		Long: `Write the keys of a backup into an empty cluster of any size.
 The tokens of locks continue above those of the old cluster. --users also creates its users.`,
-		Args: named("DIRECTORY"),
+		Args: notACommand(named("DIRECTORY")),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if o.TokensAbove > backup.MaxTokensAbove {
 				return usage(fmt.Errorf("--tokens-above is %d: use the token of a lock, at most %d", o.TokensAbove, backup.MaxTokensAbove))

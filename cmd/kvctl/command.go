@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/base/version"
@@ -44,6 +43,7 @@ func run(ctx context.Context, args []string, getenv func(string) string, dial id
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
+	k.addCompletion(root) // after SetOut, because it keeps the writer
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return exitOK
@@ -103,17 +103,6 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddCommand(commands...)
 }
 
-// flagError rewrites a flag error so that it names the fix.
-func flagError(_ *cobra.Command, err error) error {
-	if _, ok := errors.AsType[*pflag.NotExistError](err); ok {
-		return fmt.Errorf(`%w (put "--" before a key or value that begins with "-")`, err)
-	}
-	if e, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
-		return fmt.Errorf("--%s is %q: %w", e.GetFlag().Name, e.GetValue(), errors.Unwrap(e))
-	}
-	return err
-}
-
 // helpCommand is like cobra's, but returns an error for an unknown command.
 func helpCommand() *cobra.Command {
 	return &cobra.Command{
@@ -136,23 +125,6 @@ func helpCommand() *cobra.Command {
 			return found.Help()
 		},
 	}
-}
-
-// needsCommand returns an error for a command line without a valid subcommand.
-func needsCommand(cmd *cobra.Command, args []string) error {
-	var names []string
-	for _, c := range cmd.Commands() {
-		if c.IsAvailableCommand() {
-			names = append(names, c.Name())
-		}
-	}
-	if len(names) == 0 {
-		return fmt.Errorf("unexpected argument %q", args[0])
-	}
-	if len(args) > 0 {
-		return fmt.Errorf("unknown command %q, use one of: %s", args[0], strings.Join(names, ", "))
-	}
-	return fmt.Errorf("the command is missing, use one of: %s", strings.Join(names, ", "))
 }
 
 // withClient calls do with a client for the endpoints. The timeout applies to do.

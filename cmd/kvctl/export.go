@@ -35,7 +35,7 @@ a spreadsheet would run as a formula are percent-encoded, and say so in the colu
 Rows name their database in db, unless all are in database 0. --db exports one database, without db.
 Users and held locks are not exported. --timeout limits each request.`,
 		Example: "  kvctl export > all.jsonl\n  kvctl export --prefix user/ users.csv",
-		Args:    optional("FILE"),
+		Args:    notACommand(optional("FILE")),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return ex.run(cmd.Context(), cmp.Or(cmp.Or(args...), "-"))
 		},

@@ -50,7 +50,7 @@ The password of Redis is in the URL or in REDISCLI_AUTH. rediss:// uses TLS.`,
 			if len(args) > 1 { // named would print the argument, which may have a password
 				return fmt.Errorf("there are %d sources: import one at a time (quote a name that contains spaces)", len(args))
 			}
-			return named("FILE")(cmd, args)
+			return notACommand(named("FILE"))(cmd, args)
 		},
 		RunE: func(cmd *cobra.Command, args []string) error { return im.run(cmd.Context(), args[0]) },
 	}

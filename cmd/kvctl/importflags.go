@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/exchange"
+	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 )
 
 // fileFormats are the values of --format, which are also the endings of file names.
@@ -51,7 +51,7 @@ func (f *fileFlags) options() (exchange.Options, error) {
 		}
 	}
 	if f.leaseTTL != "" {
-		ttl, err := time.ParseDuration(f.leaseTTL)
+		ttl, err := notation.Duration(f.leaseTTL)
 		if err != nil || !exchange.ValidTTL(ttl) {
 			return o, fmt.Errorf("--lease-ttl is %q: use a duration from 1ms to 100 years, like 1h, or 0 for no expiry", f.leaseTTL)
 		}

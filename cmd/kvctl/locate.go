@@ -14,13 +14,13 @@ import (
 
 // location says which nodes hold a key.
 type location struct {
-	Key       string   `json:"key"`
-	Partition string   `json:"partition"`
-	Copies    []holder `json:"copies"`
+	Key       string        `json:"key"`
+	Partition string        `json:"partition"`
+	Copies    []locatedCopy `json:"copies"`
 }
 
-// holder is a node with a copy of a partition.
-type holder struct {
+// locatedCopy is a node with a copy of a partition.
+type locatedCopy struct {
 	Node    string `json:"node"`
 	Address string `json:"address"`
 	// Role is primary, replica, or learner for a copy that is incomplete.
@@ -73,10 +73,10 @@ func (a *admin) locate(ctx context.Context, key string) (location, error) {
 		return location{}, err
 	}
 	p := answer.Partition
-	found := location{Key: key, Partition: p.ID, Copies: []holder{}}
+	found := location{Key: key, Partition: p.ID, Copies: []locatedCopy{}}
 	for _, n := range nodes {
 		onDisk := member{Node: n.ID, Store: n.Store} // a node with a new disk has lost its copy
-		h := holder{Node: n.ID, Address: n.IP, Role: "replica", Alive: n.Alive}
+		h := locatedCopy{Node: n.ID, Address: n.IP, Role: "replica", Alive: n.Alive}
 		switch {
 		case !slices.Contains(p.Members, onDisk):
 			continue

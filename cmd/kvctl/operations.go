@@ -81,9 +81,9 @@ func (k *kvctl) expireCommand() *cobra.Command {
 			if err := usage(client.CheckKey(args[0])); err != nil {
 				return err
 			}
-			ttl, err := time.ParseDuration(args[1])
+			ttl, err := notation.Duration(args[1])
 			if err != nil || ttl < 0 || ttl > 0 && ttl < time.Millisecond {
-				return fmt.Errorf("%w: TTL is %q: use a duration of 1ms or more, like 30m, or 0", errUsage, args[1])
+				return fmt.Errorf("%w: TTL is %q: use a duration of 1ms or more, like 30m or 7d, or 0", errUsage, args[1])
 			}
 			return k.withClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
 				found, err := c.Expire(ctx, args[0], ttl)

@@ -57,7 +57,7 @@ func Apply(flags *pflag.FlagSet, sizes ...string) {
 		case "bool":
 			wrap(f, kind, Bool)
 		case "duration":
-			wrap(f, kind, duration)
+			wrap(f, kind, Duration)
 			if f.DefValue == "0s" {
 				f.DefValue = "0" // the help omits only this zero of a type that it does not know
 			}
@@ -96,13 +96,28 @@ func Bool(text string) (bool, error) {
 	return false, errors.New("use true or false, yes or no, on or off")
 }
 
-var spacedUnit = regexp.MustCompile(`\pZ*(\pL+)\pZ*`)
+var (
+	spacedUnit = regexp.MustCompile(`\pZ*(\pL+)\pZ*`)
+	days       = regexp.MustCompile(`[\d.]+d`)
+)
 
-// duration reads what Go reads, and allows blanks around the units.
-func duration(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(spacedUnit.ReplaceAllString(strings.TrimSpace(text), "$1"))
+// Duration reads what Go reads, and also days of 24 hours, as in 7d or 1d12h. It allows blanks
+// around the units.
+func Duration(text string) (time.Duration, error) {
+	text = spacedUnit.ReplaceAllString(strings.TrimSpace(text), "$1")
+	d, err := time.ParseDuration(days.ReplaceAllStringFunc(text, daysAsHours))
 	if err != nil {
-		return 0, errors.New("use a duration, like 1s, 500ms or 2h30m")
+		return 0, errors.New("use a duration, like 1s, 500ms, 2h30m or 7d")
 	}
 	return d, nil
+}
+
+// daysAsHours turns 1.5d into 36h. It returns a text that has no number unchanged.
+func daysAsHours(text string) string {
+	const hoursPerDay, decimals = 24, 15
+	n, ok := new(big.Rat).SetString(strings.TrimSuffix(text, "d"))
+	if !ok {
+		return text
+	}
+	return n.Mul(n, big.NewRat(hoursPerDay, 1)).FloatString(decimals) + "h"
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -135,7 +136,7 @@ func parseTTL(name, text, unit string) (time.Duration, error) {
 	if _, err := strconv.ParseInt(duration, 10, 64); err == nil {
 		duration += unit
 	}
-	ttl, err := time.ParseDuration(duration)
+	ttl, err := notation.Duration(duration)
 	if err != nil || !ValidTTL(ttl) {
 		return 0, fmt.Errorf("%s is %s: use a whole number (60 means 60%s) or a duration like 1h30m, from 1ms to 100 years, or nothing for no expiry", name, bulk.Quote(text), unit)
 	}
