@@ -28,9 +28,9 @@ func commandLines(t *testing.T) (lines [][]string) {
 	if got := kvctlRun(t, "", "--endpoints", serve(t, containers(t)), "backup", saved); got.code != exitOK {
 		t.Fatalf("%+v", got)
 	}
-	local := []string{"backup verify", "logout", "token create"}
+	local := []string{"backup verify", "logout", "token create", "token console"}
 	arguments := map[string][]string{
-		"set": {"k", "v"}, "get": {"k"}, "del": {"k"}, "incr": {"k"}, "append": {"k", "v"}, "expire": {"k", "1h"}, "mget": {"k"},
+		"set": {"k", "v"}, "get": {"k"}, "del": {"k"}, "incr": {"k"}, "append": {"k", "v"}, "expire": {"k", "1h"}, "mget": {"k"}, "locate": {"k"},
 		"lock": {"l", "true"}, "backup": {t.TempDir()}, "restore": {saved}, "import": {"-"}, "cluster set": {"--replication-factor=1", "--yes"},
 		"node describe": {"n2"}, "node drain": {"n2"}, "node undrain": {"n2"}, "node decommission": {"n2"}, "node remove": {"n2"}, "node weight": {"n2", "2"},
 		"partition describe": {"partition-0"}, "partition move": {"partition-0", "--primary", "n2"}, "partition verify": {"--all"},
