@@ -23,7 +23,7 @@ export function watchForm() {
 async function look(key) {
   if (!key) return ['Type a key.']
   const place = await ask(`/partitions/key?key=${encodeURIComponent(key)}`)
-  const where = element('p', { textContent: `${place.partition.id}, primary on ${place.primary?.id ?? place.partition.primary}, copies on ${place.partition.members.map((m) => m.node).join(', ')}` })
+  const where = element('p', { textContent: `${place.partition.id}, primary on ${place.primary?.id ?? place.partition.primary}, complete copies on ${place.partition.in_sync.map((m) => m.node).join(', ')}` })
   if (libraryOnly) return [where]
   let answer
   try {
