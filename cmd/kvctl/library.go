@@ -36,8 +36,11 @@ func (k *kvctl) needStore(reason string, commands ...*cobra.Command) []*cobra.Co
 			continue
 		}
 		cmd.PreRunE = func(cmd *cobra.Command, _ []string) error {
-			if k.check() != nil || !k.lacksStore(cmd.Context()) {
-				return nil // the command reports its own errors
+			if err := k.check(); err != nil {
+				return err
+			}
+			if !k.lacksStore(cmd.Context()) {
+				return nil
 			}
 			return fmt.Errorf("%q needs the key-value store, but this cluster runs an application that imports clusterkit alone. %s", cmd.CommandPath(), reason)
 		}
