@@ -77,6 +77,9 @@ func TestExamplesSurviveTheLossOfTheFirstDisk(t *testing.T) {
 	must(t, err)
 	var wg sync.WaitGroup // they mostly wait, so t.Parallel's limit would only cost time
 	for _, example := range examples {
+		if _, err := os.Stat(filepath.Join("examples", example.Name(), "go.mod")); err == nil {
+			continue // a module of its own needs a server, and has its own test
+		}
 		wg.Go(func() { t.Run(example.Name(), func(t *testing.T) { runExample(t, example.Name()) }) })
 	}
 	wg.Wait()

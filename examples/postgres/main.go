@@ -1,0 +1,79 @@
+// Command postgres is a key-value store with one PostgreSQL database for each node. It copies a
+// partition in OnPartitionChange, in verified batches at a limited rate, and deletes one that has
+// moved away. It is a module of its own, so importers of clusterkit do not download its driver.
+//
+//	cd examples/postgres && go build
+//	export PGHOST=/var/run/postgresql PGSSLMODE=disable
+//	createdb node1; createdb node2; createdb node3
+//	NODE_ID=node-1 HTTP_ADDR=localhost:8080 RAFT_ADDR=localhost:9001 DATABASE_URL=dbname=node1 ./postgres &
+//	NODE_ID=node-2 HTTP_ADDR=localhost:8081 RAFT_ADDR=localhost:9002 DATABASE_URL=dbname=node2 ./postgres &
+//	NODE_ID=node-3 HTTP_ADDR=localhost:8082 RAFT_ADDR=localhost:9003 DATABASE_URL=dbname=node3 ./postgres &
+//	curl -fs --retry 5 --retry-all-errors -X PUT -d hello localhost:8080/kv/greeting
+//	curl -fs --retry 5 --retry-all-errors localhost:8082/kv/greeting
+//
+// On other addresses, set JOIN_ADDR to the HTTP addresses of all nodes, also on node-1. The
+// console is at /console/.
+//
+// A write that has failed may be on some copies only, so the client must repeat it. A deleted key
+// keeps a row, or a late copy would bring it back. A database and the node's directory belong
+// together. Never put an older backup in the place of either: empty both, and the node copies again.
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log"
+	"os"
+	"os/signal"
+	"syscall"
+
+	"github.com/skshohagmiah/clusterkit"
+	"github.com/skshohagmiah/clusterkit/console"
+)
+
+func main() {
+	id := os.Getenv("NODE_ID")
+	options := clusterkit.Options{
+		NodeID:    id,
+		HTTPAddr:  os.Getenv("HTTP_ADDR"),
+		RaftAddr:  os.Getenv("RAFT_ADDR"),
+		JoinAddr:  cmp.Or(os.Getenv("JOIN_ADDR"), "localhost:8080,localhost:8081,localhost:8082"),
+		Bootstrap: id == "node-1", // only if no node of JoinAddr has a cluster
+		DataDir:   "data-" + id,
+	}
+	if err := run(options, os.Getenv("DATABASE_URL")); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func run(options clusterkit.Options, databaseURL string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	ck, err := clusterkit.NewClusterKit(options)
+	if err != nil {
+		return err
+	}
+	db, err := openDatabase(ctx, databaseURL, ck.StoreID(), ck.Returning())
+	if err != nil {
+		return errors.Join(err, ck.Stop())
+	}
+	defer db.close()
+	serveStore(ck, db)
+	console.Register(ck, "/console/")
+	if err := ck.Start(); err != nil {
+		return err
+	}
+
+	// Each write needs all copies on running nodes. So a node without its database must stop.
+	lost := make(chan error, 1)
+	go func() { lost <- db.watch(ctx) }()
+	select {
+	case err = <-lost:
+	case <-ck.Done():
+		if !errors.Is(ck.Err(), clusterkit.ErrLeft) {
+			err = ck.Err()
+		}
+	}
+	return errors.Join(err, ck.Stop())
+}

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"context"
+	"io"
+	"net/http"
+
+	"golang.org/x/time/rate"
+
+	"github.com/skshohagmiah/clusterkit"
+)
+
+const (
+	maxKeyBytes   = 1 << 10
+	maxValueBytes = 64 << 10
+)
+
+type store struct {
+	ck *clusterkit.ClusterKit
+	db *database
+	// The nodes call these on each other.
+	write *clusterkit.Endpoint[write, struct{}]
+	read  *clusterkit.Endpoint[cursor, []entry]
+	// copyRate is shared by all copies to this node.
+	copyRate *rate.Limiter
+}
+
+// write is one entry for one copy of a partition.
+type write struct {
+	PartitionID string
+	Entry       entry
+}
+
+// serveStore adds the store to a node that is not started yet.
+func serveStore(ck *clusterkit.ClusterKit, db *database) {
+	s := &store{ck: ck, db: db, copyRate: rate.NewLimiter(rowsPerSecond, batchSize)}
+	s.write = clusterkit.NewEndpoint(ck, "write", s.receiveWrite)
+	s.read = clusterkit.NewEndpoint(ck, "read", s.sendBatch)
+	ck.HandleFunc("GET /kv/{key}", s.onPrimary(s.get))
+	ck.HandleFunc("PUT /kv/{key}", s.onPrimary(s.set))
+	ck.HandleFunc("DELETE /kv/{key}", s.onPrimary(s.delete))
+	ck.OnPartitionChange(s.copyPartition)
+	ck.HandlePartitionRelease(db.drop)
+}
+
+// onPrimary runs a handler on the primary of the key. An error becomes status 503, which tells
+// the client to try again.
+func (s *store) onPrimary(handle func(http.ResponseWriter, *http.Request, *clusterkit.Partition) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		key := r.PathValue("key")
+		if len(key) > maxKeyBytes {
+			http.Error(w, "the key is too long: use up to 1 KiB", http.StatusBadRequest)
+			return
+		}
+		partition, err := s.ck.GetPartition(key)
+		if err == nil && !s.ck.IsPrimary(partition) {
+			s.ck.Forward(w, r, partition)
+			return
+		}
+		if err == nil {
+			err = handle(w, r, partition)
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		}
+	}
+}
+
+// get asks IsPrimary again after the read. No other primary can then have written before it.
+func (s *store) get(w http.ResponseWriter, r *http.Request, partition *clusterkit.Partition) error {
+	found, err := s.db.find(r.Context(), partition.ID, r.PathValue("key"))
+	switch {
+	case err != nil:
+		return err
+	case !s.ck.IsPrimary(partition):
+		s.ck.Forward(w, r, partition)
+	case len(found) == 0 || found[0].Deleted:
+		http.NotFound(w, r)
+	default:
+		w.Header().Set("Content-Type", "application/octet-stream")
+		_, _ = w.Write(found[0].Value)
+	}
+	return nil
+}
+
+func (s *store) set(w http.ResponseWriter, r *http.Request, partition *clusterkit.Partition) error {
+	value, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxValueBytes))
+	if err != nil {
+		http.Error(w, "cannot read a value of up to 64 KiB: "+err.Error(), http.StatusBadRequest)
+		return nil
+	}
+	return s.replicate(r.Context(), partition, entry{Key: r.PathValue("key"), Value: value})
+}
+
+func (s *store) delete(_ http.ResponseWriter, r *http.Request, partition *clusterkit.Partition) error {
+	return s.replicate(r.Context(), partition, entry{Key: r.PathValue("key"), Deleted: true})
+}
+
+// replicate returns nil when the databases of all copies have committed the entry.
+func (s *store) replicate(ctx context.Context, partition *clusterkit.Partition, e entry) error {
+	return s.ck.Replicate(ctx, partition, func(ctx context.Context, node *clusterkit.Node, version clusterkit.Version) error {
+		request := write{PartitionID: partition.ID, Entry: e}
+		request.Entry.Version = version
+		_, err := s.write.Call(ctx, node, request)
+		return err
+	})
+}
+
+func (s *store) receiveWrite(ctx context.Context, w write) (struct{}, error) {
+	return struct{}{}, s.db.merge(ctx, w.PartitionID, []entry{w.Entry})
+}
