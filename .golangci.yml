@@ -38,7 +38,7 @@ linters:
     depguard:
       rules:
         badger:
-          files: ["$all", "!**/kvstore/internal/disk/storage/**"]
+          files: ["$all", "!**/kvstore/internal/disk/storage/**", "!**/internal/testkit/libraries/**"]
           deny:
             - pkg: github.com/dgraph-io/badger
               desc: only kvstore/internal/disk/storage may import Badger

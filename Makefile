@@ -35,7 +35,7 @@ clean: ## remove bin/
 
 # What CI runs.
 
-.PHONY: test test-long test-heavy test-repeats compat faults-smoke compose-test typecheck linter lint check
+.PHONY: test test-long test-heavy test-repeats test-modules compat faults-smoke compose-test typecheck linter lint check
 test: ## run the most important tests with the race detector (under five minutes on two cores, more at first)
 	@# The programs come first, or go test and the first test would both compile them.
 	@$(RACE) $(GO) list -export ./cmd/... >/dev/null
@@ -49,6 +49,11 @@ test-heavy: ## run the tests that the race detector would make too slow
 
 test-repeats: ## run with all their cases the tests that make test shortens
 	@$(SUITE) repeats $(TESTFLAGS)
+
+# These are modules of their own, so that importers do not download what they need.
+MODULES = examples/postgres internal/testkit/libraries
+test-modules: ## test the PostgreSQL example, and hooks that use real libraries; skipped without their servers
+	@for module in $(MODULES); do $(RACE) $(GO) test -C $$module -vet=off -count 1 -shuffle=on ./... || exit 1; done
 
 compat: ## check that the data and programs of every release work with this tree (needs the git history)
 	@$(SUITE) compat $(TESTFLAGS) -parallel 4
@@ -78,6 +83,7 @@ lint: $(LINTER) ## run the linters on the code that is new since release 1001d72
 	$(RACE) $(LINTER) run --new-from-rev 1001d72
 	@# The suites turn off the vet of go test, which covers the older code too.
 	$(RACE) $(LINTER) run --enable-only govet
+	for module in $(MODULES); do (cd $$module && $(RACE) "$(CURDIR)/$(LINTER)" run) || exit 1; done
 
 check: ## run everything that must pass before a commit: format, tidy, vet, lint and test
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt on these files"; exit 1; }
