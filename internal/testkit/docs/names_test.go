@@ -14,7 +14,7 @@ import (
 
 var (
 	publicPackages = []string{
-		".", "clusterkit", "clusterkit/topology", "clusterkit/clustertest",
+		".", "clusterkit", "clusterkit/topology", "clusterkit/clustertest", "console",
 		"kvstore", "kvstore/api", "kvstore/client", "kvstore/objects", "kvstore/kvtest",
 		"replicated", "replicated/replicatedtest",
 	}
