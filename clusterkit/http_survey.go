@@ -26,6 +26,8 @@ type surveyAnswer struct {
 	Nodes      []nodeState      `json:"nodes"`
 	// Warnings are those of the cluster, and then those of all nodes that answered.
 	Warnings []warning `json:"warnings,omitempty"`
+	// Unsettled is a reason to expect moves that the map does not show yet, or "".
+	Unsettled string `json:"unsettled,omitempty"`
 }
 
 type partitionState struct {
@@ -75,6 +77,7 @@ func (ck *ClusterKit) survey(ctx context.Context, m *Map) *surveyAnswer {
 		p := &m.Partitions[i]
 		s.Partitions = append(s.Partitions, partitionState{Partition: p.ID, Primary: p.Primary, Blocked: whyBlocked(m, p, reports)})
 	}
+	s.Unsettled = whyUnsettled(m, reports)
 	return &s
 }
 

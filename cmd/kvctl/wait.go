@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -144,6 +145,29 @@ func (a *admin) balanced(ctx context.Context) error {
 	}
 	if stats.Moving > 0 {
 		return fmt.Errorf("%w: %d of %d partitions still have to move", errUnhealthy, stats.Moving, stats.Partitions)
+	}
+	return a.settled(ctx)
+}
+
+// settled returns errUnhealthy if the map may be outdated, or if a pause holds back a plan. Nodes up
+// to release 0.2.0 report only on themselves.
+func (a *admin) settled(ctx context.Context) error {
+	var health struct {
+		HoldsLease bool `json:"holds_lease"`
+		Survey     struct {
+			Unsettled string `json:"unsettled"`
+		} `json:"survey"`
+	}
+	if _, err := a.call(ctx, http.MethodGet, api.PathSurvey, nil, &health); err != nil {
+		return err
+	}
+	asked := a.endpoint()
+	if !health.HoldsLease {
+		a.failures.Add(1) // another endpoint may be in touch with the cluster
+		return fmt.Errorf("%w: the node at %s holds no lease, so its map may be outdated", errUnhealthy, asked)
+	}
+	if health.Survey.Unsettled != "" {
+		return fmt.Errorf("%w: %s", errUnhealthy, health.Survey.Unsettled)
 	}
 	return nil
 }

@@ -17,8 +17,11 @@ type answers struct {
 }
 
 func (a *answers) RoundTrip(req *http.Request) (*http.Response, error) {
-	body := a.bodies[min(a.asked, len(a.bodies)-1)]
-	a.asked++
+	body := `{"holds_lease": true}`
+	if req.URL.Path == "/partitions/stats" {
+		body = a.bodies[min(a.asked, len(a.bodies)-1)]
+		a.asked++
+	}
 	return &http.Response{StatusCode: http.StatusOK, Request: req, Body: io.NopCloser(strings.NewReader(body))}, nil
 }
 

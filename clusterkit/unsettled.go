@@ -1,0 +1,52 @@
+package clusterkit
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+)
+
+// whyUnsettled returns a reason to expect moves that the map does not show yet, or "". reports are
+// those of a survey, by node ID.
+func whyUnsettled(m *Map, reports map[string]healthAnswer) string {
+	for _, n := range m.Nodes {
+		report, answered := reports[n.ID]
+		switch {
+		case !n.Alive:
+		case !answered:
+			return n.ID + " does not answer"
+		case !report.HoldsLease:
+			return n.ID + " holds no lease"
+		}
+	}
+	held, err := heldByPause(m)
+	switch {
+	case err != nil:
+		return err.Error()
+	case held > 0:
+		return fmt.Sprintf("moves are paused, and %d of %d partitions have to move after kvctl migration resume", held, len(m.Partitions))
+	default:
+		return ""
+	}
+}
+
+// heldByPause counts the partitions whose plan changes when moves are resumed. It assumes that
+// nodes that are down stay down.
+func heldByPause(m *Map) (int, error) {
+	if !m.Paused {
+		return 0, nil
+	}
+	deadSince := map[string]time.Duration{}
+	for _, n := range m.Nodes {
+		if !n.Alive {
+			deadSince[n.ID] = 0
+		}
+	}
+	resumed, _ := state.Apply(state.Pause{}, m, 0)
+	changes, err := state.Replan(resumed, state.Placeable(resumed, deadSince, 0, 0))
+	if err != nil {
+		return 0, fmt.Errorf("plan: %w", err)
+	}
+	return len(changes), nil
+}

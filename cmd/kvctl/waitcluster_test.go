@@ -1,0 +1,86 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+)
+
+// onBothKinds runs a test on three nodes of the store, and on three of the library alone.
+func onBothKinds(t *testing.T, name string, test func(*testing.T, *clustertest.Cluster, operator)) {
+	config := clusterkit.Config{PartitionCount: 6, ReplicationFactor: 2, MinInSync: 1}
+	runInBubble(t, name+" of the store", func(t *testing.T) {
+		c := kvtest.New(t, kvtest.Config{Cluster: config})
+		test(t, c.Cluster, operatorOf(t, c))
+	})
+	runInBubble(t, name+" of the library", func(t *testing.T) {
+		c := clustertest.New(t, clustertest.Config{Cluster: config})
+		test(t, c, libraryOperator(t, c, ""))
+	})
+}
+
+func TestWaitDoesNotTrustAnOutdatedMap(t *testing.T) {
+	for _, state := range []string{"balanced", "healthy"} {
+		onBothKinds(t, state+" cluster", func(t *testing.T, c *clustertest.Cluster, o operator) {
+			wait := []string{"cluster", "wait", "--for", state, "--timeout"}
+			o.run(append(wait, "1m")...)
+
+			// The map of node-1 still shows a perfect cluster.
+			c.Kill("node-2")
+			c.Kill("node-3")
+			o.refused("unhealthy", append(wait, "10s")...)
+
+			c.Kill("node-1")
+			for _, id := range []string{"node-1", "node-2", "node-3"} {
+				c.Restart(id)
+			}
+			o.run(append(wait, "1m")...)
+			for _, ck := range c.Nodes() {
+				if !ck.HoldsLease() {
+					t.Errorf("the wait has ended, but %s holds no lease", ck.GetMyNodeID())
+				}
+			}
+		})
+	}
+}
+
+func TestBalancedWaitsForTheVerdictOnASilentNode(t *testing.T) {
+	onBothKinds(t, "a node", func(t *testing.T, c *clustertest.Cluster, o operator) {
+		o.says("cluster wait --for balanced --timeout 1m")
+		silent := "node-3"
+		if c.Leader() == silent {
+			silent = "node-2"
+		}
+		c.PowerOff(silent)
+		o.says("cluster wait --for balanced --timeout 1h")
+		for _, p := range c.Map().Partitions {
+			if members := strings.Join(clustertest.Nodes(p.Members), " "); strings.Contains(members, silent) {
+				t.Errorf("the wait has ended, but %s is on %s", p.ID, members)
+			}
+		}
+		// A node that has been replaced holds nothing back.
+		o.says("migration pause")
+		o.says("cluster wait --for balanced --timeout 5s")
+	})
+}
+
+func TestBalancedWaitsForWhatAPauseHoldsBack(t *testing.T) {
+	for name, change := range map[string]func(*clustertest.Cluster, operator){
+		"a drain":  func(_ *clustertest.Cluster, o operator) { o.says("node drain node-3") },
+		"a weight": func(_ *clustertest.Cluster, o operator) { o.says("node weight node-3 10") },
+		"a join":   func(c *clustertest.Cluster, _ operator) { c.Add("node-4") },
+	} {
+		onBothKinds(t, name, func(_ *testing.T, c *clustertest.Cluster, o operator) {
+			o.says("cluster wait --for balanced --timeout 1m")
+			o.says("migration pause")
+			o.says("cluster wait --for balanced --timeout 5s")
+			change(c, o)
+			o.refused("kvctl migration resume", "cluster", "wait", "--for", "balanced", "--timeout", "5s")
+			o.says("migration resume")
+			o.says("cluster wait --for balanced --timeout 1m")
+		})
+	}
+}
