@@ -46,7 +46,7 @@ func (s *store) set(w http.ResponseWriter, r *http.Request) error {
 	value, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxValueBytes))
 	if err != nil {
 		http.Error(w, "cannot read a value of up to 1 MiB: "+err.Error(), http.StatusBadRequest)
-		return nil
+		return nil //nolint:nilerr // the client has its answer, and must not try again
 	}
 	partition, err := s.ck.GetPartition(key)
 	if err != nil {

@@ -33,7 +33,7 @@ func Start(tb testing.TB) *Server {
 	var err error
 	s.host, s.port, err = net.SplitHostPort(freeport.Addr(tb))
 	s.must(err)
-	s.dir, err = os.MkdirTemp("", "postgres") // another user cannot enter tb.TempDir
+	s.dir, err = os.MkdirTemp("", "postgres") //nolint:usetesting // another user cannot enter tb.TempDir
 	s.must(err)
 	tb.Cleanup(func() { s.must(os.RemoveAll(s.dir)) })
 	if os.Getuid() == 0 {
