@@ -9,7 +9,7 @@ import (
 
 // Warnings returns the problems of [Options.GetCertificate], each with its fix. Once the node has
 // joined, it also returns the options that do not fit the cluster, signs that the node has
-// created a second cluster, and goroutines of hooks that hold up copies.
+// created a second cluster, hooks that keep failing, and goroutines of hooks that hold up copies.
 func (ck *ClusterKit) Warnings() []string {
 	return slices.Concat(ck.membershipWarnings(), ck.hooks.Warnings(), ck.certificates.Report().Warnings())
 }

@@ -52,7 +52,9 @@ func (h *Runner) next(partition int) *copyJob {
 		delete(h.busy, partition)
 		return nil
 	}
-	return h.jobs[partition][i]
+	j := h.jobs[partition][i]
+	j.hasTurn = true
+	return j
 }
 
 // complete calls the hooks until all of them have succeeded. Only hooks that failed are

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/spawned"
@@ -26,6 +25,9 @@ type copyJob struct {
 	// ctx is the context of the hooks.
 	ctx context.Context
 	end context.CancelFunc
+
+	// hasTurn is set when all earlier hooks of the partition have returned.
+	hasTurn bool
 
 	phase Phase
 	since time.Time
@@ -79,6 +81,7 @@ type copyProgress struct {
 	Err error
 	// Awaited is a goroutine that still works after its hook has returned, or zero.
 	Awaited spawned.Goroutine
+	hasTurn bool
 }
 
 // Progress returns the progress of a copy, and false if the hooks are not called for
@@ -88,7 +91,7 @@ func (h *Runner) Progress(partition int, c topology.Member) (copyProgress, bool)
 	defer h.mu.Unlock()
 	for _, j := range h.jobs[partition] {
 		if j.member == c {
-			return copyProgress{Phase: j.phase, Since: j.since, Attempt: j.calls, Err: j.err, Awaited: j.awaited}, true
+			return copyProgress{Phase: j.phase, Since: j.since, Attempt: j.calls, Err: j.err, Awaited: j.awaited, hasTurn: j.hasTurn}, true
 		}
 	}
 	return copyProgress{}, false
@@ -101,11 +104,12 @@ func (h *Runner) Waiting(partition int, c topology.Member) string {
 	switch {
 	case ok && p.Awaited.Function != "":
 		return fmt.Sprintf("its hook has returned, but the goroutine %s still works, at %s: %s", p.Awaited.Function, p.Awaited.Line, GoroutineFix)
-	case ok && p.Phase == PhaseQueued:
+	case ok && p.Phase == PhaseQueued && !p.hasTurn:
 		return "the hooks for an earlier copy of the partition have not returned"
+	case ok && p.Phase == PhaseQueued:
+		return "its hooks begin when all nodes know of the copy, and their earlier requests have had time to end"
 	case ok && p.Phase == PhaseFailed:
-		reason, _, _ := strings.Cut(p.Err.Error(), "\n")
-		return fmt.Sprintf("its hooks failed at attempt %d and will be called again: %s", p.Attempt, reason)
+		return fmt.Sprintf("its hooks failed at attempt %d and will be called again: %s", p.Attempt, firstLine(p.Err))
 	case ok && p.Phase == PhaseReturned:
 		return "the application has not acknowledged it yet"
 	default:

@@ -38,7 +38,9 @@ type release struct {
 	// due is the earliest time of the next call. It is zero until all nodes have that map.
 	due      time.Time
 	failures int
-	delay    time.Duration
+	// err is the error of the last failure.
+	err   error
+	delay time.Duration
 }
 
 // releasePoll is how often the runner checks what releases and fences wait for.

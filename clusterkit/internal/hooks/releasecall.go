@@ -103,6 +103,7 @@ func (h *Runner) endRelease(call *releaseCall, err error) {
 	switch {
 	case failed:
 		call.failures++
+		call.err = err
 		call.postpone()
 	case call.ctx.Err() == nil && h.releases[call.partition] == call.release:
 		delete(h.releases, call.partition)

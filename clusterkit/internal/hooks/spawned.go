@@ -99,8 +99,8 @@ func (h *Runner) GoroutineWaits() []GoroutineWait {
 	return waits
 }
 
-// Warnings returns one warning for each function whose goroutines have held up copies for long.
-func (h *Runner) Warnings() []string {
+// goroutineWarnings returns one warning for each function whose goroutines have held up copies for long.
+func (h *Runner) goroutineWarnings() []string {
 	partitions := map[string][]string{}
 	for _, w := range h.GoroutineWaits() {
 		if time.Since(w.Since) >= goroutineWarning {
