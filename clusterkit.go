@@ -16,7 +16,9 @@ import (
 )
 
 // ClusterKit is one node of a cluster. Its methods may be called concurrently. The
-// embedded type has further methods for operators and storage engines.
+// embedded type has further methods. Most applications also need [clusterkit.ClusterKit.Done],
+// [clusterkit.ClusterKit.Err], [clusterkit.ClusterKit.IsComplete] and
+// [clusterkit.ClusterKit.StoreID]. The rest is for operators and storage engines.
 type ClusterKit struct{ *clusterkit.ClusterKit }
 
 // NewClusterKit validates the options and opens the data directory. Call

@@ -57,8 +57,8 @@ func (ck *ClusterKit) ended(ctx context.Context) error {
 // one that has the ID in the state machine, even if this node's map does not show it
 // yet.
 func (ck *ClusterKit) changeNode(ctx context.Context, verb, node string, of func(id, raftID string) state.Command) (string, error) {
-	operation := verb + " " + node
 	id := raftnode.NodeIDOf(node)
+	operation := verb + " " + id
 	if id != node {
 		return node, ck.change(ctx, operation, of(id, node))
 	}

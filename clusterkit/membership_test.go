@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
@@ -35,6 +36,9 @@ func TestDecommissionEmptiesAndRemovesANode(t *testing.T) {
 		waitDone(c, gone)
 		if err := gone.Err(); !errors.Is(err, clusterkit.ErrJoinRefused) || !errors.Is(err, clusterkit.ErrLeft) {
 			t.Errorf("the removed node ended with %v", err)
+		}
+		if text := gone.Err().Error(); !strings.HasPrefix(text, "this node has left the cluster: ") || strings.Contains(text, "refused") {
+			t.Errorf("the removal reads like a failure: %s", text)
 		}
 		c.Stop(victim)
 		waitSettled(c, 3)

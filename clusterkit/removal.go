@@ -141,7 +141,7 @@ func (ck *ClusterKit) mayEnd(ctx context.Context, server raft.ServerID) bool {
 }
 
 func (ck *ClusterKit) decommission(ctx context.Context, node string) error {
-	raftID, err := ck.changeNode(ctx, "drain", node, drainOf(true))
+	raftID, err := ck.changeNode(ctx, "decommission", node, drainOf(true))
 	// An earlier call may have removed the node. One that joins under its ID now is another.
 	gone := errors.Is(err, ErrNoNode) || errors.Is(err, ErrStale) && raftID != ""
 	if err != nil && !gone {

@@ -185,7 +185,7 @@ func (ck *ClusterKit) fail(err error) {
 		err = ErrLeft
 		ck.log.Info("this node has left the cluster")
 	case turnedAway && ck.session.Incarnation.Load() != 0 && !strings.Contains(err.Error(), lostReason):
-		err = fmt.Errorf("%w: %w", ErrLeft, err)
+		err = removedError{refusal: err}
 		ck.log.Info("this node was removed from the cluster", "reason", err)
 	default:
 		ck.log.Error("this node cannot be part of the cluster", "error", err)
@@ -193,6 +193,16 @@ func (ck *ClusterKit) fail(err error) {
 	ck.end(err)
 	ck.leave()
 }
+
+// removedError ends a node that learns of its removal from a refusal. It matches both ErrLeft and
+// the refusal, but does not read like a failure.
+type removedError struct{ refusal error }
+
+func (e removedError) Error() string {
+	return ErrLeft.Error() + strings.TrimPrefix(e.refusal.Error(), ErrJoinRefused.Error())
+}
+
+func (e removedError) Unwrap() []error { return []error{ErrLeft, e.refusal} }
 
 // resign waits until this node can no longer be part of the cluster. A failed node must
 // not be the Raft leader while the application has not stopped it yet.

@@ -147,7 +147,7 @@ The console of the key-value store takes the token of a user instead.`,
 				return err
 			}
 			if login.JoinToken == "" {
-				return usage(errors.New(connect.JoinTokenVar + " is not set: set it to the Token of the application"))
+				return usage(errors.New(connect.JoinTokenVar + " is not set: set it to the Token of the application. If that has none, the console needs no login"))
 			}
 			keyring, err := identity.NewKeyring("", nil, login.JoinToken)
 			if err != nil {

@@ -305,6 +305,9 @@ func (a *admin) decommission(ctx context.Context, progress io.Writer, id string)
 		if err != nil && ctx.Err() != nil && told >= 0 {
 			return api.Errorf(api.CodeUnavailable, "%s still holds %d copies, and its drain continues: repeat the command, or see kvctl migration ls", id, told)
 		}
+		if err == nil && status == http.StatusNoContent && told >= 0 {
+			fmt.Fprintln(progress, id+" is removed, and can be switched off")
+		}
 		if err != nil || status != http.StatusAccepted {
 			return confirmed(status, err)
 		}

@@ -87,7 +87,7 @@ func diagnose(s *client.Status) error {
 // tally counts the partitions by node and by health.
 type tally struct {
 	// primaries and replicas are counted by node. A primary does not count as a
-	// replica.
+	// replica, and neither does a copy that is not in sync.
 	primaries, replicas map[string]int
 	health              map[client.Health]int
 }
@@ -96,7 +96,7 @@ func count(s *client.Status) tally {
 	t := tally{primaries: map[string]int{}, replicas: map[string]int{}, health: map[client.Health]int{}}
 	for _, p := range s.Partitions {
 		t.primaries[p.Primary]++
-		for _, m := range p.Members {
+		for _, m := range p.InSync {
 			if m.Node != p.Primary {
 				t.replicas[m.Node]++
 			}

@@ -137,8 +137,9 @@ func (c Remove) Servers(m *topology.Map) []string {
 }
 
 // someOf lists the first three names.
-func someOf(names []string) string {
-	const shown = 3
+func someOf(names []string) string { return firstOf(names, 3) }
+
+func firstOf(names []string, shown int) string {
 	if len(names) <= shown {
 		return strings.Join(names, ", ")
 	}
@@ -177,6 +178,9 @@ func (c AcceptDataLoss) apply(m *topology.Map, _ uint64) (*topology.Map, Result)
 	return e.result(), Result{}
 }
 
+// nodesShown limits the list of nodes in the refusal of an unknown one.
+const nodesShown = 12
+
 // NodeAt returns the node, or nil and the refusal.
 func NodeAt(m *topology.Map, id string) (*topology.Node, Result) {
 	if m == nil {
@@ -184,7 +188,7 @@ func NodeAt(m *topology.Map, id string) (*topology.Node, Result) {
 	}
 	n := m.Node(id)
 	if n == nil {
-		return nil, refuse(fault.CodeNoNode, "%q: the nodes are %s", id, someOf(nodeIDs(m)))
+		return nil, refuse(fault.CodeNoNode, "%q: the nodes are %s", id, firstOf(nodeIDs(m), nodesShown))
 	}
 	return n, Result{}
 }
