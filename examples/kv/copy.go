@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// batchSize keeps a batch of the largest values below the limit of an endpoint.
-	batchSize    = 16
+	// batchBytes keeps a batch below the limit of an endpoint.
+	batchBytes   = 2 << 20
 	batchTimeout = 10 * time.Second
 	retryDelay   = 200 * time.Millisecond
 )
@@ -69,7 +69,7 @@ func (s *store) fetchPartition(from *clusterkit.Node, partitionID string) error 
 // sendEntries answers only if this node's copy was complete before and after it has read.
 func (s *store) sendEntries(_ context.Context, c cursor) (entries, error) {
 	completeBefore := s.isComplete(c.PartitionID)
-	batch := s.local.after(c.PartitionID, c.After, batchSize)
+	batch := s.local.after(c.PartitionID, c.After, batchBytes)
 	if !completeBefore || !s.isComplete(c.PartitionID) {
 		return nil, errors.New("this node has no complete copy of " + c.PartitionID)
 	}

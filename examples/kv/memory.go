@@ -59,8 +59,9 @@ func (m *memory) counts() map[string]int {
 	return counts
 }
 
-// after returns up to limit entries, with the lowest keys above start.
-func (m *memory) after(partitionID, start string, limit int) entries {
+// after returns the entries with the lowest keys above start, until they have about that many bytes.
+func (m *memory) after(partitionID, start string, bytes int) entries {
+	const overhead = 64 // of an entry, so that small ones count too
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	held := m.partitions[partitionID]
@@ -72,8 +73,12 @@ func (m *memory) after(partitionID, start string, limit int) entries {
 	}
 	slices.Sort(keys)
 	batch := entries{}
-	for _, key := range keys[:min(limit, len(keys))] {
+	for _, key := range keys {
 		batch[key] = held[key]
+		bytes -= len(key) + len(held[key].Value) + overhead
+		if bytes <= 0 {
+			break
+		}
 	}
 	return batch
 }

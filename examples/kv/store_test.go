@@ -90,11 +90,12 @@ func TestAcknowledgedValuesOutliveAllProcesses(t *testing.T) {
 
 func TestAfterAJoinEachNodeKeepsOnlyItsPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const keys = 6 * batchSize // several batches for a partition
+		const keys = 48
+		padding := strings.Repeat(" ", batchBytes/8) // several batches for a partition
 		c, perPartition := newCluster(t), map[string]int{}
 		for i := range keys {
 			key := strconv.Itoa(i)
-			if status, answer := request(c, http.MethodPut, key, key); status != http.StatusOK {
+			if status, answer := request(c, http.MethodPut, key, key+padding); status != http.StatusOK {
 				t.Fatal(answer)
 			}
 			partition, _ := c.Nodes()[0].GetPartition(key)
@@ -113,8 +114,8 @@ func TestAfterAJoinEachNodeKeepsOnlyItsPartitions(t *testing.T) {
 			c.Eventually(fmt.Sprint(ck.GetMyNodeID(), " to store ", want), func() bool { return len(want) == 3 && maps.Equal(stored(c, ck.Self().IP), want) })
 		}
 		for i := range keys {
-			if status, got := request(c, http.MethodGet, strconv.Itoa(i), ""); got != strconv.Itoa(i) {
-				t.Errorf("%d is %q with status %d", i, got, status)
+			if status, got := request(c, http.MethodGet, strconv.Itoa(i), ""); got != strconv.Itoa(i)+padding {
+				t.Errorf("%d is %.20q with status %d", i, got, status)
 			}
 		}
 	})
