@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 
@@ -60,7 +62,11 @@ func (s *store) onPrimary(handle func(http.ResponseWriter, *http.Request, *clust
 		if err == nil {
 			err = handle(w, r, partition)
 		}
-		if err != nil {
+		var tooLarge *http.MaxBytesError
+		switch {
+		case errors.As(err, &tooLarge):
+			http.Error(w, "the value is too long: use up to 64 KiB", http.StatusBadRequest)
+		case err != nil:
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		}
 	}
@@ -86,8 +92,7 @@ func (s *store) get(w http.ResponseWriter, r *http.Request, partition *clusterki
 func (s *store) set(w http.ResponseWriter, r *http.Request, partition *clusterkit.Partition) error {
 	value, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxValueBytes))
 	if err != nil {
-		http.Error(w, "cannot read a value of up to 64 KiB: "+err.Error(), http.StatusBadRequest)
-		return nil
+		return fmt.Errorf("read the value: %w", err)
 	}
 	return s.replicate(r.Context(), partition, entry{Key: r.PathValue("key"), Value: value})
 }
