@@ -59,9 +59,11 @@ func (m *memory) counts() map[string]int {
 	return counts
 }
 
-// after returns the entries with the lowest keys above start, until they have about that many bytes.
-func (m *memory) after(partitionID, start string, bytes int) entries {
-	const overhead = 64 // of an entry, so that small ones count too
+// entryOverhead is what an entry adds to a batch besides its key and value, at most.
+const entryOverhead = 64
+
+// after returns the entries with the lowest keys above start. The last one may exceed limitBytes.
+func (m *memory) after(partitionID, start string, limitBytes int) entries {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	held := m.partitions[partitionID]
@@ -73,10 +75,11 @@ func (m *memory) after(partitionID, start string, bytes int) entries {
 	}
 	slices.Sort(keys)
 	batch := entries{}
+	size := 0
 	for _, key := range keys {
 		batch[key] = held[key]
-		bytes -= len(key) + len(held[key].Value) + overhead
-		if bytes <= 0 {
+		size += len(key) + len(held[key].Value) + entryOverhead
+		if size >= limitBytes {
 			break
 		}
 	}
