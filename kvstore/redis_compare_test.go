@@ -327,7 +327,7 @@ func (c *comparison) align() {
 
 // withoutForms are the commands that other tests check: redis_lua_test.go compares those for Lua. A
 // command that Redis 7.0 lacks belongs here too.
-var withoutForms = []string{"quit", "eval", "eval_ro", "evalsha", "evalsha_ro", "script"}
+var withoutForms = []string{"quit", "eval", "eval_ro", "evalsha", "evalsha_ro", "script", "slowlog"}
 
 // The comparison with Redis uses every command of the store.
 func TestAgainstRedisCoversAllCommands(t *testing.T) {

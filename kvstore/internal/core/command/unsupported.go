@@ -9,7 +9,7 @@ import (
 // names that have no row in the table. A name that is missing in both is unknown, in the words of Redis.
 //
 // That is intended for the commands by which clients find out what kind of server they have, and for
-// reports that hosted servers often lack: SENTINEL, ROLE, MODULE, MEMORY, SLOWLOG, LATENCY, LASTSAVE
+// reports that hosted servers often lack: SENTINEL, ROLE, MODULE, MEMORY, LATENCY, LASTSAVE
 // and DEBUG, and most subcommands of CLIENT, CLUSTER and COMMAND.
 var redisCommands = setOf(
 	// Strings and keys
@@ -43,7 +43,7 @@ var redisCommands = setOf(
 	"cluster|addslots cluster|addslotsrange cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots",
 	"cluster|forget cluster|meet cluster|replicate cluster|reset cluster|setslot",
 	// The Redis port has these, but scripts do not.
-	"cluster command dbsize flushall flushdb info keys randomkey scan select",
+	"cluster command dbsize flushall flushdb info keys randomkey scan select slowlog",
 )
 
 func setOf(lines ...string) map[string]bool {

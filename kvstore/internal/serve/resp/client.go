@@ -67,6 +67,11 @@ type client struct {
 	session Session
 	// tracking is nil unless CLIENT TRACKING is on.
 	tracking *tracked
+
+	// These are for SLOWLOG and CLIENT LIST.
+	origin   origin
+	library  library
+	activity activity
 }
 
 // answer is a reply or an error. If placed is set, it is not known yet.
@@ -79,6 +84,8 @@ type answer struct {
 	exec *transaction
 	// writes is set if tracking needs the outcome.
 	writes *tracking.Writes
+	// start is for the slow log.
+	start commandStart
 }
 
 // serve serves the connection until it ends.
@@ -90,6 +97,7 @@ func (c *client) serve() {
 			}
 		}
 		c.settle()
+		c.noteIdle()
 		c.push()
 		c.flush()
 		if c.overflowed {
@@ -109,6 +117,7 @@ func (c *client) serve() {
 			return
 		}
 		c.counted.SetBusy()
+		c.noteInput()
 	}
 }
 
@@ -132,6 +141,7 @@ func (c *client) next() bool {
 
 // queue sends an answer after the earlier ones.
 func (c *client) queue(a answer) {
+	a.start = c.takeStart()
 	if t := c.tracking; t != nil {
 		a.writes, t.writes = t.writes, nil
 	}
@@ -163,10 +173,12 @@ func (c *client) settle() {
 
 // send waits for an answer, and encodes it.
 func (c *client) send(a answer) {
-	writes := a.writes
+	writes, start := a.writes, a.start
+	waits := a.placed != nil && !a.placed.Done()
 	if a.placed != nil {
 		a = c.wait(a)
 	}
+	c.noteEnd(start, a.exec, waits)
 	if a.err != nil {
 		a.reply = c.failure(a.err, a.key)
 	}

@@ -67,6 +67,7 @@ func commandTable() map[string]*row {
 		own("readonly", 1, "", (*client).readMode, 0),
 		own("readwrite", 1, "", (*client).readMode, 0),
 		own("info", -1, "", (*client).info, 0),
+		own("slowlog", -2, "", (*client).slowLogCommand, 0),
 		own("cluster", -2, "", (*client).cluster, 0),
 	}
 	for spec := range command.All() {
@@ -85,12 +86,13 @@ func commandTable() map[string]*row {
 var subcommands = map[string]map[string]*int{
 	"client": {
 		"setinfo": new(4), "setname": new(3), "getname": new(2), "id": new(2), "no-touch": new(3),
-		"tracking": new(-3), "caching": new(3), "trackinginfo": new(2), "getredir": new(2),
+		"tracking": new(-3), "caching": new(3), "trackinginfo": new(2), "getredir": new(2), "list": new(-2), "info": new(2),
 	},
 	"cluster": {"keyslot": new(3), "myid": new(2), "slots": new(2), "shards": new(2), "nodes": new(2), "info": new(2)},
 	"command": {"count": new(2), "info": new(-2), "docs": new(-2), "getkeys": new(-3)},
 	"config":  {"get": new(-3)},
 	"script":  scriptSubcommands,
+	"slowlog": slowLogSubcommands,
 }
 
 // checkArgs returns an error for an unknown subcommand, or a wrong number of arguments.

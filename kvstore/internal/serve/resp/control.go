@@ -79,8 +79,7 @@ func (c *client) hello(a args) (_ reply, err error) {
 	return mapOf("server", "redis", "version", version, "proto", int(proto), "id", int(c.id), "mode", "cluster", "role", "master", "modules", message.List()), err
 }
 
-// self implements the subcommands of CLIENT that client libraries send when they
-// connect.
+// self implements CLIENT.
 func (c *client) self(a args) (reply, error) {
 	switch sub := a[1]; {
 	case command.Is(sub, "SETINFO"):
@@ -91,6 +90,10 @@ func (c *client) self(a args) (reply, error) {
 		return message.OK, c.setName(a[2])
 	case command.Is(sub, "ID"):
 		return message.Number(c.id), nil
+	case command.Is(sub, "LIST"):
+		return c.clientList(a[2:])
+	case command.Is(sub, "INFO"):
+		return c.clientInfo(), nil
 	case command.Is(sub, "TRACKING"):
 		return message.OK, c.setTracking(a[2], a[3:])
 	case command.Is(sub, "CACHING"):

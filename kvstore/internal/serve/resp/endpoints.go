@@ -42,6 +42,10 @@ func (c *client) learnName() {
 func (c *client) learnLibrary(attribute, value []byte) {
 	if command.Is(attribute, "LIB-NAME") {
 		c.arrival.GoRedis = bytes.HasPrefix(value, []byte("go-redis"))
+		c.library.name = asField(value)
+	}
+	if command.Is(attribute, "LIB-VER") {
+		c.library.version = asField(value)
 	}
 }
 

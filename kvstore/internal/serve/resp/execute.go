@@ -31,6 +31,7 @@ func (c *client) execute(a args) {
 		c.reject(err)
 		return
 	}
+	c.noteStart(cmd, a)
 	if c.clustered {
 		c.followMap()
 	}

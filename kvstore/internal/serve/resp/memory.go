@@ -66,6 +66,13 @@ func (s *socket) stalled() (since time.Time, ok bool) {
 	return s.since, !s.since.IsZero() && s.bytes > input.KeptBuffer
 }
 
+// accounted returns the memory of the client as it was last recorded.
+func (s *socket) accounted() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.bytes
+}
+
 // release stops counting the client.
 func (s *socket) release() {
 	s.mu.Lock()

@@ -50,6 +50,7 @@ func (c *client) encode(r *reply) {
 	if len(c.out) >= writeAt {
 		c.flush()
 		c.caller.Task.Yield()
+		c.readClock() // the next command is not slow because the client reads slowly
 	}
 	for i := range r.Items {
 		c.encode(&r.Items[i])

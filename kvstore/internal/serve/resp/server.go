@@ -26,6 +26,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
@@ -57,6 +58,8 @@ type Session interface {
 	tracking.Rights
 	// Prefixes returns the prefixes of the keys that the client may use, or nil for all keys.
 	Prefixes() []string
+	// User returns the user with its current rights, or the zero value if it was deleted.
+	User() api.User
 }
 
 // Port is a port for clients.
@@ -138,6 +141,9 @@ type Server struct {
 	memory atomic.Int64
 	// refusalLog limits the lines about commands that Redis would have executed.
 	refusalLog rate.Sometimes
+	slowLog    slowLog
+	// started is the time from which the clients count, because an interval is cheaper than the time of day.
+	started time.Time
 
 	// ctx is cancelled when Shutdown closes the remaining connections.
 	ctx    context.Context
@@ -182,6 +188,7 @@ func New(o Options) *Server {
 		o.Logger = slog.Default()
 	}
 	s := &Server{opts: o, commands: commandTable(), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
+	s.started = time.Now()
 	s.refusalLog.Interval = time.Minute
 	s.tracker = tracking.New(o.Writes, o.Map)
 	s.scripts = withScripts(o.Store)
@@ -243,6 +250,7 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	}
 	s.nextID++
 	c := &client{server: s, id: s.nextID, clustered: port.Cluster, arrival: s.arrivalOf(conn)}
+	c.noteOpen(conn)
 	if loop.Supports(conn) {
 		s.loopsOnce.Do(s.startLoops)
 	}

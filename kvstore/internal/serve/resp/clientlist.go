@@ -1,0 +1,180 @@
+package resp
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+)
+
+// maxShownName limits the names of clients and of their libraries in reports.
+const maxShownName = 256
+
+// origin describes the beginning of a connection. It never changes.
+type origin struct {
+	remote, local string
+	opened        time.Duration
+}
+
+// library is what a client has said about itself with CLIENT SETINFO.
+type library struct{ name, version string }
+
+// connectionState is a snapshot of a connection for CLIENT LIST, which runs on another client's task.
+type connectionState struct {
+	name     string
+	library  library
+	session  Session
+	database int
+	// queued is the number of commands in the transaction, or -1 outside of one.
+	queued             int
+	version3, tracking bool
+}
+
+// noteOpen records a new connection, before other clients can see it.
+func (c *client) noteOpen(conn net.Conn) {
+	c.noteInput()
+	c.origin = origin{remote: conn.RemoteAddr().String(), local: conn.LocalAddr().String(), opened: c.activity.now}
+	c.activity.lastCommand.Store(new("NULL"))
+	c.publishState()
+}
+
+// publishState shows other clients the current state of the connection.
+func (c *client) publishState() {
+	state := connectionState{
+		name:     shortName(c.name),
+		library:  c.library,
+		session:  c.session,
+		database: c.caller.Database,
+		queued:   -1,
+		version3: c.version3,
+		tracking: c.tracking != nil,
+	}
+	if c.transaction != nil {
+		state.queued = len(c.transaction.commands)
+	}
+	if published := c.activity.state.Load(); published == nil || *published != state {
+		c.activity.state.Store(new(state))
+	}
+}
+
+func shortName(name string) string { return name[:min(len(name), maxShownName)] }
+
+// asField returns text that cannot end a field or a line of CLIENT LIST.
+func asField(value []byte) string {
+	return strings.Map(func(r rune) rune {
+		if r <= ' ' || r > '~' {
+			return '_'
+		}
+		return r
+	}, string(excerpt(value, maxShownName)))
+}
+
+// clientInfo implements CLIENT INFO.
+func (c *client) clientInfo() reply {
+	c.publishState()
+	return text(c.infoLine(c.activity.state.Load()))
+}
+
+// clientList implements CLIENT LIST [TYPE type | ID id...], for the connections that the client may see.
+func (c *client) clientList(filter args) (reply, error) {
+	clients, err := c.server.findClients(filter)
+	if err != nil {
+		return reply{}, err
+	}
+	c.publishState()
+	viewer := c.viewer()
+	var lines strings.Builder
+	for i, other := range clients {
+		if (i+1)%visit == 0 {
+			c.caller.Task.Yield()
+		}
+		state := other.activity.state.Load()
+		if !viewer.seesConnectionOf(userOf(state.session)) {
+			continue
+		}
+		line := other.infoLine(state)
+		if err := c.hold(len(line)); err != nil {
+			return reply{}, err
+		}
+		lines.WriteString(line)
+	}
+	return text(lines.String()), nil
+}
+
+// findClients returns the clients that pass a filter of CLIENT LIST, the oldest first.
+func (s *Server) findClients(filter args) ([]*client, error) {
+	switch {
+	case len(filter) == 0:
+		return s.allClients(), nil
+	case len(filter) == 2 && command.Is(filter[0], "TYPE"):
+		return s.clientsOfType(filter[1])
+	case len(filter) >= 2 && command.Is(filter[0], "ID"):
+		return s.clientsWithIDs(filter[1:])
+	default:
+		return nil, command.ErrSyntax
+	}
+}
+
+func (s *Server) allClients() []*client {
+	s.mu.Lock()
+	clients := slices.Collect(maps.Keys(s.clients))
+	s.mu.Unlock()
+	slices.SortFunc(clients, func(a, b *client) int { return cmp.Compare(a.id, b.id) })
+	return clients
+}
+
+func (s *Server) clientsOfType(name []byte) ([]*client, error) {
+	switch strings.ToLower(string(excerpt(name, 128))) {
+	case "normal":
+		return s.allClients(), nil
+	case "master", "replica", "slave", "pubsub":
+		return nil, nil
+	default:
+		return nil, refusal(fmt.Sprintf("ERR Unknown client type '%s'", excerpt(name, 128)))
+	}
+}
+
+func (s *Server) clientsWithIDs(ids args) ([]*client, error) {
+	wanted := map[int64]bool{}
+	for _, arg := range ids {
+		id, err := command.Integer(arg)
+		if err != nil {
+			return nil, refusal("ERR Invalid client ID")
+		}
+		wanted[id] = true
+	}
+	return slices.DeleteFunc(s.allClients(), func(c *client) bool { return !wanted[c.id] }), nil
+}
+
+// infoFormat has the fields of Redis 7.0 in their order, and the two for the library from 7.2. Parsers
+// expect them all, so those without a meaning here are constant.
+const infoFormat = "id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=%d flags=%s db=%d sub=0 psub=0 ssub=0 multi=%d " +
+	"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=%d events=r " +
+	"cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s\n"
+
+// infoLine returns the line of CLIENT LIST for a state of this client. Any task may call it.
+func (c *client) infoLine(state *connectionState) string {
+	lastInput := time.Duration(c.activity.lastInput.Load())
+	now := time.Since(c.server.started)
+	age := (now - c.origin.opened) / time.Second
+	idle := (now - lastInput) / time.Second
+	user := cmp.Or(userOf(state.session).Name, "default")
+	flags, redirect, protocol := "", -1, 2
+	if state.queued >= 0 {
+		flags += "x"
+	}
+	if state.tracking {
+		flags += "t"
+		redirect = 0
+	}
+	if state.version3 {
+		protocol = 3
+	}
+	return fmt.Sprintf(infoFormat, c.id, c.origin.remote, c.origin.local, state.name, age, idle, cmp.Or(flags, "N"), state.database, state.queued,
+		c.conn.accounted(), *c.activity.lastCommand.Load(), user, redirect, protocol, state.library.name, state.library.version)
+}
