@@ -15,11 +15,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare"
 )
 
-// mostKeys limits --keys, because the generator keeps all keys in memory.
-const mostKeys = 100_000_000
+const (
+	// mostKeys limits --keys, because the generator keeps all keys in memory.
+	mostKeys = 100_000_000
+	// mostCallers limits --callers, because each has up to three connections.
+	mostCallers = 3000
+)
 
 // compareOptions are the flags of loadtest compare.
 type compareOptions struct {
@@ -36,6 +41,9 @@ func compareCommand(stdout, stderr io.Writer) *cobra.Command {
 		Short: "Compare the speed of local clusters through different clients, with TLS, and with Valkey and etcd",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !cmd.Flags().Changed("warmup") {
+				o.WarmUp = o.Duration / 5
+			}
 			if err := o.check(); err != nil {
 				return &exitError{exitUsage, err}
 			}
@@ -55,12 +63,16 @@ func compareCommand(stdout, stderr io.Writer) *cobra.Command {
 	f.StringSliceVar(&o.keys, "keys", []string{"100000", "1000000"}, "comma-separated numbers of keys; each gets new clusters and its own table")
 	f.IntVar(&o.Rounds, "rounds", 3, "number of turns of each load")
 	f.DurationVar(&o.Duration, "duration", 2500*time.Millisecond, "measured time of one turn")
+	f.DurationVar(&o.WarmUp, "warmup", 0, "time for which a load runs before each turn is measured (default: a fifth of --duration)")
+	f.IntVar(&o.Callers, "callers", 64, "number of callers, except in the rows that have their own")
+	f.IntVar(&o.ValueBytes, "value-size", 256, "bytes per value, like 256 or 4KiB")
 	f.StringVar(&o.Valkey, "valkey", "", "path of valkey-server, or of its directory (default: the rows with Valkey are not run)")
 	f.StringVar(&o.Etcd, "etcd", "", "path of etcd, or of its directory (default: the rows with etcd are not run)")
 	f.StringVar(&o.Binary, binaryFlag, besideThis("kvnode"), "path of the kvnode program")
 	f.StringArrayVar(&o.Env, "env", nil, "setting of the kvnodes, as NAME=value; can be repeated")
 	f.StringVar(&o.Profiles, "profiles", "", "run each load once more, and write CPU profiles of the nodes and of loadtest to this directory")
 	f.StringVar(&o.Dir, "dir", "", "directory for data and logs, on the disk to measure (default: a temporary directory)")
+	notation.Apply(f, "value-size")
 	return cmd
 }
 
@@ -76,6 +88,12 @@ func (o *compareOptions) check() error {
 		return fmt.Errorf("--rounds is %d: use at least 1", o.Rounds)
 	case o.Duration <= 0:
 		return fmt.Errorf("--duration is %v: use more than 0", o.Duration)
+	case o.WarmUp < 0:
+		return fmt.Errorf("--warmup is %v: use 0 or more", o.WarmUp)
+	case o.Callers < 1 || o.Callers > mostCallers:
+		return fmt.Errorf("--callers is %d: use 1 to %d", o.Callers, mostCallers)
+	case o.ValueBytes < compare.MinValueBytes || o.ValueBytes > api.MaxValueBytes:
+		return fmt.Errorf("--value-size is %d: use %d to %d bytes", o.ValueBytes, compare.MinValueBytes, api.MaxValueBytes)
 	}
 	for _, group := range o.Groups {
 		if !slices.Contains(compare.Groups(), group) {
@@ -151,6 +169,9 @@ func (o *compareOptions) run(ctx context.Context, dir string, stdout io.Writer) 
 			return failed, err
 		}
 		failed = failed || result.Failed()
+		if options.Groups = compare.GroupsToRepeat(o.Groups); len(options.Groups) == 0 {
+			break
+		}
 	}
 	return failed, nil
 }

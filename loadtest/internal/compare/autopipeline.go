@@ -40,9 +40,9 @@ func newAutoPipeliner(ctx context.Context, r routes, cmd command) (*autoPipeline
 	return p, nil
 }
 
-func (p *autoPipeliner) caller(ctx context.Context, cmd command, keys keySpace) caller {
+func (p *autoPipeliner) caller(ctx context.Context, cmd command, keys *keySpace) caller {
 	if cmd == set {
-		values := newValueBuffer()
+		values := keys.newValueBuffer()
 		return func() (int, error) {
 			key := keys.random()
 			return 1, p.primaries[p.routes.of(key)].Set(ctx, key, values.of(key), 0).Err()
@@ -53,7 +53,7 @@ func (p *autoPipeliner) caller(ctx context.Context, cmd command, keys keySpace) 
 		value, err := p.primaries[p.routes.of(key)].Get(ctx, key).Result()
 		switch {
 		case err == nil:
-			return 1, checkValue(key, value)
+			return 1, checkValue(keys, key, value)
 		case errors.Is(err, redis.Nil):
 			return 1, errMissing
 		default:

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,12 +16,12 @@ import (
 type caller func() (operations int, err error)
 
 // connect returns the callers of a load. Their connections close when ctx ends.
-func connect(ctx context.Context, l load, s *servers, keys keySpace) ([]caller, error) {
+func connect(ctx context.Context, l load, count int, s *servers, keys *keySpace) ([]caller, error) {
 	newCaller, err := callerFactory(ctx, l, s, keys)
 	if err != nil {
 		return nil, err
 	}
-	callers := make([]caller, l.callers())
+	callers := make([]caller, count)
 	for i := range callers {
 		if callers[i], err = newCaller(); err != nil {
 			return nil, err
@@ -31,10 +32,13 @@ func connect(ctx context.Context, l load, s *servers, keys keySpace) ([]caller, 
 
 // callerFactory creates what the callers of a load share, and returns a function that
 // creates one caller.
-func callerFactory(ctx context.Context, l load, s *servers, keys keySpace) (func() (caller, error), error) {
+func callerFactory(ctx context.Context, l load, s *servers, keys *keySpace) (func() (caller, error), error) {
 	// The libraries have their own timeouts. A context that can end would make all
 	// callers contend for its lock.
 	endless := context.WithoutCancel(ctx)
+	if l.command.busy() {
+		return s.busyKeys.callerFactory(ctx, l.command, s, keys), nil
+	}
 	if l.command == swap {
 		b, err := s.bank(ctx)
 		if err != nil {
@@ -86,12 +90,12 @@ func (s *servers) dialAll(ctx context.Context, r routes) ([]*conn, error) {
 	return conns, nil
 }
 
-func goCaller(ctx context.Context, c *client.Client, cmd command, keys keySpace, a accounts) caller {
+func goCaller(ctx context.Context, c *client.Client, cmd command, keys *keySpace, a accounts) caller {
 	if cmd == increments {
 		return transferCaller(ctx, a, kvBank{c}.increment)
 	}
 	if cmd == set {
-		values := newValueBuffer()
+		values := keys.newValueBuffer()
 		return func() (int, error) {
 			key := keys.random()
 			_, err := c.Set(ctx, key, values.of(key))
@@ -103,7 +107,7 @@ func goCaller(ctx context.Context, c *client.Client, cmd command, keys keySpace,
 		value, err := c.Get(ctx, key)
 		switch {
 		case err == nil:
-			return 1, checkValue(key, value.Data)
+			return 1, checkValue(keys, key, value.Data)
 		case errors.Is(err, api.ErrNotFound):
 			return 1, errMissing
 		default:
@@ -113,16 +117,16 @@ func goCaller(ctx context.Context, c *client.Client, cmd command, keys keySpace,
 }
 
 // redisCaller returns a caller that sends each command over the connection for its key.
-func redisCaller(l load, keys keySpace, a accounts, connOf func(key string) *conn) (caller, error) {
+func redisCaller(l load, keys *keySpace, a accounts, connOf func(key string) *conn) (caller, error) {
 	switch l.command {
 	case set:
-		depth := 1
-		if l.access == pipelined {
-			depth = pipelineDepth
-		}
-		return setCaller(keys, depth, connOf), nil
+		return setCaller(keys, l.access.depth(), connOf), nil
 	case get:
-		return getCaller(keys, connOf), nil
+		return getCaller(keys, l.access.depth(), connOf), nil
+	case mset:
+		return msetCaller(keys, keysAtOnce, connOf), nil
+	case mget:
+		return mgetCaller(keys, keysAtOnce, connOf), nil
 	case increments:
 		return multiCaller(a, connOf), nil
 	}
@@ -144,8 +148,8 @@ func redisCaller(l load, keys keySpace, a accounts, connOf func(key string) *con
 
 // setCaller sends depth SETs at once. If depth is more than 1, all keys must have the
 // same connection.
-func setCaller(keys keySpace, depth int, connOf func(key string) *conn) caller {
-	values := newValueBuffer()
+func setCaller(keys *keySpace, depth int, connOf func(key string) *conn) caller {
+	values := keys.newValueBuffer()
 	return func() (int, error) {
 		var c *conn
 		for range depth {
@@ -157,19 +161,76 @@ func setCaller(keys keySpace, depth int, connOf func(key string) *conn) caller {
 	}
 }
 
-func getCaller(keys keySpace, connOf func(key string) *conn) caller {
+// getCaller sends depth GETs at once. If depth is more than 1, all keys must have the
+// same connection.
+func getCaller(keys *keySpace, depth int, connOf func(key string) *conn) caller {
+	asked := make([]string, depth)
 	return func() (int, error) {
-		key := keys.random()
-		value, err := connOf(key).do(string(get), key)
+		var c *conn
+		for i := range asked {
+			asked[i] = keys.random()
+			c = connOf(asked[i])
+			c.queue(string(get), asked[i])
+		}
+		if err := c.send(); err != nil {
+			return depth, err
+		}
+		return depth, readValues(c, keys, asked)
+	}
+}
+
+// msetCaller writes count keys with one MSET. All keys must have the same connection.
+func msetCaller(keys *keySpace, count int, connOf func(key string) *conn) caller {
+	values := keys.newValueBuffer()
+	chosen := make([]string, count)
+	return func() (int, error) {
+		for i := range chosen {
+			chosen[i] = keys.random()
+		}
+		c := connOf(chosen[0])
+		c.queueMSet(chosen, values)
+		return count, c.commit()
+	}
+}
+
+// mgetCaller reads count keys with one MGET. All keys must have the same connection.
+func mgetCaller(keys *keySpace, count int, connOf func(key string) *conn) caller {
+	words := make([]string, 1+count)
+	words[0] = string(mget)
+	asked := words[1:]
+	return func() (int, error) {
+		for i := range asked {
+			asked[i] = keys.random()
+		}
+		c := connOf(asked[0])
+		length, err := c.number(words...)
+		if err != nil {
+			return count, err
+		}
+		if length != count {
+			return count, broken(fmt.Errorf("MGET returns %d values for %d keys", length, count))
+		}
+		return count, readValues(c, keys, asked)
+	}
+}
+
+// readValues reads and checks a reply for each key that was asked for.
+func readValues(c *conn, keys *keySpace, asked []string) error {
+	var failure error
+	for _, key := range asked {
+		value, err := c.reply()
 		switch {
+		case errors.Is(err, errBroken):
+			return err
 		case err != nil:
-			return 1, err
+			failure = cmp.Or(failure, err)
 		case value == nil:
-			return 1, errMissing
+			failure = cmp.Or(failure, errMissing)
 		default:
-			return 1, checkValue(key, value)
+			failure = cmp.Or(failure, checkValue(keys, key, value))
 		}
 	}
+	return failure
 }
 
 func repeat(c *conn, words ...string) caller {

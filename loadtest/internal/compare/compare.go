@@ -5,7 +5,7 @@
 // rounds, so that a machine whose speed varies affects all of them alike.
 //
 // The generator shares the processors with the servers. So it has its own small
-// Redis client and records no latencies, unlike packages target and load.
+// Redis client, instead of those of package target.
 package compare
 
 import (
@@ -35,8 +35,14 @@ type Options struct {
 	Groups []string
 	// Rounds is the number of turns of each load.
 	Rounds int
-	// Duration is the measured time of a turn. A warm-up of a fifth of it comes first.
+	// WarmUp is the time for which a load runs before it is measured.
+	WarmUp time.Duration
+	// Duration is the measured time of a turn.
 	Duration time.Duration
+	// Callers is the number of callers of each load that does not have its own.
+	Callers int
+	// ValueBytes is the size of a value, at least [MinValueBytes].
+	ValueBytes int
 	// Profiles, if not "", is an existing directory for CPU profiles of each load on kvnodes.
 	Profiles string
 	// Progress receives the addresses of the nodes, and a line for each turn.
@@ -46,7 +52,7 @@ type Options struct {
 // comparison is the state of one [Run].
 type comparison struct {
 	Options
-	keys    keySpace
+	keys    *keySpace
 	servers map[system]*servers
 	result  *Result
 }
@@ -58,7 +64,7 @@ func Run(ctx context.Context, o Options, keys int) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &comparison{Options: o, keys: newKeySpace(keys), servers: map[system]*servers{}, result: newResult(o, keys)}
+	c := &comparison{Options: o, keys: newKeySpace(keys, o.ValueBytes), servers: map[system]*servers{}, result: newResult(o, keys)}
 	err = c.run(ctx, dir)
 	for _, s := range c.servers {
 		s.close()
@@ -109,7 +115,7 @@ func (c *comparison) systems(loads []load) []system {
 	for _, l := range loads {
 		systems = append(systems, l.system)
 	}
-	if c.result.showMemory {
+	if c.result.shows(memoryGroup) {
 		systems = append(systems, kvstore)
 		if c.Valkey != "" {
 			systems = append(systems, valkey)
@@ -125,6 +131,7 @@ func (c *comparison) prepare(ctx context.Context, sys system, loads []load, dir 
 	if err != nil {
 		return err
 	}
+	s.valueBytes = c.ValueBytes
 	c.servers[sys] = s
 	for _, n := range s.nodes {
 		fmt.Fprintf(c.Progress, "%s %s: pid %d, http %s, redis %s, profiles at http://%s/debug/pprof/\n", sys, n.ID, n.PID(), n.HTTPAddr, n.RESPAddr, n.PprofAddr)
@@ -135,6 +142,15 @@ func (c *comparison) prepare(ctx context.Context, sys system, loads []load, dir 
 			return fmt.Errorf("open the accounts: %w", err)
 		}
 		fmt.Fprintf(c.Progress, "%s: opened %d accounts\n", sys, len(s.accounts))
+	}
+	if slices.ContainsFunc(loads, func(l load) bool { return l.system == sys && l.command.busy() }) {
+		r, err := s.primaries(ctx)
+		if err != nil {
+			return err
+		}
+		if s.busyKeys, err = newBusyKeys(r, s.redisAddr); err != nil {
+			return err
+		}
 	}
 	if sys == etcd {
 		return nil
@@ -155,14 +171,14 @@ func (c *comparison) round(ctx context.Context, round int, loads []load) error {
 			return fmt.Errorf("%s: %w", l, err)
 		}
 		c.result.turns[l] = append(c.result.turns[l], t)
-		fmt.Fprintf(c.Progress, "round %d of %d  %-34s %s\n", round+1, c.Rounds, l, t)
+		fmt.Fprintf(c.Progress, "round %d of %d  %-38s %s\n", round+1, c.Rounds, l, t)
 	}
 	for sys, s := range c.servers {
-		u, err := usageOf(s.pids...)
+		m, err := memoryOf(s.pids)
 		if err != nil {
 			return fmt.Errorf("%s: %w", sys, err)
 		}
-		c.result.memory[sys] = append(c.result.memory[sys], float64(u.residentBytes))
+		c.result.memory[sys] = append(c.result.memory[sys], m)
 	}
 	return nil
 }

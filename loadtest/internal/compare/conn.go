@@ -13,8 +13,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
-// waitAOFMillis is how long WAITAOF waits for the disks of Valkey.
-const waitAOFMillis = 20_000
+const (
+	// waitAOFMillis is how long WAITAOF waits for the disks of Valkey.
+	waitAOFMillis = 20_000
+	// readAheadBytes is what a connection buffers beyond one value.
+	readAheadBytes = 32 << 10
+)
 
 var (
 	// errBroken marks errors after which a connection cannot be used.
@@ -29,7 +33,7 @@ type conn struct {
 	in     *bufio.Reader
 	// out has the commands that have not been sent yet.
 	out []byte
-	// sets is the number of SETs whose replies have not been read.
+	// sets is the number of SETs and MSETs whose replies have not been read.
 	sets      int
 	needsWait bool
 }
@@ -48,7 +52,7 @@ func (s *servers) dial(ctx context.Context, addr string) (*conn, error) {
 		return nil, err
 	}
 	context.AfterFunc(ctx, func() { c.socket.Close() })
-	c.in = bufio.NewReader(c.socket)
+	c.in = bufio.NewReaderSize(c.socket, s.valueBytes+readAheadBytes)
 	if s.login.Token != "" {
 		_, err = c.do("AUTH", s.login.Token)
 	}
@@ -65,9 +69,36 @@ func (c *conn) do(words ...string) ([]byte, error) {
 	return c.reply()
 }
 
+// number executes a command whose reply is a number, or begins with the length of an
+// array. A null reply is 0.
+func (c *conn) number(words ...string) (int, error) {
+	reply, err := c.do(words...)
+	if err != nil || reply == nil {
+		return 0, err
+	}
+	return strconv.Atoi(string(reply))
+}
+
+// loadScript returns the digest by which EVALSHA runs a script.
+func (c *conn) loadScript(source string) (string, error) {
+	digest, err := c.do("SCRIPT", "LOAD", source)
+	return string(digest), err
+}
+
 // queueSet adds a SET to those that [conn.commit] executes.
 func (c *conn) queueSet(key string, value []byte) {
 	c.out = appendWord(appendWord(append(c.out, "*3\r\n$3\r\nSET\r\n"...), key), value)
+	c.sets++
+}
+
+// queueMSet is like [conn.queueSet] for an MSET.
+func (c *conn) queueMSet(keys []string, values valueBuffer) {
+	c.out = appendLength(c.out, '*', 1+2*len(keys))
+	c.out = appendWord(c.out, string(mset))
+	for _, key := range keys {
+		c.out = appendWord(c.out, key)
+		c.out = appendWord(c.out, values.of(key))
+	}
 	c.sets++
 }
 

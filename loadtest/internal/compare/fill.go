@@ -11,13 +11,17 @@ import (
 
 const (
 	fillWriters = 32
-	// A fill fails if it takes longer than answerWithin plus fillPerKey for each key.
+	// fillBytesAtOnce ends a pipeline of large values early.
+	fillBytesAtOnce = 256 << 10
+	// A fill fails if it takes longer than answerWithin plus fillPerKey for each key and
+	// each 4 KiB of values.
 	fillPerKey = time.Millisecond
 )
 
 // fill writes every key once, with pipelines to the primaries.
-func fill(ctx context.Context, s *servers, keys keySpace) error {
-	limit := answerWithin + time.Duration(keys.count())*fillPerKey
+func fill(ctx context.Context, s *servers, keys *keySpace) error {
+	perKey := fillPerKey * time.Duration(1+keys.valueBytes/(4<<10))
+	limit := answerWithin + time.Duration(keys.count())*perKey
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("it took longer than %v", limit))
 	defer cancel()
 	r, err := s.primaries(ctx)
@@ -34,16 +38,16 @@ func fill(ctx context.Context, s *servers, keys keySpace) error {
 }
 
 // fillRange writes the keys from first up to, but not including, end.
-func fillRange(ctx context.Context, s *servers, r routes, keys keySpace, first, end int) error {
+func fillRange(ctx context.Context, s *servers, r routes, keys *keySpace, first, end int) error {
 	conns, err := s.dialAll(ctx, r)
 	if err != nil {
 		return err
 	}
-	values := newValueBuffer()
+	values := keys.newValueBuffer()
 	for i := first; i < end; i++ {
 		key := keys.at(i)
 		c := conns[r.of(key)]
-		if c.queueSet(key, values.of(key)); c.sets < pipelineDepth {
+		if c.queueSet(key, values.of(key)); c.sets < keysAtOnce && len(c.out) < fillBytesAtOnce {
 			continue
 		}
 		if err := c.commit(); err != nil {

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	cryptorand "crypto/rand"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -8,8 +9,11 @@ import (
 )
 
 const (
-	keyBytes   = 16
-	valueBytes = 256
+	keyBytes = 16
+	// MinValueBytes is the smallest size of a value, because each begins with its key.
+	MinValueBytes = keyBytes
+	// noiseBytes is far more than the block that a store compresses at once.
+	noiseBytes = 4 << 20
 	// counterKey is the key of INCR and INCRBYFLOAT.
 	counterKey = "counter"
 )
@@ -19,45 +23,51 @@ var (
 	errWrongValue = errors.New("a key has a value that was not written to it")
 )
 
-// keySpace has all keys, one after the other. A key is a substring, so choosing one
-// allocates nothing.
-type keySpace string
-
-func newKeySpace(count int) keySpace {
-	var b strings.Builder
-	b.Grow(count * keyBytes)
-	for i := range count {
-		fmt.Fprintf(&b, "key:%012d", i)
-	}
-	return keySpace(b.String())
+// keySpace has the keys of a comparison, and makes and checks their values.
+type keySpace struct {
+	// names has all keys, one after the other. A key is a substring, so choosing one
+	// allocates nothing.
+	names      string
+	valueBytes int
+	// noise is random. Each value is a part of it, so that a store gains nothing from
+	// compressing similar values.
+	noise []byte
 }
 
-func (k keySpace) count() int { return len(k) / keyBytes }
+func newKeySpace(count, valueBytes int) *keySpace {
+	var names strings.Builder
+	names.Grow(count * keyBytes)
+	for i := range count {
+		fmt.Fprintf(&names, "key:%012d", i)
+	}
+	noise := make([]byte, noiseBytes+valueBytes)
+	_, _ = cryptorand.Read(noise) // never fails
+	return &keySpace{names: names.String(), valueBytes: valueBytes, noise: noise}
+}
 
-func (k keySpace) at(i int) string { return string(k[i*keyBytes : (i+1)*keyBytes]) }
+func (k *keySpace) count() int { return len(k.names) / keyBytes }
 
-func (k keySpace) random() string { return k.at(rand.IntN(k.count())) }
+func (k *keySpace) at(i int) string { return k.names[i*keyBytes : (i+1)*keyBytes] }
+
+func (k *keySpace) random() string { return k.at(rand.IntN(k.count())) }
 
 // valueBuffer is the memory for the values that one caller writes.
-type valueBuffer []byte
+type valueBuffer struct{ value, noise []byte }
 
-func newValueBuffer() valueBuffer {
-	b := make(valueBuffer, valueBytes)
-	for i := range b {
-		b[i] = byte('a' + rand.IntN(26))
-	}
-	return b
+func (k *keySpace) newValueBuffer() valueBuffer {
+	return valueBuffer{value: make([]byte, k.valueBytes), noise: k.noise}
 }
 
-// of returns a value that begins with its key. It is valid until the next call.
+// of returns a new value that begins with its key. It is valid until the next call.
 func (b valueBuffer) of(key string) []byte {
-	copy(b, key)
-	return b
+	copy(b.value, b.noise[rand.IntN(noiseBytes):])
+	copy(b.value, key)
+	return b.value
 }
 
 // checkValue returns an error unless value was written to key.
-func checkValue[V string | []byte](key string, value V) error {
-	if len(value) != valueBytes || string(value[:keyBytes]) != key {
+func checkValue[V string | []byte](keys *keySpace, key string, value V) error {
+	if len(value) != keys.valueBytes || string(value[:keyBytes]) != key {
 		return errWrongValue
 	}
 	return nil

@@ -1,8 +1,10 @@
 package compare
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -17,23 +19,23 @@ import (
 
 // Result has the measurements for one number of keys.
 type Result struct {
-	options    Options
-	keys       int
-	rows       []row
-	showMemory bool
-	// turns and memory have one entry for each round. Memory is in bytes.
+	options Options
+	keys    int
+	rows    []row
+	// turns and memory have one entry for each round.
 	turns  map[load][]turn
-	memory map[system][]float64
+	memory map[system][]memory
 }
 
 func newResult(o Options, keys int) *Result {
 	return &Result{
 		options: o, keys: keys,
-		rows:       slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return !slices.Contains(o.Groups, r.group) }),
-		showMemory: slices.Contains(o.Groups, memoryGroup),
-		turns:      map[load][]turn{}, memory: map[system][]float64{},
+		rows:  slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return !slices.Contains(o.Groups, r.group) }),
+		turns: map[load][]turn{}, memory: map[system][]memory{},
 	}
 }
+
+func (r *Result) shows(group string) bool { return slices.Contains(r.options.Groups, group) }
 
 // missing returns what the table says about a row whose servers are not available, and ""
 // for other rows.
@@ -56,7 +58,9 @@ func (r *Result) failures() []string {
 	var lines []string
 	for l := range r.turns {
 		if t := r.total(l); t.failed > 0 {
-			lines = append(lines, printer.Sprintf("FAILED %s: %d of %d operations, first: %v", l, t.failed, t.failed+t.succeeded, t.firstError))
+			sent := t.acknowledged + t.failed
+			percent := 100 * float64(t.failed) / float64(sent)
+			lines = append(lines, printer.Sprintf("FAILED %s: %d of %d operations (%.1f %%), first: %v", l, t.failed, sent, percent, t.firstError))
 		}
 	}
 	slices.Sort(lines)
@@ -64,11 +68,10 @@ func (r *Result) failures() []string {
 }
 
 // total returns the operations of a load in all rounds.
-func (r *Result) total(l load) turn {
-	var sum turn
+func (r *Result) total(l load) counts {
+	var sum counts
 	for _, t := range r.turns[l] {
-		sum.succeeded += t.succeeded
-		sum.addFailures(t)
+		sum.add(t.counts)
 	}
 	return sum
 }
@@ -81,28 +84,42 @@ const (
 // WriteText writes the medians of the rounds as a table, followed by the failures.
 func (r *Result) WriteText(w io.Writer) error {
 	var b strings.Builder
-	b.WriteString(printer.Sprintf("\n%d keys, %d B, medians of %d × %v. CPU is seconds of all servers per 100,000 operations.\n\n", r.keys, valueBytes, r.options.Rounds, r.options.Duration))
+	b.WriteString(printer.Sprintf("\n%d keys, %d B, medians of %d × %v. CPU is seconds of all servers per 100,000 operations.\n", r.keys, r.options.ValueBytes, r.options.Rounds, r.options.Duration))
+	fmt.Fprintf(&b, "%s\n\n", strings.Join(r.conditions(), "\n"))
 	table := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	if len(r.rows) > 0 {
-		fmt.Fprintln(table, "A to B\tA/s\tB/s\tratio\tin the rounds\tCPU A\tCPU B")
+		fmt.Fprintln(table, "A to B\tA/s\tB/s\tratio\tin the rounds\tCPU A\tCPU B\tCPU ratio")
 	}
 	var after []string
 	for _, row := range r.rows {
 		switch {
 		case r.missing(row) != "":
-			fmt.Fprintf(table, "%s\t-\t-\t-\t-\t-\t%s\n", row.title, r.missing(row))
+			fmt.Fprintf(table, "%s\t-\t-\t-\t-\t-\t-\t%s\n", row.title, r.missing(row))
 		case len(row.loads()) == 1:
-			after = append(after, row.title+": "+r.latency(row.load))
+			after = append(after, row.title+": "+r.meanTime(row.load))
 		default:
 			fmt.Fprintf(table, "%s\t%s\n", row.title, strings.Join(r.cells(row), "\t"))
 		}
 	}
 	_ = table.Flush() // writing to memory cannot fail
+	if r.shows(latencyGroup) && len(r.turns) > 0 {
+		r.writeLatencies(&b)
+	}
 	if after = slices.Concat(after, r.memoryLines(), r.failures()); len(after) > 0 {
 		fmt.Fprintf(&b, "\n%s\n", strings.Join(after, "\n"))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
+}
+
+// conditions returns the lines that say how the figures were measured.
+func (r *Result) conditions() []string {
+	o := r.options
+	lines := []string{fmt.Sprintf("A turn has %v of warm-up, and %d callers unless its load has its own number.", o.WarmUp, o.Callers)}
+	if len(o.Env) > 0 {
+		lines = append(lines, "The kvnodes have "+strings.Join(o.Env, " ")+".")
+	}
+	return lines
 }
 
 // cells returns the figures of a row. A row with failures has no ratio.
@@ -117,30 +134,60 @@ func (r *Result) cells(row row) []string {
 		ratio, spread = format("%.2f", median(a)/median(b)), format("%.2f", slices.Min(ratios))+" to "+format("%.2f", slices.Max(ratios))
 	}
 	cpu := func(t turn) float64 { return t.per100k(t.serverCPU) }
-	return []string{number(median(a)), number(median(b)), ratio, spread, number(median(r.each(row.load, cpu))), number(median(r.each(row.baseline, cpu)))}
+	cpuA := median(r.each(row.load, cpu))
+	cpuB := median(r.each(row.baseline, cpu))
+	return []string{number(median(a)), number(median(b)), ratio, spread, seconds(cpuA), seconds(cpuB), format("%.2f", cpuA/cpuB)}
 }
 
-// latency returns the mean time of an operation of a load with one caller.
-func (r *Result) latency(l load) string {
+// meanTime returns the mean time of an operation of a load with one caller.
+func (r *Result) meanTime(l load) string {
 	if r.total(l).failed > 0 {
 		return "FAILED"
 	}
 	return loadgen.Round(time.Duration(float64(time.Second) / median(r.each(l, turn.rate)))).String()
 }
 
+// writeLatencies writes a table with the times of the requests of each load.
+func (r *Result) writeLatencies(b *strings.Builder) {
+	table := tabwriter.NewWriter(b, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "\ntime of a request\tp50\tp99.9\tlongest of all rounds")
+	byName := func(a, b load) int { return cmp.Compare(a.String(), b.String()) }
+	round := func(nanos float64) time.Duration { return loadgen.Round(time.Duration(nanos)) }
+	for _, l := range slices.SortedFunc(maps.Keys(r.turns), byName) {
+		p50 := median(r.each(l, func(t turn) float64 { return float64(t.median) }))
+		p999 := median(r.each(l, func(t turn) float64 { return float64(t.p999) }))
+		longest := slices.Max(r.each(l, func(t turn) float64 { return float64(t.longest) }))
+		fmt.Fprintf(table, "%s\t%v\t%v\t%v\n", l, round(p50), round(p999), round(longest))
+	}
+	_ = table.Flush() // writing to memory cannot fail
+}
+
 func (r *Result) memoryLines() []string {
-	if !r.showMemory {
+	if !r.shows(memoryGroup) {
 		return nil
 	}
 	var lines []string
 	for _, sys := range []system{kvstore, secured, valkey} {
-		if rounds := r.memory[sys]; len(rounds) > 0 {
-			lines = append(lines, printer.Sprintf("resident memory of %s: %.0f MiB (%.0f to %.0f)", sys, median(rounds)/(1<<20), slices.Min(rounds)/(1<<20), slices.Max(rounds)/(1<<20)))
-		} else if sys == valkey {
-			lines = append(lines, "resident memory of valkey: "+noValkey)
+		if resident, anonymous := r.mebibytes(sys); len(resident) > 0 {
+			lines = append(lines, printer.Sprintf("resident memory of %s: %.0f MiB (%.0f to %.0f), %.0f MiB without mapped files",
+				sys, median(resident), slices.Min(resident), slices.Max(resident), median(anonymous)))
 		}
 	}
-	return lines
+	ours, _ := r.mebibytes(kvstore)
+	theirs, _ := r.mebibytes(valkey)
+	if len(theirs) == 0 {
+		return append(lines, "resident memory of valkey: "+noValkey)
+	}
+	return append(lines, "resident memory, kvstore to valkey: "+format("%.2f", median(ours)/median(theirs)))
+}
+
+// mebibytes returns the memory of a system after each round.
+func (r *Result) mebibytes(sys system) (resident, anonymous []float64) {
+	for _, m := range r.memory[sys] {
+		resident = append(resident, float64(m.resident)/(1<<20))
+		anonymous = append(anonymous, float64(m.anonymous)/(1<<20))
+	}
+	return resident, anonymous
 }
 
 // each returns a figure of each turn of a load.
@@ -160,7 +207,15 @@ func median(values []float64) float64 {
 // printer writes numbers with commas between the thousands.
 var printer = message.NewPrinter(language.English)
 
-// number formats a rate or a CPU time.
+// seconds formats a CPU time.
+func seconds(x float64) string {
+	if x < 10 {
+		return format("%.2f", x)
+	}
+	return number(x)
+}
+
+// number formats a rate.
 func number(x float64) string {
 	if x < 100 {
 		return format("%.1f", x)

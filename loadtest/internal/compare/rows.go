@@ -30,7 +30,7 @@ const (
 	plainClient access = "plain"
 	// oneConnection is a single caller with a connection to the first node.
 	oneConnection access = "single"
-	// pipelined is like oneConnection, but sends pipelineDepth commands at once.
+	// pipelined is like oneConnection, but sends keysAtOnce commands at once.
 	pipelined access = "pipeline"
 	// autoPipelined is one [autoPipeliner] that all callers share.
 	autoPipelined access = "go-redis"
@@ -38,12 +38,22 @@ const (
 	overGRPC access = "grpc"
 )
 
+// depth returns the number of commands that a caller sends at once.
+func (a access) depth() int {
+	if a == pipelined {
+		return keysAtOnce
+	}
+	return 1
+}
+
 // command is what the callers of a load execute, by its name in Redis.
 type command string
 
 const (
 	set         command = "SET"
 	get         command = "GET"
+	mset        command = "MSET"
+	mget        command = "MGET"
 	incr        command = "INCR"
 	incrByFloat command = "INCRBYFLOAT"
 	dbSize      command = "DBSIZE"
@@ -51,14 +61,29 @@ const (
 	increments command = "TRANSFER"
 	// swap is a transfer that reads both accounts, and writes them if they are unchanged.
 	swap command = "SWAP"
+	// multiAcross is a MULTI that increments two busy keys with different primaries.
+	multiAcross command = "MULTI-ACROSS"
+	// multiWithin is a MULTI that increments two busy keys of one partition.
+	multiWithin command = "MULTI-WITHIN"
+	// undeclaredKey is a script that increments a busy key, and sets a key named by the result.
+	undeclaredKey command = "EVAL-UNDECLARED"
+	// declaredKey is like undeclaredKey, but the caller names both keys.
+	declaredKey command = "EVAL-DECLARED"
 )
 
 func (c command) transfers() bool { return c == increments || c == swap }
 
+func (c command) runsScript() bool { return c == undeclaredKey || c == declaredKey }
+
+// busy reports whether a command changes the [busyKeys].
+func (c command) busy() bool { return c == multiAcross || c == multiWithin || c.runsScript() }
+
 const (
-	usualCallers   = 64
 	counterCallers = 50
-	pipelineDepth  = 100
+	multiCallers   = 32
+	scriptCallers  = 12
+	// keysAtOnce is the number of keys in a long pipeline, an MGET or an MSET.
+	keysAtOnce = 100
 )
 
 // load is a number of callers that each repeat a command, and wait for its reply
@@ -71,14 +96,19 @@ type load struct {
 
 func (l load) String() string { return fmt.Sprintf("%s-%s-%s", l.system, l.access, l.command) }
 
-func (l load) callers() int {
+// callers returns the number of callers, which is usual unless the load has its own.
+func (l load) callers(usual int) int {
 	switch {
 	case l.access == oneConnection || l.access == pipelined:
 		return 1
 	case l.command == incr || l.command == incrByFloat:
 		return counterCallers
+	case l.command == multiAcross || l.command == multiWithin:
+		return multiCallers
+	case l.command.runsScript():
+		return scriptCallers
 	default:
-		return usualCallers
+		return usual
 	}
 }
 
@@ -102,6 +132,9 @@ var rows = []row{
 	{"plain", "SET: plain client to cluster client", load{kvstore, plainClient, set}, load{kvstore, clusterClient, set}},
 	{"plain", "GET: plain client to cluster client", load{kvstore, plainClient, get}, load{kvstore, clusterClient, get}},
 	{"pipeline", "SET: pipelines of 100 to no pipeline", load{kvstore, pipelined, set}, load{kvstore, oneConnection, set}},
+	{"pipeline", "GET: pipelines of 100 to no pipeline", load{kvstore, pipelined, get}, load{kvstore, oneConnection, get}},
+	{"multikey", "keys in MSET of 100 to SET, no pipeline", load{kvstore, oneConnection, mset}, load{kvstore, oneConnection, set}},
+	{"multikey", "keys in MGET of 100 to GET, no pipeline", load{kvstore, oneConnection, mget}, load{kvstore, oneConnection, get}},
 	{"valkey", "SET: cluster client to the same on Valkey", load{kvstore, clusterClient, set}, load{valkey, clusterClient, set}},
 	{"valkey", "GET: cluster client to the same on Valkey", load{kvstore, clusterClient, get}, load{valkey, clusterClient, get}},
 	{"go-valkey", "SET: Go client to go-redis on Valkey", load{kvstore, goClient, set}, load{valkey, autoPipelined, set}},
@@ -121,6 +154,8 @@ var rows = []row{
 	withTLS("plain client", plainClient, get),
 	withTLS("pipelines of 100", pipelined, set),
 	{"counter", "one key: INCRBYFLOAT to INCR", load{kvstore, clusterClient, incrByFloat}, load{kvstore, clusterClient, incr}},
+	{"busy", "MULTI on two busy keys: two nodes to one partition", load{kvstore, plainClient, multiAcross}, load{kvstore, plainClient, multiWithin}},
+	{"script", "script on a busy key: undeclared key to declared", load{kvstore, plainClient, undeclaredKey}, load{kvstore, plainClient, declaredKey}},
 	{"dbsize", "DBSIZE", load{kvstore, oneConnection, dbSize}, load{}},
 }
 
@@ -128,8 +163,13 @@ func withTLS(name string, a access, c command) row {
 	return row{"tls", fmt.Sprintf("%s: %s, TLS to none", c, name), load{secured, a, c}, load{kvstore, a, c}}
 }
 
-// memoryGroup has no loads. It shows the memory of the servers under the other loads.
-const memoryGroup = "memory"
+// These groups have no loads of their own.
+const (
+	// memoryGroup shows the memory of the servers under the other loads.
+	memoryGroup = "memory"
+	// latencyGroup shows the times of the requests of the other loads.
+	latencyGroup = "latency"
+)
 
 // Groups returns the names of the groups of rows.
 func Groups() []string {
@@ -137,5 +177,12 @@ func Groups() []string {
 	for _, r := range rows {
 		names = append(names, r.group)
 	}
-	return append(slices.Compact(names), memoryGroup)
+	return append(slices.Compact(names), memoryGroup, latencyGroup)
+}
+
+// GroupsToRepeat returns those of the groups that are worth measuring again with another
+// number of keys.
+func GroupsToRepeat(groups []string) []string {
+	once := []string{"counter", "busy", "script"}
+	return slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return slices.Contains(once, group) })
 }

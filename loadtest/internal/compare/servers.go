@@ -26,6 +26,10 @@ type servers struct {
 	etcd *localcluster.Etcd
 	// accounts is empty unless a load transfers on these servers.
 	accounts accounts
+	// busyKeys is empty unless a load changes busy keys on these servers.
+	busyKeys busyKeys
+	// valueBytes is the size of the values on these servers.
+	valueBytes int
 	// endpoints are the addresses for the Go client.
 	endpoints []string
 	// redisAddr is the Redis port of the first node.

@@ -3,12 +3,11 @@ package compare
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
-	"sync"
-	"sync/atomic"
 	"time"
+
+	loadgen "github.com/skshohagmiah/clusterkit/loadtest/internal/load"
 )
 
 const (
@@ -18,116 +17,118 @@ const (
 	quietCores = 0.5
 )
 
-// turn is the result of running a load once.
-type turn struct {
-	// succeeded and failed count operations. Only failed includes the warm-up.
-	succeeded, failed int
+// counts are the operations of a load.
+type counts struct {
+	// measured is the number of operations that succeeded in the measured time.
+	measured int
+	// acknowledged and failed include the warm-up and the last replies.
+	acknowledged, failed int
 	// firstError is why an operation failed, nil if none did.
 	firstError error
-	elapsed    time.Duration
+}
+
+func (c *counts) add(other counts) {
+	c.measured += other.measured
+	c.acknowledged += other.acknowledged
+	c.failed += other.failed
+	c.firstError = cmp.Or(c.firstError, other.firstError)
+}
+
+// latency describes the times of requests. A pipeline is one request.
+type latency struct{ median, p999, longest time.Duration }
+
+// turn is the result of running a load once.
+type turn struct {
+	counts
+	latency
+	elapsed time.Duration
 	// serverCPU and generatorCPU are in seconds.
 	serverCPU, generatorCPU float64
 }
 
 // rate returns the successful operations per second.
-func (t turn) rate() float64 { return float64(t.succeeded) / t.elapsed.Seconds() }
+func (t turn) rate() float64 { return float64(t.measured) / t.elapsed.Seconds() }
 
 // per100k converts CPU seconds to those for 100,000 successful operations.
-func (t turn) per100k(seconds float64) float64 { return seconds * 100_000 / float64(t.succeeded) }
+func (t turn) per100k(seconds float64) float64 { return seconds * 100_000 / float64(t.measured) }
 
 func (t turn) String() string {
-	s := fmt.Sprintf("%8s/s  CPU s per 100,000: servers %s, generator %s", number(t.rate()), number(t.per100k(t.serverCPU)), number(t.per100k(t.generatorCPU)))
+	s := fmt.Sprintf("%8s/s  CPU s per 100,000: servers %s, generator %s  longest request %v",
+		number(t.rate()), seconds(t.per100k(t.serverCPU)), seconds(t.per100k(t.generatorCPU)), loadgen.Round(t.longest))
 	if t.failed > 0 {
 		s += fmt.Sprintf("  %d FAILED: %v", t.failed, t.firstError)
 	}
 	return s
 }
 
-// turn connects the callers of a load, warms them up, and measures them for d.
+// turn connects the callers of a load, measures them for d, and checks what they wrote.
 // It calls begin, unless that is nil, when the measurement begins.
 func (c *comparison) turn(ctx context.Context, l load, d time.Duration, begin func()) (turn, error) {
 	if err := c.settle(ctx); err != nil {
 		return turn{}, err
 	}
-	connected, disconnect := context.WithTimeout(ctx, 2*d+answerWithin)
+	connected, disconnect := context.WithTimeout(ctx, c.WarmUp+d+answerWithin)
 	defer disconnect()
 	s := c.servers[l.system]
-	callers, err := connect(connected, l, s, c.keys)
+	callers, err := connect(connected, l, l.callers(c.Callers), s, c.keys)
 	if err != nil {
 		return turn{}, err
 	}
-	var warmUp turn
-	if l.command != dbSize { // one of these can take longer than the turn
-		warmUp = drive(ctx, callers, d/5)
+	t, err := c.measure(ctx, l, callers, d, begin)
+	if err := audit(ctx, l, s, t); err != nil {
+		t.add(counts{failed: 1, firstError: err})
+	}
+	return t, cmp.Or(context.Cause(ctx), err)
+}
+
+// measure warms the callers up, and then measures them for d. If ctx ends, it returns
+// early and without an error.
+func (c *comparison) measure(ctx context.Context, l load, callers []caller, d time.Duration, begin func()) (turn, error) {
+	// One DBSIZE can take longer than the turn. So all of them count, with all their time.
+	countAll := l.command == dbSize
+	drv := driver{countLast: countAll}
+	drv.measuring.Store(countAll)
+	drv.start(callers)
+	if !countAll {
+		_ = pause(ctx, c.WarmUp)
 	}
 	if begin != nil {
 		begin()
 	}
-	serversBefore, err1 := usageOf(s.pids...)
-	generatorBefore, err2 := usageOf(os.Getpid())
-	t := drive(ctx, callers, d)
-	serversAfter, err3 := usageOf(s.pids...)
-	generatorAfter, err4 := usageOf(os.Getpid())
-	t.serverCPU = serversAfter.cpuSeconds - serversBefore.cpuSeconds
-	t.generatorCPU = generatorAfter.cpuSeconds - generatorBefore.cpuSeconds
-	t.addFailures(warmUp)
-	if l.command.transfers() {
-		if err := s.accounts.audit(ctx, s); err != nil {
-			t.addFailures(turn{failed: 1, firstError: err})
-		}
-	}
-	return t, cmp.Or(context.Cause(ctx), err1, err2, err3, err4)
-}
-
-func (t *turn) addFailures(other turn) {
-	t.failed += other.failed
-	t.firstError = cmp.Or(t.firstError, other.firstError)
-}
-
-// drive repeats each caller for d, and then waits for the last replies. Their errors
-// count, but not their time: Valkey can take a second for a WAITAOF that no other follows.
-func drive(ctx context.Context, callers []caller, d time.Duration) turn {
-	var (
-		stop    atomic.Bool
-		running sync.WaitGroup
-	)
-	parts := make([]turn, len(callers))
-	// A single caller may complete few requests, so its last one counts with its time.
-	countLast := len(callers) == 1
+	pids := c.servers[l.system].pids
+	serversBefore, err1 := cpuSeconds(pids...)
+	generatorBefore, err2 := cpuSeconds(os.Getpid())
 	began := time.Now()
-	for i, call := range callers {
-		running.Go(func() { parts[i] = call.until(&stop, countLast) })
+	drv.measuring.Store(true)
+	_ = pause(ctx, d)
+	drv.stopped.Store(true)
+	t := turn{elapsed: time.Since(began)}
+	serversAfter, err3 := cpuSeconds(pids...)
+	generatorAfter, err4 := cpuSeconds(os.Getpid())
+	t.counts, t.latency = drv.wait()
+	if countAll {
+		t.elapsed = time.Since(began)
 	}
-	_ = pause(ctx, d) // the turn reports the end of ctx
-	stop.Store(true)
-	total := turn{elapsed: time.Since(began)}
-	running.Wait()
-	if countLast {
-		total.elapsed = time.Since(began)
-	}
-	for _, part := range parts {
-		total.succeeded += part.succeeded
-		total.addFailures(part)
-	}
-	return total
+	t.serverCPU = serversAfter - serversBefore
+	t.generatorCPU = generatorAfter - generatorBefore
+	return t, cmp.Or(err1, err2, err3, err4)
 }
 
-// until repeats the caller until stop is set or its connection breaks. A request that
-// succeeds after the stop counts only with countLast.
-func (call caller) until(stop *atomic.Bool, countLast bool) turn {
-	var t turn
-	for {
-		operations, err := call()
-		last := stop.Load()
-		if err != nil {
-			t.addFailures(turn{failed: operations, firstError: err})
-		} else if !last || countLast {
-			t.succeeded += operations
-		}
-		if last || errors.Is(err, errBroken) {
-			return t
-		}
+// audit returns an error if the accounts or the busy keys are wrong after a turn.
+func audit(ctx context.Context, l load, s *servers, t turn) error {
+	if l.command.transfers() {
+		return s.accounts.audit(ctx, s)
 	}
+	if !l.command.busy() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, answerWithin+time.Duration(t.acknowledged)*fillPerKey)
+	defer cancel()
+	c, err := s.dial(ctx, s.redisAddr)
+	if err != nil {
+		return err
+	}
+	return s.busyKeys.audit(c, l.command, t)
 }
 
 // settle waits until the servers are idle, at most for the duration of a turn.
@@ -139,10 +140,10 @@ func (c *comparison) settle(ctx context.Context) error {
 		pids = append(pids, s.pids...)
 	}
 	for range c.Duration / sample {
-		before, err1 := usageOf(pids...)
+		before, err1 := cpuSeconds(pids...)
 		err2 := pause(ctx, sample)
-		after, err3 := usageOf(pids...)
-		if err := cmp.Or(err1, err2, err3); err != nil || after.cpuSeconds-before.cpuSeconds < quietCores*sample.Seconds() {
+		after, err3 := cpuSeconds(pids...)
+		if err := cmp.Or(err1, err2, err3); err != nil || after-before < quietCores*sample.Seconds() {
 			return err
 		}
 	}
