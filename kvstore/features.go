@@ -6,6 +6,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/backup"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/busy"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
@@ -63,6 +64,7 @@ func (f *features) open(c *core.Core, _ Options) error {
 	f.add(f.locks)
 
 	f.add(backup.New(c))
+	f.add(busy.New(c))
 
 	f.program = program.NewHost(c)
 	f.add(f.program)

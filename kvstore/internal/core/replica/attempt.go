@@ -58,6 +58,7 @@ func (a *Attempt) Start(r *Replica, job Job) error {
 		job.Task.Leave()
 		defer job.Task.Return()
 	}
+	r.node.listeners.announceRequest(job.Plan)
 
 	a.env = env{Replica: r, ctx: job.Context, deadline: job.Deadline, task: job.Task}
 	a.Attempt = primary.Attempt{

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -20,6 +21,7 @@ type Listener func(partition int, effects []effect.Effect)
 type listeners struct {
 	adding      sync.Mutex
 	onCommit    atomic.Pointer[[]Listener]
+	onRequest   atomic.Pointer[func(*command.Plan)]
 	expiryGroup atomic.Pointer[func(key string) string]
 }
 
@@ -43,6 +45,16 @@ func (l *listeners) current() []Listener {
 		return *all
 	}
 	return nil
+}
+
+// OnRequest sets the function that sees each plan before this node executes it as a primary. That
+// includes the steps of transactions and the store's own plans. It must not block or keep the plan.
+func (n *Node) OnRequest(observe func(*command.Plan)) { n.listeners.onRequest.Store(&observe) }
+
+func (l *listeners) announceRequest(plan *command.Plan) {
+	if observe := l.onRequest.Load(); observe != nil {
+		(*observe)(plan)
+	}
 }
 
 // NextCommit returns a channel that is closed after the next commit in any partition.

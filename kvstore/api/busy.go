@@ -1,0 +1,96 @@
+package api
+
+import "encoding/json"
+
+// PathBusy answers GET with [Busy]. Any node can answer: it asks all others. [QueryLimit] is the
+// number of keys, from 1 to [MaxBusyKeys].
+const PathBusy = "/v1/busy"
+
+const (
+	// DefaultBusyKeys is the number of keys in a [Busy] if the request has no limit.
+	DefaultBusyKeys = 10
+	// MaxBusyKeys is the highest limit.
+	MaxBusyKeys = 100
+	// MaxBusyKeyBytes is how much of a key a [BusyKey] shows.
+	MaxBusyKeyBytes = 256
+)
+
+// ReasonEarlierRelease is the [MissingNode.Reason] of a node that does not count its requests.
+const ReasonEarlierRelease = "it runs an earlier release"
+
+// Busy shows where the requests of the last seconds went. A busy node estimates them from samples.
+type Busy struct {
+	// Seconds is the time that the rates cover. It is less on a node that has just started.
+	Seconds int `json:"seconds"`
+	// Partitions has all partitions, the busiest first.
+	Partitions []BusyPartition `json:"partitions"`
+	// Keys are the busiest keys that the user may read, the busiest first.
+	Keys []BusyKey `json:"keys"`
+	// Missing are the nodes whose requests the rates lack.
+	Missing []MissingNode `json:"missing,omitempty"`
+}
+
+// Rates are requests per second. A command counts once for each of its keys.
+type Rates struct {
+	Reads  float64 `json:"reads_per_second"`
+	Writes float64 `json:"writes_per_second"`
+}
+
+// Total returns the reads and writes per second.
+func (r Rates) Total() float64 { return r.Reads + r.Writes }
+
+// Plus returns the sum of two rates.
+func (r Rates) Plus(other Rates) Rates {
+	return Rates{Reads: r.Reads + other.Reads, Writes: r.Writes + other.Writes}
+}
+
+// BusyPartition has the requests for the keys of one partition.
+type BusyPartition struct {
+	Partition string `json:"partition"`
+	// Primary is the ID of the primary's node, or "" if there is none.
+	Primary string `json:"primary"`
+	Rates
+	// Unknown is set if the primary has not reported. The rates then have only what other nodes executed.
+	Unknown bool `json:"unknown,omitempty"`
+}
+
+// BusyKey has the requests for one key. In JSON, the key has the same form as in a [ScanItem].
+type BusyKey struct {
+	Key []byte `json:"-"`
+	// Truncated is set if Key is only the first [MaxBusyKeyBytes]. The rates then cover all keys of the
+	// partition that begin with it.
+	Truncated bool   `json:"truncated,omitempty"`
+	Database  int    `json:"db"`
+	Partition string `json:"partition"`
+	Rates
+}
+
+// MissingNode is a node that has not reported.
+type MissingNode struct {
+	Node   string `json:"node"`
+	Reason string `json:"reason"`
+}
+
+type plainBusyKey BusyKey
+
+type busyKeyJSON struct {
+	Key       *string `json:"key,omitempty"`
+	KeyBase64 []byte  `json:"key_base64,omitempty"`
+	plainBusyKey
+}
+
+// MarshalJSON implements [json.Marshaler].
+func (k BusyKey) MarshalJSON() ([]byte, error) {
+	j := busyKeyJSON{plainBusyKey: plainBusyKey(k)}
+	j.Key, j.KeyBase64 = Text(k.Key)
+	return Marshal(j)
+}
+
+// UnmarshalJSON implements [json.Unmarshaler].
+func (k *BusyKey) UnmarshalJSON(b []byte) error {
+	var j busyKeyJSON
+	err := json.Unmarshal(b, &j)
+	*k = BusyKey(j.plainBusyKey)
+	k.Key = bytesOf(j.Key, j.KeyBase64)
+	return err
+}

@@ -1,0 +1,59 @@
+// Package busy tells operators which partitions and keys get the most requests.
+//
+// Each node samples the commands that it executes as a primary, and keeps the last seconds. A
+// transaction counts on its home, for the partitions of all its keys. The node that a user asks adds
+// up the reports of all nodes, and leaves out the keys that the user may not read.
+package busy
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
+)
+
+// Service samples the requests of one node, and asks the others for theirs.
+type Service struct {
+	feature.Base
+
+	core    *core.Core
+	sampler *sampler
+	window  window
+
+	stop    context.CancelFunc
+	running sync.WaitGroup
+}
+
+// New starts sampling the requests of a node. The caller must close the service.
+func New(c *core.Core) *Service {
+	ctx, stop := context.WithCancel(context.Background())
+	s := &Service{core: c, sampler: newSampler(c.Router.Partition), stop: stop}
+	c.Replicas.OnRequest(s.sampler.observe)
+	s.running.Go(func() { s.run(ctx) })
+	return s
+}
+
+// run moves the samples into the window every second.
+func (s *Service) run(ctx context.Context) {
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
+	began := time.Now()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+			now := time.Now()
+			s.window.add(s.sampler.take(), now.Sub(began))
+			began = now
+		}
+	}
+}
+
+// Close ends the background work.
+func (s *Service) Close() {
+	s.stop()
+	s.running.Wait()
+}
