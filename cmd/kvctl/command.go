@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -86,8 +87,9 @@ func (k *kvctl) rootCommand() *cobra.Command {
 	keys = k.needStore(noKeys, append(keys, k.lockCommand())...)
 	backups := k.needStore(noBackups, k.backupCommand(), k.restoreCommand())
 	users := k.needStore(noUsers, k.userCommand(), k.loginCommand())
+	reports := k.needStore(noRequests, k.busyCommand())
 	addGroup(root, "Keys:", keys...)
-	addGroup(root, "Cluster:", append(backups, k.statusCommand(), k.locateCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand())...)
+	addGroup(root, "Cluster:", append(slices.Concat(backups, reports), k.statusCommand(), k.locateCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand())...)
 	addGroup(root, "Users and tokens:", append(users, k.tokenCommand(), k.logoutCommand(), k.authorityCommand())...)
 	addAliases(root)
 	notation.ApplyAll(root)

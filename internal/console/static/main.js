@@ -1,6 +1,7 @@
 // The page asks the cluster every second and draws the answers.
 
 import { ask, goToAnotherNode, know, Refused, source, Unreachable } from './api.js'
+import { updateBusy } from './busy.js'
 import { drawPartitions } from './capacity.js'
 import { drawHistory } from './charts.js'
 import { watchForm } from './keys.js'
@@ -12,6 +13,7 @@ import { warningText } from './warnings.js'
 
 const every = 1000
 const historyEvery = 10
+const busyEvery = 3
 let history, version
 
 // act runs something that the user has asked for, and reports a failure in words.
@@ -78,6 +80,7 @@ async function run() {
         history = await lastHour()
         drawHistory(history)
       }
+      if (!libraryOnly && turn % busyEvery === 0) await updateBusy()
       say('#trouble', '')
     } catch (error) {
       console.error(error)

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
+)
+
+func TestBusyShowsEachUserOnlyItsKeys(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const joinToken = "a-token-for-the-busy-test"
+		c := kvtest.New(t, secure(singleNode(1), joinToken))
+		owner := operatorOf(t, c, "JOIN_TOKEN="+joinToken)
+		ann := operatorOf(t, c, "KVCTL_TOKEN="+owner.createUser("ann", "--role", "read-only", "--prefix", "ann/"))
+		<-time.After(10 * time.Second)
+		for range 3 {
+			owner.run("incr", "secret")
+		}
+		owner.run("set", "ann/other", "v", "--db", "1")
+		owner.run("set", "ann/own", "v")
+		<-time.After(2 * time.Second)
+
+		const partitions = `0 reads and 0.5 writes per second in the last 10 seconds
+
+PARTITION     PRIMARY   READS/S   WRITES/S   SHARE
+partition-0   node-1    0         0.5        100%
+
+PARTITION     DB   READS/S   WRITES/S   SHARE   KEY
+`
+		const secret = "partition-0   0    0         0.3        60%     secret\n"
+		const own = "partition-0   0    0         0.1        20%     ann/own\n"
+		const other = "partition-0   1    0         0.1        20%     ann/other\n"
+		for _, tc := range []struct{ name, got, keys string }{
+			{"the owner", owner.run("busy"), secret + own + other},
+			{"the owner with a limit", owner.run("busy", "--limit", "1"), secret},
+			{"ann", ann.run("busy"), own},
+			{"ann with a limit", ann.run("busy", "--limit", "1"), own},
+		} {
+			if tc.got != partitions+tc.keys {
+				t.Errorf("%s sees:\n%s\nwant:\n%s", tc.name, tc.got, partitions+tc.keys)
+			}
+		}
+		ann.says("busy -o json", `"key":"ann/own"`, `"writes_per_second":0.1`)
+		owner.refused("--limit is 101: use 1 to 100", "busy", "--limit", "101")
+	})
+}
+
+func TestBusyKeysStayText(t *testing.T) {
+	for key, want := range map[string]string{
+		"user:ä":      "user:ä",
+		"a b":         `"a b"`,
+		"a\tb\nrow":   `"a\tb\nrow"`,
+		"\x1b[2J\xff": `"\x1b[2J\xff"`,
+		"\u202egpj":   `"\u202egpj"`,
+	} {
+		if got := keyCell(api.BusyKey{Key: []byte(key)}); got != want {
+			t.Errorf("%q is shown as %s, want %s", key, got, want)
+		}
+	}
+}
+
+func TestBusySaysWhichPartitionsAreUnknown(t *testing.T) {
+	var out strings.Builder
+	busy := api.Busy{Partitions: []api.BusyPartition{{Partition: "partition-0"}, {Partition: "partition-1", Unknown: true}}}
+	must(t, "print", printBusy(&out, busy, 10))
+	if !strings.Contains(out.String(), "1 of 2 partitions are unknown") {
+		t.Errorf("kvctl prints:\n%s", &out)
+	}
+}
