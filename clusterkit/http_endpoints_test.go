@@ -122,8 +122,8 @@ func TestHTTPEndpoints(t *testing.T) {
 
 		follower := otherThan(c, leader)
 		for body, want := range map[string]string{
-			`{"protocol":2,"node_id":"node-9","store":"s","raft_addr":"node-9:9001","cluster_name":"other"}`: "join_refused",
-			`{"protocol":2,"node_id":"node-2","store":"s","raft_addr":"node-9:9001"}`:                        "node_id_in_use",
+			`{"protocol":3,"node_id":"node-9","store":"s","raft_addr":"node-9:9001","cluster_name":"other"}`: "join_refused",
+			`{"protocol":3,"node_id":"node-2","store":"s","raft_addr":"node-9:9001"}`:                        "node_id_in_use",
 			`{"protocol":0,"node_id":"node-9","store":"s","raft_addr":"node-9:9001"}`:                        "protocol_version",
 			`{"node_id":""}`: "bad_request",
 			`not JSON`:       "bad_request",

@@ -37,7 +37,7 @@ func TestHandlerBeforeTheCluster(t *testing.T) {
 		{"POST", "/nodes/node-1/drain", "", 503, "stopped"},
 		{"POST", "/partitions/partition-0/accept-data-loss", `{"node":"node-1","epoch":1}`, 503, "no_cluster"},
 		{"POST", "/partitions/partition-0/move", `{"primary":"node-1"}`, 503, "no_cluster"},
-		{"POST", "/cluster/join", `{"protocol":2,"node_id":"node-9","store":"s","raft_addr":"127.0.0.1:1"}`, 503, "no_leader"},
+		{"POST", "/cluster/join", `{"protocol":3,"node_id":"node-9","store":"s","raft_addr":"127.0.0.1:1"}`, 503, "no_leader"},
 	} {
 		got := serve(t, ck, httptest.NewRequest(tt.method, tt.path, strings.NewReader(tt.body)))
 		if got.Status != tt.status || got.Code() != tt.code {

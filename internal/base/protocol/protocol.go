@@ -4,8 +4,10 @@
 //
 // To change what a node writes, on its disk or for other nodes:
 //
-//   - Raise [Latest], and set [OldestPeer] to the version before, if this release has not done
-//     so yet. Leave [OldestData] as it is.
+//   - Raise [Latest], unless it is already higher than that of the last release. Leave
+//     [OldestData] as it is.
+//   - Raise [OldestPeer] only to delete the code for older programs, and never beyond the version
+//     of the last release. A cluster of that release must upgrade node by node.
 //   - Write the new format only when the cluster uses the new version: see Protocol of
 //     clusterkit's Map. Before that, nodes may run the old program, or return to it.
 //   - Keep the decoder of every format that a release has stored, and the effect of every
@@ -17,7 +19,7 @@ package protocol
 import "fmt"
 
 // Latest is the latest version that this program knows.
-const Latest = 2
+const Latest = 3
 
 // OldestPeer is the oldest version in which this program serves requests and replicates. A
 // cluster with an older one needs a stop of all nodes, and then skips to [Latest].
@@ -64,6 +66,10 @@ const Transactions = 2
 
 // Databases is the first version with databases other than 0, and with rights that name them.
 const Databases = 2
+
+// Groups is the first version in which a transaction can have several intents in one partition,
+// and a WATCH can reserve its keys.
+const Groups = 3
 
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.

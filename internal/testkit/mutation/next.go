@@ -7,8 +7,9 @@ import (
 )
 
 // NextRelease turns this tree into the next release, for tests of upgrades. That release
-// knows one more protocol version. In this version, each message between replicas begins
-// with another byte, and the entries of the key-value store are encoded differently.
+// knows one more protocol version, and runs beside no older program than this tree. In its
+// version, each message between replicas begins with another byte, and the entries of the
+// key-value store are encoded differently.
 var NextRelease = []Edit{
 	{versions, fmt.Sprintf("OldestPeer = %d", protocol.OldestPeer), fmt.Sprintf("OldestPeer = %d", protocol.Latest)},
 	{versions, fmt.Sprintf("Latest = %d", protocol.Latest), fmt.Sprintf("Latest = %d", protocol.Latest+1)},

@@ -71,7 +71,7 @@ func upgradeWithoutANode(t *testing.T, r release.Release, next programs) {
 	must(t, "start", o.start(1, next.kvnode))
 	o.grow()
 	o.data.check(t, o.ctx, clientOf(t, o.Cluster, 0))
-	if r.Protocol == 1 {
+	if r.Protocol > 0 {
 		// The Raft log or the leader's answer ends the node, whichever comes first.
 		o.refuses(2, o.old, "upgrade this node", "start the newer program")
 	}
@@ -87,7 +87,7 @@ func upgradeWithoutANode(t *testing.T, r release.Release, next programs) {
 	o.check()
 }
 
-// refuseRollingUpgrade starts the next program beside nodes that are two versions behind it. It
+// refuseRollingUpgrade starts the next program beside nodes that are too old for it. It
 // must end, and leave the cluster and its own directory fit for the old program.
 func refuseRollingUpgrade(t *testing.T, r release.Release, next programs) {
 	const reason = "upgrade all nodes to a release in between"
