@@ -12,11 +12,11 @@ import (
 
 const (
 	// samplesPerSecond is about how many keys a node samples. With fewer requests, it counts all.
-	samplesPerSecond = 1000
+	samplesPerSecond = 250
 	// burstSamples is the number of samples within one second after which the stride doubles.
 	burstSamples = 2 * samplesPerSecond
 	// maxSampledKeys limits the different keys of one second. Later ones count only for their partitions.
-	maxSampledKeys = 4096
+	maxSampledKeys = 2048
 )
 
 // sampler counts every nth command, n times. n is the stride, which follows the load.

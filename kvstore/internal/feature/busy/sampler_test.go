@@ -61,7 +61,7 @@ func TestOneBusyKeyAmongManyIsFoundBySampling(t *testing.T) {
 		for _, rates := range r.Partitions {
 			all = all.Plus(rates)
 		}
-		if math.Abs(all.Reads/cold-1) > 0.1 || math.Abs(all.Writes/hot-1) > 0.1 {
+		if math.Abs(all.Reads/cold-1) > 0.2 || math.Abs(all.Writes/hot-1) > 0.2 {
 			t.Errorf("%d commands in a request: the rates are %+v, want %d and %d", perPlan, all, cold, hot)
 		}
 		found := false
@@ -71,8 +71,8 @@ func TestOneBusyKeyAmongManyIsFoundBySampling(t *testing.T) {
 		if !found || len(r.Keys) > 10 {
 			t.Errorf("%d commands in a request: %d keys stand out, the busy one among them: %v", perPlan, len(r.Keys), found)
 		}
-		if stride := s.stride.Load(); stride < 20 || stride > 40 {
-			t.Errorf("%d commands in a request: the stride is %d, want about 30", perPlan, stride)
+		if stride := s.stride.Load(); stride < 70 || stride > 170 {
+			t.Errorf("%d commands in a request: the stride is %d, want about 120", perPlan, stride)
 		}
 		if s.take(); s.stride.Load() != 1 {
 			t.Error("after a quiet second, the node does not count every command")
@@ -90,7 +90,7 @@ func TestSuddenLoadOnManyKeysNeedsLittleMemory(t *testing.T) {
 	for _, c := range second.partitions {
 		all = all.plus(c)
 	}
-	if len(second.keys) > maxSampledKeys || all.samples > 6*burstSamples || math.Abs(float64(all.reads)/50_000-1) > 0.05 {
+	if len(second.keys) > maxSampledKeys || all.samples > 8*burstSamples || math.Abs(float64(all.reads)/50_000-1) > 0.1 {
 		t.Errorf("%d keys were kept, and the counts are %+v", len(second.keys), all)
 	}
 	var w window
@@ -133,7 +133,7 @@ func TestLongKeyIsTruncated(t *testing.T) {
 // BenchmarkSampling measures all that a node does for one command at a steady load, including its
 // share of the work at the end of each second. All keys differ, which is the worst case.
 func BenchmarkSampling(b *testing.B) {
-	for _, perSecond := range []int{1000, 20_000, 200_000} {
+	for _, perSecond := range []int{samplesPerSecond, 20_000, 200_000} {
 		for _, perPlan := range []int{1, 100} {
 			b.Run(fmt.Sprintf("rate=%d/commands=%d", perSecond, perPlan), func(b *testing.B) {
 				plans := reads(b, perSecond, perPlan)
