@@ -25,7 +25,7 @@ func newAutoPipeliner(ctx context.Context, r routes, cmd command) (*autoPipeline
 	for _, addr := range r.addrs {
 		c := redis.NewClient(&redis.Options{
 			Addr: addr, Protocol: 2, DisableIdentity: true, MaxRetries: -1,
-			ReadTimeout: waitAOFMillis*time.Millisecond + time.Second,
+			ReadTimeout: waitMillis*time.Millisecond + time.Second,
 		})
 		context.AfterFunc(ctx, func() { _ = c.Close() })
 		if cmd == set {
@@ -62,16 +62,12 @@ func (p *autoPipeliner) caller(ctx context.Context, cmd command, keys *keySpace)
 	}
 }
 
-// waitHook ends each batch of SETs with one WAITAOF, which covers all earlier writes
-// of its connection. The SETs return only after it.
+// waitHook ends each batch of SETs with one [waitForReplicas], which covers all earlier
+// writes of its connection. The SETs return only after it.
 //
-// The callers cannot send WAITAOF themselves. go-redis would move it to another
+// The callers cannot send WAIT themselves. go-redis would move it to another
 // connection, where it does not cover the SET. And it blocks its connection, so one
-// WAITAOF for each SET would make Valkey sync each of them separately.
-//
-// A WAIT precedes the WAITAOF. A replica that receives writes together with the request
-// for its position responds before it syncs them, and reports again only once a second.
-// After the WAIT, the WAITAOF asks again and gets the synced position at once.
+// WAIT for each SET would make Valkey sync each of them separately.
 type waitHook struct{ client *redis.Client }
 
 func (waitHook) DialHook(next redis.DialHook) redis.DialHook { return next }
@@ -92,12 +88,11 @@ func (waitHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.Proces
 		if len(cmds) == 0 || cmds[0].Name() != "set" {
 			return next(ctx, cmds)
 		}
-		received := redis.NewIntCmd(ctx, "wait", localcluster.ValkeyReplicas, waitAOFMillis)
-		wait := redis.NewIntSliceCmd(ctx, "waitaof", 1, localcluster.ValkeyReplicas, waitAOFMillis)
-		if err := next(ctx, append(slices.Clip(cmds), received, wait)); err != nil {
+		wait := redis.NewIntCmd(ctx, "wait", localcluster.ValkeyReplicas, waitMillis)
+		if err := next(ctx, append(slices.Clip(cmds), wait)); err != nil {
 			return err
 		}
-		if synced := wait.Val(); len(synced) != 2 || synced[0] < 1 || synced[1] < localcluster.ValkeyReplicas {
+		if wait.Val() < localcluster.ValkeyReplicas {
 			return errNotOnDisks
 		}
 		return nil

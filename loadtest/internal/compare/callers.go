@@ -74,6 +74,11 @@ func callerFactory(ctx context.Context, l load, s *servers, keys *keySpace) (fun
 		if err != nil {
 			return nil, err
 		}
+		if l.command == setOnPrimary {
+			for _, c := range conns {
+				c.needsWait = false
+			}
+		}
 		return redisCaller(l, keys, s.accounts, func(key string) *conn { return conns[r.of(key)] })
 	}, nil
 }
@@ -119,7 +124,7 @@ func goCaller(ctx context.Context, c *client.Client, cmd command, keys *keySpace
 // redisCaller returns a caller that sends each command over the connection for its key.
 func redisCaller(l load, keys *keySpace, a accounts, connOf func(key string) *conn) (caller, error) {
 	switch l.command {
-	case set:
+	case set, setOnPrimary:
 		return setCaller(keys, l.access.depth(), connOf), nil
 	case get:
 		return getCaller(keys, l.access.depth(), connOf), nil

@@ -94,8 +94,8 @@ func (c *comparison) run(ctx context.Context, dir string) error {
 	return c.profileAll(ctx, loads)
 }
 
-// loads returns each load of the selected rows once. Loads with the same command
-// are adjacent, so that the two sides of a row run close in time.
+// loads returns each load of the selected rows once. Loads with the same command and
+// access are adjacent, so that the two sides of a row run close in time.
 func (c *comparison) loads() []load {
 	var loads []load
 	for _, r := range c.result.rows {
@@ -105,7 +105,9 @@ func (c *comparison) loads() []load {
 			}
 		}
 	}
-	slices.SortStableFunc(loads, func(a, b load) int { return cmp.Compare(b.command, a.command) })
+	slices.SortStableFunc(loads, func(a, b load) int {
+		return cmp.Or(cmp.Compare(b.command, a.command), cmp.Compare(a.access, b.access))
+	})
 	return loads
 }
 
@@ -114,6 +116,9 @@ func (c *comparison) systems(loads []load) []system {
 	var systems []system
 	for _, l := range loads {
 		systems = append(systems, l.system)
+	}
+	if c.result.shows(idleGroup) {
+		systems = append(systems, kvstore)
 	}
 	if c.result.shows(memoryGroup) {
 		systems = append(systems, kvstore)
@@ -135,6 +140,14 @@ func (c *comparison) prepare(ctx context.Context, sys system, loads []load, dir 
 	c.servers[sys] = s
 	for _, n := range s.nodes {
 		fmt.Fprintf(c.Progress, "%s %s: pid %d, http %s, redis %s, profiles at http://%s/debug/pprof/\n", sys, n.ID, n.PID(), n.HTTPAddr, n.RESPAddr, n.PprofAddr)
+	}
+	if sys.isValkey() {
+		c.result.valkeyVersion = s.version
+	}
+	if sys == kvstore && c.result.shows(idleGroup) {
+		if c.result.idleCores, err = c.idleCores(ctx, s); err != nil {
+			return err
+		}
 	}
 	if slices.ContainsFunc(loads, func(l load) bool { return l.system == sys && l.command.transfers() }) {
 		s.accounts = newAccounts(c.keys.count())
@@ -171,7 +184,7 @@ func (c *comparison) round(ctx context.Context, round int, loads []load) error {
 			return fmt.Errorf("%s: %w", l, err)
 		}
 		c.result.turns[l] = append(c.result.turns[l], t)
-		fmt.Fprintf(c.Progress, "round %d of %d  %-38s %s\n", round+1, c.Rounds, l, t)
+		fmt.Fprintf(c.Progress, "round %d of %d  %-40s %s\n", round+1, c.Rounds, l, t)
 	}
 	for sys, s := range c.servers {
 		m, err := memoryOf(s.pids)

@@ -38,7 +38,7 @@ func TestOnlyCorrectRepliesCount(t *testing.T) {
 		{"no value", getCaller(keys, 1, scripted("$-1\r\n", false)), 0, errMissing.Error()},
 		{"the value of another key", getCaller(keys, 1, scripted(valueOf("other"), false)), 0, errWrongValue.Error()},
 		{"a pipeline with an error, then one without", setCaller(keys, 2, scripted("-TRYAGAIN\r\n+OK\r\n+OK\r\n+OK\r\n", false)), 2, "TRYAGAIN"},
-		{"two disks, then three", setCaller(keys, 1, scripted("+OK\r\n*2\r\n:1\r\n:1\r\n+OK\r\n*2\r\n:1\r\n:2\r\n", true)), 1, errNotOnDisks.Error()},
+		{"two disks, then three", setCaller(keys, 1, scripted("+OK\r\n:1\r\n+OK\r\n:2\r\n", true)), 1, errNotOnDisks.Error()},
 		{"a wrong size", dbSizeCaller(scripted(":3\r\n", false)(""), 1), 0, "DBSIZE is 3 for 1 keys"},
 		{"a refused transfer, then one that works", multiCaller(newAccounts(2), scripted("+OK\r\n+QUEUED\r\n-CROSSSLOT\r\n-EXECABORT\r\n"+execBegins+":1\r\n:2\r\n", false)), 1, "EXECABORT"},
 		{"half a transfer", multiCaller(newAccounts(2), scripted(execBegins+"-ERR no number\r\n:2\r\n", false)), 0, "no number"},

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// waitAOFMillis is how long WAITAOF waits for the disks of Valkey.
-	waitAOFMillis = 20_000
+	// waitMillis is how long WAIT waits for the replicas of Valkey.
+	waitMillis = 20_000
 	// readAheadBytes is what a connection buffers beyond one value.
 	readAheadBytes = 32 << 10
 )
@@ -23,7 +23,7 @@ const (
 var (
 	// errBroken marks errors after which a connection cannot be used.
 	errBroken     = errors.New("the connection is broken")
-	errNotOnDisks = errors.New("WAITAOF reports that a write is not on three disks")
+	errNotOnDisks = errors.New("WAIT reports that a write is not on three disks")
 )
 
 // conn is a connection with the Redis protocol, for one goroutine. It allocates
@@ -34,7 +34,8 @@ type conn struct {
 	// out has the commands that have not been sent yet.
 	out []byte
 	// sets is the number of SETs and MSETs whose replies have not been read.
-	sets      int
+	sets int
+	// needsWait makes a commit end with [waitForReplicas].
 	needsWait bool
 }
 
@@ -102,12 +103,18 @@ func (c *conn) queueMSet(keys []string, values valueBuffer) {
 	c.sets++
 }
 
-var waitAOF = []string{"WAITAOF", "1", strconv.Itoa(localcluster.ValkeyReplicas), strconv.Itoa(waitAOFMillis)}
+// waitForReplicas makes Valkey respond when the earlier writes of a connection are on three
+// disks. With appendfsync always, a replica sends its position only after it has synced.
+//
+// WAITAOF promises the same, but is slower and can stall. The replica composes its reply
+// before that sync, so the reply has the synced position of the previous writes. The new
+// one follows when another client asks, or else up to a second later.
+var waitForReplicas = []string{"WAIT", strconv.Itoa(localcluster.ValkeyReplicas), strconv.Itoa(waitMillis)}
 
-// commit sends the queued SETs at once. It returns nil if all are on three disks.
+// commit sends the queued SETs at once. It returns nil if all are acknowledged.
 func (c *conn) commit() error {
 	if c.needsWait {
-		c.queue(waitAOF...)
+		c.queue(waitForReplicas...)
 	}
 	failure := c.send()
 	for ; c.sets > 0 && !errors.Is(failure, errBroken); c.sets-- {
@@ -118,7 +125,7 @@ func (c *conn) commit() error {
 		}
 	}
 	if c.needsWait && !errors.Is(failure, errBroken) {
-		if err := c.readWaitAOF(); err != nil {
+		if err := c.readWait(); err != nil {
 			return err
 		}
 	}
@@ -143,22 +150,16 @@ func (c *conn) exec(n int) error {
 	return failure
 }
 
-// readWaitAOF reads the numbers of primaries and of replicas that have synced.
-func (c *conn) readWaitAOF() error {
-	if _, err := c.reply(); err != nil { // the length of the array
+// readWait reads the number of replicas that have the writes.
+func (c *conn) readWait() error {
+	reply, err := c.reply()
+	if err != nil {
 		return err
 	}
-	var failure error
-	for _, want := range [...]int{1, localcluster.ValkeyReplicas} {
-		reply, err := c.reply()
-		if err != nil {
-			return err
-		}
-		if synced, _ := strconv.Atoi(string(reply)); synced < want {
-			failure = errNotOnDisks
-		}
+	if replicas, _ := strconv.Atoi(string(reply)); replicas < localcluster.ValkeyReplicas {
+		return errNotOnDisks
 	}
-	return failure
+	return nil
 }
 
 func (c *conn) queue(words ...string) {

@@ -25,6 +25,10 @@ type Result struct {
 	// turns and memory have one entry for each round.
 	turns  map[load][]turn
 	memory map[system][]memory
+	// idleCores is the CPU use of kvstore without requests.
+	idleCores float64
+	// valkeyVersion is empty unless Valkey has run.
+	valkeyVersion string
 }
 
 func newResult(o Options, keys int) *Result {
@@ -41,7 +45,7 @@ func (r *Result) shows(group string) bool { return slices.Contains(r.options.Gro
 // for other rows.
 func (r *Result) missing(row row) string {
 	switch {
-	case row.baseline.system == valkey && r.options.Valkey == "":
+	case row.baseline.system.isValkey() && r.options.Valkey == "":
 		return noValkey
 	case row.baseline.system == etcd && r.options.Etcd == "":
 		return noEtcd
@@ -105,6 +109,9 @@ func (r *Result) WriteText(w io.Writer) error {
 	if r.shows(latencyGroup) && len(r.turns) > 0 {
 		r.writeLatencies(&b)
 	}
+	if r.shows(idleGroup) {
+		after = append(after, fmt.Sprintf("CPU of kvstore without requests: %.1f %% of a core", 100*r.idleCores))
+	}
 	if after = slices.Concat(after, r.memoryLines(), r.failures()); len(after) > 0 {
 		fmt.Fprintf(&b, "\n%s\n", strings.Join(after, "\n"))
 	}
@@ -118,6 +125,9 @@ func (r *Result) conditions() []string {
 	lines := []string{fmt.Sprintf("A turn has %v of warm-up, and %d callers unless its load has its own number.", o.WarmUp, o.Callers)}
 	if len(o.Env) > 0 {
 		lines = append(lines, "The kvnodes have "+strings.Join(o.Env, " ")+".")
+	}
+	if r.valkeyVersion != "" {
+		lines = append(lines, "Valkey "+r.valkeyVersion+" has appendfsync always and WAIT 2, so a SET is on three disks. \"On one disk\" omits the WAIT.")
 	}
 	return lines
 }

@@ -13,8 +13,12 @@ const (
 	// secured is kvstore with TLS and users, for clients and between the nodes.
 	secured system = "kvstore-tls"
 	valkey  system = "valkey"
-	etcd    system = "etcd"
+	// singleValkey is one primary with two replicas, for clients that know no cluster.
+	singleValkey system = "valkey-single"
+	etcd         system = "etcd"
 )
+
+func (s system) isValkey() bool { return s == valkey || s == singleValkey }
 
 // access is how the callers of a load reach the servers.
 type access string
@@ -32,6 +36,8 @@ const (
 	oneConnection access = "single"
 	// pipelined is like oneConnection, but sends keysAtOnce commands at once.
 	pipelined access = "pipeline"
+	// manyPipelines is like plainClient, but each caller sends shortPipeline commands at once.
+	manyPipelines access = "many-pipelines"
 	// autoPipelined is one [autoPipeliner] that all callers share.
 	autoPipelined access = "go-redis"
 	// overGRPC is one connection to the leader of etcd that all callers share.
@@ -40,10 +46,14 @@ const (
 
 // depth returns the number of commands that a caller sends at once.
 func (a access) depth() int {
-	if a == pipelined {
+	switch a {
+	case pipelined:
 		return keysAtOnce
+	case manyPipelines:
+		return shortPipeline
+	default:
+		return 1
 	}
-	return 1
 }
 
 // command is what the callers of a load execute, by its name in Redis.
@@ -57,6 +67,8 @@ const (
 	incr        command = "INCR"
 	incrByFloat command = "INCRBYFLOAT"
 	dbSize      command = "DBSIZE"
+	// setOnPrimary is a SET on Valkey that waits for the disk of the primary, and for no replica.
+	setOnPrimary command = "SET-NO-WAIT"
 	// increments is a transfer with one request.
 	increments command = "TRANSFER"
 	// swap is a transfer that reads both accounts, and writes them if they are unchanged.
@@ -79,9 +91,11 @@ func (c command) runsScript() bool { return c == undeclaredKey || c == declaredK
 func (c command) busy() bool { return c == multiAcross || c == multiWithin || c.runsScript() }
 
 const (
-	counterCallers = 50
-	multiCallers   = 32
-	scriptCallers  = 12
+	counterCallers  = 50
+	multiCallers    = 32
+	scriptCallers   = 12
+	pipelineCallers = 50
+	shortPipeline   = 16
 	// keysAtOnce is the number of keys in a long pipeline, an MGET or an MSET.
 	keysAtOnce = 100
 )
@@ -101,6 +115,8 @@ func (l load) callers(usual int) int {
 	switch {
 	case l.access == oneConnection || l.access == pipelined:
 		return 1
+	case l.access == manyPipelines:
+		return pipelineCallers
 	case l.command == incr || l.command == incrByFloat:
 		return counterCallers
 	case l.command == multiAcross || l.command == multiWithin:
@@ -139,6 +155,15 @@ var rows = []row{
 	{"valkey", "GET: cluster client to the same on Valkey", load{kvstore, clusterClient, get}, load{valkey, clusterClient, get}},
 	{"go-valkey", "SET: Go client to go-redis on Valkey", load{kvstore, goClient, set}, load{valkey, autoPipelined, set}},
 	{"go-valkey", "GET: Go client to go-redis on Valkey", load{kvstore, goClient, get}, load{valkey, autoPipelined, get}},
+	withSingleValkey("one connection", oneConnection, set),
+	withSingleValkey("one connection", oneConnection, setOnPrimary),
+	withSingleValkey("one connection", oneConnection, get),
+	withSingleValkey("pipelines of 100", pipelined, set),
+	withSingleValkey("pipelines of 100", pipelined, setOnPrimary),
+	withSingleValkey("pipelines of 100", pipelined, get),
+	withSingleValkey("50 × pipelines of 16", manyPipelines, set),
+	withSingleValkey("50 × pipelines of 16", manyPipelines, setOnPrimary),
+	withSingleValkey("50 × pipelines of 16", manyPipelines, get),
 	{"transfer", "Go client: transfer by increments to SET", load{kvstore, goClient, increments}, load{kvstore, goClient, set}},
 	{"transfer", "Go client: the same without request ID to SET", load{kvstore, withoutIDs, increments}, load{kvstore, goClient, set}},
 	{"transfer", "Go client: transfer by read and write to SET", load{kvstore, goClient, swap}, load{kvstore, goClient, set}},
@@ -163,12 +188,24 @@ func withTLS(name string, a access, c command) row {
 	return row{"tls", fmt.Sprintf("%s: %s, TLS to none", c, name), load{secured, a, c}, load{kvstore, a, c}}
 }
 
+// withSingleValkey returns a row that compares plain clients on the store and on Valkey.
+// The store has no SET that waits for fewer disks, so setOnPrimary stands against its usual one.
+func withSingleValkey(name string, a access, c command) row {
+	ours, peer := c, "Valkey"
+	if c == setOnPrimary {
+		ours, peer = set, "Valkey on one disk"
+	}
+	return row{"plain-valkey", fmt.Sprintf("%s: %s to %s", ours, name, peer), load{kvstore, a, ours}, load{singleValkey, a, c}}
+}
+
 // These groups have no loads of their own.
 const (
 	// memoryGroup shows the memory of the servers under the other loads.
 	memoryGroup = "memory"
 	// latencyGroup shows the times of the requests of the other loads.
 	latencyGroup = "latency"
+	// idleGroup shows the CPU time of a new cluster without requests.
+	idleGroup = "idle"
 )
 
 // Groups returns the names of the groups of rows.
@@ -177,12 +214,12 @@ func Groups() []string {
 	for _, r := range rows {
 		names = append(names, r.group)
 	}
-	return append(slices.Compact(names), memoryGroup, latencyGroup)
+	return append(slices.Compact(names), memoryGroup, latencyGroup, idleGroup)
 }
 
 // GroupsToRepeat returns those of the groups that are worth measuring again with another
 // number of keys.
 func GroupsToRepeat(groups []string) []string {
-	once := []string{"counter", "busy", "script"}
+	once := []string{"plain-valkey", "counter", "busy", "script", idleGroup}
 	return slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return slices.Contains(once, group) })
 }

@@ -35,22 +35,30 @@ type servers struct {
 	// redisAddr is the Redis port of the first node.
 	redisAddr string
 	login     identity.Login
-	// needsWait is true if a write is on three disks only after WAITAOF.
+	// needsWait is true if a write is on three disks only after WAIT.
 	needsWait bool
-	pids      []int
-	close     func()
+	// unsharded is true if the server at redisAddr has all keys, and knows no slots.
+	unsharded bool
+	// version is empty except for Valkey.
+	version string
+	pids    []int
+	close   func()
 }
 
 // start starts the servers of a system, and waits until they are ready.
 func start(ctx context.Context, sys system, o Options, dir string) (*servers, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, startWithin, fmt.Errorf("the start took longer than %v", startWithin))
 	defer cancel()
-	if sys == valkey {
-		v, err := localcluster.StartValkey(ctx, o.Valkey, dir)
+	if sys.isValkey() {
+		startValkey := localcluster.StartValkey
+		if sys == singleValkey {
+			startValkey = localcluster.StartSingleValkey
+		}
+		v, err := startValkey(ctx, o.Valkey, dir)
 		if err != nil {
 			return nil, err
 		}
-		return &servers{redisAddr: v.Addr(), needsWait: true, pids: v.PIDs(), close: v.Close}, nil
+		return &servers{redisAddr: v.Addr(), needsWait: true, unsharded: sys == singleValkey, version: v.Version(), pids: v.PIDs(), close: v.Close}, nil
 	}
 	if sys == etcd {
 		e, err := localcluster.StartEtcd(ctx, o.Etcd, dir)
@@ -122,6 +130,9 @@ func (s *servers) firstNode() routes { return routes{addrs: []string{s.redisAddr
 
 // primaries returns the routes of a cluster client.
 func (s *servers) primaries(ctx context.Context) (routes, error) {
+	if s.unsharded {
+		return s.firstNode(), nil
+	}
 	primaries, err := target.Primaries(ctx, target.Options{Endpoints: []string{s.redisAddr}, Login: s.login})
 	if err != nil {
 		return routes{}, err

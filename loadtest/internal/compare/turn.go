@@ -131,6 +131,16 @@ func audit(ctx context.Context, l load, s *servers, t turn) error {
 	return s.busyKeys.audit(c, l.command, t)
 }
 
+// idleCores returns the CPU use of servers without requests, over the time of a turn.
+func (c *comparison) idleCores(ctx context.Context, s *servers) (float64, error) {
+	err1 := pause(ctx, c.WarmUp)
+	before, err2 := cpuSeconds(s.pids...)
+	began := time.Now()
+	err3 := pause(ctx, c.Duration)
+	after, err4 := cpuSeconds(s.pids...)
+	return (after - before) / time.Since(began).Seconds(), cmp.Or(err1, err2, err3, err4)
+}
+
 // settle waits until the servers are idle, at most for the duration of a turn.
 // Otherwise work that one turn has left, such as a compaction, would slow the next.
 func (c *comparison) settle(ctx context.Context) error {

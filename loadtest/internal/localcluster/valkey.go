@@ -1,6 +1,7 @@
 package localcluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,12 +22,14 @@ const (
 	slotCount       = 16384
 )
 
-// Valkey is a Valkey cluster of three primaries with two replicas each. Every
-// server syncs its log before it responds.
+// Valkey is a set of Valkey primaries with two replicas each. Every server syncs its log
+// before it responds, to a client or to its primary.
 type Valkey struct {
 	processes
+	primaries int
 	// servers begins with the primaries.
 	servers []*valkeyServer
+	version string
 }
 
 type valkeyServer struct {
@@ -36,10 +39,20 @@ type valkeyServer struct {
 	admin         *redis.Client
 }
 
-// StartValkey starts the servers with their data in dir, and waits until all
-// replicas are in sync. The caller must Close the cluster.
+// StartValkey starts a Valkey Cluster of three primaries with its data in dir, and waits
+// until all replicas are in sync. The caller must Close it.
 func StartValkey(ctx context.Context, binary, dir string) (*Valkey, error) {
-	v := &Valkey{}
+	return startValkey(ctx, binary, dir, valkeyPrimaries)
+}
+
+// StartSingleValkey is like [StartValkey], but starts one primary without cluster mode.
+// A plain client can use all its keys.
+func StartSingleValkey(ctx context.Context, binary, dir string) (*Valkey, error) {
+	return startValkey(ctx, binary, dir, 1)
+}
+
+func startValkey(ctx context.Context, binary, dir string, primaries int) (*Valkey, error) {
+	v := &Valkey{primaries: primaries}
 	if err := v.start(ctx, binary, dir); err != nil {
 		v.Close()
 		return nil, fmt.Errorf("start Valkey: %w", err)
@@ -47,28 +60,34 @@ func StartValkey(ctx context.Context, binary, dir string) (*Valkey, error) {
 	return v, nil
 }
 
+func (v *Valkey) clustered() bool { return v.primaries > 1 }
+
 func (v *Valkey) start(ctx context.Context, binary, dir string) error {
-	for i := range valkeyPrimaries * (1 + ValkeyReplicas) {
-		s, err := startValkeyServer(binary, filepath.Join(dir, fmt.Sprintf("valkey-%d", i+1)))
+	for i := range v.primaries * (1 + ValkeyReplicas) {
+		s, err := startValkeyServer(binary, filepath.Join(dir, fmt.Sprintf("valkey-%d", i+1)), v.clustered())
 		if err != nil {
 			return err
 		}
 		v.servers, v.processes = append(v.servers, s), append(v.processes, s.process)
 	}
-	for _, step := range []func(ctx context.Context, i int) error{v.listens, v.meet, v.takeRole, v.inSync} {
+	type step func(ctx context.Context, i int) error
+	steps := []step{v.listens, v.follow, v.inSync}
+	if v.clustered() {
+		steps = []step{v.listens, v.meet, v.takeRole, v.knowsSlots, v.inSync}
+	}
+	for _, step := range steps {
 		for i, s := range v.servers {
 			if err := s.retry(ctx, func() error { return step(ctx, i) }); err != nil {
 				return err
 			}
 		}
 	}
-	if err := v.servers[0].admin.Do(ctx, "WAITAOF", 0, 0, 1).Err(); err != nil {
-		return fmt.Errorf("%s cannot wait for the disks of replicas, use Valkey or Redis 7.2 or later: %w", binary, err)
-	}
-	return nil
+	info := v.servers[0].admin.InfoMap(ctx, "server")
+	v.version = cmp.Or(info.Item("Server", "valkey_version"), info.Item("Server", "redis_version"))
+	return info.Err()
 }
 
-func startValkeyServer(binary, dir string) (*valkeyServer, error) {
+func startValkeyServer(binary, dir string, clustered bool) (*valkeyServer, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
@@ -81,13 +100,18 @@ func startValkeyServer(binary, dir string) (*valkeyServer, error) {
 		_, *port, _ = net.SplitHostPort(l.Addr().String())
 		l.Close()
 	}
-	var err error
-	s.process, err = startProcess([]string{
+	args := []string{
 		binary, "--bind", "127.0.0.1", "--port", s.port, "--dir", dir,
-		"--cluster-enabled", "yes", "--cluster-port", s.busPort,
 		"--appendonly", "yes", "--appendfsync", "always", "--save", "",
+		// A rewrite of the log would fork the server, and slow down whichever load runs then.
+		"--auto-aof-rewrite-percentage", "0",
 		"--repl-diskless-sync-delay", "0", // only shortens the start
-	}, nil, s.logFile, (*exec.Cmd).Start)
+	}
+	if clustered {
+		args = append(args, "--cluster-enabled", "yes", "--cluster-port", s.busPort)
+	}
+	var err error
+	s.process, err = startProcess(args, nil, s.logFile, (*exec.Cmd).Start)
 	if err != nil {
 		return nil, err
 	}
@@ -146,26 +170,42 @@ func (v *Valkey) takeRole(ctx context.Context, i int) error {
 	return admin.ClusterReplicate(ctx, primary).Err()
 }
 
-// inSync returns nil if server i knows the primaries of all slots, and its
-// replication works.
-func (v *Valkey) inSync(ctx context.Context, i int) error {
-	admin := v.servers[i].admin
-	cluster, clusterErr := admin.ClusterInfo(ctx).Result()
-	info, infoErr := admin.Info(ctx, "replication", "persistence").Result()
-	switch {
-	case clusterErr != nil || infoErr != nil:
-		return errors.Join(clusterErr, infoErr)
-	case !strings.Contains(cluster, "cluster_state:ok"):
+// follow makes server i a replica of the only primary, unless it is that primary.
+func (v *Valkey) follow(ctx context.Context, i int) error {
+	if i == 0 {
+		return nil
+	}
+	return v.servers[i].admin.Do(ctx, "REPLICAOF", "127.0.0.1", v.servers[0].port).Err()
+}
+
+// knowsSlots returns nil if server i knows the primaries of all slots.
+func (v *Valkey) knowsSlots(ctx context.Context, i int) error {
+	info, err := v.servers[i].admin.ClusterInfo(ctx).Result()
+	if err == nil && !strings.Contains(info, "cluster_state:ok") {
 		return errors.New("not every slot has a primary")
-	case i < valkeyPrimaries && strings.Count(info, "state=online") < ValkeyReplicas:
+	}
+	return err
+}
+
+// inSync returns nil if the replication of server i works. A new replica syncs its
+// log only once it has rewritten it.
+func (v *Valkey) inSync(ctx context.Context, i int) error {
+	info, err := v.servers[i].admin.Info(ctx, "replication", "persistence").Result()
+	switch {
+	case err != nil:
+		return err
+	case i < v.primaries && strings.Count(info, "state=online") < ValkeyReplicas:
 		return errors.New("a replica is not online")
-	case i >= valkeyPrimaries && !strings.Contains(info, "master_link_status:up"):
+	case i >= v.primaries && !strings.Contains(info, "master_link_status:up"):
 		return errors.New("the replica is not connected")
-	case !strings.Contains(info, "aof_rewrite_in_progress:0"):
+	case !strings.Contains(info, "aof_rewrite_in_progress:0") || !strings.Contains(info, "aof_rewrite_scheduled:0"):
 		return errors.New("the server is rewriting its log")
 	}
 	return nil
 }
+
+// Version returns the version that the servers report.
+func (v *Valkey) Version() string { return v.version }
 
 // Addr returns the address of a primary.
 func (v *Valkey) Addr() string { return v.servers[0].addr() }
