@@ -35,6 +35,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -82,6 +83,10 @@ type Options struct {
 	Anonymous bool
 	// AllowFlush allows Redis clients to delete all keys with FLUSHALL.
 	AllowFlush bool
+	// MemoryBudget is the memory in bytes with which the node plans, at least 128 MiB. Its caches
+	// grow to half of what exceeds 192 MiB, and are outside Go's heap and GOMEMLIMIT. Default: a
+	// quarter of the memory of the container, or else of the machine.
+	MemoryBudget int64
 	// ScrubBytesPerSecond is how fast all stored data are verified, once a day. A negative
 	// value turns this off.
 	ScrubBytesPerSecond int
@@ -182,6 +187,9 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 	if err != nil {
 		return nil, err
 	}
+	if err := o.checkMemoryBudget(); err != nil {
+		return nil, err
+	}
 	hostNames, err := hostNamesOf(ck.Options(), o)
 	if err != nil {
 		return nil, err
@@ -217,6 +225,18 @@ func open(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*Node, err
 	return n, nil
 }
 
+// checkMemoryBudget returns an error if the budget is set, and cannot be used on this machine.
+func (o Options) checkMemoryBudget() error {
+	if o.MemoryBudget == 0 {
+		return nil
+	}
+	limit, _ := memory.Limit()
+	if err := memory.Budget(o.MemoryBudget).Check(limit); err != nil {
+		return errOption("MemoryBudget", "%w", err)
+	}
+	return nil
+}
+
 // openCore claims the directory of the store, converts data of release 0.0.1, and recovers the data.
 func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.Core, error) {
 	dir, err := claimDir(o.DataDir, ck.Returning())
@@ -229,6 +249,8 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 			return nil, fmt.Errorf("cannot convert %q from release 0.0.1: %w", dir, err)
 		}
 	}
+	budget := cmp.Or(memory.Budget(o.MemoryBudget), memory.SharedBudget())
+	limit, _ := memory.Limit()
 	store, err := core.Open(ck, replica.Options{
 		Engine: engine.Options{
 			Dir:            dir,
@@ -242,7 +264,10 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 		Storage: storage.Options{
 			ScrubBytesPerSecond: o.ScrubBytesPerSecond,
 			CollectPerSecond:    o.CleanupKeysPerSecond,
+			RecentBytes:         budget.WriteCache(),
+			PageCacheBytes:      (limit - int64(budget.Caches())) / 2,
 		},
+		CacheBytes: budget.ReadCache(),
 	})
 	if err != nil {
 		return nil, err

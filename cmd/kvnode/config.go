@@ -72,6 +72,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.IntVar(&c.control.Config.ReplicationFactor, "replication-factor", 0, "number of copies of each partition in a new cluster; kvctl cluster set changes it (default 3)")
 	f.IntVar(&c.control.Config.MinInSync, "min-in-sync", 0, "minimum number of in-sync copies; with fewer, a partition accepts no writes. It applies to a new cluster; kvctl cluster set changes it (default 2, or 1 if the replication factor is 1)")
 	f.DurationVar(&c.control.Config.LeaseDuration, "lease-duration", 0, "how long a primary serves without contact to the Raft leader, 100ms to 1m; a longer lease tolerates slower networks, and delays failovers. It applies to a new cluster (default 1s)")
+	f.Int64Var(&c.store.MemoryBudget, "memory-budget", 0, "memory with which this node plans, at least 128MiB; up to half of it caches keys and values (default: the limit of the container, or a quarter of the machine's memory)")
 	f.IntVar(&c.store.ScrubBytesPerSecond, "scrub-bytes-per-second", 0, "rate of the daily background check of all stored data; negative disables it (default 4194304)")
 	f.Int64Var(&c.store.Migration.BytesPerSecond, "migration-bytes-per-second", kvstore.DefaultMigration().BytesPerSecond, "maximum rate at which this node receives partition copies, and the same for sending; 0: unlimited. kvctl migration throttle changes it for all nodes")
 	f.IntVar(&c.store.Migration.Copies, "migration-copies", kvstore.DefaultMigration().Copies, "maximum number of partition copies this node receives at the same time, and the same for sending")
@@ -90,7 +91,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.BoolVar(&c.control.Companion, "companion", true, "run a small second process, which tells the other nodes at once when this one has crashed or was killed; without it, they wait for a second")
 	f.DurationVar(&c.store.SlowRequest, "slow-request", time.Second, "log requests that take this long, at most one per second; 0: never")
 	f.TextVar(&c.LogLevel, "log-level", &c.LogLevel, "lowest `level` to log: debug, info, warn or error")
-	notation.Apply(f, "log-retain-bytes", "migration-bytes-per-second", "scrub-bytes-per-second")
+	notation.Apply(f, "log-retain-bytes", "memory-budget", "migration-bytes-per-second", "scrub-bytes-per-second")
 	// This flag reads its own text, which can be empty.
 	f.VarPF(optionalBool{&c.store.LegacyJSON}, "legacy-json", "", "keys and values in the JSON of clients that name no API version: true is base64 as in release 0.0.1, false is text. Unset is text, but a cluster converted from 0.0.1 refuses such requests").NoOptDefVal = "true"
 }
@@ -122,6 +123,9 @@ func (c *config) validate(set func(flag string) bool) error {
 	}
 	if c.store.SlowRequest < 0 {
 		return fmt.Errorf("SLOW_REQUEST: %v is negative: use 0 to log no slow requests", c.store.SlowRequest)
+	}
+	if err := c.validateMemory(); err != nil {
+		return err
 	}
 	if err := c.validateMigration(); err != nil {
 		return err

@@ -34,6 +34,7 @@ func TestValuesAsPeopleTypeThem(t *testing.T) {
 		{"PARTITION_COUNT", "010", "10"},
 		{"WEIGHT", "08", "8"},
 		{"LOG_RETAIN_BYTES", "1.5GiB", "1610612736"},
+		{"MEMORY_BUDGET", "256MiB", "268435456"},
 		{"MIGRATION_BYTES_PER_SECOND", "32MiB", "33554432"},
 		{"SCRUB_BYTES_PER_SECOND", "32 MB", "32000000"},
 		{"ALLOW_FLUSH", "Yes", "true"},

@@ -149,6 +149,8 @@ func TestBadConfiguration(t *testing.T) {
 		{"BOOTSTRAP no boolean", []string{"BOOTSTRAP", "perhaps"}, nil, []string{"BOOTSTRAP", `"perhaps"`, "use true or false"}},
 		{"unknown level", []string{"LOG_LEVEL", "loud"}, nil, []string{"LOG_LEVEL", `"loud"`, "use debug, info, warn or error"}},
 		{"no duration", []string{"SLOW_REQUEST", "5"}, nil, []string{"SLOW_REQUEST", `"5"`, "like 1s"}},
+		{"budget without a unit", []string{"MEMORY_BUDGET", "512"}, nil, []string{"MEMORY_BUDGET", "512 bytes", "128MiB or more"}},
+		{"budget beyond the machine", []string{"MEMORY_BUDGET", "1000000GiB"}, nil, []string{"MEMORY_BUDGET", "lower it"}},
 		{"negative duration", []string{"SLOW_REQUEST", "-5s"}, nil, []string{"SLOW_REQUEST", "-5s", "use 0"}},
 		{"number by flag", nil, []string{"--weight=heavy"}, []string{"WEIGHT", `"heavy"`, "use a whole number"}},
 		{"HTTP_ADDR", []string{"HTTP_ADDR", "8080"}, nil, []string{"HTTP_ADDR", `"8080"`, "host:port"}},

@@ -82,7 +82,9 @@ func serve(ctx context.Context, cfg *config, r *reloader, stdout io.Writer, log 
 	if err != nil {
 		return err
 	}
-	store, err := kvstore.Attach(ctx, ck, cfg.store)
+	options := cfg.store
+	options.MemoryBudget = cfg.claimMemory(log)
+	store, err := kvstore.Attach(ctx, ck, options)
 	if errors.Is(err, context.Canceled) {
 		log.Info("stopping; the next start converts the old data again")
 		return ck.Stop()

@@ -152,7 +152,7 @@ spec:
             # hook, it gets SIGTERM and hands its partitions over.
             preStop:
               exec: {command: [/kvctl, cluster, wait, --timeout, 1m]}
-          # The memory includes the page cache: see docs/internals/performance.md#memory.
+          # The caches follow the limit, which includes the page cache: see docs/operate/capacity.md.
           resources:
             requests: {cpu: "1", memory: 2Gi}
             limits: {memory: 2Gi}

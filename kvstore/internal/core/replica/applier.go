@@ -272,7 +272,7 @@ func (a *applier) apply(ctx context.Context, jobs []applyJob) bool {
 		return false
 	}
 	for _, j := range jobs {
-		j.replica.overlay.stored(j.table)
+		j.replica.overlay.stored(j.table, j.replica.Serving() != 0)
 		j.replica.expiries.Stored(writes[j.table])
 		a.all.add(-j.table.memory, -j.table.logged)
 		j.replica.digests.changed(marks[j.replica])

@@ -18,8 +18,9 @@ func (r *Replica) Item(t *task.Task, key []byte, want command.Want) (command.Ite
 	if item, ok := r.overlay.item(key); ok {
 		return item, nil
 	}
-	item, ok, before := r.overlay.cached(key)
-	if ok {
+	// Before lost keys were noticed, the storage may have given the cache an outdated state.
+	item, ok, before := r.overlay.cached(key, want.Value)
+	if ok && !r.node.storage.MayLackKeys(r.ID()) {
 		return item, nil
 	}
 

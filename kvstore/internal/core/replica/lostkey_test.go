@@ -61,6 +61,11 @@ func TestBackupOfALastCopyThatLostAKeyFails(t *testing.T) {
 		a.Start()
 		await.True(t, "the first scrub is over", a.Scrubbed)
 		loseKey(a)
+		for range 2 { // the cache learns that the key is absent
+			if _, err := a.Router.Get(storetest.Context(t), route.Client{}, []byte("old 250")); !errors.Is(err, api.ErrNotFound) {
+				t.Fatalf("before the loss is noticed: %v", err)
+			}
+		}
 		if _, _, err := a.ScanAll(scan.Query{Partition: -1}); err == nil || !strings.Contains(err.Error(), "missing") {
 			t.Errorf("the scan ends with %v", err)
 		}

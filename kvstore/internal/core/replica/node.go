@@ -17,6 +17,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/expiry"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/cache"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 )
 
@@ -27,8 +28,7 @@ type Options struct {
 	Engine engine.Options
 	// Storage configures the data. [Open] sets Dir, StoreID, ValueFS, Free, Logger and CountBelow.
 	Storage storage.Options
-	// CacheBytes limits the cache of values that were read from the storage.
-	// Default 32 MiB.
+	// CacheBytes limits the cache of stored values. Default 32 MiB.
 	CacheBytes int
 	// StoreAfter is how long a committed write may stay in memory before it is moved
 	// to the storage. Later writes of the same key replace it in this time. Default 30
@@ -52,7 +52,7 @@ type Node struct {
 
 	storage     *storage.Store
 	applier     *applier
-	cache       *cache
+	cache       *cache.Cache
 	readLatency readLatency
 	expirer     *expiry.Expirer
 	outbox      outbox
@@ -75,12 +75,16 @@ func Open(opts Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	values, err := cache.New(cmp.Or(opts.CacheBytes, defaultCacheBytes))
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("cache: %w: lower the memory budget", err), store.Close())
+	}
 	n := &Node{
 		cluster: opts.Engine.Cluster,
 		log:     opts.Engine.Logger,
 		clock:   clock.New(opts.Engine.Machine),
 		storage: store,
-		cache:   newCache(cmp.Or(opts.CacheBytes, defaultCacheBytes)),
+		cache:   values,
 	}
 	n.outbox.node = n
 	n.applier = newApplier(n, cmp.Or(opts.StoreAfter, defaultStoreAfter))
@@ -90,10 +94,10 @@ func Open(opts Options) (*Node, error) {
 	opts.Engine.Clock = n.clock
 	n.engine, err = engine.Open(opts.Engine)
 	if err != nil {
-		return nil, errors.Join(err, store.Close())
+		return nil, errors.Join(err, n.closeData())
 	}
 	if err := n.registerMetrics(opts.Engine.Registerer); err != nil {
-		return nil, errors.Join(err, n.engine.Close(), store.Close())
+		return nil, errors.Join(err, n.engine.Close(), n.closeData())
 	}
 	n.engine.AddWarnings(store.Warnings)
 
@@ -169,5 +173,11 @@ func (n *Node) Close() error {
 	n.cancel()
 	n.wg.Wait()
 	n.outbox.Flush() // its timer must not fire later
-	return errors.Join(n.engine.Close(), n.storage.Close())
+	return errors.Join(n.engine.Close(), n.closeData())
+}
+
+// closeData closes the cache and the storage.
+func (n *Node) closeData() error {
+	n.cache.Close()
+	return n.storage.Close()
 }

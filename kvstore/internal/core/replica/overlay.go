@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/cache"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
@@ -25,10 +26,15 @@ type overlay struct {
 	// prunes changes before writes are removed.
 	prunes uint64
 
-	// cache holds states of keys that the overlay lacks, under the number
-	// owner. It may be nil. caches is set once anything was cached.
-	cache  *cache
-	owner  uint64
+	// limits are those of a table.
+	limits storage.Limits
+
+	// cache holds states of keys under the name owner, for all replicas of the node.
+	//
+	// Invariant: if the overlay lacks a key, its cached state is the last committed one.
+	cache *cache.Cache
+	owner cache.Owner
+	// caches is set before anything is cached. A replica that was never read skips the cache.
 	caches bool
 }
 
@@ -100,7 +106,7 @@ func (o *overlay) add(at partition.Position, logged int64, effects []effect.Effe
 		w := &effects[i]
 		old, known := t.keys[string(w.Key)]
 		if known {
-			t.size -= storage.Cost(len(w.Key), len(old.value))
+			t.size -= o.limits.Cost(len(w.Key), len(old.value))
 			t.memory -= int64(len(old.value))
 		} else {
 			t.memory += int64(len(w.Key)) + changeOverhead
@@ -111,7 +117,7 @@ func (o *overlay) add(at partition.Position, logged int64, effects []effect.Effe
 			c.value = bytes.Clone(c.value)
 		}
 		t.keys[string(w.Key)] = c
-		t.size += storage.Cost(len(w.Key), len(c.value))
+		t.size += o.limits.Cost(len(w.Key), len(c.value))
 		t.memory += int64(len(c.value))
 	}
 	t.through, t.marked = at, logged == 0
@@ -120,14 +126,18 @@ func (o *overlay) add(at partition.Position, logged int64, effects []effect.Effe
 }
 
 // full reports whether the active table has no room for another entry.
-func (o *overlay) full(size int64, count int, limits storage.Limits) bool {
+func (o *overlay) full(effects []effect.Effect) bool {
+	size := int64(0)
+	for i := range effects {
+		size += o.limits.Cost(len(effects[i].Key), len(effects[i].Value))
+	}
 	o.mu.RLock()
 	defer o.mu.RUnlock()
 	if !o.active {
 		return false
 	}
 	t := o.tables[len(o.tables)-1]
-	return t.size+size > limits.Bytes || len(t.keys)+count > limits.Count
+	return t.size+size > o.limits.Bytes || len(t.keys)+len(effects) > o.limits.Count
 }
 
 // freeze ends the active table and returns it. It returns nil if there is none that was
@@ -210,37 +220,6 @@ func (o *overlay) under(prefix string) over {
 	return all
 }
 
-// cached returns the cached state of a key that the overlay lacks. The caller
-// may then read the storage and pass the result, with before, to
-// [overlay.keep].
-func (o *overlay) cached(key []byte) (item command.Item, ok bool, before uint64) {
-	o.mu.RLock()
-	defer o.mu.RUnlock()
-	if o.caches {
-		item, ok = o.cache.get(o.owner, key)
-	}
-	return item, ok, o.prunes
-}
-
-// keep caches the state that a key has in the storage. It does nothing if the
-// overlay was pruned since before, because the state may then be outdated.
-func (o *overlay) keep(key []byte, item command.Item, before uint64) {
-	if o.cache == nil {
-		return
-	}
-	o.mu.RLock()
-	known := o.caches
-	if known && o.prunes == before {
-		o.cache.put(o.owner, key, item)
-	}
-	o.mu.RUnlock()
-	if !known {
-		o.mu.Lock()
-		o.caches = true
-		o.mu.Unlock()
-	}
-}
-
 // pruned returns a number that changes whenever the overlay removes writes.
 func (o *overlay) pruned() uint64 {
 	o.mu.RLock()
@@ -248,8 +227,8 @@ func (o *overlay) pruned() uint64 {
 	return o.prunes
 }
 
-// stored removes the oldest table, which is now in the storage. If a key of the table is
-// cached, the cache gets the state from the table. No older state can replace it later,
+// stored removes the oldest table, which is now in the storage. The cache gets the states of the
+// keys that it has, and on a primary also of the others. No older state can replace them later,
 // because keep rejects what was read from the storage before.
 //
 // A key that is also in a newer table stays in the overlay, and the cache may hold an
@@ -257,15 +236,14 @@ func (o *overlay) pruned() uint64 {
 // first uses the cache only if the overlay lacked the key. At that time the cached state
 // was the newest, or it was cached later. One that checks the overlay afterwards finds
 // the key there, or sees that the overlay was pruned.
-func (o *overlay) stored(t *table) {
+func (o *overlay) stored(t *table, primary bool) {
 	o.mu.Lock()
 	o.prunes++
+	o.caches = o.caches || primary
 	caches, owner := o.caches, o.owner
 	o.mu.Unlock()
 	if caches {
-		for key, c := range t.keys { // no lock, because nothing changes the table any more
-			o.cache.update(owner, key, c.item())
-		}
+		o.cacheTable(owner, t, primary)
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -282,8 +260,7 @@ func (o *overlay) clear() []*table {
 	o.prunes++
 	tables := o.tables
 	o.tables, o.active = nil, false
-	if o.cache != nil {
-		o.owner, o.caches = o.cache.owner(), false
-	}
+	o.owner = o.cache.NewOwner()
+	o.caches = false
 	return tables
 }

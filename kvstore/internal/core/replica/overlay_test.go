@@ -7,7 +7,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -20,11 +19,12 @@ func TestOverlayHoldsWhatTheStorageLacks(t *testing.T) {
 			op effect.Effect
 		}
 		var (
-			o      overlay
+			o      = newOverlay(t, 1)
 			writes []write
 			lsn    uint64
 			frozen []*table
 		)
+		defer o.cache.Close()
 		t.Repeat(map[string]func(*rapid.T){
 			"add": func(t *rapid.T) {
 				lsn++
@@ -64,12 +64,12 @@ func TestOverlayHoldsWhatTheStorageLacks(t *testing.T) {
 					if w.LSN != want.at.LSN || w.Effect.Kind != want.op.Kind || string(w.Effect.Value) != string(want.op.Value) {
 						t.Fatalf("the batch has %+v, want %+v", w, want)
 					}
-					size += storage.Cost(len(w.Effect.Key), len(w.Effect.Value))
+					size += o.limits.Cost(len(w.Effect.Key), len(w.Effect.Value))
 				}
 				if size != frozen[0].size {
 					t.Fatalf("the table has size %d, its writes %d", frozen[0].size, size)
 				}
-				o.stored(frozen[0])
+				o.stored(frozen[0], false)
 				frozen = frozen[1:]
 			},
 			"clear": func(*rapid.T) {

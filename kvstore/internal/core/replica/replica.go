@@ -13,7 +13,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/expiry"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -42,14 +41,13 @@ var latchSeed = maphash.MakeSeed()
 func latchHash(key []byte) uint64 { return maphash.Bytes(latchSeed, key) }
 
 func newReplica(n *Node, r *engine.Replica) *Replica {
-	state := &Replica{
+	return &Replica{
 		Replica:  r,
 		node:     n,
+		overlay:  overlay{limits: n.storage.Limits(), cache: n.cache, owner: n.cache.NewOwner()},
 		expiries: n.expirer.NewSchedule(),
 		requests: primary.NewPartition(r.ID(), &n.absences, latchHash),
 	}
-	state.overlay.cache, state.overlay.owner = n.cache, n.cache.owner()
-	return state
 }
 
 // Of returns the replica that has the keys of a replica of the engine.
@@ -61,7 +59,7 @@ func Of(r *engine.Replica) *Replica {
 // Commit implements [engine.State]. It makes committed entries visible to reads
 // and queues them for the storage.
 func (r *Replica) Commit(entries []partition.Entry) {
-	applier, limits := r.node.applier, r.node.storage.Limits()
+	applier := r.node.applier
 	defer clear(r.decoded[:])
 	for _, e := range entries {
 		decoded, err := effect.DecodeInto(r.decoded[:], e.Data)
@@ -72,11 +70,7 @@ func (r *Replica) Commit(entries []partition.Entry) {
 		if decoded.Clock != 0 {
 			r.node.clock.Observe(decoded.Clock)
 		}
-		size := int64(0)
-		for i := range decoded.Effects {
-			size += storage.Cost(len(decoded.Effects[i].Key), len(decoded.Effects[i].Value))
-		}
-		if r.overlay.full(size, len(decoded.Effects), limits) {
+		if r.overlay.full(decoded.Effects) {
 			applier.freeze(r)
 		}
 		logged := int64(len(e.Data))

@@ -132,21 +132,27 @@ func (p *packer) discard() {
 // and value.
 const entryOverhead = 16
 
-// Cost returns an upper bound of the space that an operation takes in a transaction.
-func Cost(key, value int) int64 {
-	return int64(layout.ItemPrefix + key + entryOverhead + layout.StoredSize(value))
-}
-
 // Limits are the largest size and number of operations of a [Batch]. The size is the
-// sum of [Cost].
+// sum of [Limits.Cost].
 type Limits struct {
 	Bytes int64
 	Count int
+
+	large layout.Threshold
+}
+
+// Cost returns an upper bound of the space that an operation takes in a transaction.
+func (l Limits) Cost(key, value int) int64 {
+	return int64(layout.ItemPrefix + key + entryOverhead + l.large.StoredSize(value))
 }
 
 // Limits returns the limits of a batch.
 func (s *Store) Limits() Limits {
-	return Limits{s.db.MaxBatchSize()*9/10 - checkpointCost, int(s.db.MaxBatchCount()*9/10) - 1}
+	return Limits{
+		Bytes: s.db.MaxBatchSize()*9/10 - checkpointCost,
+		Count: int(s.db.MaxBatchCount()*9/10) - 1,
+		large: s.opts.LargeValue,
+	}
 }
 
 // CheckEntry returns [ErrTooLarge] if an entry with these operations is larger than
@@ -173,15 +179,16 @@ const checkpointCost = 4 + 1 + 4 + checkpointBytes + entryOverhead
 
 // addBatch adds b to the transaction, if there is room.
 func (p *packer) addBatch(b *Batch) (added bool, err error) {
+	limits := p.store.Limits()
 	bytes, count := int64(0), len(b.Writes)
 	for i := range b.Writes {
-		bytes += Cost(len(b.Writes[i].Effect.Key), len(b.Writes[i].Effect.Value))
+		bytes += limits.Cost(len(b.Writes[i].Effect.Key), len(b.Writes[i].Effect.Value))
 	}
 	if err := p.store.checkSize(bytes, count); err != nil {
 		return false, fmt.Errorf("partition %d: %w", b.Partition, err)
 	}
 	bytes, count = bytes+checkpointCost, count+1
-	if l := p.store.Limits(); len(p.checkpoints) > 0 && (p.bytes+bytes > l.Bytes || p.count+count > l.Count) {
+	if len(p.checkpoints) > 0 && (p.bytes+bytes > limits.Bytes || p.count+count > limits.Count) {
 		return false, nil
 	}
 	p.bytes, p.count = p.bytes+bytes, p.count+count
@@ -257,13 +264,19 @@ func (p *packer) write(g layout.Generation, sum *Sum, w *Write) error {
 		p.replaced = append(p.replaced, old.at)
 	}
 	p.usage[g] = p.store.counting(p.store.counting(p.usage[g], 1, left.shape(w.Effect.Key)), -1, old.shape(w.Effect.Key))
-	p.store.recent.Put(id, left)
+	if left.found {
+		p.store.recent.Put(id, left)
+	} else {
+		p.store.recent.Remove(id) // so that the cache grows only with the keys that exist
+	}
 	return nil
 }
 
 // encode returns the stored form of v. It adds a large value to the value log.
 func (p *packer) encode(g layout.Generation, key []byte, v Value) (layout.Stored, error) {
-	b, err := layout.AppendValue(make([]byte, 0, layout.StoredSize(len(v.Data))), p.store.writer, g, key, v, layout.ValueCRC(g.Partition, key, v))
+	threshold := p.store.opts.LargeValue
+	memory := make([]byte, 0, threshold.StoredSize(len(v.Data)))
+	b, err := threshold.AppendValue(memory, p.store.writer, g, key, v, layout.ValueCRC(g.Partition, key, v))
 	if err != nil {
 		return nil, p.store.valueError(err)
 	}
@@ -280,13 +293,13 @@ type current struct {
 	found bool
 	// expires is set if the value has an expiry, and smallBytes is the size of a small value.
 	expires    bool
-	smallBytes uint8
+	smallBytes uint16
 }
 
 func describe(h *layout.Hasher, b layout.Stored, key []byte) current {
 	item := current{hash: h.Hash(b, key), at: b.Location(), found: true, expires: b.WithoutData().Expires != 0}
 	if item.at.Length == 0 {
-		item.smallBytes = uint8(len(b) - layout.ValueHeader)
+		item.smallBytes = uint16(len(b) - layout.ValueHeader)
 	}
 	return item
 }

@@ -231,5 +231,6 @@ func (s *Store) guardCompactions() {
 func (s *Store) closeFiles() error {
 	s.guard.Pause()
 	s.guard.Resume(nil)
+	s.recent.Close()
 	return errors.Join(s.db.Close(), s.writer.Close(), s.values.Close())
 }

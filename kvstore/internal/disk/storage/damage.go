@@ -63,6 +63,7 @@ func (s *Store) notice(g layout.Generation, err error) error {
 	d := s.damaged[g.Partition]
 	d.cause = cmp.Or(d.cause, err)
 	if errors.Is(err, errIncomplete) && !errors.Is(d.incomplete, errLostWrites) {
+		s.hadIncomplete.Store(true)
 		d.incomplete = err
 	}
 	s.damaged[g.Partition] = d
@@ -74,10 +75,17 @@ func (s *Store) notice(g layout.Generation, err error) error {
 
 // incomplete returns an error if the partition may lack keys.
 func (s *Store) incomplete(partition uint32) error {
+	if !s.hadIncomplete.Load() {
+		return nil
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.damaged[partition].incomplete
 }
+
+// MayLackKeys reports whether the partition was found to have lost keys or writes. What earlier
+// reads have returned may then be wrong. It takes no lock in a store without such damage.
+func (s *Store) MayLackKeys(partition uint32) bool { return s.incomplete(partition) != nil }
 
 // MarkCorrupt marks a generation of the partition's data as damaged, because they
 // differ from the other replicas. It has no effect if the data have been replaced.

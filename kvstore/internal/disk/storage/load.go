@@ -169,7 +169,7 @@ func (l *Loader) add(item *Item, crc uint32) error {
 	if len(item.Key) == 0 || bytes.Compare(item.Key, l.loaded.Last) <= 0 {
 		return fmt.Errorf("%w: key %q after %q", ErrOrder, item.Key, l.loaded.Last)
 	}
-	cost := int64(layout.ItemPrefix + 2*len(item.Key) + entryOverhead + layout.StoredSize(len(item.Data)))
+	cost := int64(layout.ItemPrefix + 2*len(item.Key) + entryOverhead + s.opts.LargeValue.StoredSize(len(item.Data)))
 	if limit := s.db.MaxBatchSize()*9/10 - loadRecordCost; cost >= limit {
 		return fmt.Errorf("%w: key %q with %d bytes, the limit is %d: raise Options.MemTableBytes",
 			ErrTooLarge, item.Key, cost, limit)
@@ -221,7 +221,7 @@ func (l *Loader) set(item *Item, crc uint32) error {
 		}
 	}
 	start := len(l.memory)
-	memory, err := layout.AppendValue(l.memory, l.writer, l.generation, item.Key, item.Value, crc)
+	memory, err := l.store.opts.LargeValue.AppendValue(l.memory, l.writer, l.generation, item.Key, item.Value, crc)
 	if err != nil {
 		return l.lose(err)
 	}

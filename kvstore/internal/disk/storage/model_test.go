@@ -15,7 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/recent"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -71,14 +71,14 @@ func TestStoreAgainstModel(t *testing.T) {
 		dir := filepath.Join(root, fmt.Sprint(runs))
 		defer func() { _ = os.RemoveAll(dir) }()
 		opts := Options{Dir: dir, StoreID: "store", MemTableBytes: minMemTableBytes, ValueFileBytes: 16 << 10}
+		if rapid.Bool().Draw(t, "forgets") {
+			opts.RecentBytes = 1
+		}
 		s, err := Open(opts)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer func() { _ = s.Close() }()
-		if rapid.Bool().Draw(t, "forgets") {
-			s.recent = recent.New[current](1)
-		}
 
 		model := map[uint32]*modelPartition{}
 		anyPartition := rapid.Uint32Range(1, 3)
@@ -161,6 +161,8 @@ func TestStoreAgainstModel(t *testing.T) {
 				if err := s.Close(); err != nil {
 					t.Fatal(err)
 				}
+				// Other releases have other thresholds, and their values must stay readable.
+				opts.LargeValue = rapid.SampledFrom([]layout.Threshold{valuelog.MinValue, layout.LargeValue, maxLargeValue}).Draw(t, "threshold")
 				if s, err = Open(opts); err != nil {
 					t.Fatal(err)
 				}

@@ -9,8 +9,6 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
-
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
 const (
@@ -99,7 +97,7 @@ func (s *Store) verify(ctx context.Context, partition uint32, limit *rate.Limite
 		err = s.withSnapshot(partition, func(r *ReadSnapshot) error {
 			var next []byte
 			err := r.Items(nil, from, false, func(i Item) bool {
-				if n += readCost(i); n >= scrubStep {
+				if n += s.readCost(i); n >= scrubStep {
 					next = append(i.Key, 0)
 				}
 				return next == nil
@@ -123,9 +121,9 @@ func (s *Store) verify(ctx context.Context, partition uint32, limit *rate.Limite
 const leastRead = 1 << 10
 
 // readCost returns about how many bytes were read for an item.
-func readCost(i Item) int {
-	n := len(i.Key) + layout.StoredSize(len(i.Data))
-	if len(i.Data) >= layout.LargeValue {
+func (s *Store) readCost(i Item) int {
+	n := len(i.Key) + s.opts.LargeValue.StoredSize(len(i.Data))
+	if s.opts.LargeValue.Large(len(i.Data)) {
 		n += max(len(i.Key)+len(i.Data), leastRead)
 	}
 	return n

@@ -28,18 +28,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
 	"github.com/dgraph-io/badger/v4"
 	"golang.org/x/time/rate"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/guard"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/recent"
@@ -78,119 +75,17 @@ var (
 const (
 	defaultMemTableBytes    = 16 << 20
 	minMemTableBytes        = 8 << 20
+	defaultRecentBytes      = 10 << 20
 	defaultReserveBytes     = 128 << 20
 	defaultCollectPerSecond = 20_000
 	defaultReclaimDelay     = 20 * time.Second
 
-	// recentSets is the full size of the cache of recent writes, which then takes 10 MiB and
-	// holds 262,144 keys.
-	recentSets = 1 << 16
+	// maxLargeValue lets the size of a small value fit into 16 bits.
+	maxLargeValue = 32 << 10
 
 	defaultScrubBytesPerSecond = 4 << 20
 	defaultScrubEvery          = 24 * time.Hour
 )
-
-// Options configure a [Store]. Dir and StoreID are required. For other fields, the
-// zero value selects the default.
-type Options struct {
-	// Dir is the directory for Badger's files, which must hold nothing else. It is
-	// created if absent.
-	Dir string
-	// StoreID is the identity of the disk. It is written to a new directory. Open
-	// rejects a directory with a different identity.
-	StoreID string
-	// MemTableBytes is the size of a Badger memtable. There are at most three, and
-	// each allocates about a third more than its size. Badger also holds buffers of
-	// a similar size for tables that are being built. Data are cached by the
-	// operating system only.
-	//
-	// An entry may take at most 13.5 % of MemTableBytes. Keys count twice, and each
-	// operation adds about 60 bytes. That limits a batch of commands, or with the
-	// minimum of 8 MiB, a value to just below 1 MiB. Default 16 MiB.
-	MemTableBytes int64
-	// ReserveBytes is the minimum free space of the file system. Below it, writes
-	// are refused. Badger writes through mapped files, so a full disk would kill
-	// the process. Choose less than the free space at which the node refuses
-	// writes. Negative means no reserve. Default 128 MiB.
-	ReserveBytes int64
-	// ValueFileBytes is the maximum size of the files for large values, which are those of 64
-	// bytes or more. Default 128 MiB.
-	ValueFileBytes int64
-	// ValueFS is the file system of these files. Default [durable.OS].
-	ValueFS durable.FS
-	// Free returns the free space of the file system that contains a directory, in
-	// bytes. Default: ask the operating system.
-	Free func(dir string) (uint64, error)
-	// CollectPerSecond is the maximum number of garbage keys to delete per second.
-	// Default 20000.
-	CollectPerSecond int
-	// ReclaimDelay is the minimum time between the last deletion of garbage and the
-	// attempt to reclaim its disk space, which rewrites all tables. Up to twice as
-	// much is added at random. Default 20 seconds.
-	ReclaimDelay time.Duration
-	// ScrubBytesPerSecond is the rate at which all data are verified in the
-	// background. Negative disables that, and only [Store.Scrub] verifies data.
-	// Default 4 MiB.
-	ScrubBytesPerSecond int
-	// ScrubEvery is the interval between the starts of two verifications. Default
-	// 24 hours.
-	ScrubEvery time.Duration
-	// CountBelow selects the keys that [Usages] describe: those that sort below it.
-	CountBelow []byte
-	// OnDamage is called when the data of a partition are found to be damaged, once
-	// until the data are replaced. It is not called for damage that was recorded
-	// before Open: see [Store.DamagedPartitions]. Calls never overlap.
-	// Default none.
-	OnDamage func(partition uint32, cause error)
-	// Logger receives the messages of the store and of Badger. Default none.
-	Logger *slog.Logger
-}
-
-func (o Options) withDefaults() (Options, error) {
-	if o.Dir == "" {
-		return o, errors.New("storage: Options.Dir is empty: set the data directory")
-	}
-	if o.StoreID == "" {
-		return o, errors.New("storage: Options.StoreID is empty: set the identity of the store")
-	}
-	if o.MemTableBytes == 0 {
-		o.MemTableBytes = defaultMemTableBytes
-	}
-	if o.MemTableBytes < minMemTableBytes || o.MemTableBytes > 1<<30 {
-		return o, fmt.Errorf("storage: Options.MemTableBytes is %d: choose 8 MiB to 1 GiB", o.MemTableBytes)
-	}
-	if o.ReserveBytes == 0 {
-		o.ReserveBytes = defaultReserveBytes
-	}
-	if o.Free == nil {
-		o.Free = durable.OS.Free
-	}
-	if o.CollectPerSecond == 0 {
-		o.CollectPerSecond = defaultCollectPerSecond
-	}
-	if o.CollectPerSecond < 0 {
-		return o, fmt.Errorf("storage: Options.CollectPerSecond is %d: it must be positive", o.CollectPerSecond)
-	}
-	if o.ReclaimDelay == 0 {
-		o.ReclaimDelay = defaultReclaimDelay
-	}
-	if o.ReclaimDelay < 0 {
-		return o, fmt.Errorf("storage: Options.ReclaimDelay is %v: it must be positive", o.ReclaimDelay)
-	}
-	if o.ScrubBytesPerSecond == 0 {
-		o.ScrubBytesPerSecond = defaultScrubBytesPerSecond
-	}
-	if o.ScrubEvery == 0 {
-		o.ScrubEvery = defaultScrubEvery
-	}
-	if o.ScrubEvery < 0 {
-		return o, fmt.Errorf("storage: Options.ScrubEvery is %v: it must be positive", o.ScrubEvery)
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	return o, nil
-}
 
 // Store is an open store. Its methods may be called concurrently.
 type Store struct {
@@ -207,6 +102,8 @@ type Store struct {
 	// recent describes the items of recently written keys. Its user holds writeLock.
 	recent *recent.Cache[current]
 
+	// hadIncomplete is set before the first partition is found to be incomplete.
+	hadIncomplete atomic.Bool
 	// recording is held while damage is recorded and reported.
 	recording sync.Mutex
 
@@ -270,16 +167,6 @@ type Store struct {
 // write the memtables to a busy disk.
 const closeTimeout = 15 * time.Second
 
-// pageCache returns how much memory the page cache can have: half of what the container, or
-// else the machine, has.
-func pageCache() int64 {
-	memory, err := memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)()
-	if err != nil {
-		return 0
-	}
-	return int64(memory / 2)
-}
-
 // Open opens the store in opts.Dir, or creates it. It returns [ErrOtherStore] if
 // the directory belongs to another store, and [ErrNoSpace] if opening it could fill
 // the disk.
@@ -312,7 +199,7 @@ func Open(opts Options) (_ *Store, err error) {
 		Dir:        filepath.Join(opts.Dir, "values"),
 		FS:         opts.ValueFS,
 		FileBytes:  opts.ValueFileBytes,
-		CacheBytes: pageCache(),
+		CacheBytes: opts.PageCacheBytes,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("storage: %w", err)
@@ -321,6 +208,10 @@ func Open(opts Options) (_ *Store, err error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("storage: open %s: %w", opts.Dir, err), values.Close())
 	}
+	recentItems, err := recent.New[current](opts.RecentBytes)
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf("storage: %w: lower the memory budget", err), db.Close(), values.Close())
+	}
 	s := &Store{
 		opts:      opts,
 		db:        db,
@@ -328,7 +219,7 @@ func Open(opts Options) (_ *Store, err error) {
 		values:    values,
 		writer:    values.NewWriter(),
 		writeLock: make(chan struct{}, 1),
-		recent:    recent.New[current](recentSets),
+		recent:    recentItems,
 		damaged:   make(map[uint32]damage),
 		loads:     make(map[uint32]*load),
 		tallies:   make(map[layout.Generation]tally),

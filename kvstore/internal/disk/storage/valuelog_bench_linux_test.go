@@ -24,7 +24,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-var rounds = flag.Int("rounds", 1, "how often BenchmarkValueLog runs each contender")
+var rounds = flag.Int("rounds", 1, "how often the benchmarks of the value log run each contender")
 
 // BenchmarkValueLog compares the store with three configurations of bare Badger, in turns.
 // Each writes all keys, overwrites random keys four times as often, and reads all keys twice.
@@ -41,13 +41,44 @@ func BenchmarkValueLog(b *testing.B) {
 				})
 			}
 			run("store", func(b *testing.B, dir string) contender {
-				return ownLog{mustOpen(b, Options{Dir: dir, ScrubBytesPerSecond: -1})}
+				opts := benchOptions(dir)
+				opts.LargeValue = valuelog.MinValue
+				return ownLog{mustOpen(b, opts)}
 			})
-			run("vlog", func(b *testing.B, dir string) contender { return openBare(b, dir, layout.LargeValue, false) })
-			run("vlog-compacted", func(b *testing.B, dir string) contender { return openBare(b, dir, layout.LargeValue, true) })
+			run("vlog", func(b *testing.B, dir string) contender { return openBare(b, dir, valuelog.MinValue, false) })
+			run("vlog-compacted", func(b *testing.B, dir string) contender { return openBare(b, dir, valuelog.MinValue, true) })
 			run("tables", func(b *testing.B, dir string) contender { return openBare(b, dir, inlineLimit, false) })
 		}
 	}
+}
+
+// BenchmarkThreshold compares the two places of a value in the store, in turns, with the load of
+// BenchmarkValueLog and 100 MB of values. It sets the garbage collector as kvnode does.
+//
+//	go test ./kvstore/internal/disk/storage -run '^$' -bench Threshold -benchtime 1x -rounds 3
+func BenchmarkThreshold(b *testing.B) {
+	defer debug.SetGCPercent(debug.SetGCPercent(35))
+	for round := range *rounds {
+		for _, size := range []int{128, 256, 512, 1024, 2048} {
+			load := workload{size: size, keys: 102_400_000 / size, batch: 1000}
+			run := func(name string, threshold int) {
+				b.Run(fmt.Sprintf("round=%d/values=%d/in=%s", round, size, name), func(b *testing.B) {
+					debug.FreeOSMemory()
+					dir := b.TempDir()
+					opts := benchOptions(dir)
+					opts.LargeValue = layout.Threshold(threshold)
+					load.run(b, ownLog{mustOpen(b, opts)}, dir)
+				})
+			}
+			run("log", size)
+			run("tables", size+1)
+		}
+	}
+}
+
+// benchOptions are those of a node with a memory budget of 1 GiB.
+func benchOptions(dir string) Options {
+	return Options{Dir: dir, ScrubBytesPerSecond: -1, RecentBytes: 100 << 20, PageCacheBytes: 512 << 20}
 }
 
 // contender is one way to store values.

@@ -150,7 +150,7 @@ func (s *Store) get(v *view, partition uint32, key []byte, readLarge bool) (_ Va
 	}
 	if !readLarge && layout.Stored(b).Intact() {
 		// Only a large value has a location. If its size is impossible, read reports the damage.
-		if size = layout.Stored(b).Location().ValueBytes(len(item.Key())); size >= layout.LargeValue {
+		if size = layout.Stored(b).Location().ValueBytes(len(item.Key())); size >= valuelog.MinValue {
 			return layout.Stored(b).WithoutData(), size, nil
 		}
 	}

@@ -44,10 +44,17 @@ const (
 	FormatSmall = 1
 	FormatLarge = 2
 	ValueHeader = 1 + 8 + 8 + 8 + 4
-	// LargeValue is the size from which data are in the value log. Smaller data take
-	// little more space in Badger than their place would.
-	LargeValue = valuelog.MinValue
 )
+
+// Threshold is the size from which data are written to the value log. Readers need not know it,
+// because each value names its format.
+type Threshold int
+
+// LargeValue is the default [Threshold].
+const LargeValue = 64
+
+// Large reports whether n bytes of data go to the value log.
+func (t Threshold) Large(n int) bool { return n >= int(t) }
 
 // ValueCRC returns the checksum that belongs into the header of a value.
 func ValueCRC(partition uint32, key []byte, v Value) uint32 {
@@ -63,8 +70,8 @@ func ValueCRC(partition uint32, key []byte, v Value) uint32 {
 
 // AppendValue appends the stored form of v to dst. It adds the data of a large value
 // to w.
-func AppendValue(dst []byte, w *valuelog.Writer, g Generation, key []byte, v Value, crc uint32) ([]byte, error) {
-	large := len(v.Data) >= LargeValue
+func (t Threshold) AppendValue(dst []byte, w *valuelog.Writer, g Generation, key []byte, v Value, crc uint32) ([]byte, error) {
+	large := t.Large(len(v.Data))
 	format := byte(FormatSmall)
 	if large {
 		format = FormatLarge
@@ -92,8 +99,8 @@ func AppendLocation(dst []byte, at valuelog.Location) []byte {
 }
 
 // StoredSize returns the size of the stored form of a value with n bytes of data.
-func StoredSize(n int) int {
-	if n >= LargeValue {
+func (t Threshold) StoredSize(n int) int {
+	if t.Large(n) {
 		return ValueHeader + locationBytes
 	}
 	return ValueHeader + n

@@ -3,15 +3,30 @@ package recent
 import (
 	"fmt"
 	"testing"
+	"unsafe"
 
 	"pgregory.net/rapid"
 )
 
+func mustNew(t rapid.TB, buckets int) *Cache[int] {
+	r, err := New[int](buckets * int(unsafe.Sizeof(bucket[int]{})))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
 func TestRecentForgetsButIsNeverWrong(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		r, last := New[int](2), map[string]int{}
+		r, last := mustNew(t, 2), map[string]int{}
+		defer r.Close()
 		for i := range rapid.IntRange(1, 60).Draw(t, "puts") {
 			key := fmt.Sprint(rapid.IntRange(1, 20).Draw(t, "key"))
+			if rapid.IntRange(0, 4).Draw(t, "remove") == 4 {
+				r.Remove(r.Fingerprint([]byte(key)))
+				last[key] = 0 // no item has this number
+				continue
+			}
 			last[key] = i + 1
 			r.Put(r.Fingerprint([]byte(key)), last[key])
 			if item, known := r.Get(r.Fingerprint([]byte(key))); !known || item != last[key] {
@@ -28,8 +43,8 @@ func TestRecentForgetsButIsNeverWrong(t *testing.T) {
 				kept++
 			}
 		}
-		if all := len(r.sets) * len(r.sets[0]); kept > all || len(last) >= all*2 && kept < len(r.sets[0]) {
-			t.Fatalf("%d of %d keys are kept", kept, len(last))
+		if kept != r.keys {
+			t.Fatalf("%d keys are kept, and %d counted", kept, r.keys)
 		}
 		r.Clear()
 		for key := range last {
@@ -41,13 +56,14 @@ func TestRecentForgetsButIsNeverWrong(t *testing.T) {
 }
 
 func TestRecentKeepsItsItemsWhileItGrows(t *testing.T) {
-	const sets = 20 * firstSets
-	r := New[int](sets)
-	for i := range sets {
+	const keys = 50 * firstBuckets
+	r := mustNew(t, keys)
+	defer r.Close()
+	for i := range keys {
 		r.Put(r.Fingerprint(fmt.Append(nil, i)), i)
 	}
 	kept := 0
-	for i := range sets {
+	for i := range keys {
 		item, known := r.Get(r.Fingerprint(fmt.Append(nil, i)))
 		if known && item != i {
 			t.Fatalf("key %d has the item %d", i, item)
@@ -56,7 +72,7 @@ func TestRecentKeepsItsItemsWhileItGrows(t *testing.T) {
 			kept++
 		}
 	}
-	if len(r.sets) != sets || kept < sets*9/10 {
-		t.Errorf("%d buckets have %d of %d keys", len(r.sets), kept, sets)
+	if len(r.buckets) > keys/4 || kept < keys*8/10 {
+		t.Errorf("%d buckets have %d of %d keys", len(r.buckets), kept, keys)
 	}
 }

@@ -1,12 +1,9 @@
 package replica
 
 import (
-	"fmt"
-	"hash/maphash"
 	"math/rand/v2"
 	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -16,92 +13,22 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/cache"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// has reports whether the cache contains a key, without counting as a use of
-// it.
-func (c *cache) has(owner uint64, key string) bool {
-	s, h := c.place(owner, maphash.String(c.seed, key))
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	kept := s.items[h]
-	return kept != nil && kept.owner == owner && kept.key == key
-}
-
-// The cache returns the last value that was put for a key, or nothing. It never
-// exceeds its size.
-func TestCacheForgetsButNeverLies(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		const limit = 4 * (cachedOverhead + 10)
-		c := newCache(cacheShards * limit)
-		type place struct {
-			owner uint64
-			key   string
-		}
-		put := map[place]string{}
-		draw := func(t *rapid.T) place {
-			return place{rapid.Uint64Range(1, 2).Draw(t, "owner"), fmt.Sprint(rapid.IntRange(0, 39).Draw(t, "key"))}
-		}
-		drawData := func(t *rapid.T) string {
-			length := rapid.OneOf(rapid.IntRange(0, limit/2), rapid.IntRange(0, 2*limit)).Draw(t, "length")
-			return strings.Repeat(rapid.StringMatching("[a-z]").Draw(t, "letter"), length)
-		}
-		t.Repeat(map[string]func(*rapid.T){
-			"put": func(t *rapid.T) {
-				at, data := draw(t), drawData(t)
-				c.put(at.owner, []byte(at.key), command.Item{Found: true, Data: []byte(data)})
-				put[at] = data
-			},
-			"update": func(t *rapid.T) {
-				at, data := draw(t), drawData(t)
-				had := c.has(at.owner, at.key)
-				memory := []byte(data)
-				c.update(at.owner, at.key, command.Item{Found: true, Data: memory})
-				clear(memory)
-				if !had && c.has(at.owner, at.key) {
-					t.Fatalf("update(%v) has brought the key in", at)
-				}
-				if had {
-					put[at] = data
-				}
-			},
-			"get": func(t *rapid.T) {
-				at := draw(t)
-				want, known := put[at]
-				if got, ok := c.get(at.owner, []byte(at.key)); ok && (!known || string(got.Data) != want) {
-					t.Fatalf("get(%v) = %q, want %q (put: %v)", at, got.Data, want, known)
-				}
-			},
-			"": func(t *rapid.T) {
-				for i := range c.shards {
-					s := &c.shards[i]
-					size := 0
-					for j, kept := range s.ring {
-						if size += kept.size(); kept.place != j || s.items[kept.hash] != kept {
-							t.Fatalf("shard %d has %q at %d, in its place %d", i, kept.key, j, kept.place)
-						}
-					}
-					if size != s.size || size > limit || len(s.items) != len(s.ring) {
-						t.Fatalf("shard %d has %d bytes in %d items, says %d in %d, may have %d", i, size, len(s.ring), s.size, len(s.items), limit)
-					}
-				}
-			},
-		})
-	})
-}
-
-func TestCacheSparesWhatIsAskedFor(t *testing.T) {
-	c := newCache(cacheShards * 8 * (cachedOverhead + 1))
-	hot := []byte("h")
-	c.put(1, hot, command.Item{Found: true})
-	for i := range 1000 {
-		if _, ok := c.get(1, hot); !ok {
-			t.Fatalf("it was forgotten after %d others", i)
-		}
-		c.put(1, fmt.Append(nil, i%10), command.Item{})
-		c.put(2, fmt.Append(nil, i), command.Item{})
+// newOverlay returns an overlay with a cache of its own, which the caller closes.
+func newOverlay(t rapid.TB, cacheBytes int) *overlay {
+	c, err := cache.New(cacheBytes)
+	if err != nil {
+		t.Fatal(err)
 	}
+	return &overlay{cache: c, owner: c.NewOwner()}
+}
+
+func (o *overlay) hasCached(key string) bool {
+	_, ok, _ := o.cached([]byte(key), false)
+	return ok
 }
 
 // frozenTable is a table of an overlay, with the LSN of its last entry.
@@ -112,8 +39,8 @@ type frozenTable struct {
 
 // Entries are committed, stored and pruned while reads pass through overlay,
 // cache and storage. Each read must return a state that was the newest one at
-// some time since it began. A write does not add a key to the cache or remove
-// it.
+// some time since it began. A write adds its key to the cache only on a primary,
+// and a deletion removes it.
 func TestReadsThroughTheCache(t *testing.T) {
 	keys := []string{"a", "b"}
 	rapid.Check(t, func(t *rapid.T) {
@@ -125,8 +52,7 @@ func TestReadsThroughTheCache(t *testing.T) {
 			next   int
 		}
 		var (
-			c       = newCache(1 << 20)
-			o       = overlay{cache: c, owner: c.owner()}
+			o       = newOverlay(t, 4<<10)
 			history = map[string][]command.Item{}
 			log     [][]effect.Effect // by LSN, from 1
 			applied int
@@ -134,6 +60,7 @@ func TestReadsThroughTheCache(t *testing.T) {
 			storage = map[string]command.Item{}
 			reads   []*read
 		)
+		defer o.cache.Close()
 		for _, key := range keys {
 			history[key] = []command.Item{{}}
 		}
@@ -178,19 +105,24 @@ func TestReadsThroughTheCache(t *testing.T) {
 			}
 		}
 		// prune removes the oldest table if it is stored.
-		prune := func() {
+		prune := func(t *rapid.T) {
 			if len(frozen) == 0 || frozen[0].through > applied {
 				return
 			}
+			primary := rapid.Bool().Draw(t, "primary")
 			var kept []bool
 			for _, key := range keys {
-				kept = append(kept, c.has(o.owner, key))
+				want := o.hasCached(key)
+				if c, written := frozen[0].table.keys[key]; written {
+					want = c.kind == effect.Set && (want || primary)
+				}
+				kept = append(kept, want)
 			}
-			o.stored(frozen[0].table)
+			o.stored(frozen[0].table, primary)
 			frozen = frozen[1:]
 			for i, key := range keys {
-				if c.has(o.owner, key) != kept[i] {
-					t.Fatalf("%s was kept before a table was removed: %v, now: %v", key, kept[i], !kept[i])
+				if o.hasCached(key) != kept[i] {
+					t.Fatalf("%s is cached after a table was removed: %v, want %v", key, !kept[i], kept[i])
 				}
 			}
 		}
@@ -210,7 +142,7 @@ func TestReadsThroughTheCache(t *testing.T) {
 			case 1:
 				r.item, ok = o.item([]byte(r.key))
 			case 2:
-				r.item, ok, r.before = o.cached([]byte(r.key))
+				r.item, ok, r.before = o.cached([]byte(r.key), true)
 			case 3:
 				r.item = storage[r.key]
 			case 4:
@@ -233,12 +165,12 @@ func TestReadsThroughTheCache(t *testing.T) {
 					store(frozen[rapid.IntRange(0, len(frozen)-1).Draw(t, "through")].through)
 				}
 			},
-			"prune": func(*rapid.T) { prune() },
-			"store and prune": func(*rapid.T) {
+			"prune": prune,
+			"store and prune": func(t *rapid.T) {
 				freeze()
 				store(len(log))
 				for len(frozen) > 0 {
-					prune()
+					prune(t)
 				}
 			},
 			"install a snapshot": func(t *rapid.T) {
@@ -248,7 +180,7 @@ func TestReadsThroughTheCache(t *testing.T) {
 				store(len(log))
 				frozen = nil
 				o.clear()
-				if c.has(o.owner, keys[0]) || c.has(o.owner, keys[1]) {
+				if o.hasCached(keys[0]) || o.hasCached(keys[1]) {
 					t.Fatal("something of before is kept")
 				}
 			},
@@ -273,7 +205,7 @@ func TestReadsThroughTheCache(t *testing.T) {
 					if _, ok := o.item([]byte(key)); ok {
 						continue
 					}
-					if got, ok, _ := o.cached([]byte(key)); ok && !same(got, newest(key)) {
+					if got, ok, _ := o.cached([]byte(key), true); ok && !same(got, newest(key)) {
 						t.Fatalf("%s is cached as %+v, want %+v", key, got, newest(key))
 					}
 				}
@@ -296,14 +228,14 @@ func TestReadersBesidePrunes(t *testing.T) {
 	}
 	registers := []*register{{key: []byte("a")}, {key: []byte("b")}, {key: []byte("c")}}
 	var (
-		c       = newCache(cacheShards * (cachedOverhead + 8))
-		o       = overlay{cache: c, owner: c.owner()}
-		others  = c.owner()
+		o       = newOverlay(t, 512)
+		others  = o.cache.NewOwner()
 		storage sync.Map
 		over    atomic.Bool
 		cached  atomic.Uint64
 		wg      sync.WaitGroup
 	)
+	defer o.cache.Close()
 	type entry struct {
 		at    partition.Position
 		ops   []effect.Effect
@@ -340,7 +272,7 @@ func TestReadersBesidePrunes(t *testing.T) {
 				storage.Store(string(w.Key), command.ItemOf(w, e.at))
 			}
 			if e.table != nil {
-				o.stored(e.table)
+				o.stored(e.table, e.at.LSN%2 == 0)
 			}
 		}
 	})
@@ -348,7 +280,7 @@ func TestReadersBesidePrunes(t *testing.T) {
 		if item, ok := o.item(key); ok {
 			return item
 		}
-		item, ok, before := o.cached(key)
+		item, ok, before := o.cached(key, true)
 		if ok {
 			cached.Add(1)
 			return item
@@ -364,7 +296,7 @@ func TestReadersBesidePrunes(t *testing.T) {
 		wg.Go(func() {
 			for !over.Load() {
 				runtime.Gosched()
-				c.put(others, []byte{byte(rand.IntN(256))}, command.Item{})
+				o.cache.Put(others, []byte{byte(rand.IntN(256))}, cache.Item{})
 				r := registers[rand.IntN(len(registers))]
 				oldest := r.answered.Load()
 				item := read(r.key)

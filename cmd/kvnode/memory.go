@@ -1,0 +1,42 @@
+package main
+
+import (
+	"fmt"
+	"log/slog"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/memory"
+)
+
+// validateMemory checks MEMORY_BUDGET. Zero is the default.
+func (c *config) validateMemory() error {
+	if c.store.MemoryBudget == 0 {
+		return nil
+	}
+	limit, _ := memory.Limit()
+	if err := memory.Budget(c.store.MemoryBudget).Check(limit); err != nil {
+		return fmt.Errorf("MEMORY_BUDGET: %w", err)
+	}
+	return nil
+}
+
+// claimMemory returns the budget for the options of the store. If MEMORY_BUDGET or a container
+// limits the node, Go frees memory sooner when it nears what the caches leave of the budget.
+func (c *config) claimMemory(log *slog.Logger) int64 {
+	budget := memory.Budget(c.store.MemoryBudget)
+	if limit, contained := memory.Limit(); budget == 0 && contained {
+		budget = memory.Budget(limit)
+	}
+	if budget == 0 {
+		return 0
+	}
+	_, err := memlimit.Set(memlimit.WithProvider(memlimit.Limit(uint64(budget.Heap())))) // GOMEMLIMIT overrides it
+	if err != nil {
+		log.Warn("the node may exceed its memory budget", "error", err)
+	}
+	if budget < memory.MinBudget {
+		return 0 // the default has the smallest caches
+	}
+	return int64(budget)
+}

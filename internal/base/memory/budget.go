@@ -1,0 +1,56 @@
+package memory
+
+import (
+	"fmt"
+	"math"
+)
+
+// Budget is the memory with which a node of the store plans, in bytes.
+//
+// The node needs a part of it for its work, whatever its size. Half of the rest goes to the caches.
+// The other half is left to the buffers of clients, to Go's garbage and to the page cache.
+type Budget int64
+
+const (
+	// MinBudget is the smallest budget that can be set.
+	MinBudget = 128 << 20
+
+	// workBytes is what a busy node needs beside its caches.
+	workBytes = 192 << 20
+	// minCaches is the size of the caches in a budget that has next to no rest.
+	minCaches = 16 << 20
+	// maxCaches leaves a 32-bit process room for its other mappings.
+	maxCaches = math.MaxInt / 8
+	// sharedPart is the part of the memory that a node takes if other programs may need the rest.
+	sharedPart = 4
+)
+
+// SharedBudget returns the budget of a node that shares its container or machine with other work.
+func SharedBudget() Budget {
+	limit, _ := Limit()
+	return max(Budget(limit/sharedPart), MinBudget)
+}
+
+// Check returns an error if the budget is too small, or more than the limit. A limit of 0 is unknown.
+func (b Budget) Check(limit int64) error {
+	if b < MinBudget {
+		return fmt.Errorf("%d bytes are too few: use %dMiB or more, or leave it out for the default", b, MinBudget>>20)
+	}
+	if limit > 0 && int64(b) > limit {
+		return fmt.Errorf("%d MiB are more than the %d MiB of this container or machine: lower it, or leave it out for the default", b>>20, limit>>20)
+	}
+	return nil
+}
+
+// Caches returns the size of both caches together. They are outside Go's heap.
+func (b Budget) Caches() int { return int(min(max((b-workBytes)/2, minCaches), maxCaches)) }
+
+// ReadCache returns the size of the cache of values.
+func (b Budget) ReadCache() int { return b.Caches() - b.WriteCache() }
+
+// WriteCache returns the size of the cache that tells a write which item it replaces. With three
+// copies and values of 256 bytes, both caches then fill at about the same number of keys.
+func (b Budget) WriteCache() int { return b.Caches() / 3 }
+
+// Heap returns what the caches leave to Go's runtime.
+func (b Budget) Heap() int64 { return int64(b) - int64(b.Caches()) }
