@@ -152,7 +152,7 @@ redis-suites: ## run test suites for Redis servers from SUITES=dir (one minute)
 bench: ## run the benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
-compare: build ## compare the speed of clients, TLS, Valkey and etcd (ten minutes, VALKEY=path of valkey-server, ETCD=path of etcd, FLAGS=more flags)
+compare: build ## compare the speed of clients, TLS, Valkey and etcd (a quarter of an hour, VALKEY=path of valkey-server, ETCD=path of etcd, FLAGS=more flags)
 	bin/loadtest compare $(if $(VALKEY),--valkey "$(VALKEY)") $(if $(ETCD),--etcd "$(ETCD)") $(FLAGS)
 
 failover-bench: ## measure how long writes stop after a kill -9, with the companion process and without it, and under transactions (KILLS=20)

@@ -3,9 +3,11 @@ package compare
 import (
 	"bufio"
 	"bytes"
+	"compress/flate"
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -26,6 +28,7 @@ func TestOnlyCorrectRepliesCount(t *testing.T) {
 	const execBegins = "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n"
 	keys := newKeySpace(1, 32)
 	valueOf := func(key string) string { return string(appendWord(nil, keys.newValueBuffer().of(key))) }
+	value := valueOf(keys.at(0))
 	var d driver
 	d.measuring.Store(true)
 	for _, tc := range []struct {
@@ -34,11 +37,15 @@ func TestOnlyCorrectRepliesCount(t *testing.T) {
 		succeeded int
 		want      string
 	}{
-		{"a value", getCaller(keys, 1, scripted(valueOf(keys.at(0)), false)), 1, io.EOF.Error()},
+		{"a value", getCaller(keys, 1, scripted(value, false)), 1, io.EOF.Error()},
 		{"no value", getCaller(keys, 1, scripted("$-1\r\n", false)), 0, errMissing.Error()},
 		{"the value of another key", getCaller(keys, 1, scripted(valueOf("other"), false)), 0, errWrongValue.Error()},
 		{"a pipeline with an error, then one without", setCaller(keys, 2, scripted("-TRYAGAIN\r\n+OK\r\n+OK\r\n+OK\r\n", false)), 2, "TRYAGAIN"},
 		{"two disks, then three", setCaller(keys, 1, scripted("+OK\r\n:1\r\n+OK\r\n:2\r\n", true)), 1, errNotOnDisks.Error()},
+		{"a pipeline with a missing key, then one without", getCaller(keys, 2, scripted("$-1\r\n"+value+value+value, false)), 2, errMissing.Error()},
+		{"an MGET with a wrong value, then one without", mgetCaller(keys, 2, scripted("*2\r\n"+valueOf("other")+value+"*2\r\n"+value+value, false)), 2, errWrongValue.Error()},
+		{"an MGET with too few values", mgetCaller(keys, 2, scripted("*1\r\n"+value, false)), 0, "1 values for 2 keys"},
+		{"a refused MSET, then one that works", msetCaller(keys, 3, scripted("-TRYAGAIN\r\n+OK\r\n", false)), 3, "TRYAGAIN"},
 		{"a wrong size", dbSizeCaller(scripted(":3\r\n", false)(""), 1), 0, "DBSIZE is 3 for 1 keys"},
 		{"a refused transfer, then one that works", multiCaller(newAccounts(2), scripted("+OK\r\n+QUEUED\r\n-CROSSSLOT\r\n-EXECABORT\r\n"+execBegins+":1\r\n:2\r\n", false)), 1, "EXECABORT"},
 		{"half a transfer", multiCaller(newAccounts(2), scripted(execBegins+"-ERR no number\r\n:2\r\n", false)), 0, "no number"},
@@ -59,7 +66,7 @@ func TestTotalMustHold(t *testing.T) {
 }
 
 func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
-	r := newResult(Options{Groups: []string{"pipeline", "valkey", "etcd", "counter"}, Rounds: 3}, 1)
+	r := newResult(Options{Groups: []string{"pipeline", "valkey", "plain-valkey", "etcd", "counter"}, Rounds: 3}, 1)
 	record := func(l load, rates ...int) {
 		for _, rate := range rates {
 			r.turns[l] = append(r.turns[l], turn{counts: counts{measured: rate, acknowledged: rate}, elapsed: time.Second, serverCPU: 1})
@@ -72,19 +79,69 @@ func TestTableHasMediansAndNoRatioAfterAFailure(t *testing.T) {
 	record(load{kvstore, clusterClient, incr}, 100, 100, 100)
 	record(load{kvstore, clusterClient, incrByFloat}, 100, 100, 100)
 	r.turns[load{kvstore, clusterClient, incrByFloat}][2].add(counts{failed: 7, firstError: errors.New("TRYAGAIN")})
-	var b strings.Builder
-	if err := r.WriteText(&b); err != nil || !r.Failed() {
-		t.Fatalf("error %v, failed %v", err, r.Failed())
+	if !r.Failed() {
+		t.Error("the result has not failed")
 	}
-	for _, want := range []string{
+	checkText(t, r,
 		"no pipeline 5,000 1,000 5.00 2.00 to 9.00 20.0 100 0.20",
 		"on Valkey - - - - - - NOT RUN",
+		"on one disk - - - - - - NOT RUN: name a Valkey",
 		"on etcd - - - - - - NOT RUN: name an etcd",
 		"to INCR 100 100 FAILED -",
-		"FAILED kvstore-cluster-INCRBYFLOAT: 7 of 307 operations (2.3 %), first: TRYAGAIN",
-	} {
+		"FAILED kvstore-cluster-INCRBYFLOAT: 7 of 307 operations (2.3 %), first: TRYAGAIN")
+}
+
+func TestMemoryAndLatencyFollowTheTable(t *testing.T) {
+	r := newResult(Options{Groups: []string{memoryGroup, latencyGroup}}, 1)
+	r.memory[kvstore] = []memory{{resident: 300 << 20, anonymous: 200 << 20}}
+	r.memory[valkey] = []memory{{resident: 600 << 20, anonymous: 500 << 20}}
+	for _, d := range []time.Duration{time.Millisecond, 3 * time.Millisecond, 2 * time.Millisecond} {
+		l := load{kvstore, goClient, get}
+		r.turns[l] = append(r.turns[l], turn{latency: latency{median: d, p999: 10 * d, longest: 100 * d}})
+	}
+	checkText(t, r,
+		"kvstore-go-GET 2ms 20ms 300ms",
+		"of kvstore: 300 MiB (300 to 300), 200 MiB without mapped files",
+		"kvstore to valkey: 0.50")
+}
+
+// checkText reports each wanted text that the result lacks. It ignores the width of columns.
+func checkText(t *testing.T, r *Result, wanted ...string) {
+	t.Helper()
+	var b strings.Builder
+	if err := r.WriteText(&b); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range wanted {
 		if !strings.Contains(strings.Join(strings.Fields(b.String()), " "), want) {
 			t.Errorf("%q is missing in:\n%s", want, &b)
 		}
+	}
+}
+
+func TestBusyKeysAreMeasuredWithOneNumberOfKeys(t *testing.T) {
+	for groups, want := range map[string]string{"go busy script latency": "go latency", "busy latency": "", "counter memory": "memory"} {
+		if got := GroupsToRepeat(strings.Fields(groups)); !slices.Equal(got, strings.Fields(want)) {
+			t.Errorf("%s: %q, want %q", groups, got, want)
+		}
+	}
+}
+
+func TestValuesDoNotCompress(t *testing.T) {
+	const count, size = 100, 256
+	keys := newKeySpace(count, size)
+	values := keys.newValueBuffer()
+	var compressed bytes.Buffer
+	w, err := flate.NewWriter(&compressed, flate.DefaultCompression)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range count {
+		if _, err := w.Write(values.of(keys.at(i))); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := w.Close(); err != nil || compressed.Len() < count*size*3/4 {
+		t.Errorf("%d bytes became %d, error %v", count*size, compressed.Len(), err)
 	}
 }

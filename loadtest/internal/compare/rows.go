@@ -221,5 +221,9 @@ func Groups() []string {
 // number of keys.
 func GroupsToRepeat(groups []string) []string {
 	once := []string{"plain-valkey", "counter", "busy", "script", idleGroup}
-	return slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return slices.Contains(once, group) })
+	repeated := slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return slices.Contains(once, group) })
+	if slices.Equal(repeated, []string{latencyGroup}) {
+		return nil // no load is left
+	}
+	return repeated
 }
