@@ -204,7 +204,7 @@ var partitionRules = []Rule{
 	},
 	{
 		Name: "append-in-any-epoch", Broken: "effects are appended in another epoch than that of their evaluation",
-		Edits: []Edit{{primaryAttempt, "a.Log.Last(a.epoch); err != nil", "a.Log.Last(a.epoch); false"}},
+		Edits: []Edit{{primaryAttempt, "a.Log.Last(a.epoch)\n\tif err != nil", "a.Log.Last(a.epoch)\n\tif false"}},
 	},
 	{
 		Name: "append-outdated", Broken: "effects are appended although a value that they depend on has expired",

@@ -2,6 +2,12 @@ package mutation
 
 const (
 	txnCoordinator = "kvstore/internal/core/txn/coordinator.go"
+	txnGroup       = "kvstore/internal/core/txn/group.go"
+	txnLocks       = "kvstore/internal/core/txn/locks.go"
+	txnRead        = "kvstore/internal/core/txn/read.go"
+	txnWaitlist    = "kvstore/internal/core/txn/waitlist.go"
+	groupCommands  = "kvstore/internal/core/command/group.go"
+	groupVersions  = "kvstore/internal/core/command/group_versions.go"
 	txnPause       = "kvstore/internal/core/txn/pause.go"
 	txnQueue       = "kvstore/internal/core/txn/queue.go"
 	txnRecovery    = "kvstore/internal/core/txn/recovery.go"
@@ -35,7 +41,7 @@ func transactionRules() []Rule {
 		rule("recover-uncommitted", "recovery sends the effects of a decision that is not committed",
 			Edit{txnRecovery, " && d.at.LSN <= committed", ""}),
 		rule("release-undecided", "a coordinator releases the keys that it has only read before its entry is committed",
-			Edit{txnCoordinator, "case !decide.appended:", "case !decide.appended, len(decide.shares) == 0:"}),
+			Edit{txnCoordinator, "case decide.appended:", "case decide.appended && len(decide.shares) > 0:"}),
 		rule("release-running", "a participant releases the intent of a transaction that is running",
 			Edit{txnTable, "s.yes = !t.isRunning(s.id) && ", "s.yes = "}),
 		rule("release-decided", "a participant releases an intent for which a decision has effects",
@@ -75,13 +81,19 @@ func transactionRules() []Rule {
 
 		// The order of locks, and the queues.
 		rule("lock-any-order", "some transactions take their locks in descending order",
-			Edit{txnCoordinator, "budget := command.MaxAnswerBytes\n\tfor _, p := range c.others() {", `budget, parts := command.MaxAnswerBytes, slices.Clone(c.others())
+			Edit{txnLocks, "	var tried []part\n", `	var tried []part
 	if id.Seq%2 == 0 {
-		slices.Reverse(parts)
+		reversed := make([]part, len(parts))
+		for i, p := range parts {
+			reversed[len(parts)-1-i] = p
+		}
+		parts = reversed
 	}
-	for _, p := range parts {`}),
+`}),
+		rule("wait-at-any-home", "a home waits for its own keys while it holds higher ones",
+			Edit{txnLocks, "return isHighest && !c.group.Shared()", "return isHighest || true"}),
 		rule("wait-at-once", "the locks that are taken at once wait",
-			Edit{txnQueue, "if kind == TryLock {", "if false {"}),
+			Edit{txnQueue, "if kind == TryLock || ", "if "}),
 		rule("jump-queue", "a lock passes earlier requests",
 			Edit{txnQueue, "holds && len(queue) > 0 && queue[0] != w", "queue == nil && false"}),
 		rule("wake-no-successor", "a request that leaves a queue does not wake the next one",
@@ -93,13 +105,31 @@ func transactionRules() []Rule {
 
 		// Reads without locks, and versions.
 		rule("read-unvalidated", "a read without locks does not check the versions again",
-			Edit{txnCoordinator, "return a.Version == b.Version && a.Absence == b.Absence", "return true"}),
+			Edit{txnRead, "return a.Version == b.Version && a.Absence == b.Absence", "return true"}),
 		rule("read-absent-again", "a read without locks misses that a key was set and deleted again",
-			Edit{txnCoordinator, " && a.Absence == b.Absence", ""}),
+			Edit{txnRead, " && a.Absence == b.Absence", ""}),
 		rule("read-expired", "a read without locks hides an expired value that is not deleted",
-			Edit{txnCoordinator, "if len(decide.shares) > 0 {", "if false {"}),
+			Edit{txnRead, "if len(decide.shares) > 0 {", "if false {"}),
 		rule("version-of-finish", "the values of a participant get another version than the client",
-			Edit{txnTable, "e.Version = remote.Version", ""}),
+			Edit{txnTable, "e.Version = e.VersionIn(remote.Version)", ""}),
+
+		// Groups.
+		rule("group-left", "a group executes a member that has left",
+			Edit{txnTable, "s.group != nil && !s.group.seal()", "s.group != nil && !s.group.seal() && false"}),
+		rule("group-unsealed", "a member that leaves after the append is reported as not executed",
+			Edit{txnWaitlist, "return m.group.sealed", "return false"}),
+		rule("group-repeated", "the members of a group of unknown outcome start again alone",
+			Edit{txnGroup, "unknown && m.Writes():", "unknown && false:"}),
+		rule("group-same-id", "a group has a request and its repetition",
+			Edit{txnGroup, " || slices.Contains(g.ids, *plan.ID)", ""}),
+		rule("group-refused", "a group keeps the writes of a refused member",
+			Edit{groupCommands, "g.keep(outcome.Effects)", "g.keep(g.inner.effects)"}),
+		rule("group-one-version", "the members that write one key get the same version",
+			Edit{groupVersions, "later > 0 {", "later > 0 && false {"}),
+		rule("group-no-spares", "a lock appends no entries for the versions of a group",
+			Edit{"kvstore/internal/core/txn/step.go", "if len(s.slots) == 0 {", "if true {"}),
+		rule("group-asleep", "the end of a group does not start the members that wait",
+			Edit{txnGroup, "if awaited {", "if awaited && false {"}),
 
 		// The pause for a backup.
 		rule("pause-ignored", "a paused home begins transactions",

@@ -56,21 +56,43 @@ func writesOf(ops []effect.Effect) (writes []write) {
 func (c *cluster) noteEntry(e *env, o *operation) {
 	home := e.node.w.partition
 	result := e.attempt.Result()
-	if o != nil && result.OutcomeUnknown() {
-		replies, _ := result.Answer() // a request that changes keys is not refused
-		c.attempts = append(c.attempts, &attempt{
-			op:      o,
-			home:    home,
-			at:      e.appended,
-			writes:  e.writes,
-			results: message.Results(replies),
-		})
+	if result.OutcomeUnknown() {
+		writes := e.writes
+		for _, a := range c.executedBy(e, o) {
+			a.home = home
+			a.at = e.appended
+			a.writes = writes
+			writes = nil // the checks need them once for each entry
+			c.attempts = append(c.attempts, a)
+		}
 		return
 	}
 	step := e.attempt.Step
 	if step == nil || step.Kind != txn.Finish && step.Kind != txn.Decide {
 		c.cleanups[place{home, e.appended}] = true
 	}
+}
+
+// executedBy returns the operations that a request which changes keys has executed.
+func (c *cluster) executedBy(e *env, o *operation) (executed []*attempt) {
+	result := e.attempt.Result()
+	members := e.attempt.Plan.Members
+	if members == nil {
+		if o == nil {
+			o = c.operations[e.task.group.Members[0].Plans[0]]
+		}
+		replies, _ := result.Answer() // a request that changes keys is not refused
+		return []*attempt{{op: o, results: message.Results(replies)}}
+	}
+	for i, answer := range result.Answers() {
+		plan := members[i]
+		remembers := func(f effect.Effect) bool { return bytes.Equal(f.Key, command.RememberedKey(*plan.ID)) }
+		repeated := plan.ID != nil && !slices.ContainsFunc(result.Effects(), remembers)
+		if plan.Writes && answer.Err == nil && !repeated {
+			executed = append(executed, &attempt{op: c.operations[plan], results: message.Results(answer.Replies)})
+		}
+	}
+	return executed
 }
 
 // noteStep records that a node has completed the effects of a step.

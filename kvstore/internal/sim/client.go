@@ -237,7 +237,7 @@ func (c *client) answered(results []api.Result, err error) {
 		c.again()
 	case errors.As(err, &refusal) && refusal.Code == api.CodeConditionFailed:
 		c.finish(model.Refused)
-	case refusal != nil:
+	case refusal != nil && !errors.Is(err, errUnknown):
 		c.w.violate(Linearizability, "%+v is refused: %v", op.batch, err)
 	case op.isRead():
 		c.again()

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/model"
 )
@@ -32,7 +33,9 @@ type cluster struct {
 	// nextAmbush is the earliest time of the next ambush.
 	nextAmbush time.Duration
 
-	attempts []*attempt
+	// operations has the operation of each plan that a coordinator has got.
+	operations map[*command.Plan]*operation
+	attempts   []*attempt
 	// cleanups are the entries that may only delete values that have expired.
 	cleanups map[place]bool
 	backups  []backup
@@ -50,6 +53,7 @@ type trouble struct {
 	preempt            float64 // probability for each point at which a task can be delayed
 	astray             float64 // probability that a sender guesses the primary
 	echo               float64 // probability for each call of [sender.echo]
+	leaving            float64 // probability that a member of a group gives up early
 	// timeout limits a request, and patience one attempt of a step.
 	timeout, patience time.Duration
 	// longest limits the delays of messages and tasks, and the lives of values.
@@ -65,6 +69,8 @@ type trouble struct {
 	hot                           int
 	deleting, expiring, reserving float64 // probabilities for each write
 	backups                       bool
+	// anyHome lets any partition coordinate a request without an ID. crowded adds tellers, so that they form groups.
+	anyHome, crowded bool
 }
 
 // trap is a phase of one kind of step.
@@ -83,6 +89,7 @@ const (
 
 func newCluster(w *world) *cluster {
 	c := &cluster{world: w, keys: &unit{name: "cluster"}, cleanups: map[place]bool{}}
+	c.operations = map[*command.Plan]*operation{}
 	c.trouble = c.drawTrouble()
 	c.plan.apart = pick(w, 0, 20*time.Millisecond, 200*time.Millisecond)
 	for i := range c.opt.Partitions {
@@ -123,6 +130,8 @@ func (c *cluster) drawTrouble() trouble {
 		expiring:  pick(w, 0, 0.1, 0.6),
 		reserving: pick(w, 0, 0, 0.1),
 		backups:   c.chance(0.4),
+		anyHome:   c.chance(0.3),
+		crowded:   c.chance(0.3),
 	}
 	if t.calm {
 		return t
@@ -137,6 +146,7 @@ func (c *cluster) drawTrouble() trouble {
 	t.late = pick(w, 0, 0.01, 0.05)
 	t.preempt = pick(w, 0, 0.02, 0.2)
 	t.echo = pick(w, 0, 0, 0, 0.3)
+	t.leaving = pick(w, 0, 0, 0.2)
 	t.nemesis = pick(w, 0, 0, 0.3, 0.7)
 	t.timeout = pick(w, 30*time.Millisecond, 100*time.Millisecond, 200*time.Millisecond, operationTimeout)
 	t.patience = pick(w, 20*time.Millisecond, 100*time.Millisecond, attemptTimeout)
@@ -167,6 +177,10 @@ func (c *cluster) run() {
 	if c.trouble.calm {
 		clients *= 2
 		load /= 4
+	}
+	if c.trouble.crowded && !c.trouble.calm {
+		clients *= 2
+		load /= 2
 	}
 	if c.trouble.falseLeases {
 		for at := c.between(0, lease); at < load-lease; at += 3 * lease {

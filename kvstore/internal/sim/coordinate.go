@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -62,46 +63,101 @@ func (t *task) serveTeller(o *operation, deadline time.Duration) ([]message.Repl
 }
 
 // coordinate runs a transaction whose home is the task's partition.
-func (t *task) coordinate(plan *command.Plan, o *operation, deadline time.Duration) (replies []message.Reply, err error) {
+func (t *task) coordinate(plan *command.Plan, o *operation, deadline time.Duration) ([]message.Reply, error) {
 	c := t.c
 	table := t.node.transactions()
 	if table == nil {
 		return nil, errNotServing
 	}
-	answered := false
-	answer := func(result []message.Reply, failure error) {
-		if !answered {
-			answered = true
-			replies = result
-			err = failure
-			t.wake()
+	c.operations[plan] = o
+	s := &sender{task: t, deadline: deadline, home: t.node}
+	if plan.Reserves {
+		return txn.ReserveKeys(s, plan)
+	}
+	if !plan.Writes {
+		answers, err := table.Read(s, plan)
+		if err == nil {
+			c.count(freeReads)
+			return answers[0].Replies, answers[0].Err
 		}
+		if !errors.Is(err, txn.ErrChanged) {
+			return nil, err
+		}
+		c.count(lockedReads)
 	}
 
-	// The coordinator has a task of its own, because it may go on after the answer.
-	s := &sender{deadline: deadline, home: t.node, op: o}
-	c.spawn(t.node, func(own *task) {
-		s.task = own
-		own.preempt()
-		early := answer
-		if c.rng.IntN(2) == 0 {
-			early = nil
-		}
-		result, failure := table.Coordinate(s, plan, partitionOf, early)
-		s.echo()
-		answer(result, failure)
-	})
-	t.await(forever, func() bool { return answered })
-
+	member := &txn.Member{
+		Plans:    []*command.Plan{plan},
+		Home:     t.node.w.partition,
+		Deadline: time.Time{}.Add(deadline),
+		Wake:     t.wake,
+	}
+	answers, err := t.transact(member, table.HasReserved(plan), deadline)
 	if errors.Is(err, errUnknown) {
 		c.count(undecided)
 	}
-	if err == nil && o.isRead() {
-		if s.locked {
-			c.count(lockedReads)
-		} else {
-			c.count(freeReads)
-		}
+	if err != nil {
+		return nil, err
 	}
-	return replies, err
+	return answers[0].Replies, answers[0].Err
+}
+
+// transact passes a member to the waitlist of the node, and waits for its answers.
+func (t *task) transact(member *txn.Member, alone bool, deadline time.Duration) (answers []command.Answer, err error) {
+	c := t.c
+	waitlist := t.node.waitlist(c)
+	done := false
+	isDone := func() bool {
+		answers, done, err = waitlist.Result(member)
+		return done
+	}
+	if !alone {
+		waitlist.Join(member)
+		patience := forever // without faults, the waitlist itself must give each member its turn
+		if !c.trouble.calm {
+			patience = c.now + c.trouble.patience
+		}
+		t.await(min(deadline, patience), isDone)
+	}
+	waitlist.StartAlone(member)
+	if !c.healing && c.chance(c.trouble.leaving) {
+		deadline = c.now + c.someTime()
+	}
+	if t.await(deadline, isDone) {
+		if errors.Is(err, api.ErrUnavailable) {
+			err = errNotServing
+		}
+		return answers, err
+	}
+	c.count(departures)
+	if waitlist.Leave(member) && member.Writes() {
+		return nil, errUnknown
+	}
+	return nil, errNotServing
+}
+
+// waitlist returns the waitlist of the node's process.
+func (n *node) waitlist(c *cluster) *txn.Waitlist {
+	if n.members == nil {
+		n.members = txn.NewWaitlist(func(group *txn.Group) {
+			c.spawn(n, func(t *task) { t.coordinateGroup(group) })
+		})
+	}
+	return n.members
+}
+
+// coordinateGroup is the task of a coordinator.
+func (t *task) coordinateGroup(group *txn.Group) {
+	t.preempt()
+	table := t.node.transactions()
+	if table == nil {
+		group.Fail(errNotServing)
+		return
+	}
+	if len(group.Members) > 1 {
+		t.c.count(groups)
+	}
+	s := &sender{task: t, deadline: group.Deadline().Sub(time.Time{}), home: t.node, group: group}
+	table.Coordinate(s, group)
+	s.echo()
 }

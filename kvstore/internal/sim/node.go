@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/disk"
 )
 
@@ -56,6 +57,8 @@ type node struct {
 	beginning []*env
 	// recovering is set while a task recovers transactions.
 	recovering bool
+	// members is nil until the process has coordinated a transaction.
+	members *txn.Waitlist
 
 	leaseEnd time.Duration // on the node's clock
 	leaseFor uint64        // session incarnation
@@ -97,6 +100,7 @@ func (n *node) start() {
 	n.primary = primary.NewPartition(w.partition, new(primary.Absences), latchOf)
 	n.beginning = nil
 	n.recovering = false
+	n.members = nil
 	cfg := partition.DefaultConfig(n.name, n.disk.Store)
 	cfg.SilentAfter, cfg.SurveyTimeout = 300*time.Millisecond, 5*time.Second
 	cfg.TailBytes, cfg.MaxBatchBytes = 60, 200

@@ -17,7 +17,7 @@ var (
 	// errNotServing: nothing was executed.
 	errNotServing = primary.ErrNotServing
 	// errUnknown: the node lost its role while the write was being replicated.
-	errUnknown = errors.New("outcome unknown")
+	errUnknown error = api.ErrOutcomeUnknown
 )
 
 // waiter is a request that waits for the commit of an LSN, or for the confirmation of a ticket.

@@ -67,9 +67,8 @@ type sender struct {
 	deadline time.Duration
 	// home is the node of the task, which executes the local steps. It is nil for a backup.
 	home *node
-	// op is the request that is coordinated, and locked is set when it has asked for a lock.
-	op     *operation
-	locked bool
+	// group has the requests that are coordinated with locks.
+	group *txn.Group
 	// sent are the messages so far.
 	sent []envelope
 }
@@ -111,6 +110,8 @@ func (s *sender) echo() {
 	s.task.await(c.now+pick(c.world, c.someTime(), time.Second), func() bool { return delivered })
 }
 
+func (*sender) PartitionOf(key []byte) uint32 { return partitionOf(key) }
+
 func (s *sender) Do(steps ...*txn.Step) {
 	if len(steps) == 0 {
 		return
@@ -135,13 +136,12 @@ func (s *sender) send(t *task, step *txn.Step) ([]message.Reply, error) {
 	deadline := s.deadline
 	switch {
 	case step.Kind.Local():
-		return t.execute(step.Plan, step, s.op, deadline)
+		t.group = s.group
+		return t.execute(step.Plan, step, nil, deadline)
 	case step.Kind == txn.Finish || step.Kind == txn.Resume:
 		deadline = c.now + c.trouble.patience
-	case step.Kind == txn.Lock || step.Kind == txn.TryLock:
-		s.locked = true
 	}
-	if step.Kind == txn.Finish && s.op == nil && step.Partition != s.home.w.partition {
+	if step.Kind == txn.Finish && s.group == nil && step.Partition != s.home.w.partition {
 		c.count(recoveries)
 	}
 	e := envelope{step.Partition, step.Message()}

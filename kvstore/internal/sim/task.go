@@ -3,6 +3,7 @@ package sim
 import (
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/sim/schedule"
 )
 
@@ -15,6 +16,9 @@ type task struct {
 	// node is where the task runs, or nil for a client. The task ends with the process.
 	node    *node
 	process uint64
+
+	// group has the requests for which the task executes a local step, or is nil.
+	group *txn.Group
 
 	// run is the work of the task. It is nil when the task has ended.
 	run       func(*task)

@@ -135,6 +135,9 @@ func (l *teller) send(t *task, o *operation, timeout time.Duration) ([]api.Resul
 		o.batch.Commands[i] = o.steps[i].Command
 		home = max(home, partitionOf(o.steps[i].Key))
 	}
+	if l.c.trouble.anyHome && o.batch.ID == nil && !o.scan && len(o.steps) > 1 {
+		home = uint32(l.c.rng.IntN(len(l.c.parts)))
+	}
 	replies, err := t.ask(home, timeout, o.batch.ID != nil, func(t *task, deadline time.Duration) ([]message.Reply, error) {
 		return t.serveTeller(o, deadline)
 	})

@@ -73,6 +73,8 @@ const (
 	idleFinishes
 	sameAnswers
 	reservations
+	groups
+	departures
 	backups
 	brokenPauses
 	equalMarks
@@ -87,8 +89,8 @@ var countNames = [numCounts]string{
 	"equal copies", "damaged copies", "replaced copies", "losses noticed",
 	"scans", "rises of min-in-sync", "falls of min-in-sync", "released copies",
 	"committed transactions", "reads without locks", "reads with locks", "busy locks", "waits for keys", "decisions of unknown outcome",
-	"recovered effects", "inquiries", "repeated finishes", "equal answers", "reservations", "backups", "broken pauses", "equal marks",
-	"scans behind a barrier", "ambushes",
+	"recovered effects", "inquiries", "repeated finishes", "equal answers", "reservations", "groups", "members that gave up",
+	"backups", "broken pauses", "equal marks", "scans behind a barrier", "ambushes",
 }
 
 func (c Counts) String() string {

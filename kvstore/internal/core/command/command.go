@@ -66,9 +66,12 @@ var (
 
 // The commands behind WATCH. Stamp replies with a word for the state of each key. Unchanged takes
 // pairs of a key and its word, and fails with [api.ErrConditionFailed] if a key was written since.
+// Owner takes the client of a request ID with the number 0, and lets its request use the reservations
+// of that ID.
 const (
 	Stamp     = "watch.stamp"
 	Unchanged = "watch.unchanged"
+	Owner     = "watch.owner"
 )
 
 // table has all commands. The columns are name, arity, operation, keys, reads, proof and function.
@@ -87,6 +90,7 @@ var table = index([]Spec{
 	operation(api.OpReserve, opReserve),
 	{Stamp, -2, api.OpGet, eachKey, readsHead, noProof, stamp},
 	{Unchanged, -3, api.OpGet, keyPairs, readsHead, noProof, unchanged},
+	{Owner, 2, api.OpGet, Keys{}, readsValue, noProof, owner},
 	{Select, 2, api.OpGet, Keys{}, readsValue, noProof, selectDatabase},
 	{Call, 6, OpCall, oneKey, readsValue, noProof, call},
 	{Deliver, 4, OpCall, twoKeys, readsValue, noProof, deliver},

@@ -30,6 +30,8 @@ type Outcome struct {
 	// Replies has one reply per command. Versions that the request itself creates
 	// are missing until [Outcome.Written] fills them in.
 	Replies []message.Reply
+	// Answers takes the place of Replies and Refused for a [Group]. It has one for each member.
+	Answers []Answer
 	// ValidUntil is when the first value expires that the request has seen.
 	ValidUntil uint64
 
@@ -67,6 +69,9 @@ func (tx *Tx) Evaluate(plan *Plan, now Time, source Source, dst []message.Reply)
 		tx.read(tx.storedEntry(key), false) // a read deletes an expired value
 	}
 	tx.fetchAll(plan.fetch, plan.budget)
+	if plan.Members != nil {
+		return tx.runGroup()
+	}
 	if plan.memory != nil {
 		return tx.runOnce(dst)
 	}
@@ -76,35 +81,47 @@ func (tx *Tx) Evaluate(plan *Plan, now Time, source Source, dst []message.Reply)
 
 // readsOneKey reports whether the plan is a client's read of at most one key. See [Want.Latest].
 func (p *Plan) readsOneKey() bool {
-	return !p.Writes && len(p.Keys) <= 1 && p.sweep == nil && p.fetch == nil
+	return !p.Writes && len(p.Keys) <= 1 && p.sweep == nil && p.fetch == nil && p.Remote == nil && p.Members == nil
 }
 
 // runOnce evaluates a request with an ID. It returns the remembered answer if there is one.
 // Otherwise it runs the commands, and adds an effect that remembers their answer.
 func (tx *Tx) runOnce(dst []message.Reply) (Outcome, error) {
 	plan := tx.plan
-	before, err := tx.source.Item(plan.memory, Want{Value: true, Latest: true})
-	if err != nil {
-		return Outcome{}, err
-	}
-	if before.Found && !before.Expired(tx.now.Clock) {
-		return recall(plan, before)
+	earlier, found, err := tx.recall(plan)
+	if found || err != nil {
+		return earlier, err
 	}
 	// Outcomes without effects are remembered too. An earlier attempt of this request
 	// may still be in flight, and it must get the same answer.
 	outcome := tx.run(dst)
-	remember := effect.Effect{
-		Kind:    effect.Set,
-		Key:     plan.memory,
-		Value:   outcome.memory(plan),
-		Expires: tx.now.Clock + api.RememberedFor,
-	}
+	remember := tx.memoryEffect(plan, &outcome)
 	if size := tx.written + cost(remember); outcome.Refused == nil && size > maxEntry {
 		outcome = tx.refuse(errEntryWithAnswer(size))
 		remember.Value = outcome.memory(plan)
 	}
 	outcome.Effects = append(outcome.Effects, remember)
 	return outcome, tx.failure
+}
+
+// recall returns the remembered answer to a request with an ID, if there is one.
+func (tx *Tx) recall(plan *Plan) (_ Outcome, found bool, err error) {
+	before, err := tx.source.Item(plan.memory, Want{Value: true, Latest: true})
+	if err != nil || !before.Found || before.Expired(tx.now.Clock) {
+		return Outcome{}, false, err
+	}
+	outcome, err := recall(plan, before)
+	return outcome, true, err
+}
+
+// memoryEffect returns the effect that remembers the answer to a request with an ID.
+func (tx *Tx) memoryEffect(plan *Plan, outcome *Outcome) effect.Effect {
+	return effect.Effect{
+		Kind:    effect.Set,
+		Key:     plan.memory,
+		Value:   outcome.memory(plan),
+		Expires: tx.now.Clock + api.RememberedFor,
+	}
 }
 
 // run runs the commands. It checks the limits after each, before copies of values add up.

@@ -83,3 +83,6 @@ func unchanged(tx *Tx, a args) (reply, error) {
 	}
 	return message.OK, nil
 }
+
+// owner implements [Owner], which has had its effect before the evaluation.
+func owner(*Tx, args) (reply, error) { return message.OK, nil }

@@ -79,10 +79,14 @@ func (p *Plan) Reserved() []message.Reply {
 
 // Owner returns the name under which the request reserves keys and uses reservations, or "".
 func (p *Plan) Owner() string {
-	if p.ID == nil {
+	switch {
+	case p.ID != nil:
+		return string(RememberedKey(*p.ID))
+	case p.owner != nil:
+		return string(RememberedKey(api.RequestID{Client: string(p.owner)}))
+	default:
 		return ""
 	}
-	return string(RememberedKey(*p.ID))
 }
 
 func isOperation(args message.Args) bool {

@@ -20,7 +20,7 @@ const MaxRequestBytes = 3 << 20
 //   - Each command has a row, and a number of arguments that the row takes. The rights cover it.
 //   - Keys has every key that the commands name, and none is empty or too long.
 //   - A plan with an ID has only operations. One that Calls has only that command.
-//   - A plan from Fetch or Sweep has no commands.
+//   - A plan from Fetch, Sweep or [Group] has no commands.
 //   - A plan that does not write may still delete values that have expired.
 type Plan struct {
 	message.Request
@@ -41,8 +41,15 @@ type Plan struct {
 	// Calls is set for a command that runs a method. The primary then sets Methods, if it has any.
 	Calls   bool
 	Methods Methods
-	// Scripts runs the scripts. The node that evaluates the request sets it.
-	Scripts Scripts
+	// HasScripts is set if a command is a script. The node that evaluates the request sets Scripts.
+	HasScripts bool
+	Scripts    Scripts
+	// Extends is set if a [Group] may add the keys that these scripts have not declared. Only the
+	// client's node can allow that, because it knows the rights.
+	Extends bool
+	// Members are the requests of a Group. Overdue, if set, ends its evaluation before a script.
+	Members []*Plan
+	Overdue func() bool
 	// Reserves is set if the commands are [api.OpReserve].
 	Reserves bool
 	// Remote has the keys of other partitions, by name.
@@ -58,6 +65,11 @@ type Plan struct {
 	sweep [][]byte
 	// caller is the key of the last answer to the caller of [Call].
 	caller []byte
+	// owner is the argument of [Owner].
+	owner []byte
+	// rights are those of the client, and refusal is the argument of [Refused].
+	rights  Rights
+	refusal error
 }
 
 // Parse makes p the plan of a request, or returns the first error. It reuses the memory of p.
@@ -68,6 +80,7 @@ func (p *Plan) Parse(r message.Request, rights Rights) error {
 		Label:          "batch",
 		Operations:     true,
 		OtherDatabases: r.Database != 0,
+		rights:         rights,
 	}
 	if r.Database < 0 || r.Database >= api.Databases {
 		return refuse("db: %d is out of range: use 0 to %d", r.Database, api.Databases-1)
@@ -93,6 +106,18 @@ func (p *Plan) Parse(r message.Request, rights Rights) error {
 		p.memory = RememberedKey(*r.ID)
 	}
 	return nil
+}
+
+// Clone returns a plan of the same request that shares no memory with it.
+func (p *Plan) Clone() *Plan {
+	if p.refusal != nil {
+		return p
+	}
+	clone := new(Plan)
+	_ = clone.Parse(p.Request.Clone(), nil) // p has passed the same checks
+	clone.rights = p.rights
+	clone.Extends = p.Extends
+	return clone
 }
 
 // checkSize returns an error if the request has too many commands, arguments or bytes.
@@ -186,6 +211,12 @@ func (p *Plan) add(args message.Args, first bool, rights Rights) error {
 	if spec.Writes() {
 		p.Writes = true
 	}
+	if spec.Keys.Counted {
+		p.HasScripts = true
+	}
+	if spec.Name == Owner {
+		p.owner = args[1]
+	}
 	switch spec.Op {
 	case api.OpSet, api.OpIncrement, api.OpAppend, OpCall:
 		p.Adds = true
@@ -208,6 +239,14 @@ func blame(err error, command, commands int) error {
 // Touched returns the keys that no other request may use while this one runs.
 func (p *Plan) Touched() [][]byte {
 	switch {
+	case p.Members != nil:
+		keys := slices.Clip(p.Keys)
+		for _, member := range p.Members {
+			if member.memory != nil {
+				keys = append(keys, member.memory[1:])
+			}
+		}
+		return keys
 	case p.memory != nil:
 		return append(slices.Clip(p.Keys), p.memory[1:])
 	case p.caller != nil:

@@ -28,6 +28,9 @@ type State struct {
 	// Key is encoded for the log.
 	Key   []byte
 	Depth Depth
+	// Writers is the number of members of a [Group] that may write the key, or report the version of
+	// such a write. With more than one, the key needs a lock, and as many positions in its log.
+	Writers int
 	// Skipped is set if the value was not fetched, because the request has too many bytes already.
 	Skipped bool
 	Item
@@ -46,17 +49,40 @@ type Remote struct {
 
 // Wants returns the keys of the request, each once, with the depth to which it may read them.
 func (p *Plan) Wants() []State {
-	states := make([]State, 0, len(p.Keys))
-	index := make(map[string]int, len(p.Keys))
-	for key, depth := range p.storedKeys {
-		if i, known := index[string(key)]; known {
-			states[i].Depth = max(states[i].Depth, depth)
-			continue
-		}
-		index[string(key)] = len(states)
-		states = append(states, State{Key: key, Depth: depth})
+	w := wants{
+		states:     make([]State, 0, len(p.Keys)),
+		lastWriter: make([]*Plan, 0, len(p.Keys)),
+		index:      make(map[string]int, len(p.Keys)),
 	}
-	return states
+	w.add(p, false)
+	for _, member := range p.Members {
+		w.add(member, p.Writes && (member.Writes || member.Operations))
+	}
+	return w.states
+}
+
+// wants collects the result of [Plan.Wants]. lastWriter has an item for each state.
+type wants struct {
+	states     []State
+	lastWriter []*Plan
+	index      map[string]int
+}
+
+func (w *wants) add(p *Plan, isWriter bool) {
+	for key, depth := range p.storedKeys {
+		i, known := w.index[string(key)]
+		if !known {
+			i = len(w.states)
+			w.index[string(key)] = i
+			w.states = append(w.states, State{Key: key})
+			w.lastWriter = append(w.lastWriter, nil)
+		}
+		w.states[i].Depth = max(w.states[i].Depth, depth)
+		if isWriter && w.lastWriter[i] != p {
+			w.lastWriter[i] = p
+			w.states[i].Writers++
+		}
+	}
 }
 
 // Fetch returns a plan that fills in the states, and deletes the values that have expired. It
@@ -142,7 +168,9 @@ func (tx *Tx) absence(e *entry) string {
 
 // version gives a result the version that the request writes to a key, now or when it is known.
 func (tx *Tx) version(r *api.Result, key []byte) {
-	if remote := tx.remote[string(key)]; remote != nil {
+	if tx.group != nil {
+		tx.group.describe(r, key)
+	} else if remote := tx.remote[string(key)]; remote != nil {
 		r.Version = Version(remote.Version)
 	} else {
 		tx.unversioned = append(tx.unversioned, r)

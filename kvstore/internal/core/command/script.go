@@ -128,6 +128,9 @@ func eval(tx *Tx, a args) (reply, error) {
 	r, err := tx.plan.Scripts.Run(s)
 	if tx.failure == nil && len(s.keys.missing) > 0 {
 		isThis := func(other args) bool { return &other[0] == &a[0] }
+		if tx.plan.Extends {
+			s.keep() // the group uses the writes as a guess
+		}
 		tx.failure = s.errUndeclared(slices.IndexFunc(tx.plan.Commands, isThis))
 	}
 	if tx.failure != nil || err != nil {

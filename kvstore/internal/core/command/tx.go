@@ -90,6 +90,8 @@ type Tx struct {
 	methods Methods
 	remote  map[string]*Remote
 	now     Time
+	// group is set in the transaction of a member.
+	group *group
 	// latest is [Want.Latest] for the next read.
 	latest bool
 	// keepsExpired is [Plan.KeepsExpired].

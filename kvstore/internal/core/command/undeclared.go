@@ -14,7 +14,7 @@ import (
 
 // A request has latches, locks and rights only for its keys. If a script uses others, they appear
 // absent, so that one run finds many. The run then fails and names them, and the client's node
-// repeats the request with these keys.
+// repeats the request with these keys. A [Group] does that itself, and keeps its locks meanwhile.
 
 // The commands of a repeated script. They are like EVAL and EVAL_RO with more keys. Their last
 // argument has the number of keys that the script sees, and its seed.
@@ -96,13 +96,59 @@ func (s *Script) errUndeclared(command int) error {
 		With("reason", reasonUndeclared).With("keys", base64.StdEncoding.EncodeToString(b))
 }
 
+func isUndeclared(err error) bool {
+	e, ok := errors.AsType[*api.Error](err)
+	return ok && e.Details["reason"] == reasonUndeclared
+}
+
+// Incomplete is the error of a [Group] whose scripts have used keys that it lacks.
+type Incomplete struct{ lacking []lack }
+
+// lack is the error of one member with such a script.
+type lack struct {
+	member int
+	err    error
+}
+
+func (*Incomplete) Error() string { return "the scripts keep using keys that they have not declared" }
+
+// Extend returns the group with the keys that it has lacked.
+func (p *Plan) Extend(incomplete *Incomplete) *Plan {
+	members := slices.Clone(p.Members)
+	for i, l := range incomplete.lacking {
+		member := members[l.member]
+		extended, err := member.repeated(l.err)
+		switch {
+		case err == nil:
+			members[l.member] = extended
+		case i == 0: // the later ones have run on guesses, and may not need these keys
+			members[l.member] = Refused(member.Label, err)
+		}
+	}
+	return Group(members)
+}
+
+// repeated returns the plan with the keys that an error names.
+func (p *Plan) repeated(undeclared error) (*Plan, error) {
+	commands, err := Repeat(p.Commands, undeclared, p.rights)
+	if err != nil {
+		return nil, err
+	}
+	next := new(Plan)
+	if err := next.Parse(message.Request{Commands: commands, Database: p.Database}, p.rights); err != nil {
+		return nil, err
+	}
+	next.Extends = true
+	return next, nil
+}
+
 // Repeat returns the next attempt for commands that have failed with err, if a script among them has
 // used keys that they lack. Otherwise it returns the error for the client. rights may be nil.
 func Repeat(commands []args, err error, rights Rights) ([]args, error) {
-	e, ok := errors.AsType[*api.Error](err)
-	if !ok || e.Details["reason"] != reasonUndeclared {
+	if !isUndeclared(err) {
 		return nil, err
 	}
+	e, _ := errors.AsType[*api.Error](err)
 	b, _ := base64.StdEncoding.DecodeString(e.Details["keys"]) // the decoder notices a failure
 	d := message.NewDecoder(b)
 	i := d.Unsigned()

@@ -104,6 +104,9 @@ func (x *Execution) IsRead() bool { return !x.appended }
 // says so. If it returns false, the batch is certainly not executed.
 func (x *Execution) OutcomeUnknown() bool { return x.appended && x.outcome.Changes }
 
+// Answers returns the answers to the members of a [command.Group].
+func (x *Execution) Answers() []command.Answer { return x.outcome.Answers }
+
 // Answer returns the replies to the batch, or the reason why it was refused.
 func (x *Execution) Answer() ([]message.Reply, error) {
 	if x.outcome.Refused != nil {

@@ -160,11 +160,12 @@ func (a *Attempt) append(table *txn.Table) error {
 
 	a.Log.Lock()
 	defer a.Log.Unlock()
-	if _, _, err := a.Log.Last(a.epoch); err != nil {
+	logEnd, _, err := a.Log.Last(a.epoch)
+	if err != nil {
 		return err // the keys may have changed under another primary
 	}
 	if a.Step != nil {
-		table.Effects(a.Step, result)
+		table.Effects(a.Step, result, logEnd)
 		entry, err = a.Log.Encode(result.Effects())
 		if err != nil {
 			return err
@@ -187,6 +188,13 @@ func (a *Attempt) append(table *txn.Table) error {
 // appendEntry adds the entry to the log, and shows it to later requests. The caller holds the lock.
 func (a *Attempt) appendEntry(table *txn.Table, entry []byte) error {
 	defer a.stopOnPanic()
+	if a.Step != nil {
+		for range a.Step.EmptyEntries() {
+			if _, err := a.Log.Append(nil); err != nil {
+				return err
+			}
+		}
+	}
 	at, err := a.Log.Append(entry)
 	if err != nil {
 		return err

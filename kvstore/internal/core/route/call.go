@@ -99,8 +99,8 @@ func (c *call) parse(request message.Request) error {
 	}
 }
 
-// parseCommands checks the commands and the caller's rights. It chooses the highest partition of the
-// keys, which is the home if the request is a transaction.
+// parseCommands checks the commands and the caller's rights. It chooses the partition, which is the
+// home if the request is a transaction.
 func (c *call) parseCommands(request message.Request) error {
 	c.plan.Keys = c.oneKey[:0]
 	if err := c.plan.Parse(request, c.caller.Rights); err != nil {
@@ -134,6 +134,12 @@ func (c *call) parseCommands(request message.Request) error {
 	c.coordinated = several || c.plan.Reserves
 	if c.elsewhere == Redirect && !inOneSlot(c.plan.Keys) { // a redirection names only one
 		c.elsewhere = Forward
+	}
+	if several && !c.plan.Writes && c.elsewhere == Forward {
+		// A read stores nothing in its home, so it need not travel to a certain one.
+		if local := c.router.localPartition(m, c.plan.Keys); local >= 0 {
+			c.partition = local
+		}
 	}
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -37,9 +36,6 @@ type Caller struct {
 	Forwarded bool
 	// Rights are nil if the caller may do everything.
 	Rights command.Rights
-	// Early, if set, may get the answer to a transaction while its last writes are under way.
-	// [Router.Do] returns the same answer afterwards.
-	Early func([]message.Reply, error)
 	// Database is the database of the requests that name none.
 	Database int
 

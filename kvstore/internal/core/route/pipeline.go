@@ -80,19 +80,21 @@ func (c *call) Wait() ([]message.Reply, error) {
 // later write leaves the node. The node could otherwise lose the earlier writes and not the later one,
 // and the client would get no error for them.
 func (c *call) awaitLocalWrites() {
-	if !c.plan.Writes {
-		return
+	if c.plan.Writes {
+		c.router.awaitLocalWrites(c.caller)
 	}
-	caller := c.caller
+}
+
+func (rt *Router) awaitLocalWrites(caller *Caller) {
 	for {
 		caller.localWrites = slices.DeleteFunc(caller.localWrites, (*call).survivesCrash)
 		if len(caller.localWrites) == 0 {
 			return
 		}
 		oldest := caller.localWrites[0]
-		c.router.engine.SendEntries()
+		rt.engine.SendEntries()
 		if len(oldest.route.Partition.InSync) < 2 { // no other replica can receive it, so it needs the disk
-			c.router.replicas.FlushPipelines(caller.Task)
+			rt.replicas.FlushPipelines(caller.Task)
 		}
 		if !caller.sleep(oldest.local.Deadline()) {
 			for _, earlier := range caller.localWrites {

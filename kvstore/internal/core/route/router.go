@@ -14,7 +14,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 // Cluster is the part of the control plane that a router uses.
@@ -45,6 +47,9 @@ type Router struct {
 	// streams carry requests to other primaries.
 	streams      stream.Pool
 	interpreters interpreters
+	// waitlist makes groups of this node's transactions, and coordinators executes them.
+	waitlist     *txn.Waitlist
+	coordinators *task.Runner
 
 	// started is closed when requests no longer wait for the node's first map.
 	started chan struct{}
@@ -73,6 +78,8 @@ func New(opts Options) (*Router, error) {
 	rt.streams.MinPause = 10 * time.Millisecond
 	rt.streams.MaxPause = 50 * time.Millisecond
 
+	rt.waitlist = txn.NewWaitlist(rt.startGroup)
+	rt.coordinators = task.NewRunner()
 	rt.running, rt.stop = context.WithCancel(context.Background())
 	rt.background.Go(func() { rt.followStart(rt.running) })
 	rt.background.Go(func() { rt.recoverTransactions(rt.running) })
@@ -83,6 +90,7 @@ func New(opts Options) (*Router, error) {
 func (rt *Router) Close() {
 	rt.stop()
 	rt.background.Wait()
+	rt.coordinators.Close()
 	rt.streams.Close()
 }
 

@@ -1,23 +1,42 @@
 package route
 
 import (
-	"context"
-	"crypto/rand"
-	"sync"
+	"errors"
+	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// This file sends the steps of package txn.
+// This file starts the coordinators of package txn. One that takes locks has a task of its own,
+// because it may work for many callers, and goes on after their answers.
 
-var errOnePartition = api.Errorf(api.CodeBadRequest, "commands: the keys are in different partitions, and the cluster does not use protocol %d yet: "+
-	"finish the upgrade of all nodes, or use the same {tag} in all keys", protocol.Transactions)
+const (
+	// maxWaitlistTime is how long a transaction waits for a group. The one before it may be stuck on
+	// keys that this one does not need.
+	maxWaitlistTime = 500 * time.Millisecond
+	// reportTime is how much earlier than its caller a coordinator gives up, so that the caller
+	// learns the reason.
+	reportTime = 5 * time.Millisecond
+	// manyReadKeys is the number of keys above which a read leaves its round. Its steps then no longer
+	// share system calls.
+	manyReadKeys = 512
+)
+
+var (
+	errOnePartition = api.Errorf(api.CodeBadRequest, "commands: the keys are in different partitions, and the cluster does not use protocol %d yet: "+
+		"finish the upgrade of all nodes, or use the same {tag} in all keys", protocol.Transactions)
+	errNoTurn = api.Errorf(api.CodeUnavailable, "the transaction has waited too long for its keys, and was not executed: "+
+		"retry, and check that all partitions have a primary")
+	errUncommitted = api.Errorf(api.CodeOutcomeUnknown, "the transaction was not acknowledged by every in-sync replica in time; it may still be executed")
+)
 
 // coordinate executes a request on the primary of its home, and waits for the result.
 func (c *call) coordinate(home *replica.Replica) error {
@@ -26,123 +45,131 @@ func (c *call) coordinate(home *replica.Replica) error {
 	if err != nil {
 		return err
 	}
-	if err := home.Admit(&c.plan); err != nil {
+	if c.plan.Reserves {
+		sender := c.router.newSender(c.caller, home, c.deadline)
+		c.replies, err = txn.ReserveKeys(sender, &c.plan)
+		sender.close()
 		return err
 	}
-	if len(c.plan.Keys) > replica.ManyKeys {
-		c.caller.Task.Leave()
-		defer c.caller.Task.Return()
-	}
 
-	sender, _ := stepSenders.Get().(*stepSender)
-	*sender = stepSender{router: c.router, caller: c.caller, deadline: c.deadline, home: home}
-	defer func() {
-		*sender = stepSender{}
-		stepSenders.Put(sender)
-	}()
-	partitionOf := func(key []byte) uint32 {
-		partition, _ := c.router.Partition(key) // the node has a map
-		return uint32(partition)
+	var answers []command.Answer
+	if !c.plan.Writes {
+		answers, err = c.router.read(c.caller, home, &c.plan, c.deadline)
 	}
-	c.replies, err = table.Coordinate(sender, &c.plan, partitionOf, c.caller.Early)
-	return err
+	if c.plan.Writes || errors.Is(err, txn.ErrChanged) {
+		member := &txn.Member{Plans: []*command.Plan{c.plan.Clone()}, Home: home.ID()}
+		// A group would wait for a reservation, and its owner for the group.
+		alone := table.HasReserved(&c.plan) || c.router.cluster.Map().Protocol < protocol.Groups
+		answers, err = c.router.transact(c.caller, member, alone, c.deadline)
+	}
+	if err != nil {
+		return err
+	}
+	c.replies = answers[0].Replies
+	return answers[0].Err
 }
 
-// stepSender implements [txn.Cluster]. Each step is a call, like the request of a client.
-type stepSender struct {
-	router   *Router
-	caller   *Caller
-	deadline time.Time
-	// home executes the local steps.
-	home *replica.Replica
-	// uncancelled sends the steps that must go on if the client disconnects.
-	uncancelled Caller
-	// oneCall is the memory for a single step.
-	oneCall [1]call
+// read executes a plan that does not write, on the task of the caller. See [txn.Table.Read].
+func (rt *Router) read(caller *Caller, home *replica.Replica, plan *command.Plan, deadline time.Time) ([]command.Answer, error) {
+	table, err := home.Transactions(caller.Task)
+	if err != nil {
+		return nil, err
+	}
+	if len(plan.Keys) > manyReadKeys {
+		caller.Task.Leave()
+		defer caller.Task.Return()
+	}
+	sender := rt.newSender(caller, home, deadline)
+	if plan.Members != nil {
+		sender.share()
+	}
+	answers, err := table.Read(sender, plan)
+	sender.close()
+	return answers, err
 }
 
-var stepSenders = sync.Pool{New: func() any { return new(stepSender) }}
-
-func (s *stepSender) Do(steps ...*txn.Step) {
-	calls := s.oneCall[:]
-	if len(steps) > 1 {
-		calls = make([]call, len(steps))
-	}
+// transact has a coordinator execute a member, and waits for its answers.
+func (rt *Router) transact(caller *Caller, member *txn.Member, alone bool, deadline time.Time) ([]command.Answer, error) {
 	now := time.Now()
-	for i, step := range steps {
-		s.begin(&calls[i], step, now)
+	member.Deadline = deadline.Add(-min(reportTime, deadline.Sub(now)/8))
+	member.Wake = caller.Task.Wake
+	if alone {
+		rt.waitlist.StartAlone(member)
+	} else {
+		rt.waitlist.Join(member)
 	}
-	for i, step := range steps {
-		c := &calls[i]
-		if step.Kind.Local() {
-			c.await()
-			step.Answered(c.replies, c.err)
-		} else {
-			step.Answered(c.finish())
+
+	aloneFrom := now.Add(min(maxWaitlistTime, deadline.Sub(now)/2))
+	for {
+		answers, done, err := rt.waitlist.Result(member)
+		if done {
+			return answers, err
+		}
+		if !time.Now().Before(aloneFrom) {
+			rt.waitlist.StartAlone(member)
+		}
+		if !caller.sleep(deadline) {
+			return nil, rt.giveUp(member)
 		}
 	}
 }
 
-func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
-	*c = call{
-		router:    s.router,
-		caller:    s.caller,
-		step:      step,
-		start:     now,
-		deadline:  s.deadline,
-		partition: int(step.Partition),
+// giveUp removes a member whose time is up, and returns its error.
+func (rt *Router) giveUp(member *txn.Member) error {
+	mayExecute := rt.waitlist.Leave(member)
+	if mayExecute && member.Writes() {
+		return errUncommitted
 	}
-	if step.Kind == txn.Finish || step.Kind == txn.Resume {
-		s.uncancelled = Caller{Context: s.router.running, Task: s.caller.Task}
-		c.caller = &s.uncancelled
-		c.deadline = now.Add(readTimeout)
-	}
-	if step.Kind.Local() {
-		c.err = c.startLocally(s.home)
-		return
-	}
-
-	c.plan = *step.Plan
-	patience := min(engine.RouteTimeout, c.deadline.Sub(now))
-	if step.Kind.Optional() {
-		patience = 0 // one attempt
-	}
-	c.setRoute(now.Add(patience))
-	c.begin()
+	return errNoTurn
 }
 
-// parseStep checks a step that another node has sent.
-func (c *call) parseStep(request message.Request) error {
-	m := c.router.cluster.Map()
-	if m == nil {
-		return ErrNoMap(c.router.cluster)
+// startGroup starts the coordinator of a group.
+func (rt *Router) startGroup(group *txn.Group) {
+	rt.coordinators.Go(func(t *task.Task) {
+		defer rt.Recover(group.Fail)
+		if err := rt.coordinateGroup(t, group); err != nil {
+			group.Fail(err)
+		}
+	})
+}
+
+// coordinateGroup executes a group. It returns an error only if the group cannot begin.
+func (rt *Router) coordinateGroup(t *task.Task, group *txn.Group) error {
+	local := rt.engine.Replica(group.Home)
+	if local == nil || rt.running.Err() != nil {
+		return engine.ErrNotServing
 	}
-	step, err := txn.ParseStep(request)
+	home := replica.Of(local)
+	table, err := home.Transactions(t)
 	if err != nil {
 		return err
 	}
-	c.step = step
-	if !step.Within(len(m.Partitions)) {
-		return api.Errorf(api.CodeBadRequest, "commands: the step names a partition that does not exist")
+	plan := group.Plan()
+	if err := home.Admit(plan); err != nil {
+		return err
 	}
-	c.plan = *step.Plan
-	c.partition = int(step.Partition)
+	if len(plan.Keys) > txn.MaxGroupKeys {
+		t.Leave()
+		defer t.Return()
+	}
+
+	sender := rt.newSender(nil, home, group.Deadline())
+	sender.caller = sender.detached(t)
+	if group.Shared() {
+		sender.share()
+	}
+	table.Coordinate(sender, group)
+	sender.close()
 	return nil
 }
 
-// BetweenTransactions calls f while no transaction across partitions is partly applied. They wait
-// meanwhile, so f must be quick. See [txn.Between] for the result. Without an error from f, the
-// error is of package api.
-func (rt *Router) BetweenTransactions(ctx context.Context, f func(context.Context) error) (mark string, err error) {
-	m := rt.cluster.Map()
-	if m == nil {
-		return "", ErrNoMap(rt.cluster)
+// localPartition returns the partition of one of the keys whose primary is this node, or -1.
+func (rt *Router) localPartition(m *clusterkit.Map, keys [][]byte) int {
+	for _, key := range slices.Backward(keys) {
+		partition, err := rt.Partition(key)
+		if err == nil && m.Partitions[partition].Primary == rt.id {
+			return partition
+		}
 	}
-	if m.Protocol < protocol.Transactions {
-		return "", api.Errorf(api.CodeBadRequest, "the cluster does not use protocol %d yet, so it has no transactions to pause", protocol.Transactions)
-	}
-	caller := Client{}.caller(ctx)
-	defer caller.Task.Close()
-	sender := &stepSender{router: rt, caller: caller, deadline: time.Now().Add(engine.RouteTimeout)}
-	return txn.Between(sender, len(m.Partitions), rand.Text(), func() error { return f(ctx) })
+	return -1
 }

@@ -197,6 +197,7 @@ func halfway(t *testing.T, nodes map[string]*storetest.Node) (keys []string, dec
 	keys, answer = keysApart(nodes["a"], "k")[1:], make(chan string, 1)
 	r := nodes["c"].Redis()
 	r.Want("OK", fmt.Sprintf("MSET %s old %s old", keys[0], keys[1]))
+	await.True(t, "the first intent is deleted", func() bool { return nodes["b"].Records(1, txn.IntentSpace) == 0 })
 	decide = nodes["c"].Latch(2, keys[1])
 	t.Cleanup(decide)
 	r.Elsewhere = route.Refuse

@@ -47,7 +47,7 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 		return false, nil
 	}
 	if t.blocked(w, kind, owner) {
-		if kind == TryLock {
+		if kind == TryLock || kind == Decide && w.Step.impatient {
 			return false, ErrBusy
 		}
 		t.enqueue(w)
@@ -204,14 +204,17 @@ func (t *Table) reserve(keys [][]byte, owner string) {
 	t.contended.Store(true)
 }
 
-// hasReserved reports whether a request has reserved one of its keys in this partition.
-func (t *Table) hasReserved(plan *command.Plan) bool {
+// HasReserved reports whether a request has reserved one of its keys in this partition.
+func (t *Table) HasReserved(plan *command.Plan) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if len(t.reserved) == 0 || plan.ID == nil {
+	if len(t.reserved) == 0 {
 		return false
 	}
 	owner := plan.Owner()
+	if owner == "" {
+		return false
+	}
 	return slices.ContainsFunc(plan.Keys, func(key []byte) bool { return t.reserved[string(key)].owner == owner })
 }
 

@@ -70,16 +70,21 @@ func DecodeIntent(b []byte) (Intent, error) {
 	return i, d.End()
 }
 
-// share is what a committed transaction writes in one other partition.
+// share is what a committed transaction writes to the keys of one intent.
 type share struct {
 	partition uint32
 	intent    partition.Position
 	effects   []effect.Effect
 }
 
-// indexOfShare returns the index of a partition's share, or -1.
-func indexOfShare(shares []share, part uint32) int {
-	return slices.IndexFunc(shares, func(s share) bool { return s.partition == part })
+// isFor reports whether the share belongs to an intent in a partition.
+func (s share) isFor(part uint32, intent partition.Position) bool {
+	return s.partition == part && s.intent == intent
+}
+
+// indexOfShare returns the index of the share for an intent, or -1.
+func indexOfShare(shares []share, part uint32, intent partition.Position) int {
+	return slices.IndexFunc(shares, func(s share) bool { return s.isFor(part, intent) })
 }
 
 func encodeDecision(id ID, shares []share) []byte {

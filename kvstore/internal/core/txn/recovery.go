@@ -107,7 +107,7 @@ func (t *Table) finish(cluster Cluster, steps []*Step) {
 			continue
 		}
 		if d := t.decisionOf(step.id); d != nil {
-			d.shares = slices.DeleteFunc(d.shares, func(s share) bool { return s.partition == step.Partition })
+			d.shares = slices.DeleteFunc(d.shares, func(s share) bool { return s.isFor(step.Partition, step.at) })
 		}
 	}
 	t.changed()

@@ -42,7 +42,7 @@ const (
 
 	// Await waits until no pause is left.
 	Await
-	// Decide executes the request of the client, and commits the transaction.
+	// Decide executes the requests of the clients, and commits the transaction.
 	Decide
 	// Forget deletes the decisions that are no longer needed.
 	Forget
@@ -60,7 +60,7 @@ func (k Kind) Waits() bool {
 // one attempt, and does not wait for a failover.
 func (k Kind) Optional() bool { return k == TryLock || k == Finish || k == Inquire || k == Resume }
 
-// ErrBusy is the answer to a [TryLock] that would have to wait.
+// ErrBusy is the answer to a step that would have to wait, and may not.
 var ErrBusy = api.Errorf(api.CodeConditionFailed, "another transaction uses the keys")
 
 // Step is one request of the protocol to the primary of a partition. It also receives the answer.
@@ -84,6 +84,8 @@ type Step struct {
 	// states are the keys to fetch, within a budget of bytes.
 	states []command.State
 	budget int
+	// spare is the number of empty entries before the intent. Their positions become versions.
+	spare int
 	// at is the position of the intent. In the answer to Drain and in Resume, it is the serial of the
 	// pause. In the answer to Resume, it is the position of the last decision.
 	at      partition.Position
@@ -93,11 +95,16 @@ type Step struct {
 
 	// slots are those of the records that the step writes or deletes.
 	slots []uint32
-	// These fields are the outcome of Decide. shares are the effects for other partitions. appended
-	// is set if the home has logged anything, and answered if that is committed.
-	shares             []share
-	appended, answered bool
-	replies            []message.Reply
+	// group has the members for which a Decide writes. It is nil for a read without locks.
+	group *Group
+	// impatient makes a Decide fail with [ErrBusy] instead of waiting.
+	impatient bool
+	// These fields are the outcome of Decide. shares are the effects for the intents. appended is set
+	// if the home has logged anything, and answered if that is committed. withdrawn is set if it has
+	// dropped the effects, because a member had left.
+	shares                        []share
+	appended, answered, withdrawn bool
+	answers                       []command.Answer
 }
 
 // newStep returns a step for some keys. needs is the plan whose disk space the step needs, or nil.
@@ -141,6 +148,9 @@ func (s *Step) Message() message.Request {
 		b = append(b, byte(s.states[i].Depth))
 		b = message.AppendBytes(b, s.states[i].Key)
 	}
+	if s.spare > 0 { // only groups need them, which begin with protocol 3
+		b = binary.AppendUvarint(b, uint64(s.spare))
+	}
 	return message.Request{Commands: []message.Args{{[]byte(Name), b}}}
 }
 
@@ -162,17 +172,32 @@ func ParseStep(r message.Request) (*Step, error) {
 		states[i].Depth = command.Depth(d.Byte())
 		states[i].Key = d.Bytes()
 	}
-	if errors.Join(err, d.End()) != nil || kind == noStep || kind.Local() || !onlyClientKeys(states, entry.Effects) {
+	var spare uint64
+	if d.More() {
+		spare = d.Unsigned()
+	}
+	invalid := kind == noStep || kind.Local() || spare > maxKeys || !onlyClientKeys(states, entry.Effects)
+	if errors.Join(err, d.End()) != nil || invalid {
 		return nil, api.Errorf(api.CodeBadRequest, "commands: %s: %v", Name, message.ErrInvalid)
 	}
 	s := newStep(kind, part, id, states, budget, nil)
 	s.Plan.Writes = writes
 	s.Plan.Adds = adds
 	s.Plan.Rewrites = rewrites
+	s.spare = int(spare)
 	s.at = at
 	s.owner = string(owner)
 	s.effects = entry.Effects
 	return s, nil
+}
+
+// EmptyEntries returns how many empty entries the primary appends before that of the step. It is
+// valid after [Table.Effects].
+func (s *Step) EmptyEntries() int {
+	if len(s.slots) == 0 {
+		return 0
+	}
+	return s.spare
 }
 
 // Within reports whether the step names only partitions of a cluster with this many.
@@ -198,7 +223,12 @@ func onlyClientKeys(states []command.State, effects []effect.Effect) bool {
 func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 	if s.Kind == Decide {
 		s.answered = true
-		return x.Answer()
+		s.answers = x.Answers()
+		if s.Plan.Members == nil {
+			replies, refusal := x.Answer()
+			s.answers = []command.Answer{{Replies: replies, Err: refusal}}
+		}
+		return nil, nil
 	}
 	b := make([]byte, 0, 64)
 	b = append(b, flag(s.yes))
@@ -214,11 +244,7 @@ func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 // Answered records the result of [Step.Answer], or the error that took its place.
 func (s *Step) Answered(replies []message.Reply, err error) {
 	s.Err = err
-	if err != nil {
-		return
-	}
-	if s.Kind == Decide {
-		s.replies = replies
+	if err != nil || s.Kind == Decide {
 		return
 	}
 	d := message.NewDecoder(replies[0].Bytes)

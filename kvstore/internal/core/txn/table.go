@@ -129,13 +129,14 @@ func (t *Table) load(key, value []byte, at partition.Position) error {
 
 // Effects completes the evaluation of a step with the records to write. The table does not have
 // them yet, so the caller may still give up. The caller holds the lock of the log until [Table.Appended].
-func (t *Table) Effects(s *Step, x *execute.Execution) {
+// logEnd is the LSN of the last entry.
+func (t *Table) Effects(s *Step, x *execute.Execution, logEnd uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	s.slots = nil
 	switch s.Kind {
 	case Lock, TryLock:
-		t.addIntent(s, x)
+		t.addIntent(s, x, logEnd)
 	case Finish:
 		t.removeIntent(s, x)
 	case Inquire:
@@ -147,6 +148,10 @@ func (t *Table) Effects(s *Step, x *execute.Execution) {
 		s.yes = t.resume(s.owner, s.at)
 		s.at = t.decided
 	case Decide:
+		s.withdrawn = s.group != nil && !s.group.seal()
+		if s.withdrawn {
+			x.SetEffects(nil)
+		}
 		x.SetEffects(t.decisionEffects(s, x.Effects()))
 	case Forget:
 		x.SetEffects(t.forgetEffects(s))
@@ -155,7 +160,7 @@ func (t *Table) Effects(s *Step, x *execute.Execution) {
 }
 
 // addIntent makes a Lock write its intent, unless an earlier attempt of the step has done so.
-func (t *Table) addIntent(s *Step, x *execute.Execution) {
+func (t *Table) addIntent(s *Step, x *execute.Execution, logEnd uint64) {
 	if stored := t.intentOf(s); stored != nil {
 		s.at = stored.at
 		x.After = max(x.After, t.last)
@@ -163,6 +168,11 @@ func (t *Table) addIntent(s *Step, x *execute.Execution) {
 	}
 	slot := free(t.intents, 0, func(i *intent) bool { return i == nil })
 	s.slots = []uint32{slot}
+	if s.spare > 0 { // the deletions of expired values come before the first spare version
+		for i := range x.Effects() {
+			x.Effects()[i].Version = partition.Position{Epoch: t.epoch, LSN: logEnd + 1}
+		}
+	}
 	record := Intent{ID: s.id, Keys: s.Plan.Keys}
 	set := effect.Effect{Kind: effect.Set, Key: recordKey(IntentSpace, slot), Value: record.encode()}
 	x.SetEffects(append(x.Effects(), set))
@@ -180,7 +190,7 @@ func (t *Table) removeIntent(s *Step, x *execute.Execution) {
 	x.SetEffects(append(slices.Clip(s.effects), deletion))
 }
 
-// decisionEffects replaces the effects for other partitions by the decision that has them.
+// decisionEffects replaces the effects for locked keys by the decision that has them.
 func (t *Table) decisionEffects(s *Step, all []effect.Effect) (local []effect.Effect) {
 	s.shares = nil
 	for _, e := range all {
@@ -190,12 +200,12 @@ func (t *Table) decisionEffects(s *Step, all []effect.Effect) (local []effect.Ef
 			local = append(local, e)
 			continue
 		}
-		i := indexOfShare(s.shares, remote.Partition)
+		i := indexOfShare(s.shares, remote.Partition, remote.Version)
 		if i < 0 {
 			i = len(s.shares)
 			s.shares = append(s.shares, share{partition: remote.Partition, intent: remote.Version})
 		}
-		e.Version = remote.Version
+		e.Version = e.VersionIn(remote.Version)
 		s.shares[i].effects = append(s.shares[i].effects, e)
 	}
 	if len(s.shares) == 0 || !t.isRunning(s.id) { // a reader has no locks, and starts again with them

@@ -35,8 +35,9 @@ type client struct {
 	name    string
 	in      *input.Reader
 	caller  route.Caller
-	// single is the memory for a request of one command.
-	single [1]args
+	// single is the memory for a request of one command, and gathered that for a pipeline.
+	single   [1]args
+	gathered gathered
 
 	// answers wait for earlier ones or for the store, and held is their memory. out is encoded.
 	answers []answer
@@ -54,6 +55,10 @@ type client struct {
 	transaction *transaction
 	// watched has pairs of a key and its stamp.
 	watched args
+	// conflicts counts the transactions in a row that a change of such a key has aborted.
+	// reservation is the name under which the client has then reserved its keys, or empty.
+	conflicts   int
+	reservation string
 	// version3 is set for clients that use version 3 of the protocol.
 	version3 bool
 	// introduced is set after HELLO or CLIENT SETINFO.
@@ -74,11 +79,13 @@ type client struct {
 	activity activity
 }
 
-// answer is a reply or an error. If placed is set, it is not known yet.
+// answer is a reply or an error. It is not known yet while it has commands, which have not started,
+// or is placed.
 type answer struct {
-	reply  reply
-	err    error
-	placed route.Placed
+	reply    reply
+	err      error
+	commands []args
+	placed   route.Placed
 	// key is that of the request, and exec its transaction.
 	key  []byte
 	exec *transaction
@@ -91,11 +98,7 @@ type answer struct {
 // serve serves the connection until it ends.
 func (c *client) serve() {
 	for {
-		for n := 1; !c.quit && !c.broken && !c.overflowed && c.next(); n++ {
-			if c.push(); n%visit == 0 {
-				c.caller.Task.Yield()
-			}
-		}
+		c.takeCommands()
 		c.settle()
 		c.noteIdle()
 		c.push()
@@ -118,6 +121,19 @@ func (c *client) serve() {
 		}
 		c.counted.SetBusy()
 		c.noteInput()
+	}
+}
+
+// takeCommands executes or queues the commands that have arrived.
+func (c *client) takeCommands() {
+	for n := 1; !c.quit && !c.broken && !c.overflowed; n++ {
+		if !c.next() && !c.awaitRest() {
+			return
+		}
+		c.push()
+		if n%visit == 0 {
+			c.caller.Task.Yield()
+		}
 	}
 }
 
@@ -145,30 +161,19 @@ func (c *client) queue(a answer) {
 	if t := c.tracking; t != nil {
 		a.writes, t.writes = t.writes, nil
 	}
-	if len(c.answers) == 0 && (a.placed == nil || a.placed.Done()) {
+	if len(c.answers) == 0 && a.commands == nil {
 		c.send(a)
 		c.held = 0
 		return
 	}
-	if c.answers, c.held = append(c.answers, a), c.held+message.Size(a.reply); a.placed != nil {
-		c.held += a.placed.Size()
+	c.answers = append(c.answers, a)
+	c.held += message.Size(a.reply)
+	if a.exec != nil {
+		c.held += a.exec.bytes
 	}
 	if len(c.answers) >= maxAnswers || c.held >= maxHeld {
 		c.settle()
 	}
-}
-
-// settle waits for all commands in progress, and answers them.
-func (c *client) settle() {
-	if len(c.answers) == 0 {
-		return
-	}
-	c.server.opts.Store.EndPipeline(&c.caller)
-	for i, a := range c.answers {
-		c.answers[i] = answer{}
-		c.send(a)
-	}
-	c.answers, c.held = c.answers[:0], 0
 }
 
 // send waits for an answer, and encodes it.

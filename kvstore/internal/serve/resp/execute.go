@@ -25,7 +25,7 @@ func (c *client) execute(a args) {
 	if err := c.check(cmd, a); err != nil {
 		if cmd != nil && cmd.Name == "exec" {
 			c.transaction = nil
-			c.watched = nil
+			c.dropWatches()
 			err = refusal("EXECABORT Transaction discarded because of: " + err.Error())
 		}
 		c.reject(err)
@@ -99,20 +99,22 @@ func (c *client) submitAlone(cmd *row, a args) error {
 	if err := checkRead(cmd, a); err != nil {
 		return err
 	}
+	if c.inPipeline() {
+		return c.submit(c.gathered.keep(a), answer{key: cmd.FirstKey(a)})
+	}
 	c.single[0] = a
 	return c.submit(c.single[:], answer{key: cmd.FirstKey(a)})
 }
 
-// submit passes commands to the store, and queues their answer. In a pipeline, it returns as soon as
-// the next command may start.
+// inPipeline reports whether other commands have arrived with the current one.
+func (c *client) inPipeline() bool { return c.in.More() || len(c.answers) > 0 }
+
+// submit passes commands to the store, and queues their answer. In a pipeline, they start later.
 func (c *client) submit(commands []args, a answer) error {
-	store := c.server.opts.Store
-	request := message.Request{Commands: commands}
-	inPipeline := c.in.More() || len(c.answers) > 0
-	if inPipeline {
-		a.placed = store.Place(&c.caller, request)
+	if c.inPipeline() {
+		a.commands = commands
 	} else {
-		replies, err := store.Do(&c.caller, request)
+		replies, err := c.server.opts.Store.Do(&c.caller, message.Request{Commands: commands})
 		a = c.complete(a, replies, err)
 	}
 	c.queue(a)

@@ -2,11 +2,11 @@ package resp
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"hash/maphash"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -66,8 +66,10 @@ func mayWrite(caller *route.Caller) error {
 const (
 	// maxAttempts limits how often a request runs while its scripts use new keys.
 	maxAttempts = 64
-	// freeAttempts is the number of attempts that do not take turns.
+	// freeAttempts is the number of attempts that keep no locks between them.
 	freeAttempts = 2
+	// unstableFor is how long a script that has needed more skips these attempts.
+	unstableFor = 2 * time.Second
 )
 
 // scripts is a [Store] that prepares the scripts in requests, and repeats a request whose script has
@@ -75,18 +77,19 @@ const (
 type scripts struct {
 	Store
 	sources *script.Sources
-	// turns have one slot each. Scripts that name a key by a counter would otherwise keep
-	// invalidating each other's attempts.
-	turns [64]chan struct{}
-	seed  maphash.Seed
+	// unstable has the scripts whose keys change from run to run, by their hashes. One that names a
+	// key by a counter is such a script, if several clients run it.
+	unstable [64]atomic.Pointer[unstableScript]
+	seed     maphash.Seed
+}
+
+type unstableScript struct {
+	hash  uint64
+	until time.Time
 }
 
 func withScripts(store Store) *scripts {
-	s := &scripts{Store: store, sources: script.NewSources(), seed: maphash.MakeSeed()}
-	for i := range s.turns {
-		s.turns[i] = make(chan struct{}, 1)
-	}
-	return s
+	return &scripts{Store: store, sources: script.NewSources(), seed: maphash.MakeSeed()}
 }
 
 func isScript(a args) bool {
@@ -120,7 +123,31 @@ func (s *scripts) Place(caller *route.Caller, r message.Request) route.Placed {
 	return ended{replies: replies, err: err}
 }
 
-// execute makes attempts until the scripts have all their keys.
+// DoTogether ends before a request whose script is unknown.
+func (s *scripts) DoTogether(caller *route.Caller, requests []message.Request) ([]route.Answer, error) {
+	for i := range requests {
+		if !slices.ContainsFunc(requests[i].Commands, isScript) {
+			continue
+		}
+		commands, err := s.prepare(caller, requests[i].Commands)
+		if err != nil && i == 0 {
+			return []route.Answer{{Err: err}}, nil
+		}
+		if err != nil {
+			requests = requests[:i]
+			break
+		}
+		requests[i].Commands = commands
+	}
+	answers, err := s.Store.DoTogether(caller, requests)
+	for i := range answers {
+		answers[i].Err = explain(caller, answers[i].Err)
+	}
+	return answers, err
+}
+
+// execute makes attempts until the scripts have all their keys. If these keep changing, one attempt
+// locks the keys, and adds the others to its locks.
 func (s *scripts) execute(caller *route.Caller, r message.Request, attempt func(message.Request) ([]reply, error)) ([]reply, error) {
 	// The attempts change these fields of the caller.
 	elsewhere := caller.Elsewhere
@@ -139,7 +166,21 @@ func (s *scripts) execute(caller *route.Caller, r message.Request, attempt func(
 	}
 	deadline := time.Now().Add(timeout)
 	firstScript := commands[slices.IndexFunc(commands, isScript)]
+	hash := maphash.Bytes(s.seed, firstScript[1])
+	slot := &s.unstable[hash%uint64(len(s.unstable))]
+	lockedAttempt := freeAttempts + 1
+	if known := slot.Load(); known != nil && known.hash == hash && time.Now().Before(known.until) {
+		lockedAttempt = 1
+	}
 	for n := 1; ; n++ {
+		if n == lockedAttempt {
+			// The keys of the earlier attempts are outdated, so this one begins with the declared ones.
+			answers, _ := s.Store.DoTogether(caller, []message.Request{{Commands: commands}})
+			if len(answers) > 0 {
+				return answers[0].Replies, explain(caller, answers[0].Err)
+			}
+			caller.Timeout = max(time.Until(deadline), time.Millisecond)
+		}
 		replies, err := attempt(r)
 		if err == nil {
 			return replies, nil
@@ -149,8 +190,7 @@ func (s *scripts) execute(caller *route.Caller, r message.Request, attempt func(
 			return nil, explain(caller, final)
 		}
 		if n == freeAttempts {
-			release := s.takeTurn(caller, deadline, firstScript[1])
-			defer release()
+			slot.Store(&unstableScript{hash: hash, until: time.Now().Add(unstableFor)})
 		}
 		r.Commands = next
 		caller.Elsewhere = route.Forward // a cluster client would return to the primary of the declared keys
@@ -162,21 +202,6 @@ func (s *scripts) execute(caller *route.Caller, r message.Request, attempt func(
 }
 
 func hasKey(a args) bool { return command.Lookup(a[0]).FirstKey(a) != nil }
-
-// takeTurn waits until no other request repeats this script, or until the deadline.
-func (s *scripts) takeTurn(caller *route.Caller, deadline time.Time, source []byte) (release func()) {
-	caller.Task.Leave()
-	defer caller.Task.Return()
-	ctx, cancel := context.WithDeadline(caller.Context, deadline)
-	defer cancel()
-	turn := s.turns[maphash.Bytes(s.seed, source)%uint64(len(s.turns))]
-	select {
-	case turn <- struct{}{}:
-		return func() { <-turn }
-	case <-ctx.Done():
-		return func() {}
-	}
-}
 
 // prepare returns commands in which each script has its source. The scripts of a client that may
 // not write become read-only.

@@ -49,6 +49,8 @@ type Store interface {
 	Do(caller *route.Caller, r message.Request) ([]message.Reply, error)
 	Place(caller *route.Caller, r message.Request) route.Placed
 	EndPipeline(caller *route.Caller)
+	GainsTogether(requests []message.Request) bool
+	DoTogether(caller *route.Caller, requests []message.Request) ([]route.Answer, error)
 	Spread(caller *route.Caller, args message.Args, hold func(bytes int) error) (message.Reply, error)
 }
 

@@ -27,6 +27,7 @@ func (c *client) executeWithMap(a args) {
 	c.await(deadline, c.server.hasMap)
 	c.caller.Timeout = max(time.Until(deadline), pollInterval)
 	c.executeTracked(a)
+	c.settle()
 }
 
 // hasMap reports whether the node has a map by which it can answer.

@@ -156,6 +156,13 @@ func (s *store) Do(by *route.Caller, m message.Request) ([]reply, error) {
 
 func (*store) EndPipeline(*route.Caller) {}
 
+// GainsTogether is false, because the store has no other nodes.
+func (*store) GainsTogether([]message.Request) bool { return false }
+
+func (*store) DoTogether(*route.Caller, []message.Request) ([]route.Answer, error) {
+	return nil, api.ErrUnavailable
+}
+
 // Spread makes a request for each key.
 func (s *store) Spread(by *route.Caller, a args, hold func(int) error) (all reply, err error) {
 	for _, key := range a[1:] {

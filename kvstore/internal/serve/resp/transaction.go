@@ -24,8 +24,9 @@ type transaction struct {
 	args, bytes int
 	// broken: a command was refused, so EXEC will fail.
 	broken bool
-	// sent is set by EXEC.
-	sent execCommands
+	// sent and watches are set by EXEC.
+	sent    execCommands
+	watches bool
 }
 
 func (c *client) multi(args) (reply, error) {
@@ -42,30 +43,6 @@ func (c *client) discard(a args) (reply, error) {
 	}
 	c.transaction = nil
 	return c.unwatch(a)
-}
-
-// watch implements WATCH. It remembers the stamps of the keys, which EXEC has checked.
-func (c *client) watch(a args) (reply, error) {
-	if c.transaction != nil {
-		return reply{}, refusal("ERR WATCH inside MULTI is not allowed")
-	}
-	if len(c.watched)/2+len(a)-1 > api.MaxBatchCommands {
-		return reply{}, refusal(fmt.Sprintf(command.Limit+"too many keys are watched: at most %d are allowed, and these were not added", api.MaxBatchCommands))
-	}
-	a = clone(append(args{[]byte(command.Stamp)}, a[1:]...))
-	stamps, err := c.server.opts.Store.Spread(&c.caller, a, c.hold)
-	if err != nil {
-		return reply{}, err
-	}
-	for i, stamp := range stamps.Items {
-		c.watched = append(c.watched, a[1+i], stampIn(c.caller.Database, stamp.Bytes))
-	}
-	return message.OK, nil
-}
-
-func (c *client) unwatch(args) (reply, error) {
-	c.watched = nil
-	return message.OK, nil
 }
 
 // enqueue adds a command to the transaction.
@@ -110,12 +87,22 @@ func (c *client) exec(args) (reply, error) {
 	if t == nil {
 		return reply{}, refusal("ERR EXEC without MULTI")
 	}
-	if c.transaction, c.watched = nil, nil; t.broken {
+	c.transaction = nil
+	if t.broken {
+		c.dropWatches()
 		return reply{}, refusal("EXECABORT Transaction discarded because of previous errors.")
 	}
 	t.sent = c.commandsOf(t.commands, watched)
-	commands, changesConnection := t.sent.commands, len(t.sent.answered) < len(t.commands)
-	if len(watched) > 0 {
+	t.watches = len(watched) > 0
+	commands := t.sent.commands
+	changesConnection := len(t.sent.answered) < len(t.commands)
+	reserved := t.watches && c.reservation != ""
+	if reserved {
+		commands = append(commands, c.ownerCommand())
+	}
+	c.watched = nil
+	c.reservation = ""
+	if t.watches {
 		if t.key == nil {
 			t.key = watched[0]
 		}
@@ -125,7 +112,7 @@ func (c *client) exec(args) (reply, error) {
 			}
 		}
 	}
-	if changesConnection {
+	if changesConnection || reserved { // it must not run together with other requests
 		c.settle()
 		defer c.settle()
 	}
@@ -146,9 +133,13 @@ func (c *client) isOwn(a args) *row {
 // executed returns the reply to EXEC from the answer of the store. It runs the other commands now.
 func (c *client) executed(t *transaction, replies []reply, err error) (reply, error) {
 	if errors.Is(err, api.ErrConditionFailed) {
+		c.conflicts++
 		return reply{Kind: message.NilArray}, nil
 	} else if err != nil {
 		return reply{}, err
+	}
+	if t.watches {
+		c.conflicts = 0
 	}
 	all, answered := make([]reply, len(t.commands)), t.sent.answered
 	for i, a := range t.commands {

@@ -45,14 +45,7 @@ func (c *client) Execute(t *task.Task, r *stream.Incoming) {
 	if r.NoForward {
 		caller.Elsewhere = route.Refuse
 	}
-	var answered *bool
-	if !c.ofNode && len(r.Commands) > 1 {
-		answered = answerEarly(caller, r)
-	}
 	replies, err := c.run(caller, r)
-	if answered != nil && *answered {
-		return
-	}
 	if err == nil && mustDrop(r, replies) {
 		err = errCongested
 	}
@@ -69,17 +62,6 @@ func mustDrop(r *stream.Incoming, replies []message.Reply) bool {
 }
 
 func writes(args message.Args) bool { return command.Lookup(args[0]).Writes() }
-
-// answerEarly lets a transaction answer at its commit. The client's next request then shares the
-// writes to the disks with the end of this one.
-func answerEarly(caller *route.Caller, r *stream.Incoming) (answered *bool) {
-	answered = new(bool)
-	caller.Early = func(replies []message.Reply, err error) {
-		*answered = true
-		r.Answer(caller.Task, replies, err)
-	}
-	return answered
-}
 
 // run passes the request to the router, if the budget of its partition has room.
 func (c *client) run(caller *route.Caller, r *stream.Incoming) (_ []message.Reply, err error) {

@@ -181,6 +181,9 @@ func (d *Decoder) fail() {
 	d.failed = true
 }
 
+// More reports whether bytes are left.
+func (d *Decoder) More() bool { return len(d.rest) > 0 }
+
 // End returns [ErrInvalid] if a field was invalid, or if bytes are left.
 func (d *Decoder) End() error {
 	if d.failed || len(d.rest) > 0 {

@@ -3,6 +3,8 @@
 package message
 
 import (
+	"slices"
+
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -17,6 +19,33 @@ type Request struct {
 	Commands []Args
 	// Database is the database in which the commands begin.
 	Database int
+}
+
+// Clone returns a copy that shares no memory with the request.
+func (r Request) Clone() Request {
+	args, size := 0, 0
+	for _, command := range r.Commands {
+		args += len(command)
+		for _, arg := range command {
+			size += len(arg)
+		}
+	}
+	lists := make(Args, 0, args)
+	memory := make([]byte, 0, size)
+	clone := Request{Commands: make([]Args, len(r.Commands)), Database: r.Database}
+	for i, command := range r.Commands {
+		first := len(lists)
+		for _, arg := range command {
+			begin := len(memory)
+			memory = append(memory, arg...)
+			lists = append(lists, slices.Clip(memory[begin:]))
+		}
+		clone.Commands[i] = slices.Clip(lists[first:])
+	}
+	if r.ID != nil {
+		clone.ID = new(*r.ID)
+	}
+	return clone
 }
 
 // Kind is the type of a [Reply].

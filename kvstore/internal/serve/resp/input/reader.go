@@ -233,6 +233,27 @@ func (r *Reader) Release() {
 // Fill reads more data from the connection. All arguments become invalid.
 func (r *Reader) Fill() error { return r.FillFrom(r.src) }
 
+// MayExtend reports whether more input is probably on its way, and [Reader.Extend] has room for it.
+func (r *Reader) MayExtend() bool {
+	if r.end == len(r.buf) {
+		return len(r.buf) < KeptBuffer
+	}
+	return r.More()
+}
+
+// Extend is like [Reader.FillFrom], but the arguments stay valid.
+func (r *Reader) Extend(src io.Reader) error {
+	if r.end == len(r.buf) {
+		larger := make([]byte, 2*len(r.buf))
+		r.end = copy(larger, r.buf[r.start:r.end])
+		r.start = 0
+		r.buf = larger
+	}
+	n, err := src.Read(r.buf[r.end:])
+	r.end += n
+	return err
+}
+
 // Detach leaves the memory of the last arguments to the caller, so that they stay valid.
 func (r *Reader) Detach() {
 	r.buf = bytes.Clone(r.buf)

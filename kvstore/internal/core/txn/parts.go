@@ -1,0 +1,156 @@
+package txn
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+)
+
+// Cluster executes steps for one caller.
+type Cluster interface {
+	// Do executes the steps at the same time, each on the primary of its partition. It returns when
+	// it has called [Step.Answered] for each. It may repeat steps that are not [Kind.Local].
+	Do(steps ...*Step)
+	// PartitionOf returns the partition of a key.
+	PartitionOf(key []byte) uint32
+}
+
+// part has the keys of a request in one partition.
+type part struct {
+	partition uint32
+	wants     []command.State
+}
+
+// maxKeys and maxKeyBytes limit the different keys of a transaction, so that a participant can
+// always log the deletion of all. It could not release its keys otherwise.
+const (
+	maxKeys     = 10_000
+	maxKeyBytes = api.MaxBatchBytes
+)
+
+// divide groups the keys of a plan by their partitions, in ascending order.
+func divide(cluster Cluster, plan *command.Plan) ([]part, error) {
+	wants := plan.Wants()
+	if err := checkSize(wants); err != nil {
+		return nil, err
+	}
+
+	// Sorting numbers moves less memory than sorting the keys.
+	order := make([]uint64, len(wants))
+	for i := range wants {
+		order[i] = uint64(cluster.PartitionOf(wants[i].Key[1:]))<<32 | uint64(i)
+	}
+	slices.Sort(order)
+
+	var parts []part
+	sorted := make([]command.State, len(wants))
+	first := 0
+	for i, place := range order {
+		sorted[i] = wants[uint32(place)]
+		endsPart := i == len(order)-1 || order[i+1]>>32 != place>>32
+		if endsPart {
+			parts = append(parts, part{partition: uint32(place >> 32), wants: sorted[first : i+1 : i+1]})
+			first = i + 1
+		}
+	}
+	return parts, nil
+}
+
+func checkSize(wants []command.State) error {
+	size := 0
+	for i := range wants {
+		size += len(wants[i].Key) - 1
+	}
+	if len(wants) > maxKeys || size > maxKeyBytes {
+		return api.Errorf(api.CodeTooLarge, "commands: the transaction has %d keys with %d bytes of names, at most %d keys and %d bytes are allowed: use smaller transactions",
+			len(wants), size, maxKeys, maxKeyBytes)
+	}
+	return nil
+}
+
+// split separates the keys of the home, which may be none, from the other parts.
+func split(parts []part, home uint32) (others []part, local []command.State) {
+	byPartition := func(p part, id uint32) int { return cmp.Compare(p.partition, id) }
+	i, found := slices.BinarySearchFunc(parts, home, byPartition)
+	if !found {
+		return parts, nil
+	}
+	return slices.Concat(parts[:i], parts[i+1:]), parts[i].wants
+}
+
+// fetchStep returns a step that fetches the keys of a part for a plan, within a budget of bytes.
+func fetchStep(kind Kind, id ID, p part, budget int, plan *command.Plan) *Step {
+	needs := plan
+	if kind == Read {
+		needs = nil
+	}
+	s := newStep(kind, p.partition, id, slices.Clone(p.wants), budget, needs)
+	s.owner = plan.Owner() // a read ends a reservation too
+	s.spare = spareVersions(p.wants)
+	return s
+}
+
+// spareVersions returns how many versions some keys may need beside that of one entry.
+func spareVersions(wants []command.State) (spare int) {
+	for i := range wants {
+		spare = max(spare, wants[i].Writers-1)
+	}
+	return spare
+}
+
+// fetchAtOnce sends a step for each part, with an equal share of the budget.
+func fetchAtOnce(cluster Cluster, kind Kind, id ID, parts []part, budget int, plan *command.Plan) []*Step {
+	steps := make([]*Step, len(parts))
+	for i, p := range parts {
+		steps[i] = fetchStep(kind, id, p, budget/len(parts), plan)
+	}
+	cluster.Do(steps...)
+	return steps
+}
+
+// decideStep returns the step that executes a plan on the home. Each key of the plan is among the
+// local ones, or in one of the fetches.
+func decideStep(id ID, plan *command.Plan, local []command.State, fetches []*Step) *Step {
+	own := *plan
+	own.Keys = make([][]byte, len(local))
+	for i := range local {
+		own.Keys[i] = local[i].Key[1:]
+	}
+	own.Remote = make(map[string]*command.Remote, len(plan.Keys))
+	for _, s := range fetches {
+		for i := range s.states {
+			name := string(s.states[i].Key[1:])
+			remote := own.Remote[name]
+			if remote == nil {
+				remote = &command.Remote{Partition: s.Partition, Version: s.at}
+				own.Remote[name] = remote
+			}
+			remote.States = append(remote.States, &s.states[i])
+		}
+	}
+	return &Step{Kind: Decide, Partition: id.Home, Plan: &own, id: id}
+}
+
+// skipped reports whether the answer lacks a value that did not fit into the budget.
+func (s *Step) skipped() bool {
+	return slices.ContainsFunc(s.states, func(s command.State) bool { return s.Skipped })
+}
+
+// fetched returns the size of the values in the answer.
+func (s *Step) fetched() (bytes int) {
+	for i := range s.states {
+		bytes += len(s.states[i].Data)
+	}
+	return bytes
+}
+
+// budgetAfter returns how many bytes a transaction may fetch after some steps.
+func budgetAfter(steps []*Step) int {
+	budget := command.MaxAnswerBytes
+	for _, s := range steps {
+		budget -= s.fetched()
+	}
+	return budget
+}
