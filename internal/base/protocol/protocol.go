@@ -71,6 +71,10 @@ const Databases = 2
 // and a WATCH can reserve its keys.
 const Groups = 3
 
+// LockBids is the first version whose primaries take a lock for another node. Like [Streams], it
+// depends only on the program of the other node.
+const LockBids = 3
+
 // Check returns an error if a program that knows the versions from oldest to latest cannot
 // run in a cluster that uses the given one.
 func Check(cluster, oldest, latest int) error {

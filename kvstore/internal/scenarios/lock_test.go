@@ -280,3 +280,53 @@ func (q *lockQueue) expectOrder() {
 		q.t.Errorf("the tokens in the order of arrival are %v", tokens)
 	}
 }
+
+func TestFreeLockTakesOneTripToThePrimaryAndOneCommit(t *testing.T) {
+	run(t, partitions(3), func(t *testing.T, w *world) {
+		ctx := t.Context()
+		primary := w.WaitPrimary(api.LockKey("job"))
+		for _, id := range w.IDs() {
+			kv := w.Client(id)
+			var held *client.Lock
+			withClient := func(acquire func(context.Context, string, time.Duration) (*client.Lock, error)) func() {
+				return func() {
+					var err error
+					held, err = acquire(ctx, "job", time.Minute)
+					must(t, "lock", err)
+				}
+			}
+			withRequest := func(query string) func() {
+				return func() {
+					if status, answer := w.request(id, http.MethodPost, api.PathLocks+"job"+query, ""); status != http.StatusOK {
+						t.Fatalf("%d %s", status, answer)
+					}
+				}
+			}
+			release := func() {
+				if held != nil {
+					must(t, "unlock", held.Unlock(ctx))
+					held = nil
+				}
+				w.request(id, http.MethodDelete, api.PathKV+api.LockKey("job"), "")
+			}
+
+			want := 2
+			if id == primary {
+				want = 1
+			}
+			for way, acquire := range map[string]func(){
+				"TryLock":        withClient(kv.TryLock),
+				"Lock":           withClient(kv.Lock),
+				"POST":           withRequest(""),
+				"POST with wait": withRequest("?wait=1m"),
+			} {
+				acquire() // it opens the connections
+				release()
+				if got := w.RoundTrips(acquire); got != want {
+					t.Errorf("%s through %s, with the primary %s: %d round trips, want %d", way, id, primary, got, want)
+				}
+				release()
+			}
+		}
+	})
+}

@@ -14,7 +14,7 @@ import (
 
 // TestCompatLocks lets the clients and nodes of both releases share a lock. Node 0 is upgraded.
 func TestCompatLocks(t *testing.T) {
-	eachPeerWithout(t, protocol.LockQueues, func(t *testing.T, r release.Release) {
+	eachPeerWithout(t, protocol.LockBids, func(t *testing.T, r release.Release) {
 		ctx, old := within(t, 3*time.Minute), programsOf(t, r)
 		c := newCluster(t, 3, "PARTITION_COUNT=6")
 		for i := range c.Nodes() {
@@ -35,7 +35,7 @@ func TestCompatLocks(t *testing.T) {
 				continue
 			}
 			upgraded[onNew] = true
-			// An old client on the new node polls, and must not pass the queue.
+			// An old client on the new node must not pass the queue, even if it polls.
 			q.addCurl(0)
 			q.addClient(0)
 			polling := make(chan uint64, 1)
@@ -48,7 +48,7 @@ func TestCompatLocks(t *testing.T) {
 				t.Errorf("primary upgraded: %v: the tokens are %d, %d, %d and %d", onNew, q.holder.Token, a, b, last)
 			}
 
-			// Today's client polls an old node.
+			// Today's client uses an old node, and polls it if that has no queues.
 			q = newLockQueue(t, ctx, c, q.name)
 			for _, program := range []string{kvctl, old.kvctl} {
 				cmd := q.kvctl(program, 1, "--wait", "1s")

@@ -49,7 +49,7 @@ func (l *Locks) Acquire(ctx context.Context, claim Claim) (api.Lock, error) {
 	}
 	contest := newContest(l, claim)
 	lock, err := contest.run(ctx)
-	w := contest.waiter
+	w := contest.bid.Question.Waiter
 	if err == nil {
 		l.queues.leave(claim.Name, w) // for a queue that hears of no writes
 		return lock, nil
@@ -65,14 +65,13 @@ func (l *Locks) Acquire(ctx context.Context, claim Claim) (api.Lock, error) {
 
 // try takes a lock that is free and has no waiters.
 func (l *Locks) try(ctx context.Context, claim Claim) (api.Lock, error) {
-	a, err := l.ask(ctx, question{Action: actionTry, Name: []byte(claim.Name)})
-	if err != nil {
-		return api.Lock{}, err
+	clientMayRepeat := claim.ID != nil
+	if !clientMayRepeat {
+		claim.ID = newID()
 	}
-	if !a.Turn && claim.ID == nil {
-		return api.Lock{}, errHeld(claim.Name)
-	}
-	lock, _, err := l.take(ctx, claim, a.Turn)
+	b := newBid(actionTry, claim)
+	b.Remember = clientMayRepeat
+	lock, _, err := l.submit(ctx, &b)
 	return lock, err
 }
 
@@ -83,7 +82,7 @@ func (l *Locks) Withdraw(name string, ticket Ticket, id *api.RequestID) error {
 		return errStopping
 	}
 	defer l.requests.Leave()
-	ctx, cancel := context.WithTimeout(l.running, takeTimeout) // the client does not wait long
+	ctx, cancel := context.WithTimeout(l.running, bidTimeout) // the client does not wait long
 	defer cancel()
 	w := waiter{Ticket: ticket}
 	if id != nil {

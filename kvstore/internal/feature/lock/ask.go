@@ -21,20 +21,31 @@ var (
 // ask returns the answer of the queue, and waits for a failover if necessary. The error is of
 // package api.
 func (l *Locks) ask(ctx context.Context, q question) (answer, error) {
-	partition, err := l.core.Router.Partition(key(string(q.Name)))
+	var a answer
+	err := l.withPrimary(ctx, string(q.Name), func(target *engine.Route) (err error) {
+		a, err = l.askOnce(ctx, target, q)
+		q.Wait = 0 // the time of a route is for finding the primary
+		return err
+	})
+	return a, err
+}
+
+// withPrimary calls attempt with the primary of a lock, until it succeeds or its error is final. The
+// error is of package api.
+func (l *Locks) withPrimary(ctx context.Context, name string, attempt func(*engine.Route) error) error {
+	partition, err := l.core.Router.Partition(key(name))
 	if err != nil {
-		return answer{}, err
+		return err
 	}
 	target := l.core.Engine.Route(ctx, partition)
 	for target.Next() {
-		a, err := l.askOnce(ctx, &target, q)
+		err := attempt(&target)
 		if err == nil || isFinal(err) {
-			return a, err
+			return err
 		}
 		target.Again(&peer.NotExecuted{Cause: err})
-		q.Wait = 0 // the time of a route is for finding the primary
 	}
-	return answer{}, api.Errorf(api.CodeUnavailable, "%v", target.Err())
+	return api.Errorf(api.CodeUnavailable, "%v", target.Err())
 }
 
 // isFinal reports whether asking again would be of no use to the client.
@@ -93,20 +104,20 @@ func (l *Locks) awaitEnd(ctx context.Context, target *engine.Route, stopping <-c
 	}
 }
 
-// askLocal answers a question if this node is the primary.
-func (l *Locks) askLocal(ctx context.Context, q question) (answer, error) {
+// asPrimary calls attempt once, if this node is the primary of a lock.
+func (l *Locks) asPrimary(ctx context.Context, name string, attempt func(*engine.Route) error) error {
 	if !l.requests.Enter() {
-		return answer{}, errStopping
+		return errStopping
 	}
 	defer l.requests.Leave()
-	partition, err := l.core.Router.Partition(key(string(q.Name)))
+	partition, err := l.core.Router.Partition(key(name))
 	if err != nil {
-		return answer{}, err
+		return err
 	}
 	target := l.core.Engine.Route(ctx, partition)
 	found := target.Next()
 	if !found || target.Replica == nil {
-		return answer{}, errDeposed
+		return errDeposed
 	}
-	return l.askOnce(ctx, &target, q)
+	return attempt(&target)
 }

@@ -12,15 +12,17 @@ import (
 // turnSuffixBytes is the room that a request ID leaves for the number of a turn.
 const turnSuffixBytes = 12
 
-// contest is a claim that waits in the queue, and tries to take the lock at each turn.
+// contest is a claim that waits in the queue. It bids for the lock when it arrives, and at each turn.
 //
 // Invariant: the writes of each turn have a request ID of their own, because the partition remembers
 // that an ID has failed. The IDs follow from that of the claim, so its repetition meets them again.
 type contest struct {
 	locks *Locks
 	claim Claim
-	// waiter has the ticket, and the ID for the next turn.
-	waiter waiter
+	// bid is the next bid. Its waiter has the ticket, and the ID for the next turn.
+	bid bid
+	// waits is set while the claim needs a turn before it bids again.
+	waits bool
 	// lostTurns counts the IDs that have failed.
 	lostTurns int
 	// replaying is set while the queue has known every ID, so that the claim only repeats an earlier one.
@@ -31,12 +33,7 @@ type contest struct {
 
 // newContest returns the contest for a claim that has an ID.
 func newContest(l *Locks, claim Claim) *contest {
-	return &contest{
-		locks:     l,
-		claim:     claim,
-		waiter:    waiter{Ticket: claim.Ticket, ID: *claim.ID},
-		replaying: true,
-	}
+	return &contest{locks: l, claim: claim, bid: newBid(actionJoin, claim), replaying: true}
 }
 
 // run waits for turns until one gives it the lock.
@@ -64,47 +61,61 @@ func (c *contest) run(ctx context.Context) (api.Lock, error) {
 // outlasts reports whether an error comes from a failover that the claim waits out. A client that
 // returns is better served by another node.
 func (c *contest) outlasts(err error) bool {
-	return errors.Is(err, api.ErrUnavailable) && !isFinal(err) && !c.claim.Returns
+	if c.claim.Returns || c.locks.waitsAllowed.Err() != nil {
+		return false
+	}
+	return errors.Is(err, api.ErrOutcomeUnknown) || errors.Is(err, api.ErrUnavailable) && !isFinal(err)
 }
 
-// round asks the queue once, and tries to take the lock if the answer allows that. The error is
-// [api.ErrConditionFailed] if the claim has no turn, or has lost it.
+// round waits for a turn if necessary, and bids once. The error is [api.ErrConditionFailed] if the
+// claim has no turn, or has lost it.
 func (c *contest) round(ctx context.Context, end time.Time) (api.Lock, error) {
-	q := question{Action: actionJoin, Name: []byte(c.claim.Name), Waiter: c.waiter}
-	if !c.waiter.Ticket.isZero() { // the first question returns at once, so that a failover loses no ticket
-		q.Wait = max(0, min(time.Until(end), maxRound))
+	if c.waits {
+		if err := c.awaitTurn(ctx, end); err != nil {
+			return api.Lock{}, err
+		}
+		c.waits = false
 	}
-	a, err := c.locks.ask(ctx, q)
-	if err == nil && !a.Repeated {
+
+	lock, o, err := c.locks.submit(ctx, &c.bid)
+	if !o.Queue.Ticket.isZero() || c.bid.InDoubt {
 		c.replaying = false
-		c.waiter.Ticket = a.Ticket
 	}
-
-	switch {
-	case a.Turn || a.Repeated:
-		return c.take(ctx, a.Turn)
-	case err != nil:
-		return api.Lock{}, err
-	default:
-		return api.Lock{}, errHeld(c.claim.Name)
-	}
-}
-
-// take tries the writes with the ID of the waiter, and replaces that ID if their condition fails.
-func (c *contest) take(ctx context.Context, turn bool) (api.Lock, error) {
-	claim := c.claim
-	claim.ID = &c.waiter.ID
-	lock, wrote, err := c.locks.take(ctx, claim, turn)
 	if !errors.Is(err, api.ErrConditionFailed) {
 		return lock, err
 	}
-	if wrote && c.replaying {
-		c.hadLock = true
-		return lock, err
+	c.hadLock = o.Wrote && c.replaying
+	if o.Tried && !c.hadLock {
+		c.replaceID()
 	}
+	// A waiter first needs its ticket, so that a failover cannot lose its place.
+	c.waits = !c.bid.Question.Waiter.Ticket.isZero()
+	return api.Lock{}, err
+}
+
+// awaitTurn asks the queue once, and returns nil if the claim should bid.
+func (c *contest) awaitTurn(ctx context.Context, end time.Time) error {
+	q := c.bid.Question
+	q.Wait = max(0, min(time.Until(end), maxRound))
+	a, err := c.locks.ask(ctx, q)
+	if err != nil {
+		return err
+	}
+	if a.Repeated {
+		return nil
+	}
+	c.replaying = false
+	if !a.Turn {
+		return errHeld(c.claim.Name)
+	}
+	return nil
+}
+
+// replaceID gives the next bid a new ID, after the partition has remembered the answer to the last.
+func (c *contest) replaceID() {
 	c.lostTurns++
 	client := c.claim.ID.Client
 	client = client[:min(len(client), api.MaxClientBytes-turnSuffixBytes)]
-	c.waiter.ID.Client = client + "/turn" + strconv.Itoa(c.lostTurns)
-	return lock, err
+	c.bid.Question.Waiter.ID.Client = client + "/turn" + strconv.Itoa(c.lostTurns)
+	c.bid.InDoubt = false
 }

@@ -16,7 +16,7 @@ const (
 	maxRound = 20 * time.Second
 	// answerTimeout is how long another node may take beyond the wait.
 	answerTimeout = engine.RouteTimeout
-	// maxMessage is more than the size of a question or an answer.
+	// maxMessage is more than the size of a question, a bid, or their answers.
 	maxMessage = 16 << 10
 )
 
@@ -26,7 +26,8 @@ type action string
 const (
 	// actionJoin takes or keeps a place, and waits for the turn.
 	actionJoin action = "join"
-	// actionTry asks for a turn without a place. It gets one only if the queue is empty.
+	// actionTry asks for a turn without a place. It gets one only if the lock is free, and the
+	// queue is empty.
 	actionTry   action = "try"
 	actionLeave action = "leave"
 	actionCount action = "count"
@@ -65,9 +66,22 @@ var queueEndpoint = peer.Endpoint[question, answer]{
 	ReadOnly:         true,
 }
 
-// PeerRoutes adds the route on which other nodes ask the queues of this node.
+// bidEndpoint is where nodes send bids to the primary. It is like queueEndpoint, but a call without an
+// answer may have taken the lock.
+var bidEndpoint = peer.Endpoint[bid, outcome]{
+	Method:           http.MethodPost,
+	Path:             engine.Path + "lock-bids",
+	Question:         peer.JSON[bid](),
+	Answer:           peer.JSON[outcome](),
+	MaxQuestionBytes: maxMessage,
+	MaxAnswerBytes:   maxMessage,
+	Lane:             peer.Long,
+}
+
+// PeerRoutes adds the routes on which other nodes ask the queues of this node, and bid for its locks.
 func (l *Locks) PeerRoutes(mux *http.ServeMux) {
 	mux.Handle(queueEndpoint.Pattern(), queueEndpoint.Serve(l.answerPeer))
+	mux.Handle(bidEndpoint.Pattern(), bidEndpoint.Serve(l.answerBid))
 }
 
 // send asks another node.
@@ -84,11 +98,58 @@ func (l *Locks) send(ctx context.Context, addr string, q question) (answer, erro
 // answerPeer answers the question of another node. It returns any error as part of the answer.
 func (l *Locks) answerPeer(ctx context.Context, q question) (answer, error) {
 	q.Wait = min(q.Wait, maxRound)
-	a, err := l.askLocal(ctx, q)
-	if known, ok := errors.AsType[*api.Error](err); ok {
-		a.Error = known
-	} else if err != nil {
-		a.Error = api.Errorf(api.CodeUnavailable, "%v", err)
-	}
+	var a answer
+	err := l.asPrimary(ctx, string(q.Name), func(target *engine.Route) (err error) {
+		a, err = l.askOnce(ctx, target, q)
+		return err
+	})
+	a.Error = asAPIError(err)
 	return a, nil
+}
+
+// sendBid sends a bid to the primary of a route. The error is [api.ErrOutcomeUnknown] if the bid may
+// have written.
+func (l *Locks) sendBid(ctx context.Context, target *engine.Route, b bid) (outcome, error) {
+	ctx, done, err := l.core.Engine.Forwarding(ctx, target.Partition)
+	if err != nil {
+		return outcome{}, err
+	}
+	defer done()
+	o, err := bidEndpoint.Call(ctx, l.core.Engine.Peers(), target.Primary.IP, b)
+	switch {
+	case errors.Is(err, peer.ErrOutcomeUnknown), peer.StatusOf(err) == http.StatusInternalServerError:
+		return o, errInDoubt(b.name())
+	case o.Queue.Error != nil:
+		return o, o.Queue.Error
+	default:
+		return o, err
+	}
+}
+
+// answerBid executes the bid of another node. It returns any error as part of the outcome.
+func (l *Locks) answerBid(ctx context.Context, b bid) (outcome, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := context.AfterFunc(l.running, cancel)
+	defer stop()
+
+	var o outcome
+	err := l.asPrimary(ctx, b.name(), func(target *engine.Route) (err error) {
+		o, err = l.serveBid(ctx, target, b)
+		return err
+	})
+	o.Queue.Error = asAPIError(err)
+	return o, nil
+}
+
+// asAPIError returns an error in the form in which it travels, or nil for nil. Errors of other packages
+// mean that nothing was executed.
+func asAPIError(err error) *api.Error {
+	if err == nil {
+		return nil
+	}
+	if known, ok := errors.AsType[*api.Error](err); ok {
+		return known
+	}
+	return api.Errorf(api.CodeUnavailable, "%v", err)
 }

@@ -3,6 +3,8 @@
 // A lock is a key that expires. Conditional writes of this key alone exclude other holders, and
 // their versions are the tokens. The primary of the key also keeps a queue in memory, which only
 // says when a waiter may try these writes. So a lost or wrong queue changes only the order.
+//
+// A [bid] asks the queue and makes the writes in one call to the primary.
 package lock
 
 import (

@@ -58,11 +58,21 @@ func (l *Locks) serveTurn(ctx context.Context, target *engine.Route, q question)
 		}
 	}
 	if q.Action == actionTry {
-		err := sleep(ctx, time.Until(t.opens))
-		empty := l.queues.length(string(q.Name)) == 0
-		return answer{Turn: empty}, err
+		return l.tryTurn(ctx, t, string(q.Name))
 	}
 	return l.awaitTurn(ctx, t, q)
+}
+
+// tryTurn gives a turn if the lock is free and has no waiters.
+func (l *Locks) tryTurn(ctx context.Context, t term, name string) (answer, error) {
+	if err := sleep(ctx, time.Until(t.opens)); err != nil {
+		return answer{}, err
+	}
+	remaining, err := l.remaining(ctx, name)
+	if err != nil {
+		return answer{}, err
+	}
+	return answer{Turn: remaining == 0 && l.queues.length(name) == 0}, nil
 }
 
 // awaitTurn gives the waiter a place, and waits until it has the turn or its time is up.

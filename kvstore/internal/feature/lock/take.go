@@ -8,79 +8,104 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
 // This file has the writes that take a lock. They exclude other holders, whatever the queue says.
 
-const (
-	// firstTTL is how long the first write holds the lock, in milliseconds. If the node dies before
-	// the second write, the lock is free again soon.
-	firstTTL = 5000
-	// takeTimeout limits both writes together.
-	takeTimeout = 10 * time.Second
-)
+// firstTTL is how long the first write holds the lock, in milliseconds. If the second write is lost,
+// the lock is free again soon.
+const firstTTL = 5000
 
-// take takes a free lock. Its first write determines the token, and the second one stores it.
-// Without the turn, it succeeds only as the repetition of a request that had it. wrote reports
-// whether the first write has succeeded, now or earlier.
-func (l *Locks) take(ctx context.Context, claim Claim, turn bool) (_ api.Lock, wrote bool, err error) {
-	// The writes go on if the client disconnects, so that this node knows what to release.
-	deadline := time.Now().Add(takeTimeout)
-	if d, ok := ctx.Deadline(); ok && d.Before(deadline) {
-		deadline = d
-	}
-	writing, cancel := context.WithDeadline(l.running, deadline)
-	defer cancel()
-
-	first, err := l.executeOnce(writing, claim.ID, firstWrite(claim.Name, claim.TTL, turn))
-	if errors.Is(err, api.ErrConditionFailed) {
-		return api.Lock{}, false, errHeld(claim.Name)
-	}
-	if err != nil {
-		return api.Lock{}, false, err
-	}
-	lock, err := l.storeToken(ctx, writing, claim, first.Version)
-	return lock, true, err
+// grant is a lock that a bid has got.
+type grant struct {
+	Token uint64 `json:"token"`
+	// Lasts is the least time for which the lock is held, counted from the arrival of the bid.
+	Lasts time.Duration `json:"lasts"`
+	// Version is that of the second write. It is empty if another request of the client has made that
+	// write, and may have returned the lock.
+	Version string `json:"version"`
 }
 
-// storeToken makes the second write, after a first one with the version. client is the context of
-// the client, and writing that of the writes.
-func (l *Locks) storeToken(client, writing context.Context, claim Claim, version string) (api.Lock, error) {
+// take takes a free lock. Its first write determines the token, and the second one stores it. On the
+// primary, both share one commit. Without the turn, take succeeds only as the repetition of a request
+// that had it. wrote reports whether the first write has succeeded, now or earlier.
+func (l *Locks) take(ctx context.Context, b bid, turn bool, arrived time.Time) (g grant, wrote bool, err error) {
+	first := api.Batch{ID: &b.Question.Waiter.ID, Commands: []api.Command{firstWrite(b.name(), b.TTL, turn)}}
+	var errSecond error
+	errFirst := l.core.Router.ExecuteThen(ctx, route.Client{}, first, func(results []api.Result) {
+		g, errSecond = l.storeToken(ctx, b, results[0].Version, arrived)
+	})
+
+	switch {
+	case g.Token != 0: // the second write proves the first
+		return g, true, nil
+	case errFirst == nil, errors.Is(errSecond, api.ErrOutcomeUnknown):
+		return grant{}, errFirst == nil, errSecond
+	case errors.Is(errFirst, api.ErrConditionFailed):
+		return grant{}, false, errHeld(b.name())
+	default:
+		return grant{}, false, errFirst
+	}
+}
+
+// storeToken makes the second write, after a first one with the version. With an error, the grant is
+// the zero value.
+func (l *Locks) storeToken(ctx context.Context, b bid, version string, arrived time.Time) (grant, error) {
 	token, err := tokenOf(version)
 	if err != nil {
-		return api.Lock{}, err
+		return grant{}, err
 	}
-	lock := api.Lock{Name: claim.Name, Token: token, TTL: claim.TTL}
-	held := check(claim.Name, token)
+	held := check(b.name(), token)
+	// A first write that was lost has another token in its repetition, and so another second write.
+	id := &api.RequestID{Client: b.Nonce, Seq: token}
 
 	began := time.Now()
-	second, err := l.executeOnce(writing, newID(), api.Command{
+	second, err := l.execute(ctx, id, api.Command{
 		Op:      api.OpSet,
 		Key:     held.Key,
 		Value:   held.Value,
-		TTL:     claim.TTL,
+		TTL:     b.TTL,
 		If:      api.IfVersion,
 		Version: version,
 	})
-	if err == nil && errors.Is(client.Err(), context.Canceled) {
-		_, _ = l.executeOnce(writing, newID(), deletion(claim.Name, second.Version)) // else the lock expires
-		return api.Lock{}, api.Errorf(api.CodeUnavailable, "the request for the lock %q was cancelled", claim.Name)
-	}
-	if errors.Is(err, api.ErrConditionFailed) {
-		// An earlier attempt of the request may have stored the token. A new version keeps that
+	stored := api.Result{TTL: b.TTL}
+	switch {
+	case errors.Is(err, api.ErrConditionFailed):
+		// An earlier attempt of the client may have stored the token. A new version keeps that
 		// attempt from releasing the lock that this one returns.
 		began = time.Now()
 		rewrite := api.Command{Op: api.OpSet, Key: held.Key, Value: held.Value, KeepTTL: true}
-		second, err = l.executeOnce(writing, newID(), held, rewrite)
-		lock.TTL = second.TTL
+		stored, err = l.execute(ctx, nil, held, rewrite)
+	case err == nil && b.InDoubt:
+		// The answer may be a remembered one, so part of the time to live may have passed.
+		began = time.Now()
+		stored, err = l.execute(ctx, nil, held)
 	}
 
-	lock.TTL -= time.Since(began).Milliseconds()
-	expired := errors.Is(err, api.ErrConditionFailed) || (err == nil && lock.TTL <= 0)
-	if expired {
-		return lock, api.Errorf(api.CodeConditionFailed, "the lock %q has expired before the answer", claim.Name)
+	if errors.Is(err, api.ErrConditionFailed) {
+		return grant{}, errExpired(b.name())
 	}
-	return lock, err
+	if err != nil {
+		return grant{}, err
+	}
+	lasts := began.Sub(arrived) + time.Duration(stored.TTL)*time.Millisecond
+	return grant{Token: token, Lasts: lasts, Version: second.Version}, nil
+}
+
+func errExpired(name string) error {
+	return api.Errorf(api.CodeConditionFailed, "the lock %q has expired before the answer", name)
+}
+
+// revoke releases a lock if it still has the version. If that fails, the lock expires.
+func (l *Locks) revoke(ctx context.Context, name, version string) {
+	for {
+		_, err := l.execute(ctx, nil, deletion(name, version))
+		mayBeHeld := errors.Is(err, api.ErrOutcomeUnknown) || errors.Is(err, api.ErrUnavailable)
+		if !mayBeHeld || sleep(ctx, retryPause) != nil {
+			return
+		}
+	}
 }
 
 // deletion returns the command that deletes a lock if it still has the version.
@@ -121,23 +146,6 @@ func unlessConditionFailed(err error) error {
 		return nil
 	}
 	return err
-}
-
-// executeOnce is like execute, but repeats a batch with an ID until its outcome is known.
-func (l *Locks) executeOnce(ctx context.Context, id *api.RequestID, commands ...api.Command) (api.Result, error) {
-	result, err := l.execute(ctx, id, commands...)
-	for id != nil && errors.Is(err, api.ErrOutcomeUnknown) {
-		if sleep(ctx, retryPause) != nil {
-			break
-		}
-		nextResult, nextErr := l.execute(ctx, id, commands...)
-		if errors.Is(nextErr, api.ErrUnavailable) {
-			continue // it says nothing about the earlier attempts
-		}
-		result = nextResult
-		err = nextErr
-	}
-	return result, err
 }
 
 // tokenOf converts a version to a token. Both rise with each write to the partition.
