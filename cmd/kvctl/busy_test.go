@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -70,4 +71,24 @@ func TestBusySaysWhichPartitionsAreUnknown(t *testing.T) {
 	if !strings.Contains(out.String(), "1 of 2 partitions are unknown") {
 		t.Errorf("kvctl prints:\n%s", &out)
 	}
+}
+
+func TestBusyCountsEachCommandOfAPipeline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kvtest.New(t, threeNodes(6))
+		<-time.After(10 * time.Second)
+		pipeline := c.Redis("node-1").Pipeline()
+		for i := range 50 {
+			pipeline.MSet(t.Context(), fmt.Sprint("a", i), "v", fmt.Sprint("b", i), "v")
+		}
+		_, err := pipeline.Exec(t.Context())
+		must(t, "write", err)
+		for i := range 50 {
+			pipeline.Get(t.Context(), fmt.Sprint("a", i))
+		}
+		_, err = pipeline.Exec(t.Context())
+		must(t, "read", err)
+		<-time.After(2 * time.Second)
+		operatorOf(t, c).says("busy", "5.0 reads and 10 writes per second")
+	})
 }

@@ -40,29 +40,39 @@ func newSampler(partitionOf func(key []byte) (int, error)) *sampler {
 	return s
 }
 
-// observe samples the commands of a request. Under load, most requests cost only one random number.
+// observe samples the commands of a request or of a group. Under load, most calls only draw a number.
 //
 // Of the steps of a transaction, only the decision has commands. So a transaction counts once.
 func (s *sampler) observe(plan *command.Plan) {
 	stride := int(s.stride.Load())
-	first := rand.IntN(stride) //nolint:gosec // a sample needs no secret
-	if first >= len(plan.Commands) {
-		return
+	next := rand.IntN(stride) //nolint:gosec // a sample needs no secret
+	next = s.sample(plan, next, stride)
+	for _, member := range plan.Members {
+		next = s.sample(member, next, stride)
+	}
+}
+
+// sample counts the commands of one request, from an index on, in steps of stride. It returns the
+// index at which the steps continue in the next request of a group.
+func (s *sampler) sample(plan *command.Plan, next, stride int) int {
+	if next >= len(plan.Commands) {
+		return next - len(plan.Commands)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	database := plan.Database
 	previous := 0
-	for i := first; i < len(plan.Commands); i += stride {
+	for ; next < len(plan.Commands); next += stride {
 		if plan.OtherDatabases {
-			database = databaseAfter(plan.Commands[previous:i], database)
-			previous = i
+			database = databaseAfter(plan.Commands[previous:next], database)
+			previous = next
 		}
-		s.addCommand(plan.Commands[i], database, stride)
+		s.addCommand(plan.Commands[next], database, stride)
 	}
 	if s.atStride >= burstSamples {
 		s.setStride(2 * stride)
 	}
+	return next - len(plan.Commands)
 }
 
 // databaseAfter returns the database that is selected after some commands.

@@ -101,7 +101,10 @@ func TestSuddenLoadOnManyKeysNeedsLittleMemory(t *testing.T) {
 }
 
 func TestSampleKnowsTheDatabaseOfItsCommand(t *testing.T) {
-	plan := planOf(t, "GET in0", "db.select 3", "GET in3", "COPY in3 in5 DB 5", "MOVE in3 7", "db.select 1", "GET in1")
+	plan := command.Group([]*command.Plan{
+		planOf(t, "db.select 3", "GET in3", "COPY in3 in5 DB 5", "MOVE in3 7", "db.select 1", "GET in1"),
+		planOf(t, "GET in0"),
+	})
 	for stride := 1; stride <= 4; stride++ {
 		s := newSampler(hashPartition)
 		s.setStride(stride)
