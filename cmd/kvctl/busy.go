@@ -96,7 +96,7 @@ func rateCells(r, all api.Rates) string {
 
 // perSecond formats a rate, with a decimal only if it is small.
 func perSecond(rate float64) string {
-	if rate > 0 && rate < 10 {
+	if rate > 0 && rate < 9.95 {
 		return fmt.Sprintf("%.1f", rate)
 	}
 	return fmt.Sprintf("%.0f", rate)

@@ -7,7 +7,7 @@ const rateTitles = ['Reads/s', 'Writes/s', 'Share']
 const drawn = new Map()
 
 const total = (rates) => rates.reads_per_second + rates.writes_per_second
-const perSecond = (rate) => rate > 0 && rate < 10 ? rate.toFixed(1) : number(Math.round(rate))
+const perSecond = (rate) => rate > 0 && rate < 9.95 ? rate.toFixed(1) : number(Math.round(rate))
 
 // updateBusy asks for the rates and draws them. A node of an earlier release refuses the request.
 export async function updateBusy() {
