@@ -91,7 +91,7 @@ func transactionRules() []Rule {
 	}
 `}),
 		rule("wait-at-any-home", "a home waits for its own keys while it holds higher ones",
-			Edit{txnLocks, "return isHighest && !c.group.Shared()", "return isHighest || true"}),
+			Edit{txnLocks, "return isHighest && (", "return isHighest || true || ("}),
 		rule("wait-at-once", "the locks that are taken at once wait",
 			Edit{txnQueue, "if kind == TryLock || ", "if "}),
 		rule("jump-queue", "a lock passes earlier requests",
@@ -119,7 +119,7 @@ func transactionRules() []Rule {
 		rule("group-unsealed", "a member that leaves after the append is reported as not executed",
 			Edit{txnWaitlist, "return m.group.sealed", "return false"}),
 		rule("group-repeated", "the members of a group of unknown outcome start again alone",
-			Edit{txnGroup, "unknown && m.Writes():", "unknown && false:"}),
+			Edit{txnGroup, "unknown && m.Writes() {", "unknown && false {"}),
 		rule("group-same-id", "a group has a request and its repetition",
 			Edit{txnGroup, " || slices.Contains(g.ids, *plan.ID)", ""}),
 		rule("group-refused", "a group keeps the writes of a refused member",
@@ -129,7 +129,7 @@ func transactionRules() []Rule {
 		rule("group-no-spares", "a lock appends no entries for the versions of a group",
 			Edit{"kvstore/internal/core/txn/step.go", "if len(s.slots) == 0 {", "if true {"}),
 		rule("group-asleep", "the end of a group does not start the members that wait",
-			Edit{txnGroup, "if awaited {", "if awaited && false {"}),
+			Edit{txnWaitlist, "if awaited {", "if awaited && false {"}),
 
 		// The pause for a backup.
 		rule("pause-ignored", "a paused home begins transactions",

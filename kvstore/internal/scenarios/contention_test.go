@@ -65,6 +65,9 @@ func TestTransactionsOnBusyKeysShareTheirCommits(t *testing.T) {
 			"with a third key of their own": func(r *redis.Client, client, step int) error {
 				return incrementAll(t, r, a, b, fmt.Sprint("job:", client, ".", step))
 			},
+			"one busy key": func(r *redis.Client, client, step int) error {
+				return incrementAll(t, r, a, fmt.Sprint("job:", client, ".", step))
+			},
 			"the Go client": func(*redis.Client, int, int) error {
 				_, err := w.kv.Batch(t.Context(), plusOne(a), plusOne(b))
 				return err
@@ -73,12 +76,12 @@ func TestTransactionsOnBusyKeysShareTheirCommits(t *testing.T) {
 		for name, load := range loads {
 			trips := w.crowd(clients, steps, load)
 			t.Logf("%s: %d round trips", name, trips)
-			if trips > 2*clients*steps {
+			if trips > clients*steps {
 				t.Errorf("%s: %d transactions take %d round trips", name, clients*steps, trips)
 			}
 		}
 		w.wantNumber(a, len(loads)*clients*steps)
-		w.wantNumber(b, len(loads)*clients*steps)
+		w.wantNumber(b, (len(loads)-1)*clients*steps)
 	})
 }
 

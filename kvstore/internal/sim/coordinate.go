@@ -111,15 +111,11 @@ func (t *task) transact(member *txn.Member, alone bool, deadline time.Duration) 
 		answers, done, err = waitlist.Result(member)
 		return done
 	}
-	if !alone {
+	if alone {
+		waitlist.StartAlone(member)
+	} else {
 		waitlist.Join(member)
-		patience := forever // without faults, the waitlist itself must give each member its turn
-		if !c.trouble.calm {
-			patience = c.now + c.trouble.patience
-		}
-		t.await(min(deadline, patience), isDone)
 	}
-	waitlist.StartAlone(member)
 	if !c.healing && c.chance(c.trouble.leaving) {
 		deadline = c.now + c.someTime()
 	}
@@ -139,9 +135,10 @@ func (t *task) transact(member *txn.Member, alone bool, deadline time.Duration) 
 // waitlist returns the waitlist of the node's process.
 func (n *node) waitlist(c *cluster) *txn.Waitlist {
 	if n.members == nil {
-		n.members = txn.NewWaitlist(func(group *txn.Group) {
+		start := func(group *txn.Group) {
 			c.spawn(n, func(t *task) { t.coordinateGroup(group) })
-		})
+		}
+		n.members = txn.NewWaitlist(start, partitionOf)
 	}
 	return n.members
 }

@@ -140,6 +140,8 @@ func (s *sender) send(t *task, step *txn.Step) ([]message.Reply, error) {
 		return t.execute(step.Plan, step, nil, deadline)
 	case step.Kind == txn.Finish || step.Kind == txn.Resume:
 		deadline = c.now + c.trouble.patience
+	case s.group != nil && !s.group.Patient():
+		deadline = min(deadline, c.now+c.trouble.patience)
 	}
 	if step.Kind == txn.Finish && s.group == nil && step.Partition != s.home.w.partition {
 		c.count(recoveries)

@@ -111,17 +111,17 @@ func (c *call) parseCommands(request message.Request) error {
 		return ErrNoMap(c.router.cluster)
 	}
 
-	home := 0
+	highest := 0
 	several := false
 	for i, key := range c.plan.Keys {
 		partition, err := c.router.Partition(key)
 		if err != nil {
 			return err
 		}
-		if i > 0 && partition != home {
+		if i > 0 && partition != highest {
 			several = true
 		}
-		home = max(home, partition)
+		highest = max(highest, partition)
 	}
 	if several && c.plan.Calls {
 		return api.Errorf(api.CodeBadRequest, "commands: the keys of a call must have the same {tag}")
@@ -130,16 +130,13 @@ func (c *call) parseCommands(request message.Request) error {
 		return errOnePartition
 	}
 
-	c.partition = home
+	c.partition = highest
 	c.coordinated = several || c.plan.Reserves
 	if c.elsewhere == Redirect && !inOneSlot(c.plan.Keys) { // a redirection names only one
 		c.elsewhere = Forward
 	}
-	if several && !c.plan.Writes && c.elsewhere == Forward {
-		// A read stores nothing in its home, so it need not travel to a certain one.
-		if local := c.router.localPartition(m, c.plan.Keys); local >= 0 {
-			c.partition = local
-		}
+	if several {
+		c.partition = c.chooseHome(m, highest)
 	}
 	return nil
 }

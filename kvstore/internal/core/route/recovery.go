@@ -69,8 +69,9 @@ func (rt *Router) recoverPartition(ctx context.Context, r *replica.Replica) {
 	if err != nil {
 		return
 	}
-	sender := &stepSender{router: rt, caller: caller, deadline: time.Now().Add(readTimeout), home: r}
+	sender := rt.newSender(caller, r, time.Now().Add(readTimeout))
 	table.Recover(sender, committed)
+	sender.close()
 }
 
 // stuckTransactions returns how many transactions have kept keys of this node's primaries locked

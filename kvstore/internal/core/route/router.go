@@ -2,6 +2,7 @@ package route
 
 import (
 	"context"
+	"hash/maphash"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -50,6 +51,7 @@ type Router struct {
 	// waitlist makes groups of this node's transactions, and coordinators executes them.
 	waitlist     *txn.Waitlist
 	coordinators *task.Runner
+	busyKeys     busyKeys
 
 	// started is closed when requests no longer wait for the node's first map.
 	started chan struct{}
@@ -78,7 +80,8 @@ func New(opts Options) (*Router, error) {
 	rt.streams.MinPause = 10 * time.Millisecond
 	rt.streams.MaxPause = 50 * time.Millisecond
 
-	rt.waitlist = txn.NewWaitlist(rt.startGroup)
+	rt.busyKeys.seed = maphash.MakeSeed()
+	rt.waitlist = txn.NewWaitlist(rt.startGroup, rt.partitionOf)
 	rt.coordinators = task.NewRunner()
 	rt.running, rt.stop = context.WithCancel(context.Background())
 	rt.background.Go(func() { rt.followStart(rt.running) })
@@ -101,6 +104,12 @@ func (rt *Router) Partition(key []byte) (int, error) {
 		return 0, ErrNoMap(rt.cluster)
 	}
 	return part, nil
+}
+
+// partitionOf is [Router.Partition] for a node that has a map.
+func (rt *Router) partitionOf(key []byte) uint32 {
+	part, _ := rt.cluster.PartitionIndex(key)
+	return uint32(part)
 }
 
 // PartitionOfPrefix returns the partition of all keys with the prefix, or -1 if they may be in any.

@@ -12,16 +12,18 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 // This file sends the steps of package txn.
 
 const (
-	// groupPatience is how long several requests together wait for their keys. Then each goes on
-	// alone, so that a partition without a primary fails only its own.
+	// groupPatience is how long a group waits for its keys at first. Then it is divided, so that a
+	// partition without a primary fails only its own requests.
 	groupPatience = time.Second
-	// groupScriptTime is how long they may take to evaluate before another script begins.
+	// routePatience is how long it looks for a primary meanwhile. That covers a hand-over, and the
+	// opening of a stream.
+	routePatience = 250 * time.Millisecond
+	// groupScriptTime is how long a group may have run before another script begins.
 	groupScriptTime = 100 * time.Millisecond
 )
 
@@ -32,8 +34,7 @@ type stepSender struct {
 	deadline time.Time
 	// home executes the local steps.
 	home *replica.Replica
-	// keysDeadline is set for several requests together. It replaces the deadline for the steps that
-	// fetch their keys, which then wait for no failover.
+	// keysDeadline, if set, replaces the deadline for the steps that fetch keys.
 	keysDeadline time.Time
 	// uncancelled sends the steps that must go on if the client disconnects.
 	uncancelled Caller
@@ -53,6 +54,7 @@ func (rt *Router) newSender(caller *Caller, home *replica.Replica, deadline time
 	s.caller = caller
 	s.home = home
 	s.deadline = deadline
+	s.uncancelled = Caller{Context: rt.running}
 	return s
 }
 
@@ -67,22 +69,12 @@ func (s *stepSender) close() {
 	stepSenders.Put(s)
 }
 
-// share prepares the sender for several requests together.
-func (s *stepSender) share() {
+// limitPatience makes the steps that fetch keys give up early.
+func (s *stepSender) limitPatience() {
 	s.keysDeadline = time.Now().Add(min(groupPatience, time.Until(s.deadline)/2))
 }
 
-// detached returns a caller that no client can cancel.
-func (s *stepSender) detached(t *task.Task) *Caller {
-	s.uncancelled.Context = s.router.running
-	s.uncancelled.Task = t
-	return &s.uncancelled
-}
-
-func (s *stepSender) PartitionOf(key []byte) uint32 {
-	partition, _ := s.router.Partition(key) // the node has a map
-	return uint32(partition)
-}
+func (s *stepSender) PartitionOf(key []byte) uint32 { return s.router.partitionOf(key) }
 
 func (s *stepSender) Do(steps ...*txn.Step) {
 	if len(steps) > len(s.calls) {
@@ -114,22 +106,23 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 	c.deadline = s.deadline
 	c.partition = int(step.Partition)
 
+	patience := engine.RouteTimeout
 	switch {
 	case step.Kind.Local():
 		s.beginLocally(c)
 		return
 	case step.Kind == txn.Finish || step.Kind == txn.Resume:
-		c.caller = s.detached(s.caller.Task)
+		s.uncancelled.Task = s.caller.Task
+		c.caller = &s.uncancelled
 		c.deadline = now.Add(readTimeout)
+		patience = 0 // one attempt
 	case !s.keysDeadline.IsZero():
 		c.deadline = s.keysDeadline
+		patience = routePatience
+	case step.Kind.Optional():
+		patience = 0
 	}
-
-	patience := min(engine.RouteTimeout, c.deadline.Sub(now))
-	if step.Kind.Optional() || !s.keysDeadline.IsZero() {
-		patience = 0 // one attempt
-	}
-	c.setRoute(now.Add(patience))
+	c.setRoute(now.Add(min(patience, c.deadline.Sub(now))))
 	c.begin()
 }
 
@@ -140,7 +133,7 @@ func (s *stepSender) beginLocally(c *call) {
 	if plan.Members != nil {
 		plan.Overdue = func() bool { return time.Since(c.start) > groupScriptTime }
 	}
-	if !plan.Writes && !s.keysDeadline.IsZero() {
+	if plan.Members != nil && !plan.Writes && !s.keysDeadline.IsZero() {
 		c.deadline = s.keysDeadline
 	}
 	c.err = c.startLocally(s.home)
@@ -178,6 +171,6 @@ func (rt *Router) BetweenTransactions(ctx context.Context, f func(context.Contex
 	}
 	caller := Client{}.caller(ctx)
 	defer caller.Task.Close()
-	sender := &stepSender{router: rt, caller: caller, deadline: time.Now().Add(engine.RouteTimeout)}
+	sender := rt.newSender(caller, nil, time.Now().Add(engine.RouteTimeout))
 	return txn.Between(sender, len(m.Partitions), rand.Text(), func() error { return f(ctx) })
 }

@@ -55,8 +55,7 @@ func (rt *Router) leavesNode(m *clusterkit.Map, request message.Request) bool {
 			return false
 		}
 		for key := range spec.KeysOf(args) {
-			partition, err := rt.Partition(key)
-			if err == nil && m.Partitions[partition].Primary != rt.id {
+			if m.Partitions[rt.partitionOf(key)].Primary != rt.id {
 				return true
 			}
 		}
@@ -137,8 +136,12 @@ func planAll(caller *Caller, requests []message.Request) []*command.Plan {
 
 // homeFor returns a replica that serves on this node, or nil. It prefers one that has some of the keys.
 func (rt *Router) homeFor(m *clusterkit.Map, keys [][]byte) *replica.Replica {
-	if partition := rt.localPartition(m, keys); partition >= 0 {
-		if r := rt.engine.Replica(uint32(partition)); r != nil && r.Serving() != 0 {
+	for _, key := range keys {
+		partition := rt.partitionOf(key)
+		if m.Partitions[partition].Primary != rt.id {
+			continue
+		}
+		if r := rt.engine.Replica(partition); r != nil && r.Serving() != 0 {
 			return replica.Of(r)
 		}
 	}

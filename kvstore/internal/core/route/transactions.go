@@ -2,10 +2,8 @@ package route
 
 import (
 	"errors"
-	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -19,9 +17,6 @@ import (
 // because it may work for many callers, and goes on after their answers.
 
 const (
-	// maxWaitlistTime is how long a transaction waits for a group. The one before it may be stuck on
-	// keys that this one does not need.
-	maxWaitlistTime = 500 * time.Millisecond
 	// reportTime is how much earlier than its caller a coordinator gives up, so that the caller
 	// learns the reason.
 	reportTime = 5 * time.Millisecond
@@ -81,7 +76,7 @@ func (rt *Router) read(caller *Caller, home *replica.Replica, plan *command.Plan
 	}
 	sender := rt.newSender(caller, home, deadline)
 	if plan.Members != nil {
-		sender.share()
+		sender.limitPatience()
 	}
 	answers, err := table.Read(sender, plan)
 	sender.close()
@@ -90,8 +85,7 @@ func (rt *Router) read(caller *Caller, home *replica.Replica, plan *command.Plan
 
 // transact has a coordinator execute a member, and waits for its answers.
 func (rt *Router) transact(caller *Caller, member *txn.Member, alone bool, deadline time.Time) ([]command.Answer, error) {
-	now := time.Now()
-	member.Deadline = deadline.Add(-min(reportTime, deadline.Sub(now)/8))
+	member.Deadline = deadline.Add(-min(reportTime, time.Until(deadline)/8))
 	member.Wake = caller.Task.Wake
 	if alone {
 		rt.waitlist.StartAlone(member)
@@ -99,14 +93,10 @@ func (rt *Router) transact(caller *Caller, member *txn.Member, alone bool, deadl
 		rt.waitlist.Join(member)
 	}
 
-	aloneFrom := now.Add(min(maxWaitlistTime, deadline.Sub(now)/2))
 	for {
 		answers, done, err := rt.waitlist.Result(member)
 		if done {
 			return answers, err
-		}
-		if !time.Now().Before(aloneFrom) {
-			rt.waitlist.StartAlone(member)
 		}
 		if !caller.sleep(deadline) {
 			return nil, rt.giveUp(member)
@@ -154,22 +144,12 @@ func (rt *Router) coordinateGroup(t *task.Task, group *txn.Group) error {
 	}
 
 	sender := rt.newSender(nil, home, group.Deadline())
-	sender.caller = sender.detached(t)
-	if group.Shared() {
-		sender.share()
+	sender.uncancelled.Task = t
+	sender.caller = &sender.uncancelled
+	if !group.Patient() {
+		sender.limitPatience()
 	}
 	table.Coordinate(sender, group)
 	sender.close()
 	return nil
-}
-
-// localPartition returns the partition of one of the keys whose primary is this node, or -1.
-func (rt *Router) localPartition(m *clusterkit.Map, keys [][]byte) int {
-	for _, key := range slices.Backward(keys) {
-		partition, err := rt.Partition(key)
-		if err == nil && m.Partitions[partition].Primary == rt.id {
-			return partition
-		}
-	}
-	return -1
 }

@@ -13,6 +13,8 @@ const maxEvaluations = 16
 var (
 	// errRetry ends an attempt that has written nothing, and has prepared the next one.
 	errRetry = errors.New("the keys are contended")
+	// errRequeue is like errRetry, but the next attempt belongs to another group.
+	errRequeue = errors.New("the keys in the home are locked")
 	// errWithdrawn ends a group that a member has left.
 	errWithdrawn = api.Errorf(api.CodeUnavailable, "the request was cancelled, and was not executed")
 )
@@ -31,14 +33,14 @@ type coordinator struct {
 	awaited map[uint32]bool
 	// locksHome is set if the keys of the home get an intent too.
 	locksHome bool
-	// failures counts the attempts that have not got their locks, and evaluations the runs of the plan.
-	failures, evaluations int
+	// evaluations counts the runs of the plan.
+	evaluations int
 }
 
 // Coordinate executes a group whose home is the partition of the table. The members get their
 // answers at the commit. Coordinate returns later, when the other partitions have their effects.
 func (t *Table) Coordinate(cluster Cluster, group *Group) {
-	c := coordinator{table: t, cluster: cluster, group: group}
+	c := coordinator{table: t, cluster: cluster, group: group, awaited: map[uint32]bool{}}
 	err := c.setPlan(group.Plan())
 	if err != nil {
 		group.Fail(err)
@@ -51,8 +53,16 @@ func (t *Table) Coordinate(cluster Cluster, group *Group) {
 			break
 		}
 	}
-	if err != nil {
+	unlocked, isOfLock := errors.AsType[*lockError](err)
+	switch {
+	case isOfLock:
+		group.failIn(unlocked.partition, unlocked.err)
+	case errors.Is(err, errRequeue):
+		group.requeue()
+	case err != nil:
 		group.Fail(err)
+	default:
+		group.release()
 	}
 }
 
@@ -105,9 +115,13 @@ func (c *coordinator) decide(id ID, locks []*Step) *Step {
 // afterRefusal handles a [Decide] that has appended nothing. Without an error, it has added the locks
 // for another one.
 func (c *coordinator) afterRefusal(id ID, locks []*Step, refusal error) ([]*Step, error) {
+	if errors.Is(refusal, ErrBusy) && c.group.mayRequeue() {
+		return locks, errRequeue
+	}
 	if errors.Is(refusal, ErrBusy) {
 		c.locksHome = true
-		return locks, c.await(c.table.partition)
+		c.awaited[c.table.partition] = true
+		return locks, errRetry
 	}
 	incomplete, ok := errors.AsType[*command.Incomplete](refusal)
 	if !ok || c.evaluations >= maxEvaluations {

@@ -10,8 +10,17 @@ import (
 // deadlock. Each such lock costs a commit of its own. So it waits only where it has met another
 // transaction, and tries all other locks at once.
 
-// maxFailures is the number of failed attempts after which a coordinator waits in all partitions.
-const maxFailures = 3
+// maxNewWaits limits the busy partitions in which the next attempt begins to wait. If many are busy,
+// one transaction probably has them all, and they become free together.
+const maxNewWaits = 2
+
+// lockError is the error of a lock.
+type lockError struct {
+	partition uint32
+	err       error
+}
+
+func (e *lockError) Error() string { return e.err.Error() }
 
 // chooseLocks prepares the first attempt.
 func (c *coordinator) chooseLocks() {
@@ -21,7 +30,9 @@ func (c *coordinator) chooseLocks() {
 	c.locksHome = c.plan.Extends || spareVersions(local) > 0
 	// One lock is as fast in order, and a failed try would use up the reservations.
 	if parts, _ := c.lockedParts(); len(parts) <= 1 || c.table.HasReserved(c.plan) {
-		c.awaitAll()
+		for _, p := range parts {
+			c.awaited[p.partition] = true
+		}
 	}
 }
 
@@ -33,31 +44,11 @@ func (c *coordinator) lockedParts() (parts []part, local []command.State) {
 	return split(c.parts, c.table.partition)
 }
 
-// waitsAtHome reports whether [Decide] may wait for the keys of the home. A shared group would keep
-// its members waiting for too long.
+// waitsAtHome reports whether [Decide] may wait for the keys of the home. That has no limit but the
+// deadline, so several requests do it only if they are patient.
 func (c *coordinator) waitsAtHome() bool {
 	isHighest := len(c.parts) == 0 || c.parts[len(c.parts)-1].partition <= c.table.partition
-	return isHighest && !c.group.Shared()
-}
-
-// await makes the next attempt wait in a partition, and returns errRetry.
-func (c *coordinator) await(partition uint32) error {
-	c.failures++
-	if c.failures >= maxFailures {
-		c.awaitAll()
-	}
-	if c.awaited == nil {
-		c.awaited = map[uint32]bool{}
-	}
-	c.awaited[partition] = true
-	return errRetry
-}
-
-func (c *coordinator) awaitAll() {
-	c.awaited = make(map[uint32]bool, len(c.parts))
-	for _, p := range c.parts {
-		c.awaited[p.partition] = true
-	}
+	return isHighest && (c.group.isPlain() || c.group.patient)
 }
 
 // lock takes the locks of one attempt. After an error, the caller must release those that it returns.
@@ -72,7 +63,7 @@ func (c *coordinator) lock(id ID) (locks []*Step, err error) {
 		s := fetchStep(Lock, id, p, budgetAfter(locks), c.plan)
 		c.cluster.Do(s)
 		if s.Err != nil {
-			return locks, s.Err
+			return locks, &lockError{partition: s.Partition, err: s.Err}
 		}
 		locks = append(locks, s)
 	}
@@ -83,18 +74,25 @@ func (c *coordinator) lock(id ID) (locks []*Step, err error) {
 func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, error) {
 	tries := fetchAtOnce(c.cluster, TryLock, id, parts, budgetAfter(locks), c.plan)
 	locks = append(locks, tries...)
+	var failure error
+	busy := 0
 	for _, s := range tries {
-		unavailable := s.Err != nil && !errors.Is(s.Err, ErrBusy)
-		if unavailable && c.group.Shared() {
-			return locks, s.Err
+		switch {
+		case s.Err == nil && !s.skipped():
+			continue
+		case errors.Is(s.Err, ErrBusy):
+			busy++
+			if busy <= maxNewWaits {
+				c.awaited[s.Partition] = true
+			}
+		case s.Err == nil, c.group.patient:
+			c.awaited[s.Partition] = true
+		default:
+			return locks, &lockError{partition: s.Partition, err: s.Err}
 		}
+		failure = errRetry
 	}
-	for _, s := range tries {
-		if s.Err != nil || s.skipped() {
-			return locks, c.await(s.Partition)
-		}
-	}
-	return locks, nil
+	return locks, failure
 }
 
 // lockMore adds the locks for the keys that the plan has gained. A partition may get a second intent.

@@ -56,8 +56,8 @@ func (k Kind) Waits() bool {
 	return k == Lock || k == Reserve || k == Drain || k == Await || k == Decide
 }
 
-// Optional reports whether the sender has another way to go on if the step fails. It then makes
-// one attempt, and does not wait for a failover.
+// Optional reports whether the sender has another way to go on if the step fails. It then does not
+// wait for a failover.
 func (k Kind) Optional() bool { return k == TryLock || k == Finish || k == Inquire || k == Resume }
 
 // ErrBusy is the answer to a step that would have to wait, and may not.

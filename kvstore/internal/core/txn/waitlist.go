@@ -28,15 +28,17 @@ type Member struct {
 	// Wake is called when [Waitlist.Result] has the result. It must not block.
 	Wake func()
 
-	// keys are the hashes of the keys, and bytes is the size of the requests.
-	keys  []uint64
-	bytes int
+	// keys are the hashes of the keys, and locked of those outside the home. bytes is the size of the requests.
+	keys, locked []uint64
+	bytes        int
 
 	// The other fields need the lock of the waitlist. group is nil while the member waits.
-	group   *Group
-	ended   bool
-	answers []command.Answer
-	err     error
+	group *Group
+	// requeued is set once the member has found the keys in its home locked.
+	requeued bool
+	ended    bool
+	answers  []command.Answer
+	err      error
 }
 
 // Writes reports whether one of the plans may change a key.
@@ -50,12 +52,14 @@ func (m *Member) Writes() bool {
 // Safety does not depend on the waitlist, because every group takes locks. It is safe for concurrent use.
 //
 // Invariants:
-//   - claimed has the keys of the groups that have not ended, except for those that began alone.
+//   - claimed has the keys that the running groups lock, if they have waited for their turn. Requests
+//     on a key in their home need no group, because they share its commits anyway.
 //   - wanted has at least the keys of the waiting members. No later member begins a group with them.
 //   - A member that leaves before its group is sealed is never executed.
 type Waitlist struct {
-	start func(*Group)
-	seed  maphash.Seed
+	start       func(*Group)
+	partitionOf func(key []byte) uint32
+	seed        maphash.Seed
 
 	mu      sync.Mutex
 	claimed map[uint64]*Group
@@ -66,12 +70,13 @@ type Waitlist struct {
 
 // NewWaitlist returns an empty waitlist. start makes another task pass the group to
 // [Table.Coordinate] or [Group.Fail]. It must not block.
-func NewWaitlist(start func(*Group)) *Waitlist {
+func NewWaitlist(start func(*Group), partitionOf func(key []byte) uint32) *Waitlist {
 	return &Waitlist{
-		start:   start,
-		seed:    maphash.MakeSeed(),
-		claimed: map[uint64]*Group{},
-		wanted:  map[uint64]bool{},
+		start:       start,
+		partitionOf: partitionOf,
+		seed:        maphash.MakeSeed(),
+		claimed:     map[uint64]*Group{},
+		wanted:      map[uint64]bool{},
 	}
 }
 
@@ -80,7 +85,11 @@ func (w *Waitlist) Join(m *Member) {
 	for _, plan := range m.Plans {
 		m.bytes += message.RequestBytes(plan.Request)
 		for _, key := range plan.Keys {
-			m.keys = append(m.keys, maphash.Bytes(w.seed, key))
+			hash := maphash.Bytes(w.seed, key)
+			m.keys = append(m.keys, hash)
+			if w.partitionOf(key) != m.Home {
+				m.locked = append(m.locked, hash)
+			}
 		}
 	}
 	w.mu.Lock()
@@ -88,19 +97,13 @@ func (w *Waitlist) Join(m *Member) {
 	w.begin(w.place(m, nil))
 }
 
-// StartAlone starts a member without others, unless it has begun or ended. It need not have joined.
+// StartAlone starts a member now, and without others. It takes the place of Join.
 func (w *Waitlist) StartAlone(m *Member) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if m.group == nil && !m.ended {
-		w.startAlone(m)
-		w.regroup()
-	}
-}
-
-func (w *Waitlist) startAlone(m *Member) {
-	m.group = &Group{Members: []*Member{m}, Home: m.Home, waitlist: w}
-	w.start(m.group)
+	g := &Group{Home: m.Home, waitlist: w, patient: true}
+	g.add(m)
+	w.start(g)
 }
 
 // Result returns one answer for each plan of a member, or an error for all. done is false until then.
@@ -132,7 +135,7 @@ func (w *Waitlist) regroup() {
 	clear(w.wanted)
 	var forming []*Group
 	for _, m := range waiting {
-		if m.group == nil && !m.ended {
+		if !m.ended {
 			forming = w.place(m, forming)
 		}
 	}
@@ -142,23 +145,43 @@ func (w *Waitlist) regroup() {
 // place adds a member to one of the groups that are forming, to a new one, or to the waiting members.
 func (w *Waitlist) place(m *Member, forming []*Group) []*Group {
 	g, several := w.claimant(m)
-	isWanted := func(key uint64) bool { return w.wanted[key] }
 	switch {
-	case g == nil && !slices.ContainsFunc(m.keys, isWanted):
+	case g == nil && !w.isWanted(m.keys):
 		g = &Group{Home: m.Home, waitlist: w, claims: true}
 		forming = append(forming, g)
 	case g == nil, several, !slices.Contains(forming, g), !g.takes(m):
-		w.waiting = append(w.waiting, m)
-		for _, key := range m.keys {
-			w.wanted[key] = true
-		}
+		w.wait(m, len(w.waiting))
 		return forming
 	}
 	g.add(m)
-	for _, key := range m.keys {
-		w.claimed[key] = g
+	switch {
+	case len(g.Members) == 2:
+		w.claim(g, g.Members[0].keys)
+		w.claim(g, m.keys)
+	case !g.isPlain() || m.requeued:
+		w.claim(g, m.keys)
+	default:
+		w.claim(g, m.locked)
 	}
 	return forming
+}
+
+// wait gives a member a place among the waiting ones.
+func (w *Waitlist) wait(m *Member, place int) {
+	w.waiting = slices.Insert(w.waiting, place, m)
+	for _, key := range m.keys {
+		w.wanted[key] = true
+	}
+}
+
+func (w *Waitlist) isWanted(keys []uint64) bool {
+	return len(w.waiting) > 0 && slices.ContainsFunc(keys, func(key uint64) bool { return w.wanted[key] })
+}
+
+func (w *Waitlist) claim(g *Group, keys []uint64) {
+	for _, key := range keys {
+		w.claimed[key] = g
+	}
 }
 
 // claimant returns a group that has claimed a key of the member, or nil.
@@ -175,17 +198,41 @@ func (w *Waitlist) claimant(m *Member) (g *Group, several bool) {
 	return g, false
 }
 
+// keysIn returns a text that is the same for members with the same keys in a partition, or "" for none.
+func (w *Waitlist) keysIn(partition uint32, m *Member) string {
+	var text []byte
+	for _, plan := range m.Plans {
+		for _, key := range plan.Keys {
+			if w.partitionOf(key) == partition {
+				text = message.AppendBytes(text, key)
+			}
+		}
+	}
+	return string(text)
+}
+
 func (w *Waitlist) begin(groups []*Group) {
 	for _, g := range groups {
 		w.start(g)
 	}
 }
 
-// release frees claimed keys, and reports whether a member may wait for one of them.
-func (w *Waitlist) release(keys []uint64) (awaited bool) {
-	for _, key := range keys {
-		delete(w.claimed, key)
-		awaited = awaited || w.wanted[key]
+// release frees the keys that a group has claimed, and starts the members that wait for them.
+func (w *Waitlist) release(g *Group) {
+	if !g.claims {
+		return
 	}
-	return awaited
+	g.claims = false
+	awaited := false
+	for _, m := range g.Members {
+		for _, key := range m.keys {
+			if w.claimed[key] == g {
+				delete(w.claimed, key)
+			}
+		}
+		awaited = awaited || w.isWanted(m.keys)
+	}
+	if awaited {
+		w.regroup()
+	}
 }

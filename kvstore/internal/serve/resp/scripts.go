@@ -169,20 +169,26 @@ func (s *scripts) execute(caller *route.Caller, r message.Request, attempt func(
 	hash := maphash.Bytes(s.seed, firstScript[1])
 	slot := &s.unstable[hash%uint64(len(s.unstable))]
 	lockedAttempt := freeAttempts + 1
-	if known := slot.Load(); known != nil && known.hash == hash && time.Now().Before(known.until) {
+	if isUnstable(slot, hash) {
 		lockedAttempt = 1
 	}
 	for n := 1; ; n++ {
 		if n == lockedAttempt {
 			// The keys of the earlier attempts are outdated, so this one begins with the declared ones.
-			answers, _ := s.Store.DoTogether(caller, []message.Request{{Commands: commands}})
+			answers, err := s.Store.DoTogether(caller, []message.Request{{Commands: commands}})
 			if len(answers) > 0 {
 				return answers[0].Replies, explain(caller, answers[0].Err)
 			}
-			caller.Timeout = max(time.Until(deadline), time.Millisecond)
+			caller.Timeout = time.Until(deadline)
+			if caller.Timeout < timeout/8 {
+				return nil, api.Errorf(api.CodeUnavailable, "the script was not executed: %v", err)
+			}
 		}
 		replies, err := attempt(r)
 		if err == nil {
+			if known := slot.Load(); known != nil && known.hash == hash && n < lockedAttempt {
+				slot.Store(nil)
+			}
 			return replies, nil
 		}
 		next, final := command.Repeat(r.Commands, err, caller.Rights)
@@ -190,7 +196,7 @@ func (s *scripts) execute(caller *route.Caller, r message.Request, attempt func(
 			return nil, explain(caller, final)
 		}
 		if n == freeAttempts {
-			slot.Store(&unstableScript{hash: hash, until: time.Now().Add(unstableFor)})
+			slot.Store(markUnstable(hash))
 		}
 		r.Commands = next
 		caller.Elsewhere = route.Forward // a cluster client would return to the primary of the declared keys
@@ -199,6 +205,23 @@ func (s *scripts) execute(caller *route.Caller, r message.Request, attempt func(
 			return nil, err
 		}
 	}
+}
+
+// isUnstable reports whether a script skips the free attempts. Now and then one request does not,
+// to find out whether that is still needed.
+func isUnstable(slot *atomic.Pointer[unstableScript], hash uint64) bool {
+	known := slot.Load()
+	if known == nil || known.hash != hash {
+		return false
+	}
+	if time.Now().Before(known.until) {
+		return true
+	}
+	return !slot.CompareAndSwap(known, markUnstable(hash))
+}
+
+func markUnstable(hash uint64) *unstableScript {
+	return &unstableScript{hash: hash, until: time.Now().Add(unstableFor)}
 }
 
 func hasKey(a args) bool { return command.Lookup(a[0]).FirstKey(a) != nil }
