@@ -14,6 +14,8 @@ func (c *campaign) startWorkloads() {
 	startWatch(c)
 	startLocks(c)
 	startPipelines(c)
+	startOrder(c)
+	startBusyKeys(c)
 	startCache(c)
 	startTransfers(c)
 	startBackups(c)
