@@ -1,7 +1,7 @@
 package mutation
 
 // OrdinaryEvents are faults in the code around the protocols, which the simulator does not run.
-// The campaigns on virtual time must find them. Release 0.2.0 had all but the last two.
+// The campaigns on virtual time must find them. Release 0.2.0 had the first six.
 var OrdinaryEvents = []Rule{
 	{
 		Name: "any-node-answers", Broken: "a node does not check which node answers at an address",
@@ -70,5 +70,13 @@ var OrdinaryEvents = []Rule{
 			"w.ended(w.file.Sync())",
 			"w.ended(nil)",
 		}},
+	},
+	{
+		Name: "pipeline-unvalidated", Broken: "a pipeline answers the reads after a key that has changed",
+		Edits: []Edit{{txnRead, "decide.answers[:unchangedMembers(plan, changed)], ErrChanged", "decide.answers, nil"}},
+	},
+	{
+		Name: "script-unlocked", Broken: "a group does not lock the keys that its scripts have found",
+		Edits: []Edit{{txnLocks, "return c.tryLocks(id, locks, added)", "return c.tryLocks(id, locks, added[:0])"}},
 	},
 }

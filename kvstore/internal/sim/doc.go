@@ -36,6 +36,6 @@
 // request gets its turn.
 //
 // Clients transfer amounts, read and write several keys, repeat requests, reserve
-// keys, scan, and take backups. The checks from [Serializability] on belong to
-// these runs.
+// keys, scan, and take backups. Their requests form groups, which some leave early.
+// The checks from [Serializability] on belong to these runs.
 package sim

@@ -9,5 +9,6 @@
 //	                        \--> false: release the latches, wait, and try again
 //
 // It then waits for the commit or checks its lease, as package execute says, and answers with
-// [Step.Answer]. [Table.Coordinate] and [Table.Recover] send the steps through a [Cluster].
+// [Step.Answer]. [Table.Coordinate], [Table.Read] and [Table.Recover] send the steps through a [Cluster].
+// The [Waitlist] of a node makes groups of the transactions that want the same keys.
 package txn
