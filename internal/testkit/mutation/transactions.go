@@ -127,7 +127,7 @@ func transactionRules() []Rule {
 		rule("group-one-version", "the members that write one key get the same version",
 			Edit{groupVersions, "later > 0 {", "later > 0 && false {"}),
 		rule("group-no-spares", "a lock appends no entries for the versions of a group",
-			Edit{"kvstore/internal/core/txn/step.go", "if len(s.slots) == 0 {", "if true {"}),
+			Edit{"kvstore/internal/core/txn/step.go", "if len(s.slots) == 0 || s.spare == 0 {", "if true {"}),
 		rule("group-asleep", "the end of a group does not start the members that wait",
 			Edit{txnWaitlist, "if awaited {", "if awaited && false {"}),
 

@@ -263,7 +263,14 @@ func (c *cluster) tick(p *world, every time.Duration) {
 // step, or the primary of any partition.
 func (t *task) ambush(s *txn.Step, now phase) {
 	c := t.c
-	if s == nil || c.healing || c.now < c.nextAmbush || !slices.Contains(c.trouble.traps, trap{s.Kind, now}) || !c.chance(c.trouble.likely) {
+	if s == nil || c.healing || c.now < c.nextAmbush || !slices.Contains(c.trouble.traps, trap{s.Kind, now}) {
+		return
+	}
+	likely := c.trouble.likely
+	if t.group != nil && len(t.group.Members) > 1 { // few groups get that far
+		likely *= 10
+	}
+	if !c.chance(likely) {
 		return
 	}
 	c.count(ambushes)

@@ -9,7 +9,7 @@ import (
 
 // A version is a position in a log, and names one value of a key. So each member of a group that
 // writes the key needs a position of its own. Such a key is always [Remote], and its lock has appended
-// empty entries before its intent: see [State.Writers]. The last writer gets the position of the
+// spare entries before its intent: see [State.Writers]. The last writer gets the position of the
 // intent, and the others those before it.
 
 // writers are the members that have written one key. last is the index of the last one.

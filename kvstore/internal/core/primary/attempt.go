@@ -188,12 +188,8 @@ func (a *Attempt) append(table *txn.Table) error {
 // appendEntry adds the entry to the log, and shows it to later requests. The caller holds the lock.
 func (a *Attempt) appendEntry(table *txn.Table, entry []byte) error {
 	defer a.stopOnPanic()
-	if a.Step != nil {
-		for range a.Step.EmptyEntries() {
-			if _, err := a.Log.Append(nil); err != nil {
-				return err
-			}
-		}
+	if err := a.appendSpares(); err != nil {
+		return err
 	}
 	at, err := a.Log.Append(entry)
 	if err != nil {
@@ -206,6 +202,22 @@ func (a *Attempt) appendEntry(table *txn.Table, entry []byte) error {
 		table.Appended(a.Step, at, pending)
 	}
 	return nil
+}
+
+// appendSpares appends the entries whose positions a group uses as versions.
+func (a *Attempt) appendSpares() error {
+	if a.Step == nil {
+		return nil
+	}
+	count, effects := a.Step.SpareEntries()
+	if count == 0 {
+		return nil
+	}
+	entry, err := a.Log.Encode(effects)
+	for i := 0; i < count && err == nil; i++ {
+		_, err = a.Log.Append(entry)
+	}
+	return err
 }
 
 // stopOnPanic stops the node, because a panic may have left the replica half changed. The panic

@@ -73,7 +73,7 @@ func (a *Attempt) Start(r *Replica, job Job) error {
 	}
 
 	if a.AwaitsCommit() {
-		r.node.outbox.add(job.Task, &a.env.appended, job.Pipelined)
+		r.node.outbox.add(&job, &a.env.appended)
 		a.env.limit(CommitTimeout)
 	}
 	return nil

@@ -102,6 +102,7 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 	c.caller = s.caller
 	c.plan = *step.Plan
 	c.step = step
+	c.pipelined = step.Lazy
 	c.start = now
 	c.deadline = s.deadline
 	c.partition = int(step.Partition)

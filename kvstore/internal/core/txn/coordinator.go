@@ -88,8 +88,8 @@ func (c *coordinator) transact() error {
 		case decide.withdrawn:
 			err = errWithdrawn
 		case decide.answered:
-			c.group.answer(decide.answers)
-			c.finish(id, locks, decide.shares)
+			awaited := c.group.answer(decide.answers)
+			c.finish(id, locks, decide.shares, !awaited)
 			return nil
 		case decide.appended: // only the log of the home knows the outcome, so recovery takes over
 			return decide.Err
@@ -97,7 +97,7 @@ func (c *coordinator) transact() error {
 			locks, err = c.afterRefusal(id, locks, decide.Err)
 		}
 	}
-	c.finish(id, locks, nil)
+	c.finish(id, locks, nil, false)
 	return err
 }
 
@@ -134,7 +134,7 @@ func (c *coordinator) afterRefusal(id ID, locks []*Step, refusal error) ([]*Step
 }
 
 // finish applies the shares, and releases all locks. Recovery repeats what fails.
-func (c *coordinator) finish(id ID, locks []*Step, shares []share) {
+func (c *coordinator) finish(id ID, locks []*Step, shares []share, lazy bool) {
 	var steps []*Step
 	for _, lock := range locks {
 		if lock.Err != nil {
@@ -144,7 +144,9 @@ func (c *coordinator) finish(id ID, locks []*Step, shares []share) {
 		if i := indexOfShare(shares, lock.Partition, lock.at); i >= 0 {
 			s = shares[i]
 		}
-		steps = append(steps, s.finish(id))
+		step := s.finish(id)
+		step.Lazy = lazy
+		steps = append(steps, step)
 	}
 	c.table.finish(c.cluster, steps)
 }

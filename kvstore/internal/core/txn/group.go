@@ -104,12 +104,11 @@ func (g *Group) seal() bool {
 
 // answer ends the group with one answer for each plan. If members wait for its keys, it keeps them
 // until [Group.release]. Its own callers can then join those members with their next requests.
-func (g *Group) answer(answers []command.Answer) {
+func (g *Group) answer(answers []command.Answer) (awaited bool) {
 	w := g.waitlist
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	g.ended = true
-	awaited := false
 	for _, m := range g.Members {
 		m.finish(answers[:len(m.Plans)], nil)
 		answers = answers[len(m.Plans):]
@@ -118,6 +117,7 @@ func (g *Group) answer(answers []command.Answer) {
 	if !awaited {
 		w.release(g)
 	}
+	return awaited
 }
 
 // release starts the members that wait for the keys of a group that has ended.

@@ -75,6 +75,9 @@ type Step struct {
 	// Plan is what the primary evaluates. It also says which keys to latch, and how much disk
 	// space is needed.
 	Plan *command.Plan
+	// Lazy is set if no request waits for the step. Its entry may then wait a moment for others, with
+	// which it shares a write to the disks.
+	Lazy bool
 	// Err is the outcome that [Cluster.Do] reports.
 	Err error
 
@@ -84,7 +87,7 @@ type Step struct {
 	// states are the keys to fetch, within a budget of bytes.
 	states []command.State
 	budget int
-	// spare is the number of empty entries before the intent. Their positions become versions.
+	// spare is the number of entries that change nothing before the intent. Their positions become versions.
 	spare int
 	// at is the position of the intent. In the answer to Drain and in Resume, it is the serial of the
 	// pause. In the answer to Resume, it is the position of the last decision.
@@ -176,7 +179,8 @@ func ParseStep(r message.Request) (*Step, error) {
 	if d.More() {
 		spare = d.Unsigned()
 	}
-	invalid := kind == noStep || kind.Local() || spare > maxKeys || !onlyClientKeys(states, entry.Effects)
+	locks := kind == Lock || kind == TryLock
+	invalid := kind == noStep || kind.Local() || spare > maxKeys || spare > 0 && !locks || !onlyClientKeys(states, entry.Effects)
 	if errors.Join(err, d.End()) != nil || invalid {
 		return nil, api.Errorf(api.CodeBadRequest, "commands: %s: %v", Name, message.ErrInvalid)
 	}
@@ -191,14 +195,18 @@ func ParseStep(r message.Request) (*Step, error) {
 	return s, nil
 }
 
-// EmptyEntries returns how many empty entries the primary appends before that of the step. It is
-// valid after [Table.Effects].
-func (s *Step) EmptyEntries() int {
-	if len(s.slots) == 0 {
-		return 0
+// SpareEntries returns how many entries the primary appends before that of the step, and their
+// effects. It is valid after [Table.Effects]. The entries delete the free slot of the intent, because
+// one without effects would be a mark of the engine.
+func (s *Step) SpareEntries() (count int, effects []effect.Effect) {
+	if len(s.slots) == 0 || s.spare == 0 {
+		return 0, nil
 	}
-	return s.spare
+	return s.spare, []effect.Effect{{Kind: effect.Delete, Key: recordKey(IntentSpace, s.slots[0])}}
 }
+
+// Transaction returns the attempt to which the step belongs.
+func (s *Step) Transaction() ID { return s.id }
 
 // Within reports whether the step names only partitions of a cluster with this many.
 func (s *Step) Within(partitions int) bool { return int(max(s.Partition, s.id.Home)) < partitions }
