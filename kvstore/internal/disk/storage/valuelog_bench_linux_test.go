@@ -53,14 +53,14 @@ func BenchmarkValueLog(b *testing.B) {
 }
 
 // BenchmarkThreshold compares the two places of a value in the store, in turns, with the load of
-// BenchmarkValueLog and 100 MB of values. It sets the garbage collector as kvnode does.
+// BenchmarkValueLog and at most 100 MB of values. It sets the garbage collector as kvnode does.
 //
 //	go test ./kvstore/internal/disk/storage -run '^$' -bench Threshold -benchtime 1x -rounds 3
 func BenchmarkThreshold(b *testing.B) {
 	defer debug.SetGCPercent(debug.SetGCPercent(35))
 	for round := range *rounds {
-		for _, size := range []int{128, 256, 512, 1024, 2048} {
-			load := workload{size: size, keys: 102_400_000 / size, batch: 1000}
+		for _, size := range []int{64, 128, 256, 1024} {
+			load := workload{size: size, keys: min(400_000, 102_400_000/size), batch: 1000}
 			run := func(name string, threshold int) {
 				b.Run(fmt.Sprintf("round=%d/values=%d/in=%s", round, size, name), func(b *testing.B) {
 					debug.FreeOSMemory()
