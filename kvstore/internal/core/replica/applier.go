@@ -26,6 +26,9 @@ const (
 	// New writes are held back when all tables together reach maxTables times these
 	// limits, because the storage is behind.
 	maxTables = 2
+	// stepMemory is about how much of the queued tables is stored at once. Their memory is free
+	// only after the step, so writes that are held back wait that long.
+	stepMemory = 8 << 20
 	// gatherDelay is how long the applier waits after a commit, so that it handles
 	// many of them together.
 	gatherDelay = 250 * time.Millisecond
@@ -237,10 +240,7 @@ func (a *applier) process(ctx context.Context, queue []applyJob) bool {
 			queue = queue[1:]
 			continue
 		}
-		n := 1
-		for n < len(queue) && queue[n].run == nil {
-			n++
-		}
+		n := nextStep(queue)
 		if !a.apply(ctx, queue[:n]) {
 			return false
 		}
@@ -248,6 +248,18 @@ func (a *applier) process(ctx context.Context, queue []applyJob) bool {
 		a.node.stored.Announce()
 	}
 	return ctx.Err() == nil
+}
+
+// nextStep returns how many jobs from the start of the queue are tables to store together.
+func nextStep(queue []applyJob) int {
+	memory := int64(0)
+	for n, j := range queue {
+		if j.run != nil || memory >= stepMemory {
+			return n
+		}
+		memory += j.table.memory
+	}
+	return len(queue)
 }
 
 // apply writes the tables to the storage.
