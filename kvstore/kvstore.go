@@ -267,7 +267,8 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 			RecentBytes:         budget.WriteCache(),
 			PageCacheBytes:      (limit - int64(budget.Caches())) / 2,
 		},
-		CacheBytes: budget.ReadCache(),
+		CacheBytes:   budget.ReadCache(),
+		OverlayBytes: budget.Overlay(),
 	})
 	if err != nil {
 		return nil, err

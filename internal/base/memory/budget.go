@@ -21,6 +21,10 @@ const (
 	minCaches = 16 << 20
 	// maxCaches leaves a 32-bit process room for its other mappings.
 	maxCaches = math.MaxInt / 8
+	// overlayPart is the part of the budget for writes that are not stored yet. More than maxOverlay
+	// is of no use, because the log that a restart must read limits them too.
+	overlayPart = 16
+	maxOverlay  = 48 << 20
 	// sharedPart is the part of the memory that a node takes if other programs may need the rest.
 	sharedPart = 4
 )
@@ -49,8 +53,12 @@ func (b Budget) Caches() int { return int(min(max((b-workBytes)/2, minCaches), m
 func (b Budget) ReadCache() int { return b.Caches() - b.WriteCache() }
 
 // WriteCache returns the size of the cache that tells a write which item it replaces. With three
-// copies and values of 256 bytes, both caches then fill at about the same number of keys.
+// copies and values of 256 bytes, both caches fill at about the same size of the cluster's data.
 func (b Budget) WriteCache() int { return b.Caches() / 3 }
+
+// Overlay returns the size of the committed writes that wait in Go's heap to be stored. Twice as much
+// piles up while the storage is behind, which a small node could not afford with maxOverlay.
+func (b Budget) Overlay() int64 { return min(int64(b)/overlayPart, maxOverlay) }
 
 // Heap returns what the caches leave to Go's runtime.
 func (b Budget) Heap() int64 { return int64(b) - int64(b.Caches()) }

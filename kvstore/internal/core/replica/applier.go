@@ -14,17 +14,14 @@ import (
 )
 
 const (
-	// tablesMemory is the size of all active tables from which the oldest ones are
-	// stored.
-	tablesMemory = 48 << 20
 	// tablesLogged is the size of all log entries in active tables from which the
 	// oldest tables are stored. A restart reads these entries.
 	tablesLogged = 64 << 20
 	// tableLogKept is the length of the log on disk from which a table that needs it is
 	// stored. Small writes reach it first, because each can take a whole sector.
 	tableLogKept = 192 << 20
-	// New writes are held back when all tables together reach maxTables times these
-	// limits, because the storage is behind.
+	// New writes are held back when all tables together reach maxTables times their
+	// limits for memory or log entries, because the storage is behind.
 	maxTables = 2
 	// stepMemory is about how much of the queued tables is stored at once. Their memory is free
 	// only after the step, so writes that are held back wait that long.
@@ -43,6 +40,8 @@ type applier struct {
 	node *Node
 	// maxAge is how long a table may be active.
 	maxAge time.Duration
+	// tablesMemory is the size of all active tables from which the oldest ones are stored.
+	tablesMemory int64
 	// share is the part of the limits for active tables that this node uses. It differs
 	// between nodes. All replicas of a partition get the same entries, and would
 	// otherwise write them to their storage at the same time, which slows clients down.
@@ -70,8 +69,9 @@ func (s *tablesSize) add(memory, logged int64) {
 	s.logged.Add(logged)
 }
 
-func (s *tablesSize) exceeds(times float64) bool {
-	return float64(s.memory.Load()) > times*tablesMemory || float64(s.logged.Load()) > times*tablesLogged
+// exceeds reports whether some tables exceed a multiple of the limits for active tables.
+func (a *applier) exceeds(s *tablesSize, times float64) bool {
+	return float64(s.memory.Load()) > times*float64(a.tablesMemory) || float64(s.logged.Load()) > times*tablesLogged
 }
 
 // begunTable identifies a table without keeping it in memory.
@@ -87,8 +87,15 @@ type applyJob struct {
 	run     func()
 }
 
-func newApplier(n *Node, maxAge time.Duration) *applier {
-	return &applier{node: n, maxAge: maxAge, share: 0.75 + rand.Float64()/4, wake: make(chan struct{}, 1), urgent: make(chan struct{}, 1)}
+func newApplier(n *Node, maxAge time.Duration, tablesMemory int64) *applier {
+	return &applier{
+		node:         n,
+		maxAge:       maxAge,
+		tablesMemory: tablesMemory,
+		share:        0.75 + rand.Float64()/4,
+		wake:         make(chan struct{}, 1),
+		urgent:       make(chan struct{}, 1),
+	}
 }
 
 func signal(wake chan struct{}) {
@@ -115,7 +122,7 @@ func (a *applier) added(r *Replica, logged, grown int64, begun bool) {
 		a.mu.Unlock()
 	}
 	signal(a.wake)
-	if a.active.exceeds(a.share) {
+	if a.exceeds(&a.active, a.share) {
 		signal(a.urgent)
 	}
 }
@@ -144,7 +151,7 @@ func (a *applier) freezeOld(costsDisk func(*Replica) bool) {
 	defer a.mu.Unlock()
 	for len(a.begun) > 0 {
 		first := a.begun[0]
-		if time.Since(first.since) < a.maxAge && !a.active.exceeds(a.share) && !costsDisk(first.replica) {
+		if time.Since(first.since) < a.maxAge && !a.exceeds(&a.active, a.share) && !costsDisk(first.replica) {
 			return
 		}
 		a.freezeLocked(first.replica, first.since)
@@ -187,7 +194,7 @@ func (a *applier) catchUp(ctx context.Context, r *Replica) error {
 
 // overloaded reports whether to hold back new writes from clients and entries
 // from primaries.
-func (a *applier) overloaded() bool { return a.all.exceeds(maxTables) }
+func (a *applier) overloaded() bool { return a.exceeds(&a.all, maxTables) }
 
 // run moves tables to the storage until the context ends. Writes that remain are
 // recovered from the log at the next start.

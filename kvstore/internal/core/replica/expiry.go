@@ -31,7 +31,7 @@ func (n expiryNode) Now() uint64 { return n.clock.Now() }
 
 func (n expiryNode) Changed() <-chan struct{} { return n.engine.Changed() }
 
-func (n expiryNode) Busy() bool { return n.applier.all.exceeds(busyTables) }
+func (n expiryNode) Busy() bool { return n.applier.exceeds(&n.applier.all, busyTables) }
 
 func (n expiryNode) Partitions() (all []expiry.Partition) {
 	for r := range n.All() {

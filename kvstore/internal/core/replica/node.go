@@ -30,6 +30,9 @@ type Options struct {
 	Storage storage.Options
 	// CacheBytes limits the cache of stored values. Default 32 MiB.
 	CacheBytes int
+	// OverlayBytes is the size of the committed writes in memory from which the oldest are moved to
+	// the storage. At twice that size, new writes wait. Default 48 MiB.
+	OverlayBytes int64
 	// StoreAfter is how long a committed write may stay in memory before it is moved
 	// to the storage. Later writes of the same key replace it in this time. Default 30
 	// seconds.
@@ -41,6 +44,8 @@ type Options struct {
 const (
 	defaultCacheBytes = 32 << 20
 	defaultStoreAfter = 30 * time.Second
+
+	defaultOverlayBytes = 48 << 20
 )
 
 // Node has the replicas of one node, and what they share. Its methods may be called concurrently.
@@ -87,7 +92,7 @@ func Open(opts Options) (*Node, error) {
 		cache:   values,
 	}
 	n.outbox.node = n
-	n.applier = newApplier(n, cmp.Or(opts.StoreAfter, defaultStoreAfter))
+	n.applier = newApplier(n, cmp.Or(opts.StoreAfter, defaultStoreAfter), cmp.Or(opts.OverlayBytes, defaultOverlayBytes))
 	n.expirer = expiry.New(expiryNode{n}, timerMemory)
 
 	opts.Engine.Storage = engineStorage{store, n}

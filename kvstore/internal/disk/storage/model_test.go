@@ -15,7 +15,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
@@ -161,8 +160,8 @@ func TestStoreAgainstModel(t *testing.T) {
 				if err := s.Close(); err != nil {
 					t.Fatal(err)
 				}
-				// Other releases have other thresholds, and their values must stay readable.
-				opts.LargeValue = rapid.SampledFrom([]layout.Threshold{valuelog.MinValue, layout.LargeValue, maxLargeValue}).Draw(t, "threshold")
+				// Values must stay readable, whatever the threshold was when they were written.
+				opts.LargeValue = rapid.SampledFrom([]layout.Threshold{layout.LargeValue, maxLargeValue}).Draw(t, "threshold")
 				if s, err = Open(opts); err != nil {
 					t.Fatal(err)
 				}

@@ -35,8 +35,8 @@ type Options struct {
 	// the process. Choose less than the free space at which the node refuses
 	// writes. Negative means no reserve. Default 128 MiB.
 	ReserveBytes int64
-	// RecentBytes limits the cache that tells a write which item it replaces. A key takes about
-	// 60 bytes. Default 10 MiB.
+	// RecentBytes limits the cache that tells a write which item it replaces. A key takes 40 to
+	// 100 bytes. Default 10 MiB.
 	RecentBytes int
 	// PageCacheBytes is how much of the value log the operating system can cache. While the log is
 	// not larger, reads also load the neighbors of a value. Default none.

@@ -50,8 +50,10 @@ const (
 // because each value names its format.
 type Threshold int
 
-// LargeValue is the default [Threshold].
-const LargeValue = 64
+// LargeValue is the default [Threshold]. Larger values would be read faster from Badger's tables, as
+// long as those fit into the page cache. But their compactions take more CPU time, and more memory
+// than a small node has. BenchmarkThreshold shows both.
+const LargeValue = valuelog.MinValue
 
 // Large reports whether n bytes of data go to the value log.
 func (t Threshold) Large(n int) bool { return n >= int(t) }

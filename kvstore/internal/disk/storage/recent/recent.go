@@ -18,8 +18,8 @@ const (
 	// bucketKeys is the room in a bucket.
 	bucketKeys = 8
 	// growthKeys is the average number of keys in a bucket at which the cache grows by a quarter.
-	// About one key in twenty has then found its bucket full.
-	growthKeys = 6
+	// About one key in a hundred has then found its bucket full.
+	growthKeys = 4
 )
 
 // Cache grows with its keys, up to a fixed size. It may forget a key, but never returns an

@@ -72,7 +72,7 @@ func TestRecentKeepsItsItemsWhileItGrows(t *testing.T) {
 			kept++
 		}
 	}
-	if len(r.buckets) > keys/4 || kept < keys*8/10 {
+	if len(r.buckets) > keys/3 || kept < keys*9/10 {
 		t.Errorf("%d buckets have %d of %d keys", len(r.buckets), kept, keys)
 	}
 }
