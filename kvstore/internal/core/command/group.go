@@ -70,6 +70,7 @@ type executed struct {
 // runGroup evaluates the members of the plan.
 func (tx *Tx) runGroup() (Outcome, error) {
 	g := &group{outer: tx, writers: map[*entry]writers{}}
+	tx.expectedKeys = len(tx.plan.Members)
 	answers := make([]Answer, len(tx.plan.Members))
 	replies := make([]message.Reply, 0, len(answers)) // most members have one command
 	answerBytes := 0

@@ -104,7 +104,7 @@ func (tx *Tx) fetchAll(states []State, budget int) {
 		}
 		withValue := s.Depth == Whole && budget >= 0
 		tx.loaded = 0 // the budget is the limit
-		s.Item = tx.read(tx.storedEntry(s.Key), withValue)
+		s.Item = tx.read(&entry{key: s.Key}, withValue) // no key comes twice, so none is kept
 		s.Absence = ""
 		if !s.Found {
 			s.Absence = tx.source.Absence(s.Key)

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
@@ -104,6 +105,8 @@ type Tx struct {
 	first  entry
 	others map[string]*entry
 	buffer [64]byte
+	// expectedKeys is the size with which others begins.
+	expectedKeys int
 
 	// effects are all effects, and expired those that delete expired values.
 	effects []effect.Effect
@@ -141,15 +144,16 @@ func (tx *Tx) entry(space byte, key []byte) *entry {
 	if tx.first.key[0] == space && string(tx.first.key[1:]) == string(key) {
 		return &tx.first
 	}
-	encoded := appendKey(make([]byte, 0, 1+len(key)), space, key)
-	e := tx.others[string(encoded)]
-	if e == nil {
-		if tx.others == nil {
-			tx.others = map[string]*entry{}
-		}
-		e = &entry{key: encoded}
-		tx.others[string(encoded)] = e
+	var buffer [64]byte
+	encoded := appendKey(buffer[:0], space, key)
+	if e := tx.others[string(encoded)]; e != nil {
+		return e
 	}
+	if tx.others == nil {
+		tx.others = make(map[string]*entry, tx.expectedKeys)
+	}
+	e := &entry{key: bytes.Clone(encoded)}
+	tx.others[string(encoded)] = e
 	return e
 }
 

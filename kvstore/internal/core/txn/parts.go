@@ -118,19 +118,33 @@ func decideStep(id ID, plan *command.Plan, local []command.State, fetches []*Ste
 	for i := range local {
 		own.Keys[i] = local[i].Key[1:]
 	}
-	own.Remote = make(map[string]*command.Remote, len(plan.Keys))
+	own.Remote = remoteKeys(fetches)
+	return &Step{Kind: Decide, Partition: id.Home, Plan: &own, id: id}
+}
+
+// remoteKeys returns the fetched keys by their names.
+func remoteKeys(fetches []*Step) map[string]*command.Remote {
+	count := 0
+	for _, s := range fetches {
+		count += len(s.states)
+	}
+	byName := make(map[string]*command.Remote, count)
+	remotes := make([]command.Remote, count)
+	states := make([]*command.State, count) // most names are used in one database
 	for _, s := range fetches {
 		for i := range s.states {
-			name := string(s.states[i].Key[1:])
-			remote := own.Remote[name]
+			name := s.states[i].Key[1:]
+			remote := byName[string(name)]
 			if remote == nil {
-				remote = &command.Remote{Partition: s.Partition, Version: s.at}
-				own.Remote[name] = remote
+				n := len(byName)
+				remote = &remotes[n]
+				*remote = command.Remote{Partition: s.Partition, Version: s.at, States: states[n : n : n+1]}
+				byName[string(name)] = remote
 			}
 			remote.States = append(remote.States, &s.states[i])
 		}
 	}
-	return &Step{Kind: Decide, Partition: id.Home, Plan: &own, id: id}
+	return byName
 }
 
 // skipped reports whether the answer lacks a value that did not fit into the budget.

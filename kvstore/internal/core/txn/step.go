@@ -138,7 +138,7 @@ func IsStep(r message.Request) bool {
 
 // Message encodes the step for another node.
 func (s *Step) Message() message.Request {
-	b := make([]byte, 0, 128)
+	b := make([]byte, 0, 64+32*len(s.states)+effect.Size(effect.Entry{Effects: s.effects}))
 	b = append(b, byte(s.Kind), flag(s.Plan.Writes), flag(s.Plan.Adds), flag(s.Plan.Rewrites))
 	b = appendID(b, s.id)
 	b = binary.AppendUvarint(b, uint64(s.Partition))
@@ -238,7 +238,7 @@ func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 		}
 		return nil, nil
 	}
-	b := make([]byte, 0, 64)
+	b := make([]byte, 0, 32+32*len(s.states)+s.fetched())
 	b = append(b, flag(s.yes))
 	b = appendPosition(b, s.at)
 	for i := range s.states {
