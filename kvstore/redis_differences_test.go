@@ -142,7 +142,7 @@ var differences = []difference{{
 	example: "AUTH default x",
 	excuses: func(x exchange) bool { return x.is("auth") && x.refused("ERR AUTH is not needed") },
 }, {
-	doc:     "**Reports.** `HELLO`, `INFO`, `TIME`, `COMMAND`, `CONFIG GET` and `CLIENT ID` describe this server. Their replies have the type that Redis uses, and most have fewer fields.",
+	doc:     "**Reports.** `HELLO`, `INFO`, `TIME`, `COMMAND`, `CONFIG GET`, `SLOWLOG`, `CLIENT LIST`, `CLIENT INFO` and `CLIENT ID` describe this server. Their replies have the type that Redis uses, and most have fewer fields.",
 	example: "HELLO;CONFIG GET max*",
 	excuses: func(x exchange) bool {
 		sameType := func(a, b value) bool { return a.raw[0] == b.raw[0] && a.raw[0] != '-' }

@@ -103,7 +103,7 @@ func (tx *Tx) fetchAll(states []State, budget int) {
 			continue
 		}
 		withValue := s.Depth == Whole && budget >= 0
-		tx.loaded = 0 // the budget is the limit
+		tx.loaded = 0                                   // the budget is the limit
 		s.Item = tx.read(&entry{key: s.Key}, withValue) // no key comes twice, so none is kept
 		s.Absence = ""
 		if !s.Found {

@@ -117,3 +117,15 @@ func (rt *Router) EndPipeline(caller *Caller) {
 	caller.streams = nil
 	caller.localWrites = nil
 }
+
+// Ended is a request of a pipeline that has its answer. It implements [Placed].
+type Ended Answer
+
+// Done is always true.
+func (Ended) Done() bool { return true }
+
+// Size returns the memory of the replies.
+func (e Ended) Size() int { return message.Size(e.Replies...) }
+
+// Wait returns the answer.
+func (e Ended) Wait() ([]message.Reply, error) { return e.Replies, e.Err }

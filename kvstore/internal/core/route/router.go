@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -125,4 +126,14 @@ func (rt *Router) PartitionOfPrefix(prefix []byte) (int, error) {
 		return -1, nil
 	}
 	return part, nil
+}
+
+// Executor has the methods by which a connection executes its requests. [Router] implements it.
+type Executor interface {
+	Do(caller *Caller, r message.Request) ([]message.Reply, error)
+	Place(caller *Caller, r message.Request) Placed
+	EndPipeline(caller *Caller)
+	GainsTogether(requests []message.Request) bool
+	DoTogether(caller *Caller, requests []message.Request) ([]Answer, error)
+	Spread(caller *Caller, args message.Args, hold func(bytes int) error) (message.Reply, error)
 }

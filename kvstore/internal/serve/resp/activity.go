@@ -4,6 +4,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/slowlog"
 )
 
 // activity records what a connection does, for SLOWLOG and CLIENT LIST. Other clients read only its
@@ -62,7 +64,7 @@ func (c *client) noteStart(cmd *row, a args) {
 		activity.forgetArguments()
 	}
 	first := len(activity.arguments)
-	activity.arguments = append(activity.arguments, a[:min(len(a), slowLogArgs)]...)
+	activity.arguments = append(activity.arguments, a[:min(len(a), slowlog.MaxArgs)]...)
 	activity.current = commandStart{at: activity.now, args: activity.arguments[first:], count: len(a)}
 }
 
@@ -88,9 +90,33 @@ func (c *client) noteEnd(start commandStart, exec *transaction, waited bool) {
 		c.readClock()
 	}
 	took := c.activity.now - start.at
-	if start.count > 0 && c.server.slowLog.isSlow(took) {
+	if start.count > 0 && c.server.slowLog.IsSlow(took) {
 		c.logSlow(start, exec, took)
 	}
+}
+
+// SetSlowRequest sets the time from which on a command enters the slow log. 0 turns the log off.
+func (s *Server) SetSlowRequest(d time.Duration) { s.slowLog.SetThreshold(d) }
+
+// logSlow adds a command of this client to the slow log. An EXEC gets its commands as arguments.
+func (c *client) logSlow(start commandStart, exec *transaction, took time.Duration) {
+	shown := slowlog.ShownArgs(start.args, start.count)
+	if exec != nil {
+		shown = slowlog.ShownTransaction(start.args[0], exec.commands)
+	}
+	c.server.slowLog.Add(&slowlog.Entry{
+		Ended:   time.Now(),
+		Took:    took,
+		Args:    shown,
+		Address: c.origin.remote,
+		Name:    strings.Clone(shortName(c.name)),
+		User:    c.user(),
+	})
+}
+
+// slowLogCommand implements SLOWLOG.
+func (c *client) slowLogCommand(a args) (reply, error) {
+	return c.server.slowLog.Command(a, c.caller.Rights, c.viewer().seesCommandOf)
 }
 
 // noteIdle records that all commands which have arrived are answered.

@@ -15,6 +15,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/slowlog"
 )
 
 // inMemory runs a test on virtual time, with a server whose slow log has the threshold of a second.
@@ -64,7 +65,7 @@ func TestSlowLogHasOnlyTheSlowCommands(t *testing.T) {
 		c.want("SLOWLOG GET", "["+exec+" "+set+"]")
 		c.want("SLOWLOG GET 1", "["+exec+"]")
 
-		for range slowLogEntries {
+		for range slowlog.MaxEntries {
 			c.slowly(s, "SET k v")
 		}
 		c.want("SLOWLOG LEN", ":128")
@@ -90,7 +91,7 @@ func TestSlowLogCutsArgumentsAndHidesTokens(t *testing.T) {
 		for word := range strings.FieldsSeq(command) {
 			a = append(a, []byte(word))
 		}
-		if got := strings.Join(shownArgs(a, len(a)), " "); got != want {
+		if got := strings.Join(slowlog.ShownArgs(a, len(a)), " "); got != want {
 			t.Errorf("%s is shown as %s, want %s", command, got, want)
 		}
 	}

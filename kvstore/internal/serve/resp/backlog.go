@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/outbox"
 )
 
 // Many libraries send a whole pipeline before they read an answer. If the server only waited to
@@ -83,9 +84,9 @@ func (c *client) sendUnsent() error {
 	lastRead := time.Now()
 	lastActive := lastRead
 	turn := minWriteTurn
-	for len(s.outbox.unsent) > 0 {
+	for !s.outbox.Empty() {
 		s.account(lastActive)
-		progress, err := s.outbox.retry(turn)
+		progress, err := s.outbox.Retry(turn)
 		if err != nil {
 			return err
 		}
@@ -93,7 +94,7 @@ func (c *client) sendUnsent() error {
 		if progress {
 			lastRead = time.Now()
 			lastActive = lastRead
-			turn = writePatience
+			turn = outbox.Patience
 			continue
 		}
 		if time.Since(lastActive) > timeout {

@@ -6,6 +6,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/slowlog"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -91,8 +93,8 @@ var subcommands = map[string]map[string]*int{
 	"cluster": {"keyslot": new(3), "myid": new(2), "slots": new(2), "shards": new(2), "nodes": new(2), "info": new(2)},
 	"command": {"count": new(2), "info": new(-2), "docs": new(-2), "getkeys": new(-3)},
 	"config":  {"get": new(-3)},
-	"script":  scriptSubcommands,
-	"slowlog": slowLogSubcommands,
+	"script":  scripting.Subcommands,
+	"slowlog": slowlog.Subcommands,
 }
 
 // checkArgs returns an error for an unknown subcommand, or a wrong number of arguments.

@@ -169,3 +169,6 @@ func (c *client) config(a args) (reply, error) {
 	}
 	return mapOf(found...), nil
 }
+
+// script implements SCRIPT.
+func (c *client) script(a args) (reply, error) { return c.server.scripts.Command(&c.caller, a) }

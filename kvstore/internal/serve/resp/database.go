@@ -104,7 +104,7 @@ func (c *client) flushAll(a args) (reply, error) { return c.deleteAll(a, api.All
 // page by page, so it is not atomic, and may leave keys that other clients write meanwhile.
 func (c *client) deleteAll(a args, database int) (reply, error) {
 	switch {
-	case !validFlushOptions(a[1:]):
+	case !command.ValidFlushOptions(a[1:]):
 		return reply{}, command.ErrSyntax
 	case !c.server.opts.AllowFlush:
 		return reply{}, refusal(command.Unsupported + strings.ToUpper(string(a[0])) + " is disabled: start the nodes with ALLOW_FLUSH=true")
@@ -139,12 +139,4 @@ func (c *client) deletePage(page []api.ScanItem) error {
 		}
 	}
 	return nil
-}
-
-// validFlushOptions reports whether the options of a command that flushes are none, SYNC or ASYNC.
-func validFlushOptions(options args) bool {
-	if len(options) != 1 {
-		return len(options) == 0
-	}
-	return command.Is(options[0], "SYNC") || command.Is(options[0], "ASYNC")
 }

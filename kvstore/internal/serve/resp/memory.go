@@ -12,7 +12,7 @@ const errNoMemory = refusal(command.Limit + "the answer does not fit into the me
 // memory returns the memory that the client uses, in bytes.
 func (c *client) memory() int {
 	n := c.in.Memory() + cap(c.out) + c.held + len(c.name) + sizeOf(c.watched)
-	n += c.conn.backlog.memory() + cap(c.conn.outbox.unsent)
+	n += c.conn.backlog.memory() + c.conn.outbox.Memory()
 	if c.transaction != nil {
 		n += c.transaction.bytes + c.transaction.args*input.ArgBytes
 	}

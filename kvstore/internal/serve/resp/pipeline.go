@@ -149,7 +149,7 @@ func (c *client) runTogether(answers []answer, p *pace) (rest []answer) {
 		c.held += message.Size(result.Replies...)
 		answers[known].commands = nil
 		answers[known].start.at = c.activity.now
-		answers[known].placed = ended{replies: result.Replies, err: result.Err}
+		answers[known].placed = route.Ended(result)
 		known++
 	}
 	c.sendAll(answers[:known])

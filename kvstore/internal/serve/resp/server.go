@@ -33,7 +33,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/loop"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/layout"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/slowlog"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
@@ -44,15 +45,8 @@ const (
 	ClusterService = layout.ClusterService
 )
 
-// Store executes commands. [route.Router] implements it, and describes the methods.
-type Store interface {
-	Do(caller *route.Caller, r message.Request) ([]message.Reply, error)
-	Place(caller *route.Caller, r message.Request) route.Placed
-	EndPipeline(caller *route.Caller)
-	GainsTogether(requests []message.Request) bool
-	DoTogether(caller *route.Caller, requests []message.Request) ([]route.Answer, error)
-	Spread(caller *route.Caller, args message.Args, hold func(bytes int) error) (message.Reply, error)
-}
+// Store executes commands.
+type Store = route.Executor
 
 // Session has the rights of a client.
 type Session interface {
@@ -136,14 +130,14 @@ type Options struct {
 type Server struct {
 	opts     Options
 	commands map[string]*row
-	scripts  *scripts
+	scripts  *scripting.Store
 	conns    *connlimit.Limit
 	tracker  *tracking.Tracker
 	// memory is the memory that clients use, in bytes.
 	memory atomic.Int64
 	// refusalLog limits the lines about commands that Redis would have executed.
 	refusalLog rate.Sometimes
-	slowLog    slowLog
+	slowLog    slowlog.Log
 	// started is the time from which the clients count, because an interval is cheaper than the time of day.
 	started time.Time
 
@@ -193,7 +187,7 @@ func New(o Options) *Server {
 	s.started = time.Now()
 	s.refusalLog.Interval = time.Minute
 	s.tracker = tracking.New(o.Writes, o.Map)
-	s.scripts = withScripts(o.Store)
+	s.scripts = scripting.New(o.Store)
 	s.opts.Store = s.scripts
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/outbox"
 )
 
 // errInterrupted is returned by a read after [socket.interrupt]. The connection stays usable.
@@ -20,7 +22,7 @@ type socket struct {
 	// raw is the connection below TLS. Other goroutines close that, because it never blocks.
 	raw net.Conn
 	// outbox lies between raw and TLS. backlog has the input that was read while answers waited there.
-	outbox      outbox
+	outbox      outbox.Conn
 	backlog     backlog
 	idleTimeout time.Duration
 	// readDeadline is when the deadline was last set. One is used for many reads.
@@ -39,7 +41,7 @@ type socket struct {
 
 // newSocket returns the socket of a client. secure adds TLS, unless it is nil.
 func newSocket(c *client, raw net.Conn, secure func(net.Conn) net.Conn) *socket {
-	s := &socket{client: c, raw: raw, outbox: outbox{Conn: raw}, idleTimeout: c.server.opts.IdleTimeout}
+	s := &socket{client: c, raw: raw, outbox: outbox.Conn{Conn: raw}, idleTimeout: c.server.opts.IdleTimeout}
 	s.Conn = &s.outbox
 	if secure != nil {
 		s.Conn = secure(&s.outbox)
@@ -102,8 +104,8 @@ func (s *socket) resume() {
 
 // Write sends answers. It leaves those in the outbox that the client does not read in time.
 func (s *socket) Write(b []byte) (int, error) {
-	s.outbox.answering = true
-	defer func() { s.outbox.answering = false }()
+	s.outbox.Answering = true
+	defer func() { s.outbox.Answering = false }()
 	return s.Conn.Write(b)
 }
 

@@ -70,6 +70,14 @@ func (c *client) enqueue(cmd *row, a args) error {
 	return nil
 }
 
+// loadEarly loads the script of a SCRIPT LOAD in a transaction, so that later commands of the
+// transaction can use it. EXEC reports the error.
+func (c *client) loadEarly(cmd *row, a args) {
+	if cmd.Name == "script" && command.Is(a[1], "LOAD") {
+		_, _ = c.script(a)
+	}
+}
+
 // clone copies the arguments, because the originals are only valid until the next
 // read.
 func clone(a args) args {

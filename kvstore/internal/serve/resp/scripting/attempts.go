@@ -1,0 +1,96 @@
+package scripting
+
+import (
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+const (
+	// maxAttempts limits how often a request runs while its scripts use new keys.
+	maxAttempts = 64
+	// freeAttempts is the number of attempts that keep no locks between them.
+	freeAttempts = 2
+)
+
+// attempts executes one request until its scripts have all their keys.
+type attempts struct {
+	caller *route.Caller
+	// send makes one attempt.
+	send func(message.Request) ([]message.Reply, error)
+	// request has the keys that the scripts have used so far.
+	request  message.Request
+	deadline time.Time
+}
+
+// execute executes a request with scripts. If their keys keep changing, one attempt locks the declared
+// keys, and adds the others to its locks.
+func (s *Store) execute(caller *route.Caller, r message.Request, send func(message.Request) ([]message.Reply, error)) ([]message.Reply, error) {
+	// The attempts change these fields of the caller.
+	elsewhere := caller.Elsewhere
+	timeout := caller.Timeout
+	defer func() {
+		caller.Elsewhere = elsewhere
+		caller.Timeout = timeout
+	}()
+	commands, err := s.prepare(caller, r.Commands)
+	if err != nil {
+		return nil, err
+	}
+	r.Commands = commands
+	if !slices.ContainsFunc(commands, hasKey) {
+		caller.Elsewhere = route.Forward // MOVED needs a key
+	}
+	a := attempts{caller: caller, send: send, request: r, deadline: time.Now().Add(timeout)}
+
+	firstScript := commands[slices.IndexFunc(commands, isScript)]
+	hash := s.unstable.hash(firstScript[1])
+	if !s.unstable.skipsAttempts(hash) {
+		answer, final := a.try(freeAttempts)
+		if final {
+			s.unstable.remove(hash)
+			return answer.Replies, answer.Err
+		}
+		s.unstable.add(hash)
+	}
+
+	answers, err := s.Executor.DoTogether(caller, []message.Request{r})
+	if len(answers) > 0 {
+		return answers[0].Replies, explain(caller, answers[0].Err)
+	}
+
+	// This node may be no primary, or the cluster may have no groups yet.
+	caller.Timeout = time.Until(a.deadline)
+	if caller.Timeout < timeout/8 { // the outcome of a write with so little time would be unknown
+		return nil, api.Errorf(api.CodeUnavailable, "the script was not executed: %v", err)
+	}
+	answer, _ := a.try(maxAttempts - freeAttempts)
+	return answer.Replies, answer.Err
+}
+
+// try makes some attempts. final is false if the last one has still lacked keys, and time is left.
+func (a *attempts) try(count int) (answer route.Answer, final bool) {
+	for range count {
+		answer.Replies, answer.Err = a.send(a.request)
+		if answer.Err == nil {
+			return answer, true
+		}
+		next, err := command.Repeat(a.request.Commands, answer.Err, a.caller.Rights)
+		if err != nil {
+			return route.Answer{Err: explain(a.caller, err)}, true
+		}
+		a.request.Commands = next
+		a.caller.Elsewhere = route.Forward // a cluster client would return to the primary of the declared keys
+		a.caller.Timeout = time.Until(a.deadline)
+		if a.caller.Timeout <= 0 {
+			return answer, true
+		}
+	}
+	return answer, false
+}
+
+func hasKey(a message.Args) bool { return command.Lookup(a[0]).FirstKey(a) != nil }

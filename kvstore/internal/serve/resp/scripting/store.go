@@ -1,0 +1,143 @@
+// Package scripting prepares the scripts of Redis clients on their node. Only that node knows the
+// client's rights and the scripts that it has loaded.
+package scripting
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// Store is a [route.Executor] that prepares the scripts in requests, and repeats a request whose
+// script has used undeclared keys.
+type Store struct {
+	route.Executor
+	sources  *script.Sources
+	unstable *unstableScripts
+}
+
+// New returns a store that passes its requests on to another.
+func New(next route.Executor) *Store {
+	return &Store{Executor: next, sources: script.NewSources(), unstable: newUnstableScripts()}
+}
+
+func isScript(a message.Args) bool {
+	return len(a) > 2 && len(a[0]) >= len("eval") && command.Is(a[0][:len("eval")], "eval")
+}
+
+// Do implements [route.Executor].
+func (s *Store) Do(caller *route.Caller, r message.Request) ([]message.Reply, error) {
+	if !slices.ContainsFunc(r.Commands, isScript) {
+		return s.Executor.Do(caller, r)
+	}
+	return s.execute(caller, r, func(r message.Request) ([]message.Reply, error) { return s.Executor.Do(caller, r) })
+}
+
+// Place relies on the store to report undeclared keys before it places a request.
+func (s *Store) Place(caller *route.Caller, r message.Request) route.Placed {
+	if !slices.ContainsFunc(r.Commands, isScript) {
+		return s.Executor.Place(caller, r)
+	}
+	var pending route.Placed
+	replies, err := s.execute(caller, r, func(r message.Request) ([]message.Reply, error) {
+		placed := s.Executor.Place(caller, r)
+		if placed.Done() {
+			return placed.Wait()
+		}
+		pending = placed
+		return nil, nil
+	})
+	if pending != nil {
+		return placedScript{Placed: pending, caller: caller}
+	}
+	return route.Ended{Replies: replies, Err: err}
+}
+
+// DoTogether ends before a request whose script is unknown.
+func (s *Store) DoTogether(caller *route.Caller, requests []message.Request) ([]route.Answer, error) {
+	for i := range requests {
+		if !slices.ContainsFunc(requests[i].Commands, isScript) {
+			continue
+		}
+		commands, err := s.prepare(caller, requests[i].Commands)
+		if err != nil && i == 0 {
+			return []route.Answer{{Err: err}}, nil
+		}
+		if err != nil {
+			requests = requests[:i]
+			break
+		}
+		requests[i].Commands = commands
+	}
+	answers, err := s.Executor.DoTogether(caller, requests)
+	for i := range answers {
+		answers[i].Err = explain(caller, answers[i].Err)
+	}
+	return answers, err
+}
+
+// prepare returns commands in which each script has its source. The scripts of a client that may
+// not write become read-only.
+func (s *Store) prepare(caller *route.Caller, commands []message.Args) ([]message.Args, error) {
+	commands = slices.Clone(commands)
+	for i, a := range commands {
+		if !isScript(a) {
+			continue
+		}
+		spec := command.Lookup(a[0])
+		a = slices.Clone(a)
+		if strings.HasPrefix(spec.Name, "evalsha") {
+			source, found := s.sources.Find(a[1])
+			if !found {
+				return nil, command.ErrNoScript
+			}
+			a[1] = source
+		} else {
+			s.sources.Remember(a[1])
+		}
+		a[0] = eval
+		if !spec.Writes() || errors.Is(mayWrite(caller), api.ErrForbidden) {
+			a[0] = evalReadOnly
+		}
+		commands[i] = a
+	}
+	return commands, nil
+}
+
+var (
+	eval         = []byte("eval")
+	evalReadOnly = []byte("eval_ro")
+)
+
+// explain names the client's role as the reason, if that has made a script read-only.
+func explain(caller *route.Caller, err error) error {
+	if e, ok := errors.AsType[*api.Error](err); ok && e.Details["reason"] == command.ReasonReadOnly {
+		return cmp.Or(mayWrite(caller), err)
+	}
+	return err
+}
+
+// placedScript is a request with scripts that has its place.
+type placedScript struct {
+	route.Placed
+	caller *route.Caller
+}
+
+func (p placedScript) Wait() ([]message.Reply, error) {
+	replies, err := p.Placed.Wait()
+	return replies, explain(p.caller, err)
+}
+
+func mayWrite(caller *route.Caller) error {
+	if caller.Rights == nil {
+		return nil
+	}
+	return caller.Rights.Check(api.RoleReadWrite)
+}

@@ -1,0 +1,80 @@
+// Package slowlog keeps the latest slow commands of a node's Redis clients, for SLOWLOG.
+package slowlog
+
+import (
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// The limits are those of Redis. They keep the log below 1 MiB.
+const (
+	MaxEntries  = 128
+	MaxArgs     = 32
+	maxArgBytes = 128
+)
+
+// Log has the entries. The zero value is empty and takes no command for slow. It is safe for
+// concurrent use.
+type Log struct {
+	threshold atomic.Int64 // a time.Duration
+
+	mu      sync.Mutex
+	entries []*Entry // the oldest first
+	nextID  int
+}
+
+// Entry is a slow command. It does not change once it is in the log.
+type Entry struct {
+	Ended time.Time
+	Took  time.Duration
+	// Args are the result of [ShownArgs] or [ShownTransaction].
+	Args []string
+	// Address, Name and User describe the client.
+	Address, Name string
+	User          api.User
+
+	id int
+}
+
+// SetThreshold sets the time from which on a command is slow. 0 turns the log off.
+func (l *Log) SetThreshold(d time.Duration) { l.threshold.Store(int64(d)) }
+
+// IsSlow reports whether a command belongs into the log.
+func (l *Log) IsSlow(took time.Duration) bool {
+	threshold := time.Duration(l.threshold.Load())
+	return threshold > 0 && took >= threshold
+}
+
+// Add gives the entry its ID, and drops the oldest one if the log is full.
+func (l *Log) Add(entry *Entry) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	entry.id = l.nextID
+	l.nextID++
+	if len(l.entries) == MaxEntries {
+		l.entries = slices.Delete(l.entries, 0, 1)
+	}
+	l.entries = append(l.entries, entry)
+}
+
+// find returns the entries that match, the newest first.
+func (l *Log) find(matches func(*Entry) bool) (found []*Entry) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, entry := range slices.Backward(l.entries) {
+		if matches(entry) {
+			found = append(found, entry)
+		}
+	}
+	return found
+}
+
+func (l *Log) remove(matches func(*Entry) bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.entries = slices.DeleteFunc(l.entries, matches)
+}
