@@ -1,6 +1,7 @@
 package kvstore_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"os"
@@ -207,5 +208,37 @@ func TestScriptsHaveTheRightsOfTheirCaller(t *testing.T) {
 		wantError(t, reader.ScriptFlush(ctx).Err(), "NOPERM")
 		must(t, w.Users().Delete(ctx, string(api.RoleReadOnly)))
 		wantError(t, reader.Eval(ctx, "return 1", nil).Err(), "NOAUTH")
+	})
+}
+
+func TestScriptsOfAPipelineGetOnlyTheKeysOfTheirCaller(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, ctx := startThree(t, withToken(identity.NewToken()))[0], t.Context()
+		token, err := w.Users().Put(ctx, api.User{Name: "app", Role: api.RoleReadWrite, Prefixes: []string{"own"}})
+		must(t, err)
+		transport := &http.Transport{DialContext: w.dial}
+		_, err = identity.Login{Token: token}.Prepare(transport)
+		must(t, err)
+		app := w.cluster.RedisWith(redis.Options{Addr: w.redisAddr, Password: token, Dialer: transport.DialTLSContext})
+
+		const count = `redis.call("incr", KEYS[1]) return redis.call("incr", ARGV[1])`
+		p := app.Pipeline()
+		for i := range 20 { // enough of them are on other nodes
+			p.Set(ctx, fmt.Sprint("own", i), i, 0)
+		}
+		first := p.Eval(ctx, count, []string{"own-runs"}, "own-found")
+		foreign := p.Eval(ctx, count, []string{"own-runs"}, "foreign")
+		declared := p.Set(ctx, "foreign", "x", 0)
+		second := p.Eval(ctx, count, []string{"own-runs"}, "own-found")
+		runs := p.Get(ctx, "own-runs")
+		_, _ = p.Exec(ctx) // each command has its own error
+		wantError(t, foreign.Err(), "NOPERM")
+		wantError(t, declared.Err(), "NOPERM")
+		if got := fmt.Sprintf("%v %v %v", first.Val(), second.Val(), runs.Val()); got != "1 2 2" {
+			t.Errorf("the other commands answer %s", got)
+		}
+		if _, err := w.store.Client().Get(ctx, "foreign"); !errors.Is(err, api.ErrNotFound) {
+			t.Errorf("the foreign key: %v", err)
+		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 	"sync"
@@ -12,8 +13,10 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
+	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
 // incrementAll increments keys in one transaction.
@@ -119,6 +122,74 @@ func TestEachMemberOfAGroupWritesAVersionOfItsOwn(t *testing.T) {
 	})
 }
 
+func TestAWatchShowsEachMemberOfAGroupWithItsVersion(t *testing.T) {
+	const clients = 9
+	run(t, partitions(16), func(t *testing.T, w *world) {
+		busy, elsewhere := keyWithPrimary(w, "node-2"), keyWithPrimary(w, "node-3")
+		next, stop := iter.Pull2(w.kv.Watch(t.Context(), "{"+busy+"}", ""))
+		defer stop()
+		_, err, _ := next()
+		must(t, "the first event", err)
+
+		// Each client also writes a key of its own in the partition of the busy one.
+		answered := make([]string, clients)
+		w.crowd(clients, 1, func(_ *redis.Client, client, _ int) error {
+			own := fmt.Sprint("{", busy, "}", client)
+			results, err := w.kv.Batch(t.Context(), plusOne("{"+busy+"}"), plusOne(own), plusOne(elsewhere))
+			if err != nil {
+				return err
+			}
+			if results[0].Version != results[1].Version {
+				t.Errorf("one batch has the versions %s and %s in one partition", results[0].Version, results[1].Version)
+			}
+			answered[results[0].Number-1] = results[0].Version
+			return nil
+		})
+
+		var watched []string
+		for len(watched) < clients {
+			event, err, _ := next()
+			must(t, "an event", err)
+			for _, change := range event.Changes {
+				if change.Key == "{"+busy+"}" {
+					watched = append(watched, change.Version)
+				}
+			}
+		}
+		if !slices.Equal(watched, answered) {
+			t.Errorf("the watch shows the versions %v, and the clients got %v", watched, answered)
+		}
+	})
+}
+
+func TestATransactionOnALostPartitionFailsNoOtherOnItsBusyKey(t *testing.T) {
+	config := kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 16, ReplicationFactor: 1}}
+	run(t, config, func(t *testing.T, w *world) {
+		victim := w.others(w.Leader())[0]
+		survivors := w.others(victim)
+		a, b, lost := keyWithPrimary(w, survivors[0]), keyWithPrimary(w, survivors[1]), keyWithPrimary(w, victim)
+		r := w.redisWithoutRetries(survivors[0])
+		for range 4 { // now both keys count as busy
+			must(t, "before the fault", incrementAll(t, r, a, b))
+		}
+		w.Kill(victim)
+		var clients sync.WaitGroup
+		for i := range 9 {
+			clients.Go(func() {
+				if i%3 > 0 {
+					if err := incrementAll(t, r, a, b); err != nil {
+						t.Errorf("without the lost key: %v", err)
+					}
+				} else if err := incrementAll(t, r, a, b, lost); err == nil {
+					t.Error("a transaction succeeds with the lost key")
+				}
+			})
+		}
+		clients.Wait()
+		w.wantNumber(a, 4+6)
+	})
+}
+
 func TestAScriptThatNamesItsKeyByACounterNeverFails(t *testing.T) {
 	const clients, steps = 12, 10
 	const enqueue = `local id = redis.call("INCR", KEYS[1]) redis.call("SET", "job:" .. id, ARGV[1]) return id`
@@ -143,6 +214,30 @@ func TestAScriptThatNamesItsKeyByACounterNeverFails(t *testing.T) {
 				t.Errorf("job %d is %q, %v, want %q", id, got.Data, err, jobs[id])
 			}
 		}
+	})
+}
+
+func TestOtherScriptsWhoseKeysKeepChangingNeverFail(t *testing.T) {
+	const clients, steps = 12, 3
+	sources := []string{
+		`local id = redis.call("INCR", "undeclared") redis.call("SET", "job:" .. id, "") return redis.call("INCR", "runs")`,
+		`redis.call("SET", "at:" .. redis.call("TIME")[2], "") return redis.call("INCR", "runs")`,
+	}
+	run(t, partitions(16), func(t *testing.T, w *world) {
+		w.setAllRoundTrips(4 * time.Millisecond)
+		var running sync.WaitGroup
+		for c := range clients {
+			r := w.redisWithoutRetries(w.IDs()[c%3])
+			running.Go(func() {
+				for range steps {
+					if err := r.Eval(t.Context(), sources[c%2], nil).Err(); err != nil {
+						t.Errorf("%s: %v", sources[c%2], err)
+					}
+				}
+			})
+		}
+		running.Wait()
+		w.wantNumber("runs", clients*steps)
 	})
 }
 

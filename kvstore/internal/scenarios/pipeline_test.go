@@ -165,9 +165,13 @@ func TestAnUnavailablePartitionFailsOnlyItsOwnCommands(t *testing.T) {
 				if want := "[1 1 2 CLUSTERDOWN 3 2 4]"; fmt.Sprint(got) != want {
 					t.Errorf("writes: got %v, want %s", got, want)
 				}
-				got = pipeline(t, r, get(there), get(there), get(lost), get(here), get(there), get(there))
-				if want := "[4 4 CLUSTERDOWN 2 4 4]"; fmt.Sprint(got) != want {
-					t.Errorf("reads: got %v, want %s", got, want)
+
+				// The pipeline waits only once, so the answers arrive within the default timeout of go-redis.
+				<-time.After(2 * time.Second)
+				began := time.Now()
+				got = pipeline(t, r, get(there), get(lost), get(lost), get(here), get(lost), get(there))
+				if want := "[4 CLUSTERDOWN CLUSTERDOWN 2 CLUSTERDOWN 4]"; fmt.Sprint(got) != want || time.Since(began) >= 3*time.Second {
+					t.Errorf("reads: got %v after %v, want %s", got, time.Since(began), want)
 				}
 			})
 		})

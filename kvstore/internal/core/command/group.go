@@ -50,8 +50,9 @@ type group struct {
 	inner Tx
 	// current is the index of that member.
 	current int
-	// writers counts for each key the members that have written it.
-	writers map[*entry]writers
+	// lastWriter has the last member that has written a key. overwrites is set if two have written one.
+	lastWriter map[*entry]int
+	overwrites bool
 	// written has an item for each effect of a member, and described for each result of such a write.
 	written   []writtenEffect
 	described []describedWrite
@@ -69,7 +70,7 @@ type executed struct {
 
 // runGroup evaluates the members of the plan.
 func (tx *Tx) runGroup() (Outcome, error) {
-	g := &group{outer: tx, writers: map[*entry]writers{}}
+	g := &group{outer: tx, lastWriter: map[*entry]int{}}
 	tx.expectedKeys = len(tx.plan.Members)
 	answers := make([]Answer, len(tx.plan.Members))
 	replies := make([]message.Reply, 0, len(answers)) // most members have one command
@@ -89,7 +90,7 @@ func (tx *Tx) runGroup() (Outcome, error) {
 		}
 	}
 	if len(g.lacking) > 0 {
-		return Outcome{}, &Incomplete{lacking: g.lacking}
+		return Outcome{}, &Incomplete{lacking: g.lacking, clock: tx.now.Clock}
 	}
 
 	g.assignVersions()
@@ -120,6 +121,7 @@ func (g *group) run(member *Plan, dst []message.Reply) Answer {
 	}
 
 	member.Scripts = g.outer.plan.Scripts
+	member.firstRun = g.outer.plan.firstRun
 	g.inner = Tx{
 		plan:       member,
 		source:     g,
@@ -175,7 +177,7 @@ func (g *group) Item(key []byte, want Want) (Item, error) {
 // Absence implements [Source]. A key that an earlier member has written matches no stamp.
 func (g *group) Absence(key []byte) string {
 	e := g.outer.storedEntry(key)
-	if g.writers[e].count > 0 {
+	if _, written := g.lastWriter[e]; written {
 		return ""
 	}
 	return g.outer.absence(e)

@@ -1,24 +1,33 @@
 package command
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// A version is a position in a log, and names one value of a key. So each member of a group that
-// writes the key needs a position of its own. Such a key is always [Remote], and its lock has appended
-// spare entries before its intent: see [State.Writers]. The last writer gets the position of the
-// intent, and the others those before it.
+// A version is a position in a log, and names one value of a key. So the members of a group that
+// write the same key need different positions. Such a key is always [Remote], and its lock has appended
+// spare entries before its intent: see [Plan.SpareVersions].
+//
+// The depth of a write says how many positions before the intent its version is. It is greater
+// than that of every later write of the key, and the same for all keys of the member in that intent.
 
-// writers are the members that have written one key. last is the index of the last one.
-type writers struct{ count, last int }
+// SpareVersions returns the greatest depth that a write of some keys may have in a plan.
+func (p *Plan) SpareVersions(keys []State) int {
+	spare := 0
+	for i := range keys {
+		spare += max(0, keys[i].Writers-1)
+	}
+	return min(spare, max(0, len(p.Members)-1))
+}
 
-// write is what one member has written to a key. The first writer has the number 1.
+// write is what one member has written to a key.
 type write struct {
 	key    *entry
-	writer int
+	member int
 }
 
 // writtenEffect is a write with the index of one of its effects.
@@ -36,20 +45,19 @@ type describedWrite struct {
 
 // noteWrite records that the next effect of the group is a write of the current member.
 func (g *group) noteWrite(e *entry) {
-	w := g.writers[e]
-	if w.count == 0 || w.last != g.current {
-		w = writers{count: w.count + 1, last: g.current}
-		g.writers[e] = w
+	if last, written := g.lastWriter[e]; written && last != g.current {
+		g.overwrites = true
 	}
-	g.written = append(g.written, writtenEffect{write: write{key: e, writer: w.count}, effect: len(g.outer.effects)})
+	g.lastWriter[e] = g.current
+	g.written = append(g.written, writtenEffect{write: write{key: e, member: g.current}, effect: len(g.outer.effects)})
 }
 
 // describe records that a result of the current member needs the version of a write of the group.
 func (g *group) describe(r *api.Result, key []byte) {
-	e := g.outer.entry(g.inner.space, key)
-	w := write{key: e, writer: g.writers[e].count}
-	if g.inner.entry(g.inner.space, key).set > 0 { // the member's own write, which is not counted yet
-		w.writer++
+	w := write{key: g.outer.entry(g.inner.space, key), member: g.current}
+	isOwn := g.inner.entry(g.inner.space, key).set > 0
+	if !isOwn {
+		w.member = g.lastWriter[w.key]
 	}
 	g.described = append(g.described, describedWrite{write: w, result: r})
 }
@@ -61,37 +69,69 @@ func (g *group) describeRefusal(member *Plan, refusal *api.Error) {
 	}
 	index, _ := strconv.Atoi(refusal.Details["command"]) // an only command is not named
 	e := g.outer.entry(g.inner.space, member.Commands[index][1])
-	if count := g.writers[e].count; count > 0 {
-		g.described = append(g.described, describedWrite{write: write{key: e, writer: count}, refusal: refusal})
+	if last, written := g.lastWriter[e]; written {
+		g.described = append(g.described, describedWrite{write: write{key: e, member: last}, refusal: refusal})
 	}
 }
 
-// versionOf returns the version of a write, or zero if that is the position of the group's own entry.
-func (g *group) versionOf(w write) partition.Position {
+// portion stands for the writes of one member to the keys of one intent.
+type portion struct {
+	member    int
+	partition uint32
+	intent    partition.Position
+}
+
+// portionOf returns the portion of a write. Its intent is zero for a key without a lock.
+func (g *group) portionOf(w write) portion {
 	remote := g.outer.remoteOf(w.key)
 	if remote == nil {
-		return partition.Position{}
+		return portion{member: w.member}
 	}
-	version := remote.Version
-	if later := g.writers[w.key].count - w.writer; later > 0 {
-		version.LSN -= uint64(later)
+	return portion{member: w.member, partition: remote.Partition, intent: remote.Version}
+}
+
+// depths returns the depths other than 0, and the first write of each key if there are any.
+func (g *group) depths() (depths map[portion]uint64, first map[*entry]write) {
+	if !g.overwrites {
+		return nil, nil
 	}
-	return version
+	depths = map[portion]uint64{}
+	first = map[*entry]write{}
+	for _, w := range slices.Backward(g.written) {
+		if later, found := first[w.key]; found && later.member != w.member {
+			own := g.portionOf(w.write)
+			depths[own] = max(depths[own], depths[g.portionOf(later)]+1)
+		}
+		first[w.key] = w.write
+	}
+	return depths, first
 }
 
 // assignVersions gives versions to the effects and the results, after the last member.
 func (g *group) assignVersions() {
 	tx := g.outer
-	for _, w := range g.written {
-		tx.effects[w.effect].Version = g.versionOf(w.write)
+	depths, first := g.depths()
+	// A zero version stands for the position of the group's own entry.
+	versionOf := func(w write) partition.Position {
+		p := g.portionOf(w)
+		if p.intent == (partition.Position{}) {
+			return p.intent
+		}
+		return partition.Position{Epoch: p.intent.Epoch, LSN: p.intent.LSN - depths[p]}
 	}
-	for i, e := range tx.effects {
-		if e.Version == (partition.Position{}) && len(tx.expired) > 0 { // an expiry comes before all writes
-			tx.effects[i].Version = g.versionOf(write{key: tx.storedEntry(e.Key), writer: 1})
+
+	if g.overwrites {
+		for i := range tx.effects { // this remains only for the deletion of an expired value
+			if w, written := first[tx.storedEntry(tx.effects[i].Key)]; written {
+				tx.effects[i].Version = versionOf(w)
+			}
+		}
+		for _, w := range g.written {
+			tx.effects[w.effect].Version = versionOf(w.write)
 		}
 	}
 	for _, d := range g.described {
-		version := Version(g.versionOf(d.write))
+		version := Version(versionOf(d.write))
 		switch {
 		case d.refusal != nil:
 			d.refusal.Details["version"] = version

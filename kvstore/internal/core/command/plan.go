@@ -67,6 +67,9 @@ type Plan struct {
 	caller []byte
 	// owner is the argument of [Owner].
 	owner []byte
+	// firstRun is the clock of the first evaluation of a group that has been extended, or 0. It is the
+	// TIME of the scripts, which may name keys by it.
+	firstRun uint64
 	// rights are those of the client, and refusal is the argument of [Refused].
 	rights  Rights
 	refusal error

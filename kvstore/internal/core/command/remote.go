@@ -29,7 +29,7 @@ type State struct {
 	Key   []byte
 	Depth Depth
 	// Writers is the number of members of a [Group] that may write the key, or report the version of
-	// such a write. With more than one, the key needs a lock, and as many positions in its log.
+	// such a write. With more than one, the key needs a lock and [Plan.SpareVersions].
 	Writers int
 	// Skipped is set if the value was not fetched, because the request has too many bytes already.
 	Skipped bool

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -237,7 +238,7 @@ func (s *Script) callWithoutRow(a args) reply {
 	name := a[0]
 	switch {
 	case len(a) == 1 && Is(name, "TIME"):
-		date := s.inner.dateOf(s.inner.now.Clock)
+		date := s.inner.dateOf(cmp.Or(s.outer.plan.firstRun, s.inner.now.Clock))
 		seconds := strconv.FormatInt(date/1000, 10)
 		micros := strconv.FormatInt(date%1000*1000, 10)
 		return message.List(message.Value(seconds), message.Value(micros))

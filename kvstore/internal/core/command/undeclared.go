@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
@@ -102,7 +103,10 @@ func isUndeclared(err error) bool {
 }
 
 // Incomplete is the error of a [Group] whose scripts have used keys that it lacks.
-type Incomplete struct{ lacking []lack }
+type Incomplete struct {
+	lacking []lack
+	clock   uint64
+}
 
 // lack is the error of one member with such a script.
 type lack struct {
@@ -112,20 +116,32 @@ type lack struct {
 
 func (*Incomplete) Error() string { return "the scripts keep using keys that they have not declared" }
 
+// FirstScript returns the source of the first script of a request, or nil.
+func (p *Plan) FirstScript() []byte {
+	for _, a := range p.Commands {
+		if Lookup(a[0]).Keys.Counted {
+			return a[1]
+		}
+	}
+	return nil
+}
+
 // Extend returns the group with the keys that it has lacked.
 func (p *Plan) Extend(incomplete *Incomplete) *Plan {
 	members := slices.Clone(p.Members)
 	for i, l := range incomplete.lacking {
 		member := members[l.member]
-		extended, err := member.repeated(l.err)
+		repeated, err := member.repeated(l.err)
 		switch {
 		case err == nil:
-			members[l.member] = extended
+			members[l.member] = repeated
 		case i == 0: // the later ones have run on guesses, and may not need these keys
 			members[l.member] = Refused(member.Label, err)
 		}
 	}
-	return Group(members)
+	extended := Group(members)
+	extended.firstRun = cmp.Or(p.firstRun, incomplete.clock)
+	return extended
 }
 
 // repeated returns the plan with the keys that an error names.

@@ -45,6 +45,7 @@ type Caller struct {
 	streams []*stream.Conn
 	// localWrites are the pipelined writes on this node that may not be committed, oldest first.
 	localWrites []*call
+	outage      outage
 }
 
 // deadline returns the time at which a request that begins at start gives up.

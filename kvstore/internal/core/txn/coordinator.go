@@ -31,6 +31,8 @@ type coordinator struct {
 
 	// awaited are the partitions in which a lock waits for its turn. In the others it is only tried.
 	awaited map[uint32]bool
+	// probes are reads without keys, which the next attempt sends first.
+	probes []*Step
 	// locksHome is set if the keys of the home get an intent too.
 	locksHome bool
 	// evaluations counts the runs of the plan.

@@ -34,7 +34,7 @@ func same(a, b any) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
 // sent returns the fields of a step that its receiver needs.
 func sent(s *Step) []any {
 	r := s.Plan
-	return []any{s.Kind, s.Partition, s.id, s.owner, s.states, s.budget, s.at, s.effects, r.Keys, r.Writes, r.Adds, r.Rewrites}
+	return []any{s.Kind, s.Partition, s.id, s.owner, s.states, s.budget, s.spare, s.at, s.effects, r.Keys, r.Writes, r.Adds, r.Rewrites}
 }
 
 func carrying(b []byte) message.Request {
@@ -60,6 +60,12 @@ func TestStepArrivesWholeOrIsRefused(t *testing.T) {
 			t.Fatalf("a step of kind %d is parsed with the error %v", kind, err)
 		case err == nil && !same(sent(got), sent(s)):
 			t.Fatalf("%v arrives as %v", sent(s), sent(got))
+		}
+		if kind == Lock || kind == TryLock {
+			s.spare = rapid.IntRange(1, maxKeys).Draw(t, "spare")
+			if got, err := ParseStep(s.Message()); err != nil || !same(sent(got), sent(s)) {
+				t.Fatalf("%v does not arrive: %v", sent(s), err)
+			}
 		}
 		b := m.Commands[0][1]
 		if _, err := ParseStep(carrying(b[:rapid.IntRange(0, len(b)-1).Draw(t, "cut")])); !errors.Is(err, api.ErrBadRequest) {

@@ -27,7 +27,7 @@ func (c *coordinator) chooseLocks() {
 	// A script may name its further keys by any value, so none may change between its runs.
 	// The members that write one key get their versions from its lock.
 	_, local := split(c.parts, c.table.partition)
-	c.locksHome = c.plan.Extends || spareVersions(local) > 0
+	c.locksHome = c.plan.Extends || c.plan.SpareVersions(local) > 0
 	// One lock is as fast in order, and a failed try would use up the reservations.
 	if parts, _ := c.lockedParts(); len(parts) <= 1 || c.table.HasReserved(c.plan) {
 		for _, p := range parts {
@@ -53,6 +53,9 @@ func (c *coordinator) waitsAtHome() bool {
 
 // lock takes the locks of one attempt. After an error, the caller must release those that it returns.
 func (c *coordinator) lock(id ID) (locks []*Step, err error) {
+	if err := c.awaitPrimaries(); err != nil {
+		return nil, err
+	}
 	parts, _ := c.lockedParts()
 	var tried []part
 	for _, p := range parts {
@@ -70,6 +73,20 @@ func (c *coordinator) lock(id ID) (locks []*Step, err error) {
 	return c.tryLocks(id, locks, tried)
 }
 
+// awaitPrimaries waits until the partitions answer in which a try has failed. The attempt has no
+// locks yet, so a partition without a primary keeps no keys of the others locked.
+func (c *coordinator) awaitPrimaries() error {
+	probes := c.probes
+	c.probes = nil
+	c.cluster.Do(probes...)
+	for _, s := range probes {
+		if s.Err != nil {
+			return &lockError{partition: s.Partition, err: s.Err}
+		}
+	}
+	return nil
+}
+
 // tryLocks adds the locks for some parts. It waits for none, so their order does not matter.
 func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, error) {
 	tries := fetchAtOnce(c.cluster, TryLock, id, parts, budgetAfter(locks), c.plan)
@@ -85,8 +102,11 @@ func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, err
 			if busy <= maxNewWaits {
 				c.awaited[s.Partition] = true
 			}
-		case s.Err == nil, c.group.patient:
+		case s.Err == nil:
 			c.awaited[s.Partition] = true
+		case c.group.patient:
+			c.awaited[s.Partition] = true
+			c.probes = append(c.probes, newStep(Read, s.Partition, ID{}, nil, 0, nil))
 		default:
 			return locks, &lockError{partition: s.Partition, err: s.Err}
 		}
@@ -97,31 +117,47 @@ func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, err
 
 // lockMore adds the locks for the keys that the plan has gained. A partition may get a second intent.
 func (c *coordinator) lockMore(id ID, locks []*Step) ([]*Step, error) {
-	locked := map[string]bool{}
-	fetched := map[string]command.State{}
+	lockOf := map[string]*Step{}
 	for _, s := range locks {
-		for _, state := range s.states {
-			locked[string(state.Key[1:])] = true
-			state.Writers = 1 + s.spare
-			fetched[string(state.Key)] = state
+		for i := range s.states {
+			lockOf[string(s.states[i].Key[1:])] = s
 		}
 	}
 
 	var added []part
+	wantedOf := map[*Step][]command.State{}
 	for _, p := range c.parts {
 		more := part{partition: p.partition}
 		for _, want := range p.wants {
-			have, isFetched := fetched[string(want.Key)]
-			switch {
-			case !locked[string(want.Key[1:])]:
+			if s := lockOf[string(want.Key[1:])]; s != nil {
+				wantedOf[s] = append(wantedOf[s], want)
+			} else {
 				more.wants = append(more.wants, want)
-			case !isFetched || have.Depth < want.Depth || have.Writers < want.Writers: // that takes a new lock
-				return locks, errRetry
 			}
 		}
 		if len(more.wants) > 0 {
 			added = append(added, more)
 		}
 	}
+	for _, s := range locks {
+		if !c.suffices(s, wantedOf[s]) {
+			return locks, errRetry
+		}
+	}
 	return c.tryLocks(id, locks, added)
+}
+
+// suffices reports whether a lock has fetched all that the plan now wants of its keys, and has enough
+// spare versions.
+func (c *coordinator) suffices(lock *Step, wants []command.State) bool {
+	fetched := make(map[string]command.Depth, len(lock.states))
+	for i := range lock.states {
+		fetched[string(lock.states[i].Key)] = lock.states[i].Depth
+	}
+	for i := range wants {
+		if depth, found := fetched[string(wants[i].Key)]; !found || depth < wants[i].Depth {
+			return false
+		}
+	}
+	return c.plan.SpareVersions(wants) <= lock.spare
 }

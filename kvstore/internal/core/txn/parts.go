@@ -88,16 +88,8 @@ func fetchStep(kind Kind, id ID, p part, budget int, plan *command.Plan) *Step {
 	}
 	s := newStep(kind, p.partition, id, slices.Clone(p.wants), budget, needs)
 	s.owner = plan.Owner() // a read ends a reservation too
-	s.spare = spareVersions(p.wants)
+	s.spare = plan.SpareVersions(p.wants)
 	return s
-}
-
-// spareVersions returns how many versions some keys may need beside that of one entry.
-func spareVersions(wants []command.State) (spare int) {
-	for i := range wants {
-		spare = max(spare, wants[i].Writers-1)
-	}
-	return spare
 }
 
 // fetchAtOnce sends a step for each part, with an equal share of the budget.

@@ -92,6 +92,9 @@ func (w *Waitlist) Join(m *Member) {
 			}
 		}
 	}
+	if len(m.Plans) == 1 && m.Plans[0].Extends { // the script stands for the keys that it will find
+		m.keys = append(m.keys, maphash.Bytes(w.seed, m.Plans[0].FirstScript()))
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.begin(w.place(m, nil))

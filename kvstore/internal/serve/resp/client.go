@@ -97,6 +97,7 @@ type answer struct {
 
 // serve serves the connection until it ends.
 func (c *client) serve() {
+	defer c.dropWatches()
 	for {
 		c.takeCommands()
 		c.settle()

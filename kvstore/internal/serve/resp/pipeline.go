@@ -76,6 +76,8 @@ type pace struct {
 	pause int
 	// most limits the requests that are tried together.
 	most int
+	// leastTimeout is what remains of the timeout, however long failed tries have taken.
+	leastTimeout time.Duration
 }
 
 // backoff is the factor by which a pace changes after a failure.
@@ -99,7 +101,9 @@ func (c *client) settle() {
 	if len(c.answers) == 0 {
 		return
 	}
-	p := pace{pause: 1, most: maxAnswers}
+	timeout := c.caller.Timeout
+	defer func() { c.caller.Timeout = timeout }()
+	p := pace{pause: 1, most: maxAnswers, leastTimeout: timeout / 2}
 	rest := c.answers
 	for len(rest) > 0 {
 		if p.alone == 0 && !c.broken {
@@ -136,8 +140,10 @@ func (c *client) runTogether(answers []answer, p *pace) (rest []answer) {
 		return answers
 	}
 
+	began := time.Now()
 	results, err := c.doTogether(requests)
 	if err != nil {
+		c.caller.Timeout = max(c.caller.Timeout-time.Since(began), p.leastTimeout)
 		p.failed(len(requests), err)
 	}
 	c.activity.outdated = true
