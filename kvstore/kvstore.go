@@ -333,6 +333,7 @@ func (n *Node) prepareRedis(o Options) {
 		redis.Authenticate = func(name, token string) (resp.Session, error) { return n.users.Authenticate(name, token) }
 	}
 	n.redis = resp.New(redis)
+	n.redis.SetSlowRequest(o.SlowRequest)
 }
 
 // storeDir is the subdirectory of the data directory with the store.
@@ -410,7 +411,10 @@ func (n *Node) Failure() error { return n.core.Engine.Failure() }
 func (n *Node) AddWarnings(source func() []string) { n.core.Engine.AddWarnings(source) }
 
 // SetSlowRequest changes [Options.SlowRequest].
-func (n *Node) SetSlowRequest(d time.Duration) { n.core.Router.SetSlowRequest(d) }
+func (n *Node) SetSlowRequest(d time.Duration) {
+	n.core.Router.SetSlowRequest(d)
+	n.redis.SetSlowRequest(d)
+}
 
 // SetCleanupRate changes [Options.CleanupKeysPerSecond]. The rate must be positive.
 func (n *Node) SetCleanupRate(keysPerSecond int) {

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+	"time"
 )
 
 // SLOWLOG and CLIENT LIST have the errors and the fields of Redis.
@@ -28,6 +29,19 @@ func TestReportsAgainstRedis(t *testing.T) {
 		wanted := append(fieldNames.FindAllString(want[0].text, -1), "lib-name=", "lib-ver=")
 		if !slices.Equal(fieldNames.FindAllString(got.text, -1), wanted) || got.raw[0] != want[i].raw[0] {
 			t.Errorf("%q: got %q, want the fields of %q", script[i].args, got.raw, want[i].raw)
+		}
+	}
+}
+
+func TestSlowLogFollowsTheSetting(t *testing.T) {
+	t.Parallel()
+	node := start(t, onLoopback(t))
+	conn := dialWire(t, node.redisAddr)
+	for threshold, want := range map[time.Duration]bool{0: false, time.Nanosecond: true} {
+		node.SetSlowRequest(threshold)
+		length := conn.do(steps("SLOWLOG RESET;SET k v;SLOWLOG LEN"))[2].text
+		if logged := length != "0"; logged != want {
+			t.Errorf("with the threshold %v, the log has %s entries", threshold, length)
 		}
 	}
 }

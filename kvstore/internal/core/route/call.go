@@ -260,7 +260,9 @@ func (c *call) answer() ([]message.Reply, error) {
 		c.err = api.Errorf(api.CodeUnavailable, "the primary changed or did not answer, and the request was not executed: %v", c.err)
 	}
 	if c.step == nil {
-		c.router.Observe(c.plan.Label, c.partition, c.caller.Forwarded, c.start, c.outcome())
+		took := time.Since(c.start)
+		c.caller.Answered = c.start.Add(took)
+		c.router.observe(c.plan.Label, c.partition, c.caller.Forwarded, took, c.outcome())
 	}
 	return c.replies, c.err
 }

@@ -38,6 +38,8 @@ type Caller struct {
 	Rights command.Rights
 	// Database is the database of the requests that name none.
 	Database int
+	// Answered is when the last request ended. It spares the caller a reading of the clock.
+	Answered time.Time
 
 	// call is the memory for [Router.Do].
 	call call

@@ -86,10 +86,13 @@ func (rt *Router) Declare(op string) {
 
 // Observe counts a request that began at start, and logs it if it was slow. The partition is -1
 // if it is unknown. forwarded is set if another node has received the request from the client.
-// The router calls it for its own requests.
+// The router counts its own requests.
 func (rt *Router) Observe(op string, partition int, forwarded bool, start time.Time, err error) {
+	rt.observe(op, partition, forwarded, time.Since(start), err)
+}
+
+func (rt *Router) observe(op string, partition int, forwarded bool, took time.Duration, err error) {
 	m := rt.metrics
-	took := time.Since(start)
 	if onAnswer := m.onAnswer.Load(); onAnswer != nil && !forwarded {
 		(*onAnswer)(took, err)
 	}

@@ -82,8 +82,10 @@ func (rt *Router) DoTogether(caller *Caller, requests []message.Request) ([]Answ
 	}
 
 	answers, err := rt.doGroup(caller, home, group, caller.deadline(start))
+	caller.Answered = time.Now()
+	took := caller.Answered.Sub(start)
 	for i, answer := range answers {
-		rt.Observe(plans[i].Label, int(home.ID()), caller.Forwarded, start, answer.Err)
+		rt.observe(plans[i].Label, int(home.ID()), caller.Forwarded, took, answer.Err)
 	}
 	return answers, err
 }

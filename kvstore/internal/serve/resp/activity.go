@@ -86,7 +86,12 @@ func (c *client) takeStart() commandStart {
 // noteEnd adds a command to the slow log if it has taken long. waited is set if the client has just
 // waited for its answer. exec is the transaction of an EXEC.
 func (c *client) noteEnd(start commandStart, exec *transaction, waited bool) {
-	if waited || c.activity.outdated {
+	switch {
+	case !c.caller.Answered.IsZero():
+		c.activity.now = c.caller.Answered.Sub(c.server.started)
+		c.activity.outdated = false
+		c.caller.Answered = time.Time{}
+	case waited || c.activity.outdated:
 		c.readClock()
 	}
 	took := c.activity.now - start.at
