@@ -82,16 +82,56 @@ func (c *comparison) run(ctx context.Context, dir string) error {
 			return fmt.Errorf("%s: %w", sys, err)
 		}
 	}
+
+	// The store defers a part of its work for writes. A turn of reads between them would be charged for
+	// that, and would let the next writes begin without a backlog.
+	writes := slices.DeleteFunc(slices.Clone(loads), load.onlyReads)
+	reads := slices.DeleteFunc(slices.Clone(loads), func(l load) bool { return !l.onlyReads() })
+	if len(writes) > 0 {
+		if err := c.rounds(ctx, writes); err != nil {
+			return err
+		}
+	}
+	if len(reads) > 0 || len(loads) == 0 {
+		if err := c.storeBacklogs(ctx); err != nil {
+			return err
+		}
+		if err := c.rounds(ctx, reads); err != nil {
+			return err
+		}
+	}
+	if c.Profiles == "" {
+		return nil
+	}
+	return c.profileAll(ctx, loads)
+}
+
+// rounds lets some loads take their turns.
+func (c *comparison) rounds(ctx context.Context, loads []load) error {
 	for round := range c.Rounds {
 		if err := c.round(ctx, round, loads); err != nil {
 			return err
 		}
 		slices.Reverse(loads) // no load always follows the same one
 	}
-	if c.Profiles == "" {
-		return nil
+	return nil
+}
+
+// storeBacklogs makes the primaries store their recent writes, which DBSIZE does before it counts.
+func (c *comparison) storeBacklogs(ctx context.Context) error {
+	ctx, disconnect := context.WithTimeout(ctx, answerWithin)
+	defer disconnect()
+	for sys, s := range c.servers {
+		if sys != kvstore && sys != secured {
+			continue
+		}
+		conn, err := s.dial(ctx, s.redisAddr)
+		if err != nil {
+			return fmt.Errorf("%s: %w", sys, err)
+		}
+		_, _ = conn.do(string(dbSize)) // after a timeout, the primaries go on
 	}
-	return c.profileAll(ctx, loads)
+	return nil
 }
 
 // loads returns each load of the selected rows once. Loads with the same command and

@@ -83,6 +83,8 @@ const (
 	declaredKey command = "EVAL-DECLARED"
 )
 
+func (l load) onlyReads() bool { return l.command == get || l.command == mget || l.command == dbSize }
+
 func (c command) transfers() bool { return c == increments || c == swap }
 
 func (c command) runsScript() bool { return c == undeclaredKey || c == declaredKey }
