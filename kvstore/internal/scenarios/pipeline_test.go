@@ -3,6 +3,7 @@ package scenarios
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
@@ -146,19 +148,61 @@ func TestEachCommandOfAPipelineHasItsOwnAnswer(t *testing.T) {
 	})
 }
 
+// keysForAnOutage returns a key with the nodes that have its copies, none of which is the leader. The two
+// other keys have different primaries, and no copy on those nodes.
+func (w *world) keysForAnOutage() (lost string, victims []string, here, there string) {
+	partitions := w.Map().Partitions
+	for _, p := range partitions {
+		victims = nil
+		for _, member := range p.InSync {
+			victims = append(victims, member.Node)
+		}
+		isVictim := func(m topology.Member) bool { return slices.Contains(victims, m.Node) }
+		var spared []clusterkit.Partition
+		for _, other := range partitions {
+			if !slices.ContainsFunc(other.InSync, isVictim) && (len(spared) == 0 || spared[0].Primary != other.Primary) {
+				spared = append(spared, other)
+			}
+		}
+		if len(spared) > 1 && !slices.Contains(victims, w.Leader()) {
+			return w.keyIn(p.Index), victims, w.keyIn(spared[0].Index), w.keyIn(spared[1].Index)
+		}
+	}
+	w.t.Fatal("the map has no such partitions")
+	return "", nil, "", ""
+}
+
+func TestAPipelineLeavesNoKeyLockedIfItsNodeHadTheOnlyCopies(t *testing.T) {
+	config := kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 16, ReplicationFactor: 1}}
+	run(t, config, func(t *testing.T, w *world) {
+		entry := w.others(w.Leader())[0]
+		there := keyWithPrimary(w, w.Leader())
+		r := w.redisWithoutRetries(entry)
+		writes := slices.Repeat([][]any{{"INCR", there}}, 8)
+		pipeline(t, r, writes...)
+		w.setAllRoundTrips(20 * time.Millisecond)
+		var client sync.WaitGroup
+		defer client.Wait()
+		client.Go(func() { pipeline(t, r, writes...) })
+		<-time.After(15 * time.Millisecond)
+		w.Kill(entry)
+		must(t, "a write of the key", w.redisWithoutRetries(w.WaitPrimary(there)).Incr(t.Context(), there).Err())
+	})
+}
+
 func TestAnUnavailablePartitionFailsOnlyItsOwnCommands(t *testing.T) {
 	for name, fault := range map[string]func(*kvtest.Cluster, string){"killed": (*kvtest.Cluster).Kill, "paused": (*kvtest.Cluster).Pause} {
 		t.Run(name, func(t *testing.T) {
-			config := kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 16, ReplicationFactor: 1}}
+			config := kvtest.Config{Nodes: 5, Cluster: clusterkit.Config{PartitionCount: 16, ReplicationFactor: 2, MinInSync: 1}}
 			run(t, config, func(t *testing.T, w *world) {
-				victim := w.others(w.Leader())[0]
-				entry, other := w.others(victim)[0], w.others(victim)[1]
-				r := w.RedisWith(redis.Options{Addr: kvtest.RedisAddr(entry), MaxRetries: -1, ReadTimeout: requestTimeout})
-				here, there, lost := keyWithPrimary(w, entry), keyWithPrimary(w, other), keyWithPrimary(w, victim)
+				lost, victims, here, there := w.keysForAnOutage()
+				r := w.redisWithoutRetries(w.WaitPrimary(here))
 				incr := func(key string) []any { return []any{"INCR", key} }
 				get := func(key string) []any { return []any{"GET", key} }
 				pipeline(t, r, get(lost), get(there))
-				fault(w.Cluster, victim)
+				for _, id := range victims {
+					fault(w.Cluster, id)
+				}
 
 				got := pipeline(t, r, incr(there), incr(here), incr(there), incr(lost), incr(there), incr(here), incr(there))
 				got[3] = strings.Replace(got[3], "UNKNOWN", "CLUSTERDOWN", 1)

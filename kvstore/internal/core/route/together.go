@@ -80,6 +80,10 @@ func (rt *Router) DoTogether(caller *Caller, requests []message.Request) ([]Answ
 	if home == nil {
 		return nil, errNoHome
 	}
+	// Without a copy that takes over, the loss of this node would leave keys of other nodes locked.
+	if len(plans) > 1 && group.Writes && len(m.Partitions[home.ID()].InSync) < 2 {
+		return nil, errNoHome
+	}
 
 	answers, err := rt.doGroup(caller, home, group, caller.deadline(start))
 	caller.Answered = time.Now()
