@@ -37,7 +37,7 @@ func transactionRules() []Rule {
 		rule("decide-late", "a transaction is decided in a later epoch",
 			Edit{txnQueue, "kind.Local() && s.id.Epoch != t.epoch,", "kind.Local() && s.id.Epoch != t.epoch && kind != Decide,"}),
 		rule("finish-uncommitted", "a coordinator sends the effects of a decision that may not be committed",
-			Edit{txnCoordinator, "case decide.answered:", "case decide.answered, decide.appended:"}),
+			Edit{txnCoordinator, "return decide.Err", "c.finish(id, locks, decide.shares, false)\nreturn decide.Err"}),
 		rule("recover-uncommitted", "recovery sends the effects of a decision that is not committed",
 			Edit{txnRecovery, " && d.at.LSN <= committed", ""}),
 		rule("release-undecided", "a coordinator releases the keys that it has only read before its entry is committed",
