@@ -20,6 +20,17 @@ func TestCompatSnapshotsAreCopiedInBothDirections(t *testing.T) {
 			ctx := within(t, time.Minute)
 			c := newCluster(t, 2, twoCopiesBySnapshot...)
 			c.Install(oldNode, old)
+			if oldNode == 1 { // a cluster keeps the protocol of the release only while that has a node in it
+				c.Install(0, old)
+				for i := range 2 {
+					must(t, "start", c.Restart(ctx, i))
+					must(t, "wait", c.WaitReady(ctx))
+				}
+				must(t, "wait", c.WaitInSync(ctx))
+				must(t, "stop", c.Stop(ctx, 1))
+				must(t, "stop", c.Stop(ctx, 0))
+				c.Install(0, kvnode)
+			}
 			fillFirstNode(t, ctx, c, blobs)
 			must(t, "start", c.Restart(ctx, 1))
 			must(t, "wait", c.WaitInSync(ctx))
