@@ -291,11 +291,7 @@ func equivalent(x exchange) bool {
 		}
 		a, _ := strconv.ParseInt(ours.text, 10, 64)
 		b, _ := strconv.ParseInt(theirs.text, 10, 64)
-		if b >= fixedDates*perSecond {
-			// After a stall, the nodes may convert dates with offsets that differ by their tolerance.
-			return x.is("pexpiretime") && max(a-b, b-a) <= 50
-		}
-		return min(a, b) > 0 && max(a-b, b-a) < 120*perSecond
+		return min(a, b) > 0 && b < fixedDates*perSecond && max(a-b, b-a) < 120*perSecond
 	}
 	return false
 }
