@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"math"
 	"slices"
 
@@ -86,6 +87,8 @@ func (tx *Tx) runGroup() (Outcome, error) {
 		case tx.failure != nil:
 			return Outcome{}, tx.failure
 		case tx.refusal != nil, tx.written > maxEntry, answerBytes > MaxAnswerBytes:
+			return Outcome{}, errGroupSize
+		case member.refusal == nil && errors.Is(answers[i].Err, api.ErrTooLarge): // alone, it may run in parts
 			return Outcome{}, errGroupSize
 		}
 	}

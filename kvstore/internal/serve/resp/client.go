@@ -86,6 +86,8 @@ type answer struct {
 	err      error
 	commands []args
 	placed   route.Placed
+	// divisible is set for a command that runs in parts if it is too large as a whole.
+	divisible bool
 	// key is that of the request, and exec its transaction.
 	key  []byte
 	exec *transaction

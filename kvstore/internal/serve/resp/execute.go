@@ -57,6 +57,9 @@ func (c *client) dispatch(cmd *row, a args) (reply, error) {
 		}
 		return cmd.run(c, a)
 	case cmd.Keys.Apart && (route.IsLarge(a) || !inSlot(cmd, a, a[1])):
+		if c.inPipeline() && !route.IsLarge(a) && !c.needsOneSlot() {
+			return reply{}, c.submit(c.gathered.keep(a), answer{divisible: true})
+		}
 		c.settle()
 		return c.eachKey(a)
 	case !inSlot(cmd, a, cmd.FirstKey(a)) && c.needsOneSlot():

@@ -222,7 +222,12 @@ func (c *client) start(a *answer) {
 		return
 	}
 	a.start.at = c.activity.now
+	c.activity.outdated = true
+	if a.divisible {
+		a.reply, a.err = c.eachKey(request.Commands[0])
+		c.held += message.Size(a.reply)
+		return
+	}
 	a.placed = c.server.opts.Store.Place(&c.caller, request)
 	c.held += a.placed.Size()
-	c.activity.outdated = true
 }
