@@ -94,6 +94,14 @@ func countRoundTrips(t *testing.T, w *world) {
 
 	second, third := keyWithPrimary(w, "node-2"), keyWithPrimary(w, "node-3")
 	w.wantRoundTrips("MULTI on two other nodes", 4, func() { must(t, "EXEC", incrementAll(t, r, second, third)) })
+	twoKeys := func(name string) (commands [][]any) {
+		for i := range 50 {
+			commands = append(commands, []any{name, fmt.Sprint("absent:", i), fmt.Sprint("missing:", i)})
+		}
+		return commands
+	}
+	w.wantRoundTrips("a pipeline of 50 DELs of two keys", 3, wantAll(twoKeys("DEL"), "0"))
+	w.wantRoundTrips("a pipeline of 50 MGETs of two keys", 2, wantAll(twoKeys("MGET"), "[<nil> <nil>]"))
 	oneKey := make([][]any, 100)
 	for i := range oneKey {
 		oneKey[i] = []any{"SET", second, i}
@@ -271,6 +279,48 @@ func TestAPipelineOfLargeValuesIsDivided(t *testing.T) {
 		for _, got := range pipeline(t, r, forKeys(40, "GET")...) {
 			if len(got) != size {
 				t.Fatalf("GET answers %.40q", got)
+			}
+		}
+
+		// This MGET is too large for one request, so it runs in parts, and still in its place.
+		mget := []any{"MGET"}
+		for _, get := range forKeys(40, "GET") {
+			mget = append(mget, get[1])
+		}
+		got := pipeline(t, r, slices.Concat(forKeys(8, "STRLEN"), [][]any{mget}, forKeys(8, "DEL"))...)
+		if len(got[8]) < 40*size || got[16] != "1" {
+			t.Errorf("MGET answers %.40q with %d bytes, and DEL %s", got[8], len(got[8]), got[16])
+		}
+	})
+}
+
+// Each node measures for itself how far the time of day is from the cluster's clock.
+func TestADateIsTheSameThroughEveryWayToItsKey(t *testing.T) {
+	run(t, partitions(16), func(t *testing.T, w *world) {
+		w.setAll("key", "the clock follows the time of day until the first write")
+		for i, id := range w.IDs() {
+			w.Clock(id).ShiftTimeOfDay(time.Duration(100+7*i) * time.Millisecond)
+		}
+		<-time.After(5 * time.Second)
+		const date = "4000000000000"
+		r := w.redisWithoutRetries("node-1")
+		a, b, c := keyWithPrimary(w, "node-1"), keyWithPrimary(w, "node-2"), keyWithPrimary(w, "node-3")
+		copied, scripted := "{"+c+"}copy", "{"+b+"}script"
+		pipeline(t, r,
+			[]any{"SET", a, "x", "PXAT", date},
+			[]any{"SET", b, "x", "PXAT", date},
+			[]any{"SET", c, "x"},
+			[]any{"PEXPIREAT", c, date},
+			[]any{"COPY", b, copied},
+			[]any{"EVAL", `return redis.call("SET", KEYS[2], "x", "PXAT", ARGV[1])`, 2, a, scripted, date},
+		)
+		var reads [][]any
+		for _, key := range []string{a, b, c, copied, scripted} {
+			reads = append(reads, []any{"PEXPIRETIME", key})
+		}
+		for i, together := range pipeline(t, r, reads...) {
+			if alone := pipeline(t, r, reads[i])[0]; alone != date || together != date {
+				t.Errorf("%v answers %s alone, and %s in a pipeline", reads[i], alone, together)
 			}
 		}
 	})

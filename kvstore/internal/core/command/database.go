@@ -125,7 +125,7 @@ func (tx *Tx) duplicate(from []byte, space byte, to []byte, replace bool) bool {
 	item := tx.Get(from)
 	selected := tx.space
 	tx.space = space
-	tx.Put(to, item.Data, item.Expires)
+	tx.Put(to, item.Data, tx.expiryFor(to, from, item.Expires))
 	tx.space = selected
 	return true
 }

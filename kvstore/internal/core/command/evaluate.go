@@ -129,7 +129,7 @@ func (tx *Tx) run(replies []message.Reply) Outcome {
 	commands := tx.plan.Commands
 	answerBytes := 0
 	for i, args := range commands {
-		reply, err := Lookup(args[0]).Run(tx, args)
+		reply, err := tx.runCommand(Lookup(args[0]), args)
 		if tx.failure != nil {
 			return Outcome{}
 		}

@@ -25,7 +25,37 @@ var (
 	units = map[string]*unit{"ex": &inSeconds, "px": &inMillis, "exat": &atSeconds, "pxat": &atMillis}
 )
 
-func (tx *Tx) dateOf(clock uint64) int64 { return int64(clock) + tx.now.DayOffset }
+func (tx *Tx) dateOf(clock uint64) int64 { return int64(clock) + tx.dayOffset }
+
+// dayOffsetOf returns the [Time.DayOffset] of a key's primary. Each node measures its own, so a date
+// that another one converted would come back some milliseconds off.
+func (tx *Tx) dayOffsetOf(key []byte) int64 {
+	if tx.outer != nil {
+		return tx.outer.dayOffsetOf(key)
+	}
+	if remote := tx.remote[string(key)]; remote != nil && remote.DayOffset != nil {
+		return *remote.DayOffset
+	}
+	return tx.now.DayOffset
+}
+
+// runCommand runs a command, with the dates of its first key.
+func (tx *Tx) runCommand(spec *Spec, a args) (reply, error) {
+	tx.dayOffset = tx.now.DayOffset
+	if tx.outer != nil || tx.remote != nil {
+		tx.dayOffset = tx.dayOffsetOf(spec.FirstKey(a))
+	}
+	return spec.Run(tx, a)
+}
+
+// expiryFor returns the expiry at which one key has the same date as another with this expiry.
+func (tx *Tx) expiryFor(to, from []byte, expires uint64) uint64 {
+	if expires == 0 {
+		return 0
+	}
+	shifted := int64(expires) + tx.dayOffsetOf(from) - tx.dayOffsetOf(to)
+	return max(uint64(shifted), tx.now.Clock+1)
+}
 
 // origin returns the date from which the unit counts.
 func (tx *Tx) origin(u unit) int64 {

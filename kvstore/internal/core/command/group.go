@@ -128,6 +128,7 @@ func (g *group) run(member *Plan, dst []message.Reply) Answer {
 	g.inner = Tx{
 		plan:       member,
 		source:     g,
+		outer:      g.outer,
 		group:      g,
 		now:        g.outer.now,
 		space:      SpaceOf(member.Database),

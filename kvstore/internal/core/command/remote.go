@@ -43,6 +43,8 @@ type Remote struct {
 	Partition uint32
 	// Version is the version that a write gives to the key.
 	Version partition.Position
+	// DayOffset is the [Time.DayOffset] of the key's primary, or nil if that has not told it.
+	DayOffset *int64
 	// States has one state for each key space in which the request uses the name.
 	States []*State
 }

@@ -157,7 +157,7 @@ func countItems(r reply) int {
 
 // Begin begins a run of the script, and drops the effects of an earlier one.
 func (s *Script) Begin() {
-	s.inner = Tx{source: (*outerView)(s), now: s.outer.now}
+	s.inner = Tx{source: (*outerView)(s), outer: s.outer, now: s.outer.now}
 }
 
 // Written returns the memory of the effects so far.
@@ -238,7 +238,8 @@ func (s *Script) callWithoutRow(a args) reply {
 	name := a[0]
 	switch {
 	case len(a) == 1 && Is(name, "TIME"):
-		date := s.inner.dateOf(cmp.Or(s.outer.plan.firstRun, s.inner.now.Clock))
+		now := s.inner.now
+		date := int64(cmp.Or(s.outer.plan.firstRun, now.Clock)) + now.DayOffset
 		seconds := strconv.FormatInt(date/1000, 10)
 		micros := strconv.FormatInt(date%1000*1000, 10)
 		return message.List(message.Value(seconds), message.Value(micros))
@@ -264,7 +265,7 @@ func leavesDatabase(spec *Spec, a args) bool {
 func (s *Script) run(spec *Spec, a args) (reply, error) {
 	tx := &s.inner
 	earlier := len(tx.effects)
-	r, err := spec.Run(tx, a)
+	r, err := tx.runCommand(spec, a)
 	switch {
 	case tx.failure != nil:
 		return reply{}, tx.failure

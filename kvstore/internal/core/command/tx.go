@@ -91,7 +91,10 @@ type Tx struct {
 	methods Methods
 	remote  map[string]*Remote
 	now     Time
-	// group is set in the transaction of a member.
+	// dayOffset converts the dates of the current command.
+	dayOffset int64
+	// outer is set in the transaction of a script or a member, and group in that of a member.
+	outer *Tx
 	group *group
 	// latest is [Want.Latest] for the next read.
 	latest bool

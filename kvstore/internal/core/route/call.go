@@ -213,6 +213,9 @@ func (c *call) startLocally(r *replica.Replica) error {
 	}
 	if c.step != nil {
 		job.Plan = c.step.Plan
+		if len(job.Plan.Keys) > 0 && c.router.cluster.Map().Protocol >= protocol.Groups {
+			c.step.DayOffset = new(c.router.replicas.Clock().DayOffset())
+		}
 		job.Replies = nil // the replies of a transaction outlive the calls for its steps
 	}
 	if err := c.local.Start(r, job); err != nil {

@@ -130,7 +130,7 @@ func remoteKeys(fetches []*Step) map[string]*command.Remote {
 			if remote == nil {
 				n := len(byName)
 				remote = &remotes[n]
-				*remote = command.Remote{Partition: s.Partition, Version: s.at, States: states[n : n : n+1]}
+				*remote = command.Remote{Partition: s.Partition, Version: s.at, DayOffset: s.DayOffset, States: states[n : n : n+1]}
 				byName[string(name)] = remote
 			}
 			remote.States = append(remote.States, &s.states[i])

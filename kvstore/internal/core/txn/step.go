@@ -78,6 +78,9 @@ type Step struct {
 	// Lazy is set if no request waits for the step. Its entry may then wait a moment for others, with
 	// which it shares a write to the disks.
 	Lazy bool
+	// DayOffset is part of the answer. The primary sets it to its [command.Time.DayOffset], unless the
+	// sender may be too old for that.
+	DayOffset *int64
 	// Err is the outcome that [Cluster.Do] reports.
 	Err error
 
@@ -246,6 +249,9 @@ func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 			b = appendState(b, &s.states[i])
 		}
 	}
+	if s.DayOffset != nil {
+		b = binary.AppendVarint(b, *s.DayOffset)
+	}
 	return []message.Reply{message.Value(b)}, nil
 }
 
@@ -262,6 +268,10 @@ func (s *Step) Answered(replies []message.Reply, err error) {
 		if s.states[i].Depth != command.Blind {
 			readState(&d, &s.states[i])
 		}
+	}
+	s.DayOffset = nil
+	if d.More() {
+		s.DayOffset = new(d.Signed())
 	}
 	if err := d.End(); err != nil {
 		s.Err = api.Errorf(api.CodeUnavailable, "the answer of partition-%d: %v", s.Partition, err)

@@ -81,7 +81,7 @@ func DecodeRequest(b []byte) (r Request, err error) {
 		r.ID = &api.RequestID{Client: string(d.Bytes()), Seq: d.Unsigned()}
 	}
 	if flags&hasDatabase != 0 {
-		r.Database = int(d.signed())
+		r.Database = int(d.Signed())
 	}
 	r.Commands = make([]Args, d.Count())
 	for i := range r.Commands {
@@ -226,8 +226,8 @@ func (d *Decoder) Unsigned() uint64 {
 	return n
 }
 
-// signed reads what [binary.AppendVarint] has appended, which has the sign in the lowest bit.
-func (d *Decoder) signed() int64 {
+// Signed reads what [binary.AppendVarint] has appended, which has the sign in the lowest bit.
+func (d *Decoder) Signed() int64 {
 	n := d.Unsigned()
 	return int64(n>>1) ^ -int64(n&1)
 }
@@ -256,7 +256,7 @@ func (d *Decoder) replies(depth int) []Reply {
 		case Status, Bulk, Text, Error, Double, BigNumber:
 			r.Bytes = d.Bytes()
 		case Integer, Boolean:
-			r.Int = d.signed()
+			r.Int = d.Signed()
 		case Array, Map, Set:
 			r.Items = d.replies(depth - 1)
 		case Result:
@@ -271,8 +271,8 @@ func (d *Decoder) replies(depth int) []Reply {
 func (d *Decoder) result() *api.Result {
 	return &api.Result{
 		Found:   d.Byte() != 0,
-		Number:  d.signed(),
-		TTL:     d.signed(),
+		Number:  d.Signed(),
+		TTL:     d.Signed(),
 		Version: string(d.Bytes()),
 		Value:   d.Bytes(),
 	}

@@ -59,8 +59,8 @@ func Operation(args Args) (api.Command, error) {
 		Value:   args[2],
 		KeepTTL: flags&flagKeepTTL != 0,
 		Report:  flags&flagReport != 0,
-		Delta:   d.signed(),
-		TTL:     d.signed(),
+		Delta:   d.Signed(),
+		TTL:     d.Signed(),
 		If:      api.Condition(d.Bytes()),
 		Version: string(d.Bytes()),
 	}
