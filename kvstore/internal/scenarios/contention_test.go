@@ -217,6 +217,30 @@ func TestAScriptThatNamesItsKeyByACounterNeverFails(t *testing.T) {
 	})
 }
 
+func TestAScriptWithChangingKeysEndsOnANodeThatIsNoPrimary(t *testing.T) {
+	const clients, steps = 12, 4
+	const enqueue = `redis.call("SET", "job:" .. redis.call("INCR", KEYS[1]), "")`
+	run(t, partitions(2), func(t *testing.T, w *world) {
+		ids := slices.DeleteFunc(w.IDs(), func(id string) bool {
+			return id == w.Map().Partitions[0].Primary || id == w.Map().Partitions[1].Primary
+		})
+		r := w.redisWithoutRetries(ids[0])
+		w.setAllRoundTrips(2 * time.Millisecond)
+		var running sync.WaitGroup
+		for range clients {
+			running.Go(func() {
+				for range steps {
+					if err := r.Eval(t.Context(), enqueue, []string{"counter"}).Err(); !errors.Is(err, redis.Nil) {
+						t.Errorf("EVAL: %v", err)
+					}
+				}
+			})
+		}
+		running.Wait()
+		w.wantNumber("counter", clients*steps)
+	})
+}
+
 func TestOtherScriptsWhoseKeysKeepChangingNeverFail(t *testing.T) {
 	const clients, steps = 12, 3
 	sources := []string{

@@ -64,6 +64,8 @@ func (s *Store) execute(caller *route.Caller, r message.Request, send func(messa
 	}
 
 	// This node may be no primary, or the cluster may have no groups yet.
+	release := s.unstable.takeTurn(caller, hash, a.deadline)
+	defer release()
 	caller.Timeout = time.Until(a.deadline)
 	if caller.Timeout < timeout/8 { // the outcome of a write with so little time would be unknown
 		return nil, api.Errorf(api.CodeUnavailable, "the script was not executed: %v", err)

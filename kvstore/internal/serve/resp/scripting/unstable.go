@@ -1,9 +1,12 @@
 package scripting
 
 import (
+	"context"
 	"hash/maphash"
 	"sync/atomic"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
 // probeEvery is how often a request for an unstable script finds out whether it still is one.
@@ -13,21 +16,31 @@ const probeEvery = 2 * time.Second
 // such a script, if several clients run it. A script may displace another, which costs only time.
 type unstableScripts struct {
 	seed  maphash.Seed
-	slots [64]atomic.Pointer[unstableScript]
+	slots [unstableSlots]atomic.Pointer[unstableScript]
+	// turns have room for one request each.
+	turns [unstableSlots]chan struct{}
 }
+
+const unstableSlots = 64
 
 type unstableScript struct {
 	hash      uint64
 	nextProbe time.Time
 }
 
-func newUnstableScripts() *unstableScripts { return &unstableScripts{seed: maphash.MakeSeed()} }
+func newUnstableScripts() *unstableScripts {
+	u := &unstableScripts{seed: maphash.MakeSeed()}
+	for i := range u.turns {
+		u.turns[i] = make(chan struct{}, 1)
+	}
+	return u
+}
 
 func (u *unstableScripts) hash(source []byte) uint64 { return maphash.Bytes(u.seed, source) }
 
 // find returns the slot of a script, and its entry there or nil.
 func (u *unstableScripts) find(hash uint64) (*atomic.Pointer[unstableScript], *unstableScript) {
-	slot := &u.slots[hash%uint64(len(u.slots))]
+	slot := &u.slots[hash%unstableSlots]
 	if known := slot.Load(); known != nil && known.hash == hash {
 		return slot, known
 	}
@@ -60,4 +73,20 @@ func (u *unstableScripts) skipsAttempts(hash uint64) bool {
 	}
 	isProbe := slot.CompareAndSwap(known, newUnstableScript(hash))
 	return !isProbe
+}
+
+// takeTurn waits until no other request repeats the script, or until the deadline. Without locks,
+// their attempts would keep invalidating each other.
+func (u *unstableScripts) takeTurn(caller *route.Caller, hash uint64, deadline time.Time) (release func()) {
+	caller.Task.Leave()
+	defer caller.Task.Return()
+	ctx, cancel := context.WithDeadline(caller.Context, deadline)
+	defer cancel()
+	turn := u.turns[hash%unstableSlots]
+	select {
+	case turn <- struct{}{}:
+		return func() { <-turn }
+	case <-ctx.Done():
+		return func() {}
+	}
 }
