@@ -2,6 +2,7 @@ package clusterkit
 
 import (
 	"errors"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -79,4 +80,14 @@ func TestRemovedNodeIsNotLetInAgain(t *testing.T) {
 // announced returns the announcement of a server.
 func announced(server string, incarnation, starts uint64, addr string) addresses.Announcement {
 	return addresses.Announcement{Server: server, Incarnation: incarnation, Starts: starts, RaftAddr: addr}
+}
+
+func TestARemovalReadsTheSameFromEverySource(t *testing.T) {
+	refusal := errRemoved("node-2")
+	const want = "this node has left the cluster: node-2 was removed from the cluster: start the node with an empty DataDir to let it join again"
+	for _, err := range []error{refusal, fmt.Errorf("node-1:8080: %w", refusal)} {
+		if got := (removedError{refusal: err}).Error(); got != want {
+			t.Errorf("%q reads %q", err, got)
+		}
+	}
 }

@@ -199,7 +199,9 @@ func (ck *ClusterKit) fail(err error) {
 type removedError struct{ refusal error }
 
 func (e removedError) Error() string {
-	return ErrLeft.Error() + strings.TrimPrefix(e.refusal.Error(), ErrJoinRefused.Error())
+	// The text of the refusal may begin with the node that has sent it.
+	_, reason, _ := strings.Cut(e.refusal.Error(), ErrJoinRefused.Error())
+	return ErrLeft.Error() + reason
 }
 
 func (e removedError) Unwrap() []error { return []error{ErrLeft, e.refusal} }
