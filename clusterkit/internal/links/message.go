@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/jsonlimit"
 	"github.com/skshohagmiah/clusterkit/internal/peer/upgrade"
@@ -24,8 +25,8 @@ type message struct {
 	Report
 	// Process is the ID of the sender's process.
 	Process string `json:"process"`
-	// Stalled is set if the sender has just waited for a processor.
-	Stalled bool `json:"stalled,omitempty"`
+	// Stall is the longest time that the sender has recently waited for a processor.
+	Stall time.Duration `json:"stall_ns,omitempty"`
 	// Missed are the servers that the sender does not hear at the moment.
 	Missed []string `json:"missed,omitempty"`
 	// Relayed are the reports of servers that the sender hears, and the receiver has missed.

@@ -58,8 +58,11 @@ func (m *Monitor) pingOverNewConn(ctx context.Context, l *link) (began time.Time
 // awaitBeat waits until the time of day is a multiple of the period. So all links of a node, and
 // often all nodes, act at the same moment. Waking a thread costs more than a ping.
 func awaitBeat(ctx context.Context, period time.Duration) {
-	now := time.Now()
-	wait.Sleep(ctx, now.Truncate(period).Add(period).Sub(now))
+	wait.Sleep(ctx, untilBeat(time.Now(), period))
+}
+
+func untilBeat(now time.Time, period time.Duration) time.Duration {
+	return now.Truncate(period).Add(period).Sub(now)
 }
 
 func (m *Monitor) connect(ctx context.Context, server string) (*pingConn, error) {
@@ -79,11 +82,11 @@ func (m *Monitor) connect(ctx context.Context, server string) (*pingConn, error)
 // pingAnswered records an answer, and returns the period of the next ping.
 func (m *Monitor) pingAnswered(l *link, answer message, began time.Time) time.Duration {
 	now := time.Now()
-	stalled := answer.Stalled || m.stalls.recently(now)
+	stall := answer.Stall + m.stalls.longest(now)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.record(answer, now)
-	l.history = l.history.add(now, now.Sub(began), stalled)
+	l.history = l.history.add(now, now.Sub(began), stall)
 	l.pingsFail = time.Time{}
 	l.oldRelease = false
 	l.process = answer.Process
@@ -179,7 +182,7 @@ func (m *Monitor) record(received message, now time.Time) {
 func (m *Monitor) messageFor(server string) message {
 	now := time.Now()
 	state := m.State()
-	next := message{Report: state.own, Missed: state.missed, Process: m.node.Process, Stalled: m.stalls.recently(now)}
+	next := message{Report: state.own, Missed: state.missed, Process: m.node.Process, Stall: m.stalls.longest(now)}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	receiver := m.links[server]

@@ -65,7 +65,8 @@ func (c *portCheck) check(ctx context.Context) (open bool) {
 
 	ports := m.node.Ports(l.server, process)
 	open = m.connects(ctx, ports.Raft) && c.httpOpen(ctx, ports, process)
-	if time.Since(began) >= droppedAfter && !m.stalls.recently(time.Now()) {
+	stalled := m.stalls.longest(time.Now()) >= minStall
+	if time.Since(began) >= droppedAfter && !stalled {
 		c.outageBegan = earliest(c.outageBegan, failsSince)
 		c.lastDropped = began
 	}

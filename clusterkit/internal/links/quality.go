@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// The round trip of a link is the shortest one within roundTripWindow, which a busy processor
-	// hardly changes. It is too long from twice the usual one plus delayMargin.
+	// The round trip of a link is the shortest one within roundTripWindow, which a single stall does
+	// not change. Without the stalls, it is too long from twice the usual one plus delayMargin.
 	roundTripWindow = 3 * time.Second
 	delayMargin     = 20 * time.Millisecond
 
@@ -16,6 +16,8 @@ const (
 	// lostAfter longer than the round trip.
 	lostAfter  = 150 * time.Millisecond
 	lossWindow = 10 * time.Second
+	// minStall is the shortest stall that excuses such a delay.
+	minStall = lostAfter / 2
 	// A link loses packets if at least minLost pings in lossWindow are lost, and their share is
 	// lossFactor times the usual one. It has recovered below fewLost.
 	minLost    = 8
@@ -27,19 +29,20 @@ const (
 type ping struct {
 	answered time.Time
 	took     time.Duration
-	lost     bool
+	// stall is how long the two processes together may have waited for a processor meanwhile.
+	stall time.Duration
+	lost  bool
 }
 
 // history has the pings of one link within lossWindow, oldest first.
 type history []ping
 
-// add records a ping. If one of the two processes has stalled meanwhile, a delay says nothing
-// about the link.
-func (h history) add(now time.Time, took time.Duration, stalled bool) history {
+// add records a ping. After a long stall, its delay says nothing about the link.
+func (h history) add(now time.Time, took, stall time.Duration) history {
 	h = h.since(now.Add(-lossWindow))
 	before := h.quality(now)
-	lost := !stalled && before.known && took >= before.roundTrip+lostAfter
-	return append(h, ping{answered: now, took: took, lost: lost})
+	lost := stall < minStall && before.known && took >= before.roundTrip+lostAfter
+	return append(h, ping{answered: now, took: took, stall: stall, lost: lost})
 }
 
 func (h history) since(t time.Time) history {
@@ -55,6 +58,8 @@ type quality struct {
 	// known is false if no ping was answered within roundTripWindow.
 	known     bool
 	roundTrip time.Duration
+	// stall is the shortest one within roundTripWindow. It may be a part of every round trip.
+	stall     time.Duration
 	lost      int
 	lostShare float64
 }
@@ -67,6 +72,7 @@ func (h history) quality(now time.Time) (q quality) {
 	}
 	q.known = true
 	q.roundTrip = slices.MinFunc(recent, func(a, b ping) int { return cmp.Compare(a.took, b.took) }).took
+	q.stall = slices.MinFunc(recent, func(a, b ping) int { return cmp.Compare(a.stall, b.stall) }).stall
 	for _, p := range h {
 		if p.lost {
 			q.lost++
@@ -91,7 +97,7 @@ func findSlow(links []quality, before Report) (slow []SlowLink, lossy bool) {
 			extraTrip /= 2
 			lostLimit, shareLimit = fewLost, shareLimit/2
 		}
-		delays := q.roundTrip >= usualTrip+extraTrip
+		delays := q.roundTrip-q.stall >= usualTrip+extraTrip
 		loses := q.lost >= lostLimit && q.lostShare >= shareLimit
 		if delays || loses {
 			slow = append(slow, SlowLink{Server: q.server, RoundTrip: q.roundTrip, Usual: usualTrip, Loses: loses})

@@ -3,48 +3,60 @@ package links
 import (
 	"context"
 	"runtime"
-	"sync/atomic"
+	"slices"
+	"sync"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
 )
 
 const (
 	stallTick = 50 * time.Millisecond
-	// minStall is the shortest stall that counts. One on each side makes a ping look lost.
-	minStall = lostAfter / 2
 	// stallMemory is how long a stall can still explain a late ping.
 	stallMemory = 500 * time.Millisecond
 )
 
-// stalls notices when this process waits for a processor. Its pings are then late, although the
-// network is fine.
+// stalls measures how long this process waits for a processor. Its pings are late by that much,
+// although the network is fine.
 type stalls struct {
-	// ticked and stalled are the times of the last tick and of the last late one.
-	ticked, stalled atomic.Pointer[time.Time]
+	mu sync.Mutex
+	// due is the time of the next tick, or zero before the first.
+	due time.Time
+	// late has the delays of the last ticks, as a ring. ticks counts them.
+	late  [stallMemory / stallTick]time.Duration
+	ticks uint
 }
 
 // run watches the process until the context ends.
 func (s *stalls) run(ctx context.Context) {
 	for ctx.Err() == nil {
+		due := s.tick(time.Now())
+		wait.Sleep(ctx, time.Until(due))
 		runtime.Gosched() // a goroutine that has read from the network waits in the same queue
-		now := time.Now()
-		if s.overdue(now) {
-			s.stalled.Store(&now)
-		}
-		s.ticked.Store(&now)
-		awaitBeat(ctx, stallTick)
 	}
 }
 
-func (s *stalls) overdue(now time.Time) bool {
-	ticked := s.ticked.Load()
-	return ticked != nil && now.Sub(*ticked) > stallTick+minStall
+// tick records how late it is, and returns the time of the next one.
+func (s *stalls) tick(now time.Time) time.Time {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.late[s.ticks%uint(len(s.late))] = s.overdue(now)
+	s.ticks++
+	s.due = now.Add(untilBeat(now, stallTick))
+	return s.due
 }
 
-// recently reports whether the process stalls, or has just done so.
-func (s *stalls) recently(now time.Time) bool {
-	if s.overdue(now) {
-		return true
+// overdue returns the delay of the next tick so far. The caller holds the lock.
+func (s *stalls) overdue(now time.Time) time.Duration {
+	if s.due.IsZero() {
+		return 0
 	}
-	stalled := s.stalled.Load()
-	return stalled != nil && now.Sub(*stalled) < stallMemory
+	return max(0, now.Sub(s.due))
+}
+
+// longest returns the longest recent stall, which may still last.
+func (s *stalls) longest(now time.Time) time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return max(s.overdue(now), slices.Max(s.late[:]))
 }
