@@ -265,6 +265,34 @@ func TestOtherScriptsWhoseKeysKeepChangingNeverFail(t *testing.T) {
 	})
 }
 
+func TestAScriptGetsItsTurnOnBusyKeysThatItHasNotDeclared(t *testing.T) {
+	const runs = 10
+	const source = `redis.call("INCR", ARGV[1]) redis.call("SET", "job:" .. redis.call("INCR", ARGV[2]), "") return 1`
+	run(t, partitions(16), func(t *testing.T, w *world) {
+		a, b := keyWithPrimary(w, "node-2"), keyWithPrimary(w, "node-3")
+		w.setAllRoundTrips(4 * time.Millisecond)
+		busy, stop := context.WithCancel(t.Context())
+		var writers sync.WaitGroup
+		defer writers.Wait()
+		defer stop()
+		for i := range 6 {
+			r := w.redisWithoutRetries(w.IDs()[i%3])
+			must(t, "the first increment", incrementAll(t, r, a, b))
+			writers.Go(func() {
+				for busy.Err() == nil {
+					if err := incrementAll(t, r, a, b); err != nil {
+						t.Errorf("a busy writer: %v", err)
+					}
+				}
+			})
+		}
+		for i := range runs {
+			r := w.redisWithoutRetries(w.IDs()[i%3])
+			must(t, "EVAL", r.Eval(t.Context(), source, nil, a, b).Err())
+		}
+	})
+}
+
 func TestOptimisticClientsGetTheirTurnOnBusyKeys(t *testing.T) {
 	const maxAttempts = 6
 	run(t, partitions(16), func(t *testing.T, w *world) {

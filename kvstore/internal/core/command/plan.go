@@ -70,6 +70,8 @@ type Plan struct {
 	// firstRun is the clock of the first evaluation of a group that has been extended, or 0. It is the
 	// TIME of the scripts, which may name keys by it.
 	firstRun uint64
+	// foundBefore has the undeclared keys of the earlier attempts of a group. See [Plan.Restart].
+	foundBefore map[foundKey]bool
 	// rights are those of the client, and refusal is the argument of [Refused].
 	rights  Rights
 	refusal error

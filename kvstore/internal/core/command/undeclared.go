@@ -2,7 +2,6 @@ package command
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
@@ -102,62 +101,6 @@ func isUndeclared(err error) bool {
 	return ok && e.Details["reason"] == reasonUndeclared
 }
 
-// Incomplete is the error of a [Group] whose scripts have used keys that it lacks.
-type Incomplete struct {
-	lacking []lack
-	clock   uint64
-}
-
-// lack is the error of one member with such a script.
-type lack struct {
-	member int
-	err    error
-}
-
-func (*Incomplete) Error() string { return "the scripts keep using keys that they have not declared" }
-
-// FirstScript returns the source of the first script of a request, or nil.
-func (p *Plan) FirstScript() []byte {
-	for _, a := range p.Commands {
-		if Lookup(a[0]).Keys.Counted {
-			return a[1]
-		}
-	}
-	return nil
-}
-
-// Extend returns the group with the keys that it has lacked.
-func (p *Plan) Extend(incomplete *Incomplete) *Plan {
-	members := slices.Clone(p.Members)
-	for i, l := range incomplete.lacking {
-		member := members[l.member]
-		repeated, err := member.repeated(l.err)
-		switch {
-		case err == nil:
-			members[l.member] = repeated
-		case i == 0: // the later ones have run on guesses, and may not need these keys
-			members[l.member] = Refused(member.Label, err)
-		}
-	}
-	extended := Group(members)
-	extended.firstRun = cmp.Or(p.firstRun, incomplete.clock)
-	return extended
-}
-
-// repeated returns the plan with the keys that an error names.
-func (p *Plan) repeated(undeclared error) (*Plan, error) {
-	commands, err := Repeat(p.Commands, undeclared, p.rights)
-	if err != nil {
-		return nil, err
-	}
-	next := new(Plan)
-	if err := next.Parse(message.Request{Commands: commands, Database: p.Database}, p.rights); err != nil {
-		return nil, err
-	}
-	next.Extends = true
-	return next, nil
-}
-
 // Repeat returns the next attempt for commands that have failed with err, if a script among them has
 // used keys that they lack. Otherwise it returns the error for the client. rights may be nil.
 func Repeat(commands []args, err error, rights Rights) ([]args, error) {
@@ -181,20 +124,20 @@ func Repeat(commands []args, err error, rights Rights) ([]args, error) {
 	if d.End() != nil || i >= uint64(len(commands)) || !Lookup(commands[i][0]).Keys.Counted {
 		return nil, err
 	}
-	again, err := repetition(commands[i], added, declared, seed)
-	if err != nil {
-		return nil, err
+	keys, _ := countedKeys(commands[i]) // the script has run
+	if len(keys)+len(added)-int(declared) > MaxUndeclared {
+		return nil, errManyUndeclared
 	}
 	commands = slices.Clone(commands)
-	commands[i] = again
+	commands[i] = repetition(commands[i], slices.Concat(keys, added), declared, seed)
 	return commands, nil
 }
 
-// repetition returns the command that runs a script again with more keys.
-func repetition(a, added args, declared, seed uint64) (args, error) {
+// repetition returns the command that runs a script again with other keys. They begin with the declared ones.
+func repetition(a, keys args, declared, seed uint64) args {
 	spec := Lookup(a[0])
-	keys, _ := countedKeys(a) // the script has run
-	rest := a[3+len(keys):]
+	replaced, _ := countedKeys(a) // the script has run
+	rest := a[3+len(replaced):]
 	if isRepetition(spec) {
 		rest = rest[:len(rest)-1]
 	}
@@ -202,12 +145,8 @@ func repetition(a, added args, declared, seed uint64) (args, error) {
 	if !spec.Writes() {
 		name = repeatReadOnly
 	}
-	count := len(keys) + len(added)
-	if count-int(declared) > MaxUndeclared {
-		return nil, errManyUndeclared
-	}
-	head := args{[]byte(name), a[1], strconv.AppendInt(nil, int64(count), 10)}
+	head := args{[]byte(name), a[1], strconv.AppendInt(nil, int64(len(keys)), 10)}
 	last := binary.AppendUvarint(nil, declared)
 	last = binary.AppendUvarint(last, seed)
-	return slices.Concat(head, keys, added, rest, args{last}), nil
+	return slices.Concat(head, keys, rest, args{last})
 }

@@ -49,12 +49,7 @@ func (t *Table) Coordinate(cluster Cluster, group *Group) {
 		return
 	}
 	c.chooseLocks()
-	for {
-		err = c.transact()
-		if !errors.Is(err, errRetry) {
-			break
-		}
-	}
+	err = c.makeAttempts()
 	unlocked, isOfLock := errors.AsType[*lockError](err)
 	switch {
 	case isOfLock:
@@ -65,6 +60,26 @@ func (t *Table) Coordinate(cluster Cluster, group *Group) {
 		group.Fail(err)
 	default:
 		group.release()
+	}
+}
+
+// makeAttempts returns the error of the first attempt that is final.
+func (c *coordinator) makeAttempts() error {
+	for {
+		err := c.transact()
+		if !errors.Is(err, errRetry) {
+			return err
+		}
+		if !c.plan.Extends {
+			continue
+		}
+		plan, err := c.plan.Restart()
+		if err != nil {
+			return err
+		}
+		if err := c.setPlan(plan); err != nil {
+			return err
+		}
 	}
 }
 

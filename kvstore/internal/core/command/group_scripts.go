@@ -1,0 +1,134 @@
+package command
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// This file changes the keys of a [Group] whose scripts use keys that they have not declared.
+
+// Incomplete is the error of a [Group] whose scripts have used keys that it lacks.
+type Incomplete struct {
+	lacking []lack
+	clock   uint64
+}
+
+// lack is the error of one member with such a script.
+type lack struct {
+	member int
+	err    error
+}
+
+func (*Incomplete) Error() string { return "the scripts keep using keys that they have not declared" }
+
+// FirstScript returns the source of the first script of a request, or nil.
+func (p *Plan) FirstScript() []byte {
+	for _, a := range p.Commands {
+		if Lookup(a[0]).Keys.Counted {
+			return a[1]
+		}
+	}
+	return nil
+}
+
+// Extend returns the group with the keys that it has lacked.
+func (p *Plan) Extend(incomplete *Incomplete) *Plan {
+	members := slices.Clone(p.Members)
+	for i, l := range incomplete.lacking {
+		member := members[l.member]
+		repeated, err := member.repeated(l.err)
+		switch {
+		case err == nil:
+			members[l.member] = repeated
+		case i == 0: // the later ones have run on guesses, and may not need these keys
+			members[l.member] = Refused(member.Label, err)
+		}
+	}
+	extended := Group(members)
+	extended.firstRun = cmp.Or(p.firstRun, incomplete.clock)
+	extended.foundBefore = p.foundBefore
+	return extended
+}
+
+// repeated returns the plan with the keys that an error names.
+func (p *Plan) repeated(undeclared error) (*Plan, error) {
+	commands, err := Repeat(p.Commands, undeclared, p.rights)
+	if err != nil {
+		return nil, err
+	}
+	return p.withCommands(commands)
+}
+
+// withCommands returns a member like p that has other commands.
+func (p *Plan) withCommands(commands []args) (*Plan, error) {
+	next := new(Plan)
+	if err := next.Parse(message.Request{Commands: commands, Database: p.Database}, p.rights); err != nil {
+		return nil, err
+	}
+	next.Extends = true
+	return next, nil
+}
+
+// foundKey is an undeclared key of one member.
+type foundKey struct {
+	member int
+	key    string
+}
+
+// Restart returns the group for a new attempt, after it has released its locks. The values that have
+// named its undeclared keys may change meanwhile, and other scripts may then need these keys. So a
+// member keeps only those that it has found in two attempts.
+func (p *Plan) Restart() (*Plan, error) {
+	found := map[foundKey]bool{}
+	maps.Copy(found, p.foundBefore)
+	members := slices.Clone(p.Members)
+	for i, member := range p.Members {
+		if !member.Extends {
+			continue
+		}
+		keeps := func(key []byte) bool {
+			k := foundKey{member: i, key: string(key)}
+			found[k] = true
+			return p.foundBefore[k]
+		}
+		commands := slices.Clone(member.Commands)
+		for c := range commands {
+			commands[c] = filterUndeclared(commands[c], keeps)
+		}
+		var err error
+		members[i], err = member.withCommands(commands)
+		if err != nil {
+			return nil, err
+		}
+	}
+	restarted := Group(members)
+	restarted.firstRun = p.firstRun
+	restarted.foundBefore = found
+	return restarted, nil
+}
+
+// filterUndeclared returns a command with only some of the keys that [Repeat] has added to it.
+func filterUndeclared(a args, keeps func(key []byte) bool) args {
+	if !isRepetition(Lookup(a[0])) {
+		return a
+	}
+	keys, err := countedKeys(a)
+	if err != nil {
+		return a // its run reports that
+	}
+	s := Script{Keys: keys, Args: a[3+len(keys):]}
+	if !s.takeRepetition() {
+		return a
+	}
+	declared := len(s.Keys)
+	kept := slices.Clone(s.Keys)
+	for _, key := range keys[declared:] {
+		if keeps(key) {
+			kept = append(kept, key)
+		}
+	}
+	return repetition(a, kept, uint64(declared), s.Seed)
+}
