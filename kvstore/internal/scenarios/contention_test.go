@@ -217,6 +217,41 @@ func TestAScriptThatNamesItsKeyByACounterNeverFails(t *testing.T) {
 	})
 }
 
+func TestSeveralSuchScriptsInOneTransactionNeverFail(t *testing.T) {
+	const clients, steps, scripts = 12, 2, 20
+	const enqueue = `return redis.call("SET", "job:" .. redis.call("INCR", "counter"), "")`
+	for name, declared := range map[string][]string{"declared counter": {"counter"}, "undeclared counter": nil} {
+		t.Run(name, func(t *testing.T) {
+			run(t, partitions(16), func(t *testing.T, w *world) {
+				w.setAllRoundTrips(4 * time.Millisecond)
+				enqueueMany := func(p redis.Pipeliner) error {
+					for range scripts {
+						p.Eval(t.Context(), enqueue, declared)
+					}
+					return nil
+				}
+				var running sync.WaitGroup
+				for c := range clients {
+					r := w.redisWithoutRetries(w.IDs()[c%3])
+					running.Go(func() {
+						for range steps {
+							if _, err := r.TxPipelined(t.Context(), enqueueMany); err != nil {
+								t.Errorf("EXEC: %v", err)
+							}
+						}
+					})
+				}
+				running.Wait()
+				const jobs = clients * steps * scripts
+				w.wantNumber("counter", jobs)
+				if keys, err := w.redisWithoutRetries("node-1").DBSize(t.Context()).Result(); err != nil || keys != jobs+1 {
+					t.Errorf("there are %d keys, %v, want %d", keys, err, jobs+1)
+				}
+			})
+		})
+	}
+}
+
 func TestAScriptWithChangingKeysEndsOnANodeThatIsNoPrimary(t *testing.T) {
 	const clients, steps = 12, 4
 	const enqueue = `redis.call("SET", "job:" .. redis.call("INCR", KEYS[1]), "")`

@@ -130,7 +130,7 @@ func (tx *Tx) run(replies []message.Reply) Outcome {
 	answerBytes := 0
 	for i, args := range commands {
 		reply, err := tx.runCommand(Lookup(args[0]), args)
-		if tx.failure != nil {
+		if tx.failure != nil || len(tx.undeclared) == maxGuesses {
 			return Outcome{}
 		}
 		if tx.refusal != nil {

@@ -59,7 +59,7 @@ type group struct {
 	described []describedWrite
 	// executed are the members whose answers must be remembered.
 	executed []executed
-	// lacking are the members whose scripts need more keys.
+	// lacking are the scripts that need more keys.
 	lacking []lack
 }
 
@@ -135,12 +135,15 @@ func (g *group) run(member *Plan, dst []message.Reply) Answer {
 		validUntil: math.MaxUint64,
 	}
 	outcome := g.inner.run(dst)
-	if failure := g.inner.failure; failure != nil {
-		if member.Extends && isUndeclared(failure) {
-			g.lacking = append(g.lacking, lack{member: g.current, err: failure})
-			g.keep(g.inner.effects) // as a guess, by which the later members find their keys in this run too
+	if g.inner.failure != nil {
+		return Answer{Err: g.inner.failure}
+	}
+	if undeclared := g.inner.undeclared; len(undeclared) > 0 {
+		for _, err := range undeclared {
+			g.lacking = append(g.lacking, lack{member: g.current, err: err})
 		}
-		return Answer{Err: failure}
+		g.keep(g.inner.effects) // as a guess, by which the later members find their keys in this run too
+		return Answer{Err: undeclared[0]}
 	}
 	if outcome.Refused != nil {
 		g.describeRefusal(member, outcome.Refused)

@@ -10,13 +10,17 @@ import (
 
 // This file changes the keys of a [Group] whose scripts use keys that they have not declared.
 
+// maxGuesses limits the scripts of one member that get further keys from one run. The member is
+// parsed again for each.
+const maxGuesses = 256
+
 // Incomplete is the error of a [Group] whose scripts have used keys that it lacks.
 type Incomplete struct {
 	lacking []lack
 	clock   uint64
 }
 
-// lack is the error of one member with such a script.
+// lack is the error of one such script.
 type lack struct {
 	member int
 	err    error

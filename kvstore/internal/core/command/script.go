@@ -129,10 +129,13 @@ func eval(tx *Tx, a args) (reply, error) {
 	r, err := tx.plan.Scripts.Run(s)
 	if tx.failure == nil && len(s.keys.missing) > 0 {
 		isThis := func(other args) bool { return &other[0] == &a[0] }
-		if tx.plan.Extends {
-			s.keep() // the group uses the writes as a guess
+		undeclared := s.errUndeclared(slices.IndexFunc(tx.plan.Commands, isThis))
+		if tx.plan.Extends { // the later scripts run on these writes, and so find their keys too
+			tx.undeclared = append(tx.undeclared, undeclared)
+			s.keep()
+			return reply{}, nil
 		}
-		tx.failure = s.errUndeclared(slices.IndexFunc(tx.plan.Commands, isThis))
+		tx.failure = undeclared
 	}
 	if tx.failure != nil || err != nil {
 		return reply{}, err

@@ -127,6 +127,8 @@ type Tx struct {
 	refusal *api.Error
 	// replyItems bounds the items of the replies, once a script has run.
 	replyItems int
+	// undeclared are the errors of a member's scripts that have lacked keys. The run is then a guess.
+	undeclared []error
 }
 
 // entry is a key in a transaction.
