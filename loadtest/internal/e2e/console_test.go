@@ -15,6 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
 )
 
@@ -84,6 +85,7 @@ func TestConsole(t *testing.T) {
 		chromedp.SendKeys(chromedp.CSS("#find input"), "greeting"), chromedp.Click(chromedp.CSS("#find button[value=key]"))))
 	sees(t, page, "#found", "hello from the test")
 	picture(t, page, "console.png")
+	seesABusyKey(t, ctx, page, clientOf(t, c, 0))
 
 	// The node that served the page dies. The page asks another one.
 	must(t, "kill", c.Kill9(ctx, 0))
@@ -118,6 +120,22 @@ func TestConsole(t *testing.T) {
 	sees(t, page, "#node-node-4", "up")
 	await.True(t, "node-4 has a primary", func() bool { return count(t, page, "#node-node-4 .primary") > 0 })
 	sees(t, page, "#summary", healthy)
+}
+
+// seesABusyKey writes a key until the page names it. Its name must stay text there.
+func seesABusyKey(t *testing.T, ctx, page context.Context, kv *client.Client) {
+	t.Helper()
+	const key = "<b>busy</b>"
+	await.NoError(t, "the page to name the busy key", func() error {
+		if _, err := kv.Set(ctx, key, []byte("again")); err != nil {
+			return err
+		}
+		shown, err := chromedp.Run(page, chromedp.Evaluate[string](`document.querySelector("#busy-keys").innerText`))
+		if err != nil || strings.Contains(shown, key) {
+			return err
+		}
+		return fmt.Errorf("it names: %s", shown)
+	})
 }
 
 func press(t *testing.T, page context.Context, selector string) {
