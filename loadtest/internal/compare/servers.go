@@ -97,8 +97,8 @@ func (s *servers) goClient(a access) (*client.Client, error) {
 	return client.New(cfg)
 }
 
-// waitBalanced waits until all copies are in sync, and no node is the primary of
-// more than its share of the partitions. After that, no primary moves.
+// waitBalanced waits until no primary moves any more. First no node may have more than its share,
+// which shows that the plan includes all nodes.
 func waitBalanced(ctx context.Context, c *localcluster.Cluster) error {
 	for {
 		if err := c.WaitInSync(ctx); err != nil {
@@ -109,8 +109,11 @@ func waitBalanced(ctx context.Context, c *localcluster.Cluster) error {
 			return err
 		}
 		_, led, err := c.Busiest(status)
-		if nodes := len(c.Nodes()); err != nil || led <= (len(status.Partitions)+nodes-1)/nodes {
+		if err != nil {
 			return err
+		}
+		if nodes := len(c.Nodes()); led <= (len(status.Partitions)+nodes-1)/nodes {
+			return c.WaitBalanced(ctx)
 		}
 		if err := pause(ctx, pollInterval); err != nil {
 			return fmt.Errorf("one node is still the primary of %d partitions: %w", led, err)

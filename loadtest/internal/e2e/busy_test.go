@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
@@ -61,18 +60,6 @@ func roles(s *client.Status) map[string]string {
 	return out
 }
 
-// settle waits until every copy and every primary is on its planned node.
-func settle(t *testing.T, ctx context.Context, c *localcluster.Cluster) {
-	t.Helper()
-	await.True(t, "all copies are on their planned nodes", func() bool {
-		var stats struct {
-			Moving *int `json:"moving"`
-		}
-		decode(t, request(t, ctx, "GET", "http://"+c.Endpoints()[0]+"/partitions/stats", nil), &stats)
-		return stats.Moving != nil && *stats.Moving == 0
-	})
-}
-
 // raftTerm returns the Raft term of the control plane. Each election starts a
 // new one.
 func raftTerm(t *testing.T, ctx context.Context, c *localcluster.Cluster) uint64 {
@@ -95,7 +82,7 @@ func TestNoFalseFailover(t *testing.T) {
 	short.Skip(t)
 	ctx := within(t, *busyFor+3*time.Minute)
 	c := startCluster(t, ctx, 3)
-	settle(t, ctx, c)
+	must(t, "wait", c.WaitBalanced(ctx))
 	before, err := c.Status(ctx)
 	must(t, "status", err)
 	term := raftTerm(t, ctx, c)

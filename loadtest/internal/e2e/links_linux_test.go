@@ -57,8 +57,7 @@ func startWired(t *testing.T, zones []string, env ...string) *wired {
 		w.Close()
 		logIfFailed(t, w.Cluster)
 	})
-	must(t, "wait", w.WaitInSync(w.ctx))
-	settle(t, w.ctx, w.Cluster)
+	must(t, "wait", w.WaitBalanced(w.ctx))
 	return w
 }
 

@@ -56,8 +56,7 @@ func (d *delayable) start() *delayable {
 	for _, n := range d.Nodes() {
 		must(d.t, "start", n.Start(d.ctx))
 	}
-	must(d.t, "wait", d.WaitInSync(d.ctx))
-	settle(d.t, d.ctx, d.Cluster)
+	must(d.t, "wait", d.WaitBalanced(d.ctx))
 	return d
 }
 

@@ -44,6 +44,10 @@ func TestLifeOfACluster(t *testing.T) {
 		}
 	}
 	must("wait", c.WaitInSync(ctx))
+	must("wait for the moves", c.WaitBalanced(ctx))
+	for _, n := range c.Nodes() {
+		must("after the moves", missingMoves(ctx, n))
+	}
 	if i, err := c.Index("node-2"); i != 1 || err != nil {
 		t.Errorf("node-2 is number %d, %v", i, err)
 	}

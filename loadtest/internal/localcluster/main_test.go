@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"testing"
 
@@ -48,6 +49,11 @@ func fakeNode(id string) error {
 	mux.HandleFunc("/readyz", func(http.ResponseWriter, *http.Request) {})
 	mux.HandleFunc("/consensus/stats", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, `{"servers": [{"id": "node-1", "voter": true}, {"id": "node-2", "voter": true}, {"id": "node-3", "voter": true}]}`)
+	})
+	var moving atomic.Int64 // each request ends one move
+	moving.Store(3)
+	mux.HandleFunc("/partitions/stats", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"moving": %d}`, max(0, moving.Add(-1)))
 	})
 	mux.HandleFunc("/cluster", func(w http.ResponseWriter, _ *http.Request) {
 		var nodes []client.Node

@@ -15,12 +15,15 @@ type goal struct {
 	name string
 	// everyone is true if all nodes must be running.
 	everyone bool
-	reached  func(client.Health) bool
+	// settled is true if no copy and no primary may still have to move.
+	settled bool
+	reached func(client.Health) bool
 }
 
 var (
-	ready  = goal{name: "ready", reached: func(h client.Health) bool { return h == client.Healthy || h == client.UnderReplicated }}
-	inSync = goal{name: "in sync", everyone: true, reached: func(h client.Health) bool { return h == client.Healthy }}
+	ready    = goal{name: "ready", reached: func(h client.Health) bool { return h == client.Healthy || h == client.UnderReplicated }}
+	inSync   = goal{name: "in sync", everyone: true, reached: func(h client.Health) bool { return h == client.Healthy }}
+	balanced = goal{name: "balanced", everyone: true, settled: true, reached: inSync.reached}
 )
 
 // WaitReady waits until every running node is ready, and every partition has a
@@ -32,6 +35,10 @@ func (c *Cluster) WaitReady(ctx context.Context) error { return c.wait(ctx, read
 // each of them is a node that still exists. Before that, the loss of one more
 // disk could be the loss of the cluster.
 func (c *Cluster) WaitInSync(ctx context.Context) error { return c.wait(ctx, inSync) }
+
+// WaitBalanced is like [Cluster.WaitInSync], and also waits until every copy and every primary is on
+// its planned node.
+func (c *Cluster) WaitBalanced(ctx context.Context) error { return c.wait(ctx, balanced) }
 
 // wait waits for a goal. It fails at once when a node ends by itself.
 func (c *Cluster) wait(ctx context.Context, g goal) error {
@@ -92,6 +99,26 @@ func (c *Cluster) missing(ctx context.Context, g goal) error {
 		if err := missingVoters(ctx, n, status); err != nil {
 			return fmt.Errorf("according to %s, %w", n.ID, err)
 		}
+		if !g.settled {
+			continue
+		}
+		if err := missingMoves(ctx, n); err != nil {
+			return fmt.Errorf("according to %s, %w", n.ID, err)
+		}
+	}
+	return nil
+}
+
+// missingMoves returns an error if partitions still have to move, according to a node.
+func missingMoves(ctx context.Context, n *Node) error {
+	var stats struct {
+		Moving int `json:"moving"`
+	}
+	if err := get(ctx, n.operator, n.HTTPAddr, "/partitions/stats", &stats); err != nil {
+		return err
+	}
+	if stats.Moving > 0 {
+		return fmt.Errorf("%d partitions still have to move", stats.Moving)
 	}
 	return nil
 }
