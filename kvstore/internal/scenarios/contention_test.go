@@ -224,18 +224,20 @@ func TestSeveralSuchScriptsInOneTransactionNeverFail(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, partitions(16), func(t *testing.T, w *world) {
 				w.setAllRoundTrips(4 * time.Millisecond)
-				enqueueMany := func(p redis.Pipeliner) error {
+				enqueueMany := func(r *redis.Client) error {
+					p := r.TxPipeline()
 					for range scripts {
 						p.Eval(t.Context(), enqueue, declared)
 					}
-					return nil
+					_, err := p.Exec(t.Context())
+					return err
 				}
 				var running sync.WaitGroup
 				for c := range clients {
 					r := w.redisWithoutRetries(w.IDs()[c%3])
 					running.Go(func() {
 						for range steps {
-							if _, err := r.TxPipelined(t.Context(), enqueueMany); err != nil {
+							if err := enqueueMany(r); err != nil {
 								t.Errorf("EXEC: %v", err)
 							}
 						}
