@@ -2,11 +2,14 @@ package durable
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
 // One read from the disk also brings the data around it into the page cache.
@@ -33,20 +36,28 @@ func TestReadAround(t *testing.T) {
 		}
 		return int64(all.Cache) * int64(os.Getpagesize())
 	}
-	if err := unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED); err != nil {
-		t.Fatal(err)
+	evict := func() {
+		if err := unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED); err != nil {
+			t.Fatal(err)
+		}
 	}
+	evict()
 	if cached(2) > 0 {
 		t.Skip("this file system always has its data in memory")
 	}
-	const middle = 2*aroundBytes + aroundBytes/2 + 3
-	got := make([]byte, 100)
-	if _, err := f.ReadAround(got, middle); err != nil || !bytes.Equal(got, want[middle:][:len(got)]) {
-		t.Fatalf("ReadAround returns %q, %v", got, err)
-	}
-	if n := cached(2); n < aroundBytes/4 { // the system may read less at once
-		t.Errorf("the page cache has %d bytes of the part, want about %d", n, aroundBytes)
-	}
+	// The look into the cache starts a read of its page. If that ends at once, nothing was missing.
+	await.NoError(t, "a read that waits for the disk", func() error {
+		evict()
+		const middle = 2*aroundBytes + aroundBytes/2 + 3
+		got := make([]byte, 100)
+		if _, err := f.ReadAround(got, middle); err != nil || !bytes.Equal(got, want[middle:][:len(got)]) {
+			t.Fatalf("ReadAround returns %q, %v", got, err)
+		}
+		if n := cached(2); n < aroundBytes/4 { // the system may read less at once
+			return fmt.Errorf("the page cache has %d bytes of the part, want about %d", n, aroundBytes)
+		}
+		return nil
+	})
 	if n := cached(0); n > 0 {
 		t.Errorf("the page cache has %d bytes of another part", n)
 	}
