@@ -104,6 +104,10 @@ func TestCopies(t *testing.T) {
 	m.Config.MinInSync = 1
 	check("one copy is enough for writes", m)
 
+	m = cluster("aabbb", 16, 4)
+	m.Node("n01").Weight = 2
+	check("equal totals, and a node that cannot take its share", replan(m), `zone "b" would leave 4 of 16`, "the nodes of each zone the same weight", `3 for each node in zone "a"`)
+
 	m = cluster("aabbc", 16, 3)
 	m.Node("n05").Weight = 2
 	check("the next plan is due", m)

@@ -98,7 +98,7 @@ func fixForCopies(m *topology.Map) string {
 	case m.Paused:
 		return "resume the moves (kvctl migration resume, or ResumeMoves)"
 	default:
-		return equalWeights(nodes)
+		return equalWeights(nodes, m.Config.ReplicationFactor)
 	}
 }
 
@@ -106,15 +106,18 @@ func isPlanned(m *topology.Map, nodeID string) bool {
 	return slices.ContainsFunc(m.Partitions, func(p topology.Partition) bool { return slices.Contains(p.Desired, nodeID) })
 }
 
-// equalWeights says which weights give all zones the same total. It returns "" if they have that.
-func equalWeights(nodes []topology.Node) string {
-	const goal = "give all zones the same total weight"
+// equalWeights says which weights give all zones the same share of the copies. It returns "" if they have that.
+func equalWeights(nodes []topology.Node, replicas int) string {
+	goal := "give all zones the same total weight"
 	totals := map[string]int{}
 	for _, n := range nodes {
 		totals[n.Zone] += n.Weight
 	}
 	if distinct := slices.Compact(slices.Sorted(maps.Values(totals))); len(distinct) == 1 {
-		return ""
+		if !wastesWeight(nodes, replicas) {
+			return ""
+		}
+		goal = "give the nodes of each zone the same weight"
 	}
 	zones := zonesOf(nodes)
 	total, ok := commonTotal(zones)
@@ -133,6 +136,22 @@ func equalWeights(nodes []topology.Node) string {
 		}
 	}
 	return fmt.Sprintf("%s. Add nodes to the smaller zones, or set the weight %s (kvctl node weight, or SetWeight)", goal, strings.Join(changes, ", "))
+}
+
+// wastesWeight reports whether a node's weight asks for more than one copy of each partition, while
+// its zone has a lighter node. The zone then gets fewer copies than its total suggests.
+func wastesWeight(nodes []topology.Node, replicas int) bool {
+	total := 0
+	for _, n := range nodes {
+		total += n.Weight
+	}
+	for _, heavy := range nodes {
+		isLighter := func(n topology.Node) bool { return n.Zone == heavy.Zone && n.Weight < heavy.Weight }
+		if heavy.Weight*replicas > total && slices.ContainsFunc(nodes, isLighter) {
+			return true
+		}
+	}
+	return false
 }
 
 // commonTotal returns the smallest weight that each zone can divide equally among its nodes. It
