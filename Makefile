@@ -5,6 +5,8 @@ SEED ?= 1
 # Dockerfile, or with the race detector. In GOFLAGS, -race also applies to the programs that tests build.
 export GOFLAGS += -trimpath
 export CGO_ENABLED = 0
+# Property tests draw the same cases in each run. SEED=0 draws new ones.
+export RAPID_SEED = $(SEED)
 RACE = CGO_ENABLED=1 GOFLAGS="$(GOFLAGS) -race"
 
 # Marks in the source of a test choose its suites: see internal/testkit/suite.
