@@ -302,27 +302,39 @@ func TestOtherScriptsWhoseKeysKeepChangingNeverFail(t *testing.T) {
 	})
 }
 
+// keepIncrementing lets clients of all nodes increment keys in transactions, until stop is called.
+func (w *world) keepIncrementing(t *testing.T, keys ...string) (stop func()) {
+	var clients []*redis.Client
+	for i := range 6 {
+		r := w.redisWithoutRetries(w.IDs()[i%3])
+		must(t, "the first increment", incrementAll(t, r, keys...))
+		clients = append(clients, r)
+	}
+	busy, cancel := context.WithCancel(t.Context())
+	var writers sync.WaitGroup
+	for _, r := range clients {
+		writers.Go(func() {
+			for busy.Err() == nil {
+				if err := incrementAll(t, r, keys...); err != nil {
+					t.Errorf("a busy writer: %v", err)
+				}
+			}
+		})
+	}
+	return func() {
+		cancel()
+		writers.Wait()
+	}
+}
+
 func TestAScriptGetsItsTurnOnBusyKeysThatItHasNotDeclared(t *testing.T) {
 	const runs = 10
 	const source = `redis.call("INCR", ARGV[1]) redis.call("SET", "job:" .. redis.call("INCR", ARGV[2]), "") return 1`
 	run(t, partitions(16), func(t *testing.T, w *world) {
 		a, b := keyWithPrimary(w, "node-2"), keyWithPrimary(w, "node-3")
 		w.setAllRoundTrips(4 * time.Millisecond)
-		busy, stop := context.WithCancel(t.Context())
-		var writers sync.WaitGroup
-		defer writers.Wait()
+		stop := w.keepIncrementing(t, a, b)
 		defer stop()
-		for i := range 6 {
-			r := w.redisWithoutRetries(w.IDs()[i%3])
-			must(t, "the first increment", incrementAll(t, r, a, b))
-			writers.Go(func() {
-				for busy.Err() == nil {
-					if err := incrementAll(t, r, a, b); err != nil {
-						t.Errorf("a busy writer: %v", err)
-					}
-				}
-			})
-		}
 		for i := range runs {
 			r := w.redisWithoutRetries(w.IDs()[i%3])
 			must(t, "EVAL", r.Eval(t.Context(), source, nil, a, b).Err())
@@ -335,21 +347,8 @@ func TestOptimisticClientsGetTheirTurnOnBusyKeys(t *testing.T) {
 	run(t, partitions(16), func(t *testing.T, w *world) {
 		a, b := keyWithPrimary(w, "node-2"), keyWithPrimary(w, "node-3")
 		w.setAllRoundTrips(4 * time.Millisecond)
-		busy, stop := context.WithCancel(t.Context())
-		var writers sync.WaitGroup
-		defer writers.Wait()
+		stop := w.keepIncrementing(t, a, b)
 		defer stop()
-		for i := range 6 {
-			r := w.redisWithoutRetries(w.IDs()[i%3])
-			must(t, "the first increment", incrementAll(t, r, a, b))
-			writers.Go(func() {
-				for busy.Err() == nil {
-					if err := incrementAll(t, r, a, b); err != nil {
-						t.Errorf("a busy writer: %v", err)
-					}
-				}
-			})
-		}
 
 		r := w.redisWithoutRetries("node-1")
 		copyWatched := func(tx *redis.Tx) error {
