@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/portclaim"
 )
 
 // These ports are below the range that operating systems use for outgoing
@@ -30,6 +32,9 @@ func Addr(tb testing.TB) string {
 	tb.Helper()
 	for range ports {
 		port := lowest + (first+given.Add(1))%ports
+		if !portclaim.Take(int(port)) {
+			continue
+		}
 		if l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(int(port)))); err == nil {
 			defer l.Close()
 			return l.Addr().String()

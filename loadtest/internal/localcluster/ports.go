@@ -5,7 +5,8 @@ import (
 	"math/rand/v2"
 	"net"
 	"strconv"
-	"sync"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/portclaim"
 )
 
 // Free ports are below the range that kernels use for outgoing connections.
@@ -16,10 +17,6 @@ const (
 	highestPort  = 32000
 	portAttempts = 1000
 )
-
-// chosen has all ports that holdPort has chosen in this process. Another cluster would
-// otherwise sometimes choose the port of a killed node before the node restarts.
-var chosen sync.Map
 
 // holdPort listens on the loopback port first+i, or on a free port if first is
 // 0.
@@ -34,7 +31,7 @@ func holdPort(first, i int) (net.Listener, error) {
 	var err error
 	for range portAttempts {
 		port := lowestPort + rand.IntN(highestPort-lowestPort)
-		if _, known := chosen.LoadOrStore(port, true); known {
+		if !portclaim.Take(port) {
 			continue
 		}
 		var l net.Listener
