@@ -17,7 +17,7 @@ type layer struct {
 }
 
 // The folders that all layers of the store above the disk may use.
-var belowStore = []string{"kvstore/api", "clusterkit", "internal/engine", "internal/peer"}
+var belowStore = []string{"kvstore/api", "clusterkit", "internal/collection", "internal/engine", "internal/peer"}
 
 // core has the packages of the core. Each may import those after it.
 var core = []string{"access", "route", "replica", "expiry", "primary", "txn", "execute", "command"}
@@ -32,6 +32,7 @@ func layers() []layer {
 	}
 	all := []layer{
 		{"internal/base", nil},
+		{"internal/collection", nil},
 		{"internal/peer", []string{"internal/peer", "clusterkit/topology"}},
 		{"clusterkit", []string{"clusterkit", "internal/peer"}},
 		{"clusterkit/clustertest", []string{"clusterkit", ".", "internal/testkit"}},
@@ -42,7 +43,7 @@ func layers() []layer {
 		{"replicated", []string{"replicated", "internal/engine", "internal/peer", "clusterkit"}},
 
 		{"kvstore/api", nil},
-		{store + "wire", []string{store + "wire", "kvstore/api", "internal/engine/partition", "internal/peer/upgrade"}},
+		{store + "wire", []string{store + "wire", "kvstore/api", "internal/collection", "internal/engine/partition", "internal/peer/upgrade"}},
 		{store + "disk", []string{store + "disk", store + "wire/effect", "internal/engine/partition", "internal/engine/wal", "internal/engine/logdir"}},
 		{store + "core", inStore("core", "disk", "wire")},
 		{store + "feature", inStore("feature", "core", "disk", "wire")},
@@ -52,7 +53,7 @@ func layers() []layer {
 		{store + "scenarios", nil},
 	}
 	for i, name := range core {
-		allowed := []string{"disk", "wire"}
+		allowed := []string{"disk", "wire", "core/" + name}
 		for _, lower := range core[i+1:] {
 			allowed = append(allowed, "core/"+lower)
 		}

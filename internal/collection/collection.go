@@ -1,0 +1,257 @@
+// Package collection lays hashes, lists, sets, sorted sets and streams out in values of a key-value
+// store. It uses no clock and no I/O.
+//
+// A collection is one B+tree, or two for a sorted set. Its head has the roots, and is the value of the
+// collection's key. So a small collection is only its head. Each other node is a page, a value with a
+// key of its own. An inner node counts the entries below each child. So every entry is a few reads of
+// single keys away, by its key or by its position, and no read ever passes deleted keys.
+//
+// Pages are named by a random generation and a number. Deleting the head is enough to delete a
+// collection, because no later head has the same generation.
+package collection
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+)
+
+const (
+	// MaxElementBytes limits an element, together with its field.
+	MaxElementBytes = 1 << 20
+	// maxCopiedBytes and maxDroppedPages end an operation early that no log entry could hold.
+	maxCopiedBytes  = 2 << 20
+	maxDroppedPages = 1 << 14
+)
+
+var (
+	// ErrDamaged is returned for a head or a page that is invalid, missing, or does not fit its parent.
+	ErrDamaged = errors.New("the collection is damaged")
+	// ErrLargeElement is returned for an element above [MaxElementBytes].
+	ErrLargeElement = errors.New("the element is too large")
+	// ErrLargeChange is returned for an operation that would rewrite or delete too many pages.
+	ErrLargeChange = errors.New("the operation changes too much of the collection")
+)
+
+// PageID names a page among all that one key has ever had.
+type PageID struct{ Generation, Number uint64 }
+
+// Pages has the pages of one key.
+type Pages interface {
+	// Page returns the data of a page, or nil if it is absent. They must not change afterwards. The hint
+	// is valid during the call.
+	Page(id PageID, hint *Hint) ([]byte, error)
+}
+
+// Collection is a collection with its changes, which stay in memory until [Collection.Flush]. The
+// types [Hash], [List], [Set], [SortedSet] and [Stream] read and change it. They keep the slices that
+// they get, and the caller must not change those that they return.
+//
+// Their methods return no errors. After a failure the collection appears empty and ignores changes,
+// and [Collection.Err] reports the failure.
+type Collection struct {
+	kind  valuetype.Type
+	pages Pages
+	// generation is 0 if no page is stored.
+	generation uint64
+	// lastPage is the highest number that a page has had.
+	lastPage uint64
+	// counters belong to the type.
+	counters []uint64
+	trees    []tree
+
+	// dropped are the stored pages that have left the trees.
+	dropped []uint64
+	// replaced is set if all stored pages are given up, so that none needs to be dropped.
+	replaced bool
+	changed  bool
+	err      error
+}
+
+// shapes has the number of trees and counters of each type.
+var shapes = map[valuetype.Type]struct{ trees, counters int }{
+	valuetype.Hash:      {trees: 1, counters: 1},
+	valuetype.List:      {trees: 1},
+	valuetype.Set:       {trees: 1},
+	valuetype.SortedSet: {trees: 2},
+	valuetype.Stream:    {trees: 1, counters: streamCounters},
+}
+
+// New returns an empty collection.
+func New(kind valuetype.Type) *Collection {
+	shape := shapes[kind]
+	c := &Collection{kind: kind, counters: make([]uint64, shape.counters), trees: make([]tree, shape.trees)}
+	for i := range c.trees {
+		c.trees[i] = tree{c: c, root: new(node)}
+	}
+	return c
+}
+
+// Open returns the collection that has a head. It reads pages only when it needs them.
+//
+//	head = generation | last page | counter ... | root ...
+func Open(kind valuetype.Type, head []byte, pages Pages) (*Collection, error) {
+	c := New(kind)
+	c.pages = pages
+	d := decoder{rest: head}
+	c.generation = d.number()
+	c.lastPage = d.number()
+	for i := range c.counters {
+		c.counters[i] = d.number()
+	}
+	for i := range c.trees {
+		d.node(c.trees[i].root)
+	}
+	if !d.complete() || len(c.trees) == 0 {
+		return nil, ErrDamaged
+	}
+	return c, nil
+}
+
+// Generation returns the generation of the pages of a head, or 0 if it has none.
+func Generation(head []byte) uint64 {
+	generation, _ := binary.Uvarint(head)
+	return generation
+}
+
+// Type returns the type of the collection.
+func (c *Collection) Type() valuetype.Type { return c.kind }
+
+// Len returns the number of elements.
+func (c *Collection) Len() int { return c.trees[0].len() }
+
+// Changed reports whether a method has written to the collection.
+func (c *Collection) Changed() bool { return c.changed }
+
+// Err returns the first failure: an error of this package, or of the [Pages].
+func (c *Collection) Err() error { return c.err }
+
+func (c *Collection) fail(err error) {
+	if c.err == nil {
+		c.err = err
+	}
+}
+
+// admit reports whether an element with this many bytes may be added.
+func (c *Collection) admit(bytes int) bool {
+	if bytes > MaxElementBytes {
+		c.fail(ErrLargeElement)
+	}
+	return c.err == nil
+}
+
+// Page is a page to store, or to delete if it has no data.
+type Page struct {
+	ID   PageID
+	Data []byte
+}
+
+// Changes are the writes that store a changed collection.
+type Changes struct {
+	Head  []byte
+	Pages []Page
+	// Created is a generation that gets its first pages, and Emptied one whose last pages are deleted
+	// by these changes. Either may be 0.
+	Created, Emptied uint64
+}
+
+// Flush returns the writes that store the collection, which must have no failure. It cannot be used
+// afterwards. random returns a number that no generation of the key has had.
+func (c *Collection) Flush(random func() uint64) Changes {
+	var changes Changes
+	if c.replaced {
+		c.generation = 0
+		c.dropped = nil
+	}
+	for _, number := range c.dropped {
+		changes.Pages = append(changes.Pages, Page{ID: PageID{Generation: c.generation, Number: number}})
+	}
+	switch hasPages := c.hasPages(); {
+	case hasPages && c.generation == 0:
+		c.generation = random() | 1
+		changes.Created = c.generation
+	case !hasPages && c.generation != 0:
+		changes.Emptied = c.generation
+		c.generation = 0
+	}
+	rootBytes := 0
+	for i := range c.trees {
+		changes.Pages = c.appendPages(changes.Pages, c.trees[i].root)
+		rootBytes += c.trees[i].root.size()
+	}
+
+	head := make([]byte, 0, rootBytes+binary.MaxVarintLen64*(2+len(c.counters)))
+	head = binary.AppendUvarint(head, c.generation)
+	head = binary.AppendUvarint(head, c.lastPage)
+	for _, counter := range c.counters {
+		head = binary.AppendUvarint(head, counter)
+	}
+	for i := range c.trees {
+		head = c.trees[i].root.append(head)
+	}
+	changes.Head = head
+	return changes
+}
+
+func (c *Collection) hasPages() bool {
+	for i := range c.trees {
+		if !c.trees[i].root.isLeaf() {
+			return true
+		}
+	}
+	return false
+}
+
+// appendPages appends the changed pages below a node, and gives numbers to the new ones.
+func (c *Collection) appendPages(pages []Page, parent *node) []Page {
+	for i := range parent.children {
+		child := &parent.children[i]
+		if child.node == nil {
+			continue
+		}
+		pages = c.appendPages(pages, child.node)
+		if child.page == 0 {
+			c.lastPage++
+			child.page = c.lastPage
+		}
+		if data, changed := child.node.encodeIfChanged(); changed {
+			pages = append(pages, Page{ID: PageID{Generation: c.generation, Number: child.page}, Data: data})
+		}
+	}
+	return pages
+}
+
+// Detach reads all pages, so that the next [Collection.Flush] writes them in a new generation. The
+// collection can then be stored under another key.
+func (c *Collection) Detach() {
+	budget := maxCopiedBytes
+	for i := range c.trees {
+		c.trees[i].detach(c.trees[i].root, &budget)
+	}
+	c.replaced = true
+	c.changed = true
+}
+
+// manyEntries is the number of entries from which a removal may copy the rest instead.
+const manyEntries = 1024
+
+// keepsFew reports whether it is cheaper to copy the other elements than to remove some.
+func (c *Collection) keepsFew(removed int) bool {
+	return removed >= manyEntries && c.Len()-removed < removed/4
+}
+
+// keep removes the entries of the only tree that are outside a range.
+func (c *Collection) keep(from, to int) {
+	t := &c.trees[0]
+	length := t.len()
+	copies := c.keepsFew(length - (to - from))
+	if copies {
+		c.replaced = true
+	}
+	t.remove(to, length)
+	t.remove(0, from)
+	if copies {
+		c.Detach()
+	}
+}

@@ -1,0 +1,97 @@
+package collection
+
+import "encoding/binary"
+
+// Hint says what a reader of a page looks for: a key, or a range of positions in the page's parent. A
+// reader on another node sends it there, and gets all the pages that it will need in one answer.
+type Hint struct {
+	parent *node
+
+	byKey    bool
+	key      []byte
+	from, to int
+	reverse  bool
+}
+
+func forKey(key []byte) Hint { return Hint{byKey: true, key: key} }
+
+func forRange(from, to int) Hint { return Hint{from: from, to: to} }
+
+// forChild names a child, and little below it.
+func forChild(parent *node, i int) Hint {
+	first := parent.countBefore(i)
+	return forRange(first, first+1)
+}
+
+// The flags of an encoded hint.
+const (
+	hintByKey = 1 << iota
+	hintReverse
+)
+
+// Append appends the encoding of the hint.
+//
+//	hint = flags | key | from | to | parent
+func (h *Hint) Append(dst []byte) []byte {
+	var flags uint64
+	if h.byKey {
+		flags |= hintByKey
+	}
+	if h.reverse {
+		flags |= hintReverse
+	}
+	dst = binary.AppendUvarint(dst, flags)
+	dst = appendBytes(dst, h.key)
+	dst = binary.AppendUvarint(dst, uint64(h.from))
+	dst = binary.AppendUvarint(dst, uint64(h.to))
+	return h.parent.append(dst)
+}
+
+// Follow reads the pages that an encoded hint names, in the order in which its sender needs them. read
+// returns nil for a page that is absent or not wanted, and Follow then leaves out those below it. The
+// sender may have changed the collection, so some of the pages may be of no use to it.
+func Follow(hint []byte, read func(number uint64) []byte) error {
+	d := decoder{rest: hint}
+	flags := d.number()
+	h := Hint{
+		parent:  new(node),
+		byKey:   flags&hintByKey != 0,
+		reverse: flags&hintReverse != 0,
+		key:     d.bytes(),
+		from:    d.upTo(maxCount),
+		to:      d.upTo(maxCount),
+	}
+	d.node(h.parent)
+	if !d.complete() {
+		return ErrDamaged
+	}
+	h.follow(read)
+	return nil
+}
+
+func (h Hint) follow(read func(number uint64) []byte) {
+	if h.parent.isLeaf() {
+		return
+	}
+	first, _ := h.parent.childAt(h.from)
+	last, _ := h.parent.childAt(h.to - 1)
+	if h.byKey {
+		first = h.parent.childFor(h.key)
+		last = first
+	}
+	for step := range last + 1 - first {
+		i := first + step
+		if h.reverse {
+			i = last - step
+		}
+		below := h
+		below.parent = decodePage(read(h.parent.children[i].page))
+		if below.parent == nil || below.parent.height >= h.parent.height {
+			continue
+		}
+		before := h.parent.countBefore(i)
+		below.from -= before
+		below.to -= before
+		below.follow(read)
+	}
+}

@@ -1,0 +1,48 @@
+package collection
+
+import "iter"
+
+// List is a sequence of elements. An entry has no key. Positions count from 0, and a range includes
+// its beginning and not its end.
+type List struct{ *Collection }
+
+// At returns the element at a position below Len.
+func (l List) At(position int) []byte {
+	e, _ := l.trees[0].at(position)
+	return e.value
+}
+
+// Insert adds an element before a position. Len stands for the end.
+func (l List) Insert(position int, element []byte) {
+	if l.admit(len(element)) {
+		l.trees[0].insert(position, entry{value: element})
+	}
+}
+
+// Replace overwrites the element at a position below Len.
+func (l List) Replace(position int, element []byte) {
+	if l.admit(len(element)) {
+		l.trees[0].replace(position, entry{value: element})
+	}
+}
+
+// Remove removes a range.
+func (l List) Remove(from, to int) { l.trees[0].remove(from, to) }
+
+// Keep removes all but a range, which must be within the list. If little remains, the list may have
+// any length.
+func (l List) Keep(from, to int) {
+	l.changed = true // Redis counts it as a write
+	l.keep(from, to)
+}
+
+// Range yields the positions and elements of a range. The caller must not change the list meanwhile.
+func (l List) Range(from, to int, reverse bool) iter.Seq2[int, []byte] {
+	return func(yield func(int, []byte) bool) {
+		for position, e := range l.trees[0].walk(from, to, reverse) {
+			if !yield(position, e.value) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,191 @@
+package collection
+
+import (
+	"encoding/binary"
+	"iter"
+	"math"
+	"slices"
+)
+
+// SortedSet is a collection of members in the order of their scores, and then of their bytes. A rank
+// is a position in that order. It counts from 0, and a range includes its beginning and not its end.
+//
+// The keys of its first tree are a score and a member. The second has the member's [nameKey], and its score.
+type SortedSet struct{ *Collection }
+
+// Scored is an element of a sorted set. Its score is never NaN.
+type Scored struct {
+	Member []byte
+	Score  float64
+}
+
+const (
+	scoreBytes = 8
+	signBit    = 1 << 63
+)
+
+func (z SortedSet) byScore() *tree { return &z.trees[0] }
+
+func (z SortedSet) byName() *tree { return &z.trees[1] }
+
+// scoreKey returns a key whose bytes are in the order of the elements. Both zeros have the same one.
+func scoreKey(score float64, member []byte) []byte {
+	ordered := math.Float64bits(score) | signBit
+	if score < 0 {
+		ordered = ^math.Float64bits(score)
+	}
+	key := make([]byte, 0, scoreBytes+len(member))
+	key = binary.BigEndian.AppendUint64(key, ordered)
+	return append(key, member...)
+}
+
+// scoreEntry returns the entry of the first tree. Its value marks a negative zero.
+func scoreEntry(score float64, member []byte) entry {
+	e := entry{key: scoreKey(score, member)}
+	if score == 0 && math.Signbit(score) {
+		e.value = []byte{1}
+	}
+	return e
+}
+
+// fromScoreEntry is the inverse of scoreEntry.
+func fromScoreEntry(e entry) Scored {
+	if len(e.key) < scoreBytes {
+		return Scored{}
+	}
+	ordered := binary.BigEndian.Uint64(e.key)
+	bits := ordered &^ signBit
+	if ordered&signBit == 0 {
+		bits = ^ordered
+	}
+	if len(e.value) > 0 {
+		bits |= signBit
+	}
+	return Scored{Member: e.key[scoreBytes:], Score: math.Float64frombits(bits)}
+}
+
+func fromNameEntry(e entry) Scored { return Scored{Member: nameOf(e.key), Score: decodeScore(e.value)} }
+
+func decodeScore(value []byte) float64 {
+	if len(value) < scoreBytes {
+		return 0
+	}
+	return math.Float64frombits(binary.BigEndian.Uint64(value))
+}
+
+// Score returns the score of a member.
+func (z SortedSet) Score(member []byte) (score float64, found bool) {
+	_, value, found := z.byName().find(nameKey(member))
+	return decodeScore(value), found
+}
+
+// Put gives a member a score, and reports whether the member is new.
+func (z SortedSet) Put(member []byte, score float64) (added bool) {
+	if !z.admit(len(member)) {
+		return false
+	}
+	old, found := z.Score(member)
+	if found && old == score {
+		return false
+	}
+	if found {
+		z.byScore().delete(scoreKey(old, member))
+	}
+	z.byScore().put(scoreEntry(score, member))
+	value := binary.BigEndian.AppendUint64(nil, math.Float64bits(score))
+	return z.byName().put(entry{key: nameKey(member), value: value})
+}
+
+// Remove removes a member, and reports whether it was there.
+func (z SortedSet) Remove(member []byte) bool {
+	value, found := z.byName().delete(nameKey(member))
+	if found {
+		z.byScore().delete(scoreKey(decodeScore(value), member))
+	}
+	return found
+}
+
+// RemoveRanks removes a range, which must be within the set. If little remains, it may have any length.
+func (z SortedSet) RemoveRanks(from, to int) {
+	if z.keepsFew(to - from) {
+		z.rebuildWithout(from, to)
+		return
+	}
+	if to-from > maxChangedMembers {
+		z.fail(ErrLargeChange)
+	}
+	for element := range z.Range(from, to, false) {
+		z.byName().delete(nameKey(element.Member))
+	}
+	z.byScore().remove(from, to)
+}
+
+// maxChangedMembers is more than the members that one log entry can remove or copy.
+const maxChangedMembers = 1 << 16
+
+// rebuildWithout begins new trees with the elements outside a range.
+func (z SortedSet) rebuildWithout(from, to int) {
+	if z.Len()-(to-from) > maxChangedMembers {
+		z.fail(ErrLargeChange)
+	}
+	kept := slices.Collect(z.Range(0, from, false))
+	kept = slices.AppendSeq(kept, z.Range(to, z.Len(), false))
+	z.replaced = true
+	z.changed = true
+	z.byScore().root = new(node)
+	z.byName().root = new(node)
+	for _, element := range kept {
+		z.Put(element.Member, element.Score)
+	}
+}
+
+// Rank returns the rank of a member.
+func (z SortedSet) Rank(member []byte) (rank int, found bool) {
+	score, found := z.Score(member)
+	if !found {
+		return 0, false
+	}
+	rank, _, found = z.byScore().find(scoreKey(score, member))
+	return rank, found
+}
+
+// CountBelow returns the number of members with a lower score, or also with the same one.
+func (z SortedSet) CountBelow(score float64, orEqual bool) int {
+	if orEqual && math.IsInf(score, 1) {
+		return z.Len()
+	}
+	if orEqual {
+		score = math.Nextafter(score, math.Inf(1))
+	}
+	rank, _, _ := z.byScore().find(scoreKey(score, nil))
+	return rank
+}
+
+// CountBefore returns the number of members that sort before one, or are equal to it too. As in Redis,
+// the result has a meaning only if all members have the same score.
+func (z SortedSet) CountBefore(member []byte, orEqual bool) int {
+	if z.Len() == 0 {
+		return 0
+	}
+	rank, _, found := z.byScore().find(scoreKey(z.At(0).Score, member))
+	if found && orEqual {
+		return rank + 1
+	}
+	return rank
+}
+
+// At returns the element with a rank below Len.
+func (z SortedSet) At(rank int) Scored {
+	e, _ := z.byScore().at(rank)
+	return fromScoreEntry(e)
+}
+
+// Range yields the elements of a range. The caller must not change the set meanwhile.
+func (z SortedSet) Range(from, to int, reverse bool) iter.Seq[Scored] {
+	return elements(z.byScore().walk(from, to, reverse), fromScoreEntry)
+}
+
+// Scan is like [Hash.Scan].
+func (z SortedSet) Scan(cursor uint64, count int) (page []Scored, next uint64) {
+	return scan(z.byName(), cursor, count, fromNameEntry)
+}

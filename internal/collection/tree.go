@@ -1,0 +1,153 @@
+package collection
+
+import "iter"
+
+// tree is a B+tree. Its entries are in the order of their keys, or in any order if they have none.
+// Positions count from 0, and a range includes its beginning and not its end.
+//
+// This file reads a tree, and change.go changes it.
+type tree struct {
+	c    *Collection
+	root *node
+}
+
+func (t *tree) len() int {
+	if t.c.err != nil {
+		return 0
+	}
+	return t.root.count()
+}
+
+// read returns the node of a child, or nil after a failure. wanted is what the caller looks for in the parent.
+func (t *tree) read(parent *node, i int, wanted Hint) *node {
+	if t.c.err != nil {
+		return nil
+	}
+	child := &parent.children[i]
+	if child.node != nil {
+		return child.node
+	}
+	hint := wanted
+	hint.parent = parent
+	data, err := t.c.pages.Page(PageID{Generation: t.c.generation, Number: child.page}, &hint)
+	if err != nil {
+		t.c.fail(err)
+		return nil
+	}
+	n := decodePage(data)
+	if n == nil || n.height != parent.height-1 || n.count() != child.count {
+		t.c.fail(ErrDamaged)
+		return nil
+	}
+	return n
+}
+
+// load is like read, and keeps the node in memory. Only such a node may be changed.
+func (t *tree) load(parent *node, i int, wanted Hint) *node {
+	n := t.read(parent, i, wanted)
+	if n != nil {
+		parent.children[i].node = n
+	}
+	return n
+}
+
+// find returns the number of entries below a key, and the value of the key if it has one.
+func (t *tree) find(key []byte) (position int, value []byte, found bool) {
+	n := t.root
+	for n != nil && !n.isLeaf() {
+		i := n.childFor(key)
+		position += n.countBefore(i)
+		n = t.load(n, i, forKey(key))
+	}
+	if t.c.err != nil {
+		return 0, nil, false
+	}
+	i, found := n.search(key)
+	if found {
+		value = n.entries[i].value
+	}
+	return position + i, value, found
+}
+
+// at returns the entry at a position, which must exist. It returns false after a failure.
+func (t *tree) at(position int) (entry, bool) {
+	n := t.root
+	for n != nil && !n.isLeaf() {
+		i, within := n.childAt(position)
+		n = t.load(n, i, forRange(position, position+1))
+		position = within
+	}
+	if t.c.err != nil {
+		return entry{}, false
+	}
+	return n.entries[position], true
+}
+
+// walk yields the entries of a range with their positions. It keeps no pages in memory. The caller
+// must not change the tree meanwhile.
+func (t *tree) walk(from, to int, reverse bool) iter.Seq2[int, entry] {
+	return func(yield func(int, entry) bool) {
+		w := walker{tree: t, from: max(from, 0), to: min(to, t.len()), reverse: reverse, yield: yield}
+		w.visit(t.root, 0)
+	}
+}
+
+// walker is the state of a walk.
+type walker struct {
+	*tree
+	from, to int
+	reverse  bool
+	yield    func(int, entry) bool
+	// passed is the number of entries so far.
+	passed int
+}
+
+// minLookahead is the number of entries that a hint names at the beginning of a walk. Many walks
+// end early, so hints grow with the entries that the walk has passed.
+const minLookahead = 128
+
+// visit yields the entries of a subtree that begins at a position. It returns false if the walk has ended.
+func (w *walker) visit(n *node, first int) bool {
+	for {
+		position, more := w.next()
+		within := position - first
+		switch {
+		case !more || w.c.err != nil:
+			return false
+		case within < 0 || within >= n.count():
+			return true
+		case n.isLeaf():
+			w.passed++
+			if !w.yield(position, n.entries[within]) {
+				return false
+			}
+		default:
+			i, inChild := n.childAt(within)
+			child := w.read(n, i, w.ahead(within))
+			if child == nil || !w.visit(child, position-inChild) {
+				return false
+			}
+		}
+	}
+}
+
+// next returns the position of the next entry, if there is one.
+func (w *walker) next() (position int, more bool) {
+	more = w.passed < w.to-w.from
+	if w.reverse {
+		return w.to - 1 - w.passed, more
+	}
+	return w.from + w.passed, more
+}
+
+// ahead returns the hint for the next entries, of which the first is at a position in the parent.
+func (w *walker) ahead(position int) Hint {
+	left := w.to - w.from - w.passed
+	count := min(left, max(minLookahead, 4*w.passed))
+	if w.reverse {
+		hint := forRange(max(0, position+1-count), position+1)
+		hint.reverse = true
+		return hint
+	}
+	return forRange(position, position+count)
+}
