@@ -93,6 +93,9 @@ type Result struct {
 	// TTL is the remaining time to live in milliseconds, or 0 for no expiry. Only a
 	// get and a head return it.
 	TTL int64 `json:"ttl_ms,omitempty"`
+	// Type is the type of a collection: "hash", "list", "set", "zset" or "stream". It is "" for a
+	// string. Only a head returns it.
+	Type string `json:"type,omitempty"`
 }
 
 // RequestID makes it safe to retry a batch. For at least [RememberedFor], the

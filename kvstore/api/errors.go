@@ -72,6 +72,10 @@ const (
 	ReasonOverflow   = "overflow"
 )
 
+// ReasonWrongType is the value of the detail "reason" if a key has another type than a command
+// needs. The detail "type" has the type of the key.
+const ReasonWrongType = "wrong_type"
+
 // Errorf returns an error of the given code.
 func Errorf(code Code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}

@@ -71,6 +71,10 @@ const Databases = 2
 // and a WATCH can reserve its keys.
 const Groups = 3
 
+// Collections is the first version whose values have a type. Its primaries also remember the answers
+// to other commands than operations.
+const Collections = 3
+
 // LockBids is the first version whose primaries take a lock for another node. Like [Streams], it
 // depends only on the program of the other node.
 const LockBids = 3

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -153,14 +154,17 @@ func (tx *Tx) readLatest(key string) ([]byte, error) {
 		tx.failure = err
 		return nil, err
 	}
-	return bytes.Clone(item.Data), nil
+	return bytes.Clone(item.Data), item.need(valuetype.String)
 }
 
 // invoke runs a method on the value of a key, and records its writes.
 func (tx *Tx) invoke(key []byte, in Invocation) (answer []byte, err error) {
-	item := tx.Get(key)
+	item, err := tx.getString(key)
 	if tx.failure != nil {
 		return nil, tx.failure
+	}
+	if err != nil {
+		return nil, err
 	}
 	if tx.methods == nil {
 		return nil, refuse("the primary of %q runs a program without objects: start the application on all nodes", key)

@@ -8,9 +8,9 @@
 package command
 
 import (
-	"bytes"
 	"iter"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -20,7 +20,7 @@ import (
 // Spec is the row of a command. It is all that the rest of the store knows about the command.
 //
 // Invariants:
-//   - Name is in lower case, and has at most 16 bytes.
+//   - Name is in lower case, and has at most 24 bytes.
 //   - Run uses only the keys that Keys names, and reads no more of them than Reads says.
 //   - Run writes only if Op is not [api.OpGet].
 //   - Run gets arguments whose number fits Arity. So do Reads and Proof.
@@ -33,9 +33,9 @@ type Spec struct {
 	Op   api.Op
 	Keys Keys
 	// Reads returns how much of its keys the command may read. A transaction fetches that much from
-	// other partitions. The choices are in reads.go.
+	// other partitions. The choices are in columns.go.
 	Reads func(args message.Args) Depth
-	// Proof returns which replies prove a change. The choices are in proof.go.
+	// Proof returns which replies prove a change. The choices are in columns.go.
 	Proof func(args message.Args) Proof
 	// Run executes the command. An error undoes the whole request.
 	Run func(tx *Tx, args message.Args) (message.Reply, error)
@@ -78,7 +78,10 @@ const (
 //
 // A new command of Redis also needs its name in docs/reference/redis.md, and a form in formsOnKeys of
 // kvstore/redis_scripts_test.go, which compares it with Redis. Tests fail until it has both.
-var table = index([]Spec{
+var table = index(slices.Concat(stringRows, typeRows))
+
+// stringRows are the commands that a cluster has before [protocol.Collections].
+var stringRows = []Spec{
 	operation(api.OpGet, opGet),
 	{headName, message.OperationArgs, api.OpGet, oneKey, readsHead, noProof, opHead},
 	operation(api.OpSet, opSet),
@@ -148,7 +151,7 @@ var table = index([]Spec{
 	{"renamenx", 3, api.OpSet, twoKeys, readsValue, noProof, renameNX},
 	{"copy", -3, api.OpSet, twoKeys, readsValue, noProof, copyKey},
 	{"move", 3, api.OpSet, oneKey, readsValue, noProof, moveKey},
-})
+}
 
 func index(rows []Spec) map[string]*Spec {
 	byName := make(map[string]*Spec, len(rows))
@@ -166,7 +169,7 @@ func Lookup(name []byte) *Spec { return Find(table, name) }
 
 // Find looks a name up in a table whose names are in lower case.
 func Find[T any](table map[string]*T, name []byte) *T {
-	var lower [16]byte
+	var lower [24]byte
 	if len(name) > len(lower) {
 		return nil
 	}
@@ -177,11 +180,6 @@ func Find[T any](table map[string]*T, name []byte) *T {
 		lower[i] = b
 	}
 	return table[string(lower[:len(name)])]
-}
-
-// Is reports whether an argument is a word of ASCII letters, in any case.
-func Is(arg []byte, word string) bool {
-	return len(arg) == len(word) && bytes.EqualFold(arg, []byte(word))
 }
 
 // Takes reports whether the command can have this number of arguments.

@@ -123,10 +123,13 @@ func (tx *Tx) duplicate(from []byte, space byte, to []byte, replace bool) bool {
 		return false
 	}
 	item := tx.Get(from)
-	selected := tx.space
-	tx.space = space
-	tx.Put(to, item.Data, tx.expiryFor(to, from, item.Expires))
-	tx.space = selected
+	target := tx.entry(space, to)
+	expires := tx.expiryFor(to, from, item.Expires)
+	if item.Type.IsCollection() {
+		tx.copyCollection(from, item.Type, target, expires)
+	} else {
+		tx.put(target, item.Type, item.Data, expires)
+	}
 	return true
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -69,6 +70,12 @@ func (tx *Tx) Evaluate(plan *Plan, now Time, source Source, dst []message.Reply)
 		tx.read(tx.storedEntry(key), false) // a read deletes an expired value
 	}
 	tx.fetchAll(plan.fetch, plan.budget)
+	if plan.pages != nil {
+		return Outcome{}, tx.fetchPages(plan.pages)
+	}
+	for _, key := range plan.purge {
+		tx.writePage(effect.Effect{Kind: effect.Delete, Key: key})
+	}
 	if plan.Members != nil {
 		return tx.runGroup()
 	}
@@ -127,7 +134,7 @@ func (tx *Tx) memoryEffect(plan *Plan, outcome *Outcome) effect.Effect {
 // run runs the commands. It checks the limits after each, before copies of values add up.
 func (tx *Tx) run(replies []message.Reply) Outcome {
 	commands := tx.plan.Commands
-	answerBytes := 0
+	answerBytes, items := 0, 0
 	for i, args := range commands {
 		reply, err := tx.runCommand(Lookup(args[0]), args)
 		if tx.failure != nil || len(tx.undeclared) == maxGuesses {
@@ -138,13 +145,15 @@ func (tx *Tx) run(replies []message.Reply) Outcome {
 		}
 		if err == nil {
 			answerBytes += replyBytes(&reply)
-			err = tx.checkLimits(answerBytes)
+			items += 1 + countItems(reply)
+			err = tx.checkLimits(answerBytes, items)
 		}
 		if err != nil {
 			return tx.refuse(blame(err, i, len(commands)))
 		}
 		replies = append(replies, reply)
 	}
+	tx.markAbandoned()
 	return Outcome{
 		Effects:     tx.effects,
 		Changes:     tx.changes,
@@ -163,9 +172,12 @@ func replyBytes(r *message.Reply) int {
 }
 
 // checkLimits returns an error if the log entry or the answer has become too large.
-func (tx *Tx) checkLimits(answerBytes int) error {
+func (tx *Tx) checkLimits(answerBytes, items int) error {
 	if tx.changes && tx.written > maxEntry {
 		return errEntry(tx.written)
+	}
+	if items > message.MaxItems {
+		return datatype.ErrManyItems
 	}
 	limit := MaxAnswerBytes
 	if tx.plan.Operations {

@@ -45,7 +45,11 @@ func (tx *Tx) runCommand(spec *Spec, a args) (reply, error) {
 	if tx.outer != nil || tx.remote != nil {
 		tx.dayOffset = tx.dayOffsetOf(spec.FirstKey(a))
 	}
-	return spec.Run(tx, a)
+	r, err := spec.Run(tx, a)
+	if len(tx.opened) > 0 {
+		tx.closeCollections()
+	}
+	return r, err
 }
 
 // expiryFor returns the expiry at which one key has the same date as another with this expiry.

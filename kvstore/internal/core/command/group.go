@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
 // A group is several requests that share one evaluation, and so one commit. Each member sees the
@@ -96,6 +97,7 @@ func (tx *Tx) runGroup() (Outcome, error) {
 		return Outcome{}, &Incomplete{lacking: g.lacking, clock: tx.now.Clock}
 	}
 
+	tx.markAbandoned()
 	g.assignVersions()
 	g.remember()
 	if tx.written > maxEntry {
@@ -125,6 +127,7 @@ func (g *group) run(member *Plan, dst []message.Reply) Answer {
 
 	member.Scripts = g.outer.plan.Scripts
 	member.firstRun = g.outer.plan.firstRun
+	member.BeforeCollections = g.outer.plan.BeforeCollections
 	g.inner = Tx{
 		plan:       member,
 		source:     g,
@@ -165,6 +168,10 @@ func (o *Outcome) answer() Answer {
 // keep passes the effects of the current member to the group.
 func (g *group) keep(effects []effect.Effect) {
 	for _, change := range effects {
+		if pagekey.Is(change.Key) {
+			g.outer.writePage(change)
+			continue
+		}
 		e := g.outer.storedEntry(change.Key)
 		change.Key = e.key // the next member reuses the memory
 		g.noteWrite(e)

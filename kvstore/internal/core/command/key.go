@@ -1,17 +1,20 @@
 package command
 
 import (
+	"bytes"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"hash/crc32"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
 // The first byte of a key in the log and the storage is its space. Each database has one. The
-// others below 16 are for the store's own data.
+// others below 16 are for the store's own data: these, and those of packages txn and pagekey.
 const (
 	userSpace       = 0 // database 0
 	rememberedSpace = 1
@@ -45,6 +48,16 @@ func SplitKey(stored []byte) (database int, key []byte, ok bool) {
 		return int(stored[0] - databaseSpaces), stored[1:], true
 	}
 	return 0, nil, false
+}
+
+// NameOf returns the name that decides the partition and the latch of a key, or of a page of its
+// collection. It returns nil for the store's own keys.
+func NameOf(stored []byte) []byte {
+	if pagekey.Is(stored) {
+		stored, _, _ = pagekey.Split(stored)
+	}
+	_, name, _ := SplitKey(stored)
+	return name
 }
 
 // UserKey is [StoredKey] for database 0.
@@ -83,14 +96,29 @@ type storedResult api.Result
 func (p *Plan) fingerprint() uint32 {
 	b := []byte{byte(p.Database)}
 	for _, args := range p.Commands {
-		b = message.AppendBytes(message.AppendBytes(b, args[0]), args[1])
+		for _, word := range args[:min(2, len(args))] {
+			b = message.AppendBytes(b, word)
+		}
 	}
 	return crc32.ChecksumIEEE(b)
 }
 
 var errReusedID = refuse("id: this request ID was used for a batch with other operations or keys, and this one was not executed: use a new seq")
 
+// repliesFormat begins the remembered answer to other commands than operations, which is not JSON.
+//
+//	repliesFormat (1) | fingerprint (4) | the answer, as package message encodes it
+const repliesFormat = 1
+
+func (p *Plan) repliesHeader() []byte {
+	return binary.BigEndian.AppendUint32([]byte{repliesFormat}, p.fingerprint())
+}
+
 func (o *Outcome) memory(p *Plan) []byte {
+	if !p.Operations {
+		answer := o.answer()
+		return message.AppendAnswer(p.repliesHeader(), answer.Replies, answer.Err)
+	}
 	m := memory{Refused: o.Refused, Of: p.fingerprint()}
 	for i, reply := range o.Replies {
 		m.Results = append(m.Results, storedResult(*reply.Result))
@@ -108,6 +136,9 @@ func (o *Outcome) memory(p *Plan) []byte {
 // recall decodes the remembered outcome in item. Its versions are those of the
 // entry that executed the batch.
 func recall(p *Plan, item Item) (Outcome, error) {
+	if !p.Operations || bytes.HasPrefix(item.Data, []byte{repliesFormat}) {
+		return recallReplies(p, item.Data)
+	}
 	var m memory
 	if err := json.Unmarshal(item.Data, &m); err != nil {
 		return Outcome{}, fmt.Errorf("recall the answer to an earlier request: %w", err)
@@ -126,4 +157,38 @@ func recall(p *Plan, item Item) (Outcome, error) {
 		o.Replies = append(o.Replies, message.Reply{Kind: message.Result, Result: (*api.Result)(&m.Results[i])})
 	}
 	return o, nil
+}
+
+// recallReplies decodes an answer in the [repliesFormat].
+func recallReplies(p *Plan, data []byte) (Outcome, error) {
+	answer, same := bytes.CutPrefix(data, p.repliesHeader())
+	if !same {
+		return Outcome{Refused: errReusedID}, nil
+	}
+	replies, err := message.DecodeAnswer(answer)
+	if refused, ok := errors.AsType[*api.Error](err); ok {
+		return Outcome{Refused: refused}, nil
+	}
+	if err != nil {
+		return Outcome{}, fmt.Errorf("recall the answer to an earlier request: %w", err)
+	}
+	if len(replies) != len(p.Commands) {
+		return Outcome{Refused: errReusedID}, nil
+	}
+	return Outcome{Replies: replies}, nil
+}
+
+var lockPrefix = []byte(api.LockKey(""))
+
+// LockName is the inverse of [api.LockKey]. It returns false for other keys.
+func LockName(key []byte) (name []byte, ok bool) { return bytes.CutPrefix(key, lockPrefix) }
+
+// AllowLock returns an error unless the rights cover the name of a lock, or its key. Rights to the
+// name give no other access to the key.
+func AllowLock(rights Rights, role api.Role, name string) error {
+	err := rights.CheckKey(role, []byte(name))
+	if err != nil && rights.CheckKey(role, []byte(api.LockKey(name))) == nil {
+		return nil
+	}
+	return err
 }

@@ -18,10 +18,11 @@ func exists(tx *Tx, a args) (reply, error) {
 }
 
 func typeOf(tx *Tx, a args) (reply, error) {
-	if !tx.Head(a[1]).Found {
+	item := tx.Head(a[1])
+	if !item.Found {
 		return message.Word("none"), nil
 	}
-	return message.Word("string"), nil
+	return message.Word(item.Type.String()), nil
 }
 
 func del(tx *Tx, a args) (reply, error) {

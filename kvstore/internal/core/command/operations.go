@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -47,6 +48,11 @@ func (tx *Tx) readBefore(op api.Op, c *api.Command, r *api.Result) error {
 	}
 	before := tx.read(tx.entry(tx.space, c.Key), depth == Whole)
 	r.Found = before.Found
+	if depth == Whole && op != api.OpExpire {
+		if err := before.need(valuetype.String); err != nil {
+			return err
+		}
+	}
 	if c.Report {
 		r.Value = before.Data
 	}
@@ -173,7 +179,9 @@ func opAppend(tx *Tx, c api.Command, r *api.Result) error {
 
 func opExpire(tx *Tx, c api.Command, r *api.Result) error {
 	if r.Found {
-		tx.store(r, c.Key, tx.Get(c.Key).Data, tx.after(c.TTL))
+		item := tx.Get(c.Key)
+		tx.put(tx.entry(tx.space, c.Key), item.Type, item.Data, tx.after(c.TTL))
+		tx.version(r, c.Key)
 	}
 	return nil
 }
@@ -228,4 +236,24 @@ func checkOperation(op api.Op, args message.Args) (api.Command, error) {
 		err = refuse("version: it is only allowed when if is version")
 	}
 	return c, err
+}
+
+const headName = message.OperationPrefix + string(api.OpHead)
+
+// opHead runs [api.OpHead]. Its row counts as a get, so a primary of release 1001d72 is sent one.
+func opHead(tx *Tx, args message.Args) (message.Reply, error) {
+	c, err := message.Operation(args)
+	if err != nil {
+		return message.Reply{}, err
+	}
+	item := tx.Head(c.Key)
+	if err := checkCondition(c, item); err != nil {
+		return message.Reply{}, err
+	}
+	r := &api.Result{Found: item.Found}
+	if item.Type.IsCollection() {
+		r.Type = item.Type.String()
+	}
+	tx.describe(r, c.Key, item)
+	return message.Reply{Kind: message.Result, Result: r}, nil
 }

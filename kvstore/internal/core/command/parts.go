@@ -3,6 +3,7 @@ package command
 import (
 	"math/bits"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -13,7 +14,7 @@ var errBitOffset = refuse("bit offset is not an integer or out of range")
 
 func strlen(tx *Tx, a args) (reply, error) {
 	item := tx.Head(a[1])
-	return message.Number(len(item.Data) + item.Unread), nil
+	return message.Number(len(item.Data) + item.Unread), item.need(valuetype.String)
 }
 
 // overwritten returns a copy of the value with a part at the offset. Zeros fill a gap.
@@ -38,7 +39,10 @@ func (tx *Tx) overwrite(key []byte, item Item, offset int64, part []byte) (reply
 }
 
 func appendValue(tx *Tx, a args) (reply, error) {
-	item := tx.Get(a[1])
+	item, err := tx.getString(a[1])
+	if err != nil {
+		return reply{}, err
+	}
 	return tx.overwrite(a[1], item, int64(len(item.Data)), a[2])
 }
 
@@ -52,7 +56,11 @@ func setRange(tx *Tx, a args) (reply, error) {
 	case len(a[3]) == 0:
 		return strlen(tx, a)
 	}
-	return tx.overwrite(a[1], tx.Get(a[1]), offset, a[3])
+	item, err := tx.getString(a[1])
+	if err != nil {
+		return reply{}, err
+	}
+	return tx.overwrite(a[1], item, offset, a[3])
 }
 
 // span parses a range with inclusive ends, in which negative numbers count from the end. It
@@ -78,9 +86,12 @@ func span(start, end []byte, length int) (from, to int64, err error) {
 }
 
 func getRange(tx *Tx, a args) (reply, error) {
-	value := tx.Get(a[1]).Data
-	from, to, err := span(a[2], a[3], len(value))
-	return message.Value(value[from:max(0, to)]), err
+	item := tx.Get(a[1])
+	from, to, err := span(a[2], a[3], len(item.Data))
+	if err != nil {
+		return reply{}, err
+	}
+	return message.Value(item.Data[from:max(0, to)]), item.need(valuetype.String)
 }
 
 // bitAt returns the position of a bit in a value, and the byte that has it.
@@ -96,8 +107,12 @@ func bitAt(value, arg []byte) (index int64, mask, b byte, err error) {
 }
 
 func getBit(tx *Tx, a args) (reply, error) {
-	_, mask, b, err := bitAt(tx.Get(a[1]).Data, a[2])
-	return message.Flag(b&mask != 0), err
+	item := tx.Get(a[1])
+	_, mask, b, err := bitAt(item.Data, a[2])
+	if err != nil {
+		return reply{}, err
+	}
+	return message.Flag(b&mask != 0), item.need(valuetype.String)
 }
 
 func setBit(tx *Tx, a args) (reply, error) {
@@ -108,6 +123,9 @@ func setBit(tx *Tx, a args) (reply, error) {
 	}
 	if string(a[3]) != "0" && string(a[3]) != "1" {
 		return reply{}, refuse("bit is not an integer or out of range")
+	}
+	if err := item.need(valuetype.String); err != nil {
+		return reply{}, err
 	}
 	before := b&mask != 0
 	after := string(a[3]) == "1"
@@ -122,7 +140,10 @@ func setBit(tx *Tx, a args) (reply, error) {
 
 // bitCount implements BITCOUNT key [start end [BYTE | BIT]].
 func bitCount(tx *Tx, a args) (reply, error) {
-	item := tx.Get(a[1])
+	item, err := tx.getString(a[1])
+	if err != nil {
+		return reply{}, err
+	}
 	if !item.Found {
 		return message.Number(0), nil
 	}

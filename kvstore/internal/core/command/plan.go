@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -19,7 +20,7 @@ const MaxRequestBytes = 3 << 20
 // Invariants:
 //   - Each command has a row, and a number of arguments that the row takes. The rights cover it.
 //   - Keys has every key that the commands name, and none is empty or too long.
-//   - A plan with an ID has only operations. One that Calls has only that command.
+//   - A plan with an ID has no scripts. One that Calls has only that command.
 //   - A plan from Fetch, Sweep or [Group] has no commands.
 //   - A plan that does not write may still delete values that have expired.
 type Plan struct {
@@ -56,6 +57,11 @@ type Plan struct {
 	Remote map[string]*Remote
 	// KeepsExpired makes a [Fetch] report expired values as they are, and delete none.
 	KeepsExpired bool
+	// BeforeCollections is set while the cluster has only strings. Scripts then get an error for other commands.
+	BeforeCollections bool
+	// pages is the argument of [FetchPages], and purge that of [Purge].
+	pages *PageFetch
+	purge [][]byte
 	// fetch and budget are the arguments of [Fetch].
 	fetch  []State
 	budget int
@@ -155,8 +161,11 @@ func (p *Plan) checkSize() error {
 
 // checkID returns an error if the request has an ID that it may not have, or lacks one that it needs.
 func (p *Plan) checkID() error {
-	if p.ID != nil && !p.Operations {
-		return refuse("id: only the operations of a batch can have one")
+	if p.ID != nil && (p.HasScripts || p.Calls) {
+		return refuse("id: a request with a script or a call cannot have one")
+	}
+	if p.ID != nil && !p.Operations && slices.ContainsFunc(p.Commands, isOperation) {
+		return refuse("id: a request with one cannot mix operations and other commands")
 	}
 	isOther := func(a args) bool { return Lookup(a[0]).Op != api.OpReserve }
 	if p.Reserves && (p.ID == nil || slices.ContainsFunc(p.Commands, isOther)) {
@@ -285,12 +294,21 @@ func CheckKey(key []byte) error {
 	}
 }
 
-func refuse(format string, args ...any) *api.Error {
-	return api.Errorf(api.CodeBadRequest, format, args...)
-}
+// These parts of package arg are used by most commands.
 
-// ErrSyntax is returned for options that a command does not have.
-var ErrSyntax = refuse("syntax error")
+func refuse(format string, args ...any) *api.Error { return arg.Refuse(format, args...) }
 
-// ErrArity returns the error for a command with too few or too many arguments.
-func ErrArity(name string) error { return refuse("wrong number of arguments for '%s' command", name) }
+// The errors of [arg.ErrSyntax] and [arg.ErrNotInteger].
+var (
+	ErrSyntax     = arg.ErrSyntax
+	ErrNotInteger = arg.ErrNotInteger
+)
+
+// ErrArity is [arg.ErrArity].
+func ErrArity(name string) error { return arg.ErrArity(name) }
+
+// Is is [arg.Is].
+func Is(word []byte, want string) bool { return arg.Is(word, want) }
+
+// Integer is [arg.Integer].
+func Integer(text []byte) (int64, error) { return arg.Integer(text) }

@@ -3,8 +3,10 @@ package command
 import (
 	"fmt"
 
+	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
 // A request may have keys of other partitions. Their primaries run a [Fetch] for what the request
@@ -47,6 +49,14 @@ type Remote struct {
 	DayOffset *int64
 	// States has one state for each key space in which the request uses the name.
 	States []*State
+	// Pages fills in a fetch of pages. It is nil if they are in the partition that evaluates the request.
+	Pages RemotePages
+}
+
+// RemotePages reads the pages of collections in other partitions, while a request is evaluated.
+type RemotePages interface {
+	// Page returns the data of a page that belongs to a fetched head, or nil if it is absent.
+	Page(partition uint32, head *State, id collection.PageID, hint *collection.Hint) ([]byte, error)
 }
 
 // Wants returns the keys of the request, each once, with the depth to which it may read them.
@@ -97,8 +107,12 @@ func Fetch(states []State, budget int) Plan {
 	return p
 }
 
+// maxFetchedHeads limits the bytes of the heads that a [Fetch] adds for [Tx.markAbandoned].
+const maxFetchedHeads = 64 << 10
+
 // fetchAll executes a [Fetch].
 func (tx *Tx) fetchAll(states []State, budget int) {
+	headBytes := 0
 	for i := range states {
 		s := &states[i]
 		if s.Depth == Blind {
@@ -115,6 +129,10 @@ func (tx *Tx) fetchAll(states []State, budget int) {
 			budget -= len(s.Data)
 		}
 		s.Skipped = s.Depth == Whole && s.Found && budget < 0
+		if s.Depth == Head && isSmallHead(s.Item) && headBytes < maxFetchedHeads {
+			headBytes += len(s.Data)
+			continue
+		}
 		if s.Skipped || s.Depth == Head {
 			s.Unread += len(s.Data)
 			s.Data = nil
@@ -149,7 +167,7 @@ func (tx *Tx) load(e *entry, withValue bool) (Item, error) {
 	s := tx.state(e)
 	switch {
 	case s == nil:
-		return tx.source.Item(e.key, Want{Value: withValue, Latest: tx.latest})
+		return tx.loadLocal(e, withValue)
 	case s.Depth == Blind, s.Depth == Head && withValue:
 		return Item{}, fmt.Errorf("the command reads more of %q than was fetched", e.key[1:])
 	case s.Skipped && withValue:
@@ -158,6 +176,21 @@ func (tx *Tx) load(e *entry, withValue bool) (Item, error) {
 	default:
 		return s.Item, nil
 	}
+}
+
+// loadLocal is load for a key of this partition. It reads a small head in any case, because
+// [Tx.markAbandoned] needs its generation.
+func (tx *Tx) loadLocal(e *entry, withValue bool) (Item, error) {
+	item, err := tx.source.Item(e.key, Want{Value: withValue, Latest: tx.latest})
+	if err == nil && item.Unread > 0 && isSmallHead(item) && tx.outer == nil {
+		return tx.source.Item(e.key, Want{Value: true, Latest: tx.latest})
+	}
+	return item, err
+}
+
+// isSmallHead reports whether an item is a collection whose head is no larger than most that have pages.
+func isSmallHead(item Item) bool {
+	return item.Type.IsCollection() && len(item.Data)+item.Unread <= 2<<10
 }
 
 // absence returns the word for an absent key.
@@ -177,4 +210,57 @@ func (tx *Tx) version(r *api.Result, key []byte) {
 	} else {
 		tx.unversioned = append(tx.unversioned, r)
 	}
+}
+
+// maxFetchedPages limits the bytes of the pages that one [PageFetch] reads ahead.
+const maxFetchedPages = 256 << 10
+
+// PageFetch asks for a page of a collection, and for those that its reader will need next.
+type PageFetch struct {
+	// Head is the stored key of the collection, and Version that of the head which the reader has.
+	Head    []byte
+	Version partition.Position
+	ID      collection.PageID
+	// Hint is an encoded [collection.Hint].
+	Hint []byte
+
+	// Pages are the result. They belong to the head only if it has not Changed.
+	Pages   []collection.Page
+	Changed bool
+}
+
+// FetchPages returns a plan that fills in a fetch. It takes no latch and waits for no intent, because
+// the reader has the lock of the key, or holds latches itself.
+func FetchPages(fetch *PageFetch) Plan { return Plan{pages: fetch} }
+
+// fetchPages executes [FetchPages]. Each write of a page also writes its head. So the pages fit
+// together if the head still has its version afterwards.
+func (tx *Tx) fetchPages(fetch *PageFetch) error {
+	latest := Want{Value: true, Latest: true}
+	budget := maxFetchedPages
+	fetch.Pages = nil
+	read := func(number uint64) []byte {
+		if len(fetch.Pages) > 0 && number == fetch.ID.Number {
+			return fetch.Pages[0].Data
+		}
+		if budget < 0 || tx.failure != nil {
+			return nil
+		}
+		id := collection.PageID{Generation: fetch.ID.Generation, Number: number}
+		var page Item
+		page, tx.failure = tx.source.Item(pagekey.Page(fetch.Head, id), latest)
+		fetch.Pages = append(fetch.Pages, collection.Page{ID: id, Data: page.Data})
+		budget -= len(page.Data) + pageOverhead
+		return page.Data
+	}
+	read(fetch.ID.Number)
+	if err := collection.Follow(fetch.Hint, read); err != nil {
+		return refuse("hint: %v", err)
+	}
+	if tx.failure != nil {
+		return tx.failure
+	}
+	head, err := tx.source.Item(fetch.Head, Want{Latest: true})
+	fetch.Changed = head.Version != fetch.Version
+	return err
 }

@@ -3,12 +3,14 @@ package command
 import (
 	"cmp"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
 // OpScript is the operation of a script that may write.
@@ -119,7 +121,7 @@ func eval(tx *Tx, a args) (reply, error) {
 	if tx.plan.Scripts == nil {
 		return reply{}, refuse("this node runs no scripts")
 	}
-	if tx.replyItems == 0 { // other commands reply with at most one item for each argument
+	if tx.replyItems == 0 { // room for the replies of the other commands
 		for _, other := range tx.plan.Commands {
 			tx.replyItems += len(other)
 		}
@@ -160,7 +162,7 @@ func countItems(r reply) int {
 
 // Begin begins a run of the script, and drops the effects of an earlier one.
 func (s *Script) Begin() {
-	s.inner = Tx{source: (*outerView)(s), outer: s.outer, now: s.outer.now}
+	s.inner = Tx{source: (*outerView)(s), outer: s.outer, now: s.outer.now, random: rand.NewPCG(s.Seed, 0)}
 }
 
 // Written returns the memory of the effects so far.
@@ -169,12 +171,16 @@ func (s *Script) Written() int { return s.inner.written }
 // keep passes the last state of each written key to the request.
 func (s *Script) keep() {
 	for _, e := range s.inner.effects {
+		if pagekey.Is(e.Key) {
+			s.outer.writePage(e)
+			continue
+		}
 		last := s.inner.storedEntry(e.Key)
 		if !last.known {
 			continue // an earlier effect has passed the key
 		}
 		if last.Found {
-			s.outer.Put(e.Key[1:], last.Data, last.Expires)
+			s.outer.put(s.outer.entry(s.outer.space, e.Key[1:]), last.Type, last.Data, last.Expires)
 		} else {
 			s.outer.Delete(e.Key[1:])
 		}
@@ -220,6 +226,8 @@ func (s *Script) Call(a args) (reply, error) {
 		return failed("ERR This Redis command is not allowed from script"), nil
 	case leavesDatabase(spec, a):
 		return failed(Unsupported + "This Redis command is not allowed from script: a script stays in its database"), nil
+	case s.outer.plan.BeforeCollections && spec.needsCollections():
+		return failed(Wording(ErrBeforeCollections)), nil
 	case spec.Writes() && s.ReadOnly:
 		return failed(ReadOnlyText), nil
 	}
@@ -281,7 +289,7 @@ func (s *Script) run(spec *Spec, a args) (reply, error) {
 		if e.Kind != effect.Set {
 			continue
 		}
-		s.outer.failure = s.outer.plan.Scripts.Admit(spec.Op, e.Key[1:])
+		s.outer.failure = s.outer.plan.Scripts.Admit(spec.Op, NameOf(e.Key))
 		if s.outer.failure != nil {
 			return reply{}, s.outer.failure
 		}

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -13,14 +14,18 @@ type (
 	reply = message.Reply
 )
 
+// valueOf returns the string of a key, or nil if it has none.
 func valueOf(item Item) reply {
-	if !item.Found {
+	if !item.Found || item.Type != valuetype.String {
 		return reply{}
 	}
 	return message.Value(item.Data)
 }
 
-func get(tx *Tx, a args) (reply, error) { return valueOf(tx.Get(a[1])), nil }
+func get(tx *Tx, a args) (reply, error) {
+	item, err := tx.getString(a[1])
+	return valueOf(item), err
+}
 
 func mget(tx *Tx, a args) (reply, error) {
 	values := make([]reply, len(a)-1)
@@ -31,7 +36,10 @@ func mget(tx *Tx, a args) (reply, error) {
 }
 
 func getDel(tx *Tx, a args) (reply, error) {
-	item := tx.Get(a[1])
+	item, err := tx.getString(a[1])
+	if err != nil {
+		return reply{}, err
+	}
 	if item.Found {
 		tx.Delete(a[1])
 	}
@@ -39,7 +47,10 @@ func getDel(tx *Tx, a args) (reply, error) {
 }
 
 func getSet(tx *Tx, a args) (reply, error) {
-	item := tx.Get(a[1])
+	item, err := tx.getString(a[1])
+	if err != nil {
+		return reply{}, err
+	}
 	tx.Put(a[1], a[2], 0)
 	return valueOf(item), nil
 }
@@ -50,7 +61,10 @@ func getEx(tx *Tx, a args) (reply, error) {
 	if err != nil || o.nx || o.xx || o.get {
 		return reply{}, ErrSyntax
 	}
-	item := tx.Get(a[1])
+	item, err := tx.getString(a[1])
+	if err != nil {
+		return reply{}, err
+	}
 	if !item.Found {
 		return reply{}, nil
 	}
@@ -86,7 +100,10 @@ func set(tx *Tx, a args) (reply, error) {
 	// A plain SET reads nothing.
 	var before Item
 	if o.get {
-		before = tx.Get(key)
+		before, err = tx.getString(key)
+		if err != nil {
+			return reply{}, err
+		}
 	} else if o.nx || o.xx || o.untimed {
 		before = tx.Head(key)
 	}

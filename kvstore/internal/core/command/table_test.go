@@ -24,7 +24,7 @@ func redisRows() (rows []*Spec) {
 func TestEachRowIsComplete(t *testing.T) {
 	for spec := range All() {
 		if Lookup([]byte(spec.Name)) != spec {
-			t.Errorf("%s cannot be looked up: use at most 16 bytes in lower case", spec.Name)
+			t.Errorf("%s cannot be looked up: use at most 24 bytes in lower case", spec.Name)
 		}
 		if spec.Op == "" || spec.Reads == nil || spec.Proof == nil || spec.Run == nil {
 			t.Errorf("the row of %s has an empty column", spec.Name)

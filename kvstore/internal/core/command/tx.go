@@ -2,8 +2,11 @@ package command
 
 import (
 	"bytes"
+	"math/rand/v2"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
@@ -12,7 +15,9 @@ import (
 // Item is the state of a key.
 type Item struct {
 	Found bool
-	Data  []byte
+	Type  valuetype.Type
+	// Data are a string, or the head of a collection.
+	Data []byte
 	// Unread is the size of a value that was not read. Data is then nil.
 	Unread int
 	// Expires is a time on the cluster's clock, or 0.
@@ -26,7 +31,7 @@ func ItemOf(e effect.Effect, at partition.Position) Item {
 	if e.Kind == effect.Delete {
 		return Item{}
 	}
-	return Item{Found: true, Data: e.Value, Expires: e.Expires, Version: e.VersionIn(at)}
+	return Item{Found: true, Type: e.Type, Data: e.Value, Expires: e.Expires, Version: e.VersionIn(at)}
 }
 
 // Expired reports whether the item has a value that counts as absent at this time.
@@ -66,6 +71,8 @@ type Time struct {
 	// Clock is the cluster's clock. Adding DayOffset gives the time since 1970.
 	Clock     uint64
 	DayOffset int64
+	// Seed differs for each evaluation in the cluster, and decides its random numbers.
+	Seed uint64
 }
 
 // maxLoaded limits the values that one request reads.
@@ -129,6 +136,17 @@ type Tx struct {
 	replyItems int
 	// undeclared are the errors of a member's scripts that have lacked keys. The run is then a guess.
 	undeclared []error
+
+	// pageEffects has the index in effects of each page or marker that was written.
+	pageEffects map[string]int
+	// pageBytes is the size of the pages that were read.
+	pageBytes int
+	// opened are the collections of the current command.
+	opened []*collection.Collection
+	// generations are those whose heads the transaction has read or written.
+	generations []generation
+	// random is nil until it is needed.
+	random *rand.PCG
 }
 
 // entry is a key in a transaction.
@@ -180,6 +198,9 @@ func (tx *Tx) read(e *entry, withValue bool) Item {
 	}
 	e.Item, tx.failure = tx.load(e, withValue)
 	e.known = true
+	if e.Type.IsCollection() {
+		tx.noteGeneration(e, collection.Generation(e.Data))
+	}
 	if !tx.keepsExpired {
 		tx.checkExpiry(e)
 	}
@@ -206,29 +227,50 @@ func (tx *Tx) checkExpiry(e *entry) {
 	}
 }
 
-// Get returns the state of a key.
+// Get returns the state of a key of any type.
 func (tx *Tx) Get(key []byte) Item { return tx.read(tx.entry(tx.space, key), true) }
 
 // Head is like Get, but need not read the value.
 func (tx *Tx) Head(key []byte) Item { return tx.read(tx.entry(tx.space, key), false) }
 
-// Put gives a key a value, and reads nothing. The caller does not change the value afterwards.
+// getString is like Get, and returns an error for a collection.
+func (tx *Tx) getString(key []byte) (Item, error) {
+	item := tx.Get(key)
+	return item, item.need(valuetype.String)
+}
+
+// need returns an error if the key has a value of another type.
+func (i Item) need(kind valuetype.Type) error {
+	if !i.Found || i.Type == kind {
+		return nil
+	}
+	return refuse("key: it holds a %s, and the command needs a %s", i.Type, kind).
+		With("reason", api.ReasonWrongType).With("type", i.Type.String())
+}
+
+// Put gives a key a string, and reads nothing. The caller does not change the value afterwards.
 func (tx *Tx) Put(key, value []byte, expires uint64) {
+	tx.put(tx.entry(tx.space, key), valuetype.String, value, expires)
+}
+
+func (tx *Tx) put(e *entry, kind valuetype.Type, value []byte, expires uint64) {
 	if len(value) > api.MaxValueBytes {
 		tx.refusal = errValue(len(value))
 		return
 	}
-	e := tx.entry(tx.space, key)
-	tx.write(e, effect.Effect{Kind: effect.Set, Key: e.key, Value: value, Expires: expires})
+	tx.write(e, effect.Effect{Kind: effect.Set, Type: kind, Key: e.key, Value: value, Expires: expires})
 	e.set = len(tx.effects)
 }
 
-// Edit is like Put, for a value that derives from the present one. It replaces the last Put of the
-// key, so that many small edits of a large value are logged once.
+// Edit is like Put, for a value that derives from the present one and keeps its type. It replaces
+// the last Put of the key, so that many small edits of a large value are logged once.
 func (tx *Tx) Edit(key, value []byte, expires uint64) {
-	e := tx.entry(tx.space, key)
-	if e.set == 0 {
-		tx.Put(key, value, expires)
+	tx.edit(tx.entry(tx.space, key), value, expires)
+}
+
+func (tx *Tx) edit(e *entry, value []byte, expires uint64) {
+	if e.set == 0 || len(value) > api.MaxValueBytes {
+		tx.put(e, e.Type, value, expires)
 		return
 	}
 	put := &tx.effects[e.set-1]
@@ -240,8 +282,9 @@ func (tx *Tx) Edit(key, value []byte, expires uint64) {
 }
 
 // Delete removes a key, and reads nothing.
-func (tx *Tx) Delete(key []byte) {
-	e := tx.entry(tx.space, key)
+func (tx *Tx) Delete(key []byte) { tx.delete(tx.entry(tx.space, key)) }
+
+func (tx *Tx) delete(e *entry) {
 	tx.write(e, effect.Effect{Kind: effect.Delete, Key: e.key})
 	e.set = 0
 }

@@ -37,6 +37,8 @@ func Wording(err error) string {
 	switch e.Details["reason"] {
 	case api.ReasonNotANumber:
 		return "ERR " + ErrNotInteger.Message
+	case api.ReasonWrongType:
+		return "WRONGTYPE Operation against a key holding the wrong kind of value"
 	case api.ReasonOverflow:
 		return "ERR increment or decrement would overflow"
 	case ReasonScript, ReasonReadOnly:

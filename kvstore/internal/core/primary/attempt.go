@@ -65,6 +65,9 @@ func (a *Attempt) Begin() error {
 	for {
 		// 3. Run the commands against everything in the log, committed or not.
 		a.result, err = evaluator.evaluate()
+		if err != nil && a.Log.Serving() != a.epoch {
+			return ErrNotServing // the pending writes are gone, so pages may not have fitted their head
+		}
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package primary
 
 import (
+	"encoding/binary"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -20,6 +21,8 @@ type Partition struct {
 	latches  latches
 	pending  execute.Pending
 	absences *Absences
+	// seed is the last seed of an evaluation, without its epoch.
+	seed atomic.Uint64
 
 	// table is that of the last epoch in which this node has served. loading guards its replacement.
 	table   atomic.Pointer[txn.Table]
@@ -29,12 +32,17 @@ type Partition struct {
 // NewPartition returns the state for a partition. All partitions of a node share their absences.
 // hash decides which keys share a latch, so clients must not be able to predict it.
 func NewPartition(id uint32, absences *Absences, hash func(key []byte) uint64) *Partition {
-	return &Partition{
+	p := &Partition{
 		id:       id,
 		latches:  latches{hash: hash, held: map[latch][]Waker{}},
 		absences: absences,
 	}
+	p.seed.Store(hash(binary.BigEndian.AppendUint32(nil, id)))
+	return p
 }
+
+// nextSeed returns a [command.Time.Seed]. The epoch keeps it new if the node loses the partition and gets it again.
+func (p *Partition) nextSeed(epoch uint64) uint64 { return p.seed.Add(1) + epoch<<40 }
 
 // Committed records that the committed keys now have the writes through lsn.
 func (p *Partition) Committed(lsn uint64) { p.pending.Committed(lsn) }

@@ -52,13 +52,14 @@ func (o *overlay) cacheTable(owner cache.Owner, t *table, primary bool) {
 }
 
 func forCache(item command.Item) cache.Item {
-	value := storage.Value{Data: item.Data, Epoch: item.Version.Epoch, LSN: item.Version.LSN, Expires: item.Expires}
+	value := storage.Value{Data: item.Data, Epoch: item.Version.Epoch, LSN: item.Version.LSN, Expires: item.Expires, Type: item.Type}
 	return cache.Item{Found: item.Found, Value: value}
 }
 
 func fromCache(item cache.Item) command.Item {
 	return command.Item{
 		Found:   item.Found,
+		Type:    item.Type,
 		Data:    item.Data,
 		Unread:  item.Unread,
 		Expires: item.Expires,

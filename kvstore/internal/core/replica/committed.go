@@ -130,17 +130,18 @@ func (s *Snapshot) recentWrites(prefix, from []byte) func() storage.Entry {
 		w := &rest[0]
 		rest = rest[1:]
 		return recentEntry(w.Effect.Key, change{
-			kind:    w.Effect.Kind,
-			value:   w.Effect.Value,
-			expires: w.Effect.Expires,
-			at:      partition.Position{Epoch: w.Epoch, LSN: w.LSN},
+			kind:      w.Effect.Kind,
+			valueType: w.Effect.Type,
+			value:     w.Effect.Value,
+			expires:   w.Effect.Expires,
+			at:        partition.Position{Epoch: w.Epoch, LSN: w.LSN},
 		})
 	}
 }
 
 // recentEntry returns a write in the form that an [Iterator] merges.
 func recentEntry(key []byte, c change) storage.Entry {
-	value := storage.Value{Data: c.value, Epoch: c.at.Epoch, LSN: c.at.LSN, Expires: c.expires}
+	value := storage.Value{Data: c.value, Epoch: c.at.Epoch, LSN: c.at.LSN, Expires: c.expires, Type: c.valueType}
 	return storage.Entry{
 		Item:    storage.Item{Key: key, Value: value},
 		Deleted: c.kind != effect.Set,

@@ -22,6 +22,8 @@ type env struct {
 	task     *task.Task
 	// appended is what the engine has to write and send for this request.
 	appended engine.Outbox
+	// reads counts the keys that the request has read.
+	reads int
 }
 
 func (e *env) interfaces() primary.Env {
@@ -58,7 +60,15 @@ func (e *env) Confirm(epoch uint64) error {
 	return e.confirmPrimary(ctx, epoch)
 }
 
+// readsPerRound is the number of keys after which a request lets the others run. One command may
+// read many pages of a collection.
+const readsPerRound = 256
+
 func (e *env) Item(key []byte, want command.Want) (command.Item, error) {
+	e.reads++
+	if e.reads%readsPerRound == 0 {
+		e.task.Yield()
+	}
 	return e.Replica.Item(e.task, key, want)
 }
 

@@ -59,6 +59,7 @@ func (r *Replica) storedItem(key []byte, withValue bool) (command.Item, error) {
 	}
 	return command.Item{
 		Found:   err == nil,
+		Type:    value.Type,
 		Data:    value.Data,
 		Unread:  max(0, size-len(value.Data)),
 		Expires: value.Expires,

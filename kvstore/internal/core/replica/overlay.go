@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/cache"
@@ -62,7 +63,7 @@ func (t *table) batch(partition uint32) storage.Batch {
 func sortedWrites(keys map[string]change) []storage.Write {
 	writes := make([]storage.Write, 0, len(keys))
 	for key, c := range keys {
-		o := effect.Effect{Kind: c.kind, Key: []byte(key), Value: c.value, Expires: c.expires}
+		o := effect.Effect{Kind: c.kind, Type: c.valueType, Key: []byte(key), Value: c.value, Expires: c.expires}
 		writes = append(writes, storage.Write{Effect: o, Epoch: c.at.Epoch, LSN: c.at.LSN})
 	}
 	slices.SortFunc(writes, func(a, b storage.Write) int { return bytes.Compare(a.Effect.Key, b.Effect.Key) })
@@ -71,14 +72,15 @@ func sortedWrites(keys map[string]change) []storage.Write {
 
 // change is the state of a key after its last write.
 type change struct {
-	kind    effect.Kind
-	value   []byte
-	expires uint64
-	at      partition.Position
+	kind      effect.Kind
+	valueType valuetype.Type
+	value     []byte
+	expires   uint64
+	at        partition.Position
 }
 
 func (c change) item() command.Item {
-	return command.ItemOf(effect.Effect{Kind: c.kind, Value: c.value, Expires: c.expires}, c.at)
+	return command.ItemOf(effect.Effect{Kind: c.kind, Type: c.valueType, Value: c.value, Expires: c.expires}, c.at)
 }
 
 const (
@@ -112,7 +114,7 @@ func (o *overlay) add(at partition.Position, logged int64, effects []effect.Effe
 			t.memory += int64(len(w.Key)) + changeOverhead
 			t.order.add(w.Key)
 		}
-		c := change{w.Kind, w.Value, w.Expires, w.VersionIn(at)}
+		c := change{w.Kind, w.Type, w.Value, w.Expires, w.VersionIn(at)}
 		if len(c.value) <= copiedValue {
 			c.value = bytes.Clone(c.value)
 		}

@@ -130,6 +130,12 @@ func (c *call) parseCommands(request message.Request) error {
 		return errOnePartition
 	}
 
+	c.plan.BeforeCollections = m.Protocol < protocol.Collections
+	// The node that has forwarded the request may have a newer map.
+	if c.plan.BeforeCollections && !c.caller.Forwarded && c.plan.NeedsCollections() {
+		return command.ErrBeforeCollections
+	}
+
 	c.partition = highest
 	c.coordinated = several || c.plan.Reserves
 	if c.elsewhere == Redirect && !inOneSlot(c.plan.Keys) { // a redirection names only one

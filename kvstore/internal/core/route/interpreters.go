@@ -59,8 +59,11 @@ func (c *scripts) Run(script *command.Script) (message.Reply, error) {
 // Admit is asked for each write of a script. So on a full disk, scripts can still read and delete.
 func (c *scripts) Admit(op api.Op, key []byte) error {
 	need := engine.ForData
-	if op == api.OpExpire {
+	switch op {
+	case api.OpExpire:
 		need = engine.ForRewrites
+	case api.OpDelete: // it has removed elements of a collection
+		need = engine.ForDeletions
 	}
 	partition, err := c.router.Partition(key)
 	if err != nil {

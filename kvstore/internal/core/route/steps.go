@@ -77,10 +77,12 @@ func (s *stepSender) limitPatience() {
 func (s *stepSender) PartitionOf(key []byte) uint32 { return s.router.partitionOf(key) }
 
 func (s *stepSender) Do(steps ...*txn.Step) {
-	if len(steps) > len(s.calls) {
-		s.calls = make([]call, len(steps))
+	memory := s.calls
+	s.calls = nil // a step may send others
+	if len(steps) > len(memory) {
+		memory = make([]call, len(steps))
 	}
-	calls := s.calls[:len(steps)]
+	calls := memory[:len(steps)]
 	now := time.Now()
 	for i, step := range steps {
 		s.begin(&calls[i], step, now)
@@ -95,6 +97,7 @@ func (s *stepSender) Do(steps ...*txn.Step) {
 		}
 	}
 	clear(calls)
+	s.calls = memory
 }
 
 func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
@@ -131,6 +134,7 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 func (s *stepSender) beginLocally(c *call) {
 	plan := c.step.Plan
 	plan.Scripts = (*scripts)(c)
+	plan.BeforeCollections = s.router.cluster.Map().Protocol < protocol.Collections
 	if plan.Members != nil {
 		plan.Overdue = func() bool { return time.Since(c.start) > groupScriptTime }
 	}

@@ -121,7 +121,7 @@ func (c *coordinator) transact() error {
 // decide executes the plan on the home, with the keys that the locks have fetched.
 func (c *coordinator) decide(id ID, locks []*Step) *Step {
 	_, local := c.lockedParts()
-	s := decideStep(id, c.plan, local, locks)
+	s := decideStep(&remotePages{cluster: c.cluster, errChanged: errUnlocked}, id, c.plan, local, locks)
 	s.group = c.group
 	s.impatient = !c.waitsAtHome()
 	c.evaluations++

@@ -11,7 +11,8 @@ import (
 // Cluster executes steps for one caller.
 type Cluster interface {
 	// Do executes the steps at the same time, each on the primary of its partition. It returns when
-	// it has called [Step.Answered] for each. It may repeat steps that are not [Kind.Local].
+	// it has called [Step.Answered] for each. It may repeat steps that are not [Kind.Local]. The
+	// evaluation of a [Decide] may call it again.
 	Do(steps ...*Step)
 	// PartitionOf returns the partition of a key.
 	PartitionOf(key []byte) uint32
@@ -104,18 +105,18 @@ func fetchAtOnce(cluster Cluster, kind Kind, id ID, parts []part, budget int, pl
 
 // decideStep returns the step that executes a plan on the home. Each key of the plan is among the
 // local ones, or in one of the fetches.
-func decideStep(id ID, plan *command.Plan, local []command.State, fetches []*Step) *Step {
+func decideStep(pages *remotePages, id ID, plan *command.Plan, local []command.State, fetches []*Step) *Step {
 	own := *plan
 	own.Keys = make([][]byte, len(local))
 	for i := range local {
 		own.Keys[i] = local[i].Key[1:]
 	}
-	own.Remote = remoteKeys(fetches)
+	own.Remote = remoteKeys(fetches, id.Home, pages)
 	return &Step{Kind: Decide, Partition: id.Home, Plan: &own, id: id}
 }
 
 // remoteKeys returns the fetched keys by their names.
-func remoteKeys(fetches []*Step) map[string]*command.Remote {
+func remoteKeys(fetches []*Step, home uint32, pages *remotePages) map[string]*command.Remote {
 	count := 0
 	for _, s := range fetches {
 		count += len(s.states)
@@ -131,6 +132,9 @@ func remoteKeys(fetches []*Step) map[string]*command.Remote {
 				n := len(byName)
 				remote = &remotes[n]
 				*remote = command.Remote{Partition: s.Partition, Version: s.at, DayOffset: s.DayOffset, States: states[n : n : n+1]}
+				if s.Partition != home {
+					remote.Pages = pages
+				}
 				byName[string(name)] = remote
 			}
 			remote.States = append(remote.States, &s.states[i])

@@ -25,7 +25,8 @@ func (t *Table) Read(cluster Cluster, plan *command.Plan) ([]command.Answer, err
 	if err != nil {
 		return nil, err
 	}
-	decide := decideStep(ID{Home: t.partition, Epoch: t.epoch}, plan, local, reads)
+	pages := &remotePages{cluster: cluster, errChanged: ErrChanged}
+	decide := decideStep(pages, ID{Home: t.partition, Epoch: t.epoch}, plan, local, reads)
 	cluster.Do(decide)
 	if !decide.answered {
 		return nil, decide.Err

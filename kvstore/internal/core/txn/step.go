@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -37,6 +38,8 @@ const (
 	Pause
 	Drain
 	Resume
+	// Pages fetches pages of a collection whose head a Read or a Lock has fetched.
+	Pages
 
 	// The next kinds never leave the primary of their table, and are not repeated.
 
@@ -66,7 +69,8 @@ var ErrBusy = api.Errorf(api.CodeConditionFailed, "another transaction uses the 
 // Step is one request of the protocol to the primary of a partition. It also receives the answer.
 //
 // Invariants:
-//   - Plan is never nil. For [Decide] it is the client's plan, and otherwise a [command.Fetch] of states.
+//   - Plan is never nil. For [Decide] it is the client's plan, for [Pages] a [command.FetchPages],
+//     and otherwise a [command.Fetch] of states.
 //   - The fields of the answer are valid only after [Step.Answered], and only if Err is nil.
 //   - A step that is not [Kind.Local] may be executed twice, and has its effects at most once.
 type Step struct {
@@ -96,6 +100,8 @@ type Step struct {
 	// pause. In the answer to Resume, it is the position of the last decision.
 	at      partition.Position
 	effects []effect.Effect
+	// pages is the question and the answer of Pages.
+	pages *command.PageFetch
 	// yes is the answer to Inquire and Resume.
 	yes bool
 
@@ -141,6 +147,9 @@ func IsStep(r message.Request) bool {
 
 // Message encodes the step for another node.
 func (s *Step) Message() message.Request {
+	if s.Kind == Pages {
+		return stepRequest(s.appendPagesQuestion(nil))
+	}
 	b := make([]byte, 0, 64+32*len(s.states)+effect.Size(effect.Entry{Effects: s.effects}))
 	b = append(b, byte(s.Kind), flag(s.Plan.Writes), flag(s.Plan.Adds), flag(s.Plan.Rewrites))
 	b = appendID(b, s.id)
@@ -157,13 +166,22 @@ func (s *Step) Message() message.Request {
 	if s.spare > 0 { // only groups need them, which begin with protocol 3
 		b = binary.AppendUvarint(b, uint64(s.spare))
 	}
-	return message.Request{Commands: []message.Args{{[]byte(Name), b}}}
+	return stepRequest(b)
 }
+
+func stepRequest(step []byte) message.Request {
+	return message.Request{Commands: []message.Args{{[]byte(Name), step}}}
+}
+
+var errInvalidStep = api.Errorf(api.CodeBadRequest, "commands: %s: %v", Name, message.ErrInvalid)
 
 // ParseStep is the inverse of [Step.Message]. The step shares the memory of the request.
 func ParseStep(r message.Request) (*Step, error) {
 	d := message.NewDecoder(r.Commands[0][1])
 	kind := Kind(d.Byte())
+	if kind == Pages {
+		return parsePagesQuestion(&d)
+	}
 	writes := d.Byte() != 0
 	adds := d.Byte() != 0
 	rewrites := d.Byte() != 0
@@ -185,7 +203,7 @@ func ParseStep(r message.Request) (*Step, error) {
 	locks := kind == Lock || kind == TryLock
 	invalid := kind == noStep || kind.Local() || spare > maxKeys || spare > 0 && !locks || !onlyClientKeys(states, entry.Effects)
 	if errors.Join(err, d.End()) != nil || invalid {
-		return nil, api.Errorf(api.CodeBadRequest, "commands: %s: %v", Name, message.ErrInvalid)
+		return nil, errInvalidStep
 	}
 	s := newStep(kind, part, id, states, budget, nil)
 	s.Plan.Writes = writes
@@ -222,7 +240,7 @@ func onlyClientKeys(states []command.State, effects []effect.Effect) bool {
 		}
 	}
 	for i := range effects {
-		if _, _, ok := command.SplitKey(effects[i].Key); !ok {
+		if command.NameOf(effects[i].Key) == nil {
 			return false
 		}
 	}
@@ -240,6 +258,9 @@ func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 			s.answers = []command.Answer{{Replies: replies, Err: refusal}}
 		}
 		return nil, nil
+	}
+	if s.Kind == Pages {
+		return []message.Reply{message.Value(s.appendPagesAnswer(nil))}, nil
 	}
 	b := make([]byte, 0, 32+32*len(s.states)+s.fetched())
 	b = append(b, flag(s.yes))
@@ -262,25 +283,34 @@ func (s *Step) Answered(replies []message.Reply, err error) {
 		return
 	}
 	d := message.NewDecoder(replies[0].Bytes)
-	s.yes = d.Byte() != 0
-	s.at = readPosition(&d)
-	for i := range s.states {
-		if s.states[i].Depth != command.Blind {
-			readState(&d, &s.states[i])
-		}
-	}
-	s.DayOffset = nil
-	if d.More() {
-		s.DayOffset = new(d.Signed())
+	if s.Kind == Pages {
+		s.readPagesAnswer(&d)
+	} else {
+		s.readAnswer(&d)
 	}
 	if err := d.End(); err != nil {
 		s.Err = api.Errorf(api.CodeUnavailable, "the answer of partition-%d: %v", s.Partition, err)
 	}
 }
 
+func (s *Step) readAnswer(d *message.Decoder) {
+	s.yes = d.Byte() != 0
+	s.at = readPosition(d)
+	for i := range s.states {
+		if s.states[i].Depth != command.Blind {
+			readState(d, &s.states[i])
+		}
+	}
+	s.DayOffset = nil
+	if d.More() {
+		s.DayOffset = new(d.Signed())
+	}
+}
+
 // appendState appends what a step has fetched of one key.
 func appendState(b []byte, state *command.State) []byte {
-	b = append(b, flag(state.Found), flag(state.Skipped))
+	found := flag(state.Found) + byte(state.Type) // an absent key has the type 0
+	b = append(b, found, flag(state.Skipped))
 	b = binary.AppendUvarint(b, uint64(state.Unread))
 	b = binary.AppendUvarint(b, state.Expires)
 	b = appendPosition(b, state.Version)
@@ -289,7 +319,9 @@ func appendState(b []byte, state *command.State) []byte {
 }
 
 func readState(d *message.Decoder, state *command.State) {
-	state.Found = d.Byte() != 0
+	found := d.Byte()
+	state.Found = found != 0
+	state.Type = valuetype.Type(found - flag(state.Found))
 	state.Skipped = d.Byte() != 0
 	state.Unread = int(d.Unsigned())
 	state.Expires = d.Unsigned()

@@ -194,8 +194,7 @@ func (t *Table) removeIntent(s *Step, x *execute.Execution) {
 func (t *Table) decisionEffects(s *Step, all []effect.Effect) (local []effect.Effect) {
 	s.shares = nil
 	for _, e := range all {
-		_, name, _ := command.SplitKey(e.Key)
-		remote := s.Plan.Remote[string(name)]
+		remote := s.Plan.Remote[string(command.NameOf(e.Key))]
 		if remote == nil {
 			local = append(local, e)
 			continue

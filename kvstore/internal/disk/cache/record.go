@@ -1,6 +1,10 @@
 package cache
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+)
 
 // name identifies an item within a shard.
 type name struct {
@@ -11,7 +15,7 @@ type name struct {
 
 // record is an item in its chain of cells:
 //
-//	hash (4) | found (1) | owner | key size | data size | epoch | LSN | expiry | key | data
+//	hash (4) | type and found (1) | owner | key size | data size | epoch | LSN | expiry | key | data
 //
 // The numbers without a size are varints. With keys and data below 4 GiB, all before the key fits
 // into the first cell.
@@ -32,7 +36,7 @@ func appendHeader(dst []byte, n name, item Item) []byte {
 		found = 1
 	}
 	dst = binary.LittleEndian.AppendUint32(dst, n.hash)
-	dst = append(dst, found)
+	dst = append(dst, byte(item.Type)<<1|found)
 	dst = binary.AppendUvarint(dst, uint64(n.owner))
 	dst = binary.AppendUvarint(dst, uint64(len(n.key)))
 	dst = binary.AppendUvarint(dst, uint64(len(item.Data)))
@@ -50,7 +54,8 @@ func openRecord(c cursor, n name) (record, bool) {
 	owner := Owner(c.uvarint())
 	keyBytes := int(c.uvarint())
 	var head Item
-	head.Found = c.cell.data[hashBytes] == 1
+	head.Found = c.cell.data[hashBytes]&1 == 1
+	head.Type = valuetype.Type(c.cell.data[hashBytes] >> 1)
 	head.Unread = int(c.uvarint())
 	head.Epoch = c.uvarint()
 	head.LSN = c.uvarint()

@@ -240,7 +240,7 @@ func (p *packer) write(g layout.Generation, sum *Sum, w *Write) error {
 	var left current
 	switch w.Effect.Kind {
 	case effect.Set:
-		b, err := p.encode(g, w.Effect.Key, Value{Data: w.Effect.Value, Epoch: w.Epoch, LSN: w.LSN, Expires: w.Effect.Expires})
+		b, err := p.encode(g, w.Effect.Key, Value{Data: w.Effect.Value, Epoch: w.Epoch, LSN: w.LSN, Expires: w.Effect.Expires, Type: w.Effect.Type})
 		if err != nil {
 			return err
 		}

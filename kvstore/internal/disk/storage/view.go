@@ -167,7 +167,7 @@ func (s *Store) read(g layout.Generation, key []byte, b layout.Stored) (Value, e
 	}
 	v := b.WithoutData()
 	v.Data = b[layout.ValueHeader:len(b):len(b)]
-	if b[0] == layout.FormatLarge {
+	if b.Format() == layout.FormatLarge {
 		data, err := s.values.Read(g.Key(key), b.Location())
 		if err != nil {
 			return Value{}, fmt.Errorf("%w: key %q of partition %d: %w", ErrCorrupt, key, g.Partition, err)

@@ -10,7 +10,8 @@
 //	effect = kind (1 byte) | key length | key [ | expiry | value length | value ] [ | epoch | LSN ]
 //
 // with numbers as minimal unsigned varints; a [Delete] has no value. Since protocol 2,
-// the highest bit of the kind marks an effect with a version of its own. Every
+// the highest bit of the kind marks an effect with a version of its own. Since
+// protocol 3, the three bits below it have the type of the value. Every
 // [Entry] has exactly one encoding, hence equal entries are equal bytes on all
 // replicas.
 package effect
@@ -21,6 +22,7 @@ import (
 	"fmt"
 	"math/bits"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 )
 
@@ -37,6 +39,12 @@ const (
 // hasVersion is added to the kind in the encoding of an effect with a Version.
 const hasVersion = 0x80
 
+// The encoding of a kind has the Type above kindBits.
+const (
+	kindBits = 4
+	kindMask = 1<<kindBits - 1
+)
+
 func (k Kind) String() string {
 	switch k {
 	case Set:
@@ -48,9 +56,10 @@ func (k Kind) String() string {
 	}
 }
 
-// Effect is one effect. Key is never empty; Value and Expires belong to a [Set].
+// Effect is one effect. Key is never empty; Type, Value and Expires belong to a [Set].
 type Effect struct {
 	Kind       Kind
+	Type       valuetype.Type
 	Key, Value []byte
 	// Expires is the time on the partition's clock, in milliseconds, from which
 	// on the value reads as absent. 0 means never.
@@ -101,11 +110,11 @@ func Append(dst []byte, e Entry) []byte {
 		if len(o.Key) == 0 || (o.Kind != Set && o.Kind != Delete) {
 			panic(fmt.Sprintf("effect: cannot encode %v of a key of %d bytes", o.Kind, len(o.Key)))
 		}
+		kind := byte(o.Kind) | byte(o.Type)<<kindBits
 		if o.versioned() {
-			dst = append(dst, byte(o.Kind)|hasVersion)
-		} else {
-			dst = append(dst, byte(o.Kind))
+			kind |= hasVersion
 		}
+		dst = append(dst, kind)
 		dst = appendBytes(dst, o.Key)
 		if o.Kind == Set {
 			dst = binary.AppendUvarint(dst, o.Expires)
@@ -199,8 +208,11 @@ var (
 
 // next splits the first effect off b, which must not be empty.
 func next(b []byte) (o Effect, rest []byte, err error) {
-	o.Kind = Kind(b[0] &^ hasVersion)
-	if o.Kind != Set && o.Kind != Delete {
+	o.Kind = Kind(b[0] & kindMask)
+	o.Type = valuetype.Type((b[0] &^ hasVersion) >> kindBits)
+	isSet := o.Kind == Set && o.Type.Valid()
+	isDelete := o.Kind == Delete && o.Type == valuetype.String
+	if !isSet && !isDelete {
 		return Effect{}, nil, errKind
 	}
 	if o.Key, rest, err = cutBytes(b[1:]); err != nil {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -135,9 +136,10 @@ func appendReplies(dst []byte, replies []Reply) []byte {
 }
 
 func appendResult(dst []byte, r *api.Result) []byte {
-	var found byte
+	var found byte // or one more than the type
 	if r.Found {
-		found = 1
+		kind, _ := valuetype.Parse(r.Type)
+		found = 1 + byte(kind)
 	}
 	dst = append(dst, found)
 	dst = binary.AppendVarint(dst, r.Number)
@@ -252,7 +254,7 @@ func (d *Decoder) replies(depth int) []Reply {
 		r := &replies[i]
 		r.Kind = Kind(d.Byte())
 		switch r.Kind {
-		case Nil: // it has no fields
+		case Nil, NilArray: // they have no fields
 		case Status, Bulk, Text, Error, Double, BigNumber:
 			r.Bytes = d.Bytes()
 		case Integer, Boolean:
@@ -269,11 +271,16 @@ func (d *Decoder) replies(depth int) []Reply {
 }
 
 func (d *Decoder) result() *api.Result {
-	return &api.Result{
-		Found:   d.Byte() != 0,
+	found := d.Byte()
+	r := &api.Result{
+		Found:   found != 0,
 		Number:  d.Signed(),
 		TTL:     d.Signed(),
 		Version: string(d.Bytes()),
 		Value:   d.Bytes(),
 	}
+	if found > 1 {
+		r.Type = valuetype.Type(found - 1).String()
+	}
+	return r
 }

@@ -53,6 +53,10 @@ func drawReplies(t *rapid.T, depth int) []Reply {
 			r.Items = drawReplies(t, depth-1)
 		case Result:
 			r.Result = new(rapid.Make[api.Result]().Draw(t, "result"))
+			r.Result.Type = ""
+			if r.Result.Found {
+				r.Result.Type = rapid.SampledFrom([]string{"", "hash", "stream"}).Draw(t, "type")
+			}
 			r.Result.Value = someBytes.Draw(t, "value")
 		}
 	}

@@ -14,7 +14,7 @@ type Args = [][]byte
 // Request is a list of commands that are executed atomically. Its answer is an error, or one [Reply]
 // for each command.
 type Request struct {
-	// ID, if set, makes the primary remember its answer. Only operations can have one.
+	// ID, if set, makes the primary remember its answer. A request with a script cannot have one.
 	ID       *api.RequestID
 	Commands []Args
 	// Database is the database in which the commands begin.

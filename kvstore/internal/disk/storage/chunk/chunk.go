@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/layout"
 )
 
@@ -15,6 +16,7 @@ import (
 //	version (1) | number of items (4) | item ... | CRC32C (4)
 //	item = key length (2) | value length (4) | epoch (8) | LSN (8) | expiry (8) | key | value
 //
+// Since protocol 3, the highest four bits of the value length have the type.
 // Numbers are little-endian. The CRC covers all bytes before it. Package protocol says how
 // to change the format.
 const (
@@ -22,6 +24,7 @@ const (
 	chunkHeader  = 1 + 4
 	chunkTrailer = 4
 	itemHeader   = 2 + 4 + 8 + 8 + 8
+	lengthBits   = 28
 )
 
 // ErrInvalid is returned by [Decode] if the bytes are not a valid chunk.
@@ -54,7 +57,7 @@ func Begin(dst []byte) Writer {
 // Add appends an item.
 func (w *Writer) Add(key []byte, v layout.Value) {
 	b := binary.LittleEndian.AppendUint16(w.buf, uint16(len(key)))
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(v.Data)))
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(v.Data))|uint32(v.Type)<<lengthBits)
 	b = binary.LittleEndian.AppendUint64(b, v.Epoch)
 	b = binary.LittleEndian.AppendUint64(b, v.LSN)
 	b = binary.LittleEndian.AppendUint64(b, v.Expires)
@@ -111,8 +114,10 @@ func cutItem(b []byte) (item layout.Item, rest []byte, ok bool) {
 		return layout.Item{}, nil, false
 	}
 	keyEnd := itemHeader + uint64(binary.LittleEndian.Uint16(b))
-	end := keyEnd + uint64(binary.LittleEndian.Uint32(b[2:]))
-	if end > uint64(len(b)) {
+	length := binary.LittleEndian.Uint32(b[2:])
+	kind := valuetype.Type(length >> lengthBits)
+	end := keyEnd + uint64(length&(1<<lengthBits-1))
+	if end > uint64(len(b)) || !kind.Valid() {
 		return layout.Item{}, nil, false
 	}
 	return layout.Item{
@@ -122,6 +127,7 @@ func cutItem(b []byte) (item layout.Item, rest []byte, ok bool) {
 			Epoch:   binary.LittleEndian.Uint64(b[6:]),
 			LSN:     binary.LittleEndian.Uint64(b[14:]),
 			Expires: binary.LittleEndian.Uint64(b[22:]),
+			Type:    kind,
 		},
 	}, b[end:], true
 }

@@ -9,7 +9,7 @@ func (g Generation) FailsChecksum(key []byte, b Stored) bool {
 	}
 	v := b.WithoutData()
 	v.Data = b[ValueHeader:]
-	return b[0] == FormatSmall && ValueCRC(g.Partition, key, v) != b.CRC()
+	return b.Format() == FormatSmall && ValueCRC(g.Partition, key, v) != b.CRC()
 }
 
 // FlipChangesHashBy reports whether flipping one bit in the header of b adds the difference to

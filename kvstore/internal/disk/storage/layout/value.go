@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/valuelog"
 )
 
@@ -30,13 +31,15 @@ type Value struct {
 	// Expires is when the value expires, on the partition's clock; 0 means never.
 	// The store only keeps it: expired values stay readable until they are deleted.
 	Expires uint64
+	Type    valuetype.Type
 }
 
 // A value is stored in Badger in this format:
 //
 //	format (1) | epoch (8) | LSN (8) | expiry (8) | CRC32C (4) | data
 //
-// The CRC covers the partition, the key, the numbers and the data. The data of a large
+// The upper four bits of the first byte have the type. The CRC covers the partition, the key,
+// the numbers, the data, and a type other than string. The data of a large
 // value are in the value log, and their place is stored instead:
 //
 //	file (4) | offset (4) | length (4)
@@ -44,6 +47,8 @@ const (
 	FormatSmall = 1
 	FormatLarge = 2
 	ValueHeader = 1 + 8 + 8 + 8 + 4
+
+	formatBits = 4
 )
 
 // Threshold is the size from which data are written to the value log. Readers need not know it,
@@ -67,7 +72,11 @@ func ValueCRC(partition uint32, key []byte, v Value) uint32 {
 	binary.LittleEndian.PutUint64(b[20:], v.Expires)
 	crc := crc32.Checksum(b[:], castagnoli)
 	crc = crc32.Update(crc, castagnoli, key)
-	return crc32.Update(crc, castagnoli, v.Data)
+	crc = crc32.Update(crc, castagnoli, v.Data)
+	if v.Type.IsCollection() {
+		crc = crc32.Update(crc, castagnoli, []byte{byte(v.Type)})
+	}
+	return crc
 }
 
 // AppendValue appends the stored form of v to dst. It adds the data of a large value
@@ -78,7 +87,7 @@ func (t Threshold) AppendValue(dst []byte, w *valuelog.Writer, g Generation, key
 	if large {
 		format = FormatLarge
 	}
-	dst = append(dst, format)
+	dst = append(dst, format|byte(v.Type)<<formatBits)
 	dst = binary.LittleEndian.AppendUint64(dst, v.Epoch)
 	dst = binary.LittleEndian.AppendUint64(dst, v.LSN)
 	dst = binary.LittleEndian.AppendUint64(dst, v.Expires)
@@ -113,11 +122,18 @@ type Stored []byte
 
 // Check returns [ErrCorrupt] unless b has the form of a value. It does not verify the checksum.
 func (b Stored) Check() error {
-	if len(b) < ValueHeader || b[0] != FormatSmall && b[0] != FormatLarge || b[0] == FormatLarge && len(b) != ValueHeader+locationBytes {
-		return fmt.Errorf("%w: not a value", ErrCorrupt)
+	if len(b) >= ValueHeader && b.valueType().Valid() {
+		if b.Format() == FormatSmall || b.Format() == FormatLarge && len(b) == ValueHeader+locationBytes {
+			return nil
+		}
 	}
-	return nil
+	return fmt.Errorf("%w: not a value", ErrCorrupt)
 }
+
+// Format returns FormatSmall or FormatLarge, if b is intact.
+func (b Stored) Format() byte { return b[0] & (1<<formatBits - 1) }
+
+func (b Stored) valueType() valuetype.Type { return valuetype.Type(b[0] >> formatBits) }
 
 // Intact reports whether Check finds no error.
 func (b Stored) Intact() bool { return b.Check() == nil }
@@ -126,7 +142,7 @@ const locationBytes = 3 * 4
 
 // Location returns where the data of a large value are. It is empty for others.
 func (b Stored) Location() valuelog.Location {
-	if b[0] != FormatLarge {
+	if b.Format() != FormatLarge {
 		return valuelog.Location{}
 	}
 	return valuelog.Location{
@@ -142,6 +158,7 @@ func (b Stored) WithoutData() Value {
 		Epoch:   binary.LittleEndian.Uint64(b[1:]),
 		LSN:     binary.LittleEndian.Uint64(b[9:]),
 		Expires: binary.LittleEndian.Uint64(b[17:]),
+		Type:    b.valueType(),
 	}
 }
 
@@ -158,5 +175,5 @@ type Hasher struct{ buf []byte }
 // the header.
 func (h *Hasher) Hash(b Stored, key []byte) uint64 {
 	h.buf = append(append(h.buf[:0], b[1:ValueHeader]...), key...)
-	return xxhash.Sum64(h.buf)
+	return xxhash.Sum64(h.buf) + uint64(b.valueType())
 }

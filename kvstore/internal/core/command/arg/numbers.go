@@ -1,0 +1,92 @@
+package arg
+
+import (
+	"bytes"
+	"errors"
+	"math/big"
+	"strconv"
+)
+
+// Errors in the words of Redis.
+var (
+	ErrNotInteger = Refuse("value is not an integer or out of range")
+	ErrNotFloat   = Refuse("value is not a valid float")
+	errInfinite   = Refuse("increment would produce NaN or Infinity")
+)
+
+// Integer parses a number. Like Redis, it refuses a plus sign and leading zeros.
+func Integer(text []byte) (int64, error) {
+	if len(text) > len("-9223372036854775808") {
+		return 0, ErrNotInteger
+	}
+	n, err := strconv.ParseInt(string(text), 10, 64)
+	if err != nil {
+		return 0, ErrNotInteger
+	}
+	digits := bytes.TrimPrefix(text, []byte("-"))
+	leadingZero := len(text) > 1 && digits[0] == '0'
+	if text[0] == '+' || leadingZero {
+		return 0, ErrNotInteger
+	}
+	return n, nil
+}
+
+// Redis adds floats as the long double of x86, and prints 17 decimals. So 0.1 and 0.2 make 0.3.
+const (
+	floatBits                = 64
+	minExponent, maxExponent = -16444, 16384
+	floatDecimals            = 17
+	maxFloatText             = 5 << 10
+)
+
+// LongDouble accepts what strtold of C does, except NaN and leading spaces.
+func LongDouble(text []byte) (*big.Float, error) {
+	if len(text) == 0 || len(text) >= maxFloatText {
+		return nil, ErrNotFloat
+	}
+	text = bytes.ToLower(text)
+	digits := text
+	if text[0] == '-' || text[0] == '+' {
+		digits = text[1:]
+	}
+	base := 10
+	switch {
+	case string(digits) == "inf", string(digits) == "infinity":
+		return new(big.Float).SetInf(text[0] == '-'), nil
+	case bytes.HasPrefix(digits, []byte("0x")) && !bytes.Contains(digits, []byte("_")):
+		base = 0
+	case bytes.Contains(digits, []byte("p")):
+		return nil, ErrNotFloat
+	}
+	f, _, err := big.ParseFloat(string(text), base, floatBits, big.ToNearestEven)
+	if errors.Is(err, strconv.ErrRange) { // zero may have any exponent
+		f, _, err = big.ParseFloat(string(bytes.TrimRight(text, "0123456789"))+"99999", base, floatBits, big.ToNearestEven)
+	}
+	if err != nil || f.IsInf() || f.MantExp(nil) > maxExponent || f.MantExp(nil) < minExponent {
+		return nil, ErrNotFloat
+	}
+	return f, nil
+}
+
+// FormatSum returns the text of the sum of two results of [LongDouble]. It changes f.
+func FormatSum(f, delta *big.Float) ([]byte, error) {
+	if f.IsInf() || delta.IsInf() {
+		return nil, errInfinite
+	}
+	f.Add(f, delta)
+	if f.MantExp(nil) > maxExponent {
+		return nil, errInfinite
+	}
+	return formatFloat(f), nil
+}
+
+// formatFloat prints a number without trailing zeros, and zero without a sign.
+func formatFloat(f *big.Float) []byte {
+	text := f.Append(nil, 'f', floatDecimals)
+	text = bytes.TrimRight(text, "0")
+	text = bytes.TrimSuffix(text, []byte("."))
+	if string(text) == "-0" {
+		return text[1:]
+	}
+	return text
+}

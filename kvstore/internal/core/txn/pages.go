@@ -1,0 +1,100 @@
+package txn
+
+import (
+	"encoding/binary"
+
+	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// A fetch brings only the head of a collection, because no partition knows which pages the commands
+// will need. So the evaluation in the home asks for them as it goes. The step waits for no key, so
+// it adds no deadlock.
+
+var errUnlocked = api.Errorf(api.CodeUnavailable, "a collection has changed under its lock, and the transaction was not executed: retry")
+
+// remotePages has the pages that one evaluation has fetched. It implements [command.RemotePages].
+type remotePages struct {
+	cluster Cluster
+	// errChanged is returned if a head is no longer the fetched one.
+	errChanged error
+	fetched    map[remotePage][]byte
+}
+
+type remotePage struct {
+	head *command.State
+	id   collection.PageID
+}
+
+func (r *remotePages) Page(part uint32, head *command.State, id collection.PageID, hint *collection.Hint) ([]byte, error) {
+	wanted := remotePage{head: head, id: id}
+	if data, found := r.fetched[wanted]; found {
+		return data, nil
+	}
+	s := pagesStep(part, &command.PageFetch{Head: head.Key, Version: head.Version, ID: id, Hint: hint.Append(nil)})
+	r.cluster.Do(s)
+	if s.Err != nil {
+		return nil, s.Err
+	}
+	if s.pages.Changed {
+		return nil, r.errChanged
+	}
+	if r.fetched == nil {
+		r.fetched = map[remotePage][]byte{}
+	}
+	for _, page := range s.pages.Pages {
+		r.fetched[remotePage{head: head, id: page.ID}] = page.Data
+	}
+	return r.fetched[wanted], nil
+}
+
+func pagesStep(part uint32, fetch *command.PageFetch) *Step {
+	return &Step{Kind: Pages, Partition: part, Plan: new(command.FetchPages(fetch)), pages: fetch}
+}
+
+func (s *Step) appendPagesQuestion(b []byte) []byte {
+	b = append(b, byte(Pages))
+	b = binary.AppendUvarint(b, uint64(s.Partition))
+	b = message.AppendBytes(b, s.pages.Head)
+	b = appendPosition(b, s.pages.Version)
+	b = binary.AppendUvarint(b, s.pages.ID.Generation)
+	b = binary.AppendUvarint(b, s.pages.ID.Number)
+	return message.AppendBytes(b, s.pages.Hint)
+}
+
+// parsePagesQuestion reads what follows the kind.
+func parsePagesQuestion(d *message.Decoder) (*Step, error) {
+	part := uint32(d.Unsigned())
+	fetch := &command.PageFetch{
+		Head:    d.Bytes(),
+		Version: readPosition(d),
+		ID:      collection.PageID{Generation: d.Unsigned(), Number: d.Unsigned()},
+		Hint:    d.Bytes(),
+	}
+	_, name, ofClient := command.SplitKey(fetch.Head)
+	if d.End() != nil || !ofClient || command.CheckKey(name) != nil {
+		return nil, errInvalidStep
+	}
+	return pagesStep(part, fetch), nil
+}
+
+func (s *Step) appendPagesAnswer(b []byte) []byte {
+	b = append(b, flag(s.pages.Changed))
+	b = binary.AppendUvarint(b, uint64(len(s.pages.Pages)))
+	for _, page := range s.pages.Pages {
+		b = binary.AppendUvarint(b, page.ID.Number)
+		b = message.AppendBytes(b, page.Data)
+	}
+	return b
+}
+
+func (s *Step) readPagesAnswer(d *message.Decoder) {
+	s.pages.Changed = d.Byte() != 0
+	s.pages.Pages = make([]collection.Page, d.Count())
+	for i := range s.pages.Pages {
+		id := collection.PageID{Generation: s.pages.ID.Generation, Number: d.Unsigned()}
+		s.pages.Pages[i] = collection.Page{ID: id, Data: d.Bytes()}
+	}
+}

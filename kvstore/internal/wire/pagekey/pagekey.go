@@ -1,0 +1,66 @@
+// Package pagekey has the stored keys of the pages of collections, and of their markers.
+//
+// A marker says that a generation has pages. It outlives the head, so that the pages can be found and
+// deleted after a write that has not read the head.
+//
+//	page   = PageSpace   | length of the head's key (2) | the head's stored key | generation (8) | number
+//	marker = MarkerSpace | length of the head's key (2) | the head's stored key | generation (8)
+//
+// The number is a varint, and the others are big-endian.
+package pagekey
+
+import (
+	"encoding/binary"
+
+	"github.com/skshohagmiah/clusterkit/internal/collection"
+)
+
+// The key spaces.
+const (
+	PageSpace   = 5
+	MarkerSpace = 6
+)
+
+// Abandoned is the value of a marker whose head is known to be gone. Other markers are empty.
+const Abandoned = "abandoned"
+
+const (
+	headerBytes     = 1 + 2
+	generationBytes = 8
+)
+
+// Is reports whether a stored key is that of a page or a marker.
+func Is(key []byte) bool { return key[0] == PageSpace || key[0] == MarkerSpace }
+
+// Page returns the key of a page. head is the stored key of its collection.
+func Page(head []byte, id collection.PageID) []byte {
+	return binary.AppendUvarint(Prefix(head, id.Generation), id.Number)
+}
+
+// Prefix returns the beginning of the keys of all pages of a generation.
+func Prefix(head []byte, generation uint64) []byte { return inSpace(PageSpace, head, generation) }
+
+// Marker returns the key of the marker of a generation.
+func Marker(head []byte, generation uint64) []byte { return inSpace(MarkerSpace, head, generation) }
+
+func inSpace(space byte, head []byte, generation uint64) []byte {
+	key := make([]byte, 0, headerBytes+len(head)+generationBytes+binary.MaxVarintLen32)
+	key = append(key, space)
+	key = binary.BigEndian.AppendUint16(key, uint16(len(head)))
+	key = append(key, head...)
+	return binary.BigEndian.AppendUint64(key, generation)
+}
+
+// Split is the inverse of [Page] and [Marker]. The number of a marker is 0.
+func Split(key []byte) (head []byte, id collection.PageID, ok bool) {
+	if len(key) < headerBytes || !Is(key) {
+		return nil, id, false
+	}
+	headEnd := headerBytes + int(binary.BigEndian.Uint16(key[1:]))
+	if len(key) < headEnd+generationBytes {
+		return nil, id, false
+	}
+	id.Generation = binary.BigEndian.Uint64(key[headEnd:])
+	id.Number, _ = binary.Uvarint(key[headEnd+generationBytes:])
+	return key[headerBytes:headEnd], id, true
+}
