@@ -24,8 +24,11 @@ type WatchEvent struct {
 // in a [ScanItem].
 type Change struct {
 	Key []byte `json:"-"`
-	// Value is the new value, and nil if Deleted is set.
-	Value   []byte `json:"-"`
+	// Value is the new value, and nil if Deleted or Type is set.
+	Value []byte `json:"-"`
+	// Type is set if the key is now a collection, as in [Result.Type]. The change does not say which
+	// elements have changed.
+	Type    string `json:"type,omitempty"`
 	Deleted bool   `json:"deleted,omitempty"`
 	// Version is that of the new value, or of the deletion. The changes of one batch in one
 	// partition have the same version, and those of a key never fall.
@@ -53,7 +56,7 @@ type changeJSON struct {
 func (c Change) MarshalJSON() ([]byte, error) {
 	j := changeJSON{plainChange: plainChange(c)}
 	j.Key, j.KeyBase64 = Text(c.Key)
-	if !c.Deleted {
+	if !c.Deleted && c.Type == "" {
 		j.Value, j.ValueBase64 = Text(c.Value)
 	}
 	return Marshal(j)

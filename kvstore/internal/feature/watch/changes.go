@@ -227,9 +227,13 @@ func (a *changesAnswer) add(entry partition.Entry, wanted *prefixes) (size int, 
 		change := api.Change{
 			Database: database,
 			Key:      bytes.Clone(key),
-			Value:    bytes.Clone(e.Value),
 			Deleted:  e.Kind == effect.Delete,
 			Version:  command.Version(e.VersionIn(a.To)),
+		}
+		if e.Type.IsCollection() {
+			change.Type = e.Type.String()
+		} else {
+			change.Value = bytes.Clone(e.Value)
 		}
 		if e.Version.LSN != 0 {
 			change.Entry = entry.LSN
