@@ -11,6 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/program"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/script"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status"
@@ -27,13 +28,14 @@ type features struct {
 	migrations *migrations.Service
 	keys       *keyspace.Keyspace
 	watches    *watch.Watcher
+	broker     *pubsub.Broker
 	locks      *lock.Locks
 	program    *program.Host
 }
 
 // open starts all features. One that uses another comes after it. The caller closes them before the
 // core, even after an error. A feature with settings takes them from the options.
-func (f *features) open(c *core.Core, _ Options) error {
+func (f *features) open(c *core.Core, o Options) error {
 	f.add(script.New(c))
 
 	scans, err := scan.New(c)
@@ -60,6 +62,16 @@ func (f *features) open(c *core.Core, _ Options) error {
 	f.watches = watch.New(c)
 	f.add(f.watches)
 
+	events, err := o.keyspaceEvents()
+	if err != nil {
+		return err
+	}
+	f.broker, err = pubsub.New(c, f.watches, events)
+	if err != nil {
+		return err
+	}
+	f.add(f.broker)
+
 	f.locks = lock.New(c)
 	f.add(f.locks)
 
@@ -70,6 +82,15 @@ func (f *features) open(c *core.Core, _ Options) error {
 	f.add(f.program)
 
 	return nil
+}
+
+// keyspaceEvents parses [Options.NotifyKeyspaceEvents].
+func (o Options) keyspaceEvents() (pubsub.Events, error) {
+	events, err := pubsub.ParseEvents(o.NotifyKeyspaceEvents)
+	if err != nil {
+		return events, errOption("NotifyKeyspaceEvents", "%q: %w", o.NotifyKeyspaceEvents, err)
+	}
+	return events, nil
 }
 
 func (f *features) add(opened feature.Feature) { f.all = append(f.all, opened) }

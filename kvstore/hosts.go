@@ -67,6 +67,9 @@ func (o Options) Validate() error {
 	if _, err := hostport.ParseNames(o.HostNames); err != nil {
 		return errOption("HostNames", "%w", err)
 	}
+	if _, err := o.keyspaceEvents(); err != nil {
+		return err
+	}
 	_, _, err := redisAdvertised(o)
 	return err
 }

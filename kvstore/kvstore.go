@@ -83,6 +83,9 @@ type Options struct {
 	Anonymous bool
 	// AllowFlush allows Redis clients to delete all keys with FLUSHALL.
 	AllowFlush bool
+	// NotifyKeyspaceEvents selects the keyspace notifications for the subscribers of this node, with
+	// the letters of Redis, such as "KEA". CONFIG SET replaces it for all nodes. Default: none.
+	NotifyKeyspaceEvents string
 	// MemoryBudget is the memory in bytes with which the node plans, at least 128 MiB. Its caches
 	// grow to half of what exceeds 192 MiB, and are outside Go's heap and GOMEMLIMIT. Default: a
 	// quarter of the memory of the container, or else of the machine.
@@ -323,6 +326,7 @@ func (n *Node) prepareRedis(o Options) {
 		Recovered:   n.core.Router.Recovered,
 		Store:       n.core.Router,
 		Keyspace:    n.features.keys,
+		Broker:      n.features.broker,
 		Capacity:    n.features.status,
 		AllowFlush:  o.AllowFlush,
 		Advertised:  o.RedisAdvertiseAddr != "",

@@ -336,6 +336,9 @@ func TestAgainstRedisCoversAllCommands(t *testing.T) {
 		for _, name := range withoutForms {
 			used[name] = true
 		}
+		for _, s := range steps(strings.ReplaceAll(strings.Join(channelScripts, ";"), "|", ";")) {
+			used[s.name()] = true
+		}
 		for _, s := range steps(strings.Join(slices.Concat(formsOnKeys, otherRedisForms), ";")) {
 			used[s.name()] = true
 		}

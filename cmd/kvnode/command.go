@@ -133,7 +133,7 @@ var settings = map[string]string{
 	"Config.LeaseDuration": "LEASE_DURATION", "BootstrapPartitionCount": "BOOTSTRAP_PARTITION_COUNT",
 	"NodeID": "NODE_ID", "NodeName": "NODE_NAME", "HTTPAddr": "HTTP_ADDR", "RaftAddr": "RAFT_ADDR",
 	"JoinAddr": "JOIN_ADDR", "DataDir": "DATA_DIR", "AdvertiseAddr": "ADVERTISE_ADDR", "Bootstrap": "BOOTSTRAP", "Services": "RESP_ADDR", "Token": "JOIN_TOKEN", "Zone": "ZONE", "Weight": "WEIGHT",
-	"HostNames": "HOST_NAMES", "RedisAddr": "RESP_ADDR", "RedisAdvertiseAddr": "RESP_ADVERTISE_ADDR",
+	"HostNames": "HOST_NAMES", "RedisAddr": "RESP_ADDR", "RedisAdvertiseAddr": "RESP_ADVERTISE_ADDR", "NotifyKeyspaceEvents": "NOTIFY_KEYSPACE_EVENTS",
 	"SetReplicationFactor": "kvctl cluster set --replication-factor", "SetMinInSync": "kvctl cluster set --min-in-sync", "SetWeight": "kvctl node weight",
 }
 

@@ -88,6 +88,7 @@ func (c *config) register(f *pflag.FlagSet) {
 	f.BoolVar(&c.store.Anonymous, "anonymous", false, "let clients in without TLS and credentials. Only for ports that trusted machines alone can reach (default: true on loopback)")
 	f.BoolVar(&c.control.Insecure, "insecure", false, "experiments only: use neither TLS nor a token, so that every machine on the network can change the cluster")
 	f.BoolVar(&c.store.AllowFlush, "allow-flush", false, "let Redis clients delete all keys with FLUSHALL and FLUSHDB")
+	f.StringVar(&c.store.NotifyKeyspaceEvents, "notify-keyspace-events", "", "keyspace notifications for the Redis clients that subscribe on this node, in the letters of Redis, such as KEA; CONFIG SET changes it for all nodes (default: none)")
 	f.BoolVar(&c.control.Companion, "companion", true, "run a small second process, which tells the other nodes at once when this one has crashed or was killed; without it, they wait for a second")
 	f.DurationVar(&c.store.SlowRequest, "slow-request", time.Second, "log requests that take this long, at most one per second; 0: never")
 	f.TextVar(&c.LogLevel, "log-level", &c.LogLevel, "lowest `level` to log: debug, info, warn or error")

@@ -75,8 +75,8 @@ func matchClass(p []byte, c byte) (size int, ok bool) {
 	return min(i+1, len(p)), ok != negated
 }
 
-// literalPrefix returns the bytes that all keys begin with that match the pattern.
-func literalPrefix(pattern []byte) string {
+// LiteralPrefix returns the bytes that all keys begin with that match the pattern.
+func LiteralPrefix(pattern []byte) string {
 	var prefix []byte
 	for i := 0; i < len(pattern) && pattern[i] != '*' && pattern[i] != '?' && pattern[i] != '['; i++ {
 		if pattern[i] == '\\' && i+1 < len(pattern) {

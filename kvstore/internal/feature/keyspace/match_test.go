@@ -84,7 +84,7 @@ func TestMatchAnswersLikeRedis(t *testing.T) {
 		pattern := []byte(word(letters+"ab***[[]--", 8))
 		want, err := c.Keys(t.Context(), string(pattern)).Result()
 		slices.Sort(want)
-		prefix := []byte(literalPrefix(pattern))
+		prefix := []byte(LiteralPrefix(pattern))
 		got := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !Match(pattern, []byte(key)) })
 		if err != nil || !slices.Equal(got, want) {
 			t.Fatalf("%q matches %q, and in Redis %q, %v", pattern, got, want, err)

@@ -77,7 +77,7 @@ func prefixesToRead(allowed []string, pattern []byte) (read []string) {
 	if len(allowed) == 0 {
 		allowed = []string{""}
 	}
-	literal := literalPrefix(pattern)
+	literal := LiteralPrefix(pattern)
 	for _, p := range slices.Sorted(slices.Values(allowed)) {
 		if strings.HasPrefix(literal, p) {
 			p = literal

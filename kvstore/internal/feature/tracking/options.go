@@ -15,6 +15,8 @@ type Options struct {
 	OptIn, OptOut bool
 	// NoLoop leaves out the client's own writes.
 	NoLoop bool
+	// Redirect, if set, is the ID of the connection that gets the invalidations.
+	Redirect *int64
 }
 
 // refuse returns the error for a wrong command. Where Redis has that error too, it has the same
@@ -39,8 +41,15 @@ func ParseOptions(a message.Args) (o Options, err error) {
 				o.Prefixes = append(o.Prefixes, string(a[0]))
 			}
 		case command.Is(a[0], "REDIRECT") && len(a) > 1:
-			return o, refuse("REDIRECT is not supported, because it needs publish/subscribe: " +
-				"send HELLO 3, and read the invalidations on this connection")
+			a = a[1:]
+			if o.Redirect != nil {
+				return o, refuse("A client can only redirect to a single other client")
+			}
+			id, err := command.Integer(a[0])
+			if err != nil {
+				return o, err
+			}
+			o.Redirect = &id
 		default:
 			return o, command.ErrSyntax
 		}

@@ -27,12 +27,18 @@ func (c *client) check(cmd *row, a args) error {
 		return errUnknown(a)
 	}
 	switch err := cmd.checkArgs(a); {
-	case err != nil || c.server.opts.Authenticate == nil || cmd.traits&open != 0:
+	case err != nil:
 		return err
+	case c.onlySubscribes() && cmd.traits&whileSubscribed == 0:
+		return errSubscribed(*fullName(cmd, a))
+	case c.server.opts.Authenticate == nil || cmd.traits&open != 0:
+		return nil
 	case c.session == nil:
 		return errNoAuth
 	case cmd.run == nil && c.transaction == nil, cmd.Keys.Counted:
 		return nil // the store checks the rights
+	case cmd.traits&onChannels != 0:
+		return nil // the broker does
 	default:
 		return cmd.Allow(c.session, a)
 	}
@@ -75,10 +81,22 @@ func (c *client) logIn(name, token string) error {
 	if c.tracking != nil {
 		c.tracking.SetRights(session)
 	}
-	// The next read replaces the deadline for the login.
-	c.conn.idleTimeout, c.conn.readDeadline = c.server.opts.IdleTimeout, time.Time{}
+	c.subscriptions.SetRights(session)
+	c.chooseIdleTimeout()
 	return nil
 }
+
+// logOut gives the connection the rights of a new one.
+func (c *client) logOut() {
+	c.session = nil
+	c.caller.Rights = nil
+	if c.needsLogin() {
+		c.in.Limit = input.ReadBuffer
+	}
+	c.chooseIdleTimeout()
+}
+
+func (c *client) needsLogin() bool { return c.server.opts.Authenticate != nil && c.session == nil }
 
 // viewer is a client that asks about other clients. An administrator sees all of them, as does every
 // client of a node without users. Any other user sees only its own.

@@ -117,8 +117,7 @@ func (c *client) sendUnsent() error {
 // since lastRead.
 func (c *client) readAhead(lastRead time.Time) (arrived bool) {
 	s := c.conn
-	needsLogin := c.server.opts.Authenticate != nil && c.session == nil
-	if s.stopping.Load() || needsLogin {
+	if s.stopping.Load() || c.needsLogin() {
 		return false
 	}
 	end := time.Now().Add(readTurn)

@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/layout"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/subscription"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -72,6 +73,13 @@ type client struct {
 	session Session
 	// tracking is nil unless CLIENT TRACKING is on.
 	tracking *tracked
+	// redirected has the invalidations that tracking connections have redirected to this one.
+	redirected tracking.Mailbox
+	// subscriptions is nil until the first command about them.
+	subscriptions *subscription.Set
+	// publications are the messages that are on their way. publisher is set after the first one.
+	publications []publication
+	publisher    bool
 
 	// These are for SLOWLOG and CLIENT LIST.
 	origin   origin
@@ -88,6 +96,9 @@ type answer struct {
 	placed   route.Placed
 	// divisible is set for a command that runs in parts if it is too large as a whole.
 	divisible bool
+	// publishes is set for a request that may publish, until it has ended. outgoing is set for a PUBLISH.
+	publishes bool
+	outgoing  *outgoing
 	// key is that of the request, and exec its transaction.
 	key  []byte
 	exec *transaction
@@ -118,7 +129,9 @@ func (c *client) serve() {
 			c.answers = nil
 		}
 		c.in.Release()
-		c.counted.SetIdle(time.Now())
+		if !c.mayStaySilent() { // else it must not make room for a new client
+			c.counted.SetIdle(time.Now())
+		}
 		if err := c.in.Fill(); err != nil && !errors.Is(err, errInterrupted) {
 			return
 		}
@@ -129,6 +142,7 @@ func (c *client) serve() {
 
 // takeCommands executes or queues the commands that have arrived.
 func (c *client) takeCommands() {
+	c.push() // a message precedes the answer to a PING that was sent after it
 	for n := 1; !c.quit && !c.broken && !c.overflowed; n++ {
 		if !c.next() && !c.awaitRest() {
 			return
@@ -164,7 +178,7 @@ func (c *client) queue(a answer) {
 	if t := c.tracking; t != nil {
 		a.writes, t.writes = t.writes, nil
 	}
-	if len(c.answers) == 0 && a.commands == nil {
+	if len(c.answers) == 0 && a.commands == nil && a.outgoing == nil {
 		c.send(a)
 		c.held = 0
 		return
@@ -181,17 +195,20 @@ func (c *client) queue(a answer) {
 
 // send waits for an answer, and encodes it.
 func (c *client) send(a answer) {
-	writes, start := a.writes, a.start
 	waits := a.placed != nil && !a.placed.Done()
-	if a.placed != nil {
-		a = c.wait(a)
+	c.resolve(&a)
+	if len(c.publications) > 0 {
+		c.countReceivers()
 	}
-	c.noteEnd(start, a.exec, waits)
+	if a.outgoing != nil && a.err == nil {
+		a.reply = a.outgoing.receivers
+	}
+	c.noteEnd(a.start, a.exec, waits)
 	if a.err != nil {
 		a.reply = c.failure(a.err, a.key)
 	}
-	if writes != nil {
-		writes.End(a.reply)
+	if a.writes != nil {
+		a.writes.End(a.reply)
 	}
 	if redisWouldExecute(a.reply) {
 		c.logRefusal(a.reply)
@@ -203,11 +220,23 @@ func (c *client) send(a answer) {
 	c.encode(&a.reply)
 }
 
+// resolve waits for the store, and starts to publish the messages of an answer. The earlier answers are
+// resolved. A second call does nothing.
+func (c *client) resolve(a *answer) {
+	if a.placed != nil {
+		*a = c.wait(*a)
+	}
+	if a.publishes {
+		a.publishes = false
+		c.publishAfter(a)
+	}
+}
+
 // wait returns the answer of the store. A panic fails only this answer.
 func (c *client) wait(a answer) (known answer) {
 	defer func() {
 		if value := recover(); value != nil {
-			known = answer{err: c.server.opts.Recovered(value)}
+			known = answer{err: c.server.opts.Recovered(value), publishes: a.publishes, writes: a.writes, start: a.start}
 		}
 	}()
 	replies, err := a.placed.Wait()

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 )
 
 // maxShownName limits the names of clients and of their libraries in reports.
@@ -31,8 +32,11 @@ type connectionState struct {
 	session  Session
 	database int
 	// queued is the number of commands in the transaction, or -1 outside of one.
-	queued             int
-	version3, tracking bool
+	queued   int
+	version3 bool
+	// redirection is the reply of CLIENT GETREDIR.
+	redirection   int64
+	subscriptions pubsub.Counts
 }
 
 // noteOpen records a new connection, before other clients can see it.
@@ -52,7 +56,9 @@ func (c *client) publishState() {
 		database: c.caller.Database,
 		queued:   -1,
 		version3: c.version3,
-		tracking: c.tracking != nil,
+
+		redirection:   c.redirection(),
+		subscriptions: c.subscriptions.Counts(),
 	}
 	if c.transaction != nil {
 		state.queued = len(c.transaction.commands)
@@ -82,11 +88,11 @@ func (c *client) clientInfo() reply {
 
 // clientList implements CLIENT LIST [TYPE type | ID id...], for the connections that the client may see.
 func (c *client) clientList(filter args) (reply, error) {
+	c.publishState()
 	clients, err := c.server.findClients(filter)
 	if err != nil {
 		return reply{}, err
 	}
-	c.publishState()
 	viewer := c.viewer()
 	var lines strings.Builder
 	for i, other := range clients {
@@ -131,12 +137,19 @@ func (s *Server) allClients() []*client {
 func (s *Server) clientsOfType(name []byte) ([]*client, error) {
 	switch strings.ToLower(string(excerpt(name, 128))) {
 	case "normal":
-		return s.allClients(), nil
-	case "master", "replica", "slave", "pubsub":
+		return slices.DeleteFunc(s.allClients(), (*client).showsSubscriptions), nil
+	case "pubsub":
+		return slices.DeleteFunc(s.allClients(), func(c *client) bool { return !c.showsSubscriptions() }), nil
+	case "master", "replica", "slave":
 		return nil, nil
 	default:
 		return nil, refusal(fmt.Sprintf("ERR Unknown client type '%s'", excerpt(name, 128)))
 	}
+}
+
+// showsSubscriptions reports whether the published state has subscriptions. Any task may call it.
+func (c *client) showsSubscriptions() bool {
+	return c.activity.state.Load().subscriptions != pubsub.Counts{}
 }
 
 func (s *Server) clientsWithIDs(ids args) ([]*client, error) {
@@ -153,7 +166,7 @@ func (s *Server) clientsWithIDs(ids args) ([]*client, error) {
 
 // infoFormat has the fields of Redis 7.0 in their order, and the two for the library from 7.2. Parsers
 // expect them all, so those without a meaning here are constant.
-const infoFormat = "id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=%d flags=%s db=%d sub=0 psub=0 ssub=0 multi=%d " +
+const infoFormat = "id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d " +
 	"qbuf=0 qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=%d events=r " +
 	"cmd=%s user=%s redir=%d resp=%d lib-name=%s lib-ver=%s\n"
 
@@ -164,17 +177,21 @@ func (c *client) infoLine(state *connectionState) string {
 	age := (now - c.origin.opened) / time.Second
 	idle := (now - lastInput) / time.Second
 	user := cmp.Or(userOf(state.session).Name, "default")
-	flags, redirect, protocol := "", -1, 2
+	flags, protocol := "", 2
+	counts := state.subscriptions
+	if counts != (pubsub.Counts{}) {
+		flags += "P"
+	}
 	if state.queued >= 0 {
 		flags += "x"
 	}
-	if state.tracking {
+	if state.redirection >= 0 {
 		flags += "t"
-		redirect = 0
 	}
 	if state.version3 {
 		protocol = 3
 	}
-	return fmt.Sprintf(infoFormat, c.id, c.origin.remote, c.origin.local, state.name, age, idle, cmp.Or(flags, "N"), state.database, state.queued,
-		c.conn.accounted(), *c.activity.lastCommand.Load(), user, redirect, protocol, state.library.name, state.library.version)
+	return fmt.Sprintf(infoFormat, c.id, c.origin.remote, c.origin.local, state.name, age, idle, cmp.Or(flags, "N"), state.database,
+		counts[pubsub.Channel], counts[pubsub.Pattern], counts[pubsub.Shard], state.queued,
+		c.conn.accounted(), *c.activity.lastCommand.Load(), user, state.redirection, protocol, state.library.name, state.library.version)
 }

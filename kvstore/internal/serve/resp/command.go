@@ -8,6 +8,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/slowlog"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/subscription"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -33,6 +34,13 @@ const (
 	immediate
 	// overtakes marks commands that need not wait for the answers to earlier ones.
 	overtakes
+	// whileSubscribed commands may be sent in version 2 by a connection with subscriptions.
+	whileSubscribed
+	// onChannels marks the commands of publish/subscribe. Some of them also have one of the next traits.
+	onChannels
+	// publishes marks those that send a message, and subscribes those that change the subscriptions.
+	publishes
+	subscribes
 )
 
 func own(name string, arity int, op api.Op, run func(*client, args) (reply, error), t traits) row {
@@ -40,7 +48,7 @@ func own(name string, arity int, op api.Op, run func(*client, args) (reply, erro
 }
 
 // commandTable returns all commands by name.
-func commandTable() map[string]*row {
+func commandTable(withChannels bool) map[string]*row {
 	rows := []row{
 		own("scan", -2, api.OpGet, (*client).scan, 0),
 		own("keys", 2, api.OpGet, (*client).keys, 0),
@@ -55,12 +63,13 @@ func commandTable() map[string]*row {
 		{command.Spec{Name: "watch", Arity: -2, Keys: command.Keys{First: 1, Last: -1, Step: 1}}, (*client).watch, immediate},
 		own("unwatch", 1, "", (*client).unwatch, overtakes),
 
-		own("ping", -1, "", (*client).ping, overtakes),
+		own("ping", -1, "", (*client).ping, overtakes|whileSubscribed),
 		own("echo", 2, "", (*client).echo, overtakes),
 		own("time", 1, "", (*client).now, 0),
 		own("script", -2, "", (*client).script, 0),
 		own("config", -2, "", (*client).config, 0),
-		own("quit", -1, "", (*client).bye, open|immediate),
+		own("quit", -1, "", (*client).bye, open|immediate|whileSubscribed),
+		own("reset", 1, "", (*client).reset, open|immediate|whileSubscribed),
 		own("auth", -2, "", (*client).auth, open),
 		own("hello", -1, "", (*client).hello, open),
 		own("client", -2, "", (*client).self, overtakes),
@@ -71,6 +80,9 @@ func commandTable() map[string]*row {
 		own("info", -1, "", (*client).info, 0),
 		own("slowlog", -2, "", (*client).slowLogCommand, 0),
 		own("cluster", -2, "", (*client).cluster, 0),
+	}
+	if withChannels {
+		rows = append(rows, channelCommands()...)
 	}
 	for spec := range command.All() {
 		if !spec.Internal() {
@@ -92,7 +104,8 @@ var subcommands = map[string]map[string]*int{
 	},
 	"cluster": {"keyslot": new(3), "myid": new(2), "slots": new(2), "shards": new(2), "nodes": new(2), "info": new(2)},
 	"command": {"count": new(2), "info": new(-2), "docs": new(-2), "getkeys": new(-3)},
-	"config":  {"get": new(-3)},
+	"config":  {"get": new(-3), "set": new(-4)},
+	"pubsub":  subscription.Subcommands,
 	"script":  scripting.Subcommands,
 	"slowlog": slowlog.Subcommands,
 }
@@ -129,6 +142,8 @@ func (r *row) describe() reply {
 		flags = "readonly noscript movablekeys"
 	case r.Writes():
 		flags = "write denyoom fast"
+	case r.traits&onChannels != 0:
+		flags = "pubsub loading stale fast"
 	case r.lists():
 		flags = "readonly"
 	case r.run != nil:

@@ -317,7 +317,7 @@ func TestCommands(t *testing.T) {
 			COMMAND LIST       | -ERR unknown subcommand 'LIST'. Try COMMAND HELP.
 			SORT k             | -UNSUPPORTED unknown command 'SORT': Redis has it, but this server does not
 			CONFIG GET max*y   | ["maxmemory" "0" "maxmemory-policy" "noeviction"]
-			CONFIG SET a b     | -UNSUPPORTED unknown subcommand 'SET': Redis has it, but this server does not
+			CONFIG SET a b     | -UNSUPPORTED Unknown option or number of arguments for CONFIG SET - 'a': this server can set only notify-keyspace-events
 			LONGERTHANANYCOMMANDIS | -ERR unknown command 'LONGERTHANANYCOMMANDIS', with args beginning with:
 			GET                | -ERR wrong number of arguments for 'get' command`,
 		"cluster": `

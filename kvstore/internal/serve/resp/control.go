@@ -20,13 +20,15 @@ import (
 const version = "7.4.0"
 
 func (c *client) ping(a args) (reply, error) {
-	switch len(a) {
-	case 1:
-		return message.Word("PONG"), nil
-	case 2:
+	switch {
+	case len(a) > 2:
+		return reply{}, command.ErrArity("ping")
+	case c.onlySubscribes(): // the client reads only lists
+		return replyOf("pong", string(bytes.Join(a[1:], nil))), nil
+	case len(a) == 2:
 		return c.echo(a)
 	default:
-		return reply{}, command.ErrArity("ping")
+		return message.Word("PONG"), nil
 	}
 }
 
@@ -35,6 +37,19 @@ func (*client) echo(a args) (reply, error) { return message.Value(a[1]), nil }
 func (c *client) bye(args) (reply, error) {
 	c.quit = true
 	return message.OK, nil
+}
+
+// reset implements RESET, which gives the connection the state of a new one.
+func (c *client) reset(args) (reply, error) {
+	c.transaction = nil
+	c.dropWatches()
+	c.stopTracking()
+	c.subscriptions.Clear()
+	c.caller.Database = 0
+	c.version3 = false
+	c.name = ""
+	c.logOut()
+	return message.Word("RESET"), nil
 }
 
 // now implements TIME.
@@ -70,7 +85,7 @@ func (c *client) hello(a args) (_ reply, err error) {
 			err = refusal(fmt.Sprintf("ERR Syntax error in HELLO option '%s'", excerpt(rest[0], input.MaxLine)))
 		}
 	}
-	if err == nil && c.server.opts.Authenticate != nil && c.session == nil {
+	if err == nil && c.needsLogin() {
 		err = errNoAuth
 	}
 	if err == nil {
@@ -156,12 +171,15 @@ func (c *client) describe(a args) (reply, error) {
 	return all, nil
 }
 
-// config implements CONFIG GET for the parameters that client libraries ask for.
+// config implements CONFIG GET for the parameters that client libraries ask for, and CONFIG SET.
 func (c *client) config(a args) (reply, error) {
+	if command.Is(a[1], "SET") {
+		return message.OK, c.setEvents(a[2:])
+	}
 	var found []any
 	for _, p := range [...][2]string{
 		{"databases", strconv.Itoa(api.Databases)}, {"maxmemory", "0"}, {"maxmemory-policy", "noeviction"}, {"appendonly", "yes"}, {"save", ""},
-		{"maxclients", fmt.Sprint(c.server.opts.MaxClients)}, {"cluster-enabled", "yes"}, {"notify-keyspace-events", ""},
+		{"maxclients", fmt.Sprint(c.server.opts.MaxClients)}, {"cluster-enabled", "yes"}, {eventsParameter, c.server.events()},
 	} {
 		if slices.ContainsFunc(a[2:], func(pattern []byte) bool { return keyspace.Match(bytes.ToLower(pattern), []byte(p[0])) }) {
 			found = append(found, p[0], p[1])

@@ -102,11 +102,12 @@ func (c *client) submitAlone(cmd *row, a args) error {
 	if err := checkRead(cmd, a); err != nil {
 		return err
 	}
+	pending := answer{key: cmd.FirstKey(a), publishes: cmd.Op == command.OpScript}
 	if c.inPipeline() {
-		return c.submit(c.gathered.keep(a), answer{key: cmd.FirstKey(a)})
+		return c.submit(c.gathered.keep(a), pending)
 	}
 	c.single[0] = a
-	return c.submit(c.single[:], answer{key: cmd.FirstKey(a)})
+	return c.submit(c.single[:], pending)
 }
 
 // inPipeline reports whether other commands have arrived with the current one.

@@ -118,6 +118,12 @@ func (c *client) settle() {
 
 // sendAll sends answers whose requests have started.
 func (c *client) sendAll(answers []answer) {
+	if c.publisher { // so that their messages share the calls to other nodes
+		for i := range answers {
+			c.resolve(&answers[i])
+		}
+		c.activity.outdated = true
+	}
 	for i, a := range answers {
 		answers[i] = answer{}
 		c.send(a)
@@ -188,7 +194,7 @@ func (c *client) runAlone(answers []answer, p *pace) (rest []answer) {
 			p.alone = max(0, p.alone-1)
 			c.start(a)
 		}
-		if started == 0 && (a.placed == nil || a.placed.Done()) {
+		if started == 0 && a.outgoing == nil && (a.placed == nil || a.placed.Done()) {
 			c.sendAll(answers[:1])
 			answers = answers[1:]
 		} else {

@@ -29,6 +29,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/loop"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
@@ -84,6 +85,8 @@ type Options struct {
 	Keyspace Keyspace
 	// Writes reports the writes of the cluster to clients that cache.
 	Writes tracking.Source
+	// Broker passes published messages on. Without it, the server lacks the commands for them.
+	Broker *pubsub.Broker
 	// Capacity has the figures for INFO. It may be nil.
 	Capacity Capacity
 	// Now returns the time of day of the cluster, or the zero time until it is known.
@@ -113,8 +116,8 @@ type Options struct {
 	// or do not complete a large command. Pipelines that wait for their client to
 	// read may fill seven eighths of it. Default 256 MiB.
 	MaxMemory int64
-	// IdleTimeout is how long a client may stay connected without sending anything.
-	// Default 15 minutes.
+	// IdleTimeout is how long a client may stay connected without sending anything, unless
+	// it has subscribed. Default 15 minutes.
 	IdleTimeout time.Duration
 	// WriteTimeout is how long a client may go without reading its answers or
 	// continuing its pipeline. Default 30 s.
@@ -183,7 +186,7 @@ func New(o Options) *Server {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	s := &Server{opts: o, commands: commandTable(), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
+	s := &Server{opts: o, commands: commandTable(o.Broker != nil), conns: connlimit.New(o.MaxClients), clients: map[*client]struct{}{}}
 	s.started = time.Now()
 	s.refusalLog.Interval = time.Minute
 	s.tracker = tracking.New(o.Writes, o.Map)
@@ -254,9 +257,8 @@ func (s *Server) admit(conn net.Conn, port Port) {
 	c.conn = newSocket(c, raw, port.Secure)
 	c.in = input.NewReader(c.conn, input.MaxCommand)
 	c.caller = route.Caller{Context: s.ctx, Timeout: s.opts.Timeout}
-	if s.opts.Authenticate != nil {
-		c.conn.idleTimeout, c.in.Limit = min(loginTimeout, s.opts.IdleTimeout), input.ReadBuffer
-	}
+	c.redirected.Wake = c.conn.interrupt
+	c.logOut()
 	if s.conns.MakeRoom() {
 		c.counted = s.conns.Add(raw)
 		s.clients[c] = struct{}{}
@@ -286,7 +288,10 @@ func (s *Server) startLoops() {
 }
 
 func (s *Server) forget(c *client) {
+	c.abandonCache()
 	c.stopTracking()
+	c.redirected.Close()
+	c.subscriptions.Clear()
 	c.counted.Remove()
 	c.conn.release()
 	s.mu.Lock()

@@ -14,6 +14,10 @@ import (
 // errInterrupted is returned by a read after [socket.interrupt]. The connection stays usable.
 var errInterrupted = errors.New("the read was interrupted")
 
+// pollEvery is the number of interrupts after which a read looks for input all the same. A flood of
+// messages would otherwise keep the server from the commands of their subscriber.
+const pollEvery = 16
+
 // socket is the connection of a client, with or without TLS. It sets the timeouts, and records what
 // the client holds while the server waits for it.
 type socket struct {
@@ -28,6 +32,8 @@ type socket struct {
 	// readDeadline is when the deadline was last set. One is used for many reads.
 	readDeadline time.Time
 	stopping     atomic.Bool
+	// preempted counts the reads that an interrupt has ended before they began.
+	preempted int
 
 	mu sync.Mutex
 	// bytes is the client's share of Server.memory.
@@ -63,13 +69,17 @@ func (s *socket) Read(b []byte) (int, error) {
 	if s.stopping.Load() {
 		return 0, net.ErrClosed
 	}
-	if s.interrupted.Load() {
-		s.resume()
-		return 0, errInterrupted
-	}
 	if !s.backlog.empty() {
 		s.client.caller.Task.Yield() // as a read of the connection does
 		return s.backlog.Read(b)
+	}
+	if s.interrupted.Load() {
+		s.resume()
+		s.preempted++
+		if s.preempted%pollEvery == 0 {
+			s.receive(time.Millisecond)
+		}
+		return 0, errInterrupted
 	}
 	n, err := s.Conn.Read(b)
 	if n == 0 && errors.Is(err, os.ErrDeadlineExceeded) && s.interrupted.Load() {
@@ -108,6 +118,25 @@ func (s *socket) Write(b []byte) (int, error) {
 	defer func() { s.outbox.Answering = false }()
 	return s.Conn.Write(b)
 }
+
+// never is the idle timeout of a client that has none.
+const never = 100 * 365 * 24 * time.Hour
+
+// chooseIdleTimeout sets the time after which a silent client is closed.
+func (c *client) chooseIdleTimeout() {
+	timeout := c.server.opts.IdleTimeout
+	switch {
+	case c.needsLogin():
+		timeout = min(loginTimeout, timeout)
+	case c.mayStaySilent():
+		timeout = never
+	}
+	c.conn.idleTimeout = timeout
+	c.conn.readDeadline = time.Time{} // the next read sets its deadline again
+}
+
+// mayStaySilent reports whether the connection is in use without sending commands.
+func (c *client) mayStaySilent() bool { return c.subscriptions.Active() || c.redirection() > 0 }
 
 // stop ends the connection after all commands that have arrived are answered.
 func (s *socket) stop() {

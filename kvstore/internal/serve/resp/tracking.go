@@ -2,6 +2,7 @@ package resp
 
 import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
@@ -13,9 +14,12 @@ type tracked struct {
 	caching bool
 	// writes are those of the current command, until its answer is queued.
 	writes *tracking.Writes
+	// target is set if the invalidations go to another connection. orphaned is set after its end.
+	target   *tracking.Mailbox
+	orphaned bool
 }
 
-// setTracking implements CLIENT TRACKING ON|OFF [BCAST] [PREFIX prefix]... [OPTIN] [OPTOUT] [NOLOOP].
+// setTracking implements CLIENT TRACKING ON|OFF [REDIRECT id] [BCAST] [PREFIX prefix]... [OPTIN] [OPTOUT] [NOLOOP].
 func (c *client) setTracking(state []byte, options args) error {
 	o, err := tracking.ParseOptions(options)
 	switch {
@@ -26,8 +30,12 @@ func (c *client) setTracking(state []byte, options args) error {
 		return nil
 	case !command.Is(state, "ON"):
 		return command.ErrSyntax
-	case !c.version3:
+	case !c.version3 && o.Redirect == nil:
 		return refusal("ERR CLIENT TRACKING needs version 3 of the protocol for its invalidations: send HELLO 3 first")
+	}
+	target, err := c.findTarget(o.Redirect)
+	if err != nil {
+		return err
 	}
 	var earlier *tracking.Options
 	if c.tracking != nil {
@@ -42,13 +50,40 @@ func (c *client) setTracking(state []byte, options args) error {
 		c.tracking = &tracked{Client: c.server.tracker.NewClient(conn, c.session)}
 	}
 	c.tracking.SetOptions(o)
+	c.tracking.target = target
+	c.tracking.orphaned = false
+	c.chooseIdleTimeout()
 	return nil
+}
+
+// findTarget returns the mailbox of the connection with an ID, or nil without an ID. It finds only
+// those that the client sees in CLIENT LIST.
+func (c *client) findTarget(id *int64) (*tracking.Mailbox, error) {
+	if id == nil {
+		return nil, nil
+	}
+	c.publishState()
+	for _, other := range c.server.allClients() {
+		if other.id == *id && c.viewer().seesConnectionOf(userOf(other.activity.state.Load().session)) {
+			return &other.redirected, nil
+		}
+	}
+	return nil, refusal("ERR The client ID you want redirect to does not exist")
 }
 
 func (c *client) stopTracking() {
 	if c.tracking != nil {
 		c.tracking.Close()
 		c.tracking = nil
+		c.chooseIdleTimeout()
+	}
+}
+
+// abandonCache invalidates all keys on the connection to which this one has redirected, because that may
+// not notice the end of this one.
+func (c *client) abandonCache() {
+	if t := c.tracking; t != nil && t.target != nil {
+		t.target.Put(nil, true)
 	}
 }
 
@@ -72,11 +107,15 @@ func (c *client) setCaching(choice []byte) error {
 }
 
 // redirection implements CLIENT GETREDIR. 0 stands for the connection itself.
-func (c *client) redirection() int {
-	if c.tracking == nil {
+func (c *client) redirection() int64 {
+	switch {
+	case c.tracking == nil:
 		return -1
+	case c.tracking.target == nil:
+		return 0
+	default:
+		return *c.tracking.Options().Redirect
 	}
-	return 0
 }
 
 // trackingInfo implements CLIENT TRACKINGINFO.
@@ -100,11 +139,12 @@ func (c *client) trackingInfo() reply {
 	addFlag("optout", o.OptOut)
 	addFlag("caching-no", o.OptOut && t.caching)
 	addFlag("noloop", o.NoLoop)
+	addFlag("broken_redirect", t != nil && t.orphaned)
 	prefixes := message.List()
 	for _, prefix := range o.Prefixes {
 		prefixes.Items = append(prefixes.Items, message.Value(prefix))
 	}
-	return mapOf("flags", flags, "redirect", c.redirection(), "prefixes", prefixes)
+	return mapOf("flags", flags, "redirect", message.Number(c.redirection()), "prefixes", prefixes)
 }
 
 // executeTracked executes a command, and keeps the client's cache in step with it.
@@ -208,27 +248,38 @@ func tracksReads(o tracking.Options, caching bool) bool {
 	}
 }
 
-// push sends the invalidations that wait. It is called between commands, and does nothing while
-// answers wait: a client keeps a value that arrives after its invalidation.
+// push sends the invalidations and messages that wait. It is called between commands, and does nothing
+// while answers wait: a client keeps a value that arrives after its invalidation.
 func (c *client) push() {
-	if c.tracking == nil || len(c.answers) > 0 {
+	if len(c.answers) > 0 {
 		return
 	}
+	if c.tracking != nil {
+		c.pushInvalidations()
+	}
+	if c.redirected.Waiting() {
+		c.pushRedirected()
+	}
+	if c.subscriptions.Active() && !c.quit {
+		c.subscriptions.SendMessages()
+	}
+}
+
+// pushInvalidations sends the invalidations for the connection's own reads.
+func (c *client) pushInvalidations() {
 	keys, all := c.tracking.Take()
 	if len(keys) == 0 && !all {
 		return
 	}
 	switch {
+	case c.tracking.target != nil:
+		c.redirect(keys, all)
 	case !c.version3: // the client has sent HELLO 2
 		c.quit = true
 	case all:
 		c.invalidate(reply{})
 	case c.tracking.Options().Broadcast:
-		list := message.List()
-		for _, key := range keys {
-			list.Items = append(list.Items, message.Value(key))
-		}
-		c.invalidate(list)
+		c.invalidate(listOf(keys))
 	default:
 		for _, key := range keys {
 			c.invalidate(replyOf(key))
@@ -236,7 +287,37 @@ func (c *client) push() {
 	}
 }
 
-func (c *client) invalidate(keys reply) {
-	c.out = append(c.out, ">2\r\n$10\r\ninvalidate\r\n"...)
-	c.encode(&keys)
+func listOf(keys []string) reply {
+	list := message.List()
+	for _, key := range keys {
+		list.Items = append(list.Items, message.Value(key))
+	}
+	return list
 }
+
+// redirect passes invalidations to the target. If that has ended, it tells a client that can read pushes.
+func (c *client) redirect(keys []string, all bool) {
+	t := c.tracking
+	t.orphaned = !t.target.Put(keys, all)
+	if t.orphaned && c.version3 {
+		c.encodePush(replyOf("tracking-redir-broken", message.Number(c.redirection())).Items)
+	}
+}
+
+// pushRedirected sends the invalidations that have been redirected to this connection. As in Redis, a
+// connection in version 2 gets them only while it has a subscription.
+func (c *client) pushRedirected() {
+	keys, all := c.redirected.Take()
+	invalid := listOf(keys)
+	if all {
+		invalid = reply{}
+	}
+	switch {
+	case c.version3:
+		c.invalidate(invalid)
+	case c.subscriptions.Active():
+		c.encodePush(replyOf("message", pubsub.Invalidations, invalid).Items)
+	}
+}
+
+func (c *client) invalidate(keys reply) { c.encodePush(replyOf("invalidate", keys).Items) }

@@ -24,6 +24,10 @@ type transaction struct {
 	args, bytes int
 	// broken: a command was refused, so EXEC will fail.
 	broken bool
+	// messages is the number of its commands that are PUBLISH or SPUBLISH. hasScripts is set if a script
+	// may publish more.
+	messages   int
+	hasScripts bool
 	// sent and watches are set by EXEC.
 	sent    execCommands
 	watches bool
@@ -49,10 +53,19 @@ func (c *client) discard(a args) (reply, error) {
 func (c *client) enqueue(cmd *row, a args) error {
 	t := c.transaction
 	switch {
-	case cmd.lists():
+	case cmd.lists(), cmd.traits&subscribes != 0:
 		return refusal(fmt.Sprintf(command.Unsupported+"'%s' is not supported in a transaction", cmd.Name))
 	case t.bytes+sizeOf(a[1:]) > command.MaxRequestBytes || len(t.commands)+t.args+len(a) >= message.MaxItems:
 		return errTransactionSize
+	}
+	if cmd.traits&publishes != 0 {
+		if err := c.checkMessage(a); err != nil {
+			return err
+		}
+		t.messages++
+	}
+	if cmd.Op == command.OpScript {
+		t.hasScripts = true
 	}
 	c.loadEarly(cmd, a)
 	if a = clone(a); cmd.run == nil && cmd.FirstKey(a) != nil {
@@ -100,10 +113,14 @@ func (c *client) exec(args) (reply, error) {
 		c.dropWatches()
 		return reply{}, refusal("EXECABORT Transaction discarded because of previous errors.")
 	}
+	if err := c.checkMessages(t); err != nil {
+		c.dropWatches()
+		return reply{}, err
+	}
 	t.sent = c.commandsOf(t.commands, watched)
 	t.watches = len(watched) > 0
 	commands := t.sent.commands
-	changesConnection := len(t.sent.answered) < len(t.commands)
+	changesConnection := len(t.sent.answered)+t.messages < len(t.commands)
 	reserved := t.watches && c.reservation != ""
 	if reserved {
 		commands = append(commands, c.ownerCommand())
@@ -125,9 +142,12 @@ func (c *client) exec(args) (reply, error) {
 		defer c.settle()
 	}
 	if len(commands) == 0 {
+		if t.messages > 0 {
+			c.settle() // they follow the earlier writes
+		}
 		return c.executed(t, nil, nil)
 	}
-	return reply{}, c.submit(commands, answer{key: t.key, exec: t})
+	return reply{}, c.submit(commands, answer{key: t.key, exec: t, publishes: t.messages > 0 || t.hasScripts})
 }
 
 // isOwn returns the row of a valid command that the store does not execute, or nil.
@@ -157,9 +177,13 @@ func (c *client) executed(t *transaction, replies []reply, err error) (reply, er
 	}
 	size := 0
 	for i, a := range t.commands {
-		if cmd := c.isOwn(a); cmd != nil && size > maxHeld {
+		switch cmd := c.isOwn(a); {
+		case cmd == nil:
+		case cmd.traits&publishes != 0:
+			c.startPublishing(messageOf(a), &all[i])
+		case size > maxHeld:
 			all[i] = c.failure(errTransactionSize, nil)
-		} else if cmd != nil {
+		default:
 			if all[i], err = cmd.run(c, a); err != nil {
 				all[i] = c.failure(err, nil)
 			}

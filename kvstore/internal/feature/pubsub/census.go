@@ -1,0 +1,134 @@
+package pubsub
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
+)
+
+// Query selects the channels or patterns whose subscribers are counted.
+type Query struct {
+	Kind Kind
+	// Names, if there are any, are the only names that count.
+	Names [][]byte
+	// Otherwise all names count, or with Filtered those that match Pattern.
+	Filtered bool
+	Pattern  []byte
+	// Prefixes are those of the user who asks. [Broker.Census] sets them.
+	Prefixes []string
+}
+
+// maxCensusBytes limits the names in a census. Each counts censusOverhead bytes more than its length.
+const (
+	maxCensusBytes = 16 << 20
+	censusOverhead = 64
+)
+
+var errCensusSize = api.Errorf(api.CodeTooLarge, "the names of the channels take more than %d MiB: ask with a narrower pattern", maxCensusBytes>>20)
+
+// census has the number of subscribers for each name that has any.
+type census struct {
+	Subscribers map[string]int
+	// Bytes is the size of the names. Above maxCensusBytes, some are missing.
+	Bytes int
+}
+
+func (c *census) add(name string, subscribers int) {
+	if c.Bytes > maxCensusBytes {
+		return
+	}
+	if c.Subscribers[name] == 0 {
+		c.Bytes += censusOverhead + len(name)
+	}
+	c.Subscribers[name] += subscribers
+}
+
+// censusEndpoint uses gob, because names are any bytes.
+var censusEndpoint = peer.Endpoint[Query, census]{
+	Method:           http.MethodPost,
+	Path:             engine.Path + "pubsub/census",
+	Question:         peer.Gob[Query](),
+	Answer:           peer.Gob[census](),
+	MaxQuestionBytes: 2 * maxCensusBytes,
+	MaxAnswerBytes:   2 * maxCensusBytes,
+	Timeout:          deliverTimeout,
+	Lane:             peer.Bulk,
+	ReadOnly:         true,
+}
+
+// Census returns the number of subscribers for each selected name that has any, on all nodes or only on
+// this one. It leaves out the names that the rights do not cover. It blocks.
+func (b *Broker) Census(ctx context.Context, rights Rights, q Query, local bool) (map[string]int, error) {
+	if err := checkRole(rights, api.RoleReadOnly); err != nil {
+		return nil, err
+	}
+	q.Prefixes = userOf(rights).Prefixes
+	total := census{Subscribers: map[string]int{}}
+	results := peer.AskAll(ctx, b.core.Cluster.Map().Nodes, func(ctx context.Context, n *clusterkit.Node) (census, error) {
+		switch {
+		case n.ID == b.core.ID:
+			return b.serveCensus(ctx, q)
+		case local || !n.Alive:
+			return census{}, nil
+		default:
+			return censusEndpoint.Call(ctx, b.core.Engine.Peers(), n.IP, q)
+		}
+	})
+	for _, r := range results {
+		if r.Err != nil {
+			return nil, api.Errorf(api.CodeUnavailable, "node %s has not counted its subscribers: %v", r.Node.ID, r.Err)
+		}
+		for name, subscribers := range r.Answer.Subscribers {
+			total.add(name, subscribers)
+		}
+	}
+	if total.Bytes > maxCensusBytes {
+		return nil, errCensusSize
+	}
+	return total.Subscribers, nil
+}
+
+// serveCensus counts the subscribers of this node.
+func (b *Broker) serveCensus(_ context.Context, q Query) (census, error) {
+	if q.Kind >= kindCount {
+		return census{}, errors.New("unknown kind of subscription")
+	}
+	asker := api.User{Prefixes: q.Prefixes}
+	found := census{Subscribers: map[string]int{}}
+	for _, t := range b.countTopics(q) {
+		if covers(asker, t.name) && (!q.Filtered || keyspace.Match(q.Pattern, t.name)) && found.Subscribers[string(t.name)] == 0 {
+			found.add(string(t.name), t.subscribers)
+		}
+	}
+	return found, nil
+}
+
+type topicCount struct {
+	name        []byte
+	subscribers int
+}
+
+// countTopics returns the topics with the names of a query, or all. The caller filters them, because
+// a pattern may take too long for the lock.
+func (b *Broker) countTopics(q Query) (counts []topicCount) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	topics := b.subscriptions.byName[q.Kind]
+	for _, name := range q.Names {
+		if t := topics[string(name)]; t != nil {
+			counts = append(counts, topicCount{t.name, len(t.subscribers)})
+		}
+	}
+	if len(q.Names) == 0 {
+		for _, t := range topics {
+			counts = append(counts, topicCount{t.name, len(t.subscribers)})
+		}
+	}
+	return counts
+}

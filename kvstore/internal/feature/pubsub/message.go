@@ -1,0 +1,109 @@
+package pubsub
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// Kind is the kind of a subscription.
+type Kind uint8
+
+// The kinds. Their numbers travel between nodes.
+const (
+	// Channel receives the messages of PUBLISH for one name.
+	Channel Kind = iota
+	// Pattern receives them for all names that match a glob pattern.
+	Pattern
+	// Shard receives the messages of SPUBLISH for one name.
+	Shard
+
+	kindCount
+)
+
+// Message is a published message. All its receivers on a node share it.
+type Message struct {
+	// Kind is Channel or Shard.
+	Kind    Kind
+	Channel []byte
+	Payload []byte
+
+	// about is set in a keyspace notification.
+	about *changedKey
+	// holders is the number of places that the message has in the queues of subscribers.
+	holders int
+}
+
+// NewMessage returns a message with copies of the channel and the payload.
+func NewMessage(kind Kind, channel, payload []byte) *Message {
+	both := bytes.Join([][]byte{channel, payload}, nil)
+	return &Message{Kind: kind, Channel: both[:len(channel)], Payload: both[len(channel):]}
+}
+
+// messageOverhead is about the memory of a message without its channel and its payload.
+const messageOverhead = 128
+
+// Size returns about the memory of the message.
+func (m *Message) Size() int { return messageOverhead + len(m.Channel) + len(m.Payload) }
+
+// batch is what a link sends in one call. Numbers are varints, and bytes begin with their length:
+//
+//	batch   = node | incarnation | link | losses | message ...
+//	message = kind | channel | payload
+type batch struct {
+	from     sender
+	losses   lossCount
+	messages []*Message
+}
+
+// sender names a node in one of its sessions.
+type sender struct {
+	Node        string `json:"node"`
+	Incarnation uint64 `json:"incarnation"`
+}
+
+// lossCount says how often a link has lost messages. Link is random, and new in each process.
+type lossCount struct {
+	Link  uint64 `json:"link"`
+	Count uint64 `json:"count"`
+}
+
+func encodeBatch(b batch) ([]byte, error) {
+	out := message.AppendBytes(nil, b.from.Node)
+	out = binary.AppendUvarint(out, b.from.Incarnation)
+	out = binary.AppendUvarint(out, b.losses.Link)
+	out = binary.AppendUvarint(out, b.losses.Count)
+	for _, m := range b.messages {
+		out = append(out, byte(m.Kind))
+		out = message.AppendBytes(out, m.Channel)
+		out = message.AppendBytes(out, m.Payload)
+	}
+	return out, nil
+}
+
+// decodeBatch copies each message, so that one that waits for a slow subscriber does not keep the others.
+func decodeBatch(in []byte) (batch, error) {
+	d := message.NewDecoder(in)
+	var b batch
+	b.from = sender{Node: string(d.Bytes()), Incarnation: d.Unsigned()}
+	b.losses = lossCount{Link: d.Unsigned(), Count: d.Unsigned()}
+	for d.More() {
+		kind := Kind(d.Byte())
+		if kind != Channel && kind != Shard || len(b.messages) == maxBatchMessages {
+			return batch{}, message.ErrInvalid
+		}
+		channel := d.Bytes()
+		payload := d.Bytes()
+		b.messages = append(b.messages, NewMessage(kind, channel, payload))
+	}
+	return b, d.End()
+}
+
+// receipt is the answer to a batch.
+type receipt struct {
+	// Receivers has a number for each message.
+	Receivers []int `json:"receivers"`
+	// Quiet says that the node has no subscribers, and calls [listenEndpoint] before it accepts one.
+	Quiet bool `json:"quiet,omitempty"`
+}

@@ -1,0 +1,69 @@
+package pubsub
+
+import (
+	"errors"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// reason says why a subscriber is disconnected.
+type reason string
+
+const (
+	// reasonSlow: its messages do not fit into the memory.
+	reasonSlow reason = "slow"
+	// reasonLoss: a message was lost, or may have been.
+	reasonLoss reason = "loss"
+	// reasonNodeDown: the session of a node has ended.
+	reasonNodeDown reason = "node_down"
+	// reasonSilence: a node does not answer, or this one has no lease.
+	reasonSilence reason = "silence"
+	// reasonRights: its user has lost a right.
+	reasonRights reason = "rights"
+)
+
+type metrics struct {
+	published, delivered, batches, brokenLinks prometheus.Counter
+	disconnects                                *prometheus.CounterVec
+	gauges                                     []prometheus.Collector
+}
+
+func newMetrics(b *Broker) *metrics {
+	counter := func(name, help string) prometheus.Counter {
+		return prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help})
+	}
+	gauge := func(name, help string, read func() int) prometheus.Collector {
+		return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 {
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			return float64(read())
+		})
+	}
+	m := &metrics{
+		published:   counter("pubsub_published_total", "Messages that the clients of this node have published."),
+		delivered:   counter("pubsub_delivered_total", "Messages that were queued for the subscribers of this node, once for each subscription."),
+		batches:     counter("pubsub_batches_total", "Batches of messages that this node has sent to other nodes."),
+		brokenLinks: counter("pubsub_broken_links_total", "Times that this node could not pass its messages to another node."),
+		disconnects: prometheus.NewCounterVec(prometheus.CounterOpts{
+			Name: "pubsub_disconnects_total",
+			Help: "Subscribers that this node has disconnected, by reason.",
+		}, []string{"reason"}),
+		gauges: []prometheus.Collector{
+			gauge("pubsub_subscribers", "Connections of this node that subscribe.", func() int { return len(b.subscribers) }),
+			gauge("pubsub_subscriptions", "Subscriptions of these connections.", func() int { return b.subscriptions.count }),
+			gauge("pubsub_queued_bytes", "Memory of the messages that wait for these connections.", func() int { return b.queuedBytes }),
+		},
+	}
+	for _, why := range []reason{reasonSlow, reasonLoss, reasonNodeDown, reasonSilence, reasonRights} {
+		m.disconnects.WithLabelValues(string(why))
+	}
+	return m
+}
+
+func (m *metrics) register(r prometheus.Registerer) error {
+	var errs []error
+	for _, c := range append(m.gauges, m.published, m.delivered, m.batches, m.brokenLinks, m.disconnects) {
+		errs = append(errs, r.Register(c))
+	}
+	return errors.Join(errs...)
+}

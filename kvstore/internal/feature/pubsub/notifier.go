@@ -1,0 +1,185 @@
+package pubsub
+
+import (
+	"context"
+	"net/http"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// eventsKey is the metadata key of the cluster's [Events]. They replace those of the nodes.
+const eventsKey = "kvstore/notify-keyspace-events"
+
+// notifier makes the keyspace notifications for the subscribers of this node, from a watch of all keys.
+// They never travel over a link. The lock of the broker guards it.
+type notifier struct {
+	watcher *watch.Watcher
+	// defaults are the node's own setting, and events those that are in force.
+	defaults, events Events
+	// needed is when a subscription last waited for the watch, or used it.
+	needed time.Time
+	// stop is set while a goroutine runs the watch, and watching while that reports all changes.
+	stop     context.CancelFunc
+	watching bool
+}
+
+func (n *notifier) eventsIn(m *clusterkit.Map) Events {
+	text, set := m.Metadata[eventsKey]
+	events, err := ParseEvents(text)
+	if !set || err != nil {
+		return n.defaults
+	}
+	return events
+}
+
+// Events returns the keyspace notifications that are in force.
+func (b *Broker) Events() Events {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.followMap()
+	return b.notifier.events
+}
+
+// adjustNotifier starts or ends the watch. The caller holds the lock.
+func (b *Broker) adjustNotifier() {
+	n := &b.notifier
+	if b.subscriptions.toEvents > 0 {
+		n.needed = time.Now()
+	}
+	wanted := n.events.enabled() && b.listener.active && time.Since(n.needed) < linger
+	switch {
+	case wanted && n.stop == nil && b.running.Err() == nil:
+		ctx, stop := context.WithCancel(b.running)
+		n.stop = stop
+		b.background.Go(func() { b.watchKeys(ctx) })
+	case !wanted && n.stop != nil:
+		n.stop()
+		n.stop = nil
+		n.watching = false
+	}
+}
+
+var errNoWatch = api.Errorf(api.CodeUnavailable, "keyspace notifications need a primary for each partition: retry")
+
+// hearsEvents returns an error unless all later changes are notified. The caller holds the lock.
+func (b *Broker) hearsEvents() error {
+	n := &b.notifier
+	n.needed = time.Now()
+	b.adjustNotifier()
+	if n.events.enabled() && !n.watching {
+		return errNoWatch
+	}
+	return nil
+}
+
+// watchKeys runs the watch until the context ends. It starts a new one if the log no longer has the changes.
+func (b *Broker) watchKeys(ctx context.Context) {
+	all := watch.Subscription{Database: api.AllDatabases}
+	for ctx.Err() == nil {
+		err := b.notifier.watcher.Watch(ctx, all, func(e api.WatchEvent) error { return b.notify(ctx, e.Changes) })
+		b.endWatch(ctx, err)
+		sleep(ctx, listenInterval)
+	}
+}
+
+// notify passes changes to the subscribers.
+func (b *Broker) notify(ctx context.Context, changes []api.Change) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if ctx.Err() != nil { // another watch may have begun
+		return ctx.Err()
+	}
+	if !b.notifier.watching {
+		b.notifier.watching = true
+		b.wakeWaiting()
+	}
+	for _, change := range changes {
+		for _, m := range b.notifier.events.messagesFor(change) {
+			b.deliver(m)
+		}
+	}
+	return nil
+}
+
+// endWatch disconnects the subscribers that miss notifications, because the watch has failed.
+func (b *Broker) endWatch(ctx context.Context, cause error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if ctx.Err() != nil {
+		return
+	}
+	b.notifier.watching = false
+	count := 0
+	for kind := range kindCount {
+		for _, t := range b.subscriptions.byName[kind] {
+			if mayReceiveEvents(kind, t.name) {
+				count += t.disconnect(reasonLoss)
+			}
+		}
+	}
+	if count > 0 {
+		b.core.Log.Warn("disconnecting the subscribers of keyspace notifications, because their watch has failed", "err", cause, "subscribers", count)
+	}
+}
+
+// eventsEndpoint waits until a node notifies its subscribers of the events with some letters.
+var eventsEndpoint = peer.Endpoint[string, peer.None]{
+	Method:   http.MethodPost,
+	Path:     engine.Path + "pubsub/events",
+	Question: peer.JSON[string](),
+	Timeout:  deliverTimeout,
+	ReadOnly: true,
+}
+
+var errOtherEvents = api.Errorf(api.CodeUnavailable, "the node has another setting")
+
+func (b *Broker) serveEvents(ctx context.Context, letters string) (peer.None, error) {
+	caller := route.Caller{Context: ctx, Task: task.New(), Timeout: deliverTimeout}
+	defer caller.Task.Close()
+	return peer.None{}, b.await(&caller, func() error {
+		b.followMap()
+		switch {
+		case b.notifier.events.String() != letters:
+			return errOtherEvents
+		case b.subscriptions.toEvents == 0:
+			return nil
+		default:
+			return b.hearsEvents()
+		}
+	})
+}
+
+// SetEvents sets the keyspace notifications of the whole cluster, and waits until all nodes send them.
+// The setting stays after restarts. It blocks.
+func (b *Broker) SetEvents(ctx context.Context, rights Rights, events Events) error {
+	if err := checkRole(rights, api.RoleOperator); err != nil {
+		return err
+	}
+	letters := events.String()
+	if err := b.core.Cluster.SetMetadata(ctx, eventsKey, letters); err != nil {
+		return route.MetadataError(err)
+	}
+	results := peer.AskAll(ctx, b.core.Cluster.Map().Nodes, func(ctx context.Context, n *clusterkit.Node) (peer.None, error) {
+		switch {
+		case n.ID == b.core.ID:
+			return b.serveEvents(ctx, letters)
+		case !n.Alive:
+			return peer.None{}, nil
+		default:
+			return eventsEndpoint.Call(ctx, b.core.Engine.Peers(), n.IP, letters)
+		}
+	})
+	for _, r := range results {
+		if r.Err != nil {
+			return api.Errorf(api.CodeOutcomeUnknown, "the setting is stored, but node %s has not confirmed it: %v", r.Node.ID, r.Err)
+		}
+	}
+	return nil
+}

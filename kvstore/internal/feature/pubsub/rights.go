@@ -1,0 +1,133 @@
+package pubsub
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
+)
+
+// The prefixes of a user cover the names of channels as they cover those of keys. Channels belong to no
+// database. The channels of the store itself are open to all users, and the rights decide about each
+// of their messages.
+
+// Rights say what a client may do. The errors are of package api.
+type Rights interface {
+	Check(role api.Role) error
+	// User returns the user as it is now. A deleted one has no role.
+	User() api.User
+}
+
+// userOf returns the user of a client. nil stands for all rights.
+func userOf(rights Rights) api.User {
+	if rights == nil {
+		return api.User{Role: api.RoleAdmin}
+	}
+	return rights.User()
+}
+
+// Invalidations is the channel on which a client receives the invalidations that CLIENT TRACKING
+// redirects to it.
+const Invalidations = "__redis__:invalidate"
+
+// covers reports whether the prefixes of a user cover a name.
+func covers(user api.User, name []byte) bool {
+	isPrefix := func(prefix string) bool { return bytes.HasPrefix(name, []byte(prefix)) }
+	return len(user.Prefixes) == 0 || slices.ContainsFunc(user.Prefixes, isPrefix)
+}
+
+func errPrefixes(user api.User) error {
+	return api.Errorf(api.CodeForbidden, "user %s may only use channels and patterns that begin with %q", user.Name, user.Prefixes)
+}
+
+func checkRole(rights Rights, role api.Role) error {
+	if rights == nil {
+		return nil
+	}
+	return rights.Check(role)
+}
+
+func checkName(name []byte) error {
+	if len(name) > api.MaxKeyBytes {
+		return api.Errorf(api.CodeTooLarge, "channel: %d bytes, at most %d are allowed", len(name), api.MaxKeyBytes)
+	}
+	return nil
+}
+
+// CheckMessage returns an error if a message is too large, or the client may not publish it.
+func CheckMessage(rights Rights, channel, payload []byte) error {
+	if err := checkRole(rights, api.RoleReadWrite); err != nil {
+		return err
+	}
+	if user := userOf(rights); !covers(user, channel) {
+		return errPrefixes(user)
+	}
+	if len(payload) > api.MaxValueBytes {
+		return api.Errorf(api.CodeTooLarge, "message: %d bytes, at most %d are allowed", len(payload), api.MaxValueBytes)
+	}
+	return checkName(channel)
+}
+
+// checkSubscription returns an error if a name is too long, or the client may not subscribe to it.
+func checkSubscription(rights Rights, kind Kind, name []byte) error {
+	if err := checkRole(rights, api.RoleReadOnly); err != nil {
+		return err
+	}
+	if user := userOf(rights); !maySubscribe(user, kind, name) {
+		return errPrefixes(user)
+	}
+	return checkName(name)
+}
+
+// maySubscribe reports whether the prefixes of a user cover a channel, or all matches of a pattern.
+func maySubscribe(user api.User, kind Kind, name []byte) bool {
+	if kind == Pattern {
+		name = []byte(keyspace.LiteralPrefix(name))
+	}
+	ofStore := bytes.HasPrefix(name, []byte(eventPrefix)) || string(name) == Invalidations
+	return ofStore || covers(user, name)
+}
+
+// mayReceive reports whether the rights cover a message. The caller holds the lock.
+func (s *Subscriber) mayReceive(m *Message) bool {
+	if m.about == nil {
+		return covers(s.user, m.Channel)
+	}
+	return s.rights == nil || s.user.MayUse(m.about.database) && covers(s.user, m.about.key)
+}
+
+// SetRights replaces the rights, after a login.
+func (s *Subscriber) SetRights(rights Rights) {
+	s.broker.mu.Lock()
+	defer s.broker.mu.Unlock()
+	s.rights = rights
+	s.checkRights()
+}
+
+// checkRights disconnects the subscriber if it has lost the right to a subscription, or to a message
+// that waits. The caller holds the lock.
+func (s *Subscriber) checkRights() {
+	user := userOf(s.rights)
+	if user.Role == s.user.Role && slices.Equal(user.Prefixes, s.user.Prefixes) && slices.Equal(user.Databases, s.user.Databases) {
+		return
+	}
+	s.user = user
+	if s.subscribed() && !s.isCovered() {
+		s.disconnect(reasonRights)
+	}
+}
+
+func (s *Subscriber) isCovered() bool {
+	if !s.user.Role.Includes(api.RoleReadOnly) {
+		return false
+	}
+	for kind := range kindCount {
+		for name := range s.names[kind] {
+			if !maySubscribe(s.user, kind, []byte(name)) {
+				return false
+			}
+		}
+	}
+	return !slices.ContainsFunc(s.queue, func(d Delivery) bool { return !s.mayReceive(d.Message) })
+}

@@ -1,0 +1,268 @@
+package pubsub
+
+import (
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+)
+
+const (
+	// The limits for the messages that wait for one subscriber, and for all subscribers of a node. A
+	// message counts once for the node, and each of its places in a queue counts deliveryBytes.
+	maxSubscriberQueueBytes = 32 << 20
+	maxNodeQueueBytes       = 128 << 20
+	deliveryBytes           = 64
+)
+
+// Conn is the connection of a subscriber. Any goroutine may call the functions, which must not block.
+type Conn struct {
+	// Wake asks the task of the connection to call [Subscriber.Take].
+	Wake  func()
+	Close func()
+}
+
+// Delivery is a message for one subscription.
+type Delivery struct {
+	*Message
+	// Via is the kind of the subscription. Pattern is set if that is a pattern.
+	Via     Kind
+	Pattern []byte
+}
+
+// Subscriber has the subscriptions of one connection. Only the task of that connection calls its
+// methods. The lock of the broker guards its fields.
+//
+// Invariant: it has queued every message of its subscriptions so far, or it is disconnected. It then
+// has no subscriptions and no queue, and gets none again.
+type Subscriber struct {
+	broker *Broker
+	conn   Conn
+	// rights is nil for all rights. user is what they were at the last look.
+	rights Rights
+	user   api.User
+
+	names     [kindCount]map[string]struct{}
+	nameBytes int
+
+	queue       []Delivery
+	queuedBytes int
+	// queued is the length of the queue, which the task reads without the lock.
+	queued       atomic.Int64
+	disconnected bool
+}
+
+// NewSubscriber returns a subscriber without subscriptions. The caller must close it.
+func (b *Broker) NewSubscriber(conn Conn, rights Rights) *Subscriber {
+	s := &Subscriber{broker: b, conn: conn, rights: rights, user: userOf(rights)}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.subscribers[s] = struct{}{}
+	return s
+}
+
+// Close ends all subscriptions, and drops the messages that wait.
+func (s *Subscriber) Close() {
+	s.broker.mu.Lock()
+	defer s.broker.mu.Unlock()
+	s.clear()
+	delete(s.broker.subscribers, s)
+}
+
+// Counts are the numbers of the subscriptions of a subscriber, by [Kind].
+type Counts [kindCount]int
+
+func (s *Subscriber) counts() (counts Counts) {
+	for kind := range kindCount {
+		counts[kind] = len(s.names[kind])
+	}
+	return counts
+}
+
+func (s *Subscriber) subscribed() bool { return s.nameBytes > 0 }
+
+// Change is the result of a command for one name.
+type Change struct {
+	Name string
+	// Counts are those after the change.
+	Counts Counts
+}
+
+var (
+	errDisconnected   = api.Errorf(api.CodeConflict, "the subscriber was disconnected")
+	errSubscriberFull = api.Errorf(api.CodeTooLarge, "the subscriptions of this connection would take more than %d MiB: use patterns, or several connections", maxSubscriberNameBytes>>20)
+	errNodeFull       = api.Errorf(api.CodeTooLarge, "the subscriptions on this node would take more than %d MiB: use patterns, or another node", maxNodeNameBytes>>20)
+)
+
+// Subscribe adds all subscriptions or none. After it has returned, each message that is published on
+// any node reaches the subscriber, unless that is disconnected. It waits for the other nodes until the
+// caller's timeout, and then returns [api.ErrUnavailable].
+func (s *Subscriber) Subscribe(caller *route.Caller, kind Kind, names [][]byte) (changes []Change, err error) {
+	b := s.broker
+	err = b.await(caller, func() error {
+		if err := s.check(kind, names); err != nil {
+			return err
+		}
+		if err := b.hearsAll(); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(names, func(name []byte) bool { return mayReceiveEvents(kind, name) }) {
+			if err := b.hearsEvents(); err != nil {
+				return err
+			}
+		}
+		if s.disconnected {
+			return errDisconnected
+		}
+		for _, name := range names {
+			changes = append(changes, s.add(kind, string(name)))
+		}
+		return nil
+	})
+	return changes, err
+}
+
+// check returns an error if the subscriber may not have the subscriptions, or has no room for them.
+func (s *Subscriber) check(kind Kind, names [][]byte) error {
+	size := 0
+	for _, name := range names {
+		if err := checkSubscription(s.rights, kind, name); err != nil {
+			return err
+		}
+		if _, exists := s.names[kind][string(name)]; !exists {
+			size += subscriptionOverhead + len(name)
+		}
+	}
+	switch {
+	case s.nameBytes+size > maxSubscriberNameBytes:
+		return errSubscriberFull
+	case s.broker.subscriptions.bytes+size > maxNodeNameBytes:
+		return errNodeFull
+	default:
+		return nil
+	}
+}
+
+func (s *Subscriber) add(kind Kind, name string) Change {
+	if s.names[kind] == nil {
+		s.names[kind] = map[string]struct{}{}
+	}
+	if _, exists := s.names[kind][name]; !exists {
+		s.names[kind][name] = struct{}{}
+		s.nameBytes += subscriptionOverhead + len(name)
+		s.broker.subscriptions.add(s, kind, name)
+	}
+	return Change{Name: name, Counts: s.counts()}
+}
+
+// Unsubscribe removes subscriptions. Without names, it removes all of the kind. Their messages that
+// wait stay in the queue.
+func (s *Subscriber) Unsubscribe(kind Kind, names [][]byte) (changes []Change) {
+	s.broker.mu.Lock()
+	defer s.broker.mu.Unlock()
+	for _, name := range names {
+		changes = append(changes, s.remove(kind, string(name)))
+	}
+	if len(names) == 0 {
+		for _, name := range slices.Sorted(maps.Keys(s.names[kind])) {
+			changes = append(changes, s.remove(kind, name))
+		}
+	}
+	return changes
+}
+
+func (s *Subscriber) remove(kind Kind, name string) Change {
+	if _, exists := s.names[kind][name]; exists {
+		delete(s.names[kind], name)
+		s.nameBytes -= subscriptionOverhead + len(name)
+		s.broker.subscriptions.remove(s, kind, name)
+	}
+	return Change{Name: name, Counts: s.counts()}
+}
+
+// Queued returns the number of messages that wait.
+func (s *Subscriber) Queued() int { return int(s.queued.Load()) }
+
+// takeBytes is the size at which Take stops. The other messages count against the limits meanwhile.
+const takeBytes = 64 << 10
+
+// Take removes and returns the first messages that wait, at most limit. If some remain, the
+// connection is woken again.
+func (s *Subscriber) Take(limit int) []Delivery {
+	s.broker.mu.Lock()
+	defer s.broker.mu.Unlock()
+	s.checkRights()
+	count, size := 0, 0
+	for count < min(limit, len(s.queue)) && size < takeBytes {
+		size += s.queue[count].Size()
+		count++
+	}
+	taken := slices.Clone(s.queue[:count])
+	s.dequeue(count)
+	if len(s.queue) > 0 {
+		s.conn.Wake()
+	}
+	return taken
+}
+
+// enqueue adds a message to the queue. If that is full, it disconnects the subscriber and returns false.
+func (s *Subscriber) enqueue(d Delivery) bool {
+	if s.queuedBytes+d.Size() > maxSubscriberQueueBytes {
+		s.disconnectSlow()
+		return false
+	}
+	if d.holders == 0 {
+		s.broker.queuedBytes += d.Size()
+	}
+	d.holders++
+	s.broker.queuedBytes += deliveryBytes
+	s.queuedBytes += d.Size()
+	s.queue = append(s.queue, d)
+	if s.queued.Add(1) == 1 {
+		s.conn.Wake()
+	}
+	return true
+}
+
+// dequeue drops the first messages of the queue.
+func (s *Subscriber) dequeue(count int) {
+	for _, d := range s.queue[:count] {
+		d.holders--
+		if d.holders == 0 {
+			s.broker.queuedBytes -= d.Size()
+		}
+		s.broker.queuedBytes -= deliveryBytes
+		s.queuedBytes -= d.Size()
+	}
+	clear(s.queue[:count])
+	s.queue = s.queue[count:]
+	if len(s.queue) == 0 {
+		s.queue = nil
+	}
+	s.queued.Store(int64(len(s.queue)))
+}
+
+// clear removes all subscriptions and all messages.
+func (s *Subscriber) clear() {
+	for kind := range kindCount {
+		for name := range s.names[kind] {
+			s.remove(kind, name)
+		}
+	}
+	s.dequeue(len(s.queue))
+}
+
+// disconnect closes the connection. The caller holds the lock.
+func (s *Subscriber) disconnect(why reason) {
+	s.broker.metrics.disconnects.WithLabelValues(string(why)).Inc()
+	s.disconnected = true
+	s.clear()
+	s.conn.Close()
+}
+
+func (s *Subscriber) disconnectSlow() {
+	s.broker.core.Log.Warn("disconnecting a subscriber: it reads its messages too slowly", "queued_bytes", s.queuedBytes)
+	s.disconnect(reasonSlow)
+}

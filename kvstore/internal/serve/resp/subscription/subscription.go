@@ -1,0 +1,133 @@
+// Package subscription is the side of publish/subscribe that belongs to one Redis connection. It turns
+// commands into calls of a [pubsub.Broker], and results and messages into the replies of Redis.
+package subscription
+
+import (
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// Push is a reply that a connection gets besides the answers to its commands. Version 2 of the protocol
+// sends it as a list.
+type Push = []message.Reply
+
+// words are the first items of the pushes for one kind of subscription.
+type words struct{ subscribe, unsubscribe, message message.Reply }
+
+var wordsOf = [...]words{
+	pubsub.Channel: {message.Value("subscribe"), message.Value("unsubscribe"), message.Value("message")},
+	pubsub.Pattern: {message.Value("psubscribe"), message.Value("punsubscribe"), message.Value("pmessage")},
+	pubsub.Shard:   {message.Value("ssubscribe"), message.Value("sunsubscribe"), message.Value("smessage")},
+}
+
+// Set has the subscriptions of one connection. Only the task of the connection uses it.
+type Set struct {
+	broker *pubsub.Broker
+	conn   pubsub.Conn
+	// send encodes a push, and keeps no reference to its list.
+	send func(Push)
+	// subscriber is nil while there are no subscriptions.
+	subscriber *pubsub.Subscriber
+	counts     pubsub.Counts
+}
+
+// NewSet returns an empty set, whose pushes go to send. The caller must clear it at the end.
+func NewSet(broker *pubsub.Broker, conn pubsub.Conn, send func(Push)) *Set {
+	return &Set{broker: broker, conn: conn, send: send}
+}
+
+// Counts returns the numbers of the subscriptions. A nil set has none.
+func (s *Set) Counts() pubsub.Counts {
+	if s == nil {
+		return pubsub.Counts{}
+	}
+	return s.counts
+}
+
+// Active reports whether there is a subscription. The set may be nil.
+func (s *Set) Active() bool { return s != nil && s.subscriber != nil }
+
+// Subscribe implements SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE, and sends their confirmations.
+func (s *Set) Subscribe(caller *route.Caller, rights pubsub.Rights, kind pubsub.Kind, names message.Args) error {
+	if s.subscriber == nil {
+		s.subscriber = s.broker.NewSubscriber(s.conn, rights)
+	}
+	changes, err := s.subscriber.Subscribe(caller, kind, names)
+	s.confirm(wordsOf[kind].subscribe, kind, changes)
+	return err
+}
+
+// Unsubscribe implements UNSUBSCRIBE, PUNSUBSCRIBE and SUNSUBSCRIBE. It sends the messages that were
+// published before, and then the confirmations.
+func (s *Set) Unsubscribe(kind pubsub.Kind, names message.Args) {
+	var changes []pubsub.Change
+	if s.subscriber != nil {
+		changes = s.subscriber.Unsubscribe(kind, names)
+		s.SendMessages()
+	} else {
+		for _, name := range names {
+			changes = append(changes, pubsub.Change{Name: string(name)})
+		}
+	}
+	if len(changes) == 0 {
+		s.send(Push{wordsOf[kind].unsubscribe, {}, countFor(kind, s.counts)})
+	}
+	s.confirm(wordsOf[kind].unsubscribe, kind, changes)
+}
+
+// confirm sends a push for each change.
+func (s *Set) confirm(word message.Reply, kind pubsub.Kind, changes []pubsub.Change) {
+	for _, change := range changes {
+		s.counts = change.Counts
+		s.send(Push{word, message.Value(change.Name), countFor(kind, change.Counts)})
+	}
+	if s.counts == (pubsub.Counts{}) {
+		s.Clear()
+	}
+}
+
+// countFor returns the number in a confirmation. Redis counts shard channels apart from the others.
+func countFor(kind pubsub.Kind, counts pubsub.Counts) message.Reply {
+	if kind == pubsub.Shard {
+		return message.Number(counts[pubsub.Shard])
+	}
+	return message.Number(counts[pubsub.Channel] + counts[pubsub.Pattern])
+}
+
+// SendMessages sends the messages that wait now. It leaves later ones, so that a flood of them does not
+// keep the connection from its commands. The set must be active.
+func (s *Set) SendMessages() {
+	var push Push
+	for left := s.subscriber.Queued(); left > 0; {
+		deliveries := s.subscriber.Take(left)
+		if len(deliveries) == 0 { // the subscriber was disconnected
+			return
+		}
+		left -= len(deliveries)
+		for _, d := range deliveries {
+			push = append(push[:0], wordsOf[d.Via].message)
+			if d.Via == pubsub.Pattern {
+				push = append(push, message.Value(d.Pattern))
+			}
+			push = append(push, message.Value(d.Channel), message.Value(d.Payload))
+			s.send(push)
+		}
+	}
+}
+
+// SetRights replaces the rights, after a login. The set may be nil.
+func (s *Set) SetRights(rights pubsub.Rights) {
+	if s.Active() {
+		s.subscriber.SetRights(rights)
+	}
+}
+
+// Clear ends all subscriptions without a confirmation. The set may be nil.
+func (s *Set) Clear() {
+	if s.Active() {
+		s.subscriber.Close()
+		s.subscriber = nil
+		s.counts = pubsub.Counts{}
+	}
+}

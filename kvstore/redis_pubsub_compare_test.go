@@ -1,0 +1,121 @@
+package kvstore_test
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+// channelScripts run on two new connections, in both versions of the protocol. A "|" ends a pipeline.
+// Commands for the second connection begin with "2:", and go to another node.
+var channelScripts = []string{
+	"SUBSCRIBE a b a|2:PUBLISH a 1;2:PUBLISH c 2;2:PUBLISH b ;2:SPUBLISH a 3|UNSUBSCRIBE b c|2:PUBLISH b 4|UNSUBSCRIBE|UNSUBSCRIBE|UNSUBSCRIBE a b|GET k",
+	"PSUBSCRIBE a* [x-z]?|SUBSCRIBE ab|2:PUBLISH ab 1;2:PUBLISH y1 2;2:PUBLISH y 3|PUNSUBSCRIBE a* b*|PUNSUBSCRIBE|PUNSUBSCRIBE|UNSUBSCRIBE",
+	"SSUBSCRIBE a b|SUBSCRIBE a|PSUBSCRIBE *|2:SPUBLISH a 1;2:PUBLISH b 2|SUNSUBSCRIBE a|UNSUBSCRIBE;PUNSUBSCRIBE|GET k|SUNSUBSCRIBE|SUNSUBSCRIBE|GET k",
+	"SUBSCRIBE |2:PUBLISH  \x00\r\n\xff|SUBSCRIBE \xff\r\n|2:PUBLISH \xff\r\n 1;2:PUBSUB NUMSUB \xff\r\n ",
+	"SUBSCRIBE a|PING|PING x|PING x y|GET k|GET|NOPE|CLIENT GETNAME|PUBLISH b 1|PUBSUB NUMPAT|MULTI;DISCARD|EXEC|SELECT 1|ECHO x",
+	"SUBSCRIBE|PSUBSCRIBE|SSUBSCRIBE|PUBLISH a|SPUBLISH a b c|PUBSUB|PUBSUB NOPE|PUBSUB NUMPAT x|PUBSUB CHANNELS a b|PUBSUB HELP x|RESET x",
+	"SET k 1;SUBSCRIBE a;PING;UNSUBSCRIBE;GET k;PUBLISH a 1;DEL k",
+	"SUBSCRIBE a|PSUBSCRIBE p* q*|SSUBSCRIBE s|2:PUBSUB CHANNELS;2:PUBSUB CHANNELS b*;2:PUBSUB CHANNELS ;2:PUBSUB NUMSUB;2:PUBSUB NUMSUB a s a p*;" +
+		"2:PUBSUB NUMPAT;2:PUBSUB SHARDCHANNELS;2:PUBSUB SHARDCHANNELS ?;2:PUBSUB SHARDNUMSUB s a",
+	"2:HELLO 3|2:PSUBSCRIBE p*;2:SUBSCRIBE a|PSUBSCRIBE p* q*;SUBSCRIBE a|2:PUBSUB NUMPAT;2:PUBSUB NUMSUB a;2:PUBSUB CHANNELS",
+	"SELECT 1;CLIENT SETNAME x;SET k 1;SUBSCRIBE a|RESET|2:PUBLISH a 1|GET k;CLIENT GETNAME;MULTI;RESET;EXEC;SELECT 1;DEL k",
+	"SELECT 2;SUBSCRIBE a|2:SELECT 3;2:PUBLISH a 1",
+	"SUBSCRIBE a|2:MULTI;2:SET k 1;2:PUBLISH a 1;2:PUBLISH b 2;2:DEL k;2:PUBLISH a 3;2:EXEC;2:PUBLISH a 4|2:MULTI;2:PUBLISH a 5;2:EXEC",
+	"SUBSCRIBE a|2:MULTI;2:PUBLISH a 1;2:DISCARD|2:MULTI;2:PUBLISH a 2;2:NOPE;2:EXEC|2:WATCH k;2:SET k 1;2:MULTI;2:PUBLISH a 3;2:EXEC;2:DEL k",
+	"SUBSCRIBE a|2:PUBLISH a 1;2:INCR k;2:MULTI;2:PUBLISH a 2;2:INCR l;2:EXEC;2:INCR m;2:PUBLISH a 3;2:MULTI;2:PUBLISH a 4;2:EXEC;2:INCR n;2:DEL k l m n",
+	"CLIENT TRACKING ON REDIRECT x|CLIENT TRACKING ON REDIRECT 99999|CLIENT TRACKING ON REDIRECT 0|CLIENT TRACKING ON REDIRECT",
+}
+
+// send sends commands, and does not wait for replies.
+func (w *wire) send(script string) {
+	var out strings.Builder
+	for _, s := range steps(script) {
+		out.WriteString("*" + strconv.Itoa(len(s.args)) + "\r\n")
+		for _, arg := range s.args {
+			out.WriteString("$" + strconv.Itoa(len(arg)) + "\r\n" + arg + "\r\n")
+		}
+	}
+	_, err := w.conn.Write([]byte(out.String()))
+	must(w.t, err)
+}
+
+// readPush is like read, but also reads the items of a push.
+func (w *wire) readPush() value {
+	v := w.read()
+	if v.raw[0] == '>' {
+		count, _ := strconv.Atoi(v.text)
+		for range count {
+			item := w.read()
+			v.items = append(v.items, item)
+			v.raw += item.raw
+		}
+	}
+	return v
+}
+
+// drain returns all that the server sends before its answer to a new PING.
+func (w *wire) drain() (received []value) {
+	w.send("PING drained")
+	for {
+		v := w.readPush()
+		if strings.HasSuffix(v.raw, "drained\r\n") {
+			return received
+		}
+		received = append(received, v)
+	}
+}
+
+// channelTranscript plays a script, and returns what each connection has received after each pipeline.
+func channelTranscript(conns server, script string) (lines []string) {
+	for pipeline := range strings.SplitSeq(script, "|") {
+		sender := steps(pipeline)[0].conn
+		conns[sender].send(pipeline)
+		for _, conn := range []int{sender, 1 - sender} {
+			for _, v := range conns[conn].drain() {
+				if !strings.Contains(pipeline, "HELLO") {
+					lines = append(lines, strconv.Itoa(1+conn)+": "+v.raw)
+				}
+			}
+		}
+	}
+	for _, conn := range conns {
+		conn.do(steps("RESET")) // so that the next script finds no subscription
+		conn.conn.Close()
+	}
+	return lines
+}
+
+func TestChannelsAgainstRedis(t *testing.T) {
+	t.Parallel()
+	theirs := startRedis(t)
+	nodes := startThree(t, onLoopback(t))
+	for _, hello := range []string{"HELLO 2|2:HELLO 2|", "HELLO 3|2:HELLO 3|"} {
+		for _, script := range channelScripts {
+			got := channelTranscript(server{nodes[0].wire(), nodes[1].wire()}, hello+script)
+			want := channelTranscript(server{dialWire(t, theirs), dialWire(t, theirs)}, hello+script)
+			if !slices.Equal(got, want) {
+				t.Errorf("%q\n got %q\nwant %q", hello+script, got, want)
+			}
+		}
+	}
+
+	// The target of a redirection is on the same node.
+	redirected := func(addr, hello string) (lines []string) {
+		target := dialWire(t, addr)
+		reader := dialWire(t, addr)
+		id := target.do(steps(hello + ";CLIENT ID"))[1].text
+		target.send("SUBSCRIBE __redis__:invalidate")
+		target.readPush()
+		for _, v := range reader.do(steps("CLIENT TRACKING ON REDIRECT " + id + ";CLIENT GETREDIR;GET cached;SET cached 1;DEL cached")) {
+			lines = append(lines, strings.Replace(v.raw, ":"+id+"\r", ":ID\r", len(lines)%2))
+		}
+		return append(lines, target.readPush().raw)
+	}
+	for _, hello := range []string{"HELLO 2", "HELLO 3"} {
+		if got, want := redirected(nodes[0].redisAddr, hello), redirected(theirs, hello); !slices.Equal(got, want) {
+			t.Errorf("a redirection after %s:\n got %q\nwant %q", hello, got, want)
+		}
+	}
+}
