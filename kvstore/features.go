@@ -7,6 +7,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/backup"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/busy"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/elements"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
@@ -77,6 +78,7 @@ func (f *features) open(c *core.Core, o Options) error {
 
 	f.add(backup.New(c))
 	f.add(busy.New(c))
+	f.add(elements.New(c))
 
 	f.program = program.NewHost(c)
 	f.add(f.program)

@@ -286,7 +286,7 @@ func (n *Node) openFeatures(o Options) error {
 	if err != nil {
 		return err
 	}
-	routes := slices.Concat(httpapi.KeyRoutes(n.core.Router), httpapi.UserRoutes(n.users))
+	routes := slices.Concat(httpapi.KeyRoutes(n.core.Router), httpapi.CommandRoutes(n.core.Router), httpapi.UserRoutes(n.users))
 	for _, f := range n.features.all {
 		routes = append(routes, f.Routes()...)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 )
 
 // Code is the stable name of an error, the same in Go and on the wire.
@@ -61,7 +62,7 @@ type Error struct {
 	//   - "primary" and "address" with CodeNotPrimary
 	//   - "limit" with CodeTooLarge
 	//   - "version" with CodeConditionFailed, if the key has a value
-	//   - "reason" with CodeBadRequest, for an increment
+	//   - "reason" with CodeBadRequest, for an increment or a key of the wrong type
 	//   - "command", the index of the command in the batch that failed
 	Details map[string]string `json:"details,omitempty"`
 }
@@ -75,6 +76,17 @@ const (
 // ReasonWrongType is the value of the detail "reason" if a key has another type than a command
 // needs. The detail "type" has the type of the key.
 const ReasonWrongType = "wrong_type"
+
+// IsWrongType reports whether err says that a key has another type than a command needs. Such an
+// error also matches [ErrBadRequest].
+func IsWrongType(err error) bool {
+	e, ok := errors.AsType[*Error](err)
+	if !ok {
+		return false
+	}
+	// The error of a script has only the words of Redis.
+	return e.Details["reason"] == ReasonWrongType || e.Code == CodeBadRequest && strings.HasPrefix(e.Message, "WRONGTYPE ")
+}
 
 // Errorf returns an error of the given code.
 func Errorf(code Code, format string, args ...any) *Error {

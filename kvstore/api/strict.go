@@ -34,6 +34,8 @@ func inWords(err error) error {
 	var wrong *json.UnmarshalTypeError
 	var notBase64 base64.CorruptInputError
 	switch {
+	case errors.As(err, new(*Error)):
+		return err
 	case errors.Is(err, io.EOF):
 		return errors.New("it is empty")
 	case errors.As(err, &notBase64):

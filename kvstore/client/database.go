@@ -24,6 +24,8 @@ var databasePaths = []string{
 	api.PathKV,
 	api.PathBatch,
 	api.PathMGet,
+	api.PathCommands,
+	api.PathElements,
 	api.PathScan,
 	api.PathCount,
 	api.PathKeys,

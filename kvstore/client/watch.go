@@ -36,11 +36,13 @@ type Event struct {
 	Cursor string
 }
 
-// Change is a committed change of a key. If Deleted is set, Data is empty.
+// Change is a committed change of a key. If Deleted or Type is set, Data is empty.
 type Change struct {
 	Key string
 	Value
 	Deleted bool
+	// Type is set if the key is now a collection, as in [api.Change].
+	Type string
 }
 
 // Watch returns an iterator over the changes of all keys with a prefix. It reports every
@@ -216,7 +218,8 @@ func (w *watcher) take(data []byte) error {
 	w.number, w.cursor = e.Number, e.Cursor
 	event := Event{Cursor: e.Cursor, Changes: make([]Change, len(e.Changes))}
 	for i, c := range e.Changes {
-		event.Changes[i] = Change{string(c.Key), Value{c.Value, c.Version, time.Duration(c.TTL) * time.Millisecond}, c.Deleted}
+		value := Value{c.Value, c.Version, time.Duration(c.TTL) * time.Millisecond}
+		event.Changes[i] = Change{Key: string(c.Key), Value: value, Deleted: c.Deleted, Type: c.Type}
 	}
 	w.done = !w.yield(event, nil)
 	return nil

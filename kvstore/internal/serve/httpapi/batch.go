@@ -68,7 +68,11 @@ func readJSON(w http.ResponseWriter, r *http.Request, into json.Unmarshaler, exa
 	if err := body.CheckLists(b, api.MaxBatchCommands); err != nil {
 		return api.Errorf(api.CodeBadRequest, "%v", err)
 	}
-	err = decode(r, b, into)
+	return withExample(decode(r, b, into), example)
+}
+
+// withExample adds an example of a valid body to an error of JSON, which may be nil.
+func withExample(err error, example string) error {
 	if refused := (*api.Error)(nil); err == nil || errors.As(err, &refused) {
 		return err
 	}

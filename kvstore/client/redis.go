@@ -1,0 +1,130 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// Command executes a Redis command on keys, or EVAL, and returns its reply:
+//
+//	reply, err := c.Command(ctx, "HSET", "user:1", "name", "Ann")
+//
+// The arguments may contain any bytes. A blocking command does not wait.
+//
+// The package comment explains the errors. A write has a request ID unless [Config.RequestIDs] is
+// [OnNoWrite], so it is retried safely. A script has none, and is retried only if it was certainly not executed.
+func (c *Client) Command(ctx context.Context, args ...string) (api.Reply, error) {
+	if len(args) == 0 {
+		return api.Reply{}, api.Errorf(api.CodeBadRequest, "command: it is empty: pass its name and its arguments")
+	}
+	replies, err := c.sendCommands(ctx, [][]string{args})
+	if err != nil {
+		return api.Reply{}, fmt.Errorf("command %s: %w", quote(args[0]), err)
+	}
+	return replies[0], nil
+}
+
+// Commands is like [Client.Command] for several commands, which it executes atomically. If one fails,
+// none takes effect, and the detail "command" of the error is its index.
+func (c *Client) Commands(ctx context.Context, commands ...[]string) ([]api.Reply, error) {
+	replies, err := c.sendCommands(ctx, commands)
+	if err != nil {
+		return nil, fmt.Errorf("commands: %w", err)
+	}
+	return replies, nil
+}
+
+func (c *Client) sendCommands(ctx context.Context, commands [][]string) ([]api.Reply, error) {
+	if err := checkCommandSize(commands); err != nil {
+		return nil, err
+	}
+	body, err := api.Marshal(api.Commands{Commands: commands})
+	if err != nil {
+		return nil, err
+	}
+	op, replies := wantReplies(len(commands))
+	if slices.ContainsFunc(commands, mayWrite) {
+		if c.ids.policy != OnNoWrite && !slices.ContainsFunc(commands, isScript) {
+			op.id = c.ids.next()
+		}
+		_, err = c.write(ctx, http.MethodPost, api.PathCommands, body, op)
+	} else {
+		_, err = c.do(ctx, c.reads, http.MethodPost, api.PathCommands, body, op)
+	}
+
+	if op.verdict == refused && errors.Is(err, api.ErrNotFound) {
+		err = errEarlierRelease(op.addr)
+	}
+	// A node that lacks the commands has not looked for the ID, which another node may have executed.
+	if op.unsure && errors.Is(err, api.ErrConflict) {
+		return nil, api.Errorf(api.CodeOutcomeUnknown, "the outcome of the write is unknown, and its repetition was refused: %v", err)
+	}
+	return *replies, err
+}
+
+// errEarlierRelease is for a node that does not know a path.
+func errEarlierRelease(addr string) error {
+	return api.Errorf(api.CodeConflict, "the node at %s has no Redis commands or collections over HTTP: upgrade all nodes first", addr)
+}
+
+// checkCommandSize refuses a request that a node might stop reading, which would leave its outcome unknown.
+func checkCommandSize(commands [][]string) error {
+	size, items := 0, 0
+	for _, args := range commands {
+		items += 1 + len(args)
+		for _, arg := range args {
+			size += len(arg)
+		}
+	}
+	switch {
+	case size > api.MaxCommandBytes:
+		return tooLarge("request", api.MaxCommandBytes)
+	case items > api.MaxCommandItems:
+		return api.Errorf(api.CodeTooLarge, "there are more than %d commands and arguments: split the request", api.MaxCommandItems)
+	default:
+		return nil
+	}
+}
+
+// wantReplies returns an operation that expects n replies, and a pointer to them.
+func wantReplies(n int) (*operation, *[]api.Reply) {
+	var replies []api.Reply
+	decode := func(body []byte) error {
+		var answer api.Replies
+		if err := json.Unmarshal(body, &answer); err != nil {
+			return err
+		}
+		if len(answer.Replies) != n {
+			return fmt.Errorf("%d replies, want %d", len(answer.Replies), n)
+		}
+		replies = answer.Replies
+		return nil
+	}
+	return &operation{want: wantBody, maxAnswer: api.MaxReplyJSON, decode: decode}, &replies
+}
+
+func isScript(args []string) bool {
+	return len(args) > 0 && strings.HasPrefix(strings.ToLower(args[0]), "eval")
+}
+
+func mayWrite(args []string) bool {
+	return len(args) > 0 && !slices.Contains(readCommands, strings.ToLower(args[0]))
+}
+
+// readCommands are known not to write. Any other command counts as a write, which is safe.
+var readCommands = strings.Fields(`
+	get mget strlen getrange substr getbit bitcount bitfield_ro
+	exists touch type ttl pttl expiretime pexpiretime eval_ro evalsha_ro
+	hexists hget hgetall hkeys hlen hmget hrandfield hscan hstrlen hvals
+	lindex llen lpos lrange
+	scard sdiff sinter sintercard sismember smembers smismember srandmember sscan sunion
+	zcard zcount zdiff zinter zintercard zlexcount zmscore zrandmember zrange zrangebylex zrangebyscore
+	zrank zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion
+	xlen xrange xread xrevrange`)

@@ -1,0 +1,110 @@
+// Package elements serves the elements of a collection of any type in pages. It reads them with the
+// commands of that type.
+package elements
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// shrink is the factor by which a page gets fewer elements after it was too large.
+const shrink = 4
+
+// Service reads pages of collections.
+type Service struct {
+	feature.Base
+	router *route.Router
+}
+
+// New returns the service of a node.
+func New(c *core.Core) *Service { return &Service{router: c.Router} }
+
+// cursor says where a page begins. The form of the position depends on the type.
+type cursor struct{ kind, position string }
+
+func (c cursor) String() string { return c.kind + ":" + c.position }
+
+var errCursor = api.Errorf(api.CodeBadRequest, "query %s: it is not valid: use the cursor of the previous page", api.QueryCursor)
+
+func parseCursor(text string) (cursor, error) {
+	kind, position, _ := strings.Cut(text, ":")
+	reader, known := readers[kind]
+	if !known || !reader.positions.MatchString(position) {
+		return cursor{}, errCursor
+	}
+	return cursor{kind, position}, nil
+}
+
+// firstPage returns the first page of a collection, or [api.ErrNotFound].
+func (s *Service) firstPage(ctx context.Context, client route.Client, key []byte, limit int) (api.ElementPage, error) {
+	results, err := s.router.Execute(ctx, client, headOf(key))
+	if err != nil {
+		return api.ElementPage{}, err
+	}
+	head := results[0]
+	if !head.Found {
+		return api.ElementPage{}, api.ErrNotFound
+	}
+	if head.Type == "" {
+		return api.ElementPage{}, api.Errorf(api.CodeBadRequest, "key: it holds a string, which has no elements: read its value").
+			With("reason", api.ReasonWrongType).With("type", api.TypeString)
+	}
+	page, err := s.page(ctx, client, key, cursor{head.Type, readers[head.Type].first}, limit)
+	if err == nil && page.Version == "" {
+		return api.ElementPage{}, api.ErrNotFound
+	}
+	return page, err
+}
+
+func headOf(key []byte) api.Batch {
+	return api.Batch{Commands: []api.Command{{Op: api.OpHead, Key: key}}}
+}
+
+// page returns the page at a cursor. It has fewer elements if those of the limit do not fit into a reply.
+func (s *Service) page(ctx context.Context, client route.Client, key []byte, at cursor, limit int) (api.ElementPage, error) {
+	for {
+		page, err := s.read(ctx, client, key, at, limit)
+		if limit == 1 || !errors.Is(err, api.ErrTooLarge) {
+			return page, err
+		}
+		limit = max(1, limit/shrink)
+	}
+}
+
+// read reads the head, the length and some elements of a collection in one request.
+func (s *Service) read(ctx context.Context, client route.Client, key []byte, at cursor, limit int) (api.ElementPage, error) {
+	reader := readers[at.kind]
+	request := message.FromBatch(headOf(key))
+	request.Commands = append(request.Commands, commandOn(key, reader.length), commandOn(key, reader.command(at.position, limit)...))
+
+	caller := client.NewCaller(ctx)
+	defer caller.Task.Close()
+	replies, err := s.router.Do(caller, request)
+	if err != nil {
+		return api.ElementPage{}, err
+	}
+	head := replies[0].Result
+	page := api.ElementPage{Type: at.kind, Length: replies[1].Int, Version: head.Version, TTL: head.TTL}
+	var next string
+	page.Elements, next = reader.decode(replies[2], at.position, limit)
+	if next != "" {
+		page.Cursor = cursor{at.kind, next}.String()
+	}
+	return page, nil
+}
+
+// commandOn returns a command that has the key after its name.
+func commandOn(key []byte, words ...string) message.Args {
+	args := message.Args{[]byte(words[0]), key}
+	for _, word := range words[1:] {
+		args = append(args, []byte(word))
+	}
+	return args
+}

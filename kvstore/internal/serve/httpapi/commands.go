@@ -1,0 +1,149 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/body"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+)
+
+// commandsTimeout limits a request of Redis commands, with all attempts of its scripts.
+const commandsTimeout = 5 * time.Second
+
+// CommandRoutes returns the route of [api.PathCommands]. Every user may send the request, because the
+// store checks the rights for each key.
+func CommandRoutes(store route.Executor) []rest.Route {
+	s := commandServer{scripting.New(store)}
+	return []rest.Route{{
+		Path:    api.PathCommands,
+		Methods: []rest.Method{rest.Post(s.post, api.QueryDatabase)},
+		Role:    api.RoleReadOnly,
+	}}
+}
+
+type commandServer struct{ store route.Executor }
+
+func (s commandServer) post(w http.ResponseWriter, r *http.Request) {
+	request, err := readCommands(w, r)
+	if err != nil {
+		rest.Fail(w, err)
+		return
+	}
+	client, err := access.ClientOf(r)
+	if err != nil {
+		rest.Fail(w, err)
+		return
+	}
+	replies, err := s.execute(r.Context(), client, request)
+	rest.Respond(w, api.Replies{Replies: replies}, err)
+}
+
+func (s commandServer) execute(ctx context.Context, client route.Client, request message.Request) ([]api.Reply, error) {
+	ctx, cancel := context.WithTimeout(ctx, commandsTimeout)
+	defer cancel()
+	caller := client.NewCaller(ctx)
+	defer caller.Task.Close()
+	deadline, _ := ctx.Deadline()
+	caller.Timeout = time.Until(deadline) // the attempts of a script share it
+
+	replies, err := s.store.Do(caller, request)
+	return publicReplies(replies), err
+}
+
+// readCommands returns the request in the body, under an ID that only its user can repeat.
+func readCommands(w http.ResponseWriter, r *http.Request) (message.Request, error) {
+	var c api.Commands
+	text, err := rest.ReadBody(w, r, api.MaxCommandJSON)
+	if err != nil {
+		return message.Request{}, err
+	}
+	if err := body.CheckLists(text, api.MaxCommandItems); err != nil {
+		return message.Request{}, api.Errorf(api.CodeTooLarge, "%v", err)
+	}
+	if err := c.UnmarshalJSON(text); err != nil {
+		return message.Request{}, withExample(err, `{"commands":[["HSET","user:1","name","Ann"]]}`)
+	}
+	if r.Header.Get("If-Match") != "" || r.Header.Get("If-None-Match") != "" {
+		return message.Request{}, api.Errorf(api.CodeBadRequest, "headers If-Match and If-None-Match: Redis commands do not support them; use a script")
+	}
+	if c.ID == nil {
+		if c.ID, err = rest.RequestID(r.Header); err != nil {
+			return message.Request{}, err
+		}
+	}
+	commands, err := publicCommands(c.Commands)
+	return message.Request{ID: access.From(r.Context()).Scope(c.ID), Commands: commands}, err
+}
+
+// publicCommands converts commands, and refuses those that are not for clients.
+func publicCommands(commands [][]string) ([]message.Args, error) {
+	if len(commands) == 0 {
+		return nil, api.Errorf(api.CodeBadRequest, `commands: there are none: send at least one, like ["GET","greeting"]`)
+	}
+	converted := make([]message.Args, len(commands))
+	for i, words := range commands {
+		args := make(message.Args, len(words))
+		for k, word := range words {
+			args[k] = []byte(word)
+		}
+		if err := checkPublic(args); err != nil {
+			return nil, err.With("command", strconv.Itoa(i))
+		}
+		converted[i] = args
+	}
+	return converted, nil
+}
+
+func checkPublic(args message.Args) *api.Error {
+	if len(args) == 0 {
+		return api.Errorf(api.CodeBadRequest, `commands: one is empty: begin it with its name, like ["GET","greeting"]`)
+	}
+	spec := command.Lookup(args[0])
+	if spec == nil || spec.Internal() {
+		return api.Errorf(api.CodeBadRequest, "unknown command %.64q: use a Redis command on keys, or EVAL; "+
+			"those about connections, the server or all keys need the Redis port", args[0])
+	}
+	if !spec.Takes(len(args)) {
+		return api.Errorf(api.CodeBadRequest, "%v", command.ErrArity(spec.Name))
+	}
+	return nil
+}
+
+// publicReplies converts replies to those of package api.
+func publicReplies(replies []message.Reply) []api.Reply {
+	converted := make([]api.Reply, len(replies))
+	for i, r := range replies {
+		converted[i] = publicReply(r)
+	}
+	return converted
+}
+
+func publicReply(r message.Reply) api.Reply {
+	switch r.Kind {
+	case message.Nil, message.NilArray:
+		return api.Reply{}
+	case message.Status, message.Bulk, message.Text:
+		return api.Reply{Kind: api.ReplyString, Text: string(r.Bytes)}
+	case message.Integer:
+		return api.Reply{Kind: api.ReplyNumber, Text: strconv.FormatInt(r.Int, 10)}
+	case message.Double, message.BigNumber:
+		return api.Reply{Kind: api.ReplyNumber, Text: string(r.Bytes)}
+	case message.Boolean:
+		return api.Reply{Kind: api.ReplyBoolean, Text: strconv.FormatBool(r.Int == 1)}
+	case message.Error:
+		return api.Reply{Kind: api.ReplyError, Text: string(r.Bytes)}
+	case message.Map:
+		return api.Reply{Kind: api.ReplyMap, Items: publicReplies(r.Items)}
+	default:
+		return api.Reply{Kind: api.ReplyList, Items: publicReplies(r.Items)}
+	}
+}
