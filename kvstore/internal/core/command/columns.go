@@ -60,6 +60,14 @@ func provedByAny(args) Proof { return func(reply) bool { return true } }
 // provedByOne is for a command that replies with 1 if it has written.
 func provedByOne(args) Proof { return func(r reply) bool { return r.Int == 1 } }
 
+// provedByPositive is for a command that has written if it replies with a number above 0.
+func provedByPositive(args) Proof { return func(r reply) bool { return r.Int > 0 } }
+
+// provedByElements is for a command that replies with what it has removed: a value, or a list.
+func provedByElements(args) Proof {
+	return func(r reply) bool { return r.Kind == message.Bulk || len(r.Items) > 0 }
+}
+
 // provedByValue is for a command that replies with a value if it has written.
 func provedByValue(args) Proof { return func(r reply) bool { return r.Kind == message.Bulk } }
 

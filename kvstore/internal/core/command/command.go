@@ -51,8 +51,28 @@ type Keys struct {
 	// Apart is set if the command does the same for each key, and replies with a list or a sum.
 	// It can then be divided among partitions.
 	Apart bool
-	// Counted is set if the keys follow their number instead, which is the second argument.
+	// Counted is set for a script. Its keys follow their number instead, which is the second argument.
 	Counted bool
+	// CountAt is the position of the number of further keys, which follow it, in another command. It may be 0.
+	CountAt int
+	// Streams is set if the keys are the first half of the arguments after the word STREAMS.
+	Streams bool
+}
+
+// Movable reports whether the positions of some keys depend on the arguments.
+func (k Keys) Movable() bool { return k.Counted || k.CountAt > 0 || k.Streams }
+
+// movable returns the keys of CountAt and Streams. It returns none for arguments that the command refuses.
+func (k Keys) movable(a args) args {
+	if k.CountAt == 0 {
+		return nil
+	}
+	rest := a[k.CountAt+1:]
+	count, err := Integer(a[k.CountAt])
+	if err != nil || count < 0 || count > int64(len(rest)) {
+		return nil
+	}
+	return rest[:count]
 }
 
 // The arguments of most commands.
@@ -204,6 +224,11 @@ func (s *Spec) KeysOf(args message.Args) iter.Seq[[]byte] {
 				return
 			}
 		}
+		for _, key := range s.Keys.movable(args) {
+			if !yield(key) {
+				return
+			}
+		}
 	}
 }
 
@@ -232,7 +257,7 @@ func (s *Spec) Allow(rights Rights, args message.Args) error {
 	switch {
 	case s.Op == OpCall: // a method can reach any object through a timer
 		return rights.Check(api.RoleAdmin)
-	case s.Keys == Keys{}, s.Keys.Counted && s.FirstKey(args) == nil:
+	case s.Keys == Keys{}, s.Keys.Movable() && s.FirstKey(args) == nil:
 		return rights.Check(role)
 	case s.Op == api.OpCheck:
 		if name, ok := LockName(args[s.Keys.First]); ok {

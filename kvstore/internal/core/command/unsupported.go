@@ -16,18 +16,7 @@ var redisCommands = setOf(
 	"bitfield bitfield_ro bitop bitpos delex delifeq digest lcs msetex",
 	"dump migrate object restore restore-asking sort sort_ro swapdb",
 	// Hashes
-	"hdel hexists hexpire hexpireat hexpiretime hget hgetall hgetdel hgetex hincrby hincrbyfloat himport hkeys hlen hmget hmset",
-	"hpersist hpexpire hpexpireat hpexpiretime hpttl hrandfield hscan hset hsetex hsetnx hstrlen httl hvals",
-	// Lists
-	"blmove blmpop blpop brpop brpoplpush lindex linsert llen lmove lmpop lpop lpos lpush lpushx lrange lrem lset ltrim",
-	"rpop rpoplpush rpush rpushx",
-	// Sets
-	"sadd scard sdiff sdiffstore sinter sintercard sinterstore sismember smembers smismember smove spop srandmember srem",
-	"sscan sunion sunionstore",
-	// Sorted sets
-	"bzmpop bzpopmax bzpopmin zadd zcard zcount zdiff zdiffstore zincrby zinter zintercard zinterstore zlexcount zmpop",
-	"zmscore zpopmax zpopmin zrandmember zrange zrangebylex zrangebyscore zrangestore zrank zrem zremrangebylex",
-	"zremrangebyrank zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion zunionstore",
+	"hexpire hexpireat hexpiretime hgetdel hgetex himport hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl",
 	// Streams
 	"xack xackdel xadd xautoclaim xclaim xdel xdelex xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim",
 	// Other data types

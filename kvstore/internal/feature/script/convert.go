@@ -1,6 +1,8 @@
 package script
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -48,17 +50,47 @@ func (in *interpreter) value(r *message.Reply) sandbox.Value {
 		return in.tagged("ok", in.String(r.Bytes))
 	case message.Error:
 		return in.tagged("err", in.String(r.Bytes))
-	case message.Array:
+	case message.Double:
+		return in.double(r.Bytes)
+	case message.Array, message.Map, message.Set, message.Pairs, message.PairMap:
+		return in.items(r.InVersion(in.version3))
+	}
+	if in.version3 {
+		return nil
+	}
+	return sandbox.Bool(false)
+}
+
+func (in *interpreter) double(text []byte) sandbox.Value {
+	if !in.version3 {
+		return in.String(text)
+	}
+	n, _ := strconv.ParseFloat(string(text), 64) // a command has formatted it
+	return in.tagged("double", sandbox.Number(n))
+}
+
+// items converts a reply that has items. Only version 3 of the protocol has maps and sets.
+func (in *interpreter) items(r message.Reply) sandbox.Value {
+	switch {
+	case in.version3 && r.Kind == message.Map:
+		t := in.Table(0, len(r.Items)/2)
+		for pair := range slices.Chunk(r.Items, 2) {
+			in.Set(t, in.value(&pair[0]), in.value(&pair[1]))
+		}
+		return in.tagged("map", t)
+	case in.version3 && r.Kind == message.Set:
+		t := in.Table(0, len(r.Items))
+		for i := range r.Items {
+			in.Set(t, in.value(&r.Items[i]), sandbox.Bool(true))
+		}
+		return in.tagged("set", t)
+	default:
 		t := in.Table(len(r.Items), 0)
 		for i := range r.Items {
 			in.SetItem(t, i+1, in.value(&r.Items[i]))
 		}
 		return t
 	}
-	if in.version3 {
-		return nil
-	}
-	return sandbox.Bool(false)
 }
 
 // answer converts the result of a script.

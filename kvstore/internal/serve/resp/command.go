@@ -140,6 +140,10 @@ func (r *row) describe() reply {
 		flags = "noscript movablekeys"
 	case r.Keys.Counted:
 		flags = "readonly noscript movablekeys"
+	case r.Keys.Movable() && r.Writes():
+		flags = "write movablekeys"
+	case r.Keys.Movable():
+		flags = "readonly movablekeys"
 	case r.Writes():
 		flags = "write denyoom fast"
 	case r.traits&onChannels != 0:

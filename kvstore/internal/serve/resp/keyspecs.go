@@ -13,23 +13,32 @@ func setOf(items ...any) reply { return reply{Kind: message.Set, Items: replyOf(
 
 // keySpecs returns the places of the keys in the form of Redis 7.
 func (r *row) keySpecs() reply {
-	k := r.Keys
-	if k.First == 0 {
-		return setOf()
-	}
 	access := "RO"
 	if r.Writes() {
 		access = "RW"
 	}
+	specs := setOf()
+	add := func(begin, find reply) {
+		specs.Items = append(specs.Items, mapOf("flags", setOf(message.Word(access)), "begin_search", begin, "find_keys", find))
+	}
+	k := r.Keys
 	if k.Last > 0 {
 		k.Last -= k.First // Redis counts it from the first key
 	}
-	return setOf(mapOf(
-		"flags", setOf(message.Word(access)),
-		"begin_search", mapOf("type", "index", "spec", mapOf("index", k.First)),
-		"find_keys", mapOf("type", "range", "spec", mapOf("lastkey", k.Last, "keystep", k.Step, "limit", 0)),
-	))
+	if k.First > 0 {
+		add(keySearch("index", "index", k.First), keySearch("range", "lastkey", k.Last, "keystep", k.Step, "limit", 0))
+	}
+	if k.CountAt > 0 {
+		add(keySearch("index", "index", k.CountAt), keySearch("keynum", "keynumidx", 0, "firstkey", 1, "keystep", 1))
+	}
+	if k.Streams {
+		add(keySearch("keyword", "keyword", "STREAMS", "startfrom", 1), keySearch("range", "lastkey", -1, "keystep", 1, "limit", 2))
+	}
+	return specs
 }
+
+// keySearch returns a step of the search for keys: its type, and names and values in turn.
+func keySearch(kind string, spec ...any) reply { return mapOf("type", kind, "spec", mapOf(spec...)) }
 
 // keysOf implements COMMAND GETKEYS. The cluster client of redis-py needs it to route EVAL_RO.
 func (c *client) keysOf(a args) (reply, error) {

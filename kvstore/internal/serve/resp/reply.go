@@ -40,6 +40,9 @@ func (c *client) encode(r *reply) {
 		c.header('$', -1)
 	case k == message.NilArray:
 		c.header('*', -1)
+	case k == message.Pairs, k == message.PairMap:
+		c.encodePairs(r)
+		return
 	case k == message.Map && c.version3:
 		c.header('%', int64(len(r.Items)/2))
 	case k == message.Set && c.version3:
@@ -54,6 +57,19 @@ func (c *client) encode(r *reply) {
 	}
 	for i := range r.Items {
 		c.encode(&r.Items[i])
+	}
+}
+
+// encodePairs appends a reply whose items are grouped differently in the two versions.
+func (c *client) encodePairs(r *reply) {
+	plain := r.InVersion(c.version3)
+	if plain.Kind == message.Map {
+		c.header('%', int64(len(plain.Items)/2))
+	} else {
+		c.header('*', int64(len(plain.Items)))
+	}
+	for i := range plain.Items {
+		c.encode(&plain.Items[i])
 	}
 }
 

@@ -126,7 +126,7 @@ func appendReplies(dst []byte, replies []Reply) []byte {
 			dst = AppendBytes(dst, r.Bytes)
 		case Integer, Boolean:
 			dst = binary.AppendVarint(dst, r.Int)
-		case Array, Map, Set:
+		case Array, Map, Set, Pairs, PairMap:
 			dst = appendReplies(dst, r.Items)
 		case Result:
 			dst = appendResult(dst, r.Result)
@@ -259,7 +259,7 @@ func (d *Decoder) replies(depth int) []Reply {
 			r.Bytes = d.Bytes()
 		case Integer, Boolean:
 			r.Int = d.Signed()
-		case Array, Map, Set:
+		case Array, Map, Set, Pairs, PairMap:
 			r.Items = d.replies(depth - 1)
 		case Result:
 			r.Result = d.result()

@@ -51,7 +51,7 @@ func (r Request) Clone() Request {
 // Kind is the type of a [Reply].
 type Kind uint8
 
-// The kinds. Their numbers are part of the encoding. Only package resp and scripts use those after Result.
+// The kinds. Their numbers are part of the encoding.
 const (
 	// Nil is an absent value.
 	Nil Kind = iota
@@ -81,6 +81,11 @@ const (
 	Double
 	// BigNumber is an integer as text in Bytes.
 	BigNumber
+	// Pairs has members and their values in turn in Items. It is a flat list in version 2 of the Redis
+	// protocol, and a list of pairs in version 3.
+	Pairs
+	// PairMap is like Map, but a list of pairs in version 2.
+	PairMap
 )
 
 // Reply is what a command returns. Kind says which one of the other fields is set, if any. A reply
@@ -115,6 +120,25 @@ func Value[T string | []byte](value T) Reply { return Reply{Kind: Bulk, Bytes: [
 
 // List returns an [Array].
 func List(items ...Reply) Reply { return Reply{Kind: Array, Items: items} }
+
+// InVersion returns the reply in the kinds that a version of the Redis protocol has for [Pairs] and
+// [PairMap]. It does not convert the items.
+func (r *Reply) InVersion(version3 bool) Reply {
+	switch {
+	case r.Kind == Pairs && !version3:
+		return List(r.Items...)
+	case r.Kind == PairMap && version3:
+		return Reply{Kind: Map, Items: r.Items}
+	case r.Kind == Pairs, r.Kind == PairMap:
+		pairs := make([]Reply, 0, len(r.Items)/2)
+		for pair := range slices.Chunk(r.Items, 2) {
+			pairs = append(pairs, List(pair...))
+		}
+		return List(pairs...)
+	default:
+		return *r
+	}
+}
 
 // replyBytes is the memory of a reply without its value.
 const replyBytes = 72

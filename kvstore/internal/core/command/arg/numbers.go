@@ -3,6 +3,7 @@ package arg
 import (
 	"bytes"
 	"errors"
+	"math"
 	"math/big"
 	"strconv"
 )
@@ -89,4 +90,46 @@ func formatFloat(f *big.Float) []byte {
 		return text[1:]
 	}
 	return text
+}
+
+// Int is like [Integer], for a position or a count.
+func Int(text []byte) (int, error) {
+	n, err := Integer(text)
+	return int(n), err
+}
+
+// AtLeast parses an integer with a minimum. The complaint is the error for any other text.
+func AtLeast(text []byte, minimum int, complaint string) (int, error) {
+	n, err := Int(text)
+	if err != nil || n < minimum {
+		return 0, Refuse("%s", complaint)
+	}
+	return n, nil
+}
+
+// Count parses a number of elements.
+func Count(text []byte) (int, error) {
+	return AtLeast(text, 0, "value is out of range, must be positive")
+}
+
+// Negatable parses an integer whose opposite is one too.
+func Negatable(text []byte) (int, error) {
+	n, err := Int(text)
+	if n == math.MinInt {
+		return 0, Refuse("value is out of range, value must between %d and %d", -math.MaxInt, math.MaxInt)
+	}
+	return n, err
+}
+
+// Unsigned accepts what strtoull of C does, except leading spaces. A negative number wraps around.
+func Unsigned(text []byte) (n uint64, ok bool) {
+	digits, negative := bytes.CutPrefix(text, []byte("-"))
+	if !negative {
+		digits = bytes.TrimPrefix(digits, []byte("+"))
+	}
+	n, err := strconv.ParseUint(string(digits), 10, 64)
+	if negative {
+		n = -n
+	}
+	return n, err == nil
 }

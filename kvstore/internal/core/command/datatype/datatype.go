@@ -17,6 +17,9 @@ type (
 	reply = message.Reply
 )
 
+// Command is the function of a command. It gets the name too, and a number of arguments that fits its row.
+type Command = func(Tx, message.Args) (message.Reply, error)
+
 // Tx is the view that a command has of its keys. If a key cannot be read, or an operation passes a
 // limit, the key appears empty, and the request ends with that failure in place of the reply.
 type Tx interface {

@@ -1,0 +1,367 @@
+package datatype
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+func openList(tx Tx, key []byte) (collection.List, error) {
+	c, err := tx.Open(key, valuetype.List)
+	return collection.List{Collection: c}, err
+}
+
+func pushTo(l collection.List, end End, element []byte) {
+	if end == Front {
+		l.Insert(0, element)
+	} else {
+		l.Insert(l.Len(), element)
+	}
+}
+
+// Push implements LPUSH and RPUSH key element [element ...].
+func Push(end End) Command { return push(end, true) }
+
+// PushX implements LPUSHX and RPUSHX, which create no list.
+func PushX(end End) Command { return push(end, false) }
+
+func push(end End, creates bool) Command {
+	return func(tx Tx, a args) (reply, error) {
+		l, err := openList(tx, a[1])
+		if err != nil || l.Len() == 0 && !creates {
+			return message.Number(0), err
+		}
+		for _, element := range a[2:] {
+			pushTo(l, end, element)
+		}
+		length := l.Len()
+		tx.Save(a[1], l.Collection)
+		return message.Number(length), nil
+	}
+}
+
+// elementsOf returns the elements of a range.
+func elementsOf(l collection.List, from, to int, reverse bool) ([]reply, error) {
+	if err := checkItems(to-from, 1); err != nil {
+		return nil, err
+	}
+	elements := make([]reply, 0, to-from)
+	for _, element := range l.Range(from, to, reverse) {
+		elements = append(elements, message.Value(element))
+	}
+	return elements, nil
+}
+
+// popElements removes up to count elements from the list of a key, and returns them.
+func popElements(tx Tx, key []byte, c *collection.Collection, end End, count int) ([]reply, error) {
+	l := collection.List{Collection: c}
+	from, to := end.span(count, l.Len())
+	elements, err := elementsOf(l, from, to, end == Back)
+	if err != nil {
+		return nil, err
+	}
+	l.Remove(from, to)
+	tx.Save(key, c)
+	return elements, nil
+}
+
+// Pop implements LPOP and RPOP key [count].
+func Pop(end End) Command {
+	return func(tx Tx, a args) (reply, error) {
+		if len(a) > 3 {
+			return reply{}, arg.ErrArity(nameOf(a))
+		}
+		count, err := optionalCount(a)
+		if err != nil {
+			return reply{}, err
+		}
+		c, err := tx.Open(a[1], valuetype.List)
+		if err != nil {
+			return reply{}, err
+		}
+		hasCount := len(a) == 3
+		if hasCount && c.Len() == 0 {
+			return nilArray, nil
+		}
+		elements, err := popElements(tx, a[1], c, end, count)
+		switch {
+		case hasCount:
+			return message.List(elements...), err
+		case len(elements) == 0:
+			return reply{}, err
+		default:
+			return elements[0], err
+		}
+	}
+}
+
+// LMove implements LMOVE source destination LEFT|RIGHT LEFT|RIGHT, and BLMOVE with its timeout.
+func LMove(tx Tx, a args) (reply, error) {
+	from, err := listEnds.parse(a[3])
+	if err != nil {
+		return reply{}, err
+	}
+	to, err := listEnds.parse(a[4])
+	if err != nil {
+		return reply{}, err
+	}
+	if err := checkTimeout(tx, a[5:]); err != nil {
+		return reply{}, err
+	}
+	return moveElement(tx, a[1], a[2], from, to)
+}
+
+// RPopLPush implements RPOPLPUSH source destination, and BRPOPLPUSH with its timeout.
+func RPopLPush(tx Tx, a args) (reply, error) {
+	if err := checkTimeout(tx, a[3:]); err != nil {
+		return reply{}, err
+	}
+	return moveElement(tx, a[1], a[2], Back, Front)
+}
+
+func moveElement(tx Tx, sourceKey, targetKey []byte, from, to End) (reply, error) {
+	source, err := openList(tx, sourceKey)
+	if err != nil || source.Len() == 0 {
+		return reply{}, err
+	}
+	position, _ := from.span(1, source.Len())
+	element := source.At(position)
+	source.Remove(position, position+1)
+
+	target := source
+	if !bytes.Equal(sourceKey, targetKey) {
+		target, err = openList(tx, targetKey)
+		if err != nil {
+			return reply{}, err
+		}
+		tx.Save(sourceKey, source.Collection)
+	}
+	pushTo(target, to, element)
+	tx.Save(targetKey, target.Collection)
+	return message.Value(element), nil
+}
+
+// LRange implements LRANGE key start stop.
+func LRange(tx Tx, a args) (reply, error) {
+	wanted, err := parseIndexes(a[2], a[3])
+	if err != nil {
+		return reply{}, err
+	}
+	l, err := openList(tx, a[1])
+	if err != nil {
+		return reply{}, err
+	}
+	from, to := wanted.within(l.Len())
+	elements, err := elementsOf(l, from, to, false)
+	return message.List(elements...), err
+}
+
+// LTrim implements LTRIM key start stop.
+func LTrim(tx Tx, a args) (reply, error) {
+	kept, err := parseIndexes(a[2], a[3])
+	if err != nil {
+		return reply{}, err
+	}
+	l, err := openList(tx, a[1])
+	if err != nil || l.Len() == 0 {
+		return message.OK, err
+	}
+	l.Keep(kept.within(l.Len()))
+	tx.Save(a[1], l.Collection)
+	return message.OK, nil
+}
+
+// positionIn parses an index, which counts from the end if it is negative.
+func positionIn(l collection.List, index []byte) (position int, exists bool, err error) {
+	position, err = arg.Int(index)
+	if position < 0 {
+		position += l.Len()
+	}
+	return position, err == nil && 0 <= position && position < l.Len(), err
+}
+
+// LIndex implements LINDEX key index.
+func LIndex(tx Tx, a args) (reply, error) {
+	l, err := openList(tx, a[1])
+	if err != nil || l.Len() == 0 {
+		return reply{}, err
+	}
+	position, exists, err := positionIn(l, a[2])
+	if !exists {
+		return reply{}, err
+	}
+	return message.Value(l.At(position)), nil
+}
+
+var errNoKey = arg.Refuse("no such key")
+
+// LSet implements LSET key index element.
+func LSet(tx Tx, a args) (reply, error) {
+	l, err := openList(tx, a[1])
+	if err != nil {
+		return reply{}, err
+	}
+	if l.Len() == 0 {
+		return reply{}, errNoKey
+	}
+	position, exists, err := positionIn(l, a[2])
+	if err != nil {
+		return reply{}, err
+	}
+	if !exists {
+		return reply{}, arg.Refuse("index out of range")
+	}
+	l.Replace(position, a[3])
+	tx.Save(a[1], l.Collection)
+	return message.OK, nil
+}
+
+// search looks for an element in a list.
+type search struct {
+	element []byte
+	// start is the end at which it begins, and skip the number of matches that it ignores.
+	start End
+	skip  int
+	// count limits the matches, and maxLen the elements that are compared. 0 stands for no limit.
+	count, maxLen int
+}
+
+// positions returns the positions of the matches, in the order of the search.
+func (s search) positions(l collection.List) (positions []int) {
+	from, to := s.start.span(cmp.Or(s.maxLen, l.Len()), l.Len())
+	for position, element := range l.Range(from, to, s.start == Back) {
+		if !bytes.Equal(element, s.element) {
+			continue
+		}
+		if s.skip > 0 {
+			s.skip--
+			continue
+		}
+		positions = append(positions, position)
+		if len(positions) == s.count {
+			break
+		}
+	}
+	return positions
+}
+
+// LInsert implements LINSERT key BEFORE|AFTER pivot element.
+func LInsert(tx Tx, a args) (reply, error) {
+	side, err := endNames{"BEFORE", "AFTER"}.parse(a[2])
+	if err != nil {
+		return reply{}, err
+	}
+	l, err := openList(tx, a[1])
+	if err != nil || l.Len() == 0 {
+		return message.Number(0), err
+	}
+	pivots := search{element: a[3], count: 1}.positions(l)
+	if len(pivots) == 0 {
+		return message.Number(-1), nil
+	}
+	position := pivots[0]
+	if side == Back {
+		position++
+	}
+	l.Insert(position, a[4])
+	length := l.Len()
+	tx.Save(a[1], l.Collection)
+	return message.Number(length), nil
+}
+
+// LRem implements LREM key count element.
+func LRem(tx Tx, a args) (reply, error) {
+	count, err := arg.Int(a[2])
+	if err != nil {
+		return reply{}, err
+	}
+	l, err := openList(tx, a[1])
+	if err != nil {
+		return reply{}, err
+	}
+	s := search{element: a[3], count: count}
+	if count < 0 {
+		s.start = Back
+		s.count = -count
+	}
+	positions := s.positions(l)
+	slices.Sort(positions)
+	// It removes neighbors together, and the last first, so that the other positions stay valid.
+	for last := len(positions) - 1; last >= 0; {
+		first := last
+		for first > 0 && positions[first-1] == positions[first]-1 {
+			first--
+		}
+		l.Remove(positions[first], positions[last]+1)
+		last = first - 1
+	}
+	tx.Save(a[1], l.Collection)
+	return message.Number(len(positions)), nil
+}
+
+// LPos implements LPOS key element [RANK rank] [COUNT count] [MAXLEN length].
+func LPos(tx Tx, a args) (reply, error) {
+	s, hasCount, err := parseSearch(a[2], a[3:])
+	if err != nil {
+		return reply{}, err
+	}
+	l, err := openList(tx, a[1])
+	if err != nil {
+		return reply{}, err
+	}
+	if s.count == 0 || s.count > message.MaxItems {
+		s.count = message.MaxItems // enough to know that the reply is too long
+	}
+	var positions []reply
+	for _, position := range s.positions(l) {
+		positions = append(positions, message.Number(position))
+	}
+	switch {
+	case hasCount:
+		return message.List(positions...), checkItems(len(positions), 1)
+	case len(positions) == 0:
+		return reply{}, nil
+	default:
+		return positions[0], nil
+	}
+}
+
+var errZeroRank = arg.Refuse("RANK can't be zero: use 1 to start from the first match, 2 from the second ... " +
+	"or use negative to start from the end of the list")
+
+func parseSearch(element []byte, options args) (s search, hasCount bool, err error) {
+	s = search{element: element, count: 1}
+	rank := 1
+	for option := range slices.Chunk(options, 2) {
+		switch {
+		case len(option) < 2:
+			err = arg.ErrSyntax
+		case arg.Is(option[0], "RANK"):
+			rank, err = arg.Negatable(option[1])
+			if err == nil && rank == 0 {
+				err = errZeroRank
+			}
+		case arg.Is(option[0], "COUNT"):
+			hasCount = true
+			s.count, err = arg.AtLeast(option[1], 0, "COUNT can't be negative")
+		case arg.Is(option[0], "MAXLEN"):
+			s.maxLen, err = arg.AtLeast(option[1], 0, "MAXLEN can't be negative")
+		default:
+			err = arg.ErrSyntax
+		}
+		if err != nil {
+			return s, false, err
+		}
+	}
+	if rank < 0 {
+		s.start = Back
+		rank = -rank
+	}
+	s.skip = rank - 1
+	return s, hasCount, nil
+}

@@ -1,0 +1,168 @@
+package datatype
+
+import (
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// This file has the commands that pop from the first of several lists or sorted sets.
+//
+// No command of this package waits. A blocking one checks its timeout, and replies with nil if it finds
+// nothing, as it does in a transaction of Redis. The caller may wait for its keys, and run it again.
+
+// End is an end of a list or a sorted set.
+type End int
+
+const (
+	// Front is the left end of a list, and has the lowest scores.
+	Front End = iota
+	// Back is the other end.
+	Back
+)
+
+// span returns the positions of up to count elements at the end of a collection.
+func (e End) span(count, length int) (from, to int) {
+	count = min(count, length)
+	if e == Front {
+		return 0, count
+	}
+	return length - count, length
+}
+
+// endNames are the words for [Front] and [Back].
+type endNames [2]string
+
+var (
+	listEnds  = endNames{"LEFT", "RIGHT"}
+	scoreEnds = endNames{"MIN", "MAX"}
+)
+
+func (names endNames) parse(word []byte) (End, error) {
+	switch {
+	case arg.Is(word, names[Front]):
+		return Front, nil
+	case arg.Is(word, names[Back]):
+		return Back, nil
+	default:
+		return Front, arg.ErrSyntax
+	}
+}
+
+// optionalCount returns the count of key [count], which is 1 by default.
+func optionalCount(a args) (int, error) {
+	switch len(a) {
+	case 2:
+		return 1, nil
+	case 3:
+		return arg.Count(a[2])
+	default:
+		return 0, arg.ErrSyntax
+	}
+}
+
+// popper describes the pops of a type.
+type popper struct {
+	kind valuetype.Type
+	ends endNames
+	// pop removes up to count elements from the collection of a key. It returns a reply for each.
+	pop func(tx Tx, key []byte, c *collection.Collection, end End, count int) ([]reply, error)
+}
+
+var (
+	listPopper      = popper{kind: valuetype.List, ends: listEnds, pop: popElements}
+	sortedSetPopper = popper{kind: valuetype.SortedSet, ends: scoreEnds, pop: popScoredPairs}
+)
+
+// The commands with the arguments [timeout] numkeys key [key ...] end [COUNT count].
+var (
+	LMPop  = listPopper.several(1)
+	BLMPop = listPopper.several(2)
+	ZMPop  = sortedSetPopper.several(1)
+	BZMPop = sortedSetPopper.several(2)
+)
+
+// BPop implements BLPOP and BRPOP key [key ...] timeout.
+func BPop(end End) Command { return listPopper.one(end) }
+
+// BZPop implements BZPOPMIN and BZPOPMAX key [key ...] timeout.
+func BZPop(end End) Command { return sortedSetPopper.one(end) }
+
+// popFirst pops from the first key that exists.
+func (p popper) popFirst(tx Tx, keys args, end End, count int) (key []byte, elements []reply, err error) {
+	for _, key := range keys {
+		c, err := tx.Open(key, p.kind)
+		if err != nil {
+			return nil, nil, err
+		}
+		if c.Len() > 0 {
+			elements, err = p.pop(tx, key, c, end, count)
+			return key, elements, err
+		}
+	}
+	return nil, nil, nil
+}
+
+func (p popper) one(end End) Command {
+	return func(tx Tx, a args) (reply, error) {
+		last := len(a) - 1
+		if err := checkTimeout(tx, a[last:]); err != nil {
+			return reply{}, err
+		}
+		key, elements, err := p.popFirst(tx, a[1:last], end, 1)
+		if len(elements) == 0 {
+			return nilArray, err
+		}
+		if elements[0].Kind == message.Array { // a member and its score
+			elements = elements[0].Items
+		}
+		return message.List(slices.Insert(elements, 0, message.Value(key))...), nil
+	}
+}
+
+const fewKeys = "numkeys should be greater than 0"
+
+// several returns a command whose number of keys is at a position.
+func (p popper) several(countAt int) Command {
+	return func(tx Tx, a args) (reply, error) {
+		numKeys, err := arg.AtLeast(a[countAt], 1, fewKeys)
+		if err != nil {
+			return reply{}, err
+		}
+		rest := a[countAt+1:]
+		if numKeys >= len(rest) {
+			return reply{}, arg.ErrSyntax
+		}
+		end, count, err := p.parseOptions(rest[numKeys:])
+		if err != nil {
+			return reply{}, err
+		}
+		if err := checkTimeout(tx, a[1:countAt]); err != nil {
+			return reply{}, err
+		}
+		key, elements, err := p.popFirst(tx, rest[:numKeys], end, count)
+		if len(elements) == 0 {
+			return nilArray, err
+		}
+		return message.List(message.Value(key), message.List(elements...)), nil
+	}
+}
+
+// parseOptions parses end [COUNT count].
+func (p popper) parseOptions(a args) (end End, count int, err error) {
+	end, err = p.ends.parse(a[0])
+	if err != nil || len(a) == 1 {
+		return end, 1, err
+	}
+	if len(a) < 3 || !arg.Is(a[1], "COUNT") {
+		return end, 0, arg.ErrSyntax
+	}
+	count, err = arg.AtLeast(a[2], 1, "count should be greater than 0")
+	if err == nil && len(a) > 3 {
+		err = arg.ErrSyntax
+	}
+	return end, count, err
+}
