@@ -28,6 +28,9 @@ type Cut struct {
 // ChangesRequest asks for the changes of some partitions.
 type ChangesRequest struct {
 	Logs []LogRange `json:"logs"`
+	// Pieces accepts the changes of collections, each as a [Piece]. Without it, such a change is
+	// answered with [CodeConflict].
+	Pieces bool `json:"pieces,omitempty"`
 }
 
 // LogRange selects committed entries in the log of a partition.
@@ -57,4 +60,31 @@ type LogChanges struct {
 	More    bool        `json:"more,omitempty"`
 	// Gone is set if the primary's log does not have the range any more.
 	Gone bool `json:"gone,omitempty"`
+}
+
+// HeaderCollections says what the client of a scan knows of collections. Without it, a scan with
+// [QueryPartition] and values fails with [CodeConflict] at a collection, unless it is a stream. So a
+// backup by an earlier release loses none.
+const HeaderCollections = "Clusterkit-Collections"
+
+// The values of [HeaderCollections].
+const (
+	// CollectionTypes accepts a collection as its key and type.
+	CollectionTypes = "types"
+	// CollectionPieces also asks for each [Piece]. It has no effect on a scan that is sorted, leaves
+	// out the values or has [QueryNewer], nor before the cluster has collections.
+	CollectionPieces = "pieces"
+)
+
+// Piece is a part of a collection as the nodes store it: its head, or one of its pages. The log has
+// only such changes, so a backup copies pieces and reads the elements from them at its end. Only the
+// kvctl of the same release needs to understand the data.
+//
+// A head comes with the type and the expiry of its key. Pages come before or after their head, and
+// some belong to none.
+type Piece struct {
+	// Generation and Number name a page among those of its key. Generation is 0 for a head.
+	Generation uint64 `json:"generation,string,omitempty"`
+	Number     uint64 `json:"number,omitempty"`
+	Data       []byte `json:"data,omitempty"`
 }

@@ -132,7 +132,7 @@ type BatchAnswer struct {
 
 // ScanItem is a key with its value. In JSON both are text in the fields "key" and
 // "value", or other bytes in base64 in "key_base64" and "value_base64". Value is nil if
-// the scan leaves out the values.
+// the scan leaves out the values, and for a collection.
 type ScanItem struct {
 	Key     []byte `json:"key"`
 	Value   []byte `json:"value"`
@@ -142,6 +142,10 @@ type ScanItem struct {
 	TTL int64 `json:"ttl_ms,omitempty"`
 	// Database is the database of the key.
 	Database int `json:"db,omitempty"`
+	// Type is set for a collection, as in [Result.Type].
+	Type string `json:"type,omitempty"`
+	// Piece is set only in a scan with [CollectionPieces].
+	Piece *Piece `json:"piece,omitempty"`
 }
 
 // ScanAnswer is one page of a scan. All items are from one partition, sorted by

@@ -40,6 +40,8 @@ type Change struct {
 	TTL int64 `json:"ttl_ms,omitempty"`
 	// Database is the database of the key.
 	Database int `json:"db,omitempty"`
+	// Piece is set only in a [ChangesAnswer]. If it is a page, Deleted is about that page alone.
+	Piece *Piece `json:"piece,omitempty"`
 }
 
 type plainChange Change
@@ -56,7 +58,7 @@ type changeJSON struct {
 func (c Change) MarshalJSON() ([]byte, error) {
 	j := changeJSON{plainChange: plainChange(c)}
 	j.Key, j.KeyBase64 = Text(c.Key)
-	if !c.Deleted && c.Type == "" {
+	if !c.Deleted && c.Type == "" && c.Piece == nil {
 		j.Value, j.ValueBase64 = Text(c.Value)
 	}
 	return Marshal(j)

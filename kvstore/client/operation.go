@@ -41,6 +41,8 @@ type operation struct {
 	maxAnswer int
 	// id, if set, makes it safe to retry a write.
 	id *api.RequestID
+	// collections is the value of [api.HeaderCollections], if the request has one.
+	collections string
 	// wait is how long the node may keep the request waiting. It adds to the timeout.
 	wait time.Duration
 	// decode decodes the body of a successful answer. It may be nil.
@@ -102,6 +104,9 @@ func (c *Client) do(ctx context.Context, r retrier, method, path string, body []
 	if op.id != nil {
 		req.Header.Set(api.HeaderClient, op.id.Client)
 		req.Header.Set(api.HeaderSeq, strconv.FormatUint(op.id.Seq, 10))
+	}
+	if op.collections != "" {
+		req.Header.Set(api.HeaderCollections, op.collections)
 	}
 	_, _ = r.Do(req) // the outcome is in op
 	return op.result(ctx)

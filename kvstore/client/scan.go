@@ -43,6 +43,8 @@ type ScanOptions struct {
 	// AllDatabases returns the keys of all databases instead of the client's. Those of a partition
 	// come from one snapshot, in the order of the databases. The scan cannot be sorted.
 	AllDatabases bool
+	// Pieces also returns the stored pieces of collections, as a backup needs them: see [api.CollectionPieces].
+	Pieces bool
 }
 
 const defaultPageItems = 512
@@ -52,6 +54,10 @@ type Item struct {
 	Key string
 	Value
 	Database int
+	// Type is "" for a string. A collection has a type as in [api.Result.Type], and no data.
+	Type string
+	// Piece is set only with [ScanOptions.Pieces].
+	Piece *api.Piece
 }
 
 // Scan returns an iterator over the keys with a prefix and their values. An empty
@@ -83,14 +89,15 @@ func (c *Client) Scan(ctx context.Context, prefix string, o ScanOptions) iter.Se
 		}
 		for left := cmp.Or(o.Limit, math.MaxInt); ; {
 			query.Set(api.QueryLimit, strconv.Itoa(min(left, cmp.Or(o.PageItems, defaultPageItems))))
-			page, err := from.scanPage(ctx, query)
+			page, err := from.scanPage(ctx, query, o.Pieces)
 			if err != nil {
 				yield(Item{}, fmt.Errorf("scan %s: %w", quote(prefix), err))
 				return
 			}
 			for _, i := range page.Items {
 				v := Value{Data: i.Value, Version: i.Version, TTL: time.Duration(i.TTL) * time.Millisecond}
-				if left--; !yield(Item{string(i.Key), v, i.Database}, nil) || left == 0 {
+				item := Item{Key: string(i.Key), Value: v, Database: i.Database, Type: i.Type, Piece: i.Piece}
+				if left--; !yield(item, nil) || left == 0 {
 					return
 				}
 			}
@@ -130,7 +137,7 @@ func (o ScanOptions) query(prefix string) (url.Values, error) {
 // page, and each item has some overhead.
 const maxPageBytes = 2*(api.MaxScanBytes+api.MaxValueBytes+api.MaxKeyBytes) + api.MaxScanItems*256 + api.MaxCursorBytes
 
-func (c *Client) scanPage(ctx context.Context, query url.Values) (page api.ScanAnswer, err error) {
+func (c *Client) scanPage(ctx context.Context, query url.Values, pieces bool) (page api.ScanAnswer, err error) {
 	op := &operation{want: wantBody, maxAnswer: maxPageBytes, decode: func(body []byte) error {
 		page = api.ScanAnswer{}
 		if err := page.UnmarshalJSON(body); err != nil { // json.Unmarshal would parse everything twice
@@ -141,6 +148,10 @@ func (c *Client) scanPage(ctx context.Context, query url.Values) (page api.ScanA
 		}
 		return nil
 	}}
+	op.collections = api.CollectionTypes
+	if pieces {
+		op.collections = api.CollectionPieces
+	}
 	_, err = c.do(ctx, c.reads, http.MethodGet, api.PathScan+"?"+query.Encode(), nil, op)
 	if e, ok := errors.AsType[*api.Error](err); ok && strings.Contains(e.Message, "unknown parameter") {
 		err = fmt.Errorf("the node runs a release that lacks this option, upgrade all nodes first: %w", err)

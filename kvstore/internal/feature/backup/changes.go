@@ -32,6 +32,9 @@ func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer a
 			for _, a := range answers {
 				answer.Logs = append(answer.Logs, a.Logs...)
 			}
+			if len(answer.Logs) > 0 && !req.Pieces {
+				return withoutPieces(answer)
+			}
 			if len(answer.Logs) > 0 {
 				return answer, nil
 			}
@@ -42,6 +45,22 @@ func (s *Service) Changes(ctx context.Context, req api.ChangesRequest) (answer a
 		retries.Again(&peer.NotExecuted{Cause: reason})
 	}
 	return answer, api.Errorf(api.CodeUnavailable, "%v", retries.Err())
+}
+
+// withoutPieces returns the answer for a client that knows only strings. Pages alone are no loss to
+// it, because a collection changes only together with its head.
+func withoutPieces(answer api.ChangesAnswer) (api.ChangesAnswer, error) {
+	for i := range answer.Logs {
+		log := &answer.Logs[i]
+		for _, c := range log.Changes {
+			if c.Type != "" {
+				return api.ChangesAnswer{}, api.Errorf(api.CodeConflict,
+					"pieces: it is not set, and the key %.100q is a %s, which the backup would lose: repeat it with the kvctl of the cluster's release", c.Key, c.Type)
+			}
+		}
+		log.Changes = slices.DeleteFunc(log.Changes, func(c api.Change) bool { return c.Piece != nil })
+	}
+	return answer, nil
 }
 
 func checkRanges(ranges []api.LogRange, partitions int) error {

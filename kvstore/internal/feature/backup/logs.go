@@ -12,6 +12,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
 // This file reads the logs of the partitions that this node leads.
@@ -124,11 +125,16 @@ func readLog(log history, want api.LogRange, clock uint64, room *int) (api.LogCh
 	}, nil
 }
 
-// appendChanges appends the changes that an entry makes to the keys of clients.
+// appendChanges appends the changes that an entry makes to the keys of clients, and to their pages.
 func appendChanges(changes []api.Change, e partition.Entry, clock uint64) ([]api.Change, error) {
 	decoded, err := effect.Decode(e.Data)
 	for _, write := range decoded.Effects {
-		database, key, ok := command.SplitKey(write.Key)
+		stored := write.Key
+		head, page, isPage := pagekey.Split(stored)
+		if isPage && stored[0] == pagekey.PageSpace {
+			stored = head
+		}
+		database, key, ok := command.SplitKey(stored)
 		if !ok {
 			continue
 		}
@@ -138,11 +144,17 @@ func appendChanges(changes []api.Change, e partition.Entry, clock uint64) ([]api
 			Version:  command.Version(write.VersionIn(e.Position())),
 		}
 		expired := write.Expires != 0 && write.Expires <= clock
-		if write.Kind == effect.Delete || expired {
-			change.Deleted = true
-		} else {
+		change.Deleted = write.Kind == effect.Delete || expired
+		change.TTL = int64(write.Expires - min(write.Expires, clock))
+		switch {
+		case isPage:
+			change.Piece = &api.Piece{Generation: page.Generation, Number: page.Number, Data: write.Value}
+		case change.Deleted:
+		case write.Type.IsCollection():
+			change.Type = write.Type.String()
+			change.Piece = &api.Piece{Data: write.Value}
+		default:
 			change.Value = write.Value
-			change.TTL = int64(write.Expires - min(write.Expires, clock))
 		}
 		changes = append(changes, change)
 	}

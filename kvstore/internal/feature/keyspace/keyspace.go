@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
@@ -35,8 +36,15 @@ type View struct {
 	Database int
 	// Prefixes are the user's rights. Without any, the user sees all keys.
 	Prefixes []string
+	// Type, if set, selects the keys of one type, by the name that TYPE returns. [Keyspace.Count] ignores it.
+	Type string
 	// Timeout limits each request to the store. Default [engine.RouteTimeout].
 	Timeout time.Duration
+}
+
+// hasType reports whether the view includes the type of an item.
+func (v View) hasType(item api.ScanItem) bool {
+	return v.Type == "" || v.Type == cmp.Or(item.Type, valuetype.String.String())
 }
 
 func (v View) limit(ctx context.Context) (context.Context, context.CancelFunc) {

@@ -156,7 +156,7 @@ func (w *walk) page(ctx context.Context, limit int) (keys []api.ScanItem, err er
 	for _, item := range answer.Items {
 		w.keys++
 		w.bytes += len(item.Key)
-		if Match(w.pattern, item.Key) {
+		if w.view.hasType(item) && Match(w.pattern, item.Key) {
 			keys = append(keys, item)
 		}
 	}

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"hash/crc32"
 
+	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
 // cursor is the position at which a scan continues.
@@ -25,22 +27,28 @@ type cursor struct {
 	// prefix selects the keys. from is the first key that has not been read,
 	// and begins with the prefix.
 	prefix, from []byte
+	// pieces is [Query.Pieces]. If page is set, the scan continues with that page of the collection from.
+	pieces bool
+	page   collection.PageID
 }
 
 // A cursor is encoded in unpadded base64 for URLs:
 //
-//	format (1) | flags (1) | partition (4) | scan (8) | length of node (2) | node | length of prefix (2) | from | CRC32C (4)
+//	format (1) | flags (1) | partition (4) | scan (8) | length of node (2) | node | length of prefix (2) | from | page | CRC32C (4)
 //
+// Only a scan with pieces has the page: generation (8) | number (8).
 // The upper half of the flags is the database. The checksum detects truncated and mistyped cursors. It does not prove that
 // this cluster made the cursor, so every field is checked when it is used.
 const (
 	cursorFormat = 1
 	cursorOnly   = 1
 	cursorAll    = 2
-	cursorUnused = 4 | 8
+	cursorPieces = 4
+	cursorUnused = 8
 	// databaseShift is the position of the database in the flags.
 	databaseShift = 4
 	cursorHead    = 1 + 1 + 4 + 8 + 2
+	pageIDBytes   = 8 + 8
 )
 
 var (
@@ -60,13 +68,32 @@ func (c *cursor) scope() int {
 
 // start returns the cursor at which the same scan begins in a partition.
 func (c *cursor) start(partition uint32) cursor {
-	next := cursor{only: c.only, partition: partition, all: c.all, prefix: c.prefix, from: c.prefix}
+	next := cursor{only: c.only, partition: partition, all: c.all, pieces: c.pieces, prefix: c.prefix, from: c.prefix}
 	next.database = max(0, c.scope())
 	return next
 }
 
-// position returns from as the storage encodes it.
-func (c *cursor) position() []byte { return command.StoredKey(c.database, c.from) }
+// position returns the stored key at which the scan continues.
+func (c *cursor) position() []byte {
+	switch {
+	case c.pieces && c.scan == 0: // pages come before the keys of most databases
+		return command.StoredKey(0, nil)
+	case c.page.Generation != 0:
+		return pagekey.Page(command.StoredKey(c.database, c.from), c.page)
+	default:
+		return command.StoredKey(c.database, c.from)
+	}
+}
+
+// moveTo sets the position.
+func (c *cursor) moveTo(stored []byte) {
+	head, page, isPage := pagekey.Split(stored)
+	if isPage {
+		stored = head
+	}
+	c.page = page
+	c.database, c.from, _ = command.SplitKey(stored)
+}
 
 func (c *cursor) encode() string {
 	b := make([]byte, 0, cursorHead+len(c.node)+2+len(c.from)+4)
@@ -83,6 +110,11 @@ func (c *cursor) encode() string {
 	b = append(b, c.node...)
 	b = binary.LittleEndian.AppendUint16(b, uint16(len(c.prefix)))
 	b = append(b, c.from...)
+	if c.pieces {
+		b[1] |= cursorPieces
+		b = binary.LittleEndian.AppendUint64(b, c.page.Generation)
+		b = binary.LittleEndian.AppendUint64(b, c.page.Number)
+	}
 	b = binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 	return base64.RawURLEncoding.EncodeToString(b)
 }
@@ -102,6 +134,16 @@ func decodeCursor(text string) (c cursor, err error) {
 		return c, errCursor
 	}
 	c.only, c.all, c.database = body[1]&cursorOnly != 0, body[1]&cursorAll != 0, int(body[1]>>databaseShift)
+	c.pieces = body[1]&cursorPieces != 0
+	if c.pieces {
+		end := len(body) - pageIDBytes
+		if end < cursorHead {
+			return c, errCursor
+		}
+		c.page.Generation = binary.LittleEndian.Uint64(body[end:])
+		c.page.Number = binary.LittleEndian.Uint64(body[end+8:])
+		body = body[:end]
+	}
 	c.partition = binary.LittleEndian.Uint32(body[2:])
 	c.scan = binary.LittleEndian.Uint64(body[6:])
 	node, rest := int(binary.LittleEndian.Uint16(body[cursorHead-2:])), body[cursorHead:]

@@ -59,11 +59,17 @@ func (h scanHandler) scan(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	query.NoForward = rest.NoForward(r)
+	knows := r.Header.Get(api.HeaderCollections)
+	query.Pieces = knows == api.CollectionPieces
 	if stream {
 		h.stream(w, r, query)
 		return
 	}
 	answer, err := h.readPage(r.Context(), query)
+	copiesPartition := query.Partition >= 0 && !query.KeysOnly
+	if err == nil && copiesPartition && knows == "" {
+		err = refuseCollections(answer)
+	}
 	rest.Respond(w, pageInVersionOf(r, answer), err)
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 )
 
@@ -99,7 +98,7 @@ func (sc *Scanner) firstPage(ctx context.Context, query Query, c cursor) (answer
 
 // localFirstPage takes a snapshot, reads a page, and keeps the snapshot if it has more.
 func (sc *Scanner) localFirstPage(ctx context.Context, r *replica.Replica, query Query, c cursor) (api.ScanAnswer, error) {
-	s, err := begin(ctx, r, c.scope(), c.prefix)
+	s, err := begin(ctx, r, c)
 	if err != nil {
 		return api.ScanAnswer{}, err
 	}
@@ -156,7 +155,7 @@ func (sc *Scanner) localLaterPage(ctx context.Context, query Query, c cursor) (a
 // pageOf reads a page and sets the cursor of the next one. ended is true if it
 // was the last page of this snapshot.
 func (sc *Scanner) pageOf(ctx context.Context, s *scan, query Query, c cursor) (answer api.ScanAnswer, ended bool, err error) {
-	if !bytes.Equal(s.prefix, c.prefix) || s.database != c.scope() {
+	if !bytes.Equal(s.prefix, c.prefix) || s.database != c.scope() || s.pieces != c.pieces {
 		return answer, false, api.Errorf(api.CodeBadRequest, "cursor: its snapshot belongs to another prefix or database")
 	}
 	items, next, err := s.page(ctx, c.position(), query.Limit, query.KeysOnly)
@@ -168,7 +167,7 @@ func (sc *Scanner) pageOf(ctx context.Context, s *scan, query Query, c cursor) (
 	case next != nil:
 		c.node = sc.core.ID
 		c.scan = s.id
-		c.database, c.from, _ = command.SplitKey(next)
+		c.moveTo(next)
 		answer.Cursor = c.encode()
 	case !c.only && int(c.partition)+1 < len(sc.core.Cluster.Map().Partitions):
 		c = c.start(c.partition + 1)

@@ -25,6 +25,8 @@ type Query struct {
 	Newer bool
 	// KeysOnly leaves out the values.
 	KeysOnly bool
+	// Pieces begins a scan with [api.CollectionPieces]. Its cursors imply it.
+	Pieces bool
 	// NoForward returns an error instead of forwarding the request to another
 	// node.
 	NoForward bool
@@ -88,6 +90,7 @@ func (query Query) cursor() (cursor, error) {
 			partition: uint32(max(0, query.Partition)),
 			database:  max(0, query.Database),
 			all:       query.Database == api.AllDatabases,
+			pieces:    query.Pieces && !query.KeysOnly && !query.Newer,
 			prefix:    query.Prefix,
 			from:      query.Prefix,
 		}, nil
@@ -101,6 +104,9 @@ func (query Query) cursor() (cursor, error) {
 	otherPartition := query.Partition >= 0 && (!c.only || query.Partition != int(c.partition))
 	if otherPrefix || otherDatabase || otherPartition {
 		return cursor{}, api.Errorf(api.CodeBadRequest, "cursor: it belongs to a scan with another prefix, database or partition")
+	}
+	if c.pieces && (query.Newer || query.KeysOnly) {
+		return cursor{}, api.Errorf(api.CodeBadRequest, "cursor: its scan has pieces of collections, which need their values and one snapshot: leave out %s and %s", api.QueryNewer, api.QueryValues)
 	}
 	return c, nil
 }

@@ -159,7 +159,7 @@ func (r *reader) head() []byte {
 
 // size returns the room that the current key takes in a run.
 func (r *reader) size(keysOnly bool) int {
-	if keysOnly {
+	if keysOnly || r.keys.Entry().Type.IsCollection() {
 		return len(r.head())
 	}
 	return len(r.head()) + r.keys.Entry().Size
@@ -169,7 +169,7 @@ func (r *reader) size(keysOnly bool) int {
 func (r *reader) item(keysOnly bool) (item api.ScanItem, err error) {
 	item = scanItem(r.view, r.keys.Entry().Item)
 	item.Value = nil
-	if !keysOnly {
+	if !keysOnly && item.Type == "" {
 		item.Value, err = r.keys.Data()
 	}
 	return item, err

@@ -82,6 +82,9 @@ func (sc *Scanner) Scan(ctx context.Context, query Query) (answer api.ScanAnswer
 		}
 		query.Database = 0 // the only one, and older nodes know no cursor for all
 	}
+	if m := sc.core.Cluster.Map(); m != nil && m.Protocol < protocol.Collections {
+		query.Pieces = false // older nodes know no such cursor
+	}
 	if query.IsSorted() && query.Limit > 0 && query.Limit <= MaxSortedItems {
 		return sc.sorted(ctx, query)
 	}

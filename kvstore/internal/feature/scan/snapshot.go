@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
 // scan reads the keys of one partition under a prefix, in pages from one snapshot.
@@ -30,16 +31,20 @@ type scan struct {
 	prefix []byte
 	// whole is set if the scan reads all keys and values of the partition, as a backup does.
 	whole bool
+	// pieces is [Query.Pieces].
+	pieces bool
 }
 
-// begin takes a snapshot of the keys with the prefix. The caller must close the scan.
-func begin(ctx context.Context, r *replica.Replica, database int, prefix []byte) (*scan, error) {
+// begin takes a snapshot of the keys that a cursor selects. The caller must close the scan.
+func begin(ctx context.Context, r *replica.Replica, c cursor) (*scan, error) {
+	database := c.scope()
+	prefix := c.prefix
 	view, err := r.Settle(ctx, prefix)
 	if err != nil {
 		return nil, err
 	}
 	var storedPrefix []byte
-	if database != api.AllDatabases {
+	if database != api.AllDatabases && !c.pieces {
 		storedPrefix = command.StoredKey(database, prefix)
 	}
 	snapshot, err := view.Snapshot(ctx, storedPrefix)
@@ -52,6 +57,7 @@ func begin(ctx context.Context, r *replica.Replica, database int, prefix []byte)
 		snapshot: snapshot,
 		database: database,
 		prefix:   bytes.Clone(prefix),
+		pieces:   c.pieces,
 	}, nil
 }
 
@@ -99,7 +105,7 @@ func (s *scan) page(ctx context.Context, from []byte, limit int, keysOnly bool) 
 	if err == nil && s.whole {
 		err = s.snapshot.CheckKeys(ctx, p.next) // after the last page, it notices lost keys
 	}
-	if errors.Is(err, storage.ErrCorrupt) && len(p.items) > 0 && len(p.expired) == 0 {
+	if errors.Is(err, storage.ErrCorrupt) && len(p.items) > 0 && len(p.expired) == 0 && !s.pieces {
 		// The client gets what can be read, and the error with the next page.
 		last := p.items[len(p.items)-1]
 		return p.items, append(command.StoredKey(last.Database, last.Key), 0), nil
@@ -123,13 +129,13 @@ type rawPage struct {
 func (s *scan) read(ctx context.Context, from []byte, limit int, keysOnly bool) (rawPage, error) {
 	p := rawPage{items: []api.ScanItem{}}
 	size := 0
-	for prefix := range s.storedPrefixes(from) {
-		for item, err := range s.snapshot.Items(ctx, prefix, from, keysOnly) {
+	for items := range s.spaces(ctx, from, keysOnly) {
+		for item, err := range items {
 			if err != nil {
 				return p, err
 			}
-			found := scanItem(s.view, item)
-			size += len(found.Key) + len(found.Value)
+			found := s.item(item)
+			size += len(found.Key) + len(item.Data)
 			count := len(p.items) + len(p.expired)
 			switch {
 			case count == limit, count > 0 && size > api.MaxScanBytes:
@@ -145,29 +151,54 @@ func (s *scan) read(ctx context.Context, from []byte, limit int, keysOnly bool) 
 	return p, nil
 }
 
-// storedPrefixes yields the prefix of the scan in each of its databases, beginning with that of from.
-func (s *scan) storedPrefixes(from []byte) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		for database := range api.Databases {
-			selected := s.database == database || s.database == api.AllDatabases
-			passed := command.SpaceOf(database) < from[0]
-			if selected && !passed && !yield(command.StoredKey(database, s.prefix)) {
+// spaces yields the items of the scan in each key space, in the order of the storage, beginning at from.
+func (s *scan) spaces(ctx context.Context, from []byte, keysOnly bool) iter.Seq[iter.Seq2[storage.Item, error]] {
+	return func(yield func(iter.Seq2[storage.Item, error]) bool) {
+		for space := from[0]; space < command.SpacesEnd; space++ {
+			var items iter.Seq2[storage.Item, error]
+			database, _, isDatabase := command.SplitKey([]byte{space, 0})
+			switch {
+			case isDatabase && s.hasDatabase(database):
+				items = s.snapshot.Items(ctx, command.StoredKey(database, s.prefix), from, keysOnly)
+			case space == pagekey.PageSpace && s.pieces:
+				items = s.pagesOfCollections(ctx, from)
+			default:
+				continue
+			}
+			if !yield(items) {
 				return
 			}
 		}
 	}
 }
 
-// scanItem returns an item as clients see it.
-func scanItem(view replica.View, item storage.Item) api.ScanItem {
-	database, key, _ := command.SplitKey(item.Key)
-	return api.ScanItem{
+func (s *scan) hasDatabase(database int) bool {
+	return s.database == database || s.database == api.AllDatabases
+}
+
+// item returns an item as the client of this scan sees it.
+func (s *scan) item(stored storage.Item) api.ScanItem {
+	if s.pieces {
+		return s.itemWithPiece(stored)
+	}
+	return scanItem(s.view, stored)
+}
+
+// scanItem returns an item as clients see it. A collection has its type and no value.
+func scanItem(view replica.View, stored storage.Item) api.ScanItem {
+	database, key, _ := command.SplitKey(stored.Key)
+	item := api.ScanItem{
 		Database: database,
 		Key:      key,
-		Value:    item.Data,
-		Version:  command.Version(partition.Position{Epoch: item.Epoch, LSN: item.LSN}),
-		TTL:      view.TTL(item.Value),
+		Value:    stored.Data,
+		Version:  command.Version(partition.Position{Epoch: stored.Epoch, LSN: stored.LSN}),
+		TTL:      view.TTL(stored.Value),
 	}
+	if stored.Type.IsCollection() {
+		item.Type = stored.Type.String()
+		item.Value = nil
+	}
+	return item
 }
 
 // readError returns the error to report if a page cannot be read.

@@ -135,7 +135,7 @@ func (sc *Scanner) refill(ctx context.Context, p *primary, s span, r room, keysO
 		return err
 	}
 	for i := range p.Items {
-		if p.Items[i].Value == nil {
+		if p.Items[i].Value == nil && p.Items[i].Type == "" {
 			p.Items[i].Value = []byte{} // nil means that values were left out
 		}
 	}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"strconv"
+	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
@@ -66,7 +68,10 @@ func (c *client) scan(a args) (reply, error) {
 	if err != nil {
 		return reply{}, refusal("ERR invalid cursor")
 	}
-	pattern, count, strings := everything, int64(scanPage), true
+	pattern := everything
+	count := int64(scanPage)
+	typeName := ""
+	knownType := true
 	for rest := a[2:]; len(rest) > 0; rest = rest[2:] {
 		switch {
 		case len(rest) < 2:
@@ -80,16 +85,18 @@ func (c *client) scan(a args) (reply, error) {
 				return reply{}, command.ErrSyntax
 			}
 		case command.Is(rest[0], "TYPE"):
-			strings = command.Is(rest[1], "string")
+			typeName = strings.ToLower(string(rest[1]))
+			_, knownType = valuetype.Parse(typeName)
 		default:
 			return reply{}, command.ErrSyntax
 		}
 	}
-	if !strings {
+	if !knownType {
 		return replyOf("0", message.List()), nil
 	}
 	var keys [][]byte
 	err = c.list(func(ctx context.Context, k Keyspace, v keyspace.View) (err error) {
+		v.Type = typeName
 		keys, cursor, err = k.Scan(ctx, v, cursor, pattern, int(min(count, 1<<30)))
 		return err
 	})

@@ -40,6 +40,13 @@ func Page(head []byte, id collection.PageID) []byte {
 // Prefix returns the beginning of the keys of all pages of a generation.
 func Prefix(head []byte, generation uint64) []byte { return inSpace(PageSpace, head, generation) }
 
+// Range returns the beginning of the keys of the pages whose heads have a stored key of this length,
+// with this prefix.
+func Range(length int, prefix []byte) []byte {
+	key := binary.BigEndian.AppendUint16([]byte{PageSpace}, uint16(length))
+	return append(key, prefix...)
+}
+
 // Marker returns the key of the marker of a generation.
 func Marker(head []byte, generation uint64) []byte { return inSpace(MarkerSpace, head, generation) }
 
