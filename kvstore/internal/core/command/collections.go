@@ -1,13 +1,17 @@
 package command
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"math/rand/v2"
+	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
@@ -138,6 +142,27 @@ func (tx *Tx) storeCollection(e *entry, c *collection.Collection, expires uint64
 	}
 }
 
+// Sizes replies for each key with nil, or with the number of its type, the number of its elements and its version.
+const Sizes = "key.sizes"
+
+func sizes(tx *Tx, a args) (reply, error) {
+	all := make([]reply, len(a)-1)
+	for i, key := range a[1:] {
+		item := tx.Head(key)
+		if item.Type.IsCollection() {
+			item = tx.Get(key)
+		}
+		elements := 0
+		if c, err := collection.Open(item.Type, item.Data, nil); err == nil {
+			elements = c.Len()
+		}
+		if item.Found {
+			all[i] = message.List(message.Number(int(item.Type)), message.Number(elements), message.Value(Version(item.Version)))
+		}
+	}
+	return message.List(all...), nil
+}
+
 // Type implements [datatype.Tx].
 func (tx *Tx) Type(key []byte) (kind valuetype.Type, found bool) {
 	tx.latest = true // Open may follow
@@ -256,8 +281,7 @@ func (tx *Tx) noteGeneration(head *entry, number uint64) {
 // pages are deleted soon. That is optional, because the primary also compares all markers with their heads.
 func (tx *Tx) markAbandoned() {
 	for _, g := range tx.generations {
-		current := g.head.Type.IsCollection() && collection.Generation(g.head.Data) == g.number
-		if current || tx.written > maxEntry/2 {
+		if g.head.names(g.number) || tx.written > maxEntry/2 {
 			continue
 		}
 		marker := pagekey.Marker(g.head.key, g.number)
@@ -270,3 +294,41 @@ func (tx *Tx) markAbandoned() {
 
 // Purge returns a plan that deletes pages and markers. It takes no latches, because no head names them.
 func Purge(keys [][]byte) Plan { return Plan{purge: keys, Writes: true} }
+
+// Abandon returns a plan that marks those markers as abandoned of which [IsOrphan] is true.
+func Abandon(markers [][]byte) Plan {
+	p := Plan{abandon: markers, Writes: true}
+	for _, marker := range markers {
+		p.Keys = append(p.Keys, NameOf(marker))
+	}
+	return p
+}
+
+// abandon executes [Abandon] for one marker.
+func (tx *Tx) abandon(key []byte) {
+	head, id, _ := pagekey.Split(key)
+	tx.loaded = 0 // it keeps no value
+	item := tx.read(&entry{key: head}, true)
+	marker, err := tx.source.Item(key, Want{Value: true, Latest: true})
+	tx.failure = cmp.Or(tx.failure, err)
+	if marker.Found && IsOrphan(marker.Data, id.Generation, item, tx.now.Clock) {
+		tx.writePage(effect.Effect{Kind: effect.Set, Key: key, Value: []byte(pagekey.Abandoned)})
+	}
+}
+
+// IsOrphan reports whether no head names a generation, and none is still to come. marker is the value of
+// its marker, and head the state of its key.
+func IsOrphan(marker []byte, generation uint64, head Item, clock uint64) bool {
+	if text, isStaged := bytes.CutPrefix(marker, []byte(pagekey.Staged)); isStaged {
+		until, _ := strconv.ParseUint(string(text), 10, 64)
+		if clock <= until {
+			return false
+		}
+	}
+	return !head.names(generation)
+}
+
+// names reports whether the item is a head whose pages have a generation.
+func (i Item) names(generation uint64) bool {
+	return i.Type.IsCollection() && collection.Generation(i.Data) == generation
+}

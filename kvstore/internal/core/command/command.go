@@ -114,6 +114,8 @@ var stringRows = []Spec{
 	{Stamp, -2, api.OpGet, eachKey, readsHead, noProof, stamp},
 	{Unchanged, -3, api.OpGet, keyPairs, readsHead, noProof, unchanged},
 	{Owner, 2, api.OpGet, Keys{}, readsValue, noProof, owner},
+	{Serial, 1, api.OpGet, Keys{}, readsValue, noProof, owner},
+	{Sizes, -2, api.OpGet, eachKey, readsValue, noProof, sizes},
 	{Select, 2, api.OpGet, Keys{}, readsValue, noProof, selectDatabase},
 	{Call, 6, OpCall, oneKey, readsValue, noProof, call},
 	{Deliver, 4, OpCall, twoKeys, readsValue, noProof, deliver},

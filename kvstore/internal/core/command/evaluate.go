@@ -76,6 +76,9 @@ func (tx *Tx) Evaluate(plan *Plan, now Time, source Source, dst []message.Reply)
 	for _, key := range plan.purge {
 		tx.writePage(effect.Effect{Kind: effect.Delete, Key: key})
 	}
+	for _, marker := range plan.abandon {
+		tx.abandon(marker)
+	}
 	if plan.Members != nil {
 		return tx.runGroup()
 	}
@@ -114,7 +117,7 @@ func (tx *Tx) runOnce(dst []message.Reply) (Outcome, error) {
 // recall returns the remembered answer to a request with an ID, if there is one.
 func (tx *Tx) recall(plan *Plan) (_ Outcome, found bool, err error) {
 	before, err := tx.source.Item(plan.memory, Want{Value: true, Latest: true})
-	if err != nil || !before.Found || before.Expired(tx.now.Clock) {
+	if err != nil || !before.Found || before.Expired(tx.now.Clock) || plan.supersedes(before.Data) {
 		return Outcome{}, false, err
 	}
 	outcome, err := recall(plan, before)

@@ -107,11 +107,30 @@ var errReusedID = refuse("id: this request ID was used for a batch with other op
 
 // repliesFormat begins the remembered answer to other commands than operations, which is not JSON.
 //
-//	repliesFormat (1) | fingerprint (4) | the answer, as package message encodes it
+//	repliesFormat (1) | number of the request (8) | fingerprint (4) | the answer, as package message encodes it
 const repliesFormat = 1
 
 func (p *Plan) repliesHeader() []byte {
-	return binary.BigEndian.AppendUint32([]byte{repliesFormat}, p.fingerprint())
+	header := binary.BigEndian.AppendUint64([]byte{repliesFormat}, p.ID.Seq)
+	return binary.BigEndian.AppendUint32(header, p.fingerprint())
+}
+
+// Serial is a command for a client of request IDs that begins a request only when it knows the outcome
+// of the last one. A partition then remembers only the client's last answer, and refuses earlier requests.
+const Serial = "id.serial"
+
+// memoryKey returns the key of the remembered answer.
+func (p *Plan) memoryKey() []byte {
+	if p.serial {
+		return RememberedKey(api.RequestID{Client: p.ID.Client})
+	}
+	return RememberedKey(*p.ID)
+}
+
+// supersedes reports whether a remembered answer is that to an earlier request of a [Serial] client.
+func (p *Plan) supersedes(memory []byte) bool {
+	number, ok := bytes.CutPrefix(memory, []byte{repliesFormat})
+	return p.serial && ok && len(number) >= 8 && binary.BigEndian.Uint64(number) < p.ID.Seq
 }
 
 func (o *Outcome) memory(p *Plan) []byte {

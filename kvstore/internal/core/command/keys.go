@@ -85,5 +85,5 @@ func unchanged(tx *Tx, a args) (reply, error) {
 	return message.OK, nil
 }
 
-// owner implements [Owner], which has had its effect before the evaluation.
+// owner implements [Owner] and [Serial], which have had their effect before the evaluation.
 func owner(*Tx, args) (reply, error) { return message.OK, nil }

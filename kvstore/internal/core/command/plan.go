@@ -59,9 +59,11 @@ type Plan struct {
 	KeepsExpired bool
 	// BeforeCollections is set while the cluster has only strings. Scripts then get an error for other commands.
 	BeforeCollections bool
-	// pages is the argument of [FetchPages], and purge that of [Purge].
-	pages *PageFetch
-	purge [][]byte
+	// pages is the argument of [FetchPages], purge that of [Purge], and abandon that of [Abandon].
+	pages          *PageFetch
+	purge, abandon [][]byte
+	// serial is set by the command [Serial].
+	serial bool
 	// fetch and budget are the arguments of [Fetch].
 	fetch  []State
 	budget int
@@ -114,7 +116,7 @@ func (p *Plan) Parse(r message.Request, rights Rights) error {
 		p.Writes = false
 	}
 	if r.ID != nil && p.Writes {
-		p.memory = RememberedKey(*r.ID)
+		p.memory = p.memoryKey()
 	}
 	return nil
 }
@@ -228,8 +230,11 @@ func (p *Plan) add(args message.Args, first bool, rights Rights) error {
 	if spec.Keys.Counted {
 		p.HasScripts = true
 	}
-	if spec.Name == Owner {
+	switch spec.Name {
+	case Owner:
 		p.owner = args[1]
+	case Serial:
+		p.serial = true
 	}
 	switch spec.Op {
 	case api.OpSet, api.OpIncrement, api.OpAppend, OpCall:

@@ -244,8 +244,13 @@ func (i Item) need(kind valuetype.Type) error {
 	if !i.Found || i.Type == kind {
 		return nil
 	}
-	return refuse("key: it holds a %s, and the command needs a %s", i.Type, kind).
-		With("reason", api.ReasonWrongType).With("type", i.Type.String())
+	return ErrWrongType(i.Type, kind)
+}
+
+// ErrWrongType returns the error for a key of another type than a command needs.
+func ErrWrongType(has, needs valuetype.Type) error {
+	return refuse("key: it holds a %s, and the command needs a %s", has, needs).
+		With("reason", api.ReasonWrongType).With("type", has.String())
 }
 
 // Put gives a key a string, and reads nothing. The caller does not change the value afterwards.

@@ -80,10 +80,14 @@ func (p expiryPartition) Delete(ctx context.Context, keys [][]byte) (wait func()
 // beginSweep appends one entry that deletes those keys that have expired. The caller must call
 // wait, which waits for the commit.
 func (r *Replica) beginSweep(ctx context.Context, keys [][]byte) (wait func() error) {
+	return r.beginPlan(ctx, new(command.Sweep(keys)))
+}
+
+// beginPlan does the same for any plan of the store itself.
+func (r *Replica) beginPlan(ctx context.Context, plan *command.Plan) (wait func() error) {
 	t := task.New()
-	sweep := command.Sweep(keys)
 	var attempt Attempt
-	err := attempt.Start(r, Job{Context: ctx, Deadline: time.Now().Add(CommitTimeout), Task: t, Plan: &sweep})
+	err := attempt.Start(r, Job{Context: ctx, Deadline: time.Now().Add(CommitTimeout), Task: t, Plan: plan})
 	return func() error {
 		defer t.Close()
 		if err == nil {

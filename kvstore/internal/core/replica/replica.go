@@ -30,6 +30,7 @@ type Replica struct {
 	// gathered is set while the applier knows that the replica has committed entries.
 	gathered atomic.Bool
 	expiries *expiry.Schedule
+	markers  markers
 	// requests has the latches, the pending writes and the transactions.
 	requests *primary.Partition
 	// decoded is the memory for the effects of a small entry in Commit.
@@ -77,6 +78,7 @@ func (r *Replica) Commit(entries []partition.Entry) {
 		r.expiries.Committed(e.LSN, decoded.Effects) // first, because the applier may store the entry at once
 		grown, begun := r.overlay.add(e.Position(), logged, decoded.Effects)
 		applier.added(r, logged, grown, begun)
+		r.markers.committed(decoded.Effects)
 		if logged == 0 {
 			applier.freeze(r) // the digest at a mark is needed
 		}

@@ -7,11 +7,11 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 var (
@@ -37,10 +37,6 @@ func sent(s *Step) []any {
 	return []any{s.Kind, s.Partition, s.id, s.owner, s.states, s.budget, s.spare, s.at, s.effects, r.Keys, r.Writes, r.Adds, r.Rewrites}
 }
 
-func carrying(b []byte) message.Request {
-	return message.Request{Commands: []message.Args{{[]byte(Name), b}}}
-}
-
 func TestStepArrivesWholeOrIsRefused(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var states []command.State
@@ -48,6 +44,9 @@ func TestStepArrivesWholeOrIsRefused(t *testing.T) {
 			states = append(states, command.State{Key: key, Depth: command.Depth(rapid.IntRange(0, int(command.Whole)).Draw(t, "depth"))})
 		}
 		kind, budget := Kind(rapid.IntRange(int(Read), int(Forget)).Draw(t, "kind")), rapid.IntRange(0, command.MaxAnswerBytes).Draw(t, "budget")
+		if kind == Pages {
+			return // it has a form of its own
+		}
 		needs := &command.Plan{Adds: rapid.Bool().Draw(t, "adds"), Rewrites: rapid.Bool().Draw(t, "rewrites")}
 		s := newStep(kind, rapid.Uint32().Draw(t, "partition"), anyID.Draw(t, "id"), states, budget, needs)
 		s.at, s.owner, s.effects = anyPosition.Draw(t, "at"), rapid.String().Draw(t, "owner"), anyEffects.Draw(t, "effects")
@@ -68,7 +67,26 @@ func TestStepArrivesWholeOrIsRefused(t *testing.T) {
 			}
 		}
 		b := m.Commands[0][1]
-		if _, err := ParseStep(carrying(b[:rapid.IntRange(0, len(b)-1).Draw(t, "cut")])); !errors.Is(err, api.ErrBadRequest) {
+		if _, err := ParseStep(stepRequest(b[:rapid.IntRange(0, len(b)-1).Draw(t, "cut")])); !errors.Is(err, api.ErrBadRequest) {
+			t.Fatalf("a part of a step gets %v", err)
+		}
+	})
+}
+
+func TestAQuestionForPagesArrivesWholeOrIsRefused(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		s := pagesStep(rapid.Uint32().Draw(t, "partition"), &command.PageFetch{
+			Head:    anyKey.Draw(t, "head"),
+			Version: anyPosition.Draw(t, "version"),
+			ID:      rapid.Make[collection.PageID]().Draw(t, "id"),
+			Hint:    anyName.Draw(t, "hint"),
+		})
+		got, err := ParseStep(s.Message())
+		if err != nil || got.Partition != s.Partition || !same(got.pages, s.pages) {
+			t.Fatalf("%v does not arrive: %v", s.pages, err)
+		}
+		b := s.Message().Commands[0][1]
+		if _, err := ParseStep(stepRequest(b[:rapid.IntRange(0, len(b)-1).Draw(t, "cut")])); !errors.Is(err, api.ErrBadRequest) {
 			t.Fatalf("a part of a step gets %v", err)
 		}
 	})
@@ -78,7 +96,7 @@ func TestStepReachesOnlyTheKeysOfClients(t *testing.T) {
 	for _, key := range [][]byte{recordKey(IntentSpace, 0), recordKey(DecisionSpace, 1), command.RememberedKey(api.RequestID{Client: "c"})} {
 		read := newStep(Read, 0, ID{}, []command.State{{Key: key, Depth: command.Whole}}, 1, nil)
 		write := share{effects: []effect.Effect{{Kind: effect.Delete, Key: key}}}.finish(ID{})
-		for _, s := range []*Step{read, write} {
+		for _, s := range []*Step{read, write, pagesStep(0, &command.PageFetch{Head: key})} {
 			if _, err := ParseStep(s.Message()); !errors.Is(err, api.ErrBadRequest) {
 				t.Errorf("a step of kind %d for the key %x gets %v", s.Kind, key, err)
 			}
@@ -122,7 +140,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add((&Intent{id, [][]byte{key[1:]}}).encode())
 	f.Add(encodeDecision(id, []share{s}))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if s, err := ParseStep(carrying(b)); err == nil {
+		if s, err := ParseStep(stepRequest(b)); err == nil {
 			if again, err := ParseStep(s.Message()); err != nil || !same(sent(again), sent(s)) {
 				t.Errorf("the step %v changes: %v", sent(s), err)
 			}

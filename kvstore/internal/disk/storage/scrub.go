@@ -87,11 +87,16 @@ func (s *Store) Verify(ctx context.Context, partition uint32) (bytes uint64, err
 	return s.verify(ctx, partition, s.verifyLimit)
 }
 
+// VerifyKeys is like [Store.Verify], and reads no values. It also returns damage that was found earlier.
+func (s *Store) VerifyKeys(ctx context.Context, partition uint32) error {
+	err := s.withSnapshot(partition, func(r *ReadSnapshot) error { return r.CheckKeys(ctx, nil) })
+	return cmp.Or(s.Damaged(partition), err)
+}
+
 // verify checks the keys of a partition in one snapshot, and then the values in steps. It
 // holds no snapshot while it waits for the limit, because that would keep overwritten data.
 func (s *Store) verify(ctx context.Context, partition uint32, limit *rate.Limiter) (bytes uint64, err error) {
-	err = s.withSnapshot(partition, func(r *ReadSnapshot) error { return r.CheckKeys(ctx, nil) })
-	err = cmp.Or(s.Damaged(partition), err)
+	err = s.VerifyKeys(ctx, partition)
 	for from := []byte{}; from != nil && err == nil; {
 		n := 0
 		err = s.withSnapshot(partition, func(r *ReadSnapshot) error {

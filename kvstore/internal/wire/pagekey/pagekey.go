@@ -21,8 +21,13 @@ const (
 	MarkerSpace = 6
 )
 
-// Abandoned is the value of a marker whose head is known to be gone. Other markers are empty.
-const Abandoned = "abandoned"
+// A marker is empty while a head names its generation, or has one of these values.
+const (
+	// Abandoned says that no head will ever name it again.
+	Abandoned = "abandoned"
+	// Staged says that its head is still to come. The time on the cluster's clock follows, until which it may.
+	Staged = "staged "
+)
 
 const (
 	headerBytes     = 1 + 2
