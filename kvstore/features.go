@@ -6,6 +6,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/backup"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/blocking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/busy"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/elements"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
@@ -31,6 +32,7 @@ type features struct {
 	watches    *watch.Watcher
 	broker     *pubsub.Broker
 	locks      *lock.Locks
+	blocking   *blocking.Service
 	program    *program.Host
 }
 
@@ -75,6 +77,12 @@ func (f *features) open(c *core.Core, o Options) error {
 
 	f.locks = lock.New(c)
 	f.add(f.locks)
+
+	f.blocking, err = blocking.New(c)
+	if err != nil {
+		return err
+	}
+	f.add(f.blocking)
 
 	f.add(backup.New(c))
 	f.add(busy.New(c))

@@ -327,6 +327,7 @@ func (n *Node) prepareRedis(o Options) {
 		Store:       n.core.Router,
 		Keyspace:    n.features.keys,
 		Broker:      n.features.broker,
+		Blocking:    n.features.blocking,
 		Capacity:    n.features.status,
 		AllowFlush:  o.AllowFlush,
 		Advertised:  o.RedisAdvertiseAddr != "",

@@ -47,17 +47,23 @@ func (b *backlog) memory() int { return len(b.chunks) * chunkSize }
 
 // readFrom adds the data of one read, and reports whether there were any.
 func (b *backlog) readFrom(src io.Reader) bool {
+	n, _ := b.fill(src) // a later read returns a lasting error again
+	return n > 0
+}
+
+// fill is like readFrom, and returns the result of the read.
+func (b *backlog) fill(src io.Reader) (int, error) {
 	chunks := b.chunks
 	if b.empty() || isFull(chunks[len(chunks)-1]) {
 		chunks = append(chunks, make([]byte, 0, chunkSize))
 	}
 	last := &chunks[len(chunks)-1]
-	n, _ := src.Read((*last)[len(*last):cap(*last)]) // a later read returns a lasting error again
+	n, err := src.Read((*last)[len(*last):cap(*last)])
 	if n > 0 {
 		*last = (*last)[:len(*last)+n]
 		b.chunks = chunks
 	}
-	return n > 0
+	return n, err
 }
 
 func isFull(chunk []byte) bool { return len(chunk) == cap(chunk) }

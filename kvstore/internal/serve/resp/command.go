@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/blocking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/slowlog"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/subscription"
@@ -34,6 +35,8 @@ const (
 	immediate
 	// overtakes marks commands that need not wait for the answers to earlier ones.
 	overtakes
+	// blocks marks the commands that may wait for an element.
+	blocks
 	// whileSubscribed commands may be sent in version 2 by a connection with subscriptions.
 	whileSubscribed
 	// onChannels marks the commands of publish/subscribe. Some of them also have one of the next traits.
@@ -85,7 +88,10 @@ func commandTable(withChannels bool) map[string]*row {
 		rows = append(rows, channelCommands()...)
 	}
 	for spec := range command.All() {
-		if !spec.Internal() {
+		switch {
+		case blocking.MayWait(spec.Name):
+			rows = append(rows, row{Spec: *spec, traits: blocks})
+		case !spec.Internal():
 			rows = append(rows, row{Spec: *spec})
 		}
 	}

@@ -56,6 +56,8 @@ func (c *client) dispatch(cmd *row, a args) (reply, error) {
 			c.settle()
 		}
 		return cmd.run(c, a)
+	case cmd.traits&blocks != 0 && c.server.opts.Blocking != nil:
+		return c.block(cmd, a)
 	case cmd.Keys.Apart && (route.IsLarge(a) || !inSlot(cmd, a, a[1])):
 		if c.inPipeline() && !route.IsLarge(a) && !c.needsOneSlot() {
 			return reply{}, c.submit(c.gathered.keep(a), answer{divisible: true})

@@ -118,7 +118,7 @@ func (c *client) nodeSections() []section {
 	}
 	return []section{
 		{"Server", server},
-		{"Clients", []any{"connected_clients", clients, "maxclients", s.opts.MaxClients, "blocked_clients", 0}},
+		{"Clients", []any{"connected_clients", clients, "maxclients", s.opts.MaxClients, "blocked_clients", s.blockedClients()}},
 		{"Memory", slices.Concat(memory, sizeFields("maxmemory", 0), []any{"maxmemory_policy", "noeviction"})},
 		{"Persistence", persistence},
 		{"Stats", append(stats, "evicted_keys", 0)},

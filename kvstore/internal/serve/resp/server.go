@@ -29,6 +29,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/blocking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/loop"
@@ -87,6 +88,8 @@ type Options struct {
 	Writes tracking.Source
 	// Broker passes published messages on. Without it, the server lacks the commands for them.
 	Broker *pubsub.Broker
+	// Blocking lets commands such as BLPOP wait. Without it, they answer at once.
+	Blocking *blocking.Service
 	// Capacity has the figures for INFO. It may be nil.
 	Capacity Capacity
 	// Now returns the time of day of the cluster, or the zero time until it is known.

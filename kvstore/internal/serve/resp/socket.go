@@ -96,6 +96,23 @@ func (s *socket) receive(wait time.Duration) bool {
 	return s.backlog.readFrom(s.Conn)
 }
 
+// awaitInput adds the next input to the backlog, unless an interrupt comes first. It has no timeout. It
+// returns false when the connection has ended.
+func (s *socket) awaitInput() bool {
+	now := time.Now()
+	s.account(now)
+	defer s.endWait()
+	s.readDeadline = time.Time{}
+	err := s.raw.SetReadDeadline(now.Add(never))
+	if err == nil && !s.interrupted.Load() && !s.stopping.Load() {
+		_, err = s.backlog.fill(s.Conn)
+	}
+	if s.interrupted.Load() {
+		s.resume()
+	}
+	return err == nil || errors.Is(err, os.ErrDeadlineExceeded)
+}
+
 // interrupt ends the current or the next read. Any goroutine may call it.
 func (s *socket) interrupt() {
 	s.mu.Lock()

@@ -1,0 +1,127 @@
+package blocking
+
+import (
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/datatype"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// Command is a valid command that may wait. Its row in the table of package command never waits.
+type Command struct {
+	args message.Args
+	// keys are those that it waits for, in the order of their priority. kind is their type.
+	keys [][]byte
+	kind valuetype.Type
+	// timeout is 0 if it waits without a limit.
+	timeout time.Duration
+	// forKey returns the command that pops from one of the keys.
+	forKey func(key []byte) message.Args
+}
+
+// form is how a command has its keys and its timeout.
+type form struct {
+	kind  valuetype.Type
+	parse func(c *Command) error
+}
+
+var forms = map[string]form{
+	"blpop":      {valuetype.List, parsePop},
+	"brpop":      {valuetype.List, parsePop},
+	"blmove":     {valuetype.List, parseMove},
+	"brpoplpush": {valuetype.List, parseMove},
+	"blmpop":     {valuetype.List, parseCounted},
+	"bzpopmin":   {valuetype.SortedSet, parsePop},
+	"bzpopmax":   {valuetype.SortedSet, parsePop},
+	"bzmpop":     {valuetype.SortedSet, parseCounted},
+	"xread":      {valuetype.Stream, parseRead},
+}
+
+// MayWait reports whether a command can be one that waits. Its name is in lower case.
+func MayWait(name string) bool {
+	_, found := forms[name]
+	return found
+}
+
+// Parse returns a command of which MayWait is true, or nil if its arguments do not ask it to wait. The
+// command keeps the arguments.
+func Parse(args message.Args) (*Command, error) {
+	if err := check(args); err != nil {
+		return nil, err
+	}
+	f := forms[command.Lookup(args[0]).Name]
+	c := &Command{args: args, kind: f.kind}
+	if err := f.parse(c); err != nil || c.keys == nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// check returns the error of a command's arguments. It runs the command as if no key existed.
+func check(args message.Args) error {
+	var plan command.Plan
+	if err := plan.Parse(message.Request{Commands: []message.Args{args}}, nil); err != nil {
+		return err
+	}
+	now := command.Time{DayOffset: time.Now().UnixMilli()}
+	outcome, err := new(command.Tx).Evaluate(&plan, now, noKeys{}, nil)
+	if outcome.Refused != nil {
+		return outcome.Refused
+	}
+	return err
+}
+
+// noKeys is an empty [command.Source].
+type noKeys struct{}
+
+func (noKeys) Item([]byte, command.Want) (command.Item, error) { return command.Item{}, nil }
+
+func (noKeys) Absence([]byte) string { return "" }
+
+// parsePop parses NAME key [key ...] timeout.
+func parsePop(c *Command) (err error) {
+	last := len(c.args) - 1
+	c.keys = c.args[1:last]
+	c.forKey = func(key []byte) message.Args { return message.Args{c.args[0], key, c.args[last]} }
+	c.timeout, err = datatype.Timeout(c.args[last], 0)
+	return err
+}
+
+// parseMove parses NAME source destination [option ...] timeout.
+func parseMove(c *Command) (err error) {
+	c.keys = c.args[1:2]
+	c.forKey = func([]byte) message.Args { return c.args }
+	c.timeout, err = datatype.Timeout(c.args[len(c.args)-1], 0)
+	return err
+}
+
+// parseCounted parses NAME timeout numkeys key [key ...] [option ...].
+func parseCounted(c *Command) (err error) {
+	c.keys = slices.Collect(command.Lookup(c.args[0]).KeysOf(c.args))
+	options := c.args[3+len(c.keys):]
+	c.forKey = func(key []byte) message.Args {
+		return append(message.Args{c.args[0], c.args[1], []byte("1"), key}, options...)
+	}
+	c.timeout, err = datatype.Timeout(c.args[1], 0)
+	return err
+}
+
+// parseRead parses XREAD [COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...].
+func parseRead(c *Command) error {
+	for options := c.args[1:]; !arg.Is(options[0], "STREAMS"); options = options[2:] {
+		if !arg.Is(options[0], "BLOCK") {
+			continue
+		}
+		timeout, err := datatype.TimeoutMillis(options[1], 0)
+		if err != nil {
+			return err
+		}
+		c.timeout = timeout
+		c.keys = slices.Collect(command.Lookup(c.args[0]).KeysOf(c.args))
+	}
+	return nil
+}

@@ -1,0 +1,158 @@
+package blocking
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// This file has what the primary of a key does for a waiter. It reads and writes through the router,
+// so a node that is no longer the primary does no harm.
+
+// requestTime limits each request of this package to the store. All are repeated.
+const requestTime = 2 * time.Second
+
+// takeElement pops from a key if the waiter has a turn, or if there is an element for each waiter ahead too.
+// It returns a nil reply if there is none for it.
+func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Reply, error) {
+	request, err := message.DecodeRequest(q.Request)
+	if err != nil || len(request.Commands) == 0 {
+		return message.Reply{}, api.Errorf(api.CodeBadRequest, "request: %v", message.ErrInvalid)
+	}
+	hasTurn := s.lines.useTurn(q.Place)
+	defer s.lines.leave(q.Place)
+	sizes, err := s.sizes(ctx, request.Database, [][]byte{q.Key})
+	if err != nil {
+		return message.Reply{}, err
+	}
+	found := sizes[0]
+	if found.elements == 0 || found.kind != q.Type {
+		return message.Reply{}, found.check(q.Type, q.Place.Round == 0)
+	}
+	if hasTurn {
+		return s.execute(ctx, request)
+	}
+
+	waiters, served := s.lines.ahead(string(command.StoredKey(request.Database, q.Key)), q.Type)
+	if found.elements <= waiters {
+		return message.Reply{}, nil
+	}
+	// Pops without a turn run side by side, so a long queue drains faster than one commit after the other.
+	if waiters > 0 {
+		select {
+		case <-served:
+		case <-time.After(turnTime):
+		case <-ctx.Done():
+		}
+	}
+	return s.execute(ctx, request)
+}
+
+// check returns the error for a key of another type. As in Redis, only a command that has not begun to wait gets it.
+func (s size) check(kind valuetype.Type, begins bool) error {
+	if begins && s.exists && s.kind != kind {
+		return command.ErrWrongType(s.kind, kind)
+	}
+	return nil
+}
+
+// awaitTurn keeps a place until it has a turn, is removed, or the time is up. For a reader of streams,
+// it waits until one of them is written.
+func (s *Service) awaitTurn(ctx context.Context, q waitQuestion) (waitAnswer, error) {
+	stored := make([]string, len(q.Keys))
+	for i, key := range q.Keys {
+		stored[i] = string(command.StoredKey(q.Database, key))
+	}
+	if distinct := slices.Compact(slices.Sorted(slices.Values(stored))); len(distinct) != len(stored) {
+		return waitAnswer{}, api.Errorf(api.CodeBadRequest, "keys: one is repeated")
+	}
+	p, commits := s.lines.join(q.Place, q.Type, stored, q.Arrival)
+
+	sizes, err := s.sizes(ctx, q.Database, q.Keys)
+	if err != nil {
+		s.lines.leave(q.Place)
+		return waitAnswer{}, err
+	}
+	if q.Type == valuetype.Stream && !slices.Equal(versionsOf(sizes), q.Versions) {
+		s.lines.leave(q.Place)
+		return waitAnswer{Written: true}, nil
+	}
+	s.lines.report(stored, commits, sizes)
+
+	limit := time.NewTimer(maxRound)
+	defer limit.Stop()
+	select {
+	case <-p.called:
+	case <-limit.C:
+	case <-ctx.Done():
+	case <-s.waitsAllowed.Done():
+	}
+	key, hasTurn := s.lines.endWait(p)
+	if hasTurn && ctx.Err() != nil {
+		s.lines.leave(q.Place)
+		return waitAnswer{}, nil
+	}
+	if hasTurn {
+		return waitAnswer{Turn: []byte(key[1:])}, nil
+	}
+	if s.waitsAllowed.Err() != nil {
+		return waitAnswer{}, ErrStopping
+	}
+	return waitAnswer{}, nil // the next call shows a reader what was written
+}
+
+func versionsOf(sizes []size) (versions []string) {
+	for _, s := range sizes {
+		versions = append(versions, s.version)
+	}
+	return versions
+}
+
+// sizes reads the sizes of keys, each at an instant of its own.
+func (s *Service) sizes(ctx context.Context, database int, keys [][]byte) ([]size, error) {
+	caller := newCaller(ctx, database)
+	defer caller.Task.Close()
+	args := append(message.Args{[]byte(command.Sizes)}, keys...)
+	all, err := s.core.Router.Spread(caller, args, func(int) error { return nil })
+	if err != nil {
+		return nil, err
+	}
+	sizes := make([]size, len(keys))
+	for i, item := range all.Items {
+		if item.Kind == message.Array {
+			kind := valuetype.Type(item.Items[0].Int)
+			sizes[i] = size{exists: true, kind: kind, elements: int(item.Items[1].Int), version: string(item.Items[2].Bytes)}
+		}
+	}
+	return sizes, nil
+}
+
+// execute returns the reply to the last command of a request.
+func (s *Service) execute(ctx context.Context, request message.Request) (message.Reply, error) {
+	caller := newCaller(ctx, request.Database)
+	defer caller.Task.Close()
+	replies, err := s.core.Router.Do(caller, request)
+	if err != nil {
+		return message.Reply{}, err
+	}
+	return replies[len(replies)-1], nil
+}
+
+// newCaller returns a caller with all rights. Its task must be closed.
+func newCaller(ctx context.Context, database int) *route.Caller {
+	return &route.Caller{Context: ctx, Task: task.New(), Timeout: requestTime, Database: database}
+}
+
+// isNothing reports whether a reply says that there was no element.
+func isNothing(r message.Reply) bool { return r.Kind == message.Nil || r.Kind == message.NilArray }
+
+// isPassing reports whether a request that has failed was not executed, and may succeed later.
+func isPassing(err error) bool { return errors.Is(err, api.ErrUnavailable) }

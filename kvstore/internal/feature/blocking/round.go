@@ -1,0 +1,138 @@
+package blocking
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+)
+
+// A round is one wait of a client: a call to each primary of its keys. It ends with the first turn, or
+// when one of the keys gets another primary.
+
+const (
+	// retryPause follows a call or a request that has failed.
+	retryPause = 50 * time.Millisecond
+	// leaveTime is how long a call may take to end after its place was removed. Cancelling it earlier
+	// would cost its connection.
+	leaveTime = 200 * time.Millisecond
+)
+
+// await makes rounds until a primary has an answer. It returns false if the context ends first.
+func (w *waiter) await(ctx context.Context) (waitAnswer, bool) {
+	for ctx.Err() == nil {
+		w.place.Round++
+		a, answered := w.round(ctx)
+		if answered {
+			w.arrival = again
+			return a, true
+		}
+		w.arrival = moved
+	}
+	return waitAnswer{}, false
+}
+
+func (w *waiter) round(ctx context.Context) (a waitAnswer, answered bool) {
+	s := w.service
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	changed := s.core.Engine.Changed()
+	m := s.core.Cluster.Map()
+	answers := make(chan waitAnswer)
+	for primary, q := range w.questions(m) {
+		s.leaving.Go(func() { s.keepPlace(ctx, primary, q, answers) })
+	}
+	for {
+		select {
+		case a := <-answers:
+			return a, true
+		case <-ctx.Done():
+			return a, false
+		case <-changed:
+		}
+		changed = s.core.Engine.Changed()
+		if w.hasMoved(m, s.core.Cluster.Map()) {
+			return a, false
+		}
+	}
+}
+
+// questions returns the question for each primary of the keys.
+func (w *waiter) questions(m *clusterkit.Map) map[*clusterkit.Node]waitQuestion {
+	all := map[*clusterkit.Node]waitQuestion{}
+	asked := map[string]bool{}
+	for i, key := range w.command.keys {
+		primary := m.Node(m.Partitions[w.partitions[i]].Primary)
+		if primary == nil || asked[string(key)] {
+			continue
+		}
+		asked[string(key)] = true
+		q, found := all[primary]
+		if !found {
+			q = waitQuestion{Place: w.place, Arrival: w.arrival, Database: w.client.Database, Type: w.command.kind}
+		}
+		q.Keys = append(q.Keys, key)
+		if w.versions != nil {
+			q.Versions = append(q.Versions, w.versions[i])
+		}
+		all[primary] = q
+	}
+	return all
+}
+
+// hasMoved reports whether a key has another primary, or its primary another address.
+func (w *waiter) hasMoved(before, now *clusterkit.Map) bool {
+	return slices.ContainsFunc(w.partitions, func(partition int) bool {
+		old, current := &before.Partitions[partition], &now.Partitions[partition]
+		return old.Epoch != current.Epoch || addressOf(before.Node(old.Primary)) != addressOf(now.Node(current.Primary))
+	})
+}
+
+func addressOf(node *clusterkit.Node) string {
+	if node == nil {
+		return ""
+	}
+	return node.IP
+}
+
+// keepPlace waits at one primary until the round ends. It gives up a turn that the round does not accept.
+func (s *Service) keepPlace(round context.Context, primary *clusterkit.Node, q waitQuestion, answers chan<- waitAnswer) {
+	for round.Err() == nil {
+		a, err := s.waitOnce(round, primary, q)
+		q.Arrival = again
+		if err != nil {
+			_ = sleep.For(round, retryPause) // the loop ends with the round
+			continue
+		}
+		if a.Turn == nil && !a.Written {
+			continue
+		}
+		select {
+		case answers <- a:
+		case <-round.Done():
+			s.sendLeave(primary, q.Place)
+		}
+		return
+	}
+}
+
+// waitOnce makes one call. When the round ends, it removes the place, which ends the call.
+func (s *Service) waitOnce(round context.Context, primary *clusterkit.Node, q waitQuestion) (waitAnswer, error) {
+	call, cancel := context.WithCancel(s.running)
+	defer cancel()
+	left := make(chan struct{})
+	stop := context.AfterFunc(round, func() {
+		defer close(left)
+		s.sendLeave(primary, q.Place)
+		_ = sleep.For(call, leaveTime) // it is cut short if the call has ended
+		cancel()
+	})
+	a, err := s.sendWait(call, primary, q)
+	if !stop() {
+		cancel()
+		<-left
+	}
+	return a, err
+}

@@ -1,0 +1,105 @@
+package blocking
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// timedOut is the reply of a command that has found nothing in its time.
+var timedOut = message.Reply{Kind: message.NilArray}
+
+// waiter is a command in progress, on its client's node.
+type waiter struct {
+	service *Service
+	command *Command
+	client  route.Client
+	// connected ends when the client is gone.
+	connected context.Context
+	// partitions has that of each key, and versions what a reader of streams has seen of it.
+	partitions []int
+	versions   []string
+
+	place   placeID
+	arrival arrival
+}
+
+// Run executes a command, and waits as it asks. The context ends when the client is gone; the command
+// then takes an element only if that is there at once. Errors are of package api. It waits through
+// failovers, and reports an unknown outcome only if the node stops, or a partition stays away for minutes.
+func (s *Service) Run(ctx context.Context, client route.Client, c *Command) (message.Reply, error) {
+	if !s.requests.Enter() {
+		return message.Reply{}, ErrStopping
+	}
+	defer s.requests.Leave()
+	blocked := s.blocked.Add(1)
+	defer s.blocked.Add(-1)
+	if blocked > s.maxBlocked {
+		return message.Reply{}, errCrowded(s.maxBlocked)
+	}
+	w, err := s.newWaiter(ctx, client, c)
+	if err != nil {
+		return message.Reply{}, err
+	}
+
+	waiting, cancel := context.WithCancel(ctx)
+	defer cancel()
+	stop := context.AfterFunc(s.waitsAllowed, cancel)
+	defer stop()
+	if c.timeout > 0 {
+		var cancelTimeout context.CancelFunc
+		waiting, cancelTimeout = context.WithTimeout(waiting, c.timeout)
+		defer cancelTimeout()
+	}
+	run := w.pop
+	if c.kind == valuetype.Stream {
+		run = w.read
+	}
+	reply, err := run(waiting)
+	switch {
+	case err != nil || !isNothing(reply):
+		return reply, err
+	case s.waitsAllowed.Err() != nil:
+		return reply, ErrStopping
+	default:
+		return timedOut, nil
+	}
+}
+
+func errCrowded(limit int64) error {
+	return api.Errorf(api.CodeTooLarge, "%d clients already wait on this node, which is the limit: use more nodes, or fewer workers", limit).
+		With("limit", strconv.FormatInt(limit, 10))
+}
+
+func (s *Service) newWaiter(ctx context.Context, client route.Client, c *Command) (*waiter, error) {
+	w := &waiter{service: s, command: c, client: client, connected: ctx}
+	for _, key := range c.keys {
+		partition, err := s.core.Router.Partition(key)
+		if err != nil {
+			return nil, err
+		}
+		w.partitions = append(w.partitions, partition)
+	}
+	if s.core.Cluster.Map().Protocol < protocol.Collections {
+		return nil, command.ErrBeforeCollections
+	}
+	w.place.Ticket = ticket{Clock: s.core.Replicas.Clock().Now(), Node: s.core.ID, Number: s.tickets.Add(1)}
+	return w, w.checkRights()
+}
+
+// checkRights returns an error unless the client may still use all keys. The primaries act as the node.
+func (w *waiter) checkRights() error {
+	if w.client.Rights == nil {
+		return nil
+	}
+	if err := w.client.Rights.CheckDatabase(w.client.Database); err != nil {
+		return err
+	}
+	return command.Lookup(w.command.args[0]).Allow(w.client.Rights, w.command.args)
+}

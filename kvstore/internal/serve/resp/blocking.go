@@ -1,0 +1,92 @@
+package resp
+
+import (
+	"context"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/blocking"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// A command such as BLPOP waits on a goroutine of its own. The connection reads on meanwhile, because
+// only a read shows that the client is gone. Later commands stay in the backlog.
+
+// block executes a command that may wait, outside a transaction.
+func (c *client) block(cmd *row, a args) (reply, error) {
+	waiting, err := blocking.Parse(clone(a))
+	if err != nil {
+		return reply{}, err
+	}
+	if waiting == nil {
+		return reply{}, c.submitAlone(cmd, a)
+	}
+	if key := cmd.FirstKey(a); inSlot(cmd, a, key) {
+		if err := c.elsewhere(key); err != nil {
+			return reply{}, err
+		}
+	}
+	c.takeStart() // it is not slow because it waits
+	c.settle()
+	c.flush()
+	if c.broken {
+		return reply{}, errBroken
+	}
+	c.publishState()
+
+	ctx, cancel := context.WithCancel(c.caller.Context)
+	defer cancel()
+	done := make(chan answer, 1)
+	go c.runBlocking(ctx, waiting, route.Client{Database: c.caller.Database, Rights: c.caller.Rights}, done)
+	result := c.awaitBlocking(done, cancel)
+
+	abandoned := ctx.Err() != nil && result.reply.Kind == message.NilArray
+	if abandoned || result.err == blocking.ErrStopping { //nolint:errorlint // errors.Is would only compare the codes
+		c.quit = true // a client that is still there connects to another node
+		return reply{}, errSubmitted
+	}
+	return result.reply, result.err
+}
+
+// runBlocking sends the result of a command to done, and wakes the connection.
+func (c *client) runBlocking(ctx context.Context, waiting *blocking.Command, sender route.Client, done chan<- answer) {
+	var result answer
+	defer func() {
+		if value := recover(); value != nil {
+			result.err = c.server.opts.Recovered(value)
+		}
+		done <- result
+		c.conn.interrupt()
+		c.caller.Task.Wake()
+	}()
+	result.reply, result.err = c.server.opts.Blocking.Run(ctx, sender, waiting)
+}
+
+// awaitBlocking returns the result. It calls cancel when the connection ends, and sends pushes meanwhile.
+func (c *client) awaitBlocking(done <-chan answer, cancel func()) answer {
+	connected := true
+	for len(done) == 0 {
+		switch {
+		case !connected:
+			c.caller.Task.Sleep(time.Time{})
+		case c.server.hasRoomForBacklog():
+			connected = c.conn.awaitInput()
+		default:
+			c.caller.Task.Sleep(time.Now().Add(quietTime))
+		}
+		c.push()
+		c.flush()
+		if !connected || c.broken || c.quit || c.conn.stopping.Load() {
+			connected = false
+			cancel()
+		}
+	}
+	return <-done
+}
+
+func (s *Server) blockedClients() int {
+	if s.opts.Blocking == nil {
+		return 0
+	}
+	return s.opts.Blocking.Blocked()
+}
