@@ -1,0 +1,72 @@
+package replica_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
+)
+
+// pagesOn returns the number of pages and markers on a node with one partition.
+func pagesOn(t *testing.T, node *storetest.Node) (count int) {
+	for _, space := range []byte{pagekey.PageSpace, pagekey.MarkerSpace} {
+		err := node.Core.Replicas.Replica(0).Each(space, func([]byte, []byte, partition.Position) error {
+			count++
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return count
+}
+
+func TestThePagesOfACollectionGoWithItsHead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		control := storetest.NewControl(t, 1, "a", "b", "c")
+		nodes := storetest.Start(t, control, "a", "b", "c")
+		client := nodes["b"].Redis()
+		fill := func(key string) string { return "RPUSH " + key + strings.Repeat(" element", 3000) }
+		client.Want("3000", fill("kept"))
+		kept := pagesOn(t, nodes["a"])
+		wantOnlyKept := func(after time.Duration, what string, ids ...string) {
+			t.Helper()
+			<-time.After(after)
+			for _, id := range ids {
+				if got := pagesOn(t, nodes[id]); got != kept {
+					t.Fatalf("%v after %s, node %s has %d pages, want %d", after, what, id, got, kept)
+				}
+			}
+		}
+
+		for _, commands := range [][]string{
+			{"DEL k"},
+			{"PEXPIRE k 100"},
+			{"LTRIM k 5 6"},
+			{"SET k text XX"},
+			{"RENAME k other", "DEL other"},
+			{"DEL k", fill("k"), "DEL k", "SADD k small"},
+			{"RPOP k 3000"},
+		} {
+			client.Do("DEL k")
+			client.Want("3000", fill("k"))
+			client.Do(commands...)
+			wantOnlyKept(2500*time.Millisecond, fmt.Sprintf("%.30q", commands), "a", "b", "c")
+		}
+
+		client.Want("3000", fill("k"))
+		client.Want("OK", "SET k blind")
+		wantOnlyKept(65*time.Second, "a SET", "a", "b", "c")
+
+		client.Want("3000 1", fill("left"), "DEL left")
+		nodes["a"].Kill()
+		control.Depose("a")
+		wantOnlyKept(10*time.Second, "a failover", "b", "c")
+		client.Want("3000 element", "LLEN kept", "LINDEX kept 1500")
+	})
+}
