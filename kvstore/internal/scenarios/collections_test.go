@@ -28,7 +28,7 @@ func numbered(from, to int) (words []any) {
 func TestTransactionsSeeWholeCollectionsOfOtherPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const members = 300
-		c := kvtest.New(t, kvtest.Config{Cluster: clusterkit.Config{Partitions: 8}})
+		c := kvtest.New(t, kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 8}})
 		ctx := t.Context()
 		var keys []string
 		for i := 0; len(keys) < 3; i++ {
@@ -104,7 +104,7 @@ func checkMembers(t *testing.T, reader *redis.Client, keys []string, members int
 
 func TestCollectionsSurviveTheStorageAPowerCutAndAMove(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := kvtest.New(t, kvtest.Config{Cluster: clusterkit.Config{Partitions: 2}})
+		c := kvtest.New(t, kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 2}})
 		ctx := t.Context()
 		do := func(id string, args ...any) string {
 			t.Helper()

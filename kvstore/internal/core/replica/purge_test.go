@@ -55,7 +55,9 @@ func TestThePagesOfACollectionGoWithItsHead(t *testing.T) {
 		} {
 			client.Do("DEL k")
 			client.Want("3000", fill("k"))
-			client.Do(commands...)
+			if answer := client.Do(commands...); answer == "bad_request" || answer == "unavailable" {
+				t.Fatalf("%.30q: %s", commands, answer)
+			}
 			wantOnlyKept(2500*time.Millisecond, fmt.Sprintf("%.30q", commands), "a", "b", "c")
 		}
 
@@ -63,6 +65,7 @@ func TestThePagesOfACollectionGoWithItsHead(t *testing.T) {
 		client.Want("OK", "SET k blind")
 		wantOnlyKept(65*time.Second, "a SET", "a", "b", "c")
 
+		client = nodes["b"].Redis() // the time of the first one is up
 		client.Want("3000 1", fill("left"), "DEL left")
 		nodes["a"].Kill()
 		control.Depose("a")

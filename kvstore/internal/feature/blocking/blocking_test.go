@@ -25,7 +25,7 @@ type world struct {
 
 func inWorld(t *testing.T, test func(w world)) {
 	synctest.Test(t, func(t *testing.T) {
-		test(world{kvtest.New(t, kvtest.Config{Cluster: clusterkit.Config{Partitions: 8}}), t})
+		test(world{kvtest.New(t, kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 8}}), t})
 	})
 }
 
@@ -227,7 +227,7 @@ func TestAWaiterThatIsGoneTakesNothing(t *testing.T) {
 
 func TestAWaiterOutlastsTheIdleTimeoutAndKeepsItsPipeline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := world{kvtest.New(t, kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{Partitions: 1}}), t}
+		w := world{kvtest.New(t, kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 1}}), t}
 		conn, err := w.Dial(t.Context(), "tcp", kvtest.RedisAddr("node-1"))
 		if err != nil {
 			t.Fatal(err)
