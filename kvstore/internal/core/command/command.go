@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -64,6 +65,10 @@ func (k Keys) Movable() bool { return k.Counted || k.CountAt > 0 || k.Streams }
 
 // movable returns the keys of CountAt and Streams. It returns none for arguments that the command refuses.
 func (k Keys) movable(a args) args {
+	if k.Streams {
+		read, _ := datatype.ParseRead(a, 0)
+		return read.Keys
+	}
 	if k.CountAt == 0 {
 		return nil
 	}
@@ -217,7 +222,7 @@ func (s *Spec) KeysOf(args message.Args) iter.Seq[[]byte] {
 			eachCounted(args, yield)
 			return
 		}
-		last := s.Keys.Last
+		last := min(s.Keys.Last, len(args)-1) // a subcommand may lack its key
 		if last < 0 {
 			last += len(args)
 		}

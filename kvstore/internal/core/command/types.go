@@ -16,6 +16,8 @@ var (
 	countFirst       = Keys{CountAt: 1}
 	timeoutThenCount = Keys{CountAt: 2}
 	keyThenCount     = Keys{First: 1, Last: 1, Step: 1, CountAt: 2}
+	afterStreams     = Keys{Streams: true}
+	afterSubcommand  = Keys{First: 2, Last: 2, Step: 1}
 )
 
 const (
@@ -114,6 +116,24 @@ var typeRows = []Spec{
 	{"zunionstore", -4, api.OpSet, keyThenCount, readsValue, noProof, on(datatype.ZCombineStore(datatype.Union))},
 	{"zinterstore", -4, api.OpSet, keyThenCount, readsValue, noProof, on(datatype.ZCombineStore(datatype.Intersection))},
 	{"zdiffstore", -4, api.OpSet, keyThenCount, readsValue, noProof, on(datatype.ZCombineStore(datatype.Difference))},
+
+	// Streams. The row of XREAD never waits.
+	{"xadd", -5, api.OpSet, oneKey, readsValue, provedByValue, on(datatype.XAdd)},
+	{"xsetid", -3, api.OpSet, oneKey, readsValue, noProof, on(datatype.XSetID)},
+	{"xdel", -3, api.OpDelete, oneKey, readsValue, provedByPositive, on(datatype.XDel)},
+	{"xtrim", -4, api.OpDelete, oneKey, readsValue, provedByPositive, on(datatype.XTrim)},
+	{"xlen", 2, api.OpGet, oneKey, readsValue, noProof, on(datatype.Length(valuetype.Stream))},
+	{"xrange", -4, api.OpGet, oneKey, readsValue, noProof, on(datatype.XRange(front))},
+	{"xrevrange", -4, api.OpGet, oneKey, readsValue, noProof, on(datatype.XRange(back))},
+	{"xread", -4, api.OpGet, afterStreams, readsValue, noProof, on(datatype.XRead)},
+	{"xinfo", -2, api.OpGet, afterSubcommand, readsValue, noProof, on(datatype.XInfo)},
+
+	// Types within strings
+	{"bitfield", -2, api.OpSet, oneKey, readsValue, noProof, on(datatype.BitField)},
+	{"bitfield_ro", -2, api.OpGet, oneKey, readsValue, noProof, on(datatype.BitField)},
+	{"pfadd", -2, api.OpSet, oneKey, readsValue, provedByOne, on(datatype.PFAdd)},
+	{"pfmerge", -2, api.OpSet, allKeys, readsValue, noProof, on(datatype.PFMerge)},
+	{"pfcount", -2, api.OpGet, allKeys, readsValue, noProof, on(datatype.PFCount)},
 
 	// Blocking pops. These rows never wait, as in a transaction of Redis.
 	{"blpop", -3, api.OpDelete, keysThenTimeout, readsValue, noProof, on(datatype.BPop(front))},

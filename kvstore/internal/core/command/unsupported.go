@@ -13,15 +13,15 @@ import (
 // and DEBUG, and most subcommands of CLIENT, CLUSTER and COMMAND.
 var redisCommands = setOf(
 	// Strings and keys
-	"bitfield bitfield_ro bitop bitpos delex delifeq digest lcs msetex",
+	"bitop bitpos delex delifeq digest lcs msetex",
 	"dump migrate object restore restore-asking sort sort_ro swapdb",
 	// Hashes
 	"hexpire hexpireat hexpiretime hgetdel hgetex himport hpersist hpexpire hpexpireat hpexpiretime hpttl hsetex httl",
 	// Streams
-	"xack xackdel xadd xautoclaim xclaim xdel xdelex xgroup xinfo xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim",
+	"xack xackdel xautoclaim xclaim xdelex xgroup xpending xreadgroup",
 	// Other data types
 	"geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore",
-	"pfadd pfcount pfdebug pfmerge",
+	"pfdebug",
 	"vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
 	// Publish/subscribe
 	"psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe unsubscribe",

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
 )
 
 // These error codes begin the refusal of a command that Redis would have executed. The code ERR is
@@ -41,6 +42,10 @@ func Wording(err error) string {
 		return "WRONGTYPE Operation against a key holding the wrong kind of value"
 	case api.ReasonOverflow:
 		return "ERR increment or decrement would overflow"
+	case arg.ReasonCoded:
+		return e.Message
+	case arg.ReasonUnsupported:
+		return Unsupported + e.Message
 	case ReasonScript, ReasonReadOnly:
 		if scriptLimit.MatchString(e.Message) {
 			return Limit + strings.TrimPrefix(e.Message, "ERR ")

@@ -12,6 +12,20 @@ func Refuse(format string, args ...any) *api.Error {
 	return api.Errorf(api.CodeBadRequest, format, args...)
 }
 
+// These values of the detail "reason" decide the code of an error on the Redis port.
+const (
+	ReasonCoded       = "coded"
+	ReasonUnsupported = "unsupported"
+)
+
+// RefuseWithCode is like [Refuse], for a text that begins with another error code than ERR.
+func RefuseWithCode(text string) *api.Error { return Refuse("%s", text).With("reason", ReasonCoded) }
+
+// Unsupported returns the error of a command that Redis would execute.
+func Unsupported(format string, args ...any) *api.Error {
+	return Refuse(format, args...).With("reason", ReasonUnsupported)
+}
+
 // ErrSyntax is returned for options that a command does not have.
 var ErrSyntax = Refuse("syntax error")
 
