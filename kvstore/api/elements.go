@@ -30,7 +30,7 @@ const (
 //
 // Each page is read at one instant. If the collection changes between two pages, they have different
 // versions. A list or a sorted set may then have skipped or repeated elements, because its pages
-// continue at an index.
+// continue at an index. A hash or a set may only have repeated some.
 type ElementPage struct {
 	Type string `json:"type"`
 	// Length is the number of elements in the whole collection.

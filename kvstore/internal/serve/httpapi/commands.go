@@ -128,6 +128,7 @@ func publicReplies(replies []message.Reply) []api.Reply {
 }
 
 func publicReply(r message.Reply) api.Reply {
+	r = r.InVersion(true)
 	switch r.Kind {
 	case message.Nil, message.NilArray:
 		return api.Reply{}
