@@ -25,6 +25,9 @@ var channelScripts = []string{
 	"SUBSCRIBE a|2:MULTI;2:SET k 1;2:PUBLISH a 1;2:PUBLISH b 2;2:DEL k;2:PUBLISH a 3;2:EXEC;2:PUBLISH a 4|2:MULTI;2:PUBLISH a 5;2:EXEC",
 	"SUBSCRIBE a|2:MULTI;2:PUBLISH a 1;2:DISCARD|2:MULTI;2:PUBLISH a 2;2:NOPE;2:EXEC|2:WATCH k;2:SET k 1;2:MULTI;2:PUBLISH a 3;2:EXEC;2:DEL k",
 	"SUBSCRIBE a|2:PUBLISH a 1;2:INCR k;2:MULTI;2:PUBLISH a 2;2:INCR l;2:EXEC;2:INCR m;2:PUBLISH a 3;2:MULTI;2:PUBLISH a 4;2:EXEC;2:INCR n;2:DEL k l m n",
+	"SUBSCRIBE a;SSUBSCRIBE a|2:EVAL redis.call('publish','a',1)redis.call('set',KEYS[1],2)redis.call('SPUBLISH','a',ARGV[1])return{1,{2}} 1 k 3;2:DEL k",
+	"SUBSCRIBE a|2:MULTI;2:PUBLISH a 1;2:EVAL redis.call('publish','a',2) 0;2:PUBLISH a 3;2:EXEC|2:EVAL redis.call('publish','a',4)return{err='NO\\32way'} 0",
+	"EVAL return(redis.call('publish','a',1)) 0|EVAL return(redis.pcall('publish','a')) 0|EVAL_RO return(redis.pcall('publish','a',1)) 0",
 	"CLIENT TRACKING ON REDIRECT x|CLIENT TRACKING ON REDIRECT 99999|CLIENT TRACKING ON REDIRECT 0|CLIENT TRACKING ON REDIRECT",
 }
 

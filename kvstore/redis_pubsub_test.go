@@ -140,6 +140,56 @@ func TestMessagesReachAllNodes(t *testing.T) {
 	})
 }
 
+func TestScriptsPublishOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := startThree(t)
+		subscriber := nodes[2].subscriber("news")
+		publisher := nodes[0].wire()
+		for _, w := range nodes {
+			key := w.keyOn()
+			for script, want := range map[string]string{
+				// It is repeated with a key that it has not declared.
+				"redis.call('publish','news',redis.call('incr',ARGV[1]..'undeclared'))": "-1",
+				// It is repeated as a long script.
+				"redis.call('publish','news',1)for\ti=1,50000\tdo\tend": "-1",
+				// Its reply is as deep as a reply can be.
+				"redis.call('publish','news',1)return" + strings.Repeat("{", 15) + "1" + strings.Repeat("}", 15): strings.Repeat("[", 15) + "1" + strings.Repeat("]", 15),
+			} {
+				publisher.want("EVAL "+script+" 1 "+key+" "+key, want)
+				subscriber.want("", "[message news 1]")
+			}
+			publisher.want("EVAL redis.call('publish','news',1)error('undone') 1 "+key, "ERR")
+			publisher.want("MULTI;EVAL redis.call('publish','news',1) 1 "+key+";INCRBY k x;EXEC", "OK QUEUED QUEUED ERR")
+			publisher.want("EVAL for\ti=1,11000\tdo\tredis.call('publish','news',i)end 1 "+key, "LIMIT")
+			subscriber.want("", "")
+		}
+
+		body := strings.NewReader(`{"commands":[["EVAL","redis.call('publish','news',1)","0"]]}`)
+		if _, answer := nodes[0].send(identity.Login{}, "POST "+api.PathCommands, body); !strings.Contains(answer, "only the scripts of Redis clients can publish") {
+			t.Errorf("a script over HTTP: %s", answer)
+		}
+
+		// The scripts of a pipeline run as a group, which is evaluated again for their undeclared keys.
+		var commands, messages []string
+		for i := range 20 {
+			commands = append(commands, fmt.Sprintf("EVAL redis.call('publish','news',ARGV[1]..redis.call('incr',ARGV[1])) 1 k%d u%[1]d:;PUBLISH news %[1]d", i))
+			messages = append(messages, fmt.Sprintf("[message news u%d:1] [message news %[1]d]", i))
+		}
+		publisher.want(strings.Join(commands, ";"), strings.TrimSpace(strings.Repeat("-1 1 ", 20)))
+		subscriber.want("", strings.Join(messages, " "))
+
+		key := nodes[1].keyOn()
+		for _, id := range nodes[0].cluster.IDs() {
+			nodes[0].cluster.Disk(id).SetDelay(3 * time.Second)
+		}
+		publisher.want("EVAL redis.call('set',KEYS[1],1)redis.call('publish','news',1) 1 "+key, "UNKNOWN")
+		subscriber.wantEnd(time.Second)
+		for _, id := range nodes[0].cluster.IDs() {
+			nodes[0].cluster.Disk(id).SetDelay(0)
+		}
+	})
+}
+
 func TestSubscribersEndWhenTheyMayMissMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := startThree(t)
@@ -246,6 +296,8 @@ func TestRightsCoverChannels(t *testing.T) {
 		reader.want("PUBLISH a 1;SUBSCRIBE other", "NOPERM [subscribe other 1]")
 		app.want("PUBLISH other 1;SPUBLISH other 1;SUBSCRIBE app/a other;SSUBSCRIBE other;PSUBSCRIBE *;PSUBSCRIBE app[/]*", strings.TrimSpace(strings.Repeat("NOPERM ", 6)))
 		app.want("MULTI;SET app/k 1;PUBLISH other 1;EXEC;GET app/k", "OK QUEUED NOPERM EXECABORT -1")
+		app.want("EVAL redis.call('publish',ARGV[1],1) 0 other;EVAL redis.call('publish',ARGV[1],1) 0 app/a", "NOPERM -1")
+		logIn("reader").want("EVAL redis.call('publish','other',1) 0", "NOPERM")
 		app.want("PUBSUB CHANNELS;PUBSUB NUMSUB other;CONFIG SET notify-keyspace-events KEA", "0 [other 0] NOPERM")
 		id := root.do(steps("CLIENT ID"))[0].text
 		app.want("CLIENT TRACKING ON REDIRECT "+id, "ERR")

@@ -69,7 +69,7 @@ func (p *Plan) repeated(undeclared error) (*Plan, error) {
 // withCommands returns a member like p that has other commands.
 func (p *Plan) withCommands(commands []args) (*Plan, error) {
 	next := new(Plan)
-	if err := next.Parse(message.Request{Commands: commands, Database: p.Database}, p.rights); err != nil {
+	if err := next.Parse(message.Request{Commands: commands, Database: p.Database, Channels: p.Channels}, p.rights); err != nil {
 		return nil, err
 	}
 	next.Extends = true

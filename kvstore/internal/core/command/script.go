@@ -40,6 +40,9 @@ type Script struct {
 	outer *Tx
 	inner Tx
 	keys  keyUse
+	// published has the three words of each PUBLISH of the run.
+	published      []reply
+	publishedBytes int
 }
 
 // These values of the detail "reason" mark errors of scripts. The message of both begins with an
@@ -142,6 +145,7 @@ func eval(tx *Tx, a args) (reply, error) {
 	if tx.failure != nil || err != nil {
 		return reply{}, err
 	}
+	r = s.withMessages(r)
 	tx.replyItems += countItems(r)
 	s.keep()
 	return r, nil
@@ -162,11 +166,13 @@ func countItems(r reply) int {
 
 // Begin begins a run of the script, and drops the effects of an earlier one.
 func (s *Script) Begin() {
+	s.published = nil
+	s.publishedBytes = 0
 	s.inner = Tx{source: (*outerView)(s), outer: s.outer, now: s.outer.now, random: rand.NewPCG(s.Seed, 0)}
 }
 
-// Written returns the memory of the effects so far.
-func (s *Script) Written() int { return s.inner.written }
+// Written returns the memory of the effects and the messages so far.
+func (s *Script) Written() int { return s.inner.written + s.publishedBytes }
 
 // keep passes the last state of each written key to the request.
 func (s *Script) keep() {
@@ -216,12 +222,14 @@ func failed(text string) reply { return reply{Kind: message.Error, Bytes: []byte
 func (s *Script) Call(a args) (reply, error) {
 	spec := lookup(a[0])
 	switch {
+	case spec == nil && (Is(a[0], "PUBLISH") || Is(a[0], "SPUBLISH")):
+		return s.publish(a)
 	case spec == nil:
 		return s.callWithoutRow(a), nil
 	case spec.Internal():
 		return failed(unknownText), nil
 	case !spec.Takes(len(a)):
-		return failed("ERR Wrong number of args calling Redis command from script"), nil
+		return failed(wrongArityText), nil
 	case spec.Keys.Counted:
 		return failed("ERR This Redis command is not allowed from script"), nil
 	case leavesDatabase(spec, a):
@@ -242,7 +250,10 @@ func (s *Script) Call(a args) (reply, error) {
 	return s.run(spec, a)
 }
 
-const unknownText = "ERR Unknown Redis command called from script"
+const (
+	unknownText    = "ERR Unknown Redis command called from script"
+	wrongArityText = "ERR Wrong number of args calling Redis command from script"
+)
 
 // callWithoutRow replies to a command that is not in the table. A script has TIME, PING and ECHO too.
 func (s *Script) callWithoutRow(a args) reply {

@@ -23,16 +23,15 @@ var redisCommands = setOf(
 	"geoadd geodist geohash geopos georadius georadius_ro georadiusbymember georadiusbymember_ro geosearch geosearchstore",
 	"pfdebug",
 	"vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim",
-	// Publish/subscribe
-	"psubscribe publish pubsub punsubscribe spublish ssubscribe subscribe sunsubscribe unsubscribe",
 	// Functions, and the control of the server
 	"fcall fcall_ro function script|debug",
-	"acl bgrewriteaof bgsave failover monitor psync replicaof reset save shutdown slaveof sync wait waitaof",
-	"client|kill client|pause client|reply client|unblock client|unpause config|resetstat config|rewrite config|set",
+	"acl bgrewriteaof bgsave failover monitor psync replicaof save shutdown slaveof sync wait waitaof",
+	"client|kill client|pause client|reply client|unblock client|unpause config|resetstat config|rewrite",
 	"cluster|addslots cluster|addslotsrange cluster|delslots cluster|delslotsrange cluster|failover cluster|flushslots",
 	"cluster|forget cluster|meet cluster|replicate cluster|reset cluster|setslot",
 	// The Redis port has these, but scripts do not.
 	"cluster command dbsize flushall flushdb info keys randomkey scan select slowlog",
+	"psubscribe pubsub punsubscribe reset ssubscribe subscribe sunsubscribe unsubscribe",
 )
 
 func setOf(lines ...string) map[string]bool {

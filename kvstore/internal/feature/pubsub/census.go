@@ -62,9 +62,9 @@ var censusEndpoint = peer.Endpoint[Query, census]{
 	ReadOnly:         true,
 }
 
-// Census returns the number of subscribers for each selected name that has any, on all nodes or only on
-// this one. It leaves out the names that the rights do not cover. It blocks.
-func (b *Broker) Census(ctx context.Context, rights Rights, q Query, local bool) (map[string]int, error) {
+// Census returns the number of subscribers for each selected name that has any, on all nodes. It
+// leaves out the names that the rights do not cover. It blocks.
+func (b *Broker) Census(ctx context.Context, rights Rights, q Query) (map[string]int, error) {
 	if err := checkRole(rights, api.RoleReadOnly); err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (b *Broker) Census(ctx context.Context, rights Rights, q Query, local bool)
 		switch {
 		case n.ID == b.core.ID:
 			return b.serveCensus(ctx, q)
-		case local || !n.Alive:
+		case !n.Alive:
 			return census{}, nil
 		default:
 			return censusEndpoint.Call(ctx, b.core.Engine.Peers(), n.IP, q)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 )
 
@@ -48,13 +49,6 @@ func checkRole(rights Rights, role api.Role) error {
 	return rights.Check(role)
 }
 
-func checkName(name []byte) error {
-	if len(name) > api.MaxKeyBytes {
-		return api.Errorf(api.CodeTooLarge, "channel: %d bytes, at most %d are allowed", len(name), api.MaxKeyBytes)
-	}
-	return nil
-}
-
 // CheckMessage returns an error if a message is too large, or the client may not publish it.
 func CheckMessage(rights Rights, channel, payload []byte) error {
 	if err := checkRole(rights, api.RoleReadWrite); err != nil {
@@ -63,10 +57,22 @@ func CheckMessage(rights Rights, channel, payload []byte) error {
 	if user := userOf(rights); !covers(user, channel) {
 		return errPrefixes(user)
 	}
-	if len(payload) > api.MaxValueBytes {
-		return api.Errorf(api.CodeTooLarge, "message: %d bytes, at most %d are allowed", len(payload), api.MaxValueBytes)
+	return command.CheckMessage(channel, payload)
+}
+
+// allChannels is the prefix of all channels.
+var allChannels = []string{""}
+
+// ChannelsOf returns the prefixes of the channels on which the scripts of a client may publish. The
+// error is that of [Broker.Available].
+func (b *Broker) ChannelsOf(rights Rights) ([]string, error) {
+	if err := b.Available(); err != nil {
+		return nil, err
 	}
-	return checkName(channel)
+	if prefixes := userOf(rights).Prefixes; len(prefixes) > 0 {
+		return prefixes, nil
+	}
+	return allChannels, nil
 }
 
 // checkSubscription returns an error if a name is too long, or the client may not subscribe to it.
@@ -77,7 +83,7 @@ func checkSubscription(rights Rights, kind Kind, name []byte) error {
 	if user := userOf(rights); !maySubscribe(user, kind, name) {
 		return errPrefixes(user)
 	}
-	return checkName(name)
+	return command.CheckMessage(name, nil)
 }
 
 // maySubscribe reports whether the prefixes of a user cover a channel, or all matches of a pattern.

@@ -250,6 +250,7 @@ func (c *client) complete(a answer, replies []reply, err error) answer {
 		a.reply, a.err = c.executed(a.exec, replies, err)
 	case err == nil:
 		a.reply = replies[0]
+		c.publishFromScript(&a.reply)
 	}
 	clear(replies) // an idle client keeps no value in memory
 	return a

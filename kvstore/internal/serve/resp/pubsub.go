@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/subscription"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -102,6 +103,24 @@ func (c *client) publishAfter(a *answer) {
 	}
 }
 
+// channelsOf implements [scripting.Store.Channels].
+func (s *Server) channelsOf(caller *route.Caller) ([]string, error) {
+	session, _ := caller.Rights.(Session) // nil stands for all rights
+	return s.opts.Broker.ChannelsOf(session)
+}
+
+// publishFromScript starts to publish the messages in a reply of the store, and removes them from it.
+func (c *client) publishFromScript(r *reply) {
+	if r.Kind != message.Published {
+		return
+	}
+	own, commands := command.SplitMessages(*r)
+	*r = own
+	for _, a := range commands {
+		c.startPublishing(messageOf(a), nil)
+	}
+}
+
 func (c *client) startPublishing(m *pubsub.Message, receivers *reply) {
 	c.publisher = true
 	started := c.server.opts.Broker.Publish(&c.caller, m)
@@ -175,8 +194,7 @@ func errSubscribed(name string) error {
 	return api.Errorf(api.CodeBadRequest, "Can't execute '%s': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context", name)
 }
 
-// reportChannels implements PUBSUB. A cluster client adds up the answers of all nodes, so it gets only
-// the subscribers of this one.
+// reportChannels implements PUBSUB.
 func (c *client) reportChannels(a args) (reply, error) {
 	broker := c.server.opts.Broker
 	return subscription.Report(a, func(q pubsub.Query) (map[string]int, error) {
@@ -185,7 +203,7 @@ func (c *client) reportChannels(a args) (reply, error) {
 		}
 		c.caller.Task.Leave()
 		defer c.caller.Task.Return()
-		return broker.Census(c.caller.Context, c.session, q, c.knowsSlots())
+		return broker.Census(c.caller.Context, c.session, q)
 	})
 }
 

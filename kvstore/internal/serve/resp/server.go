@@ -194,6 +194,9 @@ func New(o Options) *Server {
 	s.refusalLog.Interval = time.Minute
 	s.tracker = tracking.New(o.Writes, o.Map)
 	s.scripts = scripting.New(o.Store)
+	if o.Broker != nil {
+		s.scripts.Channels = s.channelsOf
+	}
 	s.opts.Store = s.scripts
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	return s

@@ -181,6 +181,7 @@ func (c *client) executed(t *transaction, replies []reply, err error) (reply, er
 	for i, a := range t.commands {
 		switch cmd := c.isOwn(a); {
 		case cmd == nil:
+			c.publishFromScript(&all[i])
 		case cmd.traits&publishes != 0:
 			c.startPublishing(messageOf(a), &all[i])
 		case size > maxHeld:

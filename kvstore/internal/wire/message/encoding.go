@@ -11,7 +11,7 @@ import (
 
 // Numbers are varints. Bytes and lists begin with their length.
 //
-//	request = flags [ | client | seq ] [ | database ] | commands
+//	request = flags [ | client | seq ] [ | database ] [ | channels ] | commands
 //	command = list of bytes
 //	answer  = 0 | replies    or   1 | api.Error in JSON
 //	reply   = kind | the fields that the kind uses
@@ -35,6 +35,7 @@ func appendCount(dst []byte, n int) []byte { return binary.AppendUvarint(dst, ui
 const (
 	hasID = 1 << iota
 	hasDatabase
+	hasChannels
 )
 
 // AppendRequest appends the encoding of a request.
@@ -49,6 +50,13 @@ func AppendRequest(dst []byte, r Request) []byte {
 	if r.Database != 0 {
 		dst[flagsAt] |= hasDatabase
 		dst = binary.AppendVarint(dst, int64(r.Database))
+	}
+	if r.Channels != nil {
+		dst[flagsAt] |= hasChannels
+		dst = appendCount(dst, len(r.Channels))
+		for _, prefix := range r.Channels {
+			dst = AppendBytes(dst, prefix)
+		}
 	}
 	dst = appendCount(dst, len(r.Commands))
 	for _, args := range r.Commands {
@@ -65,6 +73,9 @@ func RequestBytes(r Request) int {
 	n := 16 + binary.MaxVarintLen64
 	if r.ID != nil {
 		n += len(r.ID.Client) + 16
+	}
+	for _, prefix := range r.Channels {
+		n += len(prefix) + 6
 	}
 	for _, args := range r.Commands {
 		for _, arg := range args {
@@ -83,6 +94,11 @@ func DecodeRequest(b []byte) (r Request, err error) {
 	}
 	if flags&hasDatabase != 0 {
 		r.Database = int(d.Signed())
+	}
+	if flags&hasChannels != 0 {
+		for range d.Count() {
+			r.Channels = append(r.Channels, string(d.Bytes()))
+		}
 	}
 	r.Commands = make([]Args, d.Count())
 	for i := range r.Commands {
@@ -126,7 +142,7 @@ func appendReplies(dst []byte, replies []Reply) []byte {
 			dst = AppendBytes(dst, r.Bytes)
 		case Integer, Boolean:
 			dst = binary.AppendVarint(dst, r.Int)
-		case Array, Map, Set, Pairs, PairMap:
+		case Array, Map, Set, Pairs, PairMap, Published:
 			dst = appendReplies(dst, r.Items)
 		case Result:
 			dst = appendResult(dst, r.Result)
@@ -261,6 +277,11 @@ func (d *Decoder) replies(depth int) []Reply {
 			r.Int = d.Signed()
 		case Array, Map, Set, Pairs, PairMap:
 			r.Items = d.replies(depth - 1)
+		case Published: // it is no level of the script's reply
+			r.Items = d.replies(depth)
+			if len(r.Items)%3 != 1 {
+				d.fail()
+			}
 		case Result:
 			r.Result = d.result()
 		default:

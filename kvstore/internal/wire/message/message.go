@@ -19,6 +19,9 @@ type Request struct {
 	Commands []Args
 	// Database is the database in which the commands begin.
 	Database int
+	// Channels are the prefixes of the channels on which its scripts may publish. They never change.
+	// A sender that sets them publishes the messages in the replies. It needs protocol 3.
+	Channels []string
 }
 
 // Clone returns a copy that shares no memory with the request.
@@ -32,7 +35,7 @@ func (r Request) Clone() Request {
 	}
 	lists := make(Args, 0, args)
 	memory := make([]byte, 0, size)
-	clone := Request{Commands: make([]Args, len(r.Commands)), Database: r.Database}
+	clone := Request{Commands: make([]Args, len(r.Commands)), Database: r.Database, Channels: r.Channels}
 	for i, command := range r.Commands {
 		first := len(lists)
 		for _, arg := range command {
@@ -86,6 +89,8 @@ const (
 	Pairs
 	// PairMap is like Map, but a list of pairs in version 2.
 	PairMap
+	// Published has the reply of a script in Items, and then the three words of each PUBLISH in it.
+	Published
 )
 
 // Reply is what a command returns. Kind says which one of the other fields is set, if any. A reply

@@ -19,6 +19,7 @@ const (
 
 // attempts executes one request until its scripts have all their keys.
 type attempts struct {
+	store  *Store
 	caller *route.Caller
 	// send makes one attempt.
 	send func(message.Request) ([]message.Reply, error)
@@ -37,15 +38,15 @@ func (s *Store) execute(caller *route.Caller, r message.Request, send func(messa
 		caller.Elsewhere = elsewhere
 		caller.Timeout = timeout
 	}()
-	commands, err := s.prepare(caller, r.Commands)
+	r, err := s.prepare(caller, r)
 	if err != nil {
 		return nil, err
 	}
-	r.Commands = commands
+	commands := r.Commands
 	if !slices.ContainsFunc(commands, hasKey) {
 		caller.Elsewhere = route.Forward // MOVED needs a key
 	}
-	a := attempts{caller: caller, send: send, request: r, deadline: time.Now().Add(timeout)}
+	a := attempts{store: s, caller: caller, send: send, request: r, deadline: time.Now().Add(timeout)}
 
 	firstScript := commands[slices.IndexFunc(commands, isScript)]
 	hash := s.unstable.hash(firstScript[1])
@@ -60,7 +61,7 @@ func (s *Store) execute(caller *route.Caller, r message.Request, send func(messa
 
 	answers, err := s.Executor.DoTogether(caller, []message.Request{r})
 	if len(answers) > 0 {
-		return answers[0].Replies, explain(caller, answers[0].Err)
+		return answers[0].Replies, s.explain(caller, answers[0].Err)
 	}
 
 	// This node may be no primary, or the cluster may have no groups yet.
@@ -83,7 +84,7 @@ func (a *attempts) try(count int) (answer route.Answer, final bool) {
 		}
 		next, err := command.Repeat(a.request.Commands, answer.Err, a.caller.Rights)
 		if err != nil {
-			return route.Answer{Err: explain(a.caller, err)}, true
+			return route.Answer{Err: a.store.explain(a.caller, err)}, true
 		}
 		a.request.Commands = next
 		a.caller.Elsewhere = route.Forward // a cluster client would return to the primary of the declared keys

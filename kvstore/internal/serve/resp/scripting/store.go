@@ -19,6 +19,10 @@ import (
 // script has used undeclared keys.
 type Store struct {
 	route.Executor
+	// Channels returns the [message.Request.Channels] for a client, or why its scripts cannot publish
+	// now. If it is nil, they never can. The owner that sets it publishes the messages in the replies.
+	Channels func(*route.Caller) ([]string, error)
+
 	sources  *script.Sources
 	unstable *unstableScripts
 }
@@ -55,7 +59,7 @@ func (s *Store) Place(caller *route.Caller, r message.Request) route.Placed {
 		return nil, nil
 	})
 	if pending != nil {
-		return placedScript{Placed: pending, caller: caller}
+		return placedScript{Placed: pending, store: s, caller: caller}
 	}
 	return route.Ended{Replies: replies, Err: err}
 }
@@ -66,7 +70,7 @@ func (s *Store) DoTogether(caller *route.Caller, requests []message.Request) ([]
 		if !slices.ContainsFunc(requests[i].Commands, isScript) {
 			continue
 		}
-		commands, err := s.prepare(caller, requests[i].Commands)
+		prepared, err := s.prepare(caller, requests[i])
 		if err != nil && i == 0 {
 			return []route.Answer{{Err: err}}, nil
 		}
@@ -74,19 +78,19 @@ func (s *Store) DoTogether(caller *route.Caller, requests []message.Request) ([]
 			requests = requests[:i]
 			break
 		}
-		requests[i].Commands = commands
+		requests[i] = prepared
 	}
 	answers, err := s.Executor.DoTogether(caller, requests)
 	for i := range answers {
-		answers[i].Err = explain(caller, answers[i].Err)
+		answers[i].Err = s.explain(caller, answers[i].Err)
 	}
 	return answers, err
 }
 
-// prepare returns commands in which each script has its source. The scripts of a client that may
+// prepare returns a request in which each script has its source. The scripts of a client that may
 // not write become read-only.
-func (s *Store) prepare(caller *route.Caller, commands []message.Args) ([]message.Args, error) {
-	commands = slices.Clone(commands)
+func (s *Store) prepare(caller *route.Caller, r message.Request) (message.Request, error) {
+	commands := slices.Clone(r.Commands)
 	for i, a := range commands {
 		if !isScript(a) {
 			continue
@@ -96,7 +100,7 @@ func (s *Store) prepare(caller *route.Caller, commands []message.Args) ([]messag
 		if strings.HasPrefix(spec.Name, "evalsha") {
 			source, found := s.sources.Find(a[1])
 			if !found {
-				return nil, command.ErrNoScript
+				return r, command.ErrNoScript
 			}
 			a[1] = source
 		} else {
@@ -108,7 +112,11 @@ func (s *Store) prepare(caller *route.Caller, commands []message.Args) ([]messag
 		}
 		commands[i] = a
 	}
-	return commands, nil
+	r.Commands = commands
+	if s.Channels != nil {
+		r.Channels, _ = s.Channels(caller) // the error concerns only a script that publishes
+	}
+	return r, nil
 }
 
 var (
@@ -116,8 +124,17 @@ var (
 	evalReadOnly = []byte("eval_ro")
 )
 
-// explain names the client's role as the reason, if that has made a script read-only.
-func explain(caller *route.Caller, err error) error {
+var errCouldNotPublish = api.Errorf(api.CodeUnavailable, "the script was not executed, because this node could not publish for a moment: retry")
+
+// explain names the reasons that only the client's node knows: why a script was read-only, or could
+// not publish.
+func (s *Store) explain(caller *route.Caller, err error) error {
+	if s.Channels != nil && command.LacksChannels(err) {
+		if _, reason := s.Channels(caller); reason != nil {
+			return reason
+		}
+		return errCouldNotPublish
+	}
 	if e, ok := errors.AsType[*api.Error](err); ok && e.Details["reason"] == command.ReasonReadOnly {
 		return cmp.Or(mayWrite(caller), err)
 	}
@@ -127,12 +144,13 @@ func explain(caller *route.Caller, err error) error {
 // placedScript is a request with scripts that has its place.
 type placedScript struct {
 	route.Placed
+	store  *Store
 	caller *route.Caller
 }
 
 func (p placedScript) Wait() ([]message.Reply, error) {
 	replies, err := p.Placed.Wait()
-	return replies, explain(p.caller, err)
+	return replies, p.store.explain(p.caller, err)
 }
 
 func mayWrite(caller *route.Caller) error {

@@ -1,0 +1,76 @@
+package command
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// A script may run several times, and only its last run counts. So its PUBLISH only records the message.
+// The messages return with the reply of the script, and the client's node publishes them after the commit.
+
+// errNoChannels ends a script that publishes in a request without [message.Request.Channels].
+var errNoChannels = ScriptError(Unsupported+"only the scripts of Redis clients can publish").With("lacks", "channels")
+
+// LacksChannels reports whether a script has failed because its request may not publish.
+func LacksChannels(err error) bool {
+	e, ok := errors.AsType[*api.Error](err)
+	return ok && e.Details["lacks"] == "channels"
+}
+
+// CheckMessage returns an error if a channel or a message is too long.
+func CheckMessage(channel, payload []byte) error {
+	switch {
+	case len(channel) > api.MaxKeyBytes:
+		return api.Errorf(api.CodeTooLarge, "channel: %d bytes, at most %d are allowed", len(channel), api.MaxKeyBytes)
+	case len(payload) > api.MaxValueBytes:
+		return api.Errorf(api.CodeTooLarge, "message: %d bytes, at most %d are allowed", len(payload), api.MaxValueBytes)
+	default:
+		return nil
+	}
+}
+
+// publish implements PUBLISH and SPUBLISH for a script. It replies with 0, because the receivers are
+// not known yet.
+func (s *Script) publish(a args) (reply, error) {
+	prefixes := s.outer.plan.Channels
+	covers := func(prefix string) bool { return bytes.HasPrefix(a[1], []byte(prefix)) }
+	switch {
+	case len(a) != 3:
+		return failed(wrongArityText), nil
+	case s.ReadOnly:
+		return failed(ReadOnlyText), nil
+	case prefixes == nil:
+		return reply{}, errNoChannels
+	case !slices.ContainsFunc(prefixes, covers):
+		return failed(fmt.Sprintf("NOPERM this user may only use channels that begin with %q", prefixes)), nil
+	}
+	if err := CheckMessage(a[1], a[2]); err != nil {
+		return failed(Wording(err)), nil
+	}
+	recorded := []reply{message.Value(a[0]), message.Value(a[1]), message.Value(a[2])}
+	s.published = append(s.published, recorded...)
+	s.publishedBytes += message.Size(recorded...)
+	return message.Number(0), nil
+}
+
+// withMessages adds the messages of the last run to its reply.
+func (s *Script) withMessages(r reply) reply {
+	if len(s.published) == 0 {
+		return r
+	}
+	return reply{Kind: message.Published, Items: append([]reply{r}, s.published...)}
+}
+
+// SplitMessages returns the script's own reply from a [message.Published], and its PUBLISH and
+// SPUBLISH commands.
+func SplitMessages(r message.Reply) (own message.Reply, commands []message.Args) {
+	for words := range slices.Chunk(r.Items[1:], 3) {
+		commands = append(commands, args{words[0].Bytes, words[1].Bytes, words[2].Bytes})
+	}
+	return r.Items[0], commands
+}
