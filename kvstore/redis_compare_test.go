@@ -57,6 +57,8 @@ type value struct {
 // plain returns a form that is the same in both versions of the protocol.
 func (v value) plain() string { return strings.ReplaceAll(v.raw, "_\r\n", "$-1\r\n") }
 
+func (v value) isNil() bool { return v.raw == "*-1\r\n" || v.plain() == "$-1\r\n" }
+
 func (v value) texts() (texts []string) {
 	for _, item := range v.items {
 		texts = append(texts, item.text)
@@ -221,6 +223,11 @@ func (c *comparison) compare(script []step, pipelined bool, before ...step) bool
 			for k, s := range queue {
 				parts = append(parts, exchange{s, x.ours.items[k], x.theirs.items[k], x.script, true})
 			}
+		case len(s.calls) > 0 && len(x.ours.items) == len(s.calls) && len(x.theirs.items) == len(s.calls):
+			parts = nil
+			for k, call := range s.calls {
+				parts = append(parts, exchange{call, x.ours.items[k], x.theirs.items[k], s.calls, false})
+			}
 		}
 		for _, x := range parts {
 			if equivalent(x) {
@@ -293,7 +300,12 @@ func equivalent(x exchange) bool {
 		b, _ := strconv.ParseInt(theirs.text, 10, 64)
 		return min(a, b) > 0 && b < fixedDates*perSecond && max(a-b, b-a) < 120*perSecond
 	}
-	return false
+	return equivalentElements(x)
+}
+
+// sameState reports whether two replies to a read show the same data.
+func sameState(x exchange) bool {
+	return equivalent(x) || slices.ContainsFunc(differences, func(d difference) bool { return d.effect == sameData && d.excuses(x) })
 }
 
 // align replaces the first connections, and deletes the keys that differ.
@@ -314,8 +326,9 @@ func (c *comparison) align() {
 		for i, s := range c.dump {
 			if s.name() == "select" {
 				selected = s
-			} else if !equivalent(exchange{step: s, ours: c.state[i], theirs: theirs[i]}) {
-				reset = append(append(reset, selected), steps("2:DEL "+s.args[1])...)
+			} else if !sameState(exchange{step: s, ours: c.state[i], theirs: theirs[i]}) {
+				key := s.args[slices.IndexFunc(s.args, func(arg string) bool { return strings.HasPrefix(arg, "{") })]
+				reset = append(append(reset, selected), steps("2:DEL "+key)...)
 			}
 		}
 		if reset == nil {
@@ -339,7 +352,7 @@ func TestAgainstRedisCoversAllCommands(t *testing.T) {
 		for _, s := range steps(strings.ReplaceAll(strings.Join(channelScripts, ";"), "|", ";")) {
 			used[s.name()] = true
 		}
-		for _, s := range steps(strings.Join(slices.Concat(formsOnKeys, otherRedisForms), ";")) {
+		for _, s := range steps(strings.Join(slices.Concat(formsOnKeys, otherRedisForms, formsOnCollections()), ";")) {
 			used[s.name()] = true
 		}
 		for _, info := range start(t).wire().do(steps("COMMAND"))[0].items {

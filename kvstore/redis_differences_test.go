@@ -2,6 +2,7 @@ package kvstore_test
 
 import (
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -67,12 +68,14 @@ const (
 
 const noCluster = "ERR This instance has cluster support disabled"
 
+var radixTree = regexp.MustCompile(`radix-tree-\w+\r\n:\d+`)
+
 var differences = []difference{{
 	doc:     "**Rollback.** If a command on keys fails in `EXEC`, the whole transaction is undone, and `EXEC` returns that error.",
 	example: "MULTI;SET {a}k x;INCR {a}k;EXEC",
 	effect:  undone,
 	excuses: func(x exchange) bool {
-		return x.is("exec") && x.refused("ERR") && slices.ContainsFunc(x.theirs.items, func(v value) bool { return v.raw == x.ours.raw })
+		return x.is("exec") && (x.refused("ERR") || x.refused("WRONGTYPE")) && slices.ContainsFunc(x.theirs.items, func(v value) bool { return v.raw == x.ours.raw })
 	},
 }, {
 	doc:     "**All keys in a transaction.** `MULTI` refuses `KEYS`, `SCAN`, `DBSIZE`, `RANDOMKEY`, `FLUSHALL` and `FLUSHDB`.",
@@ -93,8 +96,7 @@ var differences = []difference{{
 	example: "DEL {a}k;WATCH {a}k;2:SET {a}k x PXAT 1;MULTI;EXEC",
 	effect:  otherData,
 	excuses: func(x exchange) bool {
-		aborted := x.theirs.raw == "*-1\r\n" || x.theirs.raw == "_\r\n"
-		return x.is("exec") && aborted && slices.ContainsFunc(x.script, func(s step) bool {
+		return x.is("exec") && x.theirs.isNil() && slices.ContainsFunc(x.script, func(s step) bool {
 			return s.name() == "set" && strings.Contains(strings.Join(s.args, " ")+" ", "XAT 1 ")
 		})
 	},
@@ -118,11 +120,62 @@ var differences = []difference{{
 		return (x.is("ttl", "pttl") || strings.Contains(x.name(), "expire")) && x.ours.raw[0] == ':' && x.theirs.raw[0] == ':' && x.usesNumberAbove(1e13)
 	},
 }, {
-	doc:     "**`SCAN`** has other cursors and other pages. Its default `COUNT` is 100.",
+	doc:     "**`SCAN`** has other cursors and other pages, and so have `HSCAN`, `SSCAN` and `ZSCAN` above 512 elements. The default `COUNT` of `SCAN` is 100.",
 	example: "MSET {a}k 1 {a}a-b 2;SCAN 0 COUNT 1",
 	excuses: func(x exchange) bool {
-		return x.is("scan") && len(x.ours.items) == 2 && len(x.theirs.items) == 2 &&
-			(x.args[1] != "0" || x.ours.items[0].text != "0" || x.theirs.items[0].text != "0")
+		if !strings.HasSuffix(x.name(), "scan") || len(x.ours.items) != 2 || len(x.theirs.items) != 2 {
+			return false
+		}
+		cursor := x.args[1]
+		if !x.is("scan") {
+			cursor = x.args[2]
+		}
+		return cursor != "0" || x.ours.items[0].text != "0" || x.theirs.items[0].text != "0"
+	},
+}, {
+	doc:     "**Random elements** are chosen in another way by `SRANDMEMBER`, `HRANDFIELD` and `ZRANDMEMBER`.",
+	example: "DEL {a}k;SADD {a}k a b c d;SRANDMEMBER {a}k -50;DEL {a}k",
+	excuses: func(x exchange) bool {
+		return x.is("srandmember", "hrandfield", "zrandmember") && sameShape(x.ours, x.theirs)
+	},
+}, {
+	doc:     "**`SPOP`** also removes other members.",
+	example: "DEL {a}k;SADD {a}k " + strings.Join(strings.Split("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ", ""), " ") + ";SPOP {a}k 26;DEL {a}k",
+	effect:  otherData,
+	excuses: func(x exchange) bool {
+		return x.is("spop") && sameShape(x.ours, x.theirs)
+	},
+}, {
+	doc:     "**Blocking commands in scripts** run without waiting. Redis 7.0 refuses them.",
+	example: "EVAL return{redis.pcall('BLPOP',KEYS[1],0)} 1 {a}none",
+	excuses: func(x exchange) bool {
+		return x.is("eval") && x.ours.raw[0] == '*' && strings.Contains(x.theirs.raw, "not allowed from script")
+	},
+}, {
+	doc:     "**Trimming with `~`** removes records in steps of 100, whatever their size. Without `LIMIT`, an `XADD` removes at most 500.",
+	example: "DEL {a}k;XADD {a}k 1 f " + strings.Repeat("x", 5000) + ";XADD {a}k 2 f v;XTRIM {a}k MAXLEN ~ 1;DEL {a}k",
+	effect:  otherData,
+	excuses: func(x exchange) bool {
+		return x.is("xtrim") && slices.Contains(x.args, "~") && x.ours.raw[0] == ':' && x.theirs.raw[0] == ':'
+	},
+}, {
+	doc:     "**`XINFO STREAM`** reports 0 for `radix-tree-keys` and `radix-tree-nodes`.",
+	example: "DEL {a}k;XADD {a}k 1 f v;XINFO STREAM {a}k;DEL {a}k",
+	excuses: func(x exchange) bool {
+		return x.is("xinfo") && radixTree.ReplaceAllString(x.ours.raw, "") == radixTree.ReplaceAllString(x.theirs.raw, "")
+	},
+}, {
+	doc:     "**A HyperLogLog** has Redis's format and gives the same counts, but its bytes may differ: `PFCOUNT` caches nothing in it.",
+	example: "DEL {a}k;PFADD {a}k a;PFCOUNT {a}k;GET {a}k;DEL {a}k",
+	excuses: func(x exchange) bool {
+		return x.is("get") && strings.HasPrefix(x.ours.text, "HYLL") && strings.HasPrefix(x.theirs.text, "HYLL")
+	},
+}, {
+	doc:     "**`WATCH` of a HyperLogLog** therefore ignores `PFCOUNT`.",
+	example: "DEL {a}k;PFADD {a}k a;WATCH {a}k;PFCOUNT {a}k;MULTI;EXEC;DEL {a}k",
+	effect:  otherData,
+	excuses: func(x exchange) bool {
+		return x.is("exec") && x.theirs.isNil() && x.uses(func(arg string) bool { return arg == "PFCOUNT" })
 	},
 }, {
 	doc:     "**Cluster mode** is always on, with 16 [databases](../use/databases.md). `CLUSTER` works on a single node too.",
@@ -152,10 +205,10 @@ var differences = []difference{{
 		return sameType(x.ours, x.theirs) && (x.is("info", "command", "config") || x.is("client") && x.args[1] == "ID")
 	},
 }, {
-	doc:     "**Other commands** and subcommands than those above [fail](#what-redis-would-execute). There are no other data types, and no publish/subscribe.",
-	example: "LLEN {a}none",
+	doc:     "**Other commands** and subcommands than those above [fail](#what-redis-would-execute). There are no consumer groups, geo commands, functions or `SORT`.",
+	example: "SORT {a}none",
 	effect:  otherData,
-	excuses: func(x exchange) bool { return x.is("llen") && x.fails("UNSUPPORTED unknown command") },
+	excuses: func(x exchange) bool { return x.is("sort") && x.fails("UNSUPPORTED unknown command") },
 }}
 
 func TestDocsListTheDifferencesFromRedis(t *testing.T) {

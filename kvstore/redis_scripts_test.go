@@ -63,6 +63,17 @@ var placeholders = map[string]struct{ usual, odd []string }{
 	"word":    {[]string{"NOPE", "nope"}, []string{"", "a\r\nb", "a\tb", "a\x00b", "it's", strings.Repeat("é", 100)}},
 	"version": {[]string{"2", "3"}, []string{"1", "4", "02", "x", ""}},
 	"flush":   {[]string{"SYNC", "async"}, []string{"NOW", ""}},
+	"field":   {[]string{"u1", "u8", "i8", "i5", "u16", "u63", "i64"}, []string{"u64", "i65", "i0", "U8", "I8", "u", "8", "i08", ""}},
+	"place":   {[]string{"0", "3", "8", "13", "#0", "#2"}, slices.Concat(oddIntegers, []string{"#", "#-1", "-1", "4294967296"})},
+	"spill":   {[]string{"WRAP", "SAT", "fail"}, []string{"NO", ""}},
+	"end":     {[]string{"LEFT", "right"}, []string{"MIN", ""}},
+	"side":    {[]string{"BEFORE", "after"}, []string{"LEFT", ""}},
+	"extreme": {[]string{"MIN", "max"}, []string{"LEFT", ""}},
+	"total":   {[]string{"SUM", "MIN", "max"}, []string{"AVG", ""}},
+	"flag":    {[]string{"NX", "XX", "GT", "lt", "CH"}, []string{"INCR", "GET", ""}},
+	"numkeys": {[]string{"2"}, slices.Concat(oddIntegers, []string{"0", "1", "-1", "9"})},
+	"timeout": {[]string{"0.002"}, []string{"-1", "x", "", "nan", "1 "}},
+	"glob":    {[]string{"*", "1*", "*2*", "?", "[1-3]?*"}, []string{"", "**", "\\1*", "*[", "[^1]*"}},
 	"seconds": {nil, oddTimes},
 	"millis":  {nil, oddTimes},
 	"date":    {[]string{"1", "4000000000", "4000000001", "4100000000"}, oddTimes},
@@ -76,6 +87,7 @@ var (
 		`SETEX key seconds value,PSETEX key millis value,GETEX key,GETEX key expiry,GETEX key PERSIST,GETEX key option,GETEX key expiry expiry,GETEX key PERSIST expiry,`+
 		`STRLEN key,APPEND key value,GETRANGE key index index,SUBSTR key index index,SETRANGE key offset value,GETBIT key offset,SETBIT key offset bit,`+
 		`BITCOUNT key,BITCOUNT key index index,BITCOUNT key index index width,`+
+		`BITFIELD key GET field place SET field place integer,BITFIELD key OVERFLOW spill INCRBY field place integer SET field place integer,BITFIELD_RO key GET field place,BITFIELD_RO key SET u8 0 1,`+
 		`INCR key,DECR key,INCRBY key integer,DECRBY key integer,INCRBYFLOAT key float,SET key float;INCRBYFLOAT key float,SET key integer;INCRBY key integer,`+
 		`TTL key,PTTL key,EXPIRETIME key,PEXPIRETIME key,PERSIST key,EXPIRE key seconds,PEXPIRE key millis,EXPIREAT key date,PEXPIREAT key datems,`+
 		`EXPIRE key seconds when,PEXPIRE key millis when when,EXPIREAT key date when when,PEXPIREAT key datems when,`+
@@ -107,6 +119,8 @@ var rareScripts = []string{
 type step struct {
 	conn int
 	args []string
+	// calls are the commands that a script of Lua runs, if it replies with a list of their replies.
+	calls []step
 }
 
 func (s step) name() string { return strings.ToLower(s.args[0]) }
@@ -133,6 +147,8 @@ type author struct {
 	oddity int
 	// hours is the last time to live.
 	hours int
+	// words, if set, returns the words for further placeholders, and nil for the others.
+	words func(placeholder string) []string
 }
 
 func (a *author) pick(from []string) string { return from[a.IntN(len(from))] }
@@ -156,6 +172,12 @@ func (a *author) ttl(perHour int) string {
 
 func (a *author) fill(form []string) (args []string) {
 	for _, word := range form {
+		if a.words != nil {
+			if words := a.words(word); words != nil {
+				args = append(args, words...)
+				continue
+			}
+		}
 		switch p, ok := placeholders[word]; {
 		case word == "key":
 			args = append(args, a.key())
@@ -193,7 +215,7 @@ func (a *author) commands(n, conn int, forms []string) (script []step) {
 					args = append(args, "MORE")
 				}
 			}
-			script = append(script, step{conn, args})
+			script = append(script, step{conn: conn, args: args})
 		}
 	}
 	return script
