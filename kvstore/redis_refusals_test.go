@@ -21,12 +21,13 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 			want string
 			args []string
 		}{
-			{"UNSUPPORTED unknown command 'rpush'", []string{"rpush", "k", "job"}},
+			{"UNSUPPORTED unknown command 'xreadgroup'", []string{"xreadgroup", "GROUP", "g", "c", "STREAMS", "k", ">"}},
+			{"UNSUPPORTED unknown subcommand 'GROUPS'", []string{"XINFO", "GROUPS", "k"}},
 			{"UNSUPPORTED unknown command 'JSON.SET'", []string{"JSON.SET", "k", "$", "1"}},
-			{"UNSUPPORTED unknown subcommand 'SET'", []string{"CONFIG", "SET", "save", ""}},
+			{"UNSUPPORTED Unknown option", []string{"CONFIG", "SET", "save", ""}},
 			{"UNSUPPORTED syntax error", []string{"SET", "k", "new", "IFEQ", "old"}},
 			{"UNSUPPORTED key", []string{"SET", "", "v"}},
-			{"UNSUPPORTED Unknown Redis command", eval(`redis.call("rpush", KEYS[1], "job")`)},
+			{"UNSUPPORTED Unknown Redis command", eval(`redis.call("sort", KEYS[1])`)},
 			{"UNSUPPORTED Unknown Redis command", eval(`return redis.pcall("keys", "*")`)},
 			{"UNSUPPORTED This Redis command", eval(`redis.call("move", KEYS[1], 1)`)},
 			{"UNSUPPORTED ", eval(`return coroutine.wrap(function() end)`)},
@@ -104,9 +105,9 @@ func TestRefusalsForClientsThatDoNotIntroduceThemselves(t *testing.T) {
 			transaction:                                    "*2\r\n-LIMIT ",
 			"HELLO 2;" + transaction:                       "-LIMIT ",
 			"READONLY;" + transaction:                      "-LIMIT ",
-			"MULTI;RPUSH k v":                              "-UNSUPPORTED ",
-			"READONLY;RPUSH k v":                           "-CLUSTERDOWN UNSUPPORTED ",
-			"HELLO 2;READONLY;RPUSH k v":                   "-UNSUPPORTED ",
+			"MULTI;SORT k":                                 "-UNSUPPORTED ",
+			"READONLY;SORT k":                              "-CLUSTERDOWN UNSUPPORTED ",
+			"HELLO 2;READONLY;SORT k":                      "-UNSUPPORTED ",
 			"MULTI;SET k v;INCR k;EXEC":                    "-ERR value is not an integer",
 			"CLIENT SETINFO LIB-NAME other;" + transaction: "-LIMIT ",
 		} {

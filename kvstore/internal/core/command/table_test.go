@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -56,7 +57,9 @@ type recorder struct {
 
 func (r recorder) Item(key []byte, want Want) (Item, error) {
 	depth := Head
-	if want.Value {
+	// A transaction follows the read of a small collection's size with that of its head.
+	follows := r.read[string(key)] == Head && isSmallHead(r.keyspace[string(key)])
+	if want.Value && !follows {
 		depth = Whole
 	}
 	r.read[string(key)] = max(r.read[string(key)], depth)
@@ -67,15 +70,26 @@ func (r recorder) Item(key []byte, want Want) (Item, error) {
 // value in a client's cache.
 func TestEachCommandKeepsToItsRow(t *testing.T) {
 	// The words are keys, values and options. The keys 1 and 2 exist, and 2 expires.
-	words := []string{"1", "1", "2", "2", "3", "3", "0", "-1", "", "NX", "XX", "GET", "EX", "PXAT", "KEEPTTL", "PERSIST", "DB"}
-	stored := keyspace{
-		string(UserKey([]byte("1"))): {Found: true, Data: []byte("7")},
-		string(UserKey([]byte("2"))): {Found: true, Data: []byte("7"), Expires: 5000},
+	common := []string{"1", "1", "1", "2", "2", "2", "3", "3", "0", "-1"}
+	stringOptions := []string{"", "NX", "XX", "GET", "EX", "PXAT", "KEEPTTL", "PERSIST", "DB"}
+	worlds := []world{
+		newWorld(t, "set", "7", stringOptions...),
+		newWorld(t, "pfadd", "7"),
+		newWorld(t, "hset", "1 1 2 2"),
+		newWorld(t, "rpush", "1 2 3", "LEFT", "RIGHT", "AFTER"),
+		newWorld(t, "sadd", "1 2"),
+		newWorld(t, "zadd", "1 1 2 2", "MIN", "CH", "XX", "-", "+"),
+		newWorld(t, "xadd", "1 1 1", "MAXLEN", "STREAMS", "STREAM", "*"),
 	}
 	for _, spec := range redisRows() {
 		t.Run(spec.Name, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(1, 2))
-			for range 1000 {
+			for i := range 1400 {
+				w := worlds[i%len(worlds)]
+				if !spec.needsCollections() && i%3 > 0 {
+					w = worlds[0]
+				}
+				words := slices.Concat(common, w.options)
 				count := spec.Arity
 				if count < 0 {
 					count = -count + random.IntN(3)
@@ -84,10 +98,32 @@ func TestEachCommandKeepsToItsRow(t *testing.T) {
 				for len(a) < count {
 					a = append(a, []byte(words[random.IntN(len(words))]))
 				}
-				checkRow(t, spec, a, stored)
+				checkRow(t, spec, a, w.stored)
 			}
 		})
 	}
+}
+
+// world has keys of one type, and the options of its commands.
+type world struct {
+	stored  keyspace
+	options []string
+}
+
+// newWorld fills the keys 1 and 2 with a command.
+func newWorld(t *testing.T, add, elements string, options ...string) world {
+	t.Helper()
+	w := world{stored: keyspace{}, options: options}
+	for key, expires := range map[string]uint64{"1": 0, "2": 5000} {
+		a := bytes.Fields([]byte(add + " " + key + " " + elements))
+		outcome, err := w.stored.evaluate(1000, message.Request{Commands: []args{a}})
+		if err != nil || len(outcome.Effects) != 1 {
+			t.Fatalf("%q: %v, %v", a, err, outcome.Refused)
+		}
+		e := outcome.Effects[0]
+		w.stored[string(e.Key)] = Item{Found: true, Type: e.Type, Data: e.Value, Expires: expires}
+	}
+	return w
 }
 
 // checkRow evaluates a command, and compares what it reads and writes with its row.
