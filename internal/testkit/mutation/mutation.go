@@ -40,11 +40,12 @@ type Edit struct{ File, Old, New string }
 // Overlay writes an overlay that breaks the named rule to dir, and returns its
 // path for the flag -overlay of go build and go test.
 func Overlay(dir, name string) (string, error) {
-	i := slices.IndexFunc(Rules, func(r Rule) bool { return r.Name == name })
+	all := slices.Concat(Rules, OrdinaryEvents)
+	i := slices.IndexFunc(all, func(r Rule) bool { return r.Name == name })
 	if i < 0 {
 		return "", fmt.Errorf("there is no rule %q", name)
 	}
-	return OverlayOf(dir, Rules[i].Edits)
+	return OverlayOf(dir, all[i].Edits)
 }
 
 // OverlayOf is like [Overlay], for any edits.

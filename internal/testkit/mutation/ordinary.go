@@ -79,4 +79,28 @@ var OrdinaryEvents = []Rule{
 		Name: "script-unlocked", Broken: "a group does not lock the keys that its scripts have found",
 		Edits: []Edit{{txnLocks, "return c.tryLocks(id, locks, added)", "return c.tryLocks(id, locks, added[:0])"}},
 	},
+	{
+		Name: "pop-again", Broken: "a blocking pop whose answer is lost pops again",
+		Edits: []Edit{{
+			"kvstore/internal/feature/blocking/pop.go",
+			"		reply, err = w.resolve(request)\n",
+			"		id = s.ids.next()\n		reply, err = w.resolve(request)\n",
+		}},
+	},
+	{
+		Name: "pop-with-old-id", Broken: "a blocking pop has the request ID of an earlier one, and gets its answer",
+		Edits: []Edit{{
+			"kvstore/internal/feature/blocking/pop.go",
+			"	id.Seq++\n",
+			"",
+		}},
+	},
+	{
+		Name: "pop-unresolved", Broken: "a blocking pop whose answer is lost does not ask for it",
+		Edits: []Edit{{
+			"kvstore/internal/feature/blocking/pop.go",
+			"		reply, err = w.resolve(request)\n",
+			"		_ = w.resolve\n",
+		}},
+	},
 }

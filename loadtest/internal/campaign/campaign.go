@@ -5,6 +5,7 @@
 // how long the cluster was unavailable. The second one records each of its
 // operations on a few keys, and the recorded history must be linearizable. It
 // includes transactions across partitions, and backups are taken while they run.
+// Producers and consumers of job queues run beside both.
 //
 // When the faults are over and the cluster has recovered, the campaign reads
 // all keys back and compares the copies of each partition. It also searches the
@@ -24,6 +25,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/backups"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/history"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/jobs"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/nemesis"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
@@ -89,6 +91,9 @@ type Result struct {
 	NoTransactions string `json:"no_transactions,omitempty"`
 	// Backups is nil if none were taken.
 	Backups *backups.Series `json:"backups,omitempty"`
+	// Queues is nil if the queues did not run. NoQueues is the reason if the nodes cannot run them.
+	Queues   *jobs.Result `json:"queues,omitempty"`
+	NoQueues string       `json:"no_queues,omitempty"`
 	// Partitions is the number of partitions whose copies were compared. Epochs is
 	// the number of epochs that nodes served.
 	Partitions int `json:"partitions"`
@@ -141,6 +146,9 @@ func (r *Result) run(ctx context.Context, o Options) error {
 	if err := r.planTransactions(ctx, o, recorded); err != nil {
 		return err
 	}
+	if err := r.planQueues(ctx, o); err != nil {
+		return err
+	}
 	h, err := newRecording(o, recorded, r.NoTransactions == "")
 	if err != nil {
 		return err
@@ -164,6 +172,7 @@ func (r *Result) hurt(ctx context.Context, o Options, h *recording) {
 	defer stop()
 	h.start(running)
 	finishBackups := r.backUp(ctx)
+	finishQueues := r.startQueues(ctx, o)
 	windows, err := nemesis.Run(ctx, nemesis.Options{
 		Driver: o.Cluster, Plan: o.Plan, Rounds: o.Rounds, Duration: o.Duration, AtMost: o.AtMost,
 		RecoverWithin: o.RecoverWithin, Told: o.Told,
@@ -176,6 +185,7 @@ func (r *Result) hurt(ctx context.Context, o Options, h *recording) {
 	}
 	finishBackups()
 	stop()
+	finishQueues()
 	h.wait()
 }
 

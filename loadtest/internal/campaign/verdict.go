@@ -61,6 +61,7 @@ func (r *Result) Checks() []report.Check {
 		}
 		add("the recorded history is linearizable", v.Outcome() == check.Passed, "%s: %s", v.Outcome(), r.Figures())
 		checks = append(checks, r.transactionChecks()...)
+		checks = append(checks, r.queueChecks()...)
 		wrong := count(check.Diverged, check.Corrupt)
 		add("all copies are equal", r.Partitions > 0 && wrong == 0, "%d partitions, %d differences", r.Partitions, wrong)
 		add("no node stopped unless its disk failed", count(check.Crashed) == 0, "%d did", count(check.Crashed))
@@ -83,7 +84,7 @@ func (r *Result) Checks() []report.Check {
 
 func (r *Result) completion() string {
 	text := fmt.Sprintf("%d faults", r.ran())
-	if skipped := append(r.skipped(), r.transactionsSkipped()...); len(skipped) > 0 {
+	if skipped := slices.Concat(r.skipped(), r.transactionsSkipped(), r.queuesSkipped()); len(skipped) > 0 {
 		text += "; NOT RUN: " + strings.Join(skipped, ", ")
 	}
 	if r.Interrupted {

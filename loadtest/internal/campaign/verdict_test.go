@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/backups"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/jobs"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/nemesis"
 )
@@ -31,6 +32,7 @@ func passing() *Result {
 		Load:    &load.Result{Start: start, Verified: 10},
 		Verdict: &check.Verdict{OK: 100, Commits: 10, Audits: 5},
 		Backups: &backups.Series{Complete: 1, Banks: 2},
+		Queues:  &jobs.Result{Acknowledged: 3, Taken: 3},
 	}
 	r.Load.All.OK = 100
 	r.Windows = []Window{window("kill", 10, 15, 16), window("pause", 30, 35, 35)}
@@ -76,6 +78,8 @@ func TestChecks(t *testing.T) {
 		"transfers keep the total":              func(r *Result) { r.Verdict.Commits = 0 },
 		"no backup has half a transfer":         func(r *Result) { r.Backups.Findings = []check.Finding{{Kind: check.Unbalanced}} },
 		"no backup has":                         func(r *Result) { r.Backups.Banks = 0 },
+		"each job is taken once":                func(r *Result) { r.Queues.Findings = []check.Finding{{Kind: check.Lost}} },
+		"each job is":                           func(r *Result) { r.Queues.Taken = 0 },
 		"all copies are equal":                  func(r *Result) { r.Partitions = 0 },
 		"each epoch has one primary":            func(r *Result) { r.Epochs = 0 },
 		"unavailable for at most 5s because of": func(r *Result) { r.Calm = 6 * time.Second },

@@ -15,6 +15,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/history"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/jobs"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
 )
 
@@ -37,6 +38,8 @@ const (
 type suspect interface {
 	// open connects to the store as a client.
 	open(ctx context.Context) (target.Target, error)
+	// redisAddrs returns the addresses for Redis clients.
+	redisAddrs() []string
 	// hurt injects the faults of a round while the store is under load.
 	hurt(ctx context.Context, round int) error
 	// heal ends the faults and waits until the store serves again.
@@ -52,6 +55,8 @@ type charge struct {
 	what, faults string
 	// right is true for a correct store.
 	right bool
+	// queues is true if the load is that of package jobs, instead of a history.
+	queues bool
 	// needs, if not nil, returns why this machine cannot run the store, or "" if
 	// it can.
 	needs func(context.Context) string
@@ -62,7 +67,7 @@ type charge struct {
 // store for a few rounds.
 func TestConvict(t *testing.T) {
 	var rows strings.Builder
-	for _, c := range slices.Concat(nodes(), transactions(), stores()) {
+	for _, c := range slices.Concat(nodes(), transactions(), stores(), queues()) {
 		t.Run(c.what, func(t *testing.T) { rows.WriteString(c.try(t)) })
 	}
 	if *table == "" || t.Failed() {
@@ -124,6 +129,9 @@ func (c charge) try(t *testing.T) string {
 func (c charge) round(t *testing.T, s suspect, round int, dir string) (*check.Verdict, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), roundTimeout)
 	defer cancel()
+	if c.queues {
+		return queueRound(ctx, s, round)
+	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
@@ -187,7 +195,7 @@ func summary(v *check.Verdict) string {
 // found lists the kinds of findings with their numbers.
 func found(v *check.Verdict) string {
 	var parts []string
-	for _, k := range []check.Kind{check.Lost, check.Duplicated, check.Stale, check.Torn, check.Unbalanced, check.Corrupt, check.Phantom, check.TwoPrimaries, check.Crashed, check.NotLinearizable} {
+	for _, k := range []check.Kind{check.Lost, check.Duplicated, check.Stale, check.Torn, check.Unbalanced, check.Corrupt, check.Phantom, check.TwoPrimaries, check.Crashed, check.NotLinearizable, jobs.Reordered, jobs.InDoubt} {
 		if n := v.Counts[k]; n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", n, k))
 		}

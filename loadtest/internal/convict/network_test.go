@@ -42,6 +42,8 @@ func startParted(ctx context.Context, rule, dir, faults string) (suspect, error)
 
 func (p parted) close() { _ = p.Close() }
 
+func (p parted) redisAddrs() []string { return p.RedisEndpoints() }
+
 func (p parted) open(ctx context.Context) (target.Target, error) {
 	return target.Open(ctx, target.HTTP, target.Options{Endpoints: p.Endpoints(), Timeout: opTimeout})
 }

@@ -92,6 +92,14 @@ func (c *cluster) open(ctx context.Context) (target.Target, error) {
 	return target.Open(ctx, target.HTTP, target.Options{Endpoints: c.Endpoints(), Timeout: opTimeout})
 }
 
+func (c *cluster) redisAddrs() []string {
+	var addrs []string
+	for _, n := range c.Nodes() {
+		addrs = append(addrs, n.RESPAddr)
+	}
+	return addrs
+}
+
 const undisturbed = time.Second
 
 func (c *cluster) hurt(ctx context.Context, round int) error {

@@ -150,16 +150,20 @@ func (c *redisServers) eventually(ctx context.Context, question func(*redis.Clie
 	return nil
 }
 
-func (c *redisServers) open(ctx context.Context) (target.Target, error) {
-	var endpoints []string
+func (c *redisServers) redisAddrs() []string {
+	var addrs []string
 	for _, port := range c.ports {
-		endpoints = append(endpoints, addrOf(port))
+		addrs = append(addrs, addrOf(port))
 	}
+	return addrs
+}
+
+func (c *redisServers) open(ctx context.Context) (target.Target, error) {
 	protocol := target.RESP
 	if c.clustered {
 		protocol = target.RESPCluster
 	}
-	return target.Open(ctx, protocol, target.Options{Endpoints: endpoints, Timeout: standstill + opTimeout})
+	return target.Open(ctx, protocol, target.Options{Endpoints: c.redisAddrs(), Timeout: standstill + opTimeout})
 }
 
 func (c *redisServers) hurt(ctx context.Context, _ int) error {

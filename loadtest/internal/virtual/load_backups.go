@@ -57,7 +57,7 @@ func (b *backup) advance(ctx context.Context, id string) error {
 	balances := maps.Clone(b.balances)
 	for len(ranges) > 0 {
 		var answer api.ChangesAnswer
-		if err := b.http.call(ctx, id, http.MethodPost, api.PathChanges, api.ChangesRequest{Logs: ranges}, &answer); err != nil {
+		if err := b.http.call(ctx, id, http.MethodPost, api.PathChanges, api.ChangesRequest{Logs: ranges, Pieces: true}, &answer); err != nil {
 			return err
 		}
 		for _, log := range answer.Logs {

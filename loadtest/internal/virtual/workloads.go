@@ -19,6 +19,7 @@ func (c *campaign) startWorkloads() {
 	startCache(c)
 	startTransfers(c)
 	startBackups(c)
+	startQueues(c)
 	c.recorded.start()
 	// This runs before the clients are closed, also after a failure.
 	c.t.Cleanup(c.workers.Wait)
