@@ -24,6 +24,9 @@ const (
 	mostKeys = 100_000_000
 	// mostCallers limits --callers, because each has up to three connections.
 	mostCallers = 3000
+	// mostElements limits --elements, so that each element has an exact score of its own.
+	mostElements = 100_000_000
+	mostJobs     = 1_000_000_000
 )
 
 // compareOptions are the flags of loadtest compare.
@@ -59,7 +62,7 @@ func compareCommand(stdout, stderr io.Writer) *cobra.Command {
 		},
 	}
 	f := cmd.Flags()
-	f.StringSliceVar(&o.Groups, "rows", compare.Groups(), "comma-separated groups of rows to measure")
+	f.StringSliceVar(&o.Groups, "rows", compare.UsualGroups(), "comma-separated groups of rows to measure; sizes and turnover run only if they are named")
 	f.StringSliceVar(&o.keys, "keys", []string{"100000", "1000000"}, "comma-separated numbers of keys; each gets new clusters and its own table")
 	f.IntVar(&o.Rounds, "rounds", 3, "number of turns of each load")
 	f.DurationVar(&o.Duration, "duration", 2500*time.Millisecond, "measured time of one turn")
@@ -68,6 +71,10 @@ func compareCommand(stdout, stderr io.Writer) *cobra.Command {
 	f.IntVar(&o.ValueBytes, "value-size", 256, "bytes per value, like 256 or 4KiB")
 	f.StringVar(&o.Valkey, "valkey", "", "path of valkey-server, or of its directory (default: the rows with Valkey are not run)")
 	f.StringVar(&o.Etcd, "etcd", "", "path of etcd, or of its directory (default: the rows with etcd are not run)")
+	f.StringVar(&o.Redis, "redis", "", "path of redis-server, or of its directory, for the rows sidekiq and celery (default: the one in PATH)")
+	f.IntVar(&o.Elements, "elements", 1_000_000, "number of elements in the large collections of the rows sizes")
+	f.IntVar(&o.Jobs, "jobs", 1_000_000, "number of jobs that pass through the queue of the row turnover")
+	f.DurationVar(&o.SpaceWait, "space-wait", 2*time.Minute, "time that the nodes get to free the space of these jobs")
 	f.StringVar(&o.Binary, binaryFlag, besideThis("kvnode"), "path of the kvnode program")
 	f.StringArrayVar(&o.Env, "env", nil, "setting of the kvnodes, as NAME=value; can be repeated")
 	f.StringVar(&o.Profiles, "profiles", "", "run each load once more, and write CPU profiles of the nodes and of loadtest to this directory")
@@ -92,6 +99,12 @@ func (o *compareOptions) check() error {
 		return fmt.Errorf("--warmup is %v: use 0 or more", o.WarmUp)
 	case o.Callers < 1 || o.Callers > mostCallers:
 		return fmt.Errorf("--callers is %d: use 1 to %d", o.Callers, mostCallers)
+	case o.Elements < 1 || o.Elements > mostElements:
+		return fmt.Errorf("--elements is %d: use 1 to %d", o.Elements, mostElements)
+	case o.Jobs < 1 || o.Jobs > mostJobs:
+		return fmt.Errorf("--jobs is %d: use 1 to %d", o.Jobs, mostJobs)
+	case o.SpaceWait < 0:
+		return fmt.Errorf("--space-wait is %v: use 0 or more", o.SpaceWait)
 	case o.ValueBytes < compare.MinValueBytes || o.ValueBytes > api.MaxValueBytes:
 		return fmt.Errorf("--value-size is %d: use %d to %d bytes", o.ValueBytes, compare.MinValueBytes, api.MaxValueBytes)
 	}
@@ -119,6 +132,9 @@ func (o *compareOptions) check() error {
 	if o.Etcd, err = findPeer("etcd", o.Etcd, "etcd"); err != nil {
 		return err
 	}
+	if o.Redis, err = findRedis(o.Redis); err != nil {
+		return err
+	}
 	if o.Binary, err = findBinary(o.Binary); err != nil {
 		return err
 	}
@@ -140,6 +156,15 @@ func findPeer(flag, name, usual string) (string, error) {
 		return "", fmt.Errorf("--%s is %q: use the path of %s, or of its directory: %w", flag, name, usual, err)
 	}
 	return path, nil
+}
+
+// findRedis is like [findPeer] for --redis. Without that flag, it looks in PATH.
+func findRedis(name string) (string, error) {
+	const usual = "redis-server"
+	if path, err := exec.LookPath(usual); name == "" && err == nil {
+		return path, nil
+	}
+	return findPeer("redis", name, usual)
 }
 
 // makeDir creates the directory that a flag names, if it names one.

@@ -21,8 +21,13 @@ func connect(ctx context.Context, l load, count int, s *servers, keys *keySpace)
 	if err != nil {
 		return nil, err
 	}
+	return newCallers(count, newCaller)
+}
+
+func newCallers(count int, newCaller func() (caller, error)) ([]caller, error) {
 	callers := make([]caller, count)
 	for i := range callers {
+		var err error
 		if callers[i], err = newCaller(); err != nil {
 			return nil, err
 		}
@@ -134,6 +139,9 @@ func redisCaller(l load, keys *keySpace, a accounts, connOf func(key string) *co
 		return mgetCaller(keys, keysAtOnce, connOf), nil
 	case increments:
 		return multiCaller(a, connOf), nil
+	case usedQueue, newQueue:
+		key := l.command.queueKey()
+		return queueCaller(connOf(key), key, keys.newValueBuffer()), nil
 	}
 	// An earlier turn may have left the counter. INCR would fail on its fraction, and
 	// DBSIZE would count it.

@@ -27,6 +27,8 @@ type Options struct {
 	Valkey string
 	// Etcd is the path of etcd. If it is "", the rows with etcd are not run.
 	Etcd string
+	// Redis is the path of redis-server. If it is "", the rows with job queues are not run.
+	Redis string
 	// Env is added to the environment of every kvnode, as NAME=value.
 	Env []string
 	// Dir receives the data and logs of the servers.
@@ -43,6 +45,12 @@ type Options struct {
 	Callers int
 	// ValueBytes is the size of a value, at least [MinValueBytes].
 	ValueBytes int
+	// Elements is the size of the large collections of the group sizes.
+	Elements int
+	// Jobs is the number of jobs that pass through the queue of the group turnover. SpaceWait is
+	// the time that the nodes then get to free its space.
+	Jobs      int
+	SpaceWait time.Duration
 	// Profiles, if not "", is an existing directory for CPU profiles of each load on kvnodes.
 	Profiles string
 	// Progress receives the addresses of the nodes, and a line for each turn.
@@ -52,6 +60,8 @@ type Options struct {
 // comparison is the state of one [Run].
 type comparison struct {
 	Options
+	// dir is the part of Dir that belongs to this run.
+	dir     string
 	keys    *keySpace
 	servers map[system]*servers
 	result  *Result
@@ -64,8 +74,8 @@ func Run(ctx context.Context, o Options, keys int) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &comparison{Options: o, keys: newKeySpace(keys, o.ValueBytes), servers: map[system]*servers{}, result: newResult(o, keys)}
-	err = c.run(ctx, dir)
+	c := &comparison{Options: o, dir: dir, keys: newKeySpace(keys, o.ValueBytes), servers: map[system]*servers{}, result: newResult(o, keys)}
+	err = c.run(ctx)
 	for _, s := range c.servers {
 		s.close()
 	}
@@ -75,10 +85,11 @@ func Run(ctx context.Context, o Options, keys int) (*Result, error) {
 	return c.result, os.RemoveAll(dir)
 }
 
-func (c *comparison) run(ctx context.Context, dir string) error {
+func (c *comparison) run(ctx context.Context) error {
+	c.result.findLibraries(ctx)
 	loads := c.loads()
 	for _, sys := range c.systems(loads) {
-		if err := c.prepare(ctx, sys, loads, filepath.Join(dir, string(sys))); err != nil {
+		if err := c.prepare(ctx, sys, loads, filepath.Join(c.dir, string(sys))); err != nil {
 			return fmt.Errorf("%s: %w", sys, err)
 		}
 	}
@@ -97,6 +108,16 @@ func (c *comparison) run(ctx context.Context, dir string) error {
 			return err
 		}
 		if err := c.rounds(ctx, reads); err != nil {
+			return err
+		}
+	}
+	if c.result.shows(turnoverGroup) {
+		if err := c.awaitSpace(ctx); err != nil {
+			return err
+		}
+	}
+	if c.result.shows(sizesGroup) {
+		if err := c.measureSizes(ctx); err != nil {
 			return err
 		}
 	}
@@ -122,7 +143,7 @@ func (c *comparison) storeBacklogs(ctx context.Context) error {
 	ctx, disconnect := context.WithTimeout(ctx, answerWithin)
 	defer disconnect()
 	for sys, s := range c.servers {
-		if sys != kvstore && sys != secured {
+		if len(s.nodes) == 0 {
 			continue
 		}
 		conn, err := s.dial(ctx, s.redisAddr)
@@ -160,6 +181,9 @@ func (c *comparison) systems(loads []load) []system {
 	if c.result.shows(idleGroup) {
 		systems = append(systems, kvstore)
 	}
+	if c.result.shows(sizesGroup) {
+		systems = append(systems, queueStore)
+	}
 	if c.result.shows(memoryGroup) {
 		systems = append(systems, kvstore)
 		if c.Valkey != "" {
@@ -184,6 +208,9 @@ func (c *comparison) prepare(ctx context.Context, sys system, loads []load, dir 
 	if sys.isValkey() {
 		c.result.valkeyVersion = s.version
 	}
+	if sys == oneRedis {
+		c.result.redisVersion = s.version
+	}
 	if sys == kvstore && c.result.shows(idleGroup) {
 		if c.result.idleCores, err = c.idleCores(ctx, s); err != nil {
 			return err
@@ -205,7 +232,10 @@ func (c *comparison) prepare(ctx context.Context, sys system, loads []load, dir 
 			return err
 		}
 	}
-	if sys == etcd {
+	if sys == queueStore && c.result.shows(turnoverGroup) {
+		return c.passJobs(ctx, s)
+	}
+	if sys == etcd || sys == queueStore || sys == oneRedis {
 		return nil
 	}
 	began := time.Now()

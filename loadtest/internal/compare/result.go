@@ -15,6 +15,7 @@ import (
 	"golang.org/x/text/message"
 
 	loadgen "github.com/skshohagmiah/clusterkit/loadtest/internal/load"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/workers"
 )
 
 // Result has the measurements for one number of keys.
@@ -29,13 +30,19 @@ type Result struct {
 	idleCores float64
 	// valkeyVersion is empty unless Valkey has run.
 	valkeyVersion string
+	// redisVersion is empty unless Redis has run.
+	redisVersion string
+	// libraries has those of the selected rows.
+	libraries map[*workers.Library]foundLibrary
+	sizes     []*sizeRow
+	space     space
 }
 
 func newResult(o Options, keys int) *Result {
 	return &Result{
 		options: o, keys: keys,
 		rows:  slices.DeleteFunc(slices.Clone(rows), func(r row) bool { return !slices.Contains(o.Groups, r.group) }),
-		turns: map[load][]turn{}, memory: map[system][]memory{},
+		turns: map[load][]turn{}, memory: map[system][]memory{}, libraries: map[*workers.Library]foundLibrary{},
 	}
 }
 
@@ -44,7 +51,12 @@ func (r *Result) shows(group string) bool { return slices.Contains(r.options.Gro
 // missing returns what the table says about a row whose servers are not available, and ""
 // for other rows.
 func (r *Result) missing(row row) string {
+	library := r.libraries[row.load.command.library()]
 	switch {
+	case library.err != nil:
+		return "NOT RUN: " + library.err.Error()
+	case row.baseline.system == oneRedis && r.options.Redis == "":
+		return noRedis
 	case row.baseline.system.isValkey() && r.options.Valkey == "":
 		return noValkey
 	case row.baseline.system == etcd && r.options.Etcd == "":
@@ -83,6 +95,7 @@ func (r *Result) total(l load) counts {
 const (
 	noValkey = "NOT RUN: name a Valkey with --valkey"
 	noEtcd   = "NOT RUN: name an etcd with --etcd"
+	noRedis  = "NOT RUN: name a Redis with --redis"
 )
 
 // WriteText writes the medians of the rounds as a table, followed by the failures.
@@ -109,6 +122,12 @@ func (r *Result) WriteText(w io.Writer) error {
 	if r.shows(latencyGroup) && len(r.turns) > 0 {
 		r.writeLatencies(&b)
 	}
+	if r.shows(sizesGroup) {
+		r.writeSizes(&b)
+	}
+	if r.shows(turnoverGroup) {
+		after = append(after, r.spaceLine())
+	}
 	if r.shows(idleGroup) {
 		after = append(after, fmt.Sprintf("CPU of kvstore without requests: %.1f %% of a core", 100*r.idleCores))
 	}
@@ -128,6 +147,11 @@ func (r *Result) conditions() []string {
 	}
 	if r.valkeyVersion != "" {
 		lines = append(lines, "Valkey "+r.valkeyVersion+" has appendfsync always and WAIT 2, so a SET is on three disks. \"On one disk\" omits the WAIT.")
+	}
+	for _, row := range r.rows {
+		if library, used := r.libraries[row.load.command.library()]; used && r.missing(row) == "" {
+			lines = append(lines, fmt.Sprintf("%s has one producer and one worker. Redis %s has appendfsync always and no replica.", library, r.redisVersion))
+		}
 	}
 	return lines
 }

@@ -16,6 +16,10 @@ const (
 	// singleValkey is one primary with two replicas, for clients that know no cluster.
 	singleValkey system = "valkey-single"
 	etcd         system = "etcd"
+	// queueStore is kvstore without the keys of the other loads, whose number DBSIZE checks.
+	queueStore system = "kvstore-queues"
+	// oneRedis is a Redis server without replicas.
+	oneRedis system = "redis"
 )
 
 func (s system) isValkey() bool { return s == valkey || s == singleValkey }
@@ -81,6 +85,12 @@ const (
 	undeclaredKey command = "EVAL-UNDECLARED"
 	// declaredKey is like undeclaredKey, but the caller names both keys.
 	declaredKey command = "EVAL-DECLARED"
+	// sidekiqJob and celeryJob are a job of a library, from its producer to its worker.
+	sidekiqJob command = "SIDEKIQ"
+	celeryJob  command = "CELERY"
+	// usedQueue is a push and a pop on a list through which many jobs have passed, and newQueue on a new one.
+	usedQueue command = "USED-QUEUE"
+	newQueue  command = "NEW-QUEUE"
 )
 
 func (l load) onlyReads() bool { return l.command == get || l.command == mget || l.command == dbSize }
@@ -183,7 +193,29 @@ var rows = []row{
 	{"counter", "one key: INCRBYFLOAT to INCR", load{kvstore, clusterClient, incrByFloat}, load{kvstore, clusterClient, incr}},
 	{"busy", "MULTI on two busy keys: two nodes to one partition", load{kvstore, plainClient, multiAcross}, load{kvstore, plainClient, multiWithin}},
 	{"script", "script on a busy key: undeclared key to declared", load{kvstore, plainClient, undeclaredKey}, load{kvstore, plainClient, declaredKey}},
+	onOneCollection("LPUSH"),
+	onOneCollection("RPOP"),
+	onOneCollection("HSET"),
+	onOneCollection("SADD"),
+	onOneCollection("ZADD"),
+	onManyCollections("LPUSH"),
+	onManyCollections("RPOP"),
+	onManyCollections("HSET"),
+	onManyCollections("SADD"),
+	onManyCollections("ZADD"),
+	{"sidekiq", "jobs of Sidekiq to the same on one Redis", load{queueStore, plainClient, sidekiqJob}, load{oneRedis, plainClient, sidekiqJob}},
+	{"celery", "jobs of Celery to the same on one Redis", load{queueStore, plainClient, celeryJob}, load{oneRedis, plainClient, celeryJob}},
+	{turnoverGroup, "LPUSH and RPOP: a much used queue to a new one", load{queueStore, clusterClient, usedQueue}, load{queueStore, clusterClient, newQueue}},
 	{"dbsize", "DBSIZE", load{kvstore, oneConnection, dbSize}, load{}},
+}
+
+func onOneCollection(c command) row {
+	return row{"one-collection", fmt.Sprintf("%s on one key to SET", c), load{kvstore, clusterClient, c}, load{kvstore, clusterClient, set}}
+}
+
+func onManyCollections(c command) row {
+	title := printer.Sprintf("%s on %d keys to SET", c, spreadKeys)
+	return row{"collections", title, load{kvstore, clusterClient, c + spreadSuffix}, load{kvstore, clusterClient, set}}
 }
 
 func withTLS(name string, a access, c command) row {
@@ -210,19 +242,32 @@ const (
 	idleGroup = "idle"
 )
 
+// These groups take minutes, and run only if they are named.
+const (
+	// sizesGroup compares commands on a large and a small collection.
+	sizesGroup = "sizes"
+	// turnoverGroup shows the speed and the space of a queue through which many jobs have passed.
+	turnoverGroup = "turnover"
+)
+
+// UsualGroups returns the groups that run unless others are named.
+func UsualGroups() []string {
+	return slices.DeleteFunc(Groups(), func(group string) bool { return group == sizesGroup || group == turnoverGroup })
+}
+
 // Groups returns the names of the groups of rows.
 func Groups() []string {
 	var names []string
 	for _, r := range rows {
 		names = append(names, r.group)
 	}
-	return append(slices.Compact(names), memoryGroup, latencyGroup, idleGroup)
+	return append(slices.Compact(names), sizesGroup, memoryGroup, latencyGroup, idleGroup)
 }
 
 // GroupsToRepeat returns those of the groups that are worth measuring again with another
 // number of keys.
 func GroupsToRepeat(groups []string) []string {
-	once := []string{"plain-valkey", "counter", "busy", "script", idleGroup}
+	once := []string{"plain-valkey", "counter", "busy", "script", "one-collection", "collections", "sidekiq", "celery", turnoverGroup, sizesGroup, idleGroup}
 	repeated := slices.DeleteFunc(slices.Clone(groups), func(group string) bool { return slices.Contains(once, group) })
 	if slices.Equal(repeated, []string{latencyGroup}) {
 		return nil // no load is left

@@ -13,10 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
 )
 
-const (
-	startWithin  = time.Minute
-	pollInterval = 50 * time.Millisecond
-)
+const startWithin = time.Minute
 
 // servers are the running processes of a system.
 type servers struct {
@@ -39,7 +36,7 @@ type servers struct {
 	needsWait bool
 	// unsharded is true if the server at redisAddr has all keys, and knows no slots.
 	unsharded bool
-	// version is empty except for Valkey.
+	// version is empty except for Valkey and Redis.
 	version string
 	pids    []int
 	close   func()
@@ -60,6 +57,13 @@ func start(ctx context.Context, sys system, o Options, dir string) (*servers, er
 		}
 		return &servers{redisAddr: v.Addr(), needsWait: true, unsharded: sys == singleValkey, version: v.Version(), pids: v.PIDs(), close: v.Close}, nil
 	}
+	if sys == oneRedis {
+		r, err := localcluster.StartRedis(ctx, o.Redis, dir)
+		if err != nil {
+			return nil, err
+		}
+		return &servers{redisAddr: r.Addr(), unsharded: true, version: r.Version(), pids: r.PIDs(), close: r.Close}, nil
+	}
 	if sys == etcd {
 		e, err := localcluster.StartEtcd(ctx, o.Etcd, dir)
 		if err != nil {
@@ -79,7 +83,7 @@ func start(ctx context.Context, sys system, o Options, dir string) (*servers, er
 	for _, n := range s.nodes {
 		s.pids = append(s.pids, n.PID())
 	}
-	if err = waitBalanced(ctx, c); err == nil && sys == secured {
+	if err = c.WaitEven(ctx); err == nil && sys == secured {
 		s.login, err = c.CreateUser(ctx, "compare")
 	}
 	if err != nil {
@@ -95,30 +99,6 @@ func (s *servers) goClient(a access) (*client.Client, error) {
 		cfg.RequestIDs = client.OnNoWrite
 	}
 	return client.New(cfg)
-}
-
-// waitBalanced waits until no primary moves any more. First no node may have more than its share,
-// which shows that the plan includes all nodes.
-func waitBalanced(ctx context.Context, c *localcluster.Cluster) error {
-	for {
-		if err := c.WaitInSync(ctx); err != nil {
-			return err
-		}
-		status, err := c.Status(ctx)
-		if err != nil {
-			return err
-		}
-		_, led, err := c.Busiest(status)
-		if err != nil {
-			return err
-		}
-		if nodes := len(c.Nodes()); led <= (len(status.Partitions)+nodes-1)/nodes {
-			return c.WaitBalanced(ctx)
-		}
-		if err := pause(ctx, pollInterval); err != nil {
-			return fmt.Errorf("one node is still the primary of %d partitions: %w", led, err)
-		}
-	}
 }
 
 // routes says which server receives the commands for a key.
@@ -151,6 +131,15 @@ func (s *servers) primaries(ctx context.Context) (routes, error) {
 		r.bySlot = append(r.bySlot, uint8(slices.Index(r.addrs, addr)))
 	}
 	return r, nil
+}
+
+// dialPrimary connects to the primary of a key.
+func (s *servers) dialPrimary(ctx context.Context, key string) (*conn, error) {
+	r, err := s.primaries(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.dial(ctx, r.addrs[r.of(key)])
 }
 
 // of returns the index of the address for a key.

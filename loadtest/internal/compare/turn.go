@@ -64,20 +64,38 @@ func (t turn) String() string {
 // turn connects the callers of a load, measures them for d, and checks what they wrote.
 // It calls begin, unless that is nil, when the measurement begins.
 func (c *comparison) turn(ctx context.Context, l load, d time.Duration, begin func()) (turn, error) {
+	if all := l.command.collections(); all != nil {
+		return c.collectionTurn(ctx, l, all, d, begin)
+	}
+	if l.command.library() != nil {
+		return c.libraryTurn(ctx, l, d, begin)
+	}
+	s := c.servers[l.system]
+	t, err := c.drive(ctx, l, d, begin, func(connected context.Context) ([]caller, error) {
+		return connect(connected, l, l.callers(c.Callers), s, c.keys)
+	})
+	if err != nil {
+		return t, err
+	}
+	if err := audit(ctx, l, s, t); err != nil {
+		t.add(counts{failed: 1, firstError: err})
+	}
+	return t, context.Cause(ctx)
+}
+
+// drive waits for idle servers, and measures the callers that connect returns. Their connections
+// must close when its context ends.
+func (c *comparison) drive(ctx context.Context, l load, d time.Duration, begin func(), connect func(context.Context) ([]caller, error)) (turn, error) {
 	if err := c.settle(ctx); err != nil {
 		return turn{}, err
 	}
 	connected, disconnect := context.WithTimeout(ctx, c.WarmUp+d+answerWithin)
 	defer disconnect()
-	s := c.servers[l.system]
-	callers, err := connect(connected, l, l.callers(c.Callers), s, c.keys)
+	callers, err := connect(connected)
 	if err != nil {
 		return turn{}, err
 	}
 	t, err := c.measure(ctx, l, callers, d, begin)
-	if err := audit(ctx, l, s, t); err != nil {
-		t.add(counts{failed: 1, firstError: err})
-	}
 	return t, cmp.Or(context.Cause(ctx), err)
 }
 

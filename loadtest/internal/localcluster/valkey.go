@@ -1,7 +1,6 @@
 package localcluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,9 +81,9 @@ func (v *Valkey) start(ctx context.Context, binary, dir string) error {
 			}
 		}
 	}
-	info := v.servers[0].admin.InfoMap(ctx, "server")
-	v.version = cmp.Or(info.Item("Server", "valkey_version"), info.Item("Server", "redis_version"))
-	return info.Err()
+	var err error
+	v.version, err = v.servers[0].version(ctx)
+	return err
 }
 
 func startValkeyServer(binary, dir string, clustered bool) (*valkeyServer, error) {
@@ -139,8 +138,10 @@ func (s *valkeyServer) retry(ctx context.Context, try func() error) error {
 }
 
 // listens returns nil if server i accepts connections.
-func (v *Valkey) listens(ctx context.Context, i int) error {
-	conn, err := new(net.Dialer).DialContext(ctx, "tcp", v.servers[i].addr())
+func (v *Valkey) listens(ctx context.Context, i int) error { return v.servers[i].listens(ctx) }
+
+func (s *valkeyServer) listens(ctx context.Context) error {
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", s.addr())
 	if err != nil {
 		return err
 	}

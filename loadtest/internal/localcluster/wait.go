@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
 
@@ -39,6 +40,30 @@ func (c *Cluster) WaitInSync(ctx context.Context) error { return c.wait(ctx, inS
 // WaitBalanced is like [Cluster.WaitInSync], and also waits until every copy and every primary is on
 // its planned node.
 func (c *Cluster) WaitBalanced(ctx context.Context) error { return c.wait(ctx, balanced) }
+
+// WaitEven waits until no primary moves any more. First no node may have more than its share,
+// which shows that the plan includes all nodes.
+func (c *Cluster) WaitEven(ctx context.Context) error {
+	for {
+		if err := c.WaitInSync(ctx); err != nil {
+			return err
+		}
+		status, err := c.Status(ctx)
+		if err != nil {
+			return err
+		}
+		_, led, err := c.Busiest(status)
+		if err != nil {
+			return err
+		}
+		if nodes := len(c.Nodes()); led <= (len(status.Partitions)+nodes-1)/nodes {
+			return c.WaitBalanced(ctx)
+		}
+		if sleep.For(ctx, pollInterval) != nil {
+			return fmt.Errorf("one node is still the primary of %d partitions: %w", led, context.Cause(ctx))
+		}
+	}
+}
 
 // wait waits for a goal. It fails at once when a node ends by itself.
 func (c *Cluster) wait(ctx context.Context, g goal) error {
