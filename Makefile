@@ -19,7 +19,7 @@ MEASURE = -v -p 1 -timeout 0
 LINTER_VERSION = v2.15.0
 LINTER = bin/golangci-lint-$(LINTER_VERSION)
 
-.PHONY: help build demo cluster clean
+.PHONY: help build demo demo-queues cluster clean
 help: ## list all targets
 	@sed -n 's/^\([a-z-]*\):.*## /\1 /p' Makefile | while read -r target text; do printf '  make %-16s %s\n' "$$target" "$$text"; done
 
@@ -28,6 +28,9 @@ build: ## build kvnode, kvctl and loadtest into bin/
 
 demo: build ## kill a node of a cluster under load, and check that no write is lost (half a minute)
 	bin/loadtest demo
+
+demo-queues: build ## run 10,000 jobs of Sidekiq while a primary is killed, here and on Redis, and count the lost ones (three minutes)
+	bin/loadtest demo-queues $(FLAGS)
 
 cluster: build ## run a three-node cluster in the foreground
 	bin/loadtest cluster
