@@ -5,12 +5,14 @@ type Usage struct {
 	Keys int64 `json:"keys"`
 	// Expiring is the number of keys with a time to live.
 	Expiring int64 `json:"expiring"`
-	// Bytes is the size of the keys and their values, without any overhead.
+	// Bytes is the size of the keys and their values, without any overhead. A collection is one key,
+	// and counts with its stored size.
 	Bytes int64 `json:"bytes"`
 	// Behind is set if the figures lack writes of the last seconds, because the node is too
 	// busy to count them now.
 	Behind bool `json:"behind,omitempty"`
-	// Databases has the share of each database. It is nil if all keys are in database 0.
+	// Databases has the share of each database. It is nil if all keys are in database 0. The
+	// Bytes of the shares leave out the pages of larger collections.
 	Databases *[Databases]Usage `json:"databases,omitempty"`
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/capacity"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
 // Resources describes the process and the disk of this node.
@@ -83,5 +84,6 @@ func figureOf(spaces storage.Usages, lsn uint64) capacity.Figure {
 	if total.Keys > shares[0].Keys {
 		total.Databases = new(shares)
 	}
+	total.Bytes += spaces.Of(pagekey.PageSpace).Bytes // the pages of all databases share that space
 	return capacity.Figure{Usage: total, LSN: lsn}
 }
