@@ -115,7 +115,11 @@ func (a *audit) scan(ctx context.Context, partition int, prefix string, check fu
 	rested := time.Now()
 	return a.host.Each(ctx, partition, prefix, func(item api.ScanItem) bool {
 		key := string(item.Key)
-		for _, text := range check(key, item.Value) {
+		texts := []string{"a key among the objects and timers holds a collection: the log names it; delete it"}
+		if item.Type == "" {
+			texts = check(key, item.Value)
+		}
+		for _, text := range texts {
 			if len(found) < maxProblems {
 				found[text] = key
 			}

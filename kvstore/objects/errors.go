@@ -45,6 +45,10 @@ func errUnreadable(key string, cause error) error {
 	return incompatible("the value of %s does not fit its type: %v; run the version that has written it, or convert it with objects.Migrate", key, cause)
 }
 
+func errCollection(key string) error {
+	return incompatible("the key %s holds a collection, not an object: delete that key, or use another ID", key)
+}
+
 func errUnencodable(what string, cause error) error {
 	return api.Errorf(api.CodeBadRequest, "%s cannot be stored: %v; JSON needs text in UTF-8, finite numbers, years up to 9999 and no cycles", what, cause)
 }

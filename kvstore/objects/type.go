@@ -84,6 +84,9 @@ func (t *Type[T]) Get(ctx context.Context, id string) (value T, err error) {
 		return value, err
 	}
 	stored, err := rt.client.Get(ctx, key)
+	if api.IsWrongType(err) {
+		return value, errCollection(key)
+	}
 	if err != nil {
 		return value, err
 	}
@@ -132,13 +135,21 @@ func (t *Type[T]) List(ctx context.Context, prefix string) iter.Seq2[Object[T], 
 			var o Object[T]
 			if err == nil {
 				_, o.ID = splitObjectKey(item.Key)
-				o.Value, err = t.read(rt, item.Key, item.Data)
+				o.Value, err = t.readItem(rt, item)
 			}
 			if !yield(o, err) {
 				return
 			}
 		}
 	}
+}
+
+// readItem is [Type.read] for a key that a scan has found.
+func (t *Type[T]) readItem(rt *runtime, item client.Item) (value T, err error) {
+	if item.Type != "" {
+		return value, errCollection(item.Key)
+	}
+	return t.read(rt, item.Key, item.Data)
 }
 
 // Delete deletes an object, if it exists. The calls that it has scheduled still arrive.

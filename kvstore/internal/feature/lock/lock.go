@@ -84,7 +84,7 @@ func (l *Locks) Close() {
 
 // Get returns a lock that is held, or [api.ErrNotFound].
 func (l *Locks) Get(ctx context.Context, name string) (api.Lock, error) {
-	stored, err := l.core.Router.Get(ctx, route.Client{}, key(name))
+	stored, err := l.read(ctx, name)
 	if errors.Is(err, api.ErrNotFound) {
 		return api.Lock{}, errFree(name)
 	}
@@ -97,6 +97,15 @@ func (l *Locks) Get(ctx context.Context, name string) (api.Lock, error) {
 	}
 	queue, err := l.ask(ctx, question{Action: actionCount, Name: []byte(name)})
 	return api.Lock{Name: name, Token: token, TTL: stored.TTL, Waiters: queue.Waiters}, err
+}
+
+// read returns the value of the key of a lock.
+func (l *Locks) read(ctx context.Context, name string) (api.Result, error) {
+	stored, err := l.core.Router.Get(ctx, route.Client{}, key(name))
+	if api.IsWrongType(err) {
+		err = api.Errorf(api.CodeConflict, "the key %q of the lock holds a collection: delete that key, or use another name", key(name))
+	}
+	return stored, err
 }
 
 func errFree(name string) error { return api.Errorf(api.CodeNotFound, "the lock %q is free", name) }
@@ -115,7 +124,7 @@ func (l *Locks) Release(ctx context.Context, name string, token uint64, id *api.
 func (l *Locks) ifHeld(ctx context.Context, name string, token uint64, id *api.RequestID, c api.Command) error {
 	c.Key = key(name)
 	_, err := l.execute(ctx, id, check(name, token), c)
-	if errors.Is(err, api.ErrConditionFailed) {
+	if errors.Is(err, api.ErrConditionFailed) || api.IsWrongType(err) {
 		return api.Errorf(api.CodeConditionFailed, "the lock %q is no longer held with this token", name)
 	}
 	return err

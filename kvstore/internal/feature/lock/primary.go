@@ -9,7 +9,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
@@ -103,7 +102,7 @@ func (l *Locks) awaitTurn(ctx context.Context, t term, q question) (answer, erro
 
 // remaining returns the time until a lock expires, or 0 if it is free.
 func (l *Locks) remaining(ctx context.Context, name string) (time.Duration, error) {
-	stored, err := l.core.Router.Get(ctx, route.Client{}, key(name))
+	stored, err := l.read(ctx, name)
 	switch {
 	case errors.Is(err, api.ErrNotFound):
 		return 0, nil
