@@ -82,7 +82,7 @@ func (k *kvctl) rootCommand() *cobra.Command {
 	f.DurationVar(&k.timeout, "timeout", defaultTimeout, "time limit of the command, including retries during a failover; for long commands, of each request")
 	keys := k.withDatabase(
 		k.setCommand(), k.getCommand(), k.delCommand(), k.incrCommand(), k.appendCommand(), k.expireCommand(), k.mgetCommand(),
-		k.scanCommand(), k.countCommand(), k.watchCommand(), k.batchCommand(), k.importCommand(), k.exportCommand(),
+		k.scanCommand(), k.countCommand(), k.watchCommand(), k.batchCommand(), k.runCommand(), k.importCommand(), k.exportCommand(),
 	)
 	keys = k.needStore(noKeys, append(keys, k.lockCommand())...)
 	backups := k.needStore(noBackups, k.backupCommand(), k.restoreCommand())

@@ -22,7 +22,8 @@ const completionTimeout = 700 * time.Millisecond
 var flagChoices = map[string][]string{
 	"--output":        {"table", "json"},
 	"get --output":    {"raw", "json"},
-	"scan --output":   {"keys", "json"},
+	"scan --output":   {"keys", "types", "json"},
+	"run --output":    {"text", "json"},
 	"watch --output":  {"text", "json"},
 	"import --format": {"jsonl", "csv", "etcd"},
 	"export --format": {"jsonl", "csv"},

@@ -117,7 +117,7 @@ func (k *kvctl) getCommand() *cobra.Command {
 	var output string
 	cmd := &cobra.Command{
 		Use:   "get KEY",
-		Short: "Print a value; exit code 3 if the key does not exist",
+		Short: "Print a value, or the type and elements of a collection; exit code 3 if the key does not exist",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if output != "raw" && output != "json" {
 				return fmt.Errorf("--output is %q: use raw or json", output)
@@ -128,13 +128,13 @@ func (k *kvctl) getCommand() *cobra.Command {
 			if err := usage(client.CheckKey(args[0])); err != nil {
 				return err
 			}
-			return k.withClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
+			err := k.withClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
 				value, err := c.Get(ctx, args[0])
 				if err != nil {
 					return err
 				}
 				if output == "json" {
-					return k.printEntry(args[0], true, value)
+					return k.printEntry(args[0], true, "", value)
 				}
 				if isTerminal(k.stdout) {
 					value.Data = append(value.Data, '\n')
@@ -142,6 +142,14 @@ func (k *kvctl) getCommand() *cobra.Command {
 				_, err = k.stdout.Write(value.Data)
 				return err
 			})
+			switch {
+			case !api.IsWrongType(err):
+				return err
+			case output == "json":
+				return k.printCollection(cmd.Context(), args[0], collectionAsJSON)
+			default:
+				return k.printCollection(cmd.Context(), args[0], collectionAsText)
+			}
 		},
 	}
 	cmd.Flags().StringVarP(&output, "output", "o", "raw", "raw, or json with the value, its version and its remaining time to live")
@@ -153,17 +161,18 @@ type entry struct {
 	Key         *string `json:"key,omitempty"`
 	KeyBase64   []byte  `json:"key_base64,omitempty"`
 	Found       bool    `json:"found"`
+	Type        string  `json:"type,omitempty"`
 	Version     string  `json:"version,omitempty"`
 	TTL         int64   `json:"ttl_ms,omitempty"`
 	Value       *string `json:"value,omitempty"`
 	ValueBase64 []byte  `json:"value_base64,omitempty"`
 }
 
-// printEntry prints a key and its value as one line of JSON.
-func (k *kvctl) printEntry(key string, found bool, value client.Value) error {
-	e := entry{Found: found, Version: value.Version, TTL: value.TTL.Milliseconds()}
+// printEntry prints a key and its value as one line of JSON. A collection has a kind, and no value.
+func (k *kvctl) printEntry(key string, found bool, kind string, value client.Value) error {
+	e := entry{Found: found, Type: kind, Version: value.Version, TTL: value.TTL.Milliseconds()}
 	e.Key, e.KeyBase64 = api.Text([]byte(key))
-	if found {
+	if found && kind == "" {
 		e.Value, e.ValueBase64 = api.Text(value.Data)
 	}
 	return k.printJSON(e)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -112,7 +113,7 @@ func (k *kvctl) mgetCommand() *cobra.Command {
 			}
 		}
 		return k.withClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
-			results, err := c.MGet(ctx, args...)
+			results, err := mgetWithTypes(ctx, c, args)
 			if err != nil {
 				return err
 			}
@@ -121,7 +122,7 @@ func (k *kvctl) mgetCommand() *cobra.Command {
 			}
 			for i, r := range results {
 				value := client.Value{Data: r.Value, Version: r.Version, TTL: time.Duration(r.TTL) * time.Millisecond}
-				if err := k.printEntry(args[i], r.Found, value); err != nil {
+				if err := k.printEntry(args[i], r.Found, r.Type, value); err != nil {
 					return err
 				}
 			}
@@ -142,7 +143,9 @@ func printValues(w io.Writer, keys []string, results []api.Result) error {
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	for i, key := range keys {
 		value := "(absent)"
-		if results[i].Found {
+		if results[i].Type != "" {
+			value = "(" + results[i].Type + ")"
+		} else if results[i].Found {
 			value = readable(results[i].Value)
 		}
 		fmt.Fprintf(tw, "%s\t%s\n", readable([]byte(key)), value)
@@ -200,8 +203,8 @@ func (k *kvctl) scanCommand() *cobra.Command {
 		Example: "  kvctl scan user:\n  kvctl scan --sorted --limit 10 user:\n  kvctl scan --reverse --start log/2025 --end log/2026",
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case output != "keys" && output != "json":
-				return fmt.Errorf("--output is %q: use keys or json", output)
+			case output != "keys" && output != "types" && output != "json":
+				return fmt.Errorf("--output is %q: use keys, types or json", output)
 			case o.Limit < 0:
 				return fmt.Errorf("--limit is %d: use 1 or more, or 0 for all keys", o.Limit)
 			}
@@ -217,7 +220,7 @@ func (k *kvctl) scanCommand() *cobra.Command {
 				return err
 			}
 			defer c.Close()
-			o.KeysOnly = output == "keys"
+			o.KeysOnly = output != "json"
 			o.Sorted = o.Sorted || cmd.Flags().Changed("start") || cmd.Flags().Changed("end")
 			for item, err := range c.Scan(cmd.Context(), prefix, o) {
 				if errors.Is(err, api.ErrSnapshotGone) {
@@ -225,25 +228,36 @@ func (k *kvctl) scanCommand() *cobra.Command {
 				} else if err != nil {
 					return err
 				}
-				if output == "json" {
-					err = k.printEntry(item.Key, true, item.Value)
-				} else {
-					_, err = fmt.Fprintln(k.stdout, plain(item.Key))
-				}
-				if err != nil {
+				if err := k.printItem(item, output); err != nil {
 					return err
 				}
 			}
 			return nil
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", "keys", "keys, or json with keys, values, versions and remaining times to live")
+	cmd.Flags().StringVarP(&output, "output", "o", "keys", "keys, types for a type and a key in each line, or json with keys, values or types, versions and remaining times to live")
 	cmd.Flags().IntVar(&o.Limit, "limit", 0, "maximum number of keys to print, 0 for all")
 	cmd.Flags().BoolVar(&o.Sorted, "sorted", false, "print the keys of all partitions in order")
 	cmd.Flags().BoolVar(&o.Reverse, "reverse", false, "print the keys in descending order")
 	boundFlags(cmd, &o.Start, &o.End)
 	cmd.Flags().BoolVar(&o.Newer, "newer", false, "continue with a newer snapshot if the current one is lost, for example because a partition moved")
 	return cmd
+}
+
+// printItem prints a key of a scan. Only on a terminal does the plain list mark collections, because
+// programs take each line for a key.
+func (k *kvctl) printItem(item client.Item, output string) (err error) {
+	switch {
+	case output == "json":
+		err = k.printEntry(item.Key, true, item.Type, item.Value)
+	case output == "types":
+		_, err = fmt.Fprintf(k.stdout, "%s\t%s\n", cmp.Or(item.Type, api.TypeString), plain(item.Key))
+	case item.Type != "" && isTerminal(k.stdout):
+		_, err = fmt.Fprintf(k.stdout, "%s\t(%s)\n", plain(item.Key), item.Type)
+	default:
+		_, err = fmt.Fprintln(k.stdout, plain(item.Key))
+	}
+	return err
 }
 
 // plain returns the key unchanged if it is one line of plain text, and quoted

@@ -72,9 +72,12 @@ func (k *kvctl) watchCommand() *cobra.Command {
 					continue
 				}
 				for _, change := range event.Changes {
-					if change.Deleted {
+					switch {
+					case change.Deleted:
 						fmt.Fprintf(k.stdout, "deleted %q\n", change.Key)
-					} else {
+					case change.Type != "":
+						fmt.Fprintf(k.stdout, "changed the %s %q\n", change.Type, change.Key)
+					default:
 						fmt.Fprintf(k.stdout, "set %q to %q\n", change.Key, change.Data)
 					}
 				}
@@ -101,7 +104,7 @@ func (k *kvctl) printEvent(event client.Event) error {
 		Cursor  string       `json:"cursor"`
 	}{make([]api.Change, len(event.Changes)), event.Cursor}
 	for i, c := range event.Changes {
-		line.Changes[i] = api.Change{Key: []byte(c.Key), Value: c.Data, Deleted: c.Deleted, Version: c.Version, TTL: c.TTL.Milliseconds()}
+		line.Changes[i] = api.Change{Key: []byte(c.Key), Value: c.Data, Type: c.Type, Deleted: c.Deleted, Version: c.Version, TTL: c.TTL.Milliseconds()}
 	}
 	encoded, err := api.Marshal(line)
 	if err != nil {
