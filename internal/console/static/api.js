@@ -31,16 +31,17 @@ async function login(why) {
 }
 
 // ask sends a request and returns the answer. It throws Refused or Unreachable. If the current node
-// fails, it tries the others that answer, unless once is set.
+// fails, it tries the others that answer, unless once is set. An unrepeatable request is never sent
+// again after it may have arrived.
 export async function ask(path, options = {}) {
-  const { method = 'GET', body, raw, once, cache, within = timeout } = options
+  const { method = 'GET', body, raw, unrepeatable, once = unrepeatable, cache, within = timeout } = options
   let why, unready
   for (let node = nodes[0], failed = []; node; node = !once && !libraryOnly && await firstToAnswer(failed)) {
     failed.push(node)
     const sent = token
     let answer
     try {
-      answer = await send(node, path, { method, cache, body: body && JSON.stringify(body), signal: AbortSignal.timeout(within) })
+      answer = await send(node, path, { method, cache, body: body && JSON.stringify(body), signal: AbortSignal.timeout(within) }, unrepeatable)
     } catch (error) {
       why = error.message
       continue
@@ -56,7 +57,7 @@ export async function ask(path, options = {}) {
       continue
     }
     nodes = [node, ...nodes.filter((other) => other !== node)]
-    if (!answer.ok) throw new Refused(await reason(answer))
+    if (!answer.ok) throw await refused(answer)
     if (raw) return answer
     const text = await answer.text()
     return text && JSON.parse(text)
@@ -90,25 +91,29 @@ function firstToAnswer(failed) {
 
 // send names the API version. Nodes of release 1001d72 do not allow that header in requests from
 // the page of another node, so the browser fails before it sends the request.
-async function send(node, path, options) {
+async function send(node, path, options, unrepeatable) {
   try {
     return await fetch(node + path, { ...options, headers: { ...authorization(), 'Clusterkit-Api-Version': '1' } })
   } catch (error) {
-    if (node === location.origin || options.signal.aborted) throw error
+    if (unrepeatable || node === location.origin || options.signal.aborted) throw error
     return fetch(node + path, { ...options, headers: authorization() })
   }
 }
 
 const authorization = () => token ? { Authorization: `Bearer ${token}` } : {}
 
-async function reason(answer) {
+// refused returns the error in an answer, with its details.
+async function refused(answer) {
   const text = await answer.text()
   try {
-    return JSON.parse(text).error.message
+    const { message, details } = JSON.parse(text).error
+    return Object.assign(new Refused(message), { details })
   } catch {
-    return text || answer.statusText
+    return new Refused(text || answer.statusText)
   }
 }
+
+const reason = async (answer) => (await refused(answer)).message
 
 // source is the address of the node that has answered last.
 export const source = () => new URL(nodes[0]).host

@@ -1,7 +1,8 @@
 // Look up a key, or list the keys with a prefix.
 
 import { ask, Refused } from './api.js'
-import { bytes, element, find, libraryOnly, table } from './page.js'
+import { showElements } from './elements.js'
+import { brief, bytes, element, expiry, find, libraryOnly, table } from './page.js'
 
 const shown = 64 << 10
 const pageKeys = 100
@@ -29,13 +30,14 @@ async function look(key) {
   try {
     answer = await ask(`/v1/kv/${encodeURIComponent(key)}`, { raw: true })
   } catch (error) {
+    if (error.details?.reason === 'wrong_type') return [where, ...await showElements(key)]
     if (error instanceof Refused) return [where, element('p', { textContent: error.message })]
     throw error
   }
   const value = await answer.blob()
   const about = `${bytes(value.size)}, version ${answer.headers.get('Clusterkit-Version')}`
   const ttl = answer.headers.get('Clusterkit-TTL')
-  return [where, element('p', { textContent: about + (ttl ? `, expires in ${Math.round(ttl / 1000)} seconds` : '') }),
+  return [where, element('p', { textContent: about + expiry(ttl) }),
     element('pre', { textContent: await value.slice(0, shown).text() + (value.size > shown ? '…' : '') })]
 }
 
@@ -48,14 +50,14 @@ async function list(prefix, cursor) {
     do {
       const query = new URLSearchParams({ ...cursor ? { cursor, newer: true } : { prefix }, limit: pageKeys - items.length })
       const answer = await ask(`/v1/scan?${query}`)
-      items.push(...answer.items.map((i) => [i.key ?? `${i.key_base64} (base64)`, (i.value ?? (i.value_base64 ? `${i.value_base64} (base64)` : '')).slice(0, 200), i.version]))
+      items.push(...answer.items.map((i) => [i.key ?? `${i.key_base64} (base64)`, i.type ?? 'string', brief(i.value, i.value_base64), i.version]))
       cursor = answer.cursor
     } while (cursor && items.length < pageKeys)
   } catch (error) {
     if (!cursor) throw error
     failure = error.message
   }
-  const keys = items.length ? [table(['Key', 'Value', 'Version'], items)] : []
+  const keys = items.length ? [table(['Key', 'Type', 'Value', 'Version'], items)] : []
   if (!cursor) return keys
   const rest = element('p', {}, element('button', { textContent: 'More', onclick: async (event) => {
     event.target.disabled = true

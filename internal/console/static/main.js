@@ -4,6 +4,7 @@ import { ask, goToAnotherNode, know, Refused, source, Unreachable } from './api.
 import { updateBusy } from './busy.js'
 import { drawPartitions } from './capacity.js'
 import { drawHistory } from './charts.js'
+import { watchCommand } from './command.js'
 import { watchForm } from './keys.js'
 import { drawMoves, watchMoves } from './moves.js'
 import { drawNodes } from './nodes.js'
@@ -92,5 +93,6 @@ async function run() {
 }
 
 watchForm()
+watchCommand()
 watchMoves(act)
 run()

@@ -34,6 +34,15 @@ export function bytes(n) {
   }
 }
 
+// brief returns the beginning of a text, or of the base64 that the API sends in its place.
+export function brief(text, base64) {
+  const whole = text ?? base64 ?? ''
+  return whole.slice(0, 200) + (whole.length > 200 ? '…' : '') + (base64 ? ' (base64)' : '')
+}
+
+// expiry describes a time to live in milliseconds, if there is one.
+export const expiry = (ttl) => ttl ? `, expires in ${Math.round(ttl / 1000)} seconds` : ''
+
 export const clock = (time) => new Date(time).toLocaleTimeString([], { hour12: false })
 
 // table creates a table from the titles of its columns and the texts of its rows.

@@ -86,6 +86,7 @@ func TestConsole(t *testing.T) {
 	sees(t, page, "#found", "hello from the test")
 	picture(t, page, "console.png")
 	seesABusyKey(t, ctx, page, clientOf(t, c, 0))
+	seesCollections(t, page)
 
 	// The node that served the page dies. The page asks another one.
 	must(t, "kill", c.Kill9(ctx, 0))
@@ -138,6 +139,39 @@ func seesABusyKey(t *testing.T, ctx, page context.Context, kv *client.Client) {
 	})
 }
 
+// seesCollections stores collections with commands, and looks at them. Their elements must stay text.
+func seesCollections(t *testing.T, page context.Context) {
+	t.Helper()
+	runsCommand(t, page, "INCRBY large 9007199254740993", "9007199254740993")
+	runsCommand(t, page, `RPUSH c:list 'a`, "Argument 3 begins with a quote")
+	runsCommand(t, page, `EVAL 'for i = 1, 150 do redis.call("RPUSH", "c:list", "<b>" .. i) end return "pushed"' 0`, "pushed")
+	runsCommand(t, page, `XADD c:stream 7-1 "a\u0000" <i>`, "7-1")
+	runsCommand(t, page, "ZADD c:zset -inf low", "1")
+	runsCommand(t, page, "XRANGE c:stream - +", "<i>")
+	runsCommand(t, page, "HGET c:list field", "it holds a list")
+
+	look := func(what, key, want string) {
+		t.Helper()
+		must(t, "type a key", chromedp.Do(page, chromedp.SetValue(chromedp.CSS("#find input"), key)))
+		press(t, page, "#find button[value="+what+"]")
+		sees(t, page, "#found", want)
+	}
+	look("prefix", "c:", "c:zset\tzset")
+	look("key", "c:zset", "low\t-inf")
+	look("key", "c:stream", "7-1\tYQA= (base64): <i>")
+	look("key", "c:list", "list, 150 elements")
+	press(t, page, "#found button")
+	sees(t, page, "#found", "149\t<b>150")
+	picture(t, page, "console-collection.png")
+}
+
+func runsCommand(t *testing.T, page context.Context, line, reply string) {
+	t.Helper()
+	must(t, "type a command", chromedp.Do(page, chromedp.SetValue(chromedp.CSS("#command input"), line)))
+	press(t, page, "#command button")
+	sees(t, page, "#reply", reply)
+}
+
 func press(t *testing.T, page context.Context, selector string) {
 	t.Helper()
 	must(t, "press "+selector, chromedp.Do(page, chromedp.Click(chromedp.CSS(selector))))
@@ -166,4 +200,5 @@ func checkConsoleLogin(t *testing.T, ctx context.Context, c *localcluster.Cluste
 	sees(t, page, "#summary", "All 4 partitions take writes")
 	press(t, page, `[data-action="Drain… node-3"]`)
 	sees(t, page, "#refusal", "ann")
+	runsCommand(t, page, "HSET user:1 name Ann", "user ann has the role read-only")
 }
