@@ -65,7 +65,8 @@ func KeyRoutes(store Store) []rest.Route {
 // requests.
 func RegisterUnknown(r *mux.Router) {
 	r.PathPrefix("/v1/").Handler(rest.LimitTime(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		rest.Fail(w, api.Errorf(api.CodeNotFound, "%s: there is no such endpoint: the endpoints for keys are %sKEY, %s, %s, %s, %s, %s and %s", r.URL.Path, api.PathKV, api.PathBatch, api.PathMGet, api.PathScan, api.PathCount, api.PathKeys, api.PathWatch))
+		rest.Fail(w, api.Errorf(api.CodeNotFound, "%s: there is no such endpoint: the endpoints for keys are %sKEY, %sKEY, %s, %s, %s, %s, %s, %s and %s",
+			r.URL.Path, api.PathKV, api.PathElements, api.PathBatch, api.PathCommands, api.PathMGet, api.PathScan, api.PathCount, api.PathKeys, api.PathWatch))
 	})))
 }
 

@@ -1,0 +1,16 @@
+package client
+
+import (
+	"testing"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+)
+
+// The client repeats these commands without a request ID.
+func TestTheReadCommandsDoNotWrite(t *testing.T) {
+	for _, name := range readCommands {
+		if spec := command.Lookup([]byte(name)); spec == nil || spec.Writes() {
+			t.Errorf("%s is not in the table, or may write", name)
+		}
+	}
+}
