@@ -31,7 +31,7 @@ func commandLines(t *testing.T) (lines [][]string) {
 	local := []string{"backup verify", "logout", "token create", "token console"}
 	arguments := map[string][]string{
 		"set": {"k", "v"}, "get": {"k"}, "del": {"k"}, "incr": {"k"}, "append": {"k", "v"}, "expire": {"k", "1h"}, "mget": {"k"}, "locate": {"k"},
-		"lock": {"l", "true"}, "backup": {t.TempDir()}, "restore": {saved}, "import": {"-"}, "cluster set": {"--replication-factor=1", "--yes"},
+		"run": {"LPOP", "k"}, "lock": {"l", "true"}, "backup": {t.TempDir()}, "restore": {saved}, "import": {"-"}, "cluster set": {"--replication-factor=1", "--yes"},
 		"node describe": {"n2"}, "node drain": {"n2"}, "node undrain": {"n2"}, "node decommission": {"n2"}, "node remove": {"n2"}, "node weight": {"n2", "2"},
 		"partition describe": {"partition-0"}, "partition move": {"partition-0", "--primary", "n2"}, "partition verify": {"--all"},
 		"user create": {"app"}, "user rotate": {"app"}, "user delete": {"app"},
@@ -75,6 +75,8 @@ func containers(t *testing.T) http.HandlerFunc {
 			fmt.Fprintf(w, `{"node":%q}`, r.URL.Query().Get(api.QueryNode))
 		case path == api.PathBatch, path == api.PathMGet:
 			io.WriteString(w, `{"results":[{"found":true}]}`)
+		case path == api.PathCommands:
+			io.WriteString(w, `{"replies":[null]}`)
 		case strings.HasSuffix(path, api.Verify):
 			io.WriteString(w, `{"ok":true,"copies":[{"node":"n2","state":"ok"}]}`)
 		case path == api.PathWatch:
