@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -244,7 +245,8 @@ func TestSubscribersEndWhenTheyMayMissMessages(t *testing.T) {
 	})
 }
 
-func TestSubscribersHaveNoIdleTimeoutButMustRead(t *testing.T) {
+func TestSubscribersHaveNoIdleTimeout(t *testing.T) {
+	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		w := start(t, func(control *clusterkit.Options, _ *kvstore.Options) {
 			if control.Config != nil {
@@ -255,10 +257,16 @@ func TestSubscribersHaveNoIdleTimeoutButMustRead(t *testing.T) {
 		former := w.subscriber("quiet")
 		former.want("UNSUBSCRIBE", "[unsubscribe quiet 0]")
 		former.wantEnd(16 * time.Minute)
-		publisher := w.wire()
-		publisher.want("PUBLISH quiet late", "1")
+		w.wire().want("PUBLISH quiet late", "1")
 		patient.wantNext("[message quiet late]")
+	})
+}
 
+func TestSubscribersMustRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := start(t)
+		patient := w.subscriber("quiet")
+		publisher := w.wire()
 		w.subscriber("loud")
 		large := strings.Repeat("x", api.MaxValueBytes)
 		publisher.want("PUBLISH loud x"+large+";SUBSCRIBE "+large[:api.MaxKeyBytes+1], "LIMIT LIMIT")

@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -148,6 +149,7 @@ func TestANodeNeedsALeaseAndTheProtocol(t *testing.T) {
 }
 
 func TestMemoryIsBounded(t *testing.T) {
+	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "a", "b")
 		large := make([]byte, 1<<20)
@@ -217,6 +219,9 @@ func (w witness) check(t *testing.T) {
 func TestNoSubscriberSurvivesAGap(t *testing.T) {
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			if seed > 0 {
+				short.Skip(t)
+			}
 			synctest.Test(t, func(t *testing.T) { runFaults(t, rand.New(rand.NewPCG(seed, 49))) })
 		})
 	}

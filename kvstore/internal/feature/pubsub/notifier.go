@@ -1,7 +1,9 @@
 package pubsub
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"time"
 
@@ -28,6 +30,8 @@ type notifier struct {
 	// stop is set while a goroutine runs the watch, and watching while that reports all changes.
 	stop     context.CancelFunc
 	watching bool
+	// failure is why the last watch has ended, or nil.
+	failure error
 }
 
 func (n *notifier) eventsIn(m *clusterkit.Map) Events {
@@ -66,7 +70,7 @@ func (b *Broker) adjustNotifier() {
 	}
 }
 
-var errNoWatch = api.Errorf(api.CodeUnavailable, "keyspace notifications need a primary for each partition: retry")
+var errStarting = errors.New("it needs a primary for each partition: retry")
 
 // hearsEvents returns an error unless all later changes are notified. The caller holds the lock.
 func (b *Broker) hearsEvents() error {
@@ -74,7 +78,7 @@ func (b *Broker) hearsEvents() error {
 	n.needed = time.Now()
 	b.adjustNotifier()
 	if n.events.enabled() && !n.watching {
-		return errNoWatch
+		return api.Errorf(api.CodeUnavailable, "the watch for keyspace notifications has not started: %v", cmp.Or(n.failure, errStarting))
 	}
 	return nil
 }
@@ -98,6 +102,7 @@ func (b *Broker) notify(ctx context.Context, changes []api.Change) error {
 	}
 	if !b.notifier.watching {
 		b.notifier.watching = true
+		b.notifier.failure = nil
 		b.wakeWaiting()
 	}
 	for _, change := range changes {
@@ -116,6 +121,7 @@ func (b *Broker) endWatch(ctx context.Context, cause error) {
 		return
 	}
 	b.notifier.watching = false
+	b.notifier.failure = cause
 	count := 0
 	for kind := range kindCount {
 		for _, t := range b.subscriptions.byName[kind] {
