@@ -31,6 +31,8 @@ var databasePaths = []string{
 	api.PathKeys,
 	api.PathWatch,
 	api.PathLocks,
+	api.PathLoad,
+	api.PathDigests,
 }
 
 func takesDatabase(path string) bool {

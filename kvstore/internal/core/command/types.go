@@ -27,6 +27,9 @@ const (
 
 // typeRows are the commands of package datatype. They begin with [protocol.Collections].
 var typeRows = []Spec{
+	{Load, 3, api.OpSet, oneKey, readsValue, noProof, loadPart},
+	{Digest, 3, api.OpGet, oneKey, readsValue, noProof, digest},
+
 	// Hashes
 	{"hset", -4, api.OpSet, oneKey, readsValue, provedByAny, on(datatype.HSet)},
 	{"hmset", -4, api.OpSet, oneKey, readsValue, provedByAny, on(datatype.HMSet)},

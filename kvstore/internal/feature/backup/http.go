@@ -14,7 +14,7 @@ import (
 // maxChangesJSON is enough for a range in each partition of the largest cluster.
 const maxChangesJSON = 256 * topology.MaxPartitions
 
-// Routes returns the routes that a backup needs to keep transactions whole.
+// Routes returns the routes that a backup needs to keep transactions whole, and those that restore collections.
 func (s *Service) Routes() []rest.Route {
 	return []rest.Route{
 		{
@@ -27,6 +27,16 @@ func (s *Service) Routes() []rest.Route {
 			Methods: []rest.Method{rest.Post(s.postChanges)},
 			Role:    api.RoleReadOnly, // it only reads, although it is a POST
 			AllKeys: true,
+		},
+		{
+			Path:    api.PathLoad,
+			Methods: []rest.Method{rest.Post(s.postLoad, api.QueryDatabase)},
+			Role:    api.RoleReadOnly, // the router checks the rights for each key
+		},
+		{
+			Path:    api.PathDigests,
+			Methods: []rest.Method{rest.Post(s.postDigests, api.QueryDatabase)},
+			Role:    api.RoleReadOnly,
 		},
 	}
 }

@@ -1,0 +1,65 @@
+package load
+
+import (
+	"encoding/json"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
+)
+
+// One digest ends after this many elements or bytes, so that it delays other requests only briefly.
+const (
+	maxDigestElements = 4096
+	maxDigestBytes    = 256 << 10
+)
+
+// Digest answers an [api.DigestQuery] with an [api.Digest]. Both are in JSON.
+func Digest(key Key, argument []byte) ([]byte, error) {
+	var query api.DigestQuery
+	if err := json.Unmarshal(argument, &query); err != nil {
+		return nil, arg.Refuse("queries: %v", err)
+	}
+	if query.From < 0 || query.From > query.Length {
+		return nil, arg.Refuse("from: %d is out of range: use 0, or the field next of the last answer", query.From)
+	}
+	result, head := key.Head()
+	answer := api.Digest{Head: result}
+	kind, _ := valuetype.Parse(result.Type)
+	if !kind.IsCollection() || result.Type != query.Type {
+		return json.Marshal(answer)
+	}
+	c, err := collection.Open(kind, head, key)
+	if err != nil {
+		return nil, err
+	}
+	answer.Fits = c.Len() == query.Length
+	if answer.Fits {
+		answer.Sum, answer.Next, err = sumFrom(c, query.From)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return json.Marshal(answer)
+}
+
+// sumFrom returns [api.Digest.Sum] and [api.Digest.Next].
+func sumFrom(c *collection.Collection, from int) (sum uint64, next int, err error) {
+	digest := collection.Digest{Type: c.Type(), Length: from}
+	size := 0
+	for element := range c.ElementsFrom(from) {
+		if digest.Length-from == maxDigestElements || size >= maxDigestBytes {
+			return digest.Sum, digest.Length, nil
+		}
+		if err := digest.Add(element); err != nil {
+			return 0, 0, err
+		}
+		size += collection.ElementBytes(element)
+	}
+	if err := c.Err(); err != nil {
+		return 0, 0, err
+	}
+	err = digest.End(c.StateText())
+	return digest.Sum, 0, err
+}

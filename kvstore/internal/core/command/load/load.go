@@ -1,0 +1,179 @@
+// Package load has the commands with which a restore or an import writes and compares collections.
+//
+// A collection that does not fit into one log entry is staged: its pages are written first, in a
+// generation that no head names. Its head waits meanwhile as page 0, which no tree uses. The last step
+// moves it to the key. So clients see the collection wholly or not at all.
+package load
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"strconv"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
+)
+
+// protectedFor is how long staged pages wait for the next step, in milliseconds.
+const protectedFor = 10 * 60 * 1000
+
+// Key is the key of a command in its transaction, which records the failures of these methods.
+type Key interface {
+	collection.Pages
+	// Clock returns the cluster's clock.
+	Clock() uint64
+	// Head describes the key. data is the head of its collection, or nil if it has none.
+	Head() (head api.Result, data []byte)
+	// Marker returns the value of the marker of a generation. It fails unless the request has
+	// only this command.
+	Marker(generation uint64) ([]byte, error)
+	// SetMarker and SetPage delete if they get nil.
+	SetMarker(generation uint64, value []byte)
+	SetPage(page collection.Page)
+	// SetHead replaces the value of the key.
+	SetHead(kind valuetype.Type, head []byte, ttl int64)
+	// NewGeneration returns a random number.
+	NewGeneration() uint64
+}
+
+var errNotStaged = api.Errorf(api.CodeConflict,
+	"generation: nothing is staged in it, or it has waited more than %d minutes: write the collection again from its beginning", protectedFor/60/1000)
+
+// Write executes an [api.LoadPart] in JSON.
+func Write(key Key, argument []byte) error {
+	part, kind, err := parsePart(argument)
+	if err != nil {
+		return err
+	}
+	c, err := open(key, part, kind)
+	if err != nil {
+		return err
+	}
+	if part.Step == api.LoadDiscard {
+		key.SetMarker(part.Generation, []byte(pagekey.Abandoned))
+		return nil
+	}
+	for i, element := range part.Elements {
+		if err := c.AddElement(element); err != nil {
+			return arg.Refuse("elements_base64[%d]: %v", i, err)
+		}
+	}
+	if err := c.Err(); err != nil {
+		return err
+	}
+	if part.Step == api.LoadBegin || part.Step == api.LoadMore {
+		stage(key, part.Generation, c)
+		return nil
+	}
+	return finish(key, part, c)
+}
+
+func parsePart(argument []byte) (part api.LoadPart, kind valuetype.Type, err error) {
+	if err := json.Unmarshal(argument, &part); err != nil {
+		return part, kind, arg.Refuse("parts: %v", err)
+	}
+	kind, _ = valuetype.Parse(part.Type)
+	switch {
+	case !kind.IsCollection():
+		err = arg.Refuse("type: %.20q is not a collection: use hash, list, set, zset or stream", part.Type)
+	case part.Step == api.LoadWhole && part.Generation != 0, part.Step != api.LoadWhole && part.Generation%2 == 0:
+		err = arg.Refuse("generation: use an odd random number with a step, and none without")
+	case part.If != api.IfAny && part.If != api.IfAbsent && part.If != api.IfPresent:
+		err = arg.Refuse("if: unknown condition %.20q: use absent or present", part.If)
+	case part.TTL < 0 || part.TTL > api.MaxTTL:
+		err = arg.Refuse("ttl_ms: %d is out of range: use 1 to %d, or 0 for no expiry", part.TTL, int64(api.MaxTTL))
+	}
+	return part, kind, err
+}
+
+// open returns the collection to which a part adds its elements.
+func open(key Key, part api.LoadPart, kind valuetype.Type) (*collection.Collection, error) {
+	if part.Step == api.LoadWhole {
+		return collection.New(kind), nil
+	}
+	marker, err := key.Marker(part.Generation)
+	if err != nil {
+		return nil, err
+	}
+	switch part.Step {
+	case api.LoadBegin:
+		_, head := key.Head()
+		if len(marker) > 0 || collection.Generation(head) == part.Generation {
+			return nil, api.Errorf(api.CodeConflict, "generation: the key has it already: use a new random number")
+		}
+		return collection.New(kind), nil
+	case api.LoadMore, api.LoadEnd, api.LoadDiscard:
+		return openStaged(key, part.Generation, marker, kind)
+	default:
+		return nil, arg.Refuse("step: unknown step %.20q: use begin, more, end or discard, or leave it out", part.Step)
+	}
+}
+
+func openStaged(key Key, generation uint64, marker []byte, kind valuetype.Type) (*collection.Collection, error) {
+	text, isStaged := bytes.CutPrefix(marker, []byte(pagekey.Staged))
+	until, _ := strconv.ParseUint(string(text), 10, 64) // 0 is in the past
+	if !isStaged || key.Clock() > until {
+		return nil, errNotStaged
+	}
+	staged, err := key.Page(stagedHead(generation), nil)
+	if err != nil {
+		return nil, err
+	}
+	head, sameType := bytes.CutPrefix(staged, []byte{byte(kind)})
+	if !sameType {
+		return nil, arg.Refuse("type: the first step had another one: use the same in all steps")
+	}
+	return collection.Open(kind, head, key)
+}
+
+// stagedHead names the page that has the type and the head of a staged collection.
+func stagedHead(generation uint64) collection.PageID {
+	return collection.PageID{Generation: generation}
+}
+
+// writePages writes the changed pages of a collection, and returns its head.
+func writePages(key Key, generation uint64, c *collection.Collection) (head []byte) {
+	changes := c.Flush(func() uint64 { return generation })
+	for _, page := range changes.Pages {
+		key.SetPage(page)
+	}
+	return changes.Head
+}
+
+func stage(key Key, generation uint64, c *collection.Collection) {
+	staged := append([]byte{byte(c.Type())}, writePages(key, generation, c)...)
+	key.SetPage(collection.Page{ID: stagedHead(generation), Data: staged})
+	key.SetMarker(generation, strconv.AppendUint([]byte(pagekey.Staged), key.Clock()+protectedFor, 10))
+}
+
+// finish makes the collection the value of its key.
+func finish(key Key, part api.LoadPart, c *collection.Collection) error {
+	if c.Len() == 0 && c.Type() != valuetype.Stream {
+		return arg.Refuse("elements_base64: there are none, and only a stream can be empty")
+	}
+	if err := c.SetStateText(part.State); err != nil {
+		return arg.Refuse("state: %v", err)
+	}
+	before, _ := key.Head()
+	switch {
+	case part.If == api.IfAbsent && before.Found:
+		return api.Errorf(api.CodeConditionFailed, "the key has a value")
+	case part.If == api.IfPresent && !before.Found:
+		return api.Errorf(api.CodeConditionFailed, "the key has no value")
+	}
+
+	if part.Step == api.LoadEnd {
+		key.SetPage(collection.Page{ID: stagedHead(part.Generation)})
+		key.SetMarker(part.Generation, nil)
+	}
+	head := writePages(key, cmp.Or(part.Generation, key.NewGeneration()), c)
+	if generation := collection.Generation(head); generation != 0 {
+		key.SetMarker(generation, []byte{})
+	}
+	key.SetHead(c.Type(), head, part.TTL)
+	return nil
+}

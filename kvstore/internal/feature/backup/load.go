@@ -1,0 +1,95 @@
+package backup
+
+import (
+	"encoding/json"
+	"net/http"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// This file serves the routes that write and compare collections. They only translate, to the
+// commands [command.Load] and [command.Digest].
+
+func (s *Service) postLoad(w http.ResponseWriter, r *http.Request) {
+	rest.Respond(w, struct{}{}, s.load(w, r))
+}
+
+func (s *Service) load(w http.ResponseWriter, r *http.Request) error {
+	var body api.LoadRequest
+	if err := readJSON(w, r, &body); err != nil {
+		return err
+	}
+	id, err := rest.RequestID(r.Header)
+	if err != nil {
+		return err
+	}
+	request := message.Request{ID: access.From(r.Context()).Scope(id)}
+	for _, part := range body.Parts {
+		request.Commands = append(request.Commands, commandOf(command.Load, part.Key, part))
+	}
+	_, err = s.execute(r, request)
+	return err
+}
+
+func (s *Service) postDigests(w http.ResponseWriter, r *http.Request) {
+	answer, err := s.digests(w, r)
+	rest.Respond(w, answer, err)
+}
+
+func (s *Service) digests(w http.ResponseWriter, r *http.Request) (answer api.DigestAnswer, err error) {
+	var body api.DigestRequest
+	if err := readJSON(w, r, &body); err != nil {
+		return answer, err
+	}
+	var request message.Request
+	for _, query := range body.Queries {
+		request.Commands = append(request.Commands, commandOf(command.Digest, query.Key, query))
+	}
+	replies, err := s.execute(r, request)
+	if err != nil {
+		return answer, err
+	}
+	answer.Digests = make([]api.Digest, len(replies))
+	for i, reply := range replies {
+		if err := json.Unmarshal(reply.Bytes, &answer.Digests[i]); err != nil {
+			return answer, err
+		}
+	}
+	return answer, nil
+}
+
+func readJSON(w http.ResponseWriter, r *http.Request, body any) error {
+	text, err := rest.ReadBody(w, r, api.MaxLoadJSON)
+	if err != nil {
+		return err
+	}
+	if err := api.Unmarshal(text, body); err != nil {
+		return api.Errorf(api.CodeBadRequest, "body: %v", err)
+	}
+	return nil
+}
+
+func commandOf(name string, key []byte, argument any) message.Args {
+	encoded, _ := api.Marshal(argument) // plain data can always be encoded
+	return message.Args{[]byte(name), key, encoded}
+}
+
+// execute runs commands with the rights and in the database of an HTTP request.
+func (s *Service) execute(r *http.Request, request message.Request) ([]message.Reply, error) {
+	if count := len(request.Commands); count == 0 || count > api.MaxBatchCommands {
+		return nil, api.Errorf(api.CodeBadRequest, "body: it names %d keys, use 1 to %d", count, api.MaxBatchCommands)
+	}
+	client, err := access.ClientOf(r)
+	if err != nil {
+		return nil, err
+	}
+	caller := &route.Caller{Context: r.Context(), Task: task.New(), Rights: client.Rights, Database: client.Database}
+	defer caller.Task.Close()
+	return s.core.Router.Do(caller, request)
+}
