@@ -32,6 +32,8 @@ copy of the keys in TMPDIR until it has read them all. If it cannot do that, it 
 
 FILE is replaced only when the export is complete. In CSV, rows with binary data or with text that
 a spreadsheet would run as a formula are percent-encoded, and say so in the column "escaped".
+A hash, list, set, sorted set or stream has its elements in one or more lines of JSON, or a row of
+CSV for each.
 Rows name their database in db, unless all are in database 0. --db exports one database, without db.
 Users and held locks are not exported. --timeout limits each request.`,
 		Example: "  kvctl export > all.jsonl\n  kvctl export --prefix user/ users.csv",
@@ -115,21 +117,32 @@ func (ex *exporter) create(file string, write func(io.Writer) error) error {
 
 // write writes the keys of the cluster in a format.
 func (ex *exporter) write(ctx context.Context, c backup.Cluster, w io.Writer, format exchange.Format) error {
+	fail := func(err error) error {
+		return exchange.Write(w, format, exchange.Columns{}, func(func(bulk.Record) error) error { return err })
+	}
 	source, err := ex.openSource(ctx, c)
 	if err != nil {
-		return exchange.Write(w, format, false, func(func(bulk.Record) error) error { return err })
+		return fail(err)
 	}
 	defer source.Close()
+	columns := exchange.Columns{Databases: source.HasDatabases() && !ex.database.given}
+	if format == exchange.CSV {
+		if columns.Collections, err = source.HasCollections(ctx); err != nil {
+			return fail(err)
+		}
+	}
 	showProgress := !isTerminal(w)
 	ex.report.clear()
 	ex.report.begin("exporting", 0)
-	return exchange.Write(w, format, source.HasDatabases() && !ex.database.given, func(use func(bulk.Record) error) error {
+	return exchange.Write(w, format, columns, func(use func(bulk.Record) error) error {
 		return source.Scan(ctx, func(r bulk.Record) error {
 			if r.IsLock() { // an import would revive it without its holder
 				ex.report.name(outcomeTopics[bulk.Locked], r)
 				return nil
 			}
-			ex.keys++
+			if r.BeginsKey() {
+				ex.keys++
+			}
 			if showProgress {
 				ex.report.advance()
 			}

@@ -14,7 +14,9 @@ import (
 type exportSource interface {
 	// HasDatabases reports whether some keys may be outside database 0.
 	HasDatabases() bool
-	// Scan calls use once for each key.
+	// HasCollections reports whether some keys may be collections. It may have to list all keys.
+	HasCollections(ctx context.Context) (bool, error)
+	// Scan calls use once for each string, and for each part of a collection.
 	Scan(ctx context.Context, use func(bulk.Record) error) error
 	Close()
 }
@@ -79,6 +81,15 @@ func newDirectScan(ctx context.Context, cluster *bulk.Cluster, keys bulk.Selecti
 
 func (s directScan) HasDatabases() bool {
 	return slices.ContainsFunc(s.databases, func(n int) bool { return n != 0 })
+}
+
+func (s directScan) HasCollections(ctx context.Context) (bool, error) {
+	for _, database := range s.databases {
+		if found, err := s.cluster.AnyCollection(ctx, database, s.prefix); found || err != nil {
+			return found, err
+		}
+	}
+	return false, nil
 }
 
 func (s directScan) Scan(ctx context.Context, use func(bulk.Record) error) error {

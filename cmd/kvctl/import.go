@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,6 +34,8 @@ func (k *kvctl) importCommand() *cobra.Command {
 
 A row has a key and a value (key_base64 and value_base64 for binary data). It may have expires
 (like 2030-01-31T12:00:00Z), ttl (seconds, or like 1h30m) or ttl_ms. The last row of a key counts.
+Hashes, lists, sets, sorted sets and streams are written as kvctl export prints them, like
+{"key":"jobs","type":"list","elements":["a","b"]}. Each appears in the cluster wholly or not at all.
 
 A row may name its database in db. From Redis, each database goes into the one with the same number,
 unless the URL ends with one number. --db imports one database, or rows without db, into another.
@@ -72,6 +75,8 @@ type importer struct {
 	spool                   bulk.Spool
 	report                  keyReport
 	rows, skipped, repeated int
+	// toWrite is the number of rows, in which all those of one collection count once.
+	toWrite int
 }
 
 func (im *importer) run(ctx context.Context, source string) error {
@@ -117,12 +122,35 @@ func (im *importer) prepare(ctx context.Context, source string) (*bulk.Cluster, 
 	if err := read(ctx, source); err != nil {
 		return nil, err
 	}
+	if err := im.checkCollections(ctx); err != nil {
+		return nil, err
+	}
 	im.report.say("checked " + countOf(im.rows+im.skipped, "row"))
 	cluster, err := im.connect()
+	if err == nil && im.spool.HasCollections() && !cluster.HasCollections {
+		err = errors.New("the input has hashes, lists, sets, sorted sets or streams, and the cluster has only strings: upgrade all nodes first")
+	}
 	if err != nil || im.dryRun {
 		return cluster, err
 	}
 	return cluster, cluster.CheckRights(ctx, im.spool.Latest(func(bulk.Record) {}))
+}
+
+// checkCollections returns an error unless the rows of each collection fit together.
+func (im *importer) checkCollections(ctx context.Context) error {
+	if !im.spool.HasCollections() {
+		im.toWrite = im.rows
+		return nil
+	}
+	for r, err := range im.spool.Latest(func(bulk.Record) { im.toWrite++ }) {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		if r.BeginsKey() {
+			im.toWrite++
+		}
+	}
+	return nil
 }
 
 func (im *importer) readFile(ctx context.Context, name string) error {
@@ -171,6 +199,7 @@ func (im *importer) readRedis(ctx context.Context, url string) error {
 	if err != nil {
 		return err
 	}
+	server.OnlyStrings = !cluster.HasCollections
 	if err := server.Read(ctx, cluster.Now, im); err != nil {
 		return fmt.Errorf("%v: %w", server, err)
 	}
@@ -184,6 +213,8 @@ func (im *importer) Add(r bulk.Record) error {
 		return fmt.Errorf("key %v: --db would merge the databases of this file: leave it out, or export only one with --db", r)
 	case im.database.given:
 		r.Database = im.database.number
+	case r.Database >= api.Databases && (!r.BeginsKey() || r.IsWithdrawal()):
+		return nil
 	case r.Database >= api.Databases:
 		im.Skip(r, fmt.Sprintf("the cluster has no database %d: end the URL with /%[1]d, and choose another with --db", r.Database))
 		return nil
@@ -213,7 +244,7 @@ func (im *importer) write(ctx context.Context, cluster *bulk.Cluster) (bulk.Coun
 	if im.dryRun {
 		step = "comparing"
 	}
-	im.report.begin(step, im.rows)
+	im.report.begin(step, im.toWrite)
 	records := im.spool.Latest(func(r bulk.Record) {
 		im.repeated++
 		im.report.advance()

@@ -4,6 +4,7 @@
 // such that the files hold each transaction wholly or not at all. A file is compressed with zstd.
 // Each line is a JSON object with a key, its value, the time when it expires, if any, and its
 // database, unless that is 0. Keys and values that are not text are in base64, as in the HTTP API.
+// A collection has its elements in place of a value, in one line or in several.
 package backup
 
 import (
@@ -24,7 +25,9 @@ const (
 	// format is the version of the format, unless a key or a user names a database. Then it is
 	// formatWithDatabases, which releases refuse, because they would merge the databases.
 	format, formatWithDatabases = 1, 2
-	manifestName                = "manifest.json"
+	// formatWithCollections replaces both if a key is a collection, which releases would take for an empty string.
+	formatWithCollections = 3
+	manifestName          = "manifest.json"
 	// maxManifestBytes is enough for the files of many days of changes.
 	maxManifestBytes = 64 << 20
 	// MinRate is the minimum of bytes per second. With less, the nodes would end a snapshot
@@ -117,6 +120,9 @@ func verify(ctx context.Context, from Place, withUsers bool) (Manifest, error) {
 		return m, fmt.Errorf("%s has only %d of %d partitions: the backup was interrupted; repeat the command that made it, with --continue to keep these partitions", from, len(m.Files), m.Partitions)
 	}
 	for _, f := range m.Files {
+		if f.Pieces {
+			return m, fmt.Errorf("%s in %s is damaged: it names %s, which belongs to an unfinished backup", manifestName, from, f.Name)
+		}
 		if err := readFile(ctx, from, f, func(bulk.Record) error { return nil }); err != nil {
 			return m, err
 		}
@@ -138,8 +144,8 @@ func readManifest(ctx context.Context, from Place) (m Manifest, err error) {
 	if err := json.NewDecoder(setting.Decode(bytes.NewReader(text))).Decode(&m); err != nil {
 		return m, fmt.Errorf("%s in %s is damaged: %w", manifestName, from, err)
 	}
-	if m.Format != format && m.Format != formatWithDatabases {
-		return m, fmt.Errorf("%s has format %d, and this program reads formats up to %d: use the version that made the backup, or a newer one", from, m.Format, formatWithDatabases)
+	if m.Format < format || m.Format > formatWithCollections {
+		return m, fmt.Errorf("%s has format %d, and this program reads formats up to %d: use the version that made the backup, or a newer one", from, m.Format, formatWithCollections)
 	}
 	if m.Partitions < 1 || len(m.Files) > m.Partitions {
 		return m, fmt.Errorf("%s in %s is damaged: it has %d files for %d partitions", manifestName, from, len(m.Files), m.Partitions)

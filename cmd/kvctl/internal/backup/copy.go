@@ -66,17 +66,23 @@ func (c *Copy) HasDatabases() bool {
 	return slices.ContainsFunc(files, func(f File) bool { return f.Databases })
 }
 
-// Scan calls use once for each key. It needs no cluster.
+// HasCollections reports whether the copy has seen a collection.
+func (c *Copy) HasCollections(context.Context) (bool, error) {
+	files := slices.Concat(c.run.manifest.Files, c.run.unfinished.Changes)
+	return slices.ContainsFunc(files, hasCollections), nil
+}
+
+// Scan calls use once for each string, and for each part of a collection. It needs no cluster.
 func (c *Copy) Scan(ctx context.Context, use func(bulk.Record) error) error {
 	for p := range c.run.manifest.Files {
-		for line, err := range c.run.linesAtCut(ctx, p, c.changes) {
+		for record, err := range c.run.recordsAtCut(ctx, p, c.changes) {
 			if err != nil {
 				return err
 			}
 			if err := ctx.Err(); err != nil {
 				return err
 			}
-			if err := use(line.Record()); err != nil {
+			if err := use(record); err != nil {
 				return err
 			}
 		}

@@ -261,7 +261,7 @@ func (r *run) writePartition(ctx context.Context, source *bulk.Cluster, partitio
 			for record, err := range source.Snapshot(ctx, partition, r.keys) {
 				if err == nil {
 					r.advance()
-					err = r.limit.WaitN(ctx, len(record.Key)+len(record.Value))
+					err = r.limit.WaitN(ctx, min(record.Bytes(), r.limit.Burst()))
 				}
 				if !yield(record.JSON(), err) {
 					return

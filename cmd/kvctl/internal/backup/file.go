@@ -29,7 +29,25 @@ type File struct {
 	SHA256 string `json:"sha256"`
 	// Databases is set if some keys are outside database 0.
 	Databases bool `json:"databases,omitempty"`
+	// Collections is set if some keys are collections. Pieces is set while some are not assembled.
+	Collections bool `json:"collections,omitempty"`
+	Pieces      bool `json:"pieces,omitempty"`
 }
+
+// count adds a line to the description.
+func (f *File) count(r bulk.Record) {
+	if r.BeginsKey() {
+		f.Keys++
+	}
+	f.Databases = f.Databases || r.Database != 0
+	f.Collections = f.Collections || r.Part != nil || r.Piece != nil
+	f.Pieces = f.Pieces || r.Piece != nil
+}
+
+func hasCollections(f File) bool { return f.Collections }
+
+// fileLine is a line of a file: a [bulk.JSON] or a [change].
+type fileLine interface{ Record() bulk.Record }
 
 const fileEnding = ".ndjson.zst"
 
@@ -38,7 +56,7 @@ func partitionName(partition int) string { return fmt.Sprintf("partition-%d", pa
 func checksum(content []byte) string { return fmt.Sprintf("%x", sha256.Sum256(content)) }
 
 // writeLines writes a new file whose name begins with stem.
-func writeLines[Line interface{ Record() bulk.Record }](ctx context.Context, to Place, stem string, now time.Time, all iter.Seq2[Line, error]) (File, error) {
+func writeLines[Line fileLine](ctx context.Context, to Place, stem string, now time.Time, all iter.Seq2[Line, error]) (File, error) {
 	// The random part keeps a file apart from the one that it replaces, and from those of
 	// another backup that runs to the same place.
 	f := File{Name: stem + now.Format("-20060102T150405-") + rand.Text()[:8] + fileEnding, Taken: now}
@@ -58,8 +76,7 @@ func writeLines[Line interface{ Record() bulk.Record }](ctx context.Context, to 
 			if err := encoder.Encode(line); err != nil {
 				return err
 			}
-			f.Keys++
-			f.Databases = f.Databases || line.Record().Database != 0
+			f.count(line.Record())
 		}
 		return nil
 	})
@@ -67,13 +84,19 @@ func writeLines[Line interface{ Record() bulk.Record }](ctx context.Context, to 
 	return f, err
 }
 
-// readFile calls use for each key in the file of a partition.
+// readFile calls use for each record in the file of a partition.
 func readFile(ctx context.Context, from Place, f File, use func(bulk.Record) error) error {
-	return readLines(ctx, from, f, func(j bulk.JSON) error { return use(j.Record()) })
+	return readLines(ctx, from, f, func(j bulk.JSON) error {
+		r, err := j.Decode()
+		if err != nil {
+			return err
+		}
+		return use(r)
+	})
 }
 
 // readLines calls use for each line of a file, and then compares the file with the manifest.
-func readLines[Line any](ctx context.Context, from Place, f File, use func(Line) error) error {
+func readLines[Line fileLine](ctx context.Context, from Place, f File, use func(Line) error) error {
 	r, err := openFile(ctx, from, f.Name)
 	if err != nil {
 		return err
@@ -95,7 +118,7 @@ func readLines[Line any](ctx context.Context, from Place, f File, use func(Line)
 }
 
 // lines is [readLines] as a sequence that ends after its first error.
-func lines[Line any](ctx context.Context, from Place, f File) iter.Seq2[Line, error] {
+func lines[Line fileLine](ctx context.Context, from Place, f File) iter.Seq2[Line, error] {
 	return func(yield func(Line, error) bool) {
 		stopped := errors.New("the caller wants no more lines")
 		err := readLines(ctx, from, f, func(line Line) error {
@@ -111,7 +134,7 @@ func lines[Line any](ctx context.Context, from Place, f File) iter.Seq2[Line, er
 	}
 }
 
-func decompress[Line any](file io.Reader, use func(Line) error) (n int, err error) {
+func decompress[Line fileLine](file io.Reader, use func(Line) error) (n int, err error) {
 	z, err := zstd.NewReader(file)
 	if err != nil {
 		return 0, err
@@ -124,7 +147,9 @@ func decompress[Line any](file io.Reader, use func(Line) error) (n int, err erro
 		if err := use(line); err != nil {
 			return n, err
 		}
-		n++
+		if line.Record().BeginsKey() {
+			n++
+		}
 	}
 	return n, nil
 }

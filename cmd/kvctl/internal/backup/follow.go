@@ -31,8 +31,13 @@ type change struct {
 	bulk.JSON
 }
 
-// identity is the same for two records if one replaces the other.
-func identity(r bulk.Record) string { return string(rune(r.Database)) + r.Key }
+// identity is the same for two records if one replaces the other. Each page has its own.
+func identity(r bulk.Record) string {
+	if r.Piece.IsPage() {
+		return fmt.Sprintf("page %d %d %d %s", r.Database, r.Piece.Generation, r.Piece.Number, r.Key)
+	}
+	return string(rune(r.Database)) + r.Key
+}
 
 // follower has what a run has read from the logs and not yet written.
 type follower struct {
@@ -106,7 +111,9 @@ func (r *run) readLogs(ctx context.Context, cut []api.LogPosition) error {
 		}
 		more := map[int]bool{}
 		for _, l := range logs {
-			r.add(l)
+			if err := r.add(l); err != nil {
+				return err
+			}
 			more[l.Partition] = l.More
 		}
 		// The partitions that were served go last, so that a busy one starves no other.
@@ -131,7 +138,8 @@ func (r *run) readLogs(ctx context.Context, cut []api.LogPosition) error {
 // askChanges returns the changes of at least one of the partitions.
 func (r *run) askChanges(ctx context.Context, ranges []api.LogRange) ([]api.LogChanges, error) {
 	var answer api.ChangesAnswer
-	if err := r.cluster.Call(ctx, http.MethodPost, api.PathChanges, api.ChangesRequest{Logs: ranges}, &answer); err != nil {
+	request := api.ChangesRequest{Logs: ranges, Pieces: r.source.HasCollections}
+	if err := r.cluster.Call(ctx, http.MethodPost, api.PathChanges, request, &answer); err != nil {
 		return nil, fmt.Errorf("read the changes during the backup: %w", err)
 	}
 	if len(answer.Logs) == 0 || slices.ContainsFunc(answer.Logs, func(l api.LogChanges) bool { return l.Partition < 0 || l.Partition >= len(r.reached) }) {
@@ -141,7 +149,7 @@ func (r *run) askChanges(ctx context.Context, ranges []api.LogRange) ([]api.LogC
 }
 
 // add takes the next changes of a partition. If they are gone, its log is not followed any more.
-func (r *run) add(l api.LogChanges) {
+func (r *run) add(l api.LogChanges) (err error) {
 	p, now := l.Partition, r.source.Now()
 	if r.reached[p] = l.Reached; r.pending[p] == nil && len(l.Changes) > 0 {
 		r.pending[p] = map[string]change{}
@@ -150,6 +158,9 @@ func (r *run) add(l api.LogChanges) {
 		record := bulk.Record{Database: c.Database, Key: string(c.Key), Value: c.Value}
 		if !r.keys.Has(record) {
 			continue
+		}
+		if record.Piece, err = bulk.NewPiece(c.Piece, c.Type); err != nil {
+			return err
 		}
 		if c.TTL != 0 {
 			record.Expires = now.Add(time.Duration(c.TTL) * time.Millisecond).Truncate(time.Millisecond)
@@ -161,9 +172,10 @@ func (r *run) add(l api.LogChanges) {
 		r.pending[p][id] = change{p, c.Deleted, record.JSON()}
 		r.size += sizeOf(record)
 	}
+	return nil
 }
 
-func sizeOf(r bulk.Record) int { return 2*len(r.Key) + len(r.Value) + changeOverhead }
+func sizeOf(r bulk.Record) int { return len(r.Key) + r.Bytes() + changeOverhead }
 
 // flush writes the pending changes to a file, and saves how far the logs were read.
 func (r *run) flush(ctx context.Context) error {

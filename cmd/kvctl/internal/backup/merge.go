@@ -6,13 +6,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 )
 
-// mergeAll writes a new file for each partition that has changes. It needs no cluster.
+// mergeAll writes a new file for each partition that has changes, or pieces of collections. It needs no cluster.
 func (r *run) mergeAll(ctx context.Context) error {
-	if len(r.unfinished.Changes) == 0 {
+	if len(r.unfinished.Changes) == 0 && !slices.ContainsFunc(r.manifest.Files, func(f File) bool { return f.Pieces }) {
 		return nil
 	}
 	if err := r.save(ctx); err != nil {
@@ -23,15 +24,25 @@ func (r *run) mergeAll(ctx context.Context) error {
 	if err := r.sortChanges(ctx, changes); err != nil {
 		return err
 	}
-	for p := range r.manifest.Files {
-		if len(changes.parts[p]) == 0 {
+	for p, old := range r.manifest.Files {
+		changed := len(changes.parts[p]) > 0
+		if !changed && !old.Pieces {
 			continue
 		}
-		f, err := writeLines(ctx, r.to, partitionName(p), r.source.Now(), r.linesAtCut(ctx, p, changes))
+		f, err := writeLines(ctx, r.to, partitionName(p), r.source.Now(), func(yield func(bulk.JSON, error) bool) {
+			for record, err := range r.recordsAtCut(ctx, p, changes) {
+				if !yield(record.JSON(), err) {
+					return
+				}
+			}
+		})
 		if err != nil {
 			return err
 		}
-		f.Taken = r.unfinished.Changes[len(r.unfinished.Changes)-1].Taken
+		f.Taken = old.Taken
+		if changed {
+			f.Taken = r.unfinished.Changes[len(r.unfinished.Changes)-1].Taken
+		}
 		r.unfinished.Logs[p].First = len(r.unfinished.Changes)
 		if err := r.replace(ctx, p, f); err != nil {
 			return err
@@ -61,6 +72,21 @@ func (r *run) sortChanges(ctx context.Context, byPartition *streams[int]) error 
 		}
 	}
 	return nil
+}
+
+// recordsAtCut is like [run.linesAtCut], with the elements of collections in place of their pieces.
+func (r *run) recordsAtCut(ctx context.Context, p int, byPartition *streams[int]) bulk.Records {
+	return bulk.Assemble(func(yield func(bulk.Record, error) bool) {
+		for line, err := range r.linesAtCut(ctx, p, byPartition) {
+			var record bulk.Record
+			if err == nil {
+				record, err = line.Decode()
+			}
+			if !yield(record, err) {
+				return
+			}
+		}
+	})
 }
 
 // linesAtCut returns the file of a partition with its sorted changes applied.

@@ -65,6 +65,9 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 
 // checkTarget returns an error if the cluster cannot take the backup.
 func checkTarget(ctx context.Context, cluster *bulk.Cluster, m Manifest, o RestoreOptions) error {
+	if m.Format >= formatWithCollections && !cluster.HasCollections {
+		return errors.New("the backup has hashes, lists, sets, sorted sets or streams, and the cluster has only strings: upgrade all nodes first")
+	}
 	if m.Format >= formatWithDatabases && !cluster.HasDatabases {
 		return errors.New("the backup has keys or users of other databases than 0, and the cluster has only that one: upgrade all nodes first")
 	}

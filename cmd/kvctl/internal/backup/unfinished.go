@@ -87,15 +87,25 @@ func (r *run) write(ctx context.Context, m Manifest) error {
 	if sum != r.saved {
 		return fmt.Errorf("another backup is writing to %s: wait for it, or choose another place", r.to)
 	}
-	if slices.ContainsFunc(r.manifest.Files, func(f File) bool { return f.Databases }) || m.Users != nil && m.Users.Databases {
-		m.Format = formatWithDatabases
-	}
+	m.Format = r.formatOf(m)
 	text, err := m.encode()
 	if err != nil {
 		return err
 	}
 	r.saved = checksum(text)
 	return r.to.create(ctx, manifestName, writing(text))
+}
+
+// formatOf returns the lowest format that a manifest of the run can have, so that the most releases read it.
+func (r *run) formatOf(m Manifest) int {
+	switch {
+	case slices.ContainsFunc(r.manifest.Files, hasCollections), m.Unfinished != nil && slices.ContainsFunc(m.Unfinished.Changes, hasCollections):
+		return formatWithCollections
+	case slices.ContainsFunc(r.manifest.Files, func(f File) bool { return f.Databases }), m.Users != nil && m.Users.Databases:
+		return formatWithDatabases
+	default:
+		return format
+	}
 }
 
 // manifestSum returns the checksum of the manifest in a place, or "" if it has none.

@@ -18,6 +18,8 @@ type Cluster struct {
 	Partitions int
 	// HasDatabases is false if the cluster's protocol has only database 0.
 	HasDatabases bool
+	// HasCollections is false if the cluster's protocol has only strings.
+	HasCollections bool
 
 	client *client.Client
 	// The cluster's clock showed remote when this machine's clock showed local.
@@ -36,7 +38,8 @@ func Connect(ctx context.Context, c *client.Client) (*Cluster, error) {
 	now := time.Now()
 	return &Cluster{
 		UUID: status.ClusterUUID, Partitions: status.PartitionCount, HasDatabases: status.Protocol >= protocol.Databases,
-		client: c.Database(0), remote: cmp.Or(status.Time, now), local: now,
+		HasCollections: status.Protocol >= protocol.Collections,
+		client:         c.Database(0), remote: cmp.Or(status.Time, now), local: now,
 	}, nil
 }
 
@@ -56,8 +59,8 @@ func (s Selection) Has(r Record) bool {
 	return (s.Database == api.AllDatabases || s.Database == r.Database) && strings.HasPrefix(r.Key, s.Prefix)
 }
 
-// Snapshot returns the selected keys of a partition, as of one moment. They are sorted by database,
-// and then by key. It ends with [api.ErrSnapshotGone] if the partition moves in the meantime.
+// Snapshot returns the selected keys of a partition, as of one moment. The larger collections are
+// in pieces, for [Assemble]. It ends with [api.ErrSnapshotGone] if the partition moves in the meantime.
 func (c *Cluster) Snapshot(ctx context.Context, partition int, keys Selection) Records {
 	if keys.Database == api.AllDatabases {
 		return c.snapshot(ctx, 0, keys.Prefix, client.ScanOptions{Partition: &partition, AllDatabases: c.HasDatabases})
@@ -66,17 +69,22 @@ func (c *Cluster) Snapshot(ctx context.Context, partition int, keys Selection) R
 }
 
 func (c *Cluster) snapshot(ctx context.Context, database int, prefix string, o client.ScanOptions) Records {
-	return func(yield func(Record, error) bool) {
+	o.Pieces = true
+	return withSmallCollections(func(yield func(Record, error) bool) {
 		var taken time.Time
 		for item, err := range c.client.Database(database).Scan(ctx, prefix, o) {
 			if taken.IsZero() {
 				taken = c.Now() // not before the request, which may have waited for a failover
 			}
-			if !yield(Record{Database: item.Database, Key: item.Key, Value: item.Data, Expires: expiry(taken, item.TTL)}, err) {
+			r := Record{Database: item.Database, Key: item.Key, Value: item.Data, Expires: expiry(taken, item.TTL)}
+			if err == nil {
+				r.Piece, err = NewPiece(item.Piece, item.Type)
+			}
+			if !yield(r, err) || err != nil {
 				return
 			}
 		}
-	}
+	})
 }
 
 // expiry returns the end of a remaining time to live, or the zero time if ttl is 0.
@@ -90,14 +98,27 @@ func expiry(now time.Time, ttl time.Duration) time.Time {
 // SnapshotAttempts is how often a partition is read whose snapshots end too early.
 const SnapshotAttempts = 5
 
-// Scan calls use once for each key of a database with the prefix. If the snapshot of a partition ends
-// too early, the remaining keys come from a newer one.
+// Scan calls use once for each string of a database with the prefix, and for each part of a collection.
+// If the snapshot of a partition ends too early, the remaining keys come from a newer one.
 func (c *Cluster) Scan(ctx context.Context, database int, prefix string, use func(Record) error) error {
 	for partition := range c.Partitions {
 		// ScanOptions.Newer would hide the moment from which the times to live count.
-		last, err := c.scanAfter(ctx, database, partition, prefix, "", use)
+		o := client.ScanOptions{Partition: &partition}
+		done := progress{waiting: map[string]bool{}}
+		attempt := func() error {
+			for r, err := range Assemble(done.remaining(c.snapshot(ctx, database, prefix, o))) {
+				if err == nil {
+					err = use(r)
+				}
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		}
+		err := attempt()
 		for n := 1; n < SnapshotAttempts && errors.Is(err, api.ErrSnapshotGone); n++ {
-			last, err = c.scanAfter(ctx, database, partition, prefix, last, use)
+			err = attempt()
 		}
 		if err != nil {
 			return err
@@ -106,17 +127,46 @@ func (c *Cluster) Scan(ctx context.Context, database int, prefix string, use fun
 	return nil
 }
 
-// scanAfter calls use for the keys after last, and returns the last key that it has reached.
-func (c *Cluster) scanAfter(ctx context.Context, database, partition int, prefix, last string, use func(Record) error) (string, error) {
-	for r, err := range c.snapshot(ctx, database, prefix, client.ScanOptions{Partition: &partition}) {
-		if err == nil && r.Key > last {
-			last, err = r.Key, use(r)
-		}
-		if err != nil {
-			return last, err
+// progress says which keys of a partition a scan has passed on.
+type progress struct {
+	// last is the highest key so far.
+	last string
+	// waiting are the keys up to last whose collections come only at the end of a snapshot.
+	waiting map[string]bool
+}
+
+// remaining returns the records of a snapshot that earlier ones have not given.
+func (p *progress) remaining(snapshot Records) Records {
+	return func(yield func(Record, error) bool) {
+		passing := false
+		for r, err := range snapshot {
+			if err == nil && r.BeginsKey() {
+				passing = r.Key > p.last || p.waiting[r.Key]
+				p.last = max(p.last, r.Key)
+				delete(p.waiting, r.Key)
+				if passing && r.Piece.hasPages() {
+					p.waiting[r.Key] = true
+				}
+			}
+			if (err != nil || passing || r.Piece.IsPage()) && !yield(r, err) {
+				return
+			}
 		}
 	}
-	return last, nil
+}
+
+// AnyCollection reports whether a key of a database with the prefix is a collection.
+func (c *Cluster) AnyCollection(ctx context.Context, database int, prefix string) (bool, error) {
+	if !c.HasCollections {
+		return false, nil
+	}
+	o := client.ScanOptions{KeysOnly: true, Newer: true, PageItems: api.MaxScanItems}
+	for item, err := range c.client.Database(database).Scan(ctx, prefix, o) {
+		if err != nil || item.Type != "" {
+			return err == nil, err
+		}
+	}
+	return false, nil
 }
 
 // CheckRights returns [api.ErrForbidden] if a key is outside the prefixes or the databases of the

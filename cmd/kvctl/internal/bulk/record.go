@@ -3,12 +3,14 @@
 package bulk
 
 import (
+	"encoding/json"
 	"fmt"
 	"iter"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -17,6 +19,9 @@ type Record struct {
 	Database int
 	Key      string
 	Value    []byte
+	// A collection has a Part in place of a value. Before [Assemble], it has a Piece instead.
+	Part  *Part
+	Piece *Piece
 	// Expires is the time of the cluster at which the value expires, and TTL is a lifetime that
 	// begins with the write. At most one of them is set.
 	Expires time.Time
@@ -52,43 +57,107 @@ func Quote(text string) string {
 // IsLock reports whether the record is a lock that a client holds: a token that expires, under
 // an [api.LockKey] in database 0.
 func (r Record) IsLock() bool {
-	if r.Database != 0 || r.Expires.IsZero() || !strings.HasPrefix(r.Key, api.LockKey("")) {
+	if r.Expires.IsZero() || !r.hasKeyOfLock() {
 		return false
 	}
 	_, err := strconv.ParseUint(string(r.Value), 10, 64)
 	return err == nil
 }
 
+func (r Record) hasKeyOfLock() bool {
+	return r.Database == 0 && strings.HasPrefix(r.Key, api.LockKey(""))
+}
+
+// BeginsKey reports whether the record is the one that counts for its key: it is neither a page nor
+// a later part.
+func (r Record) BeginsKey() bool { return !r.Piece.IsPage() && (r.Part == nil || r.Part.Offset == 0) }
+
+// Bytes returns about the size of the key and its data.
+func (r Record) Bytes() int {
+	switch {
+	case r.Part != nil:
+		return len(r.Key) + r.Part.size()
+	case r.Piece != nil:
+		return len(r.Key) + len(r.Piece.Data)
+	default:
+		return len(r.Key) + len(r.Value)
+	}
+}
+
 // size estimates the memory that the record takes. The overhead also limits the records in a batch.
-func (r Record) size() int { return len(r.Key) + len(r.Value) + batchBytes/api.MaxBatchCommands }
+func (r Record) size() int { return r.Bytes() + batchBytes/api.MaxBatchCommands }
 
 // JSON is a record as a line of a backup or an export. Keys and values that are not text are in
 // base64, as in the HTTP API.
 type JSON struct {
-	Key         *string   `json:"key,omitempty"`
-	KeyBase64   []byte    `json:"key_base64,omitempty"`
-	Value       *string   `json:"value,omitempty"`
-	ValueBase64 []byte    `json:"value_base64,omitempty"`
-	Expires     time.Time `json:"expires,omitzero"`
-	Database    int       `json:"db,omitempty"`
+	Key         *string `json:"key,omitempty"`
+	KeyBase64   []byte  `json:"key_base64,omitempty"`
+	Value       *string `json:"value,omitempty"`
+	ValueBase64 []byte  `json:"value_base64,omitempty"`
+	// These fields are a [Part]. Offset and Length are left out if it is the only one.
+	Type           string          `json:"type,omitempty"`
+	Offset         int             `json:"offset,omitempty"`
+	Length         int             `json:"length,omitempty"`
+	Elements       json.RawMessage `json:"elements,omitempty"`
+	ElementsBase64 json.RawMessage `json:"elements_base64,omitempty"`
+	State          string          `json:"state,omitempty"`
+	// Piece is only in the files of a backup that is not complete.
+	Piece *Piece `json:"piece,omitempty"`
+
+	Expires  time.Time `json:"expires,omitzero"`
+	Database int       `json:"db,omitempty"`
 }
 
 // JSON returns the JSON form of a record that was read from a cluster.
 func (r Record) JSON() JSON {
-	j := JSON{Expires: r.Expires, Database: r.Database}
+	j := JSON{Expires: r.Expires, Database: r.Database, Piece: r.Piece}
 	j.Key, j.KeyBase64 = api.Text([]byte(r.Key))
-	j.Value, j.ValueBase64 = api.Text(r.Value)
+	switch {
+	case r.Part != nil:
+		j.Type = r.Part.Type.String()
+		j.State = r.Part.State
+		j.Elements, j.ElementsBase64 = encodeElements(r.Part)
+		if !r.Part.IsWhole() {
+			j.Offset = r.Part.Offset
+			j.Length = r.Part.Length
+		}
+	case r.Piece == nil:
+		j.Value, j.ValueBase64 = api.Text(r.Value)
+	}
 	return j
 }
 
-// Record is the inverse of [Record.JSON].
+// Record is the inverse of [Record.JSON], but leaves out the elements of a part. [JSON.Decode] reads these too.
 func (j JSON) Record() Record {
-	r := Record{Key: string(j.KeyBase64), Value: j.ValueBase64, Expires: j.Expires, Database: j.Database}
+	r := Record{Key: string(j.KeyBase64), Value: j.ValueBase64, Expires: j.Expires, Database: j.Database, Piece: j.Piece}
 	if j.Key != nil {
 		r.Key = *j.Key
 	}
 	if j.Value != nil {
 		r.Value = []byte(*j.Value)
 	}
+	if j.Type != "" {
+		kind, _ := valuetype.Parse(j.Type)
+		r.Part = &Part{Type: kind, Offset: j.Offset, Length: j.Length, State: j.State}
+	}
 	return r
+}
+
+// Decode is the inverse of [Record.JSON].
+func (j JSON) Decode() (r Record, err error) {
+	r = j.Record()
+	switch {
+	case r.Part == nil:
+		return r, nil
+	case !r.Part.Type.IsCollection():
+		return r, fmt.Errorf("key %v: this kvctl does not know the type %s: use a newer one", r, Quote(j.Type))
+	case j.ElementsBase64 != nil:
+		r.Part.Elements, err = DecodeElements(r.Part.Type, j.ElementsBase64, true)
+	default:
+		r.Part.Elements, err = DecodeElements(r.Part.Type, j.Elements, false)
+	}
+	if r.Part.Length == 0 {
+		r.Part.Length = len(r.Part.Elements)
+	}
+	return r, err
 }

@@ -53,8 +53,8 @@ type WriteOptions struct {
 	Done func(Record, Outcome)
 }
 
-// Write stores records, whose keys must be distinct in each database. It is safe to repeat after an error. The
-// counts then lack the batches that were in flight.
+// Write stores records, whose keys must be distinct in each database, except in the parts of a collection.
+// It is safe to repeat after an error. The counts then lack the batches that were in flight.
 func (c *Cluster) Write(ctx context.Context, records Records, o WriteOptions) (Counts, error) {
 	timers := timerGuard{client: c.client, dryRun: o.DryRun}
 	counts, err := c.write(ctx, timers.filter(ctx, records), o)
@@ -68,7 +68,7 @@ func (c *Cluster) write(ctx context.Context, records Records, o WriteOptions) (C
 	w := writer{Cluster: c, WriteOptions: o, reading: make(chan struct{}, 1)}
 	group, ctx := errgroup.WithContext(ctx)
 	inFlight := semaphore.NewWeighted(inFlightBytes)
-	err := inBatches(records, c.Partitions, func(b batch) error {
+	err := inBatches(w.stageLarge(ctx, records), c.Partitions, func(b batch) error {
 		weight := int64(min(max(b.size, batchBytes), inFlightBytes))
 		if err := inFlight.Acquire(ctx, weight); err != nil {
 			return err
@@ -83,8 +83,11 @@ func (c *Cluster) write(ctx context.Context, records Records, o WriteOptions) (C
 	return w.counts, err
 }
 
-// place is a database in a partition.
-type place struct{ partition, database int }
+// place is a database in a partition. Its strings and its collections are in separate batches.
+type place struct {
+	partition, database int
+	collections         bool
+}
 
 // batch is records of one place.
 type batch struct {
@@ -114,7 +117,7 @@ func inBatches(records Records, partitions int, send func(batch) error) error {
 		if err != nil {
 			return err
 		}
-		p := place{topology.PartitionOf(topology.HashCRC16Slots, r.Key, partitions), r.Database}
+		p := place{topology.PartitionOf(topology.HashCRC16Slots, r.Key, partitions), r.Database, r.Part != nil}
 		switch {
 		case total >= windowBytes:
 			err = flushAll()
@@ -154,8 +157,14 @@ func (w *writer) write(ctx context.Context, records []Record) (err error) {
 		err = w.compare(ctx, records, plan)
 	}
 	// A program that embeds the store may have chosen another hash. The keys of a batch are then
-	// not in one partition, which a cluster with a node of release 0.1.0 refuses.
-	if half := len(records) / 2; half > 0 && errors.Is(err, api.ErrBadRequest) {
+	// not in one partition, which a cluster with a node of release 0.1.0 refuses. And the pages of
+	// collections may take much more room than their elements.
+	tooLarge := records[0].Part != nil && errors.Is(err, api.ErrTooLarge)
+	if tooLarge && len(records) == 1 {
+		s := stager{writer: w}
+		return s.add(ctx, records[0])
+	}
+	if half := len(records) / 2; half > 0 && (tooLarge || errors.Is(err, api.ErrBadRequest)) {
 		if err := w.write(ctx, records[:half]); err != nil {
 			return err
 		}
@@ -164,6 +173,12 @@ func (w *writer) write(ctx context.Context, records []Record) (err error) {
 	if err != nil {
 		return err
 	}
+	w.count(records, plan)
+	return nil
+}
+
+// count records the outcomes of some keys.
+func (w *writer) count(records []Record, plan []Outcome) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for i, outcome := range plan {
@@ -172,24 +187,17 @@ func (w *writer) write(ctx context.Context, records []Record) (err error) {
 			w.Done(records[i], outcome)
 		}
 	}
-	return nil
 }
 
 // apply marks the records that have expired, and executes the rest of the plan atomically. Each
 // command has a condition, so the client sends a request ID and retries across a failover.
 func (w *writer) apply(ctx context.Context, records []Record, plan []Outcome) error {
+	if records[0].Part != nil {
+		return w.applyCollections(ctx, records, plan)
+	}
 	commands, now := make([]api.Command, 0, len(records)), w.Now()
 	for i, r := range records {
-		set := api.Command{Op: api.OpSet, Key: []byte(r.Key), Value: r.Value, TTL: r.TTL.Milliseconds(), If: api.IfAbsent}
-		if !r.Expires.IsZero() {
-			if set.TTL = min(r.Expires.Sub(now).Milliseconds(), api.MaxTTL); set.TTL <= 0 {
-				plan[i] = Expired
-			}
-		}
-		if plan[i] == Overwritten {
-			set.If = api.IfPresent
-		}
-		if plan[i] == Created || plan[i] == Overwritten {
+		if set, writes := setFor(r, &plan[i], now); writes {
 			commands = append(commands, set)
 		}
 	}
@@ -200,9 +208,46 @@ func (w *writer) apply(ctx context.Context, records []Record, plan []Outcome) er
 	return err
 }
 
+// setFor returns the command that gives a record its outcome, if it needs one. It first changes the
+// outcome if the record has expired.
+func setFor(r Record, outcome *Outcome, now time.Time) (set api.Command, writes bool) {
+	set = api.Command{Op: api.OpSet, Key: []byte(r.Key), Value: r.Value, TTL: r.TTL.Milliseconds(), If: api.IfAbsent}
+	if !r.Expires.IsZero() {
+		if set.TTL = min(r.Expires.Sub(now).Milliseconds(), api.MaxTTL); set.TTL <= 0 {
+			*outcome = Expired
+		}
+	}
+	if *outcome == Overwritten {
+		set.If = api.IfPresent
+	}
+	return set, *outcome == Created || *outcome == Overwritten
+}
+
 // compare reads the keys of the records and fills in the plan. It halves a read that the cluster
-// refuses, until the answer fits or the forbidden key is found.
-func (w *writer) compare(ctx context.Context, records []Record, plan []Outcome) error {
+// refuses, until the answer fits, or the key is found that is forbidden or has a collection.
+func (w *writer) compare(ctx context.Context, records []Record, plan []Outcome) (err error) {
+	if records[0].Part != nil {
+		err = w.compareCollections(ctx, records, plan)
+	} else {
+		err = w.compareStrings(ctx, records, plan)
+	}
+	half := len(records) / 2
+	switch {
+	case !errors.Is(err, api.ErrTooLarge) && !errors.Is(err, api.ErrForbidden) && !api.IsWrongType(err):
+		return err
+	case half == 0 && api.IsWrongType(err):
+		plan[0] = decideAfterComparing(records[0], api.Result{Found: true}, false, w.Now(), w.Overwrite)
+		return nil
+	case half == 0:
+		return fmt.Errorf("key %v: %w", records[0], err)
+	}
+	if err := w.compare(ctx, records[:half], plan[:half]); err != nil {
+		return err
+	}
+	return w.compare(ctx, records[half:], plan[half:])
+}
+
+func (w *writer) compareStrings(ctx context.Context, records []Record, plan []Outcome) error {
 	keys := make([]string, len(records))
 	for i, r := range records {
 		keys[i] = r.Key
@@ -210,16 +255,6 @@ func (w *writer) compare(ctx context.Context, records []Record, plan []Outcome) 
 	w.reading <- struct{}{}
 	results, err := w.client.Database(records[0].Database).MGet(ctx, keys...)
 	<-w.reading
-	if errors.Is(err, api.ErrTooLarge) || errors.Is(err, api.ErrForbidden) {
-		half := len(records) / 2
-		if half == 0 {
-			return fmt.Errorf("key %v: %w", records[0], err)
-		}
-		if err := w.compare(ctx, records[:half], plan[:half]); err != nil {
-			return err
-		}
-		return w.compare(ctx, records[half:], plan[half:])
-	}
 	for i, stored := range results {
 		plan[i] = decide(records[i], stored, w.Now(), w.Overwrite)
 	}
@@ -234,11 +269,16 @@ const (
 	failoverShift = time.Minute
 )
 
-// decide returns what to do with a record, given the state of its key.
+// decide returns what to do with a string, given the state of its key.
 func decide(r Record, state api.Result, now time.Time, overwrite bool) Outcome {
+	return decideAfterComparing(r, state, bytes.Equal(r.Value, state.Value), now, overwrite)
+}
+
+// decideAfterComparing is like decide, for any type. same is set if the key has the record's content.
+func decideAfterComparing(r Record, state api.Result, same bool, now time.Time, overwrite bool) Outcome {
 	stored := Record{Database: r.Database, Key: r.Key, Value: state.Value, Expires: expiry(now, time.Duration(state.TTL)*time.Millisecond)}
 	expires := cmp.Or(r.Expires, expiry(now, r.TTL))
-	alike := bytes.Equal(r.Value, stored.Value) && expires.IsZero() == stored.Expires.IsZero()
+	alike := same && expires.IsZero() == stored.Expires.IsZero()
 	shift := stored.Expires.Sub(expires)
 	switch {
 	case !state.Found:

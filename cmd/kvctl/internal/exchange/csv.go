@@ -64,7 +64,7 @@ func (r *reader) rowOf(h header, line int, cells []cell) (fields row, err error)
 		if f == ignored {
 			continue
 		}
-		if h.padded && r.Blanks == "" && (f == keyText || f == valueText) && c.padded() {
+		if h.padded && r.Blanks == "" && (f == keyText || f == valueText || f == fieldName) && c.padded() {
 			return fields, fmt.Errorf("%s has blanks around it, as the header does: use --blanks trim if they are layout, or --blanks keep if they are data", bulk.Quote(string(c.text)))
 		}
 		before := r.text.charset

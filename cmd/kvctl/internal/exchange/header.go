@@ -86,6 +86,7 @@ func (r *reader) nameColumns(h *header) {
 		}
 		h.names, h.fields = append(h.names, string(name)), append(h.fields, r.fieldNamed(string(name)))
 	}
+	h.useCollectionColumns()
 	untrimmed, _ := r.preview(*h, false).next()
 	h.padded = slices.ContainsFunc(untrimmed, cell.padded)
 }
@@ -107,7 +108,7 @@ func (h header) complete() bool {
 func (r *reader) checkColumns(h header) error {
 	for i, f := range h.fields {
 		if f == ignored {
-			r.note("the column %s is not imported", bulk.Quote(cmp.Or(h.names[i], strconv.Itoa(i+1))))
+			r.note("the column %s is not imported%s", bulk.Quote(cmp.Or(h.names[i], strconv.Itoa(i+1))), hintFor(h.names[i]))
 		} else if first := slices.Index(h.fields, f); first < i {
 			return atLine(h.lines+1, fmt.Errorf("the columns %s and %s mean the same: rename or remove one", bulk.Quote(h.names[first]), bulk.Quote(h.names[i])))
 		}

@@ -24,12 +24,15 @@ func (r *reader) readJSON() (err error) {
 func (r *reader) readObject(s jsonStream) error {
 	var fields row
 	var bad error // unlike a syntax error, it leaves the following rows readable
+	var ofPart []namedValue
 	line := s.beginRow()
 	err := s.object(func(name string) error {
 		f, kind := r.fieldNamed(name), s.PeekKind()
 		value, err := s.value()
 		switch {
 		case f == ignored && (name == "found" || name == "version"): // of kvctl scan -o json
+		case f == ignored && partFieldsOfJSON[plainName(name)] != ignored:
+			ofPart = append(ofPart, namedValue{name: name, value: value})
 		case f == ignored:
 			r.note("the field %s is not imported", bulk.Quote(name))
 		case fields[f] != nil:
@@ -43,6 +46,7 @@ func (r *reader) readObject(s jsonStream) error {
 		}
 		return err
 	})
+	bad = cmp.Or(bad, r.takePartFields(&fields, ofPart))
 	switch {
 	case err != nil:
 		return atLine(line, err)

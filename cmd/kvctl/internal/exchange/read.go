@@ -1,5 +1,5 @@
 // Package exchange converts between records and the formats of other programs. It reads JSON Lines,
-// CSV, the output of etcdctl and the strings of a running Redis, and writes the first two.
+// CSV, the output of etcdctl and the keys of a running Redis, and writes the first two.
 package exchange
 
 import (
@@ -14,6 +14,7 @@ import (
 	"golang.org/x/text/encoding"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -65,7 +66,7 @@ type Options struct {
 
 // Sink receives the content of a source. The texts that it gets are safe for a terminal.
 type Sink interface {
-	// Add receives a record that is within the limits of the cluster. An error ends the reading.
+	// Add receives a record that is within the limits of the cluster, for a [bulk.Spool]. An error ends the reading.
 	Add(bulk.Record) error
 	// Skip receives a key that cannot be imported.
 	Skip(r bulk.Record, reason string)
@@ -159,6 +160,14 @@ func (r *reader) note(format string, args ...any) {
 func checkLimits(r bulk.Record) error {
 	if e, ok := errors.AsType[*api.Error](cmp.Or(client.CheckKey(r.Key), client.CheckValue(r.Value))); ok {
 		return errors.New(e.Message) // without the code, which would blame the command line
+	}
+	if r.Part == nil {
+		return nil
+	}
+	for _, e := range r.Part.Elements {
+		if err := collection.CheckElement(r.Part.Type, e); err != nil {
+			return err
+		}
 	}
 	return nil
 }

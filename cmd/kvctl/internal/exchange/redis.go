@@ -19,6 +19,7 @@ import (
 	"github.com/redis/go-redis/v9/logging"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -34,6 +35,8 @@ type Redis struct {
 	options redis.Options
 	// OneDatabase limits [Redis.Read] to the database of the URL. It is set if the URL names one.
 	OneDatabase bool
+	// OnlyStrings skips collections, for a cluster that has none yet.
+	OnlyStrings bool
 }
 
 // ParseRedis parses a URL like redis://user:password@host:port/db. The argument password applies if
@@ -54,7 +57,7 @@ func ParseRedis(address, password string, timeout time.Duration) (*Redis, error)
 	o.Protocol, o.DisableIdentity, o.ContextTimeoutEnabled = 2, true, true
 	// A failed command is not repeated, because a scan cannot continue on a new connection.
 	o.MaxRetries, o.DialerRetries, o.DialTimeout, o.ReadTimeout = -1, 1, timeout, timeout
-	return &Redis{scheme, *o, namesDatabase.MatchString(rest[at+1:])}, nil
+	return &Redis{scheme: scheme, options: *o, OneDatabase: namesDatabase.MatchString(rest[at+1:])}, nil
 }
 
 var namesDatabase = regexp.MustCompile(`/\d|[?&]db=`)
@@ -77,7 +80,7 @@ func (r *Redis) String() string {
 // silenceRedis stops the client from logging the errors that it also returns.
 var silenceRedis = sync.OnceFunc(logging.Disable)
 
-// Read passes all strings to the sink, and skips keys of other types. Each has the number of its
+// Read passes all keys to the sink, and skips those of modules. Each has the number of its
 // database, which may be one that the cluster lacks. Their expiry counts from now, which is the clock of the destination.
 // After an error, the caller must discard what the sink has received.
 func (r *Redis) Read(ctx context.Context, now func() time.Time, to Sink) error {
@@ -112,6 +115,7 @@ var keyspaceLine = regexp.MustCompile(`(?m)^db(\d+):keys=(\d+)`)
 
 // readServer reads the databases of one server.
 func (r *Redis) readServer(ctx context.Context, s *redisServer) error {
+	s.onlyStrings = r.OnlyStrings
 	info, err := s.pinIdentity(ctx)
 	if err != nil {
 		return err
@@ -181,12 +185,18 @@ func (s *redisServer) readKeys(ctx context.Context, keys []string) error {
 		return err
 	}
 	var wanted []string
+	var collections []redisCollection
 	var total int64
 	for i, key := range keys {
+		known, _ := valuetype.Parse(types[i].Val())
 		switch kind, size := types[i].Val(), sizes[i].Val(); {
 		case kind == "none": // deleted since the scan
+		case known.IsCollection() && s.onlyStrings:
+			s.sink.Skip(s.record(key, nil), "the type is "+bulk.Quote(kind)+", and the cluster has only strings until all its nodes are upgraded")
+		case known.IsCollection():
+			collections = append(collections, redisCollection{key: key, kind: known})
 		case kind != "string":
-			s.sink.Skip(s.record(key, nil), "the type is "+bulk.Quote(kind)+", and only strings are imported")
+			s.sink.Skip(s.record(key, nil), "the type is "+bulk.Quote(kind)+", which the cluster does not have")
 		case size > api.MaxValueBytes:
 			s.sink.Skip(s.record(key, nil), fmt.Sprintf("the value has more than %d bytes", api.MaxValueBytes))
 		default:
@@ -199,11 +209,23 @@ func (s *redisServer) readKeys(ctx context.Context, keys []string) error {
 			wanted, total = nil, 0
 		}
 	}
-	return s.fetch(ctx, wanted)
+	if err := s.fetch(ctx, wanted); err != nil {
+		return err
+	}
+	return s.readCollections(ctx, collections)
+}
+
+// setExpiry gives a record the expiry in an answer to PTTL, and reports whether its key exists.
+func (s *redisServer) setExpiry(r *bulk.Record, answer *redis.Cmd) (exists bool, err error) {
+	const noKey = -2
+	ttl, err := answer.Int64()
+	if err == nil && ttl >= 0 {
+		r.Expires = s.answered.Add(time.Duration(min(ttl, api.MaxTTL)) * time.Millisecond)
+	}
+	return ttl != noKey, err
 }
 
 func (s *redisServer) fetch(ctx context.Context, keys []string) error {
-	const noKey = -2 // an answer of PTTL
 	pipe := s.Pipeline()
 	values, ttls := make([]*redis.StringCmd, len(keys)), make([]*redis.Cmd, len(keys))
 	for i, key := range keys {
@@ -212,18 +234,14 @@ func (s *redisServer) fetch(ctx context.Context, keys []string) error {
 	if err := s.execute(ctx, pipe); err != nil {
 		return err
 	}
-	now := s.now()
 	for i, key := range keys {
-		ttl, err := ttls[i].Int64()
+		r := s.record(key, []byte(values[i].Val()))
+		exists, err := s.setExpiry(&r, ttls[i])
 		if err != nil {
 			return err
 		}
-		if values[i].Err() != nil || ttl == noKey {
+		if values[i].Err() != nil || !exists {
 			continue // the string was deleted since the scan
-		}
-		r := s.record(key, []byte(values[i].Val()))
-		if ttl >= 0 {
-			r.Expires = now.Add(time.Duration(min(ttl, api.MaxTTL)) * time.Millisecond)
 		}
 		if err := addOrSkip(s.sink, r); err != nil {
 			return err

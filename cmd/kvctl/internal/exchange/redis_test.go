@@ -34,7 +34,7 @@ func startRedis(t *testing.T, db int) *redis.Client {
 	return c
 }
 
-func TestRedisGivesItsStringsAndNamesTheRest(t *testing.T) {
+func TestRedisGivesItsKeysAndNamesTheRest(t *testing.T) {
 	c := startRedis(t, 2)
 	for _, command := range [][]any{
 		{"set", "\xff", "\x00\r\n"}, {"set", "empty", ""}, {"set", "session", "1", "ex", 3600}, {"lpush", "queue\x1b", "x"},
@@ -57,10 +57,10 @@ func TestRedisGivesItsStringsAndNamesTheRest(t *testing.T) {
 	for i, r := range got.records {
 		got.records[i].Expires = r.Expires.Round(10 * time.Minute)
 	}
-	if want := "empty= session=1@2030-01-01T01:00:00Z \xff=\x00\r\n"; err != nil || got.String() != want {
+	if want := "empty= queue\x1b= session=1@2030-01-01T01:00:00Z \xff=\x00\r\n"; err != nil || got.String() != want {
 		t.Errorf("%q, %v; want %q", got, err, want)
 	}
-	for _, want := range []string{`"queue\x1b" in database 2: the type is "list"`, `"huge" in database 2: the value has more`, "key is empty", "database 0 is not imported"} {
+	for _, want := range []string{`"huge" in database 2: the value has more`, "key is empty", "database 0 is not imported"} {
 		if !strings.Contains(got.said, want) {
 			t.Errorf("%q lacks %q", got.said, want)
 		}
@@ -74,8 +74,12 @@ func TestRedisGivesItsStringsAndNamesTheRest(t *testing.T) {
 	for _, r := range got.records {
 		in[r.Key] = r.Database
 	}
-	if want := map[string]int{"elsewhere": 0, "empty": 2, "session": 2, "\xff": 2}; err != nil || !maps.Equal(in, want) {
+	if want := map[string]int{"elsewhere": 0, "empty": 2, "queue\x1b": 2, "session": 2, "\xff": 2}; err != nil || !maps.Equal(in, want) {
 		t.Errorf("without a database in the URL: %v, %v", in, err)
+	}
+	whole.OnlyStrings = true
+	if err := whole.Read(t.Context(), time.Now, got); err != nil || !strings.Contains(got.said, `"queue\x1b" in database 2: the type is "list"`) {
+		t.Errorf("for a cluster without collections: %q, %v", got.said, err)
 	}
 	for _, wrong := range []string{"", "wrong"} {
 		if _, err := readWith(wrong); err == nil || !strings.Contains(err.Error(), "refuses the login") {

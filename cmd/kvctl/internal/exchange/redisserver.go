@@ -29,8 +29,13 @@ type redisServer struct {
 	database int
 	checks   []redisCheck
 
-	now  func() time.Time
-	sink Sink
+	// onlyStrings is [Redis.OnlyStrings].
+	onlyStrings bool
+
+	now func() time.Time
+	// answered is when the last pipeline has ended, by now.
+	answered time.Time
+	sink     Sink
 }
 
 // redisCheck is a command whose answer shows whether a scan is still valid.
@@ -142,13 +147,14 @@ func parseIdentity(info string) (redisIdentity, error) {
 	return identity, nil
 }
 
-// execute runs a pipeline, followed by the checks. A key that is missing or not a string is no error.
+// execute runs a pipeline, followed by the checks. A key that is missing or has another type is no error.
 func (s *redisServer) execute(ctx context.Context, pipe redis.Pipeliner) error {
 	answers := make([]*redis.Cmd, len(s.checks))
 	for i, check := range s.checks {
 		answers[i] = pipe.Do(ctx, check.command...)
 	}
 	commands, err := pipe.Exec(ctx)
+	s.answered = s.now()
 	// A failed check comes first, because it explains errors such as MOVED.
 	for i, check := range s.checks {
 		if answers[i].Val() == nil { // the command has failed, which is reported below

@@ -30,6 +30,16 @@ const (
 	ttlMillis
 	escaped
 	database
+	// The fields of collections are in part.go.
+	typeName
+	offset
+	length
+	state
+	elementsText
+	elementsBase64
+	fieldName
+	score
+	streamID
 	fieldCount
 )
 
@@ -41,11 +51,16 @@ var fieldsByName = map[string]field{
 
 var withoutPunctuation = strings.NewReplacer(" ", "", "-", "", "_", "", "(", "", ")", "", byteOrderMark, "")
 
+// plainName returns a name as the tables of fields have it.
+func plainName(name string) string {
+	return withoutPunctuation.Replace(strings.ToLower(strings.TrimSpace(name)))
+}
+
 // fieldNamed returns the meaning of a name, whatever its letter case and blanks.
 func (o Options) fieldNamed(name string) field {
 	name = strings.TrimSpace(name)
 	chosen := func(column string) bool { return column != "" && strings.EqualFold(name, strings.TrimSpace(column)) }
-	switch f := fieldsByName[withoutPunctuation.Replace(strings.ToLower(name))]; {
+	switch f := fieldsByName[plainName(name)]; {
 	case chosen(o.KeyColumn):
 		return keyText
 	case chosen(o.ValueColumn):
@@ -63,15 +78,20 @@ type row [fieldCount][]byte
 // record interprets the row. The result shares no memory with it.
 func (r *row) record() (bulk.Record, error) {
 	key, errKey := r.data("key", keyText, keyBase64)
-	value, errValue := r.data("value", valueText, valueBase64)
-	record := bulk.Record{Key: string(key), Value: value}
-	var errExpiry, errDatabase error
+	record := bulk.Record{Key: string(key)}
+	var errValue, errPart, errExpiry, errDatabase error
+	if !r.hasElements() {
+		record.Value, errValue = r.data("value", valueText, valueBase64)
+	}
+	if record.Part, errPart = r.part(record.Value); record.Part != nil {
+		record.Value = nil
+	}
 	record.Database, errDatabase = ParseDatabase(cmp.Or(r.word(database), "0"))
 	if errDatabase != nil {
 		errDatabase = fmt.Errorf("db is %s: %w", bulk.Quote(r.word(database)), errDatabase)
 	}
 	record.Expires, record.TTL, errExpiry = r.expiry()
-	return record, cmp.Or(errKey, errValue, errExpiry, errDatabase, checkLimits(record))
+	return record, cmp.Or(errKey, errValue, errPart, errExpiry, errDatabase, checkLimits(record))
 }
 
 // ParseDatabase parses the number of a database.
@@ -98,12 +118,19 @@ func (r *row) data(name string, plain, encoded field) ([]byte, error) {
 			return nil, fmt.Errorf("%s_base64: %w: use the standard alphabet", name, err)
 		}
 		return data, nil
+	}
+	return r.unescape(name, r[plain])
+}
+
+// unescape returns a copy of some text of the row, without the percent-encoding that the row may have.
+func (r *row) unescape(name string, text []byte) ([]byte, error) {
+	switch {
 	case r.word(escaped) == "":
-		return bytes.Clone(r[plain]), nil
+		return bytes.Clone(text), nil
 	case !strings.EqualFold(r.word(escaped), percent):
 		return nil, fmt.Errorf("escaped is %s: use %s, or leave it empty", bulk.Quote(r.word(escaped)), percent)
 	}
-	data, err := url.PathUnescape(string(r[plain]))
+	data, err := url.PathUnescape(string(text))
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: write %% as %%25 in a row that is escaped", name, err)
 	}

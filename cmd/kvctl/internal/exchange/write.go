@@ -13,10 +13,11 @@ import (
 	"unicode/utf8"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
 )
 
 const (
-	// percent in the column "escaped" says that the key and the value of a row are percent-encoded.
+	// percent in the column "escaped" says that the key and the other text of a row are percent-encoded.
 	// The usual apostrophe before a formula could not be told from one that belongs to the value.
 	percent = "percent"
 	// incomplete ends a failed export. The open quote makes it invalid as JSON and as CSV.
@@ -24,13 +25,16 @@ const (
 	flushBytes = 64 << 10
 )
 
+// Columns says what CSV needs columns for, beyond strings in database 0.
+type Columns struct{ Databases, Collections bool }
+
 // Write writes the records that scan passes to its argument, as CSV or JSON Lines. If scan fails,
-// the output ends with a line that [Read] refuses. withDatabases adds the column db to CSV.
-func Write(to io.Writer, f Format, withDatabases bool, scan func(use func(bulk.Record) error) error) error {
+// the output ends with a line that [Read] refuses.
+func Write(to io.Writer, f Format, columns Columns, scan func(use func(bulk.Record) error) error) error {
 	var rows bytes.Buffer // it passes on only whole rows
 	encode := jsonEncoder(&rows)
 	if f == CSV {
-		encode = csvEncoder(&rows, withDatabases)
+		encode = csvEncoder(&rows, columns)
 	}
 	err := scan(func(r bulk.Record) error {
 		err := encode(r)
@@ -54,28 +58,51 @@ func jsonEncoder(to io.Writer) func(bulk.Record) error {
 }
 
 // csvEncoder writes the header. The column escaped is the last, so a row that is cut short lacks it.
-func csvEncoder(to *bytes.Buffer, withDatabases bool) func(bulk.Record) error {
-	if withDatabases {
+func csvEncoder(to *bytes.Buffer, columns Columns) func(bulk.Record) error {
+	if columns.Databases {
 		to.WriteString("db,")
 	}
-	to.WriteString("key,value,expires,escaped\n")
+	if columns.Collections {
+		to.WriteString("key," + collectionColumns + ",expires,escaped\n")
+	} else {
+		to.WriteString("key,value,expires,escaped\n")
+	}
 	table := csv.NewWriter(to)
 	return func(r bulk.Record) error {
-		key, value, expires, escaped := r.Key, string(r.Value), "", ""
-		if !r.Expires.IsZero() {
-			expires = r.Expires.Format(time.RFC3339Nano)
+		if r.Part != nil && !columns.Collections {
+			return fmt.Errorf("the key %v became a %s after the header was written, which has no columns for that: repeat the command", r, r.Part.Type)
 		}
-		safeKey, keyNeeds := escapeCell(key)
-		safeValue, valueNeeds := escapeCell(value)
-		if keyNeeds || valueNeeds {
-			key, value, escaped = safeKey, safeValue, percent
+		if r.Part == nil || len(r.Part.Elements) == 0 {
+			return table.WriteAll([][]string{columns.row(r, 0, nil)})
 		}
-		cells := []string{strconv.Itoa(r.Database), key, value, expires, escaped}
-		if !withDatabases {
-			cells = cells[1:]
+		rows := make([][]string, len(r.Part.Elements))
+		for i, e := range r.Part.Elements {
+			rows[i] = columns.row(r, i, e)
 		}
-		return table.WriteAll([][]string{cells})
+		return table.WriteAll(rows)
 	}
+}
+
+// row returns the cells of a string, or of the element with an index in its part.
+func (c Columns) row(r bulk.Record, index int, e collection.Element) (row []string) {
+	if c.Databases {
+		row = append(row, strconv.Itoa(r.Database))
+	}
+	cells := cellsOf(r, e)
+	row = append(row, cells.key)
+	if c.Collections {
+		row = append(row, typedCells(r.Part, index, cells)...)
+	} else {
+		row = append(row, cells.content)
+	}
+	expires, escaped := "", ""
+	if !r.Expires.IsZero() {
+		expires = r.Expires.Format(time.RFC3339Nano)
+	}
+	if cells.escaped {
+		escaped = percent
+	}
+	return append(row, expires, escaped)
 }
 
 // escapeCell percent-encodes what could begin a formula and what is not text, and reports whether

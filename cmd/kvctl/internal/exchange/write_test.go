@@ -36,8 +36,13 @@ func awkward() *collector {
 // export writes the records with a scan that then returns end.
 func (c *collector) export(t *testing.T, f Format, end error) string {
 	t.Helper()
+	return c.exportWith(t, f, Columns{}, end)
+}
+
+func (c *collector) exportWith(t *testing.T, f Format, columns Columns, end error) string {
+	t.Helper()
 	var file strings.Builder
-	err := Write(&file, f, false, func(use func(bulk.Record) error) error {
+	err := Write(&file, f, columns, func(use func(bulk.Record) error) error {
 		for _, r := range c.records {
 			if err := use(r); err != nil {
 				return err
@@ -66,8 +71,9 @@ func TestReadUndoesWrite(t *testing.T) {
 	}
 }
 
+var formula = regexp.MustCompile(`[,;|\n]["\s\x{a0}\x{feff}]*[=+\-@＝]|[\t\r\x00]`)
+
 func TestCSVHasNoFormulaWhereverASpreadsheetSplitsIt(t *testing.T) {
-	formula := regexp.MustCompile(`[,;|\n]["\s\x{a0}\x{feff}]*[=+\-@＝]|[\t\r\x00]`)
 	if found := formula.FindString(awkward().export(t, CSV, nil)); found != "" {
 		t.Errorf("the file contains %q", found)
 	}
