@@ -334,11 +334,13 @@ func TestKeyspaceNotifications(t *testing.T) {
 		nodes := startThree(t)
 		writer := nodes[0].wire()
 		early := nodes[1].subscriber("__keyevent@0__:del")
+		expiries := nodes[2].subscriber("__keyevent@0__:expired")
 		writer.want("SET off 1;DEL off;CONFIG GET notify-keyspace-events", "OK 1 [notify-keyspace-events ]")
-		writer.want("CONFIG SET notify-keyspace-events Ex;CONFIG SET notify-keyspace-events E?", "UNSUPPORTED ERR")
+		writer.want("CONFIG SET notify-keyspace-events Eh;CONFIG SET notify-keyspace-events E?", "UNSUPPORTED ERR")
 
-		writer.want("CONFIG SET notify-keyspace-events Egx;SET brief 1 PX 50", "OK OK")
-		early.wantNext("[message __keyevent@0__:del brief]")
+		writer.want("CONFIG SET notify-keyspace-events Egx;SET brief 1 PX 50;SET gone 1;DEL gone", "OK OK OK 1")
+		early.wantNext("[message __keyevent@0__:del gone]")
+		expiries.wantNext("[message __keyevent@0__:expired brief]")
 		nodes[2].wire().want("CONFIG GET notify-keyspace-events", "[notify-keyspace-events gxE]")
 
 		writer.want("CONFIG SET notify-keyspace-events KEA", "OK")

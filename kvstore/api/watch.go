@@ -30,6 +30,8 @@ type Change struct {
 	// elements have changed.
 	Type    string `json:"type,omitempty"`
 	Deleted bool   `json:"deleted,omitempty"`
+	// Expired is set with Deleted if the value has expired. Before protocol 3, it never is.
+	Expired bool `json:"expired,omitempty"`
 	// Version is that of the new value, or of the deletion. The changes of one batch in one
 	// partition have the same version, and those of a key never fall.
 	Version string `json:"version"`

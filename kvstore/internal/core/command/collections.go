@@ -51,7 +51,7 @@ func (tx *Tx) Open(key []byte, kind valuetype.Type) (*collection.Collection, err
 	c, err := collection.Open(kind, item.Data, pagesOf{tx: tx, head: e.key})
 	if err != nil {
 		tx.fail(errDamaged)
-		return collection.New(kind), nil
+		c = collection.New(kind)
 	}
 	return tx.track(c), nil
 }

@@ -57,7 +57,8 @@ type Plan struct {
 	Remote map[string]*Remote
 	// KeepsExpired makes a [Fetch] report expired values as they are, and delete none.
 	KeepsExpired bool
-	// BeforeCollections is set while the cluster has only strings. Scripts then get an error for other commands.
+	// BeforeCollections is set while the cluster has an older protocol. Scripts then get an error for the
+	// newer commands, and no effect is marked as expired.
 	BeforeCollections bool
 	// pages is the argument of [FetchPages], purge that of [Purge], and abandon that of [Abandon].
 	pages          *PageFetch

@@ -218,7 +218,7 @@ func (tx *Tx) checkExpiry(e *entry) {
 	switch {
 	case e.Expired(tx.now.Clock):
 		e.Item = Item{}
-		deletion := effect.Effect{Kind: effect.Delete, Key: e.key}
+		deletion := effect.Effect{Kind: effect.Delete, Key: e.key, Expired: tx.plan != nil && !tx.plan.BeforeCollections}
 		tx.effects = append(tx.effects, deletion)
 		tx.expired = append(tx.expired, deletion)
 		tx.written += cost(deletion)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -58,6 +59,7 @@ func (a *Attempt) Start(r *Replica, job Job) error {
 		job.Task.Leave()
 		defer job.Task.Return()
 	}
+	job.Plan.BeforeCollections = r.node.cluster.Map().Protocol < protocol.Collections
 	r.node.listeners.announceRequest(job.Plan)
 
 	a.env = env{Replica: r, ctx: job.Context, deadline: job.Deadline, task: job.Task}

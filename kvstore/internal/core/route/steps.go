@@ -134,7 +134,6 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 func (s *stepSender) beginLocally(c *call) {
 	plan := c.step.Plan
 	plan.Scripts = (*scripts)(c)
-	plan.BeforeCollections = s.router.cluster.Map().Protocol < protocol.Collections
 	if plan.Members != nil {
 		plan.Overdue = func() bool { return time.Since(c.start) > groupScriptTime }
 	}

@@ -287,12 +287,12 @@ func (c *cluster) repair() {
 }
 
 func TestEventsHaveTheLettersOfRedis(t *testing.T) {
-	for text, want := range map[string]string{"": "", "KEA": "AKE", "Egx": "gxE", "K$$h": "$hK", "Edtexzhsl$g": "AE"} {
+	for text, want := range map[string]string{"": "", "KEA": "AKE", "Ex": "xE", "Egx": "gxE", "K$$h": "$hK", "Edtexzhsl$g": "AE"} {
 		if events, err := pubsub.ParseEvents(text); err != nil || events.String() != want {
 			t.Errorf("%q: got %q, %v", text, events, err)
 		}
 	}
-	for _, text := range []string{"Ex", "Kh", "KAm", "En", "K E", "k"} {
+	for _, text := range []string{"Kh", "KAm", "En", "K E", "k"} {
 		if _, err := pubsub.ParseEvents(text); err == nil {
 			t.Errorf("%q is accepted", text)
 		}

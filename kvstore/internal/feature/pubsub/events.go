@@ -20,14 +20,14 @@ const (
 	channelLetters = "KE"
 )
 
-// The log knows only that a key was written or deleted. So there are two events, and the finer ones of
-// Redis arrive as these.
+// The log knows only that a key was written, was deleted or has expired. So there are three events, and
+// the finer ones of Redis arrive as these.
 const (
 	setClass    = "$"
 	deleteClass = "g"
-	// The events of writeClasses arrive as "set", and those of expiryClass as "del".
+	expiryClass = "x"
+	// The events of writeClasses arrive as "set".
 	writeClasses = "lshztd"
-	expiryClass  = "x"
 )
 
 // ParseEvents parses the letters of notify-keyspace-events. It refuses those whose events would not
@@ -40,8 +40,6 @@ func ParseEvents(text string) (Events, error) {
 		return Events{}, fmt.Errorf("%w: use letters of KEA%s", ErrEventLetter, allClasses)
 	case has("mn"):
 		return Events{}, errors.New("there are no events for missed and new keys: leave out m and n")
-	case has(expiryClass) && !has(deleteClass):
-		return Events{}, errors.New("a key that expires is reported with the event del: add g, and subscribe to that")
 	case has(writeClasses) && !has(setClass):
 		return Events{}, errors.New("a write of any type is reported with the event set: add $, and subscribe to that")
 	}
@@ -63,7 +61,9 @@ func (e Events) String() string { return strings.Replace(e.letters, allClasses, 
 func (e Events) has(letters string) bool { return strings.ContainsAny(e.letters, letters) }
 
 // enabled reports whether any notification is selected.
-func (e Events) enabled() bool { return e.has(channelLetters) && e.has(setClass+deleteClass) }
+func (e Events) enabled() bool {
+	return e.has(channelLetters) && e.has(setClass+deleteClass+expiryClass)
+}
 
 // eventPrefix begins the channels of all notifications.
 const eventPrefix = "__key"
@@ -77,7 +77,10 @@ type changedKey struct {
 // messagesFor returns the notifications for a change.
 func (e Events) messagesFor(change api.Change) (messages []*Message) {
 	event, class := "set", setClass
-	if change.Deleted {
+	switch {
+	case change.Expired:
+		event, class = "expired", expiryClass
+	case change.Deleted:
 		event, class = "del", deleteClass
 	}
 	if !e.has(class) {

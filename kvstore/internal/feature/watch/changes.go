@@ -228,6 +228,7 @@ func (a *changesAnswer) add(entry partition.Entry, wanted *prefixes) (size int, 
 			Database: database,
 			Key:      bytes.Clone(key),
 			Deleted:  e.Kind == effect.Delete,
+			Expired:  e.Expired,
 			Version:  command.Version(e.VersionIn(a.To)),
 		}
 		if e.Type.IsCollection() {

@@ -11,7 +11,8 @@
 //
 // with numbers as minimal unsigned varints; a [Delete] has no value. Since protocol 2,
 // the highest bit of the kind marks an effect with a version of its own. Since
-// protocol 3, the three bits below it have the type of the value. Every
+// protocol 3, the three bits below it have the type of the value, and the
+// next one marks the deletion of an expired value. Every
 // [Entry] has exactly one encoding, hence equal entries are equal bytes on all
 // replicas.
 package effect
@@ -39,10 +40,11 @@ const (
 // hasVersion is added to the kind in the encoding of an effect with a Version.
 const hasVersion = 0x80
 
-// The encoding of a kind has the Type above kindBits.
+// The encoding of a kind also has the bit isExpired, and the Type from typeShift on.
 const (
-	kindBits = 4
-	kindMask = 1<<kindBits - 1
+	isExpired = 0x08
+	kindMask  = isExpired - 1
+	typeShift = 4
 )
 
 func (k Kind) String() string {
@@ -58,8 +60,10 @@ func (k Kind) String() string {
 
 // Effect is one effect. Key is never empty; Type, Value and Expires belong to a [Set].
 type Effect struct {
-	Kind       Kind
-	Type       valuetype.Type
+	Kind Kind
+	Type valuetype.Type
+	// Expired is set for a [Delete] of a value that has expired.
+	Expired    bool
 	Key, Value []byte
 	// Expires is the time on the partition's clock, in milliseconds, from which
 	// on the value reads as absent. 0 means never.
@@ -110,7 +114,10 @@ func Append(dst []byte, e Entry) []byte {
 		if len(o.Key) == 0 || (o.Kind != Set && o.Kind != Delete) {
 			panic(fmt.Sprintf("effect: cannot encode %v of a key of %d bytes", o.Kind, len(o.Key)))
 		}
-		kind := byte(o.Kind) | byte(o.Type)<<kindBits
+		kind := byte(o.Kind) | byte(o.Type)<<typeShift
+		if o.Expired {
+			kind |= isExpired
+		}
 		if o.versioned() {
 			kind |= hasVersion
 		}
@@ -209,8 +216,9 @@ var (
 // next splits the first effect off b, which must not be empty.
 func next(b []byte) (o Effect, rest []byte, err error) {
 	o.Kind = Kind(b[0] & kindMask)
-	o.Type = valuetype.Type((b[0] &^ hasVersion) >> kindBits)
-	isSet := o.Kind == Set && o.Type.Valid()
+	o.Type = valuetype.Type((b[0] &^ hasVersion) >> typeShift)
+	o.Expired = b[0]&isExpired != 0
+	isSet := o.Kind == Set && !o.Expired && o.Type.Valid()
 	isDelete := o.Kind == Delete && o.Type == valuetype.String
 	if !isSet && !isDelete {
 		return Effect{}, nil, errKind
