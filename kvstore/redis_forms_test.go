@@ -34,8 +34,8 @@ var families = map[string]family{
 		add: "RPUSH", element: "member", others: "hash set zset stream string",
 		forms: `LPUSH key member,RPUSH key member member,LPUSH key members,RPUSH key members,LPUSHX key member member,RPUSHX key member,` +
 			`LPOP key,RPOP key,LPOP key count,RPOP key count,LLEN key,LINDEX key position,LSET key position member,LRANGE key position position,` +
-			`LTRIM key position position,LTRIM key 1 -2,LINSERT key side member member,LREM key sample member,LPOS key member,LPOS key member RANK sample,` +
-			`LPOS key member COUNT count MAXLEN count,LPOS key member RANK sample COUNT count,LMOVE key key end end,RPOPLPUSH key key,` +
+			`LTRIM key position position,LTRIM key 1 -2,LINSERT key side member member,LREM key sample member,LPOS key member,LPOS key member RANK rank,` +
+			`LPOS key member COUNT count MAXLEN count,LPOS key member RANK rank COUNT count,LMOVE key key end end,RPOPLPUSH key key,` +
 			`LMPOP numkeys key key end,LMPOP numkeys key key end COUNT count`,
 		blocking: `BLPOP key key timeout,BRPOP key timeout,BLMOVE key key end end timeout,BRPOPLPUSH key key timeout,BLMPOP timeout numkeys key key end COUNT count`,
 	},
@@ -194,6 +194,8 @@ func (e *episode) choices(placeholder string) (usual, odd []string) {
 		return []string{near, "0", "1", "2", "3", "70"}, slices.Concat(oddIntegers, []string{"-1"})
 	case "sample":
 		return []string{near, "0", "1", "2", "-1", "-2", "-70"}, oddIntegers
+	case "rank": // the lowest integer overflows in Redis 7.0
+		return []string{"1", "2", "3", "-1", "-2"}, []string{"0", "x", "", "9223372036854775807", "-9223372036854775807"}
 	case "score":
 		return []string{near, near, near, "-" + near, near + ".1", "0", "1", "1", "1e17", "-inf", "inf"}, slices.Concat(oddIntegers, oddFloats)
 	case "bound":

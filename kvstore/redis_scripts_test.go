@@ -207,7 +207,8 @@ func (a *author) commands(n, conn int, forms []string) (script []step) {
 			args := a.fill(s.args)
 			switch a.IntN(8 * a.oddity) {
 			case 0:
-				if !slices.Contains(s.args, "all") {
+				// Redis counts the arguments of a subcommand before it runs, and the store's XINFO when it runs.
+				if !slices.Contains(s.args, "all") && s.name() != "xinfo" {
 					args = args[:1+a.IntN(len(args))]
 				}
 			case 1:
