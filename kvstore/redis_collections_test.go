@@ -12,7 +12,7 @@ import (
 )
 
 // Random commands on collections get the same replies from three nodes as from Redis, and leave the
-// same data. Each family meets each layout, or more often with a higher -rounds.
+// same data. Each 3000 of -rounds make a pass over the families and their layouts.
 func TestCollectionsAgainstRedis(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
@@ -23,12 +23,16 @@ func TestCollectionsAgainstRedis(t *testing.T) {
 		"zset-max-listpack-entries 9999 zset-max-listpack-value 99999 hz 500"))
 
 	t.Logf("to repeat: -seed %d -rounds %d", *fuzzSeed, *fuzzRounds)
-	a := &author{Rand: rand.New(rand.NewPCG(*fuzzSeed, 1))}
-	for range max(1, *fuzzRounds/3000) {
+	episodes := uint64(0)
+	for pass := range max(1, *fuzzRounds/3000) {
 		for _, name := range slices.Sorted(maps.Keys(families)) {
-			for _, l := range layouts {
-				if c.failures < 10 && (name != "string" || l.elements < 10) {
-					c.playEpisode(newEpisode(a, families[name], l))
+			for _, l := range layoutsOf(name, pass) {
+				// Each has its own numbers, because chance in Redis decides when an episode ends.
+				episodes++
+				a := &author{Rand: rand.New(rand.NewPCG(*fuzzSeed, episodes))}
+				c.playEpisode(newEpisode(a, families[name], l))
+				if c.failures >= 10 {
+					return
 				}
 			}
 		}
@@ -117,6 +121,7 @@ var exactScripts = []string{
 	"BLPOP {a}k inf;BLPOP {a}k 1e100;BLPOP {a}k -inf;XREAD BLOCK -1 STREAMS {a}k 0",
 	"XADD {a}k 99999999999999-18446744073709551615 f v;XADD {a}k * f v;XADD {a}k * f v;XTRIM {a}k MAXLEN ~ 0;XLEN {a}k;TYPE {a}k",
 	"XADD {a}k MAXLEN 0 0-* f v;EXISTS {a}k;XREAD GROUP g c STREAMS {a}k 0;XREAD NOACK STREAMS {a}k 0;XINFO NOPE {a}k;XINFO STREAM",
+	"XADD {a}k 5 f v;XDEL {a}k 5;XSETID {a}k 3;XADD {a}k 4 f v;XSETID {a}k 3;XRANGE {a}k - +",
 	"SET {a}k HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\x7f\xff\x00;PFCOUNT {a}k;PFMERGE {b}k {a}k;SET {a}k HYLL;PFADD {a}k a",
 	"COMMAND GETKEYS ZUNIONSTORE d 2 a b WEIGHTS 1 2;COMMAND GETKEYS XREAD COUNT 1 STREAMS a b 0 0;COMMAND GETKEYS BLMPOP 0 2 a b LEFT;" +
 		"COMMAND GETKEYS BLPOP a b 0;COMMAND GETKEYS SINTERCARD 1 a LIMIT 1;COMMAND GETKEYS XINFO STREAM a",

@@ -184,6 +184,13 @@ var differences = []difference{{
 		return x.is("exec") && x.theirs.isNil() && x.uses(func(arg string) bool { return arg == "PFCOUNT" })
 	},
 }, {
+	doc:     "**`WATCH` of a stream** notices `XSETID`, which Redis 7.0 overlooks.",
+	example: "DEL {a}k;XADD {a}k 1 f v;WATCH {a}k;XSETID {a}k 2;MULTI;EXEC;DEL {a}k",
+	effect:  otherData,
+	excuses: func(x exchange) bool {
+		return x.is("exec") && x.ours.isNil() && x.uses(func(arg string) bool { return arg == "XSETID" })
+	},
+}, {
 	doc:     "**Cluster mode** is always on, with 16 [databases](../use/databases.md). `CLUSTER` works on a single node too.",
 	example: "CLUSTER MYID",
 	excuses: func(x exchange) bool {

@@ -122,14 +122,27 @@ type layout struct{ elements, width int }
 // layouts are around the sizes at which a collection changes its shape. An episode varies the number a little.
 var layouts = []layout{
 	{3, 0},
-	{64, 0},   // the entries of a leaf
-	{9, 100},  // the bytes of a leaf
-	{2, 1990}, // the bytes of a head, for a hash and a sorted set
-	{2, 4090}, // and for the other types
-	{200, 0},  // two levels
-	{97, 300}, // the children of a node
-	{150, 500},
-	{2048, 0}, // three levels of full leaves, and a removal that copies the rest
+	{64, 0},    // the entries of a leaf
+	{9, 100},   // the bytes of a leaf
+	{2, 1990},  // the bytes of a head, for a hash and a sorted set
+	{2, 4090},  // and for the other types
+	{200, 0},   // two levels
+	{97, 300},  // the children of a node
+	{150, 500}, // three levels
+	{2048, 0},  // three levels of full leaves, and a removal that copies the rest
+}
+
+// layoutsOf returns the layouts of a family. The first pass is the only one by default, and leaves the
+// slowest layout to lists.
+func layoutsOf(family string, pass int) []layout {
+	switch {
+	case family == "string", family == "sketch":
+		return layouts[:2]
+	case pass == 0 && family != "list":
+		return layouts[:len(layouts)-1]
+	default:
+		return layouts
+	}
 }
 
 // episode writes scripts for a few keys, most of which have one type and size.

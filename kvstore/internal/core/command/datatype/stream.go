@@ -238,8 +238,6 @@ func XSetID(tx Tx, a args) (reply, error) {
 	}
 	state := s.State()
 	switch {
-	case wanted.LastID.Compare(state.MaxDeletedID) < 0:
-		return reply{}, arg.Refuse("The ID specified in XSETID is smaller than current max_deleted_entry_id")
 	case s.CountBelow(wanted.LastID, true) < s.Len():
 		return reply{}, arg.Refuse("The ID specified in XSETID is smaller than the target stream top item")
 	case hasAdded && wanted.Added < uint64(s.Len()):
