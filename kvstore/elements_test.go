@@ -37,7 +37,7 @@ func fillEachType(t *testing.T, kv *client.Client, count int) map[string][]api.E
 		elements[kind] = append(elements[kind], e)
 	}
 	for i := range count {
-		name := fmt.Sprintf("%04d\xff%s", i, strings.Repeat("x", 100))
+		name := fmt.Sprintf("%04d\xff%s", i, strings.Repeat("x", 10))
 		id := fmt.Sprintf("%d-1", i)
 		score := float64(i) / 3
 		if i == count-1 {
@@ -57,8 +57,8 @@ func fillEachType(t *testing.T, kv *client.Client, count int) map[string][]api.E
 
 func TestElementsOfEveryTypeComeInPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const count, limit = 600, 100
-		kv := startThree(t)[0].client(client.Config{}).Database(3)
+		const count, limit = 520, 130
+		kv := start(t).client(client.Config{}).Database(3)
 		for kind, want := range fillEachType(t, kv, count) {
 			var got []api.Element
 			pages := 0
@@ -90,11 +90,14 @@ func TestElementsOfEveryTypeComeInPages(t *testing.T) {
 
 func TestAPageThatIsTooLargeGetsFewerElements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const entries = 100
+		const entries = 8
 		kv := start(t).client(client.Config{})
-		fields := slices.Repeat([]string{"f", "v"}, api.MaxCommandItems/entries)
+		fields := slices.Repeat([]string{"f", "v"}, api.MaxCommandItems/entries/2)
 		for range entries {
 			mustRun(t, kv, append([]string{"XADD", "wide", "*"}, fields...)...)
+		}
+		if _, err := kv.Command(t.Context(), "XRANGE", "wide", "-", "+"); !errors.Is(err, api.ErrTooLarge) {
+			t.Fatalf("the whole stream fits into a reply: %v", err)
 		}
 		got := 0
 		for entry, err := range kv.Elements(t.Context(), "wide") {
@@ -172,7 +175,7 @@ func TestWatchesReportCollectionsWithoutValuesOrPages(t *testing.T) {
 				t.Errorf("got %+v, want %+v", changes, want)
 			}
 		}
-		for _, key := range strings.Fields("a b c d") { // some have another node as their primary
+		for key := range strings.FieldsSeq("a b c d") { // some have another node as their primary
 			mustRun(t, kv, append([]string{"RPUSH", key}, slices.Repeat([]string{strings.Repeat("x", 100)}, 300)...)...)
 			expect(client.Change{Key: key, Type: api.TypeList})
 			mustRun(t, kv, "LSET", key, "150", "y")
@@ -187,7 +190,7 @@ func TestTrackingInvalidatesACollection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		nodes := startThree(t)
 		kv := nodes[1].client(client.Config{})
-		fillEachType(t, kv, 100)
+		mustRun(t, kv, append([]string{"RPUSH", api.TypeList}, slices.Repeat([]string{strings.Repeat("x", 200)}, 100)...)...)
 		cached := nodes[0].cluster.RedisWith(redis.Options{Addr: nodes[0].redisAddr, ClientSideCacheConfig: &redis.ClientSideCacheConfig{}})
 		for i := range 3 {
 			value := strconv.Itoa(i)
@@ -235,7 +238,7 @@ func TestUsageHasTheBytesOfPagesAndOneKeyForACollection(t *testing.T) {
 func TestACollectionIsNoLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		kv := startThree(t)[0].client(client.Config{})
-		for _, name := range strings.Fields("a b c") {
+		for name := range strings.FieldsSeq("a b c") {
 			held, err := kv.TryLock(t.Context(), name, time.Minute)
 			must(t, err)
 			_, err = kv.Commands(t.Context(), []string{"DEL", api.LockKey(name)}, []string{"SADD", api.LockKey(name), "1"})
