@@ -27,7 +27,7 @@ func (t *tree) write(p place, e entry) (added bool) {
 	}
 	t.c.changed = true
 	added, item := t.writeBelow(t.root, p, e)
-	for t.root.needsSplit() || t.root.isLeaf() && t.root.size() > maxRootBytes {
+	for t.outgrowsRoot() {
 		old := t.root
 		old.dirty = true
 		old.stored = nil
@@ -35,6 +35,15 @@ func (t *tree) write(p place, e entry) (added bool) {
 		item = split(t.root, 0, item)
 	}
 	return added
+}
+
+// outgrowsRoot reports whether the items of the root must move to pages.
+func (t *tree) outgrowsRoot() bool {
+	root := t.root
+	if !root.isLeaf() {
+		return root.needsSplit()
+	}
+	return root.needsSplit() && root.fill() > maxInlineFill || root.size() > maxRootBytes
 }
 
 // writeBelow writes an entry to a subtree. It returns the item of the node that has received it.

@@ -264,7 +264,7 @@ func TestAQueueCostsLittleAtAnyLength(t *testing.T) {
 			t.Fatalf("a push and a pop read %d pages and write %d bytes", s.reads, s.written)
 		}
 	}
-	if len(s.pages) > full+10 || full > 100_000/9 {
+	if len(s.pages) > full+10 || full > 100_000/4 {
 		t.Errorf("the queue had %d pages, and has %d", full, len(s.pages))
 	}
 	s.do(func(c *Collection) { List{c}.Keep(5, 8) })

@@ -7,11 +7,14 @@ import (
 	"slices"
 )
 
-// Every write logs the nodes on its path, so they are small. Readers do not depend on these limits.
+// Every write logs the nodes on its path, and one log entry must hold those of many. So they are small.
+// Readers do not depend on these limits.
 const (
-	maxEntries   = 64
+	maxEntries   = 32
 	maxChildren  = 32
-	maxNodeBytes = 1 << 10
+	maxNodeBytes = 512
+	// maxInlineFill lets a collection without pages have twice these limits.
+	maxInlineFill = 200
 	// maxRootBytes keeps a large entry out of the head.
 	maxRootBytes = 4 << 10
 	// minSplitChildren lets a node with long keys stay above maxNodeBytes, so that the tree still branches.

@@ -131,10 +131,11 @@ const maxReceipt = 1 << 10
 
 // deliver implements [Deliver].
 func deliver(tx *Tx, args message.Args) (message.Reply, error) {
-	if receipt := tx.Get(args[2]); receipt.Found {
-		return message.Value(receipt.Data), nil
+	receipt, err := tx.getString(args[2])
+	if receipt.Found {
+		return message.Value(receipt.Data), err
 	}
-	_, err := tx.invoke(args[1], Invocation{Timer: string(args[3])})
+	_, err = tx.invoke(args[1], Invocation{Timer: string(args[3])})
 	if errors.Is(err, api.ErrUnavailable) {
 		return message.Reply{}, err
 	}

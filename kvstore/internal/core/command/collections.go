@@ -247,9 +247,9 @@ func (tx *Tx) loadPage(head, key []byte, id collection.PageID, hint *collection.
 
 // writePage records the write of a page or a marker, in place of any earlier one. No client sees their versions.
 func (tx *Tx) writePage(write effect.Effect) {
-	tx.written += cost(write)
+	tx.written += pageCost(write)
 	if i, written := tx.pageEffects[string(write.Key)]; written {
-		tx.written -= cost(tx.effects[i])
+		tx.written -= pageCost(tx.effects[i])
 		tx.effects[i] = write
 		return
 	}

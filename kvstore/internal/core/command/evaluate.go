@@ -207,5 +207,5 @@ func errEntry(size int) error {
 
 func errEntryWithAnswer(size int) error {
 	return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes with the answer that is stored for its request ID, "+
-		"at most %d are allowed: use smaller batches, and head in place of get", size, maxEntry)
+		"at most %d are allowed: use smaller batches, and head in place of get, or take fewer elements", size, maxEntry)
 }

@@ -90,7 +90,7 @@ const maxLoaded = 4 * api.MaxAnswerBytes
 //   - A Tx changes nothing but itself. Applying its effects in order gives the state that it shows.
 //   - It asks the source for a key once, and a second time only for a value that it had left unread.
 //   - Each effect in expired is in effects too. A refused request has only those.
-//   - written is the sum of [cost] over the effects.
+//   - written is the sum of [cost] or [pageCost] over the effects.
 type Tx struct {
 	// plan is what is evaluated. It is nil in the transaction of a script.
 	plan    *Plan
@@ -305,6 +305,9 @@ func (tx *Tx) write(e *entry, change effect.Effect) {
 
 // cost returns the size with which an effect counts against [maxEntry]. It is more than the storage counts.
 func cost(e effect.Effect) int { return 2*len(e.Key) + len(e.Value) + 96 }
+
+// pageCost is like cost for a page or a marker. It is tighter, because one command may write thousands.
+func pageCost(e effect.Effect) int { return max(96, len(e.Key)+len(e.Value)+64) }
 
 func errLoaded() *api.Error {
 	return api.Errorf(api.CodeTooLarge, "commands: the current values of the keys have more than %d bytes in total: use smaller batches", maxLoaded)
