@@ -159,12 +159,6 @@ var differences = []difference{{
 		return x.is("xtrim") && slices.Contains(x.args, "~") && x.ours.raw[0] == ':' && x.theirs.raw[0] == ':'
 	},
 }, {
-	doc:     "**`XREAD`** outside a transaction reports an invalid ID before a key of the wrong type.",
-	example: "SET {a}k x;XREAD STREAMS {a}k x",
-	excuses: func(x exchange) bool {
-		return x.is("xread") && x.refused("ERR") && strings.Contains(x.ours.text, " ID ") && strings.HasPrefix(x.theirs.raw, "-WRONGTYPE")
-	},
-}, {
 	doc:     "**`XINFO STREAM`** reports 0 for `radix-tree-keys` and `radix-tree-nodes`.",
 	example: "DEL {a}k;XADD {a}k 1 f v;XINFO STREAM {a}k;DEL {a}k",
 	excuses: func(x exchange) bool {

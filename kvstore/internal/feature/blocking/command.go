@@ -47,32 +47,29 @@ func MayWait(name string) bool {
 	return found
 }
 
-// Parse returns a command of which MayWait is true, or nil if its arguments do not ask it to wait. The
-// command keeps the arguments.
-func Parse(args message.Args) (*Command, error) {
-	if err := check(args); err != nil {
-		return nil, err
+// Parse returns a command of which MayWait is true, and keeps its arguments. It returns nil if they do not
+// ask it to wait, or are invalid. The row of the command then gives the answer.
+func Parse(args message.Args) *Command {
+	if !isValid(args) {
+		return nil
 	}
 	f := forms[command.Lookup(args[0]).Name]
 	c := &Command{args: args, kind: f.kind}
 	if err := f.parse(c); err != nil || c.keys == nil {
-		return nil, err
+		return nil
 	}
-	return c, nil
+	return c
 }
 
-// check returns the error of a command's arguments. It runs the command as if no key existed.
-func check(args message.Args) error {
+// isValid checks the arguments of a command. It runs the command as if no key existed.
+func isValid(args message.Args) bool {
 	var plan command.Plan
 	if err := plan.Parse(message.Request{Commands: []message.Args{args}}, nil); err != nil {
-		return err
+		return false
 	}
 	now := command.Time{DayOffset: time.Now().UnixMilli()}
 	outcome, err := new(command.Tx).Evaluate(&plan, now, noKeys{}, nil)
-	if outcome.Refused != nil {
-		return outcome.Refused
-	}
-	return err
+	return err == nil && outcome.Refused == nil
 }
 
 // noKeys is an empty [command.Source].

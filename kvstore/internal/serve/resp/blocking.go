@@ -14,10 +14,7 @@ import (
 
 // block executes a command that may wait, outside a transaction.
 func (c *client) block(cmd *row, a args) (reply, error) {
-	waiting, err := blocking.Parse(clone(a))
-	if err != nil {
-		return reply{}, err
-	}
+	waiting := blocking.Parse(clone(a))
 	if waiting == nil {
 		return reply{}, c.submitAlone(cmd, a)
 	}
