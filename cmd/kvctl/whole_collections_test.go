@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -15,6 +16,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/johannesboyne/gofakes3"
+	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -222,6 +226,45 @@ func TestInterruptedImportLeavesNoPartOfACollection(t *testing.T) {
 	})
 }
 
+// The bucket refuses one upload in each run, also while the collection is assembled.
+func TestInterruptedBackupOfCollectionsContinues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster := kvtest.New(t, singleNode(1))
+		c := cluster.Client()
+		runCommands(t, c, withElements("RPUSH jobs", 200, "#"))
+		want := contentOf(t, c)
+
+		var uploadsLeft atomic.Int64
+		bucket := gofakes3.New(s3mem.New(), gofakes3.WithAutoBucket(true)).Server()
+		server := newServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.Method == http.MethodPut && uploadsLeft.Add(-1) < 0 {
+				refuseAsS3(w, http.StatusForbidden, "AccessDenied")
+				return
+			}
+			bucket.ServeHTTP(w, r)
+		}))
+		server.Start()
+		o := operatorOf(t, cluster, "AWS_ENDPOINT_URL="+server.URL, "AWS_ACCESS_KEY_ID=test", "AWS_SECRET_ACCESS_KEY=secret", "AWS_EC2_METADATA_DISABLED=true")
+
+		for allowed := int64(2); ; allowed++ {
+			place := fmt.Sprint("s3://backups/", allowed)
+			uploadsLeft.Store(allowed)
+			if o.try(t.Context(), "", "backup", place).code == exitOK {
+				if allowed < 5 {
+					t.Errorf("the backup took only %d uploads", allowed)
+				}
+				return
+			}
+			o.refused("the backup was interrupted", "backup", "verify", place)
+			uploadsLeft.Store(100)
+			o.run("backup", place, "--continue")
+			deleteEverything(t, c)
+			o.run("restore", place)
+			wantContent(t, place, c, want)
+		}
+	})
+}
+
 // Jobs move between queues in different partitions, so each is in exactly one at any cut.
 func TestBackupAndExportHaveEachJobOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -282,7 +325,16 @@ func TestScansShowTheTypeOfACollectionAndNoValue(t *testing.T) {
 				t.Errorf("%s: %d %s", query, status, answer)
 			}
 		}
-		// An earlier release makes a backup with this request.
+		// An earlier release makes a backup with these requests.
+		_, answer := o.request(http.MethodPost, api.PathChanges, `{"logs":[{"partition":0}]}`)
+		var ends api.ChangesAnswer
+		must(t, "read the end of the log", json.Unmarshal([]byte(answer), &ends))
+		runCommands(t, cluster.Client(), []string{"LPOP", "jobs"})
+		body, err := json.Marshal(api.ChangesRequest{Logs: []api.LogRange{{After: ends.Logs[0].Reached}}})
+		must(t, "encode", err)
+		if status, answer := o.request(http.MethodPost, api.PathChanges, string(body)); status != http.StatusConflict {
+			t.Errorf("%d %s", status, answer)
+		}
 		if status, answer := o.request(http.MethodGet, api.PathScan+"?partition=0", ""); status != http.StatusConflict {
 			t.Errorf("%d %s", status, answer)
 		}

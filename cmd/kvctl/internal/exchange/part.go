@@ -97,6 +97,9 @@ func (r *row) part(content []byte) (*bulk.Part, error) {
 	p.Length, errLength = r.count("length", length)
 	if r.hasElements() {
 		p.Elements, errElements = r.elements(kind)
+		if kind == valuetype.Stream {
+			slices.SortStableFunc(p.Elements, compareIDs) // many programs reorder the members of an object
+		}
 		p.Offset = max(p.Offset, 0) // a line without one begins its collection
 	} else {
 		p.Elements, errElements = r.element(kind, content)
@@ -108,6 +111,13 @@ func (r *row) part(content []byte) (*bulk.Part, error) {
 		return nil, fmt.Errorf("a %s cannot be empty: add an element, or remove the row", kind)
 	}
 	return p, nil
+}
+
+// compareIDs orders the entries of a stream. An invalid ID is refused later.
+func compareIDs(a, b collection.Element) int {
+	first, _ := collection.ParseStreamID(string(a[0]))
+	second, _ := collection.ParseStreamID(string(b[0]))
+	return first.Compare(second)
 }
 
 // checkUnused refuses a cell that would be lost, because the type has no use for it.
