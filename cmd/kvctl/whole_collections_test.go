@@ -82,7 +82,7 @@ func contentOf(t *testing.T, c *client.Client) map[string]string {
 	content := map[string]string{}
 	for item, err := range c.Scan(t.Context(), "", client.ScanOptions{AllDatabases: true}) {
 		must(t, "scan", err)
-		text := fmt.Sprint(item.Type, item.Data, item.TTL.Round(10*time.Minute))
+		text := fmt.Sprint(item.Type, string(item.Data), item.TTL.Round(10*time.Minute))
 		read := func(command string, options ...string) api.Reply {
 			return runCommands(t, c.Database(item.Database), append([]string{command, item.Key}, options...))[0]
 		}
@@ -201,11 +201,11 @@ func TestInterruptedImportLeavesNoPartOfACollection(t *testing.T) {
 		delayClients(cluster)
 		o, c := operatorOf(t, cluster), cluster.Client()
 		runCommands(t, c, []string{"RPUSH", "jobs", "old"})
-		const length = 3000
+		const length = severalParts
 		rows := "key,type,content\n" + strings.Repeat("jobs,list,new\n", length)
 
 		interruptions := 0
-		for limit := 10 * time.Millisecond; ; limit += 15 * time.Millisecond {
+		for limit := 10 * time.Millisecond; ; limit += 5 * time.Millisecond {
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
 			got := o.try(ctx, rows, "import", "-", "--overwrite")
 			cancel()

@@ -82,7 +82,10 @@ func TestNewerSnapshotBringsTheCollectionsThatWereWaiting(t *testing.T) {
 	done := progress{waiting: map[string]bool{}}
 	keys := ""
 	for _, snapshot := range []Records{sequenceOf(first, api.ErrSnapshotGone), sequenceOf(second, nil)} {
-		for r := range Assemble(done.remaining(snapshot)) {
+		for r, err := range Assemble(done.remaining(snapshot)) {
+			if err != nil && !errors.Is(err, api.ErrSnapshotGone) {
+				t.Fatal(err)
+			}
 			keys += r.Key
 		}
 	}

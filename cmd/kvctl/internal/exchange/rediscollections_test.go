@@ -106,7 +106,7 @@ func TestRedisCollectionThatChangesIsWholeOrAbsent(t *testing.T) {
 			c.Del(t.Context(), r.Key)
 		} else if pops > 0 {
 			pops--
-			c.RPopLPush(t.Context(), r.Key, r.Key)
+			c.LMove(t.Context(), r.Key, r.Key, "right", "left")
 		}
 	}
 	keys, _, err := gatherRedis(t, c, meddle)
