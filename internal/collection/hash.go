@@ -60,10 +60,7 @@ func (h Hash) Delete(name []byte) bool {
 func (h Hash) All() iter.Seq[Field] { return elements(h.trees[0].walk(0, h.Len(), false), fieldOf) }
 
 // At returns the field at a position in that order. It must be below Len.
-func (h Hash) At(position int) Field {
-	e, _ := h.trees[0].at(position)
-	return fieldOf(e)
-}
+func (h Hash) At(position int) Field { return fieldOf(h.trees[0].at(position)) }
 
 // Scan returns about count fields from a cursor on, and the next cursor. The first and the last are 0.
 // A scan returns each field exactly once that exists all the time.

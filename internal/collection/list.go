@@ -7,10 +7,7 @@ import "iter"
 type List struct{ *Collection }
 
 // At returns the element at a position below Len.
-func (l List) At(position int) []byte {
-	e, _ := l.trees[0].at(position)
-	return e.value
-}
+func (l List) At(position int) []byte { return l.trees[0].at(position).value }
 
 // Insert adds an element before a position. Len stands for the end.
 func (l List) Insert(position int, element []byte) {

@@ -35,10 +35,7 @@ func (s Set) Remove(member []byte) bool {
 func (s Set) All() iter.Seq[[]byte] { return elements(s.trees[0].walk(0, s.Len(), false), memberOf) }
 
 // At returns the member at a position in that order. It must be below Len.
-func (s Set) At(position int) []byte {
-	e, _ := s.trees[0].at(position)
-	return memberOf(e)
-}
+func (s Set) At(position int) []byte { return memberOf(s.trees[0].at(position)) }
 
 // Scan is like [Hash.Scan].
 func (s Set) Scan(cursor uint64, count int) (page [][]byte, next uint64) {

@@ -175,10 +175,7 @@ func (z SortedSet) CountBefore(member []byte, orEqual bool) int {
 }
 
 // At returns the element with a rank below Len.
-func (z SortedSet) At(rank int) Scored {
-	e, _ := z.byScore().at(rank)
-	return fromScoreEntry(e)
-}
+func (z SortedSet) At(rank int) Scored { return fromScoreEntry(z.byScore().at(rank)) }
 
 // Range yields the elements of a range. The caller must not change the set meanwhile.
 func (z SortedSet) Range(from, to int, reverse bool) iter.Seq[Scored] {

@@ -69,8 +69,8 @@ func (t *tree) find(key []byte) (position int, value []byte, found bool) {
 	return position + i, value, found
 }
 
-// at returns the entry at a position, which must exist. It returns false after a failure.
-func (t *tree) at(position int) (entry, bool) {
+// at returns the entry at a position, which must exist. It is empty after a failure.
+func (t *tree) at(position int) entry {
 	n := t.root
 	for n != nil && !n.isLeaf() {
 		i, within := n.childAt(position)
@@ -78,9 +78,9 @@ func (t *tree) at(position int) (entry, bool) {
 		position = within
 	}
 	if t.c.err != nil {
-		return entry{}, false
+		return entry{}
 	}
-	return n.entries[position], true
+	return n.entries[position]
 }
 
 // walk yields the entries of a range with their positions. It keeps no pages in memory. The caller
