@@ -2,6 +2,7 @@ package virtual
 
 import (
 	"context"
+	"math/rand/v2"
 
 	"github.com/redis/go-redis/v9"
 
@@ -15,8 +16,9 @@ func startQueues(c *campaign) {
 		nodes = append(nodes, c.newRedis(id))
 	}
 	load := jobs.New("queues/", func() []*redis.Client { return nodes })
-	for _, step := range load.Steps() {
-		c.repeat(step)
+	for i, step := range load.Steps() {
+		// These take no number from the campaign, so the faults of a seed do not depend on the queues.
+		c.repeatWith(rand.New(rand.NewPCG(c.seed, uint64(i+1))), step)
 	}
 	c.finally(func(ctx context.Context) {
 		// The first members may all have left.

@@ -31,7 +31,11 @@ func (c *campaign) newRNG() *rand.Rand { return rand.New(rand.NewPCG(c.seed, c.r
 // repeat runs a step of a client again and again, at the pace of the pulse. A step that is under
 // way when the load ends goes on.
 func (c *campaign) repeat(step func(ctx context.Context, rng *rand.Rand)) {
-	rng := c.newRNG()
+	c.repeatWith(c.newRNG(), step)
+}
+
+// repeatWith is like repeat for a client that has its own random numbers.
+func (c *campaign) repeatWith(rng *rand.Rand, step func(ctx context.Context, rng *rand.Rand)) {
 	c.workers.Go(func() {
 		for {
 			c.pulse.pause(c.loading, rng)
