@@ -29,7 +29,7 @@ build: ## build kvnode, kvctl and loadtest into bin/
 demo: build ## kill a node of a cluster under load, and check that no write is lost (half a minute)
 	bin/loadtest demo
 
-demo-queues: build ## run 10,000 jobs of Sidekiq while a primary is killed, here and on Redis, and count the lost ones (three minutes)
+demo-queues: build ## run 10,000 jobs of Sidekiq while a primary is killed, here and on Redis, and count the lost ones (a few minutes)
 	bin/loadtest demo-queues $(FLAGS)
 
 cluster: build ## run a three-node cluster in the foreground
