@@ -54,7 +54,7 @@ func (t *tree) writeBelow(n *node, p place, e entry) (added bool, item int) {
 	var i int
 	var wanted Hint
 	if p.byKey {
-		i = n.childFor(e.key)
+		i = t.childFor(n, e.key)
 		wanted = forKey(e.key)
 	} else {
 		last := min(p.position, n.count()-1)
@@ -213,9 +213,14 @@ func (t *tree) mergeIfSmall(parent, small *node) {
 	parent.children = slices.Delete(parent.children, i+1, i+2)
 }
 
-// dropSubtree drops the pages of a child. It reads no leaves.
+// dropSubtree drops the pages of a child. It reads no leaves, and leaves a large subtree to the caller. So
+// the removal of a range takes the same time at any length.
 func (t *tree) dropSubtree(parent *node, i int) {
 	if t.c.replaced {
+		return
+	}
+	if child := &parent.children[i]; parent.height > 1 && child.node == nil && child.count > maxChildren {
+		t.c.cut = append(t.c.cut, child.page)
 		return
 	}
 	t.dropPage(parent.children[i].page)
@@ -232,12 +237,8 @@ func (t *tree) dropSubtree(parent *node, i int) {
 }
 
 func (t *tree) dropPage(number uint64) {
-	if number == 0 || t.c.replaced {
-		return
-	}
-	t.c.dropped = append(t.c.dropped, number)
-	if len(t.c.dropped) > maxDroppedPages {
-		t.c.fail(ErrLargeChange)
+	if number != 0 {
+		t.c.dropped = append(t.c.dropped, number)
 	}
 }
 

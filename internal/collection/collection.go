@@ -18,11 +18,11 @@ import (
 )
 
 const (
-	// MaxElementBytes limits an element, together with its field.
-	MaxElementBytes = 1 << 20
-	// maxCopiedBytes and maxDroppedPages end an operation early that no log entry could hold.
-	maxCopiedBytes  = 2 << 20
-	maxDroppedPages = 1 << 14
+	// MaxElementBytes limits an element, together with its field. A log entry holds it twice, as a sorted
+	// set and the remembered answer of a move need.
+	MaxElementBytes = 1_000_000
+	// maxCopiedBytes ends a copy early that no log entry could hold.
+	maxCopiedBytes = 2 << 20
 )
 
 var (
@@ -61,8 +61,8 @@ type Collection struct {
 	counters []uint64
 	trees    []tree
 
-	// dropped are the stored pages that have left the trees.
-	dropped []uint64
+	// dropped are the stored pages that have left the trees, and cut those that have left with all below them.
+	dropped, cut []uint64
 	// replaced is set if all stored pages are given up, so that none needs to be dropped.
 	replaced bool
 	changed  bool
@@ -151,6 +151,9 @@ type Page struct {
 type Changes struct {
 	Head  []byte
 	Pages []Page
+	// Subtrees are pages that have left the collection with all pages below them. The caller deletes these
+	// at any later time, with [WalkSubtree].
+	Subtrees []PageID
 	// Created is a generation that gets its first pages, and Emptied one whose last pages are deleted
 	// by these changes. Either may be 0.
 	Created, Emptied uint64
@@ -163,6 +166,10 @@ func (c *Collection) Flush(random func() uint64) Changes {
 	if c.replaced {
 		c.generation = 0
 		c.dropped = nil
+		c.cut = nil
+	}
+	for _, number := range c.cut {
+		changes.Subtrees = append(changes.Subtrees, PageID{Generation: c.generation, Number: number})
 	}
 	for _, number := range c.dropped {
 		changes.Pages = append(changes.Pages, Page{ID: PageID{Generation: c.generation, Number: number}})
@@ -233,25 +240,26 @@ func (c *Collection) Detach() {
 	c.changed = true
 }
 
-// manyEntries is the number of entries from which a removal may copy the rest instead.
-const manyEntries = 1024
-
-// keepsFew reports whether it is cheaper to copy the other elements than to remove some.
-func (c *Collection) keepsFew(removed int) bool {
-	return removed >= manyEntries && c.Len()-removed < removed/4
-}
-
-// keep removes the entries of the only tree that are outside a range.
-func (c *Collection) keep(from, to int) {
-	t := &c.trees[0]
-	length := t.len()
-	copies := c.keepsFew(length - (to - from))
-	if copies {
-		c.replaced = true
+// WalkSubtree calls visit for a page and all pages below it, those below first. It reads no leaves, and
+// passes over absent pages. So a walk that deletes them can be interrupted and repeated.
+func WalkSubtree(number uint64, read func(number uint64) ([]byte, error), visit func(number uint64) error) error {
+	data, err := read(number)
+	if err != nil || data == nil {
+		return err
 	}
-	t.remove(to, length)
-	t.remove(0, from)
-	if copies {
-		c.Detach()
+	n := decodePage(data)
+	if n == nil {
+		return ErrDamaged
 	}
+	for _, child := range n.children {
+		if n.height == 1 {
+			err = visit(child.page)
+		} else {
+			err = WalkSubtree(child.page, read, visit)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return visit(number)
 }

@@ -70,6 +70,13 @@ func (s *shelf) do(operation func(*Collection)) {
 			s.pages[page.ID] = page.Data
 		}
 	}
+	for _, root := range changes.Subtrees {
+		at := func(number uint64) PageID { return PageID{Generation: root.Generation, Number: number} }
+		read := func(number uint64) ([]byte, error) { return s.pages[at(number)], nil }
+		if err := WalkSubtree(root.Number, read, func(number uint64) error { delete(s.pages, at(number)); return nil }); err != nil {
+			s.t.Fatal(err)
+		}
+	}
 	if before != Generation(s.head) && before != changes.Emptied {
 		maps.DeleteFunc(s.pages, func(id PageID, _ []byte) bool { return id.Generation == before })
 	}
@@ -96,7 +103,7 @@ func (s *shelf) word(among int) []byte {
 	switch {
 	case n%97 == 0:
 		return fmt.Appendf(nil, "%s%d", strings.Repeat("x", 5000), n)
-	case n%7 == 0:
+	case n%3 == 0:
 		return fmt.Appendf(nil, "%0300d", n)
 	default:
 		return fmt.Append(nil, n)
@@ -267,6 +274,12 @@ func TestAQueueCostsLittleAtAnyLength(t *testing.T) {
 	if len(s.pages) > full+10 || full > 100_000/4 {
 		t.Errorf("the queue had %d pages, and has %d", full, len(s.pages))
 	}
+	s.reads = 0
+	s.do(func(c *Collection) { List{c}.Keep(20_000, 70_000) })
+	if s.reads > 20 {
+		t.Errorf("a trim reads %d pages", s.reads)
+	}
+	s.check()
 	s.do(func(c *Collection) { List{c}.Keep(5, 8) })
 	if len(s.pages) > 0 {
 		t.Errorf("%d pages are left for three jobs", len(s.pages))
@@ -291,6 +304,22 @@ func TestALargeElementIsWrittenOnce(t *testing.T) {
 	c.Detach()
 	if !errors.Is(c.Err(), ErrLargeChange) {
 		t.Errorf("a copy: %v", c.Err())
+	}
+}
+
+func TestLargeMembersThatBeginAlikeKeepTheirOrder(t *testing.T) {
+	s := newShelf(t, valuetype.SortedSet)
+	member := func(i int) []byte { return append(make([]byte, MaxElementBytes-1), byte(i)) }
+	for _, i := range s.random.Perm(10) {
+		s.do(func(c *Collection) { SortedSet{c}.Put(member(i), 1) })
+		if s.written > 2*MaxElementBytes+5000 {
+			t.Fatalf("member %d writes %d bytes", i, s.written)
+		}
+	}
+	for i := range 10 {
+		if rank, found := (SortedSet{s.openWith(s)}).Rank(member(i)); !found || rank != i {
+			t.Errorf("member %d has the rank %d", i, rank)
+		}
 	}
 }
 

@@ -76,7 +76,7 @@ func (h Hint) follow(read func(number uint64) []byte) {
 	first, _ := h.parent.childAt(h.from)
 	last, _ := h.parent.childAt(h.to - 1)
 	if h.byKey {
-		first = h.parent.childFor(h.key)
+		first = h.parent.lastChildFor(h.key)
 		last = first
 	}
 	for step := range last + 1 - first {

@@ -26,11 +26,11 @@ func (l List) Replace(position int, element []byte) {
 // Remove removes a range.
 func (l List) Remove(from, to int) { l.trees[0].remove(from, to) }
 
-// Keep removes all but a range, which must be within the list. If little remains, the list may have
-// any length.
+// Keep removes all but a range, which must be within the list.
 func (l List) Keep(from, to int) {
 	l.changed = true // Redis counts it as a write
-	l.keep(from, to)
+	l.Remove(to, l.Len())
+	l.Remove(0, from)
 }
 
 // Range yields the positions and elements of a range. The caller must not change the list meanwhile.

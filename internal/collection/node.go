@@ -19,6 +19,8 @@ const (
 	maxRootBytes = 4 << 10
 	// minSplitChildren lets a node with long keys stay above maxNodeBytes, so that the tree still branches.
 	minSplitChildren = 4
+	// maxLowBytes keeps inner nodes small if long keys begin alike.
+	maxLowBytes = 256
 )
 
 // entry is an item of a tree. The entries of a list have no keys.
@@ -51,7 +53,7 @@ type child struct {
 	// count is the number of entries in the subtree.
 	count int
 	// low is above the keys of the earlier children, and not above those of this one. It has no meaning
-	// in the first child.
+	// in the first child. With maxLowBytes it may be cut short, and earlier keys may then begin with it too.
 	low []byte
 	// node is nil until the page is read.
 	node *node
@@ -114,13 +116,13 @@ func (n *node) cut(at int) (right *node, low []byte) {
 	return right, low
 }
 
-// separator returns the shortest prefix of a key that is above a lower key.
+// separator returns the shortest prefix of a key that is above a lower key, or its first maxLowBytes.
 func separator(lower, key []byte) []byte {
 	common := 0
 	for common < len(lower) && common < len(key) && lower[common] == key[common] {
 		common++
 	}
-	return key[:min(common+1, len(key))]
+	return key[:min(common+1, len(key), maxLowBytes)]
 }
 
 // absorb appends the items of the next node, from which low separates it.
@@ -138,8 +140,8 @@ func (n *node) search(key []byte) (int, bool) {
 	return slices.BinarySearchFunc(n.entries, key, func(e entry, key []byte) int { return bytes.Compare(e.key, key) })
 }
 
-// childFor returns the child in which a key belongs.
-func (n *node) childFor(key []byte) int {
+// lastChildFor returns the last child in which a key may belong. See [tree.childFor].
+func (n *node) lastChildFor(key []byte) int {
 	compare := func(c child, key []byte) int { return bytes.Compare(c.low, key) }
 	i, equal := slices.BinarySearchFunc(n.children[1:], key, compare)
 	if equal {

@@ -107,7 +107,7 @@ func (z SortedSet) Remove(member []byte) bool {
 
 // RemoveRanks removes a range, which must be within the set. If little remains, it may have any length.
 func (z SortedSet) RemoveRanks(from, to int) {
-	if z.keepsFew(to - from) {
+	if removed := to - from; removed >= manyMembers && z.Len()-removed < removed/2 {
 		z.rebuildWithout(from, to)
 		return
 	}
@@ -120,8 +120,12 @@ func (z SortedSet) RemoveRanks(from, to int) {
 	z.byScore().remove(from, to)
 }
 
-// maxChangedMembers is more than the members that one log entry can remove or copy.
-const maxChangedMembers = 1 << 16
+const (
+	// manyMembers is the number from which a removal may copy the rest instead.
+	manyMembers = 1024
+	// maxChangedMembers is more than the members that one log entry can remove or copy.
+	maxChangedMembers = 1 << 16
+)
 
 // rebuildWithout begins new trees with the elements outside a range.
 func (z SortedSet) rebuildWithout(from, to int) {

@@ -110,8 +110,8 @@ func (s Stream) Delete(id StreamID) bool {
 	return found
 }
 
-// Trim removes the first records. If few remain, it may remove any number.
-func (s Stream) Trim(count int) { s.keep(min(count, s.Len()), s.Len()) }
+// Trim removes the first records.
+func (s Stream) Trim(count int) { s.trees[0].remove(0, count) }
 
 // CountBelow returns the number of records with a lower ID, or also with the same one.
 func (s Stream) CountBelow(id StreamID, orEqual bool) int {

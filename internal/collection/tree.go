@@ -1,6 +1,10 @@
 package collection
 
-import "iter"
+import (
+	"bytes"
+	"iter"
+	"sort"
+)
 
 // tree is a B+tree. Its entries are in the order of their keys, or in any order if they have none.
 // Positions count from 0, and a range includes its beginning and not its end.
@@ -35,7 +39,7 @@ func (t *tree) read(parent *node, i int, wanted Hint) *node {
 		return nil
 	}
 	n := decodePage(data)
-	if n == nil || n.height != parent.height-1 || n.count() != child.count {
+	if n == nil || n.items() == 0 || n.height != parent.height-1 || n.count() != child.count {
 		t.c.fail(ErrDamaged)
 		return nil
 	}
@@ -51,11 +55,35 @@ func (t *tree) load(parent *node, i int, wanted Hint) *node {
 	return n
 }
 
+// childFor returns the child in which a key belongs. Where a low is cut short, the child's first key decides.
+func (t *tree) childFor(n *node, key []byte) int {
+	last := n.lastChildFor(key)
+	first := last
+	for first > 0 && len(n.children[first].low) == maxLowBytes && bytes.HasPrefix(key, n.children[first].low) {
+		first--
+	}
+	isAbove := func(i int) bool { return bytes.Compare(t.firstKey(n, first+1+i), key) > 0 }
+	return first + sort.Search(last-first, isAbove)
+}
+
+// firstKey returns the first key below a child, or nil after a failure.
+func (t *tree) firstKey(parent *node, i int) []byte {
+	n := t.load(parent, i, forChild(parent, i))
+	switch {
+	case n == nil:
+		return nil
+	case n.isLeaf():
+		return n.entries[0].key
+	default:
+		return t.firstKey(n, 0)
+	}
+}
+
 // find returns the number of entries below a key, and the value of the key if it has one.
 func (t *tree) find(key []byte) (position int, value []byte, found bool) {
 	n := t.root
 	for n != nil && !n.isLeaf() {
-		i := n.childFor(key)
+		i := t.childFor(n, key)
 		position += n.countBefore(i)
 		n = t.load(n, i, forKey(key))
 	}

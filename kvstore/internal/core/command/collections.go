@@ -126,6 +126,9 @@ func (tx *Tx) storeCollection(e *entry, c *collection.Collection, expires uint64
 		}
 		tx.writePage(write)
 	}
+	for _, root := range changes.Subtrees {
+		tx.writePage(effect.Effect{Kind: effect.Set, Key: pagekey.SubtreeMarker(e.key, root), Value: []byte(pagekey.Abandoned)})
+	}
 	if changes.Created != 0 {
 		tx.writePage(effect.Effect{Kind: effect.Set, Key: pagekey.Marker(e.key, changes.Created)})
 	}

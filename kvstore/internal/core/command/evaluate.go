@@ -107,7 +107,7 @@ func (tx *Tx) runOnce(dst []message.Reply) (Outcome, error) {
 	outcome := tx.run(dst)
 	remember := tx.memoryEffect(plan, &outcome)
 	if size := tx.written + cost(remember); outcome.Refused == nil && size > maxEntry {
-		outcome = tx.refuse(errEntryWithAnswer(size))
+		outcome = tx.refuse(errEntryWithAnswer(plan, size))
 		remember.Value = outcome.memory(plan)
 	}
 	outcome.Effects = append(outcome.Effects, remember)
@@ -205,7 +205,11 @@ func errEntry(size int) error {
 	return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes, at most %d are allowed: use smaller batches", size, maxEntry)
 }
 
-func errEntryWithAnswer(size int) error {
+func errEntryWithAnswer(plan *Plan, size int) error {
+	if !plan.Operations {
+		return api.Errorf(api.CodeTooLarge, "commands: the request would write at least %d bytes with its reply, which is stored "+
+			"so that a failover cannot lose it, and at most %d are allowed: take fewer elements", size, maxEntry)
+	}
 	return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes with the answer that is stored for its request ID, "+
-		"at most %d are allowed: use smaller batches, and head in place of get, or take fewer elements", size, maxEntry)
+		"at most %d are allowed: use smaller batches, and head in place of get", size, maxEntry)
 }

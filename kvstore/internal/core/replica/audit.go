@@ -117,11 +117,9 @@ func (r *Replica) auditMarker(keys *Iterator, clock uint64) error {
 	}
 
 	key, id, _ := pagekey.Split(marker)
-	head, inOverlay := r.overlay.item(key) // Item would fill the cache
-	if !inOverlay {
-		if head, err = r.storedItem(key, true); err != nil {
-			return err
-		}
+	head, err := r.uncachedItem(key)
+	if err != nil {
+		return err
 	}
 	if command.IsOrphan(value, id.Generation, head, clock) && len(m.audit.orphans) < maxAbandoned {
 		m.audit.orphans = append(m.audit.orphans, marker)

@@ -42,6 +42,14 @@ func (r *Replica) Item(t *task.Task, key []byte, want command.Want) (command.Ite
 	return item, nil
 }
 
+// uncachedItem is like [Replica.Item] for background work, which must not displace the keys of clients.
+func (r *Replica) uncachedItem(key []byte) (command.Item, error) {
+	if item, ok := r.overlay.item(key); ok {
+		return item, nil
+	}
+	return r.storedItem(key, true)
+}
+
 // storedItem reads a key from the storage. Without withValue, it may leave a large value unread.
 func (r *Replica) storedItem(key []byte, withValue bool) (command.Item, error) {
 	var value storage.Value

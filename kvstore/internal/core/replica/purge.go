@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
@@ -123,9 +124,12 @@ type purgeBatch struct {
 	bytes   int
 }
 
-// addPages adds all pages of a marker's generation.
+// addPages adds all pages for which a marker stands.
 func (b *purgeBatch) addPages(ctx context.Context, view View, marker []byte) error {
 	head, id, _ := pagekey.Split(marker)
+	if id.Number != 0 {
+		return b.addSubtree(ctx, head, id)
+	}
 	prefix := pagekey.Prefix(head, id.Generation)
 	pages, err := view.Range(ctx, prefix, slices.Concat(prefix, aboveNumbers), false)
 	if err != nil {
@@ -141,6 +145,17 @@ func (b *purgeBatch) addPages(ctx context.Context, view View, marker []byte) err
 		err = pages.Next()
 	}
 	return err
+}
+
+func (b *purgeBatch) addSubtree(ctx context.Context, head []byte, root collection.PageID) error {
+	keyOf := func(number uint64) []byte {
+		return pagekey.Page(head, collection.PageID{Generation: root.Generation, Number: number})
+	}
+	read := func(number uint64) ([]byte, error) {
+		page, err := b.replica.uncachedItem(keyOf(number))
+		return page.Data, err
+	}
+	return collection.WalkSubtree(root.Number, read, func(number uint64) error { return b.add(ctx, keyOf(number)) })
 }
 
 // aboveNumbers sorts after the number of any page.

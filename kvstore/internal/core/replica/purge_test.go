@@ -48,6 +48,7 @@ func TestThePagesOfACollectionGoWithItsHead(t *testing.T) {
 			{"DEL k"},
 			{"PEXPIRE k 100"},
 			{"LTRIM k 5 6"},
+			{"LTRIM k 2000 -1", "DEL k"},
 			{"SET k text XX"},
 			{"RENAME k other", "DEL other"},
 			{"DEL k", fill("k"), "DEL k", "SADD k small"},

@@ -4,8 +4,9 @@
 // deleted after a write that has not read the head.
 //
 //	page   = PageSpace   | length of the head's key (2) | the head's stored key | generation (8) | number
-//	marker = MarkerSpace | length of the head's key (2) | the head's stored key | generation (8)
+//	marker = MarkerSpace | length of the head's key (2) | the head's stored key | generation (8) [ | number ]
 //
+// A marker with a number is abandoned, and stands only for that page and those below it.
 // The number is a varint, and the others are big-endian.
 package pagekey
 
@@ -55,6 +56,11 @@ func Range(length int, prefix []byte) []byte {
 // Marker returns the key of the marker of a generation.
 func Marker(head []byte, generation uint64) []byte { return inSpace(MarkerSpace, head, generation) }
 
+// SubtreeMarker returns the key of the marker of a page that has left its collection.
+func SubtreeMarker(head []byte, id collection.PageID) []byte {
+	return binary.AppendUvarint(Marker(head, id.Generation), id.Number)
+}
+
 func inSpace(space byte, head []byte, generation uint64) []byte {
 	key := make([]byte, 0, headerBytes+len(head)+generationBytes+binary.MaxVarintLen32)
 	key = append(key, space)
@@ -63,7 +69,7 @@ func inSpace(space byte, head []byte, generation uint64) []byte {
 	return binary.BigEndian.AppendUint64(key, generation)
 }
 
-// Split is the inverse of [Page] and [Marker]. The number of a marker is 0.
+// Split is the inverse of [Page] and [Marker]. The number of a generation's marker is 0.
 func Split(key []byte) (head []byte, id collection.PageID, ok bool) {
 	if len(key) < headerBytes || !Is(key) {
 		return nil, id, false
