@@ -3,6 +3,9 @@ package links
 import (
 	"cmp"
 	"slices"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
 // Decide returns the roles of the servers that should leave work to others.
@@ -61,7 +64,19 @@ func (v *View) chooseLeaderFor(needed string, cuts badLinks, roles map[string]Ro
 func (v *View) IsSpare(server string) bool {
 	all := v.running().only(func(other string) bool { return other == server || !v.Reports[other].Role.Out })
 	others := all.without(server)
-	return v.hasMajority(others) && v.copiesIn(others) == v.copiesIn(all)
+	return v.hasMajority(others) && v.copiesIn(others) == v.copiesIn(all) && !v.isAwaited(server)
+}
+
+// isAwaited reports whether a server is in an in-sync set that MinInSync keeps it from leaving. A primary that
+// has restarted waits for the log of such a member.
+func (v *View) isAwaited(server string) bool {
+	if v.Map == nil {
+		return false
+	}
+	isServer := func(member topology.Member) bool { return member.Node == raftnode.NodeIDOf(server) }
+	return slices.ContainsFunc(v.Map.Partitions, func(p topology.Partition) bool {
+		return len(p.InSync) <= v.Map.Config.MinInSync && slices.ContainsFunc(p.InSync, isServer)
+	})
 }
 
 // maxGroups limits the search, whose effort can double with each bad link. It tries large groups first.

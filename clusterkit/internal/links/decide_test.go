@@ -157,6 +157,17 @@ func TestDecideFindsAServingGroupAndKeepsIt(t *testing.T) {
 	}
 }
 
+func TestANodeIsNotSpareWhileAPartitionWaitsForIt(t *testing.T) {
+	v := viewOf("abcd", 2, "abcd")
+	if !v.IsSpare("a") {
+		t.Error("a is needed, although three other copies are in sync")
+	}
+	v.Map.Partitions[0].InSync = v.Map.Partitions[0].Members[:2]
+	if v.IsSpare("a") || !v.IsSpare("c") {
+		t.Errorf("with a and b in sync, a is spare: %t, and c: %t", v.IsSpare("a"), v.IsSpare("c"))
+	}
+}
+
 func TestDecideEndsSoonWithManyCuts(t *testing.T) {
 	v := viewOf("abcde", 2, "abc")
 	for i := range 100 {
