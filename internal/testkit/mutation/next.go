@@ -21,10 +21,10 @@ var NextRelease = []Edit{
 
 	{"kvstore/internal/core/replica/env.go", "effect.Entry{Clock: e.node", fmt.Sprintf("effect.Entry{Next: e.node.cluster.Map().Protocol > %d, Clock: e.node", protocol.Latest)},
 	{entries, "type Entry struct {\n", "type Entry struct {\n\tNext bool\n"},
-	{entries, "	dst = append(dst, version)\n", "	format, mark := byte(version), byte(0)\n\tif e.Next {\n\t\tformat, mark = version+1, 16\n\t}\n\tdst = append(dst, format)\n"},
-	{entries, "byte(o.Kind))\n", "byte(o.Kind)|mark)\n"},
+	{entries, "	dst = append(dst, version)\n", "	format, mark := byte(version), byte(0)\n\tif e.Next {\n\t\tformat, mark = version+1, 4\n\t}\n\tdst = append(dst, format)\n"},
+	{entries, "append(dst, kind)\n", "append(dst, kind|mark)\n"},
 	{entries, "b[0] != version {", "b[0] != version && b[0] != version+1 {"},
-	{entries, "b[0] &^ hasVersion", "b[0] &^ hasVersion &^ 16"},
+	{entries, "b[0] & kindMask", "b[0] & kindMask &^ 4"},
 }
 
 const (
