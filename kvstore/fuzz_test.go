@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -128,7 +129,9 @@ func TestRandomRedisCommands(t *testing.T) {
 	clients := []*redis.Client{w.redis(2), w.redis(3)}
 	table, err := clients[0].Command(t.Context()).Result()
 	must(t, err)
-	delete(table, "quit")
+	// These end the connection, have several answers, or may wait without a limit.
+	unpaired := regexp.MustCompile(`^quit$|subscribe$|^b[lrz]`)
+	maps.DeleteFunc(table, func(name string, _ *redis.CommandInfo) bool { return unpaired.MatchString(name) })
 	names := slices.Sorted(maps.Keys(table))
 	for round := range *fuzzRounds {
 		script := g.script(g.word("key"))
