@@ -21,6 +21,7 @@ import (
 	"github.com/johannesboyne/gofakes3/backend/s3mem"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
@@ -129,6 +130,7 @@ func deleteEverything(t *testing.T, c *client.Client) {
 }
 
 func TestEachWayCarriesCollectionsWhole(t *testing.T) {
+	short.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
 		from, to := kvtest.New(t, singleNode(2)), kvtest.New(t, singleNode(3))
 		before, after, restored := operatorOf(t, from), operatorOf(t, to), to.Client()
