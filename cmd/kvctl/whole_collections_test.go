@@ -92,7 +92,7 @@ func contentOf(t *testing.T, c *client.Client) map[string]string {
 			if fields := read("HGETALL"); len(fields.Items) < severalParts {
 				text += fmt.Sprint(fields.Items)
 			} else {
-				text += fmt.Sprint(fields.Map()) // the order of so many is not kept
+				text += fmt.Sprint(fields.Map()) // a restore reorders the fields of a large hash
 			}
 		case "list":
 			text += fmt.Sprint(read("LRANGE", "0", "-1").Items)

@@ -213,7 +213,8 @@ func (w *writer) apply(ctx context.Context, records []Record, plan []Outcome) er
 func setFor(r Record, outcome *Outcome, now time.Time) (set api.Command, writes bool) {
 	set = api.Command{Op: api.OpSet, Key: []byte(r.Key), Value: r.Value, TTL: r.TTL.Milliseconds(), If: api.IfAbsent}
 	if !r.Expires.IsZero() {
-		if set.TTL = min(r.Expires.Sub(now).Milliseconds(), api.MaxTTL); set.TTL <= 0 {
+		set.TTL = min(r.Expires.Sub(now).Milliseconds(), api.MaxTTL)
+		if set.TTL <= 0 {
 			*outcome = Expired
 		}
 	}

@@ -20,7 +20,7 @@ type Query struct {
 	// Otherwise all names count, or with Filtered those that match Pattern.
 	Filtered bool
 	Pattern  []byte
-	// Prefixes are those of the user who asks. [Broker.Census] sets them.
+	// Prefixes are those of the calling user. [Broker.Census] sets them.
 	Prefixes []string
 }
 
