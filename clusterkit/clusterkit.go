@@ -58,6 +58,7 @@ type ClusterKit struct {
 	founder     *founder
 	voteGate    *raftnode.VoteGate
 	proposer    *proposer
+	leadership  *leadership
 	addressBook *addresses.Book
 	addresses   addresses.File
 	links       *links.Monitor
@@ -187,6 +188,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 	ck.addressBook, ck.addresses = &addresses.Book{State: ck.state}, addresses.NewFile(opts.DataDir, ck.log)
 	ck.dialer = links.NewDialer(ck.dialNetwork)
 	ck.links = newMonitor(ck)
+	ck.leadership = &leadership{links: ck.links}
 	ck.mustFollow = make(chan struct{}, 1)
 	ck.http = &http.Client{Transport: &http.Transport{DialContext: anyNode{ck}.DialContext, DisableKeepAlives: true}}
 	ck.forwards = newForwards(ck)
@@ -217,6 +219,7 @@ func build(opts settings, dir *datadir.Dir) (*ClusterKit, error) {
 		state: ck.state, addressBook: ck.addressBook, proposer: ck.proposer, clock: ck.clock, log: ck.log, watch: ck.watch,
 		serverID: raft.ServerID(ck.serverID()), managed: opts.ManagedReplication,
 		reReplicationDelay: opts.ReReplicationDelay, serverTimeouts: voters.DefaultTimeouts,
+		leadership:       ck.leadership,
 		converted:        dir.Converted,
 		answersPings:     ck.answersPings,
 		bootstrapCommand: func() state.Bootstrap { return bootstrapCommand(dir) },

@@ -29,6 +29,7 @@ type controller struct {
 	state       *state.Machine
 	addressBook *addresses.Book
 	proposer    *proposer
+	leadership  *leadership
 	clock       Clock
 	log         *slog.Logger
 	watch       *state.Watchers
@@ -266,7 +267,7 @@ func (p *planner) changeServers(ctx context.Context, m *Map, now time.Duration) 
 	if change.Kind == voters.Removal && change.Id == p.serverID {
 		// Another leader removes this one.
 		p.log.Info("this node was removed, transferring the Raft leadership")
-		return transferLeadership(ctx, p.raft)
+		return p.leadership.transfer(ctx, p.raft)
 	}
 	p.log.Info("changing the Raft servers", "server", change.Id, "change", change.Kind)
 	if err := change.Apply(p.raft, future.Index()).Error(); err != nil {

@@ -25,43 +25,6 @@ func (ck *ClusterKit) leaderNode() (id, addr string) {
 	return raftnode.NodeIDOf(string(server)), addr
 }
 
-// transferLeadership transfers the Raft leadership to another node. It does nothing if
-// this node is not the leader.
-func transferLeadership(ctx context.Context, r *raft.Raft) error {
-	if r.State() != raft.Leader || ctx.Err() != nil {
-		return ctx.Err()
-	}
-	ended := make(chan error, 1)
-	// Raft answers only when its disk does.
-	go func() { ended <- r.LeadershipTransfer().Error() }()
-	select {
-	case err := <-ended:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// transferLeadershipTo transfers the Raft leadership to a voter.
-func (ck *ClusterKit) transferLeadershipTo(ctx context.Context, r *raft.Raft, to raft.ServerID) error {
-	addr, err := ck.addressBook.ServerAddr(to)
-	if err != nil {
-		return err
-	}
-	ended := make(chan error, 1)
-	// Raft answers only when its disk does.
-	go func() { ended <- r.LeadershipTransferToServer(to, addr).Error() }()
-	select {
-	case err := <-ended:
-		if err != nil {
-			return fmt.Errorf("transfer the Raft leadership to %s: %w", to, err)
-		}
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // renewAnywhere renews a session with the leader, which may be this node.
 func (ck *ClusterKit) renewAnywhere(ctx context.Context, req lease.RenewRequest) (lease.RenewResponse, error) {
 	if ck.controller.sessionManager.Load() != nil {

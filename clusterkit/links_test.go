@@ -81,3 +81,29 @@ func TestAReplicaThatNeverListensStaysOut(t *testing.T) {
 		awaitOut(t, c, func(id string) bool { return id == "node-3" })
 	})
 }
+
+// No node can renew its lease with such a leader. Raft transfers the leadership only to a follower
+// that has all entries, and the renewals keep adding some.
+func TestALeaderBehindSlowLinksGivesUpItsRole(t *testing.T) {
+	for _, delay := range []time.Duration{200 * time.Millisecond, 240 * time.Millisecond, 300 * time.Millisecond} {
+		t.Run(delay.String(), func(t *testing.T) {
+			inManagedCluster(t, clustertest.Config{Nodes: 5, Cluster: fourPartitions}, func(t *testing.T, c *clustertest.Cluster) {
+				<-time.After(5 * time.Second) // a new process takes no role
+				slow := c.Leader()
+				others := slices.DeleteFunc(c.IDs(), func(id string) bool { return id == slow })
+				// After a sudden delay, the leader would step down by itself.
+				for _, step := range []time.Duration{delay / 2, delay} {
+					for _, other := range others {
+						c.SetDelay(slow, other, step)
+						c.SetDelay(other, slow, step)
+					}
+					<-time.After(time.Second)
+				}
+				lacksLease := func(id string) bool { return !c.Node(id).HoldsLease() }
+				await.Within(t, 9*time.Second, "another leader to grant leases", await.Check(func() bool {
+					return slices.Contains(others, c.CurrentLeader()) && !slices.ContainsFunc(others, lacksLease)
+				}))
+			})
+		})
+	}
+}

@@ -2,7 +2,6 @@ package clusterkit
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -27,12 +26,12 @@ func (ck *ClusterKit) AvoidSlowNodes(ctx context.Context, slow ...string) error 
 	}
 	fit, majority := fastVoters(m, ck.addressBook.Servers(), slices.Concat(slow, ck.links.State().Followers()))
 	selfSlow := slices.Contains(slow, ck.opts.NodeID)
-	config := r.ReloadableConfig()
-	if config.ElectionTimeout = raftnode.ElectionTimeout; len(slow) > 0 && !selfSlow && len(fit) <= majority {
-		config.ElectionTimeout = slowElection // one more failure, and the fast voters are too few
+	var forVotes time.Duration
+	if len(slow) > 0 && !selfSlow && len(fit) <= majority {
+		forVotes = slowElection // one more failure, and the fast voters are too few
 	}
-	if err := r.ReloadConfig(config); err != nil {
-		return fmt.Errorf("set the election timeout: %w", err)
+	if err := ck.leadership.waitForVotes(r, forVotes); err != nil {
+		return err
 	}
 	if !selfSlow || r.State() != raft.Leader || len(fit) < majority {
 		return nil

@@ -155,6 +155,7 @@ func (m *Monitor) observe(cluster Cluster, now time.Time) *State {
 		} else if q := l.history.quality(now); q.known {
 			q.server = server
 			qualities = append(qualities, q)
+			s.longestRoundTrip = max(s.longestRoundTrip, q.roundTrip)
 		}
 		if !l.isHeard(now) {
 			s.missed = append(s.missed, server)

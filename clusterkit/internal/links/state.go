@@ -26,7 +26,12 @@ type State struct {
 	mixed bool
 	// avoidedFor is how long this node has been avoided.
 	avoidedFor time.Duration
+	// longestRoundTrip is the longest one among the links that work.
+	longestRoundTrip time.Duration
 }
+
+// LongestRoundTrip returns the round trip of the slowest link that works, or 0 if none is known.
+func (s *State) LongestRoundTrip() time.Duration { return s.longestRoundTrip }
 
 // Role returns the role of this node.
 func (s *State) Role() Role { return s.own.Role }
