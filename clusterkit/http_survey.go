@@ -26,6 +26,8 @@ type surveyAnswer struct {
 	Nodes      []nodeState      `json:"nodes"`
 	// Warnings are those of the cluster, and then those of all nodes that answered.
 	Warnings []warning `json:"warnings,omitempty"`
+	// Unready names a node that counts as up, but is silent or holds no lease. It may be "".
+	Unready string `json:"unready,omitempty"`
 	// Unsettled is a reason to expect moves that the map does not show yet, or "".
 	Unsettled string `json:"unsettled,omitempty"`
 }
@@ -77,6 +79,7 @@ func (ck *ClusterKit) survey(ctx context.Context, m *Map) *surveyAnswer {
 		p := &m.Partitions[i]
 		s.Partitions = append(s.Partitions, partitionState{Partition: p.ID, Primary: p.Primary, Blocked: whyBlocked(m, p, reports)})
 	}
+	s.Unready = whyUnready(m, reports)
 	s.Unsettled = whyUnsettled(m, reports)
 	return &s
 }

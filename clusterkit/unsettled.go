@@ -7,9 +7,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 )
 
-// whyUnsettled returns a reason to expect moves that the map does not show yet, or "". reports are
-// those of a survey, by node ID.
-func whyUnsettled(m *Map, reports map[string]healthAnswer) string {
+// whyUnready names a node that counts as up, but is silent or holds no lease. It returns "" if there
+// is none. reports are those of a survey, by node ID.
+func whyUnready(m *Map, reports map[string]healthAnswer) string {
 	for _, n := range m.Nodes {
 		report, answered := reports[n.ID]
 		switch {
@@ -19,6 +19,14 @@ func whyUnsettled(m *Map, reports map[string]healthAnswer) string {
 		case !report.HoldsLease:
 			return n.ID + " holds no lease"
 		}
+	}
+	return ""
+}
+
+// whyUnsettled returns a reason to expect moves that the map does not show yet, or "".
+func whyUnsettled(m *Map, reports map[string]healthAnswer) string {
+	if unready := whyUnready(m, reports); unready != "" {
+		return unready
 	}
 	held, err := heldByPause(m)
 	switch {

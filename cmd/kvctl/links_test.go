@@ -18,7 +18,11 @@ func TestStatusBlamesACutLinkAndNotANode(t *testing.T) {
 		c.Cut("node-2", "node-3")
 		c.Eventually("one node to stay out", func() bool { return c.Map().Health().DeadNodes == 1 })
 		await.True(t, "the link to be named", func() bool {
-			err := healthy(t.Context(), kv)
+			status, err := kv.Status(t.Context())
+			if err != nil {
+				return false
+			}
+			err = diagnose(status)
 			return errors.Is(err, errUnhealthy) && strings.HasSuffix(err.Error(), "the network is cut between node-3 and node-2")
 		})
 	})

@@ -59,7 +59,7 @@ func (k *kvctl) waitCommand() *cobra.Command {
 					return err
 				}
 				defer c.Close()
-				return waitUntil(ctx, 1, func() error { return report(healthy(ctx, c)) })
+				return waitUntil(ctx, 1, func() error { return report(a.healthy(ctx, c)) })
 			})
 		},
 	}
@@ -101,14 +101,21 @@ func (a *admin) joined(ctx context.Context, nodes int) error {
 	}
 }
 
-// healthy returns the same error as [kvctl.statusCommand], or nil if the cluster is
-// healthy.
-func healthy(ctx context.Context, c *client.Client) error {
+// healthy returns the same error as [kvctl.statusCommand]. Without one, it returns errUnhealthy until
+// each node holds its lease: a node without a lease may serve its partitions, but is not ready.
+func (a *admin) healthy(ctx context.Context, c *client.Client) error {
 	status, err := c.Status(ctx)
 	if err != nil {
 		return err
 	}
-	return diagnose(status)
+	if err := diagnose(status); err != nil {
+		return err
+	}
+	survey, err := a.survey(ctx)
+	if err != nil {
+		return err
+	}
+	return unhealthyIf(survey.Unready)
 }
 
 // slowDisk returns errUnhealthy if a node warns that its disk is slow. That is also the reason
@@ -146,30 +153,44 @@ func (a *admin) balanced(ctx context.Context) error {
 	if stats.Moving > 0 {
 		return fmt.Errorf("%w: %d of %d partitions still have to move", errUnhealthy, stats.Moving, stats.Partitions)
 	}
-	return a.settled(ctx)
+	survey, err := a.survey(ctx)
+	if err != nil {
+		return err
+	}
+	return unhealthyIf(survey.Unsettled)
 }
 
-// settled returns errUnhealthy if the map may be outdated, or if a pause holds back a plan. Nodes up
-// to release 0.2.0 report only on themselves.
-func (a *admin) settled(ctx context.Context) error {
+// surveyReasons are the reasons to wait that the map does not show. Nodes up to release 0.2.0 give none.
+type surveyReasons struct {
+	// Unready names a node that counts as up, but is silent or holds no lease.
+	Unready string `json:"unready"`
+	// Unsettled is that, or a pause that holds back a plan.
+	Unsettled string `json:"unsettled"`
+}
+
+// survey has one node ask all others. It returns errUnhealthy if the map of that node may be outdated.
+func (a *admin) survey(ctx context.Context) (surveyReasons, error) {
 	var health struct {
-		HoldsLease bool `json:"holds_lease"`
-		Survey     struct {
-			Unsettled string `json:"unsettled"`
-		} `json:"survey"`
+		HoldsLease bool          `json:"holds_lease"`
+		Survey     surveyReasons `json:"survey"`
 	}
 	if _, err := a.call(ctx, http.MethodGet, api.PathSurvey, nil, &health); err != nil {
-		return err
+		return surveyReasons{}, err
 	}
 	asked := a.endpoint()
 	if !health.HoldsLease {
 		a.failures.Add(1) // another endpoint may be in touch with the cluster
-		return fmt.Errorf("%w: the node at %s holds no lease, so its map may be outdated", errUnhealthy, asked)
+		return surveyReasons{}, fmt.Errorf("%w: the node at %s holds no lease, so its map may be outdated", errUnhealthy, asked)
 	}
-	if health.Survey.Unsettled != "" {
-		return fmt.Errorf("%w: %s", errUnhealthy, health.Survey.Unsettled)
+	return health.Survey, nil
+}
+
+// unhealthyIf returns errUnhealthy with the reason, or nil if the reason is "".
+func unhealthyIf(reason string) error {
+	if reason == "" {
+		return nil
 	}
-	return nil
+	return fmt.Errorf("%w: %s", errUnhealthy, reason)
 }
 
 // waitUntil calls look until it has returned nil the given number of times in a

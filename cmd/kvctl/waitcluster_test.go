@@ -3,6 +3,7 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
@@ -83,4 +84,18 @@ func TestBalancedWaitsForWhatAPauseHoldsBack(t *testing.T) {
 			o.says("cluster wait --for balanced --timeout 1m")
 		})
 	}
+}
+
+// Its partitions are served meanwhile, because their replicas confirm each read.
+func TestHealthyWaitsForTheLeaseOfEachNode(t *testing.T) {
+	onBothKinds(t, "slow links", func(_ *testing.T, c *clustertest.Cluster, o operator) {
+		o.says("cluster wait --timeout 1m")
+		for _, from := range c.IDs() {
+			for _, to := range c.IDs() {
+				c.SetDelay(from, to, 220*time.Millisecond)
+			}
+		}
+		<-time.After(5 * time.Second)
+		o.refused("holds no lease", "cluster", "wait", "--timeout", "10s")
+	})
 }
