@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -242,6 +243,34 @@ func TestSubscribersEndWhenTheyMayMissMessages(t *testing.T) {
 		// A node dies, perhaps between a commit and its messages.
 		c.Kill("node-3")
 		remote.wantEnd(5 * time.Second)
+	})
+}
+
+// Programs subscribe again at once, and then read the keys that the messages are about.
+func TestANewSubscriberSeesTheLastWriteOfADeadNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := startThree(t)
+		c := nodes[0].cluster
+		lost := slices.IndexFunc(nodes, func(w *world) bool { return w.ck.GetMyNodeID() != c.Leader() })
+		lostID := nodes[lost].ck.GetMyNodeID()
+		survivor := nodes[(lost+1)%len(nodes)]
+		key := survivor.keyOn()
+		first := survivor.subscriber("news")
+		for _, from := range c.IDs() {
+			for _, to := range c.IDs() {
+				c.SetDelay(from, to, 5*time.Millisecond)
+			}
+		}
+
+		c.Disk(lostID).SetDelay(time.Second) // the commit waits for it
+		nodes[lost].wire().send("MULTI;SET " + key + " v;PUBLISH news written;EXEC")
+		<-time.After(200 * time.Millisecond)
+		c.PowerOff(lostID)
+		first.wantEnd(5 * time.Second)
+
+		second := survivor.subscriber("news")
+		survivor.wire().want("GET "+key+";PUBLISH news later", "v 1")
+		second.wantNext("[message news later]")
 	})
 }
 

@@ -11,6 +11,7 @@
 //   - Another node reports a loss. Each link counts its losses, and sends that count with each batch.
 //   - Another node is silent. A node with subscribers asks all others for their counts twice a second.
 //   - The session of a node has ended. It may have committed a transaction, and not sent its messages.
+//     Its last requests may commit later, so new subscriptions wait for them: see [doubt].
 //   - The node itself has no lease, so that the others may take it for dead.
 //
 // Only a node with a lease accepts messages and subscriptions. So the others know of it from the map.
@@ -169,13 +170,13 @@ func (b *Broker) wakeWaiting() {
 	}
 }
 
-// monitor follows the map until the context ends. While the node listens, it also watches the time.
+// monitor follows the map until the context ends. It also watches the time, while that matters.
 func (b *Broker) monitor(ctx context.Context) {
 	maps := b.core.Cluster.Watch(ctx)
 	for {
 		var tick <-chan time.Time
-		if listening := b.check(); listening {
-			tick = time.After(listenInterval)
+		if again := b.check(); again > 0 {
+			tick = time.After(again)
 		}
 		select {
 		case m, running := <-maps:
@@ -192,15 +193,24 @@ func (b *Broker) monitor(ctx context.Context) {
 	}
 }
 
-// check disconnects the subscribers that may miss messages, and reports whether the node listens.
-func (b *Broker) check() (listening bool) {
+// check disconnects the subscribers that may miss messages. It returns the time until the next check, or
+// 0 if only a change needs one.
+func (b *Broker) check() (again time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.followMap()
+	m := b.followMap()
+	b.checkDoubt(m)
 	b.checkSources()
 	b.adjustNotifier()
 	b.wakeWaiting()
-	return b.listener.active
+	switch {
+	case !b.listener.doubt.ends.IsZero():
+		return commitTime
+	case b.listener.active:
+		return listenInterval
+	default:
+		return 0
+	}
 }
 
 // followMap applies the newest map, and returns it. It may be nil. The caller holds the lock.

@@ -130,6 +130,22 @@ func TestANodeThatReturnsSendsToNodesThatWereQuiet(t *testing.T) {
 	})
 }
 
+func TestSubscribersEndAgainIfAPartitionHasWaitedForTheDeadNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t, "a", "b")
+		first := c.subscribe("a", "news")
+		c.Depose("b") // it stays in the in-sync set
+		await.True(t, "the end of the first subscriber", first.closed.Load)
+		second := c.subscribe("a", "news")
+		<-time.After(10 * time.Second)
+		if second.closed.Load() {
+			t.Fatal("the second subscriber has ended before any write could commit")
+		}
+		c.repair()
+		await.True(t, "the end of the second subscriber", second.closed.Load)
+	})
+}
+
 func TestANodeNeedsALeaseAndTheProtocol(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "a")

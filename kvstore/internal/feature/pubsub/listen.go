@@ -44,6 +44,7 @@ type listener struct {
 	// sources are all nodes of the map with mapVersion, also this one.
 	sources    map[string]*source
 	mapVersion uint64
+	doubt      doubt
 }
 
 // source is what this node knows about a node that may publish.
@@ -84,7 +85,7 @@ func (b *Broker) followSessions(m *clusterkit.Map) {
 		}
 		onlyBegun := !s.alive && n.Alive && n.Incarnation == s.incarnation+1
 		if !onlyBegun {
-			b.disconnectAll(reasonNodeDown, n.ID)
+			b.sessionEnded(n.ID)
 		}
 		s.endCalls()
 		s.incarnation = n.Incarnation
@@ -98,7 +99,7 @@ func (b *Broker) followSessions(m *clusterkit.Map) {
 			continue
 		}
 		if s.alive {
-			b.disconnectAll(reasonNodeDown, id)
+			b.sessionEnded(id)
 		}
 		s.endCalls()
 		delete(b.listener.sources, id)
@@ -155,6 +156,9 @@ func (b *Broker) hearsAll() error {
 	}
 	b.followMap()
 	b.checkSources()
+	if err := b.listener.doubt.holdBack(); err != nil {
+		return err
+	}
 	for id, s := range b.listener.sources {
 		if id != b.core.ID && s.alive && !s.confirmed {
 			return api.Errorf(api.CodeUnavailable, "node %s does not answer, so its messages would be lost: retry, or use another node", id)
