@@ -113,6 +113,10 @@ func (c *comparison) collectionTurn(ctx context.Context, l load, all *collection
 	if err != nil {
 		return turn{}, err
 	}
+	bytesBefore, err := s.storedBytes(ctx)
+	if err != nil {
+		return turn{}, err
+	}
 	if all.pops {
 		pops := int(c.popsPerSecond()*(c.WarmUp+d).Seconds()) + 2*c.Callers
 		if err := all.fillEvenly(ctx, s, r, pops, c.keys); err != nil {
@@ -129,7 +133,10 @@ func (c *comparison) collectionTurn(ctx context.Context, l load, all *collection
 	if err := all.audit(ctx, s, r, t); err != nil {
 		t.add(counts{failed: 1, firstError: err})
 	}
-	return t, err
+	if err != nil {
+		return t, err
+	}
+	return t, c.awaitPurge(ctx, s, bytesBefore)
 }
 
 // popsPerSecond returns a rate that RPOP does not reach: a multiple of that of SET.
