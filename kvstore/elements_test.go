@@ -209,18 +209,23 @@ func TestTrackingInvalidatesACollection(t *testing.T) {
 func TestUsageHasTheBytesOfPagesAndOneKeyForACollection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const items, itemBytes = 200, 500
-		kv := start(t).client(client.Config{})
+		const database = 2
+		kv := start(t).client(client.Config{}).Database(database)
 		awaitUsage := func(keys, leastBytes, mostBytes int64) {
 			t.Helper()
 			await.NoError(t, "the usage", func() error {
 				status, err := kv.Status(t.Context())
 				must(t, err)
-				var total api.Usage
+				var total, share api.Usage
 				for _, p := range status.Partitions {
 					if p.Usage == nil {
 						return errors.New("it is unknown")
 					}
 					total = total.Plus(*p.Usage)
+					share = share.Plus(p.Usage.In(database))
+				}
+				if share.Bytes != total.Bytes {
+					return fmt.Errorf("the database has %d of %d bytes", share.Bytes, total.Bytes)
 				}
 				if total.Keys != keys || total.Bytes < leastBytes || total.Bytes > mostBytes {
 					return fmt.Errorf("it is %+v", total)

@@ -11,8 +11,7 @@ type Usage struct {
 	// Behind is set if the figures lack writes of the last seconds, because the node is too
 	// busy to count them now.
 	Behind bool `json:"behind,omitempty"`
-	// Databases has the share of each database. It is nil if all keys are in database 0. The
-	// Bytes of the shares leave out the pages of larger collections.
+	// Databases has the share of each database. It is nil if all keys are in database 0.
 	Databases *[Databases]Usage `json:"databases,omitempty"`
 }
 

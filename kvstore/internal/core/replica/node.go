@@ -19,6 +19,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/cache"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
 // Options configures a [Node].
@@ -26,7 +27,7 @@ type Options struct {
 	// Engine configures the log and the replication. Its Dir, Cluster, Dial, Logger and Registerer
 	// are required. [Open] sets Storage and Clock.
 	Engine engine.Options
-	// Storage configures the data. [Open] sets Dir, StoreID, ValueFS, Free, Logger and CountBelow.
+	// Storage configures the data. [Open] sets Dir, StoreID, ValueFS, Free, Logger, CountBelow and OwnerOf.
 	Storage storage.Options
 	// CacheBytes limits the cache of stored values. Default 32 MiB.
 	CacheBytes int
@@ -136,6 +137,7 @@ func openStorage(opts Options) (*storage.Store, error) {
 	o.Free = o.ValueFS.Free
 	o.Logger = opts.Engine.Logger
 	o.CountBelow = []byte{command.SpacesEnd}
+	o.OwnerOf = pagekey.HeadOfPage
 	return storage.Open(o)
 }
 

@@ -17,7 +17,7 @@ import (
 type Usage struct {
 	// Keys is the number of keys, and Expiring the number of those with an expiry.
 	Keys, Expiring int64
-	// Bytes is the size of the keys and their values.
+	// Bytes is the size of the keys and their values. See also [Options.OwnerOf].
 	Bytes int64
 }
 
@@ -78,7 +78,18 @@ func (s *Store) counting(us Usages, times int64, k Shape) Usages {
 	if k.Expires {
 		u.Expiring = 1
 	}
+	if owner := s.ownerOf(k.Key); len(owner) > 0 {
+		us = us.add(int(owner[0]), times, Usage{Bytes: u.Bytes})
+		u.Bytes = 0
+	}
 	return us.add(int(k.Key[0]), times, u)
+}
+
+func (s *Store) ownerOf(key []byte) []byte {
+	if s.opts.OwnerOf == nil {
+		return nil
+	}
+	return s.opts.OwnerOf(key)
 }
 
 // tally is the usage of a generation.

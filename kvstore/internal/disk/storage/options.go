@@ -67,6 +67,9 @@ type Options struct {
 	ScrubEvery time.Duration
 	// CountBelow selects the keys that [Usages] describe: those that sort below it.
 	CountBelow []byte
+	// OwnerOf returns the key whose value another key continues, or nil. The bytes of such a
+	// key count for the space of its owner. Default none.
+	OwnerOf func(key []byte) []byte
 	// OnDamage is called when the data of a partition are found to be damaged, once
 	// until the data are replaced. It is not called for damage that was recorded
 	// before Open: see [Store.DamagedPartitions]. Calls never overlap.

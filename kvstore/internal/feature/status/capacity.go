@@ -9,7 +9,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status/capacity"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
 // Resources describes the process and the disk of this node.
@@ -81,9 +80,8 @@ func figureOf(spaces storage.Usages, lsn uint64) capacity.Figure {
 		shares[database] = api.Usage{Keys: u.Keys, Expiring: u.Expiring, Bytes: u.Bytes - u.Keys}
 		total = total.Plus(shares[database])
 	}
-	if total.Keys > shares[0].Keys {
+	if total != shares[0] {
 		total.Databases = new(shares)
 	}
-	total.Bytes += spaces.Of(pagekey.PageSpace).Bytes // the pages of all databases share that space
 	return capacity.Figure{Usage: total, LSN: lsn}
 }

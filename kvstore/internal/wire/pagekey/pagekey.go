@@ -69,6 +69,15 @@ func inSpace(space byte, head []byte, generation uint64) []byte {
 	return binary.BigEndian.AppendUint64(key, generation)
 }
 
+// HeadOfPage returns the stored key of the collection of a page, or nil for any other key.
+func HeadOfPage(key []byte) []byte {
+	if key[0] != PageSpace {
+		return nil
+	}
+	head, _, _ := Split(key)
+	return head
+}
+
 // Split is the inverse of [Page] and [Marker]. The number of a generation's marker is 0.
 func Split(key []byte) (head []byte, id collection.PageID, ok bool) {
 	if len(key) < headerBytes || !Is(key) {
