@@ -30,7 +30,10 @@ func keepLinksBad(e *episode) {
 			e.spoilLinks(id)
 		}
 	}
+	// Earlier leases can hide a cut for a moment. A session that ends with such a lease is no flapping.
+	leasesOver := time.After(2 * e.cluster.Map().Config.LeaseDuration)
 	e.demandServiceOfReadyNodes(victims)
+	<-leasesOver
 	e.demandSteadyRoles(victims)
 }
 
