@@ -261,3 +261,30 @@ func TestACollectionIsNoLock(t *testing.T) {
 		}
 	})
 }
+
+// The home looks each member up in the pages of the other primary.
+func TestManyLookupsInASetOfAnotherNodeFinishInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const members = 6000
+		nodes := startThree(t)
+		c := nodes[0].cluster
+		kv := nodes[0].client(client.Config{})
+		keys := []string{nodes[0].keyOn(), nodes[1].keyOn()}
+		for _, key := range keys {
+			add := []string{"SADD", key}
+			for i := range members {
+				add = append(add, fmt.Sprintf("%032d", i))
+			}
+			mustRun(t, kv, add...)
+		}
+		for _, from := range c.IDs() {
+			for _, to := range c.IDs() {
+				c.SetDelay(from, to, 10*time.Millisecond)
+			}
+		}
+		for range keys {
+			nodes[0].wire().want("SDIFFSTORE {"+keys[0]+"}rest "+strings.Join(keys, " "), "0")
+			slices.Reverse(keys)
+		}
+	})
+}

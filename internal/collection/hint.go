@@ -23,6 +23,15 @@ func forChild(parent *node, i int) Hint {
 	return forRange(first, first+1)
 }
 
+// WithSiblings returns a hint that names all children of the parent, if they are leaves and the reader
+// looks for a key.
+func (h *Hint) WithSiblings() Hint {
+	if !h.byKey || h.parent.height != 1 {
+		return *h
+	}
+	return Hint{parent: h.parent, to: h.parent.count()}
+}
+
 // The flags of an encoded hint.
 const (
 	hintByKey = 1 << iota

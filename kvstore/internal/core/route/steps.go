@@ -70,8 +70,11 @@ func (s *stepSender) close() {
 }
 
 // limitPatience makes the steps that fetch keys give up early.
-func (s *stepSender) limitPatience() {
-	s.keysDeadline = time.Now().Add(min(groupPatience, time.Until(s.deadline)/2))
+func (s *stepSender) limitPatience() { s.keysDeadline = s.patienceFrom(time.Now()) }
+
+// patienceFrom returns the time at which such a step gives up.
+func (s *stepSender) patienceFrom(now time.Time) time.Time {
+	return now.Add(min(groupPatience, s.deadline.Sub(now)/2))
 }
 
 func (s *stepSender) PartitionOf(key []byte) uint32 { return s.router.partitionOf(key) }
@@ -120,6 +123,9 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 		c.caller = &s.uncancelled
 		c.deadline = now.Add(readTimeout)
 		patience = 0 // one attempt
+	case !s.keysDeadline.IsZero() && step.Kind == txn.Pages: // an evaluation may need many
+		c.deadline = s.patienceFrom(now)
+		patience = routePatience
 	case !s.keysDeadline.IsZero():
 		c.deadline = s.keysDeadline
 		patience = routePatience

@@ -121,11 +121,15 @@ func (c *coordinator) transact() error {
 // decide executes the plan on the home, with the keys that the locks have fetched.
 func (c *coordinator) decide(id ID, locks []*Step) *Step {
 	_, local := c.lockedParts()
-	s := decideStep(&remotePages{cluster: c.cluster, errChanged: errUnlocked}, id, c.plan, local, locks)
+	pages := &remotePages{cluster: c.cluster, errChanged: errUnlocked}
+	s := decideStep(pages, id, c.plan, local, locks)
 	s.group = c.group
 	s.impatient = !c.waitsAtHome()
 	c.evaluations++
 	c.cluster.Do(s)
+	if pages.failure != nil && s.Err != nil && !s.appended {
+		s.Err = pages.failure // the group starts again, as after a lock that has failed
+	}
 	return s
 }
 

@@ -21,7 +21,18 @@ type remotePages struct {
 	// errChanged is returned if a head is no longer the fetched one.
 	errChanged error
 	fetched    map[remotePage][]byte
+	// steps and bytes count what has been fetched.
+	steps, bytes int
+	// failure is the error of a step, or nil.
+	failure *lockError
 }
+
+// After manySteps, an evaluation probably looks many members up, as SINTER does. It then fetches the
+// siblings of each leaf too, until it has maxSpareBytes.
+const (
+	manySteps     = 32
+	maxSpareBytes = 16 << 20
+)
 
 type remotePage struct {
 	head *command.State
@@ -33,9 +44,14 @@ func (r *remotePages) Page(part uint32, head *command.State, id collection.PageI
 	if data, found := r.fetched[wanted]; found {
 		return data, nil
 	}
+	r.steps++
+	if r.steps > manySteps && r.bytes < maxSpareBytes {
+		hint = new(hint.WithSiblings())
+	}
 	s := pagesStep(part, &command.PageFetch{Head: head.Key, Version: head.Version, ID: id, Hint: hint.Append(nil)})
 	r.cluster.Do(s)
 	if s.Err != nil {
+		r.failure = &lockError{partition: part, err: s.Err}
 		return nil, s.Err
 	}
 	if s.pages.Changed {
@@ -46,6 +62,7 @@ func (r *remotePages) Page(part uint32, head *command.State, id collection.PageI
 	}
 	for _, page := range s.pages.Pages {
 		r.fetched[remotePage{head: head, id: page.ID}] = page.Data
+		r.bytes += len(page.Data)
 	}
 	return r.fetched[wanted], nil
 }
