@@ -202,7 +202,8 @@ func (tx *Tx) refuse(err error) Outcome {
 }
 
 func errEntry(size int) error {
-	return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes, at most %d are allowed: use smaller batches", size, maxEntry)
+	return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes, at most %d are allowed: "+
+		"use smaller batches, or change a collection in parts", size, maxEntry)
 }
 
 func errEntryWithAnswer(plan *Plan, size int) error {
