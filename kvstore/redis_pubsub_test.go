@@ -5,18 +5,19 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
 // brief returns replies as text. Of an error, only the code counts.
@@ -216,7 +217,7 @@ func TestSubscribersEndWhenTheyMayMissMessages(t *testing.T) {
 		c.WaitHealthy()
 		remote = nodes[2].subscriber("news")
 		c.Isolate("node-3")
-		remote.wantEnd(5 * time.Second)
+		remote.wantEnd(6 * time.Second)
 		nodes[2].wire().want("PUBLISH news alone;MULTI;PUBLISH news alone;EXEC", "CLUSTERDOWN OK QUEUED CLUSTERDOWN")
 		refused := nodes[2].wire()
 		refused.send("SUBSCRIBE news")
@@ -241,19 +242,49 @@ func TestSubscribersEndWhenTheyMayMissMessages(t *testing.T) {
 		remote.wantNext("[message news back]")
 
 		// A node dies, perhaps between a commit and its messages.
+		nodes[2].wire().want("EVAL redis.call(ARGV[1],'other','') 0 publish", "-1")
 		c.Kill("node-3")
 		remote.wantEnd(5 * time.Second)
 	})
 }
 
+// A Celery worker that loses its subscription closes all its connections, and drops the job on its way.
+func TestSubscribersOutliveANodeThatOwesThemNothing(t *testing.T) {
+	for fault, inject := range map[string]func(*clustertest.Cluster, string){
+		"stop":      (*clustertest.Cluster).Stop,
+		"kill":      (*clustertest.Cluster).Kill,
+		"power off": func(c *clustertest.Cluster, id string) { c.PowerOff(id) },
+	} {
+		t.Run(fault, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				nodes := startCluster(t, kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 6}})
+				c := nodes[0].cluster
+				c.WaitHealthy()
+				control := nodes[0].subscriber("control")
+				nodes[2].wire().want("PUBLISH control before;MULTI;SET k v;PUBLISH results done;EXEC;EVAL redis.call('set','k','w') 0",
+					"1 OK QUEUED QUEUED [OK 0] -1")
+				inject(c.Cluster, "node-3")
+				nodes[1].wire().want("PUBLISH control during", "1")
+				<-time.After(10 * time.Second)
+				c.Restart("node-3")
+				c.WaitHealthy()
+				nodes[1].wire().want("PUBLISH control after", "1")
+				control.wantNext("[message control before]", "[message control during]", "[message control after]")
+			})
+		})
+	}
+}
+
 // Programs subscribe again at once, and then read the keys that the messages are about.
 func TestANewSubscriberSeesTheLastWriteOfADeadNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := startThree(t)
+		nodes := startCluster(t, kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 6}})
 		c := nodes[0].cluster
-		lost := slices.IndexFunc(nodes, func(w *world) bool { return w.ck.GetMyNodeID() != c.Leader() })
-		lostID := nodes[lost].ck.GetMyNodeID()
-		survivor := nodes[(lost+1)%len(nodes)]
+		survivor, lost := nodes[0], nodes[1]
+		if c.Leader() == lost.ck.GetMyNodeID() {
+			lost = nodes[2]
+		}
+		lostID := lost.ck.GetMyNodeID()
 		key := survivor.keyOn()
 		first := survivor.subscriber("news")
 		for _, from := range c.IDs() {
@@ -263,7 +294,7 @@ func TestANewSubscriberSeesTheLastWriteOfADeadNode(t *testing.T) {
 		}
 
 		c.Disk(lostID).SetDelay(time.Second) // the commit waits for it
-		nodes[lost].wire().send("MULTI;SET " + key + " v;PUBLISH news written;EXEC")
+		lost.wire().send("MULTI;SET " + key + " v;PUBLISH news written;EXEC")
 		<-time.After(200 * time.Millisecond)
 		c.PowerOff(lostID)
 		first.wantEnd(5 * time.Second)

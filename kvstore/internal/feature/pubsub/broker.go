@@ -6,13 +6,17 @@
 // so, and gets no more messages until it has one again.
 //
 // A message is sent once, and can get lost. The package promises that no subscriber stays connected
-// after it has missed one. A node disconnects all its subscribers in these cases:
+// after it has missed one. A node with subscribers asks all others for a [report] twice a second. It
+// disconnects all its subscribers in these cases:
 //
-//   - Another node reports a loss. Each link counts its losses, and sends that count with each batch.
-//   - Another node is silent. A node with subscribers asks all others for their counts twice a second.
-//   - The session of a node has ended. It may have committed a transaction, and not sent its messages.
-//     Its last requests may commit later, so new subscriptions wait for them: see [doubt].
+//   - Another node reports a loss. Each link counts its losses, and also sends that count with each batch.
+//   - Another node is silent.
 //   - The node itself has no lease, so that the others may take it for dead.
+//
+// It disconnects only those of the channels that another node has announced (see [Broker.Announce]):
+//
+//   - A request of that node has an unknown outcome.
+//   - The session of that node has ended. Its last requests may commit even later: see [doubt].
 //
 // Only a node with a lease accepts messages and subscriptions. So the others know of it from the map.
 package pubsub
@@ -75,7 +79,7 @@ func New(c *core.Core, watcher *watch.Watcher, events Events) (*Broker, error) {
 		notifier:      notifier{watcher: watcher, defaults: events, events: events},
 		waiting:       map[*task.Task]struct{}{},
 	}
-	b.links = links{broker: b, byNode: map[string]*link{}}
+	b.links = links{broker: b, byNode: map[string]*link{}, announced: announced{until: map[string]time.Time{}}}
 	b.metrics = newMetrics(b)
 	if err := b.metrics.register(c.Metrics); err != nil {
 		return nil, err
@@ -89,6 +93,7 @@ func New(c *core.Core, watcher *watch.Watcher, events Events) (*Broker, error) {
 func (b *Broker) PeerRoutes(mux *http.ServeMux) {
 	mux.Handle(deliverEndpoint.Pattern(), deliverEndpoint.Serve(b.receive))
 	mux.Handle(listenEndpoint.Pattern(), listenEndpoint.Serve(b.links.serveListen))
+	mux.Handle(reportEndpoint.Pattern(), reportEndpoint.Serve(b.serveReport))
 	mux.Handle(censusEndpoint.Pattern(), censusEndpoint.Serve(b.serveCensus))
 	mux.Handle(eventsEndpoint.Pattern(), eventsEndpoint.Serve(b.serveEvents))
 }

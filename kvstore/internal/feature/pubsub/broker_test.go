@@ -53,8 +53,18 @@ func (c *cluster) start(id, channel, payload string) *pubsub.Publication {
 // publish returns the number of receivers, and the virtual time that it has waited.
 func (c *cluster) publish(id, payload string) (int, time.Duration) {
 	began := time.Now()
-	receivers := c.start(id, "news", payload).Wait(c.caller)
+	receivers, err := c.start(id, "news", payload).Wait(c.caller)
+	if err != nil {
+		c.t.Fatal(err)
+	}
 	return receivers, time.Since(began)
+}
+
+func (c *cluster) announce(id, channel string) {
+	c.t.Helper()
+	if err := c.broker(id).Announce(c.caller, []byte(channel)); err != nil {
+		c.t.Fatal(err)
+	}
 }
 
 type subscriber struct {
@@ -65,7 +75,11 @@ type subscriber struct {
 func (c *cluster) trySubscribe(id, channel string) (*subscriber, error) {
 	s := new(subscriber)
 	s.Subscriber = c.broker(id).NewSubscriber(pubsub.Conn{Wake: func() {}, Close: func() { s.closed.Store(true) }}, nil)
-	_, err := s.Subscribe(c.caller, pubsub.Channel, [][]byte{[]byte(channel)})
+	kind := pubsub.Channel
+	if strings.Contains(channel, "*") {
+		kind = pubsub.Pattern
+	}
+	_, err := s.Subscribe(c.caller, kind, [][]byte{[]byte(channel)})
 	if err != nil {
 		s.Close()
 	}
@@ -96,13 +110,15 @@ func TestPublishersWaitOnceForASilentNode(t *testing.T) {
 		cutOff := c.subscribe("b", "news")
 		other := c.subscribe("c", "news")
 		c.Network.Cut("a", "b")
-		if receivers, took := c.publish("a", "1"); receivers != 1 || took > 2*time.Second {
+		if receivers, took := c.publish("a", "1"); receivers != 1 || took > 6*time.Second {
 			t.Errorf("the first message has %d receivers after %v", receivers, took)
 		}
 		if receivers, took := c.publish("a", "2"); receivers != 1 || took > 0 {
 			t.Errorf("the second message has %d receivers after %v", receivers, took)
 		}
-		await.True(t, "the end of the subscriber", cutOff.closed.Load)
+		if !cutOff.closed.Load() {
+			t.Error("a message is confirmed, and a subscriber without it is still connected")
+		}
 		if _, err := c.trySubscribe("b", "news"); !errors.Is(err, api.ErrUnavailable) {
 			t.Errorf("a subscription during the cut: %v", err)
 		}
@@ -134,6 +150,7 @@ func TestSubscribersEndAgainIfAPartitionHasWaitedForTheDeadNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, "a", "b")
 		first := c.subscribe("a", "news")
+		c.announce("b", "news")
 		c.Depose("b") // it stays in the in-sync set
 		await.True(t, "the end of the first subscriber", first.closed.Load)
 		second := c.subscribe("a", "news")
@@ -143,6 +160,57 @@ func TestSubscribersEndAgainIfAPartitionHasWaitedForTheDeadNode(t *testing.T) {
 		}
 		c.repair()
 		await.True(t, "the end of the second subscriber", second.closed.Load)
+	})
+}
+
+func TestOnlyAnnouncedChannelsLoseTheirSubscribers(t *testing.T) {
+	for cause, happen := range map[string]func(*cluster){
+		"death":           func(c *cluster) { c.Depose("b") },
+		"unknown outcome": func(c *cluster) { c.broker("b").ReportLoss(c.caller) },
+	} {
+		t.Run(cause, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := startCluster(t, "a", "b")
+				c.subscribe("a", "first")
+				c.announce("b", "expired")
+				<-time.After(2 * time.Minute)
+				concerned := map[string]bool{"results:7": true, "res*": true, "*": true, "results:*": true, "res": false, "control*": false, "expired": false}
+				subscribers := map[string]*subscriber{}
+				for name := range concerned {
+					subscribers[name] = c.subscribe("a", name)
+				}
+				c.announce("b", "results:1")
+				c.publish("b", "to any channel")
+				happen(c)
+				<-time.After(10 * time.Second)
+				for name, s := range subscribers {
+					if s.closed.Load() != concerned[name] {
+						t.Errorf("the subscriber of %s is disconnected: %t", name, s.closed.Load())
+					}
+				}
+			})
+		})
+	}
+}
+
+// The other node keeps its subscribers, because it knows of no loss.
+func TestADyingNodeConfirmsNoMessageThatItCannotPassOn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startCluster(t, "a", "b")
+		s := c.subscribe("a", "news")
+		c.Network.Cut("b", "a")
+		unsent := c.start("b", "news", "last")
+		c.nodes["b"].Cluster.LeaseExpired.Store(true)
+		c.Depose("b")
+		if _, err := unsent.Wait(c.caller); !errors.Is(err, api.ErrOutcomeUnknown) {
+			t.Errorf("the message has the error %v", err)
+		}
+		if err := c.broker("b").Announce(c.caller, []byte("news")); !errors.Is(err, api.ErrUnavailable) {
+			t.Errorf("an announcement has the error %v", err)
+		}
+		if s.closed.Load() {
+			t.Error("the subscriber is disconnected")
+		}
 	})
 }
 
@@ -199,7 +267,9 @@ func TestMemoryIsBounded(t *testing.T) {
 		// A link that overflows is broken at once.
 		remote := c.subscribe("b", "news")
 		c.Network.Stall("a", "b", time.Second)
-		publish("a", "other", 70).Wait(c.caller)
+		if _, err := publish("a", "other", 70).Wait(c.caller); err != nil {
+			t.Error(err)
+		}
 		if broken := c.nodes["a"].Metric("kvstore_pubsub_broken_links_total", ""); broken != 1 {
 			t.Errorf("%v links have broken", broken)
 		}
@@ -270,7 +340,7 @@ func runFaults(t *testing.T, random *rand.Rand) {
 			p := c.start(id, "news", fmt.Sprint(id, " ", published[id]))
 			published[id]++
 			if dice < 60 {
-				p.Wait(c.caller)
+				_, _ = p.Wait(c.caller) // the node returns later, and reports its losses
 			}
 		}
 		for _, w := range witnesses {

@@ -25,16 +25,26 @@ type doubt struct {
 	// node is the last one whose session has ended, at the time began.
 	node  string
 	began time.Time
+	// channels are those on which the requests may publish.
+	channels prefixes
 	// ends is zero while a partition waits for a dead node.
 	ends time.Time
 }
 
 func (d *doubt) lasts() bool { return !d.began.IsZero() }
 
-// sessionEnded disconnects the subscribers, and holds new ones back. The caller holds the lock.
-func (b *Broker) sessionEnded(node string) {
-	b.disconnectAll(reasonNodeDown, node)
-	b.listener.doubt = doubt{node: node, began: time.Now()}
+// sessionEnded disconnects the subscribers of some channels, and holds new ones back. The caller holds the lock.
+func (b *Broker) sessionEnded(node string, channels prefixes) {
+	if len(channels) == 0 {
+		return
+	}
+	b.disconnectFrom(channels, reasonNodeDown, node)
+	d := &b.listener.doubt
+	channels = slices.Concat(d.channels, channels)
+	if len(channels) > maxPrefixes {
+		channels = anyChannel
+	}
+	*d = doubt{node: node, began: time.Now(), channels: channels}
 	signal(b.wakeMonitor)
 }
 
@@ -48,7 +58,7 @@ func (b *Broker) checkDoubt(m *clusterkit.Map) {
 	case d.ends.IsZero():
 		d.ends = now.Add(commitTime)
 	case !now.Before(d.ends):
-		b.disconnectAll(reasonNodeDown, d.node)
+		b.disconnectFrom(d.channels, reasonNodeDown, d.node)
 		*d = doubt{}
 	}
 }

@@ -40,9 +40,10 @@ var deliverEndpoint = peer.Endpoint[batch, receipt]{
 type links struct {
 	broker *Broker
 
-	// mu guards byNode and the fields of all links.
-	mu     sync.Mutex
-	byNode map[string]*link
+	// mu guards the following fields, and those of all links.
+	mu        sync.Mutex
+	byNode    map[string]*link
+	announced announced
 }
 
 // link carries the messages of this node to one other node. It has one batch in flight, and collects
@@ -59,6 +60,7 @@ type link struct {
 	queue       []*Publication
 	queuedBytes int
 	losses      lossCount
+	promise     promise
 	// state is valid only in the session stateIn of this node. The other node does not call a node
 	// that it takes for dead, so each session begins with all links open.
 	state   linkState
@@ -122,11 +124,14 @@ func (ls *links) add(p *Publication) (queued bool) {
 			l.stateIn = self.Incarnation
 		}
 		switch {
-		case !n.Alive || l.state == broken:
+		case !n.Alive:
 			l.losses.Count++
+		case l.state == broken:
+			l.lose(p)
 		case l.state == quiet:
 		case l.queuedBytes+p.message.Size() > maxLinkBytes:
 			ls.fail(l, "too many messages wait for it")
+			l.lose(p)
 		default:
 			p.pending.Add(1)
 			l.queue = append(l.queue, p)
@@ -186,8 +191,9 @@ func (ls *links) sendBatch(ctx context.Context, l *link) bool {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	if err != nil {
+		l.queue = slices.Concat(sent, l.queue)
 		ls.fail(l, err.Error())
-		answer.Receivers = make([]int, len(sent))
+		return true
 	}
 	// After a call of listenEndpoint or in a new session, the answer may be outdated.
 	if answer.Quiet && l.listens == listens && l.stateIn == b.from.Incarnation {
@@ -233,21 +239,19 @@ func (ls *links) fail(l *link, cause string) {
 		ls.broker.core.Log.Warn("cannot pass published messages to a node; it disconnects its subscribers", "peer", l.node, "err", cause)
 	}
 	l.state = broken
-	l.losses.Count++
 	for _, p := range l.queue {
+		l.lose(p)
 		p.finish(0)
 	}
 	l.queue = nil
 	l.queuedBytes = 0
 }
 
-// countLoss counts a loss on the links to all nodes.
-func (ls *links) countLoss() {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	for _, l := range ls.byNode { // a node with subscribers has made its link by calling
-		l.losses.Count++
-	}
+// lose records that the other node does not get a message. The caller holds the lock.
+func (l *link) lose(p *Publication) {
+	p.lost.Store(true)
+	l.losses.Count++
+	l.promise.change()
 }
 
 // follow ends the calls to dead nodes, so that no publisher waits for them. It forgets removed nodes.
@@ -264,21 +268,6 @@ func (ls *links) follow(m *clusterkit.Map) {
 			l.abort()
 		}
 	}
-}
-
-var errUnknownSession = peer.Refuse(http.StatusServiceUnavailable, "the map of this node does not show the caller's session")
-
-// serveListen opens the link to a node that has subscribers, and returns its losses.
-func (ls *links) serveListen(_ context.Context, caller sender) (lossCount, error) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	if !isAlive(ls.broker.core.Cluster.Map(), caller) {
-		return lossCount{}, errUnknownSession
-	}
-	l := ls.to(caller.Node)
-	l.state = open
-	l.listens++
-	return l.losses, nil
 }
 
 // isAlive reports whether a map, which may be nil, shows a session as open.

@@ -19,18 +19,19 @@ const (
 	// listenRetry is the pause after such a call has failed.
 	listenRetry = 50 * time.Millisecond
 	// maxSilence is how long subscribers stay connected without an answer of a node, or without a lease.
-	maxSilence = 3 * time.Second
+	// It outlasts the failover of the Raft leader.
+	maxSilence = 4 * time.Second
 	// linger is how long a node goes on listening after its last subscriber. Many programs subscribe
 	// briefly for each job, and then need not wait for the other nodes.
 	linger = 10 * time.Second
 )
 
-// listenEndpoint asks a node to send its messages to the caller, and to report its losses.
-var listenEndpoint = peer.Endpoint[sender, lossCount]{
+// listenEndpoint asks a node to send its messages to the caller, and for a [report].
+var listenEndpoint = peer.Endpoint[sender, report]{
 	Method:   http.MethodPost,
 	Path:     engine.Path + "pubsub/listen",
 	Question: peer.JSON[sender](),
-	Answer:   peer.JSON[lossCount](),
+	Answer:   peer.JSON[report](),
 	Timeout:  deliverTimeout,
 	Lane:     peer.Control,
 }
@@ -54,10 +55,13 @@ type source struct {
 	losses      lossCount
 	// stopCalls is set while a goroutine calls the node.
 	stopCalls context.CancelFunc
-	// confirmed is set if the node has answered the last of these calls. heard is when it last
-	// answered, or when the calls began.
+	// confirmed is set if the node has answered the last of these calls. heard is when the last
+	// answered one began, or when the calls began.
 	confirmed bool
 	heard     time.Time
+	// promised is how long its last report holds. It is zero if the node has sent none in this session.
+	promised  time.Time
+	announced announcement
 }
 
 func (l *listener) source(node string) *source {
@@ -73,9 +77,19 @@ func (s *source) endCalls() {
 	}
 	s.stopCalls = nil
 	s.confirmed = false
+	s.promised = time.Time{}
+	s.announced = announcement{}
 }
 
-// followSessions disconnects the subscribers if a session has ended. The caller holds the lock.
+// atRisk returns the channels whose subscribers may miss messages if the node dies now.
+func (s *source) atRisk() prefixes {
+	if time.Now().Before(s.promised) {
+		return s.announced.Channels
+	}
+	return anyChannel
+}
+
+// followSessions handles the sessions that have begun or ended. The caller holds the lock.
 func (b *Broker) followSessions(m *clusterkit.Map) {
 	for i := range m.Nodes {
 		n := &m.Nodes[i]
@@ -85,7 +99,7 @@ func (b *Broker) followSessions(m *clusterkit.Map) {
 		}
 		onlyBegun := !s.alive && n.Alive && n.Incarnation == s.incarnation+1
 		if !onlyBegun {
-			b.sessionEnded(n.ID)
+			b.sessionEnded(n.ID, s.atRisk())
 		}
 		s.endCalls()
 		s.incarnation = n.Incarnation
@@ -99,7 +113,7 @@ func (b *Broker) followSessions(m *clusterkit.Map) {
 			continue
 		}
 		if s.alive {
-			b.sessionEnded(id)
+			b.sessionEnded(id, s.atRisk())
 		}
 		s.endCalls()
 		delete(b.listener.sources, id)
@@ -130,7 +144,7 @@ func (b *Broker) checkSources() {
 		l.leased = now
 	}
 	if now.Sub(l.leased) > maxSilence {
-		b.disconnectAll(reasonSilence, b.core.ID)
+		b.disconnectFrom(anyChannel, reasonSilence, b.core.ID)
 	}
 	for id, s := range l.sources {
 		if id == b.core.ID || !s.alive {
@@ -140,7 +154,7 @@ func (b *Broker) checkSources() {
 			b.startCalls(id, s)
 		}
 		if now.Sub(s.heard) > maxSilence {
-			b.disconnectAll(reasonSilence, id)
+			b.disconnectFrom(anyChannel, reasonSilence, id)
 		}
 	}
 }
@@ -193,17 +207,19 @@ func (b *Broker) listenTo(ctx context.Context, node string, s *source) bool {
 	if n == nil {
 		return false
 	}
-	losses, err := listenEndpoint.Call(ctx, b.core.Engine.Peers(), n.IP, b.self(m))
+	asked := time.Now()
+	answer, err := listenEndpoint.Call(ctx, b.core.Engine.Peers(), n.IP, b.self(m))
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	m = b.followMap()
 	if ctx.Err() != nil { // the answer is about an earlier session
 		return false
 	}
-	s.confirmed = err == nil
+	s.confirmed = err == nil && b.noteReport(m, answer)
 	if s.confirmed {
-		s.heard = time.Now()
-		b.noteLosses(node, losses)
+		s.heard = asked
+		s.promised = asked.Add(maxSilence)
 		b.wakeWaiting()
 	}
 	return s.confirmed
@@ -218,7 +234,7 @@ func (b *Broker) noteLosses(node string, losses lossCount) (current bool) {
 	}
 	if losses.Count > s.losses.Count {
 		s.losses = losses
-		b.disconnectAll(reasonLoss, node)
+		b.disconnectFrom(anyChannel, reasonLoss, node)
 	}
 	return losses == s.losses
 }

@@ -4,18 +4,22 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 // Publication is a message on its way to the other nodes.
 type Publication struct {
+	broker   *Broker
 	message  *Message
 	task     *task.Task
 	deadline time.Time
 	// pending is the number of links that have not finished with the message.
 	pending   atomic.Int32
 	receivers atomic.Int64
+	// lost is set if a link to a living node has dropped the message.
+	lost atomic.Bool
 }
 
 // Publish passes a message to the subscribers of this node, and sends it to the other nodes when the
@@ -23,7 +27,7 @@ type Publication struct {
 // and its rights.
 func (b *Broker) Publish(caller *route.Caller, m *Message) *Publication {
 	b.metrics.published.Inc()
-	p := &Publication{message: m, task: caller.Task}
+	p := &Publication{broker: b, message: m, task: caller.Task}
 	p.receivers.Store(int64(b.deliverLocally(m)))
 	if b.links.add(p) {
 		p.deadline = time.Now().Add(caller.Timeout)
@@ -38,15 +42,28 @@ func (b *Broker) deliverLocally(m *Message) (receivers int) {
 	return b.deliver(m)
 }
 
-// Wait returns the number of receivers on all nodes. It leaves out the nodes that have failed, or have
-// not answered within the caller's timeout.
-func (p *Publication) Wait(caller *route.Caller) int {
+var errUnconfirmed = api.Errorf(api.CodeOutcomeUnknown, "another node has not confirmed the message: some subscribers may have it, and others not")
+
+// Wait returns the number of receivers on all nodes. Without an error, each subscriber gets the message or is
+// disconnected, also if this node dies. The number leaves out those that are disconnected.
+func (p *Publication) Wait(caller *route.Caller) (receivers int, err error) {
 	for p.pending.Load() > 0 {
 		if !caller.Task.Await(caller.Context, p.deadline) {
 			break
 		}
 	}
-	return int(p.receivers.Load())
+	finished := p.pending.Load() == 0
+	receivers = int(p.receivers.Load())
+	if !finished {
+		return receivers, errUnconfirmed
+	}
+	if !p.lost.Load() {
+		return receivers, nil
+	}
+	if p.broker.links.inform(caller) != nil || p.broker.AwaitAvailable(caller) != nil {
+		return receivers, errUnconfirmed
+	}
+	return receivers, nil
 }
 
 // finish records the result of one link.
@@ -55,13 +72,4 @@ func (p *Publication) finish(receivers int) {
 	if p.pending.Add(-1) == 0 {
 		p.task.Wake()
 	}
-}
-
-// ReportLoss disconnects the subscribers of all nodes. The caller has a request that may have committed,
-// and whose messages it therefore can neither send nor drop.
-func (b *Broker) ReportLoss() {
-	b.links.countLoss()
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.disconnectAll(reasonLoss, b.core.ID)
 }

@@ -113,17 +113,18 @@ func (b *Broker) relieve() {
 	}
 }
 
-// disconnectAll disconnects the subscribers, because they may miss messages of a node. The caller
-// holds the lock.
-func (b *Broker) disconnectAll(why reason, node string) {
+// disconnectFrom disconnects the subscribers of some channels, because they may miss messages of a node.
+// The caller holds the lock.
+func (b *Broker) disconnectFrom(channels prefixes, why reason, node string) {
 	count := 0
-	for s := range b.subscribers {
-		if s.subscribed() {
-			s.disconnect(why)
-			count++
+	for kind := range kindCount {
+		for _, t := range b.subscriptions.byName[kind] {
+			if channels.concern(kind, t.name) {
+				count += t.disconnect(why)
+			}
 		}
 	}
 	if count > 0 {
-		b.core.Log.Warn("disconnecting all subscribers, because they may miss messages", "reason", why, "peer", node, "subscribers", count)
+		b.core.Log.Warn("disconnecting subscribers, because they may miss messages", "reason", why, "peer", node, "subscribers", count)
 	}
 }

@@ -202,6 +202,7 @@ func (c *client) send(a answer) {
 	}
 	if a.outgoing != nil && a.err == nil {
 		a.reply = a.outgoing.receivers
+		a.err = a.outgoing.err
 	}
 	c.noteEnd(a.start, a.exec, waits)
 	if a.err != nil {

@@ -39,16 +39,20 @@ func channelCommands() []row {
 	}
 }
 
-// outgoing is a PUBLISH outside a transaction. receivers is its reply.
+// outgoing is a PUBLISH outside a transaction. receivers is its reply, unless it has an error.
 type outgoing struct {
 	message   *pubsub.Message
 	receivers reply
+	err       error
 }
 
 // publication is a message on its way. receivers, unless it is nil, gets the reply for it.
 type publication struct {
 	*pubsub.Publication
 	receivers *reply
+	// err, unless it is nil, gets its error. That of a request that has committed is of no use to the
+	// client, and its channels are announced.
+	err *error
 }
 
 // messageOf returns the message of a PUBLISH or SPUBLISH.
@@ -76,19 +80,21 @@ func (c *client) publish(a args) (reply, error) {
 
 func (c *client) checkMessage(a args) error { return pubsub.CheckMessage(c.session, a[1], a[2]) }
 
-// checkMessages returns an error if a transaction must not run, because its messages could not follow.
-func (c *client) checkMessages(t *transaction) error {
+// announceMessages returns an error if a transaction must not run, because its messages could not follow.
+func (c *client) announceMessages(t *transaction) error {
 	if t.messages == 0 {
 		return nil
 	}
+	var channels [][]byte
 	for _, a := range t.commands {
 		if cmd := c.isOwn(a); cmd != nil && cmd.traits&publishes != 0 {
 			if err := c.checkMessage(a); err != nil {
 				return err
 			}
+			channels = append(channels, a[1])
 		}
 	}
-	return c.server.opts.Broker.AwaitAvailable(&c.caller)
+	return c.server.opts.Broker.Announce(&c.caller, channels...)
 }
 
 // publishAfter is called when an answer that publishes has its turn, and the store has ended its request.
@@ -97,9 +103,9 @@ func (c *client) publishAfter(a *answer) {
 	case a.outgoing != nil && c.broken: // the writes before it may have been dropped
 		a.err = errBroken
 	case a.outgoing != nil:
-		c.startPublishing(a.outgoing.message, &a.outgoing.receivers)
+		c.startPublishing(a.outgoing.message, &a.outgoing.receivers, &a.outgoing.err)
 	case errors.Is(a.err, api.ErrOutcomeUnknown) && c.server.opts.Broker != nil:
-		c.server.opts.Broker.ReportLoss()
+		c.server.opts.Broker.ReportLoss(&c.caller)
 	}
 }
 
@@ -107,6 +113,11 @@ func (c *client) publishAfter(a *answer) {
 func (s *Server) channelsOf(caller *route.Caller) ([]string, error) {
 	session, _ := caller.Rights.(Session) // nil stands for all rights
 	return s.opts.Broker.ChannelsOf(session)
+}
+
+// announceScript implements [scripting.Store.Announce]. The channels of a script are not known before it runs.
+func (s *Server) announceScript(caller *route.Caller) error {
+	return s.opts.Broker.Announce(caller, nil)
 }
 
 // publishFromScript starts to publish the messages in a reply of the store, and removes them from it.
@@ -117,20 +128,23 @@ func (c *client) publishFromScript(r *reply) {
 	own, commands := command.SplitMessages(*r)
 	*r = own
 	for _, a := range commands {
-		c.startPublishing(messageOf(a), nil)
+		c.startPublishing(messageOf(a), nil, nil)
 	}
 }
 
-func (c *client) startPublishing(m *pubsub.Message, receivers *reply) {
+func (c *client) startPublishing(m *pubsub.Message, receivers *reply, err *error) {
 	c.publisher = true
 	started := c.server.opts.Broker.Publish(&c.caller, m)
-	c.publications = append(c.publications, publication{started, receivers})
+	c.publications = append(c.publications, publication{started, receivers, err})
 }
 
 // countReceivers waits for the messages that are on their way, and fills in their replies.
 func (c *client) countReceivers() {
 	for _, p := range c.publications {
-		count := p.Wait(&c.caller)
+		count, err := p.Wait(&c.caller)
+		if p.err != nil {
+			*p.err = err
+		}
 		if p.receivers != nil {
 			*p.receivers = message.Number(count)
 		}

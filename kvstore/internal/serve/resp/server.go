@@ -196,6 +196,7 @@ func New(o Options) *Server {
 	s.scripts = scripting.New(o.Store)
 	if o.Broker != nil {
 		s.scripts.Channels = s.channelsOf
+		s.scripts.Announce = s.announceScript
 	}
 	s.opts.Store = s.scripts
 	s.ctx, s.cancel = context.WithCancel(context.Background())

@@ -115,7 +115,7 @@ func (c *client) exec(args) (reply, error) {
 		c.dropWatches()
 		return reply{}, refusal("EXECABORT Transaction discarded because of previous errors.")
 	}
-	if err := c.checkMessages(t); err != nil {
+	if err := c.announceMessages(t); err != nil {
 		c.dropWatches()
 		return reply{}, err
 	}
@@ -183,7 +183,7 @@ func (c *client) executed(t *transaction, replies []reply, err error) (reply, er
 		case cmd == nil:
 			c.publishFromScript(&all[i])
 		case cmd.traits&publishes != 0:
-			c.startPublishing(messageOf(a), &all[i])
+			c.startPublishing(messageOf(a), &all[i], nil)
 		case size > maxHeld:
 			all[i] = c.failure(errTransactionSize, nil)
 		default:

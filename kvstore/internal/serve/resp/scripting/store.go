@@ -22,6 +22,9 @@ type Store struct {
 	// Channels returns the [message.Request.Channels] for a client, or why its scripts cannot publish
 	// now. If it is nil, they never can. The owner that sets it publishes the messages in the replies.
 	Channels func(*route.Caller) ([]string, error)
+	// Announce is called before a script that may publish, which then can only if it returns nil. It must be
+	// set together with Channels.
+	Announce func(*route.Caller) error
 
 	sources  *script.Sources
 	unstable *unstableScripts
@@ -91,6 +94,7 @@ func (s *Store) DoTogether(caller *route.Caller, requests []message.Request) ([]
 // not write become read-only.
 func (s *Store) prepare(caller *route.Caller, r message.Request) (message.Request, error) {
 	commands := slices.Clone(r.Commands)
+	publishes := false
 	for i, a := range commands {
 		if !isScript(a) {
 			continue
@@ -109,14 +113,27 @@ func (s *Store) prepare(caller *route.Caller, r message.Request) (message.Reques
 		a[0] = eval
 		if !spec.Writes() || errors.Is(mayWrite(caller), api.ErrForbidden) {
 			a[0] = evalReadOnly
+		} else {
+			publishes = publishes || mayPublish(a[1])
 		}
 		commands[i] = a
 	}
 	r.Commands = commands
-	if s.Channels != nil {
-		r.Channels, _ = s.Channels(caller) // the error concerns only a script that publishes
-	}
+	r.Channels = s.channelsFor(caller, publishes)
 	return r, nil
+}
+
+// channelsFor returns the channels that the scripts of a request may use. An error means none, and
+// fails only a script that publishes.
+func (s *Store) channelsFor(caller *route.Caller, publishes bool) []string {
+	if s.Channels == nil {
+		return nil
+	}
+	channels, err := s.Channels(caller)
+	if err != nil || publishes && s.Announce(caller) != nil {
+		return nil
+	}
+	return channels
 }
 
 var (
