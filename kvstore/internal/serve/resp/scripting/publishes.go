@@ -10,6 +10,9 @@ import (
 // namedCall matches what follows "redis.call" if the script spells the command out, and captures the command.
 var namedCall = regexp.MustCompile(`^\s*\(\s*["'](\w+)["']\s*[,)]`)
 
+// maxNamedCall limits that text, so that a match takes the same time in a long script.
+const maxNamedCall = 128
+
 // mayPublish reports whether a script may publish. It is false only if the word "call" is always followed
 // by the name of another command. Most scripts are like that.
 func mayPublish(source []byte) bool {
@@ -18,7 +21,7 @@ func mayPublish(source []byte) bool {
 		if !found {
 			return false
 		}
-		name := namedCall.FindSubmatch(rest)
+		name := namedCall.FindSubmatch(rest[:min(len(rest), maxNamedCall)])
 		if name == nil || command.Is(name[1], "publish") || command.Is(name[1], "spublish") {
 			return true
 		}
