@@ -119,7 +119,7 @@ planted: ## break one rule at a time, and record which check finds it and how so
 convict: ## test stores that are known to be wrong, and record which check finds it (five minutes)
 	$(SUITE) convict ./loadtest/internal/convict -v -timeout 30m -table ../../CONVICTED.md
 
-convict-virtual: ## put one fault at a time into the store, and record which campaign finds it (seven minutes)
+convict-virtual: ## put one fault at a time into the store, and record which campaign finds it (ten minutes)
 	$(SUITE) convict ./loadtest/internal/virtual -v -timeout 0 -table CONVICTED.md
 
 FAULTS ?= all
