@@ -258,6 +258,10 @@ func fakeCluster(t *testing.T, leader, deadNode, inSync, blocked string) (addr s
 			})
 			return
 		}
+		if r.URL.Path == "/health/detailed" {
+			_, _ = io.WriteString(w, `{"holds_lease":true}`)
+			return
+		}
 		if r.URL.Path == api.PathPartitionStates {
 			io.WriteString(w, `{"partitions":[{"partition":"partition-0","primary":"node-1"},{"partition":"partition-1","blocked":"`+blocked+`"}]}`)
 			return

@@ -69,6 +69,8 @@ func containers(t *testing.T) http.HandlerFunc {
 		switch path := r.URL.Path; {
 		case path == "/cluster", path == "/nodes":
 			fmt.Fprintf(w, `{"leader":"n1","config":{"partition_count":3},"nodes":[{"id":"n1","ip":%q,"alive":true},{"id":"n2","ip":%[1]q,"alive":true}]}`, advertised)
+		case path == "/health/detailed":
+			_, _ = io.WriteString(w, `{"holds_lease":true}`)
 		case path == "/partitions":
 			fmt.Fprintf(w, `{"partitions":[{"id":"partition-0",%s},{"id":"partition-1",%[1]s},{"id":"partition-2",%[1]s}]}`, `"primary":"n2","in_sync":[{"node":"n2"}]`)
 		case path == api.PathMigrations:
