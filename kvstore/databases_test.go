@@ -160,18 +160,21 @@ func testWatchesOfDatabases(t *testing.T, d databaseWorld) {
 		t.Cleanup(stop)
 		_, err, _ := next()
 		must(t, err)
+		var unread []client.Change // an event may have several
 		return func() string {
-			for {
+			for len(unread) == 0 {
 				e, err, _ := next()
-				if must(t, err); len(e.Changes) > 0 {
-					return fmt.Sprintf("%d %s %t", len(e.Changes), e.Changes[0].Data, e.Changes[0].Deleted)
-				}
+				must(t, err)
+				unread = e.Changes
 			}
+			change := unread[0]
+			unread = unread[1:]
+			return fmt.Sprintf("%s %t", change.Data, change.Deleted)
 		}
 	}
 	zero, one := follow(0), follow(1)
 	d.root.expect("SELECT 2;SET k two;SELECT 1;SET k one PX 1;SELECT 0;SET k zero", "OK OK OK OK OK OK")
-	if got := []string{zero(), one(), one()}; !slices.Equal(got, []string{"1 zero false", "1 one false", "1  true"}) {
+	if got := []string{zero(), one(), one()}; !slices.Equal(got, []string{"zero false", "one false", " true"}) {
 		t.Errorf("the watches report %q", got)
 	}
 }
