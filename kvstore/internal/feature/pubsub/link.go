@@ -16,7 +16,7 @@ import (
 // This file is the side of the node that publishes. listen.go is that of the node that receives.
 
 const (
-	// deliverTimeout is how long publishers wait for a node that is silent, and still has its session.
+	// deliverTimeout is how long a link waits for a silent node. Its messages then count as lost.
 	deliverTimeout = 2 * time.Second
 	// A batch ends with the message that reaches one of these limits.
 	maxBatchMessages = 4096

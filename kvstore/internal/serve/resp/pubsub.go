@@ -50,8 +50,8 @@ type outgoing struct {
 type publication struct {
 	*pubsub.Publication
 	receivers *reply
-	// err, unless it is nil, gets its error. That of a request that has committed is of no use to the
-	// client, and its channels are announced.
+	// err gets the error of a PUBLISH outside a transaction. It is nil for the message of a request that
+	// has committed: the client must not take that request for failed.
 	err *error
 }
 

@@ -22,8 +22,8 @@ type Store struct {
 	// Channels returns the [message.Request.Channels] for a client, or why its scripts cannot publish
 	// now. If it is nil, they never can. The owner that sets it publishes the messages in the replies.
 	Channels func(*route.Caller) ([]string, error)
-	// Announce is called before a script that may publish, which then can only if it returns nil. It must be
-	// set together with Channels.
+	// Announce is called before a script that may publish. After an error, the script runs without the
+	// right to publish. The owner that sets Channels must set Announce too.
 	Announce func(*route.Caller) error
 
 	sources  *script.Sources
