@@ -10,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 func TestHTTPEndpoints(t *testing.T) {
@@ -122,9 +123,9 @@ func TestHTTPEndpoints(t *testing.T) {
 
 		follower := otherThan(c, leader)
 		for body, want := range map[string]string{
-			`{"protocol":3,"node_id":"node-9","store":"s","raft_addr":"node-9:9001","cluster_name":"other"}`: "join_refused",
-			`{"protocol":3,"node_id":"node-2","store":"s","raft_addr":"node-9:9001"}`:                        "node_id_in_use",
-			`{"protocol":0,"node_id":"node-9","store":"s","raft_addr":"node-9:9001"}`:                        "protocol_version",
+			fmt.Sprintf(`{"protocol":%d,"node_id":"node-9","store":"s","raft_addr":"node-9:9001","cluster_name":"other"}`, protocol.Latest): "join_refused",
+			fmt.Sprintf(`{"protocol":%d,"node_id":"node-2","store":"s","raft_addr":"node-9:9001"}`, protocol.Latest):                        "node_id_in_use",
+			`{"protocol":0,"node_id":"node-9","store":"s","raft_addr":"node-9:9001"}`:                                                       "protocol_version",
 			`{"node_id":""}`: "bad_request",
 			`not JSON`:       "bad_request",
 		} {

@@ -1,6 +1,7 @@
 package clusterkit
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 // TestHandlerBeforeTheCluster sends requests to a node that was not started.
@@ -37,7 +39,7 @@ func TestHandlerBeforeTheCluster(t *testing.T) {
 		{"POST", "/nodes/node-1/drain", "", 503, "stopped"},
 		{"POST", "/partitions/partition-0/accept-data-loss", `{"node":"node-1","epoch":1}`, 503, "no_cluster"},
 		{"POST", "/partitions/partition-0/move", `{"primary":"node-1"}`, 503, "no_cluster"},
-		{"POST", "/cluster/join", `{"protocol":3,"node_id":"node-9","store":"s","raft_addr":"127.0.0.1:1"}`, 503, "no_leader"},
+		{"POST", "/cluster/join", fmt.Sprintf(`{"protocol":%d,"node_id":"node-9","store":"s","raft_addr":"127.0.0.1:1"}`, protocol.Latest), 503, "no_leader"},
 	} {
 		got := serve(t, ck, httptest.NewRequest(tt.method, tt.path, strings.NewReader(tt.body)))
 		if got.Status != tt.status || got.Code() != tt.code {
