@@ -168,7 +168,13 @@ func countItems(r reply) int {
 func (s *Script) Begin() {
 	s.published = nil
 	s.publishedBytes = 0
-	s.inner = Tx{source: (*outerView)(s), outer: s.outer, now: s.outer.now, random: rand.NewPCG(s.Seed, 0)}
+	s.inner = Tx{
+		source: (*outerView)(s),
+		outer:  s.outer,
+		now:    s.outer.now,
+		space:  s.outer.space,
+		random: rand.NewPCG(s.Seed, 0),
+	}
 }
 
 // Written returns the memory of the effects and the messages so far.
@@ -186,9 +192,9 @@ func (s *Script) keep() {
 			continue // an earlier effect has passed the key
 		}
 		if last.Found {
-			s.outer.put(s.outer.entry(s.outer.space, e.Key[1:]), last.Type, last.Data, last.Expires)
+			s.outer.put(s.outer.storedEntry(e.Key), last.Type, last.Data, last.Expires)
 		} else {
-			s.outer.Delete(e.Key[1:])
+			s.outer.delete(s.outer.storedEntry(e.Key))
 		}
 		last.known = false
 	}
