@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds archives, Debian packages and, if there is Docker, images for two architectures. They
-# are in bin/dist, with their checksums. The version is that of the last tag, or VERSION. ARCHS
-# can limit the architectures.
+# are in bin/dist, with their checksums. version.sh names the version, which VERSION can set.
+# ARCHS can limit the architectures.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -15,9 +15,8 @@ if ! printf '%s\n' "${oldest:?go.mod has no toolchain line}" "$toolchain" | sort
 fi
 echo "dist: building with $toolchain"
 
-next=$(sed -n 's/^const Next = "\(.*\)"$/\1/p' internal/base/version/version.go)
-version=${VERSION:-$(git describe --tags --match 'v*' 2>/dev/null || echo "v$next-dev.$(git rev-parse --short=12 HEAD)")}
-version=${version#v}
+versions=$(packaging/version.sh)
+read -r version debian_version <<<"$versions"
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 export SOURCE_DATE_EPOCH
 dist=$PWD/bin/dist
@@ -44,7 +43,7 @@ for arch in ${ARCHS:-amd64 arm64}; do
 		printf '%s\n' /etc/default/kvnode /etc/kvnode.conf >"$root/DEBIAN/conffiles"
 		cat >"$root/DEBIAN/control" <<-END
 			Package: kvnode
-			Version: $version
+			Version: $debian_version
 			Architecture: $arch
 			Maintainer: ClusterKit <https://github.com/skshohagmiah/clusterkit>
 			Section: database
@@ -54,6 +53,7 @@ for arch in ${ARCHS:-amd64 arm64}; do
 			 The server kvnode and its command line client kvctl. Set the addresses in
 			 /etc/default/kvnode, and then run: systemctl enable --now kvnode
 		END
+		# The name has no tilde, because GitHub would rename the file, and SHA256SUMS would not find it.
 		dpkg-deb --root-owner-group --build "$root" "$dist/kvnode_${version}_$arch.deb" >/dev/null
 	fi
 
@@ -62,8 +62,9 @@ for arch in ${ARCHS:-amd64 arm64}; do
 		mkdir -p "$context/image/data" "$context/image/token"
 		cp LICENSE "$context"
 		cp "$work/$name/kvnode" "$work/$name/kvctl" "$context/image"
-		docker build --quiet --platform "linux/$arch" --target host -t "localhost/kvnode:$version-$arch" -f docker/Dockerfile "$context" >/dev/null
-		docker save "localhost/kvnode:$version-$arch" | gzip -n >"$dist/kvnode_${version}_image_$arch.tar.gz"
+		image=localhost/kvnode:${version//+/-}-$arch # a tag cannot have a plus sign
+		docker build --quiet --platform "linux/$arch" --target host -t "$image" -f docker/Dockerfile "$context" >/dev/null
+		docker save "$image" | gzip -n >"$dist/kvnode_${version}_image_$arch.tar.gz"
 	fi
 done
 cd "$dist"

@@ -16,5 +16,6 @@ jobs:
       - run: docker pull golang:1.26 # the compose test then builds on the image that users get
       - run: .ci/run
       - run: make dist
-      - run: gh release create "$GITHUB_REF_NAME" bin/dist/* --title "$GITHUB_REF_NAME" --notes "See CHANGELOG.md"
+      # A tag like v0.4.0-rc.1 must not become the latest release.
+      - run: gh release create "$GITHUB_REF_NAME" bin/dist/* --title "$GITHUB_REF_NAME" --notes "See CHANGELOG.md" --prerelease=${{ contains(github.ref_name, '-') }}
         env: {GH_TOKEN: "${{ github.token }}"}
