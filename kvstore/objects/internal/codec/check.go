@@ -53,9 +53,9 @@ func sample(t reflect.Type, path string, outer []reflect.Type) (v reflect.Value,
 		}
 	}
 	back := reflect.New(t)
-	data, err := json.Marshal(v.Addr().Interface(), options)
+	data, err := json.Marshal(v.Addr().Interface(), optionsFor(t))
 	if err == nil {
-		err = json.Unmarshal(data, back.Interface(), options)
+		err = json.Unmarshal(data, back.Interface(), optionsFor(t))
 	}
 	if err != nil {
 		return v, fmt.Errorf("%s does not survive encoding: %w; use another type, or give it the methods MarshalText and UnmarshalText", path, err)

@@ -5,6 +5,7 @@ package codec
 import (
 	"bytes"
 	"fmt"
+	"reflect"
 
 	"github.com/go-json-experiment/json"
 	jsonv1 "github.com/go-json-experiment/json/v1"
@@ -15,14 +16,15 @@ import (
 var options = json.JoinOptions(
 	json.Deterministic(true), json.MatchCaseInsensitiveNames(true),
 	jsonv1.FormatDurationAsNano(true), jsonv1.OmitEmptyWithLegacySemantics(true),
+	formatTags{},
 )
 
 // Encode returns the JSON of a value. Equal values have equal JSON.
-func Encode[T any](v *T) ([]byte, error) { return json.Marshal(v, options) }
+func Encode[T any](v *T) ([]byte, error) { return json.Marshal(v, optionsFor(reflect.TypeFor[T]())) }
 
 // Decode returns the value of JSON, and ignores unknown fields.
 func Decode[T any](data []byte) (v T, err error) {
-	err = json.Unmarshal(data, &v, options)
+	err = json.Unmarshal(data, &v, optionsFor(reflect.TypeFor[T]()))
 	return v, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"reflect"
 	"slices"
 	"strconv"
 
@@ -61,7 +62,7 @@ func compare[T any](stored, known []byte) Unread {
 }
 
 func knowsAllFields[T any](stored []byte) bool {
-	return json.Unmarshal(stored, new(T), options, json.RejectUnknownMembers(true)) == nil
+	return json.Unmarshal(stored, new(T), optionsFor(reflect.TypeFor[T]()), json.RejectUnknownMembers(true)) == nil
 }
 
 // comparison collects an [Unread].
