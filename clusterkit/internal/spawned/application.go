@@ -128,7 +128,8 @@ var tasks = []string{
 	"io.ReadAll",
 	"net/http.(*Client).Do",
 	"net/http.(*bodyEOFSignal).Read",
-	"net/http.http2transportResponseBody.Read",
+	"net/http.http2transportResponseBody.Read",           // up to Go 1.26
+	"net/http/internal/http2.transportResponseBody.Read", // since Go 1.27
 	"database/sql.(*DB).conn",
 	"database/sql.withLock",
 	"golang.org/x/sync/errgroup.(*Group).Go.func1",
