@@ -40,6 +40,12 @@ func serve(t *testing.T, handle http.HandlerFunc) net.Conn {
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		handle(w, body.KeepMoving(w, r, answerTimeout))
 	})}
+	closed := make(chan struct{})
+	server.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateClosed {
+			close(closed)
+		}
+	}
 	go func() { _ = server.Serve(l) }()
 	client, conn := net.Pipe()
 	l <- conn
@@ -47,6 +53,9 @@ func serve(t *testing.T, handle http.HandlerFunc) net.Conn {
 		close(l)
 		_ = client.Close()
 		_ = server.Close()
+		// Since Go 1.27, the server waits half a second before it closes a connection whose body has
+		// stalled. Simulated time stops when the test ends, so the test must outlast that.
+		<-closed
 	})
 	return client
 }

@@ -45,6 +45,12 @@ func TestStalledBody(t *testing.T) {
 				store := &fakeStore{asked: make(chan asked, 1)}
 				r := rest.NewRouter(slices.Concat(httpapi.KeyRoutes(store), new(migrations.Service).Routes())...)
 				server, l := &http.Server{Handler: r}, make(pipes, 1)
+				closed := make(chan struct{})
+				server.ConnState = func(_ net.Conn, state http.ConnState) {
+					if state == http.StateClosed {
+						close(closed)
+					}
+				}
 				go func() { _ = server.Serve(l) }()
 				defer func() { _ = server.Close() }()
 				defer close(l)
@@ -68,6 +74,7 @@ func TestStalledBody(t *testing.T) {
 					t.Errorf("%q, closed %t", e.Message, resp.Close)
 				}
 				wantNotAsked(t, store)
+				<-closed // since Go 1.27, half a second after the answer
 			})
 		})
 	}
