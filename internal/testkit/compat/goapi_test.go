@@ -75,7 +75,8 @@ func importable(t *testing.T, dir string, flags []string, patterns ...string) *a
 	const libraries = `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`
 	paths := strings.Fields(goTool(t, dir, append([]string{"list", "-find", "-f", libraries}, patterns...)...))
 	paths = slices.DeleteFunc(paths, isInternal)
-	config := &packages.Config{Context: t.Context(), Dir: dir, BuildFlags: flags, Mode: packages.NeedName | packages.NeedTypes}
+	// Both sides use the Go of the releases. With two versions, the types of the standard library would differ.
+	config := &packages.Config{Context: t.Context(), Dir: dir, Env: release.Environ(), BuildFlags: flags, Mode: packages.NeedName | packages.NeedTypes}
 	loaded, err := packages.Load(config, paths...)
 	must(t, err)
 	m := &apidiff.Module{Path: module}

@@ -20,7 +20,7 @@ func (r Release) edits() []mutation.Edit {
 	}
 	edits := []mutation.Edit{{File: raftFile, Old: "\tc.TrailingLogs =", New: eagerSnapshots + "\tc.TrailingLogs ="}}
 	if r.Protocol >= protocol.Transactions {
-		edits = append(edits, stallingCoordinator...)
+		edits = append(edits, r.stallingCoordinator()...)
 	}
 	return edits
 }
@@ -30,21 +30,29 @@ const eagerSnapshots = `	if ` + isEdited + ` {
 	}
 `
 
-// coordinatorFile is the path in the releases, not in this tree.
-const coordinatorFile = "kvstore/internal/txn/coordinator.go"
-
-var stallingCoordinator = []mutation.Edit{
-	{File: coordinatorFile, Old: "\tdecide := c.decide(id, locks)\n", New: "\tc.stall(\"undecided\")\n\tdecide := c.decide(id, locks)\n"},
-	{File: coordinatorFile, Old: "\tcase decide.answered:\n", New: "\tcase decide.answered:\n\t\tc.stall(\"committed\")\n"},
-	{File: coordinatorFile, Old: "\t\"slices\"\n", New: "\t\"os\"\n\t\"path/filepath\"\n\t\"slices\"\n\t\"strings\"\n"},
-	{File: coordinatorFile, Old: "func (c *coordinator) others()", New: `func (c *coordinator) stall(stage string) {
+// stallingCoordinator returns the edits that make transactions hang.
+func (r Release) stallingCoordinator() []mutation.Edit {
+	// The path and the field are those of the release, not of this tree.
+	file := "kvstore/internal/core/txn/coordinator.go"
+	writes := "c.plan.Writes"
+	if r.Protocol < protocol.Groups {
+		file = "kvstore/internal/txn/coordinator.go"
+		writes = "c.request.Writes"
+	}
+	stall := `func (c *coordinator) stall(stage string) {
 	if ` + isEdited + ` {
-		if key := string(c.parts[0].wants[0].Key); strings.HasSuffix(key, stage) && c.request.Writes {
+		if key := string(c.parts[0].wants[0].Key); strings.HasSuffix(key, stage) && ` + writes + ` {
 			println("stalled: " + key[strings.Index(key, "db"):][:4] + stage)
 			select {}
 		}
 	}
 }
 
-func (c *coordinator) others()`},
+`
+	return []mutation.Edit{
+		{File: file, Old: "\tdecide := c.decide(id, locks)\n", New: "\tc.stall(\"undecided\")\n\tdecide := c.decide(id, locks)\n"},
+		{File: file, Old: "\tcase decide.answered:\n", New: "\tcase decide.answered:\n\t\tc.stall(\"committed\")\n"},
+		{File: file, Old: "import (\n", New: "import (\n\t\"os\"\n\t\"path/filepath\"\n\t\"strings\"\n"},
+		{File: file, Old: "type coordinator struct", New: stall + "type coordinator struct"},
+	}
 }

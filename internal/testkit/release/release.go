@@ -23,6 +23,7 @@ const (
 	Protocol0 = "d6d9e75"
 	Protocol1 = "1001d72"
 	Protocol2 = "a5935e3"
+	Protocol3 = "955e230"
 )
 
 // Release is a commit whose data and whose users' programs must keep working.
@@ -37,6 +38,7 @@ var All = []Release{
 	{"0.0.1", Protocol0, 0},
 	{"0.1.0", Protocol1, 1},
 	{"0.2.0", Protocol2, 2},
+	{"0.3.0", Protocol3, 3},
 }
 
 // Since returns the releases with the given protocol version or a later one.
@@ -99,6 +101,7 @@ func EditedNode(t *testing.T, commit string) string {
 
 // Compile calls do with the directory and the flags for a go command on a release. With these
 // flags, all commands share one compilation. Other callers wait meanwhile, so that they do too.
+// The command also needs the environment of [Environ].
 func Compile(t *testing.T, commit string, do func(source string, flags []string)) {
 	t.Helper()
 	source := Source(t, commit)
@@ -120,7 +123,9 @@ func build(t *testing.T, commit, name, main string) string {
 	variant := digest(fmt.Append(nil, runtime.Version(), runtime.GOARCH, byCommit(t, commit).edits()))
 	return cached(t, filepath.Join(commit, variant, name), name, func(binary string) {
 		Compile(t, commit, func(source string, flags []string) {
-			run(t, source, gobuild.Command(t.Context(), binary, append(flags, main)...))
+			cmd := gobuild.Command(t.Context(), binary, append(flags, main)...)
+			cmd.Env = Environ()
+			run(t, source, cmd)
 		})
 	})
 }
