@@ -40,13 +40,22 @@ func inWords(err error) error {
 		return errors.New("it is empty")
 	case errors.As(err, &notBase64):
 		return fmt.Errorf("a field is not valid base64 (use the standard alphabet): %w", err)
-	case errors.As(err, &wrong) && wrong.Field == "":
+	case errors.As(err, &wrong) && fieldOf(wrong) == "":
 		return fmt.Errorf("expected %s, got %s", nameOf(wrong.Type), wrong.Value)
 	case errors.As(err, &wrong):
-		field := strings.ReplaceAll(wrong.Field, "Command.", "") // commandJSON embeds it
-		return fmt.Errorf("%s: expected %s, got %s", field, nameOf(wrong.Type), wrong.Value)
+		return fmt.Errorf("%s: expected %s, got %s", fieldOf(wrong), nameOf(wrong.Type), wrong.Value)
 	}
 	return errors.New(strings.TrimPrefix(err.Error(), "json: "))
+}
+
+// fieldOf returns the path of the field that has the wrong type, such as "commands.key". It is the
+// same with each version of Go: 1.26 adds the names of embedded structs, and 1.27 the indexes in arrays.
+func fieldOf(wrong *json.UnmarshalTypeError) string {
+	path := slices.DeleteFunc(strings.Split(wrong.Field, "."), func(part string) bool {
+		isIndex := strings.Trim(part, "0123456789") == ""
+		return isIndex || part == "Command" // commandJSON embeds it
+	})
+	return strings.Join(path, ".")
 }
 
 // nameOf returns the JSON name of a Go type.
