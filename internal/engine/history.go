@@ -68,6 +68,11 @@ func (r *Replica) Logged(after, through uint64) iter.Seq2[[]partition.Entry, err
 	return r.node.logged(r.id, after, through)
 }
 
+// Retained is [Replica.Logged] for all committed entries that the log still has.
+func (r *Replica) Retained() iter.Seq2[[]partition.Entry, error] {
+	return r.Logged(r.node.commitLog.log.FirstLSN(r.id)-1, r.Head().LSN)
+}
+
 // Uncommitted returns the entries at the end of the log that are not known to be committed.
 func (r *Replica) Uncommitted() []partition.Entry {
 	r.mu.Lock()

@@ -13,10 +13,29 @@ type Verification struct {
 	Partition string `json:"partition"`
 	// Position is the last log entry that the comparison covers, as "epoch.lsn".
 	Position string `json:"position"`
-	// OK is true when every copy is [CopyOK].
+	// OK is true when every copy is [CopyOK], and no collection is damaged.
 	OK     bool           `json:"ok"`
 	Copies []VerifiedCopy `json:"copies"`
+	// DamagedCount is the number of damaged collections. Damaged has the first of them, up to about
+	// 2,000, and only those that the user may read.
+	DamagedCount int                 `json:"damaged_count,omitempty"`
+	Damaged      []DamagedCollection `json:"damaged,omitempty"`
 }
+
+// DamagedCollection is a collection that lacks pages on all copies. Commands fail when they need them.
+type DamagedCollection struct {
+	// Key is set if the name is text, and otherwise KeyBase64.
+	Key       *string `json:"key,omitempty"`
+	KeyBase64 []byte  `json:"key_base64,omitempty"`
+	Database  int     `json:"db,omitempty"`
+	Type      string  `json:"type"`
+	// Length is the number of elements that it should have. A backup or an export gets Readable of them.
+	Length   int `json:"length"`
+	Readable int `json:"readable"`
+}
+
+// Name returns the key, from whichever field has it.
+func (d DamagedCollection) Name() []byte { return bytesOf(d.Key, d.KeyBase64) }
 
 // VerifiedCopy is the result for one copy.
 type VerifiedCopy struct {

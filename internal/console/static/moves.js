@@ -62,6 +62,7 @@ export async function showPartition(id, state, act) {
     try {
       const found = await ask(`/v1/partitions/${id}/verify`, { method: 'POST', within: 600e3 })
       result.textContent = found.copies.map((c) => `${c.node}: ${c.state}, ${plural(c.items, 'item')}`).join('; ')
+      if (found.damaged_count) result.textContent += `. Damaged on all copies: ${plural(found.damaged_count, 'collection')}. kvctl partition verify names them.`
     } catch (error) {
       result.textContent = error.message
     }

@@ -34,7 +34,8 @@ var (
 	errLargeElement = api.Errorf(api.CodeTooLarge, "element: it has more than %d bytes with its field: store it in parts", collection.MaxElementBytes)
 	errLargeChange  = api.Errorf(api.CodeTooLarge, "commands: the command would copy or remove more of a collection than fits into %d bytes: "+
 		"do it in parts", maxEntry)
-	errDamaged = api.Errorf(api.CodeUnavailable, "a page of the collection is missing or damaged: check the copies with kvctl partition verify")
+	errDamaged = api.Errorf(api.CodeUnavailable, "a page of the collection is missing or damaged: "+
+		"kvctl partition verify names the key, and counts its lost elements")
 )
 
 // Open implements [datatype.Tx].

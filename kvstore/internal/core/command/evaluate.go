@@ -79,6 +79,9 @@ func (tx *Tx) Evaluate(plan *Plan, now Time, source Source, dst []message.Reply)
 	for _, marker := range plan.abandon {
 		tx.abandon(marker)
 	}
+	if plan.repair != nil {
+		tx.repair(plan.repair)
+	}
 	if plan.Members != nil {
 		return tx.runGroup()
 	}

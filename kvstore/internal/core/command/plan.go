@@ -63,6 +63,8 @@ type Plan struct {
 	// pages is the argument of [FetchPages], purge that of [Purge], and abandon that of [Abandon].
 	pages          *PageFetch
 	purge, abandon [][]byte
+	// repair is set by [Repair.Plan].
+	repair *Repair
 	// serial is set by the command [Serial].
 	serial bool
 	// fetch and budget are the arguments of [Fetch].

@@ -63,7 +63,8 @@ func (r *Replica) snapshot(ctx context.Context, prefix []byte) (*Snapshot, error
 // Items yields the items whose keys have the prefix and are not below from, in order. Expired values
 // are among them. With keysOnly, they have no data. The caller may keep them.
 //
-// An error ends the sequence. It is that of the context, or one of [storage.ReadSnapshot.Items].
+// An error is that of the context, or one of [storage.ReadSnapshot.Items]. It ends the sequence, unless
+// it is a [storage.ItemError]. That comes with the key of the damaged value, and the caller may go on.
 func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, keysOnly bool) iter.Seq2[storage.Item, error] {
 	return func(yield func(storage.Item, error) bool) {
 		// The storage pushes its items, and the iterator pulls them. So they meet in a slot. That is
@@ -72,8 +73,9 @@ func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, keysOnly bool
 		keys := newIterator(&slot, s.recentWrites(prefix, from), false)
 		ended := false
 
-		// yieldThrough yields the keys up to and including a stored one. It reports whether to go on.
-		yieldThrough := func(stored storage.Item) bool {
+		// yieldThrough yields the keys up to and including a stored one, whose value may have damage.
+		// It reports whether to go on.
+		yieldThrough := func(stored storage.Item, damage error) bool {
 			slot.item = stored
 			for {
 				_ = keys.Next() // a slot never fails
@@ -81,7 +83,14 @@ func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, keysOnly bool
 				if keysOnly {
 					entry.Data = nil
 				}
-				if entry.Key == nil || !entry.Deleted && !yield(entry.Item, nil) {
+				var err error
+				if !keys.atRecent {
+					err = damage
+				}
+				if entry.Key == nil {
+					return false
+				}
+				if !entry.Deleted && !yield(entry.Item, err) {
 					ended = true
 					return false
 				}
@@ -90,19 +99,28 @@ func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, keysOnly bool
 				}
 			}
 		}
+		yieldIntact := func(stored storage.Item) bool { return yieldThrough(stored, nil) }
 
-		err := s.stored.Items(prefix, from, keysOnly, yieldThrough)
+		err := s.stored.Items(prefix, from, keysOnly, yieldIntact)
+		for {
+			damage, ok := errors.AsType[*storage.ItemError](err)
+			if !ok || !yieldThrough(storage.Item{Key: damage.Key}, damage) {
+				break
+			}
+			afterDamage := append(slices.Clip(damage.Key), 0)
+			err = s.stored.Items(prefix, afterDamage, keysOnly, yieldIntact)
+		}
 		if ended {
 			return
 		}
-		if s.acceptsLoss && storage.Incomplete(err) {
-			err = nil
-		}
-		if err := cmp.Or(err, ctx.Err()); err != nil {
-			yield(storage.Item{}, err)
+		if failure := ctx.Err(); failure != nil || err != nil && !storage.Incomplete(err) {
+			yield(storage.Item{}, cmp.Or(failure, err))
 			return
 		}
-		yieldThrough(storage.Item{}) // the recent writes after the last stored key
+		yieldIntact(storage.Item{}) // the recent writes after the last stored key
+		if !ended && err != nil && !s.acceptsLoss {
+			yield(storage.Item{}, err)
+		}
 	}
 }
 

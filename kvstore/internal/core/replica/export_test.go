@@ -4,10 +4,12 @@ import (
 	"context"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -39,3 +41,14 @@ func (faultyLog) Append([]byte) (partition.Position, error) { panic("bug") }
 type faultyKeys struct{ *env }
 
 func (faultyKeys) Item([]byte, command.Want) (command.Item, error) { panic("bug") }
+
+// AppendEffects appends an entry to the first partition, as the primary of an earlier release might.
+func (n *Node) AppendEffects(effects ...effect.Effect) error {
+	r := n.Replica(0)
+	var outbox engine.Outbox
+	defer n.engine.Flush(&outbox)
+	r.Lock()
+	defer r.Unlock()
+	_, err := r.Append(&outbox, effect.Own(effect.Entry{Clock: n.clock.Now(), Effects: effects}))
+	return err
+}

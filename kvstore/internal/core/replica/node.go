@@ -117,6 +117,7 @@ func Open(opts Options) (*Node, error) {
 	})
 	n.wg.Go(func() { n.shortenLog(ctx) })
 	n.wg.Go(func() { n.purgePages(ctx) })
+	n.wg.Go(func() { n.recoverPages(ctx) })
 	if !opts.LazyExpiry {
 		n.wg.Go(func() { n.expirer.Run(ctx) })
 	}

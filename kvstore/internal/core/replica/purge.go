@@ -31,6 +31,8 @@ const (
 type markers struct {
 	// exist is set if the partition may have any. written is set by each commit.
 	exist, written atomic.Bool
+	// otherDatabases is set once a commit has written a collection outside database 0.
+	otherDatabases atomic.Bool
 
 	mu        sync.Mutex
 	abandoned [][]byte
@@ -46,6 +48,9 @@ func (m *markers) committed(effects []effect.Effect) {
 	}
 	for i := range effects {
 		e := &effects[i]
+		if e.Type.IsCollection() && e.Key[0] != command.SpaceOf(0) {
+			m.otherDatabases.Store(true)
+		}
 		if e.Key[0] != pagekey.MarkerSpace || e.Kind != effect.Set {
 			continue
 		}
@@ -100,6 +105,9 @@ func (n *Node) purgePages(ctx context.Context) {
 func (r *Replica) purge(ctx context.Context, abandoned [][]byte) error {
 	if len(abandoned) == 0 {
 		return nil
+	}
+	if err := r.recoverBeforePurge(ctx, abandoned); err != nil {
+		return err
 	}
 	view, err := r.Settle(ctx, nil)
 	if err != nil {

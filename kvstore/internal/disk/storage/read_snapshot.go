@@ -43,10 +43,30 @@ func (s *Store) ReadSnapshot(partition uint32) (*ReadSnapshot, error) {
 	return r, nil
 }
 
+// Get is [Store.Get] for the snapshot. It does not notice that the partition lacks keys.
+func (r *ReadSnapshot) Get(key []byte) (Value, error) {
+	value, _, err := r.store.get(r.view, r.generation.Partition, key, true)
+	if outdated := r.store.checkView(r.view); outdated != nil {
+		return Value{}, outdated
+	}
+	return value, r.store.notice(r.generation, err)
+}
+
+// ItemError says that the value of one key is damaged. The items after it may be intact.
+type ItemError struct {
+	Key []byte
+	// Err wraps [ErrCorrupt].
+	Err error
+}
+
+func (e *ItemError) Error() string { return e.Err.Error() }
+
+func (e *ItemError) Unwrap() error { return e.Err }
+
 // Items calls f for each item whose key has the prefix and is not below from, in
 // order of the keys, until f returns false. f may keep the items.
 //
-// Items returns [ErrCorrupt] at a damaged item. It does not notice missing items. If the
+// Items returns an [ItemError] at a damaged item. It does not notice missing items. If the
 // partition is known to lack some, it returns ErrCorrupt after the last one, so that the
 // others can be rescued. With keysOnly, the items have no data, and damage to those is not
 // noticed.
@@ -69,11 +89,15 @@ func (r *ReadSnapshot) Items(prefix, from []byte, keysOnly bool, f func(Item) bo
 		read = readHeader
 	}
 	for it.Seek(r.generation.Key(from)); it.Valid(); it.Next() {
+		key := bytes.Clone(it.Item().Key()[layout.ItemPrefix:])
 		v, err := read(it.Item(), r.generation)
+		if errors.Is(err, ErrCorrupt) {
+			return &ItemError{Key: key, Err: err}
+		}
 		if err != nil {
 			return err
 		}
-		if !f(Item{Key: bytes.Clone(it.Item().Key()[layout.ItemPrefix:]), Value: v}) {
+		if !f(Item{Key: key, Value: v}) {
 			return nil
 		}
 	}

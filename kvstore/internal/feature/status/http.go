@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/body"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -57,6 +58,7 @@ func verifyRoute(v verifier) rest.Route {
 		}
 		r = body.KeepMoving(w, r, rest.AnswerTimeout)
 		verdict, err := v.Verify(r.Context(), rest.PathValue(r, "id"), rest.NoForward(r))
+		verdict.Damaged = readableBy(access.From(r.Context()), verdict.Damaged)
 		rest.Respond(w, verdict, err)
 	}
 	return rest.Route{

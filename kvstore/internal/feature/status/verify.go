@@ -22,7 +22,7 @@ var copyStates = [...]api.CopyState{
 	engine.CopyDamaged: api.CopyDamaged, engine.CopyNotReachable: api.CopyNotReachable,
 }
 
-// Verify compares the in-sync copies of a partition, see [engine.Node.Verify].
+// Verify compares the in-sync copies of a partition, see [engine.Node.Verify], and checks its collections.
 // Other nodes than the primary forward the request, or refuse it if noForward is
 // set. Errors are those of package api.
 func (s *Service) Verify(ctx context.Context, id string, noForward bool) (api.Verification, error) {
@@ -54,12 +54,24 @@ func (s *Service) verifyHere(ctx context.Context, id string, part uint32) (api.V
 	case <-ctx.Done():
 		return api.Verification{}, api.Errorf(api.CodeUnavailable, "%s: this node verifies other partitions: %v", id, ctx.Err())
 	}
-	found, err := s.core.Engine.Verify(ctx, part)
+	v, err := s.verifyCopies(ctx, id, part)
+	isIntactPrimary := func(c api.VerifiedCopy) bool { return c.Primary && c.State == api.CopyOK }
+	if err == nil && slices.ContainsFunc(v.Copies, isIntactPrimary) {
+		err = s.verifyCollections(ctx, part, &v)
+	}
 	if errors.Is(err, engine.ErrNotServing) {
 		return api.Verification{}, api.Errorf(api.CodeUnavailable, "%s: its primary accepts no requests now", id)
 	}
 	if err != nil {
 		return api.Verification{}, api.Errorf(api.CodeUnavailable, "%s: %v", id, err)
+	}
+	return v, nil
+}
+
+func (s *Service) verifyCopies(ctx context.Context, id string, part uint32) (api.Verification, error) {
+	found, err := s.core.Engine.Verify(ctx, part)
+	if err != nil {
+		return api.Verification{}, err
 	}
 	v := api.Verification{Partition: id, Position: command.Version(found.Position), OK: found.OK}
 	for _, c := range found.Copies {

@@ -20,6 +20,8 @@ import (
 const (
 	PageSpace   = 5
 	MarkerSpace = 6
+	// RecoverySpace has one key, which says that the partition has no misplaced pages.
+	RecoverySpace = 7
 )
 
 // A marker is empty while a head names its generation, or has one of these values.

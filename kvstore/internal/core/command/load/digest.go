@@ -2,6 +2,7 @@ package load
 
 import (
 	"encoding/json"
+	"errors"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/collection"
@@ -37,9 +38,12 @@ func Digest(key Key, argument []byte) ([]byte, error) {
 	answer.Fits = c.Len() == query.Length
 	if answer.Fits {
 		answer.Sum, answer.Next, err = sumFrom(c, query.From)
-		if err != nil {
-			return nil, err
-		}
+	}
+	if errors.Is(err, collection.ErrDamaged) {
+		return json.Marshal(api.Digest{Head: result}) // it equals nothing, so an import can replace it
+	}
+	if err != nil {
+		return nil, err
 	}
 	return json.Marshal(answer)
 }
