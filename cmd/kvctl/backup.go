@@ -22,6 +22,7 @@ func (k *kvctl) backupCommand() *cobra.Command {
 The backup has every write from before the command began, and each transaction wholly or not at all.
 It replaces an interrupted backup in the same place, and never a complete one. --continue finishes
 an interrupted backup instead, whose partitions may lack the writes since they were copied.
+If keys are damaged, it saves all that can be read, names them, and ends with exit code 8.
 
 Buckets of all services with the interface of S3 work. The credentials and the region are those of
 AWS's tools, such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION. AWS_ENDPOINT_URL
@@ -70,6 +71,10 @@ or AWS_ENDPOINT_URL_S3 names another service.`,
 				k.environment().Warn(gaps)
 				verdict = "The files of the backup are intact, but it may lack data."
 			}
+			for _, line := range m.Damage().Lines() {
+				k.environment().Warn(line)
+				verdict = "The files of the backup are intact, but it lacks data."
+			}
 			fmt.Fprintf(k.stdout, "%s It has %d keys in %d partitions, from %s.\n", verdict, m.Keys(), m.Partitions, backup.LocalTime(m.Taken()))
 			if m.Users != nil {
 				fmt.Fprintf(k.stdout, "It has %d users.\n", m.Users.Count)
@@ -77,7 +82,7 @@ or AWS_ENDPOINT_URL_S3 names another service.`,
 			if m.Epoch == 0 {
 				k.environment().Warn(backup.NoTokensWarning)
 			}
-			return nil
+			return m.Damage().Err()
 		},
 	})
 	return cmd

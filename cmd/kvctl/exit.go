@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -32,7 +33,8 @@ const exitCodeHelp = `Exit codes:
   5  the cluster is unhealthy (cluster status, cluster wait)
   6  not authenticated, or not allowed
   7  outcome unknown: the write may have been executed, or may still be executed
-  8  copies of a partition differ, or could not all be compared (partition verify)
+  8  keys are damaged (backup, export, partition verify), or copies of a partition differ or
+     could not all be compared (partition verify)
 130  interrupted`
 
 var (
@@ -71,7 +73,7 @@ func exitCode(ctx context.Context, err error) int {
 		return exitUnhealthy
 	case errors.Is(err, api.ErrUnavailable):
 		return exitUnavailable
-	case errors.Is(err, errUnequal):
+	case errors.Is(err, errUnequal), errors.Is(err, bulk.ErrDamagedKeys):
 		return exitUnequal
 	default:
 		return exitError

@@ -30,7 +30,9 @@ func (k *kvctl) exportCommand() *cobra.Command {
 The export has each transaction wholly or not at all, like a backup. For that, it keeps a compressed
 copy of the keys in TMPDIR until it has read them all. If it cannot do that, it warns.
 
-FILE is replaced only when the export is complete. In CSV, rows with binary data or with text that
+FILE is replaced only when the export is complete. If keys are damaged, the export has all that can
+be read, names them, and ends with exit code 8. An existing FILE then stays, and the new one has
+".damaged" before its ending. In CSV, rows with binary data or with text that
 a spreadsheet would run as a formula are percent-encoded, and say so in the column "escaped".
 A hash, list, set, sorted set or stream has its elements in one or more lines of JSON, or a row of
 CSV for each.
@@ -56,6 +58,8 @@ type exporter struct {
 	split          bool
 	report         keyReport
 	keys           int
+	// notes counts the warnings of damaged data.
+	notes int
 }
 
 func (ex *exporter) run(ctx context.Context, file string) error {
@@ -64,7 +68,8 @@ func (ex *exporter) run(ctx context.Context, file string) error {
 		return usage(err)
 	}
 	err = ex.withCluster(ctx, func(c backup.Cluster) error {
-		return ex.create(file, func(w io.Writer) error { return ex.write(ctx, c, w, format) })
+		file, err = ex.create(file, func(w io.Writer) error { return ex.write(ctx, c, w, format) })
+		return err
 	})
 	ex.report.finish()
 	switch {
@@ -74,6 +79,10 @@ func (ex *exporter) run(ctx context.Context, file string) error {
 		return fmt.Errorf("the export failed: %w", orInterrupted(ctx, err))
 	}
 	ex.report.say(countOf(ex.keys, "key") + " exported")
+	if ex.notes > 0 {
+		return fmt.Errorf("%w (warnings: %d): the export in %q lacks them, and has all other data: "+
+			"delete the damaged keys or write them again", bulk.ErrDamagedKeys, ex.notes, file)
+	}
 	return nil
 }
 
@@ -97,22 +106,36 @@ func (ex *exporter) formatFor(file string) (exchange.Format, error) {
 	return exchange.JSONLines, nil
 }
 
-// create calls write with the destination. Only a regular file can be replaced atomically.
-func (ex *exporter) create(file string, write func(io.Writer) error) error {
+// create calls write with the destination, and returns its name. Only a regular file can be replaced atomically.
+func (ex *exporter) create(file string, write func(io.Writer) error) (written string, err error) {
 	if file == "-" || file == "/dev/stdout" {
-		return write(ex.stdout)
+		return "/dev/stdout", write(ex.stdout)
 	}
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() || strings.HasPrefix(file, "/dev/fd/") {
 		stream, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND, 0)
 		if err != nil {
-			return err
+			return file, err
 		}
-		return cmp.Or(write(protect(stream)), stream.Close())
+		return file, cmp.Or(write(protect(stream)), stream.Close())
 	}
 	if target, err := filepath.EvalSymlinks(file); err == nil {
 		file = target
 	}
-	return durable.ReplaceFile(file, write)
+	err = durable.WriteWhole(file, write, func(temporary, _ string) error {
+		written = ex.nameFor(file)
+		return os.Rename(temporary, written)
+	})
+	return written, err
+}
+
+// nameFor returns the name for a finished export. One that lacks damaged keys does not replace an
+// earlier export, which may have the last copy of them. Beside all.csv, it becomes all.damaged.csv.
+func (ex *exporter) nameFor(file string) string {
+	if info, err := os.Stat(file); ex.notes == 0 || err != nil || info.Size() == 0 {
+		return file
+	}
+	ending := filepath.Ext(file)
+	return strings.TrimSuffix(file, ending) + ".damaged" + ending
 }
 
 // write writes the keys of the cluster in a format.
@@ -136,6 +159,11 @@ func (ex *exporter) write(ctx context.Context, c backup.Cluster, w io.Writer, fo
 	ex.report.begin("exporting", 0)
 	return exchange.Write(w, format, columns, func(use func(bulk.Record) error) error {
 		return source.Scan(ctx, func(r bulk.Record) error {
+			if note := r.Note(); note != "" {
+				ex.notes++
+				ex.warn(note)
+				return nil
+			}
 			if r.IsLock() { // an import would revive it without its holder
 				ex.report.name(outcomeTopics[bulk.Locked], r)
 				return nil

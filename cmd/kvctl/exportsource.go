@@ -16,7 +16,7 @@ type exportSource interface {
 	HasDatabases() bool
 	// HasCollections reports whether some keys may be collections. It may have to list all keys.
 	HasCollections(ctx context.Context) (bool, error)
-	// Scan calls use once for each string, and for each part of a collection.
+	// Scan calls use once for each string, for each part of a collection, and for each [bulk.Record.Note].
 	Scan(ctx context.Context, use func(bulk.Record) error) error
 	Close()
 }

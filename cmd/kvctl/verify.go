@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -33,7 +34,10 @@ Without --timeout, the command waits 10 seconds for a node or partition that is 
 A damaged copy is replaced from the others. A copy that differs from the primary
 is replaced too, if most copies agree with the primary. If it is the primary that
 differs, move the primary to a correct copy (kvctl partition move) and verify
-again.`,
+again.
+
+The primary also reads each hash, list, set, sorted set and stream, and names
+those that lack pages.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if all == (len(args) == 1) || len(args) > 1 {
 				return errors.New("use one partition, like partition-5, or --all")
@@ -165,6 +169,10 @@ func (v *verifier) verifyAll(ctx context.Context, w io.Writer, partitions []stri
 		for _, copied := range result.Copies {
 			row(id, result.Position, copied.Node, copied.State, copied.Items, orDash(copied.Digest), remark(copied))
 		}
+		printDamaged(w, result)
+		if err == nil && result.DamagedCount > 0 {
+			err = fmt.Errorf("%s: %w: kvctl export saves what is left of the named keys; then delete them, or write them again", id, bulk.ErrDamagedKeys)
+		}
 		if err == nil && !result.OK {
 			err = fmt.Errorf("%s: %w", id, errUnequal)
 		}
@@ -173,6 +181,17 @@ func (v *verifier) verifyAll(ctx context.Context, w io.Writer, partitions []stri
 		}
 	}
 	return first
+}
+
+// printDamaged prints a line for each collection that lacks pages on all copies.
+func printDamaged(w io.Writer, result api.Verification) {
+	for _, d := range result.Damaged {
+		key := bulk.Record{Database: d.Database, Key: string(d.Name())}
+		fmt.Fprintf(w, "%-14s  damaged: key %v: the %s lacks pages, and %d of its %d elements are left\n", result.Partition, key, d.Type, d.Readable, d.Length)
+	}
+	if more := result.DamagedCount - len(result.Damaged); more > 0 {
+		fmt.Fprintf(w, "%-14s  damaged: %s whose names do not fit into the answer, or need more rights\n", result.Partition, countOf(more, "key"))
+	}
 }
 
 // remark returns the last column of the table: the role, the detail, and whether

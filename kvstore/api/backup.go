@@ -76,6 +76,10 @@ const (
 	CollectionPieces = "pieces"
 )
 
+// TypeDamaged is the type of an item in a scan with [CollectionPieces] whose value cannot be read from
+// the last copy of its partition. An item without a key says that the copy has lost keys.
+const TypeDamaged = "damaged"
+
 // Piece is a part of a collection as the nodes store it: its head, or one of its pages. The log has
 // only such changes, so a backup copies pieces and reads the elements from them at its end. Only the
 // kvctl of the same release needs to understand the data.

@@ -12,17 +12,17 @@ import (
 // ReplaceFile replaces the file at path with what write writes, or creates it. The new file appears
 // whole or not at all, and only its owner can read it. If write fails, the old file stays.
 func ReplaceFile(path string, write func(io.Writer) error) error {
-	return writeWhole(path, write, os.Rename)
+	return WriteWhole(path, write, os.Rename)
 }
 
 // CreateFile is like [ReplaceFile], but returns [os.ErrExist] if the file exists. The file system
 // must support hard links.
 func CreateFile(path string, write func(io.Writer) error) error {
-	return writeWhole(path, write, os.Link)
+	return WriteWhole(path, write, os.Link)
 }
 
-// writeWhole writes a temporary file next to path, and lets publish give it that name.
-func writeWhole(path string, write func(io.Writer) error, publish func(from, to string) error) error {
+// WriteWhole writes a temporary file next to path, and lets publish give it that name.
+func WriteWhole(path string, write func(io.Writer) error, publish func(from, to string) error) error {
 	dir := filepath.Dir(path)
 	temporary, err := os.CreateTemp(dir, filepath.Base(path)+".*.tmp")
 	if err != nil {

@@ -27,7 +27,9 @@ const (
 	format, formatWithDatabases = 1, 2
 	// formatWithCollections replaces both if a key is a collection, which releases would take for an empty string.
 	formatWithCollections = 3
-	manifestName          = "manifest.json"
+	// formatWithDamage replaces all three if the backup lacks damaged keys, which releases would not report.
+	formatWithDamage = 4
+	manifestName     = "manifest.json"
 	// maxManifestBytes is enough for the files of many days of changes.
 	maxManifestBytes = 64 << 20
 	// MinRate is the minimum of bytes per second. With less, the nodes would end a snapshot
@@ -144,8 +146,8 @@ func readManifest(ctx context.Context, from Place) (m Manifest, err error) {
 	if err := json.NewDecoder(setting.Decode(bytes.NewReader(text))).Decode(&m); err != nil {
 		return m, fmt.Errorf("%s in %s is damaged: %w", manifestName, from, err)
 	}
-	if m.Format < format || m.Format > formatWithCollections {
-		return m, fmt.Errorf("%s has format %d, and this program reads formats up to %d: use the version that made the backup, or a newer one", from, m.Format, formatWithCollections)
+	if m.Format < format || m.Format > formatWithDamage {
+		return m, fmt.Errorf("%s has format %d, and this program reads formats up to %d: use the version that made the backup, or a newer one", from, m.Format, formatWithDamage)
 	}
 	if m.Partitions < 1 || len(m.Files) > m.Partitions {
 		return m, fmt.Errorf("%s in %s is damaged: it has %d files for %d partitions", manifestName, from, len(m.Files), m.Partitions)

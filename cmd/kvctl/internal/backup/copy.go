@@ -72,7 +72,7 @@ func (c *Copy) HasCollections(context.Context) (bool, error) {
 	return slices.ContainsFunc(files, hasCollections), nil
 }
 
-// Scan calls use once for each string, and for each part of a collection. It needs no cluster.
+// Scan calls use once for each string, for each part of a collection, and for each note. It needs no cluster.
 func (c *Copy) Scan(ctx context.Context, use func(bulk.Record) error) error {
 	for p := range c.run.manifest.Files {
 		for record, err := range c.run.recordsAtCut(ctx, p, c.changes) {

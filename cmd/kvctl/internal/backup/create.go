@@ -64,6 +64,9 @@ type run struct {
 // that is the backup. Otherwise it follows the logs of the copied partitions, ends at an [api.Cut],
 // and merges the changes into the files. If a log does not reach back far enough, it copies that
 // partition again.
+//
+// Damaged keys do not stop it. It warns of each, completes the backup with all that it can read, and
+// then returns [bulk.ErrDamagedKeys].
 func Create(ctx context.Context, c Cluster, to Place, o Options) error {
 	source, err := bulk.Connect(ctx, c.Client)
 	if err != nil {
@@ -86,7 +89,7 @@ func Create(ctx context.Context, c Cluster, to Place, o Options) error {
 		return err
 	}
 	o.Progress(r.manifest)
-	return nil
+	return r.manifest.Damage().Err()
 }
 
 // newRun returns a run that has no files yet.

@@ -32,6 +32,8 @@ type File struct {
 	// Collections is set if some keys are collections. Pieces is set while some are not assembled.
 	Collections bool `json:"collections,omitempty"`
 	Pieces      bool `json:"pieces,omitempty"`
+	// Damage is what the file lacks.
+	Damage Damage `json:"damage,omitzero"`
 }
 
 // count adds a line to the description.

@@ -29,16 +29,13 @@ func (r *run) mergeAll(ctx context.Context) error {
 		if !changed && !old.Pieces {
 			continue
 		}
-		f, err := writeLines(ctx, r.to, partitionName(p), r.source.Now(), func(yield func(bulk.JSON, error) bool) {
-			for record, err := range r.recordsAtCut(ctx, p, changes) {
-				if !yield(record.JSON(), err) {
-					return
-				}
-			}
-		})
+		damage := old.Damage
+		all := r.withoutNotes(r.recordsAtCut(ctx, p, changes), &damage)
+		f, err := writeLines(ctx, r.to, partitionName(p), r.source.Now(), all)
 		if err != nil {
 			return err
 		}
+		f.Damage = damage
 		f.Taken = old.Taken
 		if changed {
 			f.Taken = r.unfinished.Changes[len(r.unfinished.Changes)-1].Taken

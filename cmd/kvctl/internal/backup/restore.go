@@ -38,6 +38,9 @@ func Restore(ctx context.Context, c Cluster, from Place, o RestoreOptions) (done
 	if gaps := m.Gaps(); gaps != "" {
 		o.Warn(gaps)
 	}
+	for _, line := range m.Damage().Lines() {
+		o.Warn("the backup lacks data that were damaged: " + line)
+	}
 	if o.Users && m.Users == nil {
 		return done, fmt.Errorf("%s has no users, because it was made without --users: leave out --users, and create them with kvctl user create", from)
 	}

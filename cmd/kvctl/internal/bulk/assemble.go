@@ -16,6 +16,8 @@ type Piece struct {
 	api.Piece
 	// Type is that of a head.
 	Type valuetype.Type `json:"type,omitempty"`
+	// Note is set in place of all other fields for data that could not be read: see [Record.Note].
+	Note string `json:"note,omitempty"`
 }
 
 // NewPiece returns the piece of an item or a change, or nil if that has none.
@@ -40,12 +42,13 @@ func (p *Piece) hasPages() bool { return p != nil && !p.IsPage() && collection.G
 
 // Assemble replaces the pieces among the records of one partition by the parts of their collections.
 // The pieces may be in any order, so the collections with pages come last, and wait in a [scratch].
+// A collection that lacks pages gives a note, and then the elements that are left.
 func Assemble(records Records) Records {
 	return func(yield func(Record, error) bool) {
 		var a assembly
 		defer a.pieces.close()
 		for r, err := range withSmallCollections(records) {
-			if err == nil && r.Piece != nil {
+			if err == nil && r.Piece != nil && r.Note() == "" {
 				err = a.keep(r)
 			} else if err == nil && !yield(r, nil) {
 				return
@@ -72,7 +75,7 @@ func Assemble(records Records) Records {
 func withSmallCollections(records Records) Records {
 	return func(yield func(Record, error) bool) {
 		for r, err := range records {
-			if err != nil || r.Piece == nil || r.Piece.IsPage() || r.Piece.hasPages() {
+			if err != nil || r.Piece == nil || r.Note() != "" || r.Piece.IsPage() || r.Piece.hasPages() {
 				if !yield(r, err) {
 					return
 				}
@@ -101,14 +104,28 @@ func partsOf(head Record, pages collection.Pages) Records {
 		}
 		return fmt.Errorf("key %v: %w", head, err)
 	}
-	c, err := collection.Open(head.Piece.Type, head.Piece.Data, pages)
-	if err != nil {
-		return func(yield func(Record, error) bool) { yield(Record{}, explain(err)) }
+	return func(yield func(Record, error) bool) {
+		c, err := collection.Open(head.Piece.Type, head.Piece.Data, pages)
+		if err != nil {
+			yield(noteFor(head, "the %s is damaged, and is left out", head.Piece.Type), nil)
+			return
+		}
+		health, err := c.Check()
+		if err != nil {
+			yield(Record{}, explain(err))
+			return
+		}
+		if lost := c.Len() - health.Readable; lost > 0 {
+			note := noteFor(head, "the %s has lost %d of its %d elements", c.Type(), lost, c.Len())
+			if !yield(note, nil) || health.Readable == 0 {
+				return
+			}
+		}
+		whole := head
+		whole.Piece = nil
+		whole.Part = &Part{Type: c.Type(), Length: health.Readable, State: c.StateText()}
+		inParts(whole, c.ReadableElements(health), func() error { return explain(c.Err()) })(yield)
 	}
-	whole := head
-	whole.Piece = nil
-	whole.Part = &Part{Type: c.Type(), Length: c.Len(), State: c.StateText()}
-	return inParts(whole, c.Elements(), func() error { return explain(c.Err()) })
 }
 
 // assembly has the pages of a partition, and the heads that need them.

@@ -63,16 +63,21 @@ func TestAssembleTakesMorePagesThanItsMemoryInAnyOrder(t *testing.T) {
 	}
 }
 
-func TestAssembleNeverCompletesACollectionThatLacksAPage(t *testing.T) {
-	pieces := listInPieces("k", 3*partElements, 1)
-	var failure error
-	for r, err := range Assemble(sequenceOf(pieces[:len(pieces)-1], nil)) {
-		if failure = err; err == nil && r.Part.IsLast() {
-			t.Error("the last part has arrived")
+func TestAssembleNamesACollectionThatLacksAPageBeforeItsElements(t *testing.T) {
+	const length = 3 * partElements
+	pieces := listInPieces("k", length, 1)
+	var records []Record
+	for r, err := range Assemble(sequenceOf(slices.Delete(pieces, 1, 2), nil)) {
+		if err != nil {
+			t.Fatal(err)
 		}
+		records = append(records, r)
 	}
-	if !errors.Is(failure, collection.ErrDamaged) {
-		t.Error(failure)
+	if got, want := records[0].Note(), `key "k": the list has lost 32 of its 3000 elements`; got != want {
+		t.Errorf("the first record has the note %q, want %q", got, want)
+	}
+	if last := records[len(records)-1].Part; !last.IsLast() || last.Length != length-32 {
+		t.Errorf("the last part begins at %d of %d elements", last.Offset, last.Length)
 	}
 }
 

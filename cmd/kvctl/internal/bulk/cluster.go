@@ -72,12 +72,19 @@ func (c *Cluster) snapshot(ctx context.Context, database int, prefix string, o c
 	o.Pieces = true
 	return withSmallCollections(func(yield func(Record, error) bool) {
 		var taken time.Time
+		hasLostKeys := false
 		for item, err := range c.client.Database(database).Scan(ctx, prefix, o) {
 			if taken.IsZero() {
 				taken = c.Now() // not before the request, which may have waited for a failover
 			}
 			r := Record{Database: item.Database, Key: item.Key, Value: item.Data, Expires: expiry(taken, item.TTL)}
-			if err == nil {
+			switch {
+			case item.Type == api.TypeDamaged && item.Key == "" && hasLostKeys:
+				continue // each page of the scan may say so
+			case item.Type == api.TypeDamaged:
+				hasLostKeys = hasLostKeys || item.Key == ""
+				r = noteOfNode(r, *o.Partition)
+			case err == nil:
 				r.Piece, err = NewPiece(item.Piece, item.Type)
 			}
 			if !yield(r, err) || err != nil {
@@ -98,8 +105,8 @@ func expiry(now time.Time, ttl time.Duration) time.Time {
 // SnapshotAttempts is how often a partition is read whose snapshots end too early.
 const SnapshotAttempts = 5
 
-// Scan calls use once for each string of a database with the prefix, and for each part of a collection.
-// If the snapshot of a partition ends too early, the remaining keys come from a newer one.
+// Scan calls use once for each string of a database with the prefix, for each part of a collection, and
+// for each note. If the snapshot of a partition ends too early, the remaining keys come from a newer one.
 func (c *Cluster) Scan(ctx context.Context, database int, prefix string, use func(Record) error) error {
 	for partition := range c.Partitions {
 		// ScanOptions.Newer would hide the moment from which the times to live count.
@@ -140,7 +147,8 @@ func (p *progress) remaining(snapshot Records) Records {
 	return func(yield func(Record, error) bool) {
 		passing := false
 		for r, err := range snapshot {
-			if err == nil && r.BeginsKey() {
+			aboutPartition := r.Note() != "" && r.Key == ""
+			if err == nil && r.BeginsKey() && !aboutPartition {
 				passing = r.Key > p.last || p.waiting[r.Key]
 				p.last = max(p.last, r.Key)
 				delete(p.waiting, r.Key)
@@ -148,7 +156,7 @@ func (p *progress) remaining(snapshot Records) Records {
 					p.waiting[r.Key] = true
 				}
 			}
-			if (err != nil || passing || r.Piece.IsPage()) && !yield(r, err) {
+			if (err != nil || passing || r.Piece.IsPage() || aboutPartition) && !yield(r, err) {
 				return
 			}
 		}

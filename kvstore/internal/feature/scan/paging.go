@@ -103,6 +103,7 @@ func (sc *Scanner) localFirstPage(ctx context.Context, r *replica.Replica, query
 		return api.ScanAnswer{}, err
 	}
 	s.whole = len(c.from) == 0 && c.database == 0 && !query.KeysOnly
+	s.lastCopy = sc.isLastCopy(c.partition)
 	answer, ended, err := sc.pageOf(ctx, s, query, c)
 	if err != nil || ended {
 		s.close()

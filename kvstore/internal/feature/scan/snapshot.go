@@ -33,6 +33,8 @@ type scan struct {
 	whole bool
 	// pieces is [Query.Pieces].
 	pieces bool
+	// lastCopy is set if the partition had no other in-sync copy at the first page.
+	lastCopy bool
 }
 
 // begin takes a snapshot of the keys that a cursor selects. The caller must close the scan.
@@ -105,6 +107,13 @@ func (s *scan) page(ctx context.Context, from []byte, limit int, keysOnly bool) 
 	if err == nil && s.whole {
 		err = s.snapshot.CheckKeys(ctx, p.next) // after the last page, it notices lost keys
 	}
+	if s.salvages(err) {
+		p.lostKeys = true
+		err = nil
+	}
+	if p.lostKeys {
+		p.items = append(p.items, lostKeysItem)
+	}
 	if errors.Is(err, storage.ErrCorrupt) && len(p.items) > 0 && len(p.expired) == 0 && !s.pieces {
 		// The client gets what can be read, and the error with the next page.
 		last := p.items[len(p.items)-1]
@@ -122,6 +131,8 @@ type rawPage struct {
 	expired [][]byte
 	// next is the first key that did not fit, or nil.
 	next []byte
+	// lostKeys is set if a scan that salvages has found that the partition lacks keys.
+	lostKeys bool
 }
 
 // read fills a page. Expired values count towards its limits. With an error, the page has the keys
@@ -131,10 +142,17 @@ func (s *scan) read(ctx context.Context, from []byte, limit int, keysOnly bool) 
 	size := 0
 	for items := range s.spaces(ctx, from, keysOnly) {
 		for item, err := range items {
-			if err != nil {
+			if err != nil && !s.salvages(err) {
 				return p, err
 			}
-			found := s.item(item)
+			if err != nil && item.Key == nil {
+				p.lostKeys = true
+				continue
+			}
+			found, shown := s.item(item, err)
+			if !shown {
+				continue
+			}
 			size += len(found.Key) + len(item.Data)
 			count := len(p.items) + len(p.expired)
 			switch {
@@ -176,12 +194,16 @@ func (s *scan) hasDatabase(database int) bool {
 	return s.database == database || s.database == api.AllDatabases
 }
 
-// item returns an item as the client of this scan sees it.
-func (s *scan) item(stored storage.Item) api.ScanItem {
-	if s.pieces {
-		return s.itemWithPiece(stored)
+// item returns an item as the client of this scan sees it. damage is set if its value cannot be read.
+func (s *scan) item(stored storage.Item, damage error) (_ api.ScanItem, shown bool) {
+	switch {
+	case damage != nil:
+		return damagedItem(stored.Key)
+	case s.pieces:
+		return s.itemWithPiece(stored), true
+	default:
+		return scanItem(s.view, stored), true
 	}
-	return scanItem(s.view, stored)
 }
 
 // scanItem returns an item as clients see it. A collection has its type and no value.

@@ -1,0 +1,35 @@
+package bulk
+
+import (
+	"errors"
+	"fmt"
+)
+
+// A damaged key must not cost a backup or an export the other keys. So their records include notes.
+// A note has no data, and says what could not be read. Its writer reports it, and leaves it out.
+
+// ErrDamagedKeys ends a command that has done its work for all data that could be read.
+var ErrDamagedKeys = errors.New("the cluster has damaged data")
+
+// Note returns the text of a note, or "" if the record is none.
+func (r Record) Note() string {
+	if r.Piece == nil {
+		return ""
+	}
+	return r.Piece.Note
+}
+
+// noteFor returns a note about the key of a record.
+func noteFor(r Record, format string, args ...any) Record {
+	text := fmt.Sprintf("key %v: ", r) + fmt.Sprintf(format, args...)
+	return Record{Database: r.Database, Key: r.Key, Piece: &Piece{Note: text}}
+}
+
+// noteOfNode returns the note for an item with [api.TypeDamaged].
+func noteOfNode(r Record, partition int) Record {
+	if r.Key != "" {
+		return noteFor(r, "its value is damaged on the disk, and is left out")
+	}
+	text := fmt.Sprintf("partition-%d: its last copy has lost keys whose names are unknown, and other values may be outdated", partition)
+	return Record{Piece: &Piece{Note: text}}
+}
