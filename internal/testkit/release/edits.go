@@ -22,6 +22,9 @@ func (r Release) edits() []mutation.Edit {
 	if r.Protocol >= protocol.Transactions {
 		edits = append(edits, r.stallingCoordinator()...)
 	}
+	if r.Protocol >= protocol.Groups {
+		edits = append(edits, leavingSender)
+	}
 	return edits
 }
 
@@ -43,6 +46,9 @@ func (r Release) stallingCoordinator() []mutation.Edit {
 	if ` + isEdited + ` {
 		if key := string(c.parts[0].wants[0].Key); strings.HasSuffix(key, stage) && ` + writes + ` {
 			println("stalled: " + key[strings.Index(key, "db"):][:4] + stage)
+			if task, shared := c.cluster.(interface{ Leave() }); shared {
+				task.Leave()
+			}
 			select {}
 		}
 	}
@@ -55,4 +61,12 @@ func (r Release) stallingCoordinator() []mutation.Edit {
 		{File: file, Old: "import (\n", New: "import (\n\t\"os\"\n\t\"path/filepath\"\n\t\"strings\"\n"},
 		{File: file, Old: "type coordinator struct", New: stall + "type coordinator struct"},
 	}
+}
+
+// leavingSender lets a coordinator move to a goroutine of its own before it hangs. The coordinators
+// of a node share one, so the others would hang too.
+var leavingSender = mutation.Edit{
+	File: "kvstore/internal/core/route/steps.go",
+	Old:  "func (s *stepSender) Do(",
+	New:  "func (s *stepSender) Leave() { s.uncancelled.Task.Leave() }\n\nfunc (s *stepSender) Do(",
 }

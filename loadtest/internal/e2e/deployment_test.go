@@ -36,6 +36,8 @@ type deployment struct {
 	owner *client.Client
 	// data has the keys of each database that is in use.
 	data map[int]dataset
+	// collections has those of each database, if the cluster has collections.
+	collections []*collectionSet
 	// members is the first result of membership.
 	members string
 	tokens  struct{ join, writer, reader, rotated, deleted string }
@@ -47,6 +49,11 @@ func startDeployment(t *testing.T, p programs) *deployment {
 	if p.protocol >= protocol.Databases {
 		d.data[1] = dataset{}
 		d.data[15] = dataset{}
+	}
+	if p.protocol >= protocol.Collections {
+		for database := range d.data {
+			d.collections = append(d.collections, &collectionSet{database: database})
+		}
 	}
 	d.Cluster, d.tokens.join = startSecure(t, d.ctx, p.kvnode)
 	var err error
@@ -69,6 +76,9 @@ func (d *deployment) grow() {
 	d.t.Helper()
 	for database, data := range d.data {
 		data.grow(d.t, d.ctx, d.owner.Database(database))
+	}
+	for _, collections := range d.collections {
+		collections.grow(d.t, d.ctx, d.owner)
 	}
 }
 
@@ -120,6 +130,9 @@ func (d *deployment) check() {
 	}
 	for database, data := range d.data {
 		data.check(d.t, d.ctx, d.owner.Database(database))
+	}
+	for _, collections := range d.collections {
+		collections.check(d.t, d.ctx, d.owner)
 	}
 	d.ctl("partition", "verify", "--all")
 	for _, n := range d.Nodes() {

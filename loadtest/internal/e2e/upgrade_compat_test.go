@@ -135,6 +135,13 @@ func TestCompatPartitionsMoveBetweenReleases(t *testing.T) {
 		must(t, "wait", c.WaitInSync(ctx))
 		cl := clientOf(t, c, 0)
 		data.grow(t, ctx, cl)
+		var collections []*collectionSet
+		if r.Protocol >= protocol.Collections {
+			collections = []*collectionSet{{database: 0}, {database: 3}}
+		}
+		for _, set := range collections {
+			set.grow(t, ctx, cl)
+		}
 		added, err := c.Add()
 		must(t, "add", err)
 		must(t, "start", c.Restart(ctx, added))
@@ -147,6 +154,10 @@ func TestCompatPartitionsMoveBetweenReleases(t *testing.T) {
 			})
 			data.grow(t, ctx, cl)
 			data.check(t, ctx, cl)
+			for _, set := range collections {
+				set.grow(t, ctx, cl)
+				set.check(t, ctx, cl)
+			}
 			ctl(t, ctx, c, "node", "undrain", n.ID)
 		}
 	})
@@ -180,5 +191,10 @@ func restoreBackupOf(t *testing.T, r release.Release, to programs) {
 			data[key] = want
 		}
 		data.check(t, old.ctx, clientOf(t, c, 0).Database(database))
+	}
+	for _, collections := range old.collections {
+		collections.check(t, old.ctx, clientOf(t, c, 0))
+		collections.grow(t, old.ctx, clientOf(t, c, 0))
+		collections.check(t, old.ctx, clientOf(t, c, 0))
 	}
 }
