@@ -21,7 +21,7 @@ LINTER = bin/golangci-lint-$(LINTER_VERSION)
 
 .PHONY: help build demo demo-queues cluster clean
 help: ## list all targets
-	@sed -n 's/^\([a-z-]*\):.*## /\1 /p' Makefile | while read -r target text; do printf '  make %-16s %s\n' "$$target" "$$text"; done
+	@sed -n 's/^\([a-z-]*\):.*## /\1 /p' Makefile | while read -r target text; do printf '  make %-17s %s\n' "$$target" "$$text"; done
 
 build: ## build kvnode, kvctl and loadtest into bin/
 	$(GO) build -o bin/ ./cmd/kvnode ./cmd/kvctl ./loadtest
@@ -40,7 +40,7 @@ clean: ## remove bin/
 
 # What CI runs.
 
-.PHONY: test test-long test-heavy test-repeats test-modules compat faults-smoke compose-test typecheck linter lint check
+.PHONY: test test-long test-heavy test-repeats test-modules test-newest-go compile-newest-go compat faults-smoke compose-test typecheck linter lint check
 test: ## run the most important tests with the race detector (under five minutes on two cores, more at first)
 	@# The programs come first, or go test and the first test would both compile them.
 	@$(RACE) $(GO) list -export ./cmd/... >/dev/null
@@ -59,6 +59,17 @@ test-repeats: ## run with all their cases the tests that make test shortens
 MODULES = examples/postgres internal/testkit/libraries
 test-modules: ## test the PostgreSQL example, and hooks that use real libraries; skipped without their servers
 	@for module in $(MODULES); do $(RACE) $(GO) test -C $$module -vet=off -count 1 -shuffle=on ./... || exit 1; done
+
+# go.mod names the oldest Go, and this is the newest. Go downloads it through the module proxy.
+# No other target shares these compiled packages, so they can do without the data for debuggers.
+NEWEST_GO = go1.27.3
+NEWEST = GOTOOLCHAIN=$(NEWEST_GO) GOFLAGS="$(GOFLAGS) -gcflags=all=-dwarf=false"
+test-newest-go: ## run the tests of make test with the newest Go, without the race detector
+	@$(NEWEST) $(GO) list -export ./cmd/... >/dev/null
+	@$(NEWEST) $(SUITE) short $(TESTFLAGS) -short
+
+compile-newest-go: ## compile every package and its tests with the newest Go
+	@$(NEWEST) $(GO) list -export -test ./... >/dev/null
 
 compat: ## check that the data and programs of every release work with this tree (needs the git history)
 	@$(SUITE) compat $(TESTFLAGS) -parallel 4
