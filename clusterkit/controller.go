@@ -175,6 +175,8 @@ type planner struct {
 	planned planBasis
 	// settled is the last map in which no copy could be moved.
 	settled *Map
+	// nextResignation is the earliest time for another transfer of the leadership after a drain.
+	nextResignation time.Duration
 }
 
 // planBasis is the input of a plan, apart from the previous plan.
@@ -263,6 +265,9 @@ func (p *planner) changeServers(ctx context.Context, m *Map, now time.Duration) 
 	change, ok := voters.Next(servers)
 	if !ok {
 		return nil
+	}
+	if change.Kind == voters.Resignation {
+		return p.resignDrained(ctx, servers)
 	}
 	if change.Kind == voters.Removal && change.Id == p.serverID {
 		// Another leader removes this one.

@@ -1,6 +1,7 @@
 package clusterkit
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -28,7 +29,8 @@ type surveyAnswer struct {
 	Warnings []warning `json:"warnings,omitempty"`
 	// Unready names a node that counts as up, but is silent or holds no lease. It may be "".
 	Unready string `json:"unready,omitempty"`
-	// Unsettled is a reason to expect moves that the map does not show yet, or "".
+	// Unsettled is a reason to expect moves that the map does not show yet, or else a reason why
+	// the stop of a node would cost the Raft majority. It may be "".
 	Unsettled string `json:"unsettled,omitempty"`
 }
 
@@ -80,7 +82,7 @@ func (ck *ClusterKit) survey(ctx context.Context, m *Map) *surveyAnswer {
 		s.Partitions = append(s.Partitions, partitionState{Partition: p.ID, Primary: p.Primary, Blocked: whyBlocked(m, p, reports)})
 	}
 	s.Unready = whyUnready(m, reports)
-	s.Unsettled = whyUnsettled(m, reports)
+	s.Unsettled = cmp.Or(whyUnsettled(m, reports), ck.whyNotStop(m))
 	return &s
 }
 

@@ -83,13 +83,13 @@ func (l *leadership) await(ctx context.Context, r *raft.Raft, begin func() raft.
 }
 
 // transferLeadershipTo transfers the Raft leadership to a voter.
-func (ck *ClusterKit) transferLeadershipTo(ctx context.Context, r *raft.Raft, to raft.ServerID) error {
-	addr, err := ck.addressBook.ServerAddr(to)
+func (c *controller) transferLeadershipTo(ctx context.Context, r *raft.Raft, to raft.ServerID) error {
+	addr, err := c.addressBook.ServerAddr(to)
 	if err != nil {
 		return err
 	}
 	begin := func() raft.Future { return r.LeadershipTransferToServer(to, addr) }
-	if err := ck.leadership.await(ctx, r, begin); err != nil {
+	if err := c.leadership.await(ctx, r, begin); err != nil {
 		return fmt.Errorf("transfer the Raft leadership to %s: %w", to, err)
 	}
 	return nil

@@ -107,7 +107,7 @@ func (ck *ClusterKit) keepYielding(ctx context.Context, r *raft.Raft) {
 		if len(successors) == 0 {
 			continue
 		}
-		if err := ck.transferLeadershipTo(ctx, r, raft.ServerID(successors[attempt%len(successors)])); err != nil {
+		if err := ck.controller.transferLeadershipTo(ctx, r, raft.ServerID(successors[attempt%len(successors)])); err != nil {
 			ck.log.Debug("this node still leads the control plane, despite its links", "error", err)
 		}
 		wait.Sleep(ctx, yieldAgain)

@@ -18,6 +18,9 @@ import (
 // [ClusterKit.Undrain] or [ClusterKit.Remove]. Drain is refused if the other nodes are
 // too few for the replication factor.
 //
+// The node also hands over its vote in Raft, and the Raft leadership. Keep it running until
+// "kvctl cluster wait --for balanced" succeeds, or use [ClusterKit.Decommission].
+//
 // Drain may be repeated, and called on any node. Like those of the methods below, its
 // errors match [ErrRefused], [ErrNoLeader] or [ErrUnknown].
 //
@@ -28,8 +31,8 @@ func (ck *ClusterKit) Drain(ctx context.Context, node string) error {
 	return err
 }
 
-// Undrain cancels a drain, and the node gets its share of the copies again. The node is
-// given as in [ClusterKit.Drain].
+// Undrain cancels a drain, and the node gets its share of the copies and votes again. The
+// node is given as in [ClusterKit.Drain].
 func (ck *ClusterKit) Undrain(ctx context.Context, node string) error {
 	_, err := ck.changeNode(ctx, "undrain", node, drainOf(false))
 	return err

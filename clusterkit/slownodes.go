@@ -37,7 +37,7 @@ func (ck *ClusterKit) AvoidSlowNodes(ctx context.Context, slow ...string) error 
 		return nil
 	}
 	to := fit[r.LastIndex()%uint64(len(fit))] // a repeated call may try another one
-	return ck.transferLeadershipTo(ctx, r, to.ID)
+	return ck.controller.transferLeadershipTo(ctx, r, to.ID)
 }
 
 // fastVoters returns the voters that stay up and are not slow, and the size of a majority.

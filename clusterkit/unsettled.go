@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 )
 
 // whyUnready names a node that counts as up, but is silent or holds no lease. It returns "" if there
@@ -37,6 +38,13 @@ func whyUnsettled(m *Map, reports map[string]healthAnswer) string {
 	default:
 		return ""
 	}
+}
+
+// whyNotStop returns a reason why Raft still needs the draining nodes, or has no vote to spare.
+// It returns "" if there is none.
+func (ck *ClusterKit) whyNotStop(m *Map) string {
+	leader, _ := ck.leaderNode()
+	return voters.Majority(m, ck.addressBook.Voters(), leader).WhyNotStop()
 }
 
 // heldByPause counts the partitions whose plan changes when moves are resumed. It assumes that

@@ -84,6 +84,7 @@ func (c *Cluster) HTTPClient() *http.Client { return c.client }
 type consensus struct {
 	State   string `json:"state"`
 	Term    uint64 `json:"term"`
+	Leader  string `json:"leader"`
 	Servers []struct {
 		ID    string `json:"id"`
 		Voter bool   `json:"voter"`

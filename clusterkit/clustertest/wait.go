@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
@@ -40,17 +42,17 @@ func (c *Cluster) WaitFor(what string, condition func(m *clusterkit.Map) bool, i
 // WaitReady waits until each given node holds its lease and votes in Raft, according to
 // all of them. Without arguments it waits for all running nodes. With more than five
 // nodes, five voters are enough. With zones, it waits until the votes are spread over
-// them, which may leave three voters. Afterwards the cluster survives the loss of any
-// nodes that leaves a majority of the voters.
+// them, which may leave three voters. Draining nodes need no vote. Afterwards the cluster
+// survives the loss of any nodes that leaves a majority of the voters.
 func (c *Cluster) WaitReady(ids ...string) {
 	c.tb.Helper()
 	c.wait("the nodes to be ready", func() string { return notReady(c.named(ids)) })
 }
 
 // WaitHealthy waits until all running nodes are ready, and every partition has a
-// running primary and all its in-sync copies on the planned nodes. The cluster notices
-// a node that was cut off or paused only when its lease has expired, so wait for that
-// first.
+// running primary and all its in-sync copies on the planned nodes. Draining nodes have
+// then handed their votes over. The cluster notices a node that was cut off or paused only
+// when its lease has expired, so wait for that first.
 func (c *Cluster) WaitHealthy() {
 	c.tb.Helper()
 	c.wait("a healthy cluster", c.unhealthy)
@@ -145,7 +147,14 @@ func notReady(nodes []*clusterkit.ClusterKit) string {
 func votesPending(m *clusterkit.Map, voting []string, nodes []*clusterkit.ClusterKit) string {
 	all, up, votes := voters.Zones{}, voters.Zones{}, voters.Zones{}
 	votersUp := 0
+	drainingVoters := 0
 	for _, n := range m.Nodes {
+		if n.Draining {
+			if slices.Contains(voting, n.ID) {
+				drainingVoters++
+			}
+			continue
+		}
 		all[n.Zone]++
 		if !n.Alive {
 			continue
@@ -157,14 +166,18 @@ func votesPending(m *clusterkit.Map, voting []string, nodes []*clusterkit.Cluste
 		}
 	}
 	limit := min(all.Limit(), up.Limit())
-	if len(voting) >= voters.Max {
+	stayingVoters := len(voting) - drainingVoters
+	if stayingVoters >= voters.Max {
 		limit = voters.Max
 	}
-	if len(all) > 1 && len(voting) > limit {
+	if len(all) > 1 && stayingVoters > limit {
 		return "too many nodes vote"
 	}
 	for _, node := range nodes {
 		id := node.GetMyNodeID()
+		if n := m.Node(id); n != nil && n.Draining {
+			continue
+		}
 		spreads := votersUp == len(voting) && votes.CanSpread(node.Options().Zone)
 		if !slices.Contains(voting, id) && (len(voting) < limit || spreads) {
 			return id + " is not a voter"
@@ -181,6 +194,9 @@ func (c *Cluster) unsettled() string {
 		if m == nil {
 			return node.GetMyNodeID() + " has no map"
 		}
+		if reason := pendingHandOver(node, m); reason != "" {
+			return fmt.Sprintf("%s, according to %s", reason, node.GetMyNodeID())
+		}
 		for i := range m.Partitions {
 			p := &m.Partitions[i]
 			if reason := c.unsettledPartition(m, p); reason != "" {
@@ -189,6 +205,21 @@ func (c *Cluster) unsettled() string {
 		}
 	}
 	return ""
+}
+
+// pendingHandOver returns what a draining node has yet to hand over in Raft, or "".
+func pendingHandOver(node *clusterkit.ClusterKit, m *clusterkit.Map) string {
+	if !slices.ContainsFunc(m.Nodes, func(n clusterkit.Node) bool { return n.Draining }) {
+		return ""
+	}
+	seen := consensusOf(node)
+	var voting []raft.ServerID
+	for _, server := range seen.Servers {
+		if server.Voter {
+			voting = append(voting, raft.ServerID(server.ID))
+		}
+	}
+	return voters.Majority(m, voting, seen.Leader).PendingHandOver()
 }
 
 func (c *Cluster) unsettledPartition(m *clusterkit.Map, p *clusterkit.Partition) string {

@@ -52,7 +52,7 @@ type Node struct {
 	// Weight is the capacity of the node relative to the others, at least 1.
 	Weight int `json:"weight"`
 	// Draining is true from ClusterKit.Drain to ClusterKit.Undrain: the copies of
-	// the node move to other nodes, and it gets no new ones.
+	// the node and its vote in Raft move to other nodes, and it gets no new ones.
 	Draining bool `json:"draining,omitempty"`
 	// Stopping is true when the node is about to stop. It is then not elected as a
 	// primary: see ClusterKit.PrepareStop.

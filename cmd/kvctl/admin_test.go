@@ -47,7 +47,7 @@ func TestAdministration(t *testing.T) {
 	}{
 		{"node ls", map[string]string{
 			"GET /nodes":            `200 {"nodes":[{"id":"n1","ip":"h:1","alive":true,"weight":1,"zone":"z"},{"id":"n2","ip":"h:2","alive":true,"weight":2,"draining":true},{"id":"n3","ip":"h:3","weight":1}]}`,
-			"GET /partitions/stats": stats, "GET /cluster": "200 {}", "GET /v1/partitions": "404",
+			"GET /partitions/stats": stats, "GET /cluster": "200 {}", "GET /v1/partitions": "404", "GET /consensus/stats": "200 {}",
 		}, exitOK, []string{"n1     h:1       up        z      1        1           2          0", "n2     h:2       drained   -", "n3     h:3       DOWN"}, ""},
 		{"node describe n1", map[string]string{"GET /nodes/n1": `200 {"id":"n1","weight":3}`, "GET /cluster": "200 {}", "GET /v1/partitions": "404"}, exitOK, []string{`"weight": 3`}, ""},
 		{"node drain n1", map[string]string{"POST /nodes/n1/drain": "204"}, exitOK, nil, ""},

@@ -250,12 +250,16 @@ func fakeCluster(t *testing.T, leader, deadNode, inSync, blocked string) (addr s
 		if r.URL.Path == "/cluster" {
 			var nodes []map[string]any
 			for _, id := range []string{"node-3", "node-1", "node-2"} {
-				nodes = append(nodes, map[string]any{"id": id, "ip": "10.0.0.1:8080", "protocol": 1, "alive": alive(id)})
+				nodes = append(nodes, map[string]any{"id": id, "raft_id": id + "/1", "ip": "10.0.0.1:8080", "protocol": 1, "alive": alive(id)})
 			}
 			json.NewEncoder(w).Encode(map[string]any{
 				"cluster_name": "shop", "cluster_uuid": "1234", "protocol": 1, "version": 7, "leader": leader, "nodes": nodes,
 				"config": map[string]any{"partition_count": 2, "replication_factor": 3, "min_in_sync": 2},
 			})
+			return
+		}
+		if r.URL.Path == "/consensus/stats" {
+			_, _ = io.WriteString(w, `{"servers":[{"id":"node-1/1","voter":true},{"id":"node-2/1","voter":true},{"id":"node-3/1","voter":true}]}`)
 			return
 		}
 		if r.URL.Path == "/health/detailed" {

@@ -35,6 +35,8 @@ type node struct {
 	// These fields are from [api.PathPartitionStates], and like those of a client.Node.
 	Answers   *bool          `json:"answers,omitempty"`
 	Resources *api.Resources `json:"resources,omitempty"`
+	// voteNeeded is true for a draining voter while Raft cannot do without the draining nodes.
+	voteNeeded bool
 }
 
 // load is one entry of the nodes of GET /partitions/stats.
@@ -57,7 +59,7 @@ func (k *kvctl) nodeCommand() *cobra.Command {
 	cmd.AddCommand(
 		k.nodeListCommand(),
 		k.nodeDescribeCommand(),
-		k.onNodeCommand("drain", "Move all copies to other nodes, and assign no new ones to this node", http.MethodPost, "/drain"),
+		k.onNodeCommand("drain", "Move all copies and the Raft vote to other nodes, and assign no new ones to this node", http.MethodPost, "/drain"),
 		k.onNodeCommand("undrain", "Cancel a drain", http.MethodPost, "/undrain"),
 		k.decommissionCommand(),
 		k.onNodeCommand("remove", "Remove a node permanently; it must be empty or down", http.MethodDelete, ""),
@@ -79,6 +81,9 @@ func (k *kvctl) nodeListCommand() *cobra.Command {
 			nodes, loads, err := a.nodes(ctx)
 			if err == nil {
 				err = a.addStates(ctx, nodes)
+			}
+			if err == nil {
+				err = a.markNeededVoters(ctx, nodes)
 			}
 			if err != nil {
 				return err
@@ -177,7 +182,7 @@ func (n node) state(l load) string {
 		return "DOWN"
 	case n.Answers != nil && !*n.Answers:
 		return "SILENT"
-	case n.Draining && l.copies() == 0:
+	case n.Draining && l.copies() == 0 && !n.voteNeeded:
 		return "drained"
 	case n.Draining:
 		return "draining"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/majority"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
@@ -63,38 +64,29 @@ func (k *kvctl) waitCommand() *cobra.Command {
 			})
 		},
 	}
-	cmd.Flags().StringVar(&name, "for", "healthy", "state to wait for: healthy or balanced")
+	cmd.Flags().StringVar(&name, "for", "healthy", "state to wait for: healthy, or balanced before you stop a drained node")
 	cmd.Flags().IntVar(&nodes, "nodes", 0, "first wait until this many nodes have joined")
 	return cmd
 }
 
-// safeVoters is the smallest number of Raft voters that can lose one.
-const safeVoters = 3
-
 // joined returns errUnhealthy until the cluster has that many nodes. If they are enough to
-// survive the loss of one, they must also vote in Raft.
+// survive the loss of one, they must also vote in Raft. Draining nodes need no vote.
 func (a *admin) joined(ctx context.Context, nodes int) error {
-	var cluster struct {
-		Nodes   []node `json:"nodes"`
-		Servers []struct {
-			Voter bool `json:"voter"`
-		} `json:"servers"`
+	cluster, err := a.votes(ctx)
+	if err != nil {
+		return err
 	}
-	for _, path := range []string{"/nodes", "/consensus/stats"} {
-		if _, err := a.call(ctx, http.MethodGet, path, nil, &cluster); err != nil {
-			return err
-		}
-	}
-	voters := 0
-	for _, s := range cluster.Servers {
-		if s.Voter {
-			voters++
+	voters := len(cluster.Voters)
+	staying := 0
+	for _, n := range cluster.Nodes {
+		if !n.Draining {
+			staying++
 		}
 	}
 	switch {
 	case len(cluster.Nodes) < nodes:
 		return fmt.Errorf("%w: %d of %d nodes have joined", errUnhealthy, len(cluster.Nodes), nodes)
-	case nodes >= safeVoters && voters < safeVoters:
+	case min(nodes, staying) >= majority.SafeVoters && voters < majority.SafeVoters:
 		return fmt.Errorf("%w: only %d of the nodes vote in Raft yet", errUnhealthy, voters)
 	default:
 		return nil
@@ -103,6 +95,7 @@ func (a *admin) joined(ctx context.Context, nodes int) error {
 
 // healthy returns the same error as [kvctl.statusCommand]. Without one, it returns errUnhealthy until
 // each node holds its lease: a node without a lease may serve its partitions, but is not ready.
+// Scripts stop a node next, so Raft must also have a vote to spare.
 func (a *admin) healthy(ctx context.Context, c *client.Client) error {
 	status, err := c.Status(ctx)
 	if err != nil {
@@ -115,7 +108,14 @@ func (a *admin) healthy(ctx context.Context, c *client.Client) error {
 	if err != nil {
 		return err
 	}
-	return unhealthyIf(survey.Unready)
+	if survey.Unready != "" {
+		return unhealthyIf(survey.Unready)
+	}
+	votes, err := a.votes(ctx)
+	if err != nil {
+		return err
+	}
+	return unhealthyIf(votes.WhyNoSpareVote())
 }
 
 // slowDisk returns errUnhealthy if a node warns that its disk is slow. That is also the reason
@@ -141,7 +141,8 @@ func badNetwork(s *client.Status, words string) error {
 	return nil
 }
 
-// balanced returns errUnhealthy while copies or primaries still have to move.
+// balanced returns errUnhealthy while copies, primaries or votes still have to move, and while one
+// more stop would cost the Raft majority.
 func (a *admin) balanced(ctx context.Context) error {
 	var stats struct {
 		Partitions int `json:"partitions"`
@@ -157,14 +158,22 @@ func (a *admin) balanced(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return unhealthyIf(survey.Unsettled)
+	if survey.Unsettled != "" {
+		return unhealthyIf(survey.Unsettled)
+	}
+	// The survey of a node of release 0.3.0 ignores the votes.
+	votes, err := a.votes(ctx)
+	if err != nil {
+		return err
+	}
+	return unhealthyIf(votes.WhyNotStop())
 }
 
 // surveyReasons are the reasons to wait that the map does not show. Nodes up to release 0.2.0 give none.
 type surveyReasons struct {
 	// Unready names a node that counts as up, but is silent or holds no lease.
 	Unready string `json:"unready"`
-	// Unsettled is that, or a pause that holds back a plan.
+	// Unsettled is that, a pause that holds back a plan, or a vote that Raft cannot spare.
 	Unsettled string `json:"unsettled"`
 }
 

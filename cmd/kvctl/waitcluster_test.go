@@ -50,7 +50,8 @@ func TestWaitDoesNotTrustAnOutdatedMap(t *testing.T) {
 
 func TestBalancedWaitsForTheVerdictOnASilentNode(t *testing.T) {
 	onBothKinds(t, "a node", func(t *testing.T, c *clustertest.Cluster, o operator) {
-		o.says("cluster wait --for balanced --timeout 1m")
+		c.Add("node-4") // the other nodes must have a vote to spare
+		o.says("cluster wait --nodes 4 --for balanced --timeout 1m")
 		silent := "node-3"
 		if c.Leader() == silent {
 			silent = "node-2"

@@ -81,6 +81,9 @@ func TestVotes(t *testing.T) {
 	check("nodes without a zone", nodes("--a"), 3, "the loss of the unnamed zone")
 	check("five voters stay five", nodes("aaabc"), 5, `add a node in zone "b" or zone "c"`)
 	check("a zone is lost", down(nodes("aaabbcc"), "n06", "n07"), 5, "start or replace n06, n07")
+	drained := nodes("aabc")
+	drained.Node("n04").Draining = true
+	check("the third zone is drained", drained, 3, "add a node in a third zone")
 	check("the votes are about to move", nodes("aaabcb"), 5, "wait a few seconds")
 }
 

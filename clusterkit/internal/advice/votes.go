@@ -38,8 +38,9 @@ func fixForVotes(m *topology.Map, voterCount int) string {
 	if voterCount >= voters.Max {
 		votes = voters.Max
 	}
-	all := zonesOf(m.Nodes)
-	up := zonesOf(nodesWhere(m.Nodes, func(n topology.Node) bool { return n.Alive }))
+	staying := nodesWhere(m.Nodes, func(n topology.Node) bool { return !n.Draining }) // the others get no votes
+	all := zonesOf(staying)
+	up := zonesOf(nodesWhere(staying, func(n topology.Node) bool { return n.Alive }))
 	missing := votes - all.Seats(votes)
 	switch {
 	case len(all) < zonesForVotes && missing > 1:
@@ -49,7 +50,7 @@ func fixForVotes(m *topology.Map, voterCount int) string {
 	case missing > 0:
 		return "add a node in " + strings.Join(singleNodeZones(all), " or ")
 	case up.Seats(votes) < votes:
-		return restart(nodesWhere(m.Nodes, func(n topology.Node) bool { return !n.Alive }))
+		return restart(nodesWhere(staying, func(n topology.Node) bool { return !n.Alive }))
 	default:
 		return "wait a few seconds, until the leader has moved the votes. If they stay, upgrade all nodes"
 	}

@@ -13,13 +13,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/base/majority"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
 const (
 	// Max bounds the servers that vote in Raft; further ones only follow.
 	Max = 5
 	// fewVoters is the smallest number of voters that can lose one.
-	fewVoters = 3
+	fewVoters = majority.SafeVoters
 	// PromotionLag is how many entries a follower may be behind when it becomes a
 	// voter.
 	PromotionLag = 64
@@ -63,6 +65,11 @@ type Server struct {
 	useless bool
 	// removed is true if its node was removed from the cluster.
 	removed bool
+	// draining is true if its node is draining, and enough other nodes can take its copies.
+	draining bool
+	// mayLead is true if its node is not about to stop, and would go on handing votes over as
+	// the leader. A leader of release 0.3.0 would give them back to the draining nodes.
+	mayLead bool
 	// address is the one in Raft's configuration, which may be old; see File.
 	address raft.ServerAddress
 }
@@ -73,6 +80,9 @@ const (
 	Removal   changeKind = "removal"
 	Promotion changeKind = "promotion"
 	Demotion  changeKind = "demotion"
+	// Resignation leaves the configuration as it is. This leader is draining, and must transfer
+	// the leadership to one of the [Successors].
+	Resignation changeKind = "resignation"
 )
 
 // Change is one change of Raft's configuration.
@@ -83,7 +93,8 @@ type Change struct {
 	address raft.ServerAddress
 }
 
-// Apply asks Raft for the change. It fails if the configuration has changed since prevIndex.
+// Apply asks Raft for the change, which must not be a [Resignation]. It fails if the configuration
+// has changed since prevIndex.
 func (c Change) Apply(r *raft.Raft, prevIndex uint64) raft.Future {
 	switch c.Kind {
 	case Promotion:
@@ -99,8 +110,8 @@ func (c Change) Apply(r *raft.Raft, prevIndex uint64) raft.Future {
 // is one. If it is the removal of this leader, the leader must transfer the leadership.
 //
 // The goal is to keep the number of voters that may still fail: the live voters minus
-// the quorum. Only the removal of a node may lower it. This holds even if a voter that
-// counts as lost is still running. With an odd number of voters, one more voter raises
+// the quorum. Only the removal or the drain of a node may lower it. This holds even if a voter
+// that counts as lost is still running. With an odd number of voters, one more voter raises
 // both the live voters and the quorum by one. With an even number, one voter less
 // lowers the quorum by one. So a lost voter is replaced by a promotion followed by a
 // demotion. If no other node can vote, the lost voter keeps its vote, unless the number
@@ -109,6 +120,8 @@ func (c Change) Apply(r *raft.Raft, prevIndex uint64) raft.Future {
 // Within that rule, the votes are spread over the zones. A promotion goes to the zone with
 // the fewest voters, and a demotion to the one with the most. A vote moves in the same two
 // steps. The leader never has to give up its own: another voter is in an equally full zone.
+//
+// drain.go has the rules for draining nodes.
 func Next(servers []Server) (Change, bool) {
 	t := tally(servers)
 	limit := limitOf(servers)
@@ -122,6 +135,9 @@ func Next(servers []Server) (Change, bool) {
 	room := t.voters <= limit && t.voters-t.leaving < limit && t.live >= quorum(t.voters)
 	enough := t.voters < fewVoters && t.voters+t.caughtUp >= fewVoters
 	complete := t.voters == limit && t.live == limit
+	shrink := mustShrink(servers, t, limit)
+	drainingVoter := func(s Server) bool { return s.voter && s.draining && !s.self }
+	candidate := func(s Server) bool { return !s.voter && !s.draining }
 	for _, rule := range []struct {
 		kind  changeKind
 		among []Server
@@ -132,11 +148,17 @@ func Next(servers []Server) (Change, bool) {
 		{Removal, servers, func(s Server) bool { return s.useless && canTake }},
 		{Removal, servers, func(s Server) bool { return s.removed && canTake && even }},
 		{Demotion, servers, func(s Server) bool { return s.voter && s.lost && canTake && even }},
+		{Demotion, servers, func(s Server) bool { return drainingVoter(s) && !s.live && canTake && even }},
+		{Demotion, fullest, func(s Server) bool { return drainingVoter(s) && t.live >= quorum(t.voters) && even }},
 		{Demotion, servers, func(s Server) bool { return s.voter && !s.self && !s.live && surplus }},
-		{Demotion, fullest, func(s Server) bool { return s.voter && !s.self && surplus }},
-		{Promotion, emptiest, func(s Server) bool { return !s.voter && room && (s.proven || s.caughtUp && enough) }},
+		{Demotion, fullest, func(s Server) bool { return s.voter && !s.self && surplus && t.draining == 0 }},
+		{Promotion, emptiest, func(s Server) bool { return candidate(s) && room && (s.proven || s.caughtUp && enough) }},
 		{Removal, servers, func(s Server) bool { return s.removed && canTake }},
-		{Promotion, emptiest, func(s Server) bool { return !s.voter && s.proven && complete && zones.CanSpread(s.zone) }},
+		{Promotion, emptiest, func(s Server) bool { return candidate(s) && s.proven && complete && zones.CanSpread(s.zone) }},
+		{Demotion, servers, func(s Server) bool { return drainingVoter(s) && !s.live && canTake && shrink }},
+		{Demotion, servers, func(s Server) bool { return s.voter && s.lost && canTake && shrink }},
+		{Demotion, fullest, func(s Server) bool { return drainingVoter(s) && t.live == t.voters && shrink }},
+		{Resignation, servers, func(s Server) bool { return s.self && s.draining && len(Successors(servers)) > 0 }},
 	} {
 		if i := slices.IndexFunc(rule.among, rule.when); i >= 0 {
 			s := rule.among[i]
@@ -148,9 +170,9 @@ func Next(servers []Server) (Change, bool) {
 
 // votes counts the servers of a configuration.
 type votes struct {
-	// live and leaving are subsets of the voters: those that are up, and those that are
-	// lost or removed.
-	voters, live, leaving int
+	// live, leaving and draining are subsets of the voters. The live ones are up. The leaving ones
+	// are lost, removed or draining.
+	voters, live, leaving, draining int
 	// caughtUp counts the other servers that could vote immediately.
 	caughtUp int
 }
@@ -159,7 +181,7 @@ func tally(servers []Server) votes {
 	var t votes
 	for _, s := range servers {
 		if !s.voter {
-			if s.caughtUp {
+			if s.caughtUp && !s.draining {
 				t.caughtUp++
 			}
 			continue
@@ -168,8 +190,11 @@ func tally(servers []Server) votes {
 		if s.live {
 			t.live++
 		}
-		if s.lost || s.removed {
+		if !s.keepsVote() {
 			t.leaving++
+		}
+		if s.draining {
+			t.draining++
 		}
 	}
 	return t
@@ -200,7 +225,7 @@ func NeedsVote(m *topology.Map, servers []raft.Server, nodeID string) error {
 }
 
 // quorum is the majority of the given number of voters.
-func quorum(voters int) int { return voters/2 + 1 }
+func quorum(voters int) int { return majority.Of(voters) }
 
 // Watch is what a leader remembers about Raft's servers during its term.
 type Watch struct {
@@ -242,6 +267,7 @@ func (w *Watch) Observe(servers []raft.Server, m *topology.Map, caughtUp func(to
 	for i, s := range servers {
 		out[i] = w.look(s, m, caughtUp, now)
 	}
+	suspendDrains(out, m.Config.ReplicationFactor)
 	maps.DeleteFunc(w.standing, func(id raft.ServerID, _ serverStanding) bool {
 		return !slices.ContainsFunc(servers, func(s raft.Server) bool { return s.ID == id })
 	})
@@ -277,6 +303,8 @@ func (w *Watch) look(s raft.Server, m *topology.Map, caughtUp func(topology.Node
 	if registered {
 		out.member = true
 		out.zone = n.Zone
+		out.draining = n.Draining
+		out.mayLead = !n.Stopping && n.Protocol >= protocol.VoteHandOver
 	}
 	out.live = registered && n.Alive
 	out.caughtUp = registered && caught
@@ -297,6 +325,18 @@ func NodeIDs(m *topology.Map, servers []raft.Server) []string {
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+// Majority returns the input for the questions of package majority. leader is a node ID.
+func Majority(m *topology.Map, voting []raft.ServerID, leader string) majority.Cluster {
+	c := majority.Cluster{Leader: leader, ReplicationFactor: m.Config.ReplicationFactor}
+	for _, id := range voting {
+		c.Voters = append(c.Voters, string(id))
+	}
+	for _, n := range m.Nodes {
+		c.Nodes = append(c.Nodes, majority.Node{ID: n.ID, RaftID: n.RaftID, Up: n.Alive && !n.Stopping, Draining: n.Draining, Protocol: n.Protocol})
+	}
+	return c
 }
 
 // WasRemoved reports whether the node of this server was removed from the cluster.

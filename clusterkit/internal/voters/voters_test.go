@@ -31,6 +31,7 @@ func parseServers(text string) []Server {
 			member: !has("useless") && !has("removed"), zone: zone,
 			id: raft.ServerID(id), voter: has("voter"), self: has("self"), live: has("live") || has("caught-up") || has("proven"),
 			caughtUp: has("caught-up") || has("proven"), proven: has("proven"), lost: has("lost"), useless: has("useless"), removed: has("removed"),
+			draining: has("draining"), mayLead: !has("old"),
 		})
 	}
 	return out
@@ -138,6 +139,11 @@ func changed(before []Server, change Change) []Server {
 		after[i].voter = false
 	case Removal:
 		after = slices.Delete(after, i, i+1)
+	case Resignation:
+		successor := Successors(before)[0]
+		for j := range after {
+			after[j].self = after[j].id == successor
+		}
 	}
 	return after
 }

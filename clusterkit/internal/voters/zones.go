@@ -35,11 +35,11 @@ func (z Zones) CanSpread(to string) bool {
 	return false
 }
 
-// zonesOf counts the selected members.
+// zonesOf counts the selected members that are not draining.
 func zonesOf(servers []Server, selected func(Server) bool) Zones {
 	zones := Zones{}
 	for _, s := range servers {
-		if s.member && selected(s) {
+		if s.stays() && selected(s) {
 			zones[s.zone]++
 		}
 	}
@@ -47,13 +47,13 @@ func zonesOf(servers []Server, selected func(Server) bool) Zones {
 }
 
 // keepsVote reports whether the server is a voter that need not be replaced.
-func (s Server) keepsVote() bool { return s.voter && !s.lost && !s.removed }
+func (s Server) keepsVote() bool { return s.voter && !s.lost && !s.removed && !s.draining }
 
 // limitOf returns how many of the servers should vote at most.
 func limitOf(servers []Server) int {
 	voters := 0
 	for _, s := range servers {
-		if s.voter && !s.removed {
+		if s.voter && !s.removed && !s.draining {
 			voters++
 		}
 	}

@@ -81,7 +81,7 @@ async function drain(act, node) {
   await act(async () => {
     const plan = await ask('/moves/plan', { method: 'POST', body: { drain: [node.id] } })
     const after = plan.nodes.map((n) => element('li', { textContent: `${n.node}: ${plural(n.primaries, 'primary', 'primaries')} and ${plural(n.copies - n.primaries, 'replica')} afterwards` }))
-    const text = `${plural(plan.copies, 'copy', 'copies')} will be made on other nodes. Then you can stop or remove ${node.id}.`
+    const text = `${plural(plan.copies, 'copy', 'copies')} will be made on other nodes. Then you can remove ${node.id}. To stop it instead, first run "kvctl cluster wait --for balanced".`
     if (await confirmed(`Move all data off ${node.id}?`, text, [element('ul', {}, ...after)])) await ask(`/nodes/${node.id}/drain`, { method: 'POST' })
   })
 }
