@@ -72,6 +72,9 @@ spec:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
+          # Up to five nodes vote. With fewer machines than that, no machine gets a second pod. The pod
+          # of a drained machine then waits, instead of taking its vote to a machine that has one.
+          minDomains: 5
           nodeTaintsPolicy: Honor
           labelSelector:
             matchLabels: {app: kvnode}

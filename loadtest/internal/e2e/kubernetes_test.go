@@ -272,6 +272,7 @@ func TestKubernetesSchema(t *testing.T) {
 		{"readinessProbe:", "readinessprobe:", `unknown field "spec.template.spec.containers[0].readinessprobe"`},
 		{"replicas: 3", "replicas: three", "cannot unmarshal string"},
 		{"nodeTaintsPolicy: Honor", "", "counts tainted machines"},
+		{"minDomains: 5", "", "two voters can share a machine"},
 	} {
 		// The packages of Kubernetes are large, and compile faster without optimizations.
 		validate := exec.CommandContext(within(t, 10*time.Minute), "go", "run", "-C", "../../../packaging/kubernetes/validate",

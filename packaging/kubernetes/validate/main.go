@@ -1,6 +1,7 @@
 // Command validate reads Kubernetes manifests from the standard input. It decodes them into the
 // types of Kubernetes, and reports fields that do not exist or have a value of the wrong type.
-// It also reports spread constraints that can leave pods Pending.
+// It also reports spread constraints that can leave pods Pending for a machine that takes none, or
+// put two of few voters on one machine.
 //
 // It is a module of its own, so that programs that use ClusterKit do not depend on Kubernetes.
 package main
@@ -59,6 +60,7 @@ func validate(manifests io.Reader) error {
 		strict, err := json.UnmarshalStrict(content, types[kind])
 		if set, ok := types[kind].(*appsv1.StatefulSet); ok {
 			strict = append(strict, checkSpread(set.Spec.Template.Spec)...)
+			strict = append(strict, checkMachines(set.Spec.Template.Spec))
 		}
 		for _, err := range append(strict, err) {
 			if err != nil {
@@ -76,4 +78,21 @@ func checkSpread(pod corev1.PodSpec) (errs []error) {
 		}
 	}
 	return errs
+}
+
+// maxVoters is the highest number of nodes that vote in Raft.
+const maxVoters = 5
+
+// checkMachines returns an error if a machine can get a second pod while there are fewer machines
+// than voters. A drained machine is tainted and does not count. So without minDomains, its pod
+// moves to a machine that has one already, and Kubernetes never moves it back.
+func checkMachines(pod corev1.PodSpec) error {
+	for _, c := range pod.TopologySpreadConstraints {
+		strict := c.TopologyKey == corev1.LabelHostname && c.WhenUnsatisfiable == corev1.DoNotSchedule && c.MaxSkew == 1
+		if strict && c.MinDomains != nil && *c.MinDomains >= maxVoters {
+			return nil
+		}
+	}
+	return fmt.Errorf("two voters can share a machine: spread the pods over %s with maxSkew: 1, whenUnsatisfiable: DoNotSchedule and minDomains: %d",
+		corev1.LabelHostname, maxVoters)
 }
