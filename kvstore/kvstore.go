@@ -233,8 +233,7 @@ func (o Options) checkMemoryBudget() error {
 	if o.MemoryBudget == 0 {
 		return nil
 	}
-	limit, _ := memory.Limit()
-	if err := memory.Budget(o.MemoryBudget).Check(limit); err != nil {
+	if err := memory.Budget(o.MemoryBudget).Check(memory.ReadLimits().Hard); err != nil {
 		return errOption("MemoryBudget", "%w", err)
 	}
 	return nil
@@ -252,8 +251,8 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 			return nil, fmt.Errorf("cannot convert %q from release 0.0.1: %w", dir, err)
 		}
 	}
-	budget := cmp.Or(memory.Budget(o.MemoryBudget), memory.SharedBudget())
-	limit, _ := memory.Limit()
+	limits := memory.ReadLimits()
+	budget := cmp.Or(memory.Budget(o.MemoryBudget), limits.SharedBudget())
 	store, err := core.Open(ck, replica.Options{
 		Engine: engine.Options{
 			Dir:            dir,
@@ -268,7 +267,7 @@ func openCore(ctx context.Context, ck *clusterkit.ClusterKit, o Options) (*core.
 			ScrubBytesPerSecond: o.ScrubBytesPerSecond,
 			CollectPerSecond:    o.CleanupKeysPerSecond,
 			RecentBytes:         budget.WriteCache(),
-			PageCacheBytes:      (limit - int64(budget.Caches())) / 2,
+			PageCacheBytes:      (limits.Usable - int64(budget.Caches())) / 2,
 		},
 		CacheBytes:   budget.ReadCache(),
 		OverlayBytes: budget.Overlay(),

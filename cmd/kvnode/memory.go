@@ -14,19 +14,23 @@ func (c *config) validateMemory() error {
 	if c.store.MemoryBudget == 0 {
 		return nil
 	}
-	limit, _ := memory.Limit()
-	if err := memory.Budget(c.store.MemoryBudget).Check(limit); err != nil {
+	if err := memory.Budget(c.store.MemoryBudget).Check(memory.ReadLimits().Hard); err != nil {
 		return fmt.Errorf("MEMORY_BUDGET: %w", err)
 	}
 	return nil
 }
 
-// claimMemory returns the budget for the options of the store. If MEMORY_BUDGET or a container
+// claimMemory returns the budget for the options of the store. If MEMORY_BUDGET or a cgroup
 // limits the node, Go frees memory sooner when it nears what the caches leave of the budget.
 func (c *config) claimMemory(log *slog.Logger) int64 {
 	budget := memory.Budget(c.store.MemoryBudget)
-	if limit, contained := memory.Limit(); budget == 0 && contained {
-		budget = memory.Budget(limit)
+	limits := memory.ReadLimits()
+	if limits.Contained() && int64(budget) > limits.Usable {
+		log.Warn("MEMORY_BUDGET is above the limit at which the kernel slows this node down: lower it, or raise MemoryHigh",
+			"budget_bytes", int64(budget), "limit_bytes", limits.Usable)
+	}
+	if budget == 0 && limits.Contained() {
+		budget = limits.ProcessBudget()
 	}
 	if budget == 0 {
 		return 0

@@ -29,12 +29,6 @@ const (
 	sharedPart = 4
 )
 
-// SharedBudget returns the budget of a node that shares its container or machine with other work.
-func SharedBudget() Budget {
-	limit, _ := Limit()
-	return max(Budget(limit/sharedPart), MinBudget)
-}
-
 // Check returns an error if the budget is too small, or more than the limit. A limit of 0 is unknown.
 func (b Budget) Check(limit int64) error {
 	if b < MinBudget {

@@ -9,8 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/KimMachineGun/automemlimit/memlimit"
-
+	sysmemory "github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/base/version"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -46,9 +45,7 @@ type files struct {
 
 // NewMachine returns the machine of a node that starts now, and has its files in dirs.
 func NewMachine(dirs ...string) *Machine {
-	readLimit := memlimit.ApplyFallback(memlimit.FromCgroup, memlimit.FromSystem)
-	limit, _ := readLimit() // 0 means unknown
-	return &Machine{dirs: dirs, started: time.Now(), version: version.String(), memoryLimit: int64(limit)}
+	return &Machine{dirs: dirs, started: time.Now(), version: version.String(), memoryLimit: sysmemory.ReadLimits().Usable}
 }
 
 // Resources returns the current figures.
