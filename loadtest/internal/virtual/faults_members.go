@@ -3,6 +3,7 @@ package virtual
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
@@ -61,13 +62,68 @@ func changeWeight(e *episode) {
 	})
 }
 
-// replaceMachine loses a machine for good. An operator removes its node, and adds another.
+// replaceMachine replaces one machine, or all machines of a small cluster.
 func replaceMachine(e *episode) {
+	if len(e.members) == minNodes && len(e.retired) == 0 && e.rng.IntN(2) == 0 {
+		replaceAllMachines(e)
+		return
+	}
+	replaceLostMachine(e)
+}
+
+// replaceAllMachines adds a node for each old one, and drains the old ones. It stops them
+// together when the cluster is healthy, so the new nodes must serve before any is removed.
+func replaceAllMachines(e *episode) {
+	old := slices.Clone(e.members)
+	for range old {
+		joinNode(e)
+	}
+	e.demandHealth()
+	for _, id := range old {
+		e.now("drain "+e.name(id), func() {
+			e.insist("", func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.Drain(ctx, id) })
+		})
+	}
+	e.now("wait for the drains", func() {
+		e.cluster.WaitFor("the old nodes to be empty", func(m *clusterkit.Map) bool { return holdNoCopies(m, old) })
+		e.demandHealth()
+	})
+	// After a power failure, the clients without keepalives would never notice the end of these nodes.
+	e.now("kill "+list(old), func() {
+		for _, id := range old {
+			e.kill(id)
+		}
+	})
+	for _, id := range old {
+		e.afterService("remove "+id, func() {
+			e.insist(id, func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.Remove(ctx, id) })
+			e.retire(id)
+		})
+	}
+}
+
+// holdNoCopies reports whether no partition has a copy on one of the nodes.
+func holdNoCopies(m *clusterkit.Map, ids []string) bool {
+	for i := range m.Partitions {
+		for _, id := range ids {
+			if _, holds := m.Partitions[i].MemberOf(id); holds {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// replaceLostMachine loses a machine for good. An operator removes its node, and adds another.
+func replaceLostMachine(e *episode) {
 	id := e.takeDisk()
 	e.now("power off "+e.name(id)+" for good", func() { e.powerOff(id) })
 	e.later("remove "+id+", and add a node", func() {
 		e.insist(id, func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.Remove(ctx, id) })
 		e.retire(id)
+		// The new node gets the ID that was retired last. Only a machine at that address resets the
+		// connections of clients without keepalives.
+		slices.Reverse(e.retired)
 		e.story.tell("%s joins", e.join())
 	})
 }
