@@ -20,16 +20,17 @@ const completionTimeout = 700 * time.Millisecond
 
 // flagChoices are the values of flags. An entry with the name of the command comes first.
 var flagChoices = map[string][]string{
-	"--output":        {"table", "json"},
-	"get --output":    {"raw", "json"},
-	"scan --output":   {"keys", "types", "json"},
-	"run --output":    {"text", "json"},
-	"watch --output":  {"text", "json"},
-	"import --format": {"jsonl", "csv", "etcd"},
-	"export --format": {"jsonl", "csv"},
-	"--blanks":        {"keep", "trim"},
-	"--for":           {"healthy", "balanced"},
-	"--role":          {string(api.RoleReadOnly), string(api.RoleReadWrite), string(api.RoleOperator), string(api.RoleAdmin)},
+	"--output":          {"table", "json"},
+	"get --output":      {"raw", "json"},
+	"scan --output":     {"keys", "types", "json"},
+	"run --output":      {"text", "json"},
+	"watch --output":    {"text", "json"},
+	"import --format":   {"jsonl", "csv", "etcd"},
+	"export --format":   {"jsonl", "csv"},
+	"--blanks":          {"keep", "trim"},
+	"--expiring-fields": {"keep", "drop"},
+	"--for":             {"healthy", "balanced"},
+	"--role":            {string(api.RoleReadOnly), string(api.RoleReadWrite), string(api.RoleOperator), string(api.RoleAdmin)},
 }
 
 // nodeFlags are the flags that name nodes.

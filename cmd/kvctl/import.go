@@ -9,6 +9,7 @@ import (
 	"os"
 	"regexp"
 	"runtime/debug"
+	"strings"
 	"sync"
 
 	"github.com/spf13/cobra"
@@ -36,6 +37,8 @@ A row has a key and a value (key_base64 and value_base64 for binary data). It ma
 (like 2030-01-31T12:00:00Z), ttl (seconds, or like 1h30m) or ttl_ms. The last row of a key counts.
 Hashes, lists, sets, sorted sets and streams are written as kvctl export prints them, like
 {"key":"jobs","type":"list","elements":["a","b"]}. Each appears in the cluster wholly or not at all.
+Other dumps work too, like CSV with key,type,field,value. If it is unclear whether a column names the
+types of Redis, the import stops, and --type-column decides.
 
 A row may name its database in db. From Redis, each database goes into the one with the same number,
 unless the URL ends with one number. --db imports one database, or rows without db, into another.
@@ -44,7 +47,8 @@ The whole input is checked before the first write, and waits in TMPDIR until the
 another value stays as it is, and the exit code is 3, unless you use --overwrite. Repeat the command
 to continue after an interruption. --timeout limits each request.
 
-The password of Redis is in the URL or in REDISCLI_AUTH. rediss:// uses TLS.`,
+The password of Redis is in the URL or in REDISCLI_AUTH. rediss:// uses TLS. If fields of hashes
+expire, the import names the keys and stops, and --expiring-fields decides.`,
 		Example: `  kvctl import people.csv
   kvctl import users.csv --key-column email --value-column name --dry-run
   etcdctl get --prefix '' -w json | kvctl import -
@@ -60,6 +64,7 @@ The password of Redis is in the URL or in REDISCLI_AUTH. rediss:// uses TLS.`,
 	cmd.Flags().BoolVar(&im.overwrite, "overwrite", false, "replace keys that have another value or expiry")
 	cmd.Flags().BoolVar(&im.dryRun, "dry-run", false, "check the input and compare it with the cluster, but write nothing")
 	cmd.Flags().BoolVar(&im.report.verbose, "verbose", false, "name all keys that are skipped or kept, not only the first")
+	cmd.Flags().StringVar(&im.expiringFields, "expiring-fields", "", "Redis: keep the fields of hashes that expire, without their expiry, or drop them (default: stop)")
 	im.file.register(cmd.Flags())
 	return cmd
 }
@@ -69,12 +74,15 @@ type importer struct {
 	*kvctl
 	file              fileFlags
 	overwrite, dryRun bool
+	expiringFields    string
 
 	// connect is called as late as possible, so that a file can be checked without a cluster.
-	connect                 func() (*bulk.Cluster, error)
-	spool                   bulk.Spool
-	report                  keyReport
-	rows, skipped, repeated int
+	connect func() (*bulk.Cluster, error)
+	// interrupted returns an error after a signal.
+	interrupted                      func() error
+	spool                            bulk.Spool
+	report                           keyReport
+	rows, skipped, repeated, altered int
 	// toWrite is the number of rows, in which all those of one collection count once.
 	toWrite int
 }
@@ -89,6 +97,7 @@ func (im *importer) run(ctx context.Context, source string) error {
 	if im.getenv("GOMEMLIMIT") == "" {
 		defer debug.SetMemoryLimit(debug.SetMemoryLimit(importMemory))
 	}
+	im.interrupted = ctx.Err
 	im.connect = sync.OnceValues(func() (*bulk.Cluster, error) { return im.connectBulk(ctx, c) })
 
 	cluster, err := im.prepare(ctx, source)
@@ -142,12 +151,22 @@ func (im *importer) checkCollections(ctx context.Context) error {
 		im.toWrite = im.rows
 		return nil
 	}
+	var repeats bulk.Repeats
 	for r, err := range im.spool.Latest(func(bulk.Record) { im.toWrite++ }) {
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}
 		if r.BeginsKey() {
 			im.toWrite++
+		}
+		if r.Line == 0 { // the parts from Redis overlap, and are read at different times
+			continue
+		}
+		if r.BeginsKey() && r.MixedExpiries {
+			im.Alter(r, "with rows that differ in their expiry, so the last expiry counts for the whole key")
+		}
+		if repeats.FindsFirst(r) {
+			im.Alter(r, "with a field or a member that has several values, of which the last counts")
 		}
 	}
 	return nil
@@ -157,6 +176,9 @@ func (im *importer) readFile(ctx context.Context, name string) error {
 	options, err := im.file.options()
 	if err != nil {
 		return usage(err)
+	}
+	if im.expiringFields != "" {
+		return usage(errors.New("--expiring-fields applies only to a running Redis: leave it out"))
 	}
 	from := im.stdin
 	if name == "-" {
@@ -194,6 +216,10 @@ func (im *importer) readRedis(ctx context.Context, url string) error {
 	if im.file != (fileFlags{}) {
 		return usage(errors.New("flags that describe a file, such as --format, do not apply to Redis: leave them out"))
 	}
+	server.ExpiringFields = exchange.ExpiringFields(strings.ToLower(im.expiringFields))
+	if im.expiringFields != "" && server.ExpiringFields != exchange.KeepFields && server.ExpiringFields != exchange.DropFields {
+		return usage(fmt.Errorf("--expiring-fields is %q: use keep or drop", im.expiringFields))
+	}
 	server.OneDatabase = server.OneDatabase || im.database.given
 	cluster, err := im.connect()
 	if err != nil {
@@ -206,9 +232,11 @@ func (im *importer) readRedis(ctx context.Context, url string) error {
 	return nil
 }
 
-// Add implements [exchange.Sink], like the next two methods.
+// Add implements [exchange.Sink], like the next three methods.
 func (im *importer) Add(r bulk.Record) error {
 	switch {
+	case im.interrupted() != nil: // a reader may have held back many rows
+		return im.interrupted()
 	case im.database.given && r.Database != 0 && r.Line != 0:
 		return fmt.Errorf("key %v: --db would merge the databases of this file: leave it out, or export only one with --db", r)
 	case im.database.given:
@@ -228,6 +256,11 @@ func (im *importer) Skip(r bulk.Record, reason string) {
 	im.skipped++
 	im.report.advance()
 	im.report.name("skipped, because "+reason, r)
+}
+
+func (im *importer) Alter(r bulk.Record, how string) {
+	im.altered++
+	im.report.name(how, r)
 }
 
 func (im *importer) Note(remark string) { im.report.say(remark) }
@@ -281,6 +314,9 @@ func (im *importer) summary(counts bulk.Counts) string {
 		if part.count > 0 {
 			line += fmt.Sprintf(part.format, part.count)
 		}
+	}
+	if im.altered > 0 {
+		line += "; " + countOf(im.altered, "difference") + " from the source"
 	}
 	return line
 }

@@ -26,6 +26,8 @@ func TestImportAndExportRefuseBeforeTheyAskTheCluster(t *testing.T) {
 		{"import - --encoding runes", exitUsage, "--encoding"},
 		{"import - --separator ;;", exitUsage, "--separator"},
 		{"import - --lease-ttl 60", exitUsage, "--lease-ttl"},
+		{"import - --expiring-fields keep", exitUsage, "only to a running Redis"},
+		{"import redis://" + addr + " --expiring-fields yes", exitUsage, "use keep or drop"},
 		{"import redis://:secret@" + addr + "/x", exitUsage, "URL"},
 		{"import redis:/:secret@" + addr, exitUsage, "URL"},
 		{"import redis://user:secret", exitUsage, "URL"},

@@ -23,7 +23,7 @@ var fileFormats = map[string]exchange.Format{
 // fileFlags are the flags of kvctl import that describe its file.
 type fileFlags struct {
 	format, encoding, separator, blanks, leaseTTL string
-	keyColumn, valueColumn                        string
+	keyColumn, valueColumn, typeColumn            string
 	noHeader                                      bool
 }
 
@@ -32,6 +32,7 @@ func (f *fileFlags) register(set *pflag.FlagSet) {
 	set.StringVar(&f.encoding, "encoding", "", "like windows-1251 or shift_jis (default: UTF-8, UTF-16 or Windows-1252, by the content)")
 	set.StringVar(&f.keyColumn, "key-column", "", "column or JSON field that has the keys (default: key)")
 	set.StringVar(&f.valueColumn, "value-column", "", "column or JSON field that has the values (default: value)")
+	set.StringVar(&f.typeColumn, "type-column", "", "column or JSON field that names Redis types, or none if each row with a value is a string (default: by the content)")
 	set.BoolVar(&f.noHeader, "no-header", false, "CSV: the first row is data, and the columns are named 1, 2, ...")
 	set.StringVar(&f.separator, "separator", "", "CSV: one character, or tab (default: , ; | or tab, by the header)")
 	set.StringVar(&f.blanks, "blanks", "", "CSV: keep or trim the blanks around cells (default: keep, but stop if the header has them too)")
@@ -41,7 +42,10 @@ func (f *fileFlags) register(set *pflag.FlagSet) {
 func (f *fileFlags) options() (exchange.Options, error) {
 	o := exchange.Options{
 		Format: fileFormats[strings.ToLower(f.format)], Blanks: exchange.Blanks(strings.ToLower(f.blanks)),
-		KeyColumn: f.keyColumn, ValueColumn: f.valueColumn, NoHeader: f.noHeader,
+		KeyColumn: f.keyColumn, ValueColumn: f.valueColumn, TypeColumn: f.typeColumn, NoHeader: f.noHeader,
+	}
+	if strings.EqualFold(f.typeColumn, exchange.NoTypeColumn) {
+		o.TypeColumn = exchange.NoTypeColumn
 	}
 	if f.encoding != "" {
 		web, _ := htmlindex.Get(f.encoding)

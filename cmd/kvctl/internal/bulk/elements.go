@@ -27,6 +27,9 @@ var elementExamples = map[valuetype.Type]string{
 	valuetype.Stream:    `{"1700000000000-0":["field","value"]}`,
 }
 
+// ElementExample shows the elements of a type in JSON.
+func ElementExample(kind valuetype.Type) string { return elementExamples[kind] }
+
 func isArray(kind valuetype.Type) bool { return kind == valuetype.List || kind == valuetype.Set }
 
 // encodeElements returns the elements of a part, either as text or in base64.
@@ -106,10 +109,10 @@ func appendWords(dst []byte, words [][]byte, appendWord func(dst, word []byte) [
 // EncodeWords returns words that are text as a JSON array.
 func EncodeWords(words [][]byte) string { return string(appendWords(nil, words, appendText)) }
 
-// DecodeWords is the inverse of [EncodeWords].
+// DecodeWords is the inverse of [EncodeWords]. It also reads an object of fields and values.
 func DecodeWords(text []byte) ([][]byte, error) {
 	d := newElementDecoder(text, false)
-	words := d.words()
+	words := d.entry()
 	if d.err != nil || !json.Valid(text) {
 		return nil, errors.New(`write the fields and values of the entry like ["field","value"]`)
 	}
@@ -163,12 +166,21 @@ func (d *elementDecoder) member(kind valuetype.Type) collection.Element {
 	switch kind {
 	case valuetype.Stream:
 		id := d.text()
-		return append(collection.Element{id}, d.words()...)
+		return append(collection.Element{id}, d.entry()...)
 	case valuetype.SortedSet:
 		return collection.Element{d.word(), d.text()}
 	default:
 		return collection.Element{d.word(), d.word()}
 	}
+}
+
+// entry reads the fields and values of an entry of a stream, from an array or an object.
+func (d *elementDecoder) entry() (words [][]byte) {
+	if d.err != nil || d.in.PeekKind() != '{' {
+		return d.words()
+	}
+	d.enclosed('{', '}', func() { words = append(words, d.word(), d.word()) })
+	return words
 }
 
 func (d *elementDecoder) words() (words [][]byte) {

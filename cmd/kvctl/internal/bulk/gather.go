@@ -2,6 +2,7 @@ package bulk
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -31,7 +32,8 @@ type run struct {
 
 func newGathered(first Record) *gathered {
 	part := &Part{Type: first.Part.Type, Length: Unknown}
-	return &gathered{whole: Record{Database: first.Database, Key: first.Key, Line: first.Line, Part: part}, withdrawn: first.IsWithdrawal()}
+	whole := Record{Database: first.Database, Key: first.Key, Line: first.Line, NeedsOneExpiry: first.NeedsOneExpiry, Part: part}
+	return &gathered{whole: whole, withdrawn: first.IsWithdrawal()}
 }
 
 // takes reports whether a later record of the key belongs to this collection. Otherwise it replaces it.
@@ -40,6 +42,9 @@ func (g *gathered) takes(r Record) bool {
 }
 
 func (g *gathered) add(s spooled) {
+	if len(g.runs) > 0 && (!s.Expires.Equal(g.whole.Expires) || s.TTL != g.whole.TTL) {
+		g.whole.MixedExpiries = true
+	}
 	if !s.Expires.IsZero() || s.TTL != 0 {
 		g.whole.Expires = s.Expires
 		g.whole.TTL = s.TTL
@@ -102,6 +107,9 @@ func (r Record) IsWithdrawal() bool {
 // records returns the parts of the collection in order, or an error if they do not make one.
 func (g *gathered) records(b *bucket) Records {
 	total, failure := g.order()
+	if g.whole.MixedExpiries && g.whole.NeedsOneExpiry {
+		failure = errors.New("its rows differ in their expiry, and in the cluster only a whole key expires: give all its rows the same expiry, or none")
+	}
 	g.whole.Part.Length = total
 	digest := collection.Digest{Type: g.whole.Part.Type}
 	elements := func(yield func(collection.Element) bool) {

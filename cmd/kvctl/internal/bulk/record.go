@@ -26,6 +26,9 @@ type Record struct {
 	// begins with the write. At most one of them is set.
 	Expires time.Time
 	TTL     time.Duration
+	// A [Spool] sets MixedExpiries if the parts of a collection disagree on its expiry. It fails
+	// instead if the first part has NeedsOneExpiry.
+	MixedExpiries, NeedsOneExpiry bool
 	// Line is where the record begins in its file, or 0 if its source has no lines.
 	Line int
 }

@@ -80,6 +80,7 @@ type spoolHeader struct {
 	Line, ExpiresMilli int64
 	TTL                time.Duration
 	Database           uint8
+	NeedsOneExpiry     bool
 	// Type says whether the value is that of [appendPart].
 	Type valuetype.Type
 }
@@ -90,7 +91,7 @@ func (b *bucket) add(r Record) (err error) {
 		kind = r.Part.Type
 		r.Value = appendPart(nil, r.Part)
 	}
-	h := spoolHeader{uint32(len(r.Key)), uint32(len(r.Value)), int64(r.Line), r.Expires.UnixMilli(), r.TTL, uint8(r.Database), kind}
+	h := spoolHeader{uint32(len(r.Key)), uint32(len(r.Value)), int64(r.Line), r.Expires.UnixMilli(), r.TTL, uint8(r.Database), r.NeedsOneExpiry, kind}
 	if b.tail, err = binary.Append(b.tail, binary.LittleEndian, &h); err != nil {
 		return err
 	}
@@ -197,6 +198,7 @@ func readSpooled(in io.Reader) (r Record, size int64, err error) {
 	_, err = io.ReadFull(in, data)
 	r = Record{Database: int(h.Database), Key: string(data[:h.KeySize]), Value: data[h.KeySize:], Expires: time.UnixMilli(h.ExpiresMilli).UTC(), TTL: h.TTL, Line: int(h.Line)}
 	if err == nil && h.Type.IsCollection() {
+		r.NeedsOneExpiry = h.NeedsOneExpiry
 		r.Part = decodePart(h.Type, r.Value)
 		r.Value = nil
 	}

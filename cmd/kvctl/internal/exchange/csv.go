@@ -24,6 +24,8 @@ func (r *reader) readCSV() error {
 		}
 	}
 	s.trim = r.Blanks == TrimBlanks
+	r.doubtsBlanks = h.padded && r.Blanks == ""
+	r.survey.hasTypes = slices.Contains(h.fields, typeName) || slices.Contains(h.extras, typeName)
 	for {
 		line := s.lines + 1
 		cells, err := s.next()
@@ -50,29 +52,29 @@ func (r *reader) addCells(h header, line int, cells []cell) error {
 		r.sink.Skip(bulk.Record{Key: h.names[0], Line: line}, "the row repeats the header")
 		return nil
 	}
-	fields, err := r.rowOf(h, line, cells)
+	raw, err := r.rowOf(h, line, cells)
 	if err != nil {
 		return r.reject(line, err)
 	}
-	return r.add(line, &fields)
+	return r.take(&raw)
 }
 
 // rowOf assigns the cells to the fields of the header.
-func (r *reader) rowOf(h header, line int, cells []cell) (fields row, err error) {
+func (r *reader) rowOf(h header, line int, cells []cell) (raw rawRow, err error) {
+	raw.line = line
 	for i, c := range cells[:min(len(cells), len(h.fields))] {
+		if h.extras[i] != ignored {
+			raw.extras = append(raw.extras, extra{name: h.names[i], field: h.extras[i], value: c.text})
+		}
 		f := h.fields[i]
 		if f == ignored {
 			continue
 		}
-		if h.padded && r.Blanks == "" && (f == keyText || f == valueText || f == fieldName) && c.padded() {
-			return fields, fmt.Errorf("%s has blanks around it, as the header does: use --blanks trim if they are layout, or --blanks keep if they are data", bulk.Quote(string(c.text)))
+		if r.doubtsBlanks && (f == keyText || f == valueText || f == fieldName) && c.padded() {
+			return raw, blanksError(c.text)
 		}
-		before := r.text.charset
-		if fields[f], err = r.text.decode(c.text); err != nil {
-			return fields, err
-		}
-		if r.text.charset == isWindows1252 && before != isWindows1252 {
-			r.note("the file is not UTF-8 and is read as Windows-1252, so line %d has %s; --encoding names another encoding", line, bulk.Quote(string(fields[f])))
+		if raw.fields[f], err = r.decodeCell(line, c.text); err != nil {
+			return raw, err
 		}
 	}
 	switch {
@@ -81,5 +83,19 @@ func (r *reader) rowOf(h header, line int, cells []cell) (fields row, err error)
 	case len(cells) < len(h.fields) && !(header{fields: h.fields[:len(cells)]}).complete():
 		err = fmt.Errorf("the row ends before the column %s: separate its cells with %q, or remove it", bulk.Quote(h.names[len(cells)]), h.separator)
 	}
-	return fields, err
+	return raw, err
+}
+
+func blanksError(text []byte) error {
+	return fmt.Errorf("%s has blanks around it, as the header does: use --blanks trim if they are layout, or --blanks keep if they are data", bulk.Quote(string(text)))
+}
+
+// decodeCell returns a cell in UTF-8, and notes the first one whose encoding is a guess.
+func (r *reader) decodeCell(line int, text []byte) ([]byte, error) {
+	before := r.text.charset
+	decoded, err := r.text.decode(text)
+	if r.text.charset == isWindows1252 && before != isWindows1252 {
+		r.note("the file is not UTF-8 and is read as Windows-1252, so line %d has %s; --encoding names another encoding", line, bulk.Quote(string(decoded)))
+	}
+	return decoded, err
 }

@@ -27,6 +27,8 @@ type header struct {
 	separator byte
 	names     []string
 	fields    []field
+	// extras has the meaning in a collection, for the columns whose field is ignored.
+	extras []field
 	// padded is set if there are blanks around the names.
 	padded bool
 	// offset and lines are the size of the text above the table.
@@ -78,17 +80,28 @@ func (r *reader) preview(h header, trim bool) *cellScanner {
 // nameColumns takes the names from the row at the offset of h. A bad row has none.
 func (r *reader) nameColumns(h *header) {
 	cells, _ := r.preview(*h, true).next()
-	h.names, h.fields = nil, nil
+	h.names, h.fields, h.extras = nil, nil, nil
 	for _, c := range withoutEmptyEnd(cells) {
 		name, err := new(text).decode(c.text) // a mere candidate must not decide the encoding
 		if err != nil {
 			name = c.text
 		}
-		h.names, h.fields = append(h.names, string(name)), append(h.fields, r.fieldNamed(string(name)))
+		h.addColumn(string(name), r.Options)
 	}
-	h.useCollectionColumns()
+	h.useCollectionColumns(r.Options)
 	untrimmed, _ := r.preview(*h, false).next()
 	h.padded = slices.ContainsFunc(untrimmed, cell.padded)
+}
+
+func (h *header) addColumn(name string, o Options) {
+	f := o.fieldNamed(name)
+	inCollection := ignored
+	if f == ignored {
+		inCollection = o.extraNamed(name)
+	}
+	h.names = append(h.names, name)
+	h.fields = append(h.fields, f)
+	h.extras = append(h.extras, inCollection)
 }
 
 func withoutEmptyEnd(cells []cell) []cell {
@@ -108,7 +121,9 @@ func (h header) complete() bool {
 func (r *reader) checkColumns(h header) error {
 	for i, f := range h.fields {
 		if f == ignored {
-			r.note("the column %s is not imported%s", bulk.Quote(cmp.Or(h.names[i], strconv.Itoa(i+1))), hintFor(h.names[i]))
+			if h.extras[i] == ignored { // the rows decide on the others
+				r.noteIgnored(cmp.Or(h.names[i], strconv.Itoa(i+1)))
+			}
 		} else if first := slices.Index(h.fields, f); first < i {
 			return atLine(h.lines+1, fmt.Errorf("the columns %s and %s mean the same: rename or remove one", bulk.Quote(h.names[first]), bulk.Quote(h.names[i])))
 		}
@@ -135,10 +150,9 @@ func (r *reader) numberColumns(h header, separators []byte) (header, error) {
 		width = 2
 	}
 	h.separator = best[0]
-	numbers := Options{KeyColumn: cmp.Or(r.KeyColumn, "1"), ValueColumn: cmp.Or(r.ValueColumn, "2")}
+	numbers := Options{KeyColumn: cmp.Or(r.KeyColumn, "1"), ValueColumn: cmp.Or(r.ValueColumn, "2"), TypeColumn: r.TypeColumn}
 	for i := range width {
-		name := strconv.Itoa(i + 1)
-		h.names, h.fields = append(h.names, name), append(h.fields, numbers.fieldNamed(name))
+		h.addColumn(strconv.Itoa(i+1), numbers)
 	}
 	if !h.complete() {
 		return h, fmt.Errorf("the first row has %d cells: with --no-header, set --key-column and --value-column to two numbers from 1 to %[1]d", width)

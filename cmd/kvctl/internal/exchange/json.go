@@ -2,6 +2,7 @@ package exchange
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
@@ -22,19 +23,22 @@ func (r *reader) readJSON() (err error) {
 }
 
 func (r *reader) readObject(s jsonStream) error {
-	var fields row
-	var bad error // unlike a syntax error, it leaves the following rows readable
-	var ofPart []namedValue
-	line := s.beginRow()
+	raw := rawRow{line: s.beginRow()}
+	fields := &raw.fields
+	var bad error                 // unlike a syntax error, it leaves the following rows readable
+	var hasFound, hasVersion bool // kvctl get and scan print these with -o json
 	err := s.object(func(name string) error {
 		f, kind := r.fieldNamed(name), s.PeekKind()
 		value, err := s.value()
 		switch {
-		case f == ignored && (name == "found" || name == "version"): // of kvctl scan -o json
-		case f == ignored && partFieldsOfJSON[plainName(name)] != ignored:
-			ofPart = append(ofPart, namedValue{name: name, value: value})
+		case f == ignored && name == "found":
+			hasFound = true
+		case f == ignored && name == "version":
+			hasVersion = true
+		case f == ignored && r.extraNamed(name) != ignored:
+			raw.extras = append(raw.extras, extra{name: name, field: r.extraNamed(name), value: value})
 		case f == ignored:
-			r.note("the field %s is not imported", bulk.Quote(name))
+			r.noteIgnored(name)
 		case fields[f] != nil:
 			bad = fmt.Errorf("the field %s appears twice: remove one", bulk.Quote(name))
 		case f != valueText && kind != '"' && kind != '0' && kind != 'n':
@@ -43,16 +47,22 @@ func (r *reader) readObject(s jsonStream) error {
 			var damaged error
 			fields[f], damaged = r.text.decode(value)
 			bad = cmp.Or(bad, damaged)
+			raw.nested = raw.nested || kind == '[' || kind == '{'
 		}
 		return err
 	})
-	bad = cmp.Or(bad, r.takePartFields(&fields, ofPart))
+	switch {
+	case hasVersion && !hasFound:
+		r.noteIgnored("version")
+	case hasVersion && raw.lacksValue() && raw.has(typeName):
+		bad = errors.New("this is a collection as kvctl get or scan prints it, which cannot be imported: use kvctl export")
+	}
 	switch {
 	case err != nil:
-		return atLine(line, err)
+		return atLine(raw.line, err)
 	case bad != nil:
-		return r.reject(line, bad)
+		return r.reject(raw.line, bad)
 	default:
-		return r.add(line, &fields)
+		return r.take(&raw)
 	}
 }

@@ -16,74 +16,39 @@ import (
 
 // This file reads the rows of collections. A line of JSON has some elements, and a row of CSV has one.
 //
-// Such rows never have a value. So a file of strings may use these names for other things, and a
-// release that knows only strings refuses a file with collections.
+// In an export, such rows never have a value, so a release that knows only strings refuses the file.
+// dump.go brings the rows that do have one into this form.
 
-// The fields of collections, by the format. In CSV, content takes the place of value.
-var (
-	partFieldsOfJSON = map[string]field{
-		"type": typeName, "offset": offset, "length": length, "state": state,
-		"elements": elementsText, "elementsbase64": elementsBase64,
-	}
-	partFieldsOfCSV = map[string]field{
-		"type": typeName, "offset": offset, "length": length, "state": state,
-		"field": fieldName, "content": valueText, "score": score, "id": streamID,
-	}
-)
-
-// hintFor returns what to add to the note that a column or a field is not imported.
-func hintFor(name string) string {
-	if plainName(name) != "type" {
-		return ""
-	}
-	return "; a row with a value is a string, and that of a collection has elements in JSON, or content in CSV"
+// partFieldsOfCSV are the columns of collections in an export. content takes the place of value.
+var partFieldsOfCSV = map[string]field{
+	"type": typeName, "offset": offset, "length": length, "state": state,
+	"field": fieldName, "content": valueText, "score": score, "id": streamID,
 }
 
 // useCollectionColumns gives a header without a value the columns of collections, if it has these.
-func (h *header) useCollectionColumns() {
+func (h *header) useCollectionColumns(o Options) {
 	fields := slices.Clone(h.fields)
 	for i, name := range h.names {
-		fields[i] = cmp.Or(fields[i], partFieldsOfCSV[plainName(name)])
+		f := partFieldsOfCSV[plainName(name)]
+		if o.choosesTypeColumn() && (f == typeName || h.extras[i] == typeName) {
+			f = h.extras[i]
+		}
+		fields[i] = cmp.Or(fields[i], f)
 	}
 	if !h.complete() && slices.Contains(fields, typeName) {
 		h.fields = fields
+		clear(h.extras)
 	}
-}
-
-// namedValue is a member of a JSON object.
-type namedValue struct {
-	name  string
-	value []byte
-}
-
-// takePartFields puts the members that are in [partFieldsOfJSON] into a row without a value.
-func (r *reader) takePartFields(fields *row, members []namedValue) (err error) {
-	isElements := func(m namedValue) bool { return strings.HasPrefix(plainName(m.name), "elements") && m.value != nil }
-	isPart := fields[valueText] == nil && fields[valueBase64] == nil && slices.ContainsFunc(members, isElements)
-	for _, m := range members {
-		f := partFieldsOfJSON[plainName(m.name)]
-		switch {
-		case !isPart:
-			r.note("the field %s is not imported%s", bulk.Quote(m.name), hintFor(m.name))
-		case fields[f] != nil:
-			return fmt.Errorf("the field %s appears twice: remove one", bulk.Quote(m.name))
-		default:
-			if fields[f], err = r.text.decode(m.value); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
 }
 
 func (r *row) hasElements() bool { return r[elementsText] != nil || r[elementsBase64] != nil }
 
 // part returns the elements of a row, or nil if it is that of a string. content is its value.
 func (r *row) part(content []byte) (*bulk.Part, error) {
-	kind, known := valuetype.Parse(strings.ToLower(cmp.Or(r.word(typeName), "string")))
+	kind, err := parseType(r.word(typeName))
 	switch {
-	case !known:
-		return nil, fmt.Errorf("type is %s: use string, hash, list, set, zset or stream; to import only strings, name their column with --value-column", bulk.Quote(r.word(typeName)))
+	case err != nil:
+		return nil, err
 	case !kind.IsCollection() && r.hasElements():
 		return nil, errors.New("the elements need a type: use hash, list, set, zset or stream")
 	}

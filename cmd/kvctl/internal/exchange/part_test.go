@@ -34,8 +34,8 @@ func (c *collector) gathered() (map[string]bulk.Record, error) {
 }
 
 // readKey describes the key k of a file, or returns the error.
-func readKey(file string) string {
-	rows, err := read(file, Options{})
+func readKey(file string, o Options) string {
+	rows, err := read(file, o)
 	if err != nil {
 		return err.Error()
 	}
@@ -58,14 +58,14 @@ func TestRowsOfCollections(t *testing.T) {
 		`{"key":"k","type":"zset","elements_base64":{"YQ==":-1.5,"Yg":"inf"}}`:                        "zset [[a -1.5] [b inf]]",
 		`{"key":"k","type":"set","elements":["a"]}{"key":"k","type":"set","elements":["b"]}`:          "set [[b]]",
 		`{"key":"k","type":"set","elements":["a"]}{"key":"k","value":"v"}`:                            "string v",
-		`{"key":"k","value":"v","type":"hash","elements":null,"state":{},"state":1}`:                  "string v",
+		`{"key":"k","value":"v","type":"admin","elements":null,"state":{},"state":1}`:                 "string v",
 		`{"key":"k","type":"hash","elements":["a"]}`:                                                  `like {"name":"Ann"}`,
 		`{"key":"k","type":"list","elements":[]}`:                                                     "cannot be empty",
 		`{"key":"k","type":"list","elements":[null]}`:                                                 "is null",
 		`{"key":"k","elements":["a"]}`:                                                                "need a type",
 		`{"key":"k","type":"stream","elements":{"2-0":["f","v"],"1-0":["f","v"]}}`:                    "stream [[1-0 f v] [2-0 f v]]",
 		stream + `k,stream,2-0,"[1,1]",` + "\n" + `k,stream,1-0,"[1,1]",`:                             "order of their IDs",
-		"key,type,value\nk,hash,v\n":                                                                  "string v",
+		"key,type,value\nk,hash,v\n":                                                                  "--type-column none",
 		"key;type;content\nk;list;a\nother;string;1\nk;list;\n":                                       "list [[a] []]",
 		list + "k,list,c,2,3\nk,list,a,0,3\nk,list,d,,\nk,list,b,1.0,3\n":                             "list [[a] [b] [c] [d]]",
 		list + "k,list,a,0,3\nk,list,c,2,3\n":                                                         "should be 1, and is 2",
@@ -79,7 +79,7 @@ func TestRowsOfCollections(t *testing.T) {
 		stream + "k,stream,,,last_id=5-0 max_deleted_id=5-0 entries_added=1":                          "stream [] last_id=5-0",
 		stream + `k,stream,5-0,"[""f"",""v""]",last_id=4-0 max_deleted_id=0-0 entries_added=1` + "\n": "is behind the entries",
 	} {
-		if got := readKey(file); !strings.Contains(got, want) {
+		if got := readKey(file, Options{}); !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", file, got, want)
 		}
 	}

@@ -24,6 +24,8 @@ const (
 	maxRowBytes = 7 << 20
 	// maxBadRows is the number of bad rows after which reading stops.
 	maxBadRows = 10
+	// maxIgnoredNames is the number of columns that are named as not imported.
+	maxIgnoredNames = 30
 )
 
 var errLongRow = fmt.Errorf("the row has more than %d MiB, and a value may have %d bytes: shorten it, or add the closing quote that is missing", maxRowBytes>>20, api.MaxValueBytes)
@@ -55,6 +57,8 @@ type Options struct {
 	Encoding encoding.Encoding
 	// KeyColumn and ValueColumn replace the names key and value, in CSV and JSON Lines.
 	KeyColumn, ValueColumn string
+	// TypeColumn is the column that names the types of Redis, or [NoTypeColumn].
+	TypeColumn string
 	// NoHeader says that CSV begins with data. Its columns are then named 1, 2 and so on.
 	NoHeader  bool
 	Separator byte
@@ -70,6 +74,9 @@ type Sink interface {
 	Add(bulk.Record) error
 	// Skip receives a key that cannot be imported.
 	Skip(r bulk.Record, reason string)
+	// Alter receives a key that the cluster cannot hold as the source has it. how is a phrase like
+	// "without their consumer groups".
+	Alter(r bulk.Record, how string)
 	// Note receives a remark on how the source was read.
 	Note(remark string)
 }
@@ -81,18 +88,23 @@ func Read(file io.Reader, o Options, to Sink) error {
 	if err != nil {
 		return err
 	}
-	r := &reader{Options: o, text: t, sink: to, noted: map[string]bool{}}
+	r := &reader{Options: o, text: t, sink: to, noun: "field", ignored: map[string]bool{}, unused: map[string]field{}}
+	defer r.held.close()
 	if all, end := t.Peek(headBytes); errors.Is(end, io.EOF) && len(bytes.TrimSpace(all)) == 0 {
 		to.Note("the input is empty; if that is unexpected, check the command that made it")
 		return nil
 	}
 	switch cmp.Or(o.Format, detect(t.head, o)) {
 	case CSV:
+		r.noun = "column"
 		err = r.readCSV()
 	case Etcd:
 		err = r.readEtcd()
 	default:
 		err = r.readJSON()
+	}
+	if err == nil {
+		err = r.finish()
 	}
 	return errors.Join(append(r.bad, err)...)
 }
@@ -120,20 +132,20 @@ func detect(head []byte, o Options) Format {
 // reader is the state that all formats of files share.
 type reader struct {
 	Options
-	text  *text
-	sink  Sink
-	bad   []error
-	noted map[string]bool
-}
+	text *text
+	sink Sink
+	bad  []error
+	// noun is what the format calls the parts of a row: column or field.
+	noun string
+	// doubtsBlanks is set if blanks around a cell may be layout.
+	doubtsBlanks bool
+	// ignored has the names that were noted as not imported. unused has the extras that will be,
+	// at the end of the file.
+	ignored map[string]bool
+	unused  map[string]field
 
-// add passes a row to the sink, or rejects it.
-func (r *reader) add(line int, fields *row) error {
-	record, err := fields.record()
-	if err != nil {
-		return r.reject(line, err)
-	}
-	record.Line = line
-	return r.sink.Add(record)
+	survey typeSurvey
+	held   heldRows
 }
 
 // reject records a bad row. It returns an error when there are too many to continue.
@@ -147,13 +159,19 @@ func (r *reader) reject(line int, err error) error {
 
 func atLine(line int, err error) error { return fmt.Errorf("line %d: %w", line, err) }
 
-// note passes a remark to the sink, unless it is a repetition or there are too many to read.
-func (r *reader) note(format string, args ...any) {
-	const maxNotes = 30
-	if remark := fmt.Sprintf(format, args...); !r.noted[remark] && len(r.noted) < maxNotes {
-		r.noted[remark] = true
-		r.sink.Note(remark)
+func (r *reader) note(format string, args ...any) { r.sink.Note(fmt.Sprintf(format, args...)) }
+
+// noteIgnored says once that a column is not imported, unless there are too many to read.
+func (r *reader) noteIgnored(name string) {
+	if r.ignored[name] || len(r.ignored) > maxIgnoredNames {
+		return
 	}
+	r.ignored[name] = true
+	if len(r.ignored) > maxIgnoredNames {
+		r.note("more %ss are not imported", r.noun)
+		return
+	}
+	r.note("the %s %s is not imported", r.noun, bulk.Quote(name))
 }
 
 // checkLimits returns an error if the cluster would refuse the record.

@@ -27,6 +27,7 @@ type collector struct {
 
 func (c *collector) Add(r bulk.Record) error           { c.records = append(c.records, r); return nil }
 func (c *collector) Skip(r bulk.Record, reason string) { c.Note(fmt.Sprintf("%v: %s", r, reason)) }
+func (c *collector) Alter(r bulk.Record, how string)   { c.Skip(r, how) }
 func (c *collector) Note(remark string)                { c.said += remark + "\n" }
 
 // String lists the records as key=value@expiry, sorted.

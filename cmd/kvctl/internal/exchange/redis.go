@@ -36,7 +36,8 @@ type Redis struct {
 	// OneDatabase limits [Redis.Read] to the database of the URL. It is set if the URL names one.
 	OneDatabase bool
 	// OnlyStrings skips collections, for a cluster that has none yet.
-	OnlyStrings bool
+	OnlyStrings    bool
+	ExpiringFields ExpiringFields
 }
 
 // ParseRedis parses a URL like redis://user:password@host:port/db. The argument password applies if
@@ -96,6 +97,8 @@ func (r *Redis) Read(ctx context.Context, now func() time.Time, to Sink) error {
 		err = r.readServer(ctx, server)
 	}
 	switch {
+	case err == nil && server.mustChoose:
+		return errExpiringFields
 	case err == nil:
 		return nil
 	case redis.IsAuthError(err), strings.Contains(err.Error(), "AUTH"): // the answer may quote the password
@@ -116,12 +119,16 @@ var keyspaceLine = regexp.MustCompile(`(?m)^db(\d+):keys=(\d+)`)
 // readServer reads the databases of one server.
 func (r *Redis) readServer(ctx context.Context, s *redisServer) error {
 	s.onlyStrings = r.OnlyStrings
+	s.expiringFields = r.ExpiringFields
 	info, err := s.pinIdentity(ctx)
 	if err != nil {
 		return err
 	}
 	if info == "" && !r.OneDatabase {
 		s.sink.Note("the server refuses INFO, so only database 0 is imported; end the URL with the number of another one to import it")
+	}
+	if err := s.noteDefinitions(ctx); err != nil {
+		return err
 	}
 	if err := s.scan(ctx); err != nil {
 		return err
@@ -136,6 +143,32 @@ func (r *Redis) readServer(ctx context.Context, s *redisServer) error {
 			if err := s.scanDatabase(ctx, database); err != nil {
 				return fmt.Errorf("database %d: %w", database, err)
 			}
+		}
+	}
+	return nil
+}
+
+// definitions are what a server stores beside its keys, with the line of INFO that counts them.
+var definitions = []struct {
+	count  *regexp.Regexp
+	remark string
+}{
+	{regexp.MustCompile(`(?m)^number_of_libraries:([1-9]\d*)`), "the function libraries of the server (%s) are not imported, because the cluster has none; FUNCTION LIST WITHCODE prints them, and EVAL runs scripts"},
+	{regexp.MustCompile(`(?m)^search_number_of_indexes:([1-9]\d*)`), "the search indexes of the server (%s) are not imported, because the cluster has none; FT._LIST names them"},
+}
+
+// noteDefinitions names what no scan finds.
+func (s *redisServer) noteDefinitions(ctx context.Context) error {
+	if s.info == "" {
+		return nil
+	}
+	ofModules, err := s.Info(ctx, "modules").Result() // plain INFO leaves out what modules report
+	if err != nil && !isRefusal(err) {
+		return err
+	}
+	for _, d := range definitions {
+		if m := d.count.FindStringSubmatch(s.info + "\n" + ofModules); m != nil {
+			s.noteOnce(fmt.Sprintf(d.remark, m[1]))
 		}
 	}
 	return nil

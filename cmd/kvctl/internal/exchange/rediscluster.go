@@ -61,9 +61,11 @@ func (r *Redis) readCluster(ctx context.Context, seed *redisServer) error {
 			options.TLSConfig.ServerName = host
 		}
 		primary := newRedisServer(options, seed.now, seed.sink)
+		primary.noted = seed.noted
 		primary.pinSlots(addr, before)
 		err := r.readServer(ctx, primary)
 		primary.close()
+		seed.mustChoose = seed.mustChoose || primary.mustChoose
 		if err != nil {
 			return fmt.Errorf("primary %s of the Redis Cluster: %w", bulk.Quote(addr), err)
 		}

@@ -21,6 +21,8 @@ const (
 	redisPartElements = 1000
 	// guessedElementBytes is the size of an element if the server does not tell it.
 	guessedElementBytes = 4 << 10
+	// hashAttempts is how often a small hash is read that loses fields meanwhile. The last attempt leaves these out.
+	hashAttempts = 3
 )
 
 // redisCollection is a key that was a collection at the scan.
@@ -65,6 +67,11 @@ func (s *redisServer) readCollections(ctx context.Context, all []redisCollection
 	}
 	if err := s.measure(ctx, all); err != nil {
 		return err
+	}
+	if i := slices.IndexFunc(all, func(c redisCollection) bool { return c.kind == valuetype.Hash }); i >= 0 {
+		if err := s.prepareProbe(ctx, all[i].key); err != nil {
+			return err
+		}
 	}
 	var small []redisCollection
 	var total int64
@@ -116,11 +123,47 @@ func (s *redisServer) measure(ctx context.Context, all []redisCollection) error 
 	return nil
 }
 
-// fetchCollections reads small collections.
+// fetchCollections passes small collections to the sink. It reads a hash again if that has lost a
+// field before the server could tell its expiry, so that the hash is from one instant.
 func (s *redisServer) fetchCollections(ctx context.Context, small []redisCollection) error {
-	if len(small) == 0 {
+	for attempt := 1; len(small) > 0; attempt++ {
+		records, err := s.readWhole(ctx, small)
+		if err != nil {
+			return err
+		}
+		sorted, err := s.sortFields(ctx, records)
+		if err != nil {
+			return err
+		}
+		small = nil
+		for i, r := range records {
+			if sorted[i].changed && attempt < hashAttempts {
+				small = append(small, redisCollection{key: r.Key, kind: r.Part.Type})
+			} else if err := s.passWhole(r, sorted[i]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *redisServer) passWhole(r bulk.Record, fields hashFields) error {
+	remains := len(fields.wanted) > 0
+	if fields.expiring {
+		s.reportExpiring(r, remains)
+	} else if !remains {
+		s.sink.Skip(r, "the fields of the hash expire or change faster than they can be read")
+	}
+	if !remains {
 		return nil
 	}
+	r.Part.Elements = fields.wanted
+	r.Part.Length = len(fields.wanted)
+	return addOrSkip(s.sink, r)
+}
+
+// readWhole returns a record for each of the collections that still exists.
+func (s *redisServer) readWhole(ctx context.Context, small []redisCollection) (records []bulk.Record, err error) {
 	pipe := s.Pipeline()
 	contents, ttls := make([]*redis.Cmd, len(small)), make([]*redis.Cmd, len(small))
 	for i, c := range small {
@@ -128,30 +171,28 @@ func (s *redisServer) fetchCollections(ctx context.Context, small []redisCollect
 		ttls[i] = pipe.Do(ctx, "pttl", c.key)
 	}
 	if err := s.execute(ctx, pipe); err != nil {
-		return err
+		return nil, err
 	}
 	for i, c := range small {
 		r := s.record(c.key, nil)
 		exists, err := s.setExpiry(&r, ttls[i])
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if !exists || contents[i].Err() != nil {
 			continue // the collection was deleted since the scan
 		}
 		elements, err := elementsOf(c.kind, contents[i].Val())
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if len(elements) == 0 {
 			continue
 		}
 		r.Part = &bulk.Part{Type: c.kind, Elements: elements, Length: len(elements)}
-		if err := addOrSkip(s.sink, r); err != nil {
-			return err
-		}
+		records = append(records, r)
 	}
-	return nil
+	return records, nil
 }
 
 var errUnexpectedAnswer = errors.New("the server's answer is not like that of Redis")

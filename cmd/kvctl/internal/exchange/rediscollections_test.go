@@ -91,7 +91,7 @@ func TestRedisGivesItsCollectionsInParts(t *testing.T) {
 		if some != "[[z 1] [a \xff] [1000] [1001]]" {
 			t.Errorf("%s: %q", rights, some)
 		}
-		if !strings.Contains(said, `"huge": an element has more`) || !strings.Contains(said, `consumer groups of the stream "stream"`) {
+		if !strings.Contains(said, `"huge": an element has more`) || !strings.Contains(said, `"stream": without their consumer groups`) {
 			t.Errorf("%s: %q", rights, said)
 		}
 	}

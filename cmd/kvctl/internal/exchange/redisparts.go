@@ -92,6 +92,7 @@ func (p *partReader) pass(r bulk.Record, elements []collection.Element, state st
 
 // readByCursor reads a hash, a set or a sorted set. A field or a member may arrive twice.
 func (p *partReader) readByCursor(ctx context.Context) error {
+	expiring := false
 	for cursor := "0"; ; {
 		answer, r, err := p.ask(ctx, redisCommands[p.kind].scan, p.key, cursor, "count", p.partLength())
 		if err != nil {
@@ -102,8 +103,20 @@ func (p *partReader) readByCursor(ctx context.Context) error {
 		if err := cmp.Or(errPair, errPage); err != nil {
 			return err
 		}
-		if err := p.pass(r, elements, ""); err != nil || next == "0" {
+		r.Part = &bulk.Part{Type: p.kind, Elements: elements}
+		sorted, err := p.sortFields(ctx, []bulk.Record{r})
+		if err != nil {
 			return err
+		}
+		if err := p.pass(r, sorted[0].wanted, ""); err != nil {
+			return err
+		}
+		expiring = expiring || sorted[0].expiring
+		if next == "0" {
+			if expiring {
+				p.reportExpiring(r, p.begun)
+			}
+			return nil
 		}
 		cursor = next
 	}
@@ -187,7 +200,7 @@ func (p *partReader) streamState(ctx context.Context) (state collection.StreamSt
 		info[fmt.Sprint(items[i])] = items[i+1]
 	}
 	if groups, _ := info["groups"].(int64); groups > 0 {
-		p.sink.Note(fmt.Sprintf("the consumer groups of the stream %v are not imported, because the cluster has none; its entries are", r))
+		p.sink.Alter(r, "without their consumer groups, because the cluster has none")
 	}
 	added, _ := info["entries-added"].(int64)
 	state.Added = uint64(added)

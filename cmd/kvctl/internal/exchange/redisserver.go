@@ -29,13 +29,21 @@ type redisServer struct {
 	database int
 	checks   []redisCheck
 
-	// onlyStrings is [Redis.OnlyStrings].
-	onlyStrings bool
+	// info is the latest answer to INFO, or "" if the server refuses that command.
+	info string
+
+	// onlyStrings and expiringFields are those of [Redis].
+	onlyStrings    bool
+	expiringFields ExpiringFields
+	probe          fieldProbe
+	// mustChoose is set if a hash has fields that expire, and expiringFields does not say what to do.
+	mustChoose bool
 
 	now func() time.Time
 	// answered is when the last pipeline has ended, by now.
 	answered time.Time
 	sink     Sink
+	noted    map[string]bool
 }
 
 // redisCheck is a command whose answer shows whether a scan is still valid.
@@ -47,13 +55,21 @@ type redisCheck struct {
 // newRedisServer returns a server that connects at its first command. The caller must close it.
 func newRedisServer(options redis.Options, now func() time.Time, sink Sink) *redisServer {
 	client := redis.NewClient(&options)
-	return &redisServer{Conn: client.Conn(), client: client, database: options.DB, now: now, sink: sink}
+	return &redisServer{Conn: client.Conn(), client: client, database: options.DB, now: now, sink: sink, noted: map[string]bool{}}
 }
 
 // close ends the connection. Nothing was written to the server, so an error does not matter.
 func (s *redisServer) close() {
 	_ = s.Close()
 	_ = s.client.Close()
+}
+
+// noteOnce passes a remark to the sink, unless it is a repetition.
+func (s *redisServer) noteOnce(remark string) {
+	if !s.noted[remark] {
+		s.noted[remark] = true
+		s.sink.Note(remark)
+	}
 }
 
 // pinIdentity adds the check that the same server answers, with the same data. It returns the
@@ -66,6 +82,7 @@ func (s *redisServer) pinIdentity(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	s.info = info
 	first, err := parseIdentity(info)
 	if err != nil {
 		return "", err
@@ -75,6 +92,7 @@ func (s *redisServer) pinIdentity(ctx context.Context) (string, error) {
 		if err != nil {
 			return err
 		}
+		s.info = text
 		current, err := parseIdentity(text)
 		if current != first {
 			return errServerChanged
@@ -88,7 +106,7 @@ func (s *redisServer) pinIdentity(ctx context.Context) (string, error) {
 // pinConnection is the weaker check for a user who may only read keys. Every user may send HELLO,
 // whose answer has the role of the server and its number for this connection.
 func (s *redisServer) pinConnection(ctx context.Context) error {
-	s.sink.Note("the server refuses INFO, so a replica that lacks keys or a failover behind a proxy may go unnoticed; allow INFO for this user")
+	s.sink.Note("the server refuses INFO, so functions, search indexes, a replica that lacks keys or a failover behind a proxy may go unnoticed; allow INFO for this user")
 	command := []any{"hello", 2}
 	first, err := s.Do(ctx, command...).Result()
 	if isRefusal(err) {

@@ -38,6 +38,7 @@ const (
 	elementsText
 	elementsBase64
 	fieldName
+	member
 	score
 	streamID
 	fieldCount
