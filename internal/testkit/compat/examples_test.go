@@ -18,11 +18,21 @@ func TestCompatExamplesCompile(t *testing.T) {
 	forEach(t, release.All, func(t *testing.T, commit string) {
 		examples := copyExamples(t, release.Source(t, commit))
 		requireAtLeast(t, "packages with examples", len(examples), 4)
-		for _, files := range examples {
+		for dir, files := range examples {
 			// This compiles the files with today's packages, and does not link them.
-			goTool(t, checkout, append([]string{"list", "-export"}, files...)...)
+			goTool(t, moduleFor(dir), append([]string{"list", "-export"}, files...)...)
 		}
 	})
+}
+
+// moduleFor returns the module of today that has the dependencies of an example. That is the example's
+// own if it has one, as the PostgreSQL example does for its driver.
+func moduleFor(example string) string {
+	own := filepath.Join(checkout, example)
+	if _, err := os.Stat(filepath.Join(own, "go.mod")); err == nil {
+		return own
+	}
+	return checkout
 }
 
 // copyExamples returns copies of the example programs and of the godoc examples, by package.
