@@ -62,7 +62,7 @@ func (a *Attempt) Start(r *Replica, job Job) error {
 	job.Plan.BeforeCollections = r.node.cluster.Map().Protocol < protocol.Collections
 	r.node.listeners.announceRequest(job.Plan)
 
-	a.env = env{Replica: r, ctx: job.Context, deadline: job.Deadline, task: job.Task}
+	a.env = env{Replica: r, ctx: job.Context, deadline: job.Deadline, task: job.Task, plan: job.Plan, step: job.Step}
 	a.Attempt = primary.Attempt{
 		Env:       a.env.interfaces(),
 		Partition: r.requests,

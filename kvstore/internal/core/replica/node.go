@@ -64,6 +64,7 @@ type Node struct {
 	outbox      outbox
 	absences    primary.Absences
 	listeners   listeners
+	revocations revocations
 
 	// stored is announced when entries have reached the storage.
 	stored engine.Changes

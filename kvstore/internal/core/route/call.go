@@ -186,6 +186,7 @@ func (c *call) attempt() error {
 			return ErrNotPrimary(likely)
 		}
 	}
+	c.setPermit(target.ID)
 	switch {
 	case isLocal && c.coordinated:
 		return c.coordinate(replica.Of(c.route.Replica))
@@ -233,6 +234,9 @@ func (c *call) startLocally(r *replica.Replica) error {
 
 // retry reports whether the attempt has failed so that another one can follow. It then forgets the error.
 func (c *call) retry() bool {
+	if c.caller.NeedsPermit && replica.IsRevoked(c.err) { // the next attempt gets a new permit
+		c.err = &peer.NotExecuted{Cause: c.err}
+	}
 	if c.err == nil || !c.route.Again(c.err) {
 		return false
 	}

@@ -34,6 +34,8 @@ type Caller struct {
 	Elsewhere Elsewhere
 	// Forwarded is set if the caller is another node, which counts the request for its client.
 	Forwarded bool
+	// NeedsPermit is set if the caller's writes must not commit after a revocation: see [message.Permit].
+	NeedsPermit bool
 	// Rights are nil if the caller may do everything.
 	Rights command.Rights
 	// Database is the database of the requests that name none.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -53,6 +54,8 @@ type Router struct {
 	waitlist     *txn.Waitlist
 	coordinators *task.Runner
 	busyKeys     busyKeys
+	// round is that of the permits which this node gives now.
+	round atomic.Uint64
 
 	// started is closed when requests no longer wait for the node's first map.
 	started chan struct{}

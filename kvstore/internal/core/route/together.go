@@ -105,7 +105,12 @@ func (rt *Router) doGroup(caller *Caller, home *replica.Replica, group *command.
 
 	rt.awaitLocalWrites(caller)
 	member := &txn.Member{Home: home.ID()}
+	var permit *message.Permit
+	if caller.NeedsPermit {
+		permit = rt.newPermit(rt.id)
+	}
 	for _, plan := range group.Members {
+		plan.Permit = permit
 		member.Plans = append(member.Plans, plan.Clone())
 	}
 	answers, err := rt.transact(caller, member, false, deadline)

@@ -16,7 +16,9 @@
 // It disconnects only those of the channels that another node has announced (see [Broker.Announce]):
 //
 //   - A request of that node has an unknown outcome.
-//   - The session of that node has ended. Its last requests may commit even later: see [doubt].
+//   - The session of that node has ended.
+//
+// In both cases the requests may commit even later. A [doubt] covers the subscribers that come meanwhile.
 //
 // Only a node with a lease accepts messages and subscriptions. So the others know of it from the map.
 package pubsub
@@ -51,7 +53,7 @@ type Broker struct {
 	running    context.Context
 	stop       context.CancelFunc
 	background sync.WaitGroup
-	// wakeMonitor tells [Broker.monitor] that the node has begun to listen.
+	// wakeMonitor tells [Broker.monitor] that the node has begun to listen, or has a new doubt.
 	wakeMonitor chan struct{}
 
 	// mu guards the following fields, and those of all subscribers.
@@ -62,6 +64,7 @@ type Broker struct {
 	// queuedBytes is the memory of the messages that wait for subscribers.
 	queuedBytes int
 	listener    listener
+	doubts      doubts
 	notifier    notifier
 	// waiting are the tasks in [Broker.await].
 	waiting map[*task.Task]struct{}
@@ -76,10 +79,12 @@ func New(c *core.Core, watcher *watch.Watcher, events Events) (*Broker, error) {
 		subscribers:   map[*Subscriber]struct{}{},
 		subscriptions: newSubscriptions(),
 		listener:      listener{sources: map[string]*source{}},
-		notifier:      notifier{watcher: watcher, defaults: events, events: events},
-		waiting:       map[*task.Task]struct{}{},
+		// The node does not know which requests were abandoned before its start.
+		doubts:   doubts{{why: reasonNodeDown}: {why: reasonNodeDown, channels: anyChannel}},
+		notifier: notifier{watcher: watcher, defaults: events, events: events},
+		waiting:  map[*task.Task]struct{}{},
 	}
-	b.links = links{broker: b, byNode: map[string]*link{}, announced: announced{until: map[string]time.Time{}}}
+	b.links = links{broker: b, byNode: map[string]*link{}, announced: newAnnounced()}
 	b.metrics = newMetrics(b)
 	if err := b.metrics.register(c.Metrics); err != nil {
 		return nil, err
@@ -94,6 +99,7 @@ func (b *Broker) PeerRoutes(mux *http.ServeMux) {
 	mux.Handle(deliverEndpoint.Pattern(), deliverEndpoint.Serve(b.receive))
 	mux.Handle(listenEndpoint.Pattern(), listenEndpoint.Serve(b.links.serveListen))
 	mux.Handle(reportEndpoint.Pattern(), reportEndpoint.Serve(b.serveReport))
+	mux.Handle(fenceEndpoint.Pattern(), fenceEndpoint.Serve(b.serveFence))
 	mux.Handle(censusEndpoint.Pattern(), censusEndpoint.Serve(b.serveCensus))
 	mux.Handle(eventsEndpoint.Pattern(), eventsEndpoint.Serve(b.serveEvents))
 }
@@ -204,13 +210,13 @@ func (b *Broker) check() (again time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m := b.followMap()
-	b.checkDoubt(m)
 	b.checkSources()
+	b.adjustFences(m)
 	b.adjustNotifier()
 	b.wakeWaiting()
 	switch {
-	case !b.listener.doubt.ends.IsZero():
-		return commitTime
+	case b.listener.active && len(b.doubts) > 0:
+		return holdBackInterval
 	case b.listener.active:
 		return listenInterval
 	default:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -20,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/backup"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/pubsub"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
@@ -33,18 +35,35 @@ type cluster struct {
 	caller *route.Caller
 }
 
+// brokerWithLogs also has the route for backups, on which a fence calls the nodes of release 0.3.0.
+type brokerWithLogs struct {
+	*pubsub.Broker
+	logs *backup.Service
+}
+
+func (b brokerWithLogs) PeerRoutes(mux *http.ServeMux) {
+	b.Broker.PeerRoutes(mux)
+	b.logs.PeerRoutes(mux)
+}
+
+// startCluster returns a cluster in which each node is the primary of one partition.
 func startCluster(t *testing.T, ids ...string) *cluster {
-	c := &cluster{Control: storetest.NewControl(t, 1, ids...), t: t}
+	c := &cluster{Control: storetest.NewControl(t, len(ids), ids...), t: t}
 	c.KeepInSync.Store(true)
 	c.nodes = storetest.StartEach(t, c.Control, ids, func(p *storetest.Node) {
-		p.NewFeature = func(c *core.Core) (feature.Feature, error) { return pubsub.New(c, p.Watcher, pubsub.Events{}) }
+		p.NewFeature = func(c *core.Core) (feature.Feature, error) {
+			broker, err := pubsub.New(c, p.Watcher, pubsub.Events{})
+			return brokerWithLogs{broker, backup.New(c)}, err
+		}
 	})
 	c.caller = &route.Caller{Context: t.Context(), Task: task.New(), Timeout: 2500 * time.Millisecond}
 	t.Cleanup(c.caller.Task.Close)
 	return c
 }
 
-func (c *cluster) broker(id string) *pubsub.Broker { return c.nodes[id].Feature.(*pubsub.Broker) }
+func (c *cluster) broker(id string) *pubsub.Broker {
+	return c.nodes[id].Feature.(brokerWithLogs).Broker
+}
 
 func (c *cluster) start(id, channel, payload string) *pubsub.Publication {
 	return c.broker(id).Publish(c.caller, pubsub.NewMessage(pubsub.Channel, []byte(channel), []byte(payload)))
@@ -65,6 +84,17 @@ func (c *cluster) announce(id, channel string) {
 	if err := c.broker(id).Announce(c.caller, []byte(channel)); err != nil {
 		c.t.Fatal(err)
 	}
+	c.broker(id).EndRequests(c.caller)
+}
+
+// lose reports the unknown outcome of a request that may publish on a channel.
+func (c *cluster) lose(id, channel string) {
+	c.t.Helper()
+	if err := c.broker(id).Announce(c.caller, []byte(channel)); err != nil {
+		c.t.Fatal(err)
+	}
+	c.broker(id).ReportLoss(c.caller)
+	c.broker(id).EndRequests(c.caller)
 }
 
 type subscriber struct {
@@ -146,27 +176,10 @@ func TestANodeThatReturnsSendsToNodesThatWereQuiet(t *testing.T) {
 	})
 }
 
-func TestSubscribersEndAgainIfAPartitionHasWaitedForTheDeadNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := startCluster(t, "a", "b")
-		first := c.subscribe("a", "news")
-		c.announce("b", "news")
-		c.Depose("b") // it stays in the in-sync set
-		await.True(t, "the end of the first subscriber", first.closed.Load)
-		second := c.subscribe("a", "news")
-		<-time.After(10 * time.Second)
-		if second.closed.Load() {
-			t.Fatal("the second subscriber has ended before any write could commit")
-		}
-		c.repair()
-		await.True(t, "the end of the second subscriber", second.closed.Load)
-	})
-}
-
 func TestOnlyAnnouncedChannelsLoseTheirSubscribers(t *testing.T) {
 	for cause, happen := range map[string]func(*cluster){
 		"death":           func(c *cluster) { c.Depose("b") },
-		"unknown outcome": func(c *cluster) { c.broker("b").ReportLoss(c.caller) },
+		"unknown outcome": func(c *cluster) { c.lose("b", "results:2") },
 	} {
 		t.Run(cause, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

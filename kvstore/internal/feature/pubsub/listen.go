@@ -28,12 +28,13 @@ const (
 
 // listenEndpoint asks a node to send its messages to the caller, and for a [report].
 var listenEndpoint = peer.Endpoint[sender, report]{
-	Method:   http.MethodPost,
-	Path:     engine.Path + "pubsub/listen",
-	Question: peer.JSON[sender](),
-	Answer:   peer.JSON[report](),
-	Timeout:  deliverTimeout,
-	Lane:     peer.Control,
+	Method:         http.MethodPost,
+	Path:           engine.Path + "pubsub/listen",
+	Question:       peer.JSON[sender](),
+	Answer:         peer.JSON[report](),
+	MaxAnswerBytes: maxReportBytes,
+	Timeout:        deliverTimeout,
+	Lane:           peer.Control,
 }
 
 // listener knows from which nodes all messages arrive. The lock of the broker guards it.
@@ -45,7 +46,6 @@ type listener struct {
 	// sources are all nodes of the map with mapVersion, also this one.
 	sources    map[string]*source
 	mapVersion uint64
-	doubt      doubt
 }
 
 // source is what this node knows about a node that may publish.
@@ -120,6 +120,17 @@ func (b *Broker) followSessions(m *clusterkit.Map) {
 	}
 }
 
+// sessionEnded begins a doubt about the channels on which a session may have had requests under way. The
+// caller holds the lock.
+func (b *Broker) sessionEnded(node string, channels prefixes) {
+	d := &doubt{node: node, why: reasonNodeDown, channels: channels}
+	if channels.areAll() {
+		b.disconnectFrom(channels, d.why, node)
+		d.node = "" // one fence serves all such sessions
+	}
+	b.beginDoubt(d)
+}
+
 func (b *Broker) endAllCalls() {
 	for _, s := range b.listener.sources {
 		s.endCalls()
@@ -168,11 +179,9 @@ func (b *Broker) hearsAll() error {
 	if !b.listener.active {
 		signal(b.wakeMonitor)
 	}
-	b.followMap()
+	m := b.followMap()
 	b.checkSources()
-	if err := b.listener.doubt.holdBack(); err != nil {
-		return err
-	}
+	b.adjustFences(m)
 	for id, s := range b.listener.sources {
 		if id != b.core.ID && s.alive && !s.confirmed {
 			return api.Errorf(api.CodeUnavailable, "node %s does not answer, so its messages would be lost: retry, or use another node", id)

@@ -26,16 +26,21 @@ type report struct {
 	Announced announcement `json:"announced"`
 }
 
-// reportTimeout is short, so that a publisher soon notices the death of the node that it calls.
-const reportTimeout = 500 * time.Millisecond
+const (
+	// reportTimeout is short, so that a publisher soon notices the death of the node that it calls.
+	reportTimeout = 500 * time.Millisecond
+	// maxReportBytes is more than a report with [maxPrefixes] takes.
+	maxReportBytes = 16 << 10
+)
 
 // reportEndpoint passes a report to a node that relies on an earlier one.
 var reportEndpoint = peer.Endpoint[report, peer.None]{
-	Method:   http.MethodPost,
-	Path:     engine.Path + "pubsub/report",
-	Question: peer.JSON[report](),
-	Timeout:  reportTimeout,
-	Lane:     peer.Control,
+	Method:           http.MethodPost,
+	Path:             engine.Path + "pubsub/report",
+	Question:         peer.JSON[report](),
+	MaxQuestionBytes: maxReportBytes,
+	Timeout:          reportTimeout,
+	Lane:             peer.Control,
 }
 
 // promise is what a link remembers of its reports.
@@ -63,8 +68,13 @@ func (p *promise) isOutdated(m *clusterkit.Map) bool {
 
 // reportFor returns the current report for a link. The caller holds the lock.
 func (ls *links) reportFor(l *link) report {
-	self := ls.broker.core.Cluster.Self()
-	return report{Node: self.ID, Process: self.Process, Losses: l.losses, Announced: ls.announced.current(time.Now())}
+	cluster := ls.broker.core.Cluster
+	current := ls.announced.current(time.Now())
+	if n := cluster.Map().Node(l.node); n != nil && isOld(n) {
+		current = ls.announced.forOldNode(current)
+	}
+	self := cluster.Self()
+	return report{Node: self.ID, Process: self.Process, Losses: l.losses, Announced: current}
 }
 
 // inform returns when no node relies on a report that lacks an earlier change. That takes at most maxSilence.
@@ -161,7 +171,7 @@ func (b *Broker) noteReport(m *clusterkit.Map, r report) (current bool) {
 		return true
 	}
 	if r.Announced.LostAt > s.announced.Number {
-		b.disconnectFrom(r.Announced.Channels, reasonLoss, r.Node)
+		b.beginDoubt(&doubt{node: r.Node, why: reasonLoss, channels: r.Announced.Channels, revoked: r.Announced.Revoked})
 	}
 	s.announced = r.Announced
 	return true

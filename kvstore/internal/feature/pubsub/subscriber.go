@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -46,6 +47,8 @@ type Subscriber struct {
 
 	names     [kindCount]map[string]struct{}
 	nameBytes int
+	// heldSince is when the subscriber began to wait for the end of a [doubt], or zero.
+	heldSince time.Time
 
 	queue       []Delivery
 	queuedBytes int
@@ -112,6 +115,9 @@ func (s *Subscriber) Subscribe(caller *route.Caller, kind Kind, names [][]byte) 
 			if err := b.hearsEvents(); err != nil {
 				return err
 			}
+		}
+		if err := s.holdBack(kind, names); err != nil {
+			return err
 		}
 		if s.disconnected {
 			return errDisconnected

@@ -114,6 +114,7 @@ func (c *client) serve() {
 	for {
 		c.takeCommands()
 		c.settle()
+		c.endRequests()
 		c.noteIdle()
 		c.push()
 		c.flush()

@@ -109,6 +109,13 @@ func (c *client) publishAfter(a *answer) {
 	}
 }
 
+// endRequests tells the broker that no request of the connection can publish any more.
+func (c *client) endRequests() {
+	if broker := c.server.opts.Broker; broker != nil {
+		broker.EndRequests(&c.caller)
+	}
+}
+
 // channelsOf implements [scripting.Store.Channels].
 func (s *Server) channelsOf(caller *route.Caller) ([]string, error) {
 	session, _ := caller.Rights.(Session) // nil stands for all rights

@@ -36,6 +36,7 @@ const (
 	hasID = 1 << iota
 	hasDatabase
 	hasChannels
+	hasPermit
 )
 
 // AppendRequest appends the encoding of a request.
@@ -58,6 +59,10 @@ func AppendRequest(dst []byte, r Request) []byte {
 			dst = AppendBytes(dst, prefix)
 		}
 	}
+	if r.Permit != nil {
+		dst[flagsAt] |= hasPermit
+		dst = appendPermit(dst, r.Permit)
+	}
 	dst = appendCount(dst, len(r.Commands))
 	for _, args := range r.Commands {
 		dst = appendCount(dst, len(args))
@@ -76,6 +81,9 @@ func RequestBytes(r Request) int {
 	}
 	for _, prefix := range r.Channels {
 		n += len(prefix) + 6
+	}
+	if r.Permit != nil {
+		n += r.Permit.size()
 	}
 	for _, args := range r.Commands {
 		for _, arg := range args {
@@ -99,6 +107,9 @@ func DecodeRequest(b []byte) (r Request, err error) {
 		for range d.Count() {
 			r.Channels = append(r.Channels, string(d.Bytes()))
 		}
+	}
+	if flags&hasPermit != 0 {
+		r.Permit = d.permit()
 	}
 	r.Commands = make([]Args, d.Count())
 	for i := range r.Commands {

@@ -22,6 +22,8 @@ type Request struct {
 	// Channels are the prefixes of the channels on which its scripts may publish. They never change.
 	// A sender that sets them publishes the messages in the replies. It needs protocol 3.
 	Channels []string
+	// Permit, if set, must still be valid when the request enters a log. It never changes. It needs protocol 4.
+	Permit *Permit
 }
 
 // Clone returns a copy that shares no memory with the request.
@@ -35,7 +37,7 @@ func (r Request) Clone() Request {
 	}
 	lists := make(Args, 0, args)
 	memory := make([]byte, 0, size)
-	clone := Request{Commands: make([]Args, len(r.Commands)), Database: r.Database, Channels: r.Channels}
+	clone := Request{Commands: make([]Args, len(r.Commands)), Database: r.Database, Channels: r.Channels, Permit: r.Permit}
 	for i, command := range r.Commands {
 		first := len(lists)
 		for _, arg := range command {

@@ -1,0 +1,50 @@
+package route
+
+import (
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// Each attempt of a caller with [Caller.NeedsPermit] gets a new [message.Permit]. So a revocation ends only
+// the requests that their callers have given up. The others are refused once, and the router repeats them.
+
+// NewRound begins the next round of permits, and returns the revocation of all earlier ones. That takes
+// effect on each node that passes it to [replica.Node.Revoke]. The node must have a map.
+func (rt *Router) NewRound() message.Revocation {
+	round := rt.round.Add(1)
+	m := rt.cluster.Map()
+	return message.Revocation{Node: rt.id, Session: sessionOf(m, rt.id), Round: round, MapVersion: m.Version}
+}
+
+// newPermit returns the permit for an attempt that goes to a node now. It is nil if the program of that
+// node knows no permits.
+func (rt *Router) newPermit(primary string) *message.Permit {
+	m := rt.cluster.Map()
+	if n := m.Node(primary); n != nil && n.Protocol < protocol.Permits {
+		return nil
+	}
+	return &message.Permit{Node: rt.id, Session: sessionOf(m, rt.id), Round: rt.round.Load(), PrimarySession: sessionOf(m, primary)}
+}
+
+// sessionOf returns the incarnation of a node, or 0 if it has left the cluster.
+func sessionOf(m *clusterkit.Map, node string) uint64 {
+	if n := m.Node(node); n != nil {
+		return n.Incarnation
+	}
+	return 0
+}
+
+// setPermit gives the next attempt a permit, if it needs one.
+//
+// A node of release 0.3.0 sends none. So during an upgrade, this node gives its own permit to each forwarded
+// write, once. A new round on this node then ends such a write while it waits here, for example for locks.
+func (c *call) setPermit(primary string) {
+	if c.step != nil || !c.plan.Writes {
+		return
+	}
+	lacksPermit := c.caller.Forwarded && c.plan.Permit == nil
+	if c.caller.NeedsPermit || lacksPermit && c.router.cluster.Map().Protocol < protocol.Permits {
+		c.plan.Permit = c.router.newPermit(primary)
+	}
+}
