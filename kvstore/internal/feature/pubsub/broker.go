@@ -61,11 +61,10 @@ type Broker struct {
 	// subscribers are all that are open, also those without a subscription.
 	subscribers   map[*Subscriber]struct{}
 	subscriptions subscriptions
-	// queuedBytes is the memory of the messages that wait for subscribers.
-	queuedBytes int
-	listener    listener
-	doubts      doubts
-	notifier    notifier
+	queues        queues
+	listener      listener
+	doubts        doubts
+	notifier      notifier
 	// waiting are the tasks in [Broker.await].
 	waiting map[*task.Task]struct{}
 }

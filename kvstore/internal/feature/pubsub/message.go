@@ -31,7 +31,7 @@ type Message struct {
 
 	// about is set in a keyspace notification.
 	about *changedKey
-	// holders is the number of places that the message has in the queues of subscribers.
+	// holders is the number of topics that have the message in their lists, and of connections that are sending it.
 	holders int
 }
 

@@ -51,7 +51,7 @@ func newMetrics(b *Broker) *metrics {
 		gauges: []prometheus.Collector{
 			gauge("pubsub_subscribers", "Connections of this node that subscribe.", func() int { return len(b.subscribers) }),
 			gauge("pubsub_subscriptions", "Subscriptions of these connections.", func() int { return b.subscriptions.count }),
-			gauge("pubsub_queued_bytes", "Memory of the messages that wait for these connections.", func() int { return b.queuedBytes }),
+			gauge("pubsub_queued_bytes", "Memory of the messages that wait for these connections.", func() int { return b.queues.bytes }),
 		},
 	}
 	for _, why := range []reason{reasonSlow, reasonLoss, reasonNodeDown, reasonSilence, reasonRights} {

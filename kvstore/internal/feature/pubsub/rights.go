@@ -95,6 +95,11 @@ func maySubscribe(user api.User, kind Kind, name []byte) bool {
 	return ofStore || covers(user, name)
 }
 
+// mayBeOfStore reports whether a channel may have subscribers whose prefixes do not cover it.
+func mayBeOfStore(channel []byte) bool {
+	return bytes.HasPrefix(channel, []byte(eventPrefix)) || bytes.HasPrefix(channel, []byte(Invalidations))
+}
+
 // mayReceive reports whether the rights cover a message. The caller holds the lock.
 func (s *Subscriber) mayReceive(m *Message) bool {
 	if m.about == nil {
@@ -111,8 +116,8 @@ func (s *Subscriber) SetRights(rights Rights) {
 	s.checkRights()
 }
 
-// checkRights disconnects the subscriber if it has lost the right to a subscription, or to a message
-// that waits. The caller holds the lock.
+// checkRights disconnects the subscriber if it has lost the right to a subscription. The rights to a
+// message are checked when it is taken. The caller holds the lock.
 func (s *Subscriber) checkRights() {
 	user := userOf(s.rights)
 	if user.Role == s.user.Role && slices.Equal(user.Prefixes, s.user.Prefixes) && slices.Equal(user.Databases, s.user.Databases) {
@@ -135,5 +140,5 @@ func (s *Subscriber) isCovered() bool {
 			}
 		}
 	}
-	return !slices.ContainsFunc(s.queue, func(d Delivery) bool { return !s.mayReceive(d.Message) })
+	return true
 }

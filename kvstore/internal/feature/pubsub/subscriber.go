@@ -10,14 +10,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
-const (
-	// The limits for the messages that wait for one subscriber, and for all subscribers of a node. A
-	// message counts once for the node, and each of its places in a queue counts deliveryBytes.
-	maxSubscriberQueueBytes = 32 << 20
-	maxNodeQueueBytes       = 128 << 20
-	deliveryBytes           = 64
-)
-
 // Conn is the connection of a subscriber. Any goroutine may call the functions, which must not block.
 type Conn struct {
 	// Wake asks the task of the connection to call [Subscriber.Take].
@@ -45,15 +37,23 @@ type Subscriber struct {
 	rights Rights
 	user   api.User
 
-	names     [kindCount]map[string]struct{}
+	names     [kindCount]map[string]*cursor
 	nameBytes int
 	// heldSince is when the subscriber began to wait for the end of a [doubt], or zero.
 	heldSince time.Time
 
-	queue       []Delivery
-	queuedBytes int
-	// queued is the length of the queue, which the task reads without the lock.
-	queued       atomic.Int64
+	// behind has the cursors for which messages wait. The task reads waiting, which says whether there are
+	// any, without the lock.
+	behind  cursorHeap
+	waiting atomic.Bool
+	// taken are the messages that the connection is sending, and takenBytes is their size.
+	taken      []Delivery
+	takenBytes int
+	// progressed is set if the client has read something since the last check of the queues. checkedBytes
+	// was the size of its queue at that check, and bytesAtProgress at the last one that found progress.
+	progressed                    atomic.Bool
+	checkedBytes, bytesAtProgress int
+
 	disconnected bool
 }
 
@@ -153,12 +153,11 @@ func (s *Subscriber) check(kind Kind, names [][]byte) error {
 
 func (s *Subscriber) add(kind Kind, name string) Change {
 	if s.names[kind] == nil {
-		s.names[kind] = map[string]struct{}{}
+		s.names[kind] = map[string]*cursor{}
 	}
 	if _, exists := s.names[kind][name]; !exists {
-		s.names[kind][name] = struct{}{}
+		s.names[kind][name] = s.broker.subscriptions.add(s, kind, name).newCursor(s)
 		s.nameBytes += subscriptionOverhead + len(name)
-		s.broker.subscriptions.add(s, kind, name)
 	}
 	return Change{Name: name, Counts: s.counts()}
 }
@@ -180,74 +179,13 @@ func (s *Subscriber) Unsubscribe(kind Kind, names [][]byte) (changes []Change) {
 }
 
 func (s *Subscriber) remove(kind Kind, name string) Change {
-	if _, exists := s.names[kind][name]; exists {
+	if c := s.names[kind][name]; c != nil {
+		s.broker.queues.stop(c)
 		delete(s.names[kind], name)
 		s.nameBytes -= subscriptionOverhead + len(name)
 		s.broker.subscriptions.remove(s, kind, name)
 	}
 	return Change{Name: name, Counts: s.counts()}
-}
-
-// Queued returns the number of messages that wait.
-func (s *Subscriber) Queued() int { return int(s.queued.Load()) }
-
-// takeBytes is the size at which Take stops. The other messages count against the limits meanwhile.
-const takeBytes = 64 << 10
-
-// Take removes and returns the first messages that wait, at most limit. If some remain, the
-// connection is woken again.
-func (s *Subscriber) Take(limit int) []Delivery {
-	s.broker.mu.Lock()
-	defer s.broker.mu.Unlock()
-	s.checkRights()
-	count, size := 0, 0
-	for count < min(limit, len(s.queue)) && size < takeBytes {
-		size += s.queue[count].Size()
-		count++
-	}
-	taken := slices.Clone(s.queue[:count])
-	s.dequeue(count)
-	if len(s.queue) > 0 {
-		s.conn.Wake()
-	}
-	return taken
-}
-
-// enqueue adds a message to the queue. If that is full, it disconnects the subscriber and returns false.
-func (s *Subscriber) enqueue(d Delivery) bool {
-	if s.queuedBytes+d.Size() > maxSubscriberQueueBytes {
-		s.disconnectSlow()
-		return false
-	}
-	if d.holders == 0 {
-		s.broker.queuedBytes += d.Size()
-	}
-	d.holders++
-	s.broker.queuedBytes += deliveryBytes
-	s.queuedBytes += d.Size()
-	s.queue = append(s.queue, d)
-	if s.queued.Add(1) == 1 {
-		s.conn.Wake()
-	}
-	return true
-}
-
-// dequeue drops the first messages of the queue.
-func (s *Subscriber) dequeue(count int) {
-	for _, d := range s.queue[:count] {
-		d.holders--
-		if d.holders == 0 {
-			s.broker.queuedBytes -= d.Size()
-		}
-		s.broker.queuedBytes -= deliveryBytes
-		s.queuedBytes -= d.Size()
-	}
-	clear(s.queue[:count])
-	s.queue = s.queue[count:]
-	if len(s.queue) == 0 {
-		s.queue = nil
-	}
-	s.queued.Store(int64(len(s.queue)))
 }
 
 // clear removes all subscriptions and all messages.
@@ -257,7 +195,7 @@ func (s *Subscriber) clear() {
 			s.remove(kind, name)
 		}
 	}
-	s.dequeue(len(s.queue))
+	s.dropQueue()
 }
 
 // disconnect closes the connection. The caller holds the lock.
@@ -269,6 +207,6 @@ func (s *Subscriber) disconnect(why reason) {
 }
 
 func (s *Subscriber) disconnectSlow() {
-	s.broker.core.Log.Warn("disconnecting a subscriber: it reads its messages too slowly", "queued_bytes", s.queuedBytes)
+	s.broker.core.Log.Warn("disconnecting a subscriber: it reads its messages too slowly", "queued_bytes", s.checkedBytes)
 	s.disconnect(reasonSlow)
 }

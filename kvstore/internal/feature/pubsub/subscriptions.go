@@ -23,8 +23,12 @@ type subscriptions struct {
 
 // topic is a channel or a pattern that has subscribers.
 type topic struct {
+	kind        Kind
 	name        []byte
 	subscribers map[*Subscriber]struct{}
+	// head and tail are the ends of the list of its messages. caughtUp has the cursors at the tail.
+	head, tail *entry
+	caughtUp   []*cursor
 }
 
 func newSubscriptions() subscriptions {
@@ -35,11 +39,12 @@ func newSubscriptions() subscriptions {
 	return all
 }
 
-// add adds a subscription that does not exist.
-func (all *subscriptions) add(s *Subscriber, kind Kind, name string) {
+// add adds a subscription that does not exist, and returns its topic.
+func (all *subscriptions) add(s *Subscriber, kind Kind, name string) *topic {
 	t := all.byName[kind][name]
 	if t == nil {
-		t = &topic{name: []byte(name), subscribers: map[*Subscriber]struct{}{}}
+		t = &topic{kind: kind, name: []byte(name), subscribers: map[*Subscriber]struct{}{}, tail: new(entry)}
+		t.head = t.tail
 		all.byName[kind][name] = t
 		if mayReceiveEvents(kind, t.name) {
 			all.toEvents++
@@ -48,6 +53,7 @@ func (all *subscriptions) add(s *Subscriber, kind Kind, name string) {
 	t.subscribers[s] = struct{}{}
 	all.count++
 	all.bytes += subscriptionOverhead + len(name)
+	return t
 }
 
 // remove removes a subscription that exists.
@@ -68,27 +74,43 @@ func (all *subscriptions) remove(s *Subscriber, kind Kind, name string) {
 // counts once for the channel, and once for each pattern. The caller holds the lock.
 func (b *Broker) deliver(m *Message) (receivers int) {
 	if t := b.subscriptions.byName[m.Kind][string(m.Channel)]; t != nil {
-		receivers += t.deliver(Delivery{Message: m, Via: m.Kind})
+		b.queues.append(t, m)
+		receivers += t.countReceivers(m)
 	}
 	if m.Kind == Channel {
 		for _, t := range b.subscriptions.byName[Pattern] {
 			if keyspace.Match(t.name, m.Channel) {
-				receivers += t.deliver(Delivery{Message: m, Via: Pattern, Pattern: t.name})
+				b.queues.append(t, m)
+				receivers += t.countReceivers(m)
 			}
 		}
 	}
 	b.metrics.delivered.Add(float64(receivers))
-	b.relieve()
+	b.limitQueues()
 	return receivers
 }
 
-func (t *topic) deliver(d Delivery) (receivers int) {
+// countReceivers returns how many subscribers may receive a message. On most channels all may, because
+// the rights were checked for the subscription. No client sees the count for a keyspace notification.
+func (t *topic) countReceivers(m *Message) (receivers int) {
+	if m.about != nil || !mayBeOfStore(m.Channel) {
+		return len(t.subscribers)
+	}
 	for s := range t.subscribers {
-		if s.mayReceive(d.Message) && s.enqueue(d) {
+		if s.mayReceive(m) {
 			receivers++
 		}
 	}
 	return receivers
+}
+
+// delivery returns a message as the subscribers of the topic get it.
+func (t *topic) delivery(m *Message) Delivery {
+	d := Delivery{Message: m, Via: t.kind}
+	if t.kind == Pattern {
+		d.Pattern = t.name
+	}
+	return d
 }
 
 // disconnect disconnects the subscribers of a topic, and returns their number.
@@ -98,19 +120,6 @@ func (t *topic) disconnect(why reason) int {
 		s.disconnect(why)
 	}
 	return count
-}
-
-// relieve disconnects the subscribers with the longest queues, while all queues together are too large.
-func (b *Broker) relieve() {
-	for b.queuedBytes > maxNodeQueueBytes {
-		var slowest *Subscriber
-		for s := range b.subscribers {
-			if slowest == nil || s.queuedBytes > slowest.queuedBytes {
-				slowest = s
-			}
-		}
-		slowest.disconnectSlow()
-	}
 }
 
 // disconnectFrom disconnects the subscribers of some channels, because they may miss messages of a node.

@@ -48,7 +48,7 @@ type Client struct {
 	own map[string]int
 
 	// queue has the keys to invalidate. flushing stands for all keys instead.
-	queue    []string
+	queue    []*queuedKey
 	flushing bool
 	// queued is the memory of the queue, and queuedSince the time at which waiting was set.
 	queued      int

@@ -6,13 +6,24 @@ import (
 
 const (
 	// maxQueued limits the memory of the invalidations that wait on a node, and maxClientQueued that
-	// for one client. Each counts queuedOverhead bytes more than its key.
+	// for one client. A key counts queuedOverhead bytes more than its name. For the node it counts once,
+	// and placeBytes for each queue that has it.
 	maxQueued       = 16 << 20
 	maxClientQueued = 1 << 20
 	queuedOverhead  = 32
+	placeBytes      = 8
 	// maxDelay is how long an invalidation may wait before its connection is closed.
 	maxDelay = 10 * time.Second
 )
+
+// queuedKey is a key that waits to be invalidated. The clients that one write concerns share it.
+type queuedKey struct {
+	name string
+	// holders is the number of queues that have the key.
+	holders int
+}
+
+func (k *queuedKey) size() int { return len(k.name) + queuedOverhead }
 
 // Flush invalidates all keys.
 func (c *Client) Flush() {
@@ -29,7 +40,10 @@ func (c *Client) Take() (keys []string, all bool) {
 	}
 	c.tracker.mu.Lock()
 	defer c.tracker.mu.Unlock()
-	keys = c.queue
+	keys = make([]string, len(c.queue))
+	for i, k := range c.queue {
+		keys[i] = k.name
+	}
 	all = c.flushing
 	c.dropQueue()
 	c.flushing = false
@@ -58,14 +72,23 @@ func (c *Client) invalidate(key string) {
 	if c.flushing {
 		return
 	}
-	size := len(key) + queuedOverhead
-	if c.queued+size > maxClientQueued || c.tracker.queued+size > maxQueued {
+	t := c.tracker
+	if t.lastQueued == nil || t.lastQueued.name != key {
+		t.lastQueued = &queuedKey{name: key}
+	}
+	k := t.lastQueued
+	added := placeBytes
+	if k.holders == 0 {
+		added += k.size()
+	}
+	if c.queued+k.size() > maxClientQueued || t.queued+added > maxQueued {
 		c.flush()
 		return
 	}
-	c.queue = append(c.queue, key)
-	c.queued += size
-	c.tracker.queued += size
+	k.holders++
+	c.queue = append(c.queue, k)
+	c.queued += k.size()
+	t.queued += added
 	c.wake()
 }
 
@@ -93,7 +116,13 @@ func (c *Client) clear() {
 }
 
 func (c *Client) dropQueue() {
-	c.tracker.queued -= c.queued
+	for _, k := range c.queue {
+		k.holders--
+		if k.holders == 0 {
+			c.tracker.queued -= k.size()
+		}
+	}
+	c.tracker.queued -= placeBytes * len(c.queue)
 	c.queue = nil
 	c.queued = 0
 }

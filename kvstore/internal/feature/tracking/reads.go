@@ -6,7 +6,7 @@ import (
 
 const (
 	// maxRemembered limits the memory of the reads of a node, and maxClientRemembered that of one
-	// client's reads. A read counts readOverhead bytes more than its key.
+	// client's reads. A read counts readOverhead bytes more than its key. For the node, a key counts once.
 	maxRemembered       = 32 << 20
 	maxClientRemembered = 16 << 20
 	readOverhead        = 160
@@ -46,6 +46,8 @@ func (c *Client) remember(p *part, key []byte, since partition.Position) {
 	if r.next != nil {
 		r.key = r.next.key // the reads of a key share its memory
 		r.next.prev = r
+	} else {
+		c.tracker.remembered += len(key)
 	}
 	if c.reads == nil {
 		c.reads = map[string]*read{}
@@ -54,7 +56,7 @@ func (c *Client) remember(p *part, key []byte, since partition.Position) {
 	p.reads[r.key] = r
 	c.reads[r.key] = r
 	c.remembered += size
-	c.tracker.remembered += size
+	c.tracker.remembered += readOverhead
 }
 
 // forget removes a read, if the client has one of the key.
@@ -73,11 +75,11 @@ func (c *Client) forget(key string) {
 		r.part.reads[key] = r.next
 	default:
 		delete(r.part.reads, key)
+		c.tracker.remembered -= len(key)
 	}
 	delete(c.own, key)
-	size := len(key) + readOverhead
-	c.remembered -= size
-	c.tracker.remembered -= size
+	c.remembered -= len(key) + readOverhead
+	c.tracker.remembered -= readOverhead
 	delete(c.reads, key)
 	if len(c.reads) == 0 {
 		c.reads = nil // a map never shrinks

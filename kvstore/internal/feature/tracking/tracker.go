@@ -37,7 +37,7 @@ const (
 //
 // Invariants:
 //   - Each read is in the list of its key in a followed partition, and in the reads of its client.
-//   - remembered <= maxRemembered and queued <= maxQueued. Each is the sum over all clients.
+//   - remembered <= maxRemembered and queued <= maxQueued. A key that clients share counts once.
 //   - The checks run while there is a partition or a prefix.
 type Tracker struct {
 	source     Source
@@ -56,6 +56,8 @@ type Tracker struct {
 	prefixes prefixes
 	// remembered and queued are the memory of all reads and of all waiting invalidations, in bytes.
 	remembered, queued int
+	// lastQueued is the key of the last invalidation. The next client may share it.
+	lastQueued *queuedKey
 	// checking is set while the goroutine of [Tracker.check] runs.
 	checking bool
 }

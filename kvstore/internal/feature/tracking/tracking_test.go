@@ -331,6 +331,32 @@ func TestFullTablesInvalidateEarly(t *testing.T) {
 	})
 }
 
+func TestAKeyCountsOnceForAllItsClients(t *testing.T) {
+	for _, options := range []string{"", "BCAST"} {
+		inWorld(t, func(w *world) {
+			var keys []string
+			for i := range 100 {
+				keys = append(keys, fmt.Sprintf("a%04000d", i))
+			}
+			var caches []*cache
+			for range 100 { // a copy for each would take 40 MB
+				c := w.connect(options, nil)
+				if options == "" {
+					c.read(strings.Join(keys, " "))
+				}
+				caches = append(caches, c)
+			}
+			caches[0].want("")
+			w.write(keys...)
+			for i, c := range caches {
+				if got, all := c.Take(); all || !slices.Equal(got, keys) {
+					t.Fatalf("with options %q, client %d has %d invalidations, and lost its whole cache: %t", options, i, len(got), all)
+				}
+			}
+		})
+	}
+}
+
 func TestSlowClientLosesItsCacheAndThenItsConnection(t *testing.T) {
 	inWorld(t, func(w *world) {
 		slow, key := w.connect("BCAST", nil), strings.Repeat("a", api.MaxKeyBytes)

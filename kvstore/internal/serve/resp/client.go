@@ -77,6 +77,8 @@ type client struct {
 	redirected tracking.Mailbox
 	// subscriptions is nil until the first command about them.
 	subscriptions *subscription.Set
+	// getsPushes is set after the first push.
+	getsPushes bool
 	// publications are the messages that are on their way. publisher is set after the first one.
 	publications []publication
 	publisher    bool

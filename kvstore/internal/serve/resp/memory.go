@@ -11,10 +11,20 @@ const errNoMemory = refusal(command.Limit + "the answer does not fit into the me
 
 // memory returns the memory that the client uses, in bytes.
 func (c *client) memory() int {
-	n := c.in.Memory() + cap(c.out) + c.held + len(c.name) + sizeOf(c.watched)
-	n += c.conn.backlog.memory() + c.conn.outbox.Memory()
+	n := c.in.Memory() + c.held + len(c.name) + sizeOf(c.watched)
+	n += c.conn.backlog.memory() + c.outputMemory()
 	if c.transaction != nil {
 		n += c.transaction.bytes + c.transaction.args*input.ArgBytes
+	}
+	return n
+}
+
+// outputMemory leaves out the piece of a push. The number of connections limits those. If they counted, one
+// message to many subscribers would use up the memory, and the server would close other clients for it.
+func (c *client) outputMemory() int {
+	n := cap(c.out) + c.conn.outbox.Memory()
+	if c.getsPushes {
+		return max(0, n-pushMemory)
 	}
 	return n
 }

@@ -196,18 +196,6 @@ func (c *client) confirmed() (reply, error) {
 	return reply{}, errSubmitted
 }
 
-// encodePush appends a push in the client's version of the protocol.
-func (c *client) encodePush(push subscription.Push) {
-	kind := byte('*')
-	if c.version3 {
-		kind = '>'
-	}
-	c.header(kind, int64(len(push)))
-	for i := range push {
-		c.encode(&push[i])
-	}
-}
-
 // onlySubscribes reports whether the client could not tell an ordinary answer from a message.
 func (c *client) onlySubscribes() bool { return c.subscriptions.Active() && !c.version3 }
 

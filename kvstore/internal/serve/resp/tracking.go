@@ -248,23 +248,6 @@ func tracksReads(o tracking.Options, caching bool) bool {
 	}
 }
 
-// push sends the invalidations and messages that wait. It is called between commands, and does nothing
-// while answers wait: a client keeps a value that arrives after its invalidation.
-func (c *client) push() {
-	if len(c.answers) > 0 {
-		return
-	}
-	if c.tracking != nil {
-		c.pushInvalidations()
-	}
-	if c.redirected.Waiting() {
-		c.pushRedirected()
-	}
-	if c.subscriptions.Active() && !c.quit {
-		c.subscriptions.SendMessages()
-	}
-}
-
 // pushInvalidations sends the invalidations for the connection's own reads.
 func (c *client) pushInvalidations() {
 	keys, all := c.tracking.Take()
@@ -277,22 +260,14 @@ func (c *client) pushInvalidations() {
 	case !c.version3: // the client has sent HELLO 2
 		c.quit = true
 	case all:
-		c.invalidate(reply{})
+		c.invalidate(nil)
 	case c.tracking.Options().Broadcast:
-		c.invalidate(listOf(keys))
+		c.invalidate(keys)
 	default:
-		for _, key := range keys {
-			c.invalidate(replyOf(key))
+		for i := range keys {
+			c.invalidate(keys[i : i+1])
 		}
 	}
-}
-
-func listOf(keys []string) reply {
-	list := message.List()
-	for _, key := range keys {
-		list.Items = append(list.Items, message.Value(key))
-	}
-	return list
 }
 
 // redirect passes invalidations to the target. If that has ended, it tells a client that can read pushes.
@@ -308,16 +283,16 @@ func (c *client) redirect(keys []string, all bool) {
 // connection in version 2 gets them only while it has a subscription.
 func (c *client) pushRedirected() {
 	keys, all := c.redirected.Take()
-	invalid := listOf(keys)
-	if all {
-		invalid = reply{}
+	if len(keys) == 0 && !all {
+		return
 	}
 	switch {
 	case c.version3:
-		c.invalidate(invalid)
+		c.invalidate(keys)
 	case c.subscriptions.Active():
-		c.encodePush(replyOf("message", pubsub.Invalidations, invalid).Items)
+		c.encodeInvalidation(keys, "message", pubsub.Invalidations)
 	}
 }
 
-func (c *client) invalidate(keys reply) { c.encodePush(replyOf("invalidate", keys).Items) }
+// invalidate sends the invalidation of some keys. Without keys, it invalidates all.
+func (c *client) invalidate(keys []string) { c.encodeInvalidation(keys, "invalidate") }

@@ -98,10 +98,15 @@ func countFor(kind pubsub.Kind, counts pubsub.Counts) message.Reply {
 // SendMessages sends the messages that wait now. It leaves later ones, so that a flood of them does not
 // keep the connection from its commands. The set must be active.
 func (s *Set) SendMessages() {
+	left := s.subscriber.Queued()
+	if left == 0 {
+		return
+	}
+	defer s.subscriber.Release()
 	var push Push
-	for left := s.subscriber.Queued(); left > 0; {
+	for left > 0 {
 		deliveries := s.subscriber.Take(left)
-		if len(deliveries) == 0 { // the subscriber was disconnected
+		if len(deliveries) == 0 { // the subscriber was disconnected, or may not receive the rest
 			return
 		}
 		left -= len(deliveries)
@@ -113,6 +118,13 @@ func (s *Set) SendMessages() {
 			push = append(push, message.Value(d.Channel), message.Value(d.Payload))
 			s.send(push)
 		}
+	}
+}
+
+// NoteProgress records that the client has read a part of its messages. The set may be nil.
+func (s *Set) NoteProgress() {
+	if s.Active() {
+		s.subscriber.NoteProgress()
 	}
 }
 
