@@ -52,6 +52,11 @@ func (r *Result) Checks() []report.Check {
 	if r.Load != nil {
 		add("every acknowledged write is there", r.Load.Verdict() == load.Passed, "%s", r.Load.Finding())
 	}
+	if r.Load != nil && r.Load.Generator.Asked > 0 {
+		// Faults delay the load on purpose, so a campaign cannot demand its full rate.
+		g := r.Load.Generator
+		add("at least half of the requested load was sent", g.Reached >= g.Asked/2, "%.0f of %.0f operations/s", g.Reached, g.Asked)
+	}
 	if v := r.Verdict; v != nil {
 		count := func(kinds ...check.Kind) (n int) {
 			for _, k := range kinds {

@@ -21,6 +21,8 @@ type Generator struct {
 	Asked  float64 `json:"asked_per_second"`
 	Sent   uint64  `json:"sent"`
 	Unsent uint64  `json:"unsent"`
+	// Reached is the rate that an open loop has sent on average, apart from its ramp.
+	Reached float64 `json:"reached_per_second"`
 	// Late is how late operations started although a client was idle.
 	Late Summary `json:"late"`
 	// Behind is the share of all operations that started more than tooLate after
@@ -52,10 +54,15 @@ const (
 	allCores = 0.9
 )
 
-// judge sets Limit and Invalid from the rate that was reached. capacity returns
+// AsRequested reports whether an open loop has sent its operations at their rate, and in time. It is
+// false also if the store, or the number of clients, was the limit.
+func (g *Generator) AsRequested() bool { return g.Limit == "" }
+
+// judge sets Reached, Limit and Invalid from the rate that was reached. capacity returns
 // how many operations per second this machine can send to a store that costs no
 // time.
 func (g *Generator) judge(reached float64, capacity func() float64) {
+	g.Reached = reached
 	starved := g.Processors >= allCores*float64(g.Cores)
 	used := fmt.Sprintf("it used %.1f of %d processors", g.Processors, g.Cores)
 	if g.Asked == 0 {
@@ -79,7 +86,7 @@ func (g *Generator) judge(reached float64, capacity func() float64) {
 			g.Invalid = true
 			return
 		}
-		g.Limit = fmt.Sprintf("the store, or the number of clients, was the limit: %s, all clients waited for answers", missed)
+		g.Limit = fmt.Sprintf("the store, or the number of clients, was the limit: %s, all clients waited for answers: use more clients, or a lower rate", missed)
 	}
 }
 

@@ -120,7 +120,7 @@ func TestWhatIsTheLimit(t *testing.T) {
 		if err != nil || r.Generator.Invalid || !strings.Contains(r.Generator.Limit, "store") {
 			t.Errorf("%+v, %v", r.Generator, err)
 		}
-		if r.Generator.Unsent == 0 || r.Generator.Busy < 0.9 {
+		if r.Generator.Unsent == 0 || r.Generator.Busy < 0.9 || r.Generator.AsRequested() {
 			t.Errorf("%+v", r.Generator)
 		}
 	})

@@ -78,7 +78,7 @@ func ChecksOf(r *load.Result, limits Limits) []Check {
 		if g.Limit != "" {
 			detail = g.Limit
 		}
-		checks = append(checks, Check{"the load was as requested", !g.Invalid, detail})
+		checks = append(checks, Check{"the load was as requested", g.AsRequested(), detail})
 	}
 	bounded := func(name string, got, most time.Duration) {
 		if most > 0 {

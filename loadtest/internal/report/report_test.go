@@ -173,6 +173,28 @@ func TestChecks(t *testing.T) {
 	}
 }
 
+func TestALoadBelowItsRateIsNotAsRequested(t *testing.T) {
+	store := target.NewMemory()
+	store.Intercept = func(_ context.Context, op target.Op, execute func(target.Op) (target.Result, error)) (target.Result, error) {
+		<-time.After(time.Millisecond) // one client can send at most 1,000 operations a second
+		return execute(op)
+	}
+	cfg := load.Defaults()
+	cfg.Keys, cfg.Clients, cfg.Duration, cfg.Rate = 10, 1, 20*time.Millisecond, 10_000
+	result, err := load.Run(t.Context(), cfg, store)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range ChecksOf(result, Limits{Failures: -1}) {
+		if c.Passed != (c.Name != "the load was as requested") {
+			t.Errorf("%+v", c)
+		}
+	}
+	if result.Generator.AsRequested() {
+		t.Errorf("%+v", result.Generator)
+	}
+}
+
 func TestGrouped(t *testing.T) {
 	for n, want := range map[int64]string{0: "0", 999: "999", 1000: "1\u202f000", 1234567: "1\u202f234\u202f567"} {
 		if got := grouped(n); got != want {
