@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"strconv"
 
@@ -59,13 +60,9 @@ func (wr *Watcher) getEvents(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Cache-Control", "no-store")
 			w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the events back
 		}
-		data, err := api.Marshal(e)
-		if err != nil {
-			return err
-		}
 		return errors.Join(
 			rest.RenewDeadline(w),
-			writeAll(w, "id: %s\ndata: %s\n\n", e.Cursor, data),
+			wr.encoder.writeEvent(w, e),
 			out.Flush())
 	})
 	if !begun {
@@ -78,7 +75,7 @@ func (wr *Watcher) getEvents(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func writeAll(w http.ResponseWriter, format string, args ...any) error {
+func writeAll(w io.Writer, format string, args ...any) error {
 	_, err := fmt.Fprintf(w, format, args...)
 	return err
 }

@@ -24,7 +24,8 @@ type Watcher struct {
 	core *core.Core
 	hub  *hub
 	// source has what the feeds of all nodes ask this node for.
-	source source
+	source  source
+	encoder encoder
 
 	// running ends with Close.
 	running context.Context
