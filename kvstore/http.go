@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/console"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
@@ -117,6 +118,8 @@ func (n *Node) router() http.Handler {
 	for _, f := range n.features.all {
 		f.PeerRoutes(internal)
 	}
+	n.peerCalls = multiplex.NewServer(n.recoverPanics(internal))
+	peers.Handle(multiplex.Path, n.peerCalls)
 	internal.Handle(engine.Path, n.core.Engine.Handler())
 	peers.PathPrefix(engine.Path).Handler(internal)
 	r.Handle(stream.Path, n.streams)

@@ -38,6 +38,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/memory"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
+	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
@@ -152,10 +153,12 @@ type Node struct {
 	hosts    *knownHosts
 	http     *http.Server
 	streams  *streamapi.Server
-	redis    *resp.Server
-	leaving  atomic.Bool
-	serving  sync.WaitGroup
-	served   chan error
+	// peerCalls serves the connections that the waiters of other nodes share.
+	peerCalls *multiplex.Server
+	redis     *resp.Server
+	leaving   atomic.Bool
+	serving   sync.WaitGroup
+	served    chan error
 	// application has routes only in a [Store].
 	application *application
 	// legacyJSON is the current value of [Options.LegacyJSON].
@@ -431,6 +434,7 @@ func (n *Node) Close() error {
 	defer cancel()
 	n.serving.Go(func() { _ = n.redis.Shutdown(drain) }) // it ends either way
 	n.serving.Go(func() { n.streams.Shutdown(drain) })
+	n.serving.Go(func() { n.peerCalls.Shutdown(drain) })
 	var err error
 	if n.http.Shutdown(drain) != nil {
 		err = n.http.Close()

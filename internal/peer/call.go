@@ -10,13 +10,21 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"sync/atomic"
+
+	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
 )
 
 // Call sends a question to the node at addr, once, and returns its answer. The package comment
 // lists the errors. With an error, the answer is the zero value.
 func (e *Endpoint[Q, A]) Call(ctx context.Context, c *Client, addr string, question Q) (A, error) {
+	return e.CallWith(ctx, c, addr, question, multiplex.Options{})
+}
+
+// CallWith is like [Endpoint.Call], for a call that waits. The options have an effect only on a shared
+// connection, see [Shared].
+func (e *Endpoint[Q, A]) CallWith(ctx context.Context, c *Client, addr string, question Q, o multiplex.Options) (A, error) {
 	var none A
-	stream, err := e.send(ctx, c, addr, question)
+	stream, err := e.send(ctx, c, addr, question, o)
 	if err != nil {
 		return none, err
 	}
@@ -44,7 +52,7 @@ func (e *Endpoint[Q, A]) Call(ctx context.Context, c *Client, addr string, quest
 // Open is like [Endpoint.Call], but leaves reading the answer to the caller, which must close the
 // stream. MaxAnswerBytes limits only the text of a refusal.
 func (e *Endpoint[Q, A]) Open(ctx context.Context, c *Client, addr string, question Q) (*Stream, error) {
-	stream, err := e.send(ctx, c, addr, question)
+	stream, err := e.send(ctx, c, addr, question, multiplex.Options{})
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +87,15 @@ func (s *Stream) Close() {
 func (s *Stream) succeeded() bool { return s.Status/100 == 2 }
 
 // send sends the question, and waits for the status of the answer.
-func (e *Endpoint[Q, A]) send(ctx context.Context, c *Client, addr string, question Q) (*Stream, error) {
+func (e *Endpoint[Q, A]) send(ctx context.Context, c *Client, addr string, question Q, o multiplex.Options) (*Stream, error) {
+	if e.Lane == Shared {
+		return e.sendShared(ctx, c, addr, question, o)
+	}
+	return e.sendHTTP(ctx, c.lanes[e.Lane], c.cluster(), addr, question)
+}
+
+// sendHTTP sends the question as an HTTP request, which has a connection to itself until it ends.
+func (e *Endpoint[Q, A]) sendHTTP(ctx context.Context, lane *http.Client, cluster, addr string, question Q) (*Stream, error) {
 	ctx, cancel := e.withTimeout(ctx)
 	// net/http does not replay a POST without an idempotency key, except when
 	// nothing of it was written.
@@ -88,12 +104,12 @@ func (e *Endpoint[Q, A]) send(ctx context.Context, c *Client, addr string, quest
 		GetConn:      func(string) { sent.Store(false) },
 		WroteHeaders: func() { sent.Store(true) },
 	})
-	req, err := e.newRequest(ctx, addr, c.cluster(), question)
+	req, err := e.newRequest(ctx, addr, cluster, question)
 	if err != nil {
 		cancel()
 		return nil, &NotExecuted{err}
 	}
-	resp, err := c.lanes[e.Lane].Do(req) //nolint:bodyclose // the stream closes it
+	resp, err := lane.Do(req) //nolint:bodyclose // the stream closes it
 	if err != nil {
 		cancel()
 		if !sent.Load() {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
+	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
 )
 
 // DialFunc connects to the node at an address, and checks its identity.
@@ -24,12 +25,17 @@ const (
 	// reading clocks. The load of clients does not delay them.
 	Control
 	// Long is for calls that wait on the other node, such as long polls. Each gets a connection
-	// at once, so the caller must limit their number.
+	// at once, so the caller must limit their number. Calls that grow with the clients use Shared.
 	Long
 	// Bulk is like Short, but for large answers.
 	Bulk
+	// Shared is for calls that wait on behalf of one client, and for those that must keep up with them.
+	// Any number of them share one connection, see package multiplex. The endpoint is a POST with a
+	// Question, and without URL and Header. A node of release 0.3.0 or earlier gets them as in Long.
+	Shared
 
-	laneCount
+	// httpLanes is the number of lanes before Shared.
+	httpLanes = Shared
 )
 
 const (
@@ -42,14 +48,15 @@ const (
 type Client struct {
 	dial    DialFunc
 	cluster func() string
-	lanes   [laneCount]*http.Client
+	lanes   [httpLanes]*http.Client
+	shared  *multiplex.Pool
 }
 
 // NewClient returns a client that opens all its connections with dial. cluster returns the UUID
 // of this node's cluster, or "" while the node has none.
 func NewClient(dial DialFunc, cluster func() string) *Client {
-	c := &Client{dial: dial, cluster: cluster}
-	for lane := range laneCount {
+	c := &Client{dial: dial, cluster: cluster, shared: multiplex.NewPool(dial)}
+	for lane := range httpLanes {
 		c.lanes[lane] = &http.Client{
 			Transport:     newTransport(dial, lane),
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -84,4 +91,5 @@ func (c *Client) Close() {
 	for _, lane := range c.lanes {
 		lane.CloseIdleConnections()
 	}
+	c.shared.Close()
 }

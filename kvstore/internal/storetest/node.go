@@ -21,6 +21,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
+	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
@@ -90,6 +91,7 @@ type Node struct {
 	// features are in the order in which they were opened.
 	features []feature.Feature
 	streams  *streamapi.Server
+	calls    *multiplex.Server
 	server   *http.Server
 	serving  sync.WaitGroup
 	// endRequests cancels the contexts of the server's requests.
@@ -236,6 +238,8 @@ func (p *Node) routes() http.Handler {
 		peers.Handle(engine.CopiesPath, p.WrapCopies(ofEngine))
 	}
 	r := rest.NewRouter(routes...)
+	p.calls = multiplex.NewServer(peers)
+	r.Handle(multiplex.Path, p.calls)
 	r.PathPrefix(engine.Path).Handler(peers)
 	r.Handle(stream.Path, p.streams)
 	return r
@@ -279,6 +283,7 @@ func (p *Node) stopServing() {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	p.streams.Shutdown(ended)
+	p.calls.Shutdown(ended)
 }
 
 // Start starts a node for each ID.
