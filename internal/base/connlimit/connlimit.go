@@ -20,8 +20,8 @@ const maxPerPort = 10_000
 
 // PerPort returns the maximum number of connections to one port: an eighth of
 // the process's file descriptors, and at most 10,000. A node listens on three
-// ports and also connects to other nodes, so at least half of the descriptors
-// remain for its files.
+// ports and also connects to other nodes. That leaves half of the descriptors
+// for its files and its [Waiters].
 func PerPort() int { return int(min(Descriptors()/8, maxPerPort)) }
 
 // Descriptors returns how many file descriptors the process may use.
@@ -38,6 +38,8 @@ func Descriptors() uint64 {
 type Limit struct {
 	max  int
 	busy atomic.Int64
+	// waiting counts the connections of [Waiters]. They are busy, and do not count towards max.
+	waiting atomic.Int64
 
 	mu    sync.Mutex
 	conns map[io.Closer]*Conn
@@ -62,7 +64,7 @@ type Conn struct {
 func (l *Limit) MakeRoom() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if len(l.conns) < l.max {
+	if len(l.conns)-int(l.waiting.Load()) < l.max {
 		return true
 	}
 	var longest *Conn
@@ -116,20 +118,26 @@ func (c *Conn) Remove() {
 
 // Crowded reports whether more than seven eighths of the connections are busy.
 // A caller can then refuse clients, to leave the rest to other nodes.
-func (l *Limit) Crowded() bool { return l.busy.Load() > int64(l.max-l.max/8) }
+func (l *Limit) Crowded() bool { return l.busy.Load()-l.waiting.Load() > int64(l.max-l.max/8) }
 
 type connKey struct{}
 
+// origin is the value of connKey.
+type origin struct {
+	limit *Limit
+	conn  net.Conn
+}
+
 // ConnContext must be the ConnContext of the [http.Server] if [Limit.Keep] is
 // used.
-func (*Limit) ConnContext(ctx context.Context, conn net.Conn) context.Context {
-	return context.WithValue(ctx, connKey{}, conn)
+func (l *Limit) ConnContext(ctx context.Context, conn net.Conn) context.Context {
+	return context.WithValue(ctx, connKey{}, origin{limit: l, conn: conn})
 }
 
 // ConnOf returns the connection of a request, or nil without [Limit.ConnContext].
 func ConnOf(r *http.Request) net.Conn {
-	conn, _ := r.Context().Value(connKey{}).(net.Conn)
-	return conn
+	from, _ := r.Context().Value(connKey{}).(origin)
+	return from.conn
 }
 
 // Keep protects the connection of a request from being closed to make room. Use

@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
@@ -48,6 +49,10 @@ type Core struct {
 	Log *slog.Logger
 	// Metrics adds "kvstore_" to the names of the metrics.
 	Metrics prometheus.Registerer
+
+	// Waiters counts the clients that wait on this node, up to [Core.MaxWaiters].
+	Waiters    *connlimit.Waiters
+	maxWaiters int
 }
 
 // Open recovers the log and the data, and starts the core. The cluster may be started later. It
@@ -64,6 +69,9 @@ func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 		Cluster: cluster,
 		Log:     cmp.Or(opts.Engine.Logger, slog.Default()),
 		Metrics: prometheus.WrapRegistererWithPrefix("kvstore_", registerer),
+
+		Waiters:    new(connlimit.Waiters),
+		maxWaiters: connlimit.MaxWaiters(),
 	}
 	opts.Engine.Cluster = cluster
 	opts.Engine.Logger = c.Log
