@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
@@ -12,6 +13,10 @@ import (
 )
 
 // This file brings a question to the node that keeps the queue.
+
+// unreachablePause is how long a waiter pauses after it has not reached the primary, unless another
+// primary takes over. Without it, the attempts of thousands of waiters would slow the failover down.
+const unreachablePause = 500 * time.Millisecond
 
 var (
 	errStopping = api.Errorf(api.CodeUnavailable, "this node stops: wait for the lock on another node")
@@ -62,11 +67,6 @@ func isFinal(err error) bool {
 func (l *Locks) askOnce(ctx context.Context, target *engine.Route, q question) (answer, error) {
 	var stopping <-chan struct{}
 	if q.Wait > 0 {
-		waiting := l.waiting.Add(1)
-		defer l.waiting.Add(-1)
-		if waiting > int64(l.queues.limit) {
-			return answer{}, errCrowded(l.queues.limit)
-		}
 		stopping = l.waitsAllowed.Done()
 	}
 
@@ -80,6 +80,9 @@ func (l *Locks) askOnce(ctx context.Context, target *engine.Route, q question) (
 		return l.serve(ctx, target, q)
 	}
 	a, err := l.send(ctx, target.Primary.IP, q)
+	if q.Action == actionJoin && errors.As(err, new(*peer.NotExecuted)) {
+		_ = sleep(ctx, unreachablePause) // the context is checked below
+	}
 	if err != nil && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}

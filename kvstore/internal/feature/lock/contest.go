@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -21,6 +22,8 @@ type contest struct {
 	claim Claim
 	// bid is the next bid. Its waiter has the ticket, and the ID for the next turn.
 	bid bid
+	// mayWait is set if the node has room for one more waiter. Without it, the claim gets only a free lock.
+	mayWait bool
 	// waits is set while the claim needs a turn before it bids again.
 	waits bool
 	// lostTurns counts the IDs that have failed.
@@ -38,6 +41,11 @@ func newContest(l *Locks, claim Claim) *contest {
 
 // run waits for turns until one gives it the lock.
 func (c *contest) run(ctx context.Context) (api.Lock, error) {
+	node := c.locks.core
+	if endWait, hasRoom := node.Waiters.Begin(connlimit.Counted(ctx), node.MaxWaiters()); hasRoom {
+		defer endWait()
+		c.mayWait = true
+	}
 	end := time.Now().Add(c.claim.Wait)
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(end) {
 		end = deadline.Add(-time.Until(deadline) / 8) // the queue has to answer in time
@@ -97,6 +105,9 @@ func (c *contest) round(ctx context.Context, end time.Time) (api.Lock, error) {
 func (c *contest) awaitTurn(ctx context.Context, end time.Time) error {
 	q := c.bid.Question
 	q.Wait = max(0, min(time.Until(end), maxRound))
+	if q.Wait > 0 && !c.mayWait {
+		return errCrowded(c.locks.core.MaxWaiters())
+	}
 	a, err := c.locks.ask(ctx, q)
 	if err != nil {
 		return err

@@ -52,8 +52,7 @@ type answer struct {
 	Error    *api.Error `json:"error,omitempty"`
 }
 
-// queueEndpoint is where nodes ask the queues of other nodes. Its lane has no limit of connections,
-// because a waiter that waited for one would be passed over. The errors of the queue travel in
+// queueEndpoint is where nodes ask the queues of other nodes. The errors of the queue travel in
 // the answer.
 var queueEndpoint = peer.Endpoint[question, answer]{
 	Method:           http.MethodPost,
@@ -62,7 +61,7 @@ var queueEndpoint = peer.Endpoint[question, answer]{
 	Answer:           peer.JSON[answer](),
 	MaxQuestionBytes: maxMessage,
 	MaxAnswerBytes:   maxMessage,
-	Lane:             peer.Long,
+	Lane:             peer.Shared,
 	ReadOnly:         true,
 }
 
@@ -75,7 +74,7 @@ var bidEndpoint = peer.Endpoint[bid, outcome]{
 	Answer:           peer.JSON[outcome](),
 	MaxQuestionBytes: maxMessage,
 	MaxAnswerBytes:   maxMessage,
-	Lane:             peer.Long,
+	Lane:             peer.Shared,
 }
 
 // PeerRoutes adds the routes on which other nodes ask the queues of this node, and bid for its locks.

@@ -12,10 +12,8 @@ import (
 	"errors"
 	"strconv"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/base/gate"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
@@ -29,14 +27,12 @@ import (
 //
 // Invariants:
 //   - Only the writes of [Locks.take] grant a lock. A turn in the queue grants nothing.
-//   - Waiters use at most three quarters of the connections of a port, and Renew and Release ask no
-//     queue. So a holder can always release its lock.
+//   - Waiters take no connection of a port from other clients, and Renew and Release ask no queue. So
+//     a holder can always release its lock.
 type Locks struct {
 	core     *core.Core
 	queues   *queues
 	openings openings
-	// waiting counts the questions that wait, on this node or for another.
-	waiting atomic.Int64
 
 	// running ends with Close.
 	running context.Context
@@ -51,9 +47,7 @@ type Locks struct {
 
 // New returns the locks of a node. The caller closes them before the core.
 func New(c *core.Core) *Locks {
-	// Each waiter takes a connection, and the holder needs one to release the lock.
-	maxWaiters := connlimit.PerPort() * 3 / 4
-	l := &Locks{core: c, queues: newQueues(maxWaiters)}
+	l := &Locks{core: c, queues: newQueues(maxPlaces)}
 	l.openings.byPartition = map[uint32]opening{}
 	l.running, l.stop = context.WithCancel(context.Background())
 	l.waitsAllowed, l.endWaits = context.WithCancel(l.running)

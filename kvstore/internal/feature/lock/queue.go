@@ -1,6 +1,7 @@
 package lock
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strconv"
@@ -11,8 +12,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// keepPlace is how long a place stays in its queue while no question waits on it.
-const keepPlace = api.LockPlaceKept * time.Millisecond
+const (
+	// keepPlace is how long a place stays in its queue while no question waits on it.
+	keepPlace = api.LockPlaceKept * time.Millisecond
+	// maxPlaces limits the memory of the queues on one node. They have the waiters of all nodes.
+	maxPlaces = 100_000
+)
 
 // waiter identifies a place: by its ticket, or by the request ID if the ticket has not arrived.
 type waiter struct {
@@ -20,9 +25,10 @@ type waiter struct {
 	ID     api.RequestID `json:"id"`
 }
 
-func (w waiter) owns(p *place) bool {
-	hasID := w.ID.Client != ""
-	return p.ticket == w.Ticket || (hasID && p.id == w.ID)
+// request is a request ID in the queue of one lock.
+type request struct {
+	name string
+	id   api.RequestID
 }
 
 // place is the position of a waiter in a queue. The mutex of the queues guards it.
@@ -32,8 +38,6 @@ type place struct {
 	// questions is the number of questions that wait on the place. lapse runs while it is 0.
 	questions int
 	lapse     *time.Timer
-	// turn is set while the waiter tries to take the lock.
-	turn bool
 	// gone is set when the place has been removed.
 	gone bool
 	// changed is announced when the place is removed or becomes the first. The first place also
@@ -53,7 +57,7 @@ func (p *place) abandon() {
 // queues are the waiters of the locks that one node leads. They are only in memory.
 //
 // Invariants:
-//   - Each queue is sorted by ticket, and is never empty.
+//   - Each queue is sorted by ticket, has each ticket once, and is never empty.
 //   - places is the sum of their lengths, and places <= limit.
 //   - A place is in a queue until it is gone, and never returns.
 //   - A place on which no question waits is gone after keepPlace.
@@ -62,45 +66,92 @@ type queues struct {
 
 	mu     sync.Mutex
 	byName map[string][]*place
-	places int
+	// byRequest has the places that have a request ID. turns has those whose waiters try to take a lock,
+	// by its name. With them, no operation has to look at each place of a long queue.
+	byRequest map[request]*place
+	turns     map[string][]*place
+	places    int
 	// issued is the number of the last ticket.
 	issued uint64
 }
 
-func newQueues(limit int) *queues { return &queues{limit: limit, byName: map[string][]*place{}} }
+func newQueues(limit int) *queues {
+	return &queues{limit: limit, byName: map[string][]*place{}, byRequest: map[request]*place{}, turns: map[string][]*place{}}
+}
+
+// search returns the index of a ticket in a queue, or where it belongs.
+func search(queue []*place, t Ticket) (index int, found bool) {
+	return slices.BinarySearchFunc(queue, t, func(p *place, t Ticket) int { return p.ticket.compare(t) })
+}
+
+// withTicket returns the place with a ticket, or nil. The caller holds q.mu.
+func (q *queues) withTicket(name string, t Ticket) *place {
+	if i, found := search(q.byName[name], t); found {
+		return q.byName[name][i]
+	}
+	return nil
+}
+
+// setID gives a place another request ID. The zero ID is none. The caller holds q.mu.
+func (q *queues) setID(name string, p *place, id api.RequestID) {
+	if old := (request{name, p.id}); q.byRequest[old] == p {
+		delete(q.byRequest, old)
+	}
+	p.id = id
+	if id.Client != "" {
+		q.byRequest[request{name, id}] = p
+	}
+}
+
+// endTurn ends the turn of a place, if it has one. The caller holds q.mu.
+func (q *queues) endTurn(name string, p *place) {
+	q.turns[name] = slices.DeleteFunc(q.turns[name], func(other *place) bool { return other == p })
+	if len(q.turns[name]) == 0 {
+		delete(q.turns, name)
+	}
+}
 
 // join returns the place of a waiter, and adds one if necessary. The caller then calls await.
 func (q *queues) join(name string, w waiter, epoch uint64) (*place, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	queue := q.byName[name]
-	if i := slices.IndexFunc(queue, w.owns); i >= 0 {
-		p := queue[i]
-		p.id = w.ID
-		p.turn = false
+	if p := cmp.Or(q.withTicket(name, w.Ticket), q.byRequest[request{name, w.ID}]); p != nil {
+		q.setID(name, p, w.ID)
+		q.endTurn(name, p)
 		p.questions++
 		return p, nil
 	}
 	if q.places >= q.limit {
 		return nil, errCrowded(q.limit)
 	}
-	p := &place{ticket: w.Ticket, id: w.ID, questions: 1}
+	p := &place{ticket: w.Ticket, questions: 1}
+	q.setID(name, p, w.ID)
 	if p.ticket.isZero() {
-		// The time keeps the numbers of one epoch rising if several processes issue them.
-		now := uint64(max(0, time.Now().UnixMicro()))
-		q.issued = max(q.issued+1, now)
-		p.ticket = Ticket{Epoch: epoch, Number: q.issued}
+		p.ticket = q.issue(name, epoch)
 	}
-	i, _ := slices.BinarySearchFunc(queue, p.ticket, func(p *place, t Ticket) int { return p.ticket.compare(t) })
-	q.byName[name] = slices.Insert(queue, i, p)
+	i, _ := search(q.byName[name], p.ticket)
+	q.byName[name] = slices.Insert(q.byName[name], i, p)
 	q.places++
 	return p, nil
+}
+
+// issue returns a ticket that no place of a queue has. The caller holds q.mu.
+func (q *queues) issue(name string, epoch uint64) Ticket {
+	// The time keeps the numbers of one epoch rising if several processes issue them.
+	now := uint64(max(0, time.Now().UnixMicro()))
+	for {
+		q.issued = max(q.issued+1, now)
+		t := Ticket{Epoch: epoch, Number: q.issued}
+		if q.withTicket(name, t) == nil { // a client can present any ticket
+			return t
+		}
+	}
 }
 
 // errCrowded returns the error for one waiter too many.
 func errCrowded(limit int) error {
 	err := api.Errorf(api.CodeUnavailable,
-		"%d clients already wait for locks on one node, which is the limit: try again later", limit)
+		"%d clients already wait on one node, which is the limit: try again later", limit)
 	return err.With("limit", strconv.Itoa(limit))
 }
 
@@ -154,8 +205,12 @@ func (q *queues) isFirst(name string, p *place) bool { return !p.gone && q.byNam
 func (q *queues) giveTurn(name string, p *place) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	p.turn = q.isFirst(name, p)
-	return p.turn
+	if !q.isFirst(name, p) {
+		return false
+	}
+	q.endTurn(name, p) // several questions can wait on one place
+	q.turns[name] = append(q.turns[name], p)
+	return true
 }
 
 // detach ends a question. The place lapses unless another question follows in time.
@@ -173,7 +228,9 @@ func (q *queues) detach(name string, p *place) {
 	p.lapse = time.AfterFunc(keepPlace, func() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
-		q.remove(name, func(other *place) bool { return other == p && p.questions == 0 })
+		if p.questions == 0 {
+			q.remove(name, p)
+		}
 	})
 }
 
@@ -181,7 +238,8 @@ func (q *queues) detach(name string, p *place) {
 func (q *queues) leave(name string, w waiter) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.remove(name, w.owns)
+	q.remove(name, q.withTicket(name, w.Ticket))
+	q.remove(name, q.byRequest[request{name, w.ID}])
 }
 
 // written reports a committed write of a lock. A new value ends the turn: either the waiter has the
@@ -190,33 +248,34 @@ func (q *queues) written(name string, deleted bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if !deleted {
-		q.remove(name, func(p *place) bool { return p.turn })
+		for _, p := range slices.Clone(q.turns[name]) {
+			q.remove(name, p)
+		}
 	}
 	if queue := q.byName[name]; queue != nil {
 		queue[0].changed.Announce()
 	}
 }
 
-// remove removes places, and wakes the waiter that becomes the first. The caller holds q.mu.
-func (q *queues) remove(name string, selected func(*place) bool) {
-	queue := q.byName[name]
-	if queue == nil {
+// remove removes a place, unless it is nil or gone. It wakes the waiter that becomes the first. The
+// caller holds q.mu.
+func (q *queues) remove(name string, p *place) {
+	if p == nil || p.gone {
 		return
 	}
-	first := queue[0]
-	for _, p := range queue {
-		if selected(p) {
-			p.abandon()
-			q.places--
-		}
-	}
-	queue = slices.DeleteFunc(queue, func(p *place) bool { return p.gone })
+	p.abandon()
+	q.places--
+	q.setID(name, p, api.RequestID{})
+	q.endTurn(name, p)
+
+	i, _ := search(q.byName[name], p.ticket)
+	queue := slices.Delete(q.byName[name], i, i+1)
 	if len(queue) == 0 {
 		delete(q.byName, name)
 		return
 	}
 	q.byName[name] = queue
-	if first.gone {
+	if i == 0 {
 		queue[0].changed.Announce()
 	}
 }
