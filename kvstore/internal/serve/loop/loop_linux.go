@@ -6,10 +6,17 @@ import (
 	"net"
 	"runtime"
 	"sync"
+	"time"
 
 	"golang.org/x/sys/unix"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// A loop is busy while each of its last busyAfter sleeps has taken less than shortSleep.
+const (
+	shortSleep = time.Millisecond
+	busyAfter  = 8
 )
 
 // loop waits for sockets with epoll, and runs their tasks.
@@ -23,6 +30,9 @@ type loop struct {
 	epoll int
 	// alarm is an eventfd that interrupts the wait.
 	alarm int
+	// doorbell is for the sleep of a loop that is not busy. shortSleeps counts those in a row that were short.
+	doorbell    *doorbell
+	shortSleeps int
 
 	mu    sync.Mutex
 	conns map[int32]*conn
@@ -42,7 +52,11 @@ func newLoop() (l *loop, err error) {
 	if err != nil {
 		return nil, errors.Join(err, unix.Close(l.epoll))
 	}
-	if err := l.watch(l.alarm, unix.EPOLLIN); err != nil {
+	err = l.watch(l.alarm, unix.EPOLLIN)
+	if err == nil {
+		l.doorbell, err = newDoorbell(l.epoll)
+	}
+	if err != nil {
 		return nil, errors.Join(err, unix.Close(l.epoll), unix.Close(l.alarm))
 	}
 	return l, nil
@@ -115,6 +129,7 @@ func (l *loop) run() {
 		events, ended := l.poll(buffer[:], flushed)
 		if ended {
 			l.tasks.Close()
+			l.doorbell.close()
 			_ = unix.Close(l.alarm)
 			_ = unix.Close(l.epoll)
 			return
@@ -144,7 +159,24 @@ func (l *loop) poll(buffer []unix.EpollEvent, flushed bool) (events []unix.Epoll
 	if ended {
 		return nil, true
 	}
-	return l.wait(buffer, timeout), false
+	if timeout == 0 {
+		return l.wait(buffer, 0), false
+	}
+	return l.awaitEvents(buffer), false
+}
+
+// awaitEvents sleeps until there are events. A busy loop blocks in epoll, which wakes it soonest.
+func (l *loop) awaitEvents(buffer []unix.EpollEvent) []unix.EpollEvent {
+	began := time.Now()
+	if l.shortSleeps < busyAfter {
+		_ = l.doorbell.wait() // after an error, epoll waits instead
+	}
+	events := l.wait(buffer, -1)
+	l.shortSleeps = min(l.shortSleeps+1, busyAfter)
+	if time.Since(began) >= shortSleep {
+		l.shortSleeps = 0
+	}
+	return events
 }
 
 // wait asks epoll for events. The timeout is 0 for no wait, or -1 for no limit.
