@@ -7,6 +7,8 @@
 //
 // That command has a request ID. If its answer is lost, the client's node repeats it until it knows
 // the outcome. So a failover neither loses an element nor hands it out twice.
+//
+// A pop answers nil only if a primary has found each of its keys empty during the call.
 package blocking
 
 import (
@@ -16,7 +18,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/base/gate"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
@@ -29,9 +30,10 @@ type Service struct {
 	feature.Base
 	core  *core.Core
 	lines *lines
-	// blocked counts the clients of this node that wait. Each takes a connection to other nodes too.
-	blocked    atomic.Int64
-	maxBlocked int64
+	// blocked counts the clients of this node that wait.
+	blocked     atomic.Int64
+	slots       slots
+	remoteLines remoteLines
 	// tickets is the number of the last ticket.
 	tickets atomic.Uint64
 	ids     requestIDs
@@ -51,8 +53,9 @@ var ErrStopping = api.Errorf(api.CodeUnavailable, "this node stops: wait on anot
 
 // New returns the service of a node. The caller closes it before the core.
 func New(c *core.Core) (*Service, error) {
-	// The other connections are for the clients that add elements.
-	s := &Service{core: c, lines: newLines(), maxBlocked: int64(connlimit.PerPort() * 3 / 4)}
+	s := &Service{core: c, lines: newLines()}
+	s.slots.byPartition = map[int]chan struct{}{}
+	s.remoteLines.latest = map[lineID]context.Context{}
 	s.running, s.stop = context.WithCancel(context.Background())
 	s.waitsAllowed, s.endWaits = context.WithCancel(s.running)
 	c.Replicas.OnCommit(s.lines.committed)

@@ -17,6 +17,8 @@ type Command struct {
 	// keys are those that it waits for, in the order of their priority. kind is their type.
 	keys [][]byte
 	kind valuetype.Type
+	// moves is set if it has a destination.
+	moves bool
 	// timeout is 0 if it waits without a limit.
 	timeout time.Duration
 	// forKey returns the command that pops from one of the keys.
@@ -91,6 +93,7 @@ func parsePop(c *Command) (err error) {
 // parseMove parses NAME source destination [option ...] timeout.
 func parseMove(c *Command) (err error) {
 	c.keys = c.args[1:2]
+	c.moves = true
 	c.forKey = func([]byte) message.Args { return c.args }
 	c.timeout, err = datatype.Timeout(c.args[len(c.args)-1], 0)
 	return err

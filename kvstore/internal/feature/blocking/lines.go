@@ -41,6 +41,9 @@ type placeID struct {
 type place struct {
 	id   placeID
 	kind valuetype.Type
+	// order is what the lines are sorted by. It is the ticket, unless that would put a fresh place
+	// ahead of one that has arrived earlier.
+	order ticket
 	// keys are the stored keys in whose lines it is. With a turn, that is only one.
 	keys []string
 	// held is set while it may not get a turn.
@@ -50,23 +53,6 @@ type place struct {
 	timer *time.Timer
 	// called is closed when it gets a turn or is removed, and gone when it is removed.
 	called, gone chan struct{}
-}
-
-// line has the places for one key in their order, and what is known of the key.
-type line struct {
-	places []*place
-	size   size
-	// commits counts the writes of the key since the line began.
-	commits uint64
-}
-
-// size is the type of a key and the number of its elements. It is zero for an absent key.
-type size struct {
-	exists   bool
-	kind     valuetype.Type
-	elements int
-	// version is that of the value. A commit does not report it.
-	version string
 }
 
 // lines are the waiters for the keys that one node leads. They are only in memory.
@@ -82,6 +68,8 @@ type lines struct {
 	mu     sync.Mutex
 	byKey  map[string]*line
 	places map[placeID]*place
+	// latest is the latest order that a place has had.
+	latest ticket
 }
 
 func newLines() *lines { return &lines{byKey: map[string]*line{}, places: map[placeID]*place{}} }
@@ -103,20 +91,21 @@ func (l *lines) join(id placeID, kind valuetype.Type, keys []string, how arrival
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.remove(l.places[id])
-	p = &place{id: id, kind: kind, keys: keys, held: how == moved, called: make(chan struct{}), gone: make(chan struct{})}
+	p = &place{id: id, kind: kind, order: id.Ticket, keys: keys, held: how == moved, called: make(chan struct{}), gone: make(chan struct{})}
 	l.places[id] = p
-	isLater := func(other *place) bool { return how != fresh && other.id.Ticket.after(id.Ticket) }
+	if id.Ticket.after(l.latest) {
+		l.latest = id.Ticket
+	}
+	if how == fresh {
+		p.order = l.latest
+	}
 	for _, key := range keys {
 		ln := l.byKey[key]
 		if ln == nil {
-			ln = new(line)
+			ln = &line{places: map[valuetype.Type][]*place{}}
 			l.byKey[key] = ln
 		}
-		i := slices.IndexFunc(ln.places, isLater)
-		if i < 0 {
-			i = len(ln.places)
-		}
-		ln.places = slices.Insert(ln.places, i, p)
+		ln.add(p)
 		commits = append(commits, ln.commits)
 	}
 	l.any.Store(true)
@@ -184,24 +173,22 @@ func (l *lines) removeReaders(key string) {
 	if ln == nil {
 		return
 	}
-	for _, p := range slices.Clone(ln.places) {
-		if p.kind == valuetype.Stream {
-			l.remove(p)
-		}
+	for _, p := range slices.Clone(ln.places[valuetype.Stream]) {
+		l.remove(p)
 	}
 }
 
 // advance gives the first waiter for a key a turn, if there is an element for it.
 func (l *lines) advance(key string) {
 	ln := l.byKey[key]
-	if ln == nil || ln.size.elements == 0 || ln.size.kind == valuetype.Stream {
+	if ln == nil {
 		return
 	}
-	first := slices.IndexFunc(ln.places, func(p *place) bool { return p.kind == ln.size.kind })
-	if first < 0 || ln.places[first].held || slices.ContainsFunc(ln.places, func(p *place) bool { return p.hasTurn }) {
+	p := ln.next()
+	if p == nil {
 		return
 	}
-	p := ln.places[first]
+	ln.turn = p
 	others := p.keys
 	p.keys = []string{key}
 	p.hasTurn = true
@@ -233,7 +220,7 @@ func (l *lines) remove(p *place) {
 func (l *lines) leaveLines(p *place, keys []string) {
 	for _, key := range keys {
 		ln := l.byKey[key]
-		ln.places = slices.DeleteFunc(ln.places, func(other *place) bool { return other == p })
+		ln.remove(p)
 		if len(ln.places) == 0 {
 			delete(l.byKey, key)
 		}
@@ -292,19 +279,19 @@ func (l *lines) useTurn(id placeID) bool {
 	return true
 }
 
-// ahead returns the number of waiters for the elements of a key, and a channel that is closed when the last has left.
-func (l *lines) ahead(key string, kind valuetype.Type) (waiters int, served <-chan struct{}) {
+// others returns the number of waiters for the elements of a key, without the place with an ID. It also
+// returns a channel that is closed when the last has left.
+func (l *lines) others(id placeID, key string, kind valuetype.Type) (waiters int, served <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	ln := l.byKey[key]
-	if ln == nil {
+	if ln == nil || len(ln.places[kind]) == 0 {
 		return 0, nil
 	}
-	for _, p := range ln.places {
-		if p.kind == kind {
-			waiters++
-			served = p.gone
-		}
+	places := ln.places[kind]
+	waiters = len(places)
+	if own := l.places[id]; own != nil && slices.Contains(own.keys, key) {
+		waiters--
 	}
-	return waiters, served
+	return waiters, places[len(places)-1].gone
 }

@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
+	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -18,8 +20,9 @@ import (
 // This file carries the three calls of a waiter to a primary: take, wait and leave.
 
 const (
-	// maxRound limits one wait. So the places of a node that hangs do not last.
-	maxRound = 30 * time.Second
+	// maxRound limits one wait. It is long, so that thousands of waiters cause little work. The places of
+	// a node that hangs end with its connection.
+	maxRound = 5 * time.Minute
 	// takeTime covers the two requests of a take, and its wait for others.
 	takeTime = 2*requestTime + turnTime + time.Second
 	// maxMessage is more than the keys of a command or a popped element take in JSON.
@@ -32,6 +35,8 @@ type takeQuestion struct {
 	Type  valuetype.Type `json:"type"`
 	// Request is the pop with its ID, as package message encodes it.
 	Request []byte `json:"request"`
+	// Begins is set if the pop has not waited yet. Release 0.3.0 says that with the round 0.
+	Begins bool `json:"begins,omitempty"`
 }
 
 type takeAnswer struct {
@@ -47,6 +52,10 @@ type waitQuestion struct {
 	Type     valuetype.Type `json:"type"`
 	// Versions are those that a reader of streams has seen.
 	Versions []string `json:"versions,omitempty"`
+	// Lasts limits the wait. Release 0.3.0 leaves it out.
+	Lasts time.Duration `json:"lasts,omitempty"`
+	// Untried is set if the pop has not looked at these keys yet.
+	Untried bool `json:"untried,omitempty"`
 }
 
 // waitAnswer is empty if the waiter should ask again.
@@ -55,7 +64,11 @@ type waitAnswer struct {
 	Turn []byte `json:"turn,omitempty"`
 	// Written is set if a stream has another version.
 	Written bool `json:"written,omitempty"`
+	// Exists is set if a pop that is untried has a key that exists.
+	Exists bool `json:"exists,omitempty"`
 }
+
+func (a waitAnswer) isEmpty() bool { return a.Turn == nil && !a.Written && !a.Exists }
 
 var (
 	takeEndpoint = peer.Endpoint[takeQuestion, takeAnswer]{
@@ -66,8 +79,9 @@ var (
 		MaxQuestionBytes: maxMessage,
 		MaxAnswerBytes:   maxMessage,
 		Timeout:          takeTime,
-		Lane:             peer.Long,
+		Lane:             peer.Shared,
 	}
+	// The acknowledgement of a wait says that its keys had no element.
 	waitEndpoint = peer.Endpoint[waitQuestion, waitAnswer]{
 		Method:           http.MethodPost,
 		Path:             engine.Path + "blocking/wait",
@@ -76,7 +90,7 @@ var (
 		MaxQuestionBytes: maxMessage,
 		MaxAnswerBytes:   maxMessage,
 		Timeout:          maxRound + takeTime,
-		Lane:             peer.Long,
+		Lane:             peer.Shared,
 		ReadOnly:         true,
 	}
 	leaveEndpoint = peer.Endpoint[placeID, struct{}]{
@@ -84,6 +98,7 @@ var (
 		Path:     engine.Path + "blocking/leave",
 		Question: peer.JSON[placeID](),
 		Timeout:  turnTime,
+		Lane:     peer.Shared,
 		ReadOnly: true,
 	}
 )
@@ -109,7 +124,7 @@ func (s *Service) answerWait(ctx context.Context, q waitQuestion) (waitAnswer, e
 		return waitAnswer{}, ErrStopping
 	}
 	defer s.requests.Leave()
-	return s.awaitTurn(ctx, q)
+	return s.awaitTurn(ctx, q, func() { multiplex.Acknowledge(ctx) })
 }
 
 func (s *Service) answerLeave(_ context.Context, id placeID) (struct{}, error) {
@@ -147,11 +162,28 @@ func (s *Service) sendTake(target *engine.Route, q takeQuestion) (message.Reply,
 	}
 }
 
-func (s *Service) sendWait(ctx context.Context, node *clusterkit.Node, q waitQuestion) (waitAnswer, error) {
-	if node.ID == s.core.ID {
-		return s.awaitTurn(ctx, q)
+// sendWait waits once at a primary. The end of the round removes the place, unless the answer is a turn.
+// onEmpty is as for [Service.awaitTurn].
+func (s *Service) sendWait(round context.Context, primary *clusterkit.Node, q waitQuestion, onEmpty func()) (waitAnswer, error) {
+	if primary.ID == s.core.ID {
+		return s.awaitTurn(round, q, onEmpty)
 	}
-	return waitEndpoint.Call(ctx, s.core.Engine.Peers(), node.IP, q)
+	if primary.Protocol < protocol.SharedCalls {
+		return s.waitOnOldPrimary(round, primary, q)
+	}
+	hasOtherWaiter := func() bool { return s.remoteLines.hasWaiter(primary.ID, q) }
+	options := multiplex.Options{
+		Deferred:         q.Untried && q.Arrival == fresh && hasOtherWaiter(),
+		Withdrawn:        round.Done(),
+		DefersWithdrawal: hasOtherWaiter,
+		OnAcknowledged:   onEmpty,
+	}
+	if options.Deferred {
+		q.Arrival = again // later waiters of other nodes may arrive before it
+	}
+	s.remoteLines.join(round, primary.ID, q)
+	defer s.remoteLines.forget(round, primary.ID, q)
+	return waitEndpoint.CallWith(s.running, s.core.Engine.Peers(), primary.IP, q, options)
 }
 
 // sendLeave removes a place. If it fails, the place lapses.

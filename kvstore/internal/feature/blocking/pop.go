@@ -14,55 +14,100 @@ import (
 )
 
 // pop takes an element, and waits for one until the context ends. It then returns a nil reply.
-func (w *waiter) pop(waiting context.Context) (message.Reply, error) {
-	reply, err := w.takeFirst(waiting)
-	hasLooked := err == nil
+func (w *waiter) pop(waiting context.Context) (reply message.Reply, err error) {
+	if !w.untried {
+		reply, err = w.takeFirst(waiting)
+	}
 	for isNothing(reply) && (err == nil || isPassing(err)) {
 		if err != nil {
 			_ = sleep.For(waiting, retryPause) // await notices the end
 		}
-		answer, hasTurn := w.await(waiting)
-		if !hasTurn {
-			return w.giveUp(waiting, hasLooked)
+		answer, answered := w.await(waiting)
+		if !answered {
+			return w.giveUp(waiting)
 		}
-		reply, err = w.take(waiting, answer.Turn)
-		hasLooked = hasLooked && err == nil
+		w.untried = false
+		if answer.Exists {
+			reply, err = w.takeFirst(waiting)
+		} else {
+			reply, err = w.takeInTurn(waiting, answer.Turn)
+		}
 	}
 	return reply, err
-}
-
-// giveUp ends a wait. If a primary has failed meanwhile, the keys may have elements, so it looks once more.
-func (w *waiter) giveUp(waiting context.Context, hasLooked bool) (message.Reply, error) {
-	if hasLooked || !errors.Is(waiting.Err(), context.DeadlineExceeded) {
-		return message.Reply{}, nil
-	}
-	return w.takeFirst(waiting)
 }
 
 // takeFirst takes from the first key that has an element for a waiter without a turn.
 func (w *waiter) takeFirst(waiting context.Context) (message.Reply, error) {
 	keys := w.command.keys
-	reply, failure := w.take(waiting, keys[0])
+	take := func(key []byte) (message.Reply, error) { return w.takeWithoutTurn(waiting, key) }
+	reply, failure := take(keys[0])
 	if !isNothing(reply) || len(keys) == 1 || failure != nil && !isPassing(failure) {
 		return reply, failure
 	}
-	sizes, err := w.service.sizes(w.service.running, w.client.Database, keys[1:])
+	reply, err := w.takeFromFirst(keys[1:], take)
+	if err != nil || !isNothing(reply) {
+		return reply, err
+	}
+	return message.Reply{}, failure
+}
+
+// takeFromFirst calls take for each of the keys that exists, until it has an element or an error.
+func (w *waiter) takeFromFirst(keys [][]byte, take func(key []byte) (message.Reply, error)) (message.Reply, error) {
+	sizes, err := w.sizes(keys)
 	if err != nil {
 		return message.Reply{}, err
 	}
 	for i, size := range sizes {
 		if !size.exists {
+			w.empty.add(keys[i])
 			continue
 		}
-		if reply, err := w.take(waiting, keys[1+i]); err != nil || !isNothing(reply) {
+		if reply, err := take(keys[i]); err != nil || !isNothing(reply) {
 			return reply, err
 		}
 	}
-	return message.Reply{}, failure
+	return message.Reply{}, nil
 }
 
-// take has the primary of a key execute the pop, and finds out its outcome.
-func (w *waiter) take(waiting context.Context, key []byte) (message.Reply, error) {
+// takeWithoutTurn takes an element if the waiters in the line leave one.
+func (w *waiter) takeWithoutTurn(waiting context.Context, key []byte) (message.Reply, error) {
+	return w.popOnce(key, func(key []byte, request message.Request) (message.Reply, error) {
+		release, err := w.service.takeSlot(key)
+		if err != nil {
+			return message.Reply{}, err
+		}
+		defer release()
+		return w.takeOnPrimary(waiting, takeQuestion{Key: key, Begins: true}, request)
+	})
+}
+
+// takeInTurn takes the element for which the waiter has a turn. It needs no slot, because a line has only
+// one turn.
+func (w *waiter) takeInTurn(waiting context.Context, key []byte) (message.Reply, error) {
+	reply, err := w.popOnce(key, func(key []byte, request message.Request) (message.Reply, error) {
+		return w.takeOnPrimary(waiting, takeQuestion{Key: key}, request)
+	})
+	return reply, w.unlessOtherType(key, err)
+}
+
+// unlessOtherType returns the error of a pop after a wait, or nil if it says that the key has got another
+// type. As in Redis, such a key counts as empty.
+func (w *waiter) unlessOtherType(key []byte, err error) error {
+	if !api.IsWrongType(err) {
+		return err
+	}
+	if !w.command.moves {
+		return nil
+	}
+	source, errSource := w.sizes([][]byte{key})
+	if errSource != nil || !source[0].has(w.command.kind) {
+		return errSource
+	}
+	return err // it is about the destination
+}
+
+// popOnce has send make the first attempt of the pop from a key, and finds out its outcome.
+func (w *waiter) popOnce(key []byte, send func(key []byte, request message.Request) (message.Reply, error)) (message.Reply, error) {
 	s := w.service
 	if err := w.checkRights(); err != nil {
 		return message.Reply{}, err
@@ -70,24 +115,31 @@ func (w *waiter) take(waiting context.Context, key []byte) (message.Reply, error
 	id := s.ids.next()
 	commands := []message.Args{{[]byte(command.Serial)}, w.command.forKey(key)}
 	request := message.Request{ID: &id, Database: w.client.Database, Commands: commands}
-	q := takeQuestion{Place: w.place, Key: key, Type: w.command.kind, Request: message.AppendRequest(nil, request)}
 
-	reply, err := s.takeOnPrimary(waiting, q)
+	reply, err := send(key, request)
 	if errors.Is(err, api.ErrOutcomeUnknown) {
 		reply, err = w.resolve(request)
 	}
 	if !errors.Is(err, api.ErrOutcomeUnknown) {
 		s.ids.reuse(id)
 	}
+	if err == nil && reply.Kind == foundEmpty.Kind {
+		w.empty.add(key)
+	}
 	return reply, err
 }
 
-// takeOnPrimary makes one attempt even if the context has ended, and more while none was executed.
-func (s *Service) takeOnPrimary(waiting context.Context, q takeQuestion) (message.Reply, error) {
+// takeOnPrimary completes a question, and sends it. It makes one attempt even if the context has ended, and
+// more while none was executed.
+func (w *waiter) takeOnPrimary(waiting context.Context, q takeQuestion, request message.Request) (message.Reply, error) {
+	s := w.service
 	partition, err := s.core.Router.Partition(q.Key)
 	if err != nil {
 		return message.Reply{}, err
 	}
+	q.Place = w.place
+	q.Type = w.command.kind
+	q.Request = message.AppendRequest(nil, request)
 	target := s.core.Engine.Route(waiting, partition)
 	for target.Next() {
 		reply, err := s.sendTake(&target, q)

@@ -1,6 +1,7 @@
 package blocking
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -20,8 +21,14 @@ import (
 // requestTime limits each request of this package to the store. All are repeated.
 const requestTime = 2 * time.Second
 
+// The replies of a take without an element. A primary of release 0.3.0 also sends leftToOthers for an
+// empty key.
+var (
+	foundEmpty   = message.Reply{Kind: message.NilArray}
+	leftToOthers = message.Reply{Kind: message.Nil}
+)
+
 // takeElement pops from a key if the waiter has a turn, or if there is an element for each waiter ahead too.
-// It returns a nil reply if there is none for it.
 func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Reply, error) {
 	request, err := message.DecodeRequest(q.Request)
 	if err != nil || len(request.Commands) == 0 {
@@ -34,16 +41,16 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Repl
 		return message.Reply{}, err
 	}
 	found := sizes[0]
-	if found.elements == 0 || found.kind != q.Type {
-		return message.Reply{}, found.check(q.Type, q.Place.Round == 0)
+	if !found.has(q.Type) {
+		return foundEmpty, found.check(q.Type, q.Place.Round == 0 || q.Begins)
 	}
 	if hasTurn {
 		return s.execute(ctx, request)
 	}
 
-	waiters, served := s.lines.ahead(string(command.StoredKey(request.Database, q.Key)), q.Type)
+	waiters, served := s.lines.others(q.Place, string(command.StoredKey(request.Database, q.Key)), q.Type)
 	if found.elements <= waiters {
-		return message.Reply{}, nil
+		return leftToOthers, nil
 	}
 	// Pops without a turn run side by side, so a long queue drains faster than one commit after the other.
 	if waiters > 0 {
@@ -65,8 +72,8 @@ func (s size) check(kind valuetype.Type, begins bool) error {
 }
 
 // awaitTurn keeps a place until it has a turn, is removed, or the time is up. For a reader of streams,
-// it waits until one of them is written.
-func (s *Service) awaitTurn(ctx context.Context, q waitQuestion) (waitAnswer, error) {
+// it waits until one of them is written. It calls onEmpty if it finds all keys without an element.
+func (s *Service) awaitTurn(ctx context.Context, q waitQuestion, onEmpty func()) (waitAnswer, error) {
 	stored := make([]string, len(q.Keys))
 	for i, key := range q.Keys {
 		stored[i] = string(command.StoredKey(q.Database, key))
@@ -85,9 +92,16 @@ func (s *Service) awaitTurn(ctx context.Context, q waitQuestion) (waitAnswer, er
 		s.lines.leave(q.Place)
 		return waitAnswer{Written: true}, nil
 	}
+	if q.Untried && s.needsTake(q, stored, sizes) {
+		s.lines.leave(q.Place)
+		return waitAnswer{Exists: true}, nil
+	}
+	if !slices.ContainsFunc(sizes, func(found size) bool { return found.has(q.Type) }) {
+		onEmpty()
+	}
 	s.lines.report(stored, commits, sizes)
 
-	limit := time.NewTimer(maxRound)
+	limit := time.NewTimer(cmp.Or(q.Lasts, oldRound))
 	defer limit.Stop()
 	select {
 	case <-p.called:
@@ -96,9 +110,11 @@ func (s *Service) awaitTurn(ctx context.Context, q waitQuestion) (waitAnswer, er
 	case <-s.waitsAllowed.Done():
 	}
 	key, hasTurn := s.lines.endWait(p)
-	if hasTurn && ctx.Err() != nil {
-		s.lines.leave(q.Place)
-		return waitAnswer{}, nil
+	if err := ctx.Err(); err != nil {
+		if hasTurn {
+			s.lines.leave(q.Place)
+		}
+		return waitAnswer{}, err
 	}
 	if hasTurn {
 		return waitAnswer{Turn: []byte(key[1:])}, nil
@@ -107,6 +123,19 @@ func (s *Service) awaitTurn(ctx context.Context, q waitQuestion) (waitAnswer, er
 		return waitAnswer{}, ErrStopping
 	}
 	return waitAnswer{}, nil // the next call shows a reader what was written
+}
+
+// needsTake reports whether a pop that has joined the lines of its keys untried must begin with a take after
+// all. That is so if a key exists, unless other waiters want its elements too: then the pop keeps its place.
+func (s *Service) needsTake(q waitQuestion, stored []string, sizes []size) bool {
+	for i, found := range sizes {
+		waiters, _ := s.lines.others(q.Place, stored[i], q.Type)
+		isContested := found.has(q.Type) && waiters > 0
+		if found.exists && !isContested {
+			return true
+		}
+	}
+	return false
 }
 
 func versionsOf(sizes []size) (versions []string) {

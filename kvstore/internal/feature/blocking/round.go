@@ -13,11 +13,10 @@ import (
 // when one of the keys gets another primary.
 
 const (
-	// retryPause follows a call or a request that has failed.
-	retryPause = 50 * time.Millisecond
-	// leaveTime is how long a call may take to end after its place was removed. Cancelling it earlier
-	// would cost its connection.
-	leaveTime = 200 * time.Millisecond
+	// retryPause follows a call or a request that has failed. While calls to a primary fail, it doubles up
+	// to maxRetryPause, so that thousands of waiters do not slow the failover down.
+	retryPause    = 50 * time.Millisecond
+	maxRetryPause = time.Second
 )
 
 // await makes rounds until a primary has an answer. It returns false if the context ends first.
@@ -42,7 +41,7 @@ func (w *waiter) round(ctx context.Context) (a waitAnswer, answered bool) {
 	m := s.core.Cluster.Map()
 	answers := make(chan waitAnswer)
 	for primary, q := range w.questions(m) {
-		s.leaving.Go(func() { s.keepPlace(ctx, primary, q, answers) })
+		s.leaving.Go(func() { w.keepPlace(ctx, primary, q, answers) })
 	}
 	for {
 		select {
@@ -71,7 +70,14 @@ func (w *waiter) questions(m *clusterkit.Map) map[*clusterkit.Node]waitQuestion 
 		asked[string(key)] = true
 		q, found := all[primary]
 		if !found {
-			q = waitQuestion{Place: w.place, Arrival: w.arrival, Database: w.client.Database, Type: w.command.kind}
+			q = waitQuestion{
+				Place:    w.place,
+				Arrival:  w.arrival,
+				Database: w.client.Database,
+				Type:     w.command.kind,
+				Lasts:    maxRound,
+				Untried:  w.untried,
+			}
 		}
 		q.Keys = append(q.Keys, key)
 		if w.versions != nil {
@@ -98,41 +104,30 @@ func addressOf(node *clusterkit.Node) string {
 }
 
 // keepPlace waits at one primary until the round ends. It gives up a turn that the round does not accept.
-func (s *Service) keepPlace(round context.Context, primary *clusterkit.Node, q waitQuestion, answers chan<- waitAnswer) {
+func (w *waiter) keepPlace(round context.Context, primary *clusterkit.Node, q waitQuestion, answers chan<- waitAnswer) {
+	keys := q.Keys
+	onEmpty := func() { w.empty.add(keys...) }
+	pause := retryPause
 	for round.Err() == nil {
-		a, err := s.waitOnce(round, primary, q)
+		q.Untried = q.Untried && len(w.empty.missing(keys)) > 0
+		began := time.Now()
+		a, err := w.service.sendWait(round, primary, q, onEmpty)
 		q.Arrival = again
-		if err != nil {
-			_ = sleep.For(round, retryPause) // the loop ends with the round
-			continue
+		if time.Since(began) > maxRetryPause {
+			pause = retryPause
 		}
-		if a.Turn == nil && !a.Written {
+		if err != nil && round.Err() == nil {
+			_ = sleep.For(round, pause) // the loop ends with the round
+			pause = min(2*pause, maxRetryPause)
+		}
+		if a.isEmpty() {
 			continue
 		}
 		select {
 		case answers <- a:
 		case <-round.Done():
-			s.sendLeave(primary, q.Place)
+			w.service.sendLeave(primary, q.Place)
 		}
 		return
 	}
-}
-
-// waitOnce makes one call. When the round ends, it removes the place, which ends the call.
-func (s *Service) waitOnce(round context.Context, primary *clusterkit.Node, q waitQuestion) (waitAnswer, error) {
-	call, cancel := context.WithCancel(s.running)
-	defer cancel()
-	left := make(chan struct{})
-	stop := context.AfterFunc(round, func() {
-		defer close(left)
-		s.sendLeave(primary, q.Place)
-		_ = sleep.For(call, leaveTime) // it is cut short if the call has ended
-		cancel()
-	})
-	a, err := s.sendWait(call, primary, q)
-	if !stop() {
-		cancel()
-		<-left
-	}
-	return a, err
 }

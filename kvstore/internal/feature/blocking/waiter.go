@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
@@ -14,6 +15,15 @@ import (
 
 // timedOut is the reply of a command that has found nothing in its time.
 var timedOut = message.Reply{Kind: message.NilArray}
+
+// Client is the sender of a command.
+type Client struct {
+	route.Client
+	// Conn is its connection, which does not count towards the limit of its port during the wait.
+	Conn *connlimit.Conn
+	// History is that of the connection. [Service.Run] updates it.
+	History *History
+}
 
 // waiter is a command in progress, on its client's node.
 type waiter struct {
@@ -28,25 +38,35 @@ type waiter struct {
 
 	place   placeID
 	arrival arrival
+	// empty is what a pop knows about its keys. untried is set while it has made no take, see idle.go.
+	empty   emptyKeys
+	untried bool
 }
 
 // Run executes a command, and waits as it asks. The context ends when the client is gone; the command
 // then takes an element only if that is there at once. Errors are of package api. It waits through
 // failovers, and reports an unknown outcome only if the node stops, or a partition stays away for minutes.
-func (s *Service) Run(ctx context.Context, client route.Client, c *Command) (message.Reply, error) {
+func (s *Service) Run(ctx context.Context, client Client, c *Command) (message.Reply, error) {
 	if !s.requests.Enter() {
 		return message.Reply{}, ErrStopping
 	}
 	defer s.requests.Leave()
-	blocked := s.blocked.Add(1)
-	defer s.blocked.Add(-1)
-	if blocked > s.maxBlocked {
-		return message.Reply{}, errCrowded(s.maxBlocked)
+	limit := s.core.MaxWaiters()
+	endWait, hasRoom := s.core.Waiters.Begin(client.Conn, limit)
+	if !hasRoom {
+		return message.Reply{}, errCrowded(limit)
 	}
-	w, err := s.newWaiter(ctx, client, c)
+	defer endWait()
+	s.blocked.Add(1)
+	defer s.blocked.Add(-1)
+	w, err := s.newWaiter(ctx, client.Client, c)
 	if err != nil {
 		return message.Reply{}, err
 	}
+	keys := hashOf(c.keys)
+	repeatsEmptyPop := client.History.emptyKeys == keys && c.kind != valuetype.Stream
+	w.untried = repeatsEmptyPop && s.core.Cluster.Map().Protocol >= protocol.SharedCalls
+	client.History.emptyKeys = 0
 
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -68,13 +88,14 @@ func (s *Service) Run(ctx context.Context, client route.Client, c *Command) (mes
 	case s.waitsAllowed.Err() != nil:
 		return reply, ErrStopping
 	default:
+		client.History.emptyKeys = keys
 		return timedOut, nil
 	}
 }
 
-func errCrowded(limit int64) error {
+func errCrowded(limit int) error {
 	return api.Errorf(api.CodeTooLarge, "%d clients already wait on this node, which is the limit: use more nodes, or fewer workers", limit).
-		With("limit", strconv.FormatInt(limit, 10))
+		With("limit", strconv.Itoa(limit))
 }
 
 func (s *Service) newWaiter(ctx context.Context, client route.Client, c *Command) (*waiter, error) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/blocking"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -31,10 +32,19 @@ func (c *client) block(cmd *row, a args) (reply, error) {
 	}
 	c.publishState()
 
+	// The number of waiters has a limit of its own, so their buffers take no memory from other clients.
+	c.server.memory.Add(-input.ReadBuffer)
+	defer c.server.memory.Add(input.ReadBuffer)
+
 	ctx, cancel := context.WithCancel(c.caller.Context)
 	defer cancel()
 	done := make(chan answer, 1)
-	go c.runBlocking(ctx, waiting, route.Client{Database: c.caller.Database, Rights: c.caller.Rights}, done)
+	sender := blocking.Client{
+		Client:  route.Client{Database: c.caller.Database, Rights: c.caller.Rights},
+		Conn:    c.counted,
+		History: &c.conn.waits,
+	}
+	go c.runBlocking(ctx, waiting, sender, done)
 	result := c.awaitBlocking(done, cancel)
 
 	abandoned := ctx.Err() != nil && result.reply.Kind == message.NilArray
@@ -46,7 +56,7 @@ func (c *client) block(cmd *row, a args) (reply, error) {
 }
 
 // runBlocking sends the result of a command to done, and wakes the connection.
-func (c *client) runBlocking(ctx context.Context, waiting *blocking.Command, sender route.Client, done chan<- answer) {
+func (c *client) runBlocking(ctx context.Context, waiting *blocking.Command, sender blocking.Client, done chan<- answer) {
 	var result answer
 	defer func() {
 		if value := recover(); value != nil {

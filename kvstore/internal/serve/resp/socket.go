@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"errors"
 	"net"
 	"os"
@@ -8,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/blocking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/outbox"
 )
 
@@ -34,6 +36,8 @@ type socket struct {
 	stopping     atomic.Bool
 	// preempted counts the reads that an interrupt has ended before they began.
 	preempted int
+	// waits is for the next command that waits.
+	waits blocking.History
 
 	mu sync.Mutex
 	// bytes is the client's share of Server.memory.
@@ -105,12 +109,27 @@ func (s *socket) awaitInput() bool {
 	s.readDeadline = time.Time{}
 	err := s.raw.SetReadDeadline(now.Add(never))
 	if err == nil && !s.interrupted.Load() && !s.stopping.Load() {
-		_, err = s.backlog.fill(s.Conn)
+		err = s.readDuringWait()
 	}
 	if s.interrupted.Load() {
 		s.resume()
 	}
 	return err == nil || errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// readDuringWait adds one read to the backlog. Most clients send nothing while their command waits, so the
+// first read has a small buffer instead of a chunk.
+func (s *socket) readDuringWait() error {
+	if !s.backlog.empty() {
+		_, err := s.backlog.fill(s.Conn)
+		return err
+	}
+	first := make([]byte, 64)
+	n, err := s.Conn.Read(first)
+	if n > 0 {
+		s.backlog.readFrom(bytes.NewReader(first[:n]))
+	}
+	return err
 }
 
 // interrupt ends the current or the next read. Any goroutine may call it.
