@@ -147,6 +147,7 @@ func (c *client) take(q *queue, t take, send func() ([]string, error)) {
 // it stops.
 func (c *client) await(ctx context.Context, q *queue, t take, send func() (string, error)) {
 	t.limit = 1
+	t.waits = true
 	c.take(q, t, func() ([]string, error) {
 		name, err := send()
 		if replyCode(err) == "UNKNOWN" && c.staysConnected(ctx) {

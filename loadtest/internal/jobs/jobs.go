@@ -27,6 +27,8 @@ const (
 	Reordered check.Kind = "reordered"
 	// InDoubt is a blocking pop that reported an unknown outcome over an intact connection.
 	InDoubt check.Kind = "in doubt"
+	// Overlooked is a job that was in its queue throughout a blocking pop that answered nil.
+	Overlooked check.Kind = "overlooked"
 	// Refused is a command that the store does not know, or that it calls wrong.
 	Refused check.Kind = "refused"
 )

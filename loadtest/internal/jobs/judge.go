@@ -34,6 +34,11 @@ func (l *ledger) judge(r *Result) {
 		l.checkOrder(s, func(j *job) departure { return j.moved })
 		missing = append(missing, s.missing()...)
 	}
+	for _, pop := range l.emptyPops {
+		if j := l.overlookedBy(pop); j != nil {
+			l.found(Overlooked, "a blocking pop answered nil, although %s was queued before it began and after it ended", j)
+		}
+	}
 	slices.SortStableFunc(missing, func(a, b missingJob) int { return cmp.Compare(a.goneBy, b.goneBy) })
 	for _, m := range missing {
 		if l.excuse(m) {
@@ -46,6 +51,23 @@ func (l *ledger) judge(r *Result) {
 	r.Queued += l.queued
 	r.Deleted += l.deleted
 	r.Findings = append(r.Findings, l.findings...)
+}
+
+// overlookedBy returns a job that was certainly queued during all of a pop, or nil.
+func (l *ledger) overlookedBy(pop emptyPop) *job {
+	for _, s := range l.streams {
+		for _, j := range s.jobs {
+			left := j.taken
+			if pop.moves {
+				left = j.moved
+			}
+			wasQueued := j.push.outcome == executed && j.push.ended < pop.began
+			if wasQueued && left.happened() && left.began > pop.ended {
+				return j
+			}
+		}
+	}
+	return nil
 }
 
 // checkOrder reports the jobs that left before an earlier one. A push with an unknown outcome

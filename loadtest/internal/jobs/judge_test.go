@@ -107,6 +107,19 @@ func TestEachJobIsAccountedFor(t *testing.T) {
 		{name: "overtaken in one reply", want: []check.Kind{Reordered}, play: func(s script, a []string) {
 			s.pop(a[1], a[0], a[2])
 		}},
+		{name: "nil from a list that has a job", want: []check.Kind{Overlooked}, play: func(s script, a []string) {
+			s.pop(a[:2]...)
+			s.took(take{began: s.now(), waits: true}, nil)
+			s.rest(a[2])
+		}},
+		{name: "nil from a list that may have been empty for a moment", play: func(s script, a []string) {
+			waiting := take{began: s.now(), waits: true}
+			slow := take{began: s.now()}
+			later := s.push("a", 1, executed)
+			s.took(waiting, nil)
+			s.took(slow, a)
+			s.rest(later...)
+		}},
 		{name: "overlapping calls answer in any order", play: func(s script, a []string) {
 			slow := take{began: s.now()}
 			s.pop(a[1:]...)

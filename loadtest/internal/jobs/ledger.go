@@ -51,6 +51,7 @@ func (d departure) before(other departure) bool {
 type push struct {
 	jobs    []*job
 	outcome outcome
+	ended   tick
 	// seen is set if the store has returned one of the jobs.
 	seen bool
 }
@@ -64,8 +65,16 @@ type take struct {
 	key string
 	// moves is set if the jobs stay in the queue, in its second list.
 	moves bool
+	// waits is set for a blocking pop. It asks for all keys to which producers push.
+	waits bool
 	// deletes is set if the call deletes the queue, and remains if it is the last read.
 	deletes, remains bool
+}
+
+// emptyPop is a blocking pop that answered nil.
+type emptyPop struct {
+	take
+	ended tick
 }
 
 // stream is the jobs that one producer has pushed to one key, in that order.
@@ -86,6 +95,7 @@ type ledger struct {
 	streams []*stream
 	// doubts are the calls with an unknown outcome that may have removed jobs.
 	doubts                 []take
+	emptyPops              []emptyPop
 	taken, queued, deleted int
 	findings               []check.Finding
 }
@@ -139,6 +149,8 @@ func (l *ledger) streamOf(key string, producer int) *stream {
 func (l *ledger) endPush(p *push, o outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.clock++
+	p.ended = l.clock
 	p.outcome = o
 }
 
@@ -147,6 +159,9 @@ func (l *ledger) took(t take, names []string) {
 	ended := l.now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if t.waits && len(names) == 0 {
+		l.emptyPops = append(l.emptyPops, emptyPop{take: t, ended: ended})
+	}
 	for position, name := range names {
 		j := l.jobs[name]
 		if j == nil {
