@@ -2,7 +2,9 @@ package connlimit
 
 import (
 	"context"
+	"math/rand/v2"
 	"sync/atomic"
+	"time"
 )
 
 // maxWaiters limits the memory that waiters use.
@@ -33,6 +35,14 @@ func (w *Waiters) Begin(conn *Conn, limit int) (end func(), ok bool) {
 		}
 		w.count.Add(-1)
 	}, true
+}
+
+// Jitter returns a random pause for a waiter that must join its queue again. A failover makes all
+// waiters do that at the same moment, which would keep the node from renewing its lease. With these
+// pauses, about 5,000 join in a second. A node with ten waiters pauses for at most 2 ms.
+func (w *Waiters) Jitter() time.Duration {
+	const perWaiter = 200 * time.Microsecond
+	return rand.N(time.Duration(w.count.Load())*perWaiter + 1)
 }
 
 // Counted returns the counted connection of an HTTP request with this context. It returns nil without

@@ -8,8 +8,13 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"runtime"
 	"sync"
 )
+
+// framesAtOnce is how many frames a connection reads before it lets their handlers run. Otherwise a burst
+// of calls would put thousands of goroutines ahead of the node's other work.
+const framesAtOnce = 64
 
 // servedConn is the end of a connection that answers the calls.
 type servedConn struct {
@@ -42,7 +47,10 @@ func (c *servedConn) run() {
 	connected, disconnect := context.WithCancel(context.Background())
 	defer disconnect()
 	defer c.link.close()
-	for err == nil && c.handle(connected, f) == nil {
+	for frames := 1; err == nil && c.handle(connected, f) == nil; frames++ {
+		if frames%framesAtOnce == 0 {
+			runtime.Gosched()
+		}
 		f, err = c.link.receive()
 	}
 }

@@ -32,8 +32,11 @@ type Service struct {
 	lines *lines
 	// blocked counts the clients of this node that wait.
 	blocked     atomic.Int64
-	slots       slots
 	remoteLines remoteLines
+	sizeReads   sizeReads
+	// commandSlots are for pops and XREAD. Reads of sizes have their own, because a pop includes one.
+	commandSlots slots
+	readSlots    slots
 	// tickets is the number of the last ticket.
 	tickets atomic.Uint64
 	ids     requestIDs
@@ -54,7 +57,8 @@ var ErrStopping = api.Errorf(api.CodeUnavailable, "this node stops: wait on anot
 // New returns the service of a node. The caller closes it before the core.
 func New(c *core.Core) (*Service, error) {
 	s := &Service{core: c, lines: newLines()}
-	s.slots.byPartition = map[int]chan struct{}{}
+	s.sizeReads.running = map[string]*sizeRead{}
+	s.sizeReads.next = map[string]*sizeRead{}
 	s.remoteLines.latest = map[lineID]context.Context{}
 	s.running, s.stop = context.WithCancel(context.Background())
 	s.waitsAllowed, s.endWaits = context.WithCancel(s.running)

@@ -62,7 +62,7 @@ type waitQuestion struct {
 type waitAnswer struct {
 	// Turn is the key from which the waiter may pop now.
 	Turn []byte `json:"turn,omitempty"`
-	// Written is set if a stream has another version.
+	// Written is set if a stream may have another version.
 	Written bool `json:"written,omitempty"`
 	// Exists is set if a pop that is untried has a key that exists.
 	Exists bool `json:"exists,omitempty"`

@@ -53,7 +53,7 @@ func (w *waiter) takeFirst(waiting context.Context) (message.Reply, error) {
 
 // takeFromFirst calls take for each of the keys that exists, until it has an element or an error.
 func (w *waiter) takeFromFirst(keys [][]byte, take func(key []byte) (message.Reply, error)) (message.Reply, error) {
-	sizes, err := w.sizes(keys)
+	sizes, err := w.service.sizes(w.client.Database, keys)
 	if err != nil {
 		return message.Reply{}, err
 	}
@@ -72,7 +72,7 @@ func (w *waiter) takeFromFirst(keys [][]byte, take func(key []byte) (message.Rep
 // takeWithoutTurn takes an element if the waiters in the line leave one.
 func (w *waiter) takeWithoutTurn(waiting context.Context, key []byte) (message.Reply, error) {
 	return w.popOnce(key, func(key []byte, request message.Request) (message.Reply, error) {
-		release, err := w.service.takeSlot(key)
+		release, err := w.service.takeSlot(&w.service.commandSlots, key)
 		if err != nil {
 			return message.Reply{}, err
 		}
@@ -99,7 +99,7 @@ func (w *waiter) unlessOtherType(key []byte, err error) error {
 	if !w.command.moves {
 		return nil
 	}
-	source, errSource := w.sizes([][]byte{key})
+	source, errSource := w.service.sizes(w.client.Database, [][]byte{key})
 	if errSource != nil || !source[0].has(w.command.kind) {
 		return errSource
 	}

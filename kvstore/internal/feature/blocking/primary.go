@@ -36,7 +36,7 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Repl
 	}
 	hasTurn := s.lines.useTurn(q.Place)
 	defer s.lines.leave(q.Place)
-	sizes, err := s.sizes(ctx, request.Database, [][]byte{q.Key})
+	sizes, err := s.sizes(request.Database, [][]byte{q.Key})
 	if err != nil {
 		return message.Reply{}, err
 	}
@@ -78,12 +78,15 @@ func (s *Service) awaitTurn(ctx context.Context, q waitQuestion, onEmpty func())
 	for i, key := range q.Keys {
 		stored[i] = string(command.StoredKey(q.Database, key))
 	}
+	if len(stored) == 0 {
+		return waitAnswer{}, api.Errorf(api.CodeBadRequest, "keys: there are none")
+	}
 	if distinct := slices.Compact(slices.Sorted(slices.Values(stored))); len(distinct) != len(stored) {
 		return waitAnswer{}, api.Errorf(api.CodeBadRequest, "keys: one is repeated")
 	}
 	p, commits := s.lines.join(q.Place, q.Type, stored, q.Arrival)
 
-	sizes, err := s.sizes(ctx, q.Database, q.Keys)
+	sizes, err := s.sizes(q.Database, q.Keys)
 	if err != nil {
 		s.lines.leave(q.Place)
 		return waitAnswer{}, err
@@ -122,7 +125,7 @@ func (s *Service) awaitTurn(ctx context.Context, q waitQuestion, onEmpty func())
 	if s.waitsAllowed.Err() != nil {
 		return waitAnswer{}, ErrStopping
 	}
-	return waitAnswer{}, nil // the next call shows a reader what was written
+	return waitAnswer{Written: q.Type == valuetype.Stream}, nil
 }
 
 // needsTake reports whether a pop that has joined the lines of its keys untried must begin with a take after
@@ -143,25 +146,6 @@ func versionsOf(sizes []size) (versions []string) {
 		versions = append(versions, s.version)
 	}
 	return versions
-}
-
-// sizes reads the sizes of keys, each at an instant of its own.
-func (s *Service) sizes(ctx context.Context, database int, keys [][]byte) ([]size, error) {
-	caller := newCaller(ctx, database)
-	defer caller.Task.Close()
-	args := append(message.Args{[]byte(command.Sizes)}, keys...)
-	all, err := s.core.Router.Spread(caller, args, func(int) error { return nil })
-	if err != nil {
-		return nil, err
-	}
-	sizes := make([]size, len(keys))
-	for i, item := range all.Items {
-		if item.Kind == message.Array {
-			kind := valuetype.Type(item.Items[0].Int)
-			sizes[i] = size{exists: true, kind: kind, elements: int(item.Items[1].Int), version: string(item.Items[2].Bytes)}
-		}
-	}
-	return sizes, nil
 }
 
 // execute returns the reply to the last command of a request.

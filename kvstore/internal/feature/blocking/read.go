@@ -85,7 +85,7 @@ func (w *waiter) noteVersions() ([]size, error) {
 	if err := w.checkRights(); err != nil {
 		return nil, err
 	}
-	sizes, err := w.sizes(w.command.keys)
+	sizes, err := w.service.sizes(w.client.Database, w.command.keys)
 	w.versions = versionsOf(sizes)
 	return sizes, err
 }

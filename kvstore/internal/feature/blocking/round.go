@@ -29,6 +29,9 @@ func (w *waiter) await(ctx context.Context) (waitAnswer, bool) {
 			return a, true
 		}
 		w.arrival = moved
+		if ctx.Err() == nil {
+			_ = sleep.For(ctx, w.service.core.Waiters.Jitter()) // the loop ends with the context
+		}
 	}
 	return waitAnswer{}, false
 }
@@ -103,7 +106,7 @@ func addressOf(node *clusterkit.Node) string {
 	return node.IP
 }
 
-// keepPlace waits at one primary until the round ends. It gives up a turn that the round does not accept.
+// keepPlace waits at one primary until that has an answer, or the round ends.
 func (w *waiter) keepPlace(round context.Context, primary *clusterkit.Node, q waitQuestion, answers chan<- waitAnswer) {
 	keys := q.Keys
 	onEmpty := func() { w.empty.add(keys...) }
@@ -112,22 +115,35 @@ func (w *waiter) keepPlace(round context.Context, primary *clusterkit.Node, q wa
 		q.Untried = q.Untried && len(w.empty.missing(keys)) > 0
 		began := time.Now()
 		a, err := w.service.sendWait(round, primary, q, onEmpty)
+		if !a.isEmpty() {
+			w.passOn(round, primary, q.Place, a, answers)
+			return
+		}
+		if round.Err() != nil {
+			return
+		}
+
 		q.Arrival = again
-		if time.Since(began) > maxRetryPause {
+		lasted := time.Since(began)
+		if lasted > maxRetryPause {
 			pause = retryPause
 		}
-		if err != nil && round.Err() == nil {
-			_ = sleep.For(round, pause) // the loop ends with the round
+		jitter := w.service.core.Waiters.Jitter()
+		switch {
+		case err != nil:
+			_ = sleep.For(round, pause+jitter) // the loop ends with the round
 			pause = min(2*pause, maxRetryPause)
+		case lasted < maxRound: // a turn has lapsed, and the primary has removed all places of this node
+			_ = sleep.For(round, jitter)
 		}
-		if a.isEmpty() {
-			continue
-		}
-		select {
-		case answers <- a:
-		case <-round.Done():
-			w.service.sendLeave(primary, q.Place)
-		}
-		return
+	}
+}
+
+// passOn gives an answer to the round. It gives up a turn that the round does not accept.
+func (w *waiter) passOn(round context.Context, primary *clusterkit.Node, place placeID, a waitAnswer, answers chan<- waitAnswer) {
+	select {
+	case answers <- a:
+	case <-round.Done():
+		w.service.sendLeave(primary, place)
 	}
 }

@@ -14,7 +14,8 @@ const slotsPerPartition = 256
 var errNoSlot = api.Errorf(api.CodeUnavailable, "too many blocking commands wait for this partition, and this one was not executed: retry")
 
 // slots limits the requests of waiters. One XADD or one failover can wake thousands of them. Their
-// requests would then use up the memory that the primary has for the requests of all clients.
+// requests would then use up the memory that the primary has for the requests of all clients. The zero
+// value has all slots free.
 type slots struct {
 	mu sync.Mutex
 	// byPartition has a channel with one element for each request under way.
@@ -42,6 +43,9 @@ func (s *slots) take(partition int) (release func(), err error) {
 func (s *slots) of(partition int) chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.byPartition == nil {
+		s.byPartition = map[int]chan struct{}{}
+	}
 	if s.byPartition[partition] == nil {
 		s.byPartition[partition] = make(chan struct{}, slotsPerPartition)
 	}
@@ -49,29 +53,18 @@ func (s *slots) of(partition int) chan struct{} {
 }
 
 // takeSlot is like [slots.take] for the partition of a key.
-func (s *Service) takeSlot(key []byte) (release func(), err error) {
+func (s *Service) takeSlot(from *slots, key []byte) (release func(), err error) {
 	partition, err := s.core.Router.Partition(key)
 	if err != nil {
 		return nil, err
 	}
-	return s.slots.take(partition)
-}
-
-// sizes is like [Service.sizes], in a slot.
-func (w *waiter) sizes(keys [][]byte) ([]size, error) {
-	s := w.service
-	release, err := s.takeSlot(keys[0])
-	if err != nil {
-		return nil, err
-	}
-	defer release()
-	return s.sizes(s.running, w.client.Database, keys)
+	return from.take(partition)
 }
 
 // execute is like [Service.execute], in a slot. key is one of the request's keys.
 func (w *waiter) execute(key []byte, request message.Request) (message.Reply, error) {
 	s := w.service
-	release, err := s.takeSlot(key)
+	release, err := s.takeSlot(&s.commandSlots, key)
 	if err != nil {
 		return message.Reply{}, err
 	}

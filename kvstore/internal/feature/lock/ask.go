@@ -29,6 +29,9 @@ func (l *Locks) ask(ctx context.Context, q question) (answer, error) {
 	var a answer
 	err := l.withPrimary(ctx, string(q.Name), func(target *engine.Route) (err error) {
 		a, err = l.askOnce(ctx, target, q)
+		if err != nil && q.Wait > 0 && !isFinal(err) {
+			_ = sleep(ctx, l.core.Waiters.Jitter()) // the route notices the end of the context
+		}
 		q.Wait = 0 // the time of a route is for finding the primary
 		return err
 	})
