@@ -165,8 +165,8 @@ func (z SortedSet) CountBelow(score float64, orEqual bool) int {
 	return rank
 }
 
-// CountBefore returns the number of members that sort before one, or are equal to it too. As in Redis,
-// the result has a meaning only if all members have the same score.
+// CountBefore returns the number of members that sort before one, or are equal to it too. All members
+// must have the same score.
 func (z SortedSet) CountBefore(member []byte, orEqual bool) int {
 	if z.Len() == 0 {
 		return 0

@@ -10,37 +10,49 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// This file has the commands on ranges of sorted sets. Each turns its range into ranks, so it reads
-// only the elements that it returns or removes.
+// This file has the commands on ranges of sorted sets. Each turns its range into a [selection] of ranks,
+// so it reads only the elements that it returns or removes. lexrange.go has the exception.
 
 // Order says what the ends of a range are.
 type Order int
 
-// The orders. ByLex compares members, which must all have the same score.
+// The orders. ByLex compares the bytes of members.
 const (
 	ByRank Order = iota
 	ByScore
 	ByLex
 )
 
-// ranks returns the ranks of a range in a set, without the end. from may be above to.
-type ranks func(z collection.SortedSet) (from, to int)
+// selector returns the elements of a set that are in a range, and in a window of that range.
+type selector func(z collection.SortedSet, w window) selection
 
-func (o Order) parse(low, high []byte) (ranks, error) {
-	if o == ByRank {
-		r, err := parseIndexes(low, high)
-		return func(z collection.SortedSet) (from, to int) { return r.within(z.Len()) }, err
+func (o Order) parse(low, high []byte) (selector, error) {
+	switch o {
+	case ByRank:
+		return parseRankRange(low, high)
+	case ByScore:
+		return parseScoreRange(low, high)
+	default:
+		return parseLexRange(low, high)
 	}
-	parseEnd := parseScoreEnd
-	if o == ByLex {
-		parseEnd = parseLexEnd
-	}
-	from, err := parseEnd(low, Front)
+}
+
+// parseRankRange parses two ranks, which count from the start of the window.
+func parseRankRange(low, high []byte) (selector, error) {
+	r, err := parseIndexes(low, high)
+	return func(z collection.SortedSet, w window) selection {
+		from, to := r.within(z.Len())
+		return selectFrom(z, w.start, min(from, to), to)
+	}, err
+}
+
+func parseScoreRange(low, high []byte) (selector, error) {
+	from, err := parseScoreEnd(low, Front)
 	if err != nil {
 		return nil, err
 	}
-	to, err := parseEnd(high, Back)
-	return func(z collection.SortedSet) (int, int) { return from(z), to(z) }, err
+	to, err := parseScoreEnd(high, Back)
+	return func(z collection.SortedSet, w window) selection { return w.of(z, from(z), to(z)) }, err
 }
 
 // boundary returns the number of elements before an end of a range.
@@ -63,64 +75,47 @@ func parseScoreEnd(text []byte, end End) (boundary, error) {
 
 func beforeAll(collection.SortedSet) int { return 0 }
 
-func parseLexEnd(text []byte, end End) (boundary, error) {
-	exclusive := bytes.HasPrefix(text, []byte("("))
-	switch {
-	case string(arg.BeforeNUL(text)) == "-":
-		return beforeAll, nil
-	case string(arg.BeforeNUL(text)) == "+":
-		return collection.SortedSet.Len, nil
-	case exclusive, bytes.HasPrefix(text, []byte("[")):
-		return func(z collection.SortedSet) int { return z.CountBefore(text[1:], passesEqual(end, exclusive)) }, nil
-	default:
-		return nil, arg.Refuse("min or max not valid string range item")
-	}
-}
-
 // openRange opens key min max.
-func openRange(tx Tx, order Order, key, low, high []byte) (z collection.SortedSet, from, to int, err error) {
-	ranksIn, err := order.parse(low, high)
+func openRange(tx Tx, order Order, w window, key, low, high []byte) (selection, error) {
+	selectIn, err := order.parse(low, high)
 	if err != nil {
-		return z, 0, 0, err
+		return selection{}, err
 	}
-	z, err = openSortedSet(tx, key)
+	z, err := openSortedSet(tx, key)
 	if err != nil {
-		return z, 0, 0, err
+		return selection{}, err
 	}
-	from, to = ranksIn(z)
-	return z, min(from, to), to, nil
+	return selectIn(z, w), nil
 }
 
 // ZCount implements ZCOUNT and ZLEXCOUNT key min max.
 func ZCount(order Order) Command {
 	return func(tx Tx, a args) (reply, error) {
-		_, from, to, err := openRange(tx, order, a[1], a[2], a[3])
-		return message.Number(to - from), err
+		selected, err := openRange(tx, order, wholeRange, a[1], a[2], a[3])
+		return message.Number(selected.len()), err
 	}
 }
 
 // ZRemRange implements ZREMRANGEBYRANK, ZREMRANGEBYSCORE and ZREMRANGEBYLEX key min max.
 func ZRemRange(order Order) Command {
 	return func(tx Tx, a args) (reply, error) {
-		z, from, to, err := openRange(tx, order, a[1], a[2], a[3])
+		selected, err := openRange(tx, order, wholeRange, a[1], a[2], a[3])
 		if err != nil {
 			return reply{}, err
 		}
-		z.RemoveRanks(from, to)
-		tx.Save(a[1], z.Collection)
-		return message.Number(to - from), nil
+		selected.remove()
+		tx.Save(a[1], selected.set.Collection)
+		return message.Number(selected.len()), nil
 	}
 }
 
 // rangeQuery has the options of ZRANGE and its relatives.
 type rangeQuery struct {
 	order Order
-	start End
+	window
 	// fixed is set if the name of the command decides order and start, and stored if the result goes into a key.
 	fixed, stored bool
 	withScores    bool
-	// offset and count are those of LIMIT. A negative count stands for all elements.
-	offset, count int
 }
 
 func (q *rangeQuery) parseOptions(options args) (err error) {
@@ -157,53 +152,27 @@ func (q *rangeQuery) parseOptions(options args) (err error) {
 	}
 }
 
-// open opens key start stop [option ...], and returns the ranks of the result.
-func (q *rangeQuery) open(tx Tx, a args) (z collection.SortedSet, from, to int, err error) {
+// open opens key start stop [option ...].
+func (q *rangeQuery) open(tx Tx, a args) (selection, error) {
 	if err := q.parseOptions(a[3:]); err != nil {
-		return z, 0, 0, err
+		return selection{}, err
 	}
 	low, high := a[1], a[2]
 	if q.start == Back && q.order != ByRank {
 		low, high = high, low
 	}
-	z, from, to, err = openRange(tx, q.order, a[0], low, high)
-	switch {
-	case err != nil:
-		return z, 0, 0, err
-	case q.order != ByRank:
-		from, to = q.limit(from, to)
-		return z, from, to, nil
-	case q.start == Back:
-		return z, z.Len() - to, z.Len() - from, nil
-	default:
-		return z, from, to, nil
-	}
-}
-
-// limit returns the part of a range that LIMIT selects.
-func (q *rangeQuery) limit(from, to int) (first, end int) {
-	if q.offset < 0 || q.offset >= to-from {
-		return 0, 0
-	}
-	count := to - from - q.offset
-	if q.count >= 0 {
-		count = min(count, q.count)
-	}
-	if q.start == Back {
-		return to - q.offset - count, to - q.offset
-	}
-	return from + q.offset, from + q.offset + count
+	return openRange(tx, q.order, q.window, a[0], low, high)
 }
 
 func (q *rangeQuery) reply(tx Tx, a args) (reply, error) {
-	z, from, to, err := q.open(tx, a[1:])
+	selected, err := q.open(tx, a[1:])
 	if err != nil {
 		return reply{}, err
 	}
-	if err := checkItems(to-from, itemsPerElement(q.withScores)); err != nil {
+	if err := checkItems(selected.len(), itemsPerElement(q.withScores)); err != nil {
 		return reply{}, err
 	}
-	elements := slices.Collect(z.Range(from, to, q.start == Back))
+	elements := slices.Collect(selected.elements(q.start))
 	return scoredReply(elements, q.withScores), nil
 }
 
@@ -213,7 +182,7 @@ func ZRange(tx Tx, a args) (reply, error) { return new(rangeQuery).reply(tx, a) 
 // ZRangeBy implements the older forms of ZRANGE, whose names have the order and the direction.
 func ZRangeBy(order Order, start End) Command {
 	return func(tx Tx, a args) (reply, error) {
-		q := rangeQuery{order: order, start: start, fixed: true}
+		q := rangeQuery{order: order, window: window{start: start}, fixed: true}
 		return q.reply(tx, a)
 	}
 }
@@ -221,13 +190,13 @@ func ZRangeBy(order Order, start End) Command {
 // ZRangeStore implements ZRANGESTORE destination source start stop [option ...].
 func ZRangeStore(tx Tx, a args) (reply, error) {
 	q := rangeQuery{stored: true}
-	z, from, to, err := q.open(tx, a[2:])
+	selected, err := q.open(tx, a[2:])
 	if err != nil {
 		return reply{}, err
 	}
 	var elements []scored
 	var room room
-	for element := range z.Range(from, to, false) {
+	for element := range selected.elements(Front) {
 		if err := room.take(element.Member); err != nil {
 			return reply{}, err
 		}
