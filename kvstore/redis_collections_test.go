@@ -1,68 +1,12 @@
 package kvstore_test
 
 import (
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
-
-	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
-
-// Random commands on collections get the same replies from three nodes as from Redis, and leave the
-// same data. Each 3000 of -rounds make a pass over the families and their layouts.
-func TestCollectionsAgainstRedis(t *testing.T) {
-	short.Skip(t)
-	t.Parallel()
-	theirs := startRedis(t)
-	c := newComparison(t, startThree(t, onLoopback(t))[0].redisAddr, theirs)
-	// Redis then keeps hashes of any size in order, and ends a wait on time.
-	c.theirs[0].do(steps("CONFIG SET hash-max-listpack-entries 9999 hash-max-listpack-value 99999 " +
-		"zset-max-listpack-entries 9999 zset-max-listpack-value 99999 hz 500"))
-
-	t.Logf("to repeat: -seed %d -rounds %d", *fuzzSeed, *fuzzRounds)
-	episodes := uint64(0)
-	for pass := range max(1, *fuzzRounds/3000) {
-		for _, name := range slices.Sorted(maps.Keys(families)) {
-			for _, l := range layoutsOf(name, pass) {
-				// Each has its own numbers, because chance in Redis decides when an episode ends.
-				episodes++
-				a := &author{Rand: rand.New(rand.NewPCG(*fuzzSeed, episodes))}
-				c.playEpisode(newEpisode(a, families[name], l))
-				if c.failures >= 10 {
-					return
-				}
-			}
-		}
-	}
-	t.Logf("%d replies were equal, %d transactions were executed; intended differences: %v", c.replies, c.executed, c.excused)
-	if c.executed < 10 || c.timeouts > 1+*fuzzRounds/300 {
-		t.Errorf("too little was compared; %d scripts have timed out", c.timeouts)
-	}
-}
-
-// playEpisode plays commands alone, pipelined, in a transaction and in Lua, until the data differ.
-func (c *comparison) playEpisode(e *episode) {
-	c.dump = e.dump()
-	same := c.compare(e.setUp(), true)
-	for _, way := range e.Perm(4) {
-		if !same {
-			return
-		}
-		hello := steps("HELLO " + strconv.Itoa(2+e.IntN(2)))
-		switch way {
-		case 0, 1:
-			same = c.compare(append(hello, e.plain()...), way == 1)
-		case 2:
-			same = c.compare(append(hello, e.lua()...), true)
-		default:
-			before, script := e.transaction()
-			same = c.compare(append(hello, before...), true) && c.compare(script, true, before...)
-		}
-	}
-}
 
 // equivalentElements is the part of [equivalent] for the replies that have no order in Redis.
 func equivalentElements(x exchange) bool {
@@ -161,7 +105,7 @@ func TestCollectionsAnswerExactlyLikeRedis(t *testing.T) {
 	}
 
 	// Cluster clients route a command by its arity and the places of its keys.
-	for _, s := range steps(strings.Join(formsOnCollections(), ";")) {
+	for _, s := range steps(strings.Join(formsOfFamilies(), ";")) {
 		info := steps("COMMAND INFO " + s.name())
 		got, want := ours.do(info)[0].items[0].items, theirs.do(info)[0].items[0].items
 		movable := func(info []value) bool { return slices.Contains(info[2].texts(), "movablekeys") }

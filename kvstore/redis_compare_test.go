@@ -20,7 +20,8 @@ import (
 )
 
 // Random scripts get the same replies from three nodes as from Redis, and leave the same data. The
-// client uses one node, which forwards most commands.
+// client uses one node, which forwards most commands. It has both servers to itself, so it also sends the
+// commands about all keys and about the connection, which [TestCombinationsAgainstRedis] cannot.
 func TestAgainstRedis(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
@@ -56,6 +57,8 @@ type value struct {
 
 // plain returns a form that is the same in both versions of the protocol.
 func (v value) plain() string { return strings.ReplaceAll(v.raw, "_\r\n", "$-1\r\n") }
+
+func (v value) isError() bool { return v.raw[0] == '-' }
 
 func (v value) isNil() bool { return v.raw == "*-1\r\n" || v.plain() == "$-1\r\n" }
 
@@ -211,32 +214,16 @@ func (c *comparison) compare(script []step, pipelined bool, before ...step) bool
 		c.align()
 		return false
 	}
-	var queue []step
-	for i, s := range all {
-		x := exchange{step: s, ours: ours[i], theirs: theirs[i], script: slices.Concat(before, script), queued: theirs[i].text == "QUEUED"}
-		parts := []exchange{x}
-		switch {
-		case x.queued:
-			queue = append(queue, s)
-		case x.is("exec") && len(queue) > 0 && len(x.ours.items) == len(queue) && len(x.theirs.items) == len(queue):
-			c.executed, parts = c.executed+1, nil
-			for k, s := range queue {
-				parts = append(parts, exchange{s, x.ours.items[k], x.theirs.items[k], x.script, true})
-			}
-		case len(s.calls) > 0 && len(x.ours.items) == len(s.calls) && len(x.theirs.items) == len(s.calls):
-			parts = nil
-			for k, call := range s.calls {
-				parts = append(parts, exchange{call, x.ours.items[k], x.theirs.items[k], s.calls, false})
-			}
-		}
-		for _, x := range parts {
-			if equivalent(x) {
+	for i, x := range exchangesOf(all, ours, theirs) {
+		for _, part := range x {
+			part.script = slices.Concat(before, script)
+			if equivalent(part) {
 				if i < len(script) {
 					c.replies++
 				}
 				continue
 			}
-			effect := c.judge(x, pipelined)
+			effect := c.judge(part, pipelined)
 			if effect == undone && !slices.EqualFunc(previous, c.state, func(a, b value) bool { return a.raw == b.raw }) {
 				c.t.Errorf("a transaction that failed has changed the data:%s", describe(script))
 			}
@@ -245,8 +232,40 @@ func (c *comparison) compare(script []step, pipelined bool, before ...step) bool
 				return false
 			}
 		}
+		if all[i].name() == "exec" && len(ours[i].items) > 0 {
+			c.executed++
+		}
 	}
 	return true
+}
+
+// exchangesOf returns what to compare for each step. That is its reply, or the replies of the commands
+// that it has run as a transaction or a script.
+func exchangesOf(script []step, ours, theirs []value) (all [][]exchange) {
+	var queue []step
+	for i, s := range script {
+		x := exchange{step: s, ours: ours[i], theirs: theirs[i], queued: theirs[i].text == "QUEUED"}
+		switch {
+		case x.queued:
+			queue = append(queue, s)
+		case x.is("exec"):
+			x.calls = queue
+		}
+		all = append(all, x.parts())
+	}
+	return all
+}
+
+// parts returns an exchange for each of the calls, or else x itself.
+func (x exchange) parts() (parts []exchange) {
+	if len(x.calls) == 0 || len(x.ours.items) != len(x.calls) || len(x.theirs.items) != len(x.calls) {
+		return []exchange{x}
+	}
+	for i, call := range x.calls {
+		part := exchange{step: call, ours: x.ours.items[i], theirs: x.theirs.items[i], queued: x.is("exec")}
+		parts = append(parts, part.parts()...)
+	}
+	return parts
 }
 
 // timedOut reports whether the store was too slow, which happens on a busy machine.
@@ -256,11 +275,9 @@ func timedOut(v value) bool {
 
 // judge fails the test unless the replies differ in an intended way.
 func (c *comparison) judge(x exchange, pipelined bool) effect {
-	for i, d := range differences {
-		if d.excuses(x) {
-			c.excused[i]++
-			return d.effect
-		}
+	if i := excuseFor(x); i >= 0 {
+		c.excused[i]++
+		return differences[i].effect
 	}
 	c.failures++
 	c.t.Errorf("%.60q:\n store %.400q\n Redis %.400q\n pipelined: %t, in:%s", x.args, x.ours.raw, x.theirs.raw, pipelined, describe(x.script))
@@ -352,12 +369,12 @@ func TestAgainstRedisCoversAllCommands(t *testing.T) {
 		for _, s := range steps(strings.ReplaceAll(strings.Join(channelScripts, ";"), "|", ";")) {
 			used[s.name()] = true
 		}
-		for _, s := range steps(strings.Join(slices.Concat(formsOnKeys, otherRedisForms, formsOnCollections()), ";")) {
+		for _, s := range steps(strings.Join(slices.Concat(formsOnKeys, otherRedisForms, formsOfFamilies()), ";")) {
 			used[s.name()] = true
 		}
 		for _, info := range start(t).wire().do(steps("COMMAND"))[0].items {
 			if name := info.items[0].text; !used[name] {
-				t.Errorf("no form has the command %s: add one to formsOnKeys, or add the name to withoutForms if Redis 7.0 lacks it", name)
+				t.Errorf("no form has the command %s: add one to its family, or add the name to withoutForms if Redis 7.0 lacks it", name)
 			}
 		}
 	})

@@ -168,7 +168,10 @@ var differences = []difference{{
 	doc:     "**A HyperLogLog** has Redis's format and gives the same counts, but its bytes may differ: `PFCOUNT` caches nothing in it.",
 	example: "DEL {a}k;PFADD {a}k a;PFCOUNT {a}k;GET {a}k;DEL {a}k",
 	excuses: func(x exchange) bool {
-		return x.is("get") && strings.HasPrefix(x.ours.text, "HYLL") && strings.HasPrefix(x.theirs.text, "HYLL")
+		// For the sake of that cache, Redis counts PFCOUNT as a write in a script.
+		countsReadOnly := strings.Contains(x.theirs.text, "not allowed from read-only scripts") &&
+			slices.ContainsFunc(append([]step{x.step}, x.calls...), func(s step) bool { return s.name() == "pfcount" })
+		return countsReadOnly || x.is("get") && strings.HasPrefix(x.ours.text, "HYLL") && strings.HasPrefix(x.theirs.text, "HYLL")
 	},
 }, {
 	doc:     "**`WATCH` of a HyperLogLog** therefore ignores `PFCOUNT`.",
@@ -217,6 +220,11 @@ var differences = []difference{{
 	effect:  otherData,
 	excuses: func(x exchange) bool { return x.is("sort") && x.fails("UNSUPPORTED unknown command") },
 }}
+
+// excuseFor returns the index of the difference that an exchange shows, or -1.
+func excuseFor(x exchange) int {
+	return slices.IndexFunc(differences, func(d difference) bool { return d.excuses(x) })
+}
 
 func TestDocsListTheDifferencesFromRedis(t *testing.T) {
 	page, err := os.ReadFile("../docs/reference/redis.md")

@@ -1,6 +1,7 @@
 package kvstore_test
 
 import (
+	"crypto/sha1"
 	"fmt"
 	"maps"
 	"slices"
@@ -8,7 +9,7 @@ import (
 	"strings"
 )
 
-// This file generates the commands on collections that redis_collections_test.go sends to the store and to Redis.
+// This file has the forms of the commands on each type, and fills them in for keys of a given size.
 
 // family has the forms of the commands on one type.
 type family struct {
@@ -63,12 +64,15 @@ var families = map[string]family{
 			`ZINTERCARD numkeys key key,ZINTERCARD numkeys key key LIMIT count,ZSCAN key 0 COUNT 8000,ZSCAN key 0 MATCH glob COUNT 8000`,
 		blocking: `BZPOPMIN key key timeout,BZPOPMAX key timeout,BZMPOP timeout numkeys key key extreme COUNT count`,
 	},
-	// Lexical ranges have a meaning only while all scores are equal.
-	"lexical": {
+	// The next two are sorted sets whose scores keep the members in the order of their bytes. In other sets,
+	// a range of members has no meaning in Redis.
+	"equal scores": {
 		add: "ZADD", element: "0 member", others: "hash list string",
-		forms: `ZADD key 0 member 0 value,ZLEXCOUNT key lex lex,ZRANGEBYLEX key lex lex,ZREVRANGEBYLEX key lex lex LIMIT index index,` +
-			`ZRANGE key lex lex BYLEX REV,ZRANGE key lex lex BYLEX LIMIT index index,ZRANGE key lex lex BYLEX WITHSCORES,` +
-			`ZRANGESTORE key key lex lex BYLEX,ZREMRANGEBYLEX key lex lex`,
+		forms: `ZADD key 0 member 0 value,` + formsOnRangesOfMembers,
+	},
+	"rising scores": {
+		add: "ZADD", element: "rising member", others: "hash list string",
+		forms: `ZADD key rising member rising value,` + formsOnRangesOfMembers,
 	},
 	"stream": {
 		add: "XADD", element: "newid f member", others: "hash list set zset string",
@@ -87,28 +91,34 @@ var families = map[string]family{
 	},
 	"string": {
 		add: "APPEND", element: "member", others: "hash list set zset stream",
-		forms: `GET key,MGET key key,SET key value,SET key value option,SETNX key value,GETSET key value,GETDEL key,GETEX key PERSIST,MSETNX key value key value,` +
-			`APPEND key value,STRLEN key,GETRANGE key index index,SETRANGE key index value,GETBIT key offset,SETBIT key index bit,BITCOUNT key index index,` +
-			`INCR key,DECRBY key integer,INCRBYFLOAT key float,BITFIELD key GET field index,BITFIELD key SET field index 1`,
+		forms: `GET key,MGET key key key,GETDEL key,GETSET key value,SETNX key value,MSET key value key value,MSETNX key value key value,` +
+			`SET key value,SET key value,SET key value option,SET key value option option,SET key value expiry,SET key value option expiry option,SET key value expiry expiry,` +
+			`SETEX key seconds value,PSETEX key millis value,GETEX key,GETEX key expiry,GETEX key PERSIST,GETEX key option,GETEX key expiry expiry,GETEX key PERSIST expiry,` +
+			`STRLEN key,APPEND key value,GETRANGE key index index,SUBSTR key index index,SETRANGE key offset value,GETBIT key offset,SETBIT key offset bit,` +
+			`BITCOUNT key,BITCOUNT key index index,BITCOUNT key index index width,` +
+			`BITFIELD key GET field place SET field place integer,BITFIELD key OVERFLOW spill INCRBY field place integer SET field place integer,BITFIELD_RO key GET field place,BITFIELD_RO key SET u8 0 1,` +
+			`INCR key,DECR key,INCRBY key integer,DECRBY key integer,INCRBYFLOAT key float,SET key float;INCRBYFLOAT key float,SET key integer;INCRBY key integer`,
 	},
 }
 
-// formsOnAnyType are the commands that ignore the type of a key.
-var formsOnAnyType = strings.Split(`TYPE key,EXISTS key key,DEL key,RENAME key key,RENAMENX key key,COPY key key,COPY key key REPLACE,`+
-	`EXPIRE key seconds,PEXPIREAT key datems,EXPIREAT key 4000000000 when,PERSIST key,TTL key`, ",")
+const formsOnRangesOfMembers = `ZLEXCOUNT key lex lex,ZRANGEBYLEX key lex lex,ZREVRANGEBYLEX key lex lex LIMIT index index,` +
+	`ZRANGE key lex lex BYLEX REV,ZRANGE key lex lex BYLEX LIMIT index index,ZRANGE key lex lex BYLEX WITHSCORES,` +
+	`ZRANGESTORE key key lex lex BYLEX,ZRANGESTORE key key lex lex BYLEX REV LIMIT index index,ZREMRANGEBYLEX key lex lex`
 
-// formsOnDatabases take a key to another database and back.
-var formsOnDatabases = []string{
-	"MOVE {a}k 15;SELECT 15;MOVE {a}k 0;SELECT 0",
-	"COPY {a}k {d}k DB 15 REPLACE;SELECT 15;COPY {d}k {b}k DB 0 REPLACE;DEL {d}k;SELECT 0",
-}
+// formsOnAnyType are the commands that ignore the type of a key.
+var formsOnAnyType = formsIn(`TTL key,PTTL key,EXPIRETIME key,PEXPIRETIME key,PERSIST key,EXPIRE key seconds,PEXPIRE key millis,EXPIREAT key date,PEXPIREAT key datems,` +
+	`EXPIRE key seconds when,PEXPIRE key millis when when,EXPIREAT key date when when,PEXPIREAT key datems when,` +
+	`EXISTS key key key,TOUCH key key,TYPE key,DEL key,DEL key key,UNLINK key key,RENAME key key,RENAMENX key key,COPY key key,COPY key key REPLACE`)
+
+// formsOnDatabases name a database, which a script of Lua may not do.
+var formsOnDatabases = formsIn(`COPY key key DB db REPLACE,COPY key key DB db,MOVE key db`)
 
 func formsIn(text string) []string {
 	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' })
 }
 
-// formsOnCollections returns the forms of all families.
-func formsOnCollections() (forms []string) {
+// formsOfFamilies returns the forms of all families.
+func formsOfFamilies() (forms []string) {
 	for f := range maps.Values(families) {
 		forms = slices.Concat(forms, formsIn(f.forms), formsIn(f.blocking))
 	}
@@ -119,47 +129,32 @@ func formsOnCollections() (forms []string) {
 // without a width are integers.
 type layout struct{ elements, width int }
 
-// layouts are around the sizes at which a collection changes its shape. An episode varies the number a little.
-var layouts = []layout{
-	{3, 0},
-	{64, 0},    // the entries of a leaf
-	{9, 100},   // the bytes of a leaf
-	{2, 1990},  // the bytes of a head, for a hash and a sorted set
-	{2, 4090},  // and for the other types
-	{200, 0},   // two levels
-	{97, 300},  // the children of a node
-	{150, 500}, // three levels
-	{2048, 0},  // three levels of full leaves, and a removal that copies the rest
+// layouts are around the sizes at which a collection changes its shape. A program varies the number a
+// little. Large ones are rare, because they take most of the time.
+var layouts = []weighted[layout]{
+	{20, layout{0, 100}}, // no key at first
+	{35, layout{3, 0}},
+	{50, layout{64, 0}},   // the entries of a leaf
+	{55, layout{9, 100}},  // the bytes of a leaf
+	{12, layout{2, 1990}}, // the bytes of a head, for a hash and a sorted set
+	{12, layout{2, 4090}}, // and for the other types
+	{10, layout{200, 0}},  // two levels
+	{3, layout{97, 300}},  // the children of a node
+	{2, layout{150, 500}}, // three levels
+	{1, layout{2048, 0}},  // three levels of full leaves, and a removal that copies the rest
 }
 
-// layoutsOf returns the layouts of a family. The first pass is the only one by default, and leaves the
-// slowest layout to lists.
-func layoutsOf(family string, pass int) []layout {
-	switch {
-	case family == "string", family == "sketch":
-		return layouts[:2]
-	case pass == 0 && family != "list":
-		return layouts[:len(layouts)-1]
-	default:
-		return layouts
-	}
-}
-
-// episode writes scripts for a few keys, most of which have one type and size.
+// episode writes commands for a few keys, most of which have one type and size.
 type episode struct {
 	*author
 	family family
 	layout layout
-	keys   []string
+	// keys are two of the family, and one that begins with another type.
+	keys [3]string
+	// databases are the one of most commands, and another one.
+	databases [2]string
 	// lastID is the first part of the last ID for a stream.
 	lastID int
-}
-
-func newEpisode(a *author, f family, l layout) *episode {
-	l.elements = max(1, l.elements+a.IntN(5)-2)
-	e := &episode{author: a, family: f, layout: l, keys: []string{"{a}k", "{b}k", a.pick(tags) + "other"}}
-	a.words = e.word
-	return e
 }
 
 // member returns the element with a number.
@@ -199,6 +194,8 @@ func (e *episode) choices(placeholder string) (usual, odd []string) {
 	switch placeholder {
 	case "key":
 		return []string{e.keys[0], e.keys[0], e.keys[0], e.keys[0], e.keys[1], e.keys[1], e.keys[1], e.keys[2]}, nil
+	case "db":
+		return e.databases[:], placeholders["db"].odd
 	case "member":
 		return []string{e.member(e.near())}, []string{"", "\xff\x00\r\n", "-0", "007", strings.Repeat("x", 1100), strings.Repeat("y", 4200)}
 	case "position":
@@ -244,61 +241,44 @@ func (e *episode) fillKey(key string, f family, elements int) (script []step) {
 		last := &script[len(script)-1]
 		last.args = append(last.args, args...)
 	}
+	return withRisingScores(script)
+}
+
+// withRisingScores replaces each word "rising" with a score for the member after it. The score is the
+// first three bytes of the member, so a higher member never has a lower score.
+func withRisingScores(script []step) []step {
+	for _, s := range script {
+		for i := 1; i < len(s.args); i++ {
+			if s.args[i-1] == "rising" {
+				first := []byte(s.args[i] + "\x00\x00\x00")
+				s.args[i-1] = strconv.Itoa(int(first[0])<<16 | int(first[1])<<8 | int(first[2]))
+			}
+		}
+	}
 	return script
 }
 
 func (e *episode) otherFamily() family { return families[e.pick(strings.Fields(e.family.others))] }
 
-// setUp returns the commands that replace the keys.
-func (e *episode) setUp() []step {
-	e.oddity = 1 << 30
-	script := steps("SELECT 15;DEL {a}k {d}k;SELECT 0;DEL " + strings.Join(e.keys, " "))
-	script = append(script, e.fillKey(e.keys[2], e.otherFamily(), min(e.layout.elements, 70*e.IntN(2)))...)
-	script = append(script, e.fillKey(e.keys[1], e.family, min(e.near(), 200))...)
-	return append(script, e.fillKey(e.keys[0], e.family, e.layout.elements)...)
-}
-
-// dump returns the commands that read the keys, whatever their types are.
-func (e *episode) dump() []step {
-	script := steps("2:SELECT 0")
-	for _, key := range e.keys {
-		const reads = "2:PEXPIRETIME key;2:GET key;2:HGETALL key;2:LRANGE key 0 -1;2:SMEMBERS key;2:ZRANGE key 0 -1 WITHSCORES;" +
-			"2:XINFO STREAM key FULL COUNT 0;2:PFCOUNT key key"
-		script = append(script, steps(strings.ReplaceAll(reads, "key", key))...)
-	}
-	return script
-}
-
-// mixed returns the commands of n forms: most of the family, and some for any or another type.
-func (e *episode) mixed(n, conn int, more ...string) (script []step) {
+// mixed returns the commands of n forms. Most are of the family, and some for any or another type. A
+// script of Lua gets only those that it may call.
+func (e *episode) mixed(n int, forLua bool) (script []step) {
 	for range n {
-		forms := slices.Concat(formsIn(e.family.forms), more)
-		switch e.IntN(2 * e.oddity) {
-		case 0:
+		forms := formsIn(e.family.forms)
+		if !forLua {
+			forms = append(forms, formsIn(e.family.blocking)...)
+		}
+		switch draw := e.IntN(20); {
+		case draw == 0:
 			forms = formsIn(e.otherFamily().forms)
-		case 1:
+		case draw == 1 && !forLua:
+			forms = formsOnDatabases
+		case draw <= 3:
 			forms = formsOnAnyType
 		}
-		script = append(script, e.commands(1, conn, forms)...)
+		script = append(script, e.commands(1, 0, forms)...)
 	}
-	return script
-}
-
-func (e *episode) plain() []step {
-	e.oddity = 5
-	script := e.mixed(10, 0, formsIn(e.family.blocking)...)
-	if e.IntN(4) == 0 {
-		script = append(script, steps(e.pick(formsOnDatabases))...)
-	}
-	return script
-}
-
-// transaction is like [author.transaction]. Another connection may write to the watched keys.
-func (e *episode) transaction() (before, script []step) {
-	e.oddity = 12
-	before = append(steps("WATCH "+e.pick(e.keys)+" "+e.pick(e.keys)), e.mixed(e.IntN(2), 1)...)
-	script = append(steps("MULTI"), e.mixed(1+e.IntN(4), 0, formsIn(e.family.blocking)...)...)
-	return before, append(script, steps("EXEC")...)
+	return withRisingScores(script)
 }
 
 // callEach is a script that runs commands, and shows what Lua gets from each. Its arguments are a
@@ -327,15 +307,25 @@ while at <= #ARGV do
 end
 return replies`
 
-// lua returns a script of Lua that runs commands. It does not always declare all its keys.
-func (e *episode) lua() []step {
-	e.oddity = 6
-	keys := e.keys[:min(len(e.keys), 1+e.IntN(6))]
-	s := step{args: slices.Concat([]string{"EVAL", callEach, strconv.Itoa(len(keys))}, keys), calls: e.mixed(8, 0)}
+// callEachOrFail is like callEach, but ends at the first command that fails.
+var callEachOrFail = strings.Replace(callEach, "redis.pcall", "redis.call", 1)
+
+// lua returns a script of Lua that runs commands. It declares all its keys, some, or none.
+func (e *episode) lua(byDigest bool) step {
+	s := step{args: []string{"EVAL", e.pick([]string{callEach, callEach, callEachOrFail})}, calls: e.mixed(1+e.IntN(5), true)}
+	if byDigest {
+		s.args = []string{"EVALSHA", fmt.Sprintf("%x", sha1.Sum([]byte(s.args[1])))}
+	}
+	if e.IntN(20) == 0 {
+		s.args[0] += "_RO"
+	}
+	declared := e.keys[:min(len(e.keys), e.IntN(6))]
+	s.args = append(s.args, strconv.Itoa(len(declared)))
+	s.args = append(s.args, declared...)
 	s.args = append(s.args, e.pick([]string{"2", "3"}))
 	for _, call := range s.calls {
 		s.args = append(s.args, strconv.Itoa(len(call.args)))
 		s.args = append(s.args, call.args...)
 	}
-	return []step{s}
+	return s
 }

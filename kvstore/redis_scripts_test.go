@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// This file generates the commands that redis_compare_test.go sends to the store and to Redis.
+// This file has the author of random commands, and the scripts that redis_compare_test.go sends to the
+// store and to Redis.
 
 // A key is a tag and a name. The tags are in four partitions, so at least two are on other nodes.
 var (
@@ -82,16 +83,7 @@ var placeholders = map[string]struct{ usual, odd []string }{
 
 // A form is a command with placeholders in lower case. A semicolon separates commands.
 var (
-	formsOnKeys = strings.Split(`GET key,MGET key key key,GETDEL key,GETSET key value,SETNX key value,MSET key value key value,MSETNX key value key value,`+
-		`SET key value,SET key value,SET key value option,SET key value option option,SET key value expiry,SET key value option expiry option,SET key value expiry expiry,`+
-		`SETEX key seconds value,PSETEX key millis value,GETEX key,GETEX key expiry,GETEX key PERSIST,GETEX key option,GETEX key expiry expiry,GETEX key PERSIST expiry,`+
-		`STRLEN key,APPEND key value,GETRANGE key index index,SUBSTR key index index,SETRANGE key offset value,GETBIT key offset,SETBIT key offset bit,`+
-		`BITCOUNT key,BITCOUNT key index index,BITCOUNT key index index width,`+
-		`BITFIELD key GET field place SET field place integer,BITFIELD key OVERFLOW spill INCRBY field place integer SET field place integer,BITFIELD_RO key GET field place,BITFIELD_RO key SET u8 0 1,`+
-		`INCR key,DECR key,INCRBY key integer,DECRBY key integer,INCRBYFLOAT key float,SET key float;INCRBYFLOAT key float,SET key integer;INCRBY key integer,`+
-		`TTL key,PTTL key,EXPIRETIME key,PEXPIRETIME key,PERSIST key,EXPIRE key seconds,PEXPIRE key millis,EXPIREAT key date,PEXPIREAT key datems,`+
-		`EXPIRE key seconds when,PEXPIRE key millis when when,EXPIREAT key date when when,PEXPIREAT key datems when,`+
-		`EXISTS key key key,TOUCH key key,TYPE key,DEL key,DEL key key,UNLINK key key,RENAME key key,RENAMENX key key,COPY key key,COPY key key REPLACE,COPY key key DB db REPLACE,COPY key key DB db,MOVE key db,SELECT db`, ",")
+	formsOnKeys = slices.Concat(formsIn(families["string"].forms), formsOnAnyType, formsOnDatabases, []string{"SELECT db"})
 	// Redis counts an expired key until a command has touched it, so EXISTS precedes DBSIZE.
 	otherRedisForms = strings.Split(`KEYS pattern,KEYS pattern,SCAN 0 COUNT 1000 MATCH pattern,SCAN 0 COUNT 1000 TYPE type,SCAN cursor COUNT 1000,SCAN 0 COUNT index,SCAN 0 word word,`+
 		`EXISTS all;DBSIZE,RANDOMKEY,FLUSHALL flush,FLUSHDB,WATCH key,UNWATCH,MULTI;MULTI;DISCARD,DISCARD,EXEC,`+
