@@ -1,7 +1,7 @@
 package mutation
 
 // OrdinaryEvents are faults in the code around the protocols, which the simulator does not run.
-// The campaigns on virtual time must find them. Release 0.2.0 had the first six.
+// The campaigns on virtual time must find them. Release 0.2.0 had the first six, and 0.3.0 the last.
 var OrdinaryEvents = []Rule{
 	{
 		Name: "any-node-answers", Broken: "a node does not check which node answers at an address",
@@ -103,4 +103,14 @@ var OrdinaryEvents = []Rule{
 			"		_ = w.resolve\n",
 		}},
 	},
+	{
+		Name: "script-in-database-0", Broken: "a script keeps the pages of its collections in database 0",
+		Edits: []Edit{
+			{commandScript, "		space:  s.outer.space,\n", ""},
+			{commandScript, "s.outer.put(s.outer.storedEntry(e.Key),", "s.outer.put(s.outer.entry(s.outer.space, e.Key[1:]),"},
+			{commandScript, "s.outer.delete(s.outer.storedEntry(e.Key))", "s.outer.Delete(e.Key[1:])"},
+		},
+	},
 }
+
+const commandScript = "kvstore/internal/core/command/script.go"

@@ -55,14 +55,18 @@ func (f *fleet) dialRedis(ctx context.Context, network, address string) (net.Con
 
 // newRedis returns a Redis client of one node, which sends each command once.
 func (f *fleet) newRedis(id string) *redis.Client {
-	return f.cluster.RedisWith(redis.Options{
-		Addr:          kvtest.RedisAddr(id),
+	return f.cluster.RedisWith(f.redisOptions(kvtest.RedisAddr(id)))
+}
+
+func (f *fleet) redisOptions(addr string) redis.Options {
+	return redis.Options{
+		Addr:          addr,
 		Password:      f.login.Token,
 		Dialer:        f.dialRedis,
 		DialerRetries: 1,
 		MaxRetries:    -1,
 		ReadTimeout:   requestWithin,
-	})
+	}
 }
 
 // httpClient sends JSON to the HTTP API.
@@ -108,12 +112,13 @@ func (c *httpClient) call(ctx context.Context, id, method, path string, question
 	return json.NewDecoder(resp.Body).Decode(answer)
 }
 
-// createUser creates the user of all clients, and waits until every node knows it.
-func (f *fleet) createUser(t *testing.T) identity.Login {
+// createUser creates a user that may read and write, and waits until every node knows it.
+func (f *fleet) createUser(t *testing.T, u api.User) identity.Login {
 	t.Helper()
 	var created struct{ Token string }
 	owner := f.newHTTP(t, identity.Login{JoinToken: joinToken})
-	err := owner.call(t.Context(), f.members[0], http.MethodPut, api.PathUsers+"campaign", api.User{Name: "campaign", Role: api.RoleReadWrite}, &created)
+	u.Role = api.RoleReadWrite
+	err := owner.call(t.Context(), f.members[0], http.MethodPut, api.PathUsers+u.Name, u, &created)
 	if err != nil {
 		t.Fatalf("create a user: %v", err)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
@@ -74,7 +75,7 @@ func newFleet(t *testing.T, s shape, story *story) *fleet {
 	}
 	f.restoreLinksAndDisks()
 	if s.secure {
-		f.login = f.createUser(t)
+		f.login = f.createUser(t, api.User{Name: "campaign"})
 	}
 	return f
 }

@@ -20,6 +20,7 @@ func (c *campaign) startWorkloads() {
 	startTransfers(c)
 	startBackups(c)
 	startQueues(c)
+	startCombinations(c)
 	c.recorded.start()
 	// This runs before the clients are closed, also after a failure.
 	c.t.Cleanup(c.workers.Wait)
