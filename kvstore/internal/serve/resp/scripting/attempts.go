@@ -75,6 +75,9 @@ func (s *Store) execute(caller *route.Caller, r message.Request, send func(messa
 	return answer.Replies, answer.Err
 }
 
+var errNoTime = api.Errorf(api.CodeUnavailable,
+	"the script was not executed, because no time was left to run it again with the keys that it has not declared: retry, or pass them in KEYS")
+
 // try makes some attempts. final is false if the last one has still lacked keys, and time is left.
 func (a *attempts) try(count int) (answer route.Answer, final bool) {
 	for range count {
@@ -90,7 +93,7 @@ func (a *attempts) try(count int) (answer route.Answer, final bool) {
 		a.caller.Elsewhere = route.Forward // a cluster client would return to the primary of the declared keys
 		a.caller.Timeout = time.Until(a.deadline)
 		if a.caller.Timeout <= 0 {
-			return answer, true
+			return route.Answer{Err: errNoTime}, true
 		}
 	}
 	return answer, false
