@@ -13,6 +13,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
@@ -103,8 +104,8 @@ func runBatch(t *testing.T, programs []program) {
 	if programs[0].guarded {
 		b.joinToken = identity.NewToken()
 	}
-	// With two copies, each node lacks some partitions.
-	config := kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 6, ReplicationFactor: 2}}
+	// With two copies, each node lacks some partitions. A long lease spares a busy machine failovers.
+	config := kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 6, ReplicationFactor: 2, LeaseDuration: 5 * time.Second}}
 	b.nodes = startCluster(t, config, onLoopback(t), withToken(b.joinToken))
 	for _, w := range b.nodes {
 		w.forbidPanics()

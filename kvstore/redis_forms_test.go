@@ -171,7 +171,8 @@ func (e *episode) word(placeholder string) []string {
 	switch {
 	case placeholder == "members":
 		var members []string
-		for first := e.near(); len(members) == 0 || e.IntN(30) > 0; {
+		usual := min(30, 2+3000/(1+e.layout.width)) // enough to fill some pages
+		for first := e.near(); len(members) == 0 || e.IntN(usual) > 0; {
 			members = append(members, e.member(first+len(members)))
 		}
 		return members

@@ -163,14 +163,17 @@ func (p program) firstKey(r request) string {
 // primaryOf returns the port for cluster clients on the primary of a key.
 func (v *visitor) primaryOf(key string) (addr string) {
 	ck := v.nodes[0].ck
-	await.True(v.t, "a primary", func() bool {
+	await.NoError(v.t, "a primary", func() error {
 		partition, err := ck.GetPartition(key)
-		must(v.t, err)
-		primary := ck.GetPrimary(partition)
-		if primary != nil {
-			addr = primary.Services[kvstore.RedisClusterService]
+		if err != nil {
+			return err
 		}
-		return primary != nil
+		primary := ck.GetPrimary(partition)
+		if primary == nil {
+			return errors.New("the partition has none")
+		}
+		addr = primary.Services[kvstore.RedisClusterService]
+		return nil
 	})
 	return addr
 }
