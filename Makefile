@@ -110,7 +110,7 @@ check: ## run everything that must pass before a commit: format, tidy, vet, lint
 
 # Longer searches for faults.
 
-.PHONY: sim campaigns documented planted convict convict-virtual faults faults-long soak fuzz redis-suites
+.PHONY: sim campaigns combinations documented planted convict convict-virtual faults faults-long soak fuzz redis-suites
 SEEDS ?= 100000
 sim: ## run many random schedules of the control plane, replication and transactions (SEEDS=100000 SEED=1)
 	$(SUITE) sim $(MEASURE) -seeds $(SEEDS) -seed $(SEED)
@@ -118,6 +118,10 @@ sim: ## run many random schedules of the control plane, replication and transact
 CAMPAIGNS ?= 5000
 campaigns: ## run seeded campaigns of faults on virtual time (about a second each, CAMPAIGNS=5000 SEED=1)
 	$(GO) test ./loadtest/internal/virtual -vet=off -count 1 -timeout 0 -seeds $(CAMPAIGNS) -seed $(SEED) $(ARGS)
+
+PROGRAMS ?= 100000
+combinations: ## compare random programs with Redis 7.0, and restore their backups (PROGRAMS=100000 SEED=1; needs redis-server)
+	$(SUITE) combinations $(MEASURE) -programs $(PROGRAMS) -seed $(SEED)
 
 SETS ?= 10
 documented: ## test the store from the documentation with every fault, SETS=10 times (fifteen minutes)

@@ -42,6 +42,8 @@ const (
 // a time to live, the rights of the user, and the version of the protocol. Three nodes and Redis must give
 // the same replies, and end with the same data. After a batch of programs, kvctl makes a backup, which must
 // restore these data in another cluster.
+//
+//suite:combinations
 func TestCombinationsAgainstRedis(t *testing.T) {
 	t.Parallel()
 	count := *programCount

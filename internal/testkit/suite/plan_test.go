@@ -100,13 +100,13 @@ func TestTheMakefileRunsEverySuite(t *testing.T) {
 	}
 	targets := targetsBySuite(t)
 	for suite, test := range inSource {
-		if targets[suite] == "" {
+		if len(targets[suite]) == 0 {
 			t.Errorf("%s is in the suite %s, which the Makefile does not run", test, suite)
 		}
 	}
-	for suite, target := range targets {
+	for suite, names := range targets {
 		if inSource[suite] == "" {
-			t.Errorf("make %s runs the suite %s, which has no tests", target, suite)
+			t.Errorf("make %s runs the suite %s, which has no tests", names[0], suite)
 		}
 	}
 }
@@ -118,8 +118,13 @@ func TestCIRunsTheSuitesThatMarksChoose(t *testing.T) {
 	}
 	targets := targetsBySuite(t)
 	for _, suite := range []string{shortSuite, longSuite, heavySuite, repeatsSuite, "compat"} {
-		if !slices.Contains(stages, targets[suite]) {
-			t.Errorf(".ci/run has no stage for the suite %s (make %s)", suite, targets[suite])
+		if len(targets[suite]) == 0 {
+			t.Errorf("the Makefile has no target for the suite %s", suite)
+		}
+		for _, target := range targets[suite] {
+			if !slices.Contains(stages, target) {
+				t.Errorf(".ci/run has no stage for the suite %s (make %s)", suite, target)
+			}
 		}
 	}
 }
@@ -130,19 +135,19 @@ func TestTheMakefileNamesNoTest(t *testing.T) {
 	}
 }
 
-// targetsBySuite returns the target of the Makefile that runs each suite.
-func targetsBySuite(t *testing.T) map[string]string {
+// targetsBySuite returns the targets of the Makefile that run each suite.
+func targetsBySuite(t *testing.T) map[string][]string {
 	t.Helper()
 	rule := regexp.MustCompile(`^([a-z-]+):`)
 	call := regexp.MustCompile(`\$\(SUITE\) ([a-z-]+)`)
-	targets := map[string]string{}
+	targets := map[string][]string{}
 	var target string
 	for line := range strings.Lines(read(t, "Makefile")) {
 		if found := rule.FindStringSubmatch(line); found != nil {
 			target = found[1]
 		}
 		if found := call.FindStringSubmatch(line); found != nil {
-			targets[found[1]] = target
+			targets[found[1]] = append(targets[found[1]], target)
 		}
 	}
 	return targets
