@@ -55,8 +55,7 @@ func (d *doorbell) wait() error {
 	}
 	return d.poller.Read(func(uintptr) (hasRung bool) {
 		var events [1]unix.EpollEvent
-		n, _ := unix.EpollWait(d.epoll, events[:], 0) // with valid arguments, it cannot fail without a wait
-		return n > 0
+		return len(readyEvents(d.epoll, events[:])) > 0
 	})
 }
 

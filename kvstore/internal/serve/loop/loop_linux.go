@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"sync"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -24,7 +25,7 @@ const (
 // Invariants:
 //   - conns has a connection from take until its task has ended. Its descriptor stays open that long,
 //     so an event never reaches another connection with the same number.
-//   - The loop blocks in epoll only while asleep is set. It sets that only if no task is ready.
+//   - The loop waits for events only while asleep is set. It sets that only if no task is ready.
 type loop struct {
 	tasks *task.Group
 	epoll int
@@ -106,7 +107,8 @@ func (l *loop) wake() {
 		l.asleep = false
 		var one [8]byte
 		binary.NativeEndian.PutUint64(one[:], 1)
-		_, _ = unix.Write(l.alarm, one[:]) // the counter is never read, and cannot overflow in practice
+		// The counter is never read, and cannot overflow in practice. So the write neither fails nor blocks.
+		_, _, _ = unix.RawSyscall(unix.SYS_WRITE, uintptr(l.alarm), uintptr(unsafe.Pointer(&one)), uintptr(len(one)))
 	}
 }
 
@@ -147,7 +149,7 @@ func (l *loop) run() {
 // round has handed work to other goroutines.
 func (l *loop) poll(buffer []unix.EpollEvent, flushed bool) (events []unix.EpollEvent, ended bool) {
 	if flushed {
-		events = l.wait(buffer, 0)
+		events = readyEvents(l.epoll, buffer)
 		if len(events) > 0 {
 			return events, false
 		}
@@ -155,34 +157,40 @@ func (l *loop) poll(buffer []unix.EpollEvent, flushed bool) (events []unix.Epoll
 			runtime.Gosched() // the goroutine that commits may need this processor
 		}
 	}
-	timeout, ended := l.sleep()
+	asleep, ended := l.sleep()
 	if ended {
 		return nil, true
 	}
-	if timeout == 0 {
-		return l.wait(buffer, 0), false
+	if !asleep {
+		return readyEvents(l.epoll, buffer), false
 	}
-	return l.awaitEvents(buffer), false
-}
 
-// awaitEvents sleeps until there are events. A busy loop blocks in epoll, which wakes it soonest.
-func (l *loop) awaitEvents(buffer []unix.EpollEvent) []unix.EpollEvent {
 	began := time.Now()
-	if l.shortSleeps < busyAfter {
-		_ = l.doorbell.wait() // after an error, epoll waits instead
-	}
-	events := l.wait(buffer, -1)
+	events = l.awaitEvents(buffer)
 	l.shortSleeps = min(l.shortSleeps+1, busyAfter)
 	if time.Since(began) >= shortSleep {
 		l.shortSleeps = 0
 	}
-	return events
+	return events, false
 }
 
-// wait asks epoll for events. The timeout is 0 for no wait, or -1 for no limit.
-func (l *loop) wait(buffer []unix.EpollEvent, timeout int) []unix.EpollEvent {
-	n, _ := unix.EpollWait(l.epoll, buffer, timeout) // with valid arguments, it can only be interrupted
+// awaitEvents sleeps until there are events. A busy loop blocks in epoll, which wakes it soonest.
+func (l *loop) awaitEvents(buffer []unix.EpollEvent) []unix.EpollEvent {
+	if l.shortSleeps < busyAfter && l.doorbell.wait() == nil {
+		return readyEvents(l.epoll, buffer)
+	}
+	n, _ := unix.EpollWait(l.epoll, buffer, -1) // with valid arguments, it can only be interrupted
 	return buffer[:max(0, n)]
+}
+
+// readyEvents returns the events that an epoll has now. It cannot block, so it does not tell the runtime
+// of its system call. That would wake the runtime's monitor, see [doorbell].
+func readyEvents(epoll int, buffer []unix.EpollEvent) []unix.EpollEvent {
+	n, _, errno := unix.RawSyscall6(unix.SYS_EPOLL_PWAIT, uintptr(epoll), uintptr(unsafe.Pointer(&buffer[0])), uintptr(len(buffer)), 0, 0, 0)
+	if errno != 0 { // with valid arguments, it can only be interrupted
+		return nil
+	}
+	return buffer[:n]
 }
 
 // note records that the loop is awake, and passes events to their connections. It appends those to woken.
@@ -199,15 +207,12 @@ func (l *loop) note(events []unix.EpollEvent, woken []*conn) []*conn {
 	return woken
 }
 
-// sleep returns the timeout for epoll, and whether the loop has ended.
-func (l *loop) sleep() (timeout int, ended bool) {
+// sleep reports whether the loop may sleep, and whether it has ended.
+func (l *loop) sleep() (asleep, ended bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	live, ready := l.tasks.Len()
 	ended = l.stopping && live == 0
 	l.asleep = ready == 0 && !ended
-	if l.asleep {
-		return -1, false
-	}
-	return 0, ended
+	return l.asleep, ended
 }
