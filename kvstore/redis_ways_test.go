@@ -139,12 +139,6 @@ func (v *visitor) sendRedis(p program, r round) (replies [][]value) {
 		replies = append(replies, v.session(r.user, addr).send(r.protocol, rest[:n]...)...)
 		rest = rest[n:]
 	}
-	// A command whose options are too odd to show its keys belongs to slot 0, where it gets its error.
-	for i, request := range r.requests {
-		if addr, moved := strings.CutPrefix(replies[i][0].raw, "-MOVED 0 "); moved {
-			replies[i] = v.session(r.user, strings.TrimSpace(addr)).send(r.protocol, request)[0]
-		}
-	}
 	return replies
 }
 

@@ -80,8 +80,8 @@ func (ex *exporter) run(ctx context.Context, file string) error {
 	}
 	ex.report.say(countOf(ex.keys, "key") + " exported")
 	if ex.notes > 0 {
-		return fmt.Errorf("%w (warnings: %d): the export in %q lacks them, and has all other data: "+
-			"delete the damaged keys or write them again", bulk.ErrDamagedKeys, ex.notes, file)
+		return fmt.Errorf("%w (warnings: %d): the export in %q lacks them, and has all other data: %s",
+			bulk.ErrDamagedKeys, ex.notes, file, bulk.DamageAdvice)
 	}
 	return nil
 }

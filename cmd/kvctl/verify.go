@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -66,12 +67,23 @@ those that lack pages.`,
 					args = append(args, p.ID)
 				}
 			}
+			k.warnOfOldPrimaries(cmd.Context(), c)
 			v := verifier{k: k, client: c, down: map[string]bool{}, outages: map[string]error{}}
 			return v.verifyAll(cmd.Context(), k.stdout, args)
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "verify all partitions, one after the other")
 	return cmd
+}
+
+// warnOfOldPrimaries warns if the cluster has collections, and nodes that do not check them.
+func (k *kvctl) warnOfOldPrimaries(ctx context.Context, c *client.Client) {
+	ctx, cancel := context.WithTimeout(ctx, adminAttempt)
+	defer cancel()
+	if status, err := c.Status(ctx); err == nil && status.Protocol == protocol.Collections {
+		k.environment().Warn("a primary of release 0.3.0 does not check its collections, so they may be damaged although its copies are ok: " +
+			"verify again when all nodes are upgraded, or make a backup, which names damaged keys")
+	}
 }
 
 // errNodeDown ends a request that may be waiting for a node that hangs.
@@ -171,7 +183,7 @@ func (v *verifier) verifyAll(ctx context.Context, w io.Writer, partitions []stri
 		}
 		printDamaged(w, result)
 		if err == nil && result.DamagedCount > 0 {
-			err = fmt.Errorf("%s: %w: kvctl export saves what is left of the named keys; then delete them, or write them again", id, bulk.ErrDamagedKeys)
+			err = fmt.Errorf("%s: %w: kvctl export saves what is left of the named keys; %s", id, bulk.ErrDamagedKeys, bulk.DamageAdvice)
 		}
 		if err == nil && !result.OK {
 			err = fmt.Errorf("%s: %w", id, errUnequal)

@@ -62,6 +62,6 @@ func (d Damage) Err() error {
 	if d.Count == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w (warnings: %d): the backup lacks them, and can restore all other data: "+
-		"delete the damaged keys or write them again, and make a new backup", bulk.ErrDamagedKeys, d.Count)
+	return fmt.Errorf("%w (warnings: %d): the backup lacks them, and can restore all other data: %s",
+		bulk.ErrDamagedKeys, d.Count, bulk.DamageAdvice)
 }

@@ -11,6 +11,10 @@ import (
 // ErrDamagedKeys ends a command that has done its work for all data that could be read.
 var ErrDamagedKeys = errors.New("the cluster has damaged data")
 
+// DamageAdvice tells the operator what to do about damaged keys.
+const DamageAdvice = "if a node still runs release 0.3.0, upgrade it first, which may recover damaged collections; " +
+	"then delete the keys that stay damaged, and write them again"
+
 // Note returns the text of a note, or "" if the record is none.
 func (r Record) Note() string {
 	if r.Piece == nil {

@@ -63,7 +63,7 @@ func (r *Replica) storedItem(key []byte, withValue bool) (command.Item, error) {
 	}
 	r.node.readLatency.took(time.Since(start))
 	if err != nil && !errors.Is(err, storage.ErrNotFound) {
-		return command.Item{}, api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.ID(), err)
+		return command.Item{}, r.errUnreadable(key, err)
 	}
 	return command.Item{
 		Found:   err == nil,
@@ -73,4 +73,14 @@ func (r *Replica) storedItem(key []byte, withValue bool) (command.Item, error) {
 		Expires: value.Expires,
 		Version: partition.Position{Epoch: value.Epoch, LSN: value.LSN},
 	}, nil
+}
+
+// errUnreadable returns the error for a client whose stored key the storage cannot read.
+func (r *Replica) errUnreadable(key []byte, err error) error {
+	name := command.NameOf(key)
+	if name == nil || !errors.Is(err, storage.ErrCorrupt) || storage.Incomplete(err) {
+		return api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.ID(), err)
+	}
+	return api.Errorf(api.CodeUnavailable, "partition-%d: the key %.100q is damaged on this copy; "+
+		"if there is no other copy, delete the key or replace it with SET: %v", r.ID(), name, err)
 }

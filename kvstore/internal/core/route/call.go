@@ -153,7 +153,7 @@ func inOneSlot(keys [][]byte) bool {
 			return false
 		}
 	}
-	return true
+	return len(keys) > 0
 }
 
 // setRoute prepares the search for the primary, which gives up at the deadline.
