@@ -56,23 +56,31 @@ func (c Cluster) WhyNotStop() string { return cmp.Or(c.WhyDrainedAreNeeded(), c.
 //
 // A cluster of one or two nodes never has a spare vote, so waiting for one would never end. Such
 // a cluster gets no reason while all its nodes are up. Neither does a cluster that shrinks to that
-// size, while a draining node still runs: that node is the next to stop.
+// size, while a draining node still runs: that node is the next to stop. Once the drained nodes
+// have stopped, only the nodes that stay count.
 func (c Cluster) WhyNoSpareVote() string {
 	votersUp := len(c.nodes(c.votes, Node.isUp))
 	if votersUp > Of(len(c.Voters)) {
 		return ""
 	}
-	down := c.nodes(Node.isDown)
+	allUp := len(c.nodes(Node.isDown)) == 0
 	small := len(c.nodes(Node.stays)) < SafeVoters
 	shrinking := len(c.nodes(Node.isDraining, Node.isUp)) > 0
-	if small && (len(down) == 0 || shrinking) {
+	shrunk := len(c.nodes(Node.stays, Node.isDown)) == 0 && c.canReplaceDrained() && votersUp >= Of(len(c.Voters))
+	if small && (allUp || shrinking || shrunk) {
 		return ""
 	}
 	fix := "wait until more nodes vote"
-	if len(down) > 0 {
+	if down := c.nodes(Node.isDown, c.mayVote); len(down) > 0 {
 		fix = "start or remove " + names(down)
 	}
 	return fmt.Sprintf("one more stop would cost the Raft majority, because %d of %d voters are up: %s", votersUp, len(c.Voters), fix)
+}
+
+// mayVote reports whether a node has a vote or can get one. A draining node gets one only if too
+// few nodes stay to take its copies.
+func (c Cluster) mayVote(n Node) bool {
+	return c.votes(n) || n.stays() || len(c.nodes(Node.stays)) < c.ReplicationFactor
 }
 
 // WhyDrainedAreNeeded returns a reason if the draining nodes that run cannot all be stopped, or "".
