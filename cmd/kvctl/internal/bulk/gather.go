@@ -71,7 +71,7 @@ func (r run) precedes(next run) bool {
 	return r.to == next.from && next.offset == r.offset+r.elements
 }
 
-const renumberAdvice = "the file may be cut short; if you have changed its rows, remove offset and length from them"
+const renumberAdvice = "the file may be cut short; if you have changed its rows, remove offset and length from them. An index is an offset: count from 0 in each list, or remove it"
 
 // order sorts the runs by their offsets, with those that have none at the end. It returns the number
 // of all elements, or an error if the offsets and the length show that some are missing.

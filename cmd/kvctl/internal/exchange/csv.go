@@ -80,7 +80,7 @@ func (r *reader) rowOf(h header, line int, cells []cell) (raw rawRow, err error)
 	switch {
 	case len(withoutEmptyEnd(cells)) > len(h.fields):
 		err = fmt.Errorf("the row has %d cells for %d columns: put quotes around a value that contains %q", len(cells), len(h.fields), h.separator)
-	case len(cells) < len(h.fields) && !(header{fields: h.fields[:len(cells)]}).complete():
+	case len(cells) < len(h.fields) && h.complete() && !(header{fields: h.fields[:len(cells)]}).complete():
 		err = fmt.Errorf("the row ends before the column %s: separate its cells with %q, or remove it", bulk.Quote(h.names[len(cells)]), h.separator)
 	}
 	return raw, err

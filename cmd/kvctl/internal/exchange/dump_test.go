@@ -36,6 +36,14 @@ func TestDumpsOfOtherProgramsGiveCollections(t *testing.T) {
 		six + `k,stream,,"{""f"":""v""}",,1-0`:                                 entry,
 		four + "k,string,,[1]\no,hash,a,1\n":                                   "string [1]",
 
+		four + "k,hashes,a,1\nk,Hash Table,b,2\n":                                hash,
+		"key,type,index,value\nk,list,1,b\no,set,7,x\nk,list,0,a\n":              list,
+		"key,type,index,content\nk,list,1,b\nk,list,0,a\n":                       list,
+		"key,type,member,score\nk,zset,a,1.5\n":                                  zset,
+		"key,type,field,score\nk,zset,a,1.5\n":                                   zset,
+		"key,type,member,score\nk,set,a\nk,set,b,\n":                             "set [[a] [b]] ",
+		"key,type,encoding,field,value\nk,hash,listpack,a,1\nk,hash,UTF-8,b,2\n": hash,
+
 		`{"key":"k","type":"hash","value":{"a":"1","b":2}}`:                                                         hash,
 		`{"key":"k","type":"hash","value":"{\"a\":1,\"b\":2}"}`:                                                     hash,
 		`[{"key":"k","TYPE":"Hash","value":[["a","1"],{"Field":"b","value":"2"}]}]`:                                 hash,
@@ -79,6 +87,16 @@ func TestUnclearTypesAreRefusedWithTheFix(t *testing.T) {
 		"key,value,type, field\nk,1,hash, a\n":                   "--blanks trim",
 		"key,type,field,value,ttl\nk,hash,a,1,\nk,hash,b,2,60\n": "differ in their expiry",
 
+		four + "k,map,a,1\nk,map,b,2\n":                           `"type" is "map" in line 2, which Redis does not know, and line 3`,
+		four + "o,set,,1\nk,H,a,1\nk,H,b,2\n":                     "use string, hash, list, set, zset or stream",
+		three + "k,b'hash',{}\no,b'string',x\n":                   "decode_responses=True",
+		three + "k,b'list',a\n":                                   "decode_responses=True",
+		"key,type,index,value\nk,list,2,b\nk,list,1,a\n":          "count from 0 in each list",
+		"key,type,value,ttl,pttl\nk,list,[1],5,4999\n":            "two expiries",
+		"key,type,value,encoding\no,string,61,hex\nk,list,[1],\n": `line 2: encoding is "hex"`,
+
+		`{"key":"k","type":"hash","encoding":"base64","value":{"YQ==":"MQ=="}}`: `encoding is "base64"`,
+
 		`{"key":"k","type":"zset","value":[[1000,"7"]]}`:                         `like {"ann":1.5}`,
 		`{"key":"k","type":"hash","value":[{"field":"a","value":"1","ttl":60}]}`: `like {"name":"Ann"}`,
 		`{"key":"k","type":"list","value":"v","elements":["a"]}`:                 "both a value and elements",
@@ -89,6 +107,29 @@ func TestUnclearTypesAreRefusedWithTheFix(t *testing.T) {
 		}
 		if got, err := read(file, Options{TypeColumn: NoTypeColumn}); err != nil || got.records[0].Part != nil {
 			t.Errorf("%s: as strings: %v", file, err)
+		}
+	}
+}
+
+func TestOtherNamesForExpiryAndDatabaseCountOnlyInADump(t *testing.T) {
+	for file, want := range map[string]string{
+		"key,type,value,pttl,database\ns,string,x,5000,2\nk,list,[1],-1,2\n": "k= s=x@5s in [2 2]",
+		"key,type,content,pttl,database\ns,string,x,,2\nk,list,a,5000,3\n":   "k=@5s s=x in [2 3]",
+		"key,type,value,database\nk,list,[1],0\nk,list,[2],1\n":              "k= k= in [0 1]",
+		"key,type,value,expireAt\ns,string,x,-1\nk,list,[1],1893456000\n":    "k=@2030-01-01T00:00:00Z s=x in [0 0]",
+
+		`{"key":"s","value":"x","database":1}{"key":"k","type":"set","value":["a"],"pttl":5000}`: "k=@5s s=x in [1 0]",
+
+		"key,value,pttl,database,encoding,index\ns,x,5000,2,base64,7\n":      "s=x in [0]",
+		"key,type,value,pttl,database,encoding\ns,admin,x,5000,crm,base64\n": "s=x in [0]",
+	} {
+		got, err := read(file, Options{})
+		var databases []int
+		for _, r := range got.records {
+			databases = append(databases, r.Database)
+		}
+		if err != nil || fmt.Sprint(got, " in ", databases) != want {
+			t.Errorf("%s: %s in %v, %v; want %s", file, got, databases, err, want)
 		}
 	}
 }

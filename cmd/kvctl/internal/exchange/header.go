@@ -51,7 +51,7 @@ func (r *reader) findHeader() (header, error) {
 	title, titleLine := "", 1
 	for ; h.offset < len(head) && h.lines <= maxTitleLines; h.lines++ {
 		for _, h.separator = range separators {
-			if r.nameColumns(&h); !h.complete() {
+			if r.nameColumns(&h); !h.complete() && !h.namesMembers(r.Options) {
 				continue
 			}
 			if title != "" {
@@ -115,6 +115,15 @@ func withoutEmptyEnd(cells []cell) []cell {
 func (h header) complete() bool {
 	has := func(f field) bool { return slices.Contains(h.fields, f) }
 	return (has(keyText) || has(keyBase64)) && (has(valueText) || has(valueBase64))
+}
+
+// namesMembers reports whether the columns are enough for sets and sorted sets, which need no value.
+// An example is key,type,member,score.
+func (h header) namesMembers(o Options) bool {
+	hasKey := slices.Contains(h.fields, keyText) || slices.Contains(h.fields, keyBase64)
+	hasMember := slices.Contains(h.extras, member) || slices.Contains(h.extras, fieldName)
+	allowsTypes := o.ValueColumn == "" && o.TypeColumn != NoTypeColumn
+	return allowsTypes && hasKey && hasMember && slices.Contains(h.extras, typeName)
 }
 
 // checkColumns refuses two columns with one meaning, and notes those with none.

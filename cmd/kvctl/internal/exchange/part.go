@@ -35,9 +35,14 @@ func (h *header) useCollectionColumns(o Options) {
 		}
 		fields[i] = cmp.Or(fields[i], f)
 	}
-	if !h.complete() && slices.Contains(fields, typeName) {
-		h.fields = fields
-		clear(h.extras)
+	if h.complete() || !slices.Contains(fields, typeName) || !(header{fields: fields}).complete() {
+		return
+	}
+	h.fields = fields
+	for i, f := range h.extras {
+		if f != listIndex && f != dataEncoding && !slices.Contains(keyProperties, f) {
+			h.extras[i] = ignored
+		}
 	}
 }
 

@@ -13,7 +13,7 @@ import (
 type rawRow struct {
 	line   int
 	fields row
-	// extras are the cells that matter only if the row is that of a collection. They are not
+	// extras are the cells that matter only in a file with collections. They are not
 	// decoded yet, because a column that is not imported may have any bytes.
 	extras []extra
 	// nested is set if the value is an array or an object in a file of JSON, and not text.
@@ -33,6 +33,10 @@ var extrasByName = map[string]field{
 	"field": fieldName, "hashfield": fieldName, "fieldname": fieldName,
 	"member": member, "element": member, "content": member,
 	"score": score, "id": streamID, "streamid": streamID, "entryid": streamID,
+	"index": listIndex, "idx": listIndex, "position": listIndex, "encoding": dataEncoding,
+	"expiresin": ttlSeconds, "pttl": ttlMillis, "ttlmillis": ttlMillis,
+	"expire": expires, "expireat": expires, "expiretime": expires, "pexpireat": expires, "pexpiretime": expires,
+	"database": database, "dbindex": database,
 }
 
 // extraNamed returns the meaning that a name has in a collection.
@@ -106,6 +110,13 @@ func (r *reader) recordOf(raw *rawRow, typed bool) (bulk.Record, error) {
 	}
 	if isDump {
 		meanings = append(meanings, fieldName, member, score, streamID)
+	}
+	if typed || raw.fields[typeName] != nil { // the latter is CSV with the column content
+		if err := raw.translateDumpColumns(); err != nil {
+			return bulk.Record{}, err
+		}
+		meanings = append(meanings, offset)
+		meanings = append(meanings, keyProperties...)
 	}
 	err := r.takeExtras(raw, meanings)
 	if err == nil && isDump {

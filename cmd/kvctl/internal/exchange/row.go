@@ -41,6 +41,9 @@ const (
 	member
 	score
 	streamID
+	// These are only the meanings of extras: see dumpcolumns.go.
+	listIndex
+	dataEncoding
 	fieldCount
 )
 
@@ -144,7 +147,7 @@ func (r *row) expiry() (time.Time, time.Duration, error) {
 	millis, errMillis := parseTTL("ttl_ms", r.word(ttlMillis), "ms")
 	ttl := cmp.Or(seconds, millis)
 	if seconds != 0 && millis != 0 || ttl != 0 && !at.IsZero() {
-		return at, ttl, errors.New("the row has two expiries: use only one of expires, ttl and ttl_ms")
+		return at, ttl, errors.New("the row has two expiries: use only one of expires, ttl and ttl_ms; in a dump, expire_at and pttl count too")
 	}
 	return at, ttl, cmp.Or(errAt, errSeconds, errMillis)
 }

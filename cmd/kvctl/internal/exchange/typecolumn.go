@@ -27,7 +27,7 @@ func (o Options) choosesTypeColumn() bool { return o.TypeColumn != "" && o.TypeC
 func (r *reader) take(raw *rawRow) error {
 	inDoubt := false
 	if len(raw.extras) > 0 && r.TypeColumn != NoTypeColumn {
-		inDoubt = r.survey.observe(raw)
+		inDoubt = r.survey.observe(raw) || raw.has(keyProperties...) || raw.has(dataEncoding)
 	}
 	// After a word that Redis does not know, the file is either ordinary data or refused.
 	isData := r.survey.ordinary.line != 0 && !r.choosesTypeColumn()
@@ -77,7 +77,10 @@ func (r *reader) decideTypes() (typed bool, err error) {
 		return false, fmt.Errorf("no row has the %s %s: correct --type-column", r.noun, bulk.Quote(r.TypeColumn))
 	case r.choosesTypeColumn():
 		return true, nil
-	case s.named.line == 0 && s.ordinary.line == 0 && s.untypedRepeat != 0:
+	case s.shaped.line == 0 && s.untypedRepeat != 0 && s.ordinary.line != 0:
+		return false, fmt.Errorf("%v, which Redis does not know, and line %d has a field or a member and repeats a key, so it would replace the earlier rows: "+
+			"use string, hash, list, set, zset or stream in all rows, or %s", s.ordinary, s.untypedRepeat, asStrings)
+	case s.named.line == 0 && s.untypedRepeat != 0:
 		return false, atLine(s.untypedRepeat, fmt.Errorf("the row has a field or a member and repeats a key, so it would replace the earlier rows: "+
 			"give these rows a type, such as hash, or use %s", asStrings))
 	case s.named.line == 0, s.ordinary.line != 0 && s.shaped.line == 0:
@@ -130,18 +133,19 @@ func (s *typeSurvey) observe(raw *rawRow) (inDoubt bool) {
 		return false
 	}
 	here := sighting{line: raw.line, column: cell.name, word: cell.word()}
-	name := plainName(here.word)
+	name := plainName(withoutPythonQuotes(here.word))
 	kind, known := typesByName[name]
+	if !kind.IsCollection() && raw.has(fieldName, member) && s.repeatsKey(raw) {
+		s.untypedRepeat = cmp.Or(s.untypedRepeat, raw.line)
+	}
 	switch {
 	case kind.IsCollection():
 		s.named = cmp.Or(s.named, here)
-		if s.observeShape(raw, kind) {
+		isFromPython := withoutPythonQuotes(here.word) != here.word
+		if s.observeShape(raw, kind) || isFromPython {
 			s.shaped = cmp.Or(s.shaped, here)
 		}
 	case known:
-		if raw.has(fieldName, member) && s.repeatsKey(raw) {
-			s.untypedRepeat = cmp.Or(s.untypedRepeat, raw.line)
-		}
 		return cell.name != "" && raw.has(fieldName, member, score, streamID, state, elementsText, elementsBase64)
 	case slices.Contains(moduleTypes, name):
 		s.named = cmp.Or(s.named, here)
@@ -190,7 +194,13 @@ func (s *typeSurvey) observeShape(raw *rawRow, kind valuetype.Type) bool {
 
 // repeatsKey remembers the key of a row, and reports whether a recent row had it too.
 func (s *typeSurvey) repeatsKey(raw *rawRow) bool {
-	key := xxhash.Sum64(slices.Concat(raw.fields[database], []byte{0}, raw.fields[keyText], raw.fields[keyBase64]))
+	db := raw.fields[database]
+	for _, e := range raw.extras {
+		if e.field == database {
+			db = e.value
+		}
+	}
+	key := xxhash.Sum64(slices.Concat(db, []byte{0}, raw.fields[keyText], raw.fields[keyBase64]))
 	if s.recentKeys[key] {
 		return true
 	}
