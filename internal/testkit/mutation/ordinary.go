@@ -109,6 +109,8 @@ var OrdinaryEvents = []Rule{
 			{commandScript, "		space:  s.outer.space,\n", ""},
 			{commandScript, "s.outer.put(s.outer.storedEntry(e.Key),", "s.outer.put(s.outer.entry(s.outer.space, e.Key[1:]),"},
 			{commandScript, "s.outer.delete(s.outer.storedEntry(e.Key))", "s.outer.Delete(e.Key[1:])"},
+			// Otherwise the primary would move the pages to their place.
+			{"kvstore/internal/core/replica/misplaced.go", "if len(damaged) == 0 {", "if true {"},
 		},
 	},
 }

@@ -88,7 +88,7 @@ var (
 	findingLine = regexp.MustCompile(`s  FOUND ([a-z ]+):`)
 	eventLine   = regexp.MustCompile(`\d s  (.*)`)
 	// verdictLine matches the lines of a story that tell no event.
-	verdictLine = regexp.MustCompile(`s  (the faults are over|every partition is served|the cluster is healthy|the history has|the queues had)`)
+	verdictLine = regexp.MustCompile(`s  (the faults are over|every partition is served|the cluster is healthy|the history has|the queues had|the combinations of)`)
 )
 
 // firstFailure runs campaigns until one has a finding.

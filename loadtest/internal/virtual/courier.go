@@ -124,33 +124,28 @@ type redisClientKey struct {
 	protocol, database int
 }
 
-// newCourier returns one that may use only the keys of [combinations], if the cluster has users.
-func newCourier(c *campaign) *courier {
-	m := &courier{fleet: c.fleet, redis: map[redisClientKey]*redis.Client{}}
-	if c.shape.secure {
-		m.login = c.createUser(c.t, api.User{Name: "limited", Prefixes: []string{combinedPrefix}, Databases: combinedDatabases})
-	}
-	m.kv = c.cluster.ClientWith(client.Config{Endpoints: c.endpoints(kvtest.HTTPAddr), Token: m.login.Token, Timeout: requestWithin, Dial: c.dial})
-	return m
+func newCourier(f *fleet, login identity.Login) *courier {
+	kv := f.cluster.ClientWith(client.Config{Endpoints: f.endpoints(kvtest.HTTPAddr), Token: login.Token, Timeout: requestWithin, Dial: f.dial})
+	return &courier{fleet: f, login: login, kv: kv, redis: map[redisClientKey]*redis.Client{}}
 }
 
 // send returns a result for each command.
-func (m *courier) send(ctx context.Context, rng *rand.Rand, d delivery) []result {
-	node := m.fleet.anyProcess(rng)
+func (c *courier) send(ctx context.Context, rng *rand.Rand, d delivery) []result {
+	node := c.fleet.anyProcess(rng)
 	if node == nil {
 		return sameResults(d, notExecuted)
 	}
 	switch d.through {
 	case overHTTP:
-		return sendWithGoClient(ctx, m.kv, d)
+		return sendWithGoClient(ctx, c.kv, d)
 	case insideNode:
 		ctx, cancel := context.WithTimeout(ctx, requestWithin)
 		defer cancel()
 		return sendWithGoClient(ctx, node.store.Client(), d)
 	case clusterPort:
-		return sendWithRedis(ctx, m.redisClient(kvtest.RedisClusterAddr(node.primaryOf(d.commands[0][1])), d), d)
+		return sendWithRedis(ctx, c.redisClient(kvtest.RedisClusterAddr(node.primaryOf(d.commands[0][1])), d), d)
 	default:
-		return sendWithRedis(ctx, m.redisClient(kvtest.RedisAddr(node.store.ClusterKit().GetMyNodeID()), d), d)
+		return sendWithRedis(ctx, c.redisClient(kvtest.RedisAddr(node.store.ClusterKit().GetMyNodeID()), d), d)
 	}
 }
 
@@ -165,16 +160,16 @@ func (p *process) primaryOf(key string) string {
 	return ck.GetMyNodeID()
 }
 
-func (m *courier) redisClient(addr string, d delivery) *redis.Client {
+func (c *courier) redisClient(addr string, d delivery) *redis.Client {
 	key := redisClientKey{addr, d.protocol, d.database}
-	if m.redis[key] == nil {
-		o := m.fleet.redisOptions(addr)
-		o.Password = m.login.Token
+	if c.redis[key] == nil {
+		o := c.fleet.redisOptions(addr)
+		o.Password = c.login.Token
 		o.Protocol = d.protocol
 		o.DB = d.database
-		m.redis[key] = m.fleet.cluster.RedisWith(o)
+		c.redis[key] = c.fleet.cluster.RedisWith(o)
 	}
-	return m.redis[key]
+	return c.redis[key]
 }
 
 func sameResults(d delivery, o outcome) []result {

@@ -6,15 +6,20 @@ import (
 	"math/rand/v2"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
 )
 
-// combinedPrefix begins the keys of [combinations], and combinedDatabases has their databases.
-const combinedPrefix = "combined/"
+const (
+	combinedClients = 3
+	// combinedPrefix begins the keys of all [combinations].
+	combinedPrefix = "combined/"
+)
 
 var combinedDatabases = []int{0, 1, 15}
 
-// combinations is a client that draws all at once what the comparison with Redis draws: the type and size of
+// combinations is a client that draws these together, like the comparison with Redis: the type and size of
 // a collection, its database, a time to live, one partition or two, the way in, the protocol, and a pipeline,
 // a transaction or a script around the commands. In a cluster with users, it has limited rights.
 //
@@ -22,8 +27,12 @@ var combinedDatabases = []int{0, 1, 15}
 type combinations struct {
 	story   *story
 	courier *courier
+	// name is part of each key.
+	name string
 	// pairs has all keys so far. The client uses the last pair.
 	pairs []*pair
+	// executed counts the writes that are known to be executed.
+	executed int
 }
 
 // pair is two series, which one request may change together.
@@ -40,14 +49,21 @@ type pair struct {
 type pairState [2]seriesState
 
 func startCombinations(c *campaign) {
-	cs := &combinations{story: c.story, courier: newCourier(c)}
-	// These numbers do not come from those of the campaign, and so leave its faults as they are.
-	c.repeatWith(rand.New(rand.NewPCG(c.seed, 1)), cs.step)
-	c.finally(func(ctx context.Context) {
-		for _, p := range cs.pairs {
-			cs.checkAtEnd(ctx, c, p)
-		}
-	})
+	var login identity.Login
+	if c.shape.secure {
+		login = c.createUser(c.t, api.User{Name: "limited", Prefixes: []string{combinedPrefix}, Databases: combinedDatabases})
+	}
+	for number := range uint64(combinedClients) {
+		cs := &combinations{story: c.story, courier: newCourier(c.fleet, login), name: string(rune('a' + number))}
+		// These numbers do not come from those of the campaign, and so leave its faults as they are.
+		c.repeatWith(rand.New(rand.NewPCG(c.seed, 1+number)), cs.step)
+		c.finally(func(ctx context.Context) {
+			for _, p := range cs.pairs {
+				cs.checkAtEnd(ctx, c, p)
+			}
+			c.story.tell("the combinations of client %s had %d executed writes, on %d pairs of keys", cs.name, cs.executed, len(cs.pairs))
+		})
+	}
 }
 
 // current returns the pair for the next request.
@@ -59,7 +75,7 @@ func (cs *combinations) current(rng *rand.Rand) *pair {
 	p := &pair{database: oneOf(rng, combinedDatabases...), possible: []pairState{{}}}
 	tags := [2]int{number, oneOf(rng, number, number+1, number+2)}
 	for i, tag := range tags {
-		p.series[i] = drawSeries(rng, fmt.Sprintf("%s{%d}%d.%d", combinedPrefix, tag, number, i))
+		p.series[i] = drawSeries(rng, fmt.Sprintf("%s{%s%d}%d.%d", combinedPrefix, cs.name, tag, number, i))
 	}
 	cs.pairs = append(cs.pairs, p)
 	return p
@@ -81,6 +97,9 @@ func (cs *combinations) step(ctx context.Context, rng *rand.Rand) {
 
 	d := drawDelivery(rng, p.database, commands)
 	results := cs.courier.send(ctx, rng, d)
+	if results[0].outcome == executed {
+		cs.executed++
+	}
 	p.history = append(p.history, fmt.Sprintf("%s: %v", d, results))
 	if d.isAtomic() {
 		p.apply(results[0].outcome, after, changed...)
