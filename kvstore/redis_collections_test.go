@@ -1,6 +1,7 @@
 package kvstore_test
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -60,6 +61,7 @@ var exactScripts = []string{
 	"SADD {a}k only;SPOP {a}k;SPOP {a}k;SPOP {a}k 1;SPOP {a}k 1 2",
 	"ZADD {a}k 1e17 c -0 b 0.1 a 5e18 d 1e-7 e 0x1p-1074 f;ZSCAN {a}k 0 COUNT 1;ZRANGE {a}k 0 -1 WITHSCORES;ZINCRBY {b}k -0 a;ZSCORE {b}k a",
 	"ZADD {a}k inf a;ZINCRBY {a}k -inf a;ZADD {a}k NX INCR -inf a;ZUNION 2 {a}k {a}k WEIGHTS 1 -1 WITHSCORES;ZINTER 2 {a}k {a}k WEIGHTS 1 0 AGGREGATE MIN WITHSCORES",
+	"ZADD {a}k 1 a 2 b 3 c 4 d;ZLEXCOUNT {a}k (a [c;ZREVRANGEBYLEX {a}k + [c;ZREMRANGEBYLEX {a}k [c +;ZRANGE {a}k 0 -1",
 	"RPUSH {a}k a;PEXPIREAT {a}k 4000000000000;LMOVE {a}k {a}k LEFT RIGHT;PEXPIRETIME {a}k;SADD {b}k a;PEXPIREAT {b}k 4000000000000;SUNIONSTORE {b}k {b}k;TTL {b}k",
 	"MULTI;BLPOP {a}k 0;BLMOVE {a}k {b}k LEFT LEFT 0;BRPOPLPUSH {a}k {b}k 1e9;BZPOPMIN {a}k -0.0001;BLMPOP 0 1 {a}k LEFT;XREAD BLOCK 0 STREAMS {a}k $;EXEC",
 	"BLPOP {a}k inf;BLPOP {a}k 1e100;BLPOP {a}k -inf;XREAD BLOCK -1 STREAMS {a}k 0",
@@ -112,6 +114,37 @@ func TestCollectionsAnswerExactlyLikeRedis(t *testing.T) {
 		sameKeys := got[3].raw+got[4].raw+got[5].raw == want[3].raw+want[4].raw+want[5].raw && movable(got) == movable(want)
 		if got[1].raw != want[1].raw || !sameKeys && s.name() != "xinfo" { // Redis describes its subcommands
 			t.Errorf("COMMAND INFO %s: the arity, the flags and the keys are %v, and %v in Redis", s.name(), got[1:6], want[1:6])
+		}
+	}
+}
+
+// If the scores put the members into another order than that of their bytes, Redis may return members
+// outside a range. The store returns the same ones without these.
+func TestRangesOfUnorderedMembersAgainstRedis(t *testing.T) {
+	t.Parallel()
+	theirs := dialWire(t, startRedis(t))
+	ours := dialWire(t, start(t, onLoopback(t)).redisAddr)
+	random := rand.New(rand.NewPCG(*fuzzSeed, 3))
+	letter := func() string { return string(rune('a' + random.IntN(8))) }
+	for range 20 {
+		text := "DEL z"
+		for range 1 + random.IntN(8) {
+			text += fmt.Sprintf(";ZADD z %d %s", random.IntN(4), letter())
+		}
+		fill := steps(text)
+		low, high := letter(), letter()
+		low, high = min(low, high), max(low, high)
+		limit := fmt.Sprint(" LIMIT ", random.IntN(3), " ", random.IntN(4)-1)
+		forward := "ZRANGEBYLEX z [" + low + " [" + high
+		backward := "ZREVRANGEBYLEX z [" + high + " [" + low
+		script := append(fill, steps(strings.Join([]string{forward, forward + limit, backward, backward + limit}, ";"))...)
+
+		got, replies := ours.do(script), theirs.do(script)
+		for i := len(fill); i < len(script); i++ {
+			want := slices.DeleteFunc(replies[i].texts(), func(member string) bool { return member < low || member > high })
+			if !slices.Equal(got[i].texts(), want) {
+				t.Errorf("%s after %s: got %q, want %q", script[i], text, got[i].texts(), want)
+			}
 		}
 	}
 }

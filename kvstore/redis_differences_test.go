@@ -169,8 +169,8 @@ var differences = []difference{{
 	example: "DEL {a}k;PFADD {a}k a;PFCOUNT {a}k;GET {a}k;DEL {a}k",
 	excuses: func(x exchange) bool {
 		// For the sake of that cache, Redis counts PFCOUNT as a write in a script.
-		countsReadOnly := strings.Contains(x.theirs.text, "not allowed from read-only scripts") &&
-			slices.ContainsFunc(append([]step{x.step}, x.calls...), func(s step) bool { return s.name() == "pfcount" })
+		countsReadOnly := strings.Contains(x.theirs.raw, "not allowed from read-only scripts") &&
+			slices.ContainsFunc(withCalls(x.step), func(s step) bool { return s.name() == "pfcount" })
 		return countsReadOnly || x.is("get") && strings.HasPrefix(x.ours.text, "HYLL") && strings.HasPrefix(x.theirs.text, "HYLL")
 	},
 }, {

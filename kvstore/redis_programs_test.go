@@ -53,11 +53,11 @@ func (r request) isTransaction() bool { return r.steps[0].name() == "multi" }
 
 func (r request) isScript() bool { return len(r.steps[0].calls) > 0 }
 
-// commands returns the steps, and the commands that their scripts call.
-func (r request) commands() []step {
-	all := slices.Clone(r.steps)
-	for _, s := range r.steps {
-		all = append(all, s.calls...)
+// withCalls returns steps, and all commands that they run.
+func withCalls(script ...step) []step {
+	all := slices.Clone(script)
+	for _, s := range script {
+		all = append(all, withCalls(s.calls...)...)
 	}
 	return all
 }

@@ -132,7 +132,7 @@ func (r *referee) playRequest(p program, round round, next request, ours []value
 	case failed && round.user != owner && lacksRights(ours, theirs):
 		r.replies++
 		return nil
-	case anyReply(ours, isDenial) && slices.ContainsFunc(next.commands(), mergesForeignKey):
+	case anyReply(ours, isDenial) && slices.ContainsFunc(withCalls(next.steps...), mergesForeignKey):
 		return errDiverged
 	case round.way.speaksRedis():
 		return r.judgeAll(p, next.steps, ours, theirs)

@@ -111,7 +111,7 @@ var rareScripts = []string{
 type step struct {
 	conn int
 	args []string
-	// calls are the commands that a script of Lua runs, if it replies with a list of their replies.
+	// calls are the commands that a script of Lua or an EXEC runs, if it replies with a list of their replies.
 	calls []step
 }
 

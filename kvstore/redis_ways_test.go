@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strconv"
@@ -109,8 +110,11 @@ func (v *visitor) session(u user, addr string) *session {
 		v.sessions[key] = newSession(dialWire(v.t, addr))
 		return v.sessions[key]
 	}
-	conn, err := v.logins[u].DialTLSOver(v.t.Context(), v.nodes[0].dial, addr)
-	must(v.t, err)
+	var conn net.Conn
+	await.NoError(v.t, "a handshake", func() (err error) {
+		conn, err = v.logins[u].DialTLSOver(v.t.Context(), v.nodes[0].dial, addr)
+		return err
+	})
 	v.t.Cleanup(func() { conn.Close() })
 	w := newWire(v.t, conn)
 	await.True(v.t, "the user on each node", func() bool { return w.do(steps("AUTH " + v.logins[u].Token))[0].text == "OK" })
