@@ -81,7 +81,8 @@ func TestDpkgSortsThePackagesOfAHistoryInItsOrder(t *testing.T) {
 		const commit = "commit() { git add . && git -c user.name=test -c user.email=test@example.com commit --allow-empty -m step; }; "
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", commit+step)
 		cmd.Dir = tree
-		cmd.Env = []string{"PATH=" + os.Getenv("PATH"), fmt.Sprintf("GIT_COMMITTER_DATE=2026-01-02T03:04:%02dZ", i)}
+		path, _ := os.LookupEnv("PATH")
+		cmd.Env = []string{"PATH=" + path, fmt.Sprintf("GIT_COMMITTER_DATE=2026-01-02T03:04:%02dZ", i)}
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v: %s", step, err, out)
 		}

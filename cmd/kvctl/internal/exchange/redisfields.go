@@ -89,7 +89,9 @@ func (s *redisServer) sortFields(ctx context.Context, records []bulk.Record) ([]
 
 func (s *redisServer) sortByAnswer(fields []collection.Element, answer *redis.Cmd) (h hashFields, err error) {
 	ttls, err := answer.Int64Slice()
-	if answer.Err() != nil || err == nil && len(ttls) == 0 { // the key has another type by now, or is gone
+	hasOtherType := answer.Err() != nil
+	isGone := err == nil && len(ttls) == 0
+	if hasOtherType || isGone {
 		return hashFields{changed: true}, nil
 	}
 	if err != nil || len(ttls) != len(fields) {

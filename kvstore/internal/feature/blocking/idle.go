@@ -74,7 +74,7 @@ func (r *remoteLines) join(round context.Context, primary string, q waitQuestion
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, key := range q.Keys {
-		r.latest[lineOf(primary, q, key)] = round
+		r.latest[lineOf(primary, q, key)] = round //nolint:fatcontext // it stores one context, and derives none
 	}
 }
 

@@ -11,7 +11,7 @@ func TestCallersShareOnlyAReadThatBeginsAfterThem(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		reads := sizeReads{running: map[string]*sizeRead{}, next: map[string]*sizeRead{}}
 		count := 0
-		read := func() ([]size, error) {
+		read := func() ([]size, error) { //nolint:unparam // the caller demands this signature
 			count++
 			<-time.After(time.Second)
 			return []size{{elements: count}}, nil

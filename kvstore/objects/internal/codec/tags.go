@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -14,14 +15,15 @@ import (
 )
 
 // The tags of a struct decide how it is stored, so their meaning must not change. The JSON library
-// has changed four options since release 0.3.0, and with Go 1.27 it is a part of the standard library:
+// has changed five forms since release 0.3.0, and with Go 1.27 it is a part of the standard library:
 //
 //	`json:",inline"`         it ignores the option, and calls it embed
 //	`json:",unknown"`        the same
 //	`json:",string"`         it refuses the option, unless the field is a number
+//	`json:"'first name'"`    it refuses the quotes
 //	`json:",format:unix"`    it refuses the option, unless the caller enables it
 //
-// This file keeps their meaning. The library gets a struct with one of the first three as its twin:
+// This file keeps their meaning. The library gets a struct with one of the first four as its twin:
 // a type with the same fields in the same memory, whose tags say the same in today's words.
 
 // formatTags enables the option format. The library recognizes it by its method. Its own function
@@ -125,6 +127,9 @@ func twinOf(t reflect.Type, outer []reflect.Type) reflect.Type {
 	return reflect.StructOf(fields)
 }
 
+// quotedName matches a name in single quotes that means the same without them.
+var quotedName = regexp.MustCompile(`^'([^-,'"\\][^,'"\\]*)'(,|$)`)
+
 // twinField returns a field of a twin, and whether the library would misread the original.
 func twinField(f reflect.StructField, outer []reflect.Type) (field reflect.StructField, changed bool) {
 	// reflect.StructOf cannot make all embedded or unexported fields, so a twin has none.
@@ -133,6 +138,11 @@ func twinField(f reflect.StructField, outer []reflect.Type) (field reflect.Struc
 		field.Name = fmt.Sprintf("Unexported_%d", f.Index[0])
 	}
 	tag := f.Tag.Get("json")
+	if quotedName.MatchString(tag) {
+		tag = quotedName.ReplaceAllString(tag, "$1$2")
+		field.Tag = reflect.StructTag(fmt.Sprintf("json:%q", tag))
+		changed = true
+	}
 	name, rest, _ := strings.Cut(tag, ",")
 	words := strings.Split(rest, ",")
 	inlined := tag == ",inline" || tag == ",unknown"

@@ -16,7 +16,7 @@ import (
 type slowPrimary struct{ route.Executor }
 
 func (slowPrimary) Do(caller *route.Caller, _ message.Request) ([]message.Reply, error) {
-	time.Sleep(caller.Timeout)
+	<-time.After(caller.Timeout)
 	const command, declared, seed, missing = 0, 0, 1, 1
 	keys := message.AppendBytes([]byte{command, declared, seed, missing}, "k")
 	return nil, api.ErrBadRequest.With("reason", "undeclared_keys").With("keys", base64.StdEncoding.EncodeToString(keys))
