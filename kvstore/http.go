@@ -76,7 +76,8 @@ func leaveRoom(conns *connlimit.Limit, fromNode func(*http.Request) bool, next h
 			conns.Keep(r)
 		}
 		ofClient := strings.HasPrefix(r.URL.Path, "/v1/") && !forwarded
-		if !conns.Crowded() || !ofClient && !r.URL.Query().Has("wait") {
+		hasRoom := !conns.Crowded() || !ofClient && !r.URL.Query().Has("wait")
+		if hasRoom && !connlimit.Replaced(r) {
 			next.ServeHTTP(w, r)
 			return
 		}

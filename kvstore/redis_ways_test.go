@@ -115,7 +115,7 @@ func (v *visitor) session(u user, addr string) *session {
 		conn, err = v.logins[u].DialTLSOver(v.t.Context(), v.nodes[0].dial, addr)
 		return err
 	})
-	v.t.Cleanup(func() { conn.Close() })
+	v.t.Cleanup(func() { _ = conn.Close() })
 	w := newWire(v.t, conn)
 	await.True(v.t, "the user on each node", func() bool { return w.do(steps("AUTH " + v.logins[u].Token))[0].text == "OK" })
 	v.sessions[key] = newSession(w)

@@ -52,11 +52,14 @@ func New(max int) *Limit { return &Limit{max: max, conns: make(map[io.Closer]*Co
 type Conn struct {
 	limit *Limit
 	conn  io.Closer
-	// idleSince is a time in Unix nanoseconds, or 0 while the connection is busy.
+	// idleSince is a time in Unix nanoseconds, or 0 while the connection is busy, or replaced.
 	idleSince atomic.Int64
 	// kept connections are never closed to make room.
 	kept atomic.Bool
 }
+
+// replaced is the last value of idleSince in a connection that was closed to make room.
+const replaced = -1
 
 // MakeRoom ensures that another connection can be added, and closes an idle one
 // if necessary. It returns false if the limit is reached and no connection can
@@ -67,19 +70,27 @@ func (l *Limit) MakeRoom() bool {
 	if len(l.conns)-int(l.waiting.Load()) < l.max {
 		return true
 	}
-	var longest *Conn
-	var since int64
+	for {
+		longest, since := l.longestIdle()
+		if longest == nil {
+			return false
+		}
+		if longest.idleSince.CompareAndSwap(since, replaced) { // else a request has just arrived on it
+			delete(l.conns, longest.conn)
+			longest.conn.Close()
+			return true
+		}
+	}
+}
+
+// longestIdle returns nil if no connection may be closed. The caller holds the lock.
+func (l *Limit) longestIdle() (longest *Conn, since int64) {
 	for _, c := range l.conns {
 		if idle := c.idleSince.Load(); idle != 0 && !c.kept.Load() && (longest == nil || idle < since) {
 			longest, since = c, idle
 		}
 	}
-	if longest == nil {
-		return false
-	}
-	delete(l.conns, longest.conn)
-	longest.conn.Close()
-	return true
+	return longest, since
 }
 
 // Add counts a new connection, which starts idle. To make room for another one,
@@ -96,15 +107,29 @@ func (l *Limit) Add(conn io.Closer) *Conn {
 
 // SetIdle marks the connection as idle: it waits for the next request.
 func (c *Conn) SetIdle(now time.Time) {
-	if c.idleSince.Swap(now.UnixNano()) == 0 {
+	if c.swapUnlessReplaced(now.UnixNano()) == 0 {
 		c.limit.busy.Add(-1)
 	}
 }
 
-// SetBusy marks the connection as busy, so that it is not closed to make room.
-func (c *Conn) SetBusy() {
-	if c.idleSince.Swap(0) != 0 {
+// SetBusy marks the connection as busy, so that it is not closed to make room. It returns false if
+// that has happened already. The caller must then execute no request that it has read, because the
+// answer would be lost, and with it the element of a pop.
+func (c *Conn) SetBusy() (open bool) {
+	before := c.swapUnlessReplaced(0)
+	if before != 0 && before != replaced {
 		c.limit.busy.Add(1)
+	}
+	return before != replaced
+}
+
+// swapUnlessReplaced sets idleSince, and returns its earlier value.
+func (c *Conn) swapUnlessReplaced(idleSince int64) int64 {
+	for {
+		before := c.idleSince.Load()
+		if before == replaced || c.idleSince.CompareAndSwap(before, idleSince) {
+			return before
+		}
 	}
 }
 
@@ -139,6 +164,10 @@ func ConnOf(r *http.Request) net.Conn {
 	from, _ := r.Context().Value(connKey{}).(origin)
 	return from.conn
 }
+
+// Replaced reports whether the connection of a request was closed to make room just before the request
+// began. The handler must then not execute it. It needs [Limit.ConnContext] and [Limit.ConnState].
+func Replaced(r *http.Request) bool { return ConnOf(r) != nil && Counted(r.Context()) == nil }
 
 // Keep protects the connection of a request from being closed to make room. Use
 // it for requests from other nodes.

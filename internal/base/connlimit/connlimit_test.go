@@ -176,3 +176,22 @@ func TestKeptConnectionsStay(t *testing.T) {
 		t.Error("the connection of the peer was closed")
 	}
 }
+
+// A request may arrive at the moment at which its connection makes room. Its answer would be lost.
+func TestAConnectionThatHasMadeRoomNeverBecomesBusy(t *testing.T) {
+	for range 2000 {
+		l := connlimit.New(1)
+		var c conn
+		counted := l.Add(&c)
+		mayExecute := make(chan bool)
+		go func() { mayExecute <- counted.SetBusy() }()
+		madeRoom := l.MakeRoom()
+		if <-mayExecute == madeRoom || madeRoom != (c.closed == 1) {
+			t.Fatalf("made room: %t, closed %d times, and its request disagrees", madeRoom, c.closed)
+		}
+		counted.SetIdle(time.Now())
+		if madeRoom && counted.SetBusy() {
+			t.Fatal("a closed connection has become busy")
+		}
+	}
+}

@@ -74,3 +74,23 @@ func TestWaitersTakeNoConnectionFromProbesOrOtherClients(t *testing.T) {
 		locking.Wait()
 	})
 }
+
+func TestAFullNodeServesCommandsThatNeedNotWait(t *testing.T) {
+	limitDescriptors(t, 256) // a node has 96 waiters
+	inWorld(t, func(w world) {
+		var answers []<-chan string
+		for range 96 {
+			answers = append(answers, w.start("node-1", "BLPOP idle 0"))
+			w.wantWaiting(answers[len(answers)-1], 5*time.Millisecond)
+		}
+		w.want("node-1", "RPUSH jobs job", "1")
+		w.want("node-1", "BLPOP other jobs 1", "[jobs job]")
+		w.want("node-1", "XADD events 1-1 a b", "1-1")
+		w.want("node-1", "XREAD BLOCK 0 STREAMS events 0", "[[events [[1-1 [a b]]]]]")
+		w.want("node-1", "BLPOP jobs 1", "LIMIT")
+		w.want("node-1", "RPUSH idle"+strings.Repeat(" job", len(answers)), fmt.Sprint(len(answers)))
+		for _, answer := range answers {
+			w.wantAnswer(answer, "[idle job]", 10*time.Second)
+		}
+	})
+}

@@ -2,6 +2,7 @@ package blocking
 
 import (
 	"context"
+	"slices"
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
@@ -51,18 +52,18 @@ func (s *Service) Run(ctx context.Context, client Client, c *Command) (message.R
 		return message.Reply{}, ErrStopping
 	}
 	defer s.requests.Leave()
-	limit := s.core.MaxWaiters()
-	endWait, hasRoom := s.core.Waiters.Begin(client.Conn, limit)
-	if !hasRoom {
-		return message.Reply{}, errCrowded(limit)
-	}
-	defer endWait()
-	s.blocked.Add(1)
-	defer s.blocked.Add(-1)
 	w, err := s.newWaiter(ctx, client.Client, c)
 	if err != nil {
 		return message.Reply{}, err
 	}
+	limit := s.core.MaxWaiters()
+	endWait, hasRoom := s.core.Waiters.Begin(client.Conn, limit)
+	if !hasRoom {
+		return w.runWithoutWaiting(limit)
+	}
+	defer endWait()
+	s.blocked.Add(1)
+	defer s.blocked.Add(-1)
 	keys := hashOf(c.keys)
 	repeatsEmptyPop := client.History.emptyKeys == keys && c.kind != valuetype.Stream
 	w.untried = repeatsEmptyPop && s.core.Cluster.Map().Protocol >= protocol.SharedCalls
@@ -93,8 +94,24 @@ func (s *Service) Run(ctx context.Context, client Client, c *Command) (message.R
 	}
 }
 
+// runWithoutWaiting executes the command on a node that has its limit of waiters. Idle workers of
+// other queues must not keep it from an element that is there.
+func (w *waiter) runWithoutWaiting(limit int) (reply message.Reply, err error) {
+	w.untried = true
+	if w.command.kind == valuetype.Stream {
+		reply, err = w.readFirst(slices.Clone(w.command.args))
+	} else {
+		reply, err = w.takeFromFirst(w.command.keys, w.takeOutOfTurn)
+	}
+	if err == nil && isNothing(reply) {
+		return message.Reply{}, errCrowded(limit)
+	}
+	return reply, err
+}
+
 func errCrowded(limit int) error {
-	return api.Errorf(api.CodeTooLarge, "%d clients already wait on this node, which is the limit: use more nodes, or fewer workers", limit).
+	return api.Errorf(api.CodeTooLarge, "%d clients already wait on this node, which is the limit: "+
+		"raise its limit of file descriptors (ulimit -n), or use more nodes or fewer workers", limit).
 		With("limit", strconv.Itoa(limit))
 }
 

@@ -138,7 +138,9 @@ func (c *client) serve() {
 		if err := c.in.Fill(); err != nil && !errors.Is(err, errInterrupted) {
 			return
 		}
-		c.counted.SetBusy()
+		if open := c.counted.SetBusy(); !open {
+			return
+		}
 		c.noteInput()
 	}
 }

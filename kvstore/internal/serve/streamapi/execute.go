@@ -26,13 +26,17 @@ const (
 var (
 	errCrowded   = api.Errorf(api.CodeUnavailable, "too many requests wait for this partition, and this one was not executed: retry")
 	errCongested = api.Errorf(api.CodeUnavailable, "too many large answers wait for this connection: retry")
+	errReplaced  = api.Errorf(api.CodeUnavailable, "this connection has made room for another one, and the request was not executed: retry")
 
 	callers = sync.Pool{New: func() any { return new(route.Caller) }}
 )
 
 // Execute executes one request of the stream, and answers it.
 func (c *client) Execute(t *task.Task, r *stream.Incoming) {
-	c.counted.SetBusy()
+	if open := c.counted.SetBusy(); !open {
+		r.Answer(t, nil, errReplaced)
+		return
+	}
 	caller, _ := callers.Get().(*route.Caller)
 	defer callers.Put(caller)
 	*caller = route.Caller{
