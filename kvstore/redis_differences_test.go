@@ -188,6 +188,13 @@ var differences = []difference{{
 		return x.is("exec") && x.ours.isNil() && x.uses(func(arg string) bool { return arg == "XSETID" })
 	},
 }, {
+	doc:     "**`WATCH` of a string** notices a `BITFIELD` that creates or extends it although all its writes fail, which Redis 7.0 overlooks.",
+	example: "DEL {a}k;WATCH {a}k;BITFIELD {a}k OVERFLOW FAIL SET u1 0 2;MULTI;EXEC;DEL {a}k",
+	effect:  otherData,
+	excuses: func(x exchange) bool {
+		return x.is("exec") && x.ours.isNil() && x.uses(func(arg string) bool { return strings.EqualFold(arg, "FAIL") })
+	},
+}, {
 	doc:     "**Cluster mode** is always on, with 16 [databases](../use/databases.md). `CLUSTER` works on a single node too.",
 	example: "CLUSTER MYID",
 	excuses: func(x exchange) bool {
