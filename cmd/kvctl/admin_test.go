@@ -99,7 +99,7 @@ func TestAdministration(t *testing.T) {
 		{"partition move partition-1", nil, exitUsage, nil, "use --from and --to, --primary, or all three"},
 		{"partition verify partition-1", map[string]string{
 			"POST /v1/partitions/partition-1/verify": `200 {"partition":"partition-1","position":"2.9","ok":true,"copies":[{"node":"n1","primary":true,"state":"ok","items":7,"digest":"00aa"}]}`,
-		}, exitOK, []string{"partition-1     2.9           n1                ok                      7  00aa              primary"}, ""},
+		}, exitOK, []string{"partition-1     2.9           n1                ok                      7  00aa              primary"}, "do not check collections"},
 		{"partition verify --all", map[string]string{
 			"GET /cluster":       `200 {"leader":"n1"}`,
 			"GET /v1/partitions": `200 {"partitions":[]}`, "GET /partitions": `200 {"partitions":[{"id":"partition-0"},{"id":"partition-1"}]}`,

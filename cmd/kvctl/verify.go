@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
@@ -67,7 +66,6 @@ those that lack pages.`,
 					args = append(args, p.ID)
 				}
 			}
-			k.warnOfOldPrimaries(cmd.Context(), c)
 			v := verifier{k: k, client: c, down: map[string]bool{}, outages: map[string]error{}}
 			return v.verifyAll(cmd.Context(), k.stdout, args)
 		},
@@ -76,15 +74,9 @@ those that lack pages.`,
 	return cmd
 }
 
-// warnOfOldPrimaries warns if the cluster has collections, and nodes that do not check them.
-func (k *kvctl) warnOfOldPrimaries(ctx context.Context, c *client.Client) {
-	ctx, cancel := context.WithTimeout(ctx, adminAttempt)
-	defer cancel()
-	if status, err := c.Status(ctx); err == nil && status.Protocol == protocol.Collections {
-		k.environment().Warn("a primary of release 0.3.0 does not check its collections, so they may be damaged although its copies are ok: " +
-			"verify again when all nodes are upgraded, or make a backup, which names damaged keys")
-	}
-}
+// uncheckedWarning is for a partition whose primary has compared the copies and nothing more.
+const uncheckedWarning = "nodes of release 0.3.0 and earlier do not check collections, which may be damaged although all copies are ok: " +
+	"verify again when all nodes are upgraded, or make a backup, which names damaged keys"
 
 // errNodeDown ends a request that may be waiting for a node that hangs.
 var errNodeDown = errors.New("a node went down")
@@ -169,6 +161,7 @@ func (v *verifier) verifyAll(ctx context.Context, w io.Writer, partitions []stri
 		heading()
 		fmt.Fprintf(w, verifyRow, cells...)
 	}
+	warnOfUnchecked := sync.OnceFunc(func() { v.k.environment().Warn(uncheckedWarning) })
 	var first error
 	for _, id := range partitions {
 		result, err := v.verify(ctx, id)
@@ -180,6 +173,9 @@ func (v *verifier) verifyAll(ctx context.Context, w io.Writer, partitions []stri
 		}
 		for _, copied := range result.Copies {
 			row(id, result.Position, copied.Node, copied.State, copied.Items, orDash(copied.Digest), remark(copied))
+		}
+		if result.OK && !result.CollectionsChecked {
+			warnOfUnchecked()
 		}
 		printDamaged(w, result)
 		if err == nil && result.DamagedCount > 0 {

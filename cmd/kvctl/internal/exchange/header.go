@@ -80,7 +80,9 @@ func (r *reader) preview(h header, trim bool) *cellScanner {
 // nameColumns takes the names from the row at the offset of h. A bad row has none.
 func (r *reader) nameColumns(h *header) {
 	cells, _ := r.preview(*h, true).next()
-	h.names, h.fields, h.extras = nil, nil, nil
+	h.names = nil
+	h.fields = nil
+	h.extras = nil
 	for _, c := range withoutEmptyEnd(cells) {
 		name, err := new(text).decode(c.text) // a mere candidate must not decide the encoding
 		if err != nil {

@@ -114,7 +114,7 @@ func TestANewPrimaryRecoversWhatStillExistsAndVerifyNamesTheRest(t *testing.T) {
 			for _, d := range v.Damaged {
 				got += fmt.Sprintf("%s in %d: %d of %d; ", d.Name(), d.Database, d.Readable, d.Length)
 			}
-			if err != nil || got != want || v.OK != (want == "") {
+			if err != nil || got != want || v.OK != (want == "") || !v.CollectionsChecked {
 				t.Fatalf("verify finds %q (ok: %t, error: %v), want %q", got, v.OK, err, want)
 			}
 		}

@@ -38,6 +38,7 @@ func (s *Service) verifyCollections(ctx context.Context, partition uint32, v *ap
 		damaged.Key, damaged.KeyBase64 = api.Text(key)
 		v.Damaged = append(v.Damaged, damaged)
 	}
+	v.CollectionsChecked = true
 	return nil
 }
 
