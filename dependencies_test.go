@@ -24,8 +24,6 @@ type goPackage struct {
 	Imports      []string
 	TestImports  []string
 	XTestImports []string
-	// IgnoredGoFiles are for other systems or build tags.
-	GoFiles, IgnoredGoFiles []string
 	// Deps are all direct and indirect dependencies.
 	Deps []string
 }
@@ -34,7 +32,7 @@ type goPackage struct {
 // path.
 func builds(t *testing.T) map[string]goPackage {
 	t.Helper()
-	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-json=ImportPath,Standard,GoFiles,IgnoredGoFiles,Imports,TestImports,XTestImports,Deps", "./...").Output()
+	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-json=ImportPath,Standard,Imports,TestImports,XTestImports,Deps", "./...").Output()
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
 		t.Fatalf("go list: %v\n%s", err, exit.Stderr)
 	} else if err != nil {

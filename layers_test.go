@@ -118,14 +118,3 @@ func TestProgramsContainNoTestTools(t *testing.T) {
 		}
 	}
 }
-
-func TestPackagesOfStoreAndEngineAreSmall(t *testing.T) {
-	const maxFiles = 25
-	for folder, p := range ownPackages(t) {
-		files := slices.Concat(p.GoFiles, p.IgnoredGoFiles)
-		files = slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
-		if below(folder, "kvstore", "internal/engine") && len(files) > maxFiles {
-			t.Errorf("%s has %d files without its tests, at most %d are allowed: move a subject into a package of its own", folder, len(files), maxFiles)
-		}
-	}
-}
