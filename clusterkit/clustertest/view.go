@@ -100,15 +100,27 @@ func consensusOf(node *clusterkit.ClusterKit) consensus {
 	return out
 }
 
-// votersOf returns the nodes that vote, as far as the node knows.
+// votersOf returns the nodes that vote, as far as the node knows. A node that has returned with an
+// empty disk does not, while Raft still lists its lost disk.
 func votersOf(node *clusterkit.ClusterKit) []string {
 	var voters []string
+	m := node.Map()
 	for _, server := range consensusOf(node).Servers {
-		if id, _, _ := strings.Cut(server.ID, "/"); server.Voter {
+		id, _, _ := strings.Cut(server.ID, "/")
+		if server.Voter && !isLostDisk(m, id, server.ID) {
 			voters = append(voters, id)
 		}
 	}
 	return voters
+}
+
+// isLostDisk reports whether the map knows a node under another ID in Raft. The map may be nil.
+func isLostDisk(m *clusterkit.Map, nodeID, raftID string) bool {
+	if m == nil {
+		return false
+	}
+	n := m.Node(nodeID)
+	return n != nil && n.RaftID != raftID
 }
 
 // CurrentLeader returns the node that leads Raft in the highest term, or "" if none does.
