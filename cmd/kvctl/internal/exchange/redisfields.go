@@ -92,7 +92,7 @@ func (s *redisServer) sortByAnswer(fields []collection.Element, answer *redis.Cm
 	hasOtherType := answer.Err() != nil
 	isGone := err == nil && len(ttls) == 0
 	if hasOtherType || isGone {
-		return hashFields{changed: true}, nil
+		return hashFields{changed: true}, nil //nolint:nilerr // the caller reads the key again
 	}
 	if err != nil || len(ttls) != len(fields) {
 		return h, errUnexpectedAnswer
