@@ -115,6 +115,8 @@ func TestOnlyVoterLeavesWhenTheNextNodeVotes(t *testing.T) {
 }
 
 // The cut comes when the map no longer has the leader, so it cannot pass the leadership on.
+// Leave must then fail, unless the draining leader has handed its vote over before the cut. After a
+// false success, the other node could not become the leader.
 func TestRemovalThatRaftHasNotCommittedIsNoSuccess(t *testing.T) {
 	var cluster *clustertest.Cluster
 	ready := make(chan struct{})
@@ -135,11 +137,12 @@ func TestRemovalThatRaftHasNotCommittedIsNoSuccess(t *testing.T) {
 		goes := c.Leader()
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
-		if err := c.Node(goes).Leave(ctx); !errors.Is(err, clusterkit.ErrDraining) {
-			t.Fatalf("Leave returned %v, want ErrDraining", err)
+		err := c.Node(goes).Leave(ctx)
+		if errors.Is(err, clusterkit.ErrDraining) {
+			c.Heal()
+			err = c.Node(goes).Leave(t.Context())
 		}
-		c.Heal()
-		succeeds(t, c.Node(goes).Leave(t.Context()))
+		succeeds(t, err)
 		c.Kill(goes)
 		expectLeader(t, c, otherOfTwo(goes))
 	})
