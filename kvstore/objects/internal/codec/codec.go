@@ -24,8 +24,19 @@ func Encode[T any](v *T) ([]byte, error) { return json.Marshal(v, optionsFor(ref
 
 // Decode returns the value of JSON, and ignores unknown fields.
 func Decode[T any](data []byte) (v T, err error) {
-	err = json.Unmarshal(data, &v, optionsFor(reflect.TypeFor[T]()))
-	return v, err
+	return decode[T](data, json.RejectUnknownMembers(false))
+}
+
+func decode[T any](data []byte, unknownFields json.Options) (T, error) {
+	ofType := optionsFor(reflect.TypeFor[T]())
+	var v T
+	err := json.Unmarshal(data, &v, ofType, unknownFields)
+	if !isAmbiguous(err) {
+		return v, err
+	}
+	var second T
+	err = json.Unmarshal(data, &second, ofType, unknownFields, firstOfSimilarNames)
+	return second, err
 }
 
 // Document is a value that is being edited.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -20,7 +19,7 @@ import (
 //	`json:",inline"`         it ignores the option, and calls it embed
 //	`json:",unknown"`        the same
 //	`json:",string"`         it refuses the option, unless the field is a number
-//	`json:"'first name'"`    it refuses the quotes
+//	`json:"'first name'"`    it refuses the quotes, see names.go
 //	`json:",format:unix"`    it refuses the option, unless the caller enables it
 //
 // This file keeps their meaning. The library gets a struct with one of the first four as its twin:
@@ -54,7 +53,14 @@ func optionsFor(t reflect.Type) json.Options {
 }
 
 // twins has the twin of each struct that needs one.
-type twins map[reflect.Type]reflect.Type
+type twins map[reflect.Type]twin
+
+// twin is the type that the library gets in place of a struct.
+type twin struct {
+	fields reflect.Type
+	// quotedNames are the stored names for which the tags of the twin have placeholders.
+	quotedNames quotedNames
+}
 
 // collect adds the twins for a type and for its parts.
 func (all twins) collect(t reflect.Type, seen map[reflect.Type]bool) {
@@ -66,8 +72,8 @@ func (all twins) collect(t reflect.Type, seen map[reflect.Type]bool) {
 	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
 		all.collect(t.Elem(), seen)
 	case reflect.Struct:
-		if twin := twinOf(t, nil); twin != t {
-			all[t] = twin
+		if fields := twinOf(t, nil); fields != t {
+			all[t] = twin{fields: fields, quotedNames: quotedNamesOf(fields)}
 		}
 		for f := range t.Fields() {
 			all.collect(f.Type, seen)
@@ -80,14 +86,15 @@ func (all twins) collect(t reflect.Type, seen map[reflect.Type]bool) {
 func (all twins) encode(encoder *jsontext.Encoder, pointer any) error {
 	v := reflect.ValueOf(pointer)
 	t := v.Type().Elem()
+	twin, hasTwin := all[t]
 	_, appendsText := pointer.(encoding.TextAppender)
 	switch {
 	case isQuoted(t):
 		return json.MarshalEncode(encoder, v.Elem().Field(0).Addr().Interface(), json.StringifyNumbers(true))
-	case all[t] == nil, has(t, encoders), appendsText:
+	case !hasTwin, has(t, encoders), appendsText:
 		return errors.ErrUnsupported
 	default:
-		return json.MarshalEncode(encoder, reflect.NewAt(all[t], v.UnsafePointer()).Interface())
+		return twin.quotedNames.encode(encoder, reflect.NewAt(twin.fields, v.UnsafePointer()).Interface())
 	}
 }
 
@@ -95,13 +102,14 @@ func (all twins) encode(encoder *jsontext.Encoder, pointer any) error {
 func (all twins) decode(decoder *jsontext.Decoder, pointer any) error {
 	v := reflect.ValueOf(pointer)
 	t := v.Type().Elem()
+	twin, hasTwin := all[t]
 	switch {
 	case isQuoted(t):
 		return json.UnmarshalDecode(decoder, v.Elem().Field(0).Addr().Interface(), json.StringifyNumbers(true))
-	case all[t] == nil, has(t, decoders):
+	case !hasTwin, has(t, decoders):
 		return errors.ErrUnsupported
 	default:
-		return json.UnmarshalDecode(decoder, reflect.NewAt(all[t], v.UnsafePointer()).Interface())
+		return twin.quotedNames.decode(decoder, reflect.NewAt(twin.fields, v.UnsafePointer()).Interface())
 	}
 }
 
@@ -127,9 +135,6 @@ func twinOf(t reflect.Type, outer []reflect.Type) reflect.Type {
 	return reflect.StructOf(fields)
 }
 
-// quotedName matches a name in single quotes that means the same without them.
-var quotedName = regexp.MustCompile(`^'([^-,'"\\][^,'"\\]*)'(,|$)`)
-
 // twinField returns a field of a twin, and whether the library would misread the original.
 func twinField(f reflect.StructField, outer []reflect.Type) (field reflect.StructField, changed bool) {
 	// reflect.StructOf cannot make all embedded or unexported fields, so a twin has none.
@@ -138,8 +143,8 @@ func twinField(f reflect.StructField, outer []reflect.Type) (field reflect.Struc
 		field.Name = fmt.Sprintf("Unexported_%d", f.Index[0])
 	}
 	tag := f.Tag.Get("json")
-	if quotedName.MatchString(tag) {
-		tag = quotedName.ReplaceAllString(tag, "$1$2")
+	if unquoted, hadQuotes := withoutQuotes(tag); hadQuotes {
+		tag = unquoted
 		field.Tag = reflect.StructTag(fmt.Sprintf("json:%q", tag))
 		changed = true
 	}

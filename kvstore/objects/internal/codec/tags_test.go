@@ -42,22 +42,6 @@ const storedByRelease = `{"By":"import","Sealed":true,"City":"Oslo","codes":["1"
 	`"children":[{"By":"","Sealed":false,"City":"Bergen","codes":[],"Others":{},"limits":{"Width":"0","Height":"0"},"count":null,"born":"1970-01-02T00:00:00Z","seen":"86400","wait":"0s","hash":""}],` +
 	`"limits":{"Width":"6","Height":"7"},"name":"8","count":"9","born":"1970-01-02T00:00:00Z","seen":"86400","wait":"1m0s","hash":"ab","color":"red"}`
 
-func TestNamesMayBeInSingleQuotes(t *testing.T) {
-	//nolint:staticcheck // release 0.3.0 accepts such names
-	type quotedNames struct {
-		First string `json:"'first name'"`
-		Codes []int  `json:"'codes',string"`
-	}
-	const stored = `{"first name":"Ann","codes":["7"]}`
-	value, err := Decode[quotedNames]([]byte(stored))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if got, err := Encode(&value); string(got) != stored {
-		t.Errorf("the value is stored as %s, %v, want %s", got, err, stored)
-	}
-}
-
 func TestTagsKeepTheirMeaning(t *testing.T) {
 	if err := Check[tagged](); err != nil {
 		t.Fatal(err)

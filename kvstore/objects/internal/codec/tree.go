@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
 )
@@ -69,15 +68,13 @@ func (n *node) place(path string, inArray bool) {
 	}
 }
 
-var delimiters = strings.NewReplacer("_", "", "-", "")
-
 // field returns the field into which a name is decoded, or nil.
 func (n *node) field(name string) *node {
 	if f := n.fields[name]; f != nil {
 		return f
 	}
 	for _, own := range n.names {
-		if strings.EqualFold(delimiters.Replace(own), delimiters.Replace(name)) {
+		if similar(own, name) {
 			return n.fields[own]
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
-	"reflect"
 	"slices"
 	"strconv"
 
@@ -62,7 +61,8 @@ func compare[T any](stored, known []byte) Unread {
 }
 
 func knowsAllFields[T any](stored []byte) bool {
-	return json.Unmarshal(stored, new(T), optionsFor(reflect.TypeFor[T]()), json.RejectUnknownMembers(true)) == nil
+	_, err := decode[T](stored, json.RejectUnknownMembers(true))
+	return err == nil
 }
 
 // comparison collects an [Unread].
