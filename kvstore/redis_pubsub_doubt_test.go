@@ -28,6 +28,7 @@ func TestASubscriberEndsIfAnUnknownOutcomeCommitsLater(t *testing.T) {
 		"forwarded":         {request: transaction, primary: 1},
 		"in database 3":     {request: transaction, database: 3},
 		"script":            {request: "EVAL redis.call('set',KEYS[1],'v')redis.call('publish','news','written') 1 <key>", primary: 1},
+		"indirect script":   {request: "EVAL redis[ARGV[1]]('set',KEYS[1],'v')redis[ARGV[1]]('publish','news','written') 1 <key> call"},
 		"after two minutes": {request: transaction, pause: 2 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -66,7 +67,7 @@ func TestASubscriberEndsIfAnUnknownOutcomeCommitsLater(t *testing.T) {
 				for _, s := range returned {
 					s.wantEnd(time.Second)
 				}
-				if name != "script" { // it may publish on any channel
+				if !strings.HasPrefix(test.request, "EVAL") { // a script may publish on any channel
 					control.want("", "")
 				}
 			})

@@ -119,18 +119,20 @@ func (s *Store) prepare(caller *route.Caller, r message.Request) (message.Reques
 		commands[i] = a
 	}
 	r.Commands = commands
-	r.Channels = s.channelsFor(caller, publishes)
+	if publishes {
+		r.Channels = s.announcedChannels(caller)
+	}
 	return r, nil
 }
 
-// channelsFor returns the channels that the scripts of a request may use. An error means none, and
-// fails only a script that publishes.
-func (s *Store) channelsFor(caller *route.Caller, publishes bool) []string {
+// announcedChannels announces a request whose scripts may publish, and returns the channels that they
+// may use. After an error there are none, which fails only a script that does publish.
+func (s *Store) announcedChannels(caller *route.Caller) []string {
 	if s.Channels == nil {
 		return nil
 	}
 	channels, err := s.Channels(caller)
-	if err != nil || publishes && s.Announce(caller) != nil {
+	if err != nil || s.Announce(caller) != nil {
 		return nil
 	}
 	return channels
