@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/maphash"
 	"sync"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 )
@@ -20,6 +21,24 @@ import (
 //     no client waits.
 //
 // With many workers, their calls and the ends of their waits travel with the heartbeats of the connection.
+// Their timeouts end together too, so the node wakes up once for several of them.
+
+const (
+	// idleTick is the interval at which the timeouts of idle workers end. An idle Redis is as late.
+	idleTick = 100 * time.Millisecond
+	// minRoundedTimeout is the shortest timeout that waits for such a tick.
+	minRoundedTimeout = time.Second
+)
+
+// deadlineOf returns the end of a wait that begins now. It is never early.
+func deadlineOf(timeout time.Duration, repeatsEmptyPop bool) time.Time {
+	deadline := time.Now().Add(timeout)
+	if !repeatsEmptyPop || timeout < minRoundedTimeout {
+		return deadline
+	}
+	sinceTick := deadline.Sub(deadline.Truncate(idleTick))
+	return deadline.Add(idleTick - sinceTick) // unlike Truncate, Add keeps the monotonic clock
+}
 
 // History is what a connection remembers of its last blocking command. The zero value is ready to use.
 type History struct {

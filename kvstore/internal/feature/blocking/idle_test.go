@@ -2,6 +2,7 @@ package blocking_test
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 	"time"
 
@@ -79,5 +80,31 @@ func TestAPopThatHasTimedOutDelaysNoOther(t *testing.T) {
 		w.want("node-1", "RPUSH "+key+" first second", "2")
 		w.wantAnswer(ofOtherNode, "["+key+" first]", atOnce)
 		w.wantAnswer(ofSameNode, "["+key+" second]", atOnce)
+	})
+}
+
+func TestTheTimeoutsOfIdleWorkersEndTogetherAndNeverEarly(t *testing.T) {
+	inWorld(t, func(w world) {
+		key := w.keyOn("node-1", "jobs")
+		var mu sync.Mutex
+		ends := map[time.Time]bool{}
+		var workers sync.WaitGroup
+		for range 20 {
+			worker := w.idleWorker("node-1", key) // this takes 10 ms, so each begins at another time
+			workers.Go(func() {
+				began := time.Now()
+				got := w.do(worker, "BLPOP "+key+" 1")
+				if took := time.Since(began); got != "nil" || took < time.Second || took > 1100*time.Millisecond {
+					w.t.Errorf("got %s after %v", got, took)
+				}
+				mu.Lock()
+				defer mu.Unlock()
+				ends[time.Now()] = true
+			})
+		}
+		workers.Wait()
+		if len(ends) > 3 {
+			w.t.Errorf("the timeouts have ended at %d different times", len(ends))
+		}
 	})
 }

@@ -75,7 +75,7 @@ func (s *Service) Run(ctx context.Context, client Client, c *Command) (message.R
 	defer stop()
 	if c.timeout > 0 {
 		var cancelTimeout context.CancelFunc
-		waiting, cancelTimeout = context.WithTimeout(waiting, c.timeout)
+		waiting, cancelTimeout = context.WithDeadline(waiting, deadlineOf(c.timeout, repeatsEmptyPop))
 		defer cancelTimeout()
 	}
 	run := w.pop
