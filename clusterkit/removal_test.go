@@ -114,10 +114,20 @@ func TestOnlyVoterLeavesWhenTheNextNodeVotes(t *testing.T) {
 	})
 }
 
-// The cut comes when the map no longer has the leader, so it cannot pass the leadership on.
-// Leave must then fail, unless the draining leader has handed its vote over before the cut. After a
-// false success, the other node could not become the leader.
+// In about one run of five, the draining leader hands its vote over before the cut, and Leave rightly succeeds.
 func TestRemovalThatRaftHasNotCommittedIsNoSuccess(t *testing.T) {
+	for range 20 {
+		if refused := leaveDuringCut(t); refused {
+			return
+		}
+	}
+	t.Error("Leave has never returned ErrDraining")
+}
+
+// leaveDuringCut lets the leader of two nodes leave, and reports whether its first attempt has failed. The
+// cut comes when the map no longer has the leader. After a false success, the other node could not lead.
+func leaveDuringCut(t *testing.T) (refused bool) {
+	t.Helper()
 	var cluster *clustertest.Cluster
 	ready := make(chan struct{})
 	config := withOneCopy(2)
@@ -138,7 +148,8 @@ func TestRemovalThatRaftHasNotCommittedIsNoSuccess(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
 		err := c.Node(goes).Leave(ctx)
-		if errors.Is(err, clusterkit.ErrDraining) {
+		refused = errors.Is(err, clusterkit.ErrDraining)
+		if refused {
 			c.Heal()
 			err = c.Node(goes).Leave(t.Context())
 		}
@@ -146,4 +157,5 @@ func TestRemovalThatRaftHasNotCommittedIsNoSuccess(t *testing.T) {
 		c.Kill(goes)
 		expectLeader(t, c, otherOfTwo(goes))
 	})
+	return refused
 }
