@@ -3,7 +3,6 @@ package voters
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/hashicorp/raft"
@@ -43,17 +42,7 @@ func TestDrainingNodesHandTheirVotesOver(t *testing.T) {
 		},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			servers := parseServers(tt.servers)
-			var changes []string
-			for change, ok := Next(servers); ok && len(changes) < 10; change, ok = Next(servers) {
-				changes = append(changes, fmt.Sprintf("%s of %s", change.Kind, change.Id))
-				servers = changed(servers, change)
-			}
-			if got := strings.Join(changes, ", "); got != tt.want {
-				t.Errorf("got %q, want %q", got, tt.want)
-			}
-		})
+		t.Run(tt.name, func(t *testing.T) { expectChanges(t, tt.servers, tt.want) })
 	}
 }
 

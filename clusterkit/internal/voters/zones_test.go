@@ -26,6 +26,20 @@ func settle(t *rapid.T, servers []Server) ([]Server, []string) {
 	return nil, nil
 }
 
+// expectChanges checks all changes that a leader makes to the described servers.
+func expectChanges(t *testing.T, described, want string) {
+	t.Helper()
+	servers := parseServers(described)
+	var changes []string
+	for change, ok := Next(servers); ok && len(changes) < 10; change, ok = Next(servers) {
+		changes = append(changes, fmt.Sprintf("%s of %s", change.Kind, change.Id))
+		servers = changed(servers, change)
+	}
+	if got := strings.Join(changes, ", "); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestVotesSpreadOverZones(t *testing.T) {
 	const abc = "a.1: voter proven self, b.1: voter proven, c.1: voter proven"
 	const aaabc = abc + ", a.2: voter proven, a.3: voter proven"
@@ -58,17 +72,7 @@ func TestVotesSpreadOverZones(t *testing.T) {
 		},
 	}
 	for _, tt := range tests {
-		t.Run(tt.name, func(t *testing.T) {
-			servers := parseServers(tt.servers)
-			var changes []string
-			for change, ok := Next(servers); ok && len(changes) < 10; change, ok = Next(servers) {
-				changes = append(changes, fmt.Sprintf("%s of %s", change.Kind, change.Id))
-				servers = changed(servers, change)
-			}
-			if got := strings.Join(changes, ", "); got != tt.want {
-				t.Errorf("got %q, want %q", got, tt.want)
-			}
-		})
+		t.Run(tt.name, func(t *testing.T) { expectChanges(t, tt.servers, tt.want) })
 	}
 }
 
