@@ -42,7 +42,7 @@ func (c *client) block(cmd *row, a args) (reply, error) {
 	sender := blocking.Client{
 		Client:  route.Client{Database: c.caller.Database, Rights: c.caller.Rights},
 		Conn:    c.counted,
-		History: &c.conn.waits,
+		History: &c.lastWait,
 	}
 	go c.runBlocking(ctx, waiting, sender, done)
 	result := c.awaitBlocking(done, cancel)

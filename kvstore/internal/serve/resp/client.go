@@ -6,6 +6,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/blocking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/input"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/layout"
@@ -77,6 +78,8 @@ type client struct {
 	redirected tracking.Mailbox
 	// subscriptions is nil until the first command about them.
 	subscriptions *subscription.Set
+	// lastWait is what the last blocking command has left for the next one.
+	lastWait blocking.History
 	// getsPushes is set after the first push.
 	getsPushes bool
 	// publications are the messages that are on their way. publisher is set after the first one.

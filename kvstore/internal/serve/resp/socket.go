@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/blocking"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/outbox"
 )
 
@@ -36,8 +35,6 @@ type socket struct {
 	stopping     atomic.Bool
 	// preempted counts the reads that an interrupt has ended before they began.
 	preempted int
-	// waits is for the next command that waits.
-	waits blocking.History
 
 	mu sync.Mutex
 	// bytes is the client's share of Server.memory.
