@@ -120,6 +120,11 @@ func TestOtherNamesForExpiryAndDatabaseCountOnlyInADump(t *testing.T) {
 
 		`{"key":"s","value":"x","database":1}{"key":"k","type":"set","value":["a"],"pttl":5000}`: "k=@5s s=x in [1 0]",
 
+		"key,type,value,pttl\ns,string,x,5000\nt,string,y,-1\n": "s=x@5s t=y in [0 0]",
+		`{"key":"s","type":"string","value":"x","database":3}`:  "s=x in [3]",
+
+		"key,type,value,database\ns,string,x,crm\n":                          "s=x in [0]",
+		"key,type,value,database\ns,string,x,2\nt,json,1,2\n":                "s=x t=1 in [0 0]",
 		"key,value,pttl,database,encoding,index\ns,x,5000,2,base64,7\n":      "s=x in [0]",
 		"key,type,value,pttl,database,encoding\ns,admin,x,5000,crm,base64\n": "s=x in [0]",
 	} {

@@ -83,6 +83,8 @@ func (r *reader) decideTypes() (typed bool, err error) {
 	case s.named.line == 0 && s.untypedRepeat != 0:
 		return false, atLine(s.untypedRepeat, fmt.Errorf("the row has a field or a member and repeats a key, so it would replace the earlier rows: "+
 			"give these rows a type, such as hash, or use %s", asStrings))
+	case s.isDumpOfStrings():
+		return true, nil
 	case s.named.line == 0, s.ordinary.line != 0 && s.shaped.line == 0:
 		return false, nil
 	case s.ordinary.line != 0:
@@ -105,11 +107,21 @@ type typeSurvey struct {
 	shaped sighting
 	// ordinary is the first row whose type Redis does not know.
 	ordinary sighting
+	// informal is set if the type of a row is one of the informalTypes.
+	informal bool
+	// stringProperty is set if a row whose type says string has a number in one of the keyProperties, such as pttl.
+	stringProperty bool
 	// untypedRepeat is the first line that repeats a key with a field or a member, but as a string.
 	untypedRepeat int
 	layout        layout
 	// recentKeys has the hashes of up to maxRecentKeys keys.
 	recentKeys map[uint64]bool
+}
+
+// isDumpOfStrings reports whether all rows are strings of Redis, and some would lose their expiry or
+// their database as ordinary data.
+func (s *typeSurvey) isDumpOfStrings() bool {
+	return s.stringProperty && s.named.line == 0 && s.ordinary.line == 0 && !s.informal
 }
 
 // maxRecentKeys bounds the memory of a survey. One repeated key is enough, so it need not find all.
@@ -146,12 +158,15 @@ func (s *typeSurvey) observe(raw *rawRow) (inDoubt bool) {
 			s.shaped = cmp.Or(s.shaped, here)
 		}
 	case known:
+		s.stringProperty = s.stringProperty || name != "" && raw.hasNumber(keyProperties...)
 		return cell.name != "" && raw.has(fieldName, member, score, streamID, state, elementsText, elementsBase64)
 	case slices.Contains(moduleTypes, name):
 		s.named = cmp.Or(s.named, here)
 		s.shaped = cmp.Or(s.shaped, here)
 	case !isRedisType(here.word):
 		s.ordinary = cmp.Or(s.ordinary, here)
+	default:
+		s.informal = true
 	}
 	return true
 }
