@@ -101,20 +101,22 @@ func (s *Store) prepare(caller *route.Caller, r message.Request) (message.Reques
 		}
 		spec := command.Lookup(a[0])
 		a = slices.Clone(a)
+		var source script.Source
 		if strings.HasPrefix(spec.Name, "evalsha") {
-			source, found := s.sources.Find(a[1])
+			var found bool
+			source, found = s.sources.Find(a[1])
 			if !found {
 				return r, command.ErrNoScript
 			}
-			a[1] = source
+			a[1] = source.Text
 		} else {
-			s.sources.Remember(a[1])
+			source = s.sources.Remember(a[1])
 		}
 		a[0] = eval
 		if !spec.Writes() || errors.Is(mayWrite(caller), api.ErrForbidden) {
 			a[0] = evalReadOnly
 		} else {
-			publishes = publishes || mayPublish(a[1])
+			publishes = publishes || source.MayPublish
 		}
 		commands[i] = a
 	}
