@@ -36,7 +36,7 @@ func isAmbiguous(err error) bool {
 // so only a value with such a name uses it.
 var firstOfSimilarNames = jsonv1.ReportErrorsWithLegacySemantics(true)
 
-// A tag such as `json:"'width, height'"` has a name that the library cannot read from any tag. The twin of
+// A tag such as `json:"'width,height'"` has a name that the library cannot read from any tag. The twin of
 // its struct has a placeholder there, and the name takes its place in the JSON. A placeholder is this
 // character for private use, followed by the name in hexadecimal digits.
 const placeholderMark = "\ue000"

@@ -10,7 +10,7 @@ import (
 func TestNamesMayBeInSingleQuotes(t *testing.T) {
 	//nolint:staticcheck // release 0.3.0 accepts such names
 	type size struct {
-		Both []int `json:"'width, height',string"`
+		Both []int `json:"'width,height',string"`
 	}
 	//nolint:staticcheck // as above
 	type person struct {
@@ -27,8 +27,8 @@ func TestNamesMayBeInSingleQuotes(t *testing.T) {
 	if err := Check[person](); err != nil {
 		t.Fatal(err)
 	}
-	const stored = `{"width, height":["1","2"],"first name":"Ann","codes":["7"],"-":3,"":4,"it's \"so\" \\":"<",` +
-		`"a,b":{"width, height":["5"]},"A,B":null,"x,y":6}`
+	const stored = `{"width,height":["1","2"],"first name":"Ann","codes":["7"],"-":3,"":4,"it's \"so\" \\":"<",` +
+		`"a,b":{"width,height":["5"]},"A,B":null,"x,y":6}`
 	want := person{size{[]int{1, 2}}, "Ann", []int{7}, 3, 4, "<", &size{[]int{5}}, nil, map[string]int{"x,y": 6}}
 	if got, err := Decode[person]([]byte(stored)); !reflect.DeepEqual(got, want) || err != nil {
 		t.Errorf("the value is read as %+v, %v, want %+v", got, err, want)
@@ -36,7 +36,7 @@ func TestNamesMayBeInSingleQuotes(t *testing.T) {
 	if got, err := Encode(&want); string(got) != stored {
 		t.Errorf("the value is stored as %s, %v, want %s", got, err, stored)
 	}
-	if got, err := Decode[size]([]byte(`{"Width, Height":["8"]}`)); !reflect.DeepEqual(got.Both, []int{8}) {
+	if got, err := Decode[size]([]byte(`{"Width,Height":["8"]}`)); !reflect.DeepEqual(got.Both, []int{8}) {
 		t.Errorf("a name in another case is read as %+v, %v", got, err)
 	}
 }
