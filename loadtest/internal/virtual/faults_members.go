@@ -19,7 +19,7 @@ func joinNode(e *episode) {
 // removeNode decommissions a node, and switches it off as soon as that has succeeded.
 func removeNode(e *episode) {
 	id := e.take()
-	decommission := func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.Decommission(ctx, id) }
+	decommission := e.checkedRemoval(id, (*clusterkit.ClusterKit).Decommission)
 	e.now("decommission "+e.name(id), func() {
 		err := e.operate(id, operatorWaits, decommission)
 		if err == nil {
@@ -96,7 +96,7 @@ func replaceAllMachines(e *episode) {
 	})
 	for _, id := range old {
 		e.afterService("remove "+id, func() {
-			e.insist(id, func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.Remove(ctx, id) })
+			e.insist(id, e.checkedRemoval(id, (*clusterkit.ClusterKit).Remove))
 			e.retire(id)
 		})
 	}
@@ -119,7 +119,7 @@ func replaceLostMachine(e *episode) {
 	id := e.takeDisk()
 	e.now("power off "+e.name(id)+" for good", func() { e.powerOff(id) })
 	e.later("remove "+id+", and add a node", func() {
-		e.insist(id, func(ctx context.Context, ck *clusterkit.ClusterKit) error { return ck.Remove(ctx, id) })
+		e.insist(id, e.checkedRemoval(id, (*clusterkit.ClusterKit).Remove))
 		e.retire(id)
 		// The new node gets the ID that was retired last. Only a machine at that address resets the
 		// connections of clients without keepalives.
