@@ -41,7 +41,7 @@ clean: ## remove bin/
 # What CI runs.
 
 .PHONY: test test-long test-heavy test-repeats test-modules test-newest-go compile-newest-go compat faults-smoke compose-test typecheck linter lint check
-test: ## run the most important tests with the race detector (under five minutes on two cores, more at first)
+test: ## run the most important tests with the race detector (under seven minutes on two cores, more at first)
 	@# The programs come first, or go test and the first test would both compile them.
 	@$(RACE) $(GO) list -export ./cmd/... >/dev/null
 	@$(RACE) $(SUITE) short $(TESTFLAGS) -short
