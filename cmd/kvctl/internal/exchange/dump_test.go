@@ -123,6 +123,10 @@ func TestOtherNamesForExpiryAndDatabaseCountOnlyInADump(t *testing.T) {
 		"key,type,value,pttl\ns,string,x,5000\nt,string,y,-1\n": "s=x@5s t=y in [0 0]",
 		`{"key":"s","type":"string","value":"x","database":3}`:  "s=x in [3]",
 
+		"key,type,value,expire_at\ns,string,x,2030-01-01T00:00:00Z\n": "s=x@2030-01-01T00:00:00Z in [0]",
+		"key,type,value,expires_in\ns,string,x,90s\n":                 "s=x@1m30s in [0]",
+
+		"key,type,value,expire,database\ns,string,x,never,2019_crm\n":        "s=x in [0]",
 		"key,type,value,database\ns,string,x,crm\n":                          "s=x in [0]",
 		"key,type,value,database\ns,string,x,2\nt,json,1,2\n":                "s=x t=1 in [0 0]",
 		"key,value,pttl,database,encoding,index\ns,x,5000,2,base64,7\n":      "s=x in [0]",

@@ -3,6 +3,7 @@ package exchange
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
@@ -14,6 +15,20 @@ import (
 
 // keyProperties are the fields that apply to a key of any type, and have more names in a dump.
 var keyProperties = []field{expires, ttlSeconds, ttlMillis, database}
+
+var (
+	// numberOrDate matches the start of an expiry such as 5000, -1, 1.5 or 2030-01-01, but not "never".
+	numberOrDate = regexp.MustCompile(`^-?\d`)
+	wholeNumber  = regexp.MustCompile(`^\d+$`)
+)
+
+// isKeyProperty reports whether a cell has one of the keyProperties, with a value that Redis could have.
+func (e extra) isKeyProperty() bool {
+	if e.field == database {
+		return wholeNumber.MatchString(e.word())
+	}
+	return slices.Contains(keyProperties, e.field) && numberOrDate.MatchString(e.word())
+}
 
 // plainEncodings are the words of a column encoding that leave the data as it is. Most are answers
 // of OBJECT ENCODING, which says how Redis keeps a key in memory.

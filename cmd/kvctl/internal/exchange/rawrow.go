@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
@@ -60,14 +59,6 @@ func (e extra) word() string { return string(bytes.TrimSpace(e.value)) }
 // has reports whether one of the extras with these meanings has content.
 func (raw *rawRow) has(meanings ...field) bool {
 	return slices.ContainsFunc(raw.extras, func(e extra) bool { return slices.Contains(meanings, e.field) && len(e.value) > 0 })
-}
-
-// hasNumber reports whether one of the extras with these meanings is a whole number.
-func (raw *rawRow) hasNumber(meanings ...field) bool {
-	return slices.ContainsFunc(raw.extras, func(e extra) bool {
-		_, err := strconv.ParseInt(e.word(), 10, 64)
-		return slices.Contains(meanings, e.field) && err == nil
-	})
 }
 
 // lacksValue reports whether the value is absent or null, rather than empty.

@@ -109,7 +109,7 @@ type typeSurvey struct {
 	ordinary sighting
 	// informal is set if the type of a row is one of the informalTypes.
 	informal bool
-	// stringProperty is set if a row whose type says string has a number in one of the keyProperties, such as pttl.
+	// stringProperty is set if a row whose type says string has an expiry or a database, as in the column pttl.
 	stringProperty bool
 	// untypedRepeat is the first line that repeats a key with a field or a member, but as a string.
 	untypedRepeat int
@@ -158,7 +158,7 @@ func (s *typeSurvey) observe(raw *rawRow) (inDoubt bool) {
 			s.shaped = cmp.Or(s.shaped, here)
 		}
 	case known:
-		s.stringProperty = s.stringProperty || name != "" && raw.hasNumber(keyProperties...)
+		s.stringProperty = s.stringProperty || name != "" && slices.ContainsFunc(raw.extras, extra.isKeyProperty)
 		return cell.name != "" && raw.has(fieldName, member, score, streamID, state, elementsText, elementsBase64)
 	case slices.Contains(moduleTypes, name):
 		s.named = cmp.Or(s.named, here)
