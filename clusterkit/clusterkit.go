@@ -333,7 +333,7 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 		return false, err
 	}
 	ck.proposer.raft, ck.proposer.client = r, ck.net.client
-	ck.controller.raft = r
+	ck.controller.raft, ck.controller.transport = r, ck.net.raft
 	ck.addressBook.Raft.Store(r)
 	if err := ck.dir.Update(func(id *datadir.Identity) { id.Starts++ }); err != nil {
 		return false, err
@@ -349,6 +349,7 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	ck.wg.Go(ck.announce)
 	ck.wg.Go(func() { ck.links.Run(ck.inCluster, ck.takeRole) })
 	ck.wg.Go(func() { ck.keepYielding(ck.inCluster, r) })
+	ck.wg.Go(func() { ck.watchDisk(ck.inCluster, r) })
 	if !ck.awaitsSurvivors() {
 		ck.wg.Go(func() { ck.voteGate.Expire(ck.ctx) })
 	}

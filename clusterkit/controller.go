@@ -15,6 +15,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/voters"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/wait"
@@ -26,6 +27,7 @@ import (
 // and internal/voters. The state machine refuses decisions that come too late.
 type controller struct {
 	raft        *raft.Raft
+	transport   *raftnode.Transport
 	state       *state.Machine
 	addressBook *addresses.Book
 	proposer    *proposer
@@ -121,6 +123,7 @@ func (c *controller) leadOnce(ctx context.Context) error {
 	}
 	sm := lease.NewManager(term, c.clock, c.state, c.proposer.apply, !c.managed, c.log)
 	sm.Answers = c.answersPings
+	sm.Confirm = func(ctx context.Context) error { return c.transport.Confirm(ctx, c.raft, term) }
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c.sessionManager.Store(sm)
@@ -278,7 +281,8 @@ func (p *planner) changeServers(ctx context.Context, m *Map, now time.Duration) 
 	if err := change.Apply(p.raft, future.Index()).Error(); err != nil {
 		return fmt.Errorf("%s of Raft server %s: %w", change.Kind, change.Id, err)
 	}
-	return nil
+	// Raft takes no snapshot while a change of the servers is its last entry.
+	return p.raft.Barrier(barrierTimeout).Error()
 }
 
 // caughtUp reports whether the node had nearly all entries at its last renewal.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"reflect"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,19 +20,14 @@ func raftDB(ck *ClusterKit) *bbolt.DB {
 	return (*bbolt.DB)(bolt.Elem().FieldByName("conn").UnsafePointer())
 }
 
-// hangDisk blocks every write of the node's Raft log until the returned
+// hangDisk blocks every write to the disk of the node's Raft log until the returned
 // function is called. The writer waits for a mutex, so the test needs real time.
 func hangDisk(t *testing.T, ck *ClusterKit) (release func()) {
 	t.Helper()
-	tx, err := raftDB(ck).Begin(true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return func() {
-		if err := tx.Rollback(); err != nil {
-			t.Error(err)
-		}
-	}
+	writes := reflect.ValueOf(ck.store).Elem().FieldByName("guard").Elem().FieldByName("mu")
+	mu := (*sync.Mutex)(writes.Addr().UnsafePointer())
+	mu.Lock()
+	return mu.Unlock
 }
 
 func TestShutdownDoesNotWaitForADiskThatHangs(t *testing.T) {

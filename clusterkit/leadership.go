@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -21,11 +22,17 @@ const transferRoundTrips = 3
 // that also limits a transfer.
 type leadership struct {
 	links *links.Monitor
+	// choices counts the calls of choose.
+	choices atomic.Uint64
 
 	mu sync.Mutex
 	// forVotes and forTransfer are the election timeouts that slow voters and a transfer need, or 0.
 	forVotes, forTransfer time.Duration
 }
+
+// choose returns the index of one of n possible successors. It differs between calls, so that one
+// unfit successor cannot block all attempts.
+func (l *leadership) choose(n int) int { return int(l.choices.Add(1) % uint64(n)) }
 
 // waitForVotes sets how long this node waits for votes as a candidate. 0 means the default.
 func (l *leadership) waitForVotes(r *raft.Raft, timeout time.Duration) error {

@@ -25,8 +25,7 @@ func (p *planner) resignDrained(ctx context.Context, servers []voters.Server) er
 	if len(successors) == 0 || p.clock.Now() < p.nextResignation {
 		return nil
 	}
-	// The index differs between attempts, so that one unfit successor cannot block them all.
-	successor := successors[p.raft.LastIndex()%uint64(len(successors))]
+	successor := successors[p.leadership.choose(len(successors))]
 	p.log.Info("this node is draining, transferring the Raft leadership", "to", successor)
 	err := p.transferLeadershipTo(ctx, p.raft, successor)
 	p.nextResignation = p.clock.Now() + resignAgain

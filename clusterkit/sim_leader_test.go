@@ -121,7 +121,7 @@ func (c *simControl) restart() {
 	c.n.sleep(wait.MinRetry, c.lead)
 }
 
-// renew adds a renewal to the next entry.
+// renew adds a renewal to the next confirmation.
 func (c *simControl) renew(req lease.RenewRequest, reply func(lease.RenewResponse)) {
 	c.waiting = append(c.waiting, simRenewal{req, reply})
 	if c.idle > 0 {
@@ -165,13 +165,12 @@ func (c *simControl) turn() {
 		requests[i] = r.req
 	}
 	n.step(func() {
-		c.apply(c.table.Renewal(requests), func(verdict state.Result, err error) {
+		n.w.raft.confirm(n, c.number, func(err error) {
 			m := n.m
 			n.step(func() {
 				now := n.clock()
 				n.step(func() {
-					verdict = n.w.opt.broken.renewed(verdict)
-					for i, answer := range c.table.Renewed(requests, verdict, err, m, now) {
+					for i, answer := range n.w.opt.broken.renewed(c.table.Renewed(requests, err, m, now)) {
 						batch[i].reply(answer)
 					}
 					if err != nil {

@@ -14,7 +14,7 @@ func TestPlanted(t *testing.T) {
 	const primaries, writes, drained = "but that is", "has not got write", "nobody has ordered"
 	for rule, verdict := range map[simRule]string{
 		breakWait: primaries, breakBarrier: primaries, breakAsked: primaries, breakRate: primaries, breakDeposed: primaries,
-		breakDeath: primaries, breakProof: primaries,
+		breakConfirm: primaries, breakDeath: primaries, breakProof: primaries,
 		breakMap: primaries, breakTerm: primaries, breakGiveUp: primaries, breakIncarnation: primaries,
 		breakInSync: "is elected", breakKeep: writes, breakRollback: writes, breakAssignment: writes,
 		breakSelf: drained, breakOrder: drained,

@@ -319,6 +319,21 @@ func (r *simRaft) propose(n *simNode, c state.Command, change func([]raft.Server
 	r.replicate(t)
 }
 
+// confirm reports whether the node led the term at some moment after the call. The node may learn
+// that much later.
+func (r *simRaft) confirm(n *simNode, term uint64, done func(error)) {
+	n.later(r.w.between(100*time.Microsecond, time.Millisecond), func() {
+		switch t := n.ruling; {
+		case t == nil || t.number != term:
+			done(ErrNoLeader)
+		case t == r.newest() && r.hasQuorum(n), r.w.opt.broken == breakConfirm:
+			n.step(func() { done(nil) })
+		default:
+			n.later(20*time.Millisecond, func() { r.confirm(n, term, done) })
+		}
+	})
+}
+
 // replicate repeatedly commits the leader's entries.
 func (r *simRaft) replicate(t *simTerm) {
 	if t.replicating || len(t.tail) == 0 || t.over {

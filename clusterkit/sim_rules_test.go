@@ -19,6 +19,7 @@ const (
 	breakAsked       simRule = "the lease counts from the answer"
 	breakRate        simRule = "W ignores the error of clocks"
 	breakDeposed     simRule = "a deposed session is renewed"
+	breakConfirm     simRule = "a leader renews sessions without asking the voters"
 	breakMap         simRule = "the lease counts in any map"
 	breakTerm        simRule = "a session is ended by the leader of an earlier term"
 	breakGiveUp      simRule = "handed over without giving up first"
@@ -64,14 +65,13 @@ func (r simRule) asked(asked, answered time.Duration) time.Duration {
 }
 
 // renewed breaks the result of a renewal.
-func (r simRule) renewed(verdict state.Result) state.Result {
+func (r simRule) renewed(answers []lease.RenewResponse) []lease.RenewResponse {
 	if r == breakDeposed {
-		verdict.Renewed = slices.Clone(verdict.Renewed)
-		for i := range verdict.Renewed {
-			verdict.Renewed[i] = true
+		for i := range answers {
+			answers[i].Open = true
 		}
 	}
-	return verdict
+	return answers
 }
 
 // ended returns the state with which a node continues after its session has

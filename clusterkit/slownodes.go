@@ -36,7 +36,7 @@ func (ck *ClusterKit) AvoidSlowNodes(ctx context.Context, slow ...string) error 
 	if !selfSlow || r.State() != raft.Leader || len(fit) < majority {
 		return nil
 	}
-	to := fit[r.LastIndex()%uint64(len(fit))] // a repeated call may try another one
+	to := fit[ck.leadership.choose(len(fit))]
 	return ck.controller.transferLeadershipTo(ctx, r, to.ID)
 }
 

@@ -22,6 +22,9 @@ type Manager struct {
 	// Answers reports whether the process of a session is known to run. It may be nil, and must be
 	// set before Run.
 	Answers func(state.Session) bool
+	// Confirm returns nil if this node still led the term at some moment after the call. Any later
+	// leader then counts the sessions from a later moment. It must be set before Run.
+	Confirm func(context.Context) error
 
 	clock      Clock
 	state      *state.Machine
@@ -51,7 +54,7 @@ type renewal struct {
 	reply chan RenewResponse
 }
 
-// Renew renews the session with the next Raft entry.
+// Renew renews the session with the next confirmation.
 func (sm *Manager) Renew(ctx context.Context, req RenewRequest) (RenewResponse, error) {
 	r := renewal{req: req, reply: make(chan RenewResponse, 1)}
 	select {
@@ -87,7 +90,7 @@ func (sm *Manager) KnowsOthers(m *topology.Map, registering topology.Node) bool 
 	return sm.table != nil && sm.table.KnowsOthers(m, registering, now)
 }
 
-// GatherDelay is how long the Manager collects renewals for one entry.
+// GatherDelay is how long the Manager collects renewals for one confirmation.
 const GatherDelay = 5 * time.Millisecond
 
 // Run works until the term has ended.
@@ -135,25 +138,25 @@ func (sm *Manager) waiting() []renewal {
 	}
 }
 
-// renewAll commits the renewals in one entry. It reports whether the term continues.
+// renewAll grants the renewals after one confirmation. It reports whether the term continues.
 func (sm *Manager) renewAll(ctx context.Context, batch []renewal) bool {
 	requests := make([]RenewRequest, len(batch))
 	for i, r := range batch {
 		requests[i] = r.req
 	}
-	verdict, err := sm.apply(ctx, sm.table.Renewal(requests))
-	for i, answer := range sm.renewed(requests, verdict, err) {
+	err := sm.Confirm(ctx)
+	for i, answer := range sm.renewed(requests, err) {
 		batch[i].reply <- answer
 	}
 	return sm.goesOn(ctx, "renew sessions", err)
 }
 
-func (sm *Manager) renewed(requests []RenewRequest, verdict state.Result, err error) []RenewResponse {
+func (sm *Manager) renewed(requests []RenewRequest, err error) []RenewResponse {
 	m := sm.state.Map()
 	now := sm.clock.Now()
 	sm.mu.Lock()
 	defer sm.mu.Unlock()
-	return sm.table.Renewed(requests, verdict, err, m, now)
+	return sm.table.Renewed(requests, err, m, now)
 }
 
 // endExpired ends expired sessions. It reports whether the term continues.

@@ -63,8 +63,7 @@ func TestSessionTable(t *testing.T) {
 	}
 	renew := func(s state.Session, now time.Duration) RenewResponse {
 		requests := []RenewRequest{{Session: s, Applied: 5}}
-		_, verdict := state.Apply(table.Renewal(requests), m, statetest.Term)
-		return table.Renewed(requests, verdict, nil, m, now)[0]
+		return table.Renewed(requests, nil, m, now)[0]
 	}
 	if resp := renew(n1, 10*time.Second+wait/2); !resp.Open || resp.Lease != defaultLease {
 		t.Errorf("n1 was not renewed: %+v", resp)
@@ -116,8 +115,7 @@ func TestANodeThatReturnsWaitsForNewsOfTheOthers(t *testing.T) {
 		for _, id := range nodes {
 			requests = append(requests, RenewRequest{Session: state.Session{Node: id, Incarnation: 1}})
 		}
-		_, verdict := state.Apply(table.Renewal(requests), m, statetest.Term)
-		table.Renewed(requests, verdict, nil, m, now)
+		table.Renewed(requests, nil, m, now)
 	}
 	renew(10200*time.Millisecond, "n2", "n3")
 	knows(10300*time.Millisecond, false, "heard before it asked")
@@ -205,6 +203,7 @@ func newSessionManagerFixture(t *testing.T) *sessionManagerFixture {
 	machine.Set(statetest.ThreeNodes(t))
 	clock := fakeClock{time.Now()}
 	f.Manager = &Manager{Term: statetest.Term, clock: clock, state: machine, log: quiet, renewals: make(chan renewal), done: make(chan struct{})}
+	f.Confirm = func(context.Context) error { return nil }
 	f.apply = func(_ context.Context, c state.Command) (state.Result, error) {
 		if c, ok := c.(state.EndSession); ok {
 			f.ended, f.times = append(f.ended, c.Sessions...), append(f.times, clock.Now())
@@ -287,12 +286,11 @@ func TestSessionManagerThatStoodStillEndsNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newSessionManagerFixture(t)
 		var stalls atomic.Bool
-		apply := f.apply
-		f.apply = func(ctx context.Context, c state.Command) (state.Result, error) {
+		f.Confirm = func(context.Context) error {
 			if stalls.Swap(false) {
 				time.Sleep(10 * time.Second)
 			}
-			return apply(ctx, c)
+			return nil
 		}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()

@@ -20,7 +20,7 @@ func TestDeadSessionEndsAlthoughEveryEntryIsSlow(t *testing.T) {
 	for entry := 1; entry <= 20; entry++ {
 		now := time.Duration(entry) * 1200 * time.Millisecond
 		if entry%maxPauses == 0 {
-			table.Renewed(renewal, state.Result{Renewed: []bool{true}}, nil, m, now)
+			table.Renewed(renewal, nil, m, now)
 		}
 		var want []state.Session
 		if entry > maxPauses {

@@ -16,7 +16,7 @@ import (
 
 // The leader ends a session only when the node can no longer hold its lease. The node
 // counts a lease of length L from before it sends the renewal. The leader counts from
-// after the renewal was committed, and waits
+// after a majority has confirmed it as the leader, and waits
 //
 //	W >= L * (1+rho)/(1-rho) + delta
 //
@@ -107,18 +107,9 @@ func (t *Table) follow(m *topology.Map, now time.Duration) {
 	}
 }
 
-// Renewal returns the entry that renews the sessions of the requests.
-func (t *Table) Renewal(requests []RenewRequest) state.Renew {
-	c := state.Renew{Term: t.term}
-	for _, req := range requests {
-		c.Sessions = append(c.Sessions, req.Session)
-	}
-	return c
-}
-
-// Renewed handles the outcome of that entry, and returns the answer to each request.
-// The map and then the clock are read after the outcome is known.
-func (t *Table) Renewed(requests []RenewRequest, verdict state.Result, err error, m *topology.Map, now time.Duration) []RenewResponse {
+// Renewed returns the answer to each request. err is nil if the leader has confirmed, after the
+// requests arrived, that it still leads. The map and then the clock are read after that.
+func (t *Table) Renewed(requests []RenewRequest, err error, m *topology.Map, now time.Duration) []RenewResponse {
 	t.follow(m, now)
 	answers := make([]RenewResponse, len(requests))
 	for i, req := range requests {
@@ -126,7 +117,7 @@ func (t *Table) Renewed(requests []RenewRequest, verdict state.Result, err error
 		switch {
 		case err != nil:
 			answers[i] = RenewResponse{Code: fault.CodeOf(err), Message: err.Error()}
-		case verdict.Renewed[i]:
+		case req.Session.OpenIn(m):
 			answers[i].Open = true
 			t.Granted[req.Session] = now
 			t.Applied[req.Session] = max(t.Applied[req.Session], req.Applied)
@@ -238,7 +229,7 @@ func (t *Table) KnowsOthers(m *topology.Map, registering topology.Node, now time
 }
 
 // nextRenewal returns the time until the next renewal. All nodes renew at the same
-// moments, so that one entry serves all. The result is between half an interval and one
+// moments, so that one confirmation serves all. The result is between half an interval and one
 // and a half.
 func nextRenewal(now, interval time.Duration) time.Duration {
 	next := interval - now%interval

@@ -2,11 +2,13 @@ package raftnode
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 )
 
 // logger writes Raft's log to slog. Raft repeats its warnings several times per
@@ -30,10 +32,37 @@ func NewLogger(log *slog.Logger, loudest slog.Level) hclog.Logger {
 
 func (l logger) Log(level hclog.Level, msg string, args ...any) {
 	to := slog.LevelDebug
-	if level >= hclog.Warn && !l.recent.Seen(msg) {
+	if level >= hclog.Warn && !isRoutine(msg, args) && !l.recent.Seen(msg) {
 		to = min(slog.LevelWarn, l.loudest)
 	}
 	l.log.Log(context.Background(), to, "raft: "+msg, args...)
+}
+
+// isRoutine reports whether a warning of Raft describes what every new or restarted node does.
+func isRoutine(msg string, args []any) bool {
+	switch msg {
+	case "no known peers, aborting election": // the node waits to be added
+		return true
+	case "appendEntries rejected, sending older logs": // a follower catches up
+		return true
+	case "failed to get previous log": // the same, on the follower
+		err, _ := attribute(args, "error").(error)
+		return errors.Is(err, raft.ErrLogNotFound)
+	case "heartbeat timeout reached, starting election": // routine only if there was no leader
+		return attribute(args, "last-leader-id") == raft.ServerID("")
+	default:
+		return false
+	}
+}
+
+// attribute returns the value that follows a key in the arguments of a line, or nil.
+func attribute(args []any, key string) any {
+	for i := 0; i+1 < len(args); i += 2 {
+		if args[i] == key {
+			return args[i+1]
+		}
+	}
+	return nil
 }
 
 func (l logger) Trace(string, ...any)           {}

@@ -43,6 +43,7 @@ const (
 type Store struct {
 	bolt      *raftboltdb.BoltStore
 	checked   *checkedStore
+	guard     *failStop
 	logs      raft.LogStore
 	stable    raft.StableStore
 	snapshots raft.SnapshotStore
@@ -100,7 +101,7 @@ func openFiles(dir string, readOnly bool, failed func(error), log hclog.Logger) 
 	if err != nil {
 		return nil, errors.Join(err, bolt.Close())
 	}
-	return &Store{bolt: bolt, checked: checked, logs: cache, stable: watchedStable{db, writes}, snapshots: snapshots, writes: writes}, nil
+	return &Store{bolt: bolt, checked: checked, guard: db, logs: cache, stable: watchedStable{db, writes}, snapshots: snapshots, writes: writes}, nil
 }
 
 const checkDisk = "check the disk, its free space, this user's access and the limit of open files, and start the node again"

@@ -27,6 +27,8 @@ type Transport struct {
 	gate *VoteGate
 	// requests are the valid ones of other servers that the gate has let through.
 	requests chan raft.RPC
+	// answers has the servers that still follow this leader.
+	answers *answers
 }
 
 var errDiskStalled = errors.New("this node's disk does not respond")
@@ -51,6 +53,7 @@ func NewTransport(s *Streams, store *Store, addresses raft.ServerAddressProvider
 		writes:     store.writes,
 		gate:       gate,
 		requests:   make(chan raft.RPC),
+		answers:    newAnswers(),
 	}
 }
 
@@ -79,7 +82,8 @@ const heartbeatPatience = LeaderLease / 5
 
 // forward passes a request to Raft. It answers a heartbeat of the current term itself if Raft waits
 // for a disk that is slow, but does not hang. Otherwise a leader that needs this follower would step
-// down during each write. The answer changes no state, and only commits grant leases.
+// down during each write. The answer changes no state, and is true: this server votes in a later term
+// only after it has entered that term.
 func (t *Transport) forward(rpc raft.RPC) {
 	var overdue <-chan time.Time
 	args, appends := rpc.Command.(*raft.AppendEntriesRequest)
@@ -164,8 +168,7 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	for delay := redialDelay; ; delay = min(2*delay, maxRedialDelay) {
 		err := errDiskStalled
 		if !t.writes.stalled() {
-			err = t.NetworkTransport.AppendEntries(id, target, args, resp)
-			err = errors.Join(err, checkTerm(resp.Term, args.Term))
+			err = t.appendOnce(id, target, args, resp)
 		}
 		repeats := errors.Is(err, errDiskStalled) || errors.As(err, new(unreachableError))
 		if !repeats || isHeartbeat(args) || !t.replicates(id, args.Term) {
@@ -177,6 +180,16 @@ func (t *Transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 		case <-time.After(delay):
 		}
 	}
+}
+
+// appendOnce sends one request, and records its answer for [Transport.Confirm].
+func (t *Transport) appendOnce(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	round := t.answers.currentRound()
+	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+	if err == nil && resp.Success && resp.Term == args.Term {
+		t.answers.record(id, args.Term, round)
+	}
+	return errors.Join(err, checkTerm(resp.Term, args.Term))
 }
 
 // isHeartbeat recognizes heartbeats in the same way as Raft.

@@ -17,9 +17,9 @@ type writeWatch struct {
 	since time.Time
 }
 
-// stalledAfter is how long a write may take before this node must stop being the
+// StalledAfter is how long a write may take before this node must stop being the
 // leader. A disk that is only slow needs less than that.
-const stalledAfter = 700 * time.Millisecond
+const StalledAfter = 700 * time.Millisecond
 
 // track runs the write and tracks it.
 func (w *writeWatch) track(write func() error) error {
@@ -40,7 +40,7 @@ func (w *writeWatch) track(write func() error) error {
 }
 
 // stalled reports whether a write takes too long.
-func (w *writeWatch) stalled() bool { return w.waited() > stalledAfter }
+func (w *writeWatch) stalled() bool { return w.waited() > StalledAfter }
 
 // waited returns how long the pending write has taken, or 0 if there is none.
 func (w *writeWatch) waited() time.Duration {
@@ -50,6 +50,19 @@ func (w *writeWatch) waited() time.Duration {
 		return 0
 	}
 	return time.Since(w.since)
+}
+
+// WritingFor returns how long the pending write has taken, or 0 if there is none.
+func (s *Store) WritingFor() time.Duration { return s.writes.waited() }
+
+// IdleFor returns the time since the last write, or 0 while one is pending.
+func (s *Store) IdleFor() time.Duration {
+	s.writes.mu.Lock()
+	defer s.writes.mu.Unlock()
+	if s.writes.pending > 0 {
+		return 0
+	}
+	return time.Since(s.writes.since)
 }
 
 // watchedLogs is a log store with tracked writes.

@@ -37,7 +37,7 @@ func TestWriteWatch(t *testing.T) {
 				return failure
 			})
 		}()
-		wait.Sleep(t.Context(), stalledAfter)
+		wait.Sleep(t.Context(), StalledAfter)
 		if w.stalled() {
 			t.Error("stalled too early")
 		}

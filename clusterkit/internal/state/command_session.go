@@ -120,8 +120,8 @@ func (c Register) rolledBack(last topology.Node) bool {
 	return last.RaftID == c.Node.RaftID && last.Process != c.Node.Process && !slices.Contains(c.Known, last.Process)
 }
 
-// Renew renews sessions. It does not change the map. The leader may grant the
-// leases because the entry was committed in its own term.
+// Renew renews sessions. It does not change the map. Only leaders of release 0.3.0 and
+// earlier propose it, and their entries stay in the log.
 type Renew struct {
 	Term     uint64    `json:"term"`
 	Sessions []Session `json:"sessions"`
