@@ -103,11 +103,11 @@ func TestDependencies(t *testing.T) {
 		{tree: module + "/internal/base/durable", not: []string{module}},
 		{tree: module + "/internal/engine/wal", not: []string{module}, but: []string{module + "/internal/base/durable", module + "/internal/engine/partition"}},
 		{tree: module + "/kvstore/internal/disk/valuelog", not: []string{module}, but: []string{module + "/internal/base/durable"}},
-		{tree: module + "/internal/engine/migration", not: []string{module}, but: []string{module + "/internal/engine/migration"}},
+		{tree: module + "/internal/migration", not: []string{module}, but: []string{module + "/internal/migration"}},
 		{
 			tree: module + "/internal/engine/copies",
 			not:  []string{module + "/internal/engine"},
-			but:  []string{module + "/internal/engine/migration", module + "/internal/engine/partition", module + "/internal/engine/replication"},
+			but:  []string{module + "/internal/engine/partition", module + "/internal/engine/replication"},
 		},
 	} {
 		t.Run(strings.TrimPrefix(tc.tree, module+"/"), func(t *testing.T) {

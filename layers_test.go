@@ -17,7 +17,7 @@ type layer struct {
 }
 
 // The folders that all layers of the store above the disk may use.
-var belowStore = []string{"kvstore/api", "clusterkit", "internal/collection", "internal/engine", "internal/peer"}
+var belowStore = []string{"kvstore/api", "clusterkit", "internal/collection", "internal/engine", "internal/migration", "internal/peer"}
 
 // core has the packages of the core. Each may import those after it.
 var core = []string{"access", "route", "replica", "expiry", "primary", "txn", "execute", "command"}
@@ -33,14 +33,15 @@ func layers() []layer {
 	all := []layer{
 		{"internal/base", nil},
 		{"internal/collection", nil},
+		{"internal/migration", nil},
 		{"internal/peer", []string{"internal/peer", "clusterkit/topology"}},
-		{"clusterkit", []string{"clusterkit", "internal/peer"}},
+		{"clusterkit", []string{"clusterkit", "internal/migration", "internal/peer"}},
 		{"clusterkit/clustertest", []string{"clusterkit", ".", "internal/testkit"}},
-		{"internal/engine", []string{"internal/engine", "internal/peer", "clusterkit"}},
+		{"internal/engine", []string{"internal/engine", "internal/migration", "internal/peer", "clusterkit"}},
 		{"internal/console", nil},
 		{"console", []string{"internal/console"}},
 		{"internal/cli", []string{"internal/cli", "kvstore/api"}},
-		{"replicated", []string{"replicated", "internal/engine", "internal/peer", "clusterkit"}},
+		{"replicated", []string{"replicated", "internal/engine", "internal/migration", "internal/peer", "clusterkit"}},
 
 		{"kvstore/api", nil},
 		{store + "wire", []string{store + "wire", "kvstore/api", "internal/collection", "internal/engine/partition", "internal/peer/upgrade"}},

@@ -17,8 +17,8 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 )
 
@@ -184,7 +184,7 @@ func TestPartitionReturnsEarly(t *testing.T) {
 		move(left, other)
 		c.WaitHealthy()
 		move(other, left)
-		c.Eventually("a copy that begins", func() bool { return received(s).Phase == migration.Copying })
+		c.Eventually("a copy that begins", func() bool { return received(s).Phase == string(migration.Copying) })
 		time.Sleep(time.Second)
 		close(busy)
 		c.WaitHealthy()

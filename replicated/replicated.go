@@ -43,7 +43,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/certwatch"
 	"github.com/skshohagmiah/clusterkit/internal/base/logqueue"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
 // StateMachine is the state of one partition. It receives the commands for the keys

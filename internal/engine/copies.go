@@ -7,15 +7,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/engine/copies"
 	"github.com/skshohagmiah/clusterkit/internal/engine/diskspace"
-	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
 // SnapshotPath is the HTTP path where a node serves snapshots to other nodes.
 const SnapshotPath = copies.SnapshotPath
 
 // Copy is the status of a copy that this node receives.
-type Copy = copies.Copy
+type Copy = migration.Report
 
 // Migrate creates the copy that a change assigns to this node. Changes for
 // other nodes are ignored. Pass it to

@@ -6,9 +6,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
 func TestMetrics(t *testing.T) {

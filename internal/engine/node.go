@@ -24,12 +24,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine/diskspace"
 	"github.com/skshohagmiah/clusterkit/internal/engine/inflight"
 	"github.com/skshohagmiah/clusterkit/internal/engine/logdir"
-	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/proposals"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
 	"github.com/skshohagmiah/clusterkit/internal/engine/slowdisk"
 	"github.com/skshohagmiah/clusterkit/internal/engine/wal"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 

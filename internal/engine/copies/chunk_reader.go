@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
@@ -84,7 +85,7 @@ func (r *chunkReader) ask(ctx context.Context) error {
 	r.response, err = chunkCall.Open(ctx, r.from.manager.client, addr, url.Values{
 		"pin":    {r.pin},
 		"after":  {base64.RawURLEncoding.EncodeToString(r.after)},
-		"bytes":  {strconv.Itoa(r.from.manager.throttle.chunkBytes())},
+		"bytes":  {strconv.Itoa(r.from.manager.throttle.ChunkBytes())},
 		"stream": {"true"},
 	})
 	if err != nil {
@@ -118,7 +119,7 @@ func (r *chunkReader) read(ctx context.Context, body io.Reader, length int64, bu
 	}
 	m := r.from.manager
 	for len(buf) < int(length) {
-		part := min(m.throttle.part(), int(length)-len(buf))
+		part := min(m.throttle.Part(), int(length)-len(buf))
 		buf = slices.Grow(buf, part)
 		stalled := r.limitWait()
 		n, err := io.ReadAtLeast(body, buf[len(buf):len(buf)+part], 1)
@@ -127,7 +128,7 @@ func (r *chunkReader) read(ctx context.Context, body io.Reader, length int64, bu
 		m.metrics.in.Add(float64(n))
 		r.from.heard()
 		if err == nil {
-			err = take(ctx, m.throttle.in, n)
+			err = migration.Take(ctx, m.throttle.In, n)
 		}
 		if err != nil {
 			return buf, fmt.Errorf("%w: a chunk was cut short: %w", errUnreachable, err)

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
 const (
@@ -105,8 +107,8 @@ func (w chunkWriter) stream(ctx context.Context, buf *[]byte, turn uint64, size 
 func (w chunkWriter) write(ctx context.Context, chunk []byte) error {
 	throttle := w.manager.throttle
 	for len(chunk) > 0 {
-		part := chunk[:min(len(chunk), throttle.part())]
-		if err := take(ctx, throttle.out, len(part)); err != nil {
+		part := chunk[:min(len(chunk), throttle.Part())]
+		if err := migration.Take(ctx, throttle.Out, len(part)); err != nil {
 			return err
 		}
 		if err := w.send(part); err != nil {

@@ -8,9 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
 const (
@@ -94,10 +94,10 @@ func (c *copying) fetch(ctx context.Context, w wantedSnapshot) error {
 	if err := c.withSpace(ctx, "", func() error { return nil }); err != nil {
 		return err
 	}
-	if err := m.slots.acquire(ctx, c); err != nil {
+	if err := c.acquireSlot(ctx); err != nil {
 		return err
 	}
-	defer m.slots.release(c)
+	defer c.releaseSlot()
 	// If the partition has returned to this node, the deletion of its earlier data would also
 	// delete a partial copy.
 	if err := w.replica.Settle(ctx); err != nil {
@@ -291,8 +291,8 @@ func (c *copying) read(ctx context.Context, from *source, pin string, after []by
 
 // yield gives up the slot during a pause and waits for a new one.
 func (c *copying) yield(ctx context.Context) error {
-	c.manager.slots.release(c)
-	return c.manager.slots.acquire(ctx, c)
+	c.releaseSlot()
+	return c.acquireSlot(ctx)
 }
 
 // write adds the chunks to the loaded data.

@@ -9,5 +9,5 @@
 //     copy.go waits for disk space (space.go) and for its turn (slots.go).
 //  3. copy.go fetches the snapshot through snapshot_client.go and writes it to the storage.
 //  4. On the source, snapshot_server.go serves the snapshot, which snapshot_leases.go
-//     keeps open. throttle.go limits the rate on both nodes.
+//     keeps open. Package migration limits the rate on both nodes.
 package copies

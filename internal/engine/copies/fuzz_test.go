@@ -5,7 +5,7 @@ import (
 	"runtime"
 	"testing"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
 // FuzzReadChunk sends arbitrary chunks to the target of a copy. Whatever length

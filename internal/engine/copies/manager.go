@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 	"github.com/skshohagmiah/clusterkit/internal/engine/replication"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
@@ -39,8 +39,9 @@ type Manager struct {
 
 	client   *peer.Client
 	metrics  *metrics
-	throttle *throttle
-	slots    slots
+	limits   func(*clusterkit.Map) migration.Settings
+	throttle *migration.Throttle
+	slots    *migration.Slots
 	leases   *snapshotLeases
 	// forced holds the last Partition.Forced that [Manager.Follow] has acted on, by partition.
 	forced map[int]uint64
@@ -66,11 +67,13 @@ func New(ctx context.Context, opts Options) *Manager {
 		ctx:      ctx,
 		client:   opts.Client,
 		metrics:  newMetrics(),
-		throttle: newThrottle(opts.Limits),
+		limits:   opts.Limits,
+		throttle: migration.NewThrottle(opts.Limits(nil)),
 		forced:   map[int]uint64{},
 		open:     map[uint32]*copying{},
 		wanted:   map[uint32]wantedSnapshot{},
 	}
+	m.slots = migration.NewSlots(m.throttle)
 	m.leases = newSnapshotLeases(m)
 	return m
 }
@@ -79,7 +82,7 @@ func New(ctx context.Context, opts Options) *Manager {
 // that was forced into service while its node was down, because no migration ends for that
 // copy. The node calls it always from the same goroutine.
 func (m *Manager) Follow(cluster *clusterkit.Map) {
-	m.throttle.follow(cluster)
+	m.throttle.Apply(m.limits(cluster))
 	for i := range cluster.Partitions {
 		p := &cluster.Partitions[i]
 		if p.Forced > m.forced[i] && p.Primary == m.self.Node && m.storage.DiscardLoad(uint32(i)) == nil {
@@ -90,12 +93,12 @@ func (m *Manager) Follow(cluster *clusterkit.Map) {
 
 // Sent charges the throttle for n bytes of log entries that were sent to a new copy.
 func (m *Manager) Sent(n int) {
-	m.throttle.owe(n)
+	migration.Owe(m.throttle.Out, n)
 	m.metrics.out.Add(float64(n))
 }
 
 // Debt returns how long to wait before more entries are sent to a new copy.
-func (m *Manager) Debt() time.Duration { return m.throttle.debt() }
+func (m *Manager) Debt() time.Duration { return migration.Debt(m.throttle.Out) }
 
 // Close waits until all copies have ended, and closes the snapshots that other nodes
 // read. The context of [New] must have ended before.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
 // metrics holds the counters of copies. Other nodes cannot cause new label values.
@@ -59,7 +59,7 @@ func (m *Manager) Register(to prometheus.Registerer) error {
 		m.metrics.bytes, m.metrics.resumed, m.metrics.repeated, m.metrics.failures, copiesByPhase{m},
 		gauge("migration_snapshots_given", "Snapshots that are held for other nodes.",
 			func() float64 { return float64(m.leases.count()) }),
-		gauge("migration_throttle_bytes_per_second", "Current rate limit for copies in each direction.", m.throttle.rate),
+		gauge("migration_throttle_bytes_per_second", "Current rate limit for copies in each direction.", m.throttle.Rate),
 	} {
 		errs = append(errs, to.Register(c))
 	}
@@ -77,7 +77,7 @@ func (copiesByPhase) Describe(ch chan<- *prometheus.Desc) { ch <- copiesDesc }
 func (m copiesByPhase) Collect(ch chan<- prometheus.Metric) {
 	counts := map[migration.Phase]int{}
 	for _, c := range m.manager.all() {
-		counts[c.status().Phase]++
+		counts[migration.Phase(c.status().Phase)]++
 	}
 	for _, phase := range migration.Phases {
 		ch <- prometheus.MustNewConstMetric(copiesDesc, prometheus.GaugeValue, float64(counts[phase]), string(phase))

@@ -84,7 +84,7 @@ func (l *snapshotLeases) open(part uint32, to replication.Peer, urgent bool) (*s
 			giving++
 		}
 	}
-	full := !urgent && giving >= l.manager.throttle.copies() || len(l.held) >= maxSnapshotLeases || l.closed
+	full := !urgent && giving >= l.manager.throttle.Copies() || len(l.held) >= maxSnapshotLeases || l.closed
 	l.mu.Unlock()
 	if full {
 		return nil, Checkpoint{}, errBusy

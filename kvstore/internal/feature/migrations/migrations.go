@@ -80,7 +80,7 @@ func (s *Service) MigrationsOf(ctx context.Context, id string) (api.Migrations, 
 // sends.
 func (s *Service) Migrations() api.Migrations {
 	m := s.core.Cluster.Map()
-	override, _ := throttleOf(m) // an invalid one is not in force
+	override := throttleOf(m)
 	limits := s.core.Engine.CopyLimits()
 	garbage := s.core.Replicas.Storage().Garbage()
 	out := api.Migrations{
@@ -102,22 +102,7 @@ func (s *Service) Migrations() api.Migrations {
 	out.Throttle.Rate = limits.BytesPerSecond //nolint:staticcheck // old clients read it
 	received, sent := s.core.Engine.Copies()
 	for _, c := range received {
-		out.Migrations = append(out.Migrations, api.Migration{
-			Partition: partitionName(c.Partition),
-			Node:      c.Node,
-			Source:    c.Source,
-			Phase:     string(c.Phase),
-			Waiting:   c.Waiting,
-			Bytes:     c.Bytes,
-			Total:     c.Total,
-			Resumed:   c.Resumed,
-			Rate:      c.Rate,
-			ETA:       c.ETA.Seconds(),
-			Behind:    c.Behind,
-			Reason:    c.Reason,
-			Seconds:   c.Age.Seconds(),
-			Failures:  c.Failures,
-		})
+		out.Migrations = append(out.Migrations, api.Migration(c))
 	}
 	for _, g := range sent {
 		out.Giving = append(out.Giving, api.Giving{

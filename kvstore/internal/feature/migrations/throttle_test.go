@@ -3,10 +3,6 @@ package migrations
 import (
 	"strings"
 	"testing"
-
-	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
 func TestThrottlesThatCannotBe(t *testing.T) {
@@ -30,26 +26,6 @@ func TestThrottlesThatCannotBe(t *testing.T) {
 		if complaint == "" && err != nil || complaint != "" && (err == nil || !strings.Contains(err.Error(), complaint)) {
 			t.Errorf("%s: %v, want %q", body, err, complaint)
 		}
-	}
-}
-
-func TestOverridesChangeWhatTheyName(t *testing.T) {
-	rate, copies := int64(1<<20), 5
-	s := overridden(migration.Defaults(), api.Throttle{BytesPerSecond: &rate})
-	if want := (migration.Settings{BytesPerSecond: rate, Copies: migration.DefaultCopies}); s != want {
-		t.Errorf("%+v, want %+v", s, want)
-	}
-	merged := mergeThrottles(api.Throttle{BytesPerSecond: &rate}, api.Throttle{Copies: &copies})
-	if want := (migration.Settings{BytesPerSecond: rate, Copies: copies}); overridden(s, merged) != want {
-		t.Errorf("%+v, want %+v", overridden(s, merged), want)
-	}
-}
-
-// A node of the next release has set the throttle.
-func TestThrottleWithUnknownFields(t *testing.T) {
-	m := &clusterkit.Map{Metadata: map[string]string{throttleKey: `{"copies":7,"later":true}`}}
-	if got, err := throttleOf(m); err != nil || got == nil || *got.Copies != 7 {
-		t.Errorf("%+v, %v, want 7 copies", got, err)
 	}
 }
 

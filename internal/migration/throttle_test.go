@@ -1,26 +1,24 @@
-package copies
+package migration
 
 import (
 	"math"
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"github.com/skshohagmiah/clusterkit/internal/engine/migration"
 )
 
 // The rate is accurate within a few per cent over ten seconds, whatever it was
 // before, and for several copies at the same time.
 func TestThrottleHolds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newThrottle(always(migration.Settings{BytesPerSecond: 16 << 20, Copies: 2}))
+		p := NewThrottle(Settings{BytesPerSecond: 16 << 20, Copies: 2})
 		ctx := t.Context()
 		sent := make(chan int, 4)
 		for range 3 {
 			go func() {
 				for {
-					part := p.part()
-					if take(ctx, p.out, part) != nil {
+					part := p.Part()
+					if Take(ctx, p.Out, part) != nil {
 						return
 					}
 					select {
@@ -31,8 +29,8 @@ func TestThrottleHolds(t *testing.T) {
 				}
 			}()
 		}
-		for _, rate := range []int64{16 << 20, migration.MinBytesPerSecond, 1 << 20, 100 << 20} {
-			p.apply(migration.Settings{BytesPerSecond: rate, Copies: 2})
+		for _, rate := range []int64{16 << 20, MinBytesPerSecond, 1 << 20, 100 << 20} {
+			p.Apply(Settings{BytesPerSecond: rate, Copies: 2})
 			for range 10 {
 				<-sent // these were allowed by the previous rate
 			}
