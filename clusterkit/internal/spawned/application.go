@@ -14,8 +14,10 @@ import (
 // the application: that can delay a watch, but never ends one too early.
 type Application struct {
 	// modules says for the path of each module whether it belongs to the application.
-	modules map[string]bool
-	profile profile
+	modules  map[string]bool
+	observer observer
+	// blind is the result of Prepare.
+	blind error
 }
 
 // NewApplication returns the running program. Its libraries are the standard library, and the
@@ -28,6 +30,7 @@ func NewApplication() *Application {
 // applicationOf accepts nil, for a program that was built without modules.
 func applicationOf(build *debug.BuildInfo) *Application {
 	a := &Application{modules: map[string]bool{"main": true}}
+	a.observer.latest = &snapshot{}
 	if build == nil {
 		return a
 	}
@@ -48,8 +51,7 @@ func isLocal(module *debug.Module) bool {
 
 // Include adds the module of a function to the application. Call it before the first watch.
 func (a *Application) Include(function any) {
-	name := runtime.FuncForPC(reflect.ValueOf(function).Pointer()).Name()
-	pkg := packageOf(name)
+	pkg := packageOf(nameOf(function))
 	module, known := a.moduleOf(pkg)
 	if !known {
 		module = pkg
@@ -99,12 +101,43 @@ func (a *Application) works(s stack) bool {
 	if !s.complete {
 		return true
 	}
-	if slices.ContainsFunc(s.frames, isTask) {
+	if inTask(s) {
 		return true
 	}
 	i := a.firstFrame(s)
 	return i >= 0 && !readsConnection(s, i)
 }
+
+// mayCopy reports whether a goroutine of unknown origin could do the work of a hook. That excludes
+// the goroutines that libraries start for themselves, such as those of an HTTP server. An application
+// can only start what a library exports, as in "go io.Copy(...)", or ask it to, as in "group.Go(f)".
+func (a *Application) mayCopy(s stack) bool {
+	switch {
+	case !s.complete:
+		return true
+	case isClusterKit(s.frames[max(0, a.firstFrame(s))]):
+		return false
+	case a.owns(s.frames[0]):
+		return true
+	}
+	exported, inLiteral := s.beganInExported()
+	return exported && (!inLiteral || a.works(s))
+}
+
+// module is the path of ClusterKit's module, with a slash at the end.
+var module = strings.TrimSuffix(reflect.TypeFor[stack]().PkgPath(), "clusterkit/internal/spawned")
+
+// isClusterKit reports whether a function is one of this library. If its module comes from a
+// directory, it counts as a part of the application, but its goroutines still make no hook's copy.
+func isClusterKit(f runtime.Frame) bool {
+	inModule, ok := strings.CutPrefix(packageOf(f.Function), module)
+	top, _, _ := strings.Cut(inModule, "/")
+	return ok && slices.Contains([]string{"clusterkit", "internal", "kvstore", "replicated"}, top) && !strings.HasSuffix(f.File, "_test.go")
+}
+
+// kindOf returns the outermost function of the application in a stack, or else its entry. For
+// example, all goroutines of "go serve(conn)" are of the kind "main.serve", wherever they are.
+func (a *Application) kindOf(s stack) string { return s.frames[max(0, a.firstFrame(s))].Function }
 
 // firstFrame returns the index of the outermost function of the application, or -1.
 func (a *Application) firstFrame(s stack) int {
@@ -121,33 +154,17 @@ func readsConnection(s stack, i int) bool {
 	return strings.Contains(caller, "Read")
 }
 
-// tasks are common functions that have an end. A library that waits in one is not idle.
-var tasks = []string{
-	"io.Copy",
-	"io.CopyBuffer",
-	"io.ReadAll",
-	"net/http.(*Client).Do",
-	"net/http.(*bodyEOFSignal).Read",
-	"net/http.http2transportResponseBody.Read",           // up to Go 1.26
-	"net/http/internal/http2.transportResponseBody.Read", // since Go 1.27
-	"database/sql.(*DB).conn",
-	"database/sql.withLock",
-	"golang.org/x/sync/errgroup.(*Group).Go.func1",
-	"golang.org/x/sync/errgroup.(*Group).TryGo.func1",
-	"golang.org/x/time/rate.(*Limiter).WaitN",
-}
-
-func isTask(f runtime.Frame) bool { return slices.Contains(tasks, f.Function) }
-
 // Goroutine names a goroutine for an operator.
 type Goroutine struct {
 	// Function is its outermost function of the application, or else the one in which it began.
 	Function string
 	// Line is where that function is at the moment, such as "copy.go:12".
 	Line string
+	// Doubt says why it is not certain that the call has started the goroutine, or is "".
+	Doubt string
 }
 
-func (a *Application) describe(s stack) Goroutine {
+func (a *Application) describe(s stack, doubt string) Goroutine {
 	f := s.frames[max(0, a.firstFrame(s))]
-	return Goroutine{Function: f.Function, Line: fmt.Sprintf("%s:%d", path.Base(f.File), f.Line)}
+	return Goroutine{Function: f.Function, Line: fmt.Sprintf("%s:%d", path.Base(f.File), f.Line), Doubt: doubt}
 }

@@ -23,31 +23,44 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 )
 
-func watch(t *testing.T, f func()) *Watch {
-	w := NewApplication().Watch()
-	w.Run(t.Context(), func(context.Context) { f() })
+func watch(t *testing.T, f func()) *Watch { return watchIn(t, NewApplication(), f) }
+
+// watchIn calls f in a goroutine that starts no others, as the hook runner does.
+func watchIn(t *testing.T, app *Application, f func()) *Watch {
+	w := app.Watch(t.Context())
+	var call sync.WaitGroup
+	call.Go(func() { w.Run(t.Context(), func(context.Context) { f() }) })
+	call.Wait()
+	t.Cleanup(w.Close)
 	return w
+}
+
+// checkNow does not wait for the end of the observer's rest.
+func checkNow(w *Watch) (Goroutine, bool) {
+	w.app.observer.restUntil = time.Time{}
+	return w.Check()
 }
 
 func awaitDone(t *testing.T, w *Watch) {
 	t.Helper()
 	await.True(t, "the end of the watch", func() bool {
-		_, done := w.Check()
+		_, done := checkNow(w)
 		return done
 	})
 }
 
-// staysOpen checks several times as often as idle goroutines need. It returns the last one that worked.
+// staysOpen checks for longer than idle goroutines need. It returns the last one that was awaited.
 func staysOpen(t *testing.T, w *Watch) (last Goroutine) {
 	t.Helper()
-	for range 3 * idleChecks {
-		working, done := w.Check()
+	for range 5 {
+		awaited, done := checkNow(w)
 		if done {
 			t.Fatal("the watch is done while a goroutine works")
 		}
-		if working.Function != "" {
-			last = working
+		if awaited.Function != "" {
+			last = awaited
 		}
+		<-time.After(idleTime / 3)
 	}
 	return last
 }
@@ -122,7 +135,7 @@ func TestLibraryThatCopiesIsAwaited(t *testing.T) {
 }
 
 // Here this package stands for a library that downloads in the background. The test also shows
-// that the names in tasks still exist.
+// that the rules for tasks fit this release of Go.
 func TestLibraryInARequestIsAwaited(t *testing.T) {
 	for _, name := range []string{"before the answer", "in the body", "in a body of HTTP/2"} {
 		t.Run(name, func(t *testing.T) {
@@ -140,8 +153,7 @@ func TestLibraryInARequestIsAwaited(t *testing.T) {
 			defer close(end)
 			app := NewApplication()
 			app.modules["github.com/skshohagmiah/clusterkit/clusterkit"] = false
-			w := app.Watch()
-			w.Run(t.Context(), func(context.Context) {
+			w := watchIn(t, app, func() {
 				go func() {
 					if resp, err := server.Client().Get(server.URL); err == nil {
 						defer resp.Body.Close()
@@ -198,7 +210,7 @@ func TestIdleLibrariesAreNotAwaited(t *testing.T) {
 	})
 	defer db.Close()
 	defer client.Close()
-	if _, done := w.Check(); done {
+	if _, done := checkNow(w); done {
 		t.Error("one check is enough")
 	}
 	awaitDone(t, w)
@@ -224,7 +236,7 @@ func TestGoroutineWithManyRequestsWorks(t *testing.T) {
 		}()
 	})
 	for range 100 {
-		if working, _ := w.Check(); working.Function == "" {
+		if working, _ := checkNow(w); working.Function == "" {
 			t.Fatal("a check has missed the goroutine")
 		}
 	}
