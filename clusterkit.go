@@ -149,6 +149,12 @@ func (ck *ClusterKit) IsReplica(partition *Partition) bool {
 // GetMyNodeID returns the ID of this node.
 func (ck *ClusterKit) GetMyNodeID() string { return ck.ClusterKit.GetMyNodeID() }
 
+// CopyPartitions lets the library move the data of the application, which supplies three functions:
+// read a partition's items, store items, and delete a partition. The library copies each partition
+// that this node needs, at a limited rate, and deletes each one that has moved away. Call it on every
+// node before [ClusterKit.Start]. [clusterkit.ClusterKit.CopyPartitions] has the details.
+func (ck *ClusterKit) CopyPartitions(storage Storage) { ck.ClusterKit.CopyPartitions(storage) }
+
 // HandlePartitionChange adds a hook that copies the data of partitions. Call it before
 // [ClusterKit.Start]. Every node calls the hook when the node change.CopyTo needs a
 // partition, and only that node has to act: it copies the data from change.CopyFrom,
@@ -269,6 +275,10 @@ type (
 	// PartitionChange describes a copy of a partition that a node has to make.
 	// [clusterkit.PartitionChange] explains the fields.
 	PartitionChange = clusterkit.PartitionChange
+	// Storage has the three functions for [ClusterKit.CopyPartitions]. [clusterkit.Storage] has their rules.
+	Storage = clusterkit.Storage
+	// Item is one entry of a partition: a key, a value, a version, and whether the key is deleted.
+	Item = clusterkit.Item
 	// Version orders the writes of one partition.
 	Version = clusterkit.Version
 	// Event is a change in the cluster, such as a node that joined.

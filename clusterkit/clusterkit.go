@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/addresses"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/companion"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/copier"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/datadir"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/lease"
@@ -62,6 +63,8 @@ type ClusterKit struct {
 	addressBook *addresses.Book
 	addresses   addresses.File
 	links       *links.Monitor
+	// copier is nil unless the application has called CopyPartitions.
+	copier atomic.Pointer[copier.Copier]
 	// mustFollow is signalled while the links of this node forbid it to lead Raft.
 	mustFollow chan struct{}
 	// dialer opens all connections of this node.
@@ -359,6 +362,9 @@ func (ck *ClusterKit) run() (bootstrapped bool, err error) {
 	ck.session.Start(ck.inCluster, ck.fail)
 	if ck.certificates != nil {
 		ck.wg.Go(func() { ck.certificates.Run(ck.ctx) })
+	}
+	if c := ck.copier.Load(); c != nil {
+		ck.wg.Go(func() { c.Run(ck.ctx) })
 	}
 	if ck.opts.Companion {
 		ck.wg.Go(ck.runCompanion)

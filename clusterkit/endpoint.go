@@ -16,7 +16,7 @@ const maxEndpointBytes = 32 << 20
 var endpointName = regexp.MustCompile(`^[A-Za-z0-9_-]+$`)
 
 // Endpoint is a function of the application that its nodes call on each other, for example to
-// store a write or to read a part of a partition.
+// store a write.
 type Endpoint[Request, Response any] struct {
 	ck      *ClusterKit
 	name    string
@@ -48,15 +48,20 @@ func NewEndpoint[Request, Response any](ck *ClusterKit, name string, handler fun
 		MaxAnswerBytes:   maxEndpointBytes,
 		Lane:             peer.Long, // a handler may call further endpoints
 	}
-	serve := peer.SameCluster(ck.clusterUUID, e.route.Serve(handler))
-	ck.HandleFunc(e.route.Pattern(), func(w http.ResponseWriter, r *http.Request) {
+	ck.handleForNodes(e.route.Pattern(), e.route.Serve(handler))
+	return e
+}
+
+// handleForNodes adds a route that only the nodes of this cluster may use.
+func (ck *ClusterKit) handleForNodes(pattern string, handler http.Handler) {
+	serve := peer.SameCluster(ck.clusterUUID, handler)
+	ck.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
 		if !ck.FromNode(r) {
 			http.Error(w, "this route is for the nodes of the cluster", http.StatusForbidden)
 			return
 		}
 		serve.ServeHTTP(w, r)
 	})
-	return e
 }
 
 // Call runs the function on a node, which may be this one, and never repeats it. Only the context

@@ -151,9 +151,10 @@ func (ck *ClusterKit) inSync(change PartitionChange) bool {
 }
 
 // copied acknowledges a copy on this node whose hooks have returned. It tries
-// until the outcome is certain or the context has ended.
+// until the outcome is certain or the context has ended. After Done is closed, it acknowledges
+// nothing, because a hook may have given up for that reason.
 func (ck *ClusterKit) copied(ctx context.Context, partition int, c Member) {
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && ck.Err() == nil {
 		_, err := ck.proposer.propose(ctx, state.Acknowledge{Partition: partition, Member: c})
 		if err == nil || errors.Is(err, ErrStale) {
 			return

@@ -41,7 +41,7 @@ func callEverything(ctx context.Context, ck *clusterkit.ClusterKit, partition *c
 		name := v.Type().Method(i).Name
 		adds := slices.ContainsFunc(args, func(arg reflect.Value) bool { return arg.Kind() == reflect.Func })
 		switch {
-		case adds, name == "Forward", slices.Contains(ends, name):
+		case adds, name == "Forward", name == "CopyPartitions", slices.Contains(ends, name):
 		case method.Type().IsVariadic():
 			method.CallSlice(args)
 		default:

@@ -6,6 +6,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
 type movesAnswer struct {
@@ -13,13 +14,16 @@ type movesAnswer struct {
 	// Paused is as in [Map].
 	Paused bool   `json:"paused"`
 	Moves  []Move `json:"moves"`
+	// Copies and Throttle are there only without the store, which reports on its copies itself.
+	Copies   []migration.Report `json:"copies,omitempty"`
+	Throttle *throttleAnswer    `json:"throttle,omitempty"`
 }
 
 func newMovesAnswer(m *Map, moves []Move) movesAnswer {
 	if moves == nil {
 		moves = []Move{}
 	}
-	return movesAnswer{m.Version, m.Paused, moves}
+	return movesAnswer{Version: m.Version, Paused: m.Paused, Moves: moves}
 }
 
 // moves lists the moves, with the reasons that only the hooks of their nodes know. The store
@@ -27,7 +31,10 @@ func newMovesAnswer(m *Map, moves []Move) movesAnswer {
 func (a *api) moves() httpapi.Endpoint {
 	ofMap := a.view(func(s mapView) any { return newMovesAnswer(s.m, s.m.Moves()) })
 	ofNodes := a.viewOf(func(r *http.Request, m *Map) (any, error) {
-		return newMovesAnswer(m, a.ck.surveyMoves(r.Context(), m)), nil
+		moves, copies := a.ck.surveyMoves(r.Context(), m)
+		answer := newMovesAnswer(m, moves)
+		answer.Copies, answer.Throttle = copies, a.ck.throttleIn(m)
+		return answer, nil
 	})
 	return func(w *httpapi.Responder, r *http.Request) error {
 		if w.Header().Get(protocol.StoreHeader) == protocol.WithStore {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/placement"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
@@ -103,13 +104,14 @@ func whyBlocked(m *Map, p *Partition, reports map[string]healthAnswer) string {
 	}
 }
 
-// surveyMoves returns the moves of the map. A copy in progress has the reason for which the hooks
-// of its node wait.
-func (ck *ClusterKit) surveyMoves(ctx context.Context, m *Map) []Move {
-	moves := m.Moves()
+// surveyMoves returns the moves of the map, and the reports of the nodes on the copies that they
+// make. The move of such a copy has its source, and the reason for which it waits.
+func (ck *ClusterKit) surveyMoves(ctx context.Context, m *Map) (moves []Move, reports []migration.Report) {
+	moves = m.Moves()
 	copying := map[string][]*Move{} // by node ID
 	for i := range moves {
-		if move := &moves[i]; move.Kind == placement.StepCopy && move.Waiting == "" {
+		move := &moves[i]
+		if _, assigned := m.CurrentMember(&m.Partitions[move.Index], move.Node); move.Kind == placement.StepCopy && assigned {
 			copying[move.Node] = append(copying[move.Node], move)
 		}
 	}
@@ -120,18 +122,22 @@ func (ck *ClusterKit) surveyMoves(ctx context.Context, m *Map) []Move {
 		return ck.healthOf(ctx, n)
 	}
 	for _, result := range peer.Survey(ctx, ck.opts.NodeID, ck.HoldsLease(), m, ask) {
-		waiting := map[string]string{} // by partition ID
+		copies := map[string]copyStats{} // by partition ID
 		for _, c := range result.Answer.Copies {
-			waiting[c.Partition] = c.Waiting
+			copies[c.Partition] = c
 		}
 		for _, move := range copying[result.Node.ID] {
-			move.Waiting = waiting[move.Partition]
+			c := copies[move.Partition]
 			if result.Err != nil {
-				move.Waiting = move.Node + " does not answer"
+				c.Waiting = move.Node + " does not answer"
+			}
+			c.complete(move)
+			if c.Report.Partition != "" {
+				reports = append(reports, c.Report)
 			}
 		}
 	}
-	return moves
+	return moves, reports
 }
 
 // healthOf returns the report of a node on itself. Nodes of all releases give one.

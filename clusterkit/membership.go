@@ -162,6 +162,9 @@ func (ck *ClusterKit) SetMetadata(ctx context.Context, key, value string) error 
 	if !utf8.ValidString(key) || !utf8.ValidString(value) {
 		return fmt.Errorf("set metadata: %w: the key or the value is not valid UTF-8: encode it, for example as base64", fault.ErrBadRequest)
 	}
+	if err := ck.checkThrottle(key, value); err != nil {
+		return fmt.Errorf("set metadata: %w: %w", fault.ErrBadRequest, err)
+	}
 	return ck.change(ctx, "set metadata", state.SetMetadata{Key: key, Value: value})
 }
 

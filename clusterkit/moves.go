@@ -13,7 +13,7 @@ import (
 )
 
 // Moves returns the pending moves of the newest map: see [Map.Moves]. For copies on
-// this node, Waiting also tells when their hooks fail or wait.
+// this node, Waiting also tells when their hooks fail, wait or run for long, and From is the source in use.
 func (ck *ClusterKit) Moves() []Move {
 	m := ck.Map()
 	if m == nil {
@@ -21,18 +21,21 @@ func (ck *ClusterKit) Moves() []Move {
 	}
 	moves := m.Moves()
 	for i := range moves {
-		if move := &moves[i]; move.Kind == placement.StepCopy && move.Node == ck.opts.NodeID && move.Waiting == "" {
-			c, _ := m.CurrentMember(&m.Partitions[move.Index], move.Node)
-			move.Waiting = ck.hooks.Waiting(move.Index, c)
+		move := &moves[i]
+		if move.Kind != placement.StepCopy || move.Node != ck.opts.NodeID {
+			continue
+		}
+		if stats, ok := ck.ownCopy(&m.Partitions[move.Index]); ok {
+			stats.complete(move)
 		}
 	}
 	return moves
 }
 
 // PauseMoves stops moves of copies and primaries until [ClusterKit.ResumeMoves]. Copies
-// that are already being made are completed, primaries still fail over, and lost copies
-// are still replaced. An application can also pause the copies that it makes itself:
-// see [Map.Paused].
+// of [ClusterKit.CopyPartitions] stop where they are, primaries still fail over, and lost
+// copies are still replaced. The application's own hooks complete their copies, unless they
+// pause too: see [Map.Paused].
 func (ck *ClusterKit) PauseMoves(ctx context.Context) error {
 	return ck.change(ctx, "pause moves", state.Pause{Paused: true})
 }

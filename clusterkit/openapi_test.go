@@ -22,6 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/httpapi"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/raftnode"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
 // spec is openapi.json, or a part of it.
@@ -206,7 +207,7 @@ func hasType(value any, name string) bool {
 	case bool:
 		return name == "boolean"
 	case float64:
-		return name == "integer" && v == float64(int64(v))
+		return name == "number" || name == "integer" && v == float64(int64(v))
 	case []any:
 		return name == "array"
 	case map[string]any:
@@ -310,7 +311,7 @@ func TestSchemasAreTheTypes(t *testing.T) {
 			Log    raftnode.LogEnd          `json:"log,omitzero"`
 			Vacant bool                     `json:"vacant,omitempty"`
 		}{},
-		"LogEnd": raftnode.LogEnd{},
+		"LogEnd": raftnode.LogEnd{}, "CopyReport": migration.Report{},
 		"JoinAnswer": struct {
 			ClusterUUID string `json:"cluster_uuid"`
 			Protocol    int    `json:"protocol"`

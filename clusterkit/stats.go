@@ -1,10 +1,6 @@
 package clusterkit
 
 import (
-	"time"
-
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
-	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 )
 
@@ -92,46 +88,4 @@ func summarize(m *Map) partitionStats {
 		}
 	}
 	return s
-}
-
-// copyStats is how far the hooks of this node are with a copy on it.
-type copyStats struct {
-	Partition string      `json:"partition"`
-	Phase     hooks.Phase `json:"phase"`
-	// Since is when the phase began.
-	Since time.Time `json:"since"`
-	// Attempt counts the calls so far.
-	Attempt int `json:"attempt"`
-	// Error is why the last call failed.
-	Error string `json:"error,omitempty"`
-	// Waiting is as in [ClusterKit.Moves].
-	Waiting string `json:"waiting,omitempty"`
-}
-
-// ownCopies returns the copies on this node that hooks are called for, in the
-// order of the partitions.
-func (ck *ClusterKit) ownCopies() []copyStats {
-	copies := []copyStats{}
-	m := ck.Map()
-	if m == nil {
-		return copies
-	}
-	for i := range m.Partitions {
-		p := &m.Partitions[i]
-		c, ok := state.CopyOn(p, ck.opts.NodeID, ck.storeID)
-		if !ok {
-			continue
-		}
-		progress, ok := ck.hooks.Progress(i, c)
-		if !ok {
-			continue
-		}
-		stats := copyStats{Partition: p.ID, Phase: progress.Phase, Since: progress.Since, Attempt: progress.Attempt}
-		stats.Waiting = ck.hooks.Waiting(i, c)
-		if progress.Err != nil {
-			stats.Error = progress.Err.Error()
-		}
-		copies = append(copies, stats)
-	}
-	return copies
 }

@@ -22,7 +22,6 @@ const (
 	noUsers    = "There are no users: set JOIN_TOKEN to the Token of the application, if it has one"
 	noVerify   = "The application keeps its data itself, so only it can compare the copies"
 	noRequests = "The application serves its requests itself, so only it can count them"
-	noThrottle = "The application makes the copies itself, so limit the rate in its hook. kvctl migration pause holds moves back"
 )
 
 // storeCheckTimeout limits the wait for a node that says whether it has the store.

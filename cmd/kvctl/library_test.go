@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/clusterkit/clustertest"
@@ -125,6 +127,96 @@ func checkStoreCommandsAreRefused(o operator) {
 			o.t.Errorf("kvctl %s: %+v", command, got)
 		}
 	}
+}
+
+// fixedItems returns a storage in which each partition has 4,000 items of a kilobyte, unless it is empty.
+func fixedItems(empty bool) clusterkit.Storage {
+	return clusterkit.Storage{
+		Read: func(_ context.Context, _, after string, _ int, yield func(clusterkit.Item) bool) error {
+			for i := 0; i < 4000 && !empty; i++ {
+				if key := fmt.Sprintf("%04d", i); key > after && !yield(clusterkit.Item{Key: key, Value: make([]byte, 1020)}) {
+					break
+				}
+			}
+			return nil
+		},
+		Store:  func(context.Context, string, []clusterkit.Item) error { return nil },
+		Delete: func(context.Context, string) error { return nil },
+	}
+}
+
+func TestMigrationCommandsWithTheCopier(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var reached atomic.Int32
+		c := clustertest.New(t, clustertest.Config{
+			Nodes:   1,
+			Cluster: clusterkit.Config{PartitionCount: 2},
+			Prepare: func(ck *clusterkit.ClusterKit) {
+				ck.CopyPartitions(fixedItems(ck.GetMyNodeID() != "node-1"))
+				ck.HandleFunc("/", func(http.ResponseWriter, *http.Request) { reached.Add(1) })
+			},
+		})
+		o := libraryOperator(t, c, "")
+		o.says("migration throttle", "32.0 MiB/s")
+		o.refused("bytes_per_second is 5", "migration", "throttle", "--bytes-per-second", "5")
+		o.says("migration throttle --bytes-per-second 256KiB")
+		o.says("migration throttle --copies 1")
+		o.says("migration throttle", "256.0 KiB/s   1", "the cluster")
+
+		c.Add("node-2")
+		c.Eventually("bytes, rate and time left", func() bool {
+			return regexp.MustCompile(`node-1 +copying .*% [\d.]+ [KM]iB/3\.9 MiB +2[\d.]+ KiB/s +\d+s`).MatchString(o.run("migration", "ls"))
+		})
+		o.says("migration ls", "at most 1 copies at a time")
+		o.says("migration pause")
+		c.Eventually("the pause", func() bool { return strings.Count(o.run("migration", "ls"), "moves are paused") >= 2 })
+		o.says("migration resume")
+		o.says("migration throttle --reset")
+		o.says("migration throttle", "32.0 MiB/s")
+		o.says("migration watch", "0 moves pending")
+		if n := reached.Load(); n > 0 {
+			t.Errorf("the application got %d requests of kvctl", n)
+		}
+	})
+}
+
+func TestAHookThatHangsOnADeadSourceIsShown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		end := make(chan struct{})
+		var given atomic.Value
+		c := clustertest.New(t, clustertest.Config{
+			Cluster: clusterkit.Config{PartitionCount: 1, ReplicationFactor: 4},
+			Prepare: func(ck *clusterkit.ClusterKit) {
+				ck.OnPartitionChange(func(_ string, from, to *clusterkit.Node) {
+					if to.ID == "node-4" && ck.GetMyNodeID() == to.ID && given.CompareAndSwap(nil, from.ID) {
+						<-end
+					}
+				})
+			},
+		})
+		c.WaitHealthy()
+		c.Add("node-4")
+		c.Eventually("the hook", func() bool { return given.Load() != nil })
+		source := given.Load().(string)
+		o := libraryOperator(t, c, "")
+		<-time.After(20 * time.Second)
+		o.says("migration ls", "in the hook for 20s", "its hook has run for 20s with the source "+source)
+
+		c.Kill(source)
+		<-time.After(5 * time.Second)
+		if got := o.run("migration", "ls"); !regexp.MustCompile("node-4 +" + source + " +in the hook for 2.s .*the source " + source + ", which is dead").MatchString(got) {
+			t.Errorf("kvctl migration ls:\n%s", got)
+		}
+		status := o.try(t.Context(), "", "status").stdout
+		for _, text := range []string{"its hook has run for 2", source + ", which is dead", "Warning from node-4: the hook still runs for partition-0"} {
+			if !strings.Contains(status, text) {
+				t.Errorf("the status lacks %q:\n%s", text, status)
+			}
+		}
+		close(end)
+		c.Restart(source)
+		o.says("cluster wait --nodes 4")
+	})
 }
 
 func keepWorking(end <-chan struct{}) { <-end }

@@ -32,8 +32,8 @@ func (k *kvctl) migrationCommand() *cobra.Command {
 		post("pause", "Pause all moves, except copies for partitions that have too few", "/moves/pause"),
 		post("resume", "Resume paused moves", "/moves/resume"),
 		post("cancel", "Pause all moves and discard unfinished copies", "/moves/cancel"),
+		k.throttleCommand(),
 	)
-	cmd.AddCommand(k.needStore(noThrottle, k.throttleCommand())...)
 	return cmd
 }
 

@@ -15,6 +15,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -23,6 +24,10 @@ type moves struct {
 	Version uint64 `json:"version"`
 	Paused  bool   `json:"paused"`
 	Moves   []move `json:"moves"`
+	// Copies and Throttle come from an application on the library alone. Throttle is nil unless the
+	// library makes its copies.
+	Copies   []api.Migration    `json:"copies,omitempty"`
+	Throttle *api.ThrottleState `json:"throttle,omitempty"`
 }
 
 type move struct {
@@ -40,7 +45,7 @@ type migrations struct {
 	nodes map[string]api.Migrations
 	// silent has the error of each node that did not answer.
 	silent map[string]error
-	// libraryOnly is true if an application makes the copies. Their progress is then unknown.
+	// libraryOnly is true for an application on the library alone. It may not report on every copy.
 	libraryOnly bool
 }
 
@@ -51,9 +56,20 @@ func (a *admin) migrations(ctx context.Context) (*migrations, error) {
 		return nil, err
 	}
 	if a.libraryOnly.Load() {
-		return &migrations{moves: m, libraryOnly: true}, nil
+		return ofLibrary(m), nil
 	}
 	return a.withCopies(ctx, m)
+}
+
+// ofLibrary sorts the copies by their nodes. The node that answered has already asked them.
+func ofLibrary(m moves) *migrations {
+	l := &migrations{moves: m, nodes: map[string]api.Migrations{}, libraryOnly: true}
+	for _, c := range m.Copies {
+		of := l.nodes[c.Node]
+		of.Migrations = append(of.Migrations, c)
+		l.nodes[c.Node] = of
+	}
+	return l
 }
 
 func (a *admin) withCopies(ctx context.Context, m moves) (*migrations, error) {
@@ -186,6 +202,9 @@ func (r row) phase() string {
 	if r.copying == nil {
 		return "-"
 	}
+	if r.copying.Phase == string(migration.InHook) {
+		return fmt.Sprintf("%s for %s", r.copying.Phase, time.Duration(r.copying.Seconds)*time.Second)
+	}
 	return r.copying.Phase
 }
 
@@ -195,6 +214,8 @@ func (r row) progress() string {
 		return "-"
 	case c.Total > 0:
 		return fmt.Sprintf("%s %s/%s", bar(float64(c.Bytes)/float64(c.Total)), size(float64(c.Bytes)), size(float64(c.Total)))
+	case c.Bytes > 0 && c.Behind == 0:
+		return size(float64(c.Bytes))
 	case c.Behind > 0:
 		return fmt.Sprintf("%d entries behind", c.Behind)
 	default:
@@ -252,11 +273,10 @@ func (l *migrations) print(w io.Writer) error {
 		return err
 	}
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintln(tw, "PARTITION\tMOVE\tNODE\tFROM"+storeColumns(l.libraryOnly, "PHASE\tPROGRESS\tRATE\tETA")+"\tWAITING BECAUSE")
+	fmt.Fprintln(tw, "PARTITION\tMOVE\tNODE\tFROM\tPHASE\tPROGRESS\tRATE\tETA\tWAITING BECAUSE")
 	for _, r := range rows {
-		progress := strings.Join([]string{r.phase(), r.progress(), r.rate(), r.eta()}, "\t")
-		fmt.Fprintf(tw, "%s\t%s\t%s\t%s%s\t%s\n",
-			r.Partition, r.Kind, r.Node, orDash(r.From), storeColumns(l.libraryOnly, progress), orDash(cell(w, r.why())))
+		fmt.Fprintf(tw, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n",
+			r.Partition, r.Kind, r.Node, orDash(r.From), r.phase(), r.progress(), r.rate(), r.eta(), orDash(cell(w, r.why())))
 	}
 	return tw.Flush()
 }

@@ -96,7 +96,7 @@ func showLines(w io.Writer) func(*migrations) error {
 			}
 			name := r.Partition + " " + r.Node
 			line := fmt.Sprintf("%s: %s <- %s", r.Partition, r.Node, orDash(r.From))
-			if !ofApplication {
+			if r.copying != nil {
 				line += fmt.Sprintf(": %s, %s, %s, ETA %s", r.phase(), r.progress(), r.rate(), r.eta())
 			}
 			if why := r.why(); why != "" {

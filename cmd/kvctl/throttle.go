@@ -3,17 +3,20 @@ package main
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -55,7 +58,14 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 			}
 		}
 		return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
+			// The routes of the store may belong to an application, so GET /moves tells first which it is.
+			var pending moves
+			if _, err := a.call(ctx, http.MethodGet, "/moves", nil, &pending); err != nil {
+				return err
+			}
 			switch {
+			case a.libraryOnly.Load():
+				return k.throttleLibrary(ctx, a, pending.Throttle, change, reset)
 			case reset:
 				_, err := a.call(ctx, http.MethodDelete, api.PathThrottle, nil, nil)
 				return err
@@ -72,6 +82,32 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 		})
 	}
 	return cmd
+}
+
+// throttleLibrary shows or changes the limits of an application on the library alone. They are an
+// entry of the cluster's metadata. current is nil if the library does not make the copies.
+func (k *kvctl) throttleLibrary(ctx context.Context, a *admin, current *api.ThrottleState, change api.Throttle, reset bool) error {
+	entry := "/metadata/" + url.PathEscape(migration.OverrideKey)
+	switch {
+	case current == nil:
+		return errors.New("this cluster runs an application that imports clusterkit alone, and makes its copies itself. " +
+			"Let it call CopyPartitions, or limit the rate in its hook. kvctl migration pause holds moves back")
+	case reset:
+		_, err := a.call(ctx, http.MethodDelete, entry, nil, nil)
+		return err
+	case change == api.Throttle{}:
+		return printThrottles(k.stdout, map[string]api.Migrations{"all": {Throttle: *current}})
+	}
+	before := cmp.Or(current.Override, &api.Throttle{})
+	value, err := json.Marshal(migration.Override{
+		BytesPerSecond: cmp.Or(change.BytesPerSecond, before.BytesPerSecond),
+		Copies:         cmp.Or(change.Copies, before.Copies),
+	})
+	if err != nil {
+		return err
+	}
+	_, err = a.call(ctx, http.MethodPut, entry, map[string]string{"value": string(value)}, nil)
+	return err
 }
 
 func printThrottles(w io.Writer, nodes map[string]api.Migrations) error {

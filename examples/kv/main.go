@@ -1,5 +1,5 @@
 // Command kv is a key-value store in memory that does its own replication. It shows the
-// lookups, OnPartitionChange and HandlePartitionRelease. Every node takes every request.
+// lookups, Replicate and CopyPartitions. Every node takes every request.
 //
 //	go build ./examples/kv
 //	NODE_ID=node-1 HTTP_ADDR=:8080 RAFT_ADDR=:9001 ./kv &
@@ -10,9 +10,9 @@
 //
 // On other addresses, set JOIN_ADDR to the HTTP addresses of all nodes, also on node-1.
 //
-// An acknowledged value survives as long as one complete copy of its partition does. A write
+// An acknowledged PUT or DELETE survives as long as one complete copy of its partition does. A write
 // that has failed may be on some copies only, so the client must repeat it. A node deletes
-// a partition that has moved away. GET /stored counts the keys that a node has, by partition.
+// a partition that has moved away. GET /stored counts the items that a node has, by partition.
 package main
 
 import (

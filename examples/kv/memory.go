@@ -1,87 +1,87 @@
 package main
 
 import (
+	"context"
 	"slices"
 	"sync"
 
 	"github.com/skshohagmiah/clusterkit"
 )
 
-type entry struct {
-	Value   []byte
-	Version clusterkit.Version
-}
-
-// entries are entries of one partition, by key.
-type entries map[string]entry
-
-// memory holds the entries of this node, by partition ID.
+// memory holds the items of this node. Its methods read, store and drop are the three functions
+// with which the library moves partitions.
 type memory struct {
-	mu         sync.RWMutex
-	partitions map[string]entries
+	mu sync.RWMutex
+	// partitions is by partition ID.
+	partitions map[string]sortedItems
 }
 
-// merge keeps the higher version of each key, so writes and copies may arrive in any order.
-func (m *memory) merge(partitionID string, arrived entries) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.partitions[partitionID] == nil {
-		m.partitions[partitionID] = entries{}
+// sortedItems are the items of one partition.
+type sortedItems struct {
+	items map[string]clusterkit.Item
+	// keys are those of the items, sorted.
+	keys []string
+}
+
+// read yields the items whose keys follow after.
+func (m *memory) read(_ context.Context, partitionID, after string, _ int, yield func(clusterkit.Item) bool) error {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	p := m.partitions[partitionID]
+	first, found := slices.BinarySearch(p.keys, after)
+	if found {
+		first++
 	}
-	held := m.partitions[partitionID]
-	for key, e := range arrived {
-		if e.Version.After(held[key].Version) {
-			held[key] = e
+	for _, key := range p.keys[first:] {
+		if !yield(p.items[key]) {
+			break
 		}
 	}
+	return nil
+}
+
+// store keeps the higher version of each key, so writes and copies may arrive in any order.
+func (m *memory) store(_ context.Context, partitionID string, items []clusterkit.Item) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p := m.partitions[partitionID]
+	if p.items == nil {
+		p.items = map[string]clusterkit.Item{}
+	}
+	for _, item := range items {
+		held, found := p.items[item.Key]
+		if !found {
+			at, _ := slices.BinarySearch(p.keys, item.Key)
+			p.keys = slices.Insert(p.keys, at, item.Key)
+		}
+		if !held.Version.After(item.Version) {
+			p.items[item.Key] = item
+		}
+	}
+	m.partitions[partitionID] = p
+	return nil
+}
+
+func (m *memory) drop(_ context.Context, partitionID string) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.partitions, partitionID)
+	return nil
 }
 
 func (m *memory) value(partitionID, key string) (value []byte, found bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	e, found := m.partitions[partitionID][key]
-	return e.Value, found
-}
-
-func (m *memory) drop(partitionID string) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delete(m.partitions, partitionID)
+	item, found := m.partitions[partitionID].items[key]
+	return item.Value, found && !item.Deleted
 }
 
 func (m *memory) counts() map[string]int {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	counts := map[string]int{}
-	for partitionID, held := range m.partitions {
-		counts[partitionID] = len(held)
+	for partitionID, p := range m.partitions {
+		counts[partitionID] = len(p.keys)
 	}
 	return counts
-}
-
-// entryOverhead is what an entry adds to a batch besides its key and value, at most.
-const entryOverhead = 64
-
-// after returns the entries with the lowest keys above start. The last one may exceed limitBytes.
-func (m *memory) after(partitionID, start string, limitBytes int) entries {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	held := m.partitions[partitionID]
-	var keys []string
-	for key := range held {
-		if key > start {
-			keys = append(keys, key)
-		}
-	}
-	slices.Sort(keys)
-	batch := entries{}
-	size := 0
-	for _, key := range keys {
-		batch[key] = held[key]
-		size += len(key) + len(held[key].Value) + entryOverhead
-		if size >= limitBytes {
-			break
-		}
-	}
-	return batch
 }

@@ -1,29 +1,38 @@
 package main
 
 import (
-	"maps"
-	"slices"
 	"strings"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit"
 )
 
-func TestABatchEndsAtItsLimit(t *testing.T) {
-	large := entry{Value: make([]byte, 1000)}
-	m := &memory{partitions: map[string]entries{"p": {"a": large, "b": large, "c": large, "d": {}, "e": {}, "f": {}}}}
-	for _, c := range []struct {
-		name, start string
-		limitBytes  int
-		want        string
-	}{
-		{"large values", "", 1500, "a b"},
-		{"a value above the limit", "a", 10, "b"},
-		{"empty values", "c", 100, "d e"},
-		{"the rest", "b", 1 << 20, "c d e f"},
-		{"after the last key", "f", 1500, ""},
-	} {
-		keys := slices.Sorted(maps.Keys(m.after("p", c.start, c.limitBytes)))
-		if got := strings.Join(keys, " "); got != c.want {
-			t.Errorf("%s: the batch has the keys %q, want %q", c.name, got, c.want)
+func TestReadYieldsTheKeysAfterTheCursor(t *testing.T) {
+	m := &memory{partitions: map[string]sortedItems{}}
+	_ = m.store(t.Context(), "p", []clusterkit.Item{{Key: "d"}, {Key: "b", Deleted: true}, {Key: "f"}, {Key: "a"}, {Key: "d"}})
+	for after, want := range map[string]string{"": "abd", "a": "bdf", "c": "df", "f": ""} {
+		var keys strings.Builder
+		_ = m.read(t.Context(), "p", after, 3, func(item clusterkit.Item) bool {
+			keys.WriteString(item.Key)
+			return keys.Len() < 3
+		})
+		if keys.String() != want {
+			t.Errorf("after %q come %q, want %q", after, keys.String(), want)
 		}
+	}
+}
+
+func TestLateCopyKeepsTheNewerWrite(t *testing.T) {
+	m := &memory{partitions: map[string]sortedItems{}}
+	store := func(value string, epoch, counter uint64) {
+		item := clusterkit.Item{Key: "key", Value: []byte(value), Version: clusterkit.Version{Epoch: epoch, Counter: counter}}
+		_ = m.store(t.Context(), "partition-0", []clusterkit.Item{item})
+	}
+	store("old", 1, 8)
+	store("newest", 2, 2)
+	store("late", 2, 1)
+	store("late", 1, 9)
+	if got, _ := m.value("partition-0", "key"); string(got) != "newest" {
+		t.Errorf("the value is %q", got)
 	}
 }

@@ -14,33 +14,28 @@ const maxValueBytes = 1 << 20
 type store struct {
 	ck    *clusterkit.ClusterKit
 	local memory
-	// The nodes call these on each other.
+	// The nodes call this on each other.
 	write *clusterkit.Endpoint[write, struct{}]
-	read  *clusterkit.Endpoint[cursor, entries]
 }
 
-// write is one value for one copy of a partition.
+// write is one item for one copy of a partition.
 type write struct {
 	PartitionID string
-	Entries     entries
+	Item        clusterkit.Item
 }
 
 // serveStore adds an empty store to a node that is not started yet.
 func serveStore(ck *clusterkit.ClusterKit) {
-	s := &store{ck: ck, local: memory{partitions: map[string]entries{}}}
+	s := &store{ck: ck, local: memory{partitions: map[string]sortedItems{}}}
 	s.write = clusterkit.NewEndpoint(ck, "write", s.receiveWrite)
-	s.read = clusterkit.NewEndpoint(ck, "read", s.sendEntries)
+	ck.CopyPartitions(clusterkit.Storage{Read: s.local.read, Store: s.local.store, Delete: s.local.drop})
 	ck.HandleFunc("PUT /kv/{key}", orUnavailable(s.set))
+	ck.HandleFunc("DELETE /kv/{key}", orUnavailable(s.set))
 	ck.HandleFunc("GET /kv/{key}", orUnavailable(s.get))
 	ck.HandleFunc("GET /stored", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(s.local.counts()) })
-	ck.OnPartitionChange(s.copyPartition)
-	ck.HandlePartitionRelease(func(_ context.Context, partitionID string) error {
-		s.local.drop(partitionID)
-		return nil
-	})
 }
 
-// set acknowledges a value when the primary and all replicas have it.
+// set acknowledges a value or a deletion when the primary and all replicas have it.
 func (s *store) set(w http.ResponseWriter, r *http.Request) error {
 	key := r.PathValue("key")
 	value, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxValueBytes))
@@ -57,14 +52,14 @@ func (s *store) set(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	}
 	return s.ck.Replicate(r.Context(), partition, func(ctx context.Context, node *clusterkit.Node, version clusterkit.Version) error {
-		_, err := s.write.Call(ctx, node, write{partition.ID, entries{key: {value, version}}})
+		item := clusterkit.Item{Key: key, Value: value, Version: version, Deleted: r.Method == http.MethodDelete}
+		_, err := s.write.Call(ctx, node, write{partition.ID, item})
 		return err
 	})
 }
 
-func (s *store) receiveWrite(_ context.Context, w write) (struct{}, error) {
-	s.local.merge(w.PartitionID, w.Entries)
-	return struct{}{}, nil
+func (s *store) receiveWrite(ctx context.Context, w write) (struct{}, error) {
+	return struct{}{}, s.local.store(ctx, w.PartitionID, []clusterkit.Item{w.Item})
 }
 
 // get reads before it asks IsPrimary. No other primary can then have written before the read.

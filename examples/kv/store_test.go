@@ -49,7 +49,7 @@ func request(c *clustertest.Cluster, method, key, value string) (status int, ans
 	return resp.StatusCode, string(body)
 }
 
-// Every process is replaced while a client writes, so only the hook can have kept the values.
+// Every process is replaced while a client writes, so only the copies can have kept the values.
 func TestAcknowledgedValuesOutliveAllProcesses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, acknowledged := newCluster(t), map[string]string{}
@@ -91,7 +91,7 @@ func TestAcknowledgedValuesOutliveAllProcesses(t *testing.T) {
 func TestAfterAJoinEachNodeKeepsOnlyItsPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const keys = 48
-		padding := strings.Repeat(" ", batchBytes/8) // several batches for a partition
+		padding := strings.Repeat(" ", maxValueBytes/4) // several batches for a partition
 		c, perPartition := newCluster(t), map[string]int{}
 		for i := range keys {
 			key := strconv.Itoa(i)
@@ -147,16 +147,23 @@ func TestValuesUpToTheLimitAreStoredAsSent(t *testing.T) {
 	})
 }
 
-func TestLateCopyKeepsTheNewerWrite(t *testing.T) {
-	m := memory{partitions: map[string]entries{}}
-	merge := func(value string, epoch, counter uint64) {
-		m.merge("partition-0", entries{"key": {[]byte(value), clusterkit.Version{Epoch: epoch, Counter: counter}}})
-	}
-	merge("old", 1, 8)
-	merge("newest", 2, 2)
-	merge("late", 2, 1)
-	merge("late", 1, 9)
-	if got, _ := m.value("partition-0", "key"); string(got) != "newest" {
-		t.Errorf("the value is %q", got)
-	}
+func TestADeletedKeyStaysDeletedAfterAJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const keys = 16
+		c := newCluster(t)
+		for i := range keys {
+			put, _ := request(c, http.MethodPut, strconv.Itoa(i), "value")
+			if deletion, _ := request(c, http.MethodDelete, strconv.Itoa(i), ""); put != http.StatusOK || deletion != http.StatusOK {
+				t.Fatalf("PUT %d, DELETE %d", put, deletion)
+			}
+		}
+		c.Add("node-4")
+		c.WaitReady()
+		c.WaitHealthy()
+		for i := range keys {
+			if status, got := request(c, http.MethodGet, strconv.Itoa(i), ""); status != http.StatusNotFound {
+				t.Errorf("%d is %q with status %d", i, got, status)
+			}
+		}
+	})
 }

@@ -8,16 +8,16 @@ import (
 	"github.com/skshohagmiah/clusterkit"
 )
 
-// entry is one row of a partition.
-type entry struct {
-	Key     string
-	Value   []byte
-	Deleted bool
-	Version clusterkit.Version
+// deleteAtOnce keeps the transactions small that delete a partition.
+const deleteAtOnce = 1000
+
+// read yields the entries that follow a key. The keys are of the type bytea, which sorts by bytes.
+func (db *database) read(ctx context.Context, partitionID, after string, limit int, yield func(clusterkit.Item) bool) error {
+	return db.query(ctx, yield, `WHERE partition_id = $1 AND key > $2 ORDER BY key LIMIT $3`, partitionID, []byte(after), limit)
 }
 
-// merge keeps the higher version of each key, so writes and copies may arrive in any order.
-func (db *database) merge(ctx context.Context, partitionID string, entries []entry) error {
+// store keeps the higher version of each key, so writes and copies may arrive in any order.
+func (db *database) store(ctx context.Context, partitionID string, entries []clusterkit.Item) error {
 	var keys, values pq.ByteaArray
 	var deleted pq.BoolArray
 	var epochs, counters pq.Int64Array
@@ -38,43 +38,12 @@ func (db *database) merge(ctx context.Context, partitionID string, entries []ent
 	return err
 }
 
-// find returns the entries that exist for the keys.
-func (db *database) find(ctx context.Context, partitionID string, keys ...string) ([]entry, error) {
-	var wanted pq.ByteaArray
-	for _, key := range keys {
-		wanted = append(wanted, []byte(key))
-	}
-	return db.query(ctx, `WHERE partition_id = $1 AND key = ANY($2)`, partitionID, wanted)
-}
-
-// after returns the next batch of entries, in the order of their keys.
-func (db *database) after(ctx context.Context, partitionID, key string) ([]entry, error) {
-	return db.query(ctx, `WHERE partition_id = $1 AND key > $2 ORDER BY key LIMIT $3`, partitionID, []byte(key), batchSize)
-}
-
-func (db *database) query(ctx context.Context, condition string, args ...any) ([]entry, error) {
-	rows, err := db.pool.QueryContext(ctx, `SELECT key, value, deleted, epoch, counter FROM entries `+condition, args...)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = rows.Close() }() // Err has the result
-	var entries []entry
-	for rows.Next() {
-		var e entry
-		if err := rows.Scan(&e.Key, &e.Value, &e.Deleted, &e.Version.Epoch, &e.Version.Counter); err != nil {
-			return nil, err
-		}
-		entries = append(entries, e)
-	}
-	return entries, rows.Err()
-}
-
-// drop is the release hook. It deletes a partition in batches, so no transaction grows large.
+// drop deletes a partition.
 func (db *database) drop(ctx context.Context, partitionID string) error {
 	for {
 		result, err := db.pool.ExecContext(ctx, `
 			DELETE FROM entries WHERE partition_id = $1
-			AND key IN (SELECT key FROM entries WHERE partition_id = $1 LIMIT $2)`, partitionID, batchSize)
+			AND key IN (SELECT key FROM entries WHERE partition_id = $1 LIMIT $2)`, partitionID, deleteAtOnce)
 		if err != nil {
 			return err
 		}
@@ -82,4 +51,32 @@ func (db *database) drop(ctx context.Context, partitionID string) error {
 			return err
 		}
 	}
+}
+
+// find returns the entry of a key.
+func (db *database) find(ctx context.Context, partitionID, key string) (entry clusterkit.Item, found bool, err error) {
+	keep := func(item clusterkit.Item) bool {
+		entry, found = item, true
+		return false
+	}
+	err = db.query(ctx, keep, `WHERE partition_id = $1 AND key = $2`, partitionID, []byte(key))
+	return entry, found, err
+}
+
+func (db *database) query(ctx context.Context, yield func(clusterkit.Item) bool, condition string, args ...any) error {
+	rows, err := db.pool.QueryContext(ctx, `SELECT key, value, deleted, epoch, counter FROM entries `+condition, args...)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = rows.Close() }() // Err has the result
+	for rows.Next() {
+		var e clusterkit.Item
+		if err := rows.Scan(&e.Key, &e.Value, &e.Deleted, &e.Version.Epoch, &e.Version.Counter); err != nil {
+			return err
+		}
+		if !yield(e) {
+			break
+		}
+	}
+	return rows.Err()
 }

@@ -5,7 +5,6 @@ go 1.26.0
 require (
 	github.com/lib/pq v1.12.3
 	github.com/skshohagmiah/clusterkit v0.0.0
-	golang.org/x/time v0.16.0
 )
 
 require (
@@ -33,6 +32,7 @@ require (
 	go.etcd.io/bbolt v1.5.0 // indirect
 	golang.org/x/sync v0.24.0 // indirect
 	golang.org/x/sys v0.49.0 // indirect
+	golang.org/x/time v0.16.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )
 

@@ -1,6 +1,6 @@
-// Command postgres is a key-value store with one PostgreSQL database for each node. It copies a
-// partition in OnPartitionChange, in verified batches at a limited rate, and deletes one that has
-// moved away. It is a module of its own, so importers of clusterkit do not download its driver.
+// Command postgres is a key-value store with one PostgreSQL database for each node. The library
+// moves its partitions, with the three functions in entries.go. It is a module of its own, so
+// importers of clusterkit do not download its driver.
 //
 //	cd examples/postgres && go build
 //	export PGHOST=/var/run/postgresql PGSSLMODE=disable

@@ -146,7 +146,7 @@ func (c *cluster) awaitOnlyOwnRows(n, ask *node) {
 
 // oldKeys returns keys of one partition, enough for several batches.
 func oldKeys(partitions int) (keys []string) {
-	for i := 0; len(keys) < 2*batchSize+10; i++ {
+	for i := 0; len(keys) < 210; i++ {
 		if key := fmt.Sprint("old-", i); topology.PartitionOf(topology.HashXX64, key, partitions) == 0 {
 			keys = append(keys, key)
 		}
@@ -278,19 +278,23 @@ func TestDatabase(t *testing.T) {
 		t.Errorf("a second node opens the database: %v", err)
 	}
 
-	at := func(key, value string, epoch, counter uint64) []entry {
-		return []entry{{Key: key, Value: []byte(value), Version: clusterkit.Version{Epoch: epoch, Counter: counter}}}
+	at := func(key, value string, epoch, counter uint64) clusterkit.Item {
+		return clusterkit.Item{Key: key, Value: []byte(value), Version: clusterkit.Version{Epoch: epoch, Counter: counter}}
 	}
-	for _, batch := range [][]entry{at("key", "old", 1, 8), at("key", "newest", 2, 2), at("key", "late", 2, 1), at("key", "late", 1, 9)} {
-		must(t, db.merge(t.Context(), "partition-0", batch))
-		must(t, db.verify(t.Context(), "partition-0", batch))
+	for _, item := range []clusterkit.Item{at("key", "old", 1, 8), at("key", "newest", 2, 2), at("key", "late", 2, 1), at("key", "late", 1, 9)} {
+		must(t, db.store(t.Context(), "partition-0", []clusterkit.Item{item}))
 	}
-	if found, err := db.find(t.Context(), "partition-0", "key"); err != nil || len(found) != 1 || string(found[0].Value) != "newest" {
-		t.Errorf("the database has %v: %v", found, err)
+	if entry, _, err := db.find(t.Context(), "partition-0", "key"); err != nil || string(entry.Value) != "newest" {
+		t.Errorf("the database has %v: %v", entry, err)
 	}
-	for _, batch := range [][]entry{at("key", "different", 2, 2), at("key", "newest", 2, 3), at("missing", "", 1, 1)} {
-		if db.verify(t.Context(), "partition-0", batch) == nil {
-			t.Errorf("%v passes the verification", batch)
-		}
+
+	must(t, db.store(t.Context(), "partition-0", []clusterkit.Item{at("A", "", 1, 1), at("B", "", 1, 2), at("a", "", 1, 3), at("\xff", "", 1, 4)}))
+	var keys []string
+	must(t, db.read(t.Context(), "partition-0", "A", 3, func(item clusterkit.Item) bool {
+		keys = append(keys, item.Key)
+		return true
+	}))
+	if want := []string{"B", "a", "key"}; !slices.Equal(keys, want) {
+		t.Errorf("the keys after A are %q, want %q", keys, want)
 	}
 }

@@ -7,8 +7,6 @@ import (
 	"io"
 	"net/http"
 
-	"golang.org/x/time/rate"
-
 	"github.com/skshohagmiah/clusterkit"
 )
 
@@ -20,29 +18,24 @@ const (
 type store struct {
 	ck *clusterkit.ClusterKit
 	db *database
-	// The nodes call these on each other.
+	// The nodes call this on each other.
 	write *clusterkit.Endpoint[write, struct{}]
-	read  *clusterkit.Endpoint[cursor, []entry]
-	// copyRate is shared by all copies to this node.
-	copyRate *rate.Limiter
 }
 
 // write is one entry for one copy of a partition.
 type write struct {
 	PartitionID string
-	Entry       entry
+	Entry       clusterkit.Item
 }
 
 // serveStore adds the store to a node that is not started yet.
 func serveStore(ck *clusterkit.ClusterKit, db *database) {
-	s := &store{ck: ck, db: db, copyRate: rate.NewLimiter(rowsPerSecond, batchSize)}
+	s := &store{ck: ck, db: db}
 	s.write = clusterkit.NewEndpoint(ck, "write", s.receiveWrite)
-	s.read = clusterkit.NewEndpoint(ck, "read", s.sendBatch)
+	ck.CopyPartitions(clusterkit.Storage{Read: db.read, Store: db.store, Delete: db.drop})
 	ck.HandleFunc("GET /kv/{key}", s.onPrimary(s.get))
 	ck.HandleFunc("PUT /kv/{key}", s.onPrimary(s.set))
 	ck.HandleFunc("DELETE /kv/{key}", s.onPrimary(s.delete))
-	ck.OnPartitionChange(s.copyPartition)
-	ck.HandlePartitionRelease(db.drop)
 }
 
 // onPrimary runs a handler on the primary of the key. An error becomes status 503, which tells
@@ -74,17 +67,17 @@ func (s *store) onPrimary(handle func(http.ResponseWriter, *http.Request, *clust
 
 // get asks IsPrimary again after the read. No other primary can then have written before it.
 func (s *store) get(w http.ResponseWriter, r *http.Request, partition *clusterkit.Partition) error {
-	found, err := s.db.find(r.Context(), partition.ID, r.PathValue("key"))
+	entry, found, err := s.db.find(r.Context(), partition.ID, r.PathValue("key"))
 	switch {
 	case err != nil:
 		return err
 	case !s.ck.IsPrimary(partition):
 		s.ck.Forward(w, r, partition)
-	case len(found) == 0 || found[0].Deleted:
+	case !found || entry.Deleted:
 		http.NotFound(w, r)
 	default:
 		w.Header().Set("Content-Type", "application/octet-stream")
-		_, _ = w.Write(found[0].Value)
+		_, _ = w.Write(entry.Value)
 	}
 	return nil
 }
@@ -94,15 +87,15 @@ func (s *store) set(w http.ResponseWriter, r *http.Request, partition *clusterki
 	if err != nil {
 		return fmt.Errorf("read the value: %w", err)
 	}
-	return s.replicate(r.Context(), partition, entry{Key: r.PathValue("key"), Value: value})
+	return s.replicate(r.Context(), partition, clusterkit.Item{Key: r.PathValue("key"), Value: value})
 }
 
 func (s *store) delete(_ http.ResponseWriter, r *http.Request, partition *clusterkit.Partition) error {
-	return s.replicate(r.Context(), partition, entry{Key: r.PathValue("key"), Deleted: true})
+	return s.replicate(r.Context(), partition, clusterkit.Item{Key: r.PathValue("key"), Deleted: true})
 }
 
 // replicate returns nil when the databases of all copies have committed the entry.
-func (s *store) replicate(ctx context.Context, partition *clusterkit.Partition, e entry) error {
+func (s *store) replicate(ctx context.Context, partition *clusterkit.Partition, e clusterkit.Item) error {
 	return s.ck.Replicate(ctx, partition, func(ctx context.Context, node *clusterkit.Node, version clusterkit.Version) error {
 		request := write{PartitionID: partition.ID, Entry: e}
 		request.Entry.Version = version
@@ -112,5 +105,5 @@ func (s *store) replicate(ctx context.Context, partition *clusterkit.Partition, 
 }
 
 func (s *store) receiveWrite(ctx context.Context, w write) (struct{}, error) {
-	return struct{}{}, s.db.merge(ctx, w.PartitionID, []entry{w.Entry})
+	return struct{}{}, s.db.store(ctx, w.PartitionID, []clusterkit.Item{w.Entry})
 }

@@ -18,3 +18,7 @@ type Report struct {
 	Seconds   float64 `json:"seconds"`
 	Failures  int     `json:"failures"`
 }
+
+// InHook is the phase of a copy that an application makes in a hook of its own. The report then has
+// no progress, and its seconds are those of the hook's call.
+const InHook Phase = "in the hook"

@@ -60,7 +60,7 @@ func (h *Runner) next(partition int) *copyJob {
 // complete calls the hooks until all of them have succeeded. Only hooks that failed are
 // called again. It returns false if the copy is no longer needed.
 func (h *Runner) complete(j *copyJob) bool {
-	hooks := h.hooks // sealed
+	due := dueHooks{plain: h.hooks, copier: h.copier} // sealed
 	if !h.awaitWriters(j) {
 		return false
 	}
@@ -71,18 +71,14 @@ func (h *Runner) complete(j *copyJob) bool {
 			return false
 		}
 		source = change.CopyFrom
-		failed, err := h.callHooks(j, hooks, change)
-		if err == nil && change.CopyFrom != nil && h.isOwn(j) && h.StillRunning != nil && !h.StillRunning(j.ctx, change.CopyFrom) {
-			// A hook that ignores errors may have read only a part of the data.
-			failed, err = hooks, fmt.Errorf("%s, the source of the copy, stopped answering", change.CopyFrom.ID)
-		}
+		failed, err := h.callHooks(j, due, change)
 		if !h.returned(j, err) {
 			return false
 		}
 		if err == nil {
 			return true
 		}
-		hooks = failed
+		due = failed
 		h.log.Error("partition hook failed and will be called again: the copy is not complete yet", "partition", change.PartitionID, "to", change.CopyTo.ID, "attempt", change.Attempt, "error", err)
 	}
 }
@@ -164,6 +160,7 @@ func (h *Runner) attempt(j *copyJob, elapsed bool, last *topology.Node) (change 
 	}
 	if !j.initial {
 		change.CopyFrom = source
+		j.sourceCopy, _ = m.CurrentMember(p, source.ID)
 	}
 	return change, false
 }
@@ -174,10 +171,61 @@ func another(source, last *topology.Node) bool {
 	return last != nil && (source.ID != last.ID || source.Incarnation != last.Incarnation)
 }
 
-// callHooks calls the hooks in parallel and waits for all of them. If their return
+// dueHooks are the hooks that have not succeeded for a copy yet. copier may be nil.
+type dueHooks struct {
+	plain  []Hook
+	copier Hook
+}
+
+// callHooks calls the hooks in parallel and waits for all of them. It returns the hooks that
+// failed, and their errors.
+func (h *Runner) callHooks(j *copyJob, due dueHooks, change Change) (failed dueHooks, err error) {
+	var copierErr error
+	var wg sync.WaitGroup
+	if due.copier != nil && h.isOwn(j) && change.CopyFrom != nil {
+		wg.Go(func() { protect(&copierErr, func() error { return due.copier(j.ctx, change) }) })
+	}
+	if len(due.plain) > 0 {
+		failed.plain, err = h.callPlainHooks(j, due.plain, change)
+	}
+	wg.Wait()
+	if copierErr != nil {
+		failed.copier = due.copier
+	}
+	return failed, errors.Join(err, copierErr)
+}
+
+// callPlainHooks calls the hooks of the application. For a copy on this node, it also checks
+// that the source has lasted.
+func (h *Runner) callPlainHooks(j *copyJob, hooks []Hook, change Change) (failed []Hook, err error) {
+	if !h.isOwn(j) || change.CopyFrom == nil {
+		return h.callEach(j.ctx, j, hooks, change)
+	}
+	// After a success, the context lasts as long as that of the copy.
+	ctx, cancel := context.WithCancel(j.ctx)
+	call := &plainCall{source: *change.CopyFrom, sourceCopy: j.sourceCopy, began: time.Now(), cancel: cancel}
+	h.setCall(j, call)
+	defer h.setCall(j, nil)
+	failed, err = h.callEach(ctx, j, hooks, change)
+	if lost := h.checkSource(j, call); lost != nil {
+		return hooks, errors.Join(lost, err)
+	}
+	return failed, err
+}
+
+func (h *Runner) setCall(j *copyJob, call *plainCall) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	j.call = call
+	if call != nil {
+		h.cancelIfSourceLost(j)
+	}
+}
+
+// callEach calls the hooks in parallel and waits for all of them. If their return
 // acknowledges the copy, it also waits for the goroutines that they have started. It
 // returns the hooks that failed, and their errors.
-func (h *Runner) callHooks(j *copyJob, hooks []Hook, change Change) ([]Hook, error) {
+func (h *Runner) callEach(ctx context.Context, j *copyJob, hooks []Hook, change Change) ([]Hook, error) {
 	acknowledges := h.Acknowledge != nil && h.isOwn(j) && change.CopyFrom != nil
 	errs := make([]error, len(hooks))
 	watches := make([]*spawned.Watch, len(hooks))
@@ -190,19 +238,22 @@ func (h *Runner) callHooks(j *copyJob, hooks []Hook, change Change) ([]Hook, err
 				own.CopyFrom = &source
 			}
 			if !acknowledges {
-				protect(&errs[i], func() error { return hook(j.ctx, own) })
+				protect(&errs[i], func() error { return hook(ctx, own) })
 				return
 			}
-			watches[i] = h.application.Watch()
-			watches[i].Run(j.ctx, func(ctx context.Context) {
+			watches[i] = h.application.Watch(ctx)
+			if watches[i] == nil {
+				errs[i] = ctx.Err()
+				return
+			}
+			watches[i].Run(ctx, func(ctx context.Context) {
 				protect(&errs[i], func() error { return hook(ctx, own) })
 			})
 		})
 	}
 	wg.Wait()
-	if acknowledges {
-		h.awaitGoroutines(j, watches)
-	}
+	watches = slices.DeleteFunc(watches, func(w *spawned.Watch) bool { return w == nil })
+	h.awaitGoroutines(j, watches)
 	var failed []Hook
 	for i, err := range errs {
 		if err != nil {

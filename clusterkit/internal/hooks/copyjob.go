@@ -33,6 +33,10 @@ type copyJob struct {
 	since time.Time
 	calls int
 	err   error
+	// sourceCopy is the copy on the source of the last call.
+	sourceCopy topology.Member
+	// call is set while plain hooks make this copy on this node.
+	call *plainCall
 	// awaited is set while the hooks have returned and this goroutine of theirs still works.
 	awaited      spawned.Goroutine
 	awaitedSince time.Time
@@ -79,9 +83,13 @@ type copyProgress struct {
 	Attempt int
 	// Err is the error of the last call, or nil.
 	Err error
-	// Awaited is a goroutine that still works after its hook has returned, or zero.
-	Awaited spawned.Goroutine
-	hasTurn bool
+	// Reason says why the copy is made.
+	Reason string
+	// Source is the node that plain hooks were given, while they or their goroutines run. Otherwise it is "".
+	Source string
+	// Waiting says what the copy is waiting for. It is "" while the copier runs, and at the
+	// beginning of a hook.
+	Waiting string
 }
 
 // Progress returns the progress of a copy, and false if the hooks are not called for
@@ -90,30 +98,46 @@ func (h *Runner) Progress(partition int, c topology.Member) (copyProgress, bool)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, j := range h.jobs[partition] {
-		if j.member == c {
-			return copyProgress{Phase: j.phase, Since: j.since, Attempt: j.calls, Err: j.err, Awaited: j.awaited, hasTurn: j.hasTurn}, true
+		if j.member != c {
+			continue
 		}
+		p := copyProgress{Phase: j.phase, Since: j.since, Attempt: j.calls, Err: j.err, Reason: j.reason, Waiting: h.waiting(j)}
+		if j.call != nil {
+			p.Source = j.call.source.ID
+		}
+		return p, true
 	}
 	return copyProgress{}, false
 }
 
-// Waiting says what the copy on this node is waiting for. It returns "" while a hook is
-// running.
-func (h *Runner) Waiting(partition int, c topology.Member) string {
-	p, ok := h.Progress(partition, c)
+// waiting says what the copy on this node is waiting for. The lock is held.
+func (h *Runner) waiting(j *copyJob) string {
 	switch {
-	case ok && p.Awaited.Function != "":
-		return fmt.Sprintf("its hook has returned, but the goroutine %s still works, at %s: %s", p.Awaited.Function, p.Awaited.Line, GoroutineFix)
-	case ok && p.Phase == PhaseQueued && !p.hasTurn:
+	case j.awaited.Function != "":
+		return h.describeGoroutines(j)
+	case j.call != nil:
+		return h.describeCall(j)
+	case j.phase == PhaseQueued && !j.hasTurn:
 		return "the hooks for an earlier copy of the partition have not returned"
-	case ok && p.Phase == PhaseQueued:
+	case j.phase == PhaseQueued:
 		return "its hooks begin when all nodes know of the copy, and their earlier requests have had time to end"
-	case ok && p.Phase == PhaseFailed:
-		return fmt.Sprintf("its hooks failed at attempt %d and will be called again: %s", p.Attempt, firstLine(p.Err))
-	case ok && p.Phase == PhaseReturned:
+	case j.phase == PhaseFailed:
+		return fmt.Sprintf("its hooks failed at attempt %d and will be called again: %s", j.calls, firstLine(j.err))
+	case j.phase == PhaseReturned:
 		return "the application has not acknowledged it yet"
 	default:
 		return ""
+	}
+}
+
+// Progressed is called by the copier when it has stored data. Earlier failures are then no reason to warn.
+func (h *Runner) Progressed(partition int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, j := range h.jobs[partition] {
+		if h.isOwn(j) && j.phase == PhaseRunning {
+			j.err = nil
+		}
 	}
 }
 

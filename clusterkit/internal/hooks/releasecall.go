@@ -47,12 +47,10 @@ func (h *Runner) releaseIfDue(partition int) {
 
 // beginRelease raises the fence and returns the call, or nil if none is due.
 func (h *Runner) beginRelease(partition int) *releaseCall {
-	if h.copiersRemain(partition) {
-		return nil
-	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.releaseIsDue(partition) {
+	// The goroutines of a cancelled copy could store data during the release, or after it.
+	if !h.releaseIsDue(partition) || h.abandoned[partition] > 0 {
 		return nil
 	}
 	// Lookups see a map before the runner does. With the fence up first, they either see the
@@ -66,26 +64,6 @@ func (h *Runner) beginRelease(partition int) *releaseCall {
 	call.ctx, call.cancel = context.WithCancel(h.ctx)
 	h.releasing[partition] = call
 	return call
-}
-
-// copiersRemain reports whether goroutines still run that a hook has started for a copy that was
-// cancelled. They could store data during the release, or after it.
-func (h *Runner) copiersRemain(partition int) bool {
-	h.mu.Lock()
-	watches := h.abandoned[partition]
-	due := h.releaseIsDue(partition)
-	h.mu.Unlock()
-	if len(watches) == 0 || !due {
-		return len(watches) > 0
-	}
-	watches, working := unfinished(watches)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.abandoned[partition] = watches
-	if r := h.releases[partition]; r != nil && working.Function != "" {
-		r.postpone()
-	}
-	return len(watches) > 0
 }
 
 // postpone delays the next call for longer each time.

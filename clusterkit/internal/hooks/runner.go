@@ -37,7 +37,7 @@ type Runner struct {
 	// It is nil with ManagedReplication.
 	StillRunning func(ctx context.Context, n *topology.Node) bool
 	Cursor       *Cursor
-	// Node and Fence are needed only with release hooks.
+	// Node and Fence are needed only with release hooks, and Node.Map also with StillRunning.
 	Node  Node
 	Fence *Fence
 	// application decides which goroutines of a hook are awaited.
@@ -48,8 +48,11 @@ type Runner struct {
 
 	mu           sync.Mutex
 	hooks        []Hook
+	copier       Hook
 	releaseHooks []ReleaseHook
 	sealed       bool
+	// watching is set once the application has a hook whose goroutines are awaited.
+	watching bool
 	// newest is nil until this node has joined.
 	newest *topology.Map
 	// jobs contains the copies to make, by partition and in order. It includes copies
@@ -58,8 +61,8 @@ type Runner struct {
 	// releases contains the partitions to release, and releasing those whose hooks run.
 	releases  map[int]*release
 	releasing map[int]*releaseCall
-	// abandoned contains the watches of cancelled calls of the copy hooks, by partition.
-	abandoned map[int][]*spawned.Watch
+	// abandoned counts the cancelled calls of the copy hooks whose goroutines still work, by partition.
+	abandoned map[int]int
 	// emptyStarts contains, for each partition that started empty and is still fenced, the
 	// version of a map that shows the start.
 	emptyStarts map[int]uint64
@@ -81,7 +84,7 @@ func NewRunner(node, store string, joined func(*topology.Map) bool, log *slog.Lo
 	h := &Runner{
 		node: node, store: store, joined: joined, log: log, application: spawned.NewApplication(),
 		changed: wait.NewBroadcast(), jobs: make(map[int][]*copyJob), busy: make(map[int]bool),
-		releases: make(map[int]*release), releasing: make(map[int]*releaseCall), abandoned: make(map[int][]*spawned.Watch), emptyStarts: make(map[int]uint64),
+		releases: make(map[int]*release), releasing: make(map[int]*releaseCall), abandoned: make(map[int]int), emptyStarts: make(map[int]uint64),
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	return h
@@ -95,13 +98,30 @@ func (h *Runner) Add(hook Hook) {
 	h.hooks = append(h.hooks, hook)
 }
 
+// SetCopier adds the library's own hook. It is called only for the copies of this node that have
+// a source, chooses its sources itself, and leaves no goroutine behind. It panics after seal.
+func (h *Runner) SetCopier(copier Hook) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.refuseIfSealed()
+	h.copier = copier
+}
+
 // Include records that the module of a function is a part of the application, and no library.
-// It panics after seal.
+// The first call also prepares the wait for goroutines. It panics after seal.
 func (h *Runner) Include(function any) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.refuseIfSealed()
 	h.application.Include(function)
+	if h.watching || h.Acknowledge == nil {
+		return
+	}
+	h.watching = true
+	h.application.Prepare()
+	if warning := h.blindWarning(); warning != "" {
+		h.log.Error(warning)
+	}
 }
 
 func (h *Runner) refuseIfSealed() {
@@ -133,6 +153,9 @@ func (h *Runner) Observe(prev, next *topology.Map) {
 		p := &next.Partitions[i]
 		if all || prev.Partitions[i].Version != p.Version {
 			h.drop(p)
+			for _, j := range h.jobs[i] {
+				h.cancelIfSourceLost(j)
+			}
 			h.find(p, prev != nil && prev.Partitions[i].Began != p.Began)
 		}
 	}

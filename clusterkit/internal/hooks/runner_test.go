@@ -324,7 +324,8 @@ func TestBadHooksHarmNobodyElse(t *testing.T) {
 				t.Errorf("progress of partition %d: %+v, want it %s", partition, got, want)
 			}
 			waiting := map[Phase]string{PhaseFailed: "its hooks failed at attempt 1 and will be called again: hook ", PhaseReturned: "the application has not acknowledged it yet"}[want]
-			if got := r.Waiting(partition, copyOn(t, m, partition, "n2")); !strings.HasPrefix(got, waiting) || (got == "") != (waiting == "") || strings.Contains(got, "\n") {
+			progress, _ := r.Progress(partition, copyOn(t, m, partition, "n2"))
+			if got := progress.Waiting; !strings.HasPrefix(got, waiting) || (got == "") != (waiting == "") || strings.Contains(got, "\n") {
 				t.Errorf("partition %d waits: %q, want %q", partition, got, waiting)
 			}
 		}

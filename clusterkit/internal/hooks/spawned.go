@@ -17,13 +17,50 @@ const goroutineWarning = 10 * time.Second
 // GoroutineFix is the advice for a copy that waits for a goroutine.
 const GoroutineFix = "if that goroutine is no part of the copy, start it before Start or inside ClusterKit.Detach"
 
+// The advice for a copy that waits for a goroutine of unknown origin, and for a program whose
+// goroutines cannot be seen at all.
+const (
+	blindFix = "let ClusterKit.CopyPartitions make the copies, or set Options.ExplicitAcknowledge"
+	doubtFix = "if that goroutine is no part of the copy, start it inside ClusterKit.Detach; or " + blindFix
+)
+
+// explain says why a copy waits for the goroutine, and names the fix.
+func explain(g spawned.Goroutine) string {
+	switch {
+	case g.Line == "":
+		return fmt.Sprintf("the library cannot see whether its goroutines are done, because %s: %s", g.Doubt, blindFix)
+	case g.Doubt != "":
+		return fmt.Sprintf("the library cannot tell whether the goroutine %s, at %s, works for it, because %s: %s", g.Function, g.Line, g.Doubt, doubtFix)
+	default:
+		return fmt.Sprintf("the goroutine %s still works, at %s: %s", g.Function, g.Line, GoroutineFix)
+	}
+}
+
+// describeGoroutines says why a copy waits whose hooks have returned. The lock is held.
+func (h *Runner) describeGoroutines(j *copyJob) string {
+	text := "its hook has returned, but " + explain(j.awaited)
+	if call := h.describeCall(j); call != "" {
+		return text + ". With its goroutines, " + call
+	}
+	return text
+}
+
+// blindWarning returns "" unless the check of the runtime has failed.
+func (h *Runner) blindWarning() string {
+	err := h.application.Blind()
+	if err == nil {
+		return ""
+	}
+	return fmt.Sprintf("no copy of a partition hook can complete, because %v: %s", err, blindFix)
+}
+
 // awaitGoroutines waits until the goroutines that the hooks have started are done, or the copy is
 // no longer needed.
 func (h *Runner) awaitGoroutines(j *copyJob, watches []*spawned.Watch) {
 	defer h.awaits(j, spawned.Goroutine{})
 	began := time.Now()
 	warned := false
-	for j.ctx.Err() == nil {
+	for len(watches) > 0 && j.ctx.Err() == nil {
 		var working spawned.Goroutine
 		watches, working = unfinished(watches)
 		if len(watches) == 0 {
@@ -34,7 +71,7 @@ func (h *Runner) awaitGoroutines(j *copyJob, watches []*spawned.Watch) {
 		}
 		if working.Function != "" && !warned && time.Since(began) >= goroutineWarning {
 			warned = true
-			h.log.Warn("a partition hook has returned, and the copy waits for a goroutine that it started: "+GoroutineFix,
+			h.log.Warn("a partition hook has returned, and the copy waits: "+explain(working),
 				"partition", j.partitionID, "goroutine", working.Function, "at", working.Line)
 		}
 		wait.Sleep(j.ctx, spawned.Interval)
@@ -68,13 +105,41 @@ func (h *Runner) awaits(j *copyJob, goroutine spawned.Goroutine) {
 	j.awaited = goroutine
 }
 
-// abandon records the watches of a copy that was cancelled, because its release must wait for them.
+// abandon keeps checking the watches of a copy that was cancelled, because its release must wait for them.
 func (h *Runner) abandon(partition int, watches []*spawned.Watch) {
+	if len(watches) == 0 {
+		return
+	}
+	h.countAbandoned(partition, 1)
+	h.wg.Go(func() {
+		h.awaitAbandoned(watches)
+		h.countAbandoned(partition, -1)
+	})
+}
+
+// awaitAbandoned returns when the watches are done, or the runner has stopped. It backs off while a
+// goroutine works, because that may never end.
+func (h *Runner) awaitAbandoned(watches []*spawned.Watch) {
+	for delay := spawned.Interval; h.ctx.Err() == nil; delay = nextDelay(delay) {
+		var working spawned.Goroutine
+		watches, working = unfinished(watches)
+		if len(watches) == 0 {
+			return
+		}
+		if working.Function == "" {
+			delay = spawned.Interval
+		}
+		wait.Sleep(h.ctx, delay)
+	}
+	for _, w := range watches {
+		w.Close()
+	}
+}
+
+func (h *Runner) countAbandoned(partition, calls int) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if len(h.releaseHooks) > 0 {
-		h.abandoned[partition] = append(h.abandoned[partition], watches...)
-	}
+	h.abandoned[partition] += calls
 }
 
 // GoroutineWait is a copy whose hooks have returned, and that waits for a goroutine of theirs.
@@ -101,16 +166,24 @@ func (h *Runner) GoroutineWaits() []GoroutineWait {
 
 // goroutineWarnings returns one warning for each function whose goroutines have held up copies for long.
 func (h *Runner) goroutineWarnings() []string {
+	if warning := h.blindWarning(); warning != "" {
+		return []string{warning}
+	}
 	partitions := map[string][]string{}
+	goroutines := map[string]spawned.Goroutine{}
 	for _, w := range h.GoroutineWaits() {
 		if time.Since(w.Since) >= goroutineWarning {
 			partitions[w.Goroutine.Function] = append(partitions[w.Goroutine.Function], w.PartitionID)
+			goroutines[w.Goroutine.Function] = w.Goroutine
 		}
 	}
 	var warnings []string
 	for _, function := range slices.Sorted(maps.Keys(partitions)) {
-		warnings = append(warnings, fmt.Sprintf("the hook has returned for %s, but the copy waits for its goroutine %s: %s",
-			strings.Join(partitions[function], ", "), function, GoroutineFix))
+		reason := fmt.Sprintf("the copy waits for its goroutine %s: %s", function, GoroutineFix)
+		if g := goroutines[function]; g.Doubt != "" {
+			reason = explain(g)
+		}
+		warnings = append(warnings, fmt.Sprintf("the hook has returned for %s, but %s", strings.Join(partitions[function], ", "), reason))
 	}
 	return warnings
 }

@@ -11,9 +11,9 @@ import (
 // between that many calls add up to 13 seconds.
 const callsBeforeWarning = 8
 
-// Warnings reports hooks that keep failing, and goroutines of hooks that hold up copies.
+// Warnings reports hooks that keep failing or outlast their source, and goroutines of hooks that hold up copies.
 func (h *Runner) Warnings() []string {
-	return slices.Concat(h.failureWarnings(), h.goroutineWarnings())
+	return slices.Concat(h.failureWarnings(), h.sourceWarnings(), h.goroutineWarnings())
 }
 
 // failing are the partitions for which one kind of hook keeps failing.
@@ -34,12 +34,17 @@ func (f *failing) warnings(hook string) []string {
 	if f.err == nil {
 		return nil
 	}
+	return []string{fmt.Sprintf("%s keeps failing for %s, and is called again: %s", hook, listSome(f.partitionIDs), firstLine(f.err))}
+}
+
+// listSome names the first partitions, and counts the others.
+func listSome(partitionIDs []string) string {
 	const shown = 8
-	partitions := strings.Join(f.partitionIDs[:min(shown, len(f.partitionIDs))], ", ")
-	if more := len(f.partitionIDs) - shown; more > 0 {
-		partitions += fmt.Sprintf(" and %d more", more)
+	list := strings.Join(partitionIDs[:min(shown, len(partitionIDs))], ", ")
+	if more := len(partitionIDs) - shown; more > 0 {
+		list += fmt.Sprintf(" and %d more", more)
 	}
-	return []string{fmt.Sprintf("%s keeps failing for %s, and is called again: %s", hook, partitions, firstLine(f.err))}
+	return list
 }
 
 func (h *Runner) failureWarnings() []string {

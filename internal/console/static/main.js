@@ -57,7 +57,7 @@ async function update() {
   know(cluster.nodes.map((n) => n.ip))
   const answering = states.nodes?.filter((n) => n.answers).map((n) => n.node) ?? []
   const receiving = answering.filter((id) => moves.moves.some((m) => m.kind === 'copy' && m.node === id))
-  const copies = libraryOnly ? [] : await copiesOf(receiving)
+  const copies = libraryOnly ? moves.copies ?? [] : await copiesOf(receiving)
   const state = understand({ cluster, partitions, states, copies })
   const { bad, text } = summary(state, history?.events ?? [], states.warnings ?? [])
   say('#cluster', `${cluster.cluster_name}, seen through ${source()}`)

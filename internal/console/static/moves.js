@@ -8,29 +8,40 @@ const megabyte = 1e6
 
 const kinds = { copy: (node) => `a copy for ${node}`, hand_over: (node) => `${node} becomes the primary`, release: (node) => `${node} deletes its copy` }
 
-// columns leaves out the progress where an application makes the copies, because it is unknown.
-const columns = ([partition, what, ...rest]) => [partition, what, ...libraryOnly ? rest.slice(-1) : rest]
+// libraryThrottle has the limits of an application whose copies the library makes. Otherwise it is undefined.
+let libraryThrottle
+
+// progressOf returns the cells for the progress, the rate and the time left of a copy.
+function progressOf(c) {
+  const rate = c?.rate >= 1 ? `${bytes(c.rate)}/s` : ''
+  if (c?.total) return [`${bytes(c.bytes)} of ${bytes(c.total)}`, rate, c.eta_seconds ? `${Math.ceil(c.eta_seconds)} s` : '']
+  if (c?.behind) return [`${plural(c.behind, 'entry', 'entries')} behind`, '', '']
+  return [c?.bytes ? bytes(c.bytes) : '', rate, '']
+}
+
+const phaseOf = (c) => c.phase === 'in the hook' ? `in the hook for ${Math.floor(c.seconds)} s, from ${c.source}` : c.phase
 
 // drawMoves lists what the cluster still moves. copies are those that the nodes are receiving.
 // Moves that wait for the same reason share a row. Those in progress are first.
-export function drawMoves({ paused, moves }, copies) {
+export function drawMoves({ paused, moves, throttle }, copies) {
+  libraryThrottle = throttle
+  find('#throttle').hidden = libraryOnly && !throttle
   const receives = new Map(copies.map((c) => [`${c.partition} ${c.node}`, c]))
   const rows = new Map()
   for (const m of moves) {
     const c = m.kind === 'copy' && receives.get(`${m.partition} ${m.node}`)
     const what = kinds[m.kind](m.node)
-    const progress = c?.total ? [`${bytes(c.bytes)} of ${bytes(c.total)}`, `${bytes(c.rate)}/s`, c.eta_seconds ? `${Math.ceil(c.eta_seconds)} s` : '']
-      : [c?.behind ? `${plural(c.behind, 'entry', 'entries')} behind` : '', '', '']
+    const progress = progressOf(c)
     const waiting = c ? c.waiting : m.waiting
-    const state = waiting ? `waits: ${waiting}` : c ? c.phase : libraryOnly ? 'is in progress' : 'is starting'
+    const state = waiting ? `waits: ${waiting}` : c ? phaseOf(c) : libraryOnly ? 'is in progress' : 'is starting'
     const same = c ? m.partition : `${what} ${state}`
     if (rows.has(same)) rows.get(same)[0] += `, ${m.index}`
     else rows.set(same, [`${m.index}`, what, ...progress, state])
   }
   say('#still', `${paused ? 'All moves are paused.' : ''}${rows.size ? '' : ' Nothing is on the move.'}`.trim())
-  const titles = columns(['Partition', 'What', 'Progress', 'Rate', 'Left', 'State'])
+  const titles = ['Partition', 'What', 'Progress', 'Rate', 'Left', 'State']
   const sorted = [...rows.values()].sort((a, b) => !a[2] - !b[2])
-  find('#moves').replaceChildren(...rows.size ? [table(titles, sorted.map(columns))] : [])
+  find('#moves').replaceChildren(...rows.size ? [table(titles, sorted)] : [])
   find('#pause').textContent = paused ? 'Resume' : 'Pause…'
 }
 
@@ -45,8 +56,17 @@ export function watchMoves(act) {
     const text = 'Each node receives copies at most at this rate, and sends them at most at this rate. Leave it empty to use the settings of the nodes, for the rate and for the number of copies at a time.'
     if (!await confirmed('Limit the speed of moves?', text, [element('label', {}, 'Megabytes per second ', input)])) return
     const rate = input.valueAsNumber
-    await ask('/v1/migrations/throttle', Number.isNaN(rate) ? { method: 'DELETE' } : { method: 'PUT', body: { bytes_per_second: Math.round(rate * megabyte) } })
+    await setThrottle(Number.isNaN(rate) ? undefined : { bytes_per_second: Math.round(rate * megabyte) })
   }))
+}
+
+// setThrottle changes the limits of all nodes, or removes them. With the library alone, they are an
+// entry of the cluster's metadata.
+function setThrottle(change) {
+  const path = libraryOnly ? `/metadata/${encodeURIComponent('kvstore/migration')}` : '/v1/migrations/throttle'
+  if (!change) return ask(path, { method: 'DELETE' })
+  const body = libraryOnly ? { value: JSON.stringify({ ...libraryThrottle?.override, ...change }) } : change
+  return ask(path, { method: 'PUT', body })
 }
 
 // showPartition says where the copies of a partition are, and lets an operator compare or move

@@ -57,7 +57,7 @@ function counts(copies) {
 function copy({ partition, number, role, blocked, copying }, node, act) {
   const e = element('button', { className: `copy ${role}${blocked ? ' stuck' : ''}`, textContent: number, onclick: () => showPartition(partition, latest, act) })
   let title = `${partition}: ${words[role]}`
-  if (role === 'learner' && !libraryOnly) {
+  if (role === 'learner' && (!libraryOnly || copying?.total)) {
     const share = copying?.total ? Math.min(1, copying.bytes / copying.total) : 0
     const bar = element('i')
     bar.style.height = `${100 * share}%`

@@ -1,0 +1,128 @@
+package clusterkit
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/state"
+	"github.com/skshohagmiah/clusterkit/internal/migration"
+)
+
+// copyStats is how far the hooks of this node are with a copy on it.
+type copyStats struct {
+	Partition string      `json:"partition"`
+	Phase     hooks.Phase `json:"phase"`
+	// Since is when the phase began.
+	Since time.Time `json:"since"`
+	// Attempt counts the calls so far.
+	Attempt int `json:"attempt"`
+	// Error is why the last call failed.
+	Error string `json:"error,omitempty"`
+	// Waiting is as in [ClusterKit.Moves].
+	Waiting string `json:"waiting,omitempty"`
+	// Report is missing in the answers of release 0.3.0 and earlier ones.
+	Report migration.Report `json:"report,omitzero"`
+}
+
+// complete adds to the move of this copy what only its node knows.
+func (c copyStats) complete(move *Move) {
+	move.From = cmp.Or(c.Report.Source, move.From)
+	// A hook that still runs matters more than a source that is missing in the map.
+	if c.Waiting != "" && (move.Waiting == "" || c.Report.Phase == phaseInHook) {
+		move.Waiting = c.Waiting
+	}
+}
+
+// ownCopies returns the copies on this node that hooks are called for, in the
+// order of the partitions.
+func (ck *ClusterKit) ownCopies() []copyStats {
+	copies := []copyStats{}
+	m := ck.Map()
+	if m == nil {
+		return copies
+	}
+	for i := range m.Partitions {
+		if stats, ok := ck.ownCopy(&m.Partitions[i]); ok {
+			copies = append(copies, stats)
+		}
+	}
+	return copies
+}
+
+// ownCopy returns false unless hooks are called for a copy of the partition on this node.
+func (ck *ClusterKit) ownCopy(p *Partition) (copyStats, bool) {
+	member, ok := state.CopyOn(p, ck.opts.NodeID, ck.storeID)
+	if !ok {
+		return copyStats{}, false
+	}
+	progress, ok := ck.hooks.Progress(p.Index, member)
+	if !ok {
+		return copyStats{}, false
+	}
+	report := migration.Report{Partition: p.ID, Node: ck.opts.NodeID, Phase: phaseWaiting, Failures: max(0, progress.Attempt-1)}
+	if c := ck.copier.Load(); c != nil {
+		if ofCopier, begun := c.Report(p.Index, member); begun {
+			report = ofCopier
+		}
+	}
+	if progress.Source != "" {
+		report.Phase, report.Source, report.Seconds = phaseInHook, progress.Source, time.Since(progress.Since).Seconds()
+	}
+	report.Reason = progress.Reason
+	report.Waiting = cmp.Or(progress.Waiting, report.Waiting)
+
+	stats := copyStats{Partition: p.ID, Phase: progress.Phase, Since: progress.Since, Attempt: progress.Attempt, Waiting: report.Waiting}
+	if !ck.opts.ManagedReplication { // otherwise only the application knows the source and the progress
+		stats.Report = report
+	}
+	if progress.Err != nil {
+		stats.Error = progress.Err.Error()
+	}
+	return stats, true
+}
+
+// The phases of a report that the copier has not made.
+const (
+	phaseWaiting = string(migration.Waiting)
+	phaseInHook  = string(migration.InHook)
+)
+
+// throttleAnswer has the limits of [ClusterKit.CopyPartitions], which are the same on all nodes.
+type throttleAnswer struct {
+	BytesPerSecond int64 `json:"bytes_per_second"`
+	Copies         int   `json:"copies"`
+	// Override is what an operator has set, if anything.
+	Override *migration.Override `json:"override,omitempty"`
+}
+
+// throttleIn returns nil if the application makes its copies itself.
+func (ck *ClusterKit) throttleIn(m *Map) *throttleAnswer {
+	if ck.copier.Load() == nil {
+		return nil
+	}
+	limits := migration.Defaults()
+	override, _ := migration.OverrideIn(m.Metadata) // an invalid one is not in force
+	if override != nil {
+		limits = override.On(limits)
+	}
+	return &throttleAnswer{BytesPerSecond: limits.BytesPerSecond, Copies: limits.Copies, Override: override}
+}
+
+// checkThrottle refuses an entry of the metadata that would be a throttle without effect.
+func (ck *ClusterKit) checkThrottle(key, value string) error {
+	if key != migration.OverrideKey || ck.copier.Load() == nil {
+		return nil
+	}
+	var override migration.Override
+	decoder := json.NewDecoder(strings.NewReader(value))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&override); err != nil {
+		return fmt.Errorf(`the throttle: %w: use {"bytes_per_second":33554432,"copies":2}, or one of these fields`, err)
+	}
+	_, err := migration.OverrideIn(map[string]string{key: value})
+	return err
+}
