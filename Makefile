@@ -57,7 +57,7 @@ test-repeats: ## run with all their cases the tests that make test shortens
 
 # These are modules of their own, so that importers do not download what they need.
 MODULES = examples/postgres internal/testkit/libraries
-test-modules: ## test the PostgreSQL example, and hooks that use real libraries; skipped without their servers
+test-modules: ## test the PostgreSQL example, and hooks and storages that use real libraries; skipped without their servers
 	@for module in $(MODULES); do $(RACE) $(GO) test -C $$module -vet=off -count 1 -shuffle=on ./... || exit 1; done
 
 # go.mod names the oldest Go, and this is the newest. Go downloads it through the module proxy.
@@ -110,7 +110,7 @@ check: ## run everything that must pass before a commit: format, tidy, vet, lint
 
 # Longer searches for faults.
 
-.PHONY: sim campaigns combinations documented planted convict convict-virtual faults faults-long soak fuzz redis-suites
+.PHONY: sim campaigns copier-campaigns combinations documented planted convict convict-virtual faults faults-long soak fuzz redis-suites
 SEEDS ?= 100000
 sim: ## run many random schedules of the control plane, replication and transactions (SEEDS=100000 SEED=1)
 	$(SUITE) sim $(MEASURE) -seeds $(SEEDS) -seed $(SEED)
@@ -118,6 +118,10 @@ sim: ## run many random schedules of the control plane, replication and transact
 CAMPAIGNS ?= 5000
 campaigns: ## run seeded campaigns of faults on virtual time (about a second each, CAMPAIGNS=5000 SEED=1)
 	$(GO) test ./loadtest/internal/virtual -vet=off -count 1 -timeout 0 -seeds $(CAMPAIGNS) -seed $(SEED) $(ARGS)
+
+COPIER_CAMPAIGNS ?= 500
+copier-campaigns: ## run seeded campaigns of an application on CopyPartitions (half a second each, COPIER_CAMPAIGNS=500 SEED=1)
+	$(GO) test ./clusterkit/internal/copier -vet=off -count 1 -timeout 0 -run TestCampaigns -seeds $(COPIER_CAMPAIGNS) -seed $(SEED)
 
 PROGRAMS ?= 100000
 combinations: ## compare random programs with Redis 7.0, and restore their backups (PROGRAMS=100000 SEED=1; needs redis-server)
@@ -168,7 +172,7 @@ redis-suites: ## run test suites for Redis servers from SUITES=dir (one minute)
 
 # Measurements.
 
-.PHONY: bench compare failover-bench migration-bench network-bench objects-bench watch-bench
+.PHONY: bench compare failover-bench migration-bench copier-bench network-bench objects-bench watch-bench
 bench: ## run the benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
@@ -182,6 +186,9 @@ HANDOVERS ?= 50
 migration-bench: ## measure hand-overs, the latency during copies, and the speed of copies (seven minutes, HANDOVERS=50)
 	$(SUITE) migration-bench $(MEASURE) -figures -handovers $(HANDOVERS)
 	for round in 1 2 3; do $(SUITE) copy-bench $(MEASURE) -benchtime 5x || exit 1; done
+
+copier-bench: ## measure the library's copies on four kinds of storage, and what a plain hook costs (five minutes; needs Redis and PostgreSQL)
+	$(GO) test -C internal/testkit/libraries -vet=off -count 1 -v -timeout 0 -run TestFigures -figures | grep -v ' UTC \['
 
 network-bench: ## measure what bad links do to clusters in network namespaces (eight minutes; needs root)
 	$(SUITE) network-bench $(MEASURE) -parallel 1 -figures

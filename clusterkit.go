@@ -1,6 +1,39 @@
-// Package clusterkit coordinates a cluster. It tells each process which node owns a key,
-// which node is the primary, and when data must be copied. The application stores the
-// data itself.
+// Package clusterkit tells each process of a cluster which node owns a key, which node is the
+// primary, and when data must move. It has seven methods and one hook:
+//
+//   - [ClusterKit.GetPartition] returns the partition of a key.
+//   - [ClusterKit.GetPrimary], [ClusterKit.GetReplicas] and [ClusterKit.GetNodes] return the nodes
+//     that hold a partition.
+//   - [ClusterKit.IsPrimary] and [ClusterKit.IsReplica] report the role of this node, and
+//     [ClusterKit.GetMyNodeID] returns its ID.
+//   - [ClusterKit.OnPartitionChange] adds the hook, which is called when a node needs the data of
+//     a partition.
+//
+// For example:
+//
+//	ck, err := clusterkit.NewClusterKit(clusterkit.Options{
+//		NodeID: "node-1", HTTPAddr: ":8080", RaftAddr: ":9001", DataDir: "data", Bootstrap: true,
+//	})
+//	if err != nil {
+//		return err
+//	}
+//	ck.OnPartitionChange(func(partitionID string, copyFrom, copyTo *clusterkit.Node) {
+//		if copyTo.ID == ck.GetMyNodeID() && copyFrom != nil {
+//			copyPartition(partitionID, copyFrom)
+//		}
+//	})
+//	if err := ck.Start(); err != nil {
+//		return err
+//	}
+//	defer ck.Stop()
+//
+//	partition, err := ck.GetPartition("user:123")
+//	if err == nil && ck.IsPrimary(partition) {
+//		// store the value here, and on ck.GetReplicas(partition)
+//	}
+//
+// The application stores the data itself. [ClusterKit.Replicate] brings a write to all copies, and
+// [ClusterKit.CopyPartitions] is a ready-made hook, which needs three functions of the storage.
 //
 // This package has everything that most applications need. The package
 // [github.com/skshohagmiah/clusterkit/clusterkit] has the same API, and also documents
@@ -172,14 +205,20 @@ func (ck *ClusterKit) HandlePartitionChange(hook func(ctx context.Context, chang
 }
 
 // OnPartitionChange is like [ClusterKit.HandlePartitionChange], for a hook that cannot
-// fail. If the hook reads from the network, it must retry until it has everything, or
-// use HandlePartitionChange.
+// fail. Most applications take [ClusterKit.CopyPartitions] instead.
+//
+// A hook may retry copyFrom only while that node has a complete copy. When IsComplete is false for
+// it in the current partition, the hook must return. That return does not count as success: the
+// hook is called again with another source. For any other error, a hook without an error result
+// must keep retrying.
 //
 // The copy is complete, and its node may become the primary, when all hooks have returned and
 // each goroutine that they started has ended or is idle in a library. A goroutine is idle in a
 // library if a library has started it, it runs no code of the application, and it waits. So
 // "go copyPartition()" and the tasks of an errgroup are awaited, and the background goroutines
 // of a database are not.
+// That holds whatever profiler labels they have. If the library cannot tell whether the hook has
+// started a goroutine, the copy waits, and the status names the fix.
 //
 // Work that the hook hands to a library's background, to a goroutine that already existed, or to
 // a timer, is not seen: wait for it in the hook, for example with Flush. Start lasting goroutines

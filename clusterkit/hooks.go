@@ -37,7 +37,8 @@ type PartitionChange struct {
 
 // OnPartitionChange adds a hook that copies data. It is called on every node, in its
 // own goroutine, when a copy of a partition has to be made. Only the node copyTo has to
-// act: it copies the data of the partition from copyFrom.
+// act: it copies the data of the partition from copyFrom. Most applications need no hook
+// of their own, because [ClusterKit.CopyPartitions] makes the copies for them.
 //
 // When the hook starts, every node already sends its writes to the new copy, so no
 // write is missed. The same key can therefore arrive twice, from a write and from the
@@ -54,15 +55,20 @@ type PartitionChange struct {
 // library if a library has started it, it runs no code of the application, and it waits. So
 // "go copyPartition()" and the tasks of an errgroup are awaited, and the background goroutines
 // of a database are not.
+// That holds whatever profiler labels they have. If the library cannot tell whether the hook has
+// started a goroutine, the copy waits, and the status names the fix.
 //
 // Work that the hook hands to a library's background, to a goroutine that already existed, or to
 // a timer, is not seen: wait for it in the hook, for example with Flush. Start lasting goroutines
 // of your own with [ClusterKit.Detach]. With [Options.ExplicitAcknowledge], no goroutine is awaited.
 //
-// If copyFrom has stopped answering by then, the hook is called again with another source.
-// No other failure is noticed: a hook that logs an error and returns loses data. Use
-// [ClusterKit.HandlePartitionChange] for hooks that can fail; its documentation applies to
-// both kinds.
+// A hook may retry copyFrom only while that node has a complete copy. When IsComplete is false for
+// it in the current partition, the hook must return. That return does not count as success: the
+// hook is called again with another source. For any other error, a hook without an error result
+// must keep retrying.
+//
+// So a hook that logs an error and returns loses data. Use [ClusterKit.HandlePartitionChange]
+// for hooks that can fail; its documentation applies to both kinds.
 //
 // copyFrom is nil only when the partition starts empty, so that there is nothing to
 // copy. This happens at its first assignment and, with VolatileStore, when all
@@ -89,7 +95,8 @@ func (ck *ClusterKit) OnPartitionChange(hook func(partitionID string, copyFrom *
 //
 // The context ends when the node stops, and when the copy is no longer needed. The
 // result of the hook is then ignored. It also ends when the copy is complete and the
-// hook has returned.
+// hook has returned. If the hook's return completes the copy, the context ends too when
+// CopyFrom dies or loses its copy, and the hook is then called again.
 //
 // Calls for one partition run one after the other, in the order of the changes. If
 // there are several hooks, they run in parallel for each change. Partitions do not wait
@@ -104,7 +111,9 @@ func (ck *ClusterKit) OnPartitionChange(hook func(partitionID string, copyFrom *
 // so a hook that stops the node must call it in a new goroutine and return.
 //
 // Add hooks before [ClusterKit.Start]. HandlePartitionChange panics afterwards, and if
-// the hook is nil. Without any hook, copies are complete immediately.
+// the hook is nil. Without any hook, copies are complete immediately. The goroutine that
+// adds the first hook gets the profiler label clusterkit_hook=none, unless it has labels.
+// So no copy waits for what that goroutine starts later.
 func (ck *ClusterKit) HandlePartitionChange(hook func(ctx context.Context, change PartitionChange) error) {
 	if hook == nil {
 		panic("clusterkit: HandlePartitionChange: the hook is nil")

@@ -61,10 +61,10 @@ const statusLater = http.StatusTooManyRequests
 // slotPatience is how long a request waits for its turn before it is refused.
 const slotPatience = 5 * time.Second
 
-// buffers has the memory in which batches are encoded. That of a large item is not kept.
+// buffers has the memory in which batches are encoded. That of a huge item is not kept.
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
-const maxKeptBuffer = 4 << 20
+const maxKeptBuffer = 64 << 20
 
 // ServeHTTP answers the request of a target. The caller has checked that it comes from a node.
 func (c *Copier) ServeHTTP(w http.ResponseWriter, r *http.Request) {

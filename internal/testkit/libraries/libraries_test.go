@@ -1,6 +1,6 @@
 //go:build unix
 
-// Package libraries_test tests hooks that use real libraries. It is a module of its own, so
+// Package libraries_test tests hooks and storages that use real libraries. It is a module of its own, so
 // importers of clusterkit do not download them.
 package libraries_test
 
@@ -43,30 +43,33 @@ func (s servers) check(err error) {
 	}
 }
 
-func startServers(t *testing.T) servers {
+// startRedis returns the address of a new server.
+func startRedis(t *testing.T) string {
 	if _, err := exec.LookPath("redis-server"); err != nil {
 		t.Skip("redis-server is not installed")
 	}
-	s := servers{t: t, postgres: postgres.Start(t).NewDatabase("hooks"), redis: freeport.Addr(t), grpc: freeport.Addr(t)}
-	host, port, _ := net.SplitHostPort(s.redis)
-	redisServer := exec.Command("redis-server", "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir())
+	addr := freeport.Addr(t)
+	host, port, _ := net.SplitHostPort(addr)
+	server := exec.Command("redis-server", "--bind", host, "--port", port, "--save", "", "--dir", t.TempDir())
+	must(t, server.Start())
+	t.Cleanup(func() {
+		_ = server.Process.Kill()
+		_ = server.Wait()
+	})
+	client := redis.NewClient(&redis.Options{Addr: addr})
+	defer client.Close()
+	await.NoError(t, "Redis to start", func() error { return client.Ping(t.Context()).Err() })
+	return addr
+}
+
+func startServers(t *testing.T) servers {
+	s := servers{t: t, redis: startRedis(t), postgres: postgres.Start(t).NewDatabase("hooks"), grpc: freeport.Addr(t)}
 	listener, err := net.Listen("tcp", s.grpc)
-	if err == nil {
-		err = redisServer.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	grpcServer := grpc.NewServer()
 	healthpb.RegisterHealthServer(grpcServer, health.NewServer())
 	go func() { _ = grpcServer.Serve(listener) }()
-	t.Cleanup(func() {
-		grpcServer.Stop()
-		_ = redisServer.Process.Kill()
-		_ = redisServer.Wait()
-	})
-	client := s.openRedis()
-	await.NoError(t, "Redis to start", func() error { return client.Ping(t.Context()).Err() })
+	t.Cleanup(grpcServer.Stop)
 	return s
 }
 
