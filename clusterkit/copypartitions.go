@@ -2,18 +2,23 @@ package clusterkit
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/copier"
+	"github.com/skshohagmiah/clusterkit/clusterkit/internal/fault"
 	"github.com/skshohagmiah/clusterkit/clusterkit/internal/hooks"
 )
 
 // Item is one entry of a partition, such as a row, a key with its value, or a file.
 type Item struct {
 	// Key names the item within its partition. It may have any bytes, but must not be empty.
+	// With CopyPartitions, [ClusterKit.GetPartition] therefore refuses the empty key.
 	Key string
-	// Value may have up to 1 GiB. A node has a few values in memory at a time.
+	// Value may have up to 1 GiB in a copy. A node has a few values in memory at a time. A write
+	// is limited further, because it must reach all copies within a second.
 	Value []byte
-	// Version is that of the write, from [ClusterKit.Replicate].
+	// Version is that of the write, from [ClusterKit.Replicate]. It must not be zero. Data that
+	// never had a version can use Version{Counter: 1}, which is below those of all writes.
 	Version Version
 	// Deleted marks a key whose last write has deleted it. Keep such an item like any other.
 	// Otherwise a copy from another node, or a node that was down, brings the key back.
@@ -38,7 +43,7 @@ type Storage struct {
 	// must be as durable as an acknowledged write.
 	//
 	// A call has up to 1,000 items in the order of their keys, with about 1 MiB or one larger item.
-	// Store may keep them.
+	// Store may keep them, but must not change the bytes of their values.
 	Store func(ctx context.Context, partitionID string, items []Item) error
 
 	// Delete deletes all items of a partition that has moved away, and succeeds if there are none.
@@ -73,7 +78,7 @@ func (ck *ClusterKit) CopyPartitions(storage Storage) {
 	}
 	c := copier.New(node, copier.Storage{Read: storage.read, Store: storage.store})
 	ck.hooks.SetCopier(func(ctx context.Context, change hooks.Change) error { return c.Copy(ctx, change.Index, change.Member) })
-	ck.hooks.AddRelease(storage.Delete)
+	ck.hooks.AddRelease(storage.delete)
 	ck.handleForNodes(copier.Pattern(), c)
 	ck.copier.Store(c)
 }
@@ -93,3 +98,14 @@ func (s Storage) store(ctx context.Context, partitionID string, received []copie
 	}
 	return s.Store(ctx, partitionID, items)
 }
+
+func (s Storage) delete(ctx context.Context, partitionID string) error {
+	if err := s.Delete(ctx, partitionID); err != nil {
+		return fmt.Errorf("Storage.Delete: %w", err)
+	}
+	return nil
+}
+
+// errEmptyKey is the error of GetPartition("") with the copier. Storage.Read begins above "", so it
+// would never return that key, and a move would lose it.
+var errEmptyKey = fmt.Errorf("%w: the key is empty, and CopyPartitions cannot move such an item: use a key of at least one byte", fault.ErrBadRequest)

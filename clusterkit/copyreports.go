@@ -70,7 +70,9 @@ func (ck *ClusterKit) ownCopy(p *Partition) (copyStats, bool) {
 		}
 	}
 	if progress.Source != "" {
-		report.Phase, report.Source, report.Seconds = phaseInHook, progress.Source, time.Since(progress.Since).Seconds()
+		report.Phase = phaseInHook
+		report.Source = progress.Source
+		report.Seconds = time.Since(progress.Since).Seconds()
 	}
 	report.Reason = progress.Reason
 	report.Waiting = cmp.Or(progress.Waiting, report.Waiting)

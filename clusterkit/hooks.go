@@ -112,8 +112,8 @@ func (ck *ClusterKit) OnPartitionChange(hook func(partitionID string, copyFrom *
 //
 // Add hooks before [ClusterKit.Start]. HandlePartitionChange panics afterwards, and if
 // the hook is nil. Without any hook, copies are complete immediately. The goroutine that
-// adds the first hook gets the profiler label clusterkit_hook=none, unless it has labels.
-// So no copy waits for what that goroutine starts later.
+// adds the first hook gets the profiler label clusterkit_hook=none, so that no copy
+// waits for what that goroutine starts later.
 func (ck *ClusterKit) HandlePartitionChange(hook func(ctx context.Context, change PartitionChange) error) {
 	if hook == nil {
 		panic("clusterkit: HandlePartitionChange: the hook is nil")

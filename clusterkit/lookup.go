@@ -9,7 +9,7 @@ import (
 
 // GetPartition returns the partition of the key. It returns [ErrNotReady] while this
 // node cannot be sure that its map is current: before it has joined, while it is cut
-// off, and when it stops.
+// off, and when it stops. With [ClusterKit.CopyPartitions], it refuses the empty key.
 //
 // A write that starts with GetPartition has one second to finish. A write that took
 // longer must not be acknowledged, because it may have missed a new copy. See
@@ -20,6 +20,9 @@ import (
 // [ClusterKit.GetNodes] use the partition as it was then, so one request sees one set of
 // nodes. Call GetPartition again for each request.
 func (ck *ClusterKit) GetPartition(key string) (*Partition, error) {
+	if key == "" && ck.copier.Load() != nil {
+		return nil, errEmptyKey
+	}
 	m := ck.state.Map()
 	if m == nil || !ck.mayAct(m) {
 		return nil, ErrNotReady

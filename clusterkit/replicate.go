@@ -51,12 +51,12 @@ func (ck *ClusterKit) Replicate(ctx context.Context, partition *Partition, write
 	})
 	for _, result := range results {
 		if result.Err != nil {
-			return unknownWrite{result.Err}
+			return failedWrite(result.Err, deadline)
 		}
 	}
 	self := ck.Self()
 	if err := write(ctx, &self, version); err != nil {
-		return unknownWrite{err}
+		return failedWrite(err, deadline)
 	}
 
 	if !ck.IsPrimary(partition) {
@@ -66,6 +66,14 @@ func (ck *ClusterKit) Replicate(ctx context.Context, partition *Partition, write
 		return unknownWrite{fmt.Errorf("it took more than %s", hooks.RequestTime)}
 	}
 	return nil
+}
+
+// failedWrite names the time limit if that has ended the write.
+func failedWrite(err error, deadline time.Time) error {
+	if !time.Now().Before(deadline) {
+		err = fmt.Errorf("it took more than %s: %w", hooks.RequestTime, err)
+	}
+	return unknownWrite{err}
 }
 
 // unknownWrite is the error of a write that may be on some copies.

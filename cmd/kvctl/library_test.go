@@ -6,7 +6,9 @@ import (
 	"net/http"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -129,18 +131,28 @@ func checkStoreCommandsAreRefused(o operator) {
 	}
 }
 
-// fixedItems returns a storage in which each partition has 4,000 items of a kilobyte, unless it is empty.
-func fixedItems(empty bool) clusterkit.Storage {
+// fixedItems returns a storage in which each partition has the first of 4,000 items of a kilobyte.
+func fixedItems(count int) clusterkit.Storage {
+	var stored sync.Map // the number of items, by partition ID
 	return clusterkit.Storage{
-		Read: func(_ context.Context, _, after string, _ int, yield func(clusterkit.Item) bool) error {
-			for i := 0; i < 4000 && !empty; i++ {
-				if key := fmt.Sprintf("%04d", i); key > after && !yield(clusterkit.Item{Key: key, Value: make([]byte, 1020)}) {
+		Read: func(_ context.Context, partitionID, after string, _ int, yield func(clusterkit.Item) bool) error {
+			held, _ := stored.LoadOrStore(partitionID, count)
+			for i := range held.(int) {
+				item := clusterkit.Item{Key: fmt.Sprintf("%04d", i), Version: clusterkit.Version{Epoch: 1}}
+				if item.Key <= after {
+					continue
+				}
+				if item.Value = make([]byte, 1020); !yield(item) {
 					break
 				}
 			}
 			return nil
 		},
-		Store:  func(context.Context, string, []clusterkit.Item) error { return nil },
+		Store: func(_ context.Context, partitionID string, items []clusterkit.Item) error {
+			last, err := strconv.Atoi(items[len(items)-1].Key)
+			stored.Store(partitionID, last+1)
+			return err
+		},
 		Delete: func(context.Context, string) error { return nil },
 	}
 }
@@ -152,7 +164,7 @@ func TestMigrationCommandsWithTheCopier(t *testing.T) {
 			Nodes:   1,
 			Cluster: clusterkit.Config{PartitionCount: 2},
 			Prepare: func(ck *clusterkit.ClusterKit) {
-				ck.CopyPartitions(fixedItems(ck.GetMyNodeID() != "node-1"))
+				ck.CopyPartitions(fixedItems(map[string]int{"node-1": 4000}[ck.GetMyNodeID()]))
 				ck.HandleFunc("/", func(http.ResponseWriter, *http.Request) { reached.Add(1) })
 			},
 		})

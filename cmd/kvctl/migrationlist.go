@@ -281,13 +281,41 @@ func (l *migrations) print(w io.Writer) error {
 	return tw.Flush()
 }
 
-// summary returns how much of the open copies is done, and when they will be complete.
+// timeLeft estimates the seconds until a node has all its copies, or returns 0. A copy whose size is
+// unknown, for example because it waits in the queue, counts like the average of the others.
+func (l *migrations) timeLeft(node string) float64 {
+	var left, sizes, rate, longest float64
+	sized := 0
+	for _, m := range l.nodes[node].Migrations {
+		rate += m.Rate
+		longest = max(longest, m.ETA)
+		if m.Total > 0 {
+			sized++
+			sizes += float64(m.Total)
+			left += float64(m.Total - min(m.Bytes, m.Total))
+		}
+	}
+	if sized == 0 || rate < 1 {
+		return longest
+	}
+	pending := 0
+	for _, m := range l.Moves {
+		if m.Kind == "copy" && m.Node == node {
+			pending++
+		}
+	}
+	left += float64(max(0, pending-sized)) * sizes / float64(sized)
+	return max(longest, left/rate)
+}
+
+// summary returns how much of the open copies is done, and when all pending ones will be complete.
 func (l *migrations) summary() string {
 	var done, total uint64
 	var eta float64
-	for _, of := range l.nodes {
+	for id, of := range l.nodes {
+		eta = max(eta, l.timeLeft(id))
 		for _, m := range of.Migrations {
-			done, total, eta = done+m.Bytes, total+m.Total, max(eta, m.ETA)
+			done, total = done+m.Bytes, total+m.Total
 		}
 	}
 	if total == 0 {

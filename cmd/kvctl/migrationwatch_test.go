@@ -59,3 +59,16 @@ func TestSizes(t *testing.T) {
 		t.Errorf("all of it is %q", got)
 	}
 }
+
+func TestTheTimeLeftIncludesTheCopiesInTheQueue(t *testing.T) {
+	pending := moves{Copies: []api.Migration{
+		{Node: "n4", Bytes: 500, Total: 1000, Rate: 100, ETA: 5},
+		{Node: "n4", Total: 1000},
+	}}
+	for range 5 {
+		pending.Moves = append(pending.Moves, move{Kind: "copy", Node: "n4"})
+	}
+	if got := ofLibrary(pending).summary(); !strings.HasSuffix(got, "ETA 45s") {
+		t.Errorf("the summary is %q", got)
+	}
+}

@@ -8,7 +8,7 @@
 //   - transfer.go is the target's side: the slot, the choice of the source, and the loop.
 //   - fetch.go asks for one batch, and held.go tells the source which items it can leave out.
 //   - serve.go is the source's side.
-//   - batch.go has the format, and storage.go the calls of the application.
+//   - batch.go has the format. storage.go calls the application, and readback.go checks it.
 //   - progress.go says how far a copy is, and measure.go how large it will be.
 package copier
 
@@ -16,6 +16,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/migration"
@@ -46,6 +47,9 @@ type Copier struct {
 	// receiving has a slot for each copy that this node makes, and sending one for each batch
 	// that it has in memory for another node.
 	receiving, sending *migration.Slots
+
+	// valueWasReadBack and deletionWasReadBack are set when the storage has returned such an item.
+	valueWasReadBack, deletionWasReadBack atomic.Bool
 
 	mu sync.Mutex
 	// transfers has the copies that this node makes. They outlast a failed call of Copy.

@@ -201,7 +201,7 @@ func TestABrokenStorageCompletesNoCopyAndIsNamed(t *testing.T) {
 		return func(s *clusterkit.Storage) {
 			s.Read = func(_ context.Context, _, _ string, _ int, yield yieldFunc) error {
 				for _, key := range keys {
-					yield(clusterkit.Item{Key: key})
+					yield(clusterkit.Item{Key: key, Version: clusterkit.Version{Epoch: 1}})
 				}
 				return nil
 			}
@@ -217,10 +217,26 @@ func TestABrokenStorageCompletesNoCopyAndIsNamed(t *testing.T) {
 		"Storage.Read panicked": func(s *clusterkit.Storage) {
 			s.Read = func(context.Context, string, string, int, yieldFunc) error { panic("nil bucket") }
 		},
+		"without a Version": func(s *clusterkit.Storage) {
+			s.Read = func(_ context.Context, _, _ string, _ int, yield yieldFunc) error {
+				yield(clusterkit.Item{Key: "a"})
+				return nil
+			}
+		},
+		"check that Store commits": func(s *clusterkit.Storage) {
+			s.Store = func(context.Context, string, []clusterkit.Item) error { return nil }
+		},
+		"keep Value, Version and Deleted": func(s *clusterkit.Storage) {
+			store := s.Store
+			s.Store = func(ctx context.Context, id string, items []clusterkit.Item) error {
+				items[0].Value = nil
+				return store(ctx, id, items)
+			}
+		},
 		"Storage.Store: disk full": func(s *clusterkit.Storage) {
 			s.Store = func(context.Context, string, []clusterkit.Item) error { return errors.New("disk full") }
 		},
-		"panicked: nil map": func(s *clusterkit.Storage) {
+		"Storage.Store panicked: nil map": func(s *clusterkit.Storage) {
 			s.Store = func(context.Context, string, []clusterkit.Item) error { panic("nil map") }
 		},
 	} {
@@ -357,6 +373,15 @@ func TestAThrottleWithoutEffectIsRefused(t *testing.T) {
 			if err := w.Node("node-1").SetMetadata(t.Context(), migration.OverrideKey, value); err == nil || !strings.Contains(err.Error(), field) {
 				t.Errorf("%s: %v", value, err)
 			}
+		}
+	})
+}
+
+func TestTheEmptyKeyIsRefusedBeforeItIsWritten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, growing(1), nil)
+		if _, err := w.Node("node-1").GetPartition(""); err == nil || !strings.Contains(err.Error(), "at least one byte") {
+			t.Errorf("the error is %v", err)
 		}
 	})
 }

@@ -36,9 +36,9 @@ type progress struct {
 	phase, source string
 	// refusal is the reason why the last source has refused for now.
 	refusal string
-	// slots is the limit of copies, and ahead the number of those before this one.
-	slots, ahead int
-	failures     int
+	// slots is the limit of copies while this one waits for a slot, and otherwise 0.
+	slots    int
+	failures int
 	// silentSince is when the wait for the source began, and storingSince when that for the
 	// application did. Each is zero if there is no such wait.
 	silentSince, storingSince time.Time
@@ -56,7 +56,7 @@ func (p *progress) cursor() extent {
 	return p.last
 }
 
-func (p *progress) queued(slots, ahead int) { p.update(func() { p.slots, p.ahead = slots, ahead }) }
+func (p *progress) queued(slots, _ int) { p.update(func() { p.slots = slots }) }
 
 func (p *progress) refused(reason string) { p.update(func() { p.refusal = reason }) }
 
@@ -111,6 +111,7 @@ func (p *progress) stored(b batch) {
 		p.phase = phaseCopying
 		if len(b.items) == 0 {
 			p.phase = phaseComparing
+			p.meter = migration.Meter{} // the time for comparing says nothing about the rate
 		}
 	})
 }
@@ -133,7 +134,7 @@ func (p *progress) waiting() string {
 	lasts := func(since time.Time) bool { return !since.IsZero() && time.Since(since) >= noticeable }
 	switch {
 	case p.slots > 0:
-		return fmt.Sprintf("this node makes at most %d copies at a time, and %d are ahead in the queue", p.slots, p.ahead)
+		return fmt.Sprintf("this node makes at most %d copies at a time", p.slots)
 	case lasts(p.storingSince):
 		return fmt.Sprintf("Storage.Store has not returned for %s", time.Since(p.storingSince).Truncate(time.Second))
 	case lasts(p.silentSince):

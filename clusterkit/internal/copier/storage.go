@@ -58,11 +58,7 @@ func (e extent) next(maxBytes int) page {
 // read passes the items of a page to take, which must not keep their values. It fails if the
 // application breaks the order of the keys, because the cursor would then skip items.
 func (s Storage) read(ctx context.Context, partitionID string, p page, take func(Item)) (found extent, err error) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			err = fmt.Errorf("Storage.Read panicked: %v\n%s", cause, debug.Stack())
-		}
-	}()
+	defer recoverFrom("Storage.Read", &err)
 	found.last = p.After
 	var invalid error
 	hasRoom := func() bool { return invalid == nil && found.items < p.MaxItems && found.bytes < p.MaxBytes }
@@ -84,7 +80,22 @@ func (s Storage) read(ctx context.Context, partitionID string, p page, take func
 	case err != nil:
 		return found, fmt.Errorf("Storage.Read: %w", err)
 	default:
-		return found, ctx.Err() // a function that gives up silently has not reached the end
+		return found, ctx.Err() // a function may give up without an error, and that is not the end
+	}
+}
+
+func (s Storage) store(ctx context.Context, partitionID string, items []Item) (err error) {
+	defer recoverFrom("Storage.Store", &err)
+	if err := s.Store(ctx, partitionID, items); err != nil {
+		return fmt.Errorf("Storage.Store: %w", err)
+	}
+	return nil
+}
+
+// recoverFrom turns the panic of a function of the application into an error. It must be deferred.
+func recoverFrom(function string, err *error) {
+	if cause := recover(); cause != nil {
+		*err = fmt.Errorf("%s panicked: %v\n%s", function, cause, debug.Stack())
 	}
 }
 
@@ -94,6 +105,8 @@ func checkItem(item Item, previousKey string) error {
 		return fmt.Errorf("Storage.Read has yielded an item without a key, after %.100q: give each item one, for example with a prefix", previousKey)
 	case item.Key <= previousKey:
 		return fmt.Errorf(`Storage.Read has yielded the key %.100q after %.100q: yield only keys above "after", each once, sorted by their bytes (in PostgreSQL, use bytea or COLLATE "C")`, item.Key, previousKey)
+	case item.Epoch == 0 && item.Counter == 0:
+		return fmt.Errorf("Storage.Read has yielded the key %.100q without a Version, so a node could keep an older value: yield the version of its write, or Version{Counter: 1} for data that never had one", item.Key)
 	case item.size() > maxItemBytes:
 		return fmt.Errorf("Storage.Read has yielded %d bytes for the key %.100q, and the limit is %d: split it into several items", item.size(), item.Key, maxItemBytes)
 	default:

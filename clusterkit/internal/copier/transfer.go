@@ -201,9 +201,12 @@ func (a *attempt) fetchAll(ctx context.Context, batches chan<- batch) error {
 func (a *attempt) store(ctx context.Context, b batch) error {
 	if len(b.items) > 0 {
 		a.progress.storing()
-		if err := a.storage.Store(ctx, a.partitionID, b.items); err != nil {
-			return fmt.Errorf("Storage.Store: %w", err)
+		if err := a.storage.store(ctx, a.partitionID, b.items); err != nil {
+			return err
 		}
+	}
+	if err := a.checkStorage(ctx, a.partitionID, a.progress.cursor().last, b.items); err != nil {
+		return err
 	}
 	a.progress.stored(b)
 	a.node.Progressed(a.partition)

@@ -53,6 +53,8 @@ type Runner struct {
 	sealed       bool
 	// watching is set once the application has a hook whose goroutines are awaited.
 	watching bool
+	// blind is the warning of a program whose goroutines cannot be seen, or "".
+	blind string
 	// newest is nil until this node has joined.
 	newest *topology.Map
 	// jobs contains the copies to make, by partition and in order. It includes copies
@@ -118,9 +120,9 @@ func (h *Runner) Include(function any) {
 		return
 	}
 	h.watching = true
-	h.application.Prepare()
-	if warning := h.blindWarning(); warning != "" {
-		h.log.Error(warning)
+	if err := h.application.Prepare(); err != nil {
+		h.blind = fmt.Sprintf("no copy of a partition hook can complete, because %v: %s", err, blindFix)
+		h.log.Error(h.blind)
 	}
 }
 

@@ -21,7 +21,7 @@ const GoroutineFix = "if that goroutine is no part of the copy, start it before 
 // goroutines cannot be seen at all.
 const (
 	blindFix = "let ClusterKit.CopyPartitions make the copies, or set Options.ExplicitAcknowledge"
-	doubtFix = "if that goroutine is no part of the copy, start it inside ClusterKit.Detach; or " + blindFix
+	doubtFix = "if that goroutine is no part of the copy, start it inside ClusterKit.Detach, or add the hook before its server starts; or " + blindFix
 )
 
 // explain says why a copy waits for the goroutine, and names the fix.
@@ -43,15 +43,6 @@ func (h *Runner) describeGoroutines(j *copyJob) string {
 		return text + ". With its goroutines, " + call
 	}
 	return text
-}
-
-// blindWarning returns "" unless the check of the runtime has failed.
-func (h *Runner) blindWarning() string {
-	err := h.application.Blind()
-	if err == nil {
-		return ""
-	}
-	return fmt.Sprintf("no copy of a partition hook can complete, because %v: %s", err, blindFix)
 }
 
 // awaitGoroutines waits until the goroutines that the hooks have started are done, or the copy is
@@ -166,8 +157,11 @@ func (h *Runner) GoroutineWaits() []GoroutineWait {
 
 // goroutineWarnings returns one warning for each function whose goroutines have held up copies for long.
 func (h *Runner) goroutineWarnings() []string {
-	if warning := h.blindWarning(); warning != "" {
-		return []string{warning}
+	h.mu.Lock()
+	blind := h.blind
+	h.mu.Unlock()
+	if blind != "" {
+		return []string{blind}
 	}
 	partitions := map[string][]string{}
 	goroutines := map[string]spawned.Goroutine{}

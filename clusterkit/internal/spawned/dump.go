@@ -54,7 +54,7 @@ func takeDump() map[string]dumped {
 
 // current returns the calling goroutine. It does not stop the program.
 func current() dumped {
-	g, _ := parseDumped(stacks(8<<10, false)) // Application.Prepare reports a format that is unknown
+	g, _ := parseDumped(stacks(8<<10, false)) // Prepare reports a format that is unknown
 	return g
 }
 

@@ -100,7 +100,9 @@ func TestAnEarlierCallHidesNoGoroutineOfALaterOne(t *testing.T) {
 func TestTheProgramsOwnGoroutinesHoldUpNoWatch(t *testing.T) {
 	inBothSizes(t, func(t *testing.T) {
 		app := NewApplication()
-		app.Prepare()
+		if err := app.Prepare(); err != nil {
+			t.Fatal(err)
+		}
 		connections, end := make(chan struct{}), make(chan struct{})
 		defer close(end)
 		go func() {
@@ -128,16 +130,14 @@ func TestInASmallProgramParentsClearAGoroutineWithOtherLabels(t *testing.T) {
 	awaitDone(t, w)
 }
 
-func TestPrepareKeepsTheLabelsOfItsCaller(t *testing.T) {
-	inSpan(func() {
-		app := NewApplication()
-		app.Prepare()
-		if err := app.Blind(); err != nil {
+func TestPrepareAddsToTheLabelsOfItsCaller(t *testing.T) {
+	pprof.Do(context.Background(), pprof.Labels("service", `a "b":"c"`), func(context.Context) {
+		if err := NewApplication().Prepare(); err != nil {
 			t.Fatal(err)
 		}
 		var profile strings.Builder
-		if _ = pprof.Lookup("goroutine").WriteTo(&profile, 1); !strings.Contains(profile.String(), `{"span":"17"}`) {
-			t.Error("the caller has lost its labels")
+		if _ = pprof.Lookup("goroutine").WriteTo(&profile, 1); !strings.Contains(profile.String(), `{"clusterkit_hook":"none", "service":"a \"b\":\"c\""}`) {
+			t.Errorf("the caller lacks a label:\n%s", profile.String())
 		}
 	})
 }
@@ -172,7 +172,9 @@ func TestNoWatchEndsIfTheRuntimeShowsTooLittle(t *testing.T) {
 		return
 	}
 	app := NewApplication()
-	app.Prepare()
+	if app.Prepare() == nil {
+		t.Error("the check passes")
+	}
 	if got := staysOpen(t, watchIn(t, app, func() {})); !strings.Contains(got.Doubt, "profstackdepth") {
 		t.Errorf("the watch waits for %+v", got)
 	}

@@ -7,29 +7,29 @@ import (
 	"runtime"
 	"runtime/pprof"
 	"slices"
+	"strings"
 	"sync"
 )
 
 // Prepare checks that the runtime shows goroutines in the way that this package expects. Call it
-// once, before the first watch. If the check fails, [Application.Blind] says why, and no watch ends.
+// once, before the first watch. If the check fails, the error says why, and no watch ends.
 //
-// Unless the calling goroutine has profiler labels, Prepare gives it ours, with the owner "none".
-// The servers and jobs that it starts afterwards inherit that label, so no watch has to doubt them.
-func (a *Application) Prepare() {
+// Prepare adds our label to those of the calling goroutine, with the owner "none". The servers and
+// jobs that it starts afterwards inherit that label, so no watch has to doubt them.
+func (a *Application) Prepare() error {
 	o := &a.observer
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.timed(func() {
-		var callerHasLabels bool
-		callerHasLabels, a.blind = probeRuntime()
-		if a.blind == nil && !callerHasLabels {
-			labelAsUnwatched()
+		var inherited []record
+		inherited, a.blind = probeRuntime()
+		// With several records, other goroutines prepare at the same time, and have other labels.
+		if len(inherited) == 1 && inherited[0].owner == "" {
+			labelAsUnwatched(labelsIn(inherited[0].labels)...)
 		}
 	})
+	return a.blind
 }
-
-// Blind returns why the goroutines of this program cannot be seen, or nil if they can.
-func (a *Application) Blind() error { return a.blind }
 
 // probeOwner is the value of our label on the goroutine that tests it.
 const probeOwner = "probe"
@@ -47,8 +47,8 @@ func inheritingProbe(self chan<- dumped, end <-chan struct{}, ended func()) {
 }
 
 // probeRuntime starts a goroutine with the caller's labels, and one that inherits ours. Then it
-// looks for them.
-func probeRuntime() (callerHasLabels bool, err error) {
+// looks for them. inherited has a record of the first kind for each set of labels.
+func probeRuntime() (inherited []record, err error) {
 	self, end := make(chan dumped), make(chan struct{})
 	var probes sync.WaitGroup
 	defer probes.Wait()
@@ -66,7 +66,7 @@ func probeRuntime() (callerHasLabels bool, err error) {
 	})
 	<-self
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 
 	// The probes may need a moment until they wait.
@@ -76,13 +76,15 @@ func probeRuntime() (callerHasLabels bool, err error) {
 		profile := takeProfile()
 		isProbe := func(r record) bool { return r.complete && r.entry() == nameOf(labelledProbe) && r.owner == probeOwner }
 		if !slices.ContainsFunc(profile, isProbe) {
-			return false, errors.New("the goroutine profile lacks labels or whole stacks, perhaps because of profstackdepth in GODEBUG")
+			return nil, errors.New("the goroutine profile lacks labels or whole stacks, perhaps because of profstackdepth in GODEBUG")
 		}
 		if slices.ContainsFunc(profile, func(r record) bool { return isProbe(r) && r.parked }) {
-			return slices.ContainsFunc(profile, func(r record) bool { return r.entry() == nameOf(inheritingProbe) && r.labelled }), nil
+			inherited = slices.DeleteFunc(profile, func(r record) bool { return r.entry() != nameOf(inheritingProbe) })
+			slices.SortFunc(inherited, func(a, b record) int { return strings.Compare(a.labels, b.labels) })
+			return slices.CompactFunc(inherited, func(a, b record) bool { return a.labels == b.labels }), nil
 		}
 	}
-	return false, errors.New("the goroutine profile does not show which goroutines wait")
+	return nil, errors.New("the goroutine profile does not show which goroutines wait")
 }
 
 // nameOf returns the name that a function has in a stack.

@@ -16,8 +16,8 @@ type record struct {
 	count int
 	// owner is the value of our label, or "" if the goroutines lack it.
 	owner string
-	// labelled is true if they have any label.
-	labelled bool
+	// labels has all their labels, as the profile prints them.
+	labels string
 }
 
 var (
@@ -41,13 +41,26 @@ func takeProfile() []record {
 			continue
 		}
 		count, _ := strconv.Atoi(head[1]) // it has only digits
-		r := record{stack: stackAt(head[2]), count: count, labelled: head[3] != ""}
+		r := record{stack: stackAt(head[2]), count: count, labels: head[3]}
 		if ours := ourLabel.FindStringSubmatch(head[3]); ours != nil {
 			r.owner = ours[1]
 		}
 		records = append(records, r)
 	}
 	return records
+}
+
+// labelPair matches one label in a record, such as "span":"17".
+var labelPair = regexp.MustCompile(`("(?:[^"\\]|\\.)*"):("(?:[^"\\]|\\.)*")`)
+
+// labelsIn returns the keys and values of a record's labels in turns, as [pprof.Labels] takes them.
+func labelsIn(text string) (keysAndValues []string) {
+	for _, pair := range labelPair.FindAllStringSubmatch(text, -1) {
+		key, _ := strconv.Unquote(pair[1]) // the runtime has quoted both
+		value, _ := strconv.Unquote(pair[2])
+		keysAndValues = append(keysAndValues, key, value)
+	}
+	return keysAndValues
 }
 
 // stackAt returns the stack for a list of program counters.

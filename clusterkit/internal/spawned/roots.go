@@ -78,9 +78,10 @@ func ownersIn(dump map[string]dumped) map[string]string {
 	return owners
 }
 
-// labelAsUnwatched replaces the labels of the calling goroutine.
-func labelAsUnwatched() {
-	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels(label, noWatch)))
+// labelAsUnwatched gives the calling goroutine the owner noWatch, and these other labels.
+func labelAsUnwatched(keysAndValues ...string) {
+	labels := pprof.Labels(append(keysAndValues, label, noWatch)...)
+	pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), labels))
 }
 
 // Detach calls f so that no watch follows the goroutines that f starts.

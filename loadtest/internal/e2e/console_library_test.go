@@ -2,12 +2,15 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"os/exec"
+	"regexp"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -29,6 +32,8 @@ type libraryApp struct {
 	nodes []*clusterkit.ClusterKit
 	// strays counts the requests for the store that have reached the application.
 	strays atomic.Int32
+	// storage replaces the hook, if it is set.
+	storage *clusterkit.Storage
 }
 
 // add starts the next node. hook is called for each copy that it gets.
@@ -51,7 +56,11 @@ func (a *libraryApp) add(hook func()) {
 	must(a.t, "create a node", err)
 	a.t.Cleanup(func() { _ = ck.Stop() })
 	ck.HandleFunc("/v1/", func(http.ResponseWriter, *http.Request) { a.strays.Add(1) })
-	ck.OnPartitionChange(func(string, *clusterkit.Node, *clusterkit.Node) { hook() })
+	if a.storage != nil {
+		ck.CopyPartitions(*a.storage)
+	} else {
+		ck.OnPartitionChange(func(string, *clusterkit.Node, *clusterkit.Node) { hook() })
+	}
 	console.Register(ck, "/console/")
 	must(a.t, "start", ck.Start())
 	a.nodes = append(a.nodes, ck)
@@ -84,6 +93,7 @@ func TestConsoleWithTheLibraryAlone(t *testing.T) {
 	sees(t, page, "#summary", "4 partitions have too few copies")
 	sees(t, page, "#moves", "keepCopying still works")
 	sees(t, page, "#warnings", "Warning from node-3: the hook has returned")
+	sees(t, page, "#moves", "with the source node-")
 	must(t, "look up a key", chromedp.Do(page,
 		chromedp.SendKeys(chromedp.CSS("#find input"), "ann"), chromedp.Click(chromedp.CSS("#find button[value=key]"))))
 	sees(t, page, "#found", "primary on node-")
@@ -117,6 +127,59 @@ func TestConsoleWithTheLibraryAlone(t *testing.T) {
 	press(t, page, "#pause")
 	press(t, page, "#ask .do")
 	sees(t, page, "#still", "All moves are paused")
+	if n := app.strays.Load(); n > 0 {
+		t.Errorf("the page has sent %d requests to routes of the application", n)
+	}
+}
+
+// megabytes returns a storage in which each partition has the first of the items "a" to "p", with a
+// megabyte each. lastKey is the last one at the start.
+func megabytes(lastKey string) *clusterkit.Storage {
+	var lastKeys sync.Map // by partition ID
+	return &clusterkit.Storage{
+		Read: func(_ context.Context, partitionID, after string, _ int, yield func(clusterkit.Item) bool) error {
+			last, _ := lastKeys.LoadOrStore(partitionID, lastKey)
+			for key := 'a'; string(key) <= last.(string); key++ {
+				if string(key) > after && !yield(clusterkit.Item{Key: string(key), Value: make([]byte, 1e6), Version: clusterkit.Version{Epoch: 1}}) {
+					break
+				}
+			}
+			return nil
+		},
+		Store: func(_ context.Context, partitionID string, items []clusterkit.Item) error {
+			lastKeys.Store(partitionID, items[len(items)-1].Key)
+			return nil
+		},
+		Delete: func(context.Context, string) error { return nil },
+	}
+}
+
+func TestConsoleShowsAndLimitsTheCopier(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	ctx := within(t, 3*time.Minute)
+	app := &libraryApp{t: t, storage: megabytes("p")}
+	app.add(nil)
+	page := browser(t, ctx, "http://"+app.nodes[0].Self().IP+"/console")
+	sees(t, page, "#throttle", "Limit the speed")
+	press(t, page, "#throttle")
+	must(t, "enter a rate", chromedp.Do(page, chromedp.SendKeys(chromedp.CSS("#ask input"), "0.2")))
+	press(t, page, "#ask .do")
+	await.True(t, "the limit", func() bool { return strings.Contains(app.kvctl(ctx, "migration", "throttle"), "195.3 KiB/s") })
+
+	app.storage = megabytes("")
+	app.add(nil)
+	progress := regexp.MustCompile(`of 15\.3.MiB\s+[\d.]+.KiB/s\s+\d+.s\s+copying`)
+	await.NoError(t, "bytes, rate and time left", func() error {
+		text, err := chromedp.Run(page, chromedp.Evaluate[string](`document.querySelector("#moves").innerText`))
+		if err == nil && !progress.MatchString(text) {
+			err = errors.New(text)
+		}
+		return err
+	})
+	picture(t, page, "console-copier.png")
+	app.kvctl(ctx, "migration", "throttle", "--reset")
+	sees(t, page, "#still", "Nothing is on the move")
 	if n := app.strays.Load(); n > 0 {
 		t.Errorf("the page has sent %d requests to routes of the application", n)
 	}
