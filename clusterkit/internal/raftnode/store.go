@@ -34,7 +34,7 @@ const (
 	rpcTimeout    = 2 * time.Second
 
 	snapshotsKept     = 2
-	snapshotThreshold = 8192
+	snapshotThreshold = 1024
 	trailingLogs      = 2048
 	boltOpenTimeout   = 2 * time.Second
 )
