@@ -121,7 +121,7 @@ campaigns: ## run seeded campaigns of faults on virtual time (about a second eac
 
 COPIER_CAMPAIGNS ?= 500
 copier-campaigns: ## run seeded campaigns of an application on CopyPartitions (half a second each, COPIER_CAMPAIGNS=500 SEED=1)
-	$(GO) test ./clusterkit/internal/copier -vet=off -count 1 -timeout 0 -run TestCampaigns -seeds $(COPIER_CAMPAIGNS) -seed $(SEED)
+	$(SUITE) copier-campaigns -timeout 0 -seeds $(COPIER_CAMPAIGNS) -seed $(SEED)
 
 PROGRAMS ?= 100000
 combinations: ## compare random programs with Redis 7.0, and restore their backups (PROGRAMS=100000 SEED=1; needs redis-server)
@@ -188,7 +188,7 @@ migration-bench: ## measure hand-overs, the latency during copies, and the speed
 	for round in 1 2 3; do $(SUITE) copy-bench $(MEASURE) -benchtime 5x || exit 1; done
 
 copier-bench: ## measure the library's copies on four kinds of storage, and what a plain hook costs (five minutes; needs Redis and PostgreSQL)
-	$(GO) test -C internal/testkit/libraries -vet=off -count 1 -v -timeout 0 -run TestFigures -figures | grep -v ' UTC \['
+	$(GO) test -C internal/testkit/libraries -vet=off -count 1 -v -timeout 0 -figures | grep -v ' UTC \['
 
 network-bench: ## measure what bad links do to clusters in network namespaces (eight minutes; needs root)
 	$(SUITE) network-bench $(MEASURE) -parallel 1 -figures

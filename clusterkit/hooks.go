@@ -54,9 +54,8 @@ type PartitionChange struct {
 // each goroutine that they started has ended or is idle in a library. A goroutine is idle in a
 // library if a library has started it, it runs no code of the application, and it waits. So
 // "go copyPartition()" and the tasks of an errgroup are awaited, and the background goroutines
-// of a database are not.
-// That holds whatever profiler labels they have. If the library cannot tell whether the hook has
-// started a goroutine, the copy waits, and the status names the fix.
+// of a database are not. That holds whatever profiler labels they have. If the library cannot
+// tell whether the hook has started a goroutine, the copy waits, and the status names the fix.
 //
 // Work that the hook hands to a library's background, to a goroutine that already existed, or to
 // a timer, is not seen: wait for it in the hook, for example with Flush. Start lasting goroutines
@@ -67,7 +66,7 @@ type PartitionChange struct {
 // hook is called again with another source. For any other error, a hook without an error result
 // must keep retrying.
 //
-// So a hook that logs an error and returns loses data. Use [ClusterKit.HandlePartitionChange]
+// A hook that logs an error and returns loses data. Use [ClusterKit.HandlePartitionChange]
 // for hooks that can fail; its documentation applies to both kinds.
 //
 // copyFrom is nil only when the partition starts empty, so that there is nothing to

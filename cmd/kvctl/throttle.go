@@ -58,14 +58,9 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 			}
 		}
 		return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
-			// The routes of the store may belong to an application, so GET /moves tells first which it is.
-			var pending moves
-			if _, err := a.call(ctx, http.MethodGet, "/moves", nil, &pending); err != nil {
-				return err
-			}
 			switch {
-			case a.libraryOnly.Load():
-				return k.throttleLibrary(ctx, a, pending.Throttle, change, reset)
+			case k.lacksStore(ctx):
+				return k.throttleLibrary(ctx, a, change, reset)
 			case reset:
 				_, err := a.call(ctx, http.MethodDelete, api.PathThrottle, nil, nil)
 				return err
@@ -85,8 +80,13 @@ func (k *kvctl) throttleCommand() *cobra.Command {
 }
 
 // throttleLibrary shows or changes the limits of an application on the library alone. They are an
-// entry of the cluster's metadata. current is nil if the library does not make the copies.
-func (k *kvctl) throttleLibrary(ctx context.Context, a *admin, current *api.ThrottleState, change api.Throttle, reset bool) error {
+// entry of the cluster's metadata.
+func (k *kvctl) throttleLibrary(ctx context.Context, a *admin, change api.Throttle, reset bool) error {
+	var pending moves
+	if _, err := a.call(ctx, http.MethodGet, "/moves", nil, &pending); err != nil {
+		return err
+	}
+	current := pending.Throttle
 	entry := "/metadata/" + url.PathEscape(migration.OverrideKey)
 	switch {
 	case current == nil:

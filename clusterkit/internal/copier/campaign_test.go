@@ -17,13 +17,15 @@ import (
 )
 
 var (
-	seeds     = flag.Int("seeds", 6, "number of campaigns")
+	seeds     = flag.Int("seeds", 20, "number of campaigns")
 	firstSeed = flag.Uint64("seed", 1, "seed of the first campaign")
 )
 
-// TestCampaignsOfTheCopier joins, kills, pauses, cuts off and decommissions nodes during copies, under
+// TestCopiesSurviveRandomFaults joins, kills, pauses, cuts off and decommissions nodes during copies, under
 // writes and deletions. At all times, each complete copy must have every acknowledged write.
-func TestCampaignsOfTheCopier(t *testing.T) {
+//
+//suite:copier-campaigns
+func TestCopiesSurviveRandomFaults(t *testing.T) {
 	count := *seeds
 	if testing.Short() {
 		count = 1
