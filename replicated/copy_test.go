@@ -184,7 +184,7 @@ func TestPartitionReturnsEarly(t *testing.T) {
 		move(left, other)
 		c.WaitHealthy()
 		move(other, left)
-		c.Eventually("a copy that begins", func() bool { return received(s).Phase == string(migration.Copying) })
+		c.Eventually("a copy that begins", func() bool { return received(s).Phase == migration.Copying })
 		time.Sleep(time.Second)
 		close(busy)
 		c.WaitHealthy()

@@ -15,7 +15,7 @@ import (
 const SnapshotPath = copies.SnapshotPath
 
 // Copy is the status of a copy that this node receives.
-type Copy = migration.Report
+type Copy = copies.Copy
 
 // Migrate creates the copy that a change assigns to this node. Changes for
 // other nodes are ignored. Pass it to

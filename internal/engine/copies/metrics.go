@@ -77,7 +77,7 @@ func (copiesByPhase) Describe(ch chan<- *prometheus.Desc) { ch <- copiesDesc }
 func (m copiesByPhase) Collect(ch chan<- prometheus.Metric) {
 	counts := map[migration.Phase]int{}
 	for _, c := range m.manager.all() {
-		counts[migration.Phase(c.status().Phase)]++
+		counts[c.status().Phase]++
 	}
 	for _, phase := range migration.Phases {
 		ch <- prometheus.MustNewConstMetric(copiesDesc, prometheus.GaugeValue, float64(counts[phase]), string(phase))

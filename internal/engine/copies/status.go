@@ -8,6 +8,48 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/migration"
 )
 
+// Copy is the status of a copy that this node receives.
+type Copy struct {
+	Partition uint32
+	// Node receives the copy. Source sends it, and is "" while it is unknown.
+	Node, Source string
+	Phase        migration.Phase
+	// Waiting is the reason why the copy makes no progress now, or "" if it does.
+	Waiting string
+	// Bytes have been received, Resumed of them in an earlier attempt. Total is
+	// the approximate size of the snapshot, or 0 while it is unknown.
+	Bytes, Total, Resumed uint64
+	// Rate is in bytes per second. ETA is 0 if it is unknown.
+	Rate float64
+	ETA  time.Duration
+	// Behind is the number of log entries that are still missing, as far as known.
+	Behind uint64
+	// Reason is the reason for the copy, and Age the time since it started.
+	Reason   string
+	Age      time.Duration
+	Failures int
+}
+
+// Report returns the status as operators read it. partitionID is the name of the partition.
+func (c Copy) Report(partitionID string) migration.Report {
+	return migration.Report{
+		Partition: partitionID,
+		Node:      c.Node,
+		Source:    c.Source,
+		Phase:     string(c.Phase),
+		Waiting:   c.Waiting,
+		Bytes:     c.Bytes,
+		Total:     c.Total,
+		Resumed:   c.Resumed,
+		Rate:      c.Rate,
+		ETA:       c.ETA.Seconds(),
+		Behind:    c.Behind,
+		Reason:    c.Reason,
+		Seconds:   c.Age.Seconds(),
+		Failures:  c.Failures,
+	}
+}
+
 // Giving is a snapshot that this node holds for another one.
 type Giving struct {
 	Partition uint32
@@ -18,12 +60,11 @@ type Giving struct {
 }
 
 // Status returns the copies that this node receives, and those that it sends.
-func (m *Manager) Status() (received []migration.Report, sent []Giving) {
-	open := m.all()
-	slices.SortFunc(open, func(a, b *copying) int { return cmp.Compare(a.partition, b.partition) })
-	for _, c := range open {
+func (m *Manager) Status() (received []Copy, sent []Giving) {
+	for _, c := range m.all() {
 		received = append(received, c.status())
 	}
+	slices.SortFunc(received, func(a, b Copy) int { return cmp.Compare(a.Partition, b.Partition) })
 	sent = m.leases.giving()
 	slices.SortFunc(sent, func(a, b Giving) int {
 		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.To, b.To))
@@ -35,7 +76,7 @@ func (m *Manager) Status() (received []migration.Report, sent []Giving) {
 func (m *Manager) Limits() migration.Settings { return m.throttle.Current() }
 
 // status returns the status of the copy for operators.
-func (c *copying) status() migration.Report {
+func (c *copying) status() Copy {
 	behind := c.behind()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -50,11 +91,11 @@ func (c *copying) status() migration.Report {
 	}
 	phase, waiting := f.Phase()
 	c.meter = c.meter.Observe(time.Since(c.began), c.progress.Bytes)
-	s := migration.Report{
-		Partition: c.manager.node.Map().Partitions[c.partition].ID, Node: c.member.Node, Source: f.Source,
-		Phase: string(phase), Waiting: waiting,
+	s := Copy{
+		Partition: c.partition, Node: c.member.Node, Source: f.Source,
+		Phase: phase, Waiting: waiting,
 		Bytes: c.progress.Bytes, Total: c.progress.Total(), Resumed: c.resumed, Behind: behind,
-		Reason: c.reason, Seconds: time.Since(c.began).Seconds(), Failures: c.failures,
+		Reason: c.reason, Age: time.Since(c.began), Failures: c.failures,
 	}
 	if s.Source == "" {
 		s.Source = f.Primary
@@ -62,7 +103,7 @@ func (c *copying) status() migration.Report {
 	if phase == migration.Copying {
 		s.Rate = c.meter.Rate()
 		if eta, ok := c.progress.ETA(s.Rate); ok {
-			s.ETA = eta.Seconds()
+			s.ETA = eta
 		}
 	}
 	return s

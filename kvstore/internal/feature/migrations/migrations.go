@@ -102,7 +102,7 @@ func (s *Service) Migrations() api.Migrations {
 	out.Throttle.Rate = limits.BytesPerSecond //nolint:staticcheck // old clients read it
 	received, sent := s.core.Engine.Copies()
 	for _, c := range received {
-		out.Migrations = append(out.Migrations, api.Migration(c))
+		out.Migrations = append(out.Migrations, api.Migration(c.Report(partitionName(c.Partition))))
 	}
 	for _, g := range sent {
 		out.Giving = append(out.Giving, api.Giving{
