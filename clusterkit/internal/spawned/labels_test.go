@@ -143,21 +143,24 @@ func TestPrepareAddsToTheLabelsOfItsCaller(t *testing.T) {
 }
 
 func TestALargeProgramIsLookedAtRarely(t *testing.T) {
-	end := make(chan struct{})
-	defer close(end)
-	for range maxDumped {
-		go idleConnection(end)
-	}
-	app := NewApplication()
-	began := time.Now()
-	s := app.snapshotAfter(0)
-	took, rest := time.Since(began), app.observer.restUntil.Sub(began)
-	if s.dump != nil {
-		t.Error("the program was stopped for a dump")
-	}
-	if least := min(restFactor*took/2, maxDumped*maxRestPerGoroutine); rest < least {
-		t.Errorf("a snapshot took %s, and the rest is %s", took, rest)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		end := make(chan struct{})
+		defer close(end)
+		for range maxDumped {
+			go idleConnection(end)
+		}
+		app := NewApplication()
+		const took = 20 * time.Millisecond
+		app.observer.timed(func() { <-time.After(took) })
+		<-time.After(restFactor*took - time.Millisecond)
+		if app.snapshotAfter(0) != nil {
+			t.Error("the observer does not rest")
+		}
+		<-time.After(time.Millisecond)
+		if app.snapshotAfter(0).dump != nil {
+			t.Error("the program was stopped for a dump")
+		}
+	})
 }
 
 // GODEBUG can take the stacks out of the profile. It stands for a release of Go that changes the format.
