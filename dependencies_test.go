@@ -67,7 +67,7 @@ func TestDependencies(t *testing.T) {
 	packages := builds(t)
 	client := []string{
 		module + "/kvstore/client", module + "/kvstore/api", module + "/clusterkit/topology", module + "/clusterkit/internal/placement",
-		module + "/kvstore/internal/wire/stream", module + "/kvstore/internal/wire/message", module + "/kvstore/internal/wire/task",
+		module + "/kvstore/internal/wire/binaryconn", module + "/kvstore/internal/wire/message", module + "/kvstore/internal/wire/task",
 	}
 	for _, tc := range []struct {
 		tree string

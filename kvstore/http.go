@@ -15,10 +15,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer/multiplex"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/binaryapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 )
 
 // peerTimeout limits the time in which another node reads an answer.
@@ -96,7 +96,7 @@ func (n *Node) handler(conns *connlimit.Limit) http.Handler {
 	h := n.router()
 	h = httpapi.ResolveVersion(n.routes, n.assumeLegacy, h)
 	h = resetIfCut(n.routes, h)
-	h = streamapi.Offer(h)
+	h = binaryapi.Offer(h)
 	h = n.admit(h)
 	h = httpapi.AwaitStart(n.core.Router, n.routes, h)
 	h = n.application.before(h)
@@ -123,7 +123,7 @@ func (n *Node) router() http.Handler {
 	peers.Handle(multiplex.Path, n.peerCalls)
 	internal.Handle(engine.Path, n.core.Engine.Handler())
 	peers.PathPrefix(engine.Path).Handler(internal)
-	r.Handle(stream.Path, n.streams)
+	r.Handle(binaryconn.Path, n.streams)
 	httpapi.RegisterOpenAPI(r, clusterkit.OpenAPI())
 	httpapi.RegisterUnknown(r)
 	page := console.ForStore()

@@ -47,9 +47,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage/protocol0"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/migrations"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/tracking"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/binaryapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
@@ -152,7 +152,7 @@ type Node struct {
 	loopback bool
 	hosts    *knownHosts
 	http     *http.Server
-	streams  *streamapi.Server
+	streams  *binaryapi.Server
 	// peerCalls serves the connections that the waiters of other nodes share.
 	peerCalls *multiplex.Server
 	redis     *resp.Server
@@ -299,7 +299,7 @@ func (n *Node) openFeatures(o Options) error {
 // prepareHTTP creates the server for HTTP clients, streams and other nodes.
 func (n *Node) prepareHTTP() {
 	conns := connlimit.New(connlimit.PerPort())
-	n.streams = streamapi.New(n.core, conns, n.ck.FromNode)
+	n.streams = binaryapi.New(n.core, conns, n.ck.FromNode)
 	n.http = &http.Server{
 		Handler:           n.handler(conns),
 		BaseContext:       func(net.Listener) context.Context { return n.features.program.NewContext(context.Background()) },

@@ -16,17 +16,17 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 // streamAs opens a stream, or returns why the node refuses it.
-func (w *world) streamAs(login identity.Login) (conn *stream.Conn, err error) {
+func (w *world) streamAs(login identity.Login) (conn *binaryconn.Conn, err error) {
 	transport := &http.Transport{DialContext: w.dial}
 	_, err = login.Prepare(transport)
 	must(w.t, err)
-	pool := &stream.Pool{Dial: transport.DialContext, Header: http.Header{}}
+	pool := &binaryconn.Pool{Dial: transport.DialContext, Header: http.Header{}}
 	if login.Authorize(pool.Header); transport.DialTLSContext != nil {
 		pool.Dial = transport.DialTLSContext
 	}
@@ -39,10 +39,10 @@ func (w *world) streamAs(login identity.Login) (conn *stream.Conn, err error) {
 	return conn, err
 }
 
-func ask(conn *stream.Conn, r message.Request) ([]message.Reply, error) {
-	var call stream.Call
+func ask(conn *binaryconn.Conn, r message.Request) ([]message.Reply, error) {
+	var call binaryconn.Call
 	caller := task.New()
-	if err := conn.Send(&call, r, stream.Options{Timeout: time.Minute}, caller); err != nil {
+	if err := conn.Send(&call, r, binaryconn.Options{Timeout: time.Minute}, caller); err != nil {
 		return nil, err
 	}
 	for conn.Flush(); !call.Done(); {
@@ -58,7 +58,7 @@ func words(line string) message.Request {
 func TestStreamHasTheRightsOfItsUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, ctx := start(t, withToken(identity.NewToken())), t.Context()
-		open := func(u api.User) *stream.Conn {
+		open := func(u api.User) *binaryconn.Conn {
 			token, err := w.Users().Put(ctx, u)
 			must(t, err)
 			conn, err := w.streamAs(identity.Login{Token: token})
@@ -71,7 +71,7 @@ func TestStreamHasTheRightsOfItsUser(t *testing.T) {
 		writer := open(api.User{Name: "writer", Role: api.RoleReadWrite, Prefixes: []string{"app/"}})
 		reader := open(api.User{Name: "reader", Role: api.RoleReadOnly})
 		for _, tc := range []struct {
-			conn    *stream.Conn
+			conn    *binaryconn.Conn
 			request message.Request
 			want    error
 		}{
@@ -93,7 +93,7 @@ func TestStreamHasTheRightsOfItsUser(t *testing.T) {
 		}
 
 		increment := message.FromBatch(api.Batch{ID: &api.RequestID{Client: "c", Seq: 1}, Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("app/n"), Delta: 1}}})
-		for i, conn := range []*stream.Conn{writer, writer, open(api.User{Name: "other", Role: api.RoleReadWrite})} {
+		for i, conn := range []*binaryconn.Conn{writer, writer, open(api.User{Name: "other", Role: api.RoleReadWrite})} {
 			if replies, err := ask(conn, increment); err != nil || replies[0].Result.Number != int64(1+i/2) {
 				t.Errorf("request %d with the same ID: %+v, %v", i, message.Results(replies), err)
 			}
@@ -128,7 +128,7 @@ func (w *world) proxied(passesStreams bool) (cl *client.Client, round func() (st
 	var requests atomic.Int64
 	proxy := w.proxy()
 	cl = w.clientBehind(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != stream.Path {
+		if r.URL.Path != binaryconn.Path {
 			requests.Add(1)
 		} else if !passesStreams {
 			r.Header.Del("Upgrade")

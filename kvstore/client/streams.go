@@ -13,14 +13,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit/topology"
 	"github.com/skshohagmiah/clusterkit/internal/base/stall"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 )
 
 // streams are the multiplexed connections of a client. An operation on keys makes its first attempt
 // on one of them. It uses HTTP if none is open, and for all further attempts.
 type streams struct {
-	pool stream.Pool
+	pool binaryconn.Pool
 	ring *endpoints
 	// offered is set when a node has said that it has streams.
 	offered *atomic.Bool
@@ -34,7 +34,7 @@ type streams struct {
 func newStreams(t *transport) *streams {
 	s := &streams{ring: t.ring, offered: t.offered}
 	s.waiters.New = newWaiter
-	s.pool = stream.Pool{
+	s.pool = binaryconn.Pool{
 		Dial:     t.http.DialContext,
 		Header:   http.Header{},
 		Seeds:    t.ring.addrs,
@@ -50,7 +50,7 @@ func newStreams(t *transport) *streams {
 
 // to returns a stream for a key, or nil. If it has none to the primary, it returns that to the
 // current endpoint, which forwards.
-func (s *streams) to(key string) (conn *stream.Conn, partition int) {
+func (s *streams) to(key string) (conn *binaryconn.Conn, partition int) {
 	if !s.offered.Load() {
 		return nil, 0
 	}
@@ -99,10 +99,10 @@ func (s *streams) fallBack(op *operation) {
 
 // toNode prefers an endpoint to the address that the node has in its cluster. That address may be
 // out of reach from here, or lead to something else.
-func (s *streams) toNode(cluster string, n stream.Node) *stream.Conn {
-	at := func(addr string) *stream.Conn {
+func (s *streams) toNode(cluster string, n binaryconn.Node) *binaryconn.Conn {
+	at := func(addr string) *binaryconn.Conn {
 		conn, _ := s.pool.Get(addr)
-		if conn != nil && conn.Identity == (stream.Identity{Cluster: cluster, Node: n.ID}) {
+		if conn != nil && conn.Identity == (binaryconn.Identity{Cluster: cluster, Node: n.ID}) {
 			return conn
 		}
 		return nil
@@ -145,10 +145,10 @@ func (w *waiter) Wake() {
 
 // exchange is one batch on a stream.
 type exchange struct {
-	conn     *stream.Conn
+	conn     *binaryconn.Conn
 	batch    api.Batch
 	database int
-	call     stream.Call
+	call     binaryconn.Call
 	results  []api.Result
 	// err is nil, of package api, or says why no answer has arrived.
 	err error
@@ -176,7 +176,7 @@ func (s *streams) run(ctx context.Context, deadline time.Time, repeatable bool, 
 func (x *exchange) send(w *waiter, timeout time.Duration) {
 	request := message.FromBatch(x.batch)
 	request.Database = x.database
-	x.err = x.conn.Send(&x.call, request, stream.Options{Timeout: timeout}, w)
+	x.err = x.conn.Send(&x.call, request, binaryconn.Options{Timeout: timeout}, w)
 	if x.err == nil {
 		x.conn.Kick()
 	}
@@ -204,7 +204,7 @@ func (x *exchange) await(ctx context.Context, w *waiter, deadline time.Time, rep
 // the call.
 func (x *exchange) finish() {
 	if !x.call.Done() {
-		if !errors.Is(x.err, stream.ErrNotSent) {
+		if !errors.Is(x.err, binaryconn.ErrNotSent) {
 			x.call.Abandon()
 		}
 		return
@@ -218,7 +218,7 @@ func (x *exchange) finish() {
 
 // failure describes a failed exchange as an attempt, for the verdict.
 func (x *exchange) failure(write bool) attempt {
-	a := attempt{write: write, sent: !errors.Is(x.err, stream.ErrNotSent)}
+	a := attempt{write: write, sent: !errors.Is(x.err, binaryconn.ErrNotSent)}
 	if e, ok := errors.AsType[*api.Error](x.err); ok {
 		a.answer = &answer{apiErr: e}
 	} else {

@@ -13,7 +13,7 @@ import (
 
 	secured "github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 )
 
 const (
@@ -79,7 +79,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	t.ring.answered(op.place)
-	if resp.Header.Get(stream.HeaderOffer) == stream.Protocol {
+	if resp.Header.Get(binaryconn.HeaderOffer) == binaryconn.Protocol {
 		t.offered.Store(true)
 	}
 	if resp.Close && t.ring.size() > 1 {
@@ -97,7 +97,7 @@ func (t *transport) addressed(req *http.Request, addr string) *http.Request {
 	out.URL, out.Host, out.Header = &u, addr, req.Header.Clone()
 	deadline, _ := req.Context().Deadline()
 	out.Header.Set(api.HeaderAPIVersion, api.Version)
-	out.Header.Set(stream.HeaderOffer, stream.Protocol)
+	out.Header.Set(binaryconn.HeaderOffer, binaryconn.Protocol)
 	t.login.Authorize(out.Header)
 	out.Header.Set(api.HeaderTimeout, strconv.FormatInt(max(1, time.Until(deadline).Milliseconds()), 10))
 	return &out

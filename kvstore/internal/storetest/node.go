@@ -35,10 +35,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/status"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/watch"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/binaryapi"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/httpapi"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/streamapi"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 )
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
@@ -90,7 +90,7 @@ type Node struct {
 	registry *prometheus.Registry
 	// features are in the order in which they were opened.
 	features []feature.Feature
-	streams  *streamapi.Server
+	streams  *binaryapi.Server
 	calls    *multiplex.Server
 	server   *http.Server
 	serving  sync.WaitGroup
@@ -208,7 +208,7 @@ func (p *Node) serve(l net.Listener) {
 	requests, cancel := context.WithCancel(context.Background())
 	p.endRequests = cancel
 	p.Addr = l.Addr().String()
-	p.streams = streamapi.New(p.Core, conns, func(*http.Request) bool { return true })
+	p.streams = binaryapi.New(p.Core, conns, func(*http.Request) bool { return true })
 	p.server = &http.Server{
 		Handler:           p.routes(),
 		BaseContext:       func(net.Listener) context.Context { return requests },
@@ -241,7 +241,7 @@ func (p *Node) routes() http.Handler {
 	p.calls = multiplex.NewServer(peers)
 	r.Handle(multiplex.Path, p.calls)
 	r.PathPrefix(engine.Path).Handler(peers)
-	r.Handle(stream.Path, p.streams)
+	r.Handle(binaryconn.Path, p.streams)
 	return r
 }
 

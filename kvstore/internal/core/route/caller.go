@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
@@ -46,7 +46,7 @@ type Caller struct {
 	// call is the memory for [Router.Do].
 	call call
 	// streams have carried pipelined requests since the last [Router.EndPipeline].
-	streams []*stream.Conn
+	streams []*binaryconn.Conn
 	// localWrites are the pipelined writes on this node that may not be committed, oldest first.
 	localWrites []*call
 	outage      outage

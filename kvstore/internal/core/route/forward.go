@@ -10,8 +10,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 )
 
 const (
@@ -24,7 +24,7 @@ const (
 
 // forwarded is an attempt to execute a request on another node.
 type forwarded struct {
-	call     *stream.Call
+	call     *binaryconn.Call
 	deadline time.Time
 	// commands is the number of replies, and size their memory once the request is placed.
 	commands, size int
@@ -38,7 +38,7 @@ func (c *call) forward() error {
 		request = c.step.Message()
 	}
 	now := time.Now()
-	remote := forwarded{call: new(stream.Call), deadline: c.deadline, commands: len(request.Commands)}
+	remote := forwarded{call: new(binaryconn.Call), deadline: c.deadline, commands: len(request.Commands)}
 	if limit := now.Add(readTimeout); c.isQuick() && limit.Before(remote.deadline) {
 		remote.deadline = limit
 	}
@@ -47,7 +47,7 @@ func (c *call) forward() error {
 	if err != nil {
 		return &peer.NotExecuted{Cause: err}
 	}
-	options := stream.Options{Timeout: remote.deadline.Sub(now), NoForward: true, Pipelined: c.pipelined}
+	options := binaryconn.Options{Timeout: remote.deadline.Sub(now), NoForward: true, Pipelined: c.pipelined}
 	if err := conn.Send(remote.call, request, options, c.caller.Task); err != nil {
 		return &peer.NotExecuted{Cause: err}
 	}
@@ -102,7 +102,7 @@ func (c *call) receive() ([]message.Reply, error) {
 	switch {
 	case err == nil:
 		return replies, nil
-	case errors.Is(err, stream.ErrLost):
+	case errors.Is(err, binaryconn.ErrLost):
 		mayHaveWritten := c.plan.Writes && c.step == nil // a step can be repeated
 		return nil, errNoAnswer(c.route.Primary.IP, mayHaveWritten)
 	default:
@@ -115,7 +115,7 @@ func (c *call) awaitAnswer() ([]message.Reply, error) {
 	for !sent.Done() {
 		if !c.sleep() && !sent.Done() {
 			sent.Abandon()
-			return nil, stream.ErrLost
+			return nil, binaryconn.ErrLost
 		}
 	}
 	return sent.Answer(c.remote.commands)

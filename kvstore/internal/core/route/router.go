@@ -17,8 +17,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
@@ -48,7 +48,7 @@ type Router struct {
 	log      *slog.Logger
 	metrics  *metrics
 	// streams carry requests to other primaries.
-	streams      stream.Pool
+	streams      binaryconn.Pool
 	interpreters interpreters
 	// waitlist makes groups of this node's transactions, and coordinators executes them.
 	waitlist     *txn.Waitlist

@@ -1,4 +1,4 @@
-package streamapi
+package binaryapi
 
 import (
 	"slices"
@@ -8,9 +8,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
@@ -32,7 +32,7 @@ var (
 )
 
 // Execute executes one request of the stream, and answers it.
-func (c *client) Execute(t *task.Task, r *stream.Incoming) {
+func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 	if open := c.counted.SetBusy(); !open {
 		r.Answer(t, nil, errReplaced)
 		return
@@ -58,7 +58,7 @@ func (c *client) Execute(t *task.Task, r *stream.Incoming) {
 
 // mustDrop reports whether the connection has no room for the replies, and the client can safely
 // repeat the request. That is so only for reads outside a transaction.
-func mustDrop(r *stream.Incoming, replies []message.Reply) bool {
+func mustDrop(r *binaryconn.Incoming, replies []message.Reply) bool {
 	if txn.IsStep(r.Request) || !r.Congested(message.Size(replies...)) {
 		return false
 	}
@@ -68,7 +68,7 @@ func mustDrop(r *stream.Incoming, replies []message.Reply) bool {
 func writes(args message.Args) bool { return command.Lookup(args[0]).Writes() }
 
 // run passes the request to the router, if the budget of its partition has room.
-func (c *client) run(caller *route.Caller, r *stream.Incoming) (_ []message.Reply, err error) {
+func (c *client) run(caller *route.Caller, r *binaryconn.Incoming) (_ []message.Reply, err error) {
 	s := c.server
 	defer func() {
 		if value := recover(); value != nil {

@@ -1,4 +1,4 @@
-// Package stream carries the requests of many callers on one connection, from node to node and
+// Package binaryconn carries the requests of many callers on one connection, from node to node and
 // from the Go client to the nodes. A connection begins as an HTTP request for [Path], so it has the
 // port, the TLS and the login of the HTTP API.
 //
@@ -6,7 +6,7 @@
 // message is sent in parts, between which the small ones pass. A frame is
 //
 //	kind (1) | ID of the request (8) | length (4) | at most 32 KiB
-package stream
+package binaryconn
 
 import (
 	"bufio"

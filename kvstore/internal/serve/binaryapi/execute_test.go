@@ -1,4 +1,4 @@
-package streamapi
+package binaryapi
 
 import "testing"
 

@@ -1,5 +1,5 @@
-// Package streamapi serves the store to the streams of Go clients and other nodes.
-package streamapi
+// Package binaryapi serves the store to the streams of Go clients and other nodes.
+package binaryapi
 
 import (
 	"context"
@@ -18,14 +18,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/access"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/stream"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 var errNotServing = api.Errorf(api.CodeUnavailable, "this node is starting or stopping: retry, or use another node")
 
-// Server is the handler for [stream.Path].
+// Server is the handler for [binaryconn.Path].
 type Server struct {
 	core     *core.Core
 	conns    *connlimit.Limit
@@ -63,8 +63,8 @@ func New(c *core.Core, conns *connlimit.Limit, fromNode func(*http.Request) bool
 // Offer tells the clients that ask for it that this node has streams.
 func Offer(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get(stream.HeaderOffer) != "" {
-			w.Header().Set(stream.HeaderOffer, stream.Protocol)
+		if r.Header.Get(binaryconn.HeaderOffer) != "" {
+			w.Header().Set(binaryconn.HeaderOffer, binaryconn.Protocol)
 		}
 		next.ServeHTTP(w, r)
 	})
@@ -72,8 +72,8 @@ func Offer(next http.Handler) http.Handler {
 
 // ServeHTTP serves a stream until it ends.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.Method != http.MethodGet || r.Header.Get("Upgrade") != stream.Protocol {
-		rest.Fail(w, api.Errorf(api.CodeBadRequest, "header Upgrade: this route is for the Go client, which sends GET with %s", stream.Protocol))
+	if r.Method != http.MethodGet || r.Header.Get("Upgrade") != binaryconn.Protocol {
+		rest.Fail(w, api.Errorf(api.CodeBadRequest, "header Upgrade: this route is for the Go client, which sends GET with %s", binaryconn.Protocol))
 		return
 	}
 	ofNode := rest.NoForward(r) && s.fromNode(r)
@@ -93,7 +93,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	defer s.serving.Done()
 
-	conn, err := stream.Accept(w, stream.Identity{Cluster: m.ClusterUUID, Node: s.core.ID})
+	conn, err := binaryconn.Accept(w, binaryconn.Identity{Cluster: m.ClusterUUID, Node: s.core.ID})
 	if err != nil {
 		return // the connection is broken
 	}
@@ -102,7 +102,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		request: r,
 		ofNode:  ofNode,
 		session: access.From(r.Context()),
-		served:  stream.NewServed(conn, &s.unsent),
+		served:  binaryconn.NewServed(conn, &s.unsent),
 		counted: s.conns.Add(conn),
 	}
 	defer c.counted.Remove()
@@ -145,20 +145,20 @@ func (s *Server) Shutdown(ctx context.Context) {
 	s.serving.Wait()
 }
 
-// client is one stream. It implements [stream.Handler].
+// client is one stream. It implements [binaryconn.Handler].
 type client struct {
 	server  *Server
 	request *http.Request
 	// ofNode is set if another node forwards requests on the stream.
 	ofNode  bool
 	session *access.Session
-	served  *stream.Served
+	served  *binaryconn.Served
 	counted *connlimit.Conn
 }
 
 // Ping returns the routes if the map is newer than version. It asks a client to leave that has lost
 // its rights.
-func (c *client) Ping(version uint64, idle bool) *stream.Routes {
+func (c *client) Ping(version uint64, idle bool) *binaryconn.Routes {
 	if !idle || c.ofNode {
 		c.counted.SetBusy()
 	} else {
@@ -176,10 +176,10 @@ func (c *client) Ping(version uint64, idle bool) *stream.Routes {
 }
 
 // routesOf returns what a client needs to send each request to its primary.
-func routesOf(m *clusterkit.Map) *stream.Routes {
-	routes := &stream.Routes{Version: m.Version, Cluster: m.ClusterUUID, Hash: m.Config.Hash}
+func routesOf(m *clusterkit.Map) *binaryconn.Routes {
+	routes := &binaryconn.Routes{Version: m.Version, Cluster: m.ClusterUUID, Hash: m.Config.Hash}
 	for _, n := range m.Nodes {
-		routes.Nodes = append(routes.Nodes, stream.Node{ID: n.ID, Addr: n.IP, Alive: n.Alive})
+		routes.Nodes = append(routes.Nodes, binaryconn.Node{ID: n.ID, Addr: n.IP, Alive: n.Alive})
 	}
 	for _, p := range m.Partitions {
 		primary := slices.IndexFunc(m.Nodes, func(n clusterkit.Node) bool { return n.ID == p.Primary })
