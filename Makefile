@@ -105,7 +105,7 @@ check: ## run everything that must pass before a commit: format, tidy, vet, lint
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; echo "run gofmt on these files"; exit 1; }
 	$(GO) mod tidy -diff
 	$(GO) vet -tags compat ./...
-	$(GO) vet -tags convict ./loadtest/internal/convict
+	$(GO) vet -tags convict ./loadtest/internal/suites/convict
 	$(MAKE) lint test
 
 # Longer searches for faults.
@@ -117,7 +117,7 @@ sim: ## run many random schedules of the control plane, replication and transact
 
 CAMPAIGNS ?= 5000
 campaigns: ## run seeded campaigns of faults on virtual time (about a second each, CAMPAIGNS=5000 SEED=1)
-	$(GO) test ./loadtest/internal/virtual -vet=off -count 1 -timeout 0 -seeds $(CAMPAIGNS) -seed $(SEED) $(ARGS)
+	$(GO) test ./loadtest/internal/suites/virtual -vet=off -count 1 -timeout 0 -seeds $(CAMPAIGNS) -seed $(SEED) $(ARGS)
 
 COPIER_CAMPAIGNS ?= 500
 copier-campaigns: ## run seeded campaigns of an application on CopyPartitions (half a second each, COPIER_CAMPAIGNS=500 SEED=1)
@@ -136,10 +136,10 @@ planted: ## break one rule at a time, and record which check finds it and how so
 	$(SUITE) planted ./kvstore/internal/sim -timeout 30m -table PLANTED.md
 
 convict: ## test stores that are known to be wrong, and record which check finds it (five minutes)
-	$(SUITE) convict ./loadtest/internal/convict -v -timeout 30m -table ../../CONVICTED.md
+	$(SUITE) convict ./loadtest/internal/suites/convict -v -timeout 30m -table ../../../CONVICTED.md
 
 convict-virtual: ## put one fault at a time into the store, and record which campaign finds it (ten minutes)
-	$(SUITE) convict ./loadtest/internal/virtual -v -timeout 0 -table CONVICTED.md
+	$(SUITE) convict ./loadtest/internal/suites/virtual -v -timeout 0 -table CONVICTED.md
 
 FAULTS ?= all
 TARGET ?= client

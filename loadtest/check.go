@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/check"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/history"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/history"
 )
 
 func checkCommand(stdout io.Writer) *cobra.Command {

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/report"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/report"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
 )
 
 const (

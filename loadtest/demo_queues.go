@@ -12,8 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/jobdemo"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/workers"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/jobdemo"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/workers"
 )
 
 // mostDemoJobs limits --jobs, because the demonstration keeps every job in memory.

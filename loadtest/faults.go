@@ -17,11 +17,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/campaign"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/driver"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/nemesis"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/campaign"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/driver"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/nemesis"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
 )
 
 // The values of --driver.

@@ -17,9 +17,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/version"
 	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/load"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/report"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/report"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
 )
 
 // loadRun has the settings of loadtest run.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
-	etcdclient "github.com/skshohagmiah/clusterkit/loadtest/internal/etcd"
+	etcdclient "github.com/skshohagmiah/clusterkit/loadtest/internal/compare/etcd"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/workers"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/workers"
 )
 
 func TestCollectionsMustChangeOnceForEachOperation(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/workers"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/workers"
 )
 
 // library returns the library whose jobs a command runs, or nil.

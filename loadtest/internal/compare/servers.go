@@ -10,7 +10,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/loadtest/internal/localcluster"
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/target"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
 )
 
 const startWithin = time.Minute

@@ -7,7 +7,7 @@ import (
 	"os"
 	"time"
 
-	loadgen "github.com/skshohagmiah/clusterkit/loadtest/internal/load"
+	loadgen "github.com/skshohagmiah/clusterkit/loadtest/internal/measure/load"
 )
 
 const (

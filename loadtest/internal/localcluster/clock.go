@@ -5,7 +5,7 @@ import (
 	"os/exec"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/wallclock"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/wallclock"
 )
 
 // StartAhead is [Node.Start] for a process whose clock is ahead, or behind if by is negative.

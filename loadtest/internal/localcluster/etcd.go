@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/loadtest/internal/etcd"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/compare/etcd"
 )
 
 const etcdMembers = 3

@@ -1,0 +1,92 @@
+//go:build convict
+
+package convict
+
+import (
+	"context"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/driver"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/nemesis"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/check"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/measure/target"
+)
+
+// parted is a cluster of nodes in network namespaces. A nemesis cuts the links
+// between them.
+type parted struct {
+	*driver.Processes
+	faults []nemesis.Strike
+}
+
+// severed is how long a link stays cut. It is long enough for the cluster to
+// depose a node that is cut off. It is shorter than the timeout of requests, so
+// the node can still acknowledge pending writes when the link works again.
+var severed = nemesis.Span{Min: 1500 * time.Millisecond, Max: 2200 * time.Millisecond}
+
+func startParted(ctx context.Context, rule, dir, faults string) (suspect, error) {
+	strikes, err := nemesis.Parse(faults)
+	if err != nil {
+		return nil, err
+	}
+	binary, err := build(ctx, dir, rule)
+	if err != nil {
+		return nil, err
+	}
+	p, err := driver.Start(ctx, driver.Options{Binary: binary, Dir: dir, Namespaces: true})
+	if err != nil {
+		return nil, err
+	}
+	return parted{p, strikes}, nil
+}
+
+func (p parted) close() { _ = p.Close() }
+
+func (p parted) redisAddrs() []string { return p.RedisEndpoints() }
+
+func (p parted) open(ctx context.Context) (target.Target, error) {
+	return target.Open(ctx, target.HTTP, target.Options{Endpoints: p.Endpoints(), Timeout: opTimeout})
+}
+
+// hurt injects one fault. A cluster with a broken rule may not recover. In that
+// case the test checks what can still be read.
+func (p parted) hurt(ctx context.Context, round int) error {
+	_, err := nemesis.Run(ctx, nemesis.Options{
+		Driver:        p,
+		Plan:          nemesis.Plan{Strikes: p.faults, Seed: uint64(round), Hold: severed, Calm: nemesis.Span{Min: undisturbed, Max: undisturbed}},
+		RecoverWithin: 30 * time.Second,
+	})
+	if err != nil && ctx.Err() != nil {
+		return err
+	}
+	return pause(ctx, undisturbed)
+}
+
+func (p parted) heal(context.Context) error { return nil } // the nemesis has
+
+func (p parted) finish(v *check.Verdict) error {
+	logs, err := p.Logs(context.Background())
+	if err != nil {
+		return err
+	}
+	return addLogs(v, logs)
+}
+
+// addLogs adds findings from the logs of the nodes.
+func addLogs(v *check.Verdict, logs map[string]string) error {
+	var served []check.Tenure
+	for node, file := range logs {
+		tenures, err := check.ReadTenuresFile(node, file)
+		if err != nil {
+			return err
+		}
+		served = append(served, tenures...)
+		crashed, err := check.CrashesFile(node, file)
+		if err != nil {
+			return err
+		}
+		v.Add(crashed...)
+	}
+	v.Add(check.Epochs(served)...)
+	return nil
+}

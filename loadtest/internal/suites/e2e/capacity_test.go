@@ -1,0 +1,186 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"net"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/redis/go-redis/v9"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/loadtest/internal/faults/disk"
+)
+
+// TestCapacityOfTheMachine compares the figures of a node with what du and df say.
+func TestCapacityOfTheMachine(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	ctx := within(t, 3*time.Minute)
+	c := startCluster(t, ctx, 1, "PARTITION_COUNT=2", "ZONE=rack-a")
+	n := c.Nodes()[0]
+	ctl(t, ctx, c, "set", "a", "four")
+	ctl(t, ctx, c, "set", "b", "four", "--ttl", "1h")
+	await.True(t, "kvctl adds up the partitions", func() bool {
+		var status struct{ Usage api.Usage }
+		must(t, "decode", json.Unmarshal([]byte(ctl(t, ctx, c, "status", "-o", "json")), &status))
+		return status.Usage == api.Usage{Keys: 2, Expiring: 1, Bytes: 10}
+	})
+	number := func(pattern, text string) int64 {
+		t.Helper()
+		found := regexp.MustCompile(pattern).FindStringSubmatch(text)
+		if found == nil {
+			t.Fatalf("no %s in:\n%s", pattern, text)
+		}
+		value, err := strconv.ParseInt(found[1], 10, 64)
+		must(t, pattern, err)
+		return value
+	}
+	run := func(program string, args ...string) string {
+		out, _ := exec.CommandContext(ctx, program, args...).Output() // files may vanish meanwhile
+		return string(out)
+	}
+	var nodes []client.Node
+	await.True(t, "the used space is that of du", func() bool {
+		must(t, "decode", json.Unmarshal([]byte(ctl(t, ctx, c, "node", "ls", "-o", "json")), &nodes))
+		r, used := nodes[0].Resources, number(`^(\d+)`, run("du", "-sk", n.DataDir+"/kv"))<<10
+		return r != nil && r.Disk.UsedBytes > used*9/10 && r.Disk.UsedBytes < used*11/10
+	})
+	r, total := nodes[0].Resources, number(`\n\S+\s+(\d+)`, run("df", "-Pk", n.DataDir))
+	if r.Disk.TotalBytes>>10 != total || r.MemoryBytes < 1<<20 || nodes[0].Zone != "rack-a" || !strings.Contains(run(kvnode, "--version"), r.Version) {
+		t.Errorf("df says %d KiB, and the node is %+v with %+v and %+v", total, nodes[0], r, r.Disk)
+	}
+	info := plainRedis(t, redis.Options{Addr: n.RESPAddr}).Info(ctx).Val()
+	if _, err := exec.LookPath("redis-cli"); err == nil {
+		host, port, _ := net.SplitHostPort(n.RESPAddr)
+		info = run("redis-cli", "-h", host, "-p", port, "info")
+	}
+	if number(`\nuptime_in_seconds:(\d+)`, info) < r.UptimeSeconds || number(`\nused_memory:(\d+)`, info) < 1<<20 || number(`\ntotal_disk:(\d+)`, info) != r.Disk.TotalBytes {
+		t.Errorf("the node has %+v, but INFO says:\n%s", r, info)
+	}
+}
+
+func TestCapacityWarnsBeforeTheDiskIsFull(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	ctx := within(t, 2*time.Minute)
+	if why := disk.Lacks(ctx); why != "" {
+		t.Skip(why)
+	}
+	const size = 1 << 30
+	d, err := disk.New(ctx, filepath.Join(t.TempDir(), "disk"), disk.ImageDir(t.TempDir(), size), size)
+	must(t, "create a disk", err)
+	t.Cleanup(func() { must(t, "remove the disk", d.Close()) })
+	c := newCluster(t, 1, "REPLICATION_FACTOR=1", "PARTITION_COUNT=1")
+	n := c.Nodes()[0]
+	n.DataDir = filepath.Join(d.Dir, "node")
+	must(t, "start", n.Start(ctx))
+	must(t, "wait", c.WaitInSync(ctx))
+	if got := ctl(t, ctx, c, "status"); strings.Contains(got, "filling up") {
+		t.Errorf("with an empty disk, the status is:\n%s", got)
+	}
+
+	must(t, "fill", d.Fill(500<<20))
+	ctl(t, ctx, c, "set", "key", "still accepted")
+	if got := ctl(t, ctx, c, "status"); !strings.Contains(got, "MiB LOW") || !strings.Contains(got, "the disk is filling up") {
+		t.Errorf("with 500 MiB free, the status is:\n%s", got)
+	}
+	if free := counted(t, ctx, n, "kvstore_disk_free_bytes"); free > 510<<20 || free < 400<<20 {
+		t.Errorf("with 500 MiB free, the metric is %v", free)
+	}
+}
+
+// TestCapacityWithoutAMajority looks at a cluster with users through one node, while the others
+// accept connections and never answer.
+func TestCapacityWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	short.Skip(t)
+	ctx := within(t, 3*time.Minute)
+	c, joinToken := startSecure(t, ctx, kvnode)
+	run := func(env string, args ...string) string {
+		cmd := exec.CommandContext(ctx, kvctl, append([]string{"--endpoints", c.Nodes()[0].HTTPAddr}, args...)...)
+		cmd.Env = []string{env}
+		out, _ := cmd.CombinedOutput() // the cluster is unhealthy
+		return strings.Join(strings.Fields(string(out)), " ")
+	}
+	token := run("JOIN_TOKEN="+joinToken, "user", "create", "ann", "--role", "read-only")
+	token = regexp.MustCompile(`\S+\.\S{20,}`).FindString(token)
+
+	// Each node gets a third of the requests, and forwards most of them.
+	const keys = 120
+	for i, n := range c.Nodes() {
+		owner := callerOf(t, n, identity.Login{JoinToken: joinToken})
+		for key := i; key < keys; key += 3 {
+			await.True(t, "a key is written", func() bool {
+				status, _ := owner.do("PUT", fmt.Sprintf("%sk%03d", api.PathKV, key), "v")
+				return status < 300
+			})
+		}
+	}
+	page := browser(t, ctx, "https://"+c.Nodes()[0].HTTPAddr)
+	sees(t, page, "#login[open]", "This cluster has users")
+	must(t, "log in", chromedp.Do(page, chromedp.SetValue(chromedp.CSS("#login [name=token]"), token), chromedp.Click(chromedp.CSS("#login .do"))))
+	sees(t, page, "#total", "120 keys, 600")
+	sees(t, page, "#node-node-2 dl", "free of")
+	sees(t, page, "#seen-by", "in the whole cluster")
+	if count(t, page, "#partitions tbody tr") != 4 || count(t, page, "#requests text.value") < 2 || count(t, page, "#latencies text.time") < 2 {
+		t.Error("the page lacks partitions, or labels of the axes")
+	}
+	press(t, page, "#find button[value=prefix]")
+	await.True(t, "the first page is full", func() bool { return count(t, page, "#found tbody tr") == 100 })
+	press(t, page, "#found button")
+	await.True(t, "all keys are listed", func() bool { return count(t, page, "#found tbody tr") == keys })
+
+	viewer := callerOf(t, c.Nodes()[0], identity.Login{Token: token})
+	await.True(t, "the history has the requests to all nodes", func() bool {
+		var hour api.History
+		_, body := viewer.do("GET", api.PathHistory+"?cluster=true", "")
+		must(t, "decode", json.Unmarshal([]byte(body), &hour))
+		requests := uint64(0)
+		for _, s := range hour.Samples {
+			requests += s.Requests - s.Errors
+		}
+		if requests > keys*3/2 { // the console has added a few scans
+			t.Fatalf("%d writes count as %d requests", keys, requests)
+		}
+		return requests >= keys
+	})
+
+	must(t, "pause", c.Pause(1))
+	must(t, "pause", c.Pause(2))
+	sees(t, page, "#summary", "no answer from node-2, node-3; the nodes have elected no leader")
+	sees(t, page, "#node-node-1 p", "up")
+	sees(t, page, "#node-node-3", "DOES NOT ANSWER")
+	sees(t, page, "#node-node-3 dl", "unknown")
+	picture(t, page, "console-minority.png")
+	down := regexp.MustCompile(`node-1 \S+ yes .* node-2 \S+ NO .* node-3 \S+ NO .* 1 of 3 nodes answer`)
+	if got := run("KVCTL_TOKEN="+token, "status"); !down.MatchString(got) {
+		t.Errorf("the status is: %s", got)
+	}
+
+	const rollCall = "1 of 3 voters answer (node-1), which is no majority. No answer from node-2, node-3"
+	sees(t, page, "#warnings", rollCall)
+	await.True(t, "a refused read names the voters", func() bool {
+		_, body := viewer.do("GET", api.PathScan, "")
+		return strings.Contains(body, rollCall)
+	})
+
+	// After a restart, the survivor has no map.
+	must(t, "kill", c.Kill9(ctx, 0))
+	must(t, "restart", c.Restart(ctx, 0))
+	sees(t, page, "#trouble", rollCall)
+	for _, login := range []string{"JOIN_TOKEN=" + joinToken, "KVCTL_TOKEN=" + token} {
+		await.True(t, "kvctl names the node that answers", func() bool { return strings.Contains(run(login, "status", "--timeout", "1s"), rollCall) })
+	}
+}
