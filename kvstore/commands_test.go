@@ -13,6 +13,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // commandCase is a request for [api.PathCommands], and a part of its response.
@@ -22,22 +23,22 @@ type commandCase struct {
 	want   string
 }
 
-func (w *world) checkCommands(login identity.Login, query string, cases ...commandCase) {
-	w.t.Helper()
+func checkCommands(w *testworld.World, login identity.Login, query string, cases ...commandCase) {
+	w.T.Helper()
 	for _, e := range cases {
-		status, got := w.send(login, "POST "+api.PathCommands+query, strings.NewReader(e.body))
+		status, got := w.Send(login, "POST "+api.PathCommands+query, strings.NewReader(e.body))
 		if status != e.status || !strings.Contains(got, e.want) {
-			w.t.Errorf("%.200s: got %d %.300s, want %d with %s", e.body, status, got, e.status, e.want)
+			w.T.Errorf("%.200s: got %d %.300s, want %d with %s", e.body, status, got, e.status, e.want)
 		}
 	}
 }
 
 func TestCommandsOverHTTP(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := startThree(t)[0]
+		w := testworld.StartThree(t)[0]
 		const once = `{"id":{"client":"c","seq":1},"commands":[["INCR","once"],["INCR","twice"]]}`
 		const chain = `"local k = 'link' for i = 1, 3 do k = redis.call('GET', k) end return redis.call('INCR', k)"`
-		w.checkCommands(identity.Login{}, "",
+		checkCommands(w, identity.Login{}, "",
 			commandCase{`{"commands":[["set","a",{"$base64":"/wA="}],["MGET","a","b"],["INCRBY","n",9223372036854775807]]}`,
 				200, `{"replies":["OK",[{"$base64":"/wA="},null],9223372036854775807]}`},
 			commandCase{`{"commands":[["SET","b","1"],["INCR","a"]]}`, 400, `"command":"1"`},
@@ -60,7 +61,7 @@ func TestCommandsOverHTTP(t *testing.T) {
 			commandCase{`GET a`, 400, "send JSON like"},
 			commandCase{`{"commands":[["DEL"` + strings.Repeat(`,"a"`, api.MaxCommandItems) + `]]}`, 413, "more than 32768"},
 		)
-		w.checkCommands(identity.Login{}, "?db=2", commandCase{`{"commands":[["GET","a"]]}`, 200, `[null]`})
+		checkCommands(w, identity.Login{}, "?db=2", commandCase{`{"commands":[["GET","a"]]}`, 200, `[null]`})
 	})
 }
 
@@ -73,10 +74,10 @@ func TestTheLimitsOfCommandsAreThoseOfTheStore(t *testing.T) {
 // The first answer to each command is lost, after the node has executed it.
 func TestTheClientRepeatsOnlyCommandsThatAreSafe(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t)
-		proxy := w.proxy()
+		w := testworld.Start(t)
+		proxy := w.Proxy()
 		var lose, downgrade atomic.Bool
-		kv := w.clientBehind(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		kv := w.ClientBehind(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 			switch {
 			case r.URL.Path == api.PathCommands && lose.Swap(false):
 				proxy.ServeHTTP(httptest.NewRecorder(), r)

@@ -13,20 +13,22 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // The comparison with Redis covers the replies of commands in several databases. These tests cover
 // what Redis lacks.
 func TestDatabases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t, withToken(identity.NewToken()))
-		w.forbidPanics()
+		w := testworld.Start(t, testworld.WithToken(identity.NewToken()))
+		w.ForbidPanics()
 		for _, test := range []func(*testing.T, databaseWorld){
 			testSeparateKeys, testCursorsOfDatabases, testWatchesOfDatabases, testRightsToDatabases,
 		} {
-			d := databaseWorld{world: w}
+			d := databaseWorld{World: w}
 			d.root = d.user(api.User{Name: "root"})
 			d.root.expect("FLUSHALL", "OK")
 			test(t, d)
@@ -35,50 +37,51 @@ func TestDatabases(t *testing.T) {
 }
 
 type databaseWorld struct {
-	*world
+	*testworld.World
 	root databaseUser
 }
 
 // databaseUser has a Go client and a Redis connection with the same token.
 type databaseUser struct {
 	*client.Client
-	redis *wire
+	t     *testing.T
+	redis *rawredis.Conn
 	login identity.Login
 }
 
 func (d databaseWorld) user(u api.User) databaseUser {
-	_ = d.Users().Delete(d.t.Context(), u.Name) // only a new user gets a token
+	_ = d.Users().Delete(d.T.Context(), u.Name) // only a new user gets a token
 	u.Role = api.RoleReadWrite
-	token, err := d.Users().Put(d.t.Context(), u)
-	must(d.t, err)
-	c := d.client(client.Config{Token: token, Timeout: time.Minute})
-	user := databaseUser{c, newWire(d.t, d.dialTLS(d.redisAddr)), identity.Login{Token: token}}
+	token, err := d.Users().Put(d.T.Context(), u)
+	must(d.T, err)
+	c := d.Client(client.Config{Token: token, Timeout: time.Minute})
+	user := databaseUser{c, d.T, rawredis.NewConn(d.T, d.DialTLS(d.RedisAddr)), identity.Login{Token: token}}
 	user.expect("AUTH "+token, "OK")
 	return user
 }
 
 // expect sends Redis commands, and compares the replies. Of an error, only the code counts.
 func (u databaseUser) expect(script, want string) {
-	u.redis.t.Helper()
+	u.t.Helper()
 	var got []string
-	for _, v := range u.redis.do(steps(script)) {
+	for _, v := range u.redis.Do(rawredis.Steps(script)) {
 		switch {
-		case v.raw[0] == '-':
-			got = append(got, strings.Fields(v.text)[0])
-		case v.items != nil:
-			got = append(got, strings.Join(v.texts(), ","))
+		case v.Raw[0] == '-':
+			got = append(got, strings.Fields(v.Text)[0])
+		case v.Items != nil:
+			got = append(got, strings.Join(v.Texts(), ","))
 		default:
-			got = append(got, v.text)
+			got = append(got, v.Text)
 		}
 	}
 	if got := strings.Join(got, " "); got != want {
-		u.redis.t.Errorf("%.200q: got %.200q, want %q", script, got, want)
+		u.t.Errorf("%.200q: got %.200q, want %q", script, got, want)
 	}
 }
 
 // keyspace returns the lines of INFO about databases.
 func (u databaseUser) keyspace() string {
-	return strings.Join(strings.Fields(u.redis.do(steps("INFO keyspace"))[0].text)[2:], " ")
+	return strings.Join(strings.Fields(u.redis.Do(rawredis.Steps("INFO keyspace"))[0].Text)[2:], " ")
 }
 
 // scanned returns the items of a scan as DATABASE:KEY=VALUE, sorted.
@@ -117,7 +120,7 @@ func testSeparateKeys(t *testing.T, d databaseWorld) {
 			t.Fatalf("mget: %v, %v", got, err)
 		}
 	}
-	if status, body := d.send(d.root.login, "GET /v1/kv/k?db=3", http.NoBody); body != "20" {
+	if status, body := d.Send(d.root.login, "GET /v1/kv/k?db=3", http.NoBody); body != "20" {
 		t.Errorf("the counter is %d %q", status, body)
 	}
 	for _, database := range []int{-1, api.Databases, 256} {
@@ -125,7 +128,7 @@ func testSeparateKeys(t *testing.T, d databaseWorld) {
 			t.Errorf("database %d: %v", database, err)
 		}
 	}
-	if status, body := d.send(d.root.login, "DELETE /v1/keys?prefix=k&db=1", http.NoBody); !strings.Contains(body, `"deleted":1`) {
+	if status, body := d.Send(d.root.login, "DELETE /v1/keys?prefix=k&db=1", http.NoBody); !strings.Contains(body, `"deleted":1`) {
 		t.Errorf("delete a prefix: %d %s", status, body)
 	}
 	d.root.expect("SELECT 15;FLUSHDB;DBSIZE;SELECT 1;GET k;DBSIZE;SELECT 0;GET k;FLUSHALL;SELECT 3;DBSIZE", "OK OK 0 OK -1 1 OK zero OK OK 0")
@@ -140,13 +143,13 @@ func testCursorsOfDatabases(t *testing.T, d databaseWorld) {
 	}
 	other := d.user(api.User{Name: "other", Databases: []int{0}})
 	for _, query := range []string{"db=2", "db=2&sorted=true", "db=all"} {
-		_, body := d.send(d.root.login, "GET /v1/scan?limit=1&"+query, http.NoBody)
+		_, body := d.Send(d.root.login, "GET /v1/scan?limit=1&"+query, http.NoBody)
 		var page api.ScanAnswer
 		must(t, page.UnmarshalJSON([]byte(body)))
-		if status, body := d.send(other.login, "GET /v1/scan?cursor="+page.Cursor, http.NoBody); status != http.StatusForbidden {
+		if status, body := d.Send(other.login, "GET /v1/scan?cursor="+page.Cursor, http.NoBody); status != http.StatusForbidden {
 			t.Errorf("%s: a user of database 0 continues the scan: %d %s", query, status, body)
 		}
-		if status, body := d.send(d.root.login, "GET /v1/scan?db=3&cursor="+page.Cursor, http.NoBody); status != http.StatusBadRequest {
+		if status, body := d.Send(d.root.login, "GET /v1/scan?db=3&cursor="+page.Cursor, http.NoBody); status != http.StatusBadRequest {
 			t.Errorf("%s: the scan continues in database 3: %d %s", query, status, body)
 		}
 	}
@@ -205,7 +208,7 @@ func testRightsToDatabases(t *testing.T, d databaseWorld) {
 		"GET /v1/scan": http.StatusForbidden, "GET /v1/scan?db=all": http.StatusForbidden, "GET /v1/count?db=1": http.StatusForbidden,
 		"GET /v1/watch?db=1": http.StatusForbidden, "DELETE /v1/keys?prefix=s&db=1": http.StatusForbidden,
 	} {
-		if status, body := d.send(second.login, request, http.NoBody); status != want {
+		if status, body := d.Send(second.login, request, http.NoBody); status != want {
 			t.Errorf("%s: %d %s, want %d", request, status, body, want)
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 func mustRun(t *testing.T, kv *client.Client, args ...string) api.Reply {
@@ -58,7 +59,7 @@ func fillEachType(t *testing.T, kv *client.Client, count int) map[string][]api.E
 func TestElementsOfEveryTypeComeInPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const count, limit = 520, 130
-		kv := start(t).client(client.Config{}).Database(3)
+		kv := testworld.Start(t).Client(client.Config{}).Database(3)
 		for kind, want := range fillEachType(t, kv, count) {
 			var got []api.Element
 			pages := 0
@@ -91,7 +92,7 @@ func TestElementsOfEveryTypeComeInPages(t *testing.T) {
 func TestAPageThatIsTooLargeGetsFewerElements(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const entries = 8
-		kv := start(t).client(client.Config{})
+		kv := testworld.Start(t).Client(client.Config{})
 		fields := slices.Repeat([]string{"f", "v"}, api.MaxCommandItems/entries/2)
 		for range entries {
 			mustRun(t, kv, append([]string{"XADD", "wide", "*"}, fields...)...)
@@ -112,7 +113,7 @@ func TestAPageThatIsTooLargeGetsFewerElements(t *testing.T) {
 
 func TestCollectionsOverHTTP(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t, withToken(identity.NewToken()))
+		w := testworld.Start(t, testworld.WithToken(identity.NewToken()))
 		loginOf := func(role api.Role) identity.Login {
 			token, err := w.Users().Put(t.Context(), api.User{Name: string(role), Role: role, Prefixes: []string{"app:"}})
 			must(t, err)
@@ -120,7 +121,7 @@ func TestCollectionsOverHTTP(t *testing.T) {
 		}
 		writer, reader := loginOf(api.RoleReadWrite), loginOf(api.RoleReadOnly)
 		const push = `{"id":{"client":"c","seq":1},"commands":[["RPUSH","app:l","a","b"]]}`
-		w.checkCommands(writer, "",
+		checkCommands(w, writer, "",
 			commandCase{push, 200, `[2]`},
 			commandCase{push, 200, `[2]`},
 			commandCase{`{"commands":[["HSET","app:h","name","Ann"],["HGETALL","app:h"],["SET","app:s",""]]}`, 200, `[1,{"name":"Ann"},"OK"]`},
@@ -131,7 +132,7 @@ func TestCollectionsOverHTTP(t *testing.T) {
 			commandCase{`{"commands":[["LMOVE","app:l","other","LEFT","LEFT"]]}`, 403, "forbidden"},
 			commandCase{`{"commands":[["EVAL","return redis.call('LLEN','other')",0]]}`, 403, "forbidden"},
 		)
-		w.checkCommands(reader, "",
+		checkCommands(w, reader, "",
 			commandCase{push, 403, "forbidden"},
 			commandCase{`{"commands":[["EVAL","return redis.call('LLEN','app:l')",0]]}`, 200, `[2]`},
 			commandCase{`{"commands":[["EVAL","return redis.call('LPOP','app:l')",0]]}`, 403, "forbidden"},
@@ -150,11 +151,11 @@ func TestCollectionsOverHTTP(t *testing.T) {
 			"other":                  `"forbidden"`,
 			"other?cursor=list:0":    `"forbidden"`,
 		} {
-			if _, got := w.send(reader, "GET "+api.PathElements+target, nil); !strings.Contains(got, want) {
+			if _, got := w.Send(reader, "GET "+api.PathElements+target, nil); !strings.Contains(got, want) {
 				t.Errorf("%s: got %s, want %s", target, got, want)
 			}
 		}
-		_, err := w.client(client.Config{Token: reader.Token}).Command(t.Context(), "EVAL", "return redis.call('GET','app:l')", "0")
+		_, err := w.Client(client.Config{Token: reader.Token}).Command(t.Context(), "EVAL", "return redis.call('GET','app:l')", "0")
 		if !api.IsWrongType(err) {
 			t.Errorf("a script that reads a list as a string returns %v", err)
 		}
@@ -163,9 +164,9 @@ func TestCollectionsOverHTTP(t *testing.T) {
 
 func TestWatchesReportCollectionsWithoutValuesOrPages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := startThree(t)[0]
-		kv := w.client(client.Config{})
-		next := w.watch(w.httpAddr, identity.Login{})
+		w := testworld.StartThree(t)[0]
+		kv := w.Client(client.Config{})
+		next := w.Watch(w.HTTPAddr, identity.Login{})
 		expect := func(want client.Change) {
 			t.Helper()
 			changes, err := next()
@@ -188,10 +189,10 @@ func TestWatchesReportCollectionsWithoutValuesOrPages(t *testing.T) {
 
 func TestTrackingInvalidatesACollection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := startThree(t)
-		kv := nodes[1].client(client.Config{})
+		nodes := testworld.StartThree(t)
+		kv := nodes[1].Client(client.Config{})
 		mustRun(t, kv, append([]string{"RPUSH", api.TypeList}, slices.Repeat([]string{strings.Repeat("x", 200)}, 100)...)...)
-		cached := nodes[0].cluster.RedisWith(redis.Options{Addr: nodes[0].redisAddr, ClientSideCacheConfig: &redis.ClientSideCacheConfig{}})
+		cached := nodes[0].Cluster.RedisWith(redis.Options{Addr: nodes[0].RedisAddr, ClientSideCacheConfig: &redis.ClientSideCacheConfig{}})
 		for i := range 3 {
 			value := strconv.Itoa(i)
 			mustRun(t, kv, "HSET", api.TypeHash, "field", value)
@@ -210,7 +211,7 @@ func TestUsageHasTheBytesOfPagesAndOneKeyForACollection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const items, itemBytes = 200, 500
 		const database = 2
-		kv := start(t).client(client.Config{}).Database(database)
+		kv := testworld.Start(t).Client(client.Config{}).Database(database)
 		awaitUsage := func(keys, leastBytes, mostBytes int64) {
 			t.Helper()
 			await.NoError(t, "the usage", func() error {
@@ -242,7 +243,7 @@ func TestUsageHasTheBytesOfPagesAndOneKeyForACollection(t *testing.T) {
 
 func TestACollectionIsNoLock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		kv := startThree(t)[0].client(client.Config{})
+		kv := testworld.StartThree(t)[0].Client(client.Config{})
 		for name := range strings.FieldsSeq("a b c") {
 			held, err := kv.TryLock(t.Context(), name, time.Minute)
 			must(t, err)
@@ -266,10 +267,10 @@ func TestACollectionIsNoLock(t *testing.T) {
 func TestManyLookupsInASetOfAnotherNodeFinishInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const members = 6000
-		nodes := startThree(t)
-		c := nodes[0].cluster
-		kv := nodes[0].client(client.Config{})
-		keys := []string{nodes[0].keyOn(), nodes[1].keyOn()}
+		nodes := testworld.StartThree(t)
+		c := nodes[0].Cluster
+		kv := nodes[0].Client(client.Config{})
+		keys := []string{nodes[0].OwnKey(), nodes[1].OwnKey()}
 		for _, key := range keys {
 			add := []string{"SADD", key}
 			for i := range members {
@@ -283,7 +284,7 @@ func TestManyLookupsInASetOfAnotherNodeFinishInTime(t *testing.T) {
 			}
 		}
 		for range keys {
-			nodes[0].wire().want("SDIFFSTORE {"+keys[0]+"}rest "+strings.Join(keys, " "), "0")
+			nodes[0].RawRedis().Want("SDIFFSTORE {"+keys[0]+"}rest "+strings.Join(keys, " "), "0")
 			slices.Reverse(keys)
 		}
 	})

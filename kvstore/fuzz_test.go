@@ -20,6 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 var (
@@ -112,21 +113,12 @@ func play(t *testing.T, c *redis.Client, script [][]any) (last *redis.Cmd) {
 	return last
 }
 
-// forbidPanics fails the test at its end if the node has recovered from a panic.
-func (w *world) forbidPanics() {
-	w.t.Cleanup(func() {
-		if n := w.metric("kvstore_request_panics_total"); n > 0 || w.Failure() != nil {
-			w.t.Errorf("%v requests have panicked:\n%s", n, w.logged())
-		}
-	})
-}
-
 func TestRandomRedisCommands(t *testing.T) {
 	short.Skip(t)
 	t.Parallel()
-	w, g := start(t, onLoopback(t)), newGenerator(t)
-	w.forbidPanics()
-	clients := []*redis.Client{w.redis(2), w.redis(3)}
+	w, g := testworld.Start(t, testworld.OnLoopback(t)), newGenerator(t)
+	w.ForbidPanics()
+	clients := []*redis.Client{w.Redis(2), w.Redis(3)}
 	table, err := clients[0].Command(t.Context()).Result()
 	must(t, err)
 	// These end the connection, have several answers, or may wait without a limit.
@@ -191,8 +183,8 @@ func (g generator) expand(form string, escape func(string) string) string {
 func TestRandomHTTPRequests(t *testing.T) {
 	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
-		w, g := start(t), newGenerator(t)
-		w.forbidPanics()
+		w, g := testworld.Start(t), newGenerator(t)
+		w.ForbidPanics()
 		succeeded := 0
 		for range *fuzzRounds {
 			form := httpForms[g.IntN(len(httpForms))]
@@ -207,7 +199,7 @@ func TestRandomHTTPRequests(t *testing.T) {
 			case 1: // the same ID is soon used for another request
 				header = []string{api.HeaderClient, g.word("key"), api.HeaderSeq, g.word("number")}
 			}
-			status, text := w.send(anonymous, request, strings.NewReader(body), header...)
+			status, text := w.Send(anonymous, request, strings.NewReader(body), header...)
 			if status < http.StatusBadRequest {
 				succeeded++
 			}

@@ -13,24 +13,25 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
-// expect sends a request, and checks the status and a part of the response.
-func (w *world) expect(request, body string, status int, part string, header ...string) {
-	w.t.Helper()
-	if got, text := w.send(identity.Login{}, request, strings.NewReader(body), header...); got != status || !strings.Contains(text, part) {
-		w.t.Errorf("%s %.100s %q: %d %s, want %d %s", request, body, header, got, text, status, part)
+// expectHTTP sends a request, and checks the status and a part of the response.
+func expectHTTP(w *testworld.World, request, body string, status int, part string, header ...string) {
+	w.T.Helper()
+	if got, text := w.Send(identity.Login{}, request, strings.NewReader(body), header...); got != status || !strings.Contains(text, part) {
+		w.T.Errorf("%s %.100s %q: %d %s, want %d %s", request, body, header, got, text, status, part)
 	}
 }
 
-func (w *world) setMetadata(key, value string) {
-	must(w.t, w.ck.SetMetadata(w.t.Context(), key, value))
-	await.True(w.t, key, func() bool { return w.ck.Map().Metadata[key] == value })
+func setMetadata(w *testworld.World, key, value string) {
+	must(w.T, w.ClusterKit.SetMetadata(w.T.Context(), key, value))
+	await.True(w.T, key, func() bool { return w.ClusterKit.Map().Metadata[key] == value })
 }
 
-func startConverted(t *testing.T) *world {
+func startConverted(t *testing.T) *testworld.World {
 	t.Helper()
-	return start(t, func(control *clusterkit.Options, _ *kvstore.Options) {
+	return testworld.Start(t, func(control *clusterkit.Options, _ *kvstore.Options) {
 		must(t, os.MkdirAll(control.DataDir, 0o700))
 		must(t, os.WriteFile(filepath.Join(control.DataDir, "clusterkit-converted"), nil, 0o600))
 	})
@@ -39,27 +40,27 @@ func startConverted(t *testing.T) *world {
 func TestWhatDecidesTheAPIVersion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := startConverted(t)
-		w.expect("PUT /v1/kv/YWJj", "text", 204, "")
-		w.expect("PUT /v1/kv/abc", "old", 204, "")
+		expectHTTP(w, "PUT /v1/kv/YWJj", "text", 204, "")
+		expectHTTP(w, "PUT /v1/kv/abc", "old", 204, "")
 		const get, text, base64 = `{"commands":[{"op":"get","key":"YWJj"}]}`, `"value":"text"`, `"value":"b2xk"`
 
-		await.True(t, "a warning in the log", func() bool { return strings.Contains(w.logged(), "LEGACY_JSON") })
-		c := w.client(client.Config{})
+		await.True(t, "a warning in the log", func() bool { return strings.Contains(w.Logged(), "LEGACY_JSON") })
+		c := w.Client(client.Config{})
 		for _, tt := range []struct {
 			setting *bool
 			status  int
 			want    string
 		}{{new(true), 200, base64}, {new(false), 200, text}, {nil, 400, "LEGACY_JSON=true"}} {
 			w.SetLegacyJSON(tt.setting)
-			w.expect("POST /v1/batch", get, tt.status, tt.want)
-			w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1")
-			w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000", "User-Agent", "curl")
-			w.expect("POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000") // an old node that forwards
-			w.expect("POST /v1/batch", get, 200, text, api.HeaderAPIVersion, "1")
-			w.expect("POST /v1/batch", get, 200, base64, api.HeaderAPIVersion, "0")
-			w.expect("GET /cluster", "", 400, "upgrade the node", api.HeaderAPIVersion, "2")
-			w.expect("GET /v1/scan", "", 400, api.HeaderAPIVersion, api.HeaderAPIVersion, "1", api.HeaderAPIVersion, "0")
-			w.expect("GET /v1/scan?prefix=abc&stream=true", "", 200, `"key":"abc"`)
+			expectHTTP(w, "POST /v1/batch", get, tt.status, tt.want)
+			expectHTTP(w, "POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1")
+			expectHTTP(w, "POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000", "User-Agent", "curl")
+			expectHTTP(w, "POST /v1/batch", get, tt.status, tt.want, api.HeaderNoForward, "1", api.HeaderTimeout, "9000") // an old node that forwards
+			expectHTTP(w, "POST /v1/batch", get, 200, text, api.HeaderAPIVersion, "1")
+			expectHTTP(w, "POST /v1/batch", get, 200, base64, api.HeaderAPIVersion, "0")
+			expectHTTP(w, "GET /cluster", "", 400, "upgrade the node", api.HeaderAPIVersion, "2")
+			expectHTTP(w, "GET /v1/scan", "", 400, api.HeaderAPIVersion, api.HeaderAPIVersion, "1", api.HeaderAPIVersion, "0")
+			expectHTTP(w, "GET /v1/scan?prefix=abc&stream=true", "", 200, `"key":"abc"`)
 			if got, err := c.MGet(t.Context(), "YWJj"); err != nil || string(got[0].Value) != "text" {
 				t.Errorf("the client reads %v, %v", got, err)
 			}
@@ -81,54 +82,54 @@ func TestConvertedClusterRefusesOnlyAmbiguousRequests(t *testing.T) {
 			"POST /v1/kv/k?op=set":       "v",
 			"POST /v1/kv/k?op=expire":    "",
 		} {
-			w.expect(request, body, 400, "LEGACY_JSON=false")
+			expectHTTP(w, request, body, 400, "LEGACY_JSON=false")
 		}
-		if status, keys := w.send(identity.Login{}, "GET /v1/scan?stream=true", nil); status != 200 || keys != "" {
+		if status, keys := w.Send(identity.Login{}, "GET /v1/scan?stream=true", nil); status != 200 || keys != "" {
 			t.Errorf("after refused requests, the store has %d %.100s", status, keys)
 		}
-		w.expect("PUT /v1/kv/k", "v", 204, "", api.HeaderTTL, "60000")
-		w.expect("GET /v1/kv/k", "", 200, "v")
-		w.expect("GET /v1/scan?values=false", "", 200, `"ttl_ms"`)
-		w.expect("POST /v1/kv/k?op=expire", "", 200, `"found":true`, api.HeaderTTL, "60000")
-		w.expect("POST /v1/kv/k?op=set&ttl=1h", "w", 200, `"value":"v"`)
-		w.expect("POST /v1/kv/k?op=check", "w", 200, "")
-		w.expect("DELETE /v1/kv/k", "", 204, "", api.HeaderTTL, "60000")
-		w.expect("POST /v1/locks/job?ttl=10s", "", 200, "token")
-		w.expect("GET /v1/batch", "", 405, "POST")
+		expectHTTP(w, "PUT /v1/kv/k", "v", 204, "", api.HeaderTTL, "60000")
+		expectHTTP(w, "GET /v1/kv/k", "", 200, "v")
+		expectHTTP(w, "GET /v1/scan?values=false", "", 200, `"ttl_ms"`)
+		expectHTTP(w, "POST /v1/kv/k?op=expire", "", 200, `"found":true`, api.HeaderTTL, "60000")
+		expectHTTP(w, "POST /v1/kv/k?op=set&ttl=1h", "w", 200, `"value":"v"`)
+		expectHTTP(w, "POST /v1/kv/k?op=check", "w", 200, "")
+		expectHTTP(w, "DELETE /v1/kv/k", "", 204, "", api.HeaderTTL, "60000")
+		expectHTTP(w, "POST /v1/locks/job?ttl=10s", "", 200, "token")
+		expectHTTP(w, "GET /v1/batch", "", 405, "POST")
 	})
 }
 
 func TestLegacyRequestsKeepTheirMeaning(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t)
+		w := testworld.Start(t)
 		w.SetLegacyJSON(new(true))
 		// The old client leaves out an empty value and a delta of 0.
-		w.expect("POST /v1/batch", `{"commands":[{"op":"set","key":"/w=="}]}`, 200, "version")
-		w.expect("GET /v1/scan?prefix=%FF", "", 200, `{"key":"/w==","value":""`)
-		w.expect("POST /v1/batch", `{"commands":[{"op":"increment","key":"bg==","ttl_ms":1,"report":true,"value":"eA=="}]}`, 200, `"value":"MA=="`)
-		w.expect("POST /v1/kv/n?op=increment", "", 200, `"value":"MQ==","number":1`, api.HeaderTTL, "1")
-		w.expect("POST /v1/kv/n?op=expire", "", 200, `"found":true`)
-		w.expect("POST /v1/mget", `{"keys":["bg=="]}`, 200, `"value":"MQ=="`)
-		w.expect("GET /v1/kv/n?nocache=1", "", 200, "1")
-		w.expect("POST /v1/mget", `{"keys":["user:1"]}`, 400, api.HeaderAPIVersion)
-		w.expect("POST /v1/batch", `{"commands":[{"op":"check","key":"bg=="}]}`, 400, api.HeaderAPIVersion)
+		expectHTTP(w, "POST /v1/batch", `{"commands":[{"op":"set","key":"/w=="}]}`, 200, "version")
+		expectHTTP(w, "GET /v1/scan?prefix=%FF", "", 200, `{"key":"/w==","value":""`)
+		expectHTTP(w, "POST /v1/batch", `{"commands":[{"op":"increment","key":"bg==","ttl_ms":1,"report":true,"value":"eA=="}]}`, 200, `"value":"MA=="`)
+		expectHTTP(w, "POST /v1/kv/n?op=increment", "", 200, `"value":"MQ==","number":1`, api.HeaderTTL, "1")
+		expectHTTP(w, "POST /v1/kv/n?op=expire", "", 200, `"found":true`)
+		expectHTTP(w, "POST /v1/mget", `{"keys":["bg=="]}`, 200, `"value":"MQ=="`)
+		expectHTTP(w, "GET /v1/kv/n?nocache=1", "", 200, "1")
+		expectHTTP(w, "POST /v1/mget", `{"keys":["user:1"]}`, 400, api.HeaderAPIVersion)
+		expectHTTP(w, "POST /v1/batch", `{"commands":[{"op":"check","key":"bg=="}]}`, 400, api.HeaderAPIVersion)
 	})
 }
 
 func TestP99MultipleIsAcceptedWithoutEffect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t)
-		w.expect("PUT "+api.PathThrottle, `{"p99_multiple":3}`, 204, "")
+		w := testworld.Start(t)
+		expectHTTP(w, "PUT "+api.PathThrottle, `{"p99_multiple":3}`, 204, "")
 		if got := w.Migrations().Migrations().Throttle.Override; got != nil {
 			t.Errorf("the throttle is %v", got)
 		}
-		await.True(t, "a warning in the log", func() bool { return strings.Contains(w.logged(), "p99_multiple has no effect") })
-		w.setMetadata("kvstore/migration", `{"bytes_per_second":1048576,"p99_multiple":3}`)
-		w.expect("PUT "+api.PathThrottle, `{"copies":5,"p99_multiple":2}`, 204, "")
+		await.True(t, "a warning in the log", func() bool { return strings.Contains(w.Logged(), "p99_multiple has no effect") })
+		setMetadata(w, "kvstore/migration", `{"bytes_per_second":1048576,"p99_multiple":3}`)
+		expectHTTP(w, "PUT "+api.PathThrottle, `{"copies":5,"p99_multiple":2}`, 204, "")
 		await.True(t, "both limits", func() bool {
 			got := w.Migrations().Migrations().Throttle
 			return got.BytesPerSecond == 1<<20 && got.Copies == 5
 		})
-		w.expect("GET "+api.PathMigrations, "", 200, `"rate":1048576`)
+		expectHTTP(w, "GET "+api.PathMigrations, "", 200, `"rate":1048576`)
 	})
 }

@@ -17,26 +17,27 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/lock"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
-func (w *world) awaitWaiters(name string, want int) {
-	w.t.Helper()
-	await.True(w.t, fmt.Sprint(want, " waiters"), func() bool {
-		held, err := w.Locks().Get(w.t.Context(), name)
+func awaitWaiters(w *testworld.World, name string, want int) {
+	w.T.Helper()
+	await.True(w.T, fmt.Sprint(want, " waiters"), func() bool {
+		held, err := w.Locks().Get(w.T.Context(), name)
 		return err == nil && held.Waiters == want
 	})
 }
 
 func TestRightsToLocksFollowThePrefixesOfTheUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx := start(t, withToken(identity.NewToken())), t.Context()
+		w, ctx := testworld.Start(t, testworld.WithToken(identity.NewToken())), t.Context()
 		user := func(name string, role api.Role, prefix string) identity.Login {
 			token, err := w.Users().Put(ctx, api.User{Name: name, Role: role, Prefixes: []string{prefix}})
 			must(t, err)
 			return identity.Login{Token: token}
 		}
 		app, old, reader := user("app", api.RoleReadWrite, "app/"), user("old", api.RoleReadWrite, "lock/app/"), user("reader", api.RoleReadOnly, "app/")
-		c := w.client(client.Config{Token: app.Token})
+		c := w.Client(client.Config{Token: app.Token})
 		held, err := c.Lock(ctx, "app/{job}", time.Hour)
 		must(t, err)
 		_, err = c.Batch(ctx, held.Check(), api.Command{Op: api.OpSet, Key: []byte("app/{job}/state")})
@@ -76,22 +77,22 @@ func TestRightsToLocksFollowThePrefixesOfTheUser(t *testing.T) {
 			if tc.commands != "" {
 				body = `{"commands":[` + tc.commands + `]}`
 			}
-			if status, text := w.send(tc.login, tc.request, strings.NewReader(body)); status != tc.want {
+			if status, text := w.Send(tc.login, tc.request, strings.NewReader(body)); status != tc.want {
 				t.Errorf("%s %s: %d %s, want %d", tc.request, body, status, text, tc.want)
 			}
 		}
 
 		ended := make(chan int)
 		go func() {
-			status, _ := w.send(old, "POST "+job+"?wait=1h", http.NoBody)
+			status, _ := w.Send(old, "POST "+job+"?wait=1h", http.NoBody)
 			ended <- status
 		}()
-		w.awaitWaiters(held.Name, 1)
+		awaitWaiters(w, held.Name, 1)
 		user("old", api.RoleReadOnly, "lock/app/")
 		if status := <-ended; status != http.StatusForbidden {
 			t.Errorf("a waiter that has lost its rights gets %d", status)
 		}
-		w.awaitWaiters(held.Name, 0)
+		awaitWaiters(w, held.Name, 0)
 		must(t, held.Unlock(ctx))
 	})
 }
@@ -103,69 +104,69 @@ type lockAnswer struct {
 }
 
 // postLock asks for a lock, and checks the status of the answer.
-func (w *world) postLock(path string, want int, header ...string) (answer lockAnswer) {
-	w.t.Helper()
-	status, text := w.send(anonymous, "POST /v1/locks/"+path, http.NoBody, header...)
+func postLock(w *testworld.World, path string, want int, header ...string) (answer lockAnswer) {
+	w.T.Helper()
+	status, text := w.Send(anonymous, "POST /v1/locks/"+path, http.NoBody, header...)
 	if err := json.Unmarshal([]byte(text), &answer); err != nil || status != want {
-		w.t.Fatalf("%s: %d %s, want %d", path, status, text, want)
+		w.T.Fatalf("%s: %d %s, want %d", path, status, text, want)
 	}
 	return answer
 }
 
 // clientSeenBy returns a client whose answers pass through a function. An error drops the answer.
-func (w *world) clientSeenBy(see func(*http.Response) error) *client.Client {
-	proxy := w.proxy()
+func clientSeenBy(w *testworld.World, see func(*http.Response) error) *client.Client {
+	proxy := w.Proxy()
 	proxy.ModifyResponse = see
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
-	return w.clientBehind(proxy)
+	return w.ClientBehind(proxy)
 }
 
 func isGrant(r *http.Response) bool {
 	return r.Request.Method == http.MethodPost && r.StatusCode == http.StatusOK
 }
 
-func (w *world) awaitRelease(name string) {
-	w.t.Helper()
-	await.True(w.t, "the release", func() bool {
-		_, err := w.Locks().Get(w.t.Context(), name)
+func awaitRelease(w *testworld.World, name string) {
+	w.T.Helper()
+	await.True(w.T, "the release", func() bool {
+		_, err := w.Locks().Get(w.T.Context(), name)
 		return errors.Is(err, api.ErrNotFound)
 	})
 }
 
 func TestBadInputForALockNamesItsField(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t)
+		w := testworld.Start(t)
 		for query, field := range map[string]string{"wait=30": "wait", "wait=-1s": "wait", "wait=25h": "wait", "wait=": "wait", "ticket=x": "ticket", "ticket=1-0": "ticket"} {
-			if e := w.postLock("bad?"+query, 400).Error; !strings.HasPrefix(e.Message, "query "+field) {
+			if e := postLock(w, "bad?"+query, 400).Error; !strings.HasPrefix(e.Message, "query "+field) {
 				t.Errorf("%s: %v", query, e)
 			}
 		}
-		w.postLock(strings.Repeat("x", api.MaxKeyBytes)+"?wait=1h", 413)
+		postLock(w, strings.Repeat("x", api.MaxKeyBytes)+"?wait=1h", 413)
 	})
 }
 
 func TestRepeatedRequestReturnsTheSameLockPastWaiters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx := start(t), t.Context()
+		w, ctx := testworld.Start(t), t.Context()
 		for i, query := range []string{"?ttl=1h", "?ttl=1h&wait=1h"} {
 			name, id := fmt.Sprint("repeated", i), []string{api.HeaderClient, "c", api.HeaderSeq, fmt.Sprint(i)}
-			first := w.postLock(name+query, 200, id...)
-			ticket := w.postLock(name+"?ticket=new", 412).Error.Details[api.QueryTicket]
-			if again := w.postLock(name+query, 200, id...); again.Token != first.Token {
+			first := postLock(w, name+query, 200, id...)
+			ticket := postLock(w, name+"?ticket=new", 412).Error.Details[api.QueryTicket]
+			if again := postLock(w, name+query, 200, id...); again.Token != first.Token {
 				t.Errorf("the tokens are %d and %d", first.Token, again.Token)
 			}
 			must(t, w.Locks().Release(ctx, name, first.Token, nil))
-			w.postLock(name+query, 412, id...)
-			w.postLock(name+"?ticket="+ticket, 200)
+			postLock(w, name+query, 412, id...)
+			postLock(w, name+"?ticket="+ticket, 200)
 		}
 	})
 }
 
 func TestWaitThatEndsLeavesTheQueue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx := start(t), t.Context()
-		w.postLock("ends?ttl=1h", 200)
-		w.postLock("ends?wait=10ms", 412)
+		w, ctx := testworld.Start(t), t.Context()
+		postLock(w, "ends?ttl=1h", 200)
+		postLock(w, "ends?wait=10ms", 412)
 		if held, err := w.Locks().Get(ctx, "ends"); err != nil || held.Waiters != 0 {
 			t.Errorf("the lock is %+v, %v", held, err)
 		}
@@ -176,10 +177,10 @@ func TestWaitThatEndsLeavesTheQueue(t *testing.T) {
 func TestNodeReleasesAGrantForADisconnectedClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const write = 10 * time.Millisecond
-		w, ctx := start(t), t.Context()
-		w.cluster.Disk("node-1").SetDelay(write)
+		w, ctx := testworld.Start(t), t.Context()
+		w.Cluster.Disk("node-1").SetDelay(write)
 		for patience := time.Duration(0); patience <= 3*write; patience += write / 2 {
-			held := w.postLock("gone?ttl=1h&wait=1m", 200)
+			held := postLock(w, "gone?ttl=1h&wait=1m", 200)
 			waiting, cancel := context.WithCancel(ctx)
 			got := make(chan api.Lock)
 			go func() {
@@ -189,24 +190,24 @@ func TestNodeReleasesAGrantForADisconnectedClient(t *testing.T) {
 				}
 				got <- l
 			}()
-			w.awaitWaiters("gone", 1)
+			awaitWaiters(w, "gone", 1)
 			must(t, w.Locks().Release(ctx, "gone", held.Token, nil))
 			<-time.After(patience)
 			cancel()
 			if l := <-got; l.Token != 0 {
 				must(t, w.Locks().Release(ctx, "gone", l.Token, nil))
 			}
-			w.awaitRelease("gone")
+			awaitRelease(w, "gone")
 		}
 	})
 }
 
 func TestClientReleasesAGrantThatCrossesItsCancellation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx := start(t), t.Context()
+		w, ctx := testworld.Start(t), t.Context()
 		waiting, cancel := context.WithCancel(ctx)
 		defer cancel()
-		c := w.clientSeenBy(func(r *http.Response) error {
+		c := clientSeenBy(w, func(r *http.Response) error {
 			if isGrant(r) {
 				cancel()
 			}
@@ -218,16 +219,16 @@ func TestClientReleasesAGrantThatCrossesItsCancellation(t *testing.T) {
 		if _, err := c.Lock(waiting, "crossed", time.Hour); err == nil {
 			t.Fatal("the client has the lock")
 		}
-		w.awaitRelease("crossed")
+		awaitRelease(w, "crossed")
 	})
 }
 
 func TestWaiterFindsAndExtendsAGrantWhoseAnswerWasLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx := start(t), t.Context()
-		first := w.postLock("lost?ttl=1h", 200)
+		w, ctx := testworld.Start(t), t.Context()
+		first := postLock(w, "lost?ttl=1h", 200)
 		var grants atomic.Int32
-		c := w.clientSeenBy(func(r *http.Response) error {
+		c := clientSeenBy(w, func(r *http.Response) error {
 			if r.StatusCode == http.StatusPreconditionFailed {
 				_ = w.Locks().Release(ctx, "lost", first.Token, nil) // it fails after the first time
 			}

@@ -16,35 +16,36 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 var anonymous identity.Login
 
 func TestPanicFailsOnlyItsRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t)
-		w.ck.HandleFunc("GET /early", func(http.ResponseWriter, *http.Request) { panic("bug") })
-		w.ck.HandleFunc("GET /late", func(w http.ResponseWriter, _ *http.Request) {
+		w := testworld.Start(t)
+		w.ClusterKit.HandleFunc("GET /early", func(http.ResponseWriter, *http.Request) { panic("bug") })
+		w.ClusterKit.HandleFunc("GET /late", func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprint(w, "the first part")
 			panic("bug")
 		})
-		if status, text := w.send(anonymous, "GET /early", nil); !strings.Contains(text, `"outcome_unknown"`) {
+		if status, text := w.Send(anonymous, "GET /early", nil); !strings.Contains(text, `"outcome_unknown"`) {
 			t.Errorf("before the response: %d %s", status, text)
 		}
-		if status, text := w.send(anonymous, "GET /late", nil); status != 0 {
+		if status, text := w.Send(anonymous, "GET /late", nil); status != 0 {
 			t.Errorf("a part looks like a whole response: %d %s", status, text)
 		}
-		if n := w.metric("kvstore_request_panics_total"); n != 2 {
+		if n := w.Metric("kvstore_request_panics_total"); n != 2 {
 			t.Errorf("%v panics were counted", n)
 		}
-		await.True(t, "the stack in the log", func() bool { return strings.Contains(w.logged(), "requests_test.go") })
+		await.True(t, "the stack in the log", func() bool { return strings.Contains(w.Logged(), "requests_test.go") })
 	})
 }
 
 func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t)
-		w.send(anonymous, "PUT /v1/kv/large", strings.NewReader(strings.Repeat("x", 1_000_000)))
+		w := testworld.Start(t)
+		w.Send(anonymous, "PUT /v1/kv/large", strings.NewReader(strings.Repeat("x", 1_000_000)))
 		for _, tc := range []struct {
 			path, field, element string
 			count                int
@@ -61,7 +62,7 @@ func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 			body := fmt.Sprintf(`{%q:[%s%s]}`, tc.field, strings.Repeat(tc.element+",", tc.count-1), tc.element)
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
-			_, text := w.send(anonymous, "POST "+tc.path, strings.NewReader(body))
+			_, text := w.Send(anonymous, "POST "+tc.path, strings.NewReader(body))
 			runtime.ReadMemStats(&after)
 			if used := after.TotalAlloc - before.TotalAlloc; used > 40<<20 || !strings.Contains(text, tc.want) {
 				t.Errorf("%s with %d of %s allocates %d MiB: %.200s", tc.path, tc.count, tc.element, used>>20, text)
@@ -73,23 +74,23 @@ func TestLongListsAreRefusedInLittleMemory(t *testing.T) {
 func TestStreamsBehindNginx(t *testing.T) {
 	short.Heavy(t)
 	t.Parallel()
-	w, dir, proxy := start(t, onLoopback(t)), t.TempDir(), freeport.Addr(t)
+	w, dir, proxy := testworld.Start(t, testworld.OnLoopback(t)), t.TempDir(), freeport.Addr(t)
 	config := filepath.Join(dir, "nginx.conf")
 	must(t, os.WriteFile(config, fmt.Appendf(nil, `daemon off; master_process off; pid pid; error_log stderr; events {}
 		http {
 			access_log off;
 			client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp;
 			server { listen %s; location / { proxy_pass http://%s; } }
-		}`, proxy, w.httpAddr), 0o600))
-	runServer(t, proxy, "nginx", "-p", dir, "-c", config)
-	next := w.watch(proxy, anonymous)
-	w.send(anonymous, "PUT /v1/kv/first", strings.NewReader("v"))
+		}`, proxy, w.HTTPAddr), 0o600))
+	testworld.RunServer(t, proxy, "nginx", "-p", dir, "-c", config)
+	next := w.Watch(proxy, anonymous)
+	w.Send(anonymous, "PUT /v1/kv/first", strings.NewReader("v"))
 	if changes, err := next(); err != nil || changes[0].Key != "first" {
 		t.Errorf("got %v, %v", changes, err)
 	}
 
 	for i := range 32 {
-		w.send(anonymous, fmt.Sprint("PUT /v1/kv/", i), strings.NewReader(strings.Repeat("x", 1_000_000)))
+		w.Send(anonymous, fmt.Sprint("PUT /v1/kv/", i), strings.NewReader(strings.Repeat("x", 1_000_000)))
 	}
 	for _, cut := range []bool{false, true} {
 		resp, err := http.Get("http://" + proxy + "/v1/scan?stream=true")

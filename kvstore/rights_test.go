@@ -11,14 +11,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 func TestWatchEndsWithTheTokenOfTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := identity.NewToken()
-		w := start(t, withToken(old))
-		next := w.watch(w.httpAddr, identity.Login{JoinToken: old})
-		must(t, w.ck.SetToken(identity.NewToken()))
+		w := testworld.Start(t, testworld.WithToken(old))
+		next := w.Watch(w.HTTPAddr, identity.Login{JoinToken: old})
+		must(t, w.ClusterKit.SetToken(identity.NewToken()))
 		if _, err := next(); !errors.Is(err, api.ErrUnauthenticated) {
 			t.Errorf("got %v", err)
 		}
@@ -27,7 +28,7 @@ func TestWatchEndsWithTheTokenOfTheCluster(t *testing.T) {
 
 func TestOpenRequestsEndWithTheRightsOfTheirUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx := start(t, withToken(identity.NewToken())), t.Context()
+		w, ctx := testworld.Start(t, testworld.WithToken(identity.NewToken())), t.Context()
 		for _, tc := range []struct {
 			name   string
 			change func(name string) error
@@ -48,12 +49,12 @@ func TestOpenRequestsEndWithTheRightsOfTheirUser(t *testing.T) {
 			must(t, err)
 			login, statuses := identity.Login{Token: token}, make(chan int, 2)
 			send := func(request string, body io.Reader, header ...string) {
-				status, _ := w.send(login, request, body, header...)
+				status, _ := w.Send(login, request, body, header...)
 				statuses <- status
 			}
-			next := w.watch(w.httpAddr, login)
+			next := w.Watch(w.HTTPAddr, login)
 			go send("GET /metadata?wait=1m&version=1000000", http.NoBody)
-			await.True(t, "the long poll", func() bool { return w.metric("clusterkit_http_waiting_requests") == 1 })
+			await.True(t, "the long poll", func() bool { return w.Metric("clusterkit_http_waiting_requests") == 1 })
 			body, upload := io.Pipe()
 			go send("PUT /v1/users/late", body, "Expect", "100-continue")
 			fmt.Fprint(upload, `{"role":`) // it returns when the handler reads

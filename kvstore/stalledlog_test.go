@@ -8,6 +8,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // stalledOutput blocks each write until it is closed.
@@ -22,13 +23,13 @@ func TestStoreWorksAndClosesWhileItsOwnLoggerIsStalled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		output := make(stalledOutput)
 		defer close(output)
-		w := start(t, func(_ *clusterkit.Options, o *kvstore.Options) {
+		w := testworld.Start(t, func(_ *clusterkit.Options, o *kvstore.Options) {
 			o.Logger = slog.New(slog.NewTextHandler(output, &slog.HandlerOptions{Level: slog.LevelDebug}))
 			o.SlowRequest = 1
 		})
-		w.cluster.Disk("node-1").SetDelay(time.Millisecond) // so that the request is slow
-		_, err := w.store.Client().Set(t.Context(), "key", []byte("value"))
+		w.Cluster.Disk("node-1").SetDelay(time.Millisecond) // so that the request is slow
+		_, err := w.Store.Client().Set(t.Context(), "key", []byte("value"))
 		must(t, err)
-		must(t, w.store.Close())
+		must(t, w.Store.Close())
 	})
 }

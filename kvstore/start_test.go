@@ -9,14 +9,15 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // joining returns a node that serves, but cannot join until the network is healed.
-func joining(t *testing.T) *world {
-	c := start(t).cluster
+func joining(t *testing.T) *testworld.World {
+	c := testworld.Start(t).Cluster
 	c.ClosePorts("node-1")
 	c.Add("node-2")
-	return worldOf(t, c, "node-2")
+	return testworld.WorldOf(t, c, "node-2")
 }
 
 func TestRequestsWaitForTheFirstMap(t *testing.T) {
@@ -28,23 +29,23 @@ func TestRequestsWaitForTheFirstMap(t *testing.T) {
 			"GET /v1/scan": http.StatusOK, "GET /v1/count": http.StatusOK, "GET /v1/watch": http.StatusOK,
 		} {
 			clients.Go(func() {
-				if status, body := w.send(identity.Login{}, request, http.NoBody, api.HeaderAPIVersion, api.Version); status != want {
+				if status, body := w.Send(identity.Login{}, request, http.NoBody, api.HeaderAPIVersion, api.Version); status != want {
 					t.Errorf("%s: %d %s", request, status, body)
 				}
 			})
 		}
 		clients.Go(func() {
-			if err := w.redis(3).Set(t.Context(), "b", "1", 0).Err(); err != nil {
+			if err := w.Redis(3).Set(t.Context(), "b", "1", 0).Err(); err != nil {
 				t.Errorf("SET: %v", err)
 			}
 		})
 
 		// This request has the time to find no map, so the others have arrived before the map too.
-		status, body := w.send(identity.Login{}, "PUT /v1/kv/hurried", http.NoBody, api.HeaderTimeout, "100")
+		status, body := w.Send(identity.Login{}, "PUT /v1/kv/hurried", http.NoBody, api.HeaderTimeout, "100")
 		if status != http.StatusServiceUnavailable || !strings.Contains(body, "no cluster map yet") {
 			t.Errorf("a request with a short timeout: %d %s", status, body)
 		}
-		w.cluster.Heal()
+		w.Cluster.Heal()
 		clients.Wait()
 	})
 }

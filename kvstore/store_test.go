@@ -18,6 +18,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/freeport"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/nodehttp"
 	"github.com/skshohagmiah/clusterkit/kvstore"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
@@ -35,7 +36,7 @@ func embed(t *testing.T, control clusterkit.Options, o kvstore.Options) *kvstore
 }
 
 // startWithRoutes starts a node whose application adds routes.
-func startWithRoutes(t *testing.T, add func(*kvstore.Store), options ...option) *world {
+func startWithRoutes(t *testing.T, add func(*kvstore.Store), options ...testworld.Option) *testworld.World {
 	open := func(control clusterkit.Options, o kvstore.Options) (*kvstore.Store, error) {
 		s, err := kvstore.New(control, o)
 		if err == nil {
@@ -43,8 +44,8 @@ func startWithRoutes(t *testing.T, add func(*kvstore.Store), options ...option) 
 		}
 		return s, err
 	}
-	config := kvtest.Config{Nodes: 1, Cluster: alone, Open: open}
-	return startCluster(t, config, options...)[0]
+	config := kvtest.Config{Nodes: 1, Cluster: testworld.Alone, Open: open}
+	return testworld.StartCluster(t, config, options...)[0]
 }
 
 func expectValue(t *testing.T, s *kvstore.Store, key, want string) {
@@ -94,20 +95,20 @@ func TestOnlyTheOwnClientNeedsNoCredentials(t *testing.T) {
 				fmt.Fprint(w, "application: ", err)
 			})
 		}
-		w := startWithRoutes(t, routes, withToken(identity.NewToken()))
-		if _, got := w.send(identity.Login{}, "POST /shop", nil); got != "application: <nil>" {
+		w := startWithRoutes(t, routes, testworld.WithToken(identity.NewToken()))
+		if _, got := w.Send(identity.Login{}, "POST /shop", nil); got != "application: <nil>" {
 			t.Errorf("the route of the application answers %q", got)
 		}
-		if status, _ := w.send(identity.Login{}, "POST /shop", nil, "Sec-Fetch-Site", "cross-site"); status != http.StatusForbidden {
+		if status, _ := w.Send(identity.Login{}, "POST /shop", nil, "Sec-Fetch-Site", "cross-site"); status != http.StatusForbidden {
 			t.Errorf("a page of another site gets status %d", status)
 		}
 		for _, request := range []string{"GET /v1/kv/visited", "GET /%761/kv/visited", "GET /cluster", "GET /metrics", "POST /moves/pause", "GET /internal/clock"} {
-			if status, got := w.send(identity.Login{}, request, nil); status != http.StatusUnauthorized && status != http.StatusForbidden {
+			if status, got := w.Send(identity.Login{}, request, nil); status != http.StatusUnauthorized && status != http.StatusForbidden {
 				t.Errorf("%s without credentials: %d %.100s", request, status, got)
 			}
 		}
-		must(t, w.ck.SetToken(identity.NewToken()))
-		expectValue(t, w.store, "visited", "/shop")
+		must(t, w.ClusterKit.SetToken(identity.NewToken()))
+		expectValue(t, w.Store, "visited", "/shop")
 	})
 }
 
@@ -125,13 +126,13 @@ func TestCloseLetsAHandlerFinishItsWrite(t *testing.T) {
 		})
 		answer, closed := make(chan string, 1), make(chan error, 1)
 		go func() {
-			_, text := w.send(anonymous, "POST /last", nil)
+			_, text := w.Send(anonymous, "POST /last", nil)
 			answer <- text
 		}()
 		<-entered
-		go func() { closed <- w.store.Close() }()
+		go func() { closed <- w.Store.Close() }()
 		await.True(t, "the refusal of new requests", func() bool {
-			status, _ := w.send(anonymous, "GET /other", nil)
+			status, _ := w.Send(anonymous, "GET /other", nil)
 			return status != http.StatusOK
 		})
 		close(proceed)
@@ -181,13 +182,13 @@ func TestFailedStartReleasesTheDirectory(t *testing.T) {
 
 func TestStartJoinsAndRestartsANode(t *testing.T) {
 	t.Parallel()
-	first := start(t, onLoopback(t))
-	_, err := first.store.Client().Set(t.Context(), "key", []byte("value"))
+	first := testworld.Start(t, testworld.OnLoopback(t))
+	_, err := first.Store.Client().Set(t.Context(), "key", []byte("value"))
 	must(t, err)
 	control := onFreePorts(t)
 	control.NodeID = "node-2"
 	control.HTTPAddr = freeport.Addr(t)
-	control.JoinAddr = first.httpAddr
+	control.JoinAddr = first.HTTPAddr
 	for range 2 {
 		s := embed(t, control, kvstore.Options{})
 		must(t, s.Start(t.Context()))
@@ -198,7 +199,7 @@ func TestStartJoinsAndRestartsANode(t *testing.T) {
 
 func TestStoreGrowsAndSurvivesItsFirstNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := kvtest.New(t, kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 3}, Options: withToken(identity.NewToken())})
+		c := kvtest.New(t, kvtest.Config{Nodes: 1, Cluster: clusterkit.Config{PartitionCount: 3}, Options: testworld.WithToken(identity.NewToken())})
 		_, err := c.Store("node-1").Client().Set(t.Context(), "key", []byte("alone"))
 		must(t, err)
 		for _, id := range []string{"node-2", "node-3"} {
@@ -223,7 +224,7 @@ func TestStoreGrowsAndSurvivesItsFirstNode(t *testing.T) {
 
 func TestStoreWithAFailedDiskLetsOthersTakeOver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := kvtest.New(t, kvtest.Config{Nodes: 1, Cluster: alone}).Store("node-1")
+		s := kvtest.New(t, kvtest.Config{Nodes: 1, Cluster: testworld.Alone}).Store("node-1")
 		broken := errors.New("the disk is broken")
 		s.Node().Engine().Fail(broken)
 		await.True(t, "the end of the session", func() bool { return s.ClusterKit().Err() != nil })

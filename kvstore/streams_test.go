@@ -16,24 +16,25 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/binaryconn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
 // streamAs opens a stream, or returns why the node refuses it.
-func (w *world) streamAs(login identity.Login) (conn *binaryconn.Conn, err error) {
-	transport := &http.Transport{DialContext: w.dial}
+func streamAs(w *testworld.World, login identity.Login) (conn *binaryconn.Conn, err error) {
+	transport := &http.Transport{DialContext: w.Dial}
 	_, err = login.Prepare(transport)
-	must(w.t, err)
+	must(w.T, err)
 	pool := &binaryconn.Pool{Dial: transport.DialContext, Header: http.Header{}}
 	if login.Authorize(pool.Header); transport.DialTLSContext != nil {
 		pool.Dial = transport.DialTLSContext
 	}
-	w.t.Cleanup(pool.Close)
-	_, connecting := pool.Get(w.httpAddr)
-	await.True(w.t, "the handshake", func() bool {
-		conn, err = pool.Get(w.httpAddr)
+	w.T.Cleanup(pool.Close)
+	_, connecting := pool.Get(w.HTTPAddr)
+	await.True(w.T, "the handshake", func() bool {
+		conn, err = pool.Get(w.HTTPAddr)
 		return !errors.Is(err, connecting)
 	})
 	return conn, err
@@ -57,15 +58,15 @@ func words(line string) message.Request {
 
 func TestStreamHasTheRightsOfItsUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx := start(t, withToken(identity.NewToken())), t.Context()
+		w, ctx := testworld.Start(t, testworld.WithToken(identity.NewToken())), t.Context()
 		open := func(u api.User) *binaryconn.Conn {
 			token, err := w.Users().Put(ctx, u)
 			must(t, err)
-			conn, err := w.streamAs(identity.Login{Token: token})
+			conn, err := streamAs(w, identity.Login{Token: token})
 			must(t, err)
 			return conn
 		}
-		if _, err := w.streamAs(identity.Login{}); err == nil {
+		if _, err := streamAs(w, identity.Login{}); err == nil {
 			t.Error("a stream opens without a login")
 		}
 		writer := open(api.User{Name: "writer", Role: api.RoleReadWrite, Prefixes: []string{"app/"}})
@@ -110,12 +111,12 @@ func TestStreamHasTheRightsOfItsUser(t *testing.T) {
 func TestStreamEndsWithTheTokenOfTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := identity.NewToken()
-		w := start(t, withToken(old))
-		conn, err := w.streamAs(identity.Login{JoinToken: old})
+		w := testworld.Start(t, testworld.WithToken(old))
+		conn, err := streamAs(w, identity.Login{JoinToken: old})
 		must(t, err)
 		_, err = ask(conn, words("set k v"))
 		must(t, err)
-		must(t, w.ck.SetToken(identity.NewToken()))
+		must(t, w.ClusterKit.SetToken(identity.NewToken()))
 		if _, err := ask(conn, words("get k")); err == nil {
 			t.Error("the old token still reads")
 		}
@@ -124,10 +125,10 @@ func TestStreamEndsWithTheTokenOfTheCluster(t *testing.T) {
 
 // proxied returns a client that reaches the node through a proxy, and a function that makes a round of
 // operations and reports whether none of them was an HTTP request.
-func (w *world) proxied(passesStreams bool) (cl *client.Client, round func() (streamed bool)) {
+func proxied(w *testworld.World, passesStreams bool) (cl *client.Client, round func() (streamed bool)) {
 	var requests atomic.Int64
-	proxy := w.proxy()
-	cl = w.clientBehind(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
+	proxy := w.Proxy()
+	cl = w.ClientBehind(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != binaryconn.Path {
 			requests.Add(1)
 		} else if !passesStreams {
@@ -136,7 +137,7 @@ func (w *world) proxied(passesStreams bool) (cl *client.Client, round func() (st
 		proxy.ServeHTTP(rw, r)
 	}))
 	return cl, func() bool {
-		t, ctx, before := w.t, w.t.Context(), requests.Load()
+		t, ctx, before := w.T, w.T.Context(), requests.Load()
 		value := bytes.Repeat([]byte("v"), 100_000)
 		version, err := cl.Set(ctx, "k", value)
 		must(t, err)
@@ -156,8 +157,8 @@ func (w *world) proxied(passesStreams bool) (cl *client.Client, round func() (st
 
 func TestClientUsesAStreamWhereItCan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t)
-		cl, round := w.proxied(true)
+		w := testworld.Start(t)
+		cl, round := proxied(w, true)
 		for range 2 { // a client can be used after Close
 			await.True(t, "a round without HTTP", round)
 			cl.Close()
@@ -165,7 +166,7 @@ func TestClientUsesAStreamWhereItCan(t *testing.T) {
 		if _, err := cl.MGet(t.Context()); !errors.Is(err, api.ErrBadRequest) || !strings.Contains(err.Error(), "use 1 to 1024") {
 			t.Errorf("no keys: %v", err)
 		}
-		_, round = w.proxied(false)
+		_, round = proxied(w, false)
 		for i := range 5 {
 			if round() {
 				t.Errorf("round %d has passed the proxy by", i)
@@ -201,20 +202,20 @@ func (r relayed) Read(b []byte) (int, error) {
 // The first endpoint is a relay that stops passing bytes, like a node that hangs.
 func TestClientLeavesAnEndpointThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t)
+		w := testworld.Start(t)
 		const relayAddr = "relay:80"
 		var hangs, streamed atomic.Bool
 		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 			if address != relayAddr {
-				return w.dial(ctx, network, address)
+				return w.Dial(ctx, network, address)
 			}
-			conn, err := w.dial(ctx, network, w.httpAddr)
+			conn, err := w.Dial(ctx, network, w.HTTPAddr)
 			if err != nil {
 				return nil, err
 			}
 			return relayed{conn, &hangs, &streamed}, nil
 		}
-		cl := w.client(client.Config{Endpoints: []string{relayAddr, w.httpAddr}, Dial: dial, Timeout: time.Minute, ReadTimeout: time.Hour})
+		cl := w.Client(client.Config{Endpoints: []string{relayAddr, w.HTTPAddr}, Dial: dial, Timeout: time.Minute, ReadTimeout: time.Hour})
 		await.True(t, "a stream", func() bool {
 			_, err := cl.Get(t.Context(), "n")
 			return errors.Is(err, api.ErrNotFound) && streamed.Load()

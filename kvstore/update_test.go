@@ -20,6 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // txWorld is a client of a cluster, and the keys of one test.
@@ -34,8 +35,8 @@ type txWorld struct {
 
 func TestTransactionsOfTheGoClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		nodes := startThree(t)
-		c := nodes[0].client(client.Config{Timeout: time.Minute})
+		nodes := testworld.StartThree(t)
+		c := nodes[0].Client(client.Config{Timeout: time.Minute})
 		for name, test := range map[string]func(txWorld){
 			"own writes":      testReadsShowOwnWrites,
 			"expiry":          testExpiryInTransactions,
@@ -65,10 +66,10 @@ func TestTransactionsOfTheGoClient(t *testing.T) {
 }
 
 // The client's endpoint is the first node, and the batch begins with a key of yet another primary.
-func testBatchGoesStraightToItsHome(t *testing.T, c *client.Client, nodes []*world) {
-	primaryOf := func(partition int) *world {
-		id := nodes[0].ck.Map().Partitions[partition].Primary
-		return nodes[slices.IndexFunc(nodes, func(w *world) bool { return w.ck.GetMyNodeID() == id })]
+func testBatchGoesStraightToItsHome(t *testing.T, c *client.Client, nodes []*testworld.World) {
+	primaryOf := func(partition int) *testworld.World {
+		id := nodes[0].ClusterKit.Map().Partitions[partition].Primary
+		return nodes[slices.IndexFunc(nodes, func(w *testworld.World) bool { return w.ClusterKit.GetMyNodeID() == id })]
 	}
 	readIn := func(partition int) api.Command {
 		keys := numbered("home", 1000)
@@ -82,10 +83,10 @@ func testBatchGoesStraightToItsHome(t *testing.T, c *client.Client, nodes []*wor
 	for primaryOf(first) == primaryOf(home) {
 		first++
 	}
-	before := primaryOf(home).metric("kvstore_client_requests_total")
+	before := primaryOf(home).Metric("kvstore_client_requests_total")
 	await.True(t, "a batch that no node forwards", func() bool {
 		must(t, errOf(c.Batch(t.Context(), readIn(first), readIn(home))))
-		return primaryOf(home).metric("kvstore_client_requests_total") > before
+		return primaryOf(home).Metric("kvstore_client_requests_total") > before
 	})
 }
 
@@ -465,4 +466,12 @@ func testLargeUpdateEndsBesideSmallOnes(w txWorld) {
 	if w.t.Logf("%d attempts beside %d transfers", attempts, transfers.Load()); sum != len(k) {
 		w.t.Errorf("the sum is %d, want %d", sum, len(k))
 	}
+}
+
+// numbered returns n keys that begin with the prefix.
+func numbered(prefix string, n int) (keys []string) {
+	for i := range n {
+		keys = append(keys, fmt.Sprintf("%s%05d", prefix, i))
+	}
+	return keys
 }

@@ -102,7 +102,7 @@ const (
 // table has all commands. The columns are name, arity, operation, keys, reads, proof and function.
 //
 // A new command of Redis also needs its name in docs/reference/redis.md, and a form in families of
-// kvstore/redis_forms_test.go, which compares it with Redis. Tests fail until it has both.
+// kvstore/internal/conformance/forms_test.go, which compares it with Redis. Tests fail until it has both.
 var table = index(slices.Concat(stringRows, typeRows))
 
 // stringRows are the commands that a cluster has before [protocol.Collections].

@@ -9,7 +9,9 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
@@ -36,39 +38,39 @@ func TestASubscriberEndsIfAnUnknownOutcomeCommitsLater(t *testing.T) {
 				short.Skip(t)
 			}
 			synctest.Test(t, func(t *testing.T) {
-				nodes := startCluster(t, kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 6, MinInSync: 3}})
-				c := nodes[0].cluster
+				nodes := testworld.StartCluster(t, kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 6, MinInSync: 3}})
+				c := nodes[0].Cluster
 				c.WaitHealthy()
-				if c.Leader() == nodes[2].ck.GetMyNodeID() {
+				if c.Leader() == nodes[2].ClusterKit.GetMyNodeID() {
 					nodes[1], nodes[2] = nodes[2], nodes[1]
 				}
-				paused := nodes[2].ck.GetMyNodeID()
-				key := nodes[test.primary].keyOn()
-				publisher, reader := nodes[0].wire(), nodes[1].wire()
-				for _, conn := range []*wire{publisher, reader} {
-					conn.want(fmt.Sprintf("SELECT %d;SET %s old", test.database, key), "OK OK")
+				paused := nodes[2].ClusterKit.GetMyNodeID()
+				key := nodes[test.primary].OwnKey()
+				publisher, reader := nodes[0].RawRedis(), nodes[1].RawRedis()
+				for _, conn := range []*rawredis.Conn{publisher, reader} {
+					conn.Want(fmt.Sprintf("SELECT %d;SET %s old", test.database, key), "OK OK")
 				}
-				first := nodes[0].subscriber("news")
-				control := nodes[0].subscriber("control")
+				first := subscriber(nodes[0], "news")
+				control := subscriber(nodes[0], "control")
 
 				c.Pause(paused)
-				got := brief(publisher.do(steps(strings.ReplaceAll(test.request, "<key>", key))))
+				got := rawredis.Brief(publisher.Do(rawredis.Steps(strings.ReplaceAll(test.request, "<key>", key))))
 				if !strings.HasSuffix(got, "UNKNOWN") {
 					t.Fatalf("the publisher got %s", got)
 				}
-				first.wantEnd(time.Second)
+				first.WantEnd(time.Second)
 				<-time.After(5*time.Second + test.pause)
 
 				// Node 1 has had no subscriber so far.
-				returned := []*wire{nodes[0].subscriber("news"), nodes[1].subscriber("news")}
-				reader.want("GET "+key, "old")
+				returned := []*rawredis.Conn{subscriber(nodes[0], "news"), subscriber(nodes[1], "news")}
+				reader.Want("GET "+key, "old")
 				c.Resume(paused)
-				await.True(t, "the commit", func() bool { return brief(reader.do(steps("GET "+key))) == "v" })
+				await.True(t, "the commit", func() bool { return rawredis.Brief(reader.Do(rawredis.Steps("GET "+key))) == "v" })
 				for _, s := range returned {
-					s.wantEnd(time.Second)
+					s.WantEnd(time.Second)
 				}
 				if !strings.HasPrefix(test.request, "EVAL") { // a script may publish on any channel
-					control.want("", "")
+					control.Want("", "")
 				}
 			})
 		})

@@ -1,21 +1,23 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"strings"
 	"testing"
 	"testing/synctest"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // phpredis turns the code ERR into false, so that code is only for what Redis refuses too.
 func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t)
-		c := w.wire()
+		w := testworld.Start(t)
+		c := w.RawRedis()
 		largest := strings.Repeat("v", api.MaxValueBytes)
 		longKey := strings.Repeat("k", api.MaxKeyBytes+1)
-		c.do(steps("HELLO 2;SET full " + largest))
+		c.Do(rawredis.Steps("HELLO 2;SET full " + largest))
 		eval := func(source string) []string { return []string{"EVAL", source, "1", "k"} }
 		for _, tc := range []struct {
 			want string
@@ -60,14 +62,14 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 			{"ERR ", eval(`table.nonsense()`)},
 			{"ERR user_script:1: the script ", eval(`error("the script fails")`)},
 		} {
-			if got := c.do([]step{{args: tc.args}})[0].raw; !strings.HasPrefix(got, "-"+tc.want) {
+			if got := c.Do([]rawredis.Step{{Args: tc.args}})[0].Raw; !strings.HasPrefix(got, "-"+tc.want) {
 				t.Errorf("%.60q: got %.200q, want %s", tc.args, got, tc.want)
 			}
 		}
-		if got := c.do(steps("DBSIZE"))[0].text; got != "1" {
+		if got := c.Do(rawredis.Steps("DBSIZE"))[0].Text; got != "1" {
 			t.Errorf("there are %s keys", got)
 		}
-		if lines := strings.Count(w.logged(), "that Redis would execute"); lines == 0 || lines > 5 {
+		if lines := strings.Count(w.Logged(), "that Redis would execute"); lines == 0 || lines > 5 {
 			t.Errorf("the log has %d lines about the refusals", lines)
 		}
 	})
@@ -76,16 +78,16 @@ func TestRefusalsThatRedisDoesNotHave(t *testing.T) {
 // Every command of a real Redis that uses data either works, or fails with another code than ERR.
 func TestNoCommandOnDataIsMerelyUnknown(t *testing.T) {
 	t.Parallel()
-	theirs := dialWire(t, startRedis(t))
-	ours := start(t, onLoopback(t)).wire()
+	theirs := rawredis.Dial(t, startRedis(t))
+	ours := testworld.Start(t, testworld.OnLoopback(t)).RawRedis()
 	checked := 0
 	for _, category := range []string{"write", "read", "keyspace", "pubsub", "scripting", "blocking"} {
-		for _, name := range theirs.do(steps("ACL CAT " + category))[0].texts() {
+		for _, name := range theirs.Do(rawredis.Steps("ACL CAT " + category))[0].Texts() {
 			if name == "lolwut" || name == "memory|usage" { // reports
 				continue
 			}
 			checked++
-			got := ours.do([]step{{args: strings.Split(name, "|")}})[0].text
+			got := ours.Do([]rawredis.Step{{Args: strings.Split(name, "|")}})[0].Text
 			if strings.HasPrefix(got, "ERR unknown") {
 				t.Errorf("%s: %s", name, got)
 			}
@@ -99,7 +101,7 @@ func TestNoCommandOnDataIsMerelyUnknown(t *testing.T) {
 // phpredis sends neither HELLO nor CLIENT SETINFO, and raises only some forms of errors.
 func TestRefusalsForClientsThatDoNotIntroduceThemselves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t)
+		w := testworld.Start(t)
 		const transaction = "MULTI;SET k v;SETRANGE k 2000000 v;EXEC"
 		for script, want := range map[string]string{
 			transaction:                                    "*2\r\n-LIMIT ",
@@ -111,13 +113,13 @@ func TestRefusalsForClientsThatDoNotIntroduceThemselves(t *testing.T) {
 			"MULTI;SET k v;INCR k;EXEC":                    "-ERR value is not an integer",
 			"CLIENT SETINFO LIB-NAME other;" + transaction: "-LIMIT ",
 		} {
-			c := w.wire()
-			replies := c.do(steps(script))
-			if got := replies[len(replies)-1].raw; !strings.HasPrefix(got, want) {
+			c := w.RawRedis()
+			replies := c.Do(rawredis.Steps(script))
+			if got := replies[len(replies)-1].Raw; !strings.HasPrefix(got, want) {
 				t.Errorf("%s: got %q, want %q", script, got, want)
 			}
 		}
-		if got := w.wire().do(steps("EXISTS k"))[0].text; got != "0" {
+		if got := w.RawRedis().Do(rawredis.Steps("EXISTS k"))[0].Text; got != "0" {
 			t.Error("a transaction that failed has written a key")
 		}
 	})

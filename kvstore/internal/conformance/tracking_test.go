@@ -1,16 +1,13 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 
-	"github.com/redis/go-redis/v9"
-
-	"github.com/skshohagmiah/clusterkit/internal/base/identity"
-	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // trackingScripts run on new connections. The first speaks version 3, and the second only writes.
@@ -45,71 +42,44 @@ var trackingScripts = []string{
 
 // transcript plays a script, and returns the replies and then the invalidations.
 func transcript(t *testing.T, addr, script string) []string {
-	conns := server{dialWire(t, addr), dialWire(t, addr)}
-	defer conns[0].conn.Close()
-	conns[0].do(steps("HELLO 3"))
+	conns := server{rawredis.Dial(t, addr), rawredis.Dial(t, addr)}
+	defer conns[0].Socket.Close()
+	conns[0].Do(rawredis.Steps("HELLO 3"))
 	var replies, pushes []string
 	awaited := 0
 	// read returns the rest of an invalidation, or else the reply.
-	read := func(w *wire, v value) (reply string) {
-		if v.raw[0] != '>' {
-			return v.raw
+	read := func(w *rawredis.Conn, v rawredis.Value) (reply string) {
+		if v.Raw[0] != '>' {
+			return v.Raw
 		}
-		pushes = append(pushes, v.raw+w.read().raw+w.read().raw)
+		pushes = append(pushes, v.Raw+w.Read().Raw+w.Read().Raw)
 		return ""
 	}
-	for _, s := range steps(script) {
-		w := conns[s.conn]
-		if s.args[0] == "PUSH" {
+	for _, s := range rawredis.Steps(script) {
+		w := conns[s.Conn]
+		if s.Args[0] == "PUSH" {
 			for awaited++; len(pushes) < awaited; {
-				replies = append(replies, read(w, w.read()))
+				replies = append(replies, read(w, w.Read()))
 			}
 			continue
 		}
-		reply := read(w, w.do([]step{s})[0])
+		reply := read(w, w.Do([]rawredis.Step{s})[0])
 		for reply == "" {
-			reply = read(w, w.read())
+			reply = read(w, w.Read())
 		}
-		replies = append(replies, strings.Join(s.args, " ")+": "+reply)
+		replies = append(replies, strings.Join(s.Args, " ")+": "+reply)
 	}
 	return append(slices.DeleteFunc(replies, func(r string) bool { return r == "" }), pushes...)
 }
 
 func TestTrackingAgainstRedis(t *testing.T) {
 	t.Parallel()
-	theirs, ours := startRedis(t), start(t, onLoopback(t))
-	ours.forbidPanics()
+	theirs, ours := startRedis(t), testworld.Start(t, testworld.OnLoopback(t))
+	ours.ForbidPanics()
 	for i, script := range trackingScripts {
 		script = strings.ReplaceAll(script, " K", fmt.Sprintf(" {%d}", i))
-		if got, want := transcript(t, ours.redisAddr, script), transcript(t, theirs, script); !slices.Equal(got, want) {
+		if got, want := transcript(t, ours.RedisAddr, script), transcript(t, theirs, script); !slices.Equal(got, want) {
 			t.Errorf("%s\n got %q\nwant %q", script, got, want)
 		}
 	}
-}
-
-// The cache of go-redis follows writes through another node and API, also after a primary has gone.
-func TestCacheOfGoRedisInACluster(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		nodes := startThree(t)
-		c := nodes[0].cluster.RedisWith(redis.Options{Addr: nodes[0].redisAddr, ClientSideCacheConfig: &redis.ClientSideCacheConfig{}})
-		keys := strings.Fields("a b c d e f g h i j k l")
-		follow := func(value string) {
-			for _, key := range keys {
-				await.True(t, "a write of "+key, func() bool {
-					status, _ := nodes[1].send(identity.Login{}, "PUT /v1/kv/"+key, strings.NewReader(value))
-					return status/100 == 2
-				})
-			}
-			await.True(t, "the value "+value+" from the cache", func() bool {
-				before := nodes[0].Status().ClientRequests()
-				stale := slices.ContainsFunc(keys, func(key string) bool { return c.Get(t.Context(), key).Val() != value })
-				return !stale && nodes[0].Status().ClientRequests() == before
-			})
-		}
-		follow("first")
-		follow("second")
-		must(t, nodes[2].ck.Stop())
-		follow("third")
-		follow("fourth")
-	})
 }

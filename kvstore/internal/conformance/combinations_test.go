@@ -1,4 +1,4 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"errors"
@@ -19,8 +19,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/gobuild"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 	"github.com/skshohagmiah/clusterkit/kvstore/kvtest"
 )
 
@@ -73,7 +75,7 @@ func TestCombinationsAgainstRedis(t *testing.T) {
 // batch is a cluster and a Redis server that play the same programs.
 type batch struct {
 	t         *testing.T
-	nodes     []*world
+	nodes     []*testworld.World
 	redisAddr string
 	// joinToken and logins are empty for a cluster without users.
 	joinToken string
@@ -101,16 +103,16 @@ func runBatch(t *testing.T, programs []program) {
 	}
 	b := &batch{t: t, redisAddr: startRedis(t), waiting: programs}
 	// Redis then keeps collections of any size in order, and ends a wait soon.
-	dialWire(t, b.redisAddr).do(steps("CONFIG SET hash-max-listpack-entries 9999 hash-max-listpack-value 99999 " +
+	rawredis.Dial(t, b.redisAddr).Do(rawredis.Steps("CONFIG SET hash-max-listpack-entries 9999 hash-max-listpack-value 99999 " +
 		"zset-max-listpack-entries 9999 zset-max-listpack-value 99999 hz 50"))
 	if programs[0].guarded {
 		b.joinToken = identity.NewToken()
 	}
 	// With two copies, each node lacks some partitions. A long lease spares a busy machine failovers.
 	config := kvtest.Config{Cluster: clusterkit.Config{PartitionCount: 6, ReplicationFactor: 2, LeaseDuration: 5 * time.Second}}
-	b.nodes = startCluster(t, config, onLoopback(t), withToken(b.joinToken))
+	b.nodes = testworld.StartCluster(t, config, testworld.OnLoopback(t), testworld.WithToken(b.joinToken))
 	for _, w := range b.nodes {
-		w.forbidPanics()
+		w.ForbidPanics()
 	}
 	b.createUsers()
 
@@ -144,22 +146,21 @@ func (b *batch) createUsers() {
 		{api.User{Name: string(tenant), Role: api.RoleReadWrite, Prefixes: own, Databases: all}, "~" + tenantPrefix + "* +@all"},
 		{api.User{Name: string(reader), Role: api.RoleReadOnly, Prefixes: own, Databases: all}, "~" + tenantPrefix + "* +@all -@write"},
 	}
-	redis := dialWire(b.t, b.redisAddr)
+	redis := rawredis.Dial(b.t, b.redisAddr)
 	for _, u := range users {
-		redis.do(steps("ACL SETUSER " + u.Name + " on >secret " + u.rules))
+		redis.Do(rawredis.Steps("ACL SETUSER " + u.Name + " on >secret " + u.rules))
 	}
 	if b.joinToken == "" {
 		return
 	}
 	b.logins = map[user]identity.Login{}
 	for _, u := range users {
-		token, err := b.nodes[0].Users().Put(b.t.Context(), u.User)
-		must(b.t, err)
+		token := b.nodes[0].CreateUser(u.User)
 		b.logins[user(u.Name)] = identity.Login{Token: token}
 	}
 	// A node that knows the last user knows all.
 	for _, w := range b.nodes {
-		newVisitor(b.t, b.nodes, b.logins).session(reader, w.redisAddr)
+		newVisitor(b.t, b.nodes, b.logins).session(reader, w.RedisAddr)
 	}
 }
 
@@ -213,13 +214,13 @@ func (b *batch) fail(p program, err error) {
 	b.failures++
 	var shortened, whole strings.Builder
 	for _, s := range p.transcript() {
-		fmt.Fprintf(&shortened, "  %s\n", s.brief())
+		fmt.Fprintf(&shortened, "  %s\n", abridge(s))
 	}
 	for _, s := range slices.Concat(loadScripts, p.transcript()) {
 		fmt.Fprintln(&whole, s)
 	}
 	file := filepath.Join(os.TempDir(), fmt.Sprintf("program-%d.txt", p.seed))
-	b.t.Errorf("seed %d (%s): %v\n%srepeat it with: go test ./kvstore -run TestCombinationsAgainstRedis -seed %d -programs 1\nor by hand: redis-cli -p PORT < %s",
+	b.t.Errorf("seed %d (%s): %v\n%srepeat it with: go test ./kvstore/internal/conformance -run TestCombinationsAgainstRedis -seed %d -programs 1\nor by hand: redis-cli -p PORT < %s",
 		p.seed, p.summary, err, &shortened, p.seed, file)
 	if err := os.WriteFile(file, []byte(whole.String()), 0o644); err != nil {
 		b.t.Error(err)
@@ -227,29 +228,29 @@ func (b *batch) fail(p program, err error) {
 }
 
 // restore makes a backup of the cluster, and returns a new node that has restored it.
-func (b *batch) restore() *world {
+func (b *batch) restore() *testworld.World {
 	dir := testdisk.TempDir(b.t)
-	kvctl := func(w *world, joinToken string, args ...string) {
+	kvctl := func(w *testworld.World, joinToken string, args ...string) {
 		cmd := exec.CommandContext(b.t.Context(), gobuild.Program(b.t, "cmd/kvctl"), args...)
-		cmd.Env = []string{"KVCTL_ENDPOINTS=" + w.httpAddr, "JOIN_TOKEN=" + joinToken, "HOME=" + dir, "TMPDIR=" + dir, "GORACE=atexit_sleep_ms=0"}
+		cmd.Env = []string{"KVCTL_ENDPOINTS=" + w.HTTPAddr, "JOIN_TOKEN=" + joinToken, "HOME=" + dir, "TMPDIR=" + dir, "GORACE=atexit_sleep_ms=0"}
 		if out, err := cmd.CombinedOutput(); err != nil {
 			b.t.Fatalf("kvctl %s: %v\n%s", args[0], err, out)
 		}
 	}
 	backup := filepath.Join(dir, "backup")
 	kvctl(b.nodes[0], b.joinToken, "backup", backup)
-	restored := start(b.t, onLoopback(b.t))
+	restored := testworld.Start(b.t, testworld.OnLoopback(b.t))
 	kvctl(restored, "", "restore", backup)
 	return restored
 }
 
 // checkRestored compares the data of a node with those that the programs have left.
-func (b *batch) checkRestored(restored *world) {
-	s := newSession(restored.wire())
+func (b *batch) checkRestored(restored *testworld.World) {
+	s := newSession(restored.RawRedis())
 	keys := 0
 	for _, p := range b.played {
 		keys += p.existing
-		var got []value
+		var got []rawredis.Value
 		await.NoError(b.t, "the restored data", func() error {
 			got = slices.Concat(s.send("3", p.reads...)...)
 			return disturbance(got)
@@ -257,14 +258,14 @@ func (b *batch) checkRestored(restored *world) {
 		for i, read := range p.reads {
 			if !sameAfterRestore(read.steps[0], p.replies[i], got[i]) && b.failures < maxFailures {
 				b.fail(p.program, fmt.Errorf("after a restore, in database %s: %s\n before %.400q\n after  %.400q",
-					read.database, read.steps[0], p.replies[i].raw, got[i].raw))
+					read.database, read.steps[0], p.replies[i].Raw, got[i].Raw))
 			}
 		}
 	}
 	found := 0
 	for database := range api.Databases {
 		await.NoError(b.t, "the number of keys", func() error {
-			size, err := strconv.Atoi(s.do(steps(fmt.Sprint("SELECT ", database, ";DBSIZE")))[1].text)
+			size, err := strconv.Atoi(s.Do(rawredis.Steps(fmt.Sprint("SELECT ", database, ";DBSIZE")))[1].Text)
 			found += size
 			return err
 		})
@@ -277,15 +278,15 @@ func (b *batch) checkRestored(restored *world) {
 
 // sameAfterRestore allows two differences. A hash above 512 fields loses their order. An expiry travels as
 // a time to live, so it moves by the time that the requests of kvctl take.
-func sameAfterRestore(read step, before, after value) bool {
+func sameAfterRestore(read rawredis.Step, before, after rawredis.Value) bool {
 	switch {
-	case read.name() == "hgetall" && len(before.items) > 2*512:
+	case read.Name() == "hgetall" && len(before.Items) > 2*512:
 		return sameGroups(before, after, 2)
-	case read.name() == "pexpiretime":
-		was, _ := strconv.ParseInt(before.text, 10, 64)
-		is, _ := strconv.ParseInt(after.text, 10, 64)
+	case read.Name() == "pexpiretime":
+		was, _ := strconv.ParseInt(before.Text, 10, 64)
+		is, _ := strconv.ParseInt(after.Text, 10, 64)
 		return max(was-is, is-was) < await.Timeout.Milliseconds()
 	default:
-		return equivalent(exchange{step: read, ours: after, theirs: before})
+		return equivalent(exchange{Step: read, ours: after, theirs: before})
 	}
 }

@@ -1,4 +1,4 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"bytes"
@@ -14,10 +14,12 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 	"github.com/skshohagmiah/clusterkit/kvstore"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // This file sends the rounds of a program to the store, through each way in.
@@ -40,7 +42,7 @@ func (w way) speaksRedis() bool { return w == plainClient || w == clusterClient 
 // visitor has the connections of one goroutine to a cluster. It opens each when it first needs it.
 type visitor struct {
 	t     *testing.T
-	nodes []*world
+	nodes []*testworld.World
 	// logins is nil for a cluster without users.
 	logins    map[user]identity.Login
 	sessions  map[login]*session
@@ -54,47 +56,47 @@ type login struct {
 	addr string
 }
 
-func newVisitor(t *testing.T, nodes []*world, logins map[user]identity.Login) *visitor {
+func newVisitor(t *testing.T, nodes []*testworld.World, logins map[user]identity.Login) *visitor {
 	return &visitor{t, nodes, logins, map[login]*session{}, map[login]*client.Client{}, map[user]*http.Client{}}
 }
 
 // session is a Redis connection that remembers what it has selected.
 type session struct {
-	*wire
+	*rawredis.Conn
 	protocol, database string
 }
 
 // loadScripts lets the programs use EVALSHA.
-var loadScripts = []step{{args: []string{"SCRIPT", "LOAD", callEach}}, {args: []string{"SCRIPT", "LOAD", callEachOrFail}}}
+var loadScripts = []rawredis.Step{{Args: []string{"SCRIPT", "LOAD", callEach}}, {Args: []string{"SCRIPT", "LOAD", callEachOrFail}}}
 
-func newSession(w *wire) *session {
-	w.do(loadScripts)
-	return &session{wire: w}
+func newSession(w *rawredis.Conn) *session {
+	w.Do(loadScripts)
+	return &session{Conn: w}
 }
 
 // send sends requests as one pipeline, and returns the replies to the steps of each.
-func (s *session) send(protocol string, requests ...request) (replies [][]value) {
-	var script []step
+func (s *session) send(protocol string, requests ...request) (replies [][]rawredis.Value) {
+	var script []rawredis.Step
 	if protocol != s.protocol {
 		s.protocol = protocol
-		script = steps("HELLO " + protocol)
+		script = rawredis.Steps("HELLO " + protocol)
 	}
 	var starts []int
 	for _, r := range requests {
 		if r.database != s.database {
 			s.database = r.database
-			script = append(script, steps("SELECT "+r.database)...)
+			script = append(script, rawredis.Steps("SELECT "+r.database)...)
 		}
 		starts = append(starts, len(script))
 		script = append(script, r.steps...)
 	}
 	// A node takes another path for a command that arrives alone.
-	var all []value
+	var all []rawredis.Value
 	if last := len(script) - 1; len(starts) == 1 && starts[0] == last && last > 0 {
-		all = s.do(script[:last])
+		all = s.Do(script[:last])
 		script = script[last:]
 	}
-	all = append(all, s.do(script)...)
+	all = append(all, s.Do(script)...)
 	for i, r := range requests {
 		replies = append(replies, all[starts[i]:starts[i]+len(r.steps)])
 	}
@@ -107,30 +109,30 @@ func (v *visitor) session(u user, addr string) *session {
 		return v.sessions[key]
 	}
 	if v.logins == nil {
-		v.sessions[key] = newSession(dialWire(v.t, addr))
+		v.sessions[key] = newSession(rawredis.Dial(v.t, addr))
 		return v.sessions[key]
 	}
 	var conn net.Conn
 	await.NoError(v.t, "a handshake", func() (err error) {
-		conn, err = v.logins[u].DialTLSOver(v.t.Context(), v.nodes[0].dial, addr)
+		conn, err = v.logins[u].DialTLSOver(v.t.Context(), v.nodes[0].Dial, addr)
 		return err
 	})
 	v.t.Cleanup(func() { _ = conn.Close() })
-	w := newWire(v.t, conn)
-	await.True(v.t, "the user on each node", func() bool { return w.do(steps("AUTH " + v.logins[u].Token))[0].text == "OK" })
+	w := rawredis.NewConn(v.t, conn)
+	await.True(v.t, "the user on each node", func() bool { return w.Do(rawredis.Steps("AUTH " + v.logins[u].Token))[0].Text == "OK" })
 	v.sessions[key] = newSession(w)
 	return v.sessions[key]
 }
 
 // owner returns a plain connection with all rights.
 func (v *visitor) owner(node int) *session {
-	return v.session(owner, v.nodes[node%len(v.nodes)].redisAddr)
+	return v.session(owner, v.nodes[node%len(v.nodes)].RedisAddr)
 }
 
 // sendRedis sends a round on the Redis ports. A cluster client sends a pipeline in pieces, each with the
 // next requests for one primary.
-func (v *visitor) sendRedis(p program, r round) (replies [][]value) {
-	addrOf := func(request) string { return v.nodes[r.node].redisAddr }
+func (v *visitor) sendRedis(p program, r round) (replies [][]rawredis.Value) {
+	addrOf := func(request) string { return v.nodes[r.node].RedisAddr }
 	if r.way == clusterClient {
 		addrOf = func(next request) string { return v.primaryOf(p.firstKey(next)) }
 	}
@@ -149,7 +151,7 @@ func (v *visitor) sendRedis(p program, r round) (replies [][]value) {
 // firstKey returns the first key that a request names. Any key is right for a request without one.
 func (p program) firstKey(r request) string {
 	for _, s := range r.steps {
-		for _, arg := range s.args {
+		for _, arg := range s.Args {
 			if slices.Contains(p.keys[:], arg) {
 				return arg
 			}
@@ -160,7 +162,7 @@ func (p program) firstKey(r request) string {
 
 // primaryOf returns the port for cluster clients on the primary of a key.
 func (v *visitor) primaryOf(key string) (addr string) {
-	ck := v.nodes[0].ck
+	ck := v.nodes[0].ClusterKit
 	await.NoError(v.t, "a primary", func() error {
 		partition, err := ck.GetPartition(key)
 		if err != nil {
@@ -178,14 +180,14 @@ func (v *visitor) primaryOf(key string) (addr string) {
 
 // sendCommands sends a request to the route for Redis commands. It returns what a Redis port would reply to
 // the last step in RESP3, but with the fewer types that JSON has.
-func (v *visitor) sendCommands(r round, next request) value {
+func (v *visitor) sendCommands(r round, next request) rawredis.Value {
 	script := next.steps
 	if next.isTransaction() {
 		script = script[1 : len(script)-1]
 	}
 	var commands [][]string
 	for _, s := range script {
-		commands = append(commands, s.args)
+		commands = append(commands, s.Args)
 	}
 	database, err := strconv.Atoi(next.database)
 	must(v.t, err)
@@ -193,11 +195,11 @@ func (v *visitor) sendCommands(r round, next request) value {
 	var replies []api.Reply
 	switch node := v.nodes[r.node]; r.way {
 	case httpClient:
-		replies, err = v.post(r.user, node.httpAddr, database, commands)
+		replies, err = v.post(r.user, node.HTTPAddr, database, commands)
 	case goClient:
-		replies, err = v.goClient(r.user, node.httpAddr).Database(database).Commands(v.t.Context(), commands...)
+		replies, err = v.goClient(r.user, node.HTTPAddr).Database(database).Commands(v.t.Context(), commands...)
 	default:
-		replies, err = node.store.Client().Database(database).Commands(v.t.Context(), commands...)
+		replies, err = node.Store.Client().Database(database).Commands(v.t.Context(), commands...)
 	}
 	switch {
 	case err != nil:
@@ -268,29 +270,31 @@ func wordingOf(err error) string {
 }
 
 // line returns a reply of one line, whose type has the first byte kind.
-func line(kind byte, text string) value { return value{raw: string(kind) + text + "\r\n", text: text} }
+func line(kind byte, text string) rawredis.Value {
+	return rawredis.Value{Raw: string(kind) + text + "\r\n", Text: text}
+}
 
-func bulk(text string) value {
-	return value{raw: fmt.Sprintf("$%d\r\n%s\r\n", len(text), text), text: text}
+func bulk(text string) rawredis.Value {
+	return rawredis.Value{Raw: fmt.Sprintf("$%d\r\n%s\r\n", len(text), text), Text: text}
 }
 
 // aggregate returns a list, a set or a map.
-func aggregate(kind byte, items []value) value {
+func aggregate(kind byte, items []rawredis.Value) rawredis.Value {
 	length := len(items)
 	if kind == '%' {
 		length /= 2
 	}
 	v := line(kind, strconv.Itoa(length))
-	raw := []string{v.raw}
+	raw := []string{v.Raw}
 	for _, item := range items {
-		raw = append(raw, item.raw)
+		raw = append(raw, item.Raw)
 	}
-	return value{raw: strings.Join(raw, ""), text: v.text, items: items}
+	return rawredis.Value{Raw: strings.Join(raw, ""), Text: v.Text, Items: items}
 }
 
 // valueOf returns a reply of the HTTP API in RESP3.
-func valueOf(r api.Reply) value {
-	var items []value
+func valueOf(r api.Reply) rawredis.Value {
+	var items []rawredis.Value
 	for _, item := range r.Items {
 		items = append(items, valueOf(item))
 	}
@@ -312,19 +316,19 @@ func valueOf(r api.Reply) value {
 
 // withTypesOf gives a reply that has passed through JSON the finer types that the reply of Redis has in
 // the same places: a word for a string, a double for a number, and a set for a list.
-func withTypesOf(theirs, v value) value {
-	kind := v.raw[0]
-	switch finer := theirs.raw[0]; {
-	case finer == '+' && kind == '$', finer == ',' && (kind == ':' || strings.HasSuffix(v.text, "inf")):
-		return line(finer, v.text)
+func withTypesOf(theirs, v rawredis.Value) rawredis.Value {
+	kind := v.Raw[0]
+	switch finer := theirs.Raw[0]; {
+	case finer == '+' && kind == '$', finer == ',' && (kind == ':' || strings.HasSuffix(v.Text, "inf")):
+		return line(finer, v.Text)
 	case finer == '~' && kind == '*':
-		return aggregate(finer, v.items)
-	case len(v.items) == 0 || len(v.items) != len(theirs.items):
+		return aggregate(finer, v.Items)
+	case len(v.Items) == 0 || len(v.Items) != len(theirs.Items):
 		return v
 	}
-	items := make([]value, len(v.items))
-	for i, item := range v.items {
-		items[i] = withTypesOf(theirs.items[i], item)
+	items := make([]rawredis.Value, len(v.Items))
+	for i, item := range v.Items {
+		items[i] = withTypesOf(theirs.Items[i], item)
 	}
 	return aggregate(kind, items)
 }

@@ -1,10 +1,13 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // channelScripts run on two new connections, in both versions of the protocol. A "|" ends a pipeline.
@@ -31,61 +34,22 @@ var channelScripts = []string{
 	"CLIENT TRACKING ON REDIRECT x|CLIENT TRACKING ON REDIRECT 99999|CLIENT TRACKING ON REDIRECT 0|CLIENT TRACKING ON REDIRECT",
 }
 
-// send sends commands, and does not wait for replies.
-func (w *wire) send(script string) {
-	var out strings.Builder
-	for _, s := range steps(script) {
-		out.WriteString("*" + strconv.Itoa(len(s.args)) + "\r\n")
-		for _, arg := range s.args {
-			out.WriteString("$" + strconv.Itoa(len(arg)) + "\r\n" + arg + "\r\n")
-		}
-	}
-	_, err := w.conn.Write([]byte(out.String()))
-	must(w.t, err)
-}
-
-// readPush is like read, but also reads the items of a push.
-func (w *wire) readPush() value {
-	v := w.read()
-	if v.raw[0] == '>' {
-		count, _ := strconv.Atoi(v.text)
-		for range count {
-			item := w.read()
-			v.items = append(v.items, item)
-			v.raw += item.raw
-		}
-	}
-	return v
-}
-
-// drain returns all that the server sends before its answer to a new PING.
-func (w *wire) drain() (received []value) {
-	w.send("PING drained")
-	for {
-		v := w.readPush()
-		if strings.HasSuffix(v.raw, "drained\r\n") {
-			return received
-		}
-		received = append(received, v)
-	}
-}
-
 // channelTranscript plays a script, and returns what each connection has received after each pipeline.
 func channelTranscript(conns server, script string) (lines []string) {
 	for pipeline := range strings.SplitSeq(script, "|") {
-		sender := steps(pipeline)[0].conn
-		conns[sender].send(pipeline)
+		sender := rawredis.Steps(pipeline)[0].Conn
+		conns[sender].Send(pipeline)
 		for _, conn := range []int{sender, 1 - sender} {
-			for _, v := range conns[conn].drain() {
+			for _, v := range conns[conn].Drain() {
 				if !strings.Contains(pipeline, "HELLO") {
-					lines = append(lines, strconv.Itoa(1+conn)+": "+v.raw)
+					lines = append(lines, strconv.Itoa(1+conn)+": "+v.Raw)
 				}
 			}
 		}
 	}
 	for _, conn := range conns {
-		conn.do(steps("RESET")) // so that the next script finds no subscription
-		conn.conn.Close()
+		conn.Do(rawredis.Steps("RESET")) // so that the next script finds no subscription
+		conn.Socket.Close()
 	}
 	return lines
 }
@@ -93,11 +57,11 @@ func channelTranscript(conns server, script string) (lines []string) {
 func TestChannelsAgainstRedis(t *testing.T) {
 	t.Parallel()
 	theirs := startRedis(t)
-	nodes := startThree(t, onLoopback(t))
+	nodes := testworld.StartThree(t, testworld.OnLoopback(t))
 	for _, hello := range []string{"HELLO 2|2:HELLO 2|", "HELLO 3|2:HELLO 3|"} {
 		for _, script := range channelScripts {
-			got := channelTranscript(server{nodes[0].wire(), nodes[1].wire()}, hello+script)
-			want := channelTranscript(server{dialWire(t, theirs), dialWire(t, theirs)}, hello+script)
+			got := channelTranscript(server{nodes[0].RawRedis(), nodes[1].RawRedis()}, hello+script)
+			want := channelTranscript(server{rawredis.Dial(t, theirs), rawredis.Dial(t, theirs)}, hello+script)
 			if !slices.Equal(got, want) {
 				t.Errorf("%q\n got %q\nwant %q", hello+script, got, want)
 			}
@@ -106,18 +70,18 @@ func TestChannelsAgainstRedis(t *testing.T) {
 
 	// The target of a redirection is on the same node.
 	redirected := func(addr, hello string) (lines []string) {
-		target := dialWire(t, addr)
-		reader := dialWire(t, addr)
-		id := target.do(steps(hello + ";CLIENT ID"))[1].text
-		target.send("SUBSCRIBE __redis__:invalidate")
-		target.readPush()
-		for _, v := range reader.do(steps("CLIENT TRACKING ON REDIRECT " + id + ";CLIENT GETREDIR;GET cached;SET cached 1;DEL cached")) {
-			lines = append(lines, strings.Replace(v.raw, ":"+id+"\r", ":ID\r", len(lines)%2))
+		target := rawredis.Dial(t, addr)
+		reader := rawredis.Dial(t, addr)
+		id := target.Do(rawredis.Steps(hello + ";CLIENT ID"))[1].Text
+		target.Send("SUBSCRIBE __redis__:invalidate")
+		target.ReadPush()
+		for _, v := range reader.Do(rawredis.Steps("CLIENT TRACKING ON REDIRECT " + id + ";CLIENT GETREDIR;GET cached;SET cached 1;DEL cached")) {
+			lines = append(lines, strings.Replace(v.Raw, ":"+id+"\r", ":ID\r", len(lines)%2))
 		}
-		return append(lines, target.readPush().raw)
+		return append(lines, target.ReadPush().Raw)
 	}
 	for _, hello := range []string{"HELLO 2", "HELLO 3"} {
-		if got, want := redirected(nodes[0].redisAddr, hello), redirected(theirs, hello); !slices.Equal(got, want) {
+		if got, want := redirected(nodes[0].RedisAddr, hello), redirected(theirs, hello); !slices.Equal(got, want) {
 			t.Errorf("a redirection after %s:\n got %q\nwant %q", hello, got, want)
 		}
 	}

@@ -1,4 +1,4 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"os"
@@ -7,34 +7,36 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 )
 
 // exchange is a command with the replies of the store and of Redis.
 type exchange struct {
-	step
-	ours, theirs value
+	rawredis.Step
+	ours, theirs rawredis.Value
 	// script has all commands that may have had an effect on the replies.
-	script []step
+	script []rawredis.Step
 	// queued is set for a command of a transaction.
 	queued bool
 }
 
-func (x exchange) is(names ...string) bool { return slices.Contains(names, x.name()) }
+func (x exchange) is(names ...string) bool { return slices.Contains(names, x.Name()) }
 
-func (x exchange) refused(prefix string) bool { return strings.HasPrefix(x.ours.raw, "-"+prefix) }
+func (x exchange) refused(prefix string) bool { return strings.HasPrefix(x.ours.Raw, "-"+prefix) }
 
 // fails reports whether the store's reply is an error with this text, or a list that begins with one.
 func (x exchange) fails(text string) bool {
 	first := x.ours
-	if len(first.items) > 0 {
-		first = first.items[0]
+	if len(first.Items) > 0 {
+		first = first.Items[0]
 	}
-	return first.raw[0] == '-' && strings.Contains(first.text, text)
+	return first.Raw[0] == '-' && strings.Contains(first.Text, text)
 }
 
 // uses reports whether any argument in the script fulfils a condition.
 func (x exchange) uses(f func(arg string) bool) bool {
-	return slices.ContainsFunc(x.script, func(s step) bool { return slices.ContainsFunc(s.args, f) })
+	return slices.ContainsFunc(x.script, func(s rawredis.Step) bool { return slices.ContainsFunc(s.Args, f) })
 }
 
 func (x exchange) usesNumberAbove(limit int64) bool {
@@ -75,29 +77,29 @@ var differences = []difference{{
 	example: "MULTI;SET {a}k x;INCR {a}k;EXEC",
 	effect:  undone,
 	excuses: func(x exchange) bool {
-		return x.is("exec") && (x.refused("ERR") || x.refused("WRONGTYPE")) && slices.ContainsFunc(x.theirs.items, func(v value) bool { return v.raw == x.ours.raw })
+		return x.is("exec") && (x.refused("ERR") || x.refused("WRONGTYPE")) && slices.ContainsFunc(x.theirs.Items, func(v rawredis.Value) bool { return v.Raw == x.ours.Raw })
 	},
 }, {
 	doc:     "**All keys in a transaction.** `MULTI` refuses `KEYS`, `SCAN`, `DBSIZE`, `RANDOMKEY`, `FLUSHALL` and `FLUSHDB`.",
 	example: "MULTI;SET {a}k x;DBSIZE;EXEC",
 	effect:  undone,
 	excuses: func(x exchange) bool {
-		return x.queued && x.is("keys", "scan", "dbsize", "randomkey", "flushall", "flushdb") && x.fails("UNSUPPORTED '"+x.name()+"' is not supported in a transaction")
+		return x.queued && x.is("keys", "scan", "dbsize", "randomkey", "flushall", "flushdb") && x.fails("UNSUPPORTED '"+x.Name()+"' is not supported in a transaction")
 	},
 }, {
 	doc:     "**`HELLO` in a transaction** sets the protocol for the whole reply of `EXEC`.",
 	example: "HELLO 2;MULTI;GET {a}none;HELLO 3;EXEC",
 	excuses: func(x exchange) bool {
-		return x.queued && x.ours.raw[0] != '-' && x.theirs.raw[0] != '-' && x.uses(func(arg string) bool { return arg == "HELLO" }) &&
-			(x.is("hello", "config", "command", "info") || x.ours.plain() == x.theirs.plain())
+		return x.queued && x.ours.Raw[0] != '-' && x.theirs.Raw[0] != '-' && x.uses(func(arg string) bool { return arg == "HELLO" }) &&
+			(x.is("hello", "config", "command", "info") || x.ours.Plain() == x.theirs.Plain())
 	},
 }, {
 	doc:     "**`WATCH`** ignores a `SET` of an absent key with an expiry in the past, which stores nothing.",
 	example: "DEL {a}k;WATCH {a}k;2:SET {a}k x PXAT 1;MULTI;EXEC",
 	effect:  otherData,
 	excuses: func(x exchange) bool {
-		return x.is("exec") && x.theirs.isNil() && slices.ContainsFunc(x.script, func(s step) bool {
-			return s.name() == "set" && strings.Contains(strings.Join(s.args, " ")+" ", "XAT 1 ")
+		return x.is("exec") && x.theirs.IsNil() && slices.ContainsFunc(x.script, func(s rawredis.Step) bool {
+			return s.Name() == "set" && strings.Contains(strings.Join(s.Args, " ")+" ", "XAT 1 ")
 		})
 	},
 }, {
@@ -117,20 +119,20 @@ var differences = []difference{{
 	example: "SET {a}k x EX 99999999999999;TTL {a}k",
 	effect:  otherData,
 	excuses: func(x exchange) bool {
-		return (x.is("ttl", "pttl") || strings.Contains(x.name(), "expire")) && x.ours.raw[0] == ':' && x.theirs.raw[0] == ':' && x.usesNumberAbove(1e13)
+		return (x.is("ttl", "pttl") || strings.Contains(x.Name(), "expire")) && x.ours.Raw[0] == ':' && x.theirs.Raw[0] == ':' && x.usesNumberAbove(1e13)
 	},
 }, {
 	doc:     "**`SCAN`** has other cursors and other pages, and so have `HSCAN`, `SSCAN` and `ZSCAN` above 512 elements. The default `COUNT` of `SCAN` is 100.",
 	example: "MSET {a}k 1 {a}a-b 2;SCAN 0 COUNT 1",
 	excuses: func(x exchange) bool {
-		if !strings.HasSuffix(x.name(), "scan") || len(x.ours.items) != 2 || len(x.theirs.items) != 2 {
+		if !strings.HasSuffix(x.Name(), "scan") || len(x.ours.Items) != 2 || len(x.theirs.Items) != 2 {
 			return false
 		}
-		cursor := x.args[1]
+		cursor := x.Args[1]
 		if !x.is("scan") {
-			cursor = x.args[2]
+			cursor = x.Args[2]
 		}
-		return cursor != "0" || x.ours.items[0].text != "0" || x.theirs.items[0].text != "0"
+		return cursor != "0" || x.ours.Items[0].Text != "0" || x.theirs.Items[0].Text != "0"
 	},
 }, {
 	doc:     "**Random elements** are chosen in another way by `SRANDMEMBER`, `HRANDFIELD` and `ZRANDMEMBER`.",
@@ -149,63 +151,63 @@ var differences = []difference{{
 	doc:     "**Blocking commands in scripts** run without waiting. Redis 7.0 refuses them.",
 	example: "EVAL return{redis.pcall('BLPOP',KEYS[1],0)} 1 {a}none",
 	excuses: func(x exchange) bool {
-		return x.is("eval") && x.ours.raw[0] == '*' && strings.Contains(x.theirs.raw, "not allowed from script")
+		return x.is("eval") && x.ours.Raw[0] == '*' && strings.Contains(x.theirs.Raw, "not allowed from script")
 	},
 }, {
 	doc:     "**Trimming with `~`** removes records in steps of 100, whatever their size. Without `LIMIT`, an `XADD` removes at most 500.",
 	example: "DEL {a}k;XADD {a}k 1 f " + strings.Repeat("x", 5000) + ";XADD {a}k 2 f v;XTRIM {a}k MAXLEN ~ 1;DEL {a}k",
 	effect:  otherData,
 	excuses: func(x exchange) bool {
-		return x.is("xtrim") && slices.Contains(x.args, "~") && x.ours.raw[0] == ':' && x.theirs.raw[0] == ':'
+		return x.is("xtrim") && slices.Contains(x.Args, "~") && x.ours.Raw[0] == ':' && x.theirs.Raw[0] == ':'
 	},
 }, {
 	doc:     "**`XINFO STREAM`** reports 0 for `radix-tree-keys` and `radix-tree-nodes`.",
 	example: "DEL {a}k;XADD {a}k 1 f v;XINFO STREAM {a}k;DEL {a}k",
 	excuses: func(x exchange) bool {
-		return x.is("xinfo") && radixTree.ReplaceAllString(x.ours.raw, "") == radixTree.ReplaceAllString(x.theirs.raw, "")
+		return x.is("xinfo") && radixTree.ReplaceAllString(x.ours.Raw, "") == radixTree.ReplaceAllString(x.theirs.Raw, "")
 	},
 }, {
 	doc:     "**A HyperLogLog** has Redis's format and gives the same counts, but its bytes may differ: `PFCOUNT` caches nothing in it.",
 	example: "DEL {a}k;PFADD {a}k a;PFCOUNT {a}k;GET {a}k;DEL {a}k",
 	excuses: func(x exchange) bool {
 		// For the sake of that cache, Redis counts PFCOUNT as a write in a script.
-		countsReadOnly := strings.Contains(x.theirs.raw, "not allowed from read-only scripts") &&
-			slices.ContainsFunc(withCalls(x.step), func(s step) bool { return s.name() == "pfcount" })
-		return countsReadOnly || x.is("get") && strings.HasPrefix(x.ours.text, "HYLL") && strings.HasPrefix(x.theirs.text, "HYLL")
+		countsReadOnly := strings.Contains(x.theirs.Raw, "not allowed from read-only scripts") &&
+			slices.ContainsFunc(withCalls(x.Step), func(s rawredis.Step) bool { return s.Name() == "pfcount" })
+		return countsReadOnly || x.is("get") && strings.HasPrefix(x.ours.Text, "HYLL") && strings.HasPrefix(x.theirs.Text, "HYLL")
 	},
 }, {
 	doc:     "**`WATCH` of a HyperLogLog** therefore ignores `PFCOUNT`.",
 	example: "DEL {a}k;PFADD {a}k a;WATCH {a}k;PFCOUNT {a}k;MULTI;EXEC;DEL {a}k",
 	effect:  otherData,
 	excuses: func(x exchange) bool {
-		return x.is("exec") && x.theirs.isNil() && x.uses(func(arg string) bool { return arg == "PFCOUNT" })
+		return x.is("exec") && x.theirs.IsNil() && x.uses(func(arg string) bool { return arg == "PFCOUNT" })
 	},
 }, {
 	doc:     "**`WATCH` of a stream** notices `XSETID`, which Redis 7.0 overlooks.",
 	example: "DEL {a}k;XADD {a}k 1 f v;WATCH {a}k;XSETID {a}k 2;MULTI;EXEC;DEL {a}k",
 	effect:  otherData,
 	excuses: func(x exchange) bool {
-		return x.is("exec") && x.ours.isNil() && x.uses(func(arg string) bool { return arg == "XSETID" })
+		return x.is("exec") && x.ours.IsNil() && x.uses(func(arg string) bool { return arg == "XSETID" })
 	},
 }, {
 	doc:     "**`WATCH` of a string** notices a `BITFIELD` that creates or extends it although all its writes fail, which Redis 7.0 overlooks.",
 	example: "DEL {a}k;WATCH {a}k;BITFIELD {a}k OVERFLOW FAIL SET u1 0 2;MULTI;EXEC;DEL {a}k",
 	effect:  otherData,
 	excuses: func(x exchange) bool {
-		return x.is("exec") && x.ours.isNil() && x.uses(func(arg string) bool { return strings.EqualFold(arg, "FAIL") })
+		return x.is("exec") && x.ours.IsNil() && x.uses(func(arg string) bool { return strings.EqualFold(arg, "FAIL") })
 	},
 }, {
 	doc:     "**Cluster mode** is always on, with 16 [databases](../use/databases.md). `CLUSTER` works on a single node too.",
 	example: "CLUSTER MYID",
 	excuses: func(x exchange) bool {
-		return x.is("cluster") && x.ours.raw[0] != '-' && x.theirs.text == noCluster
+		return x.is("cluster") && x.ours.Raw[0] != '-' && x.theirs.Text == noCluster
 	},
 }, {
 	doc:     "**`READONLY`** and `READWRITE` only mark the connection as that of a [cluster client](#plain-clients-and-cluster-clients). Primaries answer all reads.",
 	example: "READONLY",
 	effect:  otherData,
 	excuses: func(x exchange) bool {
-		return x.is("readonly", "readwrite") && x.ours.text == "OK" && x.theirs.text == noCluster
+		return x.is("readonly", "readwrite") && x.ours.Text == "OK" && x.theirs.Text == noCluster
 	},
 }, {
 	doc:     "**`AUTH`** fails with its own message on a node that needs no credentials, also for the user `default`.",
@@ -215,11 +217,11 @@ var differences = []difference{{
 	doc:     "**Reports.** `HELLO`, `INFO`, `TIME`, `COMMAND`, `CONFIG GET`, `SLOWLOG`, `CLIENT LIST`, `CLIENT INFO` and `CLIENT ID` describe this server. Their replies have the type that Redis uses, and most have fewer fields.",
 	example: "HELLO;CONFIG GET max*",
 	excuses: func(x exchange) bool {
-		sameType := func(a, b value) bool { return a.raw[0] == b.raw[0] && a.raw[0] != '-' }
+		sameType := func(a, b rawredis.Value) bool { return a.Raw[0] == b.Raw[0] && a.Raw[0] != '-' }
 		if x.is("hello", "time") {
-			return sameType(x.ours, x.theirs) && slices.EqualFunc(x.ours.items, x.theirs.items, sameType)
+			return sameType(x.ours, x.theirs) && slices.EqualFunc(x.ours.Items, x.theirs.Items, sameType)
 		}
-		return sameType(x.ours, x.theirs) && (x.is("info", "command", "config") || x.is("client") && x.args[1] == "ID")
+		return sameType(x.ours, x.theirs) && (x.is("info", "command", "config") || x.is("client") && x.Args[1] == "ID")
 	},
 }, {
 	doc:     "**Other commands** and subcommands than those above [fail](#what-redis-would-execute). There are no consumer groups, geo commands, functions or `SORT`.",
@@ -234,7 +236,7 @@ func excuseFor(x exchange) int {
 }
 
 func TestDocsListTheDifferencesFromRedis(t *testing.T) {
-	page, err := os.ReadFile("../docs/reference/redis.md")
+	page, err := os.ReadFile("../../../docs/reference/redis.md")
 	must(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## Differences from Redis\n")
 	section, _, _ = strings.Cut(section, "\n## ")

@@ -1,4 +1,4 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"context"
@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 func TestRedisClientsOnThreeNodes(t *testing.T) {
@@ -22,10 +23,10 @@ func TestRedisClientsOnThreeNodes(t *testing.T) {
 	// miss their deadlines on it. No bubble runs beside a test that is not parallel.
 	threads := runtime.GOMAXPROCS(runtime.NumCPU())
 	t.Cleanup(func() { runtime.GOMAXPROCS(threads) })
-	nodes := startThree(t, onLoopback(t))
+	nodes := testworld.StartThree(t, testworld.OnLoopback(t))
 	var plain []*redis.Client
 	for _, w := range nodes {
-		plain = append(plain, w.redis(3))
+		plain = append(plain, w.Redis(3))
 	}
 	for name, test := range map[string]func(*testing.T, []*redis.Client){
 		"many keys of one tag":      func(t *testing.T, plain []*redis.Client) { testManyKeys(t, plain[0], "{tag}") },
@@ -135,11 +136,11 @@ func testLongTransaction(t *testing.T, plain []*redis.Client) {
 	wantNumber(t, plain[1].Exists(ctx, keys...), len(keys))
 }
 
-func testContendedFloat(t *testing.T, nodes []*world) {
+func testContendedFloat(t *testing.T, nodes []*testworld.World) {
 	const clients, each = 50, 20
 	var wg sync.WaitGroup
 	for i := range clients {
-		c := nodes[i%len(nodes)].redis(2)
+		c := nodes[i%len(nodes)].Redis(2)
 		defer c.Close()
 		wg.Go(func() {
 			for range each {
@@ -151,7 +152,7 @@ func testContendedFloat(t *testing.T, nodes []*world) {
 		})
 	}
 	wg.Wait()
-	if got, err := nodes[0].redis(3).Get(t.Context(), "sum").Result(); got != strconv.Itoa(clients*each/4) {
+	if got, err := nodes[0].Redis(3).Get(t.Context(), "sum").Result(); got != strconv.Itoa(clients*each/4) {
 		t.Errorf("the sum is %s; %v", got, err)
 	}
 }

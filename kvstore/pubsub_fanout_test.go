@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/short"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // A copy for each subscriber would not fit into the memory for clients. The subscribers read one after
@@ -17,28 +19,28 @@ import (
 func TestALargeMessageReachesAllSubscribers(t *testing.T) {
 	short.Heavy(t)
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t)
+		w := testworld.Start(t)
 		subscriptions := []struct{ command, push string }{
 			{"SUBSCRIBE news", "[message news %s]"},
 			{"PSUBSCRIBE n*", "[pmessage n* news %s]"},
 			{"SSUBSCRIBE news", "[smessage news %s]"},
 			{"HELLO 3;SUBSCRIBE news", "[message news %s]"},
 		}
-		var subscribers []*wire
+		var subscribers []*rawredis.Conn
 		for i := range 400 {
-			s := w.wire()
-			s.send(subscriptions[i%len(subscriptions)].command)
-			s.drain()
+			s := w.RawRedis()
+			s.Send(subscriptions[i%len(subscriptions)].command)
+			s.Drain()
 			subscribers = append(subscribers, s)
 		}
 		payload := strings.Repeat("0123456789", 100_000)
-		w.wire().want(fmt.Sprintf("PUBLISH news %s;SPUBLISH news %[1]s", payload), "300 100")
+		w.RawRedis().Want(fmt.Sprintf("PUBLISH news %s;SPUBLISH news %[1]s", payload), "300 100")
 		<-time.After(100 * time.Millisecond) // no write is still within its patience
-		if queued := w.metric("kvstore_pubsub_queued_bytes"); queued < 2e6 || queued > 3e6 {
+		if queued := w.Metric("kvstore_pubsub_queued_bytes"); queued < 2e6 || queued > 3e6 {
 			t.Errorf("two messages of 1 MB count %v bytes while they are sent", queued)
 		}
 		for i, s := range subscribers {
-			if got := brief([]value{s.readPush()}); got != fmt.Sprintf(subscriptions[i%len(subscriptions)].push, payload) {
+			if got := rawredis.Brief([]rawredis.Value{s.ReadPush()}); got != fmt.Sprintf(subscriptions[i%len(subscriptions)].push, payload) {
 				t.Fatalf("subscriber %d got %d bytes: %.50q", i, len(got), got)
 			}
 		}
@@ -48,13 +50,13 @@ func TestALargeMessageReachesAllSubscribers(t *testing.T) {
 // The lengths put the end of a message on each side of the end of a piece.
 func TestMessagesInPiecesArriveWholeWithTLS(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w := start(t, withToken(identity.NewToken()))
+		w := testworld.Start(t, testworld.WithToken(identity.NewToken()))
 		token, err := w.Users().Put(t.Context(), api.User{Name: "app", Role: api.RoleReadWrite})
 		must(t, err)
-		publisher := newWire(t, w.dialTLS(w.redisAddr))
-		publisher.want("AUTH "+token, "OK")
-		subscriber := newWire(t, w.dialTLS(w.redisAddr))
-		subscriber.want("AUTH "+token+";SUBSCRIBE news", "OK [subscribe news 1]")
+		publisher := rawredis.NewConn(t, w.DialTLS(w.RedisAddr))
+		publisher.Want("AUTH "+token, "OK")
+		subscriber := rawredis.NewConn(t, w.DialTLS(w.RedisAddr))
+		subscriber.Want("AUTH "+token+";SUBSCRIBE news", "OK [subscribe news 1]")
 
 		lengths := []int{1, 500_000}
 		for length := 8140; length < 8200; length++ {
@@ -62,8 +64,8 @@ func TestMessagesInPiecesArriveWholeWithTLS(t *testing.T) {
 		}
 		payloads := strings.Repeat("0123456789", 50_000)
 		for _, length := range lengths {
-			publisher.want("PUBLISH news "+payloads[:length], "1")
-			subscriber.wantNext("[message news " + payloads[:length] + "]")
+			publisher.Want("PUBLISH news "+payloads[:length], "1")
+			subscriber.WantNext("[message news " + payloads[:length] + "]")
 		}
 	})
 }

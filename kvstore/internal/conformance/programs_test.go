@@ -1,4 +1,4 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -24,7 +25,7 @@ type program struct {
 	keys      [3]string
 	databases [2]string
 	// setUp fills the keys. If expiring is set, it gives the first key a millisecond to live.
-	setUp    []step
+	setUp    []rawredis.Step
 	expiring bool
 	rounds   []round
 }
@@ -46,18 +47,18 @@ type round struct {
 // request is atomic: a command, a script of Lua, or the steps from MULTI to EXEC.
 type request struct {
 	database string
-	steps    []step
+	steps    []rawredis.Step
 }
 
-func (r request) isTransaction() bool { return r.steps[0].name() == "multi" }
+func (r request) isTransaction() bool { return r.steps[0].Name() == "multi" }
 
-func (r request) isScript() bool { return len(r.steps[0].calls) > 0 }
+func (r request) isScript() bool { return len(r.steps[0].Calls) > 0 }
 
 // withCalls returns steps, and all commands that they run.
-func withCalls(script ...step) []step {
+func withCalls(script ...rawredis.Step) []rawredis.Step {
 	all := slices.Clone(script)
 	for _, s := range script {
-		all = append(all, withCalls(s.calls...)...)
+		all = append(all, withCalls(s.Calls...)...)
 	}
 	return all
 }
@@ -119,7 +120,7 @@ func drawProgram(seed uint64, attempt int) program {
 	if lifetime != "" {
 		expire := p.fill(strings.Fields(lifetime))
 		expire[1] = p.keys[0]
-		drawn.setUp = append(drawn.setUp, step{args: expire})
+		drawn.setUp = append(drawn.setUp, rawredis.Step{Args: expire})
 		drawn.expiring = expire[2] == "1"
 	}
 	for range 2 + p.IntN(2) {
@@ -163,13 +164,13 @@ func (p programmer) drawDatabases() {
 }
 
 // setUp returns the commands that fill the keys. The other database may have a key of the same name.
-func (p programmer) setUp() []step {
+func (p programmer) setUp() []rawredis.Step {
 	p.oddity = 1 << 30
 	some := func() int { return min(p.near(), 70, p.layout.elements) * p.IntN(2) }
 	return slices.Concat(
-		steps("SELECT "+p.databases[1]),
+		rawredis.Steps("SELECT "+p.databases[1]),
 		p.fillKey(p.keys[0], p.family, some()),
-		steps("SELECT "+p.databases[0]),
+		rawredis.Steps("SELECT "+p.databases[0]),
 		p.fillKey(p.keys[2], p.otherFamily(), min(some(), 3)),
 		p.fillKey(p.keys[1], p.family, min(p.near(), 100, p.layout.elements)),
 		p.fillKey(p.keys[0], p.family, p.layout.elements),
@@ -201,7 +202,7 @@ func (p programmer) requests(w way) []request {
 	switch p.IntN(4) {
 	case 0:
 		p.oddity = 10
-		return []request{{database, []step{p.script(w)}}}
+		return []request{{database, []rawredis.Step{p.script(w)}}}
 	case 1:
 		p.oddity = 30
 		return append(p.watch(w, database), p.transaction(w, database))
@@ -214,13 +215,13 @@ func (p programmer) requests(w way) []request {
 // singly returns a request for each command of n forms.
 func (p programmer) singly(database string, n int) (requests []request) {
 	for _, s := range p.mixed(n, false) {
-		requests = append(requests, request{database, []step{s}})
+		requests = append(requests, request{database, []rawredis.Step{s}})
 	}
 	return requests
 }
 
 // script uses a digest only on the Redis ports, because HTTP cannot load a script.
-func (p programmer) script(w way) step { return p.lua(w.speaksRedis() && p.IntN(2) == 0) }
+func (p programmer) script(w way) rawredis.Step { return p.lua(w.speaksRedis() && p.IntN(2) == 0) }
 
 // watch may return a WATCH, and a command that may touch its keys. A cluster client has one connection
 // for each node, so it watches only keys that are in the slot of the transaction.
@@ -229,31 +230,31 @@ func (p programmer) watch(w way, database string) []request {
 	if !canWatch || p.IntN(2) == 0 {
 		return nil
 	}
-	watch := request{database, []step{{args: p.fill([]string{"WATCH", "key", "key"})}}}
+	watch := request{database, []rawredis.Step{{Args: p.fill([]string{"WATCH", "key", "key"})}}}
 	return append([]request{watch}, p.singly(database, p.IntN(2))...)
 }
 
 // transaction returns one that ends in the database in which it begins.
 func (p programmer) transaction(w way, database string) request {
-	script := steps("MULTI")
+	script := rawredis.Steps("MULTI")
 	if w == clusterClient { // the first key decides the node, and an odd command may have none
-		script = append(script, steps("TYPE "+p.keys[p.IntN(2)])...)
+		script = append(script, rawredis.Steps("TYPE "+p.keys[p.IntN(2)])...)
 	}
 	for range 1 + p.IntN(3) {
 		next := p.mixed(1, false)
 		if p.IntN(4) == 0 {
-			next = []step{p.script(w)}
+			next = []rawredis.Step{p.script(w)}
 		}
 		if w.speaksRedis() && p.IntN(5) == 0 {
-			next = slices.Concat(steps("SELECT "+p.pick(p.databases[:])), next, steps("SELECT "+database))
+			next = slices.Concat(rawredis.Steps("SELECT "+p.pick(p.databases[:])), next, rawredis.Steps("SELECT "+database))
 		}
 		script = append(script, next...)
 	}
-	return request{database, append(script, steps("EXEC")...)}
+	return request{database, append(script, rawredis.Steps("EXEC")...)}
 }
 
 // steps returns the steps of all requests.
-func (p program) steps() (all []step) {
+func (p program) steps() (all []rawredis.Step) {
 	for _, r := range p.rounds {
 		for _, request := range r.requests {
 			all = append(all, request.steps...)
@@ -274,15 +275,15 @@ func (r round) String() string {
 }
 
 // transcript returns all steps of the program, for one connection. An ECHO says how each round was sent.
-func (p program) transcript() []step {
+func (p program) transcript() []rawredis.Step {
 	all := slices.Clone(p.setUp)
 	database := p.databases[0]
 	for _, r := range p.rounds {
-		all = append(all, step{args: []string{"ECHO", r.String()}})
+		all = append(all, rawredis.Step{Args: []string{"ECHO", r.String()}})
 		for _, request := range r.requests {
 			if request.database != database {
 				database = request.database
-				all = append(all, steps("SELECT "+database)...)
+				all = append(all, rawredis.Steps("SELECT "+database)...)
 			}
 			all = append(all, request.steps...)
 		}
@@ -290,40 +291,16 @@ func (p program) transcript() []step {
 	return all
 }
 
-// brief returns a step for a reader: without the padding of members, and with the commands that a script
+// abridge returns a step for a reader: without the padding of members, and with the commands that a script
 // calls in place of its source.
-func (s step) brief() string {
-	if !strings.HasPrefix(s.name(), "eval") {
+func abridge(s rawredis.Step) string {
+	if !strings.HasPrefix(s.Name(), "eval") {
 		return fmt.Sprintf("%.200s", strings.Join(strings.Fields(s.String()), " "))
 	}
-	declared, _ := strconv.Atoi(s.args[2])
-	text := fmt.Sprintf("%s of a script with the KEYS %q, in RESP%s:", s.args[0], s.args[3:3+declared], s.args[3+declared])
-	for _, call := range s.calls {
-		text += "\n      " + call.brief()
+	declared, _ := strconv.Atoi(s.Args[2])
+	text := fmt.Sprintf("%s of a script with the KEYS %q, in RESP%s:", s.Args[0], s.Args[3:3+declared], s.Args[3+declared])
+	for _, call := range s.Calls {
+		text += "\n      " + abridge(call)
 	}
 	return text
-}
-
-// String returns a line for redis-cli.
-func (s step) String() string {
-	words := make([]string, len(s.args))
-	for i, arg := range s.args {
-		words[i] = quoteForRedis(arg)
-	}
-	return strings.Join(words, " ")
-}
-
-func quoteForRedis(word string) string {
-	var quoted strings.Builder
-	for _, b := range []byte(word) {
-		if b < ' ' || b > '~' || b == '"' || b == '\\' {
-			fmt.Fprintf(&quoted, `\x%02x`, b)
-		} else {
-			quoted.WriteByte(b)
-		}
-	}
-	if word != "" && quoted.Len() == len(word) && !strings.ContainsAny(word, " '") {
-		return word
-	}
-	return `"` + quoted.String() + `"`
 }

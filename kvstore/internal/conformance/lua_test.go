@@ -1,4 +1,4 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"errors"
@@ -14,45 +14,47 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // TestRedisClientsOnThreeNodes runs the functions that take clients.
 
-func evalStep(source string, rest ...string) step {
-	return step{args: append([]string{"EVAL", source}, rest...)}
+func evalStep(source string, rest ...string) rawredis.Step {
+	return rawredis.Step{Args: append([]string{"EVAL", source}, rest...)}
 }
 
 func testScriptsLikeRedis(t *testing.T, plain []*redis.Client) {
 	text, err := os.ReadFile("testdata/compared.lua")
 	must(t, err)
-	theirs, ours := dialWire(t, startRedis(t)), []*wire{dialWire(t, plain[0].Options().Addr), dialWire(t, plain[1].Options().Addr)}
-	compare := func(w *wire, script []step, anyError bool) {
+	theirs, ours := rawredis.Dial(t, startRedis(t)), []*rawredis.Conn{rawredis.Dial(t, plain[0].Options().Addr), rawredis.Dial(t, plain[1].Options().Addr)}
+	compare := func(w *rawredis.Conn, script []rawredis.Step, anyError bool) {
 		t.Helper()
-		got, want := w.do(script), theirs.do(script)
+		got, want := w.Do(script), theirs.Do(script)
 		for i := range script {
-			if got[i].raw != want[i].raw && (!anyError || got[i].raw[0] != '-' || want[i].raw[0] != '-') {
-				t.Errorf("%s\n got %.500q\nwant %.500q", script[i].args, got[i].raw, want[i].raw)
+			if got[i].Raw != want[i].Raw && (!anyError || got[i].Raw[0] != '-' || want[i].Raw[0] != '-') {
+				t.Errorf("%s\n got %.500q\nwant %.500q", script[i].Args, got[i].Raw, want[i].Raw)
 			}
 		}
 	}
 	for i, w := range ours {
-		hello := steps("HELLO " + strconv.Itoa(2+i))
-		w.do(hello)
-		theirs.do(hello)
+		hello := rawredis.Steps("HELLO " + strconv.Itoa(2+i))
+		w.Do(hello)
+		theirs.Do(hello)
 		for line := range strings.SplitSeq(string(text), "\n") {
 			if i > 0 && strings.HasPrefix(line, "-- Errors") {
 				break
 			}
 			if line != "" && !strings.HasPrefix(line, "--") {
-				script := append([]step{evalStep(line, "2", "{a}1", "{a}2", "5", "010", "hello")}, steps("GETDEL {a}1;GETDEL {a}2")...)
+				script := append([]rawredis.Step{evalStep(line, "2", "{a}1", "{a}2", "5", "010", "hello")}, rawredis.Steps("GETDEL {a}1;GETDEL {a}2")...)
 				compare(w, script, strings.HasSuffix(line, "-- fails"))
 			}
 		}
 		const increment = "EVAL return{redis.call('incr',KEYS[1]),redis.call('incr','{c}n')} 1 {b}n"
-		compare(w, steps(strings.ReplaceAll("SELECT 3;$;$;MULTI;$;SELECT 4;$;EXEC;MGET {b}n {c}n;SELECT 0;MGET {b}n {c}n", "$", increment)), false)
+		compare(w, rawredis.Steps(strings.ReplaceAll("SELECT 3;$;$;MULTI;$;SELECT 4;$;EXEC;MGET {b}n {c}n;SELECT 0;MGET {b}n {c}n", "$", increment)), false)
 		const digest = "63143b6f8007b98c53ca2149822777b3566f9241" // of "return"
-		compare(w, steps(strings.ReplaceAll("SCRIPT FLUSH;EVALSHA $ 0;SCRIPT EXISTS $ x;EVAL return 0;EVALSHA_RO $ 1 k;SCRIPT FLUSH ASYNC;SCRIPT EXISTS $;"+
+		compare(w, rawredis.Steps(strings.ReplaceAll("SCRIPT FLUSH;EVALSHA $ 0;SCRIPT EXISTS $ x;EVAL return 0;EVALSHA_RO $ 1 k;SCRIPT FLUSH ASYNC;SCRIPT EXISTS $;"+
 			"MULTI;SCRIPT LOAD return;EVALSHA $ 0;INCR n;EVAL return{KEYS[1]} 1 n;EXEC;EVALSHA "+strings.ToUpper(digest)+" 0;"+
 			"EVAL return -1;EVAL return 2 a;EVAL return x;EVAL return;SCRIPT;SCRIPT LOAD;SCRIPT NO;SCRIPT KILL;SCRIPT FLUSH x;"+
 			"EVAL_RO return(redis.call('get',KEYS[1])) 1 n;EVAL_RO redis.call('del','n') 0;EVAL return(KEYS) 2  k;"+
@@ -167,14 +169,13 @@ func testClusterScripts(t *testing.T, plain []*redis.Client) {
 
 func TestScriptsHaveTheRightsOfTheirCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx := start(t, withToken(identity.NewToken())), t.Context()
+		w, ctx := testworld.Start(t, testworld.WithToken(identity.NewToken())), t.Context()
 		login := func(role api.Role) *redis.Client {
-			token, err := w.Users().Put(ctx, api.User{Name: string(role), Role: role, Prefixes: []string{"{k}own"}})
+			token := w.CreateUser(api.User{Name: string(role), Role: role, Prefixes: []string{"{k}own"}})
+			transport := &http.Transport{DialContext: w.Dial}
+			_, err := identity.Login{Token: token}.Prepare(transport)
 			must(t, err)
-			transport := &http.Transport{DialContext: w.dial}
-			_, err = identity.Login{Token: token}.Prepare(transport)
-			must(t, err)
-			return w.cluster.RedisWith(redis.Options{Addr: w.redisAddr, Password: token, Dialer: transport.DialTLSContext})
+			return w.Cluster.RedisWith(redis.Options{Addr: w.RedisAddr, Password: token, Dialer: transport.DialTLSContext})
 		}
 		writer, reader := login(api.RoleReadWrite), login(api.RoleReadOnly)
 		for _, tc := range []struct {
@@ -206,20 +207,19 @@ func TestScriptsHaveTheRightsOfTheirCaller(t *testing.T) {
 		}
 		wantNumber(t, reader.Exists(ctx, "{k}own", "{k}own2"), 2)
 		wantError(t, reader.ScriptFlush(ctx).Err(), "NOPERM")
-		must(t, w.Users().Delete(ctx, string(api.RoleReadOnly)))
+		w.DeleteUser(string(api.RoleReadOnly))
 		wantError(t, reader.Eval(ctx, "return 1", nil).Err(), "NOAUTH")
 	})
 }
 
 func TestScriptsOfAPipelineGetOnlyTheKeysOfTheirCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		w, ctx := startThree(t, withToken(identity.NewToken()))[0], t.Context()
-		token, err := w.Users().Put(ctx, api.User{Name: "app", Role: api.RoleReadWrite, Prefixes: []string{"own"}})
+		w, ctx := testworld.StartThree(t, testworld.WithToken(identity.NewToken()))[0], t.Context()
+		token := w.CreateUser(api.User{Name: "app", Role: api.RoleReadWrite, Prefixes: []string{"own"}})
+		transport := &http.Transport{DialContext: w.Dial}
+		_, err := identity.Login{Token: token}.Prepare(transport)
 		must(t, err)
-		transport := &http.Transport{DialContext: w.dial}
-		_, err = identity.Login{Token: token}.Prepare(transport)
-		must(t, err)
-		app := w.cluster.RedisWith(redis.Options{Addr: w.redisAddr, Password: token, Dialer: transport.DialTLSContext})
+		app := w.Cluster.RedisWith(redis.Options{Addr: w.RedisAddr, Password: token, Dialer: transport.DialTLSContext})
 
 		const count = `redis.call("incr", KEYS[1]) return redis.call("incr", ARGV[1])`
 		p := app.Pipeline()
@@ -237,7 +237,7 @@ func TestScriptsOfAPipelineGetOnlyTheKeysOfTheirCaller(t *testing.T) {
 		if got := fmt.Sprintf("%v %v %v", first.Val(), second.Val(), runs.Val()); got != "1 2 2" {
 			t.Errorf("the other commands answer %s", got)
 		}
-		if _, err := w.store.Client().Get(ctx, "foreign"); !errors.Is(err, api.ErrNotFound) {
+		if _, err := w.Store.Client().Get(ctx, "foreign"); !errors.Is(err, api.ErrNotFound) {
 			t.Errorf("the foreign key: %v", err)
 		}
 	})

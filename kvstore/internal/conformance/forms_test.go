@@ -1,4 +1,4 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"crypto/sha1"
@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 )
 
 // This file has the forms of the commands on each type, and fills them in for keys of a given size.
@@ -228,31 +230,31 @@ func (e *episode) choices(placeholder string) (usual, odd []string) {
 }
 
 // fillKey returns the commands that give a key a value of a family. A list gets equal elements too.
-func (e *episode) fillKey(key string, f family, elements int) (script []step) {
+func (e *episode) fillKey(key string, f family, elements int) (script []rawredis.Step) {
 	e.lastID = 0
 	form := strings.Fields(f.element)
 	for i := range elements {
 		if i%500 == 0 || f.add == "XADD" || f.add == "APPEND" {
-			script = append(script, step{args: []string{f.add, key}})
+			script = append(script, rawredis.Step{Args: []string{f.add, key}})
 		}
 		args := e.fill(form)
 		if at := slices.Index(form, "member"); f.add != "RPUSH" {
 			args[at] = e.member(i)
 		}
 		last := &script[len(script)-1]
-		last.args = append(last.args, args...)
+		last.Args = append(last.Args, args...)
 	}
 	return withRisingScores(script)
 }
 
 // withRisingScores replaces each word "rising" with a score for the member after it. The score is the
 // first three bytes of the member, so a higher member never has a lower score.
-func withRisingScores(script []step) []step {
+func withRisingScores(script []rawredis.Step) []rawredis.Step {
 	for _, s := range script {
-		for i := 1; i < len(s.args); i++ {
-			if s.args[i-1] == "rising" {
-				first := []byte(s.args[i] + "\x00\x00\x00")
-				s.args[i-1] = strconv.Itoa(int(first[0])<<16 | int(first[1])<<8 | int(first[2]))
+		for i := 1; i < len(s.Args); i++ {
+			if s.Args[i-1] == "rising" {
+				first := []byte(s.Args[i] + "\x00\x00\x00")
+				s.Args[i-1] = strconv.Itoa(int(first[0])<<16 | int(first[1])<<8 | int(first[2]))
 			}
 		}
 	}
@@ -263,7 +265,7 @@ func (e *episode) otherFamily() family { return families[e.pick(strings.Fields(e
 
 // mixed returns the commands of n forms. Most are of the family, and some for any or another type. A
 // script of Lua gets only those that it may call.
-func (e *episode) mixed(n int, forLua bool) (script []step) {
+func (e *episode) mixed(n int, forLua bool) (script []rawredis.Step) {
 	for range n {
 		forms := formsIn(e.family.forms)
 		if !forLua {
@@ -312,21 +314,21 @@ return replies`
 var callEachOrFail = strings.Replace(callEach, "redis.pcall", "redis.call", 1)
 
 // lua returns a script of Lua that runs commands. It declares all its keys, some, or none.
-func (e *episode) lua(byDigest bool) step {
-	s := step{args: []string{"EVAL", e.pick([]string{callEach, callEach, callEachOrFail})}, calls: e.mixed(1+e.IntN(5), true)}
+func (e *episode) lua(byDigest bool) rawredis.Step {
+	s := rawredis.Step{Args: []string{"EVAL", e.pick([]string{callEach, callEach, callEachOrFail})}, Calls: e.mixed(1+e.IntN(5), true)}
 	if byDigest {
-		s.args = []string{"EVALSHA", fmt.Sprintf("%x", sha1.Sum([]byte(s.args[1])))}
+		s.Args = []string{"EVALSHA", fmt.Sprintf("%x", sha1.Sum([]byte(s.Args[1])))}
 	}
 	if e.IntN(20) == 0 {
-		s.args[0] += "_RO"
+		s.Args[0] += "_RO"
 	}
 	declared := e.keys[:min(len(e.keys), e.IntN(6))]
-	s.args = append(s.args, strconv.Itoa(len(declared)))
-	s.args = append(s.args, declared...)
-	s.args = append(s.args, e.pick([]string{"2", "3"}))
-	for _, call := range s.calls {
-		s.args = append(s.args, strconv.Itoa(len(call.args)))
-		s.args = append(s.args, call.args...)
+	s.Args = append(s.Args, strconv.Itoa(len(declared)))
+	s.Args = append(s.Args, declared...)
+	s.Args = append(s.Args, e.pick([]string{"2", "3"}))
+	for _, call := range s.Calls {
+		s.Args = append(s.Args, strconv.Itoa(len(call.Args)))
+		s.Args = append(s.Args, call.Args...)
 	}
 	return s
 }

@@ -1,13 +1,15 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 )
 
-// This file has the author of random commands, and the scripts that redis_compare_test.go sends to the
+// This file has the author of random commands, and the scripts that compare_test.go sends to the
 // store and to Redis.
 
 // A key is a tag and a name. The tags are in four partitions, so at least two are on other nodes.
@@ -107,29 +109,6 @@ var rareScripts = []string{
 	"SELECT 15;WATCH {a}k {b}k;SELECT 0;WATCH {b}k;MULTI;MSET {a}k 1 {b}k 2;COPY {a}k {c}k DB 15;MOVE {b}k 15;SELECT 15;RENAME {b}k {d}k;MGET {a}k {b}k {c}k {d}k;EXEC",
 }
 
-// step is a command for the first or the second connection to a server.
-type step struct {
-	conn int
-	args []string
-	// calls are the commands that a script of Lua or an EXEC runs, if it replies with a list of their replies.
-	calls []step
-}
-
-func (s step) name() string { return strings.ToLower(s.args[0]) }
-
-// steps parses commands without placeholders. Those for the second connection begin with "2:".
-func steps(text string) (script []step) {
-	for command := range strings.SplitSeq(text, ";") {
-		s := step{}
-		if rest, ok := strings.CutPrefix(command, "2:"); ok {
-			s.conn, command = 1, rest
-		}
-		s.args = strings.Split(command, " ")
-		script = append(script, s)
-	}
-	return script
-}
-
 // author writes random scripts.
 type author struct {
 	*rand.Rand
@@ -193,50 +172,50 @@ func (a *author) fill(form []string) (args []string) {
 }
 
 // commands returns the commands of n forms. Some have too few or too many arguments.
-func (a *author) commands(n, conn int, forms []string) (script []step) {
+func (a *author) commands(n, conn int, forms []string) (script []rawredis.Step) {
 	for range n {
-		for _, s := range steps(a.pick(forms)) {
-			args := a.fill(s.args)
+		for _, s := range rawredis.Steps(a.pick(forms)) {
+			args := a.fill(s.Args)
 			switch a.IntN(8 * a.oddity) {
 			case 0:
 				// Redis counts the arguments of a subcommand before it runs, and the store's XINFO when it runs.
-				if !slices.Contains(s.args, "all") && s.name() != "xinfo" {
+				if !slices.Contains(s.Args, "all") && s.Name() != "xinfo" {
 					args = args[:1+a.IntN(len(args))]
 				}
 			case 1:
-				if s.name() != "discard" {
+				if s.Name() != "discard" {
 					args = append(args, "MORE")
 				}
 			}
-			script = append(script, step{conn: conn, args: args})
+			script = append(script, rawredis.Step{Conn: conn, Args: args})
 		}
 	}
 	return script
 }
 
 // plain returns commands outside of a transaction.
-func (a *author) plain() []step {
+func (a *author) plain() []rawredis.Step {
 	a.tag, a.oddity = a.pick(tags), 4
 	script := slices.Concat(a.commands(6, 0, formsOnKeys), a.commands(1, 0, otherRedisForms), a.commands(2, 0, formsOnKeys))
-	return append(script, steps("UNWATCH")...)
+	return append(script, rawredis.Steps("UNWATCH")...)
 }
 
 // transaction returns a transaction, and what precedes it. Few words are odd, because one error
 // undoes everything.
-func (a *author) transaction() (before, script []step) {
+func (a *author) transaction() (before, script []rawredis.Step) {
 	a.tag, a.oddity = a.pick(tags), 16
 	key := a.tag + a.pick(keyNames)
 	switch a.IntN(6) {
 	case 0:
-		before = steps("DEL " + key + ";WATCH " + key + ";2:SET " + key + " v;2:DEL " + key)
+		before = rawredis.Steps("DEL " + key + ";WATCH " + key + ";2:SET " + key + " v;2:DEL " + key)
 	case 1, 2, 3:
-		before = append(steps("WATCH "+key+" "+a.key()), a.commands(a.IntN(3), a.IntN(2), formsOnKeys)...)
+		before = append(rawredis.Steps("WATCH "+key+" "+a.key()), a.commands(a.IntN(3), a.IntN(2), formsOnKeys)...)
 	}
-	script = append(steps("MULTI"), a.commands(a.IntN(5), 0, formsOnKeys)...)
+	script = append(rawredis.Steps("MULTI"), a.commands(a.IntN(5), 0, formsOnKeys)...)
 	if other := a.commands(1, 0, otherRedisForms); a.IntN(3) == 0 && !slices.ContainsFunc(other, endsTransaction) {
 		script = slices.Insert(script, 1+a.IntN(len(script)), other...)
 	}
-	return before, append(script, steps(a.pick(append(slices.Repeat([]string{"EXEC"}, 14), "DISCARD", "EXEC MORE")))...)
+	return before, append(script, rawredis.Steps(a.pick(append(slices.Repeat([]string{"EXEC"}, 14), "DISCARD", "EXEC MORE")))...)
 }
 
-func endsTransaction(s step) bool { return s.name() == "exec" || s.name() == "discard" }
+func endsTransaction(s rawredis.Step) bool { return s.Name() == "exec" || s.Name() == "discard" }

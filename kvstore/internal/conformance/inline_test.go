@@ -1,4 +1,4 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"io"
@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // Random lines get the same replies from the store as from Redis, and end the connection in the
@@ -14,7 +16,7 @@ import (
 func TestInlineCommandsAgainstRedis(t *testing.T) {
 	t.Parallel()
 	theirs := startRedis(t)
-	ours := start(t, onLoopback(t)).redisAddr
+	ours := testworld.Start(t, testworld.OnLoopback(t)).RedisAddr
 	random := rand.New(rand.NewPCG(*fuzzSeed, 0))
 	echoed := 0
 	rounds := *fuzzRounds / 6

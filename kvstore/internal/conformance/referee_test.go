@@ -1,4 +1,4 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"errors"
@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
 )
 
 // This file plays one program on the store and on Redis, and compares the replies and the data.
@@ -29,10 +30,10 @@ type referee struct {
 }
 
 func newReferee(v *visitor, redisAddr string) *referee {
-	r := &referee{visitor: v, redis: map[user]*session{}, keeper: newSession(dialWire(v.t, redisAddr))}
+	r := &referee{visitor: v, redis: map[user]*session{}, keeper: newSession(rawredis.Dial(v.t, redisAddr))}
 	for _, u := range []user{owner, tenant, reader} {
-		r.redis[u] = newSession(dialWire(v.t, redisAddr))
-		r.redis[u].do(steps("AUTH " + string(u) + " secret"))
+		r.redis[u] = newSession(rawredis.Dial(v.t, redisAddr))
+		r.redis[u].Do(rawredis.Steps("AUTH " + string(u) + " secret"))
 	}
 	return r
 }
@@ -41,11 +42,11 @@ func newReferee(v *visitor, redisAddr string) *referee {
 // watch keys.
 func (r *referee) hangUp() {
 	for _, s := range r.sessions {
-		s.conn.Close()
+		s.Socket.Close()
 	}
 	clear(r.sessions)
 	for _, s := range r.redis {
-		s.do(steps("UNWATCH"))
+		s.Do(rawredis.Steps("UNWATCH"))
 	}
 }
 
@@ -69,7 +70,7 @@ func (r *referee) play(p program) (contents, error) {
 	}
 	theirs := slices.Concat(r.keeper.send("3", ours.reads...)...)
 	for i, read := range ours.reads {
-		x := exchange{step: read.steps[0], ours: ours.replies[i], theirs: theirs[i]}
+		x := exchange{Step: read.steps[0], ours: ours.replies[i], theirs: theirs[i]}
 		if err := r.judge(p, x); err != nil {
 			return ours, fmt.Errorf("at the end, in database %s: %w", read.database, err)
 		}
@@ -85,9 +86,9 @@ func (r *referee) setUp(p program) error {
 		return err
 	}
 	if p.expiring {
-		exists := request{p.databases[0], steps("EXISTS " + p.keys[0])}
+		exists := request{p.databases[0], rawredis.Steps("EXISTS " + p.keys[0])}
 		for _, s := range []*session{r.owner(int(p.seed)), r.keeper} {
-			await.True(r.t, "the key to expire", func() bool { return s.send("3", exists)[0][0].text == "0" })
+			await.True(r.t, "the key to expire", func() bool { return s.send("3", exists)[0][0].Text == "0" })
 		}
 	}
 	return r.judgeAll(p, p.setUp, ours, theirs)
@@ -96,14 +97,14 @@ func (r *referee) setUp(p program) error {
 // playRound asks the store first, because its replies say which requests Redis must undo.
 func (r *referee) playRound(p program, round round) error {
 	if round.stored {
-		r.owner(round.node).do(steps("DBSIZE"))
+		r.owner(round.node).Do(rawredis.Steps("DBSIZE"))
 	}
-	var all [][]value
+	var all [][]rawredis.Value
 	if round.way.speaksRedis() {
 		all = r.sendRedis(p, round)
 	} else {
 		for _, request := range round.requests {
-			all = append(all, []value{r.sendCommands(round, request)})
+			all = append(all, []rawredis.Value{r.sendCommands(round, request)})
 		}
 	}
 	if err := disturbance(slices.Concat(all...)); err != nil {
@@ -121,8 +122,8 @@ func (r *referee) playRound(p program, round round) error {
 //
 // The store undoes a transaction or a script that fails, and Redis keeps its writes. So the referee undoes
 // them in Redis. The rest of the program then shows whether the store has undone everything.
-func (r *referee) playRequest(p program, round round, next request, ours []value) error {
-	failed := ours[len(ours)-1].isError()
+func (r *referee) playRequest(p program, round round, next request, ours []rawredis.Value) error {
+	failed := ours[len(ours)-1].IsError()
 	if failed && (next.isTransaction() || next.isScript()) {
 		r.eachKey(p, "COPY key saved:key")
 		defer r.eachKey(p, "DEL key;RENAME saved:key key")
@@ -139,7 +140,7 @@ func (r *referee) playRequest(p program, round round, next request, ours []value
 	}
 	// HTTP has one reply for a transaction, which is the first error if a command is not even queued.
 	last := len(theirs) - 1
-	if refused := slices.IndexFunc(theirs, value.isError); refused >= 0 {
+	if refused := slices.IndexFunc(theirs, rawredis.Value.IsError); refused >= 0 {
 		return r.judgeAll(p, next.steps[refused:refused+1], ours, theirs[refused:])
 	}
 	ours = append(slices.Clone(theirs[:last]), withTypesOf(theirs[last], ours[0]))
@@ -151,7 +152,7 @@ func (r *referee) eachKey(p program, commands string) {
 	var requests []request
 	for _, database := range p.databases {
 		for _, key := range p.keys {
-			requests = append(requests, request{database, steps(strings.ReplaceAll(commands, "key", key))})
+			requests = append(requests, request{database, rawredis.Steps(strings.ReplaceAll(commands, "key", key))})
 		}
 	}
 	r.keeper.send("3", requests...)
@@ -159,26 +160,26 @@ func (r *referee) eachKey(p program, commands string) {
 
 // lacksRights reports whether a request of a limited user is right to fail. The two servers have other words
 // for rights, and check them in another order than the arguments.
-func lacksRights(ours, theirs []value) bool {
-	return anyReply(theirs, isDenial) || anyReply(ours, isDenial) && anyReply(theirs, value.isError)
+func lacksRights(ours, theirs []rawredis.Value) bool {
+	return anyReply(theirs, isDenial) || anyReply(ours, isDenial) && anyReply(theirs, rawredis.Value.IsError)
 }
 
 // mergesForeignKey reports whether a command is a PFMERGE without sources, into a key outside the prefix of
 // the limited users. Redis 7.0 fails to check the rights to that key.
-func mergesForeignKey(s step) bool {
-	return s.name() == "pfmerge" && len(s.args) == 2 && !strings.HasPrefix(s.args[1], tenantPrefix)
+func mergesForeignKey(s rawredis.Step) bool {
+	return s.Name() == "pfmerge" && len(s.Args) == 2 && !strings.HasPrefix(s.Args[1], tenantPrefix)
 }
 
-func isDenial(v value) bool {
-	return v.isError() && (strings.HasPrefix(v.text, "NOPERM") || strings.Contains(v.text, "The user executing the script"))
+func isDenial(v rawredis.Value) bool {
+	return v.IsError() && (strings.HasPrefix(v.Text, "NOPERM") || strings.Contains(v.Text, "The user executing the script"))
 }
 
 // anyReply reports whether a reply or one of its items, at any depth, fulfils a condition.
-func anyReply(replies []value, condition func(value) bool) bool {
-	return slices.ContainsFunc(replies, func(v value) bool { return condition(v) || anyReply(v.items, condition) })
+func anyReply(replies []rawredis.Value, condition func(rawredis.Value) bool) bool {
+	return slices.ContainsFunc(replies, func(v rawredis.Value) bool { return condition(v) || anyReply(v.Items, condition) })
 }
 
-func (r *referee) judgeAll(p program, script []step, ours, theirs []value) error {
+func (r *referee) judgeAll(p program, script []rawredis.Step, ours, theirs []rawredis.Value) error {
 	for _, x := range slices.Concat(exchangesOf(script, ours, theirs)...) {
 		if err := r.judge(p, x); err != nil {
 			return err
@@ -190,14 +191,14 @@ func (r *referee) judgeAll(p program, script []step, ours, theirs []value) error
 // judge returns nil if two replies are equal, or differ in an intended way that leaves the data equal.
 func (r *referee) judge(p program, x exchange) error {
 	// In a script, redis.pcall catches some errors for rights, which have other words.
-	if equivalent(x) || isDenial(x.theirs) && x.ours.isError() {
+	if equivalent(x) || isDenial(x.theirs) && x.ours.IsError() {
 		r.replies++
 		return nil
 	}
 	x.script = p.steps()
 	switch excuse := excuseFor(x); {
 	case excuse < 0:
-		return fmt.Errorf("%s\n store %.400q\n Redis %.400q", x.brief(), x.ours.raw, x.theirs.raw)
+		return fmt.Errorf("%s\n store %.400q\n Redis %.400q", abridge(x.Step), x.ours.Raw, x.theirs.Raw)
 	case differences[excuse].effect == otherData:
 		return errDiverged
 	default:
@@ -206,12 +207,12 @@ func (r *referee) judge(p program, x exchange) error {
 }
 
 // disturbance returns an [errDisturbed] if a reply shows one.
-func disturbance(replies []value) error {
+func disturbance(replies []rawredis.Value) error {
 	for _, v := range replies {
-		slowScript := strings.HasPrefix(v.raw, "-BUSY") || strings.HasPrefix(v.raw, "-LIMIT the script did not end")
-		damage := v.isError() && strings.Contains(v.text, "damaged") // it has the code of a timeout
-		if !damage && (timedOut(v) || slowScript || strings.HasPrefix(v.raw, "-MOVED")) {
-			return fmt.Errorf("%w: %s", errDisturbed, v.text)
+		slowScript := strings.HasPrefix(v.Raw, "-BUSY") || strings.HasPrefix(v.Raw, "-LIMIT the script did not end")
+		damage := v.IsError() && strings.Contains(v.Text, "damaged") // it has the code of a timeout
+		if !damage && (timedOut(v) || slowScript || strings.HasPrefix(v.Raw, "-MOVED")) {
+			return fmt.Errorf("%w: %s", errDisturbed, v.Text)
 		}
 	}
 	return nil
@@ -220,7 +221,7 @@ func disturbance(replies []value) error {
 // contents are the data of a program in the store: commands that read all of them, and their replies.
 type contents struct {
 	reads   []request
-	replies []value
+	replies []rawredis.Value
 	// existing is the number of keys that exist.
 	existing int
 }
@@ -234,7 +235,7 @@ var readsOfTypes = map[string]string{
 
 func readContents(s *session, p program) (contents, error) {
 	var c contents
-	read := func(requests []request) []value {
+	read := func(requests []request) []rawredis.Value {
 		replies := slices.Concat(s.send("3", requests...)...)
 		c.reads = append(c.reads, requests...)
 		c.replies = append(c.replies, replies...)
@@ -243,20 +244,20 @@ func readContents(s *session, p program) (contents, error) {
 	var types, values, sketches []request
 	for _, database := range p.databases {
 		for _, key := range p.keys {
-			types = append(types, request{database, steps("TYPE " + key)})
+			types = append(types, request{database, rawredis.Steps("TYPE " + key)})
 		}
 	}
 	for i, kind := range read(types) {
-		if form, exists := readsOfTypes[kind.text]; exists {
+		if form, exists := readsOfTypes[kind.Text]; exists {
 			c.existing++
-			for _, s := range steps(strings.ReplaceAll("PEXPIRETIME key;"+form, "key", types[i].steps[0].args[1])) {
-				values = append(values, request{types[i].database, []step{s}})
+			for _, s := range rawredis.Steps(strings.ReplaceAll("PEXPIRETIME key;"+form, "key", types[i].steps[0].Args[1])) {
+				values = append(values, request{types[i].database, []rawredis.Step{s}})
 			}
 		}
 	}
 	for i, v := range read(values) {
-		if strings.HasPrefix(v.text, "HYLL") { // its bytes may differ, so its count is compared
-			sketches = append(sketches, request{values[i].database, steps("PFCOUNT " + values[i].steps[0].args[1])})
+		if strings.HasPrefix(v.Text, "HYLL") { // its bytes may differ, so its count is compared
+			sketches = append(sketches, request{values[i].database, rawredis.Steps("PFCOUNT " + values[i].steps[0].Args[1])})
 		}
 	}
 	read(sketches)
@@ -264,8 +265,8 @@ func readContents(s *session, p program) (contents, error) {
 	if err := disturbance(c.replies); err != nil {
 		return c, err
 	}
-	if i := slices.IndexFunc(c.replies, value.isError); i >= 0 {
-		return c, fmt.Errorf("at the end, in database %s: %s\n store %q", c.reads[i].database, c.reads[i].steps[0], c.replies[i].raw)
+	if i := slices.IndexFunc(c.replies, rawredis.Value.IsError); i >= 0 {
+		return c, fmt.Errorf("at the end, in database %s: %s\n store %q", c.reads[i].database, c.reads[i].steps[0], c.replies[i].Raw)
 	}
 	return c, nil
 }

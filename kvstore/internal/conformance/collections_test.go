@@ -1,4 +1,4 @@
-package kvstore_test
+package conformance_test
 
 import (
 	"fmt"
@@ -7,6 +7,9 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/skshohagmiah/clusterkit/internal/testkit/rawredis"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/testworld"
 )
 
 // equivalentElements is the part of [equivalent] for the replies that have no order in Redis.
@@ -14,11 +17,11 @@ func equivalentElements(x exchange) bool {
 	ours, theirs := x.ours, x.theirs
 	switch {
 	case x.is("smembers", "sunion", "sinter", "sdiff", "spop"):
-		return !risingIntegers(theirs.texts()) && sameGroups(ours, theirs, 1)
+		return !risingIntegers(theirs.Texts()) && sameGroups(ours, theirs, 1)
 	case x.is("sscan"):
-		return ours.items[0].raw == theirs.items[0].raw && sameGroups(ours.items[1], theirs.items[1], 1)
+		return ours.Items[0].Raw == theirs.Items[0].Raw && sameGroups(ours.Items[1], theirs.Items[1], 1)
 	case x.is("hscan", "zscan"):
-		return ours.items[0].raw == theirs.items[0].raw && sameGroups(ours.items[1], theirs.items[1], 2)
+		return ours.Items[0].Raw == theirs.Items[0].Raw && sameGroups(ours.Items[1], theirs.Items[1], 2)
 	default:
 		return false
 	}
@@ -37,21 +40,21 @@ func risingIntegers(texts []string) bool {
 }
 
 // sameGroups reports whether two lists have the same groups of some items, in any order.
-func sameGroups(a, b value, size int) bool {
-	groups := func(v value) (joined []string) {
-		for group := range slices.Chunk(v.texts(), size) {
+func sameGroups(a, b rawredis.Value, size int) bool {
+	groups := func(v rawredis.Value) (joined []string) {
+		for group := range slices.Chunk(v.Texts(), size) {
 			joined = append(joined, strings.Join(group, "\n"))
 		}
 		slices.Sort(joined)
 		return joined
 	}
-	return len(a.items) > 0 && slices.Equal(groups(a), groups(b))
+	return len(a.Items) > 0 && slices.Equal(groups(a), groups(b))
 }
 
 // sameShape reports whether two replies differ only in their strings and doubles.
-func sameShape(a, b value) bool {
-	isText := strings.ContainsRune("$,", rune(a.raw[0])) && !a.isNil() && !b.isNil()
-	return a.raw == b.raw || a.raw[0] == b.raw[0] && (isText || len(a.items) > 0 && slices.EqualFunc(a.items, b.items, sameShape))
+func sameShape(a, b rawredis.Value) bool {
+	isText := strings.ContainsRune("$,", rune(a.Raw[0])) && !a.IsNil() && !b.IsNil()
+	return a.Raw == b.Raw || a.Raw[0] == b.Raw[0] && (isText || len(a.Items) > 0 && slices.EqualFunc(a.Items, b.Items, sameShape))
 }
 
 // exactScripts have replies that must be equal byte for byte, also in their order.
@@ -84,36 +87,36 @@ const (
 
 func TestCollectionsAnswerExactlyLikeRedis(t *testing.T) {
 	t.Parallel()
-	theirs := dialWire(t, startRedis(t))
-	ours := dialWire(t, start(t, onLoopback(t)).redisAddr)
-	same := func(script []step) {
+	theirs := rawredis.Dial(t, startRedis(t))
+	ours := rawredis.Dial(t, testworld.Start(t, testworld.OnLoopback(t)).RedisAddr)
+	same := func(script []rawredis.Step) {
 		t.Helper()
-		want := theirs.do(script)
-		for i, got := range ours.do(script) {
-			if got.raw != want[i].raw && script[i].name() != "hello" {
-				t.Errorf("%.60q:\n store %.400q\n Redis %.400q\n in:%s", script[i].args, got.raw, want[i].raw, describe(script))
+		want := theirs.Do(script)
+		for i, got := range ours.Do(script) {
+			if got.Raw != want[i].Raw && script[i].Name() != "hello" {
+				t.Errorf("%.60q:\n store %.400q\n Redis %.400q\n in:%s", script[i].Args, got.Raw, want[i].Raw, describe(script))
 			}
 		}
 	}
 	for _, script := range exactScripts {
-		same(steps("HELLO 3;DEL {a}k {b}k;" + script + ";HELLO 2;DEL {a}k {b}k;" + script))
+		same(rawredis.Steps("HELLO 3;DEL {a}k {b}k;" + script + ";HELLO 2;DEL {a}k {b}k;" + script))
 	}
 	const keys = "{a}h {a}l {a}s {a}t {a}z {a}x {a}p {a}b {a}none"
 	for write := range strings.SplitSeq(watchedWrites, ";") {
 		named := slices.DeleteFunc(strings.Fields(write), func(word string) bool { return !strings.HasPrefix(word, "{a}") })
 		for _, key := range slices.Compact(named) {
-			same(steps("DEL " + keys + ";" + watchedKeys + ";WATCH " + key + ";" + write + ";MULTI;EXEC"))
+			same(rawredis.Steps("DEL " + keys + ";" + watchedKeys + ";WATCH " + key + ";" + write + ";MULTI;EXEC"))
 		}
 	}
 
 	// Cluster clients route a command by its arity and the places of its keys.
-	for _, s := range steps(strings.Join(formsOfFamilies(), ";")) {
-		info := steps("COMMAND INFO " + s.name())
-		got, want := ours.do(info)[0].items[0].items, theirs.do(info)[0].items[0].items
-		movable := func(info []value) bool { return slices.Contains(info[2].texts(), "movablekeys") }
-		sameKeys := got[3].raw+got[4].raw+got[5].raw == want[3].raw+want[4].raw+want[5].raw && movable(got) == movable(want)
-		if got[1].raw != want[1].raw || !sameKeys && s.name() != "xinfo" { // Redis describes its subcommands
-			t.Errorf("COMMAND INFO %s: the arity, the flags and the keys are %v, and %v in Redis", s.name(), got[1:6], want[1:6])
+	for _, s := range rawredis.Steps(strings.Join(formsOfFamilies(), ";")) {
+		info := rawredis.Steps("COMMAND INFO " + s.Name())
+		got, want := ours.Do(info)[0].Items[0].Items, theirs.Do(info)[0].Items[0].Items
+		movable := func(info []rawredis.Value) bool { return slices.Contains(info[2].Texts(), "movablekeys") }
+		sameKeys := got[3].Raw+got[4].Raw+got[5].Raw == want[3].Raw+want[4].Raw+want[5].Raw && movable(got) == movable(want)
+		if got[1].Raw != want[1].Raw || !sameKeys && s.Name() != "xinfo" { // Redis describes its subcommands
+			t.Errorf("COMMAND INFO %s: the arity, the flags and the keys are %v, and %v in Redis", s.Name(), got[1:6], want[1:6])
 		}
 	}
 }
@@ -122,8 +125,8 @@ func TestCollectionsAnswerExactlyLikeRedis(t *testing.T) {
 // outside a range. The store returns the same ones without these.
 func TestRangesOfUnorderedMembersAgainstRedis(t *testing.T) {
 	t.Parallel()
-	theirs := dialWire(t, startRedis(t))
-	ours := dialWire(t, start(t, onLoopback(t)).redisAddr)
+	theirs := rawredis.Dial(t, startRedis(t))
+	ours := rawredis.Dial(t, testworld.Start(t, testworld.OnLoopback(t)).RedisAddr)
 	random := rand.New(rand.NewPCG(*fuzzSeed, 3))
 	letter := func() string { return string(rune('a' + random.IntN(8))) }
 	for range 20 {
@@ -131,19 +134,19 @@ func TestRangesOfUnorderedMembersAgainstRedis(t *testing.T) {
 		for range 1 + random.IntN(8) {
 			text += fmt.Sprintf(";ZADD z %d %s", random.IntN(4), letter())
 		}
-		fill := steps(text)
+		fill := rawredis.Steps(text)
 		low, high := letter(), letter()
 		low, high = min(low, high), max(low, high)
 		limit := fmt.Sprint(" LIMIT ", random.IntN(3), " ", random.IntN(4)-1)
 		forward := "ZRANGEBYLEX z [" + low + " [" + high
 		backward := "ZREVRANGEBYLEX z [" + high + " [" + low
-		script := append(fill, steps(strings.Join([]string{forward, forward + limit, backward, backward + limit}, ";"))...)
+		script := append(fill, rawredis.Steps(strings.Join([]string{forward, forward + limit, backward, backward + limit}, ";"))...)
 
-		got, replies := ours.do(script), theirs.do(script)
+		got, replies := ours.Do(script), theirs.Do(script)
 		for i := len(fill); i < len(script); i++ {
-			want := slices.DeleteFunc(replies[i].texts(), func(member string) bool { return member < low || member > high })
-			if !slices.Equal(got[i].texts(), want) {
-				t.Errorf("%s after %s: got %q, want %q", script[i], text, got[i].texts(), want)
+			want := slices.DeleteFunc(replies[i].Texts(), func(member string) bool { return member < low || member > high })
+			if !slices.Equal(got[i].Texts(), want) {
+				t.Errorf("%s after %s: got %q, want %q", script[i], text, got[i].Texts(), want)
 			}
 		}
 	}
@@ -152,25 +155,25 @@ func TestRangesOfUnorderedMembersAgainstRedis(t *testing.T) {
 // Each server counts the sketch of the other, while it grows from the sparse encoding into the dense one.
 func TestSketchesMoveBetweenTheStoreAndRedis(t *testing.T) {
 	t.Parallel()
-	servers := []*wire{dialWire(t, startRedis(t)), dialWire(t, start(t, onLoopback(t)).redisAddr)}
+	servers := []*rawredis.Conn{rawredis.Dial(t, startRedis(t)), rawredis.Dial(t, testworld.Start(t, testworld.OnLoopback(t)).RedisAddr)}
 	random := rand.New(rand.NewPCG(*fuzzSeed, 2))
 	encodings := map[byte]bool{}
 	for size := 1; size < 30_000; size *= 2 {
-		add := step{args: []string{"PFADD", "own"}}
+		add := rawredis.Step{Args: []string{"PFADD", "own"}}
 		for range size {
-			add.args = append(add.args, strings.Repeat("x", random.IntN(20))+strconv.Itoa(random.Int()))
+			add.Args = append(add.Args, strings.Repeat("x", random.IntN(20))+strconv.Itoa(random.Int()))
 		}
 		var sketches, counts []string
 		for _, s := range servers {
-			replies := s.do(append([]step{add}, steps("GET own;PFCOUNT own;GET own")...))
-			sketches = append(sketches, replies[1].text, replies[3].text) // without and with a cached count
-			counts = append(counts, replies[2].text)
-			encodings[replies[1].text[len("HYLL")]] = true
+			replies := s.Do(append([]rawredis.Step{add}, rawredis.Steps("GET own;PFCOUNT own;GET own")...))
+			sketches = append(sketches, replies[1].Text, replies[3].Text) // without and with a cached count
+			counts = append(counts, replies[2].Text)
+			encodings[replies[1].Text[len("HYLL")]] = true
 		}
 		for _, s := range servers {
 			for _, sketch := range sketches {
-				set := step{args: []string{"SET", "copy", sketch}}
-				counts = append(counts, s.do(append([]step{set}, steps("PFCOUNT copy")...))[1].text)
+				set := rawredis.Step{Args: []string{"SET", "copy", sketch}}
+				counts = append(counts, s.Do(append([]rawredis.Step{set}, rawredis.Steps("PFCOUNT copy")...))[1].Text)
 			}
 		}
 		if len(slices.Compact(slices.Clone(counts))) != 1 {
