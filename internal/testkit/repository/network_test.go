@@ -1,4 +1,4 @@
-package clusterkit_test
+package repository_test
 
 import (
 	"go/ast"
@@ -26,7 +26,7 @@ func TestNodesUseOneNetwork(t *testing.T) {
 	}
 	applications := []string{"kvstore", "internal/engine", "replicated"}
 	// These are clients of a node or tools of its tests, and not parts of it.
-	exempt := []string{"kvstore/client", "cmd/kvnode/healthcheck.go", "kvstore/internal/storetest"}
+	exempt := []string{"kvstore/client", "cmd/kvnode/healthcheck.go", "kvstore/internal/storetest", "kvstore/internal/testworld"}
 
 	for _, use := range usesOf(t, sockets, append(applications, "clusterkit", "internal/peer", "cmd/kvnode"), exempt) {
 		t.Errorf("%s: use the Network of clusterkit.Options", use)

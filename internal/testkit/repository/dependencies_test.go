@@ -1,4 +1,4 @@
-package clusterkit_test
+package repository_test
 
 import (
 	"encoding/json"

@@ -1,4 +1,4 @@
-package clusterkit_test
+package repository_test
 
 import (
 	"cmp"
@@ -51,7 +51,9 @@ func layers() []layer {
 		{store + "serve", []string{store + "serve", store + "feature", store + "core", store + "wire", "kvstore/api", "clusterkit"}},
 		{store + "sim", []string{store + "sim", store + "core", store + "wire", "kvstore/api", "internal/engine/partition"}},
 		{store + "storetest", append(inStore("serve", "feature", "core", "disk", "wire"), "internal/testkit")},
+		{store + "testworld", []string{"kvstore", "clusterkit", "internal/testkit"}},
 		{store + "scenarios", nil},
+		{store + "conformance", nil},
 	}
 	for i, name := range core {
 		allowed := []string{"disk", "wire", "core/" + name}
