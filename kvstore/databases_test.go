@@ -113,7 +113,7 @@ func testSeparateKeys(t *testing.T, d databaseWorld) {
 	if got, want := d.root.keyspace(), "db0:keys=2,expires=0,avg_ttl=0 db1:keys=2,expires=1,avg_ttl=0 db15:keys=1,expires=0,avg_ttl=0"; got != want {
 		t.Errorf("INFO has %q", got)
 	}
-	for range 20 { // the client changes from HTTP to streams meanwhile
+	for range 20 { // the client changes from HTTP to binary connections meanwhile
 		_, err := d.root.Database(3).Increment(ctx, "k", 1)
 		must(t, err)
 		if got, err := d.root.Database(15).MGet(ctx, "k", longest); err != nil || string(got[0].Value) != "last" || got[1].Found {

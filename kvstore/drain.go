@@ -20,7 +20,7 @@ const (
 // could not hand over fail over when the session of the node ends.
 func (n *Node) Drain() {
 	n.leaving.Store(true)
-	n.streams.Drain()
+	n.binary.Drain()
 	said := time.NewTimer(farewell)
 	defer said.Stop()
 	ctx, cancel := context.WithTimeout(context.Background(), handOverTimeout)

@@ -123,7 +123,7 @@ func (n *Node) router() http.Handler {
 	peers.Handle(multiplex.Path, n.peerCalls)
 	internal.Handle(engine.Path, n.core.Engine.Handler())
 	peers.PathPrefix(engine.Path).Handler(internal)
-	r.Handle(binaryconn.Path, n.streams)
+	r.Handle(binaryconn.Path, n.binary)
 	httpapi.RegisterOpenAPI(r, clusterkit.OpenAPI())
 	httpapi.RegisterUnknown(r)
 	page := console.ForStore()

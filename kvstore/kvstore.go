@@ -152,7 +152,7 @@ type Node struct {
 	loopback bool
 	hosts    *knownHosts
 	http     *http.Server
-	streams  *binaryapi.Server
+	binary   *binaryapi.Server
 	// peerCalls serves the connections that the waiters of other nodes share.
 	peerCalls *multiplex.Server
 	redis     *resp.Server
@@ -296,10 +296,10 @@ func (n *Node) openFeatures(o Options) error {
 	return err
 }
 
-// prepareHTTP creates the server for HTTP clients, streams and other nodes.
+// prepareHTTP creates the server for HTTP clients, binary connections and other nodes.
 func (n *Node) prepareHTTP() {
 	conns := connlimit.New(connlimit.PerPort())
-	n.streams = binaryapi.New(n.core, conns, n.ck.FromNode)
+	n.binary = binaryapi.New(n.core, conns, n.ck.FromNode)
 	n.http = &http.Server{
 		Handler:           n.handler(conns),
 		BaseContext:       func(net.Listener) context.Context { return n.features.program.NewContext(context.Background()) },
@@ -433,7 +433,7 @@ func (n *Node) Close() error {
 	drain, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
 	n.serving.Go(func() { _ = n.redis.Shutdown(drain) }) // it ends either way
-	n.serving.Go(func() { n.streams.Shutdown(drain) })
+	n.serving.Go(func() { n.binary.Shutdown(drain) })
 	n.serving.Go(func() { n.peerCalls.Shutdown(drain) })
 	var err error
 	if n.http.Shutdown(drain) != nil {

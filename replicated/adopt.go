@@ -306,7 +306,7 @@ func (m *machine[S]) fetchFrom(ctx context.Context, node string, q stateRequest)
 }
 
 // ask sends a request to another node, and returns its answer if that is a success.
-func (a *machines[S]) ask(ctx context.Context, node string, call *peer.Endpoint[stateRequest, peer.None], q stateRequest) (*peer.Stream, error) {
+func (a *machines[S]) ask(ctx context.Context, node string, call *peer.Endpoint[stateRequest, peer.None], q stateRequest) (*peer.Response, error) {
 	cluster := a.ck.Map()
 	to := cluster.Node(node)
 	if to == nil || !to.Alive {

@@ -24,21 +24,21 @@ func (e *Endpoint[Q, A]) Call(ctx context.Context, c *Client, addr string, quest
 // connection, see [Shared].
 func (e *Endpoint[Q, A]) CallWith(ctx context.Context, c *Client, addr string, question Q, o multiplex.Options) (A, error) {
 	var none A
-	stream, err := e.send(ctx, c, addr, question, o)
+	response, err := e.send(ctx, c, addr, question, o)
 	if err != nil {
 		return none, err
 	}
-	defer stream.Close()
+	defer response.Close()
 
 	limit := cmp.Or(e.MaxAnswerBytes, DefaultMaxBytes)
-	body, err := io.ReadAll(io.LimitReader(stream, limit+1))
+	body, err := io.ReadAll(io.LimitReader(response, limit+1))
 	switch {
 	case err != nil:
 		return none, e.unanswered(err)
 	case int64(len(body)) > limit:
 		return none, e.unanswered(fmt.Errorf("%w: more than %d bytes", ErrTooLarge, limit))
-	case !stream.succeeded():
-		return none, e.refused(stream, body)
+	case !response.succeeded():
+		return none, e.refused(response, body)
 	case e.Answer.Decode == nil:
 		return none, nil
 	}
@@ -50,22 +50,22 @@ func (e *Endpoint[Q, A]) CallWith(ctx context.Context, c *Client, addr string, q
 }
 
 // Open is like [Endpoint.Call], but leaves reading the answer to the caller, which must close the
-// stream. MaxAnswerBytes limits only the text of a refusal.
-func (e *Endpoint[Q, A]) Open(ctx context.Context, c *Client, addr string, question Q) (*Stream, error) {
-	stream, err := e.send(ctx, c, addr, question, multiplex.Options{})
+// response. MaxAnswerBytes limits only the text of a refusal.
+func (e *Endpoint[Q, A]) Open(ctx context.Context, c *Client, addr string, question Q) (*Response, error) {
+	response, err := e.send(ctx, c, addr, question, multiplex.Options{})
 	if err != nil {
 		return nil, err
 	}
-	if stream.succeeded() {
-		return stream, nil
+	if response.succeeded() {
+		return response, nil
 	}
-	defer stream.Close()
-	text, _ := io.ReadAll(io.LimitReader(stream, cmp.Or(e.MaxAnswerBytes, DefaultMaxBytes))) // the status says enough
-	return nil, e.refused(stream, text)
+	defer response.Close()
+	text, _ := io.ReadAll(io.LimitReader(response, cmp.Or(e.MaxAnswerBytes, DefaultMaxBytes))) // the status says enough
+	return nil, e.refused(response, text)
 }
 
-// Stream is an answer whose body is still arriving.
-type Stream struct {
+// Response is an answer whose status has arrived, and whose body may still be arriving.
+type Response struct {
 	Status int
 	Header http.Header
 	// Length is the announced size of the body, or -1.
@@ -76,18 +76,18 @@ type Stream struct {
 }
 
 // Read reads the body.
-func (s *Stream) Read(p []byte) (int, error) { return s.body.Read(p) }
+func (r *Response) Read(p []byte) (int, error) { return r.body.Read(p) }
 
 // Close ends the call. Its connection is reused if the whole body has been read.
-func (s *Stream) Close() {
-	s.body.Close()
-	s.cancel()
+func (r *Response) Close() {
+	r.body.Close()
+	r.cancel()
 }
 
-func (s *Stream) succeeded() bool { return s.Status/100 == 2 }
+func (r *Response) succeeded() bool { return r.Status/100 == 2 }
 
 // send sends the question, and waits for the status of the answer.
-func (e *Endpoint[Q, A]) send(ctx context.Context, c *Client, addr string, question Q, o multiplex.Options) (*Stream, error) {
+func (e *Endpoint[Q, A]) send(ctx context.Context, c *Client, addr string, question Q, o multiplex.Options) (*Response, error) {
 	if e.Lane == Shared {
 		return e.sendShared(ctx, c, addr, question, o)
 	}
@@ -95,7 +95,7 @@ func (e *Endpoint[Q, A]) send(ctx context.Context, c *Client, addr string, quest
 }
 
 // sendHTTP sends the question as an HTTP request, which has a connection to itself until it ends.
-func (e *Endpoint[Q, A]) sendHTTP(ctx context.Context, lane *http.Client, cluster, addr string, question Q) (*Stream, error) {
+func (e *Endpoint[Q, A]) sendHTTP(ctx context.Context, lane *http.Client, cluster, addr string, question Q) (*Response, error) {
 	ctx, cancel := e.withTimeout(ctx)
 	// net/http does not replay a POST without an idempotency key, except when
 	// nothing of it was written.
@@ -109,7 +109,7 @@ func (e *Endpoint[Q, A]) sendHTTP(ctx context.Context, lane *http.Client, cluste
 		cancel()
 		return nil, &NotExecuted{err}
 	}
-	resp, err := lane.Do(req) //nolint:bodyclose // the stream closes it
+	resp, err := lane.Do(req) //nolint:bodyclose // Response.Close closes it
 	if err != nil {
 		cancel()
 		if !sent.Load() {
@@ -117,7 +117,7 @@ func (e *Endpoint[Q, A]) sendHTTP(ctx context.Context, lane *http.Client, cluste
 		}
 		return nil, e.unanswered(err)
 	}
-	return &Stream{
+	return &Response{
 		Status: resp.StatusCode,
 		Header: resp.Header,
 		Length: resp.ContentLength,
@@ -162,7 +162,7 @@ func (e *Endpoint[Q, A]) unanswered(cause error) error {
 }
 
 // refused returns the error of a call whose answer is no success.
-func (e *Endpoint[Q, A]) refused(answer *Stream, body []byte) error {
+func (e *Endpoint[Q, A]) refused(answer *Response, body []byte) error {
 	refusal := &Refusal{Status: answer.Status, Header: answer.Header, Body: body}
 	if e.DecodeError != nil {
 		return e.DecodeError(refusal)

@@ -14,7 +14,7 @@
 //	n, err := counts.Call(ctx, client, node.IP, question) // the node that asks
 //
 // A node has one [Client]. [AskAll] and [AskPrimaries] call many nodes at once. Package upgrade
-// turns a connection into a stream of another protocol, and package multiplex carries many calls on one.
+// switches a connection to another protocol, and package multiplex carries many calls on one.
 //
 // # Outcomes
 //

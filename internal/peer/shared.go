@@ -10,7 +10,7 @@ import (
 )
 
 // sendShared is like [Endpoint.sendHTTP] for the lane [Shared].
-func (e *Endpoint[Q, A]) sendShared(ctx context.Context, c *Client, addr string, question Q, o multiplex.Options) (*Stream, error) {
+func (e *Endpoint[Q, A]) sendShared(ctx context.Context, c *Client, addr string, question Q, o multiplex.Options) (*Response, error) {
 	body, err := e.Question.Encode(question)
 	if err != nil {
 		return nil, &NotExecuted{err}
@@ -26,7 +26,7 @@ func (e *Endpoint[Q, A]) sendShared(ctx context.Context, c *Client, addr string,
 	case err != nil:
 		return nil, &NotExecuted{err}
 	}
-	return &Stream{
+	return &Response{
 		Status: answer.Status,
 		Length: int64(len(answer.Body)),
 		body:   io.NopCloser(bytes.NewReader(answer.Body)),

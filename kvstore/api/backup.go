@@ -63,8 +63,8 @@ type LogChanges struct {
 }
 
 // HeaderCollections says what the client of a scan knows of collections. Without it, a scan with
-// [QueryPartition] and values fails with [CodeConflict] at a collection, unless it is a stream. So a
-// backup by an earlier release loses none.
+// [QueryPartition] and values fails with [CodeConflict] at a collection, unless [QueryStream] is
+// set. So a backup by an earlier release loses none.
 const HeaderCollections = "Clusterkit-Collections"
 
 // The values of [HeaderCollections].

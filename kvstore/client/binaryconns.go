@@ -17,12 +17,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// streams are the multiplexed connections of a client. An operation on keys makes its first attempt
-// on one of them. It uses HTTP if none is open, and for all further attempts.
-type streams struct {
+// binaryConns are the binary connections of a client, see package [binaryconn]. An operation on keys
+// makes its first attempt on one of them. It uses HTTP if none is open, and for all further attempts.
+type binaryConns struct {
 	pool binaryconn.Pool
 	ring *endpoints
-	// offered is set when a node has said that it has streams.
+	// offered is set when a node has said that it accepts binary connections.
 	offered *atomic.Bool
 	// endpoints has the endpoint for the ID of a node, where one is known.
 	endpoints sync.Map
@@ -31,8 +31,8 @@ type streams struct {
 	waiters sync.Pool
 }
 
-func newStreams(t *transport) *streams {
-	s := &streams{ring: t.ring, offered: t.offered}
+func newBinaryConns(t *transport) *binaryConns {
+	s := &binaryConns{ring: t.ring, offered: t.offered}
 	s.waiters.New = newWaiter
 	s.pool = binaryconn.Pool{
 		Dial:     t.http.DialContext,
@@ -48,9 +48,9 @@ func newStreams(t *transport) *streams {
 	return s
 }
 
-// to returns a stream for a key, or nil. If it has none to the primary, it returns that to the
-// current endpoint, which forwards.
-func (s *streams) to(key string) (conn *binaryconn.Conn, partition int) {
+// to returns a connection for a key, or nil. If it has none to the primary, it returns the one to
+// the current endpoint, which forwards.
+func (s *binaryConns) to(key string) (conn *binaryconn.Conn, partition int) {
 	if !s.offered.Load() {
 		return nil, 0
 	}
@@ -70,7 +70,7 @@ func (s *streams) to(key string) (conn *binaryconn.Conn, partition int) {
 
 // homeKey returns a key in the highest partition of a batch. The primary of that partition
 // coordinates the batch, so any other node would have to forward it.
-func (s *streams) homeKey(commands []api.Command) string {
+func (s *binaryConns) homeKey(commands []api.Command) string {
 	home := commands[0].Key
 	routes := s.pool.Routes()
 	if routes == nil || len(commands) == 1 {
@@ -87,9 +87,9 @@ func (s *streams) homeKey(commands []api.Command) string {
 	return string(home)
 }
 
-// fallBack prepares an operation for HTTP. Streams leave the endpoints unused, so the current one
-// may have hung unnoticed.
-func (s *streams) fallBack(op *operation) {
+// fallBack prepares an operation for HTTP. While the binary connections work, no HTTP request goes to
+// the current endpoint, so it may have hung unnoticed.
+func (s *binaryConns) fallBack(op *operation) {
 	place, addr := s.ring.pick()
 	if s.offered.Load() && s.pool.Hangs(addr) {
 		s.ring.silent(place)
@@ -99,7 +99,7 @@ func (s *streams) fallBack(op *operation) {
 
 // toNode prefers an endpoint to the address that the node has in its cluster. That address may be
 // out of reach from here, or lead to something else.
-func (s *streams) toNode(cluster string, n binaryconn.Node) *binaryconn.Conn {
+func (s *binaryConns) toNode(cluster string, n binaryconn.Node) *binaryconn.Conn {
 	at := func(addr string) *binaryconn.Conn {
 		conn, _ := s.pool.Get(addr)
 		if conn != nil && conn.Identity == (binaryconn.Identity{Cluster: cluster, Node: n.ID}) {
@@ -143,7 +143,7 @@ func (w *waiter) Wake() {
 	}
 }
 
-// exchange is one batch on a stream.
+// exchange is one batch on a binary connection.
 type exchange struct {
 	conn     *binaryconn.Conn
 	batch    api.Batch
@@ -156,7 +156,7 @@ type exchange struct {
 
 // run sends the batches, and waits for their answers. If they may be repeated, it gives up when
 // their node is silent.
-func (s *streams) run(ctx context.Context, deadline time.Time, repeatable bool, all ...*exchange) {
+func (s *binaryConns) run(ctx context.Context, deadline time.Time, repeatable bool, all ...*exchange) {
 	w, _ := s.waiters.Get().(*waiter)
 	defer s.waiters.Put(w)
 	defer w.timer.Stop()
@@ -227,7 +227,7 @@ func (x *exchange) failure(write bool) attempt {
 	return a
 }
 
-// pollInterval is how often a waiting operation checks its stream.
+// pollInterval is how often a waiting operation checks its connection.
 const pollInterval = 250 * time.Millisecond
 
 // attemptEnd returns when an attempt that begins now must end.
@@ -243,20 +243,20 @@ func (c *Client) attemptEnd(ctx context.Context, op *operation) time.Time {
 	return end
 }
 
-// overStream makes the first attempt of a batch on a stream. If done is false, the operation goes on
-// over HTTP.
-func (c *Client) overStream(
+// overBinary makes the first attempt of a batch on a binary connection. If done is false, the
+// operation goes on over HTTP.
+func (c *Client) overBinary(
 	ctx context.Context, op *operation, key string, commands ...api.Command,
 ) (_ []api.Result, done bool, err error) {
-	conn, _ := c.streams.to(key)
-	if conn == nil || ctx.Err() != nil || !fitsStream(commands) {
-		c.streams.fallBack(op)
+	conn, _ := c.binary.to(key)
+	if conn == nil || ctx.Err() != nil || !fitsBinary(commands) {
+		c.binary.fallBack(op)
 		return nil, false, nil //nolint:nilerr // HTTP reports the error
 	}
 	x := exchange{conn: conn, database: c.database, batch: api.Batch{ID: op.id, Commands: commands}}
 	end := c.attemptEnd(ctx, op)
 	repeatable := !op.write || op.id != nil
-	c.streams.run(ctx, end, repeatable, &x)
+	c.binary.run(ctx, end, repeatable, &x)
 	if x.err == nil {
 		return x.results, true, nil
 	}
@@ -265,15 +265,15 @@ func (c *Client) overStream(
 	op.conclude(x.failure(op.write))
 	if c.mayRetry(ctx, op, end) {
 		c.config.Logger.Debug("retrying", "endpoint", op.addr, "cause", op.cause)
-		c.streams.fallBack(op)
+		c.binary.fallBack(op)
 		return nil, false, nil
 	}
 	_, err = op.result(ctx)
 	return nil, true, err
 }
 
-// mayRetry reports whether an operation gets another attempt after that on a stream, which had
-// time until end.
+// mayRetry reports whether an operation gets another attempt after its first one, on a binary
+// connection, has failed. That attempt had time until end.
 func (c *Client) mayRetry(ctx context.Context, op *operation, end time.Time) bool {
 	if op.verdict != again || ctx.Err() != nil {
 		return false
@@ -284,8 +284,8 @@ func (c *Client) mayRetry(ctx context.Context, op *operation, end time.Time) boo
 	return c.config.ShouldRetry(Retry{Stalled: op.stall.Duration, Cause: op.stall.Cause})
 }
 
-// fitsStream is false for batches that a node refuses anyway. HTTP then gives the reason.
-func fitsStream(commands []api.Command) bool {
+// fitsBinary is false for batches that a node refuses anyway. HTTP then gives the reason.
+func fitsBinary(commands []api.Command) bool {
 	size := 0
 	for i := range commands {
 		c := &commands[i]
@@ -294,13 +294,13 @@ func fitsStream(commands []api.Command) bool {
 	return len(commands) <= api.MaxBatchCommands && size <= 2*api.MaxBatchBytes
 }
 
-// mgetOverStreams reads the keys of each partition as a batch. It returns nil if anything fails.
-func (c *Client) mgetOverStreams(ctx context.Context, op *operation, keys []string) []api.Result {
+// mgetOverBinary reads the keys of each partition as a batch. It returns nil if anything fails.
+func (c *Client) mgetOverBinary(ctx context.Context, op *operation, keys []string) []api.Result {
 	var all []*exchange
 	byPartition := map[int]*exchange{}
 	ofKey := make([]*exchange, len(keys))
 	for i, key := range keys {
-		conn, partition := c.streams.to(key)
+		conn, partition := c.binary.to(key)
 		if conn == nil || partition < 0 || len(keys) > api.MaxBatchCommands {
 			return nil
 		}
@@ -313,10 +313,10 @@ func (c *Client) mgetOverStreams(ctx context.Context, op *operation, keys []stri
 		ofKey[i] = x
 		x.batch.Commands = append(x.batch.Commands, api.Command{Op: api.OpGet, Key: []byte(key)})
 	}
-	if len(all) == 0 || slices.ContainsFunc(all, func(x *exchange) bool { return !fitsStream(x.batch.Commands) }) {
+	if len(all) == 0 || slices.ContainsFunc(all, func(x *exchange) bool { return !fitsBinary(x.batch.Commands) }) {
 		return nil
 	}
-	c.streams.run(ctx, c.attemptEnd(ctx, op), true, all...)
+	c.binary.run(ctx, c.attemptEnd(ctx, op), true, all...)
 	op.stall = stall.BeginAt[*api.Error](op.began)
 	results := make([]api.Result, len(keys))
 	size := 0

@@ -186,7 +186,7 @@ type Client struct {
 	reads     retrier
 	writes    retrier
 	ids       identity
-	streams   *streams
+	binary    *binaryConns
 	database  int
 
 	// config is a pointer, so that a Client stays comparable.
@@ -206,7 +206,7 @@ func New(cfg Config) (*Client, error) {
 		return nil, fmt.Errorf("client config: Token: %w", err)
 	}
 	c := &Client{timeout: cfg.Timeout, endpoints: ring, transport: transport, ids: newIdentity(cfg.RequestIDs), config: &cfg}
-	c.streams = newStreams(transport)
+	c.binary = newBinaryConns(transport)
 	c.reads = newRetrier(c.transport, cfg.ReadTimeout, c.endpoints, cfg)
 	c.writes = newRetrier(c.transport, 0, c.endpoints, cfg)
 	return c, nil
@@ -214,8 +214,8 @@ func New(cfg Config) (*Client, error) {
 
 // Close closes idle connections. Operations in flight continue.
 func (c *Client) Close() {
-	c.streams.offered.Store(false)
-	c.streams.pool.Close()
+	c.binary.offered.Store(false)
+	c.binary.pool.Close()
 	c.transport.CloseIdleConnections()
 }
 
@@ -246,7 +246,7 @@ func (c *Client) Get(ctx context.Context, key string) (Value, error) {
 // one executes a command for which the HTTP API has a method.
 func (c *Client) one(ctx context.Context, op *operation, method, key string, command api.Command) (answer, error) {
 	command.Key, op.write = []byte(key), writes(command)
-	results, done, err := c.overStream(ctx, op, key, command)
+	results, done, err := c.overBinary(ctx, op, key, command)
 	switch {
 	case !done && op.write:
 		_, err = c.write(ctx, method, keyPath(key), command.Value, op)

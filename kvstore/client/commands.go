@@ -41,7 +41,7 @@ func (c *Client) send(ctx context.Context, b api.Batch) ([]api.Result, error) {
 	op, results := wantResults(len(b.Commands))
 	op.id, op.write = b.ID, slices.ContainsFunc(b.Commands, writes)
 	if len(b.Commands) > 0 {
-		if results, done, err := c.overStream(ctx, op, c.streams.homeKey(b.Commands), b.Commands...); done {
+		if results, done, err := c.overBinary(ctx, op, c.binary.homeKey(b.Commands), b.Commands...); done {
 			return results, err
 		}
 	}
@@ -157,10 +157,10 @@ func (c *Client) MGet(ctx context.Context, keys ...string) ([]api.Result, error)
 		request.Keys[i] = []byte(key)
 	}
 	op, results := wantResults(len(keys))
-	if results := c.mgetOverStreams(ctx, op, keys); results != nil {
+	if results := c.mgetOverBinary(ctx, op, keys); results != nil {
 		return results, nil
 	}
-	c.streams.fallBack(op)
+	c.binary.fallBack(op)
 	body, err := api.Marshal(request)
 	if err != nil {
 		return nil, err

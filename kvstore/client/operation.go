@@ -173,7 +173,7 @@ func (op *operation) settle(resp *http.Response, err error) {
 	op.conclude(a)
 }
 
-// conclude records the verdict on an attempt, over HTTP or on a stream.
+// conclude records the verdict on an attempt, over HTTP or on a binary connection.
 func (op *operation) conclude(a attempt) {
 	var err error
 	op.answer = a.answer

@@ -32,7 +32,7 @@ type transport struct {
 	ring   *endpoints
 	login  secured.Login
 	scheme string
-	// offered is set when a response says that the node has streams.
+	// offered is set when a response says that the node accepts binary connections.
 	offered *atomic.Bool
 }
 

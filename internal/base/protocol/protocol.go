@@ -35,20 +35,20 @@ const MinInSyncChanges = 2
 // EpochRaises is the first version in which an operator can raise the epochs of all partitions.
 const EpochRaises = 2
 
-// Streams is the first version whose programs accept requests on a multiplexed connection. Nothing
+// BinaryConns is the first version whose programs accept requests on binary connections. Nothing
 // of that is stored, so a node uses it as soon as the program of the other node knows this version.
-const Streams = 2
+const BinaryConns = 2
 
-// LockQueues is the first version whose primaries keep the queues of locks. Like [Streams], it
+// LockQueues is the first version whose primaries keep the queues of locks. Like [BinaryConns], it
 // depends only on the program of the other node.
 const LockQueues = 2
 
 // Ranges is the first version whose programs read the keys of their partitions in order for other
-// nodes. Like [Streams], it depends only on the program of the other node.
+// nodes. Like [BinaryConns], it depends only on the program of the other node.
 const Ranges = 2
 
 // Feeds is the first version whose programs send the changes for many watched prefixes in one
-// answer. Like Streams, it depends only on the program of the other node.
+// answer. Like [BinaryConns], it depends only on the program of the other node.
 const Feeds = 2
 
 // Outcomes is the first version in which package replicated logs each command with its outcome.
@@ -75,7 +75,7 @@ const Groups = 3
 // to other commands than operations.
 const Collections = 3
 
-// LockBids is the first version whose primaries take a lock for another node. Like [Streams], it
+// LockBids is the first version whose primaries take a lock for another node. Like [BinaryConns], it
 // depends only on the program of the other node.
 const LockBids = 3
 

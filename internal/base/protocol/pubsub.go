@@ -4,6 +4,6 @@ package protocol
 const PubSub = 3
 
 // Permits is the first version whose programs send a permit with each request that may publish, and
-// refuse the request after that permit is revoked. Like [Streams], it depends only on the program of the
-// other node.
+// refuse the request after that permit is revoked. Like [BinaryConns], it depends only on the
+// program of the other node.
 const Permits = 4

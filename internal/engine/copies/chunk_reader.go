@@ -26,7 +26,7 @@ type chunkReader struct {
 	after []byte
 
 	// response is nil between two requests. cancel ends its request.
-	response *peer.Stream
+	response *peer.Response
 	cancel   context.CancelFunc
 }
 

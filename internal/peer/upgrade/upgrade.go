@@ -1,7 +1,7 @@
-// Package upgrade is the handshake that turns an HTTP connection into a stream of another
-// protocol. Replication and the store's streams begin with it.
+// Package upgrade is the handshake that switches an HTTP connection to another protocol. The
+// connections for replication and the store's binary connections begin with it.
 //
-// It is apart from package peer because clients open streams too, on systems that run no node.
+// It is apart from package peer because clients use it too, on systems that run no node.
 package upgrade
 
 import (
@@ -25,7 +25,7 @@ const (
 	maxReasonBytes = 512
 )
 
-// Protocol describes the request that opens a stream. The server must send nothing after its
+// Protocol describes the request that asks for the switch. The server must send nothing after its
 // answer until the client has sent something.
 type Protocol struct {
 	// Name is the value of the header Upgrade.

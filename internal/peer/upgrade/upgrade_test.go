@@ -32,7 +32,7 @@ func serve(t *testing.T, respond func(net.Conn, *http.Request)) net.Conn {
 	return client
 }
 
-func TestStreamOutlivesTheContextOfItsHandshake(t *testing.T) {
+func TestConnectionOutlivesTheContextOfItsHandshake(t *testing.T) {
 	conn := serve(t, func(conn net.Conn, req *http.Request) {
 		if !chat.Requested(req) || req.URL.Path != chat.Path {
 			t.Errorf("got the request %v", req)

@@ -90,7 +90,7 @@ type Node struct {
 	registry *prometheus.Registry
 	// features are in the order in which they were opened.
 	features []feature.Feature
-	streams  *binaryapi.Server
+	binary   *binaryapi.Server
 	calls    *multiplex.Server
 	server   *http.Server
 	serving  sync.WaitGroup
@@ -208,7 +208,7 @@ func (p *Node) serve(l net.Listener) {
 	requests, cancel := context.WithCancel(context.Background())
 	p.endRequests = cancel
 	p.Addr = l.Addr().String()
-	p.streams = binaryapi.New(p.Core, conns, func(*http.Request) bool { return true })
+	p.binary = binaryapi.New(p.Core, conns, func(*http.Request) bool { return true })
 	p.server = &http.Server{
 		Handler:           p.routes(),
 		BaseContext:       func(net.Listener) context.Context { return requests },
@@ -241,7 +241,7 @@ func (p *Node) routes() http.Handler {
 	p.calls = multiplex.NewServer(peers)
 	r.Handle(multiplex.Path, p.calls)
 	r.PathPrefix(engine.Path).Handler(peers)
-	r.Handle(binaryconn.Path, p.streams)
+	r.Handle(binaryconn.Path, p.binary)
 	return r
 }
 
@@ -274,7 +274,7 @@ func (p *Node) Kill() {
 	}
 }
 
-// stopServing ends all requests and streams, and waits for them.
+// stopServing ends all requests and binary connections, and waits for them.
 func (p *Node) stopServing() {
 	p.endRequests()
 	p.transport.CloseIdleConnections()
@@ -282,7 +282,7 @@ func (p *Node) stopServing() {
 	p.serving.Wait()
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	p.streams.Shutdown(ended)
+	p.binary.Shutdown(ended)
 	p.calls.Shutdown(ended)
 }
 

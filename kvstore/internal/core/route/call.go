@@ -196,7 +196,7 @@ func (c *call) attempt() error {
 		return &peer.NotExecuted{Cause: fmt.Errorf("%s is down, and no other node has taken over", target.ID)}
 	case c.elsewhere != Forward:
 		return ErrNotPrimary(target)
-	case target.Protocol < protocol.Streams:
+	case target.Protocol < protocol.BinaryConns:
 		return c.forwardToOld()
 	default:
 		return c.forward()

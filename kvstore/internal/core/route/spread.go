@@ -36,7 +36,7 @@ func (p *part) command(name []byte) message.Request {
 // divide returns the parts for keys.
 func (rt *Router) divide(keys [][]byte) ([]*part, error) {
 	maxKeys := partKeys
-	if m := rt.cluster.Map(); m != nil && m.Protocol < protocol.Streams {
+	if m := rt.cluster.Map(); m != nil && m.Protocol < protocol.BinaryConns {
 		maxKeys = api.MaxBatchCommands
 	}
 	// The keys of one batch stay together in each partition, however long they are.

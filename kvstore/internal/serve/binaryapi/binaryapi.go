@@ -1,4 +1,5 @@
-// Package binaryapi serves the store to the streams of Go clients and other nodes.
+// Package binaryapi serves the store in the binary protocol, which Go clients and other nodes speak.
+// Package [binaryconn] describes the connections that carry it.
 package binaryapi
 
 import (
@@ -31,7 +32,7 @@ type Server struct {
 	conns    *connlimit.Limit
 	fromNode func(*http.Request) bool
 	budget   budget
-	// unsent is the size of the answers that wait on all streams.
+	// unsent is the size of the answers that wait on all connections.
 	unsent atomic.Int64
 
 	// The server ends in three stages. The end of a stage also ends the ones before it.
@@ -42,16 +43,16 @@ type Server struct {
 	// Other nodes are asked to leave when stopping ends.
 	stopping context.Context
 	stop     context.CancelFunc
-	// The remaining streams are closed when running ends.
+	// The remaining connections are closed when running ends.
 	running context.Context
 	kill    context.CancelFunc
 
-	// mu keeps a stream from joining serving after Shutdown has begun to wait.
+	// mu keeps a connection from joining serving after Shutdown has begun to wait.
 	mu      sync.Mutex
 	serving sync.WaitGroup
 }
 
-// New returns a server whose streams count towards conns. fromNode recognizes other nodes.
+// New returns a server whose connections count towards conns. fromNode recognizes other nodes.
 func New(c *core.Core, conns *connlimit.Limit, fromNode func(*http.Request) bool) *Server {
 	s := &Server{core: c, conns: conns, fromNode: fromNode}
 	s.running, s.kill = context.WithCancel(context.Background())
@@ -60,7 +61,7 @@ func New(c *core.Core, conns *connlimit.Limit, fromNode func(*http.Request) bool
 	return s
 }
 
-// Offer tells the clients that ask for it that this node has streams.
+// Offer tells the clients that ask for it that this node accepts binary connections.
 func Offer(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get(binaryconn.HeaderOffer) != "" {
@@ -70,7 +71,7 @@ func Offer(next http.Handler) http.Handler {
 	})
 }
 
-// ServeHTTP serves a stream until it ends.
+// ServeHTTP turns the request into a binary connection, and serves that until it ends.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet || r.Header.Get("Upgrade") != binaryconn.Protocol {
 		rest.Fail(w, api.Errorf(api.CodeBadRequest, "header Upgrade: this route is for the Go client, which sends GET with %s", binaryconn.Protocol))
@@ -115,11 +116,12 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 	err = c.served.Serve(c)
 	if !errors.Is(err, net.ErrClosed) {
-		s.core.Log.Debug("a stream has ended", "from", r.RemoteAddr, "err", err)
+		s.core.Log.Debug("a binary connection has ended", "from", r.RemoteAddr, "err", err)
 	}
 }
 
-// enter counts a new stream, unless its welcome has ended.
+// enter counts a new connection, and reports true. It reports false if welcome has ended: the
+// server then accepts no more connections from this kind of client.
 func (s *Server) enter(welcome context.Context) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -133,7 +135,7 @@ func (s *Server) enter(welcome context.Context) bool {
 // Drain asks the clients to use other nodes. Their requests are still answered.
 func (s *Server) Drain() { s.drain() }
 
-// Shutdown asks the other nodes to leave too, and waits until all streams have ended. It closes
+// Shutdown asks the other nodes to leave too, and waits until all connections have ended. It closes
 // them when the context ends.
 func (s *Server) Shutdown(ctx context.Context) {
 	s.mu.Lock()
@@ -145,11 +147,11 @@ func (s *Server) Shutdown(ctx context.Context) {
 	s.serving.Wait()
 }
 
-// client is one stream. It implements [binaryconn.Handler].
+// client is the other end of one binary connection. It implements [binaryconn.Handler].
 type client struct {
 	server  *Server
 	request *http.Request
-	// ofNode is set if another node forwards requests on the stream.
+	// ofNode is set if another node forwards requests on the connection.
 	ofNode  bool
 	session *access.Session
 	served  *binaryconn.Served

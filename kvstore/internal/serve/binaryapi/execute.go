@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// maxUnderWay limits the memory of the requests on all streams. Each counts with taskBytes more
+	// maxUnderWay limits the memory of the requests on all connections. Each counts with taskBytes more
 	// than its size.
 	maxUnderWay = 256 << 20
 	taskBytes   = 16 << 10
@@ -31,7 +31,7 @@ var (
 	callers = sync.Pool{New: func() any { return new(route.Caller) }}
 )
 
-// Execute executes one request of the stream, and answers it.
+// Execute executes one request of the connection, and answers it.
 func (c *client) Execute(t *task.Task, r *binaryconn.Incoming) {
 	if open := c.counted.SetBusy(); !open {
 		r.Answer(t, nil, errReplaced)

@@ -105,7 +105,7 @@ func (c *conn) Read(b []byte) (int, error) {
 			continue
 		}
 		n, err := c.transfer(unix.SYS_READ, b)
-		// The end of the stream may have been reported together with these data.
+		// The end of the input may have been reported together with these data.
 		if n == len(b) || c.hungUp.Load() {
 			c.readable.Store(true)
 		}

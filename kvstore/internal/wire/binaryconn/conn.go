@@ -73,10 +73,10 @@ func decodeOptions(b []byte) Options {
 	}
 }
 
-// Waker waits for a call. The stream calls Wake when the call makes progress. Wake must not block.
+// Waker waits for a call. The connection calls Wake when the call makes progress. Wake must not block.
 type Waker interface{ Wake() }
 
-// Conn is the client's end of a stream. It is safe for concurrent use.
+// Conn is the client's end of a binary connection. It is safe for concurrent use.
 //
 // Invariants:
 //   - A call is in calls from Send until it is done or abandoned. Its waker is woken only in that time.

@@ -93,7 +93,7 @@ func startNode(t *testing.T) *echoNode {
 
 func (n *echoNode) connect(t *testing.T) (conn *Conn) {
 	t.Helper()
-	await.True(t, "a stream", func() bool {
+	await.True(t, "a connection", func() bool {
 		conn, _ = n.pool.Get(nodeAddr)
 		return conn != nil
 	})
@@ -209,13 +209,13 @@ func TestGoodbyeLosesNoAnswer(t *testing.T) {
 		close(n.release)
 		waiting.want(t, "wait")
 		if err := <-n.ended; !errors.Is(err, io.EOF) && !strings.Contains(err.Error(), "reset") {
-			t.Errorf("the client should close the stream: %v", err)
+			t.Errorf("the client should close the connection: %v", err)
 		}
 		send(n.connect(t), "again", Options{}).want(t, "again")
 	})
 }
 
-func TestBrokenStreamLeavesTheOutcomeUnknown(t *testing.T) {
+func TestBrokenConnectionLeavesTheOutcomeUnknown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := startNode(t)
 		defer close(n.release)
@@ -239,7 +239,7 @@ func TestNodeThatHangsGetsNoNewRequests(t *testing.T) {
 	})
 }
 
-func TestBadFramesEndTheStream(t *testing.T) {
+func TestBadFramesEndTheConnection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := startNode(t)
 		part := appendFrame(nil, kindRequest|inParts|unfinished, 1, make([]byte, frameBytes))
@@ -263,7 +263,7 @@ func TestBadFramesEndTheStream(t *testing.T) {
 	})
 }
 
-func TestServerWithoutStreamsIsNotAskedOften(t *testing.T) {
+func TestServerWithoutTheProtocolIsNotAskedOften(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		host := serve(t, http.NotFoundHandler())
 		var dials atomic.Int64

@@ -1,6 +1,10 @@
-// Package binaryconn carries the requests of many callers on one connection, from node to node and
-// from the Go client to the nodes. A connection begins as an HTTP request for [Path], so it has the
-// port, the TLS and the login of the HTTP API.
+// Package binaryconn implements both ends of a binary connection: one TCP connection that carries
+// the requests of many callers in the store's own binary protocol. The Go client opens one to each
+// node that it uses, and a node opens one to each node to which it forwards requests.
+//
+// A binary connection begins as an HTTP request for [Path], so it has the port, the TLS and the
+// login of the HTTP API. That path and the headers of the handshake contain the word "stream". They
+// have nothing to do with the streams of Redis.
 //
 // Messages that are ready together share a system call, and answers come in any order. A large
 // message is sent in parts, between which the small ones pass. A frame is

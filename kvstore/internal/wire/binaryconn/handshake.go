@@ -11,11 +11,12 @@ import (
 )
 
 const (
-	// Path is where a GET request with the header "Upgrade: [Protocol]" becomes a stream.
+	// Path is where a GET request with the header "Upgrade: [Protocol]" becomes a binary connection.
 	Path = "/v1/stream"
 	// Protocol names the encoding of frames and messages.
 	Protocol = "clusterkit-stream/1"
-	// HeaderOffer asks in any request whether the node has streams. The response then has it too.
+	// HeaderOffer asks in any request whether the node accepts binary connections. If it does, the
+	// response has the header too.
 	HeaderOffer = "Clusterkit-Stream"
 
 	headerNode    = "Clusterkit-Node"
@@ -24,9 +25,9 @@ const (
 	handshakeTimeout = upgrade.Timeout
 )
 
-var streams = upgrade.Protocol{Name: Protocol, Method: http.MethodGet, Path: Path}
+var binaryProtocol = upgrade.Protocol{Name: Protocol, Method: http.MethodGet, Path: Path}
 
-// Identity names the node at the end of a stream.
+// Identity names the node at the end of a binary connection.
 type Identity struct{ Cluster, Node string }
 
 // Routes tell a client which node is the primary of a key.
@@ -46,12 +47,12 @@ type Node struct {
 	Alive bool   `json:"alive"`
 }
 
-// handshake asks the node to turn a new connection into a stream. The node sends nothing after its
-// response until it gets a frame.
+// handshake asks the node to switch a new connection to the binary protocol. The node sends
+// nothing after its response until it gets a frame.
 func handshake(ctx context.Context, conn net.Conn, addr string, header http.Header) (Identity, error) {
-	answer, err := streams.Open(ctx, conn, addr, header)
+	answer, err := binaryProtocol.Open(ctx, conn, addr, header)
 	if refusal, ok := errors.AsType[*upgrade.Refusal](err); ok {
-		return Identity{}, fmt.Errorf("%s opens no stream: %s %s", addr, refusal.Status, refusal.Reason)
+		return Identity{}, fmt.Errorf("%s opens no binary connection: %s %s", addr, refusal.Status, refusal.Reason)
 	}
 	if err != nil {
 		return Identity{}, err
@@ -65,7 +66,7 @@ func Accept(w http.ResponseWriter, self Identity) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := streams.Confirm(conn, http.Header{headerCluster: {self.Cluster}, headerNode: {self.Node}}); err != nil {
+	if err := binaryProtocol.Confirm(conn, http.Header{headerCluster: {self.Cluster}, headerNode: {self.Node}}); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
 	return conn, nil

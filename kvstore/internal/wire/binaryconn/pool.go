@@ -14,7 +14,7 @@ import (
 
 var errConnecting = errors.New("the connection is not open yet")
 
-// Pool keeps one stream to each address. It connects in the background, so that no caller waits
+// Pool keeps one binary connection to each address. It connects in the background, so that no caller waits
 // for a node that is down. Its methods may be called concurrently.
 type Pool struct {
 	// Dial connects to an address, with TLS if necessary. Header is sent in the handshake.
@@ -36,9 +36,9 @@ type link struct {
 	// cancel is set while the address is dialled, and dialled is closed after that.
 	cancel  context.CancelFunc
 	dialled chan struct{}
-	// err is why there is no usable stream.
+	// err is why there is no usable connection.
 	err error
-	// hangs is set from the silence of a stream until the next one opens.
+	// hangs is set from the silence of a connection until the next one opens.
 	hangs bool
 	// pause is the present backoff, and nextDial is when it ends.
 	pause    time.Duration
@@ -47,7 +47,7 @@ type link struct {
 
 func (l *link) usable() bool { return l != nil && l.conn != nil && l.conn.Usable() }
 
-// Get returns a usable stream. If there is none, it begins to open one, and returns why.
+// Get returns a usable connection. If there is none, it begins to open one, and returns why.
 func (p *Pool) Get(addr string) (*Conn, error) {
 	if c := p.usableConn(addr); c != nil {
 		return c, nil
@@ -71,7 +71,7 @@ func (p *Pool) Get(addr string) (*Conn, error) {
 	return nil, l.err
 }
 
-// usableConn returns the stream to an address, or nil unless it is usable.
+// usableConn returns the connection to an address, or nil unless it is usable.
 func (p *Pool) usableConn(addr string) *Conn {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -81,7 +81,7 @@ func (p *Pool) usableConn(addr string) *Conn {
 	return nil
 }
 
-// reconnect retires the stream of a link, and begins to open another. The caller holds the lock.
+// reconnect retires the connection of a link, and begins to open another. The caller holds the lock.
 func (p *Pool) reconnect(addr string, l *link) {
 	if l.conn != nil {
 		l.hangs = l.conn.Silent()
@@ -94,7 +94,7 @@ func (p *Pool) reconnect(addr string, l *link) {
 	go p.connect(ctx, addr, l)
 }
 
-// Hangs reports whether the node at an address has stopped answering on its stream.
+// Hangs reports whether the node at an address has stopped answering on its connection.
 func (p *Pool) Hangs(addr string) bool {
 	p.mu.RLock()
 	defer p.mu.RUnlock()
@@ -102,7 +102,7 @@ func (p *Pool) Hangs(addr string) bool {
 	return l != nil && (l.hangs || l.conn != nil && l.conn.Silent())
 }
 
-// connect opens a stream and serves it.
+// connect opens a connection and serves it.
 func (p *Pool) connect(ctx context.Context, addr string, l *link) {
 	c, err := p.open(ctx, addr)
 	p.mu.Lock()
@@ -125,7 +125,7 @@ func (p *Pool) connect(ctx context.Context, addr string, l *link) {
 	}
 }
 
-// open dials an address, and upgrades the connection to a stream.
+// open dials an address, and switches the connection to the binary protocol.
 func (p *Pool) open(ctx context.Context, addr string) (*Conn, error) {
 	conn, err := p.Dial(ctx, "tcp", addr)
 	if err != nil {
@@ -173,7 +173,7 @@ func (p *Pool) isDown(node string) bool {
 	return r != nil && !slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.ID == node && n.Alive })
 }
 
-// Close closes the streams. One with requests under way closes after their answers. The pool can be
+// Close closes the connections. One with requests under way closes after their answers. The pool can be
 // used again.
 func (p *Pool) Close() {
 	p.mu.Lock()

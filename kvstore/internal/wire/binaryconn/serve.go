@@ -23,7 +23,7 @@ const (
 	maxUnsent = 256 << 20
 )
 
-// Handler serves the client of one stream.
+// Handler serves the client of one binary connection.
 type Handler interface {
 	// Execute executes a request, as a task, and calls its Answer.
 	Execute(t *task.Task, r *Incoming)
@@ -34,43 +34,44 @@ type Handler interface {
 	Ping(version uint64, idle bool) *Routes
 }
 
-// Served is the node's end of a stream.
+// Served is the node's end of a binary connection.
 type Served struct {
 	out     writer
 	writers sync.WaitGroup
 }
 
-// NewServed returns a stream for a connection from [Accept]. All streams of a node share unsent.
+// NewServed returns the node's end of a connection from [Accept]. unsent counts the bytes of the
+// answers that wait to be sent. All connections of a node share it.
 func NewServed(conn net.Conn, unsent *atomic.Int64) *Served {
 	return &Served{out: writer{conn: conn, total: unsent}}
 }
 
-// Incoming is a request that has arrived on a stream.
+// Incoming is a request that has arrived on a connection.
 type Incoming struct {
 	message.Request
 	Options
 	// Size is that of the encoded request.
 	Size   int
-	stream *Served
+	served *Served
 	id     uint64
 }
 
 // Placed reports that a pipelined request has its place in the log, and the size of its answer.
 func (r *Incoming) Placed(t *task.Task, size int) {
-	r.stream.out.add(kindPlaced, r.id, func(b []byte) []byte { return le.AppendUint32(b, uint32(size)) })
-	t.Defer(r.stream)
+	r.served.out.add(kindPlaced, r.id, func(b []byte) []byte { return le.AppendUint32(b, uint32(size)) })
+	t.Defer(r.served)
 }
 
 // Answer sends the replies or the error.
 func (r *Incoming) Answer(t *task.Task, replies []message.Reply, err error) {
-	r.stream.out.add(kindAnswer, r.id, func(b []byte) []byte { return message.AppendAnswer(b, replies, err) })
-	t.Defer(r.stream)
+	r.served.out.add(kindAnswer, r.id, func(b []byte) []byte { return message.AppendAnswer(b, replies, err) })
+	t.Defer(r.served)
 }
 
 // Congested reports whether an answer of this size would add to too many that the client has not
-// read. A stream may take as much memory as is left for the others.
+// read. A connection may take as much memory as is left for the others.
 func (r *Incoming) Congested(size int) bool {
-	out := &r.stream.out
+	out := &r.served.out
 	return size > frameBytes && out.unsent.Load() > maxUnsent-out.total.Load()
 }
 
@@ -89,7 +90,7 @@ func (s *Served) Flush() {
 	s.writers.Go(s.out.drain)
 }
 
-// Serve serves the stream until it ends, and waits for its requests. Each request is a task. It
+// Serve serves the connection until it ends, and waits for its requests. Each request is a task. It
 // starts on the goroutine that has read it, and continues on a second one if it has to wait.
 func (s *Served) Serve(h Handler) error {
 	woken := make(chan struct{}, 1)
@@ -172,7 +173,7 @@ func (s *Served) decode(id uint64, body []byte) (*Incoming, error) {
 		Request: request,
 		Options: decodeOptions(body),
 		Size:    len(body),
-		stream:  s,
+		served:  s,
 		id:      id,
 	}, nil
 }
@@ -187,7 +188,7 @@ func (s *Served) pong(routes *Routes) {
 	})
 }
 
-// Goodbye asks the client to close the stream after its last answer. It may block like Flush.
+// Goodbye asks the client to close the connection after its last answer. It may block like Flush.
 func (s *Served) Goodbye() {
 	s.out.add(kindGoodbye, 0, nil)
 	claimed, _ := s.out.claim()

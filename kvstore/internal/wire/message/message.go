@@ -1,5 +1,5 @@
 // Package message has the form in which every request reaches the store, whichever way it
-// came in, and the form of the replies. It also encodes both for package stream.
+// came in, and the form of the replies. It also encodes both for package binaryconn.
 package message
 
 import (
