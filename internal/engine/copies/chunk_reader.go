@@ -44,7 +44,7 @@ func (r *chunkReader) next(ctx context.Context, buf []byte) (Chunk, []byte, erro
 	if err == nil {
 		chunk, err = r.decode(buf)
 	}
-	if err != nil || !r.streams() {
+	if err != nil || !r.isSeries() {
 		r.hangUp()
 	}
 	return chunk, buf, err
@@ -67,7 +67,7 @@ func (r *chunkReader) nextLength(ctx context.Context) (int64, error) {
 	switch {
 	case r.response.Status == http.StatusNoContent:
 		return 0, errNoMoreChunks
-	case r.streams():
+	case r.isSeries():
 		return r.readLength()
 	default:
 		return r.response.Length, nil
@@ -94,13 +94,13 @@ func (r *chunkReader) ask(ctx context.Context) error {
 	return nil
 }
 
-// streams reports whether the response is a stream, and not one bare chunk.
-func (r *chunkReader) streams() bool { return r.response.Header.Get("Content-Type") == streamType }
+// isSeries reports whether the response is a series of chunks, and not one bare chunk.
+func (r *chunkReader) isSeries() bool { return r.response.Header.Get("Content-Type") == seriesType }
 
 // limitWait ends the request unless the caller stops the timer within partTimeout.
 func (r *chunkReader) limitWait() *time.Timer { return time.AfterFunc(partTimeout, r.cancel) }
 
-// readLength reads the length before a chunk of a stream. If the stream has ended in good order,
+// readLength reads the length before a chunk of a series. If the series has ended in good order,
 // the error also wraps [io.EOF].
 func (r *chunkReader) readLength() (int64, error) {
 	defer r.limitWait().Stop()

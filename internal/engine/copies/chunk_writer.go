@@ -14,26 +14,26 @@ import (
 )
 
 const (
-	// streamType is the content type of a response with one or more chunks. Each follows its
-	// length, in lengthBytes and little-endian. Any other response is one bare chunk: earlier
-	// releases neither ask for a stream nor send one.
+	// seriesType is the content type of a series: a response with one or more chunks. Each
+	// follows its length, in lengthBytes and little-endian. Any other response is one bare
+	// chunk: earlier releases neither ask for a series nor send one.
 	//
-	// A stream may end after any chunk, and does not say why. The target asks for the rest, and the
+	// A series may end after any chunk, and does not say why. The target asks for the rest, and the
 	// status of that response reports the end of the snapshot or an error.
-	streamType  = "application/vnd.clusterkit.chunks"
+	seriesType  = "application/vnd.clusterkit.chunks"
 	lengthBytes = 4
-	// streamTime is how long a stream takes new chunks. Its end costs a round trip. In return, the
+	// seriesTime is how long a series takes new chunks. Its end costs a round trip. In return, the
 	// source notices a snapshot that was released, and the size of the chunks follows the rate.
-	streamTime = 5 * time.Second
+	seriesTime = 5 * time.Second
 )
 
-// chunkRequest asks for the chunk after a key, of about size bytes. With stream, it also asks for
+// chunkRequest asks for the chunk after a key, of about size bytes. With series, it also asks for
 // the chunks that follow.
 type chunkRequest struct {
 	pin    string
 	after  []byte
 	size   int
-	stream bool
+	series bool
 }
 
 // chunkBuffers holds buffers for encoding chunks.
@@ -62,8 +62,8 @@ func (m *Manager) sendChunks(ctx context.Context, w http.ResponseWriter, req chu
 	defer cancel()
 	defer context.AfterFunc(m.ctx, cancel)()
 	out := chunkWriter{manager: m, held: held, response: w}
-	if req.stream {
-		out.stream(ctx, buf, turn, req.size)
+	if req.series {
+		out.writeSeries(ctx, buf, turn, req.size)
 	} else {
 		out.single(ctx, *buf)
 	}
@@ -85,10 +85,10 @@ func (w chunkWriter) single(ctx context.Context, chunk []byte) {
 	_ = w.write(ctx, chunk)
 }
 
-// stream writes the chunk in buf, and then the next ones of its turn.
-func (w chunkWriter) stream(ctx context.Context, buf *[]byte, turn uint64, size int) {
-	w.response.Header().Set("Content-Type", streamType)
-	end := time.Now().Add(streamTime)
+// writeSeries writes the chunk in buf, and then the next ones of its turn.
+func (w chunkWriter) writeSeries(ctx context.Context, buf *[]byte, turn uint64, size int) {
+	w.response.Header().Set("Content-Type", seriesType)
+	end := time.Now().Add(seriesTime)
 	for {
 		err := w.send(binary.LittleEndian.AppendUint32(nil, uint32(len(*buf))))
 		if err == nil {

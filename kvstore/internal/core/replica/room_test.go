@@ -17,7 +17,7 @@ type gate struct{ came, pass chan struct{} }
 
 func newGate() gate { return gate{make(chan struct{}, 100), make(chan struct{}, 100)} }
 
-// before holds the requests for chunks. Each gets one chunk, as from a source without streams.
+// before holds the requests for chunks. Each gets one chunk, as from a source that sends no series.
 func (g gate) before(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
@@ -28,7 +28,7 @@ func (g gate) before(next http.Handler) http.Handler {
 				return
 			}
 		}
-		next.ServeHTTP(w, withoutStream(r))
+		next.ServeHTTP(w, withoutSeries(r))
 	})
 }
 

@@ -13,8 +13,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
 
-// withoutStream returns a request for chunks as release 0.2.0 sends and understands it.
-func withoutStream(r *http.Request) *http.Request {
+// withoutSeries returns a request for chunks as release 0.2.0 sends and understands it.
+func withoutSeries(r *http.Request) *http.Request {
 	r = r.Clone(r.Context())
 	query := r.URL.Query()
 	query.Del("stream")
@@ -51,7 +51,7 @@ func TestACopyOverALongLinkAsksAgainOnlyAfterAFault(t *testing.T) {
 		roundTrips int64
 	}{
 		"no fault":          {intact, 2},
-		"a broken stream":   {func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, inSecondChunk} }, 3},
+		"a broken series":   {func(w http.ResponseWriter) http.ResponseWriter { return &cutWriter{w, inSecondChunk} }, 3},
 		"a chunk is spoilt": {func(w http.ResponseWriter) http.ResponseWriter { return &flipWriter{w, inSecondChunk} }, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -74,8 +74,8 @@ func TestACopyOverALongLinkAsksAgainOnlyAfterAFault(t *testing.T) {
 	}
 }
 
-// The source gives up a stream that the target does not read. That must not fail the copy.
-func TestAStreamOutlastsALongWaitForRoom(t *testing.T) {
+// The source gives up a series of chunks that the target does not read. That must not fail the copy.
+func TestASeriesOutlastsALongWaitForRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, nodes := withoutLogOf(t, largeItems, large)
 		startSources(nodes, intact)
