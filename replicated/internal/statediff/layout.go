@@ -39,28 +39,29 @@ func (l Layout) Dropped(restored any) (path string) {
 	if l.Fields == nil || l.Shape == Shape(reflect.TypeOf(restored)) {
 		return ""
 	}
-	type group struct {
+	// Fields are similar if they have the same parent and the same kind.
+	type similar struct {
 		parent string
 		kind   reflect.Kind
 	}
-	groupOf := func(path string, f Field) group { return group{path[:strings.LastIndex(path, ".")], f.Kind} }
-	now, addedEmpty, addedFilled := LayoutOf(restored).Fields, map[group]int{}, map[group]int{}
+	similarTo := func(path string, f Field) similar { return similar{path[:strings.LastIndex(path, ".")], f.Kind} }
+	now, addedEmpty, addedFilled := LayoutOf(restored).Fields, map[similar]int{}, map[similar]int{}
 	for path, f := range now {
 		if _, known := l.Fields[path]; !known && f.Filled {
-			addedFilled[groupOf(path, f)]++
+			addedFilled[similarTo(path, f)]++
 		} else if !known {
-			addedEmpty[groupOf(path, f)]++
+			addedEmpty[similarTo(path, f)]++
 		}
 	}
 	for _, path := range slices.Sorted(maps.Keys(l.Fields)) {
 		before := l.Fields[path]
 		after, stays := now[path]
-		switch g := groupOf(path, before); {
+		switch s := similarTo(path, before); {
 		case !before.Filled, after.Filled:
-		case stays, addedFilled[g] == 0 && addedEmpty[g] > 0:
+		case stays, addedFilled[s] == 0 && addedEmpty[s] > 0:
 			return nameOf(reflect.TypeOf(restored)) + path
-		case addedFilled[g] > 0:
-			addedFilled[g]--
+		case addedFilled[s] > 0:
+			addedFilled[s]--
 		}
 	}
 	return ""

@@ -33,8 +33,8 @@ type Node interface {
 	Changed() <-chan struct{}
 	// Busy reports whether the storage is behind with committed writes.
 	Busy() bool
-	// Group returns the group of a key. In a wave, the groups take turns.
-	Group(key string) string
+	// Class returns the class of a key. In a wave, the classes take turns.
+	Class(key string) string
 }
 
 // Partition is one replica.

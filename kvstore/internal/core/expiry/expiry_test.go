@@ -89,9 +89,9 @@ func (w *world) Changed() <-chan struct{} { return w.changed.Next() }
 func (w *world) Busy() bool               { return false }
 func (w *world) Schedule() *Schedule      { return w.schedule }
 
-func (w *world) Group(key string) string {
-	group, _, _ := strings.Cut(key, "/")
-	return group
+func (w *world) Class(key string) string {
+	class, _, _ := strings.Cut(key, "/")
+	return class
 }
 
 func (w *world) Serving() (epoch uint64) {

@@ -27,8 +27,8 @@ import (
 const (
 	// horizon is how many milliseconds before its expiry a stored key may have a timer.
 	horizon = 60_000
-	// fewTimers is how many keys of a group in each table keep their timers although the budget
-	// is used up, up to twice the budget. So a wave does not displace the keys of other groups.
+	// fewTimers is how many keys of a class in each table keep their timers although the budget
+	// is used up, up to twice the budget. So a wave does not displace the keys of other classes.
 	fewTimers = 64
 	// timerOverhead is about how much memory a timer takes beyond its key.
 	timerOverhead = 96
@@ -46,7 +46,7 @@ type Schedule struct {
 
 	mu     sync.Mutex
 	timers map[string]*timer
-	// waiting has the timers that have not fired. fired has the others by group, newest last.
+	// waiting has the timers that have not fired. fired has the others by class, newest last.
 	// It may also have timers that were moved or removed since.
 	waiting queue[*timer]
 	fired   map[string][]*timer
@@ -102,8 +102,8 @@ func (s *Schedule) Stored(writes []storage.Write) {
 type keeper struct {
 	owner *Expirer
 	now   uint64
-	// count is how many keys of the last group have asked to stay beyond the budget.
-	group string
+	// count is how many keys of the last class have asked to stay beyond the budget.
+	class string
 	count int
 }
 
@@ -115,8 +115,8 @@ func (k *keeper) keep(t *timer) bool {
 	if k.owner.hasRoom(1) {
 		return true
 	}
-	if group := k.owner.node.Group(t.key); group != k.group {
-		k.group = group
+	if class := k.owner.node.Class(t.key); class != k.class {
+		k.class = class
 		k.count = 0
 	}
 	k.count++
@@ -225,7 +225,7 @@ func (s *Schedule) remove(t *timer) {
 // hasFired reports whether a timer has fired, and no commit has moved or removed it since.
 func (s *Schedule) hasFired(t *timer) bool { return t.place == 0 && s.timers[t.key] == t }
 
-// fire sorts the timers that are due into their groups.
+// fire sorts the timers that are due into their classes.
 func (s *Schedule) fire(now uint64) {
 	for {
 		more := s.fireSome(now)
@@ -241,27 +241,27 @@ func (s *Schedule) fireSome(now uint64) (more bool) {
 	defer s.mu.Unlock()
 	for n := 0; n < lockedSteps && s.waiting.next() <= now; n++ {
 		t := s.waiting.take()
-		group := s.owner.node.Group(t.key)
-		s.fired[group] = append(s.fired[group], t)
+		class := s.owner.node.Class(t.key)
+		s.fired[class] = append(s.fired[class], t)
 	}
 	return s.waiting.next() <= now
 }
 
-// due returns up to limit timers that have fired. The groups take turns, and each gives its
-// newest timers first. So a key need not wait for a wave that began before it, or in another group.
+// due returns up to limit timers that have fired. The classes take turns, and each gives its
+// newest timers first. So a key need not wait for a wave that began before it, or in another class.
 // The caller passes the timers to settle.
 func (s *Schedule) due(limit int) (due []*timer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for len(s.fired) > 0 && len(due) < limit {
-		for group, timers := range s.fired {
+		for class, timers := range s.fired {
 			t := pop(&timers)
 			if s.hasFired(t) {
 				due = append(due, t)
 			}
-			s.fired[group] = timers
+			s.fired[class] = timers
 			if len(timers) == 0 {
-				delete(s.fired, group)
+				delete(s.fired, class)
 			}
 			if len(due) == limit {
 				break

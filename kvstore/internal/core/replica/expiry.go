@@ -40,9 +40,9 @@ func (n expiryNode) Partitions() (all []expiry.Partition) {
 	return all
 }
 
-func (n expiryNode) Group(key string) string {
-	if group := n.listeners.expiryGroup.Load(); group != nil {
-		return (*group)(key)
+func (n expiryNode) Class(key string) string {
+	if class := n.listeners.expiryClass.Load(); class != nil {
+		return (*class)(key)
 	}
 	return ""
 }

@@ -22,7 +22,7 @@ type listeners struct {
 	adding      sync.Mutex
 	onCommit    atomic.Pointer[[]Listener]
 	onRequest   atomic.Pointer[func(*command.Plan)]
-	expiryGroup atomic.Pointer[func(key string) string]
+	expiryClass atomic.Pointer[func(key string) string]
 }
 
 // OnCommit adds a listener for the commits of this node's replicas, primary or not. It suits waking
@@ -60,6 +60,6 @@ func (l *listeners) announceRequest(plan *command.Plan) {
 // NextCommit returns a channel that is closed after the next commit in any partition.
 func (n *Node) NextCommit() <-chan struct{} { return n.committed.Next() }
 
-// GroupExpiries sets the function that names the group of a stored key. When many keys expire at
-// once, the groups take turns, so that a large one does not delay a small one.
-func (n *Node) GroupExpiries(group func(key string) string) { n.listeners.expiryGroup.Store(&group) }
+// ClassifyExpiries sets the function that names the class of a stored key. When many keys expire at
+// once, the classes take turns, so that a large one does not delay a small one.
+func (n *Node) ClassifyExpiries(class func(key string) string) { n.listeners.expiryClass.Store(&class) }

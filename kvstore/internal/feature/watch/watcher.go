@@ -41,13 +41,13 @@ type Watcher struct {
 func New(c *core.Core) *Watcher {
 	wr := &Watcher{core: c, hub: newHub(), readSlots: map[string]chan struct{}{}}
 	wr.running, wr.stop = context.WithCancel(context.Background())
-	c.Replicas.GroupExpiries(wr.expiryGroup)
+	c.Replicas.ClassifyExpiries(wr.expiryClass)
 	wr.feeds.Go(func() { wr.runFeeds(wr.running) })
 	return wr
 }
 
-// expiryGroup gives each watched prefix a group of its own.
-func (wr *Watcher) expiryGroup(stored string) string {
+// expiryClass gives each watched prefix a class of its own.
+func (wr *Watcher) expiryClass(stored string) string {
 	_, key, ok := command.SplitKey([]byte(stored))
 	if !ok {
 		return ""

@@ -27,7 +27,7 @@ const (
 //     so an event never reaches another connection with the same number.
 //   - The loop waits for events only while asleep is set. It sets that only if no task is ready.
 type loop struct {
-	tasks *task.Group
+	tasks *task.Scheduler
 	epoll int
 	// alarm is an eventfd that interrupts the wait.
 	alarm int
@@ -44,7 +44,7 @@ type loop struct {
 
 func newLoop() (l *loop, err error) {
 	l = &loop{conns: map[int32]*conn{}}
-	l.tasks = task.NewGroup(l.wake)
+	l.tasks = task.NewScheduler(l.wake)
 	l.epoll, err = unix.EpollCreate1(unix.EPOLL_CLOEXEC)
 	if err != nil {
 		return nil, err

@@ -587,16 +587,16 @@ func TestVisits(t *testing.T) {
 		c := &client{server: New(Options{Store: s, Map: testMap})}
 		c.conn = newSocket(c, conn, nil)
 		c.in, c.counted = input.NewReader(c.conn, input.MaxCommand), c.server.conns.Add(conn)
-		group, rounds := task.NewGroup(func() {}), 0
-		group.Go(func(t *task.Task) {
+		tasks, rounds := task.NewScheduler(func() {}), 0
+		tasks.Go(func(t *task.Task) {
 			c.caller.Task = t
 			c.serve()
 		})
-		for live := 1; live > 0; live, _ = group.Len() {
-			group.Run(new(task.Round))
+		for live := 1; live > 0; live, _ = tasks.Len() {
+			tasks.Run(new(task.Round))
 			rounds++
 		}
-		group.Close()
+		tasks.Close()
 		if rounds != tc.rounds || conn.out.String() != strings.Repeat(tc.answer, tc.count) {
 			t.Errorf("%s: %d bytes in %d rounds, want %d rounds", tc.command, conn.out.Len(), rounds, tc.rounds)
 		}

@@ -101,7 +101,7 @@ func (s *Served) Serve(h Handler) error {
 		default:
 		}
 	}
-	tasks := task.NewGroup(alert)
+	tasks := task.NewScheduler(alert)
 	go func() {
 		ended <- s.receive(h, tasks)
 		alert()
@@ -122,7 +122,7 @@ func (s *Served) Serve(h Handler) error {
 }
 
 // receive starts a task for each request. It runs a round whenever it would have to wait for the client.
-func (s *Served) receive(h Handler, tasks *task.Group) error {
+func (s *Served) receive(h Handler, tasks *task.Scheduler) error {
 	in := reader{Reader: bufio.NewReaderSize(s.out.conn, frameBytes+headerBytes), limit: maxRequestBytes}
 	var round task.Round
 	begun := 0   // frames since the last round

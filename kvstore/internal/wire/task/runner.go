@@ -1,9 +1,9 @@
 package task
 
-// Runner runs the rounds of a [Group] on a goroutine of its own. It suits tasks that may outlast the
+// Runner runs the rounds of a [Scheduler] on a goroutine of its own. It suits tasks that may outlast the
 // connection for which they work.
 type Runner struct {
-	group *Group
+	scheduler *Scheduler
 	// due has a token while a round is needed.
 	due             chan struct{}
 	closing, closed chan struct{}
@@ -16,14 +16,14 @@ func NewRunner() *Runner {
 		closing: make(chan struct{}),
 		closed:  make(chan struct{}),
 	}
-	r.group = NewGroup(r.alert)
+	r.scheduler = NewScheduler(r.alert)
 	go r.run()
 	return r
 }
 
 // Go starts a task, and does not block. Once Close was called, only a task may call it.
 func (r *Runner) Go(run func(*Task)) {
-	r.group.Go(run)
+	r.scheduler.Go(run)
 	r.alert()
 }
 
@@ -43,10 +43,10 @@ func (r *Runner) alert() {
 
 func (r *Runner) run() {
 	defer close(r.closed)
-	defer r.group.Close()
+	defer r.scheduler.Close()
 	var round Round
 	for range r.due {
-		r.group.Run(&round)
+		r.scheduler.Run(&round)
 		if r.isDone() {
 			return
 		}
@@ -56,7 +56,7 @@ func (r *Runner) run() {
 func (r *Runner) isDone() bool {
 	select {
 	case <-r.closing:
-		live, _ := r.group.Len()
+		live, _ := r.scheduler.Len()
 		return live == 0
 	default:
 		return false

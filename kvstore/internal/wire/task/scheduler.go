@@ -6,17 +6,19 @@ import (
 	"sync"
 )
 
-// maxSpare is how many finished coroutines a group keeps, because a new one has to grow its stack.
+// maxSpare is how many finished coroutines a scheduler keeps, because a new one has to grow its stack.
 const maxSpare = 256
 
-// Group is a set of tasks that run in rounds. Its methods may be called concurrently.
+// Scheduler runs a set of tasks in rounds. In one round, each task that is ready runs until it
+// waits or ends. The owner of the scheduler brings the rounds about, with [Scheduler.Run]. Its methods
+// may be called concurrently.
 //
 // Invariants:
 //   - A task is in ready at most once, and a round removes it before it runs. So several goroutines
 //     can run rounds at the same time.
 //   - live counts the tasks whose function has not returned. Spare ones do not count.
 //   - len(spare) <= maxSpare.
-type Group struct {
+type Scheduler struct {
 	alert func()
 
 	mu sync.Mutex
@@ -27,24 +29,24 @@ type Group struct {
 	live  int
 }
 
-// NewGroup returns a group that calls alert when another round is needed. alert must not block.
-func NewGroup(alert func()) *Group { return &Group{alert: alert} }
+// NewScheduler returns a scheduler that calls alert when another round is needed. alert must not block.
+func NewScheduler(alert func()) *Scheduler { return &Scheduler{alert: alert} }
 
 // Go adds a task to the next round, which the caller must bring about.
-func (g *Group) Go(run func(*Task)) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
+func (s *Scheduler) Go(run func(*Task)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	var t *Task
-	if last := len(g.spare) - 1; last >= 0 {
-		t = g.spare[last]
-		g.spare = g.spare[:last]
+	if last := len(s.spare) - 1; last >= 0 {
+		t = s.spare[last]
+		s.spare = s.spare[:last]
 	} else {
-		t = &Task{group: g, signal: make(chan struct{}, 1)}
+		t = &Task{scheduler: s, signal: make(chan struct{}, 1)}
 		t.resume, t.stop = iter.Pull(t.main)
 	}
 	t.run = run
-	g.ready = append(g.ready, t)
-	g.live++
+	s.ready = append(s.ready, t)
+	s.live++
 }
 
 // main is the coroutine. It runs one function after the other, until it is resumed without one.
@@ -62,21 +64,21 @@ func (t *Task) end() {
 	t.stop()
 }
 
-func (g *Group) enqueue(t *Task) {
-	g.mu.Lock()
-	g.ready = append(g.ready, t)
-	first := len(g.ready) == 1
-	g.mu.Unlock()
+func (s *Scheduler) enqueue(t *Task) {
+	s.mu.Lock()
+	s.ready = append(s.ready, t)
+	first := len(s.ready) == 1
+	s.mu.Unlock()
 	if first {
-		g.alert()
+		s.alert()
 	}
 }
 
 // Len returns the number of tasks, and how many of them wait for a round.
-func (g *Group) Len() (live, ready int) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.live, len(g.ready)
+func (s *Scheduler) Len() (live, ready int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.live, len(s.ready)
 }
 
 // Round holds the memory that one goroutine reuses for its rounds.
@@ -87,16 +89,16 @@ type Round struct {
 
 // Run runs each task that is ready until it pauses. Then it flushes what they have deferred, and
 // reports whether there was anything.
-func (g *Group) Run(r *Round) (flushed bool) {
-	g.mu.Lock()
+func (s *Scheduler) Run(r *Round) (flushed bool) {
+	s.mu.Lock()
 	empty := r.tasks[:0]
-	r.tasks = g.ready
-	g.ready = empty
-	g.mu.Unlock()
+	r.tasks = s.ready
+	s.ready = empty
+	s.mu.Unlock()
 	for _, t := range r.tasks {
 		why, _ := t.resume()
 		r.takeFlushers(t)
-		g.paused(t, why)
+		s.paused(t, why)
 	}
 	for _, f := range r.flushers {
 		f.Flush()
@@ -120,24 +122,24 @@ func (r *Round) takeFlushers(t *Task) {
 }
 
 // paused puts a task that has given up its goroutine into its next state.
-func (g *Group) paused(t *Task, why pause) {
+func (s *Scheduler) paused(t *Task, why pause) {
 	switch why {
 	case sleeping:
-		g.park(t)
+		s.park(t)
 	case ready:
-		g.enqueue(t)
+		s.enqueue(t)
 	case leaving:
 		go func() {
 			why, _ := t.resume()
-			g.paused(t, why)
+			s.paused(t, why)
 		}()
 	case done:
-		g.recycle(t)
+		s.recycle(t)
 	}
 }
 
 // park lets a task sleep until Wake, unless that was called since its last sleep.
-func (g *Group) park(t *Task) {
+func (s *Scheduler) park(t *Task) {
 	t.mu.Lock()
 	woken := len(t.signal) > 0
 	t.parked = !woken
@@ -146,28 +148,28 @@ func (g *Group) park(t *Task) {
 	}
 	t.mu.Unlock()
 	if woken {
-		g.enqueue(t)
+		s.enqueue(t)
 	}
 }
 
 // recycle keeps the coroutine of a finished task, or ends it if there are enough.
-func (g *Group) recycle(t *Task) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.live--
-	if len(g.spare) < maxSpare {
-		g.spare = append(g.spare, t)
+func (s *Scheduler) recycle(t *Task) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.live--
+	if len(s.spare) < maxSpare {
+		s.spare = append(s.spare, t)
 	} else {
 		t.end()
 	}
 }
 
-// Close releases a group whose tasks have ended.
-func (g *Group) Close() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	for _, t := range g.spare {
+// Close releases a scheduler whose tasks have ended.
+func (s *Scheduler) Close() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, t := range s.spare {
 		t.end()
 	}
-	g.spare = nil
+	s.spare = nil
 }

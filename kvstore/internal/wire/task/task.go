@@ -1,7 +1,7 @@
 // Package task runs functions that wait, such as requests and connections, many on one goroutine.
 //
 // Waking a goroutine for each request often wakes a thread too, and each goroutine would send its
-// few bytes alone. The tasks of a [Group] are coroutines instead. They run in rounds, and what
+// few bytes alone. The tasks of a [Scheduler] are coroutines instead. They run in rounds, and what
 // they have for the log or for a connection is sent together at the end of the round.
 //
 // Code that takes a [Task] is written as if it had a goroutine of its own. It waits with
@@ -17,28 +17,28 @@ import (
 // Flusher sends what tasks have collected.
 type Flusher interface{ Flush() }
 
-// Task is a function of a [Group], or an ordinary goroutine. Any goroutine may call Wake. Only the
+// Task is a function of a [Scheduler], or an ordinary goroutine. Any goroutine may call Wake. Only the
 // task itself calls the other methods.
 //
 // Invariants:
-//   - While away == 0, the task shares its goroutine with its group, and must not block.
-//   - A task of a group is in one state: running in a round, ready, parked, away, or spare.
+//   - While away == 0, the task shares its goroutine with its scheduler, and must not block.
+//   - A task of a scheduler is in one state: running in a round, ready, parked, away, or spare.
 //   - No Wake is lost. It makes a parked task ready, and otherwise leaves a token in signal.
 type Task struct {
-	group *Group
+	scheduler *Scheduler
 	// resume continues the coroutine until it calls yield, and stop ends it.
 	resume func() (pause, bool)
 	yield  func(pause) bool
 	stop   func()
 	// run is the function of the task. It is nil while the coroutine is spare.
 	run func(*Task)
-	// away counts the calls of Leave without Return. It is always positive without a group.
+	// away counts the calls of Leave without Return. It is always positive without a scheduler.
 	away int
 	// flushers are the arguments of Defer since the last pause.
 	flushers []Flusher
 
 	mu sync.Mutex
-	// parked is set while the task sleeps in its group. Otherwise Wake uses signal.
+	// parked is set while the task sleeps in its scheduler. Otherwise Wake uses signal.
 	parked bool
 	signal chan struct{}
 
@@ -74,7 +74,7 @@ func (t *Task) Wake() {
 	}
 	t.mu.Unlock()
 	if parked {
-		t.group.enqueue(t)
+		t.scheduler.enqueue(t)
 	}
 }
 
@@ -111,7 +111,7 @@ func (t *Task) ring() {
 	t.Wake()
 }
 
-// Yield lets the other tasks of the group run.
+// Yield lets the other tasks of the scheduler run.
 func (t *Task) Yield() {
 	if t.away == 0 {
 		t.yield(ready)

@@ -8,10 +8,10 @@ import (
 	"time"
 )
 
-// runAll runs the functions as the tasks of one group, until all have ended.
+// runAll runs the functions as the tasks of one scheduler, until all have ended.
 func runAll(tasks ...func(*Task)) {
 	woken := make(chan struct{}, 1)
-	g := NewGroup(func() {
+	g := NewScheduler(func() {
 		select {
 		case woken <- struct{}{}:
 		default:

@@ -34,19 +34,20 @@ var (
 	le         = binary.LittleEndian
 )
 
-// group is an intact group.
-type group struct {
+// walGroup is the records that one write made durable, which package wal calls a group. All its
+// checksums are right.
+type walGroup struct {
 	identity []byte
 	records  [][]byte
 }
 
 // checksum returns the CRC that a record of the group must begin with.
-func (g group) checksum(record []byte) uint32 {
+func (g walGroup) checksum(record []byte) uint32 {
 	return crc32.Update(crc32.Checksum(g.identity, castagnoli), castagnoli, record[4:])
 }
 
 // cutGroup splits off the group at the start of b, if its records have headers of this size.
-func cutGroup(b []byte, recordHeader int) (g group, rest []byte, ok bool) {
+func cutGroup(b []byte, recordHeader int) (g walGroup, rest []byte, ok bool) {
 	if len(b) < groupHeader || crc32.Checksum(b[:groupHeader-4], castagnoli) != le.Uint32(b[groupHeader-4:]) {
 		return g, nil, false
 	}
@@ -69,7 +70,7 @@ func cutGroup(b []byte, recordHeader int) (g group, rest []byte, ok bool) {
 }
 
 // appendConverted appends an old group in the format of protocol 1.
-func (g group) appendConverted(dst []byte) []byte {
+func (g walGroup) appendConverted(dst []byte) []byte {
 	start := len(dst)
 	dst = append(append(dst, g.identity...), make([]byte, groupHeader-groupIdentity)...)
 	for _, r := range g.records {

@@ -13,10 +13,10 @@ const (
 
 func (s *Sketch) mergeDense(data []byte) {
 	s.dense = true
-	for group := range registers / 4 {
-		b := data[3*group:]
+	for quad := range registers / 4 {
+		b := data[3*quad:]
 		packed := uint32(b[0]) | uint32(b[1])<<8 | uint32(b[2])<<16
-		for i := 4 * group; i < 4*group+4; i++ {
+		for i := 4 * quad; i < 4*quad+4; i++ {
 			s.ranks[i] = max(s.ranks[i], uint8(packed&registerMask))
 			packed >>= registerBits
 		}
@@ -25,9 +25,9 @@ func (s *Sketch) mergeDense(data []byte) {
 
 func (s *Sketch) appendDense(dst []byte) []byte {
 	dst = slices.Grow(dst, denseBytes)
-	for group := range slices.Chunk(s.ranks[:], 4) {
+	for quad := range slices.Chunk(s.ranks[:], 4) {
 		var packed uint32
-		for i, rank := range group {
+		for i, rank := range quad {
 			packed |= uint32(rank) << (i * registerBits)
 		}
 		dst = append(dst, byte(packed), byte(packed>>8), byte(packed>>16))
