@@ -59,7 +59,7 @@ func (r *Replica) storedItem(key []byte, withValue bool) (command.Item, error) {
 	if withValue {
 		value, err = r.node.storage.Get(r.ID(), key)
 	} else {
-		value, size, err = r.node.storage.Head(r.ID(), key)
+		value, size, err = r.node.storage.Describe(r.ID(), key)
 	}
 	r.node.readLatency.took(time.Since(start))
 	if err != nil && !errors.Is(err, storage.ErrNotFound) {

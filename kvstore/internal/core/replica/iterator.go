@@ -13,7 +13,7 @@ import (
 // It also stops at deleted keys and expired values. So each step is short, and the caller decides
 // how many of them to pass. Only one goroutine may use it at a time.
 //
-// Invariant: storedHead and recentHead are the first entries of their sequences that the iterator has
+// Invariant: nextStored and nextRecent are the first entries of their sequences that the iterator has
 // not passed. The current entry is the one whose key comes first.
 type Iterator struct {
 	stored storedEntries
@@ -21,9 +21,9 @@ type Iterator struct {
 	recent  func() storage.Entry
 	reverse bool
 
-	// A head has no key if its sequence has ended.
-	storedHead, recentHead storage.Entry
-	// atStored and atRecent say which heads have the current key. At least one is set.
+	// nextStored or nextRecent has no key if its sequence has ended.
+	nextStored, nextRecent storage.Entry
+	// atStored and atRecent say which of the two have the current key. At least one is set.
 	atStored, atRecent bool
 }
 
@@ -48,32 +48,33 @@ func newIterator(stored storedEntries, recent func() storage.Entry, reverse bool
 // Next moves to the next key. After an error, the iterator can only be closed.
 func (it *Iterator) Next() error {
 	if it.atRecent {
-		it.recentHead = it.recent()
+		it.nextRecent = it.recent()
 	}
 	if it.atStored {
 		var err error
-		it.storedHead, err = it.stored.Next()
+		it.nextStored, err = it.stored.Next()
 		if err != nil {
 			return err
 		}
 	}
-	order := it.compareHeads()
+	order := it.compareNext()
 	it.atRecent = order <= 0
 	it.atStored = order >= 0
 	return nil
 }
 
-// compareHeads is negative if the recent head comes first, and positive if the stored one does.
-func (it *Iterator) compareHeads() int {
+// compareNext is negative if nextRecent comes first, positive if nextStored does, and 0 if both
+// have the same key.
+func (it *Iterator) compareNext() int {
 	switch {
-	case it.recentHead.Key == nil:
+	case it.nextRecent.Key == nil:
 		return 1
-	case it.storedHead.Key == nil:
+	case it.nextStored.Key == nil:
 		return -1
 	case it.reverse:
-		return bytes.Compare(it.storedHead.Key, it.recentHead.Key)
+		return bytes.Compare(it.nextStored.Key, it.nextRecent.Key)
 	default:
-		return bytes.Compare(it.recentHead.Key, it.storedHead.Key)
+		return bytes.Compare(it.nextRecent.Key, it.nextStored.Key)
 	}
 }
 
@@ -81,18 +82,18 @@ func (it *Iterator) compareHeads() int {
 // but the caller may keep its key. The entry may lack its data: see [Iterator.Data].
 func (it *Iterator) Entry() *storage.Entry {
 	if it.atRecent {
-		return &it.recentHead
+		return &it.nextRecent
 	}
-	return &it.storedHead
+	return &it.nextStored
 }
 
 // Data returns the data of the current key, which must not be deleted. A large value is read from the
 // disk only now.
 func (it *Iterator) Data() ([]byte, error) {
 	if it.atRecent {
-		return it.recentHead.Data, nil
+		return it.nextRecent.Data, nil
 	}
-	return it.stored.Data(it.storedHead)
+	return it.stored.Data(it.nextStored)
 }
 
 // Close releases the storage. It must be called exactly once.

@@ -119,33 +119,33 @@ func (w *recentWrites) next() storage.Entry {
 
 // nextKey removes the next key from the lists.
 func (w *recentWrites) nextKey() string {
-	key := w.head(w.lists[0])
+	key := w.first(w.lists[0])
 	for _, keys := range w.lists[1:] {
 		if w.reverse {
-			key = max(key, w.head(keys))
+			key = max(key, w.first(keys))
 		} else {
-			key = min(key, w.head(keys))
+			key = min(key, w.first(keys))
 		}
 	}
 	for i, keys := range w.lists {
-		if w.head(keys) == key {
-			w.lists[i] = w.tail(keys)
+		if w.first(keys) == key {
+			w.lists[i] = w.rest(keys)
 		}
 	}
 	w.lists = slices.DeleteFunc(w.lists, func(keys []string) bool { return len(keys) == 0 })
 	return key
 }
 
-// head returns the key of a list that is read first.
-func (w *recentWrites) head(keys []string) string {
+// first returns the key of a list that is read first.
+func (w *recentWrites) first(keys []string) string {
 	if w.reverse {
 		return keys[len(keys)-1]
 	}
 	return keys[0]
 }
 
-// tail returns a list without its head.
-func (w *recentWrites) tail(keys []string) []string {
+// rest returns a list without the key that is read first.
+func (w *recentWrites) rest(keys []string) []string {
 	if w.reverse {
 		return keys[:len(keys)-1]
 	}

@@ -20,9 +20,9 @@ type name struct {
 // The numbers without a size are varints. With keys and data below 4 GiB, all before the key fits
 // into the first cell.
 type record struct {
-	// head is the item without its data.
-	head Item
-	data cursor
+	// header is the item without its data.
+	header Item
+	data   cursor
 }
 
 const (
@@ -53,17 +53,17 @@ func openRecord(c cursor, n name) (record, bool) {
 	c.offset = fixedBytes
 	owner := Owner(c.uvarint())
 	keyBytes := int(c.uvarint())
-	var head Item
-	head.Found = c.cell.data[hashBytes]&1 == 1
-	head.Type = valuetype.Type(c.cell.data[hashBytes] >> 1)
-	head.Unread = int(c.uvarint())
-	head.Epoch = c.uvarint()
-	head.LSN = c.uvarint()
-	head.Expires = c.uvarint()
+	var header Item
+	header.Found = c.cell.data[hashBytes]&1 == 1
+	header.Type = valuetype.Type(c.cell.data[hashBytes] >> 1)
+	header.Unread = int(c.uvarint())
+	header.Epoch = c.uvarint()
+	header.LSN = c.uvarint()
+	header.Expires = c.uvarint()
 	if owner != n.owner || keyBytes != len(n.key) || !c.matches(n.key) {
 		return record{}, false
 	}
-	return record{head: head, data: c}, true
+	return record{header: header, data: c}, true
 }
 
 // uvarint passes a number of the header, and returns it.
@@ -75,7 +75,7 @@ func (c *cursor) uvarint() uint64 {
 
 // item returns the item, with a copy of its data if withData is set.
 func (r *record) item(withData bool) Item {
-	item := r.head
+	item := r.header
 	if withData && item.Found {
 		item.Data = make([]byte, item.Unread)
 		item.Unread = 0

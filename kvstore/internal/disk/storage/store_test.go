@@ -83,12 +83,12 @@ func TestHeadReadsNoLargeValue(t *testing.T) {
 		w := set(uint64(i+1), "key", strings.Repeat("v", size))
 		w.Effect.Expires = 7
 		mustApply(t, s, batch(0, w))
-		v, got, err := s.Head(0, []byte("key"))
+		v, got, err := s.Describe(0, []byte("key"))
 		if err != nil || got != size || v.LSN != w.LSN || v.Expires != 7 || (v.Data == nil) != (size >= layout.LargeValue) || v.Data != nil && !bytes.Equal(v.Data, w.Effect.Value) {
 			t.Errorf("a value of %d bytes: %+v, %d, %v", size, v, got, err)
 		}
 	}
-	if _, _, err := s.Head(0, []byte("absent")); !errors.Is(err, ErrNotFound) {
+	if _, _, err := s.Describe(0, []byte("absent")); !errors.Is(err, ErrNotFound) {
 		t.Errorf("an absent key: %v", err)
 	}
 }

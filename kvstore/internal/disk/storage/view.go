@@ -98,10 +98,10 @@ func (s *Store) Get(partition uint32, key []byte) (Value, error) {
 	return v, err
 }
 
-// Head is like [Store.Get], but does not read a large value from the value log. It also
+// Describe is like [Store.Get], but does not read a large value from the value log. It also
 // returns the size of the data. For a large value, v.Data is nil and nothing is verified,
 // because the checksum covers the data.
-func (s *Store) Head(partition uint32, key []byte) (v Value, size int, err error) {
+func (s *Store) Describe(partition uint32, key []byte) (v Value, size int, err error) {
 	return s.lookUp(partition, key, false)
 }
 

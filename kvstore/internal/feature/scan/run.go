@@ -111,7 +111,7 @@ func mergePartitions(q runQuery, readers []*reader) (run, error) {
 		partitions.moved()
 	}
 	if partitions.more() {
-		result.Next = partitions.top().head()
+		result.Next = partitions.top().nextKey()
 	}
 	return result, nil
 }
@@ -152,7 +152,7 @@ func (r *reader) close() {
 	}
 }
 
-func (r *reader) head() []byte {
+func (r *reader) nextKey() []byte {
 	_, key, _ := command.SplitKey(r.keys.Entry().Key)
 	return key
 }
@@ -160,9 +160,9 @@ func (r *reader) head() []byte {
 // size returns the room that the current key takes in a run.
 func (r *reader) size(keysOnly bool) int {
 	if keysOnly || r.keys.Entry().Type.IsCollection() {
-		return len(r.head())
+		return len(r.nextKey())
 	}
-	return len(r.head()) + r.keys.Entry().Size
+	return len(r.nextKey()) + r.keys.Entry().Size
 }
 
 // item returns the current key, which has a value.

@@ -70,7 +70,7 @@ type primary struct {
 	run
 }
 
-func (p *primary) head() []byte {
+func (p *primary) nextKey() []byte {
 	if len(p.Items) > 0 {
 		return p.Items[0].Key
 	}
@@ -181,7 +181,7 @@ func mergeRuns(q runQuery, nodes []*primary, late func() bool, refill func(*prim
 		return page, nil
 	}
 	if len(page.Items) == 0 {
-		page.Cursor = q.span.from(runs.top().head()).encode()
+		page.Cursor = q.span.from(runs.top().nextKey()).encode()
 		return page, nil
 	}
 	// The next page also has the keys that are written meanwhile between the last key and the next.

@@ -250,7 +250,7 @@ func HRandField(tx Tx, a args) (reply, error) {
 // HScan implements HSCAN.
 var HScan = scanner[collection.Field]{
 	kind: valuetype.Hash,
-	page: func(c *collection.Collection, cursor uint64, count int) ([]collection.Field, uint64) {
+	batch: func(c *collection.Collection, cursor uint64, count int) ([]collection.Field, uint64) {
 		return collection.Hash{Collection: c}.Scan(cursor, count)
 	},
 	sort:  sortFields,

@@ -19,7 +19,7 @@ const (
 	maxScanCount = message.MaxItems / 4
 	// smallLength is the most elements that Redis keeps in their order, and scans in one call.
 	smallLength = 512
-	// maxMatchSteps limits the work of a pattern on one page.
+	// maxMatchSteps limits the work of a pattern on one batch.
 	maxMatchSteps = 1 << 29
 )
 
@@ -27,8 +27,8 @@ var errLongPattern = api.Errorf(api.CodeTooLarge, "pattern: it is too long for e
 
 // scanner describes the scan of a type with elements of the type T.
 type scanner[T any] struct {
-	kind valuetype.Type
-	page func(c *collection.Collection, cursor uint64, count int) ([]T, uint64)
+	kind  valuetype.Type
+	batch func(c *collection.Collection, cursor uint64, count int) ([]T, uint64)
 	// sort gives all elements of a small collection the order that they have in Redis.
 	sort func([]T)
 	// items returns the items of an element in the reply. The first is its name.
@@ -51,10 +51,10 @@ func (s scanner[T]) scan(tx Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 
-	page, next := s.read(c, cursor, count)
+	batch, next := s.read(c, cursor, count)
 	var matches []reply
 	steps := 0
-	for _, element := range page {
+	for _, element := range batch {
 		items := s.items(element)
 		name := items[0].Bytes
 		steps += len(pattern) * len(name)
@@ -68,16 +68,16 @@ func (s scanner[T]) scan(tx Tx, a args) (reply, error) {
 	return scanReply(next, matches), nil
 }
 
-// read returns a page, which has all elements of a small collection.
-func (s scanner[T]) read(c *collection.Collection, cursor uint64, count int) (page []T, next uint64) {
+// read returns a batch, which has all elements of a small collection.
+func (s scanner[T]) read(c *collection.Collection, cursor uint64, count int) (batch []T, next uint64) {
 	if c.Len() <= smallLength {
-		page, next = s.page(c, 0, smallLength)
+		batch, next = s.batch(c, 0, smallLength)
 		if next == 0 { // else the elements are large
-			s.sort(page)
-			return page, 0
+			s.sort(batch)
+			return batch, 0
 		}
 	}
-	return s.page(c, cursor, min(count, maxScanCount))
+	return s.batch(c, cursor, min(count, maxScanCount))
 }
 
 func parseScanOptions(options args) (pattern []byte, count int, err error) {

@@ -179,7 +179,7 @@ func SRandMember(tx Tx, a args) (reply, error) {
 // SScan implements SSCAN.
 var SScan = scanner[[]byte]{
 	kind: valuetype.Set,
-	page: func(c *collection.Collection, cursor uint64, count int) ([][]byte, uint64) {
+	batch: func(c *collection.Collection, cursor uint64, count int) ([][]byte, uint64) {
 		return collection.Set{Collection: c}.Scan(cursor, count)
 	},
 	sort:  sortIntegers,

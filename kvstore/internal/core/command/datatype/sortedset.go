@@ -304,7 +304,7 @@ func scannedScore(score float64) []byte {
 // ZScan implements ZSCAN. Its scores are strings in both versions of the protocol.
 var ZScan = scanner[scored]{
 	kind: valuetype.SortedSet,
-	page: func(c *collection.Collection, cursor uint64, count int) ([]scored, uint64) {
+	batch: func(c *collection.Collection, cursor uint64, count int) ([]scored, uint64) {
 		return collection.SortedSet{Collection: c}.Scan(cursor, count)
 	},
 	sort: sortByScore,

@@ -4,15 +4,15 @@
 // other tables and deletes the inputs. It has no hook for compactions, but it calls its
 // logger from their goroutines. A [Guard] is that logger, and does this:
 //
-//  1. Before a compaction writes a table, the guard creates a marker file and keeps Badger
+//  1. Before a compaction writes a table, the guard creates a flag file and keeps Badger
 //     from deleting the present tables. Other compactions wait.
 //  2. After the compaction, it compares the number of entries in the new tables with the
 //     number that Badger has logged.
 //  3. If they differ, it writes the missing keys again, from the inputs.
-//  4. It removes the marker, and releases the inputs.
+//  4. It removes the flag file, and releases the inputs.
 //
 // Readers call [Guard.Check] after they have read, so they never use the state between the
-// loss and its repair. If the process ends in that state, the marker makes the next one
+// loss and its repair. If the process ends in that state, the flag file makes the next one
 // verify its keys before it serves them.
 //
 // A self-test finds the messages by which the guard follows a compaction. If this version of
@@ -38,7 +38,7 @@ const (
 	// restoreTimeout limits the wait for lost keys. Their writes never end if Badger needs
 	// another compaction to make room for them.
 	restoreTimeout = time.Minute
-	// markRetry is the delay before the marker is written again.
+	// markRetry is the delay before the flag file is written again.
 	markRetry = 100 * time.Millisecond
 	// stallTimeout is how long a compaction may build no table after a warning of Badger.
 	stallTimeout = time.Minute
@@ -59,9 +59,9 @@ type Owner struct {
 
 // Guard checks the compactions of one database. It implements [badger.Logger].
 type Guard struct {
-	dir    string
-	log    *slog.Logger
-	marker marker
+	dir  string
+	log  *slog.Logger
+	flag flagFile
 	// formats and problem are the result of the self-test.
 	formats      formats
 	problem      error
@@ -86,7 +86,7 @@ func New(dir string, log *slog.Logger) *Guard {
 	g := &Guard{dir: dir, log: log, stallTimeout: stallTimeout}
 	g.formats, g.problem = learnedFormats()
 	g.idle.L = &g.mu
-	g.marker.open(dir)
+	g.flag.open(dir)
 	return g
 }
 
@@ -107,17 +107,17 @@ func (g *Guard) Pause() (unchecked bool) {
 }
 
 // Unchecked reports whether an earlier process may have ended during a compaction.
-func (g *Guard) Unchecked() bool { return g.marker.has(uncheckedCompaction) }
+func (g *Guard) Unchecked() bool { return g.flag.has(uncheckedCompaction) }
 
 // ExpectCrash makes [Guard.Unchecked] true for the next process, until [Guard.ExpectNoCrash]. A
 // compaction can crash on a damaged block before the guard hears of it.
-func (g *Guard) ExpectCrash() error { return g.marker.set(unmendedTables) }
+func (g *Guard) ExpectCrash() error { return g.flag.set(unmendedTables) }
 
 // ExpectNoCrash undoes [Guard.ExpectCrash].
-func (g *Guard) ExpectNoCrash() { g.marker.clear(unmendedTables) }
+func (g *Guard) ExpectNoCrash() { g.flag.clear(unmendedTables) }
 
 // Verified records that the caller knows what unchecked compactions have lost.
-func (g *Guard) Verified() { g.marker.clear(uncheckedCompaction) }
+func (g *Guard) Verified() { g.flag.clear(uncheckedCompaction) }
 
 // Resume lets compactions run. Without an owner, as while Badger opens or closes, they are
 // not checked.
@@ -185,16 +185,16 @@ func (g *Guard) turn(compactor int) *compaction {
 	}
 }
 
-// mark writes the marker, and retries until it succeeds. While the process cannot write
+// mark writes the flag file, and retries until it succeeds. While the process cannot write
 // this file, it could not write tables either.
 func (g *Guard) mark(why reason) {
-	err := g.marker.set(why)
+	err := g.flag.set(why)
 	if err != nil {
 		g.log.Error("compactions wait until files can be written", "error", err)
 	}
 	for err != nil {
 		<-time.After(markRetry)
-		err = g.marker.set(why)
+		err = g.flag.set(why)
 	}
 }
 
@@ -221,7 +221,7 @@ func (g *Guard) finish(c *compaction) {
 	}
 	end()
 	if g.failure.Load() == nil {
-		g.marker.clear(runningCompaction)
+		g.flag.clear(runningCompaction)
 	}
 	g.mu.Lock()
 	defer g.mu.Unlock()

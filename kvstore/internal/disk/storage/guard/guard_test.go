@@ -159,7 +159,7 @@ func TestFailedRestoreStopsReadsAndWarnsTheNextProcess(t *testing.T) {
 		t.Error("the next process trusts the tables")
 	}
 	if w.restart(); w.unchecked {
-		t.Error("the marker stays after the verification")
+		t.Error("the flag file stays after the verification")
 	}
 }
 

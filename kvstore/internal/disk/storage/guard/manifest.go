@@ -24,7 +24,7 @@ const putBack = "put the file back, or remove the whole data directory so that t
 // end: Badger would then delete tables.
 //
 // One case is repaired. If Badger cannot sync the list, it deletes the tables that it has
-// just added to it, and writes them again under other numbers. With the marker present,
+// just added to it, and writes them again under other numbers. With the flag file present,
 // CheckManifest removes missing tables from the list. The caller verifies its data anyway.
 func (g *Guard) CheckManifest() (err error) {
 	files, err := os.ReadDir(g.dir)
@@ -62,7 +62,7 @@ func (g *Guard) CheckManifest() (err error) {
 			_ = t.Close(-1) // it was only read
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return err
-		case !g.marker.has(uncheckedCompaction):
+		case !g.flag.has(uncheckedCompaction):
 			return fmt.Errorf("%s is missing or empty: %s", name, putBack)
 		default:
 			g.log.Warn("the manifest lists a table that does not exist; verifying all keys", "table", name)
