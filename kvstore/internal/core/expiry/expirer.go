@@ -92,7 +92,7 @@ func (e *Expirer) Run(ctx context.Context) {
 			if present[s] == nil {
 				ctx, stop := context.WithCancel(ctx)
 				present[s] = stop
-				wg.Go(func() { e.follow(ctx, p) })
+				wg.Go(func() { e.runReplica(ctx, p) })
 			}
 			delete(running, s)
 			s.signal()
@@ -120,8 +120,8 @@ func (e *Expirer) awaitChange(ctx context.Context, changed <-chan struct{}, chec
 	}
 }
 
-// follow is the goroutine of one replica.
-func (e *Expirer) follow(ctx context.Context, p Partition) {
+// runReplica is the goroutine of one replica.
+func (e *Expirer) runReplica(ctx context.Context, p Partition) {
 	s := p.Schedule()
 	defer s.Reset()
 	alarm := time.NewTimer(0)
@@ -187,7 +187,7 @@ func (e *Expirer) step(ctx context.Context, p Partition, primary, stuck bool) (p
 	}
 	next := e.charge(began, cost)
 	err := wait()
-	s.settle(due, e.node.Now(), err != nil)
+	s.takeBack(due, e.node.Now(), err != nil)
 	if err != nil {
 		return retryAfter * time.Millisecond, len(due) >= spanKeys
 	}

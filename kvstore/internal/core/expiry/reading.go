@@ -135,7 +135,7 @@ func (s *Schedule) end(r *reading, err error, now uint64, primary bool) {
 
 // spanOf sets timers for the first keys of a piece, and returns the span for the others.
 func (s *Schedule) spanOf(p piece, now uint64, primary bool) *span {
-	sp := &span{from: p.from, size: p.size, spare: p.size / 2, earliest: cmp.Or(p.later, never)}
+	sp := &span{from: p.from, size: p.size, deletionsLeft: p.size / 2, earliest: cmp.Or(p.later, never)}
 	ahead := 0
 	for _, e := range p.expiring {
 		t := s.timers[e.key]

@@ -27,13 +27,13 @@ import (
 const (
 	// horizon is how many milliseconds before its expiry a stored key may have a timer.
 	horizon = 60_000
-	// fewTimers is how many keys of a class in each table keep their timers although the budget
+	// timersPerClass is how many keys of a class in each table keep their timers although the budget
 	// is used up, up to twice the budget. So a wave does not displace the keys of other classes.
-	fewTimers = 64
+	timersPerClass = 64
 	// timerOverhead is about how much memory a timer takes beyond its key.
 	timerOverhead = 96
-	// lockedSteps limits the work under the lock, for which commits wait.
-	lockedSteps = 512
+	// timersPerLock limits the work under the lock, for which commits wait.
+	timersPerLock = 512
 	// A failed deletion is repeated after a delay in this range, in milliseconds.
 	retryAfter, maxRetryAfter = 100, 500
 )
@@ -91,7 +91,7 @@ func (s *Schedule) Committed(lsn uint64, effects []effect.Effect) {
 // [Partition.Unstored] no longer reports them.
 func (s *Schedule) Stored(writes []storage.Write) {
 	k := keeper{owner: s.owner, now: s.owner.node.Now()}
-	for some := range slices.Chunk(writes, lockedSteps) {
+	for some := range slices.Chunk(writes, timersPerLock) {
 		s.mu.Lock()
 		s.stored(some, &k)
 		s.mu.Unlock()
@@ -120,7 +120,7 @@ func (k *keeper) keep(t *timer) bool {
 		k.count = 0
 	}
 	k.count++
-	return k.count <= fewTimers && k.owner.hasRoom(2)
+	return k.count <= timersPerClass && k.owner.hasRoom(2)
 }
 
 // storedTimer updates the timer of a write that was stored. If it removes the timer, the span of the
@@ -239,7 +239,7 @@ func (s *Schedule) fire(now uint64) {
 func (s *Schedule) fireSome(now uint64) (more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for n := 0; n < lockedSteps && s.waiting.next() <= now; n++ {
+	for n := 0; n < timersPerLock && s.waiting.next() <= now; n++ {
 		t := s.waiting.take()
 		class := s.owner.node.Class(t.key)
 		s.fired[class] = append(s.fired[class], t)
@@ -249,7 +249,7 @@ func (s *Schedule) fireSome(now uint64) (more bool) {
 
 // due returns up to limit timers that have fired. The classes take turns, and each gives its
 // newest timers first. So a key need not wait for a wave that began before it, or in another class.
-// The caller passes the timers to settle.
+// The caller passes the timers to takeBack.
 func (s *Schedule) due(limit int) (due []*timer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -271,8 +271,8 @@ func (s *Schedule) due(limit int) (due []*timer) {
 	return due
 }
 
-// settle takes back the timers whose keys were not deleted.
-func (s *Schedule) settle(timers []*timer, now uint64, failed bool) {
+// takeBack takes back the timers whose keys were not deleted.
+func (s *Schedule) takeBack(timers []*timer, now uint64, failed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, t := range timers {

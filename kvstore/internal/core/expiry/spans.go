@@ -22,8 +22,8 @@ type span struct {
 	earliest uint64
 	// size is at least the number of keys, because it counts each write as a new key.
 	size int32
-	// spare is how many keys may be deleted before the span is read again, so that it can be merged.
-	spare int32
+	// deletionsLeft is how many keys may be deleted before the span is read again, so that it can be merged.
+	deletionsLeft int32
 	// overdue is set while the span is in [spans.overdue] or is being read.
 	overdue bool
 }
@@ -36,10 +36,10 @@ func (s *span) written(kind effect.Kind, now uint64) {
 	switch {
 	case kind == effect.Set:
 		s.size++
-	case s.spare > 0:
-		s.spare--
+	case s.deletionsLeft > 0:
+		s.deletionsLeft--
 	default:
-		s.lower(now + horizon) // not at once, because more deletions are likely to follow
+		s.lower(now + horizon) // not at once, because more deletions are likely to runReplica
 	}
 }
 
@@ -108,7 +108,7 @@ func (s *spans) begin(now uint64) *reading {
 	// From now on, the span collects the writes during the reading.
 	sp.earliest = never
 	sp.size = 0
-	sp.spare = 0
+	sp.deletionsLeft = 0
 	return r
 }
 
@@ -141,7 +141,7 @@ func (s *spans) merge(i int) {
 		return
 	}
 	left.size += right.size
-	left.spare += right.spare
+	left.deletionsLeft += right.deletionsLeft
 	left.lower(right.earliest)
 	s.waiting.remove(right)
 	s.all = slices.Delete(s.all, i, i+1)

@@ -14,8 +14,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// maxOver limits the memory that a snapshot uses for writes that are not yet stored.
-const maxOver = 4 << 20
+// maxRecentBytes limits the memory that a snapshot uses for writes that are not yet stored.
+const maxRecentBytes = 4 << 20
 
 // Snapshot has the committed keys of a partition with some prefix, at one instant. It can be read in
 // pieces, from any key on. It keeps overwritten data on the disk until it is closed. Its methods may
@@ -47,7 +47,7 @@ func (r *Replica) snapshot(ctx context.Context, prefix []byte) (*Snapshot, error
 			return nil, api.Errorf(api.CodeUnavailable, "partition-%d: %v", r.ID(), err)
 		}
 		over := r.overlay.under(string(prefix))
-		if over.pruned == before && over.bytes <= maxOver {
+		if over.pruned == before && over.bytes <= maxRecentBytes {
 			return NewSnapshot(stored, over.writes), nil
 		}
 		stored.Close()

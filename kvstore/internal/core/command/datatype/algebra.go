@@ -106,10 +106,10 @@ type combination struct {
 	aggregate aggregate
 }
 
-// result returns the elements in any order. It stops with an error as soon as they exceed the room.
-func (c combination) result(room room) ([]scored, error) {
+// result returns the elements in any order. It stops with an error as soon as they exceed the limit.
+func (c combination) result(limit resultLimit) ([]scored, error) {
 	if c.operation == Union {
-		return c.union(room)
+		return c.union(limit)
 	}
 	elements := c.intersection
 	if c.operation == Difference {
@@ -117,7 +117,7 @@ func (c combination) result(room room) ([]scored, error) {
 	}
 	var result []scored
 	for element := range elements {
-		if err := room.take(element.Member); err != nil {
+		if err := limit.take(element.Member); err != nil {
 			return nil, err
 		}
 		result = append(result, element)
@@ -130,7 +130,7 @@ func (c combination) sortByLength() {
 	slices.SortStableFunc(c.operands, func(a, b operand) int { return cmp.Compare(a.Len(), b.Len()) })
 }
 
-func (c combination) union(room room) (result []scored, err error) {
+func (c combination) union(limit resultLimit) (result []scored, err error) {
 	c.sortByLength()
 	places := map[string]int{}
 	for _, o := range c.operands {
@@ -140,7 +140,7 @@ func (c combination) union(room room) (result []scored, err error) {
 				result[i].Score = c.aggregate(result[i].Score, element.Score)
 				continue
 			}
-			if err := room.take(element.Member); err != nil {
+			if err := limit.take(element.Member); err != nil {
 				return nil, err
 			}
 			places[string(element.Member)] = len(result)
@@ -212,8 +212,8 @@ func (c combination) cardinality(limit int) reply {
 	return message.Number(count)
 }
 
-// room limits a result, which goes into the reply or into a key.
-type room struct {
+// resultLimit limits a result, which goes into the reply or into a key.
+type resultLimit struct {
 	// itemsEach is the number of items that an element has in the reply, or 0 if the result is stored.
 	itemsEach int
 	// elements and bytes count the result so far.
@@ -229,7 +229,7 @@ const (
 var errLargeResult = api.Errorf(api.CodeTooLarge, "commands: the result would have more than %d bytes: build it in parts", maxStoredBytes)
 
 // take counts a member, and returns an error if the result has become too large.
-func (r *room) take(member []byte) error {
+func (r *resultLimit) take(member []byte) error {
 	r.elements++
 	r.bytes += len(member) + storedOverhead
 	switch {
@@ -247,12 +247,12 @@ func combineSets(tx Tx, operation Operation, keys args) (combination, error) {
 	return combination{operation: operation, operands: operands, aggregate: sumOfScores}, err
 }
 
-func membersOfSets(tx Tx, operation Operation, keys args, room room) ([][]byte, error) {
+func membersOfSets(tx Tx, operation Operation, keys args, limit resultLimit) ([][]byte, error) {
 	c, err := combineSets(tx, operation, keys)
 	if err != nil {
 		return nil, err
 	}
-	elements, err := c.result(room)
+	elements, err := c.result(limit)
 	members := make([][]byte, len(elements))
 	for i, element := range elements {
 		members[i] = element.Member
@@ -263,7 +263,7 @@ func membersOfSets(tx Tx, operation Operation, keys args, room room) ([][]byte, 
 // SCombine implements SUNION, SINTER and SDIFF key [key ...].
 func SCombine(operation Operation) Command {
 	return func(tx Tx, a args) (reply, error) {
-		members, err := membersOfSets(tx, operation, a[1:], room{itemsEach: 1})
+		members, err := membersOfSets(tx, operation, a[1:], resultLimit{itemsEach: 1})
 		sortIntegers(members)
 		return valuesOf(message.Set, members), err
 	}
@@ -272,7 +272,7 @@ func SCombine(operation Operation) Command {
 // SCombineStore implements SUNIONSTORE, SINTERSTORE and SDIFFSTORE destination key [key ...].
 func SCombineStore(operation Operation) Command {
 	return func(tx Tx, a args) (reply, error) {
-		members, err := membersOfSets(tx, operation, a[2:], room{})
+		members, err := membersOfSets(tx, operation, a[2:], resultLimit{})
 		if err != nil {
 			return reply{}, err
 		}
@@ -391,7 +391,7 @@ func ZCombine(operation Operation) Command {
 		if err != nil {
 			return reply{}, err
 		}
-		elements, err := c.result(room{itemsEach: itemsPerElement(withScores)})
+		elements, err := c.result(resultLimit{itemsEach: itemsPerElement(withScores)})
 		sortByScore(elements)
 		return scoredReply(elements, withScores), err
 	}
@@ -407,7 +407,7 @@ func ZCombineStore(operation Operation) Command {
 		if _, err := c.parseOptions(options, true); err != nil {
 			return reply{}, err
 		}
-		elements, err := c.result(room{})
+		elements, err := c.result(resultLimit{})
 		if err != nil {
 			return reply{}, err
 		}

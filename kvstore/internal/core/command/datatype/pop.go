@@ -79,17 +79,17 @@ var (
 
 // The commands with the arguments [timeout] numkeys key [key ...] end [COUNT count].
 var (
-	LMPop  = listPopper.several(1)
-	BLMPop = listPopper.several(2)
-	ZMPop  = sortedSetPopper.several(1)
-	BZMPop = sortedSetPopper.several(2)
+	LMPop  = listPopper.multiPop(1)
+	BLMPop = listPopper.multiPop(2)
+	ZMPop  = sortedSetPopper.multiPop(1)
+	BZMPop = sortedSetPopper.multiPop(2)
 )
 
 // BPop implements BLPOP and BRPOP key [key ...] timeout.
-func BPop(end End) Command { return listPopper.one(end) }
+func BPop(end End) Command { return listPopper.blockingPop(end) }
 
 // BZPop implements BZPOPMIN and BZPOPMAX key [key ...] timeout.
-func BZPop(end End) Command { return sortedSetPopper.one(end) }
+func BZPop(end End) Command { return sortedSetPopper.blockingPop(end) }
 
 // popFirst pops from the first key that exists.
 func (p popper) popFirst(tx Tx, keys args, end End, count int) (key []byte, elements []reply, err error) {
@@ -106,7 +106,7 @@ func (p popper) popFirst(tx Tx, keys args, end End, count int) (key []byte, elem
 	return nil, nil, nil
 }
 
-func (p popper) one(end End) Command {
+func (p popper) blockingPop(end End) Command {
 	return func(tx Tx, a args) (reply, error) {
 		last := len(a) - 1
 		if err := checkTimeout(tx, a[last:]); err != nil {
@@ -125,8 +125,8 @@ func (p popper) one(end End) Command {
 
 const fewKeys = "numkeys should be greater than 0"
 
-// several returns a command whose number of keys is at a position.
-func (p popper) several(countAt int) Command {
+// multiPop returns a command whose number of keys is at a position.
+func (p popper) multiPop(countAt int) Command {
 	return func(tx Tx, a args) (reply, error) {
 		numKeys, err := arg.AtLeast(a[countAt], 1, fewKeys)
 		if err != nil {

@@ -195,9 +195,9 @@ func ZRangeStore(tx Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	var elements []scored
-	var room room
+	var limit resultLimit
 	for element := range selected.elements(Front) {
-		if err := room.take(element.Member); err != nil {
+		if err := limit.take(element.Member); err != nil {
 			return reply{}, err
 		}
 		elements = append(elements, element)
