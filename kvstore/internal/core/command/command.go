@@ -34,9 +34,9 @@ type Spec struct {
 	Op   api.Op
 	Keys Keys
 	// Reads returns how much of its keys the command may read. A transaction fetches that much from
-	// other partitions. The choices are in columns.go.
+	// other partitions. The choices are in reads.go.
 	Reads func(args message.Args) Depth
-	// Proof returns which replies prove a change. The choices are in columns.go.
+	// Proof returns which replies prove a change. The choices are in proof.go.
 	Proof func(args message.Args) Proof
 	// Run executes the command. An error undoes the whole request.
 	Run func(tx *Tx, args message.Args) (message.Reply, error)
@@ -87,16 +87,6 @@ var (
 	eachKey  = Keys{First: 1, Last: -1, Step: 1, Apart: true}
 	keyPairs = Keys{First: 1, Last: -1, Step: 2}
 	counted  = Keys{Counted: true}
-)
-
-// The commands behind WATCH. Stamp replies with a word for the state of each key. Unchanged takes
-// pairs of a key and its word, and fails with [api.ErrConditionFailed] if a key was written since.
-// Owner takes the client of a request ID with the number 0, and lets its request use the reservations
-// of that ID.
-const (
-	Stamp     = "watch.stamp"
-	Unchanged = "watch.unchanged"
-	Owner     = "watch.owner"
 )
 
 // table has all commands. The columns are name, arity, operation, keys, reads, proof and function.
@@ -237,44 +227,4 @@ func (s *Spec) KeysOf(args message.Args) iter.Seq[[]byte] {
 			}
 		}
 	}
-}
-
-// Rights are what a client may do. The errors are of package api.
-type Rights interface {
-	Check(role api.Role) error
-	CheckKey(role api.Role, key []byte) error
-	CheckDatabase(database int) error
-}
-
-// Allow returns an error unless the rights cover the command, and the database that it names, if
-// any. nil stands for all rights.
-func (s *Spec) Allow(rights Rights, args message.Args) error {
-	role := api.RoleReadOnly
-	if s.Writes() {
-		role = api.RoleReadWrite
-	}
-	if rights == nil {
-		return nil
-	}
-	if database, _, ok := s.Target(args); ok {
-		if err := rights.CheckDatabase(database); err != nil {
-			return err
-		}
-	}
-	switch {
-	case s.Op == OpCall: // a method can reach any object through a timer
-		return rights.Check(api.RoleAdmin)
-	case s.Keys == Keys{}, s.Keys.Movable() && s.FirstKey(args) == nil:
-		return rights.Check(role)
-	case s.Op == api.OpCheck:
-		if name, ok := LockName(args[s.Keys.First]); ok {
-			return AllowLock(rights, role, string(name))
-		}
-	}
-	for key := range s.KeysOf(args) {
-		if err := rights.CheckKey(role, key); err != nil {
-			return err
-		}
-	}
-	return nil
 }

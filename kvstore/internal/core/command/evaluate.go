@@ -97,46 +97,6 @@ func (p *Plan) readsOneKey() bool {
 	return !p.Writes && len(p.Keys) <= 1 && p.sweep == nil && p.fetch == nil && p.Remote == nil && p.Members == nil
 }
 
-// runOnce evaluates a request with an ID. It returns the remembered answer if there is one.
-// Otherwise it runs the commands, and adds an effect that remembers their answer.
-func (tx *Tx) runOnce(dst []message.Reply) (Outcome, error) {
-	plan := tx.plan
-	earlier, found, err := tx.recall(plan)
-	if found || err != nil {
-		return earlier, err
-	}
-	// Outcomes without effects are remembered too. An earlier attempt of this request
-	// may still be in flight, and it must get the same answer.
-	outcome := tx.run(dst)
-	remember := tx.memoryEffect(plan, &outcome)
-	if size := tx.written + cost(remember); outcome.Refused == nil && size > maxEntry {
-		outcome = tx.refuse(errEntryWithAnswer(plan, size))
-		remember.Value = outcome.memory(plan)
-	}
-	outcome.Effects = append(outcome.Effects, remember)
-	return outcome, tx.failure
-}
-
-// recall returns the remembered answer to a request with an ID, if there is one.
-func (tx *Tx) recall(plan *Plan) (_ Outcome, found bool, err error) {
-	before, err := tx.source.Item(plan.memory, Want{Value: true, Latest: true})
-	if err != nil || !before.Found || before.Expired(tx.now.Clock) || plan.supersedes(before.Data) {
-		return Outcome{}, false, err
-	}
-	outcome, err := recall(plan, before)
-	return outcome, true, err
-}
-
-// memoryEffect returns the effect that remembers the answer to a request with an ID.
-func (tx *Tx) memoryEffect(plan *Plan, outcome *Outcome) effect.Effect {
-	return effect.Effect{
-		Kind:    effect.Set,
-		Key:     plan.memory,
-		Value:   outcome.memory(plan),
-		Expires: tx.now.Clock + api.RememberedFor,
-	}
-}
-
 // run runs the commands. It checks the limits after each, before copies of values add up.
 func (tx *Tx) run(replies []message.Reply) Outcome {
 	commands := tx.plan.Commands
@@ -207,13 +167,4 @@ func (tx *Tx) refuse(err error) Outcome {
 func errEntry(size int) error {
 	return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes, at most %d are allowed: "+
 		"use smaller batches, or change a collection in parts", size, maxEntry)
-}
-
-func errEntryWithAnswer(plan *Plan, size int) error {
-	if !plan.Operations {
-		return api.Errorf(api.CodeTooLarge, "commands: the request would write at least %d bytes with its reply, which is stored "+
-			"so that a failover cannot lose it, and at most %d are allowed: take fewer elements", size, maxEntry)
-	}
-	return api.Errorf(api.CodeTooLarge, "commands: the batch would write at least %d bytes with the answer that is stored for its request ID, "+
-		"at most %d are allowed: use smaller batches, and head in place of get", size, maxEntry)
 }

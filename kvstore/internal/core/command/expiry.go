@@ -203,3 +203,6 @@ func tellExpiry(u unit) func(*Tx, args) (reply, error) {
 		}
 	}
 }
+
+// Now implements [datatype.Tx].
+func (tx *Tx) Now() int64 { return tx.dateOf(tx.now.Clock) }

@@ -1,7 +1,7 @@
 package command
 
 import (
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -57,33 +57,23 @@ func renameNX(tx *Tx, a args) (reply, error) {
 	return message.Flag(moved), err
 }
 
-// stamp returns a word that changes with each write of the key.
-func (tx *Tx) stamp(key []byte) string {
-	// A write that is already in the log would not end the absence.
-	tx.latest = true
-	e := tx.entry(tx.space, key)
-	if item := tx.read(e, false); item.Found {
-		return Version(item.Version)
-	}
-	return tx.absence(e)
-}
+// Sizes replies for each key with nil, or with the number of its type, the number of its elements and its version.
+const Sizes = "key.sizes"
 
-func stamp(tx *Tx, a args) (reply, error) {
-	stamps := make([]reply, len(a)-1)
+func sizes(tx *Tx, a args) (reply, error) {
+	all := make([]reply, len(a)-1)
 	for i, key := range a[1:] {
-		stamps[i] = message.Value(tx.stamp(key))
-	}
-	return message.List(stamps...), nil
-}
-
-func unchanged(tx *Tx, a args) (reply, error) {
-	for i := 1; i+1 < len(a); i += 2 {
-		if tx.stamp(a[i]) != string(a[i+1]) {
-			return reply{}, api.ErrConditionFailed
+		item := tx.Head(key)
+		if item.Type.IsCollection() {
+			item = tx.Get(key)
+		}
+		elements := 0
+		if c, err := collection.Open(item.Type, item.Data, nil); err == nil {
+			elements = c.Len()
+		}
+		if item.Found {
+			all[i] = message.List(message.Number(int(item.Type)), message.Number(elements), message.Value(Version(item.Version)))
 		}
 	}
-	return message.OK, nil
+	return message.List(all...), nil
 }
-
-// owner implements [Owner] and [Serial], which have had their effect before the evaluation.
-func owner(*Tx, args) (reply, error) { return message.OK, nil }

@@ -7,7 +7,6 @@ import (
 	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -277,46 +276,3 @@ func (p *Plan) Touched() [][]byte {
 		return p.Keys
 	}
 }
-
-// Sweep returns a plan that deletes those keys that have expired. The keys are encoded for the
-// log, and may be those of remembered answers.
-func Sweep(keys [][]byte) Plan {
-	p := Plan{sweep: keys}
-	for _, key := range keys {
-		p.Keys = append(p.Keys, key[1:])
-	}
-	return p
-}
-
-var errEmptyKey = refuse("key: must not be empty")
-
-// CheckKey returns an error if a key is empty or too long.
-func CheckKey(key []byte) error {
-	switch {
-	case len(key) == 0:
-		return errEmptyKey
-	case len(key) > api.MaxKeyBytes:
-		return api.Errorf(api.CodeTooLarge, "key: %d bytes, at most %d are allowed", len(key), api.MaxKeyBytes)
-	default:
-		return nil
-	}
-}
-
-// These parts of package arg are used by most commands.
-
-func refuse(format string, args ...any) *api.Error { return arg.Refuse(format, args...) }
-
-// The errors of [arg.ErrSyntax] and [arg.ErrNotInteger].
-var (
-	ErrSyntax     = arg.ErrSyntax
-	ErrNotInteger = arg.ErrNotInteger
-)
-
-// ErrArity is [arg.ErrArity].
-func ErrArity(name string) error { return arg.ErrArity(name) }
-
-// Is is [arg.Is].
-func Is(word []byte, want string) bool { return arg.Is(word, want) }
-
-// Integer is [arg.Integer].
-func Integer(text []byte) (int64, error) { return arg.Integer(text) }

@@ -6,7 +6,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
 // A request may have keys of other partitions. Their primaries run a [Fetch] for what the request
@@ -97,49 +96,6 @@ func (w *wants) add(p *Plan, isWriter bool) {
 	}
 }
 
-// Fetch returns a plan that fills in the states, and deletes the values that have expired. It
-// skips values beyond a budget of bytes.
-func Fetch(states []State, budget int) Plan {
-	p := Plan{fetch: states, budget: budget, Keys: make([][]byte, len(states))}
-	for i := range states {
-		p.Keys[i] = states[i].Key[1:]
-	}
-	return p
-}
-
-// maxFetchedHeads limits the bytes of the heads that a [Fetch] adds for [Tx.markAbandoned].
-const maxFetchedHeads = 64 << 10
-
-// fetchAll executes a [Fetch].
-func (tx *Tx) fetchAll(states []State, budget int) {
-	headBytes := 0
-	for i := range states {
-		s := &states[i]
-		if s.Depth == Blind {
-			continue
-		}
-		withValue := s.Depth == Whole && budget >= 0
-		tx.loaded = 0                                   // the budget is the limit
-		s.Item = tx.read(&entry{key: s.Key}, withValue) // no key comes twice, so none is kept
-		s.Absence = ""
-		if !s.Found {
-			s.Absence = tx.source.Absence(s.Key)
-		}
-		if withValue {
-			budget -= len(s.Data)
-		}
-		s.Skipped = s.Depth == Whole && s.Found && budget < 0
-		if s.Depth == Head && isSmallHead(s.Item) && headBytes < maxFetchedHeads {
-			headBytes += len(s.Data)
-			continue
-		}
-		if s.Skipped || s.Depth == Head {
-			s.Unread += len(s.Data)
-			s.Data = nil
-		}
-	}
-}
-
 // state returns the fetched state of a key, or nil if the key is in this partition.
 func (tx *Tx) state(e *entry) *State {
 	remote := tx.remoteOf(e)
@@ -210,57 +166,4 @@ func (tx *Tx) version(r *api.Result, key []byte) {
 	} else {
 		tx.unversioned = append(tx.unversioned, r)
 	}
-}
-
-// maxFetchedPages limits the bytes of the pages that one [PageFetch] reads ahead.
-const maxFetchedPages = 256 << 10
-
-// PageFetch asks for a page of a collection, and for those that its reader will need next.
-type PageFetch struct {
-	// Head is the stored key of the collection, and Version that of the head which the reader has.
-	Head    []byte
-	Version partition.Position
-	ID      collection.PageID
-	// Hint is an encoded [collection.Hint].
-	Hint []byte
-
-	// Pages are the result. They belong to the head only if it has not Changed.
-	Pages   []collection.Page
-	Changed bool
-}
-
-// FetchPages returns a plan that fills in a fetch. It takes no latch and waits for no intent, because
-// the reader has the lock of the key, or holds latches itself.
-func FetchPages(fetch *PageFetch) Plan { return Plan{pages: fetch} }
-
-// fetchPages executes [FetchPages]. Each write of a page also writes its head. So the pages fit
-// together if the head still has its version afterwards.
-func (tx *Tx) fetchPages(fetch *PageFetch) error {
-	latest := Want{Value: true, Latest: true}
-	budget := maxFetchedPages
-	fetch.Pages = nil
-	read := func(number uint64) []byte {
-		if len(fetch.Pages) > 0 && number == fetch.ID.Number {
-			return fetch.Pages[0].Data
-		}
-		if budget < 0 || tx.failure != nil {
-			return nil
-		}
-		id := collection.PageID{Generation: fetch.ID.Generation, Number: number}
-		var page Item
-		page, tx.failure = tx.source.Item(pagekey.Page(fetch.Head, id), latest)
-		fetch.Pages = append(fetch.Pages, collection.Page{ID: id, Data: page.Data})
-		budget -= len(page.Data) + pageOverhead
-		return page.Data
-	}
-	read(fetch.ID.Number)
-	if err := collection.Follow(fetch.Hint, read); err != nil {
-		return refuse("hint: %v", err)
-	}
-	if tx.failure != nil {
-		return tx.failure
-	}
-	head, err := tx.source.Item(fetch.Head, Want{Latest: true})
-	fetch.Changed = head.Version != fetch.Version
-	return err
 }

@@ -206,3 +206,12 @@ func msetNX(tx *Tx, a args) (reply, error) {
 	_, err := mset(tx, a)
 	return message.Flag(true), err
 }
+
+// String implements [datatype.Tx].
+func (tx *Tx) String(key []byte) (value []byte, found bool, err error) {
+	item, err := tx.getString(key)
+	return item.Data, item.Found, err
+}
+
+// SaveString implements [datatype.Tx].
+func (tx *Tx) SaveString(key, value []byte) { tx.Edit(key, value, tx.Head(key).Expires) }

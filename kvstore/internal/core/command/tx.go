@@ -316,3 +316,10 @@ func errLoaded() *api.Error {
 func errValue(size int) *api.Error {
 	return api.Errorf(api.CodeTooLarge, "value: %d bytes, at most %d are allowed", size, api.MaxValueBytes)
 }
+
+// fail ends the evaluation, also from within a script or a member.
+func (tx *Tx) fail(err error) {
+	for level := tx; level != nil; level = level.outer {
+		level.failure = err
+	}
+}

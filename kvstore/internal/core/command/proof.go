@@ -1,48 +1,6 @@
 package command
 
-import (
-	"slices"
-
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
-)
-
-// These functions are the values of [Spec.Reads].
-
-// readsValue is for a command that calls [Tx.Get]. It is right for any command, but costs the most.
-func readsValue(args) Depth { return Whole }
-
-// readsHead is for a command that calls only [Tx.Head].
-func readsHead(args) Depth { return Head }
-
-// readsNothing is for a command that only writes.
-func readsNothing(args) Depth { return Blind }
-
-// setReads is for SET, which reads only for its options.
-func setReads(a args) Depth {
-	options := a[3:]
-	switch {
-	case len(options) == 0:
-		return Blind
-	case hasOption(options, "GET"):
-		return Whole
-	default:
-		return Head
-	}
-}
-
-// operationReads is for an operation of package api.
-func operationReads(op api.Op) func(args) Depth {
-	return func(a args) Depth {
-		c, _ := message.Operation(a) // it was checked
-		return depthOf(op, &c)
-	}
-}
-
-// hasOption reports whether a word is among the options, in any case.
-func hasOption(options args, word string) bool {
-	return slices.ContainsFunc(options, func(option []byte) bool { return Is(option, word) })
-}
+import "github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 
 // Proof reports whether the reply to a command, which is not an error, proves that the command has
 // changed all its keys. A client with a cache needs that to tell its own writes from those of others.

@@ -1,0 +1,81 @@
+package command
+
+import (
+	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
+	"github.com/skshohagmiah/clusterkit/internal/collection"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/load"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
+)
+
+// The commands of package load. They take a key, and their argument in JSON.
+const (
+	Load   = "collection.load"
+	Digest = "collection.digest"
+)
+
+func loadPart(tx *Tx, a args) (reply, error) {
+	return message.OK, load.Write(tx.loadKey(a[1]), a[2])
+}
+
+func digest(tx *Tx, a args) (reply, error) {
+	answer, err := load.Digest(tx.loadKey(a[1]), a[2])
+	return message.Value(answer), err
+}
+
+// loadKey implements [load.Key].
+type loadKey struct {
+	pagesOf
+	entry *entry
+}
+
+func (tx *Tx) loadKey(key []byte) loadKey {
+	tx.latest = true // as in Open
+	e := tx.entry(tx.space, key)
+	return loadKey{pagesOf: pagesOf{tx: tx, head: e.key}, entry: e}
+}
+
+func (k loadKey) Clock() uint64 { return k.tx.now.Clock }
+
+func (k loadKey) NewGeneration() uint64 { return k.tx.newGeneration() }
+
+func (k loadKey) Head() (head api.Result, data []byte) {
+	item := k.tx.read(k.entry, false)
+	head = api.Result{Found: item.Found, Version: Version(item.Version)}
+	if item.Expires != 0 {
+		head.TTL = int64(item.Expires - k.Clock())
+	}
+	if item.Type.IsCollection() {
+		head.Type = item.Type.String()
+		data = k.tx.read(k.entry, true).Data
+	}
+	return head, data
+}
+
+func (k loadKey) Marker(generation uint64) ([]byte, error) {
+	if len(k.tx.plan.Commands) > 1 || k.tx.remote != nil {
+		return nil, refuse("parts: one with a step must be the only one")
+	}
+	return k.tx.readPage(k.head, pagekey.Marker(k.head, generation), collection.PageID{}, nil)
+}
+
+func (k loadKey) SetMarker(generation uint64, value []byte) {
+	k.set(pagekey.Marker(k.head, generation), value)
+}
+
+func (k loadKey) SetPage(page collection.Page) { k.set(pagekey.Page(k.head, page.ID), page.Data) }
+
+func (k loadKey) set(key, value []byte) {
+	write := effect.Effect{Kind: effect.Set, Key: key, Value: value}
+	if value == nil {
+		write.Kind = effect.Delete
+	}
+	k.tx.writePage(write)
+	k.tx.changes = true
+}
+
+func (k loadKey) SetHead(kind valuetype.Type, head []byte, ttl int64) {
+	k.tx.put(k.entry, kind, head, k.tx.after(ttl))
+}
