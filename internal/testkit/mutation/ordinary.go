@@ -106,7 +106,7 @@ var OrdinaryEvents = []Rule{
 	{
 		Name: "script-in-database-0", Broken: "a script keeps the pages of its collections in database 0",
 		Edits: []Edit{
-			{commandScript, "		space:  s.outer.space,\n", ""},
+			{commandScript, "	s.inner.random = ", "	s.inner.space = userSpace\n	s.inner.random = "},
 			{commandScript, "s.outer.put(s.outer.storedEntry(e.Key),", "s.outer.put(s.outer.entry(s.outer.space, e.Key[1:]),"},
 			{commandScript, "s.outer.delete(s.outer.storedEntry(e.Key))", "s.outer.Delete(e.Key[1:])"},
 			// Otherwise the primary would move the pages to their place.

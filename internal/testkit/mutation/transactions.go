@@ -6,7 +6,7 @@ const (
 	txnLocks       = "kvstore/internal/core/txn/locks.go"
 	txnRead        = "kvstore/internal/core/txn/read.go"
 	txnWaitlist    = "kvstore/internal/core/txn/waitlist.go"
-	groupCommands  = "kvstore/internal/core/command/group.go"
+	groupCommands  = "kvstore/internal/core/command/group_run.go"
 	groupVersions  = "kvstore/internal/core/command/group_versions.go"
 	txnPause       = "kvstore/internal/core/txn/pause.go"
 	txnQueue       = "kvstore/internal/core/txn/queue.go"
@@ -20,16 +20,25 @@ func transactionRules() []Rule {
 		return Rule{Name: "txn-" + name, Broken: broken, Transactions: true, Edits: edits}
 	}
 	const locked = "if t.locked[string(key)] != nil {"
+	// This edit declares a function which reports whether a plan executes the request of a client.
+	ofClient := Edit{txnQueue, "func (t *Table) enqueue(", `func ofClient(plan *command.Plan) bool {
+	for range plan.Requests {
+		return true
+	}
+	return false
+}
+
+func (t *Table) enqueue(`}
 	return []Rule{
 		// The commit and the recovery.
 		rule("read-locked", "a read does not wait for an intent",
-			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && (w.Plan.Writes || len(w.Plan.Commands) == 0) {"}),
+			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && (w.Plan.Writes || !ofClient(w.Plan)) {"}, ofClient),
 		rule("write-locked", "a write of one partition does not wait for an intent",
 			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && (kind != noStep || !w.Plan.Writes) {"}),
 		rule("decide-locked", "a transaction does not wait for intents in its home",
 			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && kind != Decide {"}),
 		rule("expire-locked", "expiry does not wait for an intent",
-			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && (kind != noStep || len(w.Plan.Commands) > 0) {"}),
+			Edit{txnQueue, locked, "if t.locked[string(key)] != nil && (kind != noStep || ofClient(w.Plan)) {"}, ofClient),
 		rule("relock-expires", "a repeated Lock deletes a locked value that has expired",
 			Edit{txnQueue, "KeepsExpired = t.intentOf(w.Step) != nil", "KeepsExpired = false"}),
 		rule("scan-locked", "a scan does not wait for intents",
@@ -117,11 +126,11 @@ func transactionRules() []Rule {
 		rule("group-left", "a group executes a member that has left",
 			Edit{txnTable, "s.group != nil && !s.group.seal()", "s.group != nil && !s.group.seal() && false"}),
 		rule("group-unsealed", "a member that leaves after the append is reported as not executed",
-			Edit{txnWaitlist, "return m.group.sealed", "return false"}),
+			Edit{txnWaitlist, "return s.group.sealed", "return false"}),
 		rule("group-repeated", "the members of a group of unknown outcome start again alone",
-			Edit{txnGroup, "unknown && m.Writes() {", "unknown && false {"}),
+			Edit{txnGroup, "unknown && s.Writes() {", "unknown && false {"}),
 		rule("group-same-id", "a group has a request and its repetition",
-			Edit{txnGroup, " || slices.Contains(g.ids, *plan.ID)", ""}),
+			Edit{txnGroup, " || slices.Contains(g.ids, *request.ID)", ""}),
 		rule("group-refused", "a group keeps the writes of a refused member",
 			Edit{groupCommands, "g.keep(outcome.Effects)", "g.keep(g.inner.effects)"}),
 		rule("group-one-version", "the members that write one key get the same version",

@@ -76,20 +76,17 @@ func (c *cluster) noteEntry(e *env, o *operation) {
 // executedBy returns the operations that a request which changes keys has executed.
 func (c *cluster) executedBy(e *env, o *operation) (executed []*attempt) {
 	result := e.attempt.Result()
-	members := e.attempt.Plan.Members
-	if members == nil {
-		if o == nil {
-			o = c.operations[e.task.group.Members[0].Plans[0]]
-		}
+	group, ok := e.attempt.Plan.Work.(*command.Group)
+	if !ok {
 		replies, _ := result.Answer() // a request that changes keys is not refused
 		return []*attempt{{op: o, results: message.Results(replies)}}
 	}
 	for i, answer := range result.Answers() {
-		plan := members[i]
-		remembers := func(f effect.Effect) bool { return bytes.Equal(f.Key, command.RememberedKey(*plan.ID)) }
-		repeated := plan.ID != nil && !slices.ContainsFunc(result.Effects(), remembers)
-		if plan.Writes && answer.Err == nil && !repeated {
-			executed = append(executed, &attempt{op: c.operations[plan], results: message.Results(answer.Replies)})
+		request := group.Members[i]
+		remembers := func(f effect.Effect) bool { return bytes.Equal(f.Key, command.RememberedKey(*request.ID)) }
+		repeated := request.ID != nil && !slices.ContainsFunc(result.Effects(), remembers)
+		if request.Writes && answer.Err == nil && !repeated {
+			executed = append(executed, &attempt{op: c.operations[request], results: message.Results(answer.Replies)})
 		}
 	}
 	return executed

@@ -34,7 +34,7 @@ type cluster struct {
 	nextAmbush time.Duration
 
 	// operations has the operation of each plan that a coordinator has got.
-	operations map[*command.Plan]*operation
+	operations map[*command.Request]*operation
 	attempts   []*attempt
 	// cleanups are the entries that may only delete values that have expired.
 	cleanups map[place]bool
@@ -89,7 +89,7 @@ const (
 
 func newCluster(w *world) *cluster {
 	c := &cluster{world: w, keys: &unit{name: "cluster"}, cleanups: map[place]bool{}}
-	c.operations = map[*command.Plan]*operation{}
+	c.operations = map[*command.Request]*operation{}
 	c.trouble = c.drawTrouble()
 	c.plan.apart = pick(w, 0, 20*time.Millisecond, 200*time.Millisecond)
 	for i := range c.opt.Partitions {
@@ -267,7 +267,7 @@ func (t *task) ambush(s *txn.Step, now phase) {
 		return
 	}
 	likely := c.trouble.likely
-	if t.group != nil && len(t.group.Members) > 1 { // few groups get that far
+	if t.group != nil && len(t.group.Submissions) > 1 { // few groups get that far
 		likely *= 10
 	}
 	if !c.chance(likely) {

@@ -54,28 +54,29 @@ func (t *task) serveTeller(o *operation, deadline time.Duration) ([]message.Repl
 		results, err := t.scan(o, 0, deadline)
 		return message.FromResults(results), err
 	}
-	plan := t.w.parse(o)
+	request := t.w.parse(o)
 	isRemote := func(key []byte) bool { return partitionOf(key) != t.node.w.partition }
-	if plan.Reserves || slices.ContainsFunc(plan.Keys, isRemote) {
-		return t.coordinate(plan, o, deadline)
+	if request.Reserves || slices.ContainsFunc(request.Keys, isRemote) {
+		return t.coordinate(request, o, deadline)
 	}
-	return t.execute(plan, nil, o, deadline)
+	return t.execute(new(request.Plan()), nil, o, deadline)
 }
 
 // coordinate runs a transaction whose home is the task's partition.
-func (t *task) coordinate(plan *command.Plan, o *operation, deadline time.Duration) ([]message.Reply, error) {
+func (t *task) coordinate(request *command.Request, o *operation, deadline time.Duration) ([]message.Reply, error) {
 	c := t.c
 	table := t.node.transactions()
 	if table == nil {
 		return nil, errNotServing
 	}
-	c.operations[plan] = o
+	c.operations[request] = o
 	s := &sender{task: t, deadline: deadline, home: t.node}
-	if plan.Reserves {
-		return txn.ReserveKeys(s, plan)
+	if request.Reserves {
+		return txn.ReserveKeys(s, request)
 	}
-	if !plan.Writes {
-		answers, err := table.Read(s, plan)
+	group := command.NewGroup(request)
+	if !request.Writes {
+		answers, err := table.Read(s, group)
 		if err == nil {
 			c.count(freeReads)
 			return answers[0].Replies, answers[0].Err
@@ -86,13 +87,13 @@ func (t *task) coordinate(plan *command.Plan, o *operation, deadline time.Durati
 		c.count(lockedReads)
 	}
 
-	member := &txn.Member{
-		Plans:    []*command.Plan{plan},
+	submission := &txn.Submission{
+		Requests: []*command.Request{request},
 		Home:     t.node.w.partition,
 		Deadline: time.Time{}.Add(deadline),
 		Wake:     t.wake,
 	}
-	answers, err := t.transact(member, table.HasReserved(plan), deadline)
+	answers, err := t.transact(submission, table.HasReserved(group), deadline)
 	if errors.Is(err, errUnknown) {
 		c.count(undecided)
 	}
@@ -102,19 +103,19 @@ func (t *task) coordinate(plan *command.Plan, o *operation, deadline time.Durati
 	return answers[0].Replies, answers[0].Err
 }
 
-// transact passes a member to the waitlist of the node, and waits for its answers.
-func (t *task) transact(member *txn.Member, alone bool, deadline time.Duration) (answers []command.Answer, err error) {
+// transact passes a submission to the waitlist of the node, and waits for its answers.
+func (t *task) transact(submission *txn.Submission, alone bool, deadline time.Duration) (answers []command.Answer, err error) {
 	c := t.c
 	waitlist := t.node.waitlist(c)
 	done := false
 	isDone := func() bool {
-		answers, done, err = waitlist.Result(member)
+		answers, done, err = waitlist.Result(submission)
 		return done
 	}
 	if alone {
-		waitlist.StartAlone(member)
+		waitlist.StartAlone(submission)
 	} else {
-		waitlist.Join(member)
+		waitlist.Join(submission)
 	}
 	if !c.healing && c.chance(c.trouble.leaving) {
 		deadline = c.now + c.someTime()
@@ -126,7 +127,7 @@ func (t *task) transact(member *txn.Member, alone bool, deadline time.Duration) 
 		return answers, err
 	}
 	c.count(departures)
-	if waitlist.Leave(member) && member.Writes() {
+	if waitlist.Leave(submission) && submission.Writes() {
 		return nil, errUnknown
 	}
 	return nil, errNotServing
@@ -151,7 +152,7 @@ func (t *task) coordinateGroup(group *txn.Group) {
 		group.Fail(errNotServing)
 		return
 	}
-	if len(group.Members) > 1 {
+	if len(group.Submissions) > 1 {
 		t.c.count(groups)
 	}
 	s := &sender{task: t, deadline: group.Deadline().Sub(time.Time{}), home: t.node, group: group}

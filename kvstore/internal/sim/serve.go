@@ -54,13 +54,13 @@ func (n *node) leased(epoch uint64) bool {
 	return n.view.Epoch == epoch && n.servingEpoch() == epoch
 }
 
-// parse returns the plan for the batch of an operation.
-func (w *world) parse(o *operation) *command.Plan {
-	plan := new(command.Plan)
-	if err := plan.Parse(message.FromBatch(o.batch), nil); err != nil {
+// parse returns the request for the batch of an operation.
+func (w *world) parse(o *operation) *command.Request {
+	request := new(command.Request)
+	if err := request.Parse(message.FromBatch(o.batch), nil); err != nil {
 		w.violate(Start, "%+v is invalid: %v", o.batch, err)
 	}
-	return plan
+	return request
 }
 
 // execute runs the procedure of package primary on the task's node, for a request on the keys of
@@ -131,7 +131,7 @@ func (e *env) simplify(err error) error {
 
 // deleteExpired deletes a value if it has expired. The key is encoded.
 func (t *task) deleteExpired(key []byte, deadline time.Duration) error {
-	sweep := command.Sweep([][]byte{key})
+	sweep := command.Sweep{key}.Plan()
 	_, err := t.execute(&sweep, nil, nil, deadline)
 	return err
 }
@@ -200,7 +200,7 @@ func (t *task) serve(op *operation) ([]api.Result, error) {
 		n.w.count(expirations)
 		n.w.ambush(expiring, n)
 	}
-	replies, err := t.execute(n.w.parse(op), nil, op, forever)
+	replies, err := t.execute(new(n.w.parse(op).Plan()), nil, op, forever)
 	if err != nil {
 		return nil, err
 	}

@@ -84,7 +84,7 @@ func (e envelope) serve(t *task, deadline time.Duration) ([]message.Reply, error
 	if err != nil {
 		t.c.violate(Start, "the step %q cannot be parsed: %v", e.step.Commands, err)
 	}
-	return t.execute(step.Plan, step, nil, deadline)
+	return t.execute(&step.Plan, step, nil, deadline)
 }
 
 // echo sometimes delivers copies of all messages so far, in their order. Single late copies rarely
@@ -137,7 +137,7 @@ func (s *sender) send(t *task, step *txn.Step) ([]message.Reply, error) {
 	switch {
 	case step.Kind.Local():
 		t.group = s.group
-		return t.execute(step.Plan, step, nil, deadline)
+		return t.execute(&step.Plan, step, nil, deadline)
 	case step.Kind == txn.Finish || step.Kind == txn.Resume:
 		deadline = c.now + c.trouble.patience
 	case s.group != nil && !s.group.Patient():

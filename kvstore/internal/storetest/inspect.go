@@ -63,13 +63,14 @@ func (p *Node) Records(part uint32, space byte) (count int) {
 
 // Latch keeps all requests for a key waiting on this node, behind a script that waits.
 func (p *Node) Latch(part uint32, key string) (release func()) {
-	var plan command.Plan
+	var request command.Request
 	eval := message.Args{[]byte("eval_ro"), nil, []byte("1"), []byte(key)}
-	if err := plan.Parse(message.Request{Commands: []message.Args{eval}}, nil); err != nil {
+	if err := request.Parse(message.Request{Commands: []message.Args{eval}}, nil); err != nil {
 		panic(err)
 	}
 	script := waitingScript{running: make(chan struct{}), end: make(chan struct{})}
-	plan.Scripts = script
+	plan := request.Plan()
+	plan.Host.Scripts = script
 	var holding sync.WaitGroup
 	holding.Go(func() {
 		t := task.New()
@@ -95,6 +96,8 @@ func (s waitingScript) Run(*command.Script) (message.Reply, error) {
 }
 
 func (waitingScript) Admit(api.Op, []byte) error { return nil }
+
+func (waitingScript) Overdue() bool { return false }
 
 // Throttle sets the copy rate of all nodes, in bytes per second.
 func (p *Node) Throttle(rate int64) {

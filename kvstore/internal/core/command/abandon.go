@@ -18,32 +18,44 @@ type generation struct {
 
 func (tx *Tx) noteGeneration(head *entry, number uint64) {
 	if number != 0 && tx.outer == nil {
-		tx.generations = append(tx.generations, generation{number: number, head: head})
+		tx.pages.generations = append(tx.pages.generations, generation{number: number, head: head})
 	}
 }
 
 // markAbandoned marks the generations whose heads the request has deleted or replaced, so that their
 // pages are deleted soon. That is optional, because the primary also compares all markers with their heads.
 func (tx *Tx) markAbandoned() {
-	for _, g := range tx.generations {
+	for _, g := range tx.pages.generations {
 		if g.head.names(g.number) || tx.written > maxEntry/2 {
 			continue
 		}
 		marker := pagekey.Marker(g.head.key, g.number)
-		if i, written := tx.pageEffects[string(marker)]; written && tx.effects[i].Kind == effect.Delete {
+		if i, written := tx.pages.effects[string(marker)]; written && tx.effects[i].Kind == effect.Delete {
 			continue
 		}
 		tx.writePage(effect.Effect{Kind: effect.Set, Key: marker, Value: []byte(pagekey.Abandoned)})
 	}
 }
 
-// Abandon returns a plan that marks those markers as abandoned of which [IsOrphan] is true.
-func Abandon(markers [][]byte) Plan {
-	p := Plan{abandon: markers, Writes: true}
-	for _, marker := range markers {
-		p.Keys = append(p.Keys, NameOf(marker))
+// Abandon is the work that hands unused pages over to a [Purge]. It has the stored keys of markers whose
+// collections seem to be gone, for example because a SET has replaced a large list. It checks that
+// again with the keys latched ([IsOrphan]), and sets each such marker to [pagekey.Abandoned].
+type Abandon [][]byte
+
+// Plan returns the plan that executes the work.
+func (a Abandon) Plan() Plan {
+	plan := Plan{Needs: Needs{Writes: true}, Work: a}
+	for _, marker := range a {
+		plan.Keys = append(plan.Keys, NameOf(marker))
 	}
-	return p
+	return plan
+}
+
+func (a Abandon) evaluate(tx *Tx, _ []reply) (Outcome, error) {
+	for _, marker := range a {
+		tx.abandon(marker)
+	}
+	return tx.outcome(nil), tx.failure
 }
 
 // abandon executes [Abandon] for one marker.

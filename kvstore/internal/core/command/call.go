@@ -81,17 +81,17 @@ func (r MethodResult) Check() error {
 func callerKey(caller []byte) []byte { return append([]byte{callerSpace}, caller...) }
 
 // addCall checks a command that runs a method.
-func (p *Plan) addCall(args message.Args) error {
-	p.Calls = true
+func (r *Request) addCall(args message.Args) error {
+	r.Calls = true
 	switch {
-	case len(p.Commands) > 1:
+	case len(r.Commands) > 1:
 		return refuse("commands: %s must be the only one", args[0])
 	case string(args[0]) == Deliver:
 		return nil
 	case len(args[2]) == 0 || len(args[2]) > api.MaxClientBytes || len(args[3]) != 8:
 		return refuse("caller: use 1 to %d random bytes, and a big-endian number of 8 bytes", api.MaxClientBytes)
 	}
-	p.caller = callerKey(args[2])
+	r.answerKey = callerKey(args[2])
 	return nil
 }
 
@@ -167,7 +167,7 @@ func (tx *Tx) invoke(key []byte, in Invocation) (answer []byte, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if tx.methods == nil {
+	if tx.host.Methods == nil {
 		return nil, refuse("the primary of %q runs a program without objects: start the application on all nodes", key)
 	}
 	in.Key = string(key)
@@ -175,7 +175,7 @@ func (tx *Tx) invoke(key []byte, in Invocation) (answer []byte, err error) {
 	if item.Found {
 		in.Value = append([]byte{}, item.Data...)
 	}
-	result, err := tx.methods(in)
+	result, err := tx.host.Methods(in)
 	if tx.failure != nil {
 		return nil, tx.failure
 	}

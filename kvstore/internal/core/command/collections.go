@@ -45,16 +45,16 @@ func (tx *Tx) Open(key []byte, kind valuetype.Type) (*collection.Collection, err
 }
 
 func (tx *Tx) track(c *collection.Collection) *collection.Collection {
-	tx.opened = append(tx.opened, c)
+	tx.pages.opened = append(tx.pages.opened, c)
 	return c
 }
 
 // closeCollections ends a command, and records the failures of its collections.
 func (tx *Tx) closeCollections() {
-	for _, c := range tx.opened {
+	for _, c := range tx.pages.opened {
 		tx.noteFailure(c.Err())
 	}
-	tx.opened = nil
+	tx.pages.opened = nil
 }
 
 // noteFailure records the failure of a collection. One of its pages is recorded already.

@@ -34,11 +34,11 @@ func (s keyspace) Item(key []byte, want Want) (Item, error) {
 func (keyspace) Absence([]byte) string { return "absent" }
 
 func (s keyspace) evaluate(clock uint64, m message.Request) (Outcome, error) {
-	var r Plan
+	var r Request
 	if err := r.Parse(m, nil); err != nil {
 		return Outcome{}, err
 	}
-	return new(Tx).Evaluate(&r, Time{Clock: clock}, s, nil)
+	return new(Tx).Evaluate(new(r.Plan()), Time{Clock: clock}, s, nil)
 }
 
 func (s keyspace) take(o Outcome, at partition.Position) {
@@ -317,7 +317,7 @@ func TestChecks(t *testing.T) {
 		"too large":       {api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: long(1), Value: long(600 << 10)}, {Op: api.OpSet, Key: long(1), Value: long(600 << 10)}}}, "commands: the keys and values"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if err := new(Plan).Parse(message.FromBatch(tt.batch), nil); err == nil || !strings.HasPrefix(err.Error(), tt.want) {
+			if err := new(Request).Parse(message.FromBatch(tt.batch), nil); err == nil || !strings.HasPrefix(err.Error(), tt.want) {
 				t.Errorf("got %v, want %s...", err, tt.want)
 			}
 		})

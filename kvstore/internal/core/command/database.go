@@ -62,9 +62,9 @@ func (s *Spec) Target(args message.Args) (database int, key []byte, ok bool) {
 }
 
 // storedKeys yields the keys of each command as [StoredKey] encodes them, and how much it may read.
-func (p *Plan) storedKeys(yield func(stored []byte, depth Depth) bool) {
-	database := p.Database
-	for _, args := range p.Commands {
+func (r *Request) storedKeys(yield func(stored []byte, depth Depth) bool) {
+	database := r.Database
+	for _, args := range r.Commands {
 		spec := Lookup(args[0])
 		depth := spec.Reads(args)
 		for key := range spec.KeysOf(args) {
@@ -88,15 +88,15 @@ func (p *Plan) storedKeys(yield func(stored []byte, depth Depth) bool) {
 
 // addDatabase records the databases of a command. It checks the rights to the request's own database
 // only if the first command uses it. [Spec.Allow] covers those that commands name.
-func (p *Plan) addDatabase(spec *Spec, args message.Args, first bool, rights Rights) error {
+func (r *Request) addDatabase(spec *Spec, args message.Args, first bool, rights Rights) error {
 	if target, _, ok := spec.Target(args); ok && target != 0 {
-		p.OtherDatabases = true
+		r.OtherDatabases = true
 	}
 	switch {
-	case spec.Op == OpCall && p.Database != 0:
+	case spec.Op == OpCall && r.Database != 0:
 		return refuse("db: objects are only in database 0")
 	case first && rights != nil && spec.Name != Select:
-		return rights.CheckDatabase(p.Database)
+		return rights.CheckDatabase(r.Database)
 	default:
 		return nil
 	}

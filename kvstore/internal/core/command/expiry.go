@@ -46,7 +46,7 @@ func (tx *Tx) runCommand(spec *Spec, a args) (reply, error) {
 		tx.dayOffset = tx.dayOffsetOf(spec.FirstKey(a))
 	}
 	r, err := spec.Run(tx, a)
-	if len(tx.opened) > 0 {
+	if len(tx.pages.opened) > 0 {
 		tx.closeCollections()
 	}
 	return r, err

@@ -1,13 +1,31 @@
 package command
 
-// Fetch returns a plan that fills in the states, and deletes the values that have expired. It
-// skips values beyond a budget of bytes.
-func Fetch(states []State, budget int) Plan {
-	p := Plan{fetch: states, budget: budget, Keys: make([][]byte, len(states))}
-	for i := range states {
-		p.Keys[i] = states[i].Key[1:]
+// Fetch is the work that reads keys for a transaction which another partition evaluates. It fills in
+// the states, and deletes the values that have expired.
+//
+// For example, "RENAME a b" is evaluated in the partition of b. The primary of a first runs a fetch,
+// and sends the value, the expiry and the version of a there.
+type Fetch struct {
+	States []State
+	// Budget limits the bytes of the values. The states beyond it are marked [State.Skipped].
+	Budget int
+	// KeepsExpired makes the fetch report expired values as they are, and delete none.
+	KeepsExpired bool
+}
+
+// Plan returns the plan that executes the fetch.
+func (f *Fetch) Plan() Plan {
+	keys := make([][]byte, len(f.States))
+	for i := range f.States {
+		keys[i] = f.States[i].Key[1:]
 	}
-	return p
+	return Plan{Needs: Needs{Keys: keys}, Work: f}
+}
+
+func (f *Fetch) evaluate(tx *Tx, _ []reply) (Outcome, error) {
+	tx.keepsExpired = f.KeepsExpired
+	tx.fetchAll(f.States, f.Budget)
+	return tx.outcome(nil), tx.failure
 }
 
 // maxFetchedHeads limits the bytes of the heads that a [Fetch] adds for [Tx.markAbandoned].

@@ -23,11 +23,14 @@ type PageFetch struct {
 	Changed bool
 }
 
-// FetchPages returns a plan that fills in a fetch. It takes no latch and waits for no intent, because
-// the reader has the lock of the key, or holds latches itself.
-func FetchPages(fetch *PageFetch) Plan { return Plan{pages: fetch} }
+// Plan returns the plan that fills in the result. It has no keys, so it takes no latch and waits for no
+// intent. Waiting could deadlock, because the transaction that asks has locked the collection itself,
+// or holds latches in its own partition meanwhile.
+func (f *PageFetch) Plan() Plan { return Plan{Work: f} }
 
-// fetchPages executes [FetchPages]. Each write of a page also writes its head. So the pages fit
+func (f *PageFetch) evaluate(tx *Tx, _ []reply) (Outcome, error) { return Outcome{}, tx.fetchPages(f) }
+
+// fetchPages executes a [PageFetch]. Each write of a page also writes its head. So the pages fit
 // together if the head still has its version afterwards.
 func (tx *Tx) fetchPages(fetch *PageFetch) error {
 	latest := Want{Value: true, Latest: true}

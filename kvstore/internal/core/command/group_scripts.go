@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // This file changes the keys of a [Group] whose scripts use keys that they have not declared.
@@ -29,8 +27,8 @@ type lack struct {
 func (*Incomplete) Error() string { return "the scripts keep using keys that they have not declared" }
 
 // FirstScript returns the source of the first script of a request, or nil.
-func (p *Plan) FirstScript() []byte {
-	for _, a := range p.Commands {
+func (r *Request) FirstScript() []byte {
+	for _, a := range r.Commands {
 		if Lookup(a[0]).Keys.Counted {
 			return a[1]
 		}
@@ -39,8 +37,8 @@ func (p *Plan) FirstScript() []byte {
 }
 
 // Extend returns the group with the keys that it has lacked.
-func (p *Plan) Extend(incomplete *Incomplete) *Plan {
-	members := slices.Clone(p.Members)
+func (g *Group) Extend(incomplete *Incomplete) *Group {
+	members := slices.Clone(g.Members)
 	for i, l := range incomplete.lacking {
 		member := members[l.member]
 		repeated, err := member.repeated(l.err)
@@ -51,25 +49,28 @@ func (p *Plan) Extend(incomplete *Incomplete) *Plan {
 			members[l.member] = Refused(member.Label, err)
 		}
 	}
-	extended := Group(members)
-	extended.firstRun = cmp.Or(p.firstRun, incomplete.clock)
-	extended.foundBefore = p.foundBefore
+	extended := NewGroup(members...)
+	extended.firstRun = cmp.Or(g.firstRun, incomplete.clock)
+	extended.foundBefore = g.foundBefore
 	return extended
 }
 
-// repeated returns the plan with the keys that an error names.
-func (p *Plan) repeated(undeclared error) (*Plan, error) {
-	commands, err := Repeat(p.Commands, undeclared, p.rights)
+// repeated returns the request with the further keys that the error of an incomplete run names.
+func (r *Request) repeated(undeclared error) (*Request, error) {
+	commands, err := Repeat(r.Commands, undeclared, r.rights)
 	if err != nil {
 		return nil, err
 	}
-	return p.withCommands(commands)
+	return r.withCommands(commands)
 }
 
-// withCommands returns a member like p that has other commands.
-func (p *Plan) withCommands(commands []args) (*Plan, error) {
-	next := new(Plan)
-	if err := next.Parse(message.Request{Commands: commands, Database: p.Database, Channels: p.Channels}, p.rights); err != nil {
+// withCommands returns a member that is like r, but has other commands. It keeps all else of the
+// client's message, such as the database and the permit.
+func (r *Request) withCommands(commands []args) (*Request, error) {
+	changed := r.Request
+	changed.Commands = commands
+	next := new(Request)
+	if err := next.Parse(changed, r.rights); err != nil {
 		return nil, err
 	}
 	next.Extends = true
@@ -85,18 +86,18 @@ type foundKey struct {
 // Restart returns the group for a new attempt, after it has released its locks. The values that have
 // named its undeclared keys may change meanwhile, and other scripts may then need these keys. So a
 // member keeps only those that it has found in two attempts.
-func (p *Plan) Restart() (*Plan, error) {
+func (g *Group) Restart() (*Group, error) {
 	found := map[foundKey]bool{}
-	maps.Copy(found, p.foundBefore)
-	members := slices.Clone(p.Members)
-	for i, member := range p.Members {
+	maps.Copy(found, g.foundBefore)
+	members := slices.Clone(g.Members)
+	for i, member := range g.Members {
 		if !member.Extends {
 			continue
 		}
 		keeps := func(key []byte) bool {
 			k := foundKey{member: i, key: string(key)}
 			found[k] = true
-			return p.foundBefore[k]
+			return g.foundBefore[k]
 		}
 		commands := slices.Clone(member.Commands)
 		for c := range commands {
@@ -108,8 +109,8 @@ func (p *Plan) Restart() (*Plan, error) {
 			return nil, err
 		}
 	}
-	restarted := Group(members)
-	restarted.firstRun = p.firstRun
+	restarted := NewGroup(members...)
+	restarted.firstRun = g.firstRun
 	restarted.foundBefore = found
 	return restarted, nil
 }

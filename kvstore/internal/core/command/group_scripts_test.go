@@ -8,21 +8,21 @@ import (
 )
 
 // finding returns a group after its first member has used more keys.
-func finding(t *testing.T, group *Plan, keys string) *Plan {
+func finding(t *testing.T, group *Group, keys string) *Group {
 	t.Helper()
 	s := Script{Keys: args{[]byte("declared")}, Seed: 7, keys: keyUse{missing: bytes.Fields([]byte(keys))}}
 	return group.Extend(&Incomplete{lacking: []lack{{member: 0, err: s.errUndeclared(0)}}, clock: 42})
 }
 
 func TestARestartKeepsOnlyTheKeysThatWereFoundTwice(t *testing.T) {
-	member := new(Plan)
+	member := new(Request)
 	command := bytes.Fields([]byte("eval source 1 declared argument"))
 	if err := member.Parse(message.Request{Commands: []args{command}}, nil); err != nil {
 		t.Fatal(err)
 	}
 	member.Extends = true
 
-	group := Group([]*Plan{member})
+	group := NewGroup(member)
 	for _, attempt := range []struct{ finds, want string }{
 		{"busy job:1", "declared"},
 		{"", "declared"},

@@ -10,18 +10,18 @@ import (
 
 // A version is a position in a log, and names one value of a key. So the members of a group that
 // write the same key need different positions. Such a key is always [Remote], and its lock has appended
-// spare entries before its intent: see [Plan.SpareVersions].
+// spare entries before its intent: see [Group.SpareVersions].
 //
 // The depth of a write says how many positions before the intent its version is. It is greater
 // than that of every later write of the key, and the same for all keys of the member in that intent.
 
-// SpareVersions returns the greatest depth that a write of some keys may have in a plan.
-func (p *Plan) SpareVersions(keys []State) int {
+// SpareVersions returns the greatest depth that a write of some keys may have in the group.
+func (g *Group) SpareVersions(keys []State) int {
 	spare := 0
 	for i := range keys {
 		spare += max(0, keys[i].Writers-1)
 	}
-	return min(spare, max(0, len(p.Members)-1))
+	return min(spare, max(0, len(g.Members)-1))
 }
 
 // write is what one member has written to a key.
@@ -44,7 +44,7 @@ type describedWrite struct {
 }
 
 // noteWrite records that the next effect of the group is a write of the current member.
-func (g *group) noteWrite(e *entry) {
+func (g *groupRun) noteWrite(e *entry) {
 	if last, written := g.lastWriter[e]; written && last != g.current {
 		g.overwrites = true
 	}
@@ -53,7 +53,7 @@ func (g *group) noteWrite(e *entry) {
 }
 
 // describe records that a result of the current member needs the version of a write of the group.
-func (g *group) describe(r *api.Result, key []byte) {
+func (g *groupRun) describe(r *api.Result, key []byte) {
 	w := write{key: g.outer.entry(g.inner.space, key), member: g.current}
 	isOwn := g.inner.entry(g.inner.space, key).set > 0
 	if !isOwn {
@@ -63,7 +63,7 @@ func (g *group) describe(r *api.Result, key []byte) {
 }
 
 // describeRefusal does the same for a condition that has failed on the write of an earlier member.
-func (g *group) describeRefusal(member *Plan, refusal *api.Error) {
+func (g *groupRun) describeRefusal(member *Request, refusal *api.Error) {
 	if version, named := refusal.Details["version"]; !named || version != "" {
 		return
 	}
@@ -82,7 +82,7 @@ type portion struct {
 }
 
 // portionOf returns the portion of a write. Its intent is zero for a key without a lock.
-func (g *group) portionOf(w write) portion {
+func (g *groupRun) portionOf(w write) portion {
 	remote := g.outer.remoteOf(w.key)
 	if remote == nil {
 		return portion{member: w.member}
@@ -91,7 +91,7 @@ func (g *group) portionOf(w write) portion {
 }
 
 // depths returns the depths other than 0, and the first write of each key if there are any.
-func (g *group) depths() (depths map[portion]uint64, first map[*entry]write) {
+func (g *groupRun) depths() (depths map[portion]uint64, first map[*entry]write) {
 	if !g.overwrites {
 		return nil, nil
 	}
@@ -108,7 +108,7 @@ func (g *group) depths() (depths map[portion]uint64, first map[*entry]write) {
 }
 
 // assignVersions gives versions to the effects and the results, after the last member.
-func (g *group) assignVersions() {
+func (g *groupRun) assignVersions() {
 	tx := g.outer
 	depths, first := g.depths()
 	// A zero version stands for the position of the group's own entry.

@@ -55,7 +55,7 @@ func (k loadKey) Head() (head api.Result, data []byte) {
 }
 
 func (k loadKey) Marker(generation uint64) ([]byte, error) {
-	if len(k.tx.plan.Commands) > 1 || k.tx.remote != nil {
+	if len(k.tx.request.Commands) > 1 || k.tx.remote != nil {
 		return nil, refuse("parts: one with a step must be the only one")
 	}
 	return k.tx.readPage(k.head, pagekey.Marker(k.head, generation), collection.PageID{}, nil)

@@ -218,7 +218,7 @@ func checkOperation(op api.Op, args message.Args) (api.Command, error) {
 
 const headName = message.OperationPrefix + string(api.OpHead)
 
-// opHead runs [api.OpHead]. Its row counts as a get, so a primary of release 1001d72 is sent one.
+// opHead runs [api.OpHead]. Its row counts as a get, so a primary of release 0.1.0 is sent one.
 func opHead(tx *Tx, args message.Args) (message.Reply, error) {
 	c, err := message.Operation(args)
 	if err != nil {

@@ -13,6 +13,18 @@ const (
 	pageOverhead = 64
 )
 
+// usedPages is what a transaction knows of the collections that it has used, and of their pages.
+type usedPages struct {
+	// effects has the index in Tx.effects of each page or marker that was written, by its stored key.
+	effects map[string]int
+	// bytes is the size of the pages that were read.
+	bytes int
+	// opened are the collections that the current command has opened.
+	opened []*collection.Collection
+	// generations has an item for each collection with pages whose head was read or written.
+	generations []generation
+}
+
 // pagesOf implements [collection.Pages]. head is the stored key of the collection.
 type pagesOf struct {
 	tx   *Tx
@@ -25,15 +37,15 @@ func (p pagesOf) Page(id collection.PageID, hint *collection.Hint) ([]byte, erro
 
 // readPage returns a page with the writes of the transaction. It records an error too.
 func (tx *Tx) readPage(head, key []byte, id collection.PageID, hint *collection.Hint) (data []byte, err error) {
-	if i, written := tx.pageEffects[string(key)]; written {
+	if i, written := tx.pages.effects[string(key)]; written {
 		data = tx.effects[i].Value
 	} else if tx.outer != nil {
 		data, err = tx.outer.readPage(head, key, id, hint)
 	} else {
 		data, err = tx.loadPage(head, key, id, hint)
 	}
-	tx.pageBytes += len(data) + pageOverhead
-	if err == nil && tx.pageBytes > maxPageBytes {
+	tx.pages.bytes += len(data) + pageOverhead
+	if err == nil && tx.pages.bytes > maxPageBytes {
 		err = errPageBytes
 	}
 	switch {
@@ -58,15 +70,15 @@ func (tx *Tx) loadPage(head, key []byte, id collection.PageID, hint *collection.
 // writePage records the write of a page or a marker, in place of any earlier one. No client sees their versions.
 func (tx *Tx) writePage(write effect.Effect) {
 	tx.written += pageCost(write)
-	if i, written := tx.pageEffects[string(write.Key)]; written {
+	if i, written := tx.pages.effects[string(write.Key)]; written {
 		tx.written -= pageCost(tx.effects[i])
 		tx.effects[i] = write
 		return
 	}
-	if tx.pageEffects == nil {
-		tx.pageEffects = map[string]int{}
+	if tx.pages.effects == nil {
+		tx.pages.effects = map[string]int{}
 	}
-	tx.pageEffects[string(write.Key)] = len(tx.effects)
+	tx.pages.effects[string(write.Key)] = len(tx.effects)
 	tx.effects = append(tx.effects, write)
 
 	isNewMarker := write.Key[0] == pagekey.MarkerSpace && write.Kind == effect.Set && len(write.Value) == 0

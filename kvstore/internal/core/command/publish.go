@@ -37,7 +37,7 @@ func CheckMessage(channel, payload []byte) error {
 // publish implements PUBLISH and SPUBLISH for a script. It replies with 0, because the receivers are
 // not known yet.
 func (s *Script) publish(a args) (reply, error) {
-	prefixes := s.outer.plan.Channels
+	prefixes := s.outer.request.Channels
 	covers := func(prefix string) bool { return bytes.HasPrefix(a[1], []byte(prefix)) }
 	switch {
 	case len(a) != 3:

@@ -19,12 +19,12 @@ func RememberedKey(id api.RequestID) []byte {
 	return binary.BigEndian.AppendUint64(key, id.Seq)
 }
 
-// memory is the stored form of an answer that is remembered for repetitions.
-type memory struct {
+// storedAnswer is the stored form of an answer that is remembered for repetitions.
+type storedAnswer struct {
 	Results []storedResult `json:"results,omitempty"`
 	Written []int          `json:"written,omitempty"`
 	Refused *api.Error     `json:"refused,omitempty"`
-	// Of is the fingerprint of the request. Release 1001d72 neither writes nor reads it.
+	// Of is the fingerprint of the request. Release 0.1.0 neither writes nor reads it.
 	Of uint32 `json:"of,omitempty"`
 }
 
@@ -34,9 +34,9 @@ type memory struct {
 type storedResult api.Result
 
 // fingerprint covers the operations and keys. Values, times and conditions may differ in a repetition.
-func (p *Plan) fingerprint() uint32 {
-	b := []byte{byte(p.Database)}
-	for _, args := range p.Commands {
+func (r *Request) fingerprint() uint32 {
+	b := []byte{byte(r.Database)}
+	for _, args := range r.Commands {
 		for _, word := range args[:min(2, len(args))] {
 			b = message.AppendBytes(b, word)
 		}
@@ -51,35 +51,40 @@ var errReusedID = refuse("id: this request ID was used for a batch with other op
 //	repliesFormat (1) | number of the request (8) | fingerprint (4) | the answer, as package message encodes it
 const repliesFormat = 1
 
-func (p *Plan) repliesHeader() []byte {
-	header := binary.BigEndian.AppendUint64([]byte{repliesFormat}, p.ID.Seq)
-	return binary.BigEndian.AppendUint32(header, p.fingerprint())
+func (r *Request) repliesHeader() []byte {
+	header := binary.BigEndian.AppendUint64([]byte{repliesFormat}, r.ID.Seq)
+	return binary.BigEndian.AppendUint32(header, r.fingerprint())
 }
 
 // Serial is a command for a client of request IDs that begins a request only when it knows the outcome
 // of the last one. A partition then remembers only the client's last answer, and refuses earlier requests.
 const Serial = "id.serial"
 
-// memoryKey returns the key of the remembered answer.
-func (p *Plan) memoryKey() []byte {
-	if p.serial {
-		return RememberedKey(api.RequestID{Client: p.ID.Client})
+// runsOnce reports whether the partition remembers the answer, so that a repetition of the request is
+// not executed again. That is so for a write with an ID.
+func (r *Request) runsOnce() bool { return r.ID != nil && r.Writes }
+
+// rememberedKey returns the key of the remembered answer.
+func (r *Request) rememberedKey() []byte {
+	if r.serial {
+		return RememberedKey(api.RequestID{Client: r.ID.Client})
 	}
-	return RememberedKey(*p.ID)
+	return RememberedKey(*r.ID)
 }
 
 // supersedes reports whether a remembered answer is that to an earlier request of a [Serial] client.
-func (p *Plan) supersedes(memory []byte) bool {
-	number, ok := bytes.CutPrefix(memory, []byte{repliesFormat})
-	return p.serial && ok && len(number) >= 8 && binary.BigEndian.Uint64(number) < p.ID.Seq
+func (r *Request) supersedes(remembered []byte) bool {
+	number, ok := bytes.CutPrefix(remembered, []byte{repliesFormat})
+	return r.serial && ok && len(number) >= 8 && binary.BigEndian.Uint64(number) < r.ID.Seq
 }
 
-func (o *Outcome) memory(p *Plan) []byte {
-	if !p.Operations {
+// encodeAnswer returns the answer to a request in the form in which the partition remembers it.
+func (o *Outcome) encodeAnswer(r *Request) []byte {
+	if !r.Operations {
 		answer := o.answer()
-		return message.AppendAnswer(p.repliesHeader(), answer.Replies, answer.Err)
+		return message.AppendAnswer(r.repliesHeader(), answer.Replies, answer.Err)
 	}
-	m := memory{Refused: o.Refused, Of: p.fingerprint()}
+	m := storedAnswer{Refused: o.Refused, Of: r.fingerprint()}
 	for i, reply := range o.Replies {
 		m.Results = append(m.Results, storedResult(*reply.Result))
 		if len(m.Written) < len(o.unversioned) && o.unversioned[len(m.Written)] == reply.Result {
@@ -95,15 +100,15 @@ func (o *Outcome) memory(p *Plan) []byte {
 
 // recall decodes the remembered outcome in item. Its versions are those of the
 // entry that executed the batch.
-func recall(p *Plan, item Item) (Outcome, error) {
-	if !p.Operations || bytes.HasPrefix(item.Data, []byte{repliesFormat}) {
-		return recallReplies(p, item.Data)
+func recall(r *Request, item Item) (Outcome, error) {
+	if !r.Operations || bytes.HasPrefix(item.Data, []byte{repliesFormat}) {
+		return recallReplies(r, item.Data)
 	}
-	var m memory
+	var m storedAnswer
 	if err := json.Unmarshal(item.Data, &m); err != nil {
 		return Outcome{}, fmt.Errorf("recall the answer to an earlier request: %w", err)
 	}
-	if m.Of != 0 && m.Of != p.fingerprint() || m.Refused == nil && len(m.Results) != len(p.Commands) {
+	if m.Of != 0 && m.Of != r.fingerprint() || m.Refused == nil && len(m.Results) != len(r.Commands) {
 		return Outcome{Refused: errReusedID}, nil
 	}
 	for _, i := range m.Written {
@@ -120,8 +125,8 @@ func recall(p *Plan, item Item) (Outcome, error) {
 }
 
 // recallReplies decodes an answer in the [repliesFormat].
-func recallReplies(p *Plan, data []byte) (Outcome, error) {
-	answer, same := bytes.CutPrefix(data, p.repliesHeader())
+func recallReplies(r *Request, data []byte) (Outcome, error) {
+	answer, same := bytes.CutPrefix(data, r.repliesHeader())
 	if !same {
 		return Outcome{Refused: errReusedID}, nil
 	}
@@ -132,7 +137,7 @@ func recallReplies(p *Plan, data []byte) (Outcome, error) {
 	if err != nil {
 		return Outcome{}, fmt.Errorf("recall the answer to an earlier request: %w", err)
 	}
-	if len(replies) != len(p.Commands) {
+	if len(replies) != len(r.Commands) {
 		return Outcome{Refused: errReusedID}, nil
 	}
 	return Outcome{Replies: replies}, nil
@@ -141,45 +146,45 @@ func recallReplies(p *Plan, data []byte) (Outcome, error) {
 // runOnce evaluates a request with an ID. It returns the remembered answer if there is one.
 // Otherwise it runs the commands, and adds an effect that remembers their answer.
 func (tx *Tx) runOnce(dst []message.Reply) (Outcome, error) {
-	plan := tx.plan
-	earlier, found, err := tx.recall(plan)
+	r := tx.request
+	earlier, found, err := tx.recall(r)
 	if found || err != nil {
 		return earlier, err
 	}
 	// Outcomes without effects are remembered too. An earlier attempt of this request
 	// may still be in flight, and it must get the same answer.
 	outcome := tx.run(dst)
-	remember := tx.memoryEffect(plan, &outcome)
+	remember := tx.rememberEffect(r, &outcome)
 	if size := tx.written + cost(remember); outcome.Refused == nil && size > maxEntry {
-		outcome = tx.refuse(errEntryWithAnswer(plan, size))
-		remember.Value = outcome.memory(plan)
+		outcome = tx.refuse(errEntryWithAnswer(r, size))
+		remember.Value = outcome.encodeAnswer(r)
 	}
 	outcome.Effects = append(outcome.Effects, remember)
 	return outcome, tx.failure
 }
 
 // recall returns the remembered answer to a request with an ID, if there is one.
-func (tx *Tx) recall(plan *Plan) (_ Outcome, found bool, err error) {
-	before, err := tx.source.Item(plan.memory, Want{Value: true, Latest: true})
-	if err != nil || !before.Found || before.Expired(tx.now.Clock) || plan.supersedes(before.Data) {
+func (tx *Tx) recall(r *Request) (_ Outcome, found bool, err error) {
+	before, err := tx.source.Item(r.answerKey, Want{Value: true, Latest: true})
+	if err != nil || !before.Found || before.Expired(tx.now.Clock) || r.supersedes(before.Data) {
 		return Outcome{}, false, err
 	}
-	outcome, err := recall(plan, before)
+	outcome, err := recall(r, before)
 	return outcome, true, err
 }
 
-// memoryEffect returns the effect that remembers the answer to a request with an ID.
-func (tx *Tx) memoryEffect(plan *Plan, outcome *Outcome) effect.Effect {
+// rememberEffect returns the effect that remembers the answer to a request with an ID.
+func (tx *Tx) rememberEffect(r *Request, outcome *Outcome) effect.Effect {
 	return effect.Effect{
 		Kind:    effect.Set,
-		Key:     plan.memory,
-		Value:   outcome.memory(plan),
+		Key:     r.answerKey,
+		Value:   outcome.encodeAnswer(r),
 		Expires: tx.now.Clock + api.RememberedFor,
 	}
 }
 
-func errEntryWithAnswer(plan *Plan, size int) error {
-	if !plan.Operations {
+func errEntryWithAnswer(r *Request, size int) error {
+	if !r.Operations {
 		return api.Errorf(api.CodeTooLarge, "commands: the request would write at least %d bytes with its reply, which is stored "+
 			"so that a failover cannot lose it, and at most %d are allowed: take fewer elements", size, maxEntry)
 	}

@@ -8,8 +8,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// A request may have keys of other partitions. Their primaries run a [Fetch] for what the request
-// [Plan.Wants], and the commands then see the result as [Plan.Remote].
+// The requests of a [Group] may have keys in other partitions than the one that evaluates them. The
+// primaries of these keys run a [Fetch] for what [Group.Wants], and the commands then read each key
+// from its [Remote].
 
 // Depth is how much of a key a request may read.
 type Depth uint8
@@ -30,7 +31,7 @@ type State struct {
 	Key   []byte
 	Depth Depth
 	// Writers is the number of members of a [Group] that may write the key, or report the version of
-	// such a write. With more than one, the key needs a lock and [Plan.SpareVersions].
+	// such a write. With more than one, the key needs a lock and [Group.SpareVersions].
 	Writers int
 	// Skipped is set if the value was not fetched, because the request has too many bytes already.
 	Skipped bool
@@ -58,29 +59,28 @@ type RemotePages interface {
 	Page(partition uint32, head *State, id collection.PageID, hint *collection.Hint) ([]byte, error)
 }
 
-// Wants returns the keys of the request, each once, with the depth to which it may read them.
-func (p *Plan) Wants() []State {
+// Wants returns the keys of the members, each once, with the depth to which they may read them.
+func (g *Group) Wants() []State {
 	w := wants{
-		states:     make([]State, 0, len(p.Keys)),
-		lastWriter: make([]*Plan, 0, len(p.Keys)),
-		index:      make(map[string]int, len(p.Keys)),
+		states:     make([]State, 0, len(g.Keys)),
+		lastWriter: make([]*Request, 0, len(g.Keys)),
+		index:      make(map[string]int, len(g.Keys)),
 	}
-	w.add(p, false)
-	for _, member := range p.Members {
-		w.add(member, p.Writes && (member.Writes || member.Operations))
+	for _, member := range g.Members {
+		w.add(member, g.Writes && (member.Writes || member.Operations))
 	}
 	return w.states
 }
 
-// wants collects the result of [Plan.Wants]. lastWriter has an item for each state.
+// wants collects the result of [Group.Wants]. lastWriter has an item for each state.
 type wants struct {
 	states     []State
-	lastWriter []*Plan
+	lastWriter []*Request
 	index      map[string]int
 }
 
-func (w *wants) add(p *Plan, isWriter bool) {
-	for key, depth := range p.storedKeys {
+func (w *wants) add(r *Request, isWriter bool) {
+	for key, depth := range r.storedKeys {
 		i, known := w.index[string(key)]
 		if !known {
 			i = len(w.states)
@@ -89,8 +89,8 @@ func (w *wants) add(p *Plan, isWriter bool) {
 			w.lastWriter = append(w.lastWriter, nil)
 		}
 		w.states[i].Depth = max(w.states[i].Depth, depth)
-		if isWriter && w.lastWriter[i] != p {
-			w.lastWriter[i] = p
+		if isWriter && w.lastWriter[i] != r {
+			w.lastWriter[i] = r
 			w.states[i].Writers++
 		}
 	}

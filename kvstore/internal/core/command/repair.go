@@ -31,12 +31,17 @@ type Repair struct {
 }
 
 // Plan returns the plan that executes the repair.
-func (r Repair) Plan() *Plan {
-	p := &Plan{repair: &r, Writes: true}
+func (r Repair) Plan() Plan {
+	plan := Plan{Needs: Needs{Writes: true}, Work: &r}
 	if r.Head != nil {
-		p.Keys = [][]byte{NameOf(r.Head)}
+		plan.Keys = [][]byte{NameOf(r.Head)}
 	}
-	return p
+	return plan
+}
+
+func (r *Repair) evaluate(tx *Tx, _ []reply) (Outcome, error) {
+	tx.repair(r)
+	return tx.outcome(nil), tx.failure
 }
 
 // repair executes a [Repair].

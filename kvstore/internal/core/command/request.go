@@ -13,132 +13,104 @@ import (
 // MaxRequestBytes limits the arguments of a request.
 const MaxRequestBytes = 3 << 20
 
-// Plan is a request that has passed the checks which need no stored data, with what follows from the
-// rows of its commands. [Plan.Parse] makes one for a client, and [Fetch] and [Sweep] for the store.
+// Request is the request of a client after it has passed all checks that need no stored data. It also
+// has what follows from the rows of its commands, for example that "SET a 1" writes the key a.
+// [Request.Parse] makes one.
 //
 // Invariants:
 //   - Each command has a row, and a number of arguments that the row takes. The rights cover it.
 //   - Keys has every key that the commands name, and none is empty or too long.
-//   - A plan with an ID has no scripts. One that Calls has only that command.
-//   - A plan from Fetch, Sweep or [Group] has no commands.
-//   - A plan that does not write may still delete values that have expired.
-type Plan struct {
+//   - A request with an ID has no scripts. One that Calls has only that command.
+type Request struct {
 	message.Request
-	// Keys are the keys of all commands, perhaps with repetitions.
-	Keys [][]byte
-	// Label names the request in metrics.
+	Needs
+	// Label names the request in metrics: the operation of its only command, or "batch".
 	Label string
-	// Writes is set if a command may change a key.
-	Writes bool
-	// Operations is set if all commands are those of package api.
+
+	// Operations is set if all commands are [Operations] of package api, and none is a command of Redis.
 	Operations bool
-	// Adds is set if a command may store more data.
-	Adds bool
-	// Rewrites is set if a command may store the same data again.
-	Rewrites bool
 	// OtherDatabases is set if a command may use a database other than 0.
 	OtherDatabases bool
-	// Calls is set for a command that runs a method. The primary then sets Methods, if it has any.
-	Calls   bool
-	Methods Methods
-	// HasScripts is set if a command is a script. The node that evaluates the request sets Scripts.
-	HasScripts bool
-	Scripts    Scripts
-	// Extends is set if a [Group] may add the keys that these scripts have not declared. Only the
-	// client's node can allow that, because it knows the rights.
-	Extends bool
-	// Members are the requests of a Group. Overdue, if set, ends its evaluation before a script.
-	Members []*Plan
-	Overdue func() bool
-	// Reserves is set if the commands are [api.OpReserve].
+	// Calls is set if the command runs a method of an application's object: see [Call].
+	Calls bool
+	// Reserves is set if the commands are [api.OpReserve], which only makes other writers wait.
 	Reserves bool
-	// Remote has the keys of other partitions, by name.
-	Remote map[string]*Remote
-	// KeepsExpired makes a [Fetch] report expired values as they are, and delete none.
-	KeepsExpired bool
-	// BeforeCollections is set while the cluster has an older protocol. Scripts then get an error for the
-	// newer commands, and no effect is marked as expired.
-	BeforeCollections bool
-	// pages is the argument of [FetchPages], purge that of [Purge], and abandon that of [Abandon].
-	pages          *PageFetch
-	purge, abandon [][]byte
-	// repair is set by [Repair.Plan].
-	repair *Repair
-	// serial is set by the command [Serial].
+	// HasScripts is set if a command is a script.
+	HasScripts bool
+	// Extends is set if the request's [Group] may lock the keys that the scripts use without declaring
+	// them, and run them again. Only the client's node sets it, because only that knows the rights to
+	// these keys.
+	Extends bool
+
+	// serial is set if the request has the command [Serial].
 	serial bool
-	// fetch and budget are the arguments of [Fetch].
-	fetch  []State
-	budget int
-	// memory is the key of the remembered answer, if there is one.
-	memory []byte
-	// sweep has the keys of [Sweep].
-	sweep [][]byte
-	// caller is the key of the last answer to the caller of [Call].
-	caller []byte
-	// owner is the argument of [Owner].
+	// owner is the argument of the command [Owner], or nil.
 	owner []byte
-	// firstRun is the clock of the first evaluation of a group that has been extended, or 0. It is the
-	// TIME of the scripts, which may name keys by it.
-	firstRun uint64
-	// foundBefore has the undeclared keys of the earlier attempts of a group. See [Plan.Restart].
-	foundBefore map[foundKey]bool
-	// rights are those of the client, and refusal is the argument of [Refused].
-	rights  Rights
+	// answerKey is the stored key under which the partition remembers the answer, so that it can answer
+	// a repetition without executing it. It is set for a write with an ID, and for a [Call].
+	answerKey []byte
+	// rights are those of the client, or nil for all rights.
+	rights Rights
+	// refusal is the answer of a request from [Refused], which has no commands.
 	refusal error
 }
 
-// Parse makes p the plan of a request, or returns the first error. It reuses the memory of p.
-func (p *Plan) Parse(r message.Request, rights Rights) error {
-	*p = Plan{
-		Request:        r,
-		Keys:           p.Keys[:0],
+// Plan returns the plan that executes the request on the primary of the partition that has all its keys.
+func (r *Request) Plan() Plan { return Plan{Needs: r.Needs, Work: r} }
+
+// Parse checks the message of a client, and fills in r from it. It returns the first error that it
+// finds. It reuses the memory of r.Keys, so that a small request needs no allocation.
+func (r *Request) Parse(m message.Request, rights Rights) error {
+	*r = Request{
+		Request:        m,
+		Needs:          Needs{Keys: r.Keys[:0]},
 		Label:          "batch",
 		Operations:     true,
-		OtherDatabases: r.Database != 0,
+		OtherDatabases: m.Database != 0,
 		rights:         rights,
 	}
-	if r.Database < 0 || r.Database >= api.Databases {
-		return refuse("db: %d is out of range: use 0 to %d", r.Database, api.Databases-1)
+	if m.Database < 0 || m.Database >= api.Databases {
+		return refuse("db: %d is out of range: use 0 to %d", m.Database, api.Databases-1)
 	}
-	if r.ID != nil && (r.ID.Client == "" || len(r.ID.Client) > api.MaxClientBytes) {
-		return refuse("id.client: %d bytes, use 1 to %d random bytes", len(r.ID.Client), api.MaxClientBytes)
+	if m.ID != nil && (m.ID.Client == "" || len(m.ID.Client) > api.MaxClientBytes) {
+		return refuse("id.client: %d bytes, use 1 to %d random bytes", len(m.ID.Client), api.MaxClientBytes)
 	}
-	for i, args := range r.Commands {
-		if err := p.add(args, i == 0, rights); err != nil {
-			return blame(err, i, len(r.Commands))
+	for i, args := range m.Commands {
+		if err := r.add(args, i == 0, rights); err != nil {
+			return blame(err, i, len(m.Commands))
 		}
 	}
-	if err := p.checkSize(); err != nil {
+	if err := r.checkSize(); err != nil {
 		return err
 	}
-	if err := p.checkID(); err != nil {
+	if err := r.checkID(); err != nil {
 		return err
 	}
-	if p.Reserves {
-		p.Writes = false
+	if r.Reserves {
+		r.Writes = false
 	}
-	if r.ID != nil && p.Writes {
-		p.memory = p.memoryKey()
+	if r.runsOnce() {
+		r.answerKey = r.rememberedKey()
 	}
 	return nil
 }
 
-// Clone returns a plan of the same request that shares no memory with it.
-func (p *Plan) Clone() *Plan {
-	if p.refusal != nil {
-		return p
+// Clone returns a copy that shares no memory with r, so that it can outlive the buffers of the caller.
+func (r *Request) Clone() *Request {
+	if r.refusal != nil {
+		return r
 	}
-	clone := new(Plan)
-	_ = clone.Parse(p.Request.Clone(), nil) // p has passed the same checks
-	clone.rights = p.rights
-	clone.Extends = p.Extends
+	clone := new(Request)
+	_ = clone.Parse(r.Request.Clone(), nil) // r has passed the same checks
+	clone.rights = r.rights
+	clone.Extends = r.Extends
 	return clone
 }
 
 // checkSize returns an error if the request has too many commands, arguments or bytes.
-func (p *Plan) checkSize() error {
+func (r *Request) checkSize() error {
 	var size, items int
-	for _, args := range p.Commands {
+	for _, args := range r.Commands {
 		items += 1 + len(args)
 		if isOperation(args) {
 			args = args[1:3] // only the key and the value count
@@ -148,12 +120,12 @@ func (p *Plan) checkSize() error {
 		}
 	}
 	limit := MaxRequestBytes
-	if p.Operations {
+	if r.Operations {
 		limit = api.MaxBatchBytes
 	}
 	switch {
-	case p.Operations && (len(p.Commands) == 0 || len(p.Commands) > api.MaxBatchCommands):
-		return refuse("commands: there are %d, use 1 to %d", len(p.Commands), api.MaxBatchCommands)
+	case r.Operations && (len(r.Commands) == 0 || len(r.Commands) > api.MaxBatchCommands):
+		return refuse("commands: there are %d, use 1 to %d", len(r.Commands), api.MaxBatchCommands)
 	case size > limit:
 		return api.Errorf(api.CodeTooLarge, "commands: the keys and values have %d bytes, at most %d are allowed", size, limit)
 	case items > message.MaxItems:
@@ -164,30 +136,30 @@ func (p *Plan) checkSize() error {
 }
 
 // checkID returns an error if the request has an ID that it may not have, or lacks one that it needs.
-func (p *Plan) checkID() error {
-	if p.ID != nil && (p.HasScripts || p.Calls) {
+func (r *Request) checkID() error {
+	if r.ID != nil && (r.HasScripts || r.Calls) {
 		return refuse("id: a request with a script or a call cannot have one")
 	}
-	if p.ID != nil && !p.Operations && slices.ContainsFunc(p.Commands, isOperation) {
+	if r.ID != nil && !r.Operations && slices.ContainsFunc(r.Commands, isOperation) {
 		return refuse("id: a request with one cannot mix operations and other commands")
 	}
 	isOther := func(a args) bool { return Lookup(a[0]).Op != api.OpReserve }
-	if p.Reserves && (p.ID == nil || slices.ContainsFunc(p.Commands, isOther)) {
+	if r.Reserves && (r.ID == nil || slices.ContainsFunc(r.Commands, isOther)) {
 		return refuse("op: reserve needs a batch with a request ID and no other operations")
 	}
 	return nil
 }
 
-// add checks one command, and adds its keys and its needs to the plan.
-func (p *Plan) add(args message.Args, first bool, rights Rights) error {
+// add checks one command, and adds its keys and its needs to the request.
+func (r *Request) add(args message.Args, first bool, rights Rights) error {
 	if len(args) == 0 {
 		return refuse("commands: one is empty")
 	}
 	spec := Lookup(args[0])
-	if len(p.Commands) == 1 {
-		p.Label = "unknown"
+	if len(r.Commands) == 1 {
+		r.Label = "unknown"
 		if spec != nil {
-			p.Label = string(spec.Op)
+			r.Label = string(spec.Op)
 		}
 	}
 	// Only the commands of Redis may be written in any case.
@@ -201,7 +173,7 @@ func (p *Plan) add(args message.Args, first bool, rights Rights) error {
 	if err := spec.Allow(rights, args); err != nil {
 		return err
 	}
-	if err := p.addDatabase(spec, args, first, rights); err != nil {
+	if err := r.addDatabase(spec, args, first, rights); err != nil {
 		return err
 	}
 	if isOperation(args) {
@@ -209,14 +181,14 @@ func (p *Plan) add(args message.Args, first bool, rights Rights) error {
 		if err != nil {
 			return err
 		}
-		if p.ID != nil && (spec.Op == api.OpGet || c.Report) {
-			p.Rewrites = true // the remembered answer contains the value
+		if r.ID != nil && (spec.Op == api.OpGet || c.Report) {
+			r.Rewrites = true // the remembered answer contains the value
 		}
 	} else {
-		p.Operations = false
+		r.Operations = false
 	}
 	if spec.Op == OpCall {
-		if err := p.addCall(args); err != nil {
+		if err := r.addCall(args); err != nil {
 			return err
 		}
 	}
@@ -224,27 +196,27 @@ func (p *Plan) add(args message.Args, first bool, rights Rights) error {
 		if err := CheckKey(key); err != nil {
 			return err
 		}
-		p.Keys = append(p.Keys, key)
+		r.Keys = append(r.Keys, key)
 	}
 	if spec.Writes() {
-		p.Writes = true
+		r.Writes = true
 	}
 	if spec.Keys.Counted {
-		p.HasScripts = true
+		r.HasScripts = true
 	}
 	switch spec.Name {
 	case Owner:
-		p.owner = args[1]
+		r.owner = args[1]
 	case Serial:
-		p.serial = true
+		r.serial = true
 	}
 	switch spec.Op {
 	case api.OpSet, api.OpIncrement, api.OpAppend, OpCall:
-		p.Adds = true
+		r.Adds = true
 	case api.OpExpire:
-		p.Rewrites = true
+		r.Rewrites = true
 	case api.OpReserve:
-		p.Reserves = true
+		r.Reserves = true
 	}
 	return nil
 }
@@ -255,24 +227,4 @@ func blame(err error, command, commands int) error {
 		return e.With("command", strconv.Itoa(command))
 	}
 	return err
-}
-
-// Touched returns the keys that no other request may use while this one runs.
-func (p *Plan) Touched() [][]byte {
-	switch {
-	case p.Members != nil:
-		keys := slices.Clip(p.Keys)
-		for _, member := range p.Members {
-			if member.memory != nil {
-				keys = append(keys, member.memory[1:])
-			}
-		}
-		return keys
-	case p.memory != nil:
-		return append(slices.Clip(p.Keys), p.memory[1:])
-	case p.caller != nil:
-		return append(slices.Clip(p.Keys), p.caller[1:])
-	default:
-		return p.Keys
-	}
 }

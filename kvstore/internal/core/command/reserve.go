@@ -10,18 +10,18 @@ func opReserve(*Tx, api.Command, *api.Result) error {
 	return refuse("op: reserve needs a primary with transactions")
 }
 
-// Reserved returns the replies to a request that [Plan.Reserves].
-func (p *Plan) Reserved() []message.Reply {
-	return message.FromResults(make([]api.Result, len(p.Commands)))
+// Reserved returns the replies to a request that [Request.Reserves].
+func (r *Request) Reserved() []message.Reply {
+	return message.FromResults(make([]api.Result, len(r.Commands)))
 }
 
 // Owner returns the name under which the request reserves keys and uses reservations, or "".
-func (p *Plan) Owner() string {
+func (r *Request) Owner() string {
 	switch {
-	case p.ID != nil:
-		return string(RememberedKey(*p.ID))
-	case p.owner != nil:
-		return string(RememberedKey(api.RequestID{Client: string(p.owner)}))
+	case r.ID != nil:
+		return string(RememberedKey(*r.ID))
+	case r.owner != nil:
+		return string(RememberedKey(api.RequestID{Client: string(r.owner)}))
 	default:
 		return ""
 	}

@@ -22,6 +22,20 @@ type Scripts interface {
 	Run(s *Script) (message.Reply, error)
 	// Admit returns an error if the partition of a key has no room for the operation.
 	Admit(op api.Op, key []byte) error
+	// Overdue reports whether the evaluation has run for so long that a group should begin no further
+	// script. Its members would otherwise all wait for the slow ones among them.
+	Overdue() bool
+}
+
+// scriptRuns is what a transaction keeps from the scripts that have run in it.
+type scriptRuns struct {
+	// replyItems is how much of [message.MaxItems] the replies of the request have used or may use. The
+	// next script gets the rest. It is 0 before the first script.
+	replyItems int
+	// undeclared has an error for each script that has used keys which the request lacks. It is only
+	// filled for a request that [Request.Extends]. These keys have appeared absent, so the effects of the
+	// transaction are only a guess at those of the next run.
+	undeclared []error
 }
 
 // Script is a script in a transaction. Its commands run in a transaction of their own, whose
@@ -35,6 +49,8 @@ type Script struct {
 	ReadOnly bool
 	// MaxItems limits the items of the reply, at all levels together.
 	MaxItems int
+	// Alone is set if the script is the only command of its request.
+	Alone bool
 
 	// outer is the transaction of the request, and inner that of the script.
 	outer *Tx
@@ -112,6 +128,7 @@ func eval(tx *Tx, a args) (reply, error) {
 		Keys:     keys,
 		Args:     a[3+len(keys):],
 		ReadOnly: !spec.Writes(),
+		Alone:    len(tx.request.Commands) == 1,
 		outer:    tx,
 		keys:     keyUse{given: keys},
 	}
@@ -121,22 +138,22 @@ func eval(tx *Tx, a args) (reply, error) {
 			return reply{}, ErrSyntax
 		}
 	}
-	if tx.plan.Scripts == nil {
+	if tx.host.Scripts == nil {
 		return reply{}, refuse("this node runs no scripts")
 	}
-	if tx.replyItems == 0 { // room for the replies of the other commands
-		for _, other := range tx.plan.Commands {
-			tx.replyItems += len(other)
+	if tx.scripts.replyItems == 0 { // room for the replies of the other commands
+		for _, other := range tx.request.Commands {
+			tx.scripts.replyItems += len(other)
 		}
 	}
-	s.MaxItems = message.MaxItems - tx.replyItems
+	s.MaxItems = message.MaxItems - tx.scripts.replyItems
 	tx.latest = true // two reads of one key must not see a commit between them
-	r, err := tx.plan.Scripts.Run(s)
+	r, err := tx.host.Scripts.Run(s)
 	if tx.failure == nil && len(s.keys.missing) > 0 {
 		isThis := func(other args) bool { return &other[0] == &a[0] }
-		undeclared := s.errUndeclared(slices.IndexFunc(tx.plan.Commands, isThis))
-		if tx.plan.Extends { // the later scripts run on these writes, and so find their keys too
-			tx.undeclared = append(tx.undeclared, undeclared)
+		undeclared := s.errUndeclared(slices.IndexFunc(tx.request.Commands, isThis))
+		if tx.request.Extends { // the later scripts run on these writes, and so find their keys too
+			tx.scripts.undeclared = append(tx.scripts.undeclared, undeclared)
 			s.keep()
 			return reply{}, nil
 		}
@@ -146,7 +163,7 @@ func eval(tx *Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	r = s.withMessages(r)
-	tx.replyItems += countItems(r)
+	tx.scripts.replyItems += countItems(r)
 	s.keep()
 	return r, nil
 }
@@ -168,13 +185,8 @@ func countItems(r reply) int {
 func (s *Script) Begin() {
 	s.published = nil
 	s.publishedBytes = 0
-	s.inner = Tx{
-		source: (*outerView)(s),
-		outer:  s.outer,
-		now:    s.outer.now,
-		space:  s.outer.space,
-		random: rand.NewPCG(s.Seed, 0),
-	}
+	s.inner = s.outer.nested((*outerView)(s))
+	s.inner.random = rand.NewPCG(s.Seed, 0)
 }
 
 // Written returns the memory of the effects and the messages so far.
@@ -240,7 +252,7 @@ func (s *Script) Call(a args) (reply, error) {
 		return failed("ERR This Redis command is not allowed from script"), nil
 	case leavesDatabase(spec, a):
 		return failed(Unsupported + "This Redis command is not allowed from script: a script stays in its database"), nil
-	case s.outer.plan.BeforeCollections && spec.needsCollections():
+	case s.outer.host.BeforeCollections && spec.needsCollections():
 		return failed(Wording(ErrBeforeCollections)), nil
 	case spec.Writes() && s.ReadOnly:
 		return failed(ReadOnlyText), nil
@@ -267,7 +279,7 @@ func (s *Script) callWithoutRow(a args) reply {
 	switch {
 	case len(a) == 1 && Is(name, "TIME"):
 		now := s.inner.now
-		date := int64(cmp.Or(s.outer.plan.firstRun, now.Clock)) + now.DayOffset
+		date := int64(cmp.Or(s.outer.firstRun, now.Clock)) + now.DayOffset
 		seconds := strconv.FormatInt(date/1000, 10)
 		micros := strconv.FormatInt(date%1000*1000, 10)
 		return message.List(message.Value(seconds), message.Value(micros))
@@ -306,7 +318,7 @@ func (s *Script) run(spec *Spec, a args) (reply, error) {
 		if e.Kind != effect.Set {
 			continue
 		}
-		s.outer.failure = s.outer.plan.Scripts.Admit(spec.Op, NameOf(e.Key))
+		s.outer.failure = s.outer.host.Scripts.Admit(spec.Op, NameOf(e.Key))
 		if s.outer.failure != nil {
 			return reply{}, s.outer.failure
 		}

@@ -1,11 +1,21 @@
 package command
 
-// Sweep returns a plan that deletes those keys that have expired. The keys are encoded for the
-// log, and may be those of remembered answers.
-func Sweep(keys [][]byte) Plan {
-	p := Plan{sweep: keys}
-	for _, key := range keys {
-		p.Keys = append(p.Keys, key[1:])
+// Sweep is the work that deletes those of some keys whose values have expired. It frees the space of
+// values that no client reads any more. The keys are stored keys, and may be those of remembered answers.
+type Sweep [][]byte
+
+// Plan returns the plan that executes the sweep.
+func (s Sweep) Plan() Plan {
+	plan := Plan{Work: s}
+	for _, key := range s {
+		plan.Keys = append(plan.Keys, key[1:])
 	}
-	return p
+	return plan
+}
+
+func (s Sweep) evaluate(tx *Tx, _ []reply) (Outcome, error) {
+	for _, key := range s {
+		tx.read(tx.storedEntry(key), false) // a read deletes an expired value
+	}
+	return tx.outcome(nil), tx.failure
 }

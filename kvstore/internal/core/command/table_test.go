@@ -129,17 +129,17 @@ func newWorld(t *testing.T, add, elements string, options ...string) world {
 // checkRow evaluates a command, and compares what it reads and writes with its row.
 func checkRow(t *testing.T, spec *Spec, a args, stored keyspace) {
 	t.Helper()
-	var plan Plan
-	if plan.Parse(message.Request{Commands: []args{a}}, nil) != nil {
+	var request Request
+	if request.Parse(message.Request{Commands: []args{a}}, nil) != nil {
 		return
 	}
 	source := recorder{keyspace: stored, read: map[string]Depth{}}
-	outcome, err := new(Tx).Evaluate(&plan, Time{Clock: 1000}, source, nil)
+	outcome, err := new(Tx).Evaluate(new(request.Plan()), Time{Clock: 1000}, source, nil)
 	if err != nil {
 		t.Fatalf("%q: %v", a, err)
 	}
 	declared := map[string]Depth{}
-	for _, want := range plan.Wants() {
+	for _, want := range NewGroup(&request).Wants() {
 		declared[string(want.Key)] = want.Depth
 	}
 	for key, depth := range source.read {

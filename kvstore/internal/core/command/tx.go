@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"math"
 	"math/rand/v2"
 	"strconv"
 
@@ -92,61 +93,76 @@ const maxLoaded = 4 * api.MaxAnswerBytes
 //   - Each effect in expired is in effects too. A refused request has only those.
 //   - written is the sum of [cost] or [pageCost] over the effects.
 type Tx struct {
-	// plan is what is evaluated. It is nil in the transaction of a script.
-	plan    *Plan
-	source  Source
-	methods Methods
-	remote  map[string]*Remote
-	now     Time
-	// dayOffset converts the dates of the current command.
-	dayOffset int64
-	// outer is set in the transaction of a script or a member, and group in that of a member.
+	inherited
+	// source has the keys as they were before this transaction.
+	source Source
+	// outer is the transaction in which this one is nested, or nil: see [Tx.nested].
 	outer *Tx
-	group *group
+	// remote has the keys that were fetched from other partitions, by name. Only the outermost
+	// transaction of a [Group] has it.
+	remote map[string]*Remote
+	// group is set in the transaction of one member of a group.
+	group *groupRun
+
 	// latest is [Want.Latest] for the next read.
 	latest bool
-	// keepsExpired is [Plan.KeepsExpired].
+	// keepsExpired is [Fetch.KeepsExpired].
 	keepsExpired bool
-	// space is that of the selected database.
-	space byte
+	// dayOffset converts the dates of the current command: see [Tx.dayOffsetOf].
+	dayOffset int64
+	// random is nil until it is needed.
+	random *rand.PCG
 
-	// first and others are the keys that were used. Most requests need no map, and their key fits
-	// into buffer.
-	first  entry
-	others map[string]*entry
-	buffer [64]byte
-	// expectedKeys is the size with which others begins.
-	expectedKeys int
+	keys    usedKeys
+	pages   usedPages
+	scripts scriptRuns
 
 	// effects are all effects, and expired those that delete expired values.
 	effects []effect.Effect
 	expired []effect.Effect
 	// changes is set if a command has written.
 	changes bool
-	// loaded and written are sizes in bytes.
+	// loaded is the size of the values that were read, and written that of the effects, in bytes.
 	loaded, written int
-	// unversioned are the results that need the position of the log entry.
+	// unversioned are the results that report the version of a write of this transaction. A version is
+	// the position of the log entry, so it is only known after the append: see [Outcome.Written].
 	unversioned []*api.Result
 	// validUntil is the earliest expiry among the values that were read.
 	validUntil uint64
 	// failure is an error of the source, and refusal a limit that was passed.
 	failure error
 	refusal *api.Error
-	// replyItems bounds the items of the replies, once a script has run.
-	replyItems int
-	// undeclared are the errors of a member's scripts that have lacked keys. The run is then a guess.
-	undeclared []error
+}
 
-	// pageEffects has the index in effects of each page or marker that was written.
-	pageEffects map[string]int
-	// pageBytes is the size of the pages that were read.
-	pageBytes int
-	// opened are the collections of the current command.
-	opened []*collection.Collection
-	// generations are those whose heads the transaction has read or written.
-	generations []generation
-	// random is nil until it is needed.
-	random *rand.PCG
+// inherited is the part of a [Tx] that a nested transaction takes over. It is copied as a whole, so a
+// field that is added here reaches scripts and the members of groups too.
+type inherited struct {
+	host *Host
+	now  Time
+	// request is the one whose commands run. It is nil for the store's own work.
+	request *Request
+	// space is the key space of the selected database.
+	space byte
+	// firstRun is [Group.firstRun], or 0 outside a group.
+	firstRun uint64
+}
+
+// nested returns a transaction within tx, which reads the keys of tx through a source. Its effects
+// reach tx only if the caller passes them on. So a script that fails, or a member of a group that is
+// refused, can be dropped without undoing anything.
+func (tx *Tx) nested(source Source) Tx {
+	return Tx{inherited: tx.inherited, source: source, outer: tx, validUntil: math.MaxUint64}
+}
+
+// usedKeys has an entry for each key that a transaction has read or written.
+type usedKeys struct {
+	// first is the entry of the first key, and buffer the memory for its name. Most requests have one
+	// short key, and so need no allocation.
+	first  entry
+	buffer [64]byte
+	// others are by stored key. The map is made with room for the expected number of keys.
+	others   map[string]*entry
+	expected int
 }
 
 // entry is a key in a transaction.
@@ -161,22 +177,23 @@ type entry struct {
 
 // entry returns the entry of a key in a space, and adds it if necessary. It reads nothing.
 func (tx *Tx) entry(space byte, key []byte) *entry {
-	if tx.first.key == nil {
-		tx.first.key = appendKey(tx.buffer[:0], space, key)
+	used := &tx.keys
+	if used.first.key == nil {
+		used.first.key = appendKey(used.buffer[:0], space, key)
 	}
-	if tx.first.key[0] == space && string(tx.first.key[1:]) == string(key) {
-		return &tx.first
+	if used.first.key[0] == space && string(used.first.key[1:]) == string(key) {
+		return &used.first
 	}
 	var buffer [64]byte
 	encoded := appendKey(buffer[:0], space, key)
-	if e := tx.others[string(encoded)]; e != nil {
+	if e := used.others[string(encoded)]; e != nil {
 		return e
 	}
-	if tx.others == nil {
-		tx.others = make(map[string]*entry, tx.expectedKeys)
+	if used.others == nil {
+		used.others = make(map[string]*entry, used.expected)
 	}
 	e := &entry{key: bytes.Clone(encoded)}
-	tx.others[string(encoded)] = e
+	used.others[string(encoded)] = e
 	return e
 }
 
@@ -218,7 +235,7 @@ func (tx *Tx) checkExpiry(e *entry) {
 	switch {
 	case e.Expired(tx.now.Clock):
 		e.Item = Item{}
-		deletion := effect.Effect{Kind: effect.Delete, Key: e.key, Expired: tx.plan != nil && !tx.plan.BeforeCollections}
+		deletion := effect.Effect{Kind: effect.Delete, Key: e.key, Expired: !tx.host.BeforeCollections}
 		tx.effects = append(tx.effects, deletion)
 		tx.expired = append(tx.expired, deletion)
 		tx.written += cost(deletion)

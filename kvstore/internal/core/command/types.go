@@ -154,7 +154,7 @@ func on(run datatype.Command) func(*Tx, args) (reply, error) {
 	return func(tx *Tx, a args) (reply, error) { return run(tx, a) }
 }
 
-// ErrBeforeCollections is returned for a request that [Plan.NeedsCollections] in an older cluster.
+// ErrBeforeCollections is returned for a request that [Request.NeedsCollections] in an older cluster.
 var ErrBeforeCollections = api.Errorf(api.CodeConflict,
 	"commands: the cluster has this command only when it uses protocol version %d: upgrade all nodes first", protocol.Collections)
 
@@ -170,7 +170,7 @@ func init() {
 func (s *Spec) needsCollections() bool { return typeNames[s.Name] }
 
 // NeedsCollections reports whether only a cluster with [protocol.Collections] can execute the request.
-func (p *Plan) NeedsCollections() bool {
+func (r *Request) NeedsCollections() bool {
 	isNew := func(a args) bool { return Lookup(a[0]).needsCollections() }
-	return p.ID != nil && !p.Operations || slices.ContainsFunc(p.Commands, isNew)
+	return r.ID != nil && !r.Operations || slices.ContainsFunc(r.Commands, isNew)
 }

@@ -33,11 +33,11 @@ func (p *primary) Item(key []byte, _ command.Want) (command.Item, error) {
 func (*primary) Absence([]byte) string { return "" }
 
 func evaluate(p *execute.Pending, b api.Batch, clock uint64, committed command.Source) (execute.Execution, error) {
-	var r command.Plan
+	var r command.Request
 	if err := r.Parse(message.FromBatch(b), nil); err != nil {
 		return execute.Execution{}, err
 	}
-	return new(execute.Evaluator).Evaluate(&r, command.Time{Clock: clock}, p, committed, nil)
+	return new(execute.Evaluator).Evaluate(new(r.Plan()), command.Time{Clock: clock}, p, committed, nil)
 }
 
 func (p *primary) execute(b api.Batch) execute.Execution {

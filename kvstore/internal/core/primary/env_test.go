@@ -52,14 +52,14 @@ func newNode(t *testing.T) *node {
 func (n *node) attempt(c api.Command) *primary.Attempt {
 	n.t.Helper()
 	c.Key = []byte("k")
-	plan := new(command.Plan)
-	if err := plan.Parse(message.FromBatch(api.Batch{Commands: []api.Command{c}}), nil); err != nil {
+	request := new(command.Request)
+	if err := request.Parse(message.FromBatch(api.Batch{Commands: []api.Command{c}}), nil); err != nil {
 		n.t.Fatal(err)
 	}
 	return &primary.Attempt{
 		Env:       primary.Env{Log: n, Keys: n, Clock: n, Task: n},
 		Partition: n.partition,
-		Plan:      plan,
+		Plan:      new(request.Plan()),
 	}
 }
 

@@ -52,17 +52,17 @@ func (a *Attempt) Start(r *Replica, job Job) error {
 	if r.Serving() == 0 {
 		return engine.ErrNotServing
 	}
-	if err := r.Admit(job.Plan); err != nil {
+	if err := r.Admit(job.Plan.Needs); err != nil {
 		return err
 	}
 	if len(job.Plan.Keys) > ManyKeys {
 		job.Task.Leave()
 		defer job.Task.Return()
 	}
-	job.Plan.BeforeCollections = r.node.cluster.Map().Protocol < protocol.Collections
+	job.Plan.Host.BeforeCollections = r.node.cluster.Map().Protocol < protocol.Collections
 	r.node.listeners.announceRequest(job.Plan)
 
-	a.env = env{Replica: r, ctx: job.Context, deadline: job.Deadline, task: job.Task, plan: job.Plan, step: job.Step}
+	a.env = env{Replica: r, ctx: job.Context, deadline: job.Deadline, task: job.Task, plan: job.Plan}
 	a.Attempt = primary.Attempt{
 		Env:       a.env.interfaces(),
 		Partition: r.requests,
@@ -94,14 +94,14 @@ func (a *Attempt) Received() bool {
 }
 
 // Admit returns an error if the request writes and the partition accepts no such write now.
-func (r *Replica) Admit(plan *command.Plan) error {
+func (r *Replica) Admit(needs command.Needs) error {
 	need := engine.ForDeletions
 	switch {
-	case !plan.Writes:
+	case !needs.Writes:
 		return nil
-	case plan.Adds:
+	case needs.Adds:
 		need = engine.ForData
-	case plan.Rewrites:
+	case needs.Rewrites:
 		need = engine.ForRewrites
 	}
 	if err := r.node.engine.CheckRoom(r.ID(), need); err != nil {

@@ -137,8 +137,7 @@ func (r *Replica) abandon(ctx context.Context, orphans [][]byte) error {
 		return err
 	}
 	for some := range slices.Chunk(orphans, ManyKeys) {
-		plan := command.Abandon(some)
-		if err := r.beginPlan(ctx, &plan)(); err != nil {
+		if err := r.beginPlan(ctx, command.Abandon(some).Plan())(); err != nil {
 			return err
 		}
 	}

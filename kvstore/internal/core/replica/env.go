@@ -9,7 +9,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
@@ -21,9 +20,8 @@ type env struct {
 	ctx      context.Context
 	deadline time.Time
 	task     *task.Task
-	// plan and step are what the request executes. They are nil for a reader that appends nothing.
+	// plan is what the request executes. It is nil for a reader that appends nothing.
 	plan *command.Plan
-	step *txn.Step
 	// appended is what the engine has to write and send for this request.
 	appended engine.Outbox
 	// reads counts the keys that the request has read.
@@ -51,7 +49,7 @@ func (e *env) Encode(effects []effect.Effect) ([]byte, error) {
 }
 
 func (e *env) Append(entry []byte) (partition.Position, error) {
-	if err := e.node.checkPermits(e.plan, e.step); err != nil {
+	if err := e.node.checkPermits(e.plan); err != nil {
 		return partition.Position{}, err
 	}
 	return e.Replica.Append(&e.appended, entry)

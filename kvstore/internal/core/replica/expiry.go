@@ -62,7 +62,7 @@ func (p expiryPartition) Unstored(key []byte) bool {
 }
 
 func (p expiryPartition) Delete(ctx context.Context, keys [][]byte) (wait func() error) {
-	if err := p.Admit(&command.Plan{Writes: true}); err != nil {
+	if err := p.Admit(command.Needs{Writes: true}); err != nil {
 		return func() error { return err }
 	}
 	var waits []func() error
@@ -80,14 +80,14 @@ func (p expiryPartition) Delete(ctx context.Context, keys [][]byte) (wait func()
 // beginSweep appends one entry that deletes those keys that have expired. The caller must call
 // wait, which waits for the commit.
 func (r *Replica) beginSweep(ctx context.Context, keys [][]byte) (wait func() error) {
-	return r.beginPlan(ctx, new(command.Sweep(keys)))
+	return r.beginPlan(ctx, command.Sweep(keys).Plan())
 }
 
 // beginPlan does the same for any plan of the store itself.
-func (r *Replica) beginPlan(ctx context.Context, plan *command.Plan) (wait func() error) {
+func (r *Replica) beginPlan(ctx context.Context, plan command.Plan) (wait func() error) {
 	t := task.New()
 	var attempt Attempt
-	err := attempt.Start(r, Job{Context: ctx, Deadline: time.Now().Add(CommitTimeout), Task: t, Plan: plan})
+	err := attempt.Start(r, Job{Context: ctx, Deadline: time.Now().Add(CommitTimeout), Task: t, Plan: &plan})
 	return func() error {
 		defer t.Close()
 		if err == nil {

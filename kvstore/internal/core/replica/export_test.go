@@ -20,13 +20,13 @@ func (n *Node) SlowStorage() { n.readLatency.average.Store(int64(slowestRead)) }
 // ExecuteFaultily executes a command on the first partition. A get panics in its evaluation, and a
 // set while it is appended.
 func (n *Node) ExecuteFaultily(c api.Command) error {
-	var plan command.Plan
-	if err := plan.Parse(message.FromBatch(api.Batch{Commands: []api.Command{c}}), nil); err != nil {
+	var request command.Request
+	if err := request.Parse(message.FromBatch(api.Batch{Commands: []api.Command{c}}), nil); err != nil {
 		return err
 	}
 	r := n.Replica(0)
 	e := &env{Replica: r, ctx: context.Background(), deadline: time.Now().Add(time.Minute), task: task.New()}
-	attempt := primary.Attempt{Env: e.interfaces(), Partition: r.requests, Plan: &plan}
+	attempt := primary.Attempt{Env: e.interfaces(), Partition: r.requests, Plan: new(request.Plan())}
 	attempt.Log = faultyLog{e}
 	if c.Op == api.OpGet {
 		attempt.Keys = faultyKeys{e}

@@ -8,7 +8,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -59,17 +58,17 @@ func (n *Node) Revoke(r message.Revocation) {
 	maps.DeleteFunc(revoked.firstRound, func(s session, _ uint64) bool { return s.hasEnded(m) })
 }
 
-// checkPermits returns an error if the entry of a plan or a step would commit a request whose permit is
-// revoked. step may be nil.
-func (n *Node) checkPermits(plan *command.Plan, step *txn.Step) error {
-	if n.isRevoked(plan) || step != nil && step.CommitsAny(n.isRevoked) {
-		return errRevoked
+// checkPermits returns an error if the entry of a plan would commit a request whose permit is revoked.
+func (n *Node) checkPermits(plan *command.Plan) error {
+	for request := range plan.Requests {
+		if n.isRevoked(request.Permit) {
+			return errRevoked
+		}
 	}
 	return nil
 }
 
-func (n *Node) isRevoked(plan *command.Plan) bool {
-	p := plan.Permit
+func (n *Node) isRevoked(p *message.Permit) bool {
 	if p == nil {
 		return false
 	}

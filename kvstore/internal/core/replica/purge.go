@@ -189,8 +189,8 @@ func (b *purgeBatch) flush(ctx context.Context) error {
 			return err
 		}
 	}
-	plan := command.Purge(b.keys)
+	plan := command.Purge(b.keys).Plan()
 	b.keys = nil
 	b.bytes = 0
-	return b.replica.beginPlan(ctx, &plan)()
+	return b.replica.beginPlan(ctx, plan)()
 }

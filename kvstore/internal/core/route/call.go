@@ -46,9 +46,12 @@ const (
 type call struct {
 	router *Router
 	caller *Caller
-	plan   command.Plan
+	// request is what a client has sent. It is empty for a step.
+	request command.Request
 	// step is set for a step of a transaction.
 	step *txn.Step
+	// plan is what the primary evaluates: the request or the step.
+	plan command.Plan
 	// coordinated is set for a request that needs such steps.
 	coordinated bool
 	// pipelined is set if the caller goes on when the request has its place in the log.
@@ -76,7 +79,7 @@ func (c *call) open(rt *Router, caller *Caller, request message.Request, elsewhe
 	c.deadline = caller.deadline(c.start)
 	request.Database = cmp.Or(request.Database, caller.Database)
 	c.err = c.parse(request)
-	c.plan.Scripts = (*scripts)(c)
+	c.plan.Host.Scripts = (*scripts)(c)
 	c.setRoute(c.deadline)
 }
 
@@ -90,7 +93,7 @@ func (c *call) parse(request message.Request) error {
 	switch {
 	case err != nil:
 		return err
-	case c.plan.OtherDatabases && c.router.cluster.Map().Protocol < protocol.Databases:
+	case c.request.OtherDatabases && c.router.cluster.Map().Protocol < protocol.Databases:
 		return command.ErrOnlyDatabase0
 	case c.caller.Context.Err() != nil:
 		return primary.ErrLate(c.partition)
@@ -102,10 +105,11 @@ func (c *call) parse(request message.Request) error {
 // parseCommands checks the commands and the caller's rights. It chooses the partition, which is the
 // home if the request is a transaction.
 func (c *call) parseCommands(request message.Request) error {
-	c.plan.Keys = c.oneKey[:0]
-	if err := c.plan.Parse(request, c.caller.Rights); err != nil {
+	c.request.Keys = c.oneKey[:0]
+	if err := c.request.Parse(request, c.caller.Rights); err != nil {
 		return err
 	}
+	c.plan = c.request.Plan()
 	m := c.router.cluster.Map()
 	if m == nil { // a request may have no key that would report this
 		return ErrNoMap(c.router.cluster)
@@ -123,21 +127,21 @@ func (c *call) parseCommands(request message.Request) error {
 		}
 		highest = max(highest, partition)
 	}
-	if several && c.plan.Calls {
+	if several && c.request.Calls {
 		return api.Errorf(api.CodeBadRequest, "commands: the keys of a call must have the same {tag}")
 	}
 	if several && m.Protocol < protocol.Transactions {
 		return errOnePartition
 	}
 
-	c.plan.BeforeCollections = m.Protocol < protocol.Collections
+	c.plan.Host.BeforeCollections = m.Protocol < protocol.Collections
 	// The node that has forwarded the request may have a newer map.
-	if c.plan.BeforeCollections && !c.caller.Forwarded && c.plan.NeedsCollections() {
+	if c.plan.Host.BeforeCollections && !c.caller.Forwarded && c.request.NeedsCollections() {
 		return command.ErrBeforeCollections
 	}
 
 	c.partition = highest
-	c.coordinated = several || c.plan.Reserves
+	c.coordinated = several || c.request.Reserves
 	if c.elsewhere == Redirect && !inOneSlot(c.plan.Keys) { // a redirection names only one
 		c.elsewhere = Forward
 	}
@@ -205,9 +209,9 @@ func (c *call) attempt() error {
 
 // startLocally begins the write procedure on a replica of this node.
 func (c *call) startLocally(r *replica.Replica) error {
-	if c.plan.Calls {
-		c.plan.Methods = c.methods()
-		defer func() { c.plan.Methods = nil }() // the next attempt may go to another node
+	if c.request.Calls {
+		c.plan.Host.Methods = c.methods()
+		defer func() { c.plan.Host.Methods = nil }() // the next attempt may go to another node
 	}
 	job := replica.Job{
 		Context:   c.caller.Context,
@@ -219,7 +223,7 @@ func (c *call) startLocally(r *replica.Replica) error {
 		Replies:   c.oneReply[:0],
 	}
 	if c.step != nil {
-		job.Plan = c.step.Plan
+		job.Plan = &c.step.Plan
 		if len(job.Plan.Keys) > 0 && c.router.cluster.Map().Protocol >= protocol.Groups {
 			c.step.DayOffset = new(c.router.replicas.Clock().DayOffset())
 		}
@@ -275,7 +279,7 @@ func (c *call) answer() ([]message.Reply, error) {
 	if c.step == nil {
 		took := time.Since(c.start)
 		c.caller.Answered = c.start.Add(took)
-		c.router.observe(c.plan.Label, c.partition, c.caller.Forwarded, took, c.outcome())
+		c.router.observe(c.request.Label, c.partition, c.caller.Forwarded, took, c.outcome())
 	}
 	return c.replies, c.err
 }
@@ -289,7 +293,7 @@ func (c *call) outcome() error {
 	if c.err != nil {
 		return c.err
 	}
-	isGet := c.plan.Operations && c.plan.Label == string(api.OpGet)
+	isGet := c.request.Operations && c.request.Label == string(api.OpGet)
 	if isGet && !c.replies[0].Result.Found {
 		return api.ErrNotFound
 	}
@@ -298,6 +302,7 @@ func (c *call) outcome() error {
 
 // release drops the references to the request, so that an idle caller keeps no large value alive.
 func (c *call) release() {
+	c.request = command.Request{}
 	c.plan = command.Plan{}
 	c.oneKey[0] = nil
 	c.local = replica.Attempt{}

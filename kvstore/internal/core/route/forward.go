@@ -33,7 +33,7 @@ type forwarded struct {
 // forward sends the request to the primary at the end of the round.
 func (c *call) forward() error {
 	c.awaitLocalWrites()
-	request := c.plan.Request
+	request := c.request.Request
 	if c.step != nil {
 		request = c.step.Message()
 	}

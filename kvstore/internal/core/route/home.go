@@ -16,7 +16,7 @@ import (
 func (c *call) chooseHome(m *clusterkit.Map, highest int) int {
 	rt := c.router
 	// The highest partition remembers the answer to an ID, and older nodes know no other home.
-	if c.plan.Writes && (c.plan.ID != nil || m.Protocol < protocol.Groups) {
+	if c.plan.Writes && (c.request.ID != nil || m.Protocol < protocol.Groups) {
 		return highest
 	}
 	// A read stores nothing in its home, so it need not travel. Other nodes have chosen this one.

@@ -50,7 +50,7 @@ func (c *scripts) Run(script *command.Script) (message.Reply, error) {
 	if run == nil {
 		return message.Reply{}, api.Errorf(api.CodeBadRequest, "this node runs no scripts")
 	}
-	if len(c.plan.Commands) > 1 {
+	if !script.Alone {
 		c.caller.Task.Yield() // many short scripts make a long request
 	}
 	return (*run)(c.caller.Task, c.deadline, script)
@@ -74,3 +74,9 @@ func (c *scripts) Admit(op api.Op, key []byte) error {
 	}
 	return nil
 }
+
+// groupScriptTime is how long a group may have run before it begins no further script.
+const groupScriptTime = 100 * time.Millisecond
+
+// Overdue implements [command.Scripts].
+func (c *scripts) Overdue() bool { return time.Since(c.start) > groupScriptTime }

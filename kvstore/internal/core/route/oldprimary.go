@@ -45,10 +45,10 @@ func (c *call) executeOnOld() ([]message.Reply, error) {
 	}
 	defer done()
 	old := oldPrimary{ctx: ctx, peers: c.router.engine.Peers(), addr: c.route.Primary.IP}
-	if c.plan.Operations {
-		return old.operations(c.plan.Request)
+	if c.request.Operations {
+		return old.operations(c.request.Request)
 	}
-	if replies, ok, err := old.contended(c.plan.Commands); ok {
+	if replies, ok, err := old.contended(c.request.Commands); ok {
 		return replies, err
 	}
 	clock := c.router.replicas.Clock()

@@ -43,8 +43,8 @@ func (c *call) setPermit(primary string) {
 	if c.step != nil || !c.plan.Writes {
 		return
 	}
-	lacksPermit := c.caller.Forwarded && c.plan.Permit == nil
+	lacksPermit := c.caller.Forwarded && c.request.Permit == nil
 	if c.caller.NeedsPermit || lacksPermit && c.router.cluster.Map().Protocol < protocol.Permits {
-		c.plan.Permit = c.router.newPermit(primary)
+		c.request.Permit = c.router.newPermit(primary)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -23,8 +24,6 @@ const (
 	// routePatience is how long it looks for a primary meanwhile. That covers a hand-over, and the
 	// opening of a stream.
 	routePatience = 250 * time.Millisecond
-	// groupScriptTime is how long a group may have run before another script begins.
-	groupScriptTime = 100 * time.Millisecond
 )
 
 // stepSender implements [txn.Cluster]. Each step is a call, like the request of a client.
@@ -106,7 +105,7 @@ func (s *stepSender) Do(steps ...*txn.Step) {
 func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 	c.router = s.router
 	c.caller = s.caller
-	c.plan = *step.Plan
+	c.plan = step.Plan
 	c.step = step
 	c.pipelined = step.Lazy
 	c.start = now
@@ -138,15 +137,20 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 
 // beginLocally begins a step that never leaves the home.
 func (s *stepSender) beginLocally(c *call) {
-	plan := c.step.Plan
-	plan.Scripts = (*scripts)(c)
-	if plan.Members != nil {
-		plan.Overdue = func() bool { return time.Since(c.start) > groupScriptTime }
-	}
-	if plan.Members != nil && !plan.Writes && !s.keysDeadline.IsZero() {
+	plan := &c.step.Plan
+	plan.Host.Scripts = (*scripts)(c)
+	// A reader with limited patience also waits no longer for the keys of the home.
+	readsGroup := c.step.Kind == txn.Decide && !plan.Writes && !isLone(plan)
+	if readsGroup && !s.keysDeadline.IsZero() {
 		c.deadline = s.keysDeadline
 	}
 	c.err = c.startLocally(s.home)
+}
+
+// isLone reports whether a plan evaluates a group that is [command.Group.Lone].
+func isLone(plan *command.Plan) bool {
+	group, ok := plan.Work.(*command.Group)
+	return ok && group.Lone()
 }
 
 // parseStep checks a step that another node has sent.
@@ -163,7 +167,7 @@ func (c *call) parseStep(request message.Request) error {
 	if !step.Within(len(m.Partitions)) {
 		return api.Errorf(api.CodeBadRequest, "commands: the step names a partition that does not exist")
 	}
-	c.plan = *step.Plan
+	c.plan = step.Plan
 	c.partition = int(step.Partition)
 	return nil
 }

@@ -75,7 +75,7 @@ func (rt *Router) DoTogether(caller *Caller, requests []message.Request) ([]Answ
 		return nil, errNoHome
 	}
 	plans := planAll(caller, requests)
-	group := command.Group(plans)
+	group := command.NewGroup(plans...)
 	home := rt.homeFor(m, group.Keys)
 	if home == nil {
 		return nil, errNoHome
@@ -94,7 +94,7 @@ func (rt *Router) DoTogether(caller *Caller, requests []message.Request) ([]Answ
 	return answers, err
 }
 
-func (rt *Router) doGroup(caller *Caller, home *replica.Replica, group *command.Plan, deadline time.Time) ([]Answer, error) {
+func (rt *Router) doGroup(caller *Caller, home *replica.Replica, group *command.Group, deadline time.Time) ([]Answer, error) {
 	if !group.Writes {
 		answers, err := rt.read(caller, home, group, deadline)
 		needsLocks := errors.As(err, new(*command.Incomplete))
@@ -104,27 +104,27 @@ func (rt *Router) doGroup(caller *Caller, home *replica.Replica, group *command.
 	}
 
 	rt.awaitLocalWrites(caller)
-	member := &txn.Member{Home: home.ID()}
+	member := &txn.Submission{Home: home.ID()}
 	var permit *message.Permit
 	if caller.NeedsPermit {
 		permit = rt.newPermit(rt.id)
 	}
 	for _, plan := range group.Members {
 		plan.Permit = permit
-		member.Plans = append(member.Plans, plan.Clone())
+		member.Requests = append(member.Requests, plan.Clone())
 	}
 	answers, err := rt.transact(caller, member, false, deadline)
 	if errors.Is(err, api.ErrOutcomeUnknown) {
-		return slices.Repeat([]Answer{{Err: err}}, len(member.Plans)), nil
+		return slices.Repeat([]Answer{{Err: err}}, len(member.Requests)), nil
 	}
 	return answers, err
 }
 
 // planAll checks as many requests as fit into a group, and at least one.
-func planAll(caller *Caller, requests []message.Request) []*command.Plan {
-	memory := make([]command.Plan, len(requests))
+func planAll(caller *Caller, requests []message.Request) []*command.Request {
+	memory := make([]command.Request, len(requests))
 	firstKeys := make([][]byte, len(requests)) // most requests have one key
-	plans := make([]*command.Plan, 0, len(requests))
+	plans := make([]*command.Request, 0, len(requests))
 	keys, bytes := 0, 0
 	for i, request := range requests {
 		request.Database = cmp.Or(request.Database, caller.Database)

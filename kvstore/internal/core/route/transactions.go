@@ -40,21 +40,22 @@ func (c *call) coordinate(home *replica.Replica) error {
 	if err != nil {
 		return err
 	}
-	if c.plan.Reserves {
+	if c.request.Reserves {
 		sender := c.router.newSender(c.caller, home, c.deadline)
-		c.replies, err = txn.ReserveKeys(sender, &c.plan)
+		c.replies, err = txn.ReserveKeys(sender, &c.request)
 		sender.close()
 		return err
 	}
 
+	group := command.NewGroup(&c.request)
 	var answers []command.Answer
 	if !c.plan.Writes {
-		answers, err = c.router.read(c.caller, home, &c.plan, c.deadline)
+		answers, err = c.router.read(c.caller, home, group, c.deadline)
 	}
 	if c.plan.Writes || errors.Is(err, txn.ErrChanged) {
-		member := &txn.Member{Plans: []*command.Plan{c.plan.Clone()}, Home: home.ID()}
+		member := &txn.Submission{Requests: []*command.Request{c.request.Clone()}, Home: home.ID()}
 		// A group would wait for a reservation, and its owner for the group.
-		alone := table.HasReserved(&c.plan) || c.router.cluster.Map().Protocol < protocol.Groups
+		alone := table.HasReserved(group) || c.router.cluster.Map().Protocol < protocol.Groups
 		answers, err = c.router.transact(c.caller, member, alone, c.deadline)
 	}
 	if err != nil {
@@ -65,7 +66,7 @@ func (c *call) coordinate(home *replica.Replica) error {
 }
 
 // read executes a plan that does not write, on the task of the caller. See [txn.Table.Read].
-func (rt *Router) read(caller *Caller, home *replica.Replica, plan *command.Plan, deadline time.Time) ([]command.Answer, error) {
+func (rt *Router) read(caller *Caller, home *replica.Replica, plan *command.Group, deadline time.Time) ([]command.Answer, error) {
 	table, err := home.Transactions(caller.Task)
 	if err != nil {
 		return nil, err
@@ -75,7 +76,7 @@ func (rt *Router) read(caller *Caller, home *replica.Replica, plan *command.Plan
 		defer caller.Task.Return()
 	}
 	sender := rt.newSender(caller, home, deadline)
-	if plan.Members != nil {
+	if !plan.Lone() {
 		sender.limitPatience()
 	}
 	answers, err := table.Read(sender, plan)
@@ -84,7 +85,7 @@ func (rt *Router) read(caller *Caller, home *replica.Replica, plan *command.Plan
 }
 
 // transact has a coordinator execute a member, and waits for its answers.
-func (rt *Router) transact(caller *Caller, member *txn.Member, alone bool, deadline time.Time) ([]command.Answer, error) {
+func (rt *Router) transact(caller *Caller, member *txn.Submission, alone bool, deadline time.Time) ([]command.Answer, error) {
 	member.Deadline = deadline.Add(-min(reportTime, time.Until(deadline)/8))
 	member.Wake = caller.Task.Wake
 	if alone {
@@ -105,7 +106,7 @@ func (rt *Router) transact(caller *Caller, member *txn.Member, alone bool, deadl
 }
 
 // giveUp removes a member whose time is up, and returns its error.
-func (rt *Router) giveUp(member *txn.Member) error {
+func (rt *Router) giveUp(member *txn.Submission) error {
 	mayExecute := rt.waitlist.Leave(member)
 	if mayExecute && member.Writes() {
 		return errUncommitted
@@ -134,8 +135,8 @@ func (rt *Router) coordinateGroup(t *task.Task, group *txn.Group) error {
 	if err != nil {
 		return err
 	}
-	plan := group.Plan()
-	if err := home.Admit(plan); err != nil {
+	plan := group.Requests()
+	if err := home.Admit(plan.Needs); err != nil {
 		return err
 	}
 	if len(plan.Keys) > txn.MaxGroupKeys {

@@ -24,9 +24,9 @@ type coordinator struct {
 	table   *Table
 	cluster Cluster
 	group   *Group
-	// plan has the requests of all members.
-	plan *command.Plan
-	// parts have the keys of the plan, in ascending order.
+	// requests are those of the group. They gain keys if their scripts use some that they have not declared.
+	requests *command.Group
+	// parts have the keys of the requests, in ascending order.
 	parts []part
 
 	// awaited are the partitions in which a lock waits for its turn. In the others it is only tried.
@@ -35,7 +35,7 @@ type coordinator struct {
 	probes []*Step
 	// locksHome is set if the keys of the home get an intent too.
 	locksHome bool
-	// evaluations counts the runs of the plan.
+	// evaluations counts the runs of the requests.
 	evaluations int
 }
 
@@ -43,7 +43,7 @@ type coordinator struct {
 // answers at the commit. Coordinate returns later, when the other partitions have their effects.
 func (t *Table) Coordinate(cluster Cluster, group *Group) {
 	c := coordinator{table: t, cluster: cluster, group: group, awaited: map[uint32]bool{}}
-	err := c.setPlan(group.Plan())
+	err := c.setRequests(group.Requests())
 	if err != nil {
 		group.Fail(err)
 		return
@@ -70,22 +70,22 @@ func (c *coordinator) makeAttempts() error {
 		if !errors.Is(err, errRetry) {
 			return err
 		}
-		if !c.plan.Extends {
+		if !c.requests.Extends {
 			continue
 		}
-		plan, err := c.plan.Restart()
+		requests, err := c.requests.Restart()
 		if err != nil {
 			return err
 		}
-		if err := c.setPlan(plan); err != nil {
+		if err := c.setRequests(requests); err != nil {
 			return err
 		}
 	}
 }
 
-func (c *coordinator) setPlan(plan *command.Plan) (err error) {
-	c.plan = plan
-	c.parts, err = divide(c.cluster, plan)
+func (c *coordinator) setRequests(requests *command.Group) (err error) {
+	c.requests = requests
+	c.parts, err = divide(c.cluster, requests)
 	return err
 }
 
@@ -118,11 +118,11 @@ func (c *coordinator) transact() error {
 	return err
 }
 
-// decide executes the plan on the home, with the keys that the locks have fetched.
+// decide executes the requests on the home, with the keys that the locks have fetched.
 func (c *coordinator) decide(id ID, locks []*Step) *Step {
 	_, local := c.lockedParts()
 	pages := &remotePages{cluster: c.cluster, errChanged: errUnlocked}
-	s := decideStep(pages, id, c.plan, local, locks)
+	s := decideStep(pages, id, c.requests, local, locks)
 	s.group = c.group
 	s.impatient = !c.waitsAtHome()
 	c.evaluations++
@@ -148,7 +148,7 @@ func (c *coordinator) afterRefusal(id ID, locks []*Step, refusal error) ([]*Step
 	if !ok || c.evaluations >= maxEvaluations {
 		return locks, refusal
 	}
-	if err := c.setPlan(c.plan.Extend(incomplete)); err != nil {
+	if err := c.setRequests(c.requests.Extend(incomplete)); err != nil {
 		return locks, err
 	}
 	return c.lockMore(id, locks)

@@ -34,7 +34,7 @@ func same(a, b any) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
 // sent returns the fields of a step that its receiver needs.
 func sent(s *Step) []any {
 	r := s.Plan
-	return []any{s.Kind, s.Partition, s.id, s.owner, s.states, s.budget, s.spare, s.at, s.effects, r.Keys, r.Writes, r.Adds, r.Rewrites}
+	return []any{s.Kind, s.Partition, s.id, s.owner, s.fetch.States, s.fetch.Budget, s.spare, s.at, s.effects, r.Keys, r.Writes, r.Adds, r.Rewrites}
 }
 
 func TestStepArrivesWholeOrIsRefused(t *testing.T) {
@@ -47,7 +47,7 @@ func TestStepArrivesWholeOrIsRefused(t *testing.T) {
 		if kind == Pages {
 			return // it has a form of its own
 		}
-		needs := &command.Plan{Adds: rapid.Bool().Draw(t, "adds"), Rewrites: rapid.Bool().Draw(t, "rewrites")}
+		needs := &command.Needs{Adds: rapid.Bool().Draw(t, "adds"), Rewrites: rapid.Bool().Draw(t, "rewrites")}
 		s := newStep(kind, rapid.Uint32().Draw(t, "partition"), anyID.Draw(t, "id"), states, budget, needs)
 		s.at, s.owner, s.effects = anyPosition.Draw(t, "at"), rapid.String().Draw(t, "owner"), anyEffects.Draw(t, "effects")
 

@@ -9,53 +9,53 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
-// Group is the members that one transaction executes, in their order. Most groups have one member
-// with one plan. The exported fields do not change after the start.
+// Group is the submissions that one transaction executes, in their order. Most groups have one submission
+// with one request. The exported fields do not change after the start.
 type Group struct {
-	Members []*Member
+	Submissions []*Submission
 	// Home is the partition that coordinates.
 	Home uint32
 
 	waitlist *Waitlist
-	plan     *command.Plan
-	// keys and bytes are the size of the members. ids are those of their plans.
+	requests *command.Group
+	// keys and bytes are the size of the submissions. ids are those of their requests.
 	keys, bytes int
 	ids         []api.RequestID
 
-	// patient is set if all members need the partition for which the group may have to wait.
+	// patient is set if all submissions need the partition for which the group may have to wait.
 	patient bool
 
-	// These fields need the lock of the waitlist. claims is set while later members wait for the
-	// group. sealed is set when the members can no longer leave unexecuted.
+	// These fields need the lock of the waitlist. claims is set while later submissions wait for the
+	// group. sealed is set when the submissions can no longer leave unexecuted.
 	claims, sealed, ended bool
 }
 
-// takes reports whether a member fits into the group.
-func (g *Group) takes(m *Member) bool {
-	if g.keys+len(m.keys) > MaxGroupKeys || g.bytes+m.bytes > MaxGroupBytes {
+// takes reports whether a submission fits into the group.
+func (g *Group) takes(s *Submission) bool {
+	if g.keys+len(s.keys) > MaxGroupKeys || g.bytes+s.bytes > MaxGroupBytes {
 		return false
 	}
-	for _, plan := range m.Plans {
-		if plan.ID == nil {
+	for _, request := range s.Requests {
+		if request.ID == nil {
 			continue
 		}
 		// The home remembers the answer. A repetition must find that, so it waits for the next group.
-		if len(g.ids) > 0 && g.Home != m.Home || slices.Contains(g.ids, *plan.ID) {
+		if len(g.ids) > 0 && g.Home != s.Home || slices.Contains(g.ids, *request.ID) {
 			return false
 		}
 	}
 	return true
 }
 
-func (g *Group) add(m *Member) {
-	m.group = g
-	g.Members = append(g.Members, m)
-	g.keys += len(m.keys)
-	g.bytes += m.bytes
-	for _, plan := range m.Plans {
-		if plan.ID != nil {
-			g.ids = append(g.ids, *plan.ID)
-			g.Home = m.Home
+func (g *Group) add(s *Submission) {
+	s.group = g
+	g.Submissions = append(g.Submissions, s)
+	g.keys += len(s.keys)
+	g.bytes += s.bytes
+	for _, request := range s.Requests {
+		if request.ID != nil {
+			g.ids = append(g.ids, *request.ID)
+			g.Home = s.Home
 		}
 	}
 }
@@ -64,55 +64,52 @@ func (g *Group) add(m *Member) {
 // Other groups give up early, because they would hold up requests that do not need that partition.
 func (g *Group) Patient() bool { return g.patient }
 
-// isPlain reports whether the group is one request that needs no [command.Group].
-func (g *Group) isPlain() bool {
-	first := g.Members[0]
-	return len(g.Members) == 1 && len(first.Plans) == 1 && !first.Plans[0].Extends
+// isLone reports whether the group is a single request whose keys are all known.
+func (g *Group) isLone() bool {
+	first := g.Submissions[0]
+	return len(g.Submissions) == 1 && len(first.Requests) == 1 && !first.Requests[0].Extends
 }
 
-// Plan returns the plan for all members. Only the task that has started with the group may call it.
-func (g *Group) Plan() *command.Plan {
-	if g.isPlain() {
-		return g.Members[0].Plans[0]
-	}
-	if g.plan == nil {
-		var plans []*command.Plan
-		for _, m := range g.Members {
-			plans = append(plans, m.Plans...)
+// Requests returns the requests of all submissions, in order. Only the task that has started with the group may call it.
+func (g *Group) Requests() *command.Group {
+	if g.requests == nil {
+		var all []*command.Request
+		for _, s := range g.Submissions {
+			all = append(all, s.Requests...)
 		}
-		g.plan = command.Group(plans)
+		g.requests = command.NewGroup(all...)
 	}
-	return g.plan
+	return g.requests
 }
 
-// Deadline returns the time at which the last member gives up.
+// Deadline returns the time at which the last submission gives up.
 func (g *Group) Deadline() time.Time {
-	byDeadline := func(a, b *Member) int { return a.Deadline.Compare(b.Deadline) }
-	return slices.MaxFunc(g.Members, byDeadline).Deadline
+	byDeadline := func(a, b *Submission) int { return a.Deadline.Compare(b.Deadline) }
+	return slices.MaxFunc(g.Submissions, byDeadline).Deadline
 }
 
-// seal reports whether the effects of the group may be appended. They may not if a member has left,
+// seal reports whether the effects of the group may be appended. They may not if a submission has left,
 // because its client was told that nothing was executed.
 func (g *Group) seal() bool {
 	g.waitlist.mu.Lock()
 	defer g.waitlist.mu.Unlock()
 	if !g.sealed {
-		g.sealed = !slices.ContainsFunc(g.Members, func(m *Member) bool { return m.ended })
+		g.sealed = !slices.ContainsFunc(g.Submissions, func(s *Submission) bool { return s.ended })
 	}
 	return g.sealed
 }
 
-// answer ends the group with one answer for each plan. If members wait for its keys, it keeps them
-// until [Group.release]. Its own callers can then join those members with their next requests.
+// answer ends the group with one answer for each request. If submissions wait for its keys, it keeps them
+// until [Group.release]. Its own callers can then join those submissions with their next requests.
 func (g *Group) answer(answers []command.Answer) (awaited bool) {
 	w := g.waitlist
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	g.ended = true
-	for _, m := range g.Members {
-		m.finish(answers[:len(m.Plans)], nil)
-		answers = answers[len(m.Plans):]
-		awaited = awaited || w.isWanted(m.keys)
+	for _, s := range g.Submissions {
+		s.finish(answers[:len(s.Requests)], nil)
+		answers = answers[len(s.Requests):]
+		awaited = awaited || w.isWanted(s.keys)
 	}
 	if !awaited {
 		w.release(g)
@@ -120,7 +117,7 @@ func (g *Group) answer(answers []command.Answer) (awaited bool) {
 	return awaited
 }
 
-// release starts the members that wait for the keys of a group that has ended.
+// release starts the submissions that wait for the keys of a group that has ended.
 func (g *Group) release() {
 	g.waitlist.mu.Lock()
 	defer g.waitlist.mu.Unlock()
@@ -128,16 +125,16 @@ func (g *Group) release() {
 }
 
 // Fail ends the group with an error, unless it has ended. If the error proves that nothing was
-// executed, it may concern only one of several members. So they start again in two halves.
+// executed, it may concern only one of several submissions. So they start again in two halves.
 func (g *Group) Fail(err error) {
 	unknown := errors.Is(err, api.ErrOutcomeUnknown)
 	g.end(func() {
-		var again []*Member
-		for _, m := range g.Members {
-			if len(g.Members) == 1 || unknown && m.Writes() {
-				m.finish(nil, err)
+		var again []*Submission
+		for _, s := range g.Submissions {
+			if len(g.Submissions) == 1 || unknown && s.Writes() {
+				s.finish(nil, err)
 			} else {
-				again = append(again, m)
+				again = append(again, s)
 			}
 		}
 		g.restart(again[:len(again)/2], g.patient)
@@ -145,7 +142,7 @@ func (g *Group) Fail(err error) {
 	})
 }
 
-// failIn ends a group that has not got its locks in a partition. The members start again, and stay
+// failIn ends a group that has not got its locks in a partition. The submissions start again, and stay
 // together only if they need the same keys there.
 func (g *Group) failIn(partition uint32, err error) {
 	if g.patient {
@@ -153,58 +150,58 @@ func (g *Group) failIn(partition uint32, err error) {
 		return
 	}
 	g.end(func() {
-		var needs []string // in the order of the members, so that a simulation can be repeated
-		byNeed := map[string][]*Member{}
-		for _, m := range g.Members {
-			need := g.waitlist.keysIn(partition, m)
-			if need != "" && len(m.Plans) > 1 { // the caller of a pipeline has a way without locks
-				m.finish(nil, err)
+		var needs []string // in the order of the submissions, so that a simulation can be repeated
+		byNeed := map[string][]*Submission{}
+		for _, s := range g.Submissions {
+			need := g.waitlist.keysIn(partition, s)
+			if need != "" && len(s.Requests) > 1 { // the caller of a pipeline has a way without locks
+				s.finish(nil, err)
 				continue
 			}
 			if byNeed[need] == nil {
 				needs = append(needs, need)
 			}
-			byNeed[need] = append(byNeed[need], m)
+			byNeed[need] = append(byNeed[need], s)
 		}
 		for _, need := range needs {
-			// If no member has declared a key there, a script has found it.
-			g.restart(byNeed[need], need != "" || len(byNeed[need]) == len(g.Members))
+			// If no submission has declared a key there, a script has found it.
+			g.restart(byNeed[need], need != "" || len(byNeed[need]) == len(g.Submissions))
 		}
 	})
 }
 
-// restart starts another group with those of some members that have not left.
-func (g *Group) restart(members []*Member, patient bool) {
+// restart starts another group with those of some submissions that have not left.
+func (g *Group) restart(submissions []*Submission, patient bool) {
 	next := &Group{Home: g.Home, waitlist: g.waitlist, patient: patient}
-	for _, m := range members {
-		if !m.ended {
-			next.add(m)
+	for _, s := range submissions {
+		if !s.ended {
+			next.add(s)
 		}
 	}
-	if len(next.Members) == 1 {
-		next.Home = next.Members[0].Home
+	if len(next.Submissions) == 1 {
+		next.Home = next.Submissions[0].Home
 	}
-	if len(next.Members) > 0 {
+	if len(next.Submissions) > 0 {
 		g.waitlist.start(next)
 	}
 }
 
 // mayRequeue reports whether the group is one request that has not claimed the keys in its home.
-func (g *Group) mayRequeue() bool { return g.claims && g.isPlain() && !g.Members[0].requeued }
+func (g *Group) mayRequeue() bool { return g.claims && g.isLone() && !g.Submissions[0].requeued }
 
-// requeue ends such a group, and lets its member wait for all its keys. Each of many requests would
+// requeue ends such a group, and lets its submission wait for all its keys. Each of many requests would
 // otherwise lock the home for itself, and make the next ones do the same.
 func (g *Group) requeue() {
 	g.end(func() {
-		m := g.Members[0]
-		m.group = nil
-		m.requeued = true
-		g.waitlist.wait(m, 0)
+		s := g.Submissions[0]
+		s.group = nil
+		s.requeued = true
+		g.waitlist.wait(s, 0)
 	})
 }
 
 // end calls conclude under the lock of the waitlist, unless the group has ended. It then starts the
-// members that wait for the keys.
+// submissions that wait for the keys.
 func (g *Group) end(conclude func()) {
 	w := g.waitlist
 	w.mu.Lock()
@@ -216,12 +213,12 @@ func (g *Group) end(conclude func()) {
 	w.release(g)
 }
 
-// finish gives the member its result, unless it has left.
-func (m *Member) finish(answers []command.Answer, err error) {
-	if !m.ended {
-		m.ended = true
-		m.answers = answers
-		m.err = err
-		m.Wake()
+// finish gives the submission its result, unless it has left.
+func (s *Submission) finish(answers []command.Answer, err error) {
+	if !s.ended {
+		s.ended = true
+		s.answers = answers
+		s.err = err
+		s.Wake()
 	}
 }

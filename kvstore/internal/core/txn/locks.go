@@ -27,9 +27,9 @@ func (c *coordinator) chooseLocks() {
 	// A script may name its further keys by any value, so none may change between its runs.
 	// The members that write one key get their versions from its lock.
 	_, local := split(c.parts, c.table.partition)
-	c.locksHome = c.plan.Extends || c.plan.SpareVersions(local) > 0
+	c.locksHome = c.requests.Extends || c.requests.SpareVersions(local) > 0
 	// One lock is as fast in order, and a failed try would use up the reservations.
-	if parts, _ := c.lockedParts(); len(parts) <= 1 || c.table.HasReserved(c.plan) {
+	if parts, _ := c.lockedParts(); len(parts) <= 1 || c.table.HasReserved(c.requests) {
 		for _, p := range parts {
 			c.awaited[p.partition] = true
 		}
@@ -48,7 +48,7 @@ func (c *coordinator) lockedParts() (parts []part, local []command.State) {
 // deadline, so several requests do it only if they are patient.
 func (c *coordinator) waitsAtHome() bool {
 	isHighest := len(c.parts) == 0 || c.parts[len(c.parts)-1].partition <= c.table.partition
-	return isHighest && (c.group.isPlain() || c.group.patient)
+	return isHighest && (c.group.isLone() || c.group.patient)
 }
 
 // lock takes the locks of one attempt. After an error, the caller must release those that it returns.
@@ -63,7 +63,7 @@ func (c *coordinator) lock(id ID) (locks []*Step, err error) {
 			tried = append(tried, p)
 			continue
 		}
-		s := fetchStep(Lock, id, p, budgetAfter(locks), c.plan)
+		s := fetchStep(Lock, id, p, budgetAfter(locks), c.requests)
 		c.cluster.Do(s)
 		if s.Err != nil {
 			return locks, &lockError{partition: s.Partition, err: s.Err}
@@ -89,7 +89,7 @@ func (c *coordinator) awaitPrimaries() error {
 
 // tryLocks adds the locks for some parts. It waits for none, so their order does not matter.
 func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, error) {
-	tries := fetchAtOnce(c.cluster, TryLock, id, parts, budgetAfter(locks), c.plan)
+	tries := fetchAtOnce(c.cluster, TryLock, id, parts, budgetAfter(locks), c.requests)
 	locks = append(locks, tries...)
 	var failure error
 	busy := 0
@@ -115,12 +115,12 @@ func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, err
 	return locks, failure
 }
 
-// lockMore adds the locks for the keys that the plan has gained. A partition may get a second intent.
+// lockMore adds the locks for the keys that the requests have gained. A partition may get a second intent.
 func (c *coordinator) lockMore(id ID, locks []*Step) ([]*Step, error) {
 	lockOf := map[string]*Step{}
 	for _, s := range locks {
-		for i := range s.states {
-			lockOf[string(s.states[i].Key[1:])] = s
+		for i := range s.fetch.States {
+			lockOf[string(s.fetch.States[i].Key[1:])] = s
 		}
 	}
 
@@ -147,17 +147,17 @@ func (c *coordinator) lockMore(id ID, locks []*Step) ([]*Step, error) {
 	return c.tryLocks(id, locks, added)
 }
 
-// suffices reports whether a lock has fetched all that the plan now wants of its keys, and has enough
+// suffices reports whether a lock has fetched all that the requests now want of its keys, and has enough
 // spare versions.
 func (c *coordinator) suffices(lock *Step, wants []command.State) bool {
-	fetched := make(map[string]command.Depth, len(lock.states))
-	for i := range lock.states {
-		fetched[string(lock.states[i].Key)] = lock.states[i].Depth
+	fetched := make(map[string]command.Depth, len(lock.fetch.States))
+	for i := range lock.fetch.States {
+		fetched[string(lock.fetch.States[i].Key)] = lock.fetch.States[i].Depth
 	}
 	for i := range wants {
 		if depth, found := fetched[string(wants[i].Key)]; !found || depth < wants[i].Depth {
 			return false
 		}
 	}
-	return c.plan.SpareVersions(wants) <= lock.spare
+	return c.requests.SpareVersions(wants) <= lock.spare
 }

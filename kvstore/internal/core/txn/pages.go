@@ -68,7 +68,7 @@ func (r *remotePages) Page(part uint32, head *command.State, id collection.PageI
 }
 
 func pagesStep(part uint32, fetch *command.PageFetch) *Step {
-	return &Step{Kind: Pages, Partition: part, Plan: new(command.FetchPages(fetch)), pages: fetch}
+	return &Step{Kind: Pages, Partition: part, Plan: fetch.Plan(), pages: fetch}
 }
 
 func (s *Step) appendPagesQuestion(b []byte) []byte {

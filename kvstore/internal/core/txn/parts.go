@@ -31,9 +31,9 @@ const (
 	maxKeyBytes = api.MaxBatchBytes
 )
 
-// divide groups the keys of a plan by their partitions, in ascending order.
-func divide(cluster Cluster, plan *command.Plan) ([]part, error) {
-	wants := plan.Wants()
+// divide sorts the keys of a group into one part for each partition, in ascending order.
+func divide(cluster Cluster, requests *command.Group) ([]part, error) {
+	wants := requests.Wants()
 	if err := checkSize(wants); err != nil {
 		return nil, err
 	}
@@ -81,52 +81,51 @@ func split(parts []part, home uint32) (others []part, local []command.State) {
 	return slices.Concat(parts[:i], parts[i+1:]), parts[i].wants
 }
 
-// fetchStep returns a step that fetches the keys of a part for a plan, within a budget of bytes.
-func fetchStep(kind Kind, id ID, p part, budget int, plan *command.Plan) *Step {
-	needs := plan
+// fetchStep returns a step that fetches the keys of a part for a group, within a budget of bytes.
+func fetchStep(kind Kind, id ID, p part, budget int, requests *command.Group) *Step {
+	needs := &requests.Needs
 	if kind == Read {
 		needs = nil
 	}
 	s := newStep(kind, p.partition, id, slices.Clone(p.wants), budget, needs)
-	s.owner = plan.Owner() // a read ends a reservation too
-	s.spare = plan.SpareVersions(p.wants)
+	s.owner = requests.Owner() // a read ends a reservation too
+	s.spare = requests.SpareVersions(p.wants)
 	return s
 }
 
 // fetchAtOnce sends a step for each part, with an equal share of the budget.
-func fetchAtOnce(cluster Cluster, kind Kind, id ID, parts []part, budget int, plan *command.Plan) []*Step {
+func fetchAtOnce(cluster Cluster, kind Kind, id ID, parts []part, budget int, requests *command.Group) []*Step {
 	steps := make([]*Step, len(parts))
 	for i, p := range parts {
-		steps[i] = fetchStep(kind, id, p, budget/len(parts), plan)
+		steps[i] = fetchStep(kind, id, p, budget/len(parts), requests)
 	}
 	cluster.Do(steps...)
 	return steps
 }
 
-// decideStep returns the step that executes a plan on the home. Each key of the plan is among the
+// decideStep returns the step that executes a group on the home. Each key of the group is among the
 // local ones, or in one of the fetches.
-func decideStep(pages *remotePages, id ID, plan *command.Plan, local []command.State, fetches []*Step) *Step {
-	own := *plan
-	own.Keys = make([][]byte, len(local))
+func decideStep(pages *remotePages, id ID, requests *command.Group, local []command.State, fetches []*Step) *Step {
+	keys := make([][]byte, len(local))
 	for i := range local {
-		own.Keys[i] = local[i].Key[1:]
+		keys[i] = local[i].Key[1:]
 	}
-	own.Remote = remoteKeys(fetches, id.Home, pages)
-	return &Step{Kind: Decide, Partition: id.Home, Plan: &own, id: id}
+	remote := remoteKeys(fetches, id.Home, pages)
+	return &Step{Kind: Decide, Partition: id.Home, Plan: requests.Plan(keys, remote), id: id, remote: remote}
 }
 
 // remoteKeys returns the fetched keys by their names.
 func remoteKeys(fetches []*Step, home uint32, pages *remotePages) map[string]*command.Remote {
 	count := 0
 	for _, s := range fetches {
-		count += len(s.states)
+		count += len(s.fetch.States)
 	}
 	byName := make(map[string]*command.Remote, count)
 	remotes := make([]command.Remote, count)
 	states := make([]*command.State, count) // most names are used in one database
 	for _, s := range fetches {
-		for i := range s.states {
-			name := s.states[i].Key[1:]
+		for i := range s.fetch.States {
+			name := s.fetch.States[i].Key[1:]
 			remote := byName[string(name)]
 			if remote == nil {
 				n := len(byName)
@@ -137,7 +136,7 @@ func remoteKeys(fetches []*Step, home uint32, pages *remotePages) map[string]*co
 				}
 				byName[string(name)] = remote
 			}
-			remote.States = append(remote.States, &s.states[i])
+			remote.States = append(remote.States, &s.fetch.States[i])
 		}
 	}
 	return byName
@@ -145,13 +144,13 @@ func remoteKeys(fetches []*Step, home uint32, pages *remotePages) map[string]*co
 
 // skipped reports whether the answer lacks a value that did not fit into the budget.
 func (s *Step) skipped() bool {
-	return slices.ContainsFunc(s.states, func(s command.State) bool { return s.Skipped })
+	return slices.ContainsFunc(s.fetch.States, func(s command.State) bool { return s.Skipped })
 }
 
 // fetched returns the size of the values in the answer.
 func (s *Step) fetched() (bytes int) {
-	for i := range s.states {
-		bytes += len(s.states[i].Data)
+	for i := range s.fetch.States {
+		bytes += len(s.fetch.States[i].Data)
 	}
 	return bytes
 }

@@ -56,7 +56,7 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 	t.leave(w)
 	if kind == Lock || kind == TryLock {
 		// A Finish takes no latches, so a deletion by a repeated step could follow its effects.
-		w.Plan.KeepsExpired = t.intentOf(w.Step) != nil
+		w.Step.fetch.KeepsExpired = t.intentOf(w.Step) != nil
 	}
 	switch {
 	case kind == Pause:
@@ -204,18 +204,18 @@ func (t *Table) reserve(keys [][]byte, owner string) {
 	t.contended.Store(true)
 }
 
-// HasReserved reports whether a request has reserved one of its keys in this partition.
-func (t *Table) HasReserved(plan *command.Plan) bool {
+// HasReserved reports whether the only request of a group has reserved one of its keys in this partition.
+func (t *Table) HasReserved(requests *command.Group) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.reserved) == 0 {
 		return false
 	}
-	owner := plan.Owner()
+	owner := requests.Owner()
 	if owner == "" {
 		return false
 	}
-	return slices.ContainsFunc(plan.Keys, func(key []byte) bool { return t.reserved[string(key)].owner == owner })
+	return slices.ContainsFunc(requests.Keys, func(key []byte) bool { return t.reserved[string(key)].owner == owner })
 }
 
 // unreserve ends some reservations. It wakes the waiters in the order of the keys, so that a

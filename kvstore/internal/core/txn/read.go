@@ -10,23 +10,23 @@ import (
 // ErrChanged is returned by [Table.Read] if a key was written meanwhile.
 var ErrChanged = errors.New("a key has changed during the read")
 
-// Read executes a plan that does not write, without locks. The result counts if no key of another
+// Read executes a group that does not write, without locks. The result counts if no key of another
 // partition has changed from before the evaluation until after it.
 //
-// It returns one answer, or one for each member of a [command.Group]. With [ErrChanged], it returns
+// It returns one answer for each member. With [ErrChanged], it returns only
 // those of the members before the first that has a changed key.
-func (t *Table) Read(cluster Cluster, plan *command.Plan) ([]command.Answer, error) {
-	parts, err := divide(cluster, plan)
+func (t *Table) Read(cluster Cluster, requests *command.Group) ([]command.Answer, error) {
+	parts, err := divide(cluster, requests)
 	if err != nil {
 		return nil, err
 	}
 	others, local := split(parts, t.partition)
-	reads, err := fetchForRead(cluster, others, plan)
+	reads, err := fetchForRead(cluster, others, requests)
 	if err != nil {
 		return nil, err
 	}
 	pages := &remotePages{cluster: cluster, errChanged: ErrChanged}
-	decide := decideStep(pages, ID{Home: t.partition, Epoch: t.epoch}, plan, local, reads)
+	decide := decideStep(pages, ID{Home: t.partition, Epoch: t.epoch}, requests, local, reads)
 	cluster.Do(decide)
 	if !decide.answered {
 		return nil, decide.Err
@@ -39,18 +39,18 @@ func (t *Table) Read(cluster Cluster, plan *command.Plan) ([]command.Answer, err
 		return nil, ErrChanged
 	}
 	if len(changed) > 0 {
-		return decide.answers[:unchangedMembers(plan, changed)], ErrChanged
+		return decide.answers[:unchangedMembers(requests, changed)], ErrChanged
 	}
 	return decide.answers, nil
 }
 
 // fetchForRead fetches the keys of the parts. It asks a partition again, with the unused budget of
 // the others, if its share of the budget was too small.
-func fetchForRead(cluster Cluster, parts []part, plan *command.Plan) ([]*Step, error) {
-	reads := fetchAtOnce(cluster, Read, ID{}, parts, command.MaxAnswerBytes, plan)
+func fetchForRead(cluster Cluster, parts []part, requests *command.Group) ([]*Step, error) {
+	reads := fetchAtOnce(cluster, Read, ID{}, parts, command.MaxAnswerBytes, requests)
 	for i, s := range reads {
 		if s.Err == nil && s.skipped() {
-			reads[i] = fetchStep(Read, ID{}, parts[i], budgetAfter(reads)+s.fetched(), plan)
+			reads[i] = fetchStep(Read, ID{}, parts[i], budgetAfter(reads)+s.fetched(), requests)
 			cluster.Do(reads[i])
 		}
 		if err := reads[i].Err; err != nil {
@@ -64,9 +64,9 @@ func fetchForRead(cluster Cluster, parts []part, plan *command.Plan) ([]*Step, e
 func changedKeys(cluster Cluster, before []*Step) (map[string]bool, error) {
 	after := make([]*Step, len(before))
 	for i, s := range before {
-		heads := make([]command.State, len(s.states))
+		heads := make([]command.State, len(s.fetch.States))
 		for k := range heads {
-			heads[k] = command.State{Key: s.states[k].Key, Depth: command.Head}
+			heads[k] = command.State{Key: s.fetch.States[k].Key, Depth: command.Head}
 		}
 		after[i] = newStep(Read, s.Partition, ID{}, heads, 0, nil)
 	}
@@ -77,9 +77,9 @@ func changedKeys(cluster Cluster, before []*Step) (map[string]bool, error) {
 		if s.Err != nil {
 			return nil, s.Err
 		}
-		for k := range s.states {
-			if !unchanged(&s.states[k], &before[i].states[k]) {
-				changed[string(s.states[k].Key[1:])] = true
+		for k := range s.fetch.States {
+			if !unchanged(&s.fetch.States[k], &before[i].fetch.States[k]) {
+				changed[string(s.fetch.States[k].Key[1:])] = true
 			}
 		}
 	}
@@ -89,9 +89,9 @@ func changedKeys(cluster Cluster, before []*Step) (map[string]bool, error) {
 func unchanged(a, b *command.State) bool { return a.Version == b.Version && a.Absence == b.Absence }
 
 // unchangedMembers returns the number of members before the first that has a changed key.
-func unchangedMembers(plan *command.Plan, changed map[string]bool) int {
+func unchangedMembers(requests *command.Group, changed map[string]bool) int {
 	isChanged := func(key []byte) bool { return changed[string(key)] }
-	for i, member := range plan.Members {
+	for i, member := range requests.Members {
 		if slices.ContainsFunc(member.Keys, isChanged) {
 			return i
 		}

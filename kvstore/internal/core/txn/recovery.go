@@ -83,7 +83,7 @@ func (t *Table) recoverySteps(committed uint64) []*Step {
 		}
 	}
 	if t.shouldForget() {
-		forget := newStep(Forget, t.partition, ID{Epoch: t.epoch}, nil, 0, new(command.Plan))
+		forget := newStep(Forget, t.partition, ID{Epoch: t.epoch}, nil, 0, new(command.Needs))
 		steps = append(steps, forget)
 	}
 	return steps

@@ -69,8 +69,8 @@ var ErrBusy = api.Errorf(api.CodeConditionFailed, "another transaction uses the 
 // Step is one request of the protocol to the primary of a partition. It also receives the answer.
 //
 // Invariants:
-//   - Plan is never nil. For [Decide] it is the client's plan, for [Pages] a [command.FetchPages],
-//     and otherwise a [command.Fetch] of states.
+//   - The work of Plan is a [command.Group] for [Decide], a [command.PageFetch] for [Pages], and
+//     otherwise a [command.Fetch], which may have no keys.
 //   - The fields of the answer are valid only after [Step.Answered], and only if Err is nil.
 //   - A step that is not [Kind.Local] may be executed twice, and has its effects at most once.
 type Step struct {
@@ -78,7 +78,7 @@ type Step struct {
 	Partition uint32
 	// Plan is what the primary evaluates. It also says which keys to latch, and how much disk
 	// space is needed.
-	Plan *command.Plan
+	Plan command.Plan
 	// Lazy is set if no request waits for the step. Its entry may then wait a moment for others, with
 	// which it shares a write to the disks.
 	Lazy bool
@@ -91,9 +91,8 @@ type Step struct {
 	id ID
 	// owner is the request ID to which reservations belong, or the name of a pause.
 	owner string
-	// states are the keys to fetch, within a budget of bytes.
-	states []command.State
-	budget int
+	// fetch has the keys that the step reads, and receives their states. It is the work of Plan.
+	fetch command.Fetch
 	// spare is the number of entries that change nothing before the intent. Their positions become versions.
 	spare int
 	// at is the position of the intent. In the answer to Drain and in Resume, it is the serial of the
@@ -107,8 +106,10 @@ type Step struct {
 
 	// slots are those of the records that the step writes or deletes.
 	slots []uint32
-	// group has the members for which a Decide writes. It is nil for a read without locks.
+	// group is the one for which a Decide writes. It is nil for a read without locks.
 	group *Group
+	// remote has the keys that earlier steps have fetched for a Decide, by name.
+	remote map[string]*command.Remote
 	// impatient makes a Decide fail with [ErrBusy] instead of waiting.
 	impatient bool
 	// These fields are the outcome of Decide. shares are the effects for the intents. appended is set
@@ -119,22 +120,22 @@ type Step struct {
 	answers                       []command.Answer
 }
 
-// newStep returns a step for some keys. needs is the plan whose disk space the step needs, or nil.
-func newStep(kind Kind, part uint32, id ID, states []command.State, budget int, needs *command.Plan) *Step {
-	plan := command.Fetch(states, budget)
-	if needs != nil {
-		plan.Writes = true
-		plan.Adds = needs.Adds
-		plan.Rewrites = needs.Rewrites
-	}
-	return &Step{
+// newStep returns a step that fetches some keys within a budget of bytes. needs is the disk space
+// for which the partition must have room, or nil if the step is accepted on a full disk.
+func newStep(kind Kind, part uint32, id ID, states []command.State, budget int, needs *command.Needs) *Step {
+	s := &Step{
 		Kind:      kind,
 		Partition: part,
-		Plan:      &plan,
 		id:        id,
-		states:    states,
-		budget:    budget,
+		fetch:     command.Fetch{States: states, Budget: budget},
 	}
+	s.Plan = s.fetch.Plan()
+	if needs != nil {
+		s.Plan.Writes = true
+		s.Plan.Adds = needs.Adds
+		s.Plan.Rewrites = needs.Rewrites
+	}
+	return s
 }
 
 // Name is the name of the command that carries a step to another node.
@@ -150,18 +151,18 @@ func (s *Step) Message() message.Request {
 	if s.Kind == Pages {
 		return stepRequest(s.appendPagesQuestion(nil))
 	}
-	b := make([]byte, 0, 64+32*len(s.states)+effect.Size(effect.Entry{Effects: s.effects}))
+	b := make([]byte, 0, 64+32*len(s.fetch.States)+effect.Size(effect.Entry{Effects: s.effects}))
 	b = append(b, byte(s.Kind), flag(s.Plan.Writes), flag(s.Plan.Adds), flag(s.Plan.Rewrites))
 	b = appendID(b, s.id)
 	b = binary.AppendUvarint(b, uint64(s.Partition))
 	b = appendPosition(b, s.at)
-	b = binary.AppendUvarint(b, uint64(max(0, s.budget)))
+	b = binary.AppendUvarint(b, uint64(max(0, s.fetch.Budget)))
 	b = message.AppendBytes(b, s.owner)
 	b = appendEffects(b, s.effects)
-	b = binary.AppendUvarint(b, uint64(len(s.states)))
-	for i := range s.states {
-		b = append(b, byte(s.states[i].Depth))
-		b = message.AppendBytes(b, s.states[i].Key)
+	b = binary.AppendUvarint(b, uint64(len(s.fetch.States)))
+	for i := range s.fetch.States {
+		b = append(b, byte(s.fetch.States[i].Depth))
+		b = message.AppendBytes(b, s.fetch.States[i].Key)
 	}
 	if s.spare > 0 { // only groups need them, which begin with protocol 3
 		b = binary.AppendUvarint(b, uint64(s.spare))
@@ -253,21 +254,17 @@ func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 	if s.Kind == Decide {
 		s.answered = true
 		s.answers = x.Answers()
-		if s.Plan.Members == nil {
-			replies, refusal := x.Answer()
-			s.answers = []command.Answer{{Replies: replies, Err: refusal}}
-		}
 		return nil, nil
 	}
 	if s.Kind == Pages {
 		return []message.Reply{message.Value(s.appendPagesAnswer(nil))}, nil
 	}
-	b := make([]byte, 0, 32+32*len(s.states)+s.fetched())
+	b := make([]byte, 0, 32+32*len(s.fetch.States)+s.fetched())
 	b = append(b, flag(s.yes))
 	b = appendPosition(b, s.at)
-	for i := range s.states {
-		if s.states[i].Depth != command.Blind {
-			b = appendState(b, &s.states[i])
+	for i := range s.fetch.States {
+		if s.fetch.States[i].Depth != command.Blind {
+			b = appendState(b, &s.fetch.States[i])
 		}
 	}
 	if s.DayOffset != nil {
@@ -296,9 +293,9 @@ func (s *Step) Answered(replies []message.Reply, err error) {
 func (s *Step) readAnswer(d *message.Decoder) {
 	s.yes = d.Byte() != 0
 	s.at = readPosition(d)
-	for i := range s.states {
-		if s.states[i].Depth != command.Blind {
-			readState(d, &s.states[i])
+	for i := range s.fetch.States {
+		if s.fetch.States[i].Depth != command.Blind {
+			readState(d, &s.fetch.States[i])
 		}
 	}
 	s.DayOffset = nil

@@ -194,7 +194,7 @@ func (t *Table) removeIntent(s *Step, x *execute.Execution) {
 func (t *Table) decisionEffects(s *Step, all []effect.Effect) (local []effect.Effect) {
 	s.shares = nil
 	for _, e := range all {
-		remote := s.Plan.Remote[string(command.NameOf(e.Key))]
+		remote := s.remote[string(command.NameOf(e.Key))]
 		if remote == nil {
 			local = append(local, e)
 			continue

@@ -17,11 +17,11 @@ const (
 	MaxGroupBytes = 512 << 10
 )
 
-// Member is what one caller wants executed. The caller sets the exported fields.
-type Member struct {
-	// Plans are executed in order. Their memory belongs to the member, because its group may outlast the caller.
-	Plans []*command.Plan
-	// Home is a partition whose primary is this node. A plan with an ID is executed only there.
+// Submission is what one caller wants executed. The caller sets the exported fields.
+type Submission struct {
+	// Requests are executed in order. Their memory belongs to the submission, because its group may outlast the caller.
+	Requests []*command.Request
+	// Home is a partition whose primary is this node. A request with an ID is executed only there.
 	Home uint32
 	// Deadline is the time at which the caller gives up. Only the sender of the steps uses it.
 	Deadline time.Time
@@ -32,18 +32,18 @@ type Member struct {
 	keys, locked []uint64
 	bytes        int
 
-	// The other fields need the lock of the waitlist. group is nil while the member waits.
+	// The other fields need the lock of the waitlist. group is nil while the submission waits.
 	group *Group
-	// requeued is set once the member has found the keys in its home locked.
+	// requeued is set once the submission has found the keys in its home locked.
 	requeued bool
 	ended    bool
 	answers  []command.Answer
 	err      error
 }
 
-// Writes reports whether one of the plans may change a key.
-func (m *Member) Writes() bool {
-	return slices.ContainsFunc(m.Plans, func(p *command.Plan) bool { return p.Writes })
+// Writes reports whether one of the requests may change a key.
+func (s *Submission) Writes() bool {
+	return slices.ContainsFunc(s.Requests, func(r *command.Request) bool { return r.Writes })
 }
 
 // Waitlist makes groups of the transactions that one node coordinates. A transaction holds its keys
@@ -54,8 +54,8 @@ func (m *Member) Writes() bool {
 // Invariants:
 //   - claimed has the keys that the running groups lock, if they have waited for their turn. Requests
 //     on a key in their home need no group, because they share its commits anyway.
-//   - wanted has at least the keys of the waiting members. No later member begins a group with them.
-//   - A member that leaves before its group is sealed is never executed.
+//   - wanted has at least the keys of the waiting submissions. No later submission begins a group with them.
+//   - A submission that leaves before its group is sealed is never executed.
 type Waitlist struct {
 	start       func(*Group)
 	partitionOf func(key []byte) uint32
@@ -65,7 +65,7 @@ type Waitlist struct {
 	claimed map[uint64]*Group
 	wanted  map[uint64]bool
 	// waiting is in the order of arrival.
-	waiting []*Member
+	waiting []*Submission
 }
 
 // NewWaitlist returns an empty waitlist. start makes another task pass the group to
@@ -80,55 +80,55 @@ func NewWaitlist(start func(*Group), partitionOf func(key []byte) uint32) *Waitl
 	}
 }
 
-// Join starts a member now if its keys are free, and otherwise with the next group that has them.
-func (w *Waitlist) Join(m *Member) {
-	for _, plan := range m.Plans {
-		m.bytes += message.RequestBytes(plan.Request)
-		for _, key := range plan.Keys {
+// Join starts a submission now if its keys are free, and otherwise with the next group that has them.
+func (w *Waitlist) Join(s *Submission) {
+	for _, request := range s.Requests {
+		s.bytes += message.RequestBytes(request.Request)
+		for _, key := range request.Keys {
 			hash := maphash.Bytes(w.seed, key)
-			m.keys = append(m.keys, hash)
-			if w.partitionOf(key) != m.Home {
-				m.locked = append(m.locked, hash)
+			s.keys = append(s.keys, hash)
+			if w.partitionOf(key) != s.Home {
+				s.locked = append(s.locked, hash)
 			}
 		}
 	}
-	if len(m.Plans) == 1 && m.Plans[0].Extends { // the script stands for the keys that it will find
-		m.keys = append(m.keys, maphash.Bytes(w.seed, m.Plans[0].FirstScript()))
+	if len(s.Requests) == 1 && s.Requests[0].Extends { // the script stands for the keys that it will find
+		s.keys = append(s.keys, maphash.Bytes(w.seed, s.Requests[0].FirstScript()))
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.begin(w.place(m, nil))
+	w.begin(w.place(s, nil))
 }
 
-// StartAlone starts a member now, and without others. It takes the place of Join.
-func (w *Waitlist) StartAlone(m *Member) {
+// StartAlone starts a submission now, and without others. It takes the place of Join.
+func (w *Waitlist) StartAlone(s *Submission) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	g := &Group{Home: m.Home, waitlist: w, patient: true}
-	g.add(m)
+	g := &Group{Home: s.Home, waitlist: w, patient: true}
+	g.add(s)
 	w.start(g)
 }
 
-// Result returns one answer for each plan of a member, or an error for all. done is false until then.
-func (w *Waitlist) Result(m *Member) (answers []command.Answer, done bool, err error) {
+// Result returns one answer for each request of a submission, or an error for all. done is false until then.
+func (w *Waitlist) Result(s *Submission) (answers []command.Answer, done bool, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return m.answers, m.ended, m.err
+	return s.answers, s.ended, s.err
 }
 
-// Leave removes a member whose caller gives up. It reports whether the member may be executed.
-func (w *Waitlist) Leave(m *Member) (mayExecute bool) {
+// Leave removes a submission whose caller gives up. It reports whether the submission may be executed.
+func (w *Waitlist) Leave(s *Submission) (mayExecute bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	m.ended = true
-	if m.group == nil {
+	s.ended = true
+	if s.group == nil {
 		w.regroup()
 		return false
 	}
-	return m.group.sealed
+	return s.group.sealed
 }
 
-// regroup starts the waiting members whose keys have become free.
+// regroup starts the waiting submissions whose keys have become free.
 func (w *Waitlist) regroup() {
 	if len(w.waiting) == 0 {
 		return
@@ -137,42 +137,42 @@ func (w *Waitlist) regroup() {
 	w.waiting = nil
 	clear(w.wanted)
 	var forming []*Group
-	for _, m := range waiting {
-		if !m.ended {
-			forming = w.place(m, forming)
+	for _, s := range waiting {
+		if !s.ended {
+			forming = w.place(s, forming)
 		}
 	}
 	w.begin(forming)
 }
 
-// place adds a member to one of the groups that are forming, to a new one, or to the waiting members.
-func (w *Waitlist) place(m *Member, forming []*Group) []*Group {
-	g, several := w.claimant(m)
+// place adds a submission to one of the groups that are forming, to a new one, or to the waiting submissions.
+func (w *Waitlist) place(s *Submission, forming []*Group) []*Group {
+	g, several := w.claimant(s)
 	switch {
-	case g == nil && !w.isWanted(m.keys):
-		g = &Group{Home: m.Home, waitlist: w, claims: true}
+	case g == nil && !w.isWanted(s.keys):
+		g = &Group{Home: s.Home, waitlist: w, claims: true}
 		forming = append(forming, g)
-	case g == nil, several, !slices.Contains(forming, g), !g.takes(m):
-		w.wait(m, len(w.waiting))
+	case g == nil, several, !slices.Contains(forming, g), !g.takes(s):
+		w.wait(s, len(w.waiting))
 		return forming
 	}
-	g.add(m)
+	g.add(s)
 	switch {
-	case len(g.Members) == 2:
-		w.claim(g, g.Members[0].keys)
-		w.claim(g, m.keys)
-	case !g.isPlain() || m.requeued:
-		w.claim(g, m.keys)
+	case len(g.Submissions) == 2:
+		w.claim(g, g.Submissions[0].keys)
+		w.claim(g, s.keys)
+	case !g.isLone() || s.requeued:
+		w.claim(g, s.keys)
 	default:
-		w.claim(g, m.locked)
+		w.claim(g, s.locked)
 	}
 	return forming
 }
 
-// wait gives a member a place among the waiting ones.
-func (w *Waitlist) wait(m *Member, place int) {
-	w.waiting = slices.Insert(w.waiting, place, m)
-	for _, key := range m.keys {
+// wait gives a submission a place among the waiting ones.
+func (w *Waitlist) wait(s *Submission, place int) {
+	w.waiting = slices.Insert(w.waiting, place, s)
+	for _, key := range s.keys {
 		w.wanted[key] = true
 	}
 }
@@ -187,9 +187,9 @@ func (w *Waitlist) claim(g *Group, keys []uint64) {
 	}
 }
 
-// claimant returns a group that has claimed a key of the member, or nil.
-func (w *Waitlist) claimant(m *Member) (g *Group, several bool) {
-	for _, key := range m.keys {
+// claimant returns a group that has claimed a key of the submission, or nil.
+func (w *Waitlist) claimant(s *Submission) (g *Group, several bool) {
+	for _, key := range s.keys {
 		other := w.claimed[key]
 		if other != nil && g != nil && other != g {
 			return g, true
@@ -201,11 +201,11 @@ func (w *Waitlist) claimant(m *Member) (g *Group, several bool) {
 	return g, false
 }
 
-// keysIn returns a text that is the same for members with the same keys in a partition, or "" for none.
-func (w *Waitlist) keysIn(partition uint32, m *Member) string {
+// keysIn returns a text that is the same for submissions with the same keys in a partition, or "" for none.
+func (w *Waitlist) keysIn(partition uint32, s *Submission) string {
 	var text []byte
-	for _, plan := range m.Plans {
-		for _, key := range plan.Keys {
+	for _, request := range s.Requests {
+		for _, key := range request.Keys {
 			if w.partitionOf(key) == partition {
 				text = message.AppendBytes(text, key)
 			}
@@ -220,20 +220,20 @@ func (w *Waitlist) begin(groups []*Group) {
 	}
 }
 
-// release frees the keys that a group has claimed, and starts the members that wait for them.
+// release frees the keys that a group has claimed, and starts the submissions that wait for them.
 func (w *Waitlist) release(g *Group) {
 	if !g.claims {
 		return
 	}
 	g.claims = false
 	awaited := false
-	for _, m := range g.Members {
-		for _, key := range m.keys {
+	for _, s := range g.Submissions {
+		for _, key := range s.keys {
 			if w.claimed[key] == g {
 				delete(w.claimed, key)
 			}
 		}
-		awaited = awaited || w.isWanted(m.keys)
+		awaited = awaited || w.isWanted(s.keys)
 	}
 	if awaited {
 		w.regroup()

@@ -65,12 +65,12 @@ func Parse(args message.Args) *Command {
 
 // isValid checks the arguments of a command. It runs the command as if no key existed.
 func isValid(args message.Args) bool {
-	var plan command.Plan
-	if err := plan.Parse(message.Request{Commands: []message.Args{args}}, nil); err != nil {
+	var request command.Request
+	if err := request.Parse(message.Request{Commands: []message.Args{args}}, nil); err != nil {
 		return false
 	}
 	now := command.Time{DayOffset: time.Now().UnixMilli()}
-	outcome, err := new(command.Tx).Evaluate(&plan, now, noKeys{}, nil)
+	outcome, err := new(command.Tx).Evaluate(new(request.Plan()), now, noKeys{}, nil)
 	return err == nil && outcome.Refused == nil
 }
 

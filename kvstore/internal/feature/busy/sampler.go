@@ -46,33 +46,32 @@ func newSampler(partitionOf func(key []byte) (int, error)) *sampler {
 func (s *sampler) observe(plan *command.Plan) {
 	stride := int(s.stride.Load())
 	next := rand.IntN(stride) //nolint:gosec // a sample needs no secret
-	next = s.sample(plan, next, stride)
-	for _, member := range plan.Members {
-		next = s.sample(member, next, stride)
+	for request := range plan.Requests {
+		next = s.sample(request, next, stride)
 	}
 }
 
 // sample counts the commands of one request, from an index on, in steps of stride. It returns the
 // index at which the steps continue in the next request of a group.
-func (s *sampler) sample(plan *command.Plan, next, stride int) int {
-	if next >= len(plan.Commands) {
-		return next - len(plan.Commands)
+func (s *sampler) sample(request *command.Request, next, stride int) int {
+	if next >= len(request.Commands) {
+		return next - len(request.Commands)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	database := plan.Database
+	database := request.Database
 	previous := 0
-	for ; next < len(plan.Commands); next += stride {
-		if plan.OtherDatabases {
-			database = databaseAfter(plan.Commands[previous:next], database)
+	for ; next < len(request.Commands); next += stride {
+		if request.OtherDatabases {
+			database = databaseAfter(request.Commands[previous:next], database)
 			previous = next
 		}
-		s.addCommand(plan.Commands[next], database, stride)
+		s.addCommand(request.Commands[next], database, stride)
 	}
 	if s.atStride >= burstSamples {
 		s.setStride(2 * stride)
 	}
-	return next - len(plan.Commands)
+	return next - len(request.Commands)
 }
 
 // databaseAfter returns the database that is selected after some commands.

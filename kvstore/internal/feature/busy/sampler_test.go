@@ -17,13 +17,18 @@ func TestMain(m *testing.M) { storetest.Main(m) }
 
 func hashPartition(key []byte) (int, error) { return int(crc32.ChecksumIEEE(key) % 64), nil }
 
-func planOf(tb testing.TB, commands ...string) *command.Plan {
+func requestOf(tb testing.TB, commands ...string) *command.Request {
 	tb.Helper()
-	plan := new(command.Plan)
-	if err := plan.Parse(storetest.Parse(commands...), nil); err != nil {
+	request := new(command.Request)
+	if err := request.Parse(storetest.Parse(commands...), nil); err != nil {
 		tb.Fatal(err)
 	}
-	return plan
+	return request
+}
+
+func planOf(tb testing.TB, commands ...string) *command.Plan {
+	tb.Helper()
+	return new(requestOf(tb, commands...).Plan())
 }
 
 // reads returns plans that read n different keys, perPlan in each.
@@ -101,10 +106,11 @@ func TestSuddenLoadOnManyKeysNeedsLittleMemory(t *testing.T) {
 }
 
 func TestSampleKnowsTheDatabaseOfItsCommand(t *testing.T) {
-	plan := command.Group([]*command.Plan{
-		planOf(t, "db.select 3", "GET in3", "COPY in3 in5 DB 5", "MOVE in3 7", "db.select 1", "GET in1"),
-		planOf(t, "GET in0"),
-	})
+	group := command.NewGroup(
+		requestOf(t, "db.select 3", "GET in3", "COPY in3 in5 DB 5", "MOVE in3 7", "db.select 1", "GET in1"),
+		requestOf(t, "GET in0"),
+	)
+	plan := new(group.Plan(group.Keys, nil))
 	for stride := 1; stride <= 4; stride++ {
 		s := newSampler(hashPartition)
 		s.setStride(stride)

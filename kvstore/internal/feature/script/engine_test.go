@@ -37,15 +37,18 @@ func (*primary) Item([]byte, command.Want) (command.Item, error) {
 	return command.Item{Found: true, Data: []byte("1")}, nil
 }
 
+func (*primary) Overdue() bool { return false }
+
 func (*primary) Absence([]byte) string { return "" }
 
 func (p *primary) eval(source string) (command.Outcome, error) {
-	var r command.Plan
+	var r command.Request
 	if err := r.Parse(message.Request{Commands: []message.Args{{[]byte("eval"), []byte(source), []byte("1"), []byte("k")}}}, nil); err != nil {
 		return command.Outcome{}, err
 	}
-	r.Scripts = p
-	return new(command.Tx).Evaluate(&r, command.Time{Clock: 1}, p, nil)
+	plan := r.Plan()
+	plan.Host.Scripts = p
+	return new(command.Tx).Evaluate(&plan, command.Time{Clock: 1}, p, nil)
 }
 
 func TestLongScriptHasItsEffectsOnce(t *testing.T) {

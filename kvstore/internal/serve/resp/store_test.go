@@ -81,7 +81,7 @@ func (s *store) Absence(key []byte) string {
 
 func (s *store) execute(by *route.Caller, m message.Request) ([]reply, error) {
 	s.begun.Add(1)
-	var r command.Plan
+	var r command.Request
 	if err := r.Parse(m, by.Rights); err != nil {
 		return nil, err
 	}
@@ -99,7 +99,7 @@ func (s *store) execute(by *route.Caller, m message.Request) ([]reply, error) {
 	if s.failure != nil {
 		return nil, s.failure
 	}
-	o, err := new(command.Tx).Evaluate(&r, command.Time{Clock: 1000, DayOffset: today - 1000}, s, nil)
+	o, err := new(command.Tx).Evaluate(new(r.Plan()), command.Time{Clock: 1000, DayOffset: today - 1000}, s, nil)
 	if err != nil {
 		return nil, err
 	}
