@@ -112,11 +112,11 @@ func (ex *exporter) create(file string, write func(io.Writer) error) (written st
 		return "/dev/stdout", write(ex.stdout)
 	}
 	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() || strings.HasPrefix(file, "/dev/fd/") {
-		stream, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND, 0)
+		target, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND, 0)
 		if err != nil {
 			return file, err
 		}
-		return file, cmp.Or(write(protect(stream)), stream.Close())
+		return file, cmp.Or(write(protect(target)), target.Close())
 	}
 	if target, err := filepath.EvalSymlinks(file); err == nil {
 		file = target

@@ -28,7 +28,7 @@ const (
 const storeCheckTimeout = 500 * time.Millisecond
 
 // needStore makes commands fail with the reason if the cluster has no store. It includes the
-// subcommands of a command that only groups them.
+// subcommands of a command that does nothing itself, such as "user".
 func (k *kvctl) needStore(reason string, commands ...*cobra.Command) []*cobra.Command {
 	for _, cmd := range commands {
 		if cmd.RunE == nil {

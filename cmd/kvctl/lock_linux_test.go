@@ -136,7 +136,7 @@ func TestWholeJobEndsBeforeTheLock(t *testing.T) {
 	}
 }
 
-func TestLockPassesStreamsAndFailuresOn(t *testing.T) {
+func TestLockPassesInputOutputAndFailuresOn(t *testing.T) {
 	addr := serve(t, new(holder).node(t))
 	if got := kvctlRun(t, "\x1b", "--endpoints", addr, "lock", "j", "--", "cat"); got != (result{exitOK, "\x1b", ""}) {
 		t.Errorf("cat: %+v", got)

@@ -20,20 +20,21 @@ const (
 	partitionsShown = 3
 )
 
-// group has the nodes or partitions that report the same text.
-type group struct {
+// finding is a text and the nodes or partitions that report it, such as "the disk is full" with
+// node-2 and node-10. The status prints it once for all of them.
+type finding struct {
 	text string
 	ids  []string
 }
 
-// addTo adds an ID to the group of the text. A new text gets a group at the end.
-func addTo(groups []group, text, id string) []group {
-	i := slices.IndexFunc(groups, func(g group) bool { return g.text == text })
+// addTo adds an ID to the finding of the text. A new text gets a finding at the end.
+func addTo(findings []finding, text, id string) []finding {
+	i := slices.IndexFunc(findings, func(f finding) bool { return f.text == text })
 	if i < 0 {
-		return append(groups, group{text, []string{id}})
+		return append(findings, finding{text, []string{id}})
 	}
-	groups[i].ids = append(groups[i].ids, id)
-	return groups
+	findings[i].ids = append(findings[i].ids, id)
+	return findings
 }
 
 // compareIDs puts node-2 before node-10.
@@ -74,64 +75,64 @@ func votersNote(s *client.Status, nodes []client.Node) string {
 
 // warningNotes returns each warning once, with the nodes that give it.
 func warningNotes(s *client.Status) (notes []string) {
-	var groups []group
+	var findings []finding
 	for _, w := range s.Warnings {
 		if w.Cluster {
 			notes = append(notes, "Warning: "+w.Message)
 		} else {
-			groups = addTo(groups, w.Message, w.Node)
+			findings = addTo(findings, w.Message, w.Node)
 		}
 	}
-	for _, g := range groups {
-		ids := slices.Compact(slices.SortedFunc(slices.Values(g.ids), compareIDs))
+	for _, f := range findings {
+		ids := slices.Compact(slices.SortedFunc(slices.Values(f.ids), compareIDs))
 		from := strings.Join(ids, ", ")
 		if len(ids) > 1 && len(ids) == len(s.Nodes) {
 			from = fmt.Sprintf("all %d nodes", len(ids))
 		}
-		notes = append(notes, fmt.Sprintf("Warning from %s: %s", from, g.text))
+		notes = append(notes, fmt.Sprintf("Warning from %s: %s", from, f.text))
 	}
 	return notes
 }
 
 // waitingNotes returns a line for each node and reason for which copies wait.
 func waitingNotes(copies []client.WaitingCopy) (notes []string) {
-	var groups []group
+	var findings []finding
 	for _, c := range copies {
-		groups = addTo(groups, c.Node+": "+c.Waiting, c.Partition)
+		findings = addTo(findings, c.Node+": "+c.Waiting, c.Partition)
 	}
-	for i, g := range groups {
+	for i, f := range findings {
 		if i == reasonsShown {
 			return append(notes, "More copies wait for other reasons (kvctl migration ls lists all)")
 		}
-		partitions := strings.Join(g.ids[:min(len(g.ids), partitionsShown)], ", ")
-		if more := len(g.ids) - partitionsShown; more > 0 {
+		partitions := strings.Join(f.ids[:min(len(f.ids), partitionsShown)], ", ")
+		if more := len(f.ids) - partitionsShown; more > 0 {
 			partitions += fmt.Sprintf(" and %d more", more)
 		}
-		notes = append(notes, fmt.Sprintf("Waiting to copy %s to %s", partitions, g.text))
+		notes = append(notes, fmt.Sprintf("Waiting to copy %s to %s", partitions, f.text))
 	}
 	return notes
 }
 
 // blockedNotes returns a line for each reason why partitions accept no writes, the most frequent first.
 func blockedNotes(partitions []client.Partition) (notes []string) {
-	var groups []group
+	var findings []finding
 	for _, p := range partitions {
 		if p.Blocked != "" {
-			groups = addTo(groups, p.Blocked, p.ID)
+			findings = addTo(findings, p.Blocked, p.ID)
 		}
 	}
-	slices.SortStableFunc(groups, func(a, b group) int { return cmp.Compare(len(b.ids), len(a.ids)) })
+	slices.SortStableFunc(findings, func(a, b finding) int { return cmp.Compare(len(b.ids), len(a.ids)) })
 	others := 0
-	for i, g := range groups {
+	for i, f := range findings {
 		switch {
 		case i >= reasonsShown:
-			others += len(g.ids)
-		case len(g.ids) == 1:
-			notes = append(notes, fmt.Sprintf("%s accepts no writes: %s", g.ids[0], g.text))
-		case len(g.ids) <= partitionsShown:
-			notes = append(notes, fmt.Sprintf("%s accept no writes: %s", strings.Join(g.ids, ", "), g.text))
+			others += len(f.ids)
+		case len(f.ids) == 1:
+			notes = append(notes, fmt.Sprintf("%s accepts no writes: %s", f.ids[0], f.text))
+		case len(f.ids) <= partitionsShown:
+			notes = append(notes, fmt.Sprintf("%s accept no writes: %s", strings.Join(f.ids, ", "), f.text))
 		default:
-			notes = append(notes, fmt.Sprintf("%s and %d more accept no writes: %s", strings.Join(g.ids[:partitionsShown], ", "), len(g.ids)-partitionsShown, g.text))
+			notes = append(notes, fmt.Sprintf("%s and %d more accept no writes: %s", strings.Join(f.ids[:partitionsShown], ", "), len(f.ids)-partitionsShown, f.text))
 		}
 	}
 	if others > 0 {

@@ -32,7 +32,7 @@ func needsCommand(cmd *cobra.Command, args []string) error {
 }
 
 // similarCommands lists the commands below parent that the user may have meant, or returns "".
-// A subcommand without its group counts as a typo, as in "kvctl drain".
+// A subcommand without its parent counts as a typo, as in "kvctl drain".
 func similarCommands(parent *cobra.Command, typed string) string {
 	best := closest{typed: typed}
 	for _, c := range parent.Commands() {
@@ -46,8 +46,8 @@ func similarCommands(parent *cobra.Command, typed string) string {
 	if best.found != nil && best.distance == 0 {
 		return best.String()
 	}
-	for _, group := range parent.Commands() {
-		for _, c := range group.Commands() {
+	for _, child := range parent.Commands() {
+		for _, c := range child.Commands() {
 			if c.Name() == typed || best.found == nil {
 				best.consider(c.Name(), fmt.Sprintf("%q", c.CommandPath()))
 			}

@@ -43,8 +43,8 @@ func isTerminal(w io.Writer) bool {
 }
 
 // isDevice reports whether a reader or writer is a character device, as terminals are.
-func isDevice(stream any) bool {
-	f, ok := stream.(*os.File)
+func isDevice(file any) bool {
+	f, ok := file.(*os.File)
 	if !ok {
 		return false
 	}

@@ -16,8 +16,8 @@ const copyMemory = 8 << 20
 // Copy is a temporary backup of some keys, for an export. It has each transaction wholly or not at all.
 type Copy struct {
 	run     *run
-	files   *streams[string]
-	changes *streams[int]
+	files   *buffers[string]
+	changes *buffers[int]
 }
 
 // CopyOptions are the options of [TakeCopy].
@@ -32,11 +32,11 @@ type CopyOptions struct {
 // TakeCopy copies keys as [Create] does. It fails if the cluster gives no cut. The caller must close
 // the copy.
 func TakeCopy(ctx context.Context, c Cluster, source *bulk.Cluster, o CopyOptions) (*Copy, error) {
-	files := newStreams[string](copyMemory)
+	files := newBuffers[string](copyMemory)
 	r := newRun(c, source, temporaryPlace{files}, Options{Warn: o.Warn, Progress: func(Manifest) {}})
 	r.keys = o.Keys
 	r.advance = o.Advance
-	taken := &Copy{run: r, files: files, changes: newStreams[int](flushBytes)}
+	taken := &Copy{run: r, files: files, changes: newBuffers[int](flushBytes)}
 	if err := taken.fill(ctx); err != nil {
 		taken.Close()
 		return nil, err

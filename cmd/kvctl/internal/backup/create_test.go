@@ -356,17 +356,17 @@ func TestContinuedBackupKeepsTheFilesThatFit(t *testing.T) {
 
 func TestChangesKeepTheirOrderInTheTemporaryFile(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
-	s := newStreams[int](3)
-	defer s.close()
+	b := newBuffers[int](3)
+	defer b.close()
 	want := map[int]string{}
 	for i, p := range []int{0, 0, 1, 1, 1, 0, 1, 1} {
 		want[p] += strconv.Itoa(i)
-		if err := s.add(p, []byte(strconv.Itoa(i))); err != nil {
+		if err := b.add(p, []byte(strconv.Itoa(i))); err != nil {
 			t.Fatal(err)
 		}
 	}
 	for p, changes := range want {
-		if got, err := io.ReadAll(s.reader(p)); err != nil || string(got) != changes {
+		if got, err := io.ReadAll(b.reader(p)); err != nil || string(got) != changes {
 			t.Errorf("partition %d has %q, %v, want %q", p, got, err, changes)
 		}
 	}

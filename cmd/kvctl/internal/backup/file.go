@@ -156,7 +156,7 @@ func decompress[Line fileLine](file io.Reader, use func(Line) error) (n int, err
 	return n, nil
 }
 
-// decoded returns the JSON values in a stream, and ends after the first error.
+// decoded returns the JSON values that a reader has, and ends after the first error.
 func decoded[Line any](r io.Reader) iter.Seq2[Line, error] {
 	return func(yield func(Line, error) bool) {
 		for decoder := json.NewDecoder(r); ; {

@@ -19,7 +19,7 @@ func (r *run) mergeAll(ctx context.Context) error {
 	if err := r.save(ctx); err != nil {
 		return err
 	}
-	changes := newStreams[int](flushBytes)
+	changes := newBuffers[int](flushBytes)
 	defer changes.close()
 	if err := r.sortChanges(ctx, changes); err != nil {
 		return err
@@ -48,8 +48,8 @@ func (r *run) mergeAll(ctx context.Context) error {
 	return nil
 }
 
-// sortChanges adds each change that is not merged yet to the stream of its partition.
-func (r *run) sortChanges(ctx context.Context, byPartition *streams[int]) error {
+// sortChanges adds each change that is not merged yet to the buffer of its partition.
+func (r *run) sortChanges(ctx context.Context, byPartition *buffers[int]) error {
 	for i, f := range r.unfinished.Changes {
 		err := readLines(ctx, r.to, f, func(c change) error {
 			if c.Partition < 0 || c.Partition >= r.manifest.Partitions {
@@ -72,7 +72,7 @@ func (r *run) sortChanges(ctx context.Context, byPartition *streams[int]) error 
 }
 
 // recordsAtCut is like [run.linesAtCut], with the elements of collections in place of their pieces.
-func (r *run) recordsAtCut(ctx context.Context, p int, byPartition *streams[int]) bulk.Records {
+func (r *run) recordsAtCut(ctx context.Context, p int, byPartition *buffers[int]) bulk.Records {
 	return bulk.Assemble(func(yield func(bulk.Record, error) bool) {
 		for line, err := range r.linesAtCut(ctx, p, byPartition) {
 			var record bulk.Record
@@ -87,7 +87,7 @@ func (r *run) recordsAtCut(ctx context.Context, p int, byPartition *streams[int]
 }
 
 // linesAtCut returns the file of a partition with its sorted changes applied.
-func (r *run) linesAtCut(ctx context.Context, p int, byPartition *streams[int]) iter.Seq2[bulk.JSON, error] {
+func (r *run) linesAtCut(ctx context.Context, p int, byPartition *buffers[int]) iter.Seq2[bulk.JSON, error] {
 	records := lines[bulk.JSON](ctx, r.to, r.manifest.Files[p])
 	if len(byPartition.parts[p]) == 0 {
 		return records

@@ -11,10 +11,10 @@ import (
 
 // readEtcd reads the output of one or more runs of etcdctl get -w json.
 func (r *reader) readEtcd() error {
-	s := newJSONStream(r.text)
+	d := newJSONDecoder(r.text)
 	for {
-		line, answer := s.beginRow(), etcdAnswer{reader: r, in: s}
-		err := s.object(answer.readMember)
+		line, answer := d.beginRow(), etcdAnswer{reader: r, in: d}
+		err := d.object(answer.readMember)
 		if err == nil {
 			err = answer.check()
 		}
@@ -28,7 +28,7 @@ func (r *reader) readEtcd() error {
 // entries counts as a row.
 type etcdAnswer struct {
 	*reader
-	in jsonStream
+	in jsonDecoder
 	// count is the number of keys that etcd has in the range, and more says that it sent fewer.
 	count, entries         int
 	more, known, hasValues bool

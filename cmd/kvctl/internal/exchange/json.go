@@ -11,25 +11,25 @@ import (
 // readJSON reads objects that follow each other, or are in an array. An object may span lines, as
 // jq prints it.
 func (r *reader) readJSON() (err error) {
-	s := newJSONStream(r.text)
+	d := newJSONDecoder(r.text)
 	for err == nil {
-		if s.PeekKind() == '[' {
-			err = s.enclosed('[', ']', func() error { return r.readObject(s) })
+		if d.PeekKind() == '[' {
+			err = d.enclosed('[', ']', func() error { return r.readObject(d) })
 		} else {
-			err = r.readObject(s)
+			err = r.readObject(d)
 		}
 	}
 	return ignoreEOF(err)
 }
 
-func (r *reader) readObject(s jsonStream) error {
-	raw := rawRow{line: s.beginRow()}
+func (r *reader) readObject(d jsonDecoder) error {
+	raw := rawRow{line: d.beginRow()}
 	fields := &raw.fields
 	var bad error                 // unlike a syntax error, it leaves the following rows readable
 	var hasFound, hasVersion bool // kvctl get and scan print these with -o json
-	err := s.object(func(name string) error {
-		f, kind := r.fieldNamed(name), s.PeekKind()
-		value, err := s.value()
+	err := d.object(func(name string) error {
+		f, kind := r.fieldNamed(name), d.PeekKind()
+		value, err := d.value()
 		switch {
 		case f == ignored && name == "found":
 			hasFound = true

@@ -41,7 +41,7 @@ func (c *Client) Put(ctx context.Context, bucket, key string, write func(io.Writ
 	}()
 	options := uploadOptions()
 	if s3utils.IsGoogleEndpoint(*c.minio.EndpointURL()) {
-		options.SendContentMd5 = false // minio-go streams to Google in one request, whose sum is not known before
+		options.SendContentMd5 = false // minio-go uploads to Google in one request, whose sum is not known before
 	}
 	_, err := c.minio.PutObject(ctx, bucket, key, r, -1, options)
 	_ = r.CloseWithError(err)

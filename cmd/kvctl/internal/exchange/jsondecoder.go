@@ -10,19 +10,19 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// jsonStream reads JSON piece by piece, and knows the current line. Unlike encoding/json, its
+// jsonDecoder reads JSON piece by piece, and knows the current line. Unlike encoding/json, its
 // decoder refuses invalid Unicode instead of replacing it.
-type jsonStream struct {
+type jsonDecoder struct {
 	*jsontext.Decoder
 	in *meter
 }
 
-func newJSONStream(t *text) jsonStream {
+func newJSONDecoder(t *text) jsonDecoder {
 	in := &meter{from: t, lineEnd: []byte("\n")}
 	if !bytes.Contains(t.head, in.lineEnd) && bytes.Contains(t.head, []byte("\r")) {
 		in.lineEnd = []byte("\r")
 	}
-	return jsonStream{jsontext.NewDecoder(in, jsontext.AllowDuplicateNames(true)), in}
+	return jsonDecoder{jsontext.NewDecoder(in, jsontext.AllowDuplicateNames(true)), in}
 }
 
 // meter counts the lines that a decoder reads, and stops it within a row that is too long.
@@ -43,17 +43,17 @@ func (m *meter) Read(p []byte) (int, error) {
 }
 
 // beginRow returns the line of the next token, and starts the limit of a row there.
-func (s jsonStream) beginRow() (line int) {
-	s.PeekKind()
-	s.in.rowBytes = 0
-	return 1 + s.in.lines - bytes.Count(bytes.TrimLeft(s.UnreadBuffer(), ", \t\r\n"), s.in.lineEnd)
+func (d jsonDecoder) beginRow() (line int) {
+	d.PeekKind()
+	d.in.rowBytes = 0
+	return 1 + d.in.lines - bytes.Count(bytes.TrimLeft(d.UnreadBuffer(), ", \t\r\n"), d.in.lineEnd)
 }
 
 // object reads an object. It calls member with each name, which must then read the value. It returns
 // io.EOF at the end of the input.
-func (s jsonStream) object(member func(name string) error) error {
-	return s.enclosed('{', '}', func() error {
-		name, err := s.ReadToken()
+func (d jsonDecoder) object(member func(name string) error) error {
+	return d.enclosed('{', '}', func() error {
+		name, err := d.ReadToken()
 		if err != nil {
 			return inWords(err)
 		}
@@ -62,25 +62,25 @@ func (s jsonStream) object(member func(name string) error) error {
 }
 
 // enclosed reads an array or an object, by calling element until it ends.
-func (s jsonStream) enclosed(begin, end jsontext.Kind, element func() error) error {
-	if token, err := s.ReadToken(); err != nil {
+func (d jsonDecoder) enclosed(begin, end jsontext.Kind, element func() error) error {
+	if token, err := d.ReadToken(); err != nil {
 		return inWords(err)
 	} else if token.Kind() != begin {
 		return fmt.Errorf("expected %v, found %v: %s", begin, token.Kind(), jsonAdvice)
 	}
-	for s.PeekKind() != end {
+	for d.PeekKind() != end {
 		if err := element(); err != nil {
 			return err
 		}
 	}
-	_, err := s.ReadToken()
+	_, err := d.ReadToken()
 	return inWords(err)
 }
 
 // value reads a value. It returns the content of a string, nil for null, and otherwise the JSON
 // as it was typed.
-func (s jsonStream) value() ([]byte, error) {
-	switch v, err := s.ReadValue(); {
+func (d jsonDecoder) value() ([]byte, error) {
+	switch v, err := d.ReadValue(); {
 	case err != nil:
 		return nil, inWords(err)
 	case v.Kind() == 'n':
