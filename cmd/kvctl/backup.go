@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/backup"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )

@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/exchange"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 )
 
 // databaseFlag is the value of --db.
@@ -19,7 +19,7 @@ func (f *databaseFlag) String() string { return strconv.Itoa(f.number) }
 func (*databaseFlag) Type() string { return "number" }
 
 func (f *databaseFlag) Set(text string) (err error) {
-	f.number, err = exchange.ParseDatabase(text)
+	f.number, err = bulk.ParseDatabase(text)
 	f.given = true
 	return err
 }

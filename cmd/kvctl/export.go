@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/backup"
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/exchange"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/exchange"
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )

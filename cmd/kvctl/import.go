@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/exchange"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/exchange"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )

@@ -10,7 +10,7 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/exchange"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/exchange"
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/exchange"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
 	"github.com/skshohagmiah/clusterkit/internal/base/identity"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
@@ -91,7 +91,7 @@ func parseDatabases(text string) (list []int, err error) {
 		return list, nil
 	}
 	for number := range strings.SplitSeq(text, ",") {
-		database, err := exchange.ParseDatabase(strings.TrimSpace(number))
+		database, err := bulk.ParseDatabase(strings.TrimSpace(number))
 		if err != nil {
 			return nil, fmt.Errorf("%w, or several like 0,3, or all, or default", err)
 		}

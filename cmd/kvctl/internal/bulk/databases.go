@@ -3,10 +3,21 @@ package bulk
 import (
 	"context"
 	"errors"
+	"fmt"
+	"strconv"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/client"
 )
+
+// ParseDatabase parses the number of a database.
+func ParseDatabase(text string) (int, error) {
+	n, err := strconv.Atoi(text)
+	if err != nil || n < 0 || n >= api.Databases {
+		return 0, fmt.Errorf("use the number of a database, from 0 to %d", api.Databases-1)
+	}
+	return n, nil
+}
 
 // FirstKeys returns one key with the prefix from each database that has some. It leaves out the
 // databases that the user may not read, and returns [api.ErrForbidden] if these are all.

@@ -7,7 +7,7 @@ import (
 	"io/fs"
 	"slices"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/s3"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/s3"
 )
 
 // begin decides what becomes of the backup that the place has. The run continues or replaces only

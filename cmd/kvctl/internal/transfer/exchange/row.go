@@ -90,21 +90,12 @@ func (r *row) record() (bulk.Record, error) {
 	if record.Part, errPart = r.part(record.Value); record.Part != nil {
 		record.Value = nil
 	}
-	record.Database, errDatabase = ParseDatabase(cmp.Or(r.word(database), "0"))
+	record.Database, errDatabase = bulk.ParseDatabase(cmp.Or(r.word(database), "0"))
 	if errDatabase != nil {
 		errDatabase = fmt.Errorf("db is %s: %w", bulk.Quote(r.word(database)), errDatabase)
 	}
 	record.Expires, record.TTL, errExpiry = r.expiry()
 	return record, cmp.Or(errKey, errValue, errPart, errExpiry, errDatabase, checkLimits(record))
-}
-
-// ParseDatabase parses the number of a database.
-func ParseDatabase(text string) (int, error) {
-	n, err := strconv.Atoi(text)
-	if err != nil || n < 0 || n >= api.Databases {
-		return 0, fmt.Errorf("use the number of a database, from 0 to %d", api.Databases-1)
-	}
-	return n, nil
 }
 
 func (r *row) word(f field) string { return string(bytes.TrimSpace(r[f])) }

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/s3"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/s3"
 	"github.com/skshohagmiah/clusterkit/internal/base/durable"
 	"github.com/skshohagmiah/clusterkit/internal/cli/notation"
 )

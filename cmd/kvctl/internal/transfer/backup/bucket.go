@@ -7,7 +7,7 @@ import (
 	"path"
 	"strings"
 
-	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/s3"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/s3"
 )
 
 type bucket struct {
