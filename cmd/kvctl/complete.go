@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
@@ -52,7 +54,7 @@ func helpOrSuggestion(cmd *cobra.Command, args []string) error {
 	if len(args) == 0 {
 		return cmd.Help()
 	}
-	return usage(needsCommand(cmd, args))
+	return session.Usage(session.NeedsCommand(cmd, args))
 }
 
 // complete sets the completions of a command and all below it. The usage line says what the first
@@ -113,17 +115,17 @@ func firstArgument(complete cobra.CompletionFunc) cobra.CompletionFunc {
 // listIDs returns the IDs of all "nodes" or "partitions" from the first endpoint that answers.
 // It reports no errors, because they would land in the line that the user is typing.
 func (k *kvctl) listIDs(ctx context.Context, kind string) []string {
-	k.stderr = io.Discard
-	k.timeout = completionTimeout
+	k.Stderr = io.Discard
+	k.Timeout = completionTimeout
 	var ids []string
-	_ = k.asAdmin(ctx, func(ctx context.Context, a *admin) error {
+	_ = k.AsAdmin(ctx, func(ctx context.Context, a *session.Admin) error {
 		ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 		defer cancel()
 		var first sync.Once
 		var asking sync.WaitGroup
-		for _, addr := range a.endpoints {
+		for _, addr := range a.Endpoints {
 			asking.Go(func() {
-				if found, err := a.idsAt(ctx, addr, kind); err == nil {
+				if found, err := idsAt(ctx, a, addr, kind); err == nil {
 					first.Do(func() { ids = found })
 					cancel()
 				}
@@ -132,12 +134,12 @@ func (k *kvctl) listIDs(ctx context.Context, kind string) []string {
 		asking.Wait()
 		return nil
 	})
-	slices.SortFunc(ids, compareIDs)
+	slices.SortFunc(ids, session.CompareIDs)
 	return ids
 }
 
 // idsAt asks one node for the IDs of all "nodes" or "partitions".
-func (a *admin) idsAt(ctx context.Context, addr, kind string) ([]string, error) {
+func idsAt(ctx context.Context, a *session.Admin, addr, kind string) ([]string, error) {
 	type item struct {
 		ID string `json:"id"`
 	}
@@ -145,12 +147,12 @@ func (a *admin) idsAt(ctx context.Context, addr, kind string) ([]string, error) 
 		Nodes      []item `json:"nodes"`
 		Partitions []item `json:"partitions"`
 	}
-	if _, err := a.ask(ctx, addr, http.MethodGet, "/"+kind, nil, &answer); err != nil {
+	if _, err := a.Ask(ctx, addr, http.MethodGet, "/"+kind, nil, &answer); err != nil {
 		return nil, err
 	}
 	var ids []string
 	for _, found := range slices.Concat(answer.Nodes, answer.Partitions) {
-		if !strings.ContainsFunc(found.ID, isControl) {
+		if !strings.ContainsFunc(found.ID, terminal.IsControl) {
 			ids = append(ids, found.ID)
 		}
 	}

@@ -1,0 +1,18 @@
+package admin
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+)
+
+func (k *kvctl) clusterCommand() *cobra.Command {
+	cluster := &cobra.Command{
+		Use:   "cluster",
+		Short: "Show the state of the cluster, wait until it is healthy, or set the number of copies",
+		Args:  session.NeedsCommand,
+		Run:   func(*cobra.Command, []string) {},
+	}
+	cluster.AddCommand(k.statusCommand(), k.waitCommand(), k.clusterSetCommand())
+	return cluster
+}

@@ -1,0 +1,41 @@
+// Package admin has the commands of kvctl that show and change the cluster itself: its status, its
+// nodes, its partitions and their migrations, and its users.
+package admin
+
+import (
+	"context"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+)
+
+// Why a command needs the store.
+const (
+	noVerify   = "The application keeps its data itself, so only it can compare the copies"
+	noRequests = "The application serves its requests itself, so only it can count them"
+)
+
+// kvctl is the session, with the commands of this package as its methods.
+type kvctl struct{ *session.Session }
+
+// Commands returns the commands for the cluster and its users.
+func Commands(s *session.Session) session.Commands {
+	k := &kvctl{s}
+	reports := k.NeedStore(noRequests, k.busyCommand())
+	return session.Commands{
+		Cluster: append(reports, k.statusCommand(), k.locateCommand(), k.clusterCommand(), k.nodeCommand(), k.partitionCommand(), k.migrationCommand()),
+		Users:   k.NeedStore(session.NoUsers, k.userCommand()),
+	}
+}
+
+// admin is the client of the cluster API, with the requests of this package as its methods.
+type admin struct{ *session.Admin }
+
+// withAdmin is [session.Session.WithAdmin] for an [admin]. The timeout applies to do.
+func (k *kvctl) withAdmin(ctx context.Context, do func(context.Context, *admin) error) error {
+	return k.WithAdmin(ctx, func(ctx context.Context, a *session.Admin) error { return do(ctx, &admin{a}) })
+}
+
+// asAdmin is [session.Session.AsAdmin] for an [admin]. do may take longer than the timeout.
+func (k *kvctl) asAdmin(ctx context.Context, do func(context.Context, *admin) error) error {
+	return k.AsAdmin(ctx, func(ctx context.Context, a *session.Admin) error { return do(ctx, &admin{a}) })
+}

@@ -1,0 +1,59 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+// diagnose returns ErrUnhealthy with the reason if the cluster has no leader, a
+// link is cut, a node is down, a partition accepts no writes, or a copy is missing.
+func diagnose(s *client.Status) error {
+	if s.Leader == "" {
+		return fmt.Errorf("%w: the control plane has no leader", session.ErrUnhealthy)
+	}
+	if err := badNetwork(s, "the network is cut"); err != nil {
+		return err
+	}
+	for _, n := range s.Nodes {
+		if !n.Alive {
+			return cmp.Or(badNetwork(s, "the network of "+n.ID+" "), fmt.Errorf("%w: %s is down", session.ErrUnhealthy, n.ID))
+		}
+	}
+	for _, p := range s.Partitions {
+		switch s.Health(p) {
+		case client.Unavailable:
+			reason := cmp.Or(p.Blocked, fmt.Sprintf("it has no live primary, or fewer than %d in-sync copies", s.MinInSync))
+			return fmt.Errorf("%w: %s accepts no writes: %s", session.ErrUnhealthy, p.ID, reason)
+		case client.UnderReplicated:
+			return cmp.Or(slowDisk(s), badNetwork(s, "the network is slow"), fmt.Errorf("%w: %s has only %d in-sync copies", session.ErrUnhealthy, p.ID, len(p.InSync)))
+		}
+	}
+	return slowDisk(s)
+}
+
+// slowDisk returns ErrUnhealthy if a node warns that its disk is slow. That is also the reason
+// why its copies are not in sync.
+func slowDisk(s *client.Status) error {
+	for _, w := range s.Warnings {
+		if slow := "the disk of " + w.Node + " is slow"; strings.HasPrefix(w.Message, slow) {
+			return fmt.Errorf("%w: %s", session.ErrUnhealthy, slow)
+		}
+	}
+	return nil
+}
+
+// badNetwork returns ErrUnhealthy with the first sentence of a warning about links, if one begins
+// with these words.
+func badNetwork(s *client.Status, words string) error {
+	for _, w := range s.Warnings {
+		if w.Cluster && strings.HasPrefix(w.Message, words) {
+			problem, _, _ := strings.Cut(w.Message, ". ")
+			return fmt.Errorf("%w: %s", session.ErrUnhealthy, problem)
+		}
+	}
+	return nil
+}

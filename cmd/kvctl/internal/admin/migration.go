@@ -1,0 +1,59 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+)
+
+func (k *kvctl) migrationCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "migration",
+		Short: "Show, pause, resume and throttle the moves of partitions",
+		Args:  session.NeedsCommand,
+		Run:   func(*cobra.Command, []string) {},
+	}
+	post := func(name, short, path string) *cobra.Command {
+		return &cobra.Command{
+			Use: name, Short: short, Args: session.Named(),
+			RunE: func(cmd *cobra.Command, _ []string) error {
+				return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
+					_, err := a.Call(ctx, http.MethodPost, path, nil, nil)
+					return err
+				})
+			},
+		}
+	}
+	cmd.AddCommand(
+		k.migrationListCommand(),
+		k.migrationWatchCommand(),
+		post("pause", "Pause all moves, except copies for partitions that have too few", "/moves/pause"),
+		post("resume", "Resume paused moves", "/moves/resume"),
+		post("cancel", "Pause all moves and discard unfinished copies", "/moves/cancel"),
+		k.throttleCommand(),
+	)
+	return cmd
+}
+
+func (k *kvctl) migrationListCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "ls",
+		Short: "List the pending moves, their progress, and why they wait",
+		Args:  session.Named(),
+	}
+	o := session.OutputOf(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
+			l, err := a.migrations(ctx)
+			if err != nil {
+				return err
+			}
+			return cmp.Or(k.Print(o, l.moves, func() error { return l.print(k.Stdout) }), l.incomplete())
+		})
+	}
+	return cmd
+}

@@ -1,0 +1,218 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/base/stall"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+// verifyTimeout limits the verification of one partition, unless --timeout is
+// set. It is long because every copy is read at a limited rate.
+const verifyTimeout = time.Hour
+
+func (k *kvctl) partitionVerifyCommand() *cobra.Command {
+	var all bool
+	cmd := &cobra.Command{
+		Use:   "verify PARTITION | --all",
+		Short: "Compare the in-sync copies of partitions with each other and check the data on their disks",
+		Long: `Compare the in-sync copies of partitions with each other and check the data on
+their disks. The partitions stay available. One partition can take as long as
+reading its largest copy at 32 MiB/s; --timeout limits the time for each.
+Without --timeout, the command waits 10 seconds for a node or partition that is down.
+
+A damaged copy is replaced from the others. A copy that differs from the primary
+is replaced too, if most copies agree with the primary. If it is the primary that
+differs, move the primary to a correct copy (kvctl partition move) and verify
+again.
+
+The primary also reads each hash, list, set, sorted set and stream, and names
+those that lack pages.`,
+		Args: func(_ *cobra.Command, args []string) error {
+			if all == (len(args) == 1) || len(args) > 1 {
+				return errors.New("use one partition, like partition-5, or --all")
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			each := verifyTimeout
+			if cmd.Flags().Changed("timeout") {
+				each = k.Timeout
+			}
+			c, err := k.NewClient(each)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			if all {
+				status, err := c.Status(cmd.Context())
+				if err != nil {
+					return err
+				}
+				if len(status.Partitions) == 0 {
+					return errors.New("the answer lists no partitions: is --endpoints the HTTP address of a node?")
+				}
+				for _, p := range status.Partitions {
+					args = append(args, p.ID)
+				}
+			}
+			v := verifier{k: k, client: c, down: map[string]bool{}, outages: map[string]error{}}
+			return v.verifyAll(cmd.Context(), k.Stdout, args)
+		},
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "verify all partitions, one after the other")
+	return cmd
+}
+
+// uncheckedWarning is for a partition whose primary has compared the copies and nothing more.
+const uncheckedWarning = "nodes of release 0.3.0 and earlier do not check collections, which may be damaged although all copies are ok: " +
+
+	"verify again when all nodes are upgraded, or make a backup, which names damaged keys"
+
+// errNodeDown ends a request that may be waiting for a node that hangs.
+var errNodeDown = errors.New("a node went down")
+
+// verifier verifies partitions, and remembers what is down so that it waits only once.
+type verifier struct {
+	k      *kvctl
+	client *client.Client
+	// down has the IDs of the nodes that were seen down.
+	down map[string]bool
+	// outages has the errors of the partitions that were still unavailable after a wait.
+	outages map[string]error
+}
+
+// verify verifies one partition. It starts again when a node goes down, and fails when
+// the cluster stops answering.
+func (v *verifier) verify(ctx context.Context, id string) (api.Verification, error) {
+	if err := v.outages[id]; err != nil {
+		return api.Verification{}, err
+	}
+	attempt, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	stop := v.k.Monitor(attempt, v.client, func(s *client.Status, err error) {
+		if err != nil {
+			if errors.Is(err, api.ErrUnavailable) {
+				cancel(err)
+			}
+			return
+		}
+		for _, n := range s.Nodes {
+			if !n.Alive && !v.down[n.ID] {
+				v.down[n.ID] = true
+				cancel(errNodeDown)
+			}
+		}
+		if v.k.Notices.Quiet() {
+			v.k.Notices.Printf("waiting for the nodes to read their copies of %s", id)
+		}
+	})
+	result, err := v.client.Verify(attempt, id)
+	stop()
+	switch cause := context.Cause(attempt); {
+	case err == nil:
+		return result, nil
+	case errors.Is(cause, errNodeDown):
+		return v.verify(ctx, id)
+	default:
+		return result, cmp.Or(cause, err)
+	}
+}
+
+// canContinue reports whether other partitions may be verified after one has failed. It
+// records which of them are unavailable too.
+func (v *verifier) canContinue(ctx context.Context, id string, err error) bool {
+	if ctx.Err() != nil || errors.Is(err, api.ErrNotFound) || session.Denied(err) || stall.NotConnected(err) {
+		return false
+	}
+	if !errors.Is(err, api.ErrUnavailable) || v.outages[id] != nil {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, session.AdminAttempt)
+	defer cancel()
+	status, err := v.client.Status(ctx)
+	if err != nil {
+		return false
+	}
+	for _, p := range status.Partitions {
+		v.outages[p.ID] = session.Outage(status, p)
+	}
+	return true
+}
+
+const verifyRow = "%-14s  %-12s  %-16s  %-13s  %10v  %-16s  %s\n"
+
+// verifyAll verifies the partitions in turn. It continues after a bad partition
+// or a failure, and returns the first error at the end.
+func (v *verifier) verifyAll(ctx context.Context, w io.Writer, partitions []string) error {
+	heading := sync.OnceFunc(func() {
+		fmt.Fprintf(w, verifyRow, "PARTITION", "POSITION", "NODE", "STATE", "ITEMS", "DIGEST", "")
+	})
+	row := func(cells ...any) {
+		heading()
+		fmt.Fprintf(w, verifyRow, cells...)
+	}
+	warnOfUnchecked := sync.OnceFunc(func() { v.k.Environment().Warn(uncheckedWarning) })
+	var first error
+	for _, id := range partitions {
+		result, err := v.verify(ctx, id)
+		if err != nil {
+			if !v.canContinue(ctx, id, err) {
+				return err
+			}
+			row(id, "-", "-", "not verified", "-", "-", err)
+		}
+		for _, copied := range result.Copies {
+			row(id, result.Position, copied.Node, copied.State, copied.Items, orDash(copied.Digest), remark(copied))
+		}
+		if result.OK && !result.CollectionsChecked {
+			warnOfUnchecked()
+		}
+		printDamaged(w, result)
+		if err == nil && result.DamagedCount > 0 {
+			err = fmt.Errorf("%s: %w: kvctl export saves what is left of the named keys; %s", id, bulk.ErrDamagedKeys, bulk.DamageAdvice)
+		}
+		if err == nil && !result.OK {
+			err = fmt.Errorf("%s: %w", id, session.ErrUnequal)
+		}
+		if first == nil {
+			first = err
+		}
+	}
+	return first
+}
+
+// printDamaged prints a line for each collection that lacks pages on all copies.
+func printDamaged(w io.Writer, result api.Verification) {
+	for _, d := range result.Damaged {
+		key := bulk.Record{Database: d.Database, Key: string(d.Name())}
+		fmt.Fprintf(w, "%-14s  damaged: key %v: the %s lacks pages, and %d of its %d elements are left\n", result.Partition, key, d.Type, d.Readable, d.Length)
+	}
+	if more := result.DamagedCount - len(result.Damaged); more > 0 {
+		fmt.Fprintf(w, "%-14s  damaged: %s whose names do not fit into the answer, or need more rights\n", result.Partition, session.CountOf(more, "key"))
+	}
+}
+
+// remark returns the last column of the table: the role, the detail, and whether
+// the copy is being replaced.
+func remark(c api.VerifiedCopy) string {
+	said := c.Detail
+	if c.Primary {
+		said = "primary " + said
+	}
+	if c.Remade {
+		said += " (being replaced)"
+	}
+	return said
+}

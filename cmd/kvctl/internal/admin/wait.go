@@ -1,0 +1,211 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/base/majority"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+// lookEvery is the interval at which a waiting command checks the cluster.
+const lookEvery = 200 * time.Millisecond
+
+// balancedLooks is the number of consecutive checks that must find the cluster
+// balanced. One check is not enough: after a change of a node, such as its
+// weight, the planner can take half a second to plan the moves.
+const balancedLooks = 4
+
+func (k *kvctl) waitCommand() *cobra.Command {
+	var name string
+	var nodes int
+	cmd := &cobra.Command{
+		Use:   "wait",
+		Short: "Wait until the cluster is healthy, or balanced; exit code 5 if that takes longer than --timeout",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if name != "healthy" && name != "balanced" {
+				return fmt.Errorf("--for is %q: use healthy or balanced", name)
+			}
+			if nodes < 0 {
+				return fmt.Errorf("--nodes is %d: use 1 or more", nodes)
+			}
+			return session.Named()(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			start := time.Now()
+			report := func(err error) error {
+				if errors.Is(err, session.ErrUnhealthy) && time.Since(start) >= session.NoticeDelay {
+					k.Notices.Printf("still waiting, for up to %v, because %v", k.Timeout, err)
+				}
+				return err
+			}
+			return k.withAdmin(cmd.Context(), func(ctx context.Context, a *admin) error {
+				if nodes > 0 {
+					if err := waitUntil(ctx, 1, func() error { return report(a.joined(ctx, nodes)) }); err != nil {
+						return err
+					}
+				}
+				if name == "balanced" {
+					return waitUntil(ctx, balancedLooks, func() error { return report(a.balanced(ctx)) })
+				}
+				c, err := k.NewClient(k.Timeout)
+				if err != nil {
+					return err
+				}
+				defer c.Close()
+				return waitUntil(ctx, 1, func() error { return report(a.healthy(ctx, c)) })
+			})
+		},
+	}
+	cmd.Flags().StringVar(&name, "for", "healthy", "state to wait for: healthy, or balanced before you stop a drained node")
+	cmd.Flags().IntVar(&nodes, "nodes", 0, "first wait until this many nodes have joined")
+	return cmd
+}
+
+// joined returns ErrUnhealthy until the cluster has that many nodes. If they are enough to
+// survive the loss of one, they must also vote in Raft. Draining nodes need no vote.
+func (a *admin) joined(ctx context.Context, nodes int) error {
+	cluster, err := a.votes(ctx)
+	if err != nil {
+		return err
+	}
+	voters := len(cluster.Voters)
+	staying := 0
+	for _, n := range cluster.Nodes {
+		if !n.Draining {
+			staying++
+		}
+	}
+	switch {
+	case len(cluster.Nodes) < nodes:
+		return fmt.Errorf("%w: %d of %d nodes have joined", session.ErrUnhealthy, len(cluster.Nodes), nodes)
+	case min(nodes, staying) >= majority.SafeVoters && voters < majority.SafeVoters:
+		return fmt.Errorf("%w: only %d of the nodes vote in Raft yet", session.ErrUnhealthy, voters)
+	default:
+		return nil
+	}
+}
+
+// healthy returns the same error as [kvctl.statusCommand]. Without one, it returns ErrUnhealthy until
+// each node holds its lease: a node without a lease may serve its partitions, but is not ready.
+// Scripts stop a node next, so Raft must also have a vote to spare.
+func (a *admin) healthy(ctx context.Context, c *client.Client) error {
+	status, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if err := diagnose(status); err != nil {
+		return err
+	}
+	survey, err := a.survey(ctx)
+	if err != nil {
+		return err
+	}
+	if survey.Unready != "" {
+		return unhealthyIf(survey.Unready)
+	}
+	votes, err := a.votes(ctx)
+	if err != nil {
+		return err
+	}
+	return unhealthyIf(votes.WhyNoSpareVote())
+}
+
+// balanced returns ErrUnhealthy while copies, primaries or votes still have to move, and while one
+// more stop would cost the Raft majority.
+func (a *admin) balanced(ctx context.Context) error {
+	var stats struct {
+		Partitions int `json:"partitions"`
+		Moving     int `json:"moving"`
+	}
+	if _, err := a.Call(ctx, http.MethodGet, "/partitions/stats", nil, &stats); err != nil {
+		return err
+	}
+	if stats.Moving > 0 {
+		return fmt.Errorf("%w: %d of %d partitions still have to move", session.ErrUnhealthy, stats.Moving, stats.Partitions)
+	}
+	survey, err := a.survey(ctx)
+	if err != nil {
+		return err
+	}
+	if survey.Unsettled != "" {
+		return unhealthyIf(survey.Unsettled)
+	}
+	// The survey of a node of release 0.3.0 ignores the votes.
+	votes, err := a.votes(ctx)
+	if err != nil {
+		return err
+	}
+	return unhealthyIf(votes.WhyNotStop())
+}
+
+// surveyReasons are the reasons to wait that the map does not show. Nodes up to release 0.2.0 give none.
+type surveyReasons struct {
+	// Unready names a node that counts as up, but is silent or holds no lease.
+	Unready string `json:"unready"`
+	// Unsettled is that, a pause that holds back a plan, or a vote that Raft cannot spare.
+	Unsettled string `json:"unsettled"`
+}
+
+// survey has one node ask all others. It returns ErrUnhealthy if the map of that node may be outdated.
+func (a *admin) survey(ctx context.Context) (surveyReasons, error) {
+	var health struct {
+		HoldsLease bool          `json:"holds_lease"`
+		Survey     surveyReasons `json:"survey"`
+	}
+	if _, err := a.Call(ctx, http.MethodGet, api.PathSurvey, nil, &health); err != nil {
+		return surveyReasons{}, err
+	}
+	asked := a.Endpoint()
+	if !health.HoldsLease {
+		a.NextEndpoint() // another endpoint may be in touch with the cluster
+		return surveyReasons{}, fmt.Errorf("%w: the node at %s holds no lease, so its map may be outdated", session.ErrUnhealthy, asked)
+	}
+	return health.Survey, nil
+}
+
+// unhealthyIf returns ErrUnhealthy with the reason, or nil if the reason is "".
+func unhealthyIf(reason string) error {
+	if reason == "" {
+		return nil
+	}
+	return fmt.Errorf("%w: %s", session.ErrUnhealthy, reason)
+}
+
+// waitUntil calls look until it has returned nil the given number of times in a
+// row. If the context ends first, waitUntil returns the last error. It does not wait
+// for a token to become valid.
+func waitUntil(ctx context.Context, times int, look func() error) error {
+	var wrong error
+	for found := 0; ; {
+		err := look()
+		switch {
+		case session.Denied(err):
+			return err
+		case err != nil && (ctx.Err() == nil || wrong == nil):
+			found, wrong = 0, err
+		case err == nil:
+			if found++; found == times {
+				return nil
+			}
+		}
+		select {
+		case <-ctx.Done():
+			if wrong == nil {
+				wrong = errors.New("there was no time to check it")
+			}
+			if !errors.Is(wrong, session.ErrUnhealthy) {
+				return fmt.Errorf("%w: %w", session.ErrUnhealthy, wrong)
+			}
+			return wrong
+		case <-time.After(lookEvery):
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package keys
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// collectionFormat is a way to print a collection while its pages arrive.
+type collectionFormat struct {
+	begin   func(key string, first api.ElementPage) []byte
+	element func(api.Element) []byte
+	// between separates the elements, and end follows the last.
+	between, end string
+}
+
+var (
+	collectionAsText = collectionFormat{begin: collectionTitle, element: elementLine}
+	collectionAsJSON = collectionFormat{begin: openCollectionJSON, element: elementJSON, between: ",", end: "]}\n"}
+)
+
+// printCollection prints the type and the elements of a key. The timeout limits each page.
+func (k *kvctl) printCollection(ctx context.Context, key string, format collectionFormat) error {
+	c, err := k.NewClient(k.Timeout)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+
+	var firstVersion, separator string
+	changed := false
+	for page, err := range c.ElementPages(ctx, key, api.MaxElements) {
+		if err != nil {
+			return err
+		}
+		var out bytes.Buffer
+		if firstVersion == "" {
+			firstVersion = page.Version
+			out.Write(format.begin(key, page))
+		}
+		changed = changed || page.Version != firstVersion
+		for _, element := range page.Elements {
+			out.WriteString(separator)
+			out.Write(format.element(element))
+			separator = format.between
+		}
+		if _, err := out.WriteTo(k.Stdout); err != nil {
+			return err
+		}
+	}
+	if _, err := fmt.Fprint(k.Stdout, format.end); err != nil {
+		return err
+	}
+	if changed {
+		fmt.Fprintln(k.Stderr, "The collection has changed while it was read, so elements may be missing or repeated.")
+	}
+	return nil
+}
+
+func collectionTitle(_ string, first api.ElementPage) []byte {
+	return fmt.Appendf(nil, "(%s, %s)\n", first.Type, session.CountOf(int(first.Length), "element"))
+}
+
+func elementLine(e api.Element) []byte { return []byte(strings.Join(elementColumns(e), "\t") + "\n") }
+
+// elementColumns returns the parts that an element has.
+func elementColumns(e api.Element) (columns []string) {
+	if e.ID != "" {
+		columns = append(columns, e.ID)
+	}
+	if e.Field != nil {
+		columns = append(columns, column(string(e.Field)))
+	}
+	if e.Value != nil {
+		columns = append(columns, column(string(e.Value)))
+	}
+	if e.Score != nil {
+		columns = append(columns, api.FormatScore(*e.Score))
+	}
+	for _, field := range e.Fields {
+		columns = append(columns, elementColumns(field)...)
+	}
+	return columns
+}
+
+// openCollectionJSON returns the beginning of an [entry] whose last field has the elements.
+func openCollectionJSON(key string, first api.ElementPage) []byte {
+	e := entry{Found: true, Type: first.Type, Version: first.Version, TTL: first.TTL}
+	e.Key, e.KeyBase64 = api.Text([]byte(key))
+	object, _ := api.Marshal(e) // plain data can always be encoded
+	return fmt.Appendf(bytes.TrimSuffix(object, []byte("}")), `,"length":%d,"elements":[`, first.Length)
+}
+
+func elementJSON(e api.Element) []byte {
+	object, _ := api.Marshal(e) // plain data can always be encoded
+	return object
+}

@@ -1,0 +1,78 @@
+package keys
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+func (k *kvctl) getCommand() *cobra.Command {
+	var output string
+	cmd := &cobra.Command{
+		Use:   "get KEY",
+		Short: "Print a value, or the type and elements of a collection; exit code 3 if the key does not exist",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if output != "raw" && output != "json" {
+				return fmt.Errorf("--output is %q: use raw or json", output)
+			}
+			return session.Named("KEY")(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := session.Usage(client.CheckKey(args[0])); err != nil {
+				return err
+			}
+			err := k.WithClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
+				value, err := c.Get(ctx, args[0])
+				if err != nil {
+					return err
+				}
+				if output == "json" {
+					return k.printEntry(args[0], true, "", value)
+				}
+				if terminal.IsTerminal(k.Stdout) {
+					value.Data = append(value.Data, '\n')
+				}
+				_, err = k.Stdout.Write(value.Data)
+				return err
+			})
+			switch {
+			case !api.IsWrongType(err):
+				return err
+			case output == "json":
+				return k.printCollection(cmd.Context(), args[0], collectionAsJSON)
+			default:
+				return k.printCollection(cmd.Context(), args[0], collectionAsText)
+			}
+		},
+	}
+	cmd.Flags().StringVarP(&output, "output", "o", "raw", "raw, or json with the value, its version and its remaining time to live")
+	return cmd
+}
+
+// entry is a key and its value, with the field names of the HTTP API.
+type entry struct {
+	Key         *string `json:"key,omitempty"`
+	KeyBase64   []byte  `json:"key_base64,omitempty"`
+	Found       bool    `json:"found"`
+	Type        string  `json:"type,omitempty"`
+	Version     string  `json:"version,omitempty"`
+	TTL         int64   `json:"ttl_ms,omitempty"`
+	Value       *string `json:"value,omitempty"`
+	ValueBase64 []byte  `json:"value_base64,omitempty"`
+}
+
+// printEntry prints a key and its value as one line of JSON. A collection has a kind, and no value.
+func (k *kvctl) printEntry(key string, found bool, kind string, value client.Value) error {
+	e := entry{Found: found, Type: kind, Version: value.Version, TTL: value.TTL.Milliseconds()}
+	e.Key, e.KeyBase64 = api.Text([]byte(key))
+	if found && kind == "" {
+		e.Value, e.ValueBase64 = api.Text(value.Data)
+	}
+	return k.PrintJSON(e)
+}

@@ -1,0 +1,24 @@
+package keys
+
+import (
+	"errors"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// boundFlags adds the flags for the bounds of a range.
+func boundFlags(cmd *cobra.Command, start, end *string) {
+	cmd.Flags().Var(&session.KeyFlag{Value: start}, "start", "only this key and higher ones")
+	cmd.Flags().Var(&session.KeyFlag{Value: end}, "end", "only keys below this one")
+}
+
+// rangeError makes a bound that is too long a usage error.
+func rangeError(err error) error {
+	if errors.Is(err, api.ErrTooLarge) {
+		return session.Usage(err)
+	}
+	return err
+}

@@ -1,0 +1,122 @@
+package keys
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+func (k *kvctl) runCommand() *cobra.Command {
+	var output string
+	var lastFromInput bool
+	cmd := &cobra.Command{
+		Use:   "run [flags] NAME [ARGUMENT...]",
+		Short: "Run a Redis command on keys, such as HSET or LRANGE, and print its reply",
+		Long: "Run a Redis command on keys, or EVAL, and print its reply. A blocking command does not wait.\n\n" +
+			"Flags go before NAME, so that arguments may begin with a minus sign. The text has one line for each\n" +
+			"item of a list, and quotes what is not plain text.",
+		Example: "  kvctl run HSET user:1 name Ann\n  kvctl run -o json LRANGE jobs 0 -1\n  kvctl run --stdin RPUSH photos < photo.jpg",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if output != "text" && output != "json" {
+				return fmt.Errorf("--output is %q: use text or json", output)
+			}
+			if len(args) == 0 {
+				return errors.New("NAME is missing: name a Redis command, as in kvctl run HGETALL user:1")
+			}
+			return refuseLateFlags(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if lastFromInput {
+				last, err := k.readInput(cmd.Context(), api.MaxCommandBytes)
+				if err != nil {
+					return fmt.Errorf("read the last argument from standard input: %w", err)
+				}
+				args = append(args, string(last))
+			}
+			return k.WithClient(cmd.Context(), func(ctx context.Context, c *client.Client) error {
+				reply, err := c.Command(ctx, args...)
+				if err != nil {
+					return err
+				}
+				if output == "json" {
+					return k.PrintJSON(reply)
+				}
+				return k.printReply(reply)
+			})
+		},
+	}
+	cmd.Flags().SetInterspersed(false)
+	cmd.Flags().StringVarP(&output, "output", "o", "text", "text, or json in the form of the HTTP API")
+	cmd.Flags().BoolVar(&lastFromInput, "stdin", false, "add standard input as the last argument")
+	return cmd
+}
+
+// refuseLateFlags returns an error for a flag among the arguments, because the command would store it as data.
+func refuseLateFlags(cmd *cobra.Command, args []string) error {
+	if cmd.ArgsLenAtDash() == 0 {
+		return nil
+	}
+	for _, arg := range args {
+		word, _, _ := strings.Cut(arg, "=")
+		name, isLong := strings.CutPrefix(word, "--")
+		if word == "-o" || isLong && (name == "" || cmd.Flags().Lookup(name) != nil) {
+			return fmt.Errorf(`%s comes after the name of the command: put flags before it, or begin with "--" to pass %[1]s as an argument`, word)
+		}
+	}
+	return nil
+}
+
+// printReply prints a line for each item of a list, and for each key of a map.
+func (k *kvctl) printReply(reply api.Reply) error {
+	out := new(strings.Builder)
+	switch reply.Kind {
+	case api.ReplyList:
+		for _, item := range reply.Items {
+			fmt.Fprintln(out, replyLine(item))
+		}
+	case api.ReplyMap:
+		for pair := range slices.Chunk(reply.Items, 2) {
+			fmt.Fprintln(out, replyLine(pair...))
+		}
+	default:
+		fmt.Fprintln(out, replyLine(reply))
+	}
+	_, err := fmt.Fprint(k.Stdout, out)
+	return err
+}
+
+// replyLine returns all values in some replies, with tabs between them.
+func replyLine(replies ...api.Reply) string {
+	cells := make([]string, len(replies))
+	for i, r := range replies {
+		switch r.Kind {
+		case api.ReplyNil:
+			cells[i] = "(nil)"
+		case api.ReplyError:
+			cells[i] = "(error) " + column(r.Text)
+		case api.ReplyList, api.ReplyMap:
+			cells[i] = replyLine(r.Items...)
+		default:
+			cells[i] = column(r.Text)
+		}
+	}
+	return strings.Join(cells, "\t")
+}
+
+// column quotes a text that is empty, would break its line or column, or looks quoted.
+func column(text string) string {
+	if text == "" || text[0] == '"' || !utf8.ValidString(text) || strings.ContainsFunc(text, terminal.IsControl) {
+		return strconv.Quote(text)
+	}
+	return text
+}

@@ -1,0 +1,116 @@
+package keys
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+// lateWatch is the delay from which on kvctl says when a watch has begun.
+const lateWatch = time.Second
+
+func (k *kvctl) watchCommand() *cobra.Command {
+	var cursor, output string
+	cmd := &cobra.Command{
+		Use:   "watch [PREFIX]",
+		Short: "Print the changes of all keys with a prefix until interrupted",
+		Args:  session.Optional("PREFIX"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if output != "text" && output != "json" {
+				return session.Usage(fmt.Errorf("--output is %q: use text or json", output))
+			}
+			var interrupted atomic.Bool
+			waitFor := func(cause error) {
+				interrupted.Store(true)
+				k.Notices.Printf("the watch waits for the cluster at %s: %v", strings.Join(k.Endpoints, ", "), cause)
+			}
+			// A watch that has begun outlasts any outage, because its cursor loses no change.
+			c, err := k.NewClientWith(client.Config{Timeout: k.Timeout, ShouldRetry: func(r client.Retry) bool {
+				if r.Stalled >= session.NoticeDelay {
+					waitFor(r.Cause)
+				}
+				return !session.WrongToken(r)
+			}})
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			defer k.Monitor(cmd.Context(), c, func(s *client.Status, err error) {
+				if err = firstOutage(s, err); errors.Is(err, api.ErrUnavailable) {
+					waitFor(err)
+				} else if interrupted.Swap(false) {
+					k.Notices.Printf("the cluster is available again")
+				}
+			})()
+			prefix := ""
+			if len(args) > 0 {
+				prefix = args[0]
+			}
+			start, begun := time.Now(), cursor != ""
+			for event, err := range c.Watch(cmd.Context(), prefix, cursor) {
+				if err != nil && cmd.Context().Err() != nil {
+					return nil // interrupted by the user
+				}
+				if err != nil {
+					return err
+				}
+				if waited := time.Since(start); !begun && waited > lateWatch {
+					k.Notices.Printf("the watch has begun after %v: earlier changes may be missing", waited.Round(time.Second))
+				}
+				begun = true
+				if output == "json" {
+					if err := k.printEvent(event); err != nil {
+						return err
+					}
+					continue
+				}
+				for _, change := range event.Changes {
+					switch {
+					case change.Deleted:
+						fmt.Fprintf(k.Stdout, "deleted %q\n", change.Key)
+					case change.Type != "":
+						fmt.Fprintf(k.Stdout, "changed the %s %q\n", change.Type, change.Key)
+					default:
+						fmt.Fprintf(k.Stdout, "set %q to %q\n", change.Key, change.Data)
+					}
+				}
+			}
+			return nil
+		},
+	}
+	cmd.Flags().StringVar(&cursor, "cursor", "", "continue after the event with this cursor")
+	cmd.Flags().StringVarP(&output, "output", "o", "text", "text, or json for one event with its cursor in each line")
+	return cmd
+}
+
+// firstOutage returns the error of a status, or else that of its first unavailable partition.
+func firstOutage(s *client.Status, err error) error {
+	for i := 0; err == nil && i < len(s.Partitions); i++ {
+		err = session.Outage(s, s.Partitions[i])
+	}
+	return err
+}
+
+func (k *kvctl) printEvent(event client.Event) error {
+	line := struct {
+		Changes []api.Change `json:"changes"`
+		Cursor  string       `json:"cursor"`
+	}{make([]api.Change, len(event.Changes)), event.Cursor}
+	for i, c := range event.Changes {
+		line.Changes[i] = api.Change{Key: []byte(c.Key), Value: c.Data, Type: c.Type, Deleted: c.Deleted, Version: c.Version, TTL: c.TTL.Milliseconds()}
+	}
+	encoded, err := api.Marshal(line)
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(k.Stdout, "%s\n", encoded)
+	return err
+}

@@ -1,0 +1,242 @@
+package session
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"sync/atomic"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
+	"github.com/skshohagmiah/clusterkit/internal/base/stall"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+const (
+	// adminRetry is the delay before [Admin] asks all endpoints again.
+	adminRetry = 100 * time.Millisecond
+	// AdminAttempt limits one attempt of a request. Nodes answer most requests
+	// immediately, and a decommission after 5 s.
+	AdminAttempt  = 6 * time.Second
+	maxAdminBytes = 64 << 20
+)
+
+// Admin sends requests to the cluster API. If a node fails, [Admin.Call] asks the
+// next one. Requests that are not safe to repeat use [Admin.Once].
+//
+// Requests go to the endpoints, which forward them. The addresses that nodes advertise may be
+// names that only their containers know.
+type Admin struct {
+	// Endpoints are the addresses of --endpoints.
+	Endpoints []string
+	// Login has the credentials of all requests.
+	Login identity.Login
+	// ShouldRetry is like [client.Config.ShouldRetry].
+	ShouldRetry func(client.Retry) bool
+
+	http   *http.Client
+	scheme string
+	// failures counts the failed attempts, and so selects the current endpoint.
+	failures atomic.Uint64
+	// libraryOnly is set when a node has answered that it has no store.
+	libraryOnly atomic.Bool
+}
+
+// WithAdmin is [Session.AsAdmin] with the timeout applied to do.
+func (k *Session) WithAdmin(ctx context.Context, do func(context.Context, *Admin) error) error {
+	return k.InTime(ctx, func(ctx context.Context) error { return k.AsAdmin(ctx, do) })
+}
+
+// AsAdmin calls do with an admin client for the endpoints.
+func (k *Session) AsAdmin(ctx context.Context, do func(context.Context, *Admin) error) error {
+	login, err := k.credentials()
+	if err != nil {
+		return err
+	}
+	return k.withLogin(ctx, login, do)
+}
+
+func (k *Session) withLogin(ctx context.Context, login identity.Login, do func(context.Context, *Admin) error) error {
+	if err := k.check(); err != nil {
+		return err
+	}
+	transport := &http.Transport{DialContext: k.Dial}
+	defer transport.CloseIdleConnections()
+	scheme, err := login.Prepare(transport)
+	if err != nil {
+		return Usage(err)
+	}
+	return do(ctx, &Admin{Endpoints: k.Endpoints, http: &http.Client{Transport: transport}, Login: login, scheme: scheme, ShouldRetry: k.shouldRetry})
+}
+
+// Endpoint returns the current endpoint. After a successful call, it is the one that answered.
+func (a *Admin) Endpoint() string { return a.Endpoints[a.failures.Load()%uint64(len(a.Endpoints))] }
+
+// NextEndpoint makes later requests begin with the endpoint after the current one.
+func (a *Admin) NextEndpoint() { a.failures.Add(1) }
+
+// LibraryOnly reports whether a node has answered that it has no store. The cluster then runs an
+// application that imports clusterkit alone. Before the first answer, it returns false.
+func (a *Admin) LibraryOnly() bool { return a.libraryOnly.Load() }
+
+// probe returns an error unless the node at addr answers, with any status.
+func (a *Admin) probe(ctx context.Context, addr string) error {
+	ctx, cancel := context.WithTimeout(ctx, AdminAttempt)
+	defer cancel()
+	if _, err := a.Ask(ctx, addr, http.MethodGet, "/livez", nil, nil); errors.Is(err, errAskAgain) {
+		return err
+	}
+	return nil
+}
+
+// Once is like [Admin.Call], but does not repeat a request that a node may have executed.
+func (a *Admin) Once(ctx context.Context, method, path string, body, to any) error {
+	var encoded []byte
+	var err error
+	if body != nil {
+		if encoded, err = json.Marshal(body); err != nil {
+			return err
+		}
+	}
+	return a.retry(ctx, func(addr string) error {
+		if err := a.probe(ctx, addr); err != nil {
+			return err
+		}
+		_, err := a.Ask(ctx, addr, method, path, encoded, to)
+		if errors.Is(err, errAskAgain) && !client.IsCertain(err) && !stall.NotConnected(err) {
+			return api.Errorf(api.CodeOutcomeUnknown, "the change may have been made: %v", err)
+		}
+		return err
+	})
+}
+
+// Call sends a request with body as JSON and decodes the answer into to. Both may
+// be nil. It returns the HTTP status of a successful answer. Errors are of
+// package api.
+func (a *Admin) Call(ctx context.Context, method, path string, body, to any) (status int, err error) {
+	var encoded []byte
+	if body != nil {
+		if encoded, err = json.Marshal(body); err != nil {
+			return 0, err
+		}
+	}
+	err = a.retry(ctx, func(addr string) (err error) {
+		attempt, cancel := context.WithTimeout(ctx, AdminAttempt)
+		defer cancel()
+		status, err = a.Ask(attempt, addr, method, path, encoded, to)
+		return err
+	})
+	return status, err
+}
+
+// retry calls try with one endpoint after the other, while it returns [errAskAgain].
+func (a *Admin) retry(ctx context.Context, try func(addr string) error) error {
+	failed := stall.Begin[*api.Error]()
+	for attempts := 1; ; attempts++ {
+		addr := a.Endpoint()
+		err := try(addr)
+		if !errors.Is(err, errAskAgain) {
+			return err
+		}
+		a.failures.Add(1)
+		if failed.Cause == nil || ctx.Err() == nil {
+			failed.Add(addr, err)
+		}
+		if ctx.Err() != nil || !a.ShouldRetry(client.Retry{Stalled: failed.Duration, Cause: failed.Cause}) {
+			return unavailable{failed.Cause}
+		}
+		if attempts%len(a.Endpoints) == 0 {
+			_ = sleep.For(ctx, adminRetry) // the next attempt reports the end of the context
+		}
+	}
+}
+
+// unavailable makes an error match [api.ErrUnavailable], without changing its text.
+type unavailable struct{ error }
+
+func (u unavailable) Unwrap() []error { return []error{u.error, api.ErrUnavailable} }
+
+// errAskAgain marks failures after which another attempt may succeed.
+var errAskAgain = errors.New("no node could answer in time")
+
+// Ask is like [Admin.Call], but makes one attempt at the node at addr. The body is already encoded.
+func (a *Admin) Ask(ctx context.Context, addr, method, path string, body []byte, to any) (status int, err error) {
+	req, err := http.NewRequestWithContext(ctx, method, a.scheme+"://"+addr+path, bytes.NewReader(body))
+	if err != nil {
+		return 0, fmt.Errorf("%w: --endpoints: %w", ErrUsage, err)
+	}
+	req.Header.Set("Content-Type", "application/json")
+	req.Header.Set(api.HeaderAPIVersion, api.Version)
+	a.Login.Authorize(req.Header)
+	resp, err := a.http.Do(req)
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		err = e.Err // without the URL, because addr says enough
+	}
+	if err != nil {
+		return 0, fmt.Errorf("%w: %s: %w", errAskAgain, addr, err)
+	}
+	defer resp.Body.Close()
+	if withoutStore(resp) {
+		a.libraryOnly.Store(true)
+	}
+	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxAdminBytes))
+	if err != nil {
+		return 0, fmt.Errorf("%w: %s: %w", errAskAgain, addr, err)
+	}
+	if resp.StatusCode >= http.StatusBadRequest {
+		return 0, refusal(addr, resp, answer)
+	}
+	if to != nil && len(answer) > 0 {
+		if err := json.Unmarshal(answer, to); err != nil {
+			return 0, fmt.Errorf("%s sent an answer that cannot be decoded: %w", addr, err)
+		}
+	}
+	return resp.StatusCode, nil
+}
+
+// Absent is the error for a node or partition that does not exist. The control
+// plane uses its own codes for these errors, so Absent adds [api.ErrNotFound].
+type Absent struct{ answer *api.Error }
+
+func (a *Absent) Error() string { return a.answer.Error() }
+
+func (a *Absent) Unwrap() []error { return []error{a.answer, api.ErrNotFound} }
+
+// refusal returns the error for an unsuccessful answer.
+func refusal(addr string, resp *http.Response, body []byte) error {
+	var e api.ErrorBody
+	if json.Unmarshal(body, &e) != nil || e.Error == nil {
+		return fmt.Errorf("%s answered %s: is it the HTTP address of a node?", addr, resp.Status)
+	}
+	switch resp.StatusCode {
+	case http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+		return fmt.Errorf("%w: %s: %w", errAskAgain, addr, e.Error)
+	case http.StatusNotFound:
+		return &Absent{e.Error}
+	default:
+		return e.Error
+	}
+}
+
+// silentAfter is how long [Admin.SkipSilent] waits for each endpoint.
+const silentAfter = 500 * time.Millisecond
+
+// SkipSilent passes over the endpoints that do not answer at once. A request would wait much
+// longer for each of them.
+func (a *Admin) SkipSilent(ctx context.Context) {
+	for range len(a.Endpoints) - 1 {
+		probing, cancel := context.WithTimeout(ctx, silentAfter)
+		err := a.probe(probing, a.Endpoint())
+		if cancel(); err == nil {
+			return
+		}
+		a.failures.Add(1)
+	}
+}

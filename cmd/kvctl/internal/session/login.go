@@ -1,0 +1,85 @@
+package session
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/cli/setting"
+)
+
+// LoginCommands returns login, logout, token and authority.
+func (k *Session) LoginCommands() Commands {
+	login := k.NeedStore(NoUsers, k.loginCommand())
+	return Commands{Users: append(login, k.tokenCommand(), k.logoutCommand(), k.authorityCommand())}
+}
+
+// credentials returns how to log in to the cluster.
+func (k *Session) credentials() (identity.Login, error) {
+	login, err := k.Environment().Login(k.Nodes())
+	return login, Usage(err)
+}
+
+// readToken returns the value of the first line that is not a comment.
+func readToken(stdin io.Reader) (string, error) {
+	typed := terminal.IsDevice(stdin)
+	if !typed {
+		stdin = setting.Decode(stdin)
+	}
+	for lines := bufio.NewScanner(stdin); lines.Scan(); {
+		for line := range strings.Lines(setting.Text(lines.Bytes())) {
+			if r := setting.FromLine(line); !setting.IsComment(line) && (r.Value != "" || r.Err != nil) {
+				return r.Value, r.Err
+			}
+		}
+		if typed {
+			break
+		}
+	}
+	return "", errors.New("there is no token on the standard input")
+}
+
+func (k *Session) loginCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "login",
+		Short: "Save the token of a user and --endpoints for all later commands",
+		Long:  "Save the token of a user and --endpoints for all later commands.\n\nThe token is read from the standard input, so that it does not appear in the\nhistory of the shell. kvctl user create prints it.",
+		Args:  Named(),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			fmt.Fprint(k.Stderr, "Token: ")
+			token, err := readToken(k.Stdin)
+			if err != nil {
+				return Usage(err)
+			}
+			login := identity.Login{Token: token}
+			if err := k.InTime(cmd.Context(), func(ctx context.Context) error {
+				return k.withLogin(ctx, login, func(ctx context.Context, a *Admin) error {
+					_, err := a.Call(ctx, http.MethodGet, "/health", nil, nil)
+					return err
+				})
+			}); err != nil {
+				return err
+			}
+			return k.Environment().Save(k.Endpoints, token)
+		},
+	}
+}
+
+func (k *Session) logoutCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "logout",
+		Short: "Forget what kvctl login has saved",
+		Args:  Named(),
+		RunE: func(*cobra.Command, []string) error {
+			return k.Environment().Forget()
+		},
+	}
+}

@@ -1,0 +1,79 @@
+// Package session has what all commands of kvctl share. A [Session] is one run of the program.
+//
+// A command uses the package in this order:
+//
+//  1. It checks its arguments with [Named] or [Optional]. [NeedsCommand], [NotACommand] and
+//     [FlagError] suggest the right word after a typo.
+//  2. It reaches the cluster with [Session.WithClient] for keys, or with [Session.WithAdmin] for
+//     nodes and partitions. Both log in, retry until --timeout, and say what they wait for.
+//  3. It prints its result, for example with [Session.Print].
+//  4. It returns an error, which [ExitCode] turns into the exit code. [Usage] marks a mistake in
+//     the command line.
+//
+// The package also has the commands that manage the login: see [Session.LoginCommands].
+package session
+
+import (
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+// DefaultTimeout is the default of --timeout. It is longer than a failover.
+const DefaultTimeout = 10 * time.Second
+
+// Session is the state that all commands share.
+type Session struct {
+	// Getenv returns a variable of the environment.
+	Getenv func(string) string
+	// Dial opens the connections to nodes and buckets.
+	Dial  identity.DialFunc
+	Stdin io.Reader
+	// Stdout gets data, and Stderr everything else.
+	Stdout, Stderr io.Writer
+	// Notices says on Stderr what a command waits for.
+	Notices *Notices
+
+	// Endpoints, Timeout and Database are the values of --endpoints, --timeout and --db. The flags are
+	// parsed after the commands are built, so a command must read these fields only when it runs.
+	Endpoints []string
+	Timeout   time.Duration
+	Database  DatabaseFlag
+}
+
+// New returns a session whose flags are not parsed yet.
+func New(getenv func(string) string, dial identity.DialFunc, stdin io.Reader, stdout, stderr io.Writer) *Session {
+	return &Session{Getenv: getenv, Dial: dial, Stdin: stdin, Stdout: stdout, Stderr: stderr, Notices: newNotices(stderr)}
+}
+
+// check checks the flags that all commands share.
+func (k *Session) check() error {
+	if err := (client.Config{Endpoints: k.Endpoints}).Validate(); err != nil {
+		return fmt.Errorf("%w: --endpoints or %s: %w", ErrUsage, connect.EndpointsVar, err)
+	}
+	if k.Timeout <= 0 {
+		return fmt.Errorf("%w: --timeout is %v: use a positive duration, like 10s", ErrUsage, k.Timeout)
+	}
+	return nil
+}
+
+// Environment returns the variables of the process and the saved login. Its warnings go to Stderr.
+func (k *Session) Environment() connect.Environment {
+	return connect.Environment{Getenv: k.Getenv, Warn: func(message string) { fmt.Fprintln(k.Stderr, "kvctl: warning:", message) }}
+}
+
+// Nodes returns the endpoints, for asking them which credentials they accept.
+func (k *Session) Nodes() connect.Nodes {
+	return connect.Nodes{Endpoints: k.Endpoints, Timeout: k.Timeout, Dial: k.Dial}
+}
+
+// Commands are the commands of a package, by the title under which kvctl --help lists them.
+type Commands struct {
+	Keys, Cluster, Users []*cobra.Command
+}

@@ -1,0 +1,49 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/client"
+)
+
+// withCluster calls do with the cluster. --timeout limits each request.
+func (k *kvctl) withCluster(ctx context.Context, do func(backup.Cluster) error) error {
+	c, err := k.NewClient(k.Timeout)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return k.AsAdmin(ctx, func(_ context.Context, a *session.Admin) error {
+		authority, err := a.Login.Fingerprint()
+		if err != nil {
+			return err
+		}
+		return do(backup.Cluster{Client: c, Authority: authority, Call: func(ctx context.Context, method, path string, body, answer any) error {
+			return k.InTime(ctx, func(ctx context.Context) error {
+				_, err := a.Call(ctx, method, path, body, answer)
+				return err
+			})
+		}})
+	})
+}
+
+// connectBulk prepares a client for an import or export.
+func (k *kvctl) connectBulk(ctx context.Context, c *client.Client) (cluster *bulk.Cluster, err error) {
+	err = k.InTime(ctx, func(ctx context.Context) (err error) {
+		cluster, err = bulk.Connect(ctx, c)
+		return err
+	})
+	return cluster, err
+}
+
+// warnOfTimers warns if objects may call each other during a backup or an export.
+func (k *kvctl) warnOfTimers(ctx context.Context, c backup.Cluster, result string) {
+	if backup.TimersRun(ctx, c.Client) {
+		fmt.Fprintf(k.Stderr, "warning: the cluster has objects, and the %s may lack or repeat the calls between them that arrive meanwhile: to prevent that, set the key %s two seconds before, and delete it afterwards\n", result, api.TimersPausedKey)
+	}
+}

@@ -1,0 +1,23 @@
+// Package transfer has the commands of kvctl that copy many keys into or out of a cluster: import,
+// export, backup and restore.
+//
+// It reads their flags and reports their progress. Package exchange knows the formats of import and
+// export, package backup the files of a backup, and package bulk reads and writes the keys.
+package transfer
+
+import "github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+
+// noBackups says why backup and restore need the store.
+const noBackups = "The application keeps its data itself, so use the tools of its storage"
+
+// kvctl is the session, with the commands of this package as its methods.
+type kvctl struct{ *session.Session }
+
+// Commands returns import, export, backup and restore.
+func Commands(s *session.Session) session.Commands {
+	k := &kvctl{s}
+	return session.Commands{
+		Keys:    k.NeedStore(session.NoKeys, k.WithDatabase(k.importCommand(), k.exportCommand())...),
+		Cluster: k.NeedStore(noBackups, k.backupCommand(), k.restoreCommand()),
+	}
+}

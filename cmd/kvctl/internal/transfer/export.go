@@ -1,0 +1,185 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/terminal"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/exchange"
+	"github.com/skshohagmiah/clusterkit/internal/base/durable"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+func (k *kvctl) exportCommand() *cobra.Command {
+	ex := &exporter{kvctl: k, report: keyReport{to: k.Stderr}}
+	cmd := &cobra.Command{
+		Use:   "export [FILE]",
+		Short: "Print all keys with their values and expiry, as JSON Lines or CSV",
+		Long: `Print all keys with their values and expiry, as JSON Lines or CSV. kvctl import reads both.
+
+The export has each transaction wholly or not at all, like a backup. For that, it keeps a compressed
+copy of the keys in TMPDIR until it has read them all. If it cannot do that, it warns.
+
+FILE is replaced only when the export is complete. If keys are damaged, the export has all that can
+be read, names them, and ends with exit code 8. An existing FILE then stays, and the new one has
+".damaged" before its ending. In CSV, rows with binary data or with text that
+a spreadsheet would run as a formula are percent-encoded, and say so in the column "escaped".
+A hash, list, set, sorted set or stream has its elements in one or more lines of JSON, or a row of
+CSV for each.
+Rows name their database in db, unless all are in database 0. --db exports one database, without db.
+Users and held locks are not exported. --timeout limits each request.`,
+		Example: "  kvctl export > all.jsonl\n  kvctl export --prefix user/ users.csv",
+		Args:    session.NotACommand(session.Optional("FILE")),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return ex.run(cmd.Context(), cmp.Or(cmp.Or(args...), "-"))
+		},
+	}
+	cmd.Flags().Var(&session.KeyFlag{Value: &ex.prefix}, "prefix", "export only the keys with this prefix")
+	cmd.Flags().StringVar(&ex.format, "format", "", "jsonl or csv (default: csv if FILE ends with .csv, otherwise jsonl)")
+	cmd.Flags().BoolVar(&ex.split, "split-transactions", false, "print the keys as they arrive, without a copy in TMPDIR; the export may have half a transaction")
+	cmd.Flags().BoolVar(&ex.report.verbose, "verbose", false, "name all locks that are skipped, not only the first")
+	return cmd
+}
+
+// exporter is one run of kvctl export.
+type exporter struct {
+	*kvctl
+	prefix, format string
+	split          bool
+	report         keyReport
+	keys           int
+	// notes counts the warnings of damaged data.
+	notes int
+}
+
+func (ex *exporter) run(ctx context.Context, file string) error {
+	format, err := ex.formatFor(file)
+	if err != nil {
+		return session.Usage(err)
+	}
+	err = ex.withCluster(ctx, func(c backup.Cluster) error {
+		file, err = ex.create(file, func(w io.Writer) error { return ex.write(ctx, c, w, format) })
+		return err
+	})
+	ex.report.finish()
+	switch {
+	case errors.Is(err, api.ErrForbidden):
+		return fmt.Errorf("%w: choose such keys with --prefix and --db", err)
+	case err != nil:
+		return fmt.Errorf("the export failed: %w", session.OrInterrupted(ctx, err))
+	}
+	ex.report.say(session.CountOf(ex.keys, "key") + " exported")
+	if ex.notes > 0 {
+		return fmt.Errorf("%w (warnings: %d): the export in %q lacks them, and has all other data: %s",
+			bulk.ErrDamagedKeys, ex.notes, file, bulk.DamageAdvice)
+	}
+	return nil
+}
+
+// formatFor returns the format to write. It refuses a name that promises something else.
+func (ex *exporter) formatFor(file string) (exchange.Format, error) {
+	ending := strings.TrimPrefix(strings.ToLower(filepath.Ext(file)), ".")
+	format := fileFormats[cmp.Or(strings.ToLower(ex.format), ending)]
+	info, err := os.Stat(file)
+	switch {
+	case urlStart.MatchString(file):
+		return "", errors.New("FILE is a URL: export to a file or a pipe")
+	case strings.HasSuffix(file, "/"), err == nil && info.IsDir():
+		return "", fmt.Errorf("FILE is the directory %q: name a file; --prefix chooses the keys", file)
+	case format == exchange.CSV, format == exchange.JSONLines:
+		return format, nil
+	case ex.format != "":
+		return "", fmt.Errorf("--format is %q: use jsonl or csv", ex.format)
+	case slices.Contains([]string{"xlsx", "xls", "ods", "tsv", "gz", "zst", "xz", "bz2", "zip"}, ending):
+		return "", fmt.Errorf("FILE ends with .%s: use .jsonl or .csv, or pipe the output into another program", ending)
+	}
+	return exchange.JSONLines, nil
+}
+
+// create calls write with the destination, and returns its name. Only a regular file can be replaced atomically.
+func (ex *exporter) create(file string, write func(io.Writer) error) (written string, err error) {
+	if file == "-" || file == "/dev/stdout" {
+		return "/dev/stdout", write(ex.Stdout)
+	}
+	if info, err := os.Stat(file); err == nil && !info.Mode().IsRegular() || strings.HasPrefix(file, "/dev/fd/") {
+		target, err := os.OpenFile(file, os.O_WRONLY|os.O_APPEND, 0)
+		if err != nil {
+			return file, err
+		}
+		return file, cmp.Or(write(terminal.Protect(target)), target.Close())
+	}
+	if target, err := filepath.EvalSymlinks(file); err == nil {
+		file = target
+	}
+	err = durable.WriteWhole(file, write, func(temporary, _ string) error {
+		written = ex.nameFor(file)
+		return os.Rename(temporary, written)
+	})
+	return written, err
+}
+
+// nameFor returns the name for a finished export. One that lacks damaged keys does not replace an
+// earlier export, which may have the last copy of them. Beside all.csv, it becomes all.damaged.csv.
+func (ex *exporter) nameFor(file string) string {
+	if info, err := os.Stat(file); ex.notes == 0 || err != nil || info.Size() == 0 {
+		return file
+	}
+	ending := filepath.Ext(file)
+	return strings.TrimSuffix(file, ending) + ".damaged" + ending
+}
+
+// write writes the keys of the cluster in a format.
+func (ex *exporter) write(ctx context.Context, c backup.Cluster, w io.Writer, format exchange.Format) error {
+	fail := func(err error) error {
+		return exchange.Write(w, format, exchange.Columns{}, func(func(bulk.Record) error) error { return err })
+	}
+	source, err := ex.openSource(ctx, c)
+	if err != nil {
+		return fail(err)
+	}
+	defer source.Close()
+	columns := exchange.Columns{Databases: source.HasDatabases() && !ex.Database.Given}
+	if format == exchange.CSV {
+		if columns.Collections, err = source.HasCollections(ctx); err != nil {
+			return fail(err)
+		}
+	}
+	showProgress := !terminal.IsTerminal(w)
+	ex.report.clear()
+	ex.report.begin("exporting", 0)
+	return exchange.Write(w, format, columns, func(use func(bulk.Record) error) error {
+		return source.Scan(ctx, func(r bulk.Record) error {
+			if note := r.Note(); note != "" {
+				ex.notes++
+				ex.warn(note)
+				return nil
+			}
+			if r.IsLock() { // an import would revive it without its holder
+				ex.report.name(outcomeTopics[bulk.Locked], r)
+				return nil
+			}
+			if r.BeginsKey() {
+				ex.keys++
+			}
+			if showProgress {
+				ex.report.advance()
+			}
+			if ex.Database.Given {
+				r.Database = 0
+			}
+			return use(r)
+		})
+	})
+}

@@ -1,0 +1,104 @@
+package transfer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/backup"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// exportSource has the keys of an export. It is a [backup.Copy] or a [directScan].
+type exportSource interface {
+	// HasDatabases reports whether some keys may be outside database 0.
+	HasDatabases() bool
+	// HasCollections reports whether some keys may be collections. It may have to list all keys.
+	HasCollections(ctx context.Context) (bool, error)
+	// Scan calls use once for each string, for each part of a collection, and for each [bulk.Record.Note].
+	Scan(ctx context.Context, use func(bulk.Record) error) error
+	Close()
+}
+
+// openSource returns a source that keeps transactions whole, or else warns.
+func (ex *exporter) openSource(ctx context.Context, c backup.Cluster) (exportSource, error) {
+	cluster, err := ex.connectBulk(ctx, c.Client)
+	if err != nil {
+		return nil, err
+	}
+	keys := bulk.Selection{Database: api.AllDatabases, Prefix: ex.prefix}
+	if ex.Database.Given {
+		keys.Database = ex.Database.Number
+	}
+	if keys.Has(bulk.Record{Key: api.ObjectPrefix}) {
+		ex.warnOfTimers(ctx, c, "export")
+	}
+	if ex.split {
+		return newDirectScan(ctx, cluster, keys)
+	}
+	ex.report.begin("reading", 0)
+	whole, failure := backup.TakeCopy(ctx, c, cluster, backup.CopyOptions{Keys: keys, Advance: ex.report.advance, Warn: ex.warn})
+	if failure == nil {
+		return whole, nil
+	}
+	if ctx.Err() != nil {
+		return nil, failure
+	}
+	direct, err := newDirectScan(ctx, cluster, keys)
+	if err != nil {
+		return nil, err
+	}
+	ex.warn(fmt.Sprintf("this export reads each partition at another moment, so it may have half a transaction: %v", failure))
+	return direct, nil
+}
+
+func (ex *exporter) warn(message string) {
+	ex.report.clear()
+	ex.Environment().Warn(message)
+}
+
+// directScan reads one database after the other from the cluster. It needs neither a cut nor a copy.
+type directScan struct {
+	cluster   *bulk.Cluster
+	prefix    string
+	databases []int
+}
+
+// newDirectScan leaves out the databases that the user may not read, unless keys names one.
+func newDirectScan(ctx context.Context, cluster *bulk.Cluster, keys bulk.Selection) (directScan, error) {
+	s := directScan{cluster: cluster, prefix: keys.Prefix}
+	if keys.Database != api.AllDatabases {
+		s.databases = []int{keys.Database}
+		return s, nil
+	}
+	first, err := cluster.FirstKeys(ctx, keys.Prefix)
+	for _, r := range first {
+		s.databases = append(s.databases, r.Database)
+	}
+	return s, err
+}
+
+func (s directScan) HasDatabases() bool {
+	return slices.ContainsFunc(s.databases, func(n int) bool { return n != 0 })
+}
+
+func (s directScan) HasCollections(ctx context.Context) (bool, error) {
+	for _, database := range s.databases {
+		if found, err := s.cluster.AnyCollection(ctx, database, s.prefix); found || err != nil {
+			return found, err
+		}
+	}
+	return false, nil
+}
+
+func (s directScan) Scan(ctx context.Context, use func(bulk.Record) error) error {
+	for _, database := range s.databases {
+		if err := s.cluster.Scan(ctx, database, s.prefix, use); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s directScan) Close() {}

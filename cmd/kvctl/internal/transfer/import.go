@@ -1,0 +1,322 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"regexp"
+	"runtime/debug"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/bulk"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/transfer/exchange"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+)
+
+// importMemory makes the garbage collector work harder when large values pass through.
+const importMemory = 56 << 20
+
+// urlStart also matches a mistyped URL, whose password must not be printed as a file name.
+var urlStart = regexp.MustCompile(`(?i)^([a-z][a-z0-9+]+:/|rediss?(:|//))`)
+
+func (k *kvctl) importCommand() *cobra.Command {
+	im := &importer{kvctl: k, report: keyReport{to: k.Stderr}}
+	cmd := &cobra.Command{
+		Use:   "import FILE|-|redis://HOST",
+		Short: "Write the keys of CSV, JSON Lines, etcdctl's JSON or a running Redis",
+		Long: `Write the keys of CSV, JSON Lines, etcdctl's JSON or a running Redis. - reads standard input.
+
+A row has a key and a value (key_base64 and value_base64 for binary data). It may have expires
+(like 2030-01-31T12:00:00Z), ttl (seconds, or like 1h30m) or ttl_ms. The last row of a key counts.
+Hashes, lists, sets, sorted sets and streams are written as kvctl export prints them, like
+{"key":"jobs","type":"list","elements":["a","b"]}. Each appears in the cluster wholly or not at all.
+Other dumps work too, like CSV with key,type,field,value. If it is unclear whether a column names the
+types of Redis, the import stops, and --type-column decides.
+
+A row may name its database in db. From Redis, each database goes into the one with the same number,
+unless the URL ends with one number. --db imports one database, or rows without db, into another.
+
+The whole input is checked before the first write, and waits in TMPDIR until then. A key that has
+another value stays as it is, and the exit code is 3, unless you use --overwrite. Repeat the command
+to continue after an interruption. --timeout limits each request.
+
+The password of Redis is in the URL or in REDISCLI_AUTH. rediss:// uses TLS. If fields of hashes
+expire, the import names the keys and stops, and --expiring-fields decides.`,
+		Example: `  kvctl import people.csv
+  kvctl import users.csv --key-column email --value-column name --dry-run
+  etcdctl get --prefix '' -w json | kvctl import -
+  kvctl import redis://localhost:6400`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 { // Named would print the argument, which may have a password
+				return fmt.Errorf("there are %d sources: import one at a time (quote a name that contains spaces)", len(args))
+			}
+			return session.NotACommand(session.Named("FILE"))(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return im.run(cmd.Context(), args[0]) },
+	}
+	cmd.Flags().BoolVar(&im.overwrite, "overwrite", false, "replace keys that have another value or expiry")
+	cmd.Flags().BoolVar(&im.dryRun, "dry-run", false, "check the input and compare it with the cluster, but write nothing")
+	cmd.Flags().BoolVar(&im.report.verbose, "verbose", false, "name all keys that are skipped or kept, not only the first")
+	cmd.Flags().StringVar(&im.expiringFields, "expiring-fields", "", "Redis: keep the fields of hashes that expire, without their expiry, or drop them (default: stop)")
+	im.file.register(cmd.Flags())
+	return cmd
+}
+
+// importer is one run of kvctl import. It reads its source into a spool, and then writes the spool.
+type importer struct {
+	*kvctl
+	file              fileFlags
+	overwrite, dryRun bool
+	expiringFields    string
+
+	// connect is called as late as possible, so that a file can be checked without a cluster.
+	connect func() (*bulk.Cluster, error)
+	// interrupted returns an error after a signal.
+	interrupted                      func() error
+	spool                            bulk.Spool
+	report                           keyReport
+	rows, skipped, repeated, altered int
+	// toWrite is the number of rows, in which all those of one collection count once.
+	toWrite int
+}
+
+func (im *importer) run(ctx context.Context, source string) error {
+	c, err := im.NewClient(im.Timeout)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	defer im.spool.Close()
+	if im.Getenv("GOMEMLIMIT") == "" {
+		defer debug.SetMemoryLimit(debug.SetMemoryLimit(importMemory))
+	}
+	im.interrupted = ctx.Err
+	im.connect = sync.OnceValues(func() (*bulk.Cluster, error) { return im.connectBulk(ctx, c) })
+
+	cluster, err := im.prepare(ctx, source)
+	if errors.Is(err, session.ErrUsage) {
+		return err
+	} else if err != nil {
+		im.report.finish()
+		return fmt.Errorf("nothing was written: %w", session.OrInterrupted(ctx, err))
+	}
+	counts, err := im.write(ctx, cluster)
+	im.report.finish()
+	fmt.Fprintln(im.Stdout, im.summary(counts))
+	switch {
+	case errors.Is(err, api.ErrForbidden):
+		return err
+	case err != nil:
+		return fmt.Errorf("the import is incomplete; repeat the command to continue: %w", session.OrInterrupted(ctx, err))
+	case counts[bulk.Kept] > 0:
+		return api.Errorf(api.CodeConditionFailed, "the cluster has another value or expiry for %s: use --overwrite to replace that", session.CountOf(counts[bulk.Kept], "key"))
+	}
+	return nil
+}
+
+// prepare fills the spool, and makes all checks that precede the first write.
+func (im *importer) prepare(ctx context.Context, source string) (*bulk.Cluster, error) {
+	read := im.readFile
+	if urlStart.MatchString(source) {
+		read = im.readRedis
+	}
+	im.report.begin("checking", 0)
+	if err := read(ctx, source); err != nil {
+		return nil, err
+	}
+	if err := im.checkCollections(ctx); err != nil {
+		return nil, err
+	}
+	im.report.say("checked " + session.CountOf(im.rows+im.skipped, "row"))
+	cluster, err := im.connect()
+	if err == nil && im.spool.HasCollections() && !cluster.HasCollections {
+		err = errors.New("the input has hashes, lists, sets, sorted sets or streams, and the cluster has only strings: upgrade all nodes first")
+	}
+	if err != nil || im.dryRun {
+		return cluster, err
+	}
+	return cluster, cluster.CheckRights(ctx, im.spool.Latest(func(bulk.Record) {}))
+}
+
+// checkCollections returns an error unless the rows of each collection fit together.
+func (im *importer) checkCollections(ctx context.Context) error {
+	if !im.spool.HasCollections() {
+		im.toWrite = im.rows
+		return nil
+	}
+	var repeats bulk.Repeats
+	for r, err := range im.spool.Latest(func(bulk.Record) { im.toWrite++ }) {
+		if err := cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		if r.BeginsKey() {
+			im.toWrite++
+		}
+		if r.Line == 0 { // the parts from Redis overlap, and are read at different times
+			continue
+		}
+		if r.BeginsKey() && r.MixedExpiries {
+			im.Alter(r, "with rows that differ in their expiry, so the last expiry counts for the whole key")
+		}
+		if repeats.FindsFirst(r) {
+			im.Alter(r, "with a field or a member that has several values, of which the last counts")
+		}
+	}
+	return nil
+}
+
+func (im *importer) readFile(ctx context.Context, name string) error {
+	options, err := im.file.options()
+	if err != nil {
+		return session.Usage(err)
+	}
+	if im.expiringFields != "" {
+		return session.Usage(errors.New("--expiring-fields applies only to a running Redis: leave it out"))
+	}
+	from := im.Stdin
+	if name == "-" {
+		name = "standard input"
+	} else {
+		f, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = f.Close() }()
+		if info, err := f.Stat(); err == nil && info.IsDir() {
+			return fmt.Errorf("%s is a directory: name a file, or use kvctl restore for a backup", session.Plain(name))
+		}
+		from = f
+	}
+	// Nothing can interrupt a read from an idle pipe, so a goroutine waits there in our place.
+	in, out := io.Pipe()
+	defer func() { _ = in.Close() }()
+	defer context.AfterFunc(ctx, func() { out.CloseWithError(ctx.Err()) })()
+	go func() {
+		_, err := io.Copy(out, from)
+		out.CloseWithError(err)
+	}()
+	if err := exchange.Read(in, options, im); err != nil {
+		return fmt.Errorf("%s: %w", session.Plain(name), err)
+	}
+	return nil
+}
+
+func (im *importer) readRedis(ctx context.Context, url string) error {
+	server, err := exchange.ParseRedis(url, im.Getenv("REDISCLI_AUTH"), im.Timeout)
+	if err != nil {
+		return session.Usage(err)
+	}
+	if im.file != (fileFlags{}) {
+		return session.Usage(errors.New("flags that describe a file, such as --format, do not apply to Redis: leave them out"))
+	}
+	server.ExpiringFields = exchange.ExpiringFields(strings.ToLower(im.expiringFields))
+	if im.expiringFields != "" && server.ExpiringFields != exchange.KeepFields && server.ExpiringFields != exchange.DropFields {
+		return session.Usage(fmt.Errorf("--expiring-fields is %q: use keep or drop", im.expiringFields))
+	}
+	server.OneDatabase = server.OneDatabase || im.Database.Given
+	cluster, err := im.connect()
+	if err != nil {
+		return err
+	}
+	server.OnlyStrings = !cluster.HasCollections
+	if err := server.Read(ctx, cluster.Now, im); err != nil {
+		return fmt.Errorf("%v: %w", server, err)
+	}
+	return nil
+}
+
+// Add implements [exchange.Sink], like the next three methods.
+func (im *importer) Add(r bulk.Record) error {
+	switch {
+	case im.interrupted() != nil: // a reader may have held back many rows
+		return im.interrupted()
+	case im.Database.Given && r.Database != 0 && r.Line != 0:
+		return fmt.Errorf("key %v: --db would merge the databases of this file: leave it out, or export only one with --db", r)
+	case im.Database.Given:
+		r.Database = im.Database.Number
+	case r.Database >= api.Databases && (!r.BeginsKey() || r.IsWithdrawal()):
+		return nil
+	case r.Database >= api.Databases:
+		im.Skip(r, fmt.Sprintf("the cluster has no database %d: end the URL with /%[1]d, and choose another with --db", r.Database))
+		return nil
+	}
+	im.rows++
+	im.report.advance()
+	return im.spool.Add(r)
+}
+
+func (im *importer) Skip(r bulk.Record, reason string) {
+	im.skipped++
+	im.report.advance()
+	im.report.name("skipped, because "+reason, r)
+}
+
+func (im *importer) Alter(r bulk.Record, how string) {
+	im.altered++
+	im.report.name(how, r)
+}
+
+func (im *importer) Note(remark string) { im.report.say(remark) }
+
+// outcomeTopics are the outcomes whose keys the user needs to know.
+var outcomeTopics = map[bulk.Outcome]string{
+	bulk.Kept:    "kept, because the cluster has another value or expiry",
+	bulk.Locked:  "skipped, because the key is a lock that a client holds",
+	bulk.Expired: "expired already",
+}
+
+func (im *importer) write(ctx context.Context, cluster *bulk.Cluster) (bulk.Counts, error) {
+	step := "writing"
+	if im.dryRun {
+		step = "comparing"
+	}
+	im.report.begin(step, im.toWrite)
+	records := im.spool.Latest(func(r bulk.Record) {
+		im.repeated++
+		im.report.advance()
+		im.report.name("replaced by a later row with the same key", r)
+	})
+	return cluster.Write(ctx, records, bulk.WriteOptions{Overwrite: im.overwrite, DryRun: im.dryRun, Done: func(r bulk.Record, o bulk.Outcome) {
+		im.report.advance()
+		if topic, ok := outcomeTopics[o]; ok {
+			im.report.name(topic, r)
+		} else if o == bulk.Overwritten && im.dryRun {
+			im.report.name("would be overwritten", r)
+		}
+	}})
+}
+
+// summary accounts for every row in one line.
+func (im *importer) summary(counts bulk.Counts) string {
+	keys := session.CountOf(counts[bulk.Created]+counts[bulk.Overwritten], "key")
+	line := keys + " imported"
+	if im.dryRun {
+		line = "dry run: " + keys + " would be imported"
+	}
+	for _, part := range []struct {
+		format string
+		count  int
+	}{
+		{" (%d overwritten)", counts[bulk.Overwritten]},
+		{", %d unchanged", counts[bulk.Unchanged]},
+		{", %d kept", counts[bulk.Kept]},
+		{", %d expired", counts[bulk.Expired]},
+		{", %d skipped", counts[bulk.Locked] + im.skipped},
+		{", %d replaced by a later row", im.repeated},
+	} {
+		if part.count > 0 {
+			line += fmt.Sprintf(part.format, part.count)
+		}
+	}
+	if im.altered > 0 {
+		line += "; " + session.CountOf(im.altered, "difference") + " from the source"
+	}
+	return line
+}

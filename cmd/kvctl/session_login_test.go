@@ -1,0 +1,45 @@
+package main
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/skshohagmiah/clusterkit/cmd/kvctl/internal/session"
+	"github.com/skshohagmiah/clusterkit/internal/base/identity"
+	"github.com/skshohagmiah/clusterkit/internal/cli/connect"
+)
+
+func TestTokenFileIsReadAsTheClusterReadsIt(t *testing.T) {
+	const token, text = "0123456789abcdefghij", "# production\n0123456789abcdefghij"
+	file := filepath.Join(t.TempDir(), "token")
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, ofCluster := range []string{token, text} {
+		keys, err := identity.NewKeyring("node", nil, ofCluster)
+		if err != nil {
+			t.Fatal(err)
+		}
+		srv := newServer(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+		srv.Listener = keys.Members(srv.Listener)
+		srv.Start()
+		env := map[string]string{connect.JoinTokenFileVar: file, connect.EndpointsVar: srv.Listener.Addr().String() + " # one node"}
+		got := kvctlRunWith(t, func(name string) string { return env[name] }, "", "user", "ls", "--timeout", "1m")
+		if got.code != session.ExitOK || strings.Contains(got.stderr, "warning") != (ofCluster == text) {
+			t.Errorf("%q: %+v", ofCluster, got)
+		}
+	}
+}
+
+func TestLoginWithoutANode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		got := kvctlRun(t, ".token", "--endpoints", freeAddr(), "--timeout", "200ms", "login")
+		if got.code != session.ExitUnavailable || !strings.Contains(got.stderr, "no node could answer") {
+			t.Errorf("%+v", got)
+		}
+	})
+}
