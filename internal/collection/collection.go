@@ -1,13 +1,20 @@
 // Package collection lays hashes, lists, sets, sorted sets and streams out in values of a key-value
 // store. It uses no clock and no I/O.
 //
-// A collection is one B+tree, or two for a sorted set. Its head has the roots, and is the value of the
-// collection's key. So a small collection is only its head. Each other node is a page, a value with a
-// key of its own. An inner node counts the entries below each child. So every entry is a few reads of
-// single keys away, by its key or by its position, and no read ever passes deleted keys.
+// A collection is one B+tree, or two for a sorted set. It is stored in two kinds of values:
 //
-// Pages are named by a random generation and a number. Deleting the head is enough to delete a
-// collection, because no later head has the same generation.
+//   - The head is the value of the collection's own key. It has the root of each tree. So a small
+//     collection is only its head.
+//   - A page is any other node of a tree. It is a value with a key of its own, which clients do not
+//     see.
+//
+// An inner node counts the entries below each child. So every entry is a few reads of single keys
+// away, by its key or by its position, and no read ever passes deleted keys.
+//
+// A page is named by a number, and by a generation: a random number that all pages of the
+// collection share, and that the head records. Deleting the head is enough to delete a collection.
+// A later collection under the same key gets another generation, so it never sees the old pages,
+// and the store can delete those at leisure.
 package collection
 
 import (
@@ -34,15 +41,27 @@ var (
 	ErrLargeChange = errors.New("the operation changes too much of the collection")
 )
 
-// PageID names a page among all that one key has ever had.
+// PageID names a [Page] among all that one key has ever had. Generation is the random number that
+// the pages of one collection share, and Number counts them from 1.
 type PageID struct{ Generation, Number uint64 }
 
-// Pages has the pages of one key.
+// Pages reads the pages of the collection under one key. See [Page].
 type Pages interface {
 	// Page returns the data of a page, or nil if it is absent. They must not change afterwards. The hint
 	// is valid during the call.
 	Page(id PageID, hint *Hint) ([]byte, error)
 }
+
+// Head is the value of a collection's own key. It has the root of each tree, and the generation
+// that names the collection's other nodes, its pages. Every change writes the head. So the store's
+// locks, versions and expiry need to know only the key, and nothing of the pages.
+//
+// For example, after HSET user name Ann, the head has that field itself, and there is no [Page].
+// Once the hash has more than 64 fields or about 1 KiB, the fields move into pages, and the head
+// refers to those.
+//
+//	head = generation | number of the last page | counter ... | root ...
+type Head = []byte
 
 // Collection is a collection with its changes, which stay in memory until [Collection.Flush]. The
 // types [Hash], [List], [Set], [SortedSet] and [Stream] read and change it. They keep the slices that
@@ -88,10 +107,8 @@ func New(kind valuetype.Type) *Collection {
 	return c
 }
 
-// Open returns the collection that has a head. It reads pages only when it needs them.
-//
-//	head = generation | last page | counter ... | root ...
-func Open(kind valuetype.Type, head []byte, pages Pages) (*Collection, error) {
+// Open returns the collection that has a [Head]. It reads pages only when it needs them.
+func Open(kind valuetype.Type, head Head, pages Pages) (*Collection, error) {
 	c := New(kind)
 	c.pages = pages
 	d := decoder{rest: head}
@@ -110,7 +127,7 @@ func Open(kind valuetype.Type, head []byte, pages Pages) (*Collection, error) {
 }
 
 // Generation returns the generation of the pages of a head, or 0 if it has none.
-func Generation(head []byte) uint64 {
+func Generation(head Head) uint64 {
 	generation, _ := binary.Uvarint(head)
 	return generation
 }
@@ -141,7 +158,14 @@ func (c *Collection) admit(bytes int) bool {
 	return c.err == nil
 }
 
-// Page is a page to store, or to delete if it has no data.
+// Page is a node of a collection's tree other than the root, as it is stored: a value with a key of
+// its own. A leaf has up to 32 entries, fewer if large, and an inner node refers to the pages
+// below it. Pages let a write store only the part of a large collection that it has changed.
+//
+// For example, RPUSH to a list of a million elements writes the last leaf, the few inner nodes
+// above it, and the [Head]. All other pages stay as they are.
+//
+// In [Changes], a page without data is one to delete.
 type Page struct {
 	ID   PageID
 	Data []byte
@@ -149,7 +173,7 @@ type Page struct {
 
 // Changes are the writes that store a changed collection.
 type Changes struct {
-	Head  []byte
+	Head  Head
 	Pages []Page
 	// Subtrees are pages that have left the collection with all pages below them. The caller deletes these
 	// at any later time, with [WalkSubtree].

@@ -1,13 +1,16 @@
-// Package pagekey has the stored keys of the pages of collections, and of their markers.
+// Package pagekey builds the stored keys for the parts of large collections, which clients do not
+// see.
 //
-// A marker says that a generation has pages. It outlives the head, so that the pages can be found and
-// deleted after a write that has not read the head.
+// The value of a collection's own key is its head, see [collection.Head]. The other nodes of its
+// tree are pages, see [collection.Page]. They are named by that key, a random generation that the
+// head records, and a number. Each generation that has pages also has a [Marker], by which the
+// store finds the pages after the head is gone.
 //
 //	page   = PageSpace   | length of the head's key (2) | the head's stored key | generation (8) | number
 //	marker = MarkerSpace | length of the head's key (2) | the head's stored key | generation (8) [ | number ]
 //
-// A marker with a number is abandoned, and stands only for that page and those below it.
-// The number is a varint, and the others are big-endian.
+// A marker with a number is a [SubtreeMarker]. The number is a varint, and the others are
+// big-endian.
 package pagekey
 
 import (
@@ -16,19 +19,22 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/collection"
 )
 
-// The key spaces.
+// The key spaces: the first byte of a stored key says what kind of key it is.
 const (
 	PageSpace   = 5
 	MarkerSpace = 6
-	// RecoverySpace has one key, which says that the partition has no misplaced pages.
+	// RecoverySpace has one key. It says that the partition has no pages that a script of release
+	// 0.3.0 has written under a wrong key, so that a new primary need not look for any.
 	RecoverySpace = 7
 )
 
-// A marker is empty while a head names its generation, or has one of these values.
+// The value of a [Marker] is empty while a collection uses its pages. It can also be one of these.
 const (
-	// Abandoned says that no head will ever name it again.
+	// Abandoned says that no collection will ever use the pages again, so the primary may delete
+	// them.
 	Abandoned = "abandoned"
-	// Staged says that its head is still to come. The time on the cluster's clock follows, until which it may.
+	// Staged says that an import is still writing the pages, and will write their head last. A
+	// deadline on the cluster's clock follows. After it, the pages count as unused.
 	Staged = "staged "
 )
 
@@ -55,10 +61,22 @@ func Range(length int, prefix []byte) []byte {
 	return append(key, prefix...)
 }
 
-// Marker returns the key of the marker of a generation.
+// Marker returns the key of the marker for the pages of a generation. head is the stored key of
+// their collection.
+//
+// A marker is a small key that says that these pages exist. It is written with the first of them,
+// and deleted with or after the last. So it outlives the collection, and the primary can find
+// unused pages by reading only the markers.
+//
+// For example, DEL of a list with a million elements deletes only the list's own key, and sets the
+// marker to [Abandoned]. The primary then deletes the pages in the background, and the marker last.
+// A SET over the list does not read it, and leaves the marker as it is. The primary notices later
+// that the key no longer refers to the marker's generation, and abandons the marker itself.
 func Marker(head []byte, generation uint64) []byte { return inSpace(MarkerSpace, head, generation) }
 
-// SubtreeMarker returns the key of the marker of a page that has left its collection.
+// SubtreeMarker returns the key of a marker that stands only for one page and the pages below it. A
+// command such as LTRIM writes one, with the value [Abandoned], for each subtree that it cuts off a
+// collection.
 func SubtreeMarker(head []byte, id collection.PageID) []byte {
 	return binary.AppendUvarint(Marker(head, id.Generation), id.Number)
 }
