@@ -27,8 +27,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
-// Cluster is the part of the control plane that the store uses. A
-// [clusterkit.ClusterKit] with Options.ManagedReplication implements it.
+// Cluster is the part of the library clusterkit that the store uses: the map that says which node
+// has which partition, this node's lease, and the cluster's metadata. A [clusterkit.ClusterKit]
+// with Options.ManagedReplication implements it.
 type Cluster interface {
 	route.Cluster
 	SetMetadata(ctx context.Context, key, value string) error
@@ -36,7 +37,9 @@ type Cluster interface {
 	ClusterWarnings() []string
 }
 
-// Core is the core of one node. Its fields never change.
+// Core holds the running parts of the store on one node: the router, which takes a request to the
+// right primary; the replicas, which have the keys; and the engine, which replicates their logs.
+// Every feature is built on it. Its fields never change.
 type Core struct {
 	// ID is the ID of this node, and Dir the directory with its log and data.
 	ID, Dir string
@@ -47,17 +50,18 @@ type Core struct {
 	Engine   *engine.Node
 
 	Log *slog.Logger
-	// Metrics adds "kvstore_" to the names of the metrics.
+	// Metrics is where features register their metrics. It puts "kvstore_" before each name.
 	Metrics prometheus.Registerer
 
-	// Waiters counts the clients that wait on this node, up to [Core.MaxWaiters].
+	// Waiters counts the clients that are blocked on this node, for example in BLPOP or for a lock.
+	// [Core.MaxWaiters] is their limit.
 	Waiters    *connlimit.Waiters
 	maxWaiters int
 }
 
-// Open recovers the log and the data, and starts the core. The cluster may be started later. It
-// replaces opts.Engine.Cluster. The logger defaults to slog.Default, and the metrics to a registry of
-// this node.
+// Open recovers the log and the data from the disk, and starts the core. The cluster need not have
+// been started yet. Open uses it in place of any value in opts.Engine.Cluster. The logger defaults
+// to slog.Default, and the metrics to a new registry.
 func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 	registerer := opts.Engine.Registerer
 	if registerer == nil {
@@ -95,7 +99,9 @@ func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 	return c, nil
 }
 
-// Map returns the cluster map. The error, of package api, says why the node has none yet.
+// Map returns the cluster map, which lists the nodes and the replicas of each partition. A node has
+// no map while it starts or joins. The error is then an [api.Error] that says why, and can be sent
+// to a client.
 func (c *Core) Map() (*clusterkit.Map, error) {
 	m := c.Cluster.Map()
 	if m == nil {

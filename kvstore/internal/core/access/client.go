@@ -7,10 +7,13 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// ClientOf returns the sender of an HTTP request for keys: its rights, its database, and whether the
-// request may be forwarded. The router checks the rights when it executes the request, which is after
-// the body has arrived. A route that allows other databases than 0 declares the parameter
-// [api.QueryDatabase].
+// ClientOf describes the sender of an HTTP request that reads or writes keys: its rights, its
+// database, and whether the request may be forwarded to another node. The handler passes the result
+// to the router. ClientOf checks no rights itself: the router does that when it executes the
+// request, which is after the body has arrived.
+//
+// The database is 0 unless the query has [api.QueryDatabase]. A route that allows other databases
+// must declare that parameter.
 func ClientOf(r *http.Request) (route.Client, error) {
 	client := route.Client{NoForward: rest.NoForward(r), Rights: From(r.Context())}
 	if r.URL.RawQuery == "" {

@@ -8,24 +8,34 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// maxAbsences is how many absent keys a node remembers at least.
+// maxAbsences is the size of each of the two maps in [Absences]. So a node remembers at least this
+// many absent keys, and at most twice as many.
 const maxAbsences = 1 << 16
 
 var absenceSeed = maphash.MakeSeed()
 
-// Absences number the periods in which keys are absent, for WATCH. A deleted key leaves no
-// version, so nothing else shows that it was created and deleted again. Forgetting a key is safe:
-// it then gets a new number, as if it had been written. The zero value is ready to use.
+// Absences lets WATCH notice that an absent key was created and deleted again. For a key with a
+// value, EXEC compares the version that WATCH saw with the present one. An absent key has no
+// version, so it gets a number here, which it keeps until it is set.
+//
+// For example, WATCH k finds k absent, and gets the number 7. Another client runs SET k, which
+// drops the number, and then DEL k. At EXEC, k is absent again but gets the number 8, so EXEC fails
+// as it must.
+//
+// Forgetting a key is safe: it then gets a new number, as if it had been written. The zero value is
+// ready to use.
 type Absences struct {
-	// last is the last number. While it is 0, writes need not look at the maps.
+	// last is the last number that was given out. While it is 0, no number has been asked for, and
+	// writes need not look at the maps.
 	last atomic.Uint64
 
 	mu sync.Mutex
-	// young and old have the numbers by the hashes of the keys. young replaces old when it is full.
+	// young and old map the hashes of absent keys to their numbers. Numbers are added to young.
+	// When that is full, it replaces old, whose keys are forgotten. This bounds the memory.
 	young, old map[uint64]uint64
 }
 
-// of returns the number of the present absence of a key.
+// of returns the number of a key that is absent now. It gives the key a new one if it has none.
 func (a *Absences) of(key []byte) uint64 {
 	hash := maphash.Bytes(absenceSeed, key)
 	a.mu.Lock()
@@ -42,7 +52,8 @@ func (a *Absences) of(key []byte) uint64 {
 	return number
 }
 
-// end ends the absences of the keys that get a value.
+// end drops the numbers of the keys that the effects set. If such a key is deleted later, it gets a
+// new number.
 func (a *Absences) end(effects []effect.Effect) {
 	if a.last.Load() == 0 {
 		return

@@ -12,7 +12,8 @@ import (
 )
 
 // Attempt executes one request on one primary. The caller sets the exported fields, and calls
-// [Attempt.Begin] and then [Attempt.Finish]. Between the two it may begin other requests.
+// [Attempt.Begin] and then [Attempt.Finish]. Between the two it may begin other requests. If this
+// node turns out not to be the primary, the router makes another attempt, perhaps on another node.
 //
 // Invariant: an error other than [api.ErrOutcomeUnknown] means that the request has changed no
 // value, and never will.
@@ -20,27 +21,35 @@ type Attempt struct {
 	Env
 	Partition *Partition
 	Plan      *command.Plan
-	// Step is set if the request is a step of a transaction.
+	// Step is set if the request is this partition's part of a transaction across partitions, such
+	// as locking its keys. It is nil for an ordinary request.
 	Step *txn.Step
-	// Replies is optional memory for the replies.
+	// Replies is a buffer for the replies, which saves an allocation. It may be nil.
 	Replies []message.Reply
 
-	// epoch is the one in which the attempt began. Nothing is appended or answered in another.
+	// epoch is the period of this node as the primary in which the attempt began. The attempt fails
+	// if that ends, because another primary may then have changed the keys.
 	epoch uint64
-	// result has the replies, the effects, and the entry on which they depend.
+	// result is what the evaluation has produced: the replies, the effects, and the LSN of the log
+	// entry that must be committed before the replies may be sent.
 	result execute.Execution
-	// commit receives the fate of that entry. It is nil if the entry was committed already.
+	// commit receives nil when the entry at result.After is committed, or an error if this node
+	// stops being the primary first. The channel is nil if there is no entry to wait for.
 	commit <-chan error
-	// leased is set if the request is a read, and the lease was valid after its evaluation.
+	// leased is set if the request only read, and this node's lease was valid after the reading.
+	// Then no other primary can have had a newer value, and Finish need not ask the other replicas.
 	leased bool
-	// fewLatches spares most requests an allocation.
+	// fewLatches is the memory for the latches of a request with one or two keys, so that most
+	// requests need no allocation for them.
 	fewLatches [2]latch
 }
 
-// Begin gives the request its place in the log. After an error, nothing was executed.
+// Begin takes steps 1 to 4 of the package's procedure: it evaluates the request, and appends its
+// writes to the log in memory. After an error, nothing was executed.
 //
-// The latches are free again before the commit. So the next write of the same key sees this one as
-// pending, and both share one write to the disks.
+// Begin releases the latches of the keys when it returns, which is before the commit. So the next
+// request for the same key need not wait for the disks. It sees this write among the
+// [execute.Pending] ones, and both entries can share one fsync.
 func (a *Attempt) Begin() error {
 	a.epoch = a.Log.Serving()
 	table, err := a.Partition.Transactions(&a.Env, a.epoch)
@@ -66,7 +75,9 @@ func (a *Attempt) Begin() error {
 		// 3. Run the commands against everything in the log, committed or not.
 		a.result, err = evaluator.evaluate()
 		if err != nil && a.Log.Serving() != a.epoch {
-			return ErrNotServing // the pending writes are gone, so pages may not have fitted their head
+			// The uncommitted writes were dropped when this node lost its role. The evaluation may
+			// have read a collection half before and half after that, and taken it for damaged.
+			return ErrNotServing
 		}
 		if err != nil {
 			return err
@@ -82,7 +93,8 @@ func (a *Attempt) Begin() error {
 		return err
 	}
 
-	// Step 6 may come at any time after the evaluation. With a valid lease, it is done here.
+	// Step 6, the proof that this node is still the primary, may come at any time after the
+	// evaluation. With a valid lease it costs nothing, so it is done here.
 	a.leased = a.result.IsRead() && a.Log.Leased(a.epoch)
 	return nil
 }
@@ -94,8 +106,8 @@ func (a *Attempt) Finish() ([]message.Reply, error) {
 		return nil, err
 	}
 
-	// 6. A commit proves that this node was still the primary. A read needs the lease for that, or
-	// else the word of the other replicas.
+	// 6. A write needs no further proof that this node was still the primary, because the replicas
+	// would have refused its entry. A read needs the lease, or else must ask the other replicas.
 	if a.result.IsRead() && !a.leased {
 		if err := a.Log.Confirm(a.epoch); err != nil {
 			return nil, err
@@ -108,8 +120,10 @@ func (a *Attempt) Finish() ([]message.Reply, error) {
 	return a.result.Answer()
 }
 
-// awaitIntents returns when no transaction has locked the keys. The caller holds the latches, and
-// still does if there is no error. They are free while the request waits.
+// awaitIntents returns when no transaction across partitions holds a lock, called an intent, that
+// conflicts with this request. The caller holds the latches of the keys, and holds them again if
+// there is no error. They are released while the request waits, because the transaction needs them
+// to finish.
 func (a *Attempt) awaitIntents(table *txn.Table, latches *latchSet) error {
 	if a.Step == nil && table.Free() {
 		return nil
@@ -140,18 +154,21 @@ func (a *Attempt) awaitIntents(table *txn.Table, latches *latchSet) error {
 	}
 }
 
-// errOutdated is returned if a value has expired while its request was evaluated.
+// errOutdated is returned if a value that the request has read expired between the evaluation and
+// the append. [Attempt.Begin] then evaluates the request again, and finds the value absent.
 var errOutdated = errors.New("the evaluation is outdated")
 
-// append appends the effects, if there are any. It then prepares the wait for the entry at
-// result.After: the request's own, or else the last pending one that it has read.
+// append appends the request's effects to the log, if it has any. It then sets a.commit, so that
+// Finish can wait for the entry at result.After. That is the request's own entry or, for a read,
+// the last uncommitted entry whose write it has seen.
 func (a *Attempt) append(table *txn.Table) error {
 	result := &a.result
 	if a.Step == nil && result.After == 0 && len(result.Effects()) == 0 {
 		return nil // a read of committed values
 	}
 
-	// Encoding copies the values, so it happens before the lock if it can.
+	// Encoding copies the values, which takes time, so it happens before the log is locked. A step
+	// of a transaction cannot do that: package txn completes its effects under the lock.
 	var entry []byte
 	var err error
 	if a.Step == nil {
@@ -188,7 +205,8 @@ func (a *Attempt) append(table *txn.Table) error {
 	return nil
 }
 
-// appendEntry adds the entry to the log, and shows it to later requests. The caller holds the lock.
+// appendEntry adds the entry to the log, and records its writes as pending, so that later requests
+// see them before the commit. The caller holds the lock of the log.
 func (a *Attempt) appendEntry(table *txn.Table, entry []byte) error {
 	defer a.stopOnPanic()
 	if err := a.appendSpares(); err != nil {
@@ -207,7 +225,10 @@ func (a *Attempt) appendEntry(table *txn.Table, entry []byte) error {
 	return nil
 }
 
-// appendSpares appends the entries whose positions a group uses as versions.
+// appendSpares appends entries that change nothing, only to use up positions in the log. The
+// version of a value is a position in the log. When several requests of a group write the same key,
+// their writes share one entry, but each needs a version of its own. So the step that locks the key
+// first appends these spare entries, and the group uses their positions.
 func (a *Attempt) appendSpares() error {
 	if a.Step == nil {
 		return nil
@@ -223,8 +244,8 @@ func (a *Attempt) appendSpares() error {
 	return err
 }
 
-// stopOnPanic stops the node, because a panic may have left the replica half changed. The panic
-// continues, so that the request fails too.
+// stopOnPanic is deferred around an append. It stops the node after a panic, which may have left
+// the replica half changed. The panic continues, so that the request fails too.
 func (a *Attempt) stopOnPanic() {
 	if value := recover(); value != nil {
 		a.Log.Fail(fmt.Errorf("panic in the replication protocol: %v\n%s", value, debug.Stack()))
@@ -232,8 +253,10 @@ func (a *Attempt) stopOnPanic() {
 	}
 }
 
-// awaitCommit returns nil when the entry on which the answer depends is committed. If the request
-// itself is in that entry and gives up, another primary may still commit it.
+// awaitCommit returns nil when the entry on which the answer depends is committed. It fails if the
+// time runs out, or if this node stops being the primary. If the entry has the request's own
+// writes, the error is then "outcome unknown", because this or the next primary may still commit
+// it.
 func (a *Attempt) awaitCommit() error {
 	if a.commit == nil {
 		return nil

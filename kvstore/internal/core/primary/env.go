@@ -6,7 +6,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// Env is the world as one request sees it.
+// Env is everything outside this package that one request needs: the partition's log and keys, the
+// clock, and a way to wait. The server passes the real ones, and the simulator its own.
 type Env struct {
 	Log   Log
 	Keys  Keys
@@ -14,30 +15,38 @@ type Env struct {
 	Task  Task
 }
 
-// Log is the replicated log of the partition. Its errors are [ErrNotServing], or of package api.
+// Log is the replicated log of the partition. An LSN is the number of an entry in it. An epoch is
+// the period of one primary, and each new primary has a higher one. The errors are [ErrNotServing],
+// or of package api.
 type Log interface {
 	// Serving returns the epoch in which this node is the primary, or 0.
 	Serving() uint64
-	// Encode returns the entry for some effects, or an error if the storage could not take it. The
-	// effects then point into the entry, and no longer into the request.
+	// Encode returns the log entry for some effects, or an error if they are too large for the
+	// storage. It copies their keys and values into the entry, and changes the effects to point
+	// there. So the effects stay valid when the request's memory is reused.
 	Encode(effects []effect.Effect) ([]byte, error)
 
-	// Lock stops appends, commits and changes of the role until Unlock. The next four methods need it.
+	// Lock keeps other goroutines from appending, committing or changing this node's role, until
+	// Unlock. The caller must hold it for Last, Committed, Append and WaitFor.
 	Lock()
 	Unlock()
-	// Last returns the LSN of the last entry, or an error if this node does not serve in the epoch.
+	// Last returns the LSN of the last entry, and whether that is committed. It returns an error if
+	// this node is not the primary in the given epoch.
 	Last(epoch uint64) (lsn uint64, committed bool, err error)
 	// Committed returns the LSN through which the log is committed.
 	Committed() uint64
 	// Append adds an entry. After an error, the log is unchanged.
 	Append(entry []byte) (partition.Position, error)
-	// WaitFor returns a channel with one slot. It receives nil when the entry is committed, and an
-	// error if the role ends first. Then the task is woken.
+	// WaitFor returns a channel with a buffer of one. The channel receives nil when the entry at
+	// lsn is committed, or an error if this node stops being the primary first. In both cases the
+	// request's [Task] is woken, so the caller sleeps on that and not on the channel.
 	WaitFor(lsn uint64) <-chan error
 
-	// Leased reports whether the node's lease proves that no later epoch has begun.
+	// Leased reports whether this node's lease is valid, which proves that no other node has become
+	// the primary since the given epoch began. It sends no message.
 	Leased(epoch uint64) bool
-	// Confirm proves the same by asking the other replicas, and waits for their answers.
+	// Confirm proves without a lease that no later epoch has begun. It asks the other in-sync
+	// replicas, and waits for their answers.
 	Confirm(epoch uint64) error
 	// Fail stops the node, which recovers from its log at the next start.
 	Fail(err error)
@@ -47,29 +56,36 @@ type Log interface {
 type Keys interface {
 	// Item returns the state of one key.
 	Item(key []byte, want command.Want) (command.Item, error)
-	// Each calls f for all values of a small key space, in any order.
+	// Each calls f for all keys whose first byte is space, in any order. It is meant for key spaces
+	// with few keys, such as that of the intents of transactions.
 	Each(space byte, f func(key, value []byte, version partition.Position) error) error
 }
 
 // Clock is the cluster's clock, by which values expire. It never goes back.
 type Clock interface {
-	// Now returns the time in milliseconds.
+	// Now returns the time in milliseconds. It is not the time of day: see DayOffset.
 	Now() uint64
-	// DayOffset is added to that time to get the time of day.
+	// DayOffset returns what to add to Now to get the milliseconds since 1970, which commands such
+	// as EXPIREAT need.
 	DayOffset() int64
 }
 
-// Task is how a request waits. Other requests may run on the same goroutine.
+// Task is how a request waits. Many requests may share one goroutine, so a request must not block
+// on a channel or a slow call. It calls Sleep instead, which lets the others run.
 type Task interface {
-	// Sleep waits for the next event, and may return without one. It returns false at once if the
-	// request has timed out or was cancelled.
+	// Sleep waits until the task's [Waker] is called. It may return earlier, so the caller checks
+	// its condition in a loop. It returns false at once if the request has timed out or was
+	// cancelled.
 	Sleep() bool
-	// Waker returns what ends the task's sleep. It stays valid after the request.
+	// Waker returns the handle with which other goroutines end this task's Sleep. It is safe to use
+	// even after the request has ended.
 	Waker() Waker
-	// Leave and Return enclose code that blocks in another way than by Sleep.
+	// Leave moves the request to a goroutine of its own, where it may block, for example on the
+	// disk. Return moves it back.
 	Leave()
 	Return()
 }
 
-// Waker ends the present or the next sleep of one task. It is comparable, and does not block.
+// Waker ends the [Task.Sleep] of one task, or its next one if the task is not sleeping. Wake does
+// not block. Two wakers of the same task are equal under ==.
 type Waker interface{ Wake() }

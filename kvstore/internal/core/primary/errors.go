@@ -28,7 +28,9 @@ func errUnacknowledged(partition uint32) error {
 	return api.Errorf(api.CodeUnavailable, "partition-%d: a write that this request depends on was not acknowledged by every in-sync replica in time", partition)
 }
 
-// errOutcomeUnknown returns the error for a write that is in the log, and was not seen to commit.
+// errOutcomeUnknown returns the error for a write that is in the log, but whose request has stopped
+// waiting for the commit. The write may still take effect, so the client must not assume that it
+// failed.
 func errOutcomeUnknown(partition uint32, cause error) error {
 	if errors.Is(cause, errTimedOut) {
 		return api.Errorf(api.CodeOutcomeUnknown, "the write was not acknowledged by every in-sync replica in time; it may still be executed")

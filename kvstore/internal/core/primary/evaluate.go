@@ -8,8 +8,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
 )
 
-// evaluator runs the commands of one attempt. It is the [command.Source] for the committed state.
-// Evaluators are pooled, because their memory is large compared with a small request.
+// evaluator runs the commands of one [Attempt]. It also implements [command.Source], through which
+// the commands read the committed keys. Evaluators are pooled, because their buffers are large
+// compared with a small request.
 type evaluator struct {
 	commands execute.Evaluator
 	attempt  *Attempt
@@ -23,7 +24,8 @@ func newEvaluator(a *Attempt) *evaluator {
 	return e
 }
 
-// close releases the evaluator. The effects must have been encoded by then.
+// close returns the evaluator to the pool. The effects of its request are in the evaluator's
+// buffers, so the caller must have copied them with [Log.Encode] by then.
 func (e *evaluator) close() {
 	e.attempt = nil
 	evaluators.Put(e)
@@ -40,8 +42,10 @@ func (e *evaluator) Item(key []byte, want command.Want) (command.Item, error) {
 	return e.attempt.Keys.Item(key, want)
 }
 
-// Absence implements [command.Source]. The word has the epoch, because this node does not know what
-// other primaries have written.
+// Absence implements [command.Source]. It returns what WATCH uses in place of a version for an
+// absent key, such as "8-3": the epoch, and the key's number in [Absences]. The epoch makes the
+// result differ after a failover, because this node does not know what other primaries have written
+// and deleted.
 func (e *evaluator) Absence(key []byte) string {
 	a := e.attempt
 	number := a.Partition.absences.of(key)

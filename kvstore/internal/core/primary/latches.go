@@ -5,10 +5,21 @@ import (
 	"sync"
 )
 
-// latch stands for a key. It is the key's hash, so two keys rarely share one, which does no harm.
+// latch is a short lock on one key, in the memory of its primary. A request holds the latches of
+// its keys while it reads them, computes its writes and appends these to the log. It releases them
+// before the commit, so a latch is never held while replicas are awaited. Nothing of it is stored
+// or replicated.
+//
+// For example, two clients send INCR n at once, and n is 5. The first request takes the latch,
+// reads 5, appends "n is 6", and releases it. Only then can the second read n. It sees the 6,
+// although that is not committed yet, and appends "n is 7". Without the latch, both would write 6.
+//
+// The value of a latch is the hash of its key. If two keys have the same hash, their requests only
+// wait for each other briefly.
 type latch uint64
 
-// latches let one request at a time use a key. They are held for an evaluation, never for a commit.
+// latches records which latches of a partition are taken, and which requests wait for each. See
+// [latch].
 type latches struct {
 	hash func(key []byte) uint64
 
@@ -25,7 +36,8 @@ type latchSet struct {
 	taken  bool
 }
 
-// of returns the latches of some keys, without taking them. It may use the memory of buffer.
+// of returns the latches of some keys, without taking them. It stores them in buffer if they fit,
+// which saves an allocation.
 func (l *latches) of(keys [][]byte, buffer []latch) latchSet {
 	wanted := buffer[:0]
 	for _, key := range keys {
@@ -35,7 +47,8 @@ func (l *latches) of(keys [][]byte, buffer []latch) latchSet {
 	return latchSet{all: l, wanted: slices.Compact(wanted)}
 }
 
-// acquire takes the latches. It returns false if the time is up before that.
+// acquire takes all latches of the set, and waits for those that other requests hold. If the
+// request times out first, acquire releases what it has taken and returns false.
 func (s *latchSet) acquire(task Task) bool {
 	for i, next := range s.wanted {
 		for !s.all.try(next, task.Waker()) {
@@ -57,7 +70,8 @@ func (s *latchSet) release() {
 	}
 }
 
-// try takes a latch, or has the task woken when it is released.
+// try takes a latch if it is free, and reports whether it has. Otherwise it arranges for the task
+// to be woken when the latch is released.
 func (l *latches) try(wanted latch, task Waker) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -69,8 +83,9 @@ func (l *latches) try(wanted latch, task Waker) bool {
 	return !taken
 }
 
-// release wakes all waiting tasks. Passing a latch to the first would leave it unused until that
-// task's next round, while the others queue up behind it.
+// release frees some latches, and wakes all tasks that wait for them. The first of these to run
+// takes the latch. Handing it to the longest waiter would be fairer, but slower: that task may not
+// run for a while, and the latch would be unused while the others queue up behind it.
 func (l *latches) release(held []latch) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

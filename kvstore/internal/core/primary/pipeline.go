@@ -2,24 +2,36 @@ package primary
 
 import "github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
 
-// A caller may go on between [Attempt.Begin] and [Attempt.Finish]. These methods tell it how far the
-// request is.
+// A Redis client may send many commands without waiting for the answers, which is called a
+// pipeline. Its commands can share one write to the disks if the caller begins each before the
+// previous one has finished. The methods in this file tell such a caller how far a request is
+// between [Attempt.Begin] and [Attempt.Finish].
 
 // Epoch returns the epoch in which the attempt began.
 func (a *Attempt) Epoch() uint64 { return a.epoch }
 
-// Result returns the evaluated request. Its replies must not reach a client before [Attempt.Finish].
+// Result returns the replies and effects that [Attempt.Begin] has computed. The replies must not
+// reach a client before [Attempt.Finish], because a failover could still undo what they report.
 func (a *Attempt) Result() *execute.Execution { return &a.result }
 
-// AwaitsCommit reports whether the answer depends on an entry that was not committed at the begin.
+// AwaitsCommit reports whether [Attempt.Finish] has to wait for the commit of a log entry. That is
+// so if the request has written, or has read a write that was not committed yet.
 func (a *Attempt) AwaitsCommit() bool { return a.commit != nil }
 
-// CommitDecided reports whether that entry, if there is one, is committed or has lost its primary.
+// CommitDecided reports whether [Attempt.Finish] no longer has to wait for a commit. Either the
+// request needs none, or its entry is committed, or this node has stopped being the primary.
 func (a *Attempt) CommitDecided() bool { return a.commit == nil || len(a.commit) > 0 }
 
-// Place lets later requests of the same client begin before this one has finished. From now on,
-// every read of the pending keys waits for their commit. Place returns false for a read that still
-// needs a confirmation, because it may have to be repeated.
+// Place fixes the request's place in the order of all requests, so that later commands of the same
+// pipeline may begin before this one has finished. From now on, every read of a key with an
+// uncommitted write sees that write, and waits for its commit.
+//
+// For example, a client sends SET a and SET b in a pipeline. Another client that has seen the new b
+// must not then get the old a, even if a's partition commits later.
+//
+// Place returns false for a read on a primary without a valid lease. The other replicas must first
+// confirm such a read, and it may have to be repeated on another primary. Later commands must not
+// overtake it.
 func (a *Attempt) Place() bool {
 	if a.result.IsRead() && !a.leased {
 		return false

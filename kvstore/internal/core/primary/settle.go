@@ -5,11 +5,16 @@ import (
 	"errors"
 )
 
-// Settle prepares a read of many keys, which takes no latches. It returns when the committed keys
-// with the prefix have every write that was evaluated before the call.
+// Settle prepares a read of many keys, such as a scan. Such a reader takes no latches, and sees
+// only committed keys. So Settle waits until the writes that are under way are committed: the
+// entries that are in the log now, and the transactions that have locked keys with the prefix.
 //
-// clock is the time at which the reader judges expiry: no write that is still missing saw an
-// earlier one. After it has read, the reader must prove that the epoch has lasted.
+// The reader must judge expiry by the returned clock. A write that Settle has not waited for was
+// checked against that time or a later one. So it cannot extend the life of a value that the reader
+// finds expired.
+//
+// After it has read, the reader must prove that this node is still the primary in the returned
+// epoch, with [Log.Leased] or [Log.Confirm].
 func (p *Partition) Settle(env *Env, prefix []byte) (clock, epoch uint64, err error) {
 	epoch = env.Log.Serving()
 	if epoch == 0 {
@@ -28,8 +33,9 @@ func (p *Partition) Settle(env *Env, prefix []byte) (clock, epoch uint64, err er
 	return clock, epoch, nil
 }
 
-// awaitTransactions waits until the log has the outcome of the transactions that have locked keys
-// with the prefix.
+// awaitTransactions waits for the transactions that now hold locks on keys with the prefix, until
+// this partition's log has their writes or their abort. Such a transaction may be committed in
+// another partition already, so a reader that went ahead could see only half of it.
 func (p *Partition) awaitTransactions(env *Env, epoch uint64, prefix []byte) error {
 	table, err := p.Transactions(env, epoch)
 	if err != nil {
