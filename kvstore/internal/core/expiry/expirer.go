@@ -8,16 +8,20 @@ import (
 )
 
 const (
-	// tick is the precision of deletions in milliseconds. The keys of a tick share a log entry,
-	// and the entries of all partitions share a write to the disk.
+	// tick is the precision of deletions in milliseconds. The keys of a partition that expire
+	// within one tick are deleted together, and the deletions of all partitions share a write to
+	// the disk.
 	tick = 100
-	// batchKeys is the maximum number of deletions in one step. It exceeds what a step can find
-	// in spans, so fired timers do not pile up.
+	// batchKeys is the most keys that one [Expirer.step] deletes. A step finds fewer expired keys
+	// than this in the storage, so it deletes at least as fast as it finds, and no backlog of
+	// timers grows.
 	batchKeys = 2 * spanKeys
-	// deletionCost is how many times the duration of a deletion counts. The replicas and the
-	// storage do the rest of its work later.
+	// deletionCost is the factor by which the real cost of deleting keys is assumed to exceed the
+	// time that appending the deletions takes. The rest comes later, when they are replicated and
+	// written to the storage.
 	deletionCost = 3
-	// maxPause limits how long a replica waits for its next step in a wave.
+	// maxPause limits the pause between two steps of one replica while many keys are due. The
+	// pauses leave processor time for clients: see [Expirer.charge].
 	maxPause = 250 * time.Millisecond
 	// clockCheck is how often the node checks whether the cluster's clock has jumped.
 	clockCheck = time.Second
@@ -29,50 +33,59 @@ type Node interface {
 	Now() uint64
 	// Partitions returns the replicas of the node.
 	Partitions() []Partition
-	// Changed returns a channel that is closed when a role or the map changes.
+	// Changed returns a channel that is closed when the cluster map changes, or a replica of this
+	// node becomes the primary or stops being it.
 	Changed() <-chan struct{}
-	// Busy reports whether the storage is behind with committed writes.
+	// Busy reports whether many committed writes still wait to be written to the storage. The
+	// expirer then slows down, because its deletions would add to them.
 	Busy() bool
-	// Class returns the class of a key. In a wave, the classes take turns.
+	// Class returns a name that related keys share, such as a common prefix. When more keys are due
+	// than can be deleted at once, each class gets an equal share of the deletions. For example, a
+	// million expired cache entries then do not delay the expiry of a key that a client watches.
 	Class(key string) string
 }
 
-// Partition is one replica.
+// Partition is this node's replica of one partition, as the [Expirer] needs it.
 type Partition interface {
 	Schedule() *Schedule
-	// Serving returns 0 unless the replica serves as the primary.
+	// Serving returns the epoch in which the replica is the primary, or 0 if it is not the primary.
 	Serving() uint64
-	// Expiries is [storage.Store.Expiries].
+	// Expiries calls f with each key in the storage from one key to below another, and with its
+	// expiry or 0. It stops when f returns false. See [storage.Store.Expiries].
 	Expiries(from, to []byte, f func(key []byte, expires uint64) bool) error
 	// Unstored reports whether the key has a committed write that the storage may lack.
 	Unstored(key []byte) bool
-	// Delete appends the deletion of those keys that have expired. wait waits for the commit.
+	// Delete checks which of the keys have expired, and appends their deletion to the log. The
+	// caller must call the returned function, which waits for the commit.
 	Delete(ctx context.Context, keys [][]byte) (wait func() error)
 }
 
 // Expirer deletes the expired values of one node.
 type Expirer struct {
 	node Node
-	// memory is the size of all timers of stored keys, and budget its limit.
+	// memory is the bytes that the timers of keys in the storage take, in all schedules of the
+	// node. budget is its limit.
 	memory atomic.Int64
 	budget int64
 
 	mu sync.Mutex
-	// busyUntil is when the steps of all replicas would end if they ran one after the other.
+	// busyUntil is the time at which the work of all steps so far would end if one core did it all.
+	// [Expirer.charge] derives the pauses between steps from it.
 	busyUntil time.Time
 }
 
 // New returns the expirer of a node. budget is the memory in bytes for the timers of stored keys.
 func New(n Node, budget int64) *Expirer { return &Expirer{node: n, budget: budget} }
 
-// NewSchedule returns the schedule for a new replica. Its stored data are read once.
+// NewSchedule returns the schedule for a new replica. It knows no expiries yet, so the expirer will
+// read all keys of the replica from the storage once.
 func (e *Expirer) NewSchedule() *Schedule {
 	s := &Schedule{owner: e, wake: make(chan struct{}, 1)}
 	s.Reset()
 	return s
 }
 
-// hasRoom reports whether the timers take less memory than a multiple of the budget.
+// hasRoom reports whether the timers take less memory than budgets times the budget.
 func (e *Expirer) hasRoom(budgets int64) bool { return e.memory.Load() < budgets*e.budget }
 
 // Run runs until the context ends. Each replica has a goroutine, so a partition that cannot
@@ -105,7 +118,9 @@ func (e *Expirer) Run(ctx context.Context) {
 	}
 }
 
-// awaitChange waits until roles may have changed, or the clock has run ahead of the timers.
+// awaitChange waits until this node may have got or lost a replica or a primary role, or until the
+// cluster's clock has jumped ahead. The goroutines of the replicas sleep by the local clock, so
+// after such a jump they must be woken.
 func (e *Expirer) awaitChange(ctx context.Context, changed <-chan struct{}, check <-chan time.Time) {
 	began := time.Now()
 	clock := e.node.Now()
@@ -120,7 +135,8 @@ func (e *Expirer) awaitChange(ctx context.Context, changed <-chan struct{}, chec
 	}
 }
 
-// runReplica is the goroutine of one replica.
+// runReplica is the goroutine of one replica. It sleeps until the schedule has something due, and
+// then takes one [Expirer.step] after the other, with pauses between them.
 func (e *Expirer) runReplica(ctx context.Context, p Partition) {
 	s := p.Schedule()
 	defer s.Reset()
@@ -155,9 +171,12 @@ func untilTick(now, at uint64) time.Duration {
 	return time.Duration(at-now) * time.Millisecond
 }
 
-// step reads some spans, and on the primary deletes one batch. It returns the pause before the
-// next step, and whether a large batch has failed. The next step then reads no spans, because
-// their timers would fill the memory.
+// step does a limited amount of work for one replica. It reads some spans that are due from the
+// storage, which sets timers. On the primary, it then deletes up to [batchKeys] expired keys.
+//
+// It returns the pause before the next step, and whether the deletion of a large batch has failed.
+// The caller passes that as stuck to the next step, which then reads no spans: while nothing can be
+// deleted, more timers would only fill the memory.
 func (e *Expirer) step(ctx context.Context, p Partition, primary, stuck bool) (pause time.Duration, _ bool) {
 	s := p.Schedule()
 	began := time.Now()
@@ -194,8 +213,9 @@ func (e *Expirer) step(ctx context.Context, p Partition, primary, stuck bool) (p
 	return time.Until(next), false
 }
 
-// charge records the cost of a step, and returns when its replica may take the next one. So the
-// steps of all replicas together take about one core, however many keys are due.
+// charge records the time that a step has cost, and returns when its replica may take the next one.
+// That is when one core would have finished this step and the earlier ones of all replicas, but at
+// most [maxPause] after the step began. So expiry takes about one core, however many keys are due.
 func (e *Expirer) charge(began time.Time, cost time.Duration) time.Time {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -1,18 +1,23 @@
 // Package expiry deletes values when they expire, also if no client reads them.
 //
-// Every replica keeps a [Schedule], so a new primary need not search first. The schedule has
-// two parts:
+// Every replica keeps a [Schedule] of its expiries, so a new primary need not search its keys
+// first. A timer for each key would take too much memory, so the schedule has two parts:
 //
-//   - A timer names one key and its expiry. A key has one until its write is stored, and in
-//     the last minute of its life if there is room.
-//   - A span covers about 256 neighboring keys of the storage, and knows only when the first
-//     of them expires. At that time the replica reads the span, and sets timers.
+//   - A timer names one key and its expiry. A key has one while its last write is only in memory
+//     and in the log. Once that write is in the storage, the key has a timer only in the last
+//     minute of its life, and only if the memory budget allows it.
+//   - A span covers about 256 neighboring keys of the storage, and knows only when the first of
+//     them expires. At that time the replica reads the span from the storage, and sets timers.
 //
-// Invariant: each committed value with an expiry has a timer for that time, or it is stored and
-// its span is due by then.
+// Invariant: each committed value with an expiry has a timer for that time, or it is stored and its
+// span is due by then.
 //
-// The schedule only proposes keys. The primary checks each one under its latch, and deletes it
-// through the log. So an outdated timer costs a read and deletes nothing.
+// The schedule only proposes keys. The primary checks the expiry of each one again, like any
+// request, and deletes it through the log. So an outdated timer costs a read and deletes nothing.
+//
+// Very many keys may expire at about the same time, which this package calls a wave. A wave is
+// deleted in small steps, so that clients are still served, and must not delay the expiry of
+// unrelated keys: see [Node.Class].
 package expiry
 
 import (
@@ -25,47 +30,58 @@ import (
 )
 
 const (
-	// horizon is how many milliseconds before its expiry a stored key may have a timer.
+	// horizon is how many milliseconds before its expiry a key in the storage may have a [timer].
+	// Until then, only its [span] knows of the expiry.
 	horizon = 60_000
-	// timersPerClass is how many keys of a class in each table keep their timers although the budget
-	// is used up, up to twice the budget. So a wave does not displace the keys of other classes.
+	// timersPerClass is how many keys of each class (see [Node.Class]) may keep their timers in one
+	// call of [Schedule.Stored], although the memory budget for timers is used up. All timers
+	// together may then take twice the budget. So a million keys that expire together do not take
+	// the timers from a few keys of another class.
 	timersPerClass = 64
 	// timerOverhead is about how much memory a timer takes beyond its key.
 	timerOverhead = 96
-	// timersPerLock limits the work under the lock, for which commits wait.
+	// timersPerLock limits how many timers are handled while the schedule's lock is held, because
+	// commits wait for that lock.
 	timersPerLock = 512
 	// A failed deletion is repeated after a delay in this range, in milliseconds.
 	retryAfter, maxRetryAfter = 100, 500
 )
 
-// Schedule knows when the values of one replica expire. Keys are encoded for the log, and times
-// are those of the cluster's clock. Its methods may be called concurrently.
+// Schedule knows when the values of one replica expire. Its keys are stored keys, which begin with
+// the byte for their database. Its times are milliseconds on the cluster's clock. Its methods may
+// be called concurrently.
 type Schedule struct {
 	owner *Expirer
 	wake  chan struct{} // one slot
 
 	mu     sync.Mutex
 	timers map[string]*timer
-	// waiting has the timers that have not fired. fired has the others by class, newest last.
-	// It may also have timers that were moved or removed since.
+	// A timer fires when its time has come. waiting has the timers that have not fired. fired has
+	// those whose keys are still to be deleted, by [Node.Class], with the newest last. fired may
+	// also have timers that a write has moved or removed since: see [Schedule.hasFired].
 	waiting queue[*timer]
 	fired   map[string][]*timer
 	spans   *spans
-	// The goroutine of the replica must be woken for a timer or a span before these times.
+	// timerAlarm and spanAlarm are the times for which the replica's goroutine has planned to
+	// handle the next timer and the next span. It must be woken if one becomes due earlier. 0 means
+	// that it need not be woken.
 	timerAlarm, spanAlarm uint64
 }
 
-// timer is the expiry of one key. It counts against the memory budget exactly while lsn is 0.
+// timer is the expiry of one key. Only the timers of keys that are in the storage count against the
+// memory budget, because only those are optional: a [span] can take over their job.
 type timer struct {
 	slot
 	key string
-	// lsn is the entry that has set the value, or 0 if the value is stored.
+	// lsn is the number of the log entry that has set the value. It is 0 once the value is in the
+	// storage.
 	lsn uint64
 }
 
 func (t *timer) size() int64 { return int64(len(t.key)) + timerOverhead }
 
-// Committed records the effects of a committed entry.
+// Committed updates the timers for the writes of the committed log entry at lsn. A key that gets an
+// expiry gets a timer, and one that is deleted or has no expiry any more loses it.
 func (s *Schedule) Committed(lsn uint64, effects []effect.Effect) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,8 +103,9 @@ func (s *Schedule) Committed(lsn uint64, effects []effect.Effect) {
 	}
 }
 
-// Stored records writes that have moved to the storage. They are sorted by key, and
-// [Partition.Unstored] no longer reports them.
+// Stored records that writes have moved from memory to the storage. Their keys lose their timers
+// unless they expire soon, and their spans take over. The writes must be sorted by key, and
+// [Partition.Unstored] must no longer report them.
 func (s *Schedule) Stored(writes []storage.Write) {
 	k := keeper{owner: s.owner, now: s.owner.node.Now()}
 	for some := range slices.Chunk(writes, timersPerLock) {
@@ -98,16 +115,20 @@ func (s *Schedule) Stored(writes []storage.Write) {
 	}
 }
 
-// keeper decides which of the sorted keys of one table keep their timers when they are stored.
+// keeper decides which keys keep their timers during one call of [Schedule.Stored]. It sees the
+// keys in sorted order, and expects those of one class to be neighbors.
 type keeper struct {
 	owner *Expirer
 	now   uint64
-	// count is how many keys of the last class have asked to stay beyond the budget.
+	// class is the class of the last key that was seen while the memory budget was used up, and
+	// count the number of such keys that this class has had in a row.
 	class string
 	count int
 }
 
-// keep reports whether a timer stays, and counts it.
+// keep reports whether a key keeps its timer when its value moves to the storage. It does if it
+// expires within the [horizon], and either the memory budget has room or the key is among the first
+// of its class.
 func (k *keeper) keep(t *timer) bool {
 	if t.at > k.now+horizon {
 		return false
@@ -123,10 +144,12 @@ func (k *keeper) keep(t *timer) bool {
 	return k.count <= timersPerClass && k.owner.hasRoom(2)
 }
 
-// storedTimer updates the timer of a write that was stored. If it removes the timer, the span of the
-// key takes over the expiry.
+// storedTimer updates the timer of a key whose write has moved to the storage. If it removes the
+// timer, the key's span sp takes over the expiry.
 func (s *Schedule) storedTimer(t *timer, expires uint64, sp *span, k *keeper) {
-	if t.lsn == 0 { // a reading has raced with this write
+	// The timer does not come from this write, but from a read of the span that ran at the same
+	// time. It may have the expiry of an older value.
+	if t.lsn == 0 {
 		s.remove(t)
 		if expires != 0 {
 			sp.lower(expires)
@@ -147,7 +170,8 @@ func (s *Schedule) stored(writes []storage.Write, k *keeper) {
 	for _, w := range writes {
 		i = s.spans.find(w.Effect.Key, i)
 		sp := s.spans.all[i]
-		// The timer of a later entry stays as it is.
+		// If a later log entry has written the key again, the timer belongs to that write, and
+		// stays.
 		if t := s.timers[string(w.Effect.Key)]; t != nil && t.lsn <= w.LSN {
 			s.storedTimer(t, w.Effect.Expires, sp, k)
 		}
@@ -160,7 +184,8 @@ func (s *Schedule) stored(writes []storage.Write, k *keeper) {
 	}
 }
 
-// Reset forgets everything, because a copy has replaced the data.
+// Reset forgets all timers, and has all keys read from the storage again. The replica calls it when
+// a copy from another node has replaced its data.
 func (s *Schedule) Reset() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -202,7 +227,8 @@ func (s *Schedule) add(key string, lsn uint64) *timer {
 	return t
 }
 
-// arm sets the time of a timer, and wakes the goroutine of the replica if that is before its alarm.
+// arm sets the time of a timer. It wakes the replica's goroutine if that would sleep past this
+// time.
 func (s *Schedule) arm(t *timer, at uint64) {
 	s.waiting.set(t, at)
 	if at < s.timerAlarm {
@@ -225,7 +251,7 @@ func (s *Schedule) remove(t *timer) {
 // hasFired reports whether a timer has fired, and no commit has moved or removed it since.
 func (s *Schedule) hasFired(t *timer) bool { return t.place == 0 && s.timers[t.key] == t }
 
-// fire sorts the timers that are due into their classes.
+// fire moves the timers whose time has come from s.waiting to s.fired.
 func (s *Schedule) fire(now uint64) {
 	for {
 		more := s.fireSome(now)
@@ -235,7 +261,8 @@ func (s *Schedule) fire(now uint64) {
 	}
 }
 
-// fireSome fires as many timers as it may under the lock, and reports whether more are due.
+// fireSome is one part of [Schedule.fire]. It handles up to [timersPerLock] timers, so that it
+// holds the lock only briefly, and reports whether more are due.
 func (s *Schedule) fireSome(now uint64) (more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -247,9 +274,10 @@ func (s *Schedule) fireSome(now uint64) (more bool) {
 	return s.waiting.next() <= now
 }
 
-// due returns up to limit timers that have fired. The classes take turns, and each gives its
-// newest timers first. So a key need not wait for a wave that began before it, or in another class.
-// The caller passes the timers to takeBack.
+// due returns up to limit timers that have fired, so that the caller can delete their keys. It
+// takes one from each class in rotation, and within a class the newest first. So a key need not
+// wait for a million others that expired before it, or that are in another class. Afterwards the
+// caller passes the timers to [Schedule.takeBack].
 func (s *Schedule) due(limit int) (due []*timer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -271,7 +299,9 @@ func (s *Schedule) due(limit int) (due []*timer) {
 	return due
 }
 
-// takeBack takes back the timers whose keys were not deleted.
+// takeBack gets the timers from [Schedule.due] after the attempt to delete their keys. The commit
+// of a deletion has removed its timer already. For the keys that are left, takeBack plans another
+// attempt. failed is set if the attempt has returned an error.
 func (s *Schedule) takeBack(timers []*timer, now uint64, failed bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -280,11 +310,13 @@ func (s *Schedule) takeBack(timers []*timer, now uint64, failed bool) {
 			continue
 		}
 		if failed || t.lsn != 0 {
-			// The delays differ, so that a damaged key does not fail the same batch again.
+			// The delay is random, so that the keys spread over different batches. One damaged key
+			// would otherwise make the same batch fail again and again.
 			s.arm(t, now+retryAfter+rand.Uint64N(maxRetryAfter-retryAfter))
 			continue
 		}
-		// The timer was outdated, or the clock has moved back.
+		// The primary has found that the key has not expired: the timer was outdated, or the clock
+		// has moved back. Reading the key's span will show its real expiry.
 		s.remove(t)
 		sp := s.spans.all[s.spans.find([]byte(t.key), 0)]
 		sp.lower(now + retryAfter)
@@ -292,7 +324,9 @@ func (s *Schedule) takeBack(timers []*timer, now uint64, failed bool) {
 	}
 }
 
-// next returns when the goroutine of the replica has work again. Earlier work wakes it.
+// next returns the time until which the replica's goroutine may sleep. It also notes that time, so
+// that the goroutine is woken if a timer or a span becomes due earlier. A replica that is not the
+// primary deletes nothing, and only reads spans.
 func (s *Schedule) next(primary bool) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()

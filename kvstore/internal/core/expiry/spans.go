@@ -8,21 +8,28 @@ import (
 )
 
 const (
-	// spanKeys is the number of keys in a span after it was read.
+	// spanKeys is the most keys that a [span] has just after it was read from the storage.
 	spanKeys = 256
-	// maxSpanKeys is the size from which a span with an expiry is divided ahead of time.
+	// maxSpanKeys is the size at which a span that has grown is read and divided at once, if it has
+	// a key with an expiry. Otherwise that key's deletion would have to wait for a long read.
 	maxSpanKeys = 4 * spanKeys
 )
 
-// span covers the stored keys from one key up to the next span.
+// span is a range of neighboring keys in the storage, from the key from up to the beginning of the
+// next span. It stands in for their timers, and knows only the earliest expiry among them. For
+// example, if "user:100" to "user:355" all expire tomorrow, one span remembers when to read them
+// again.
 type span struct {
 	slot
 	from string
-	// earliest is a time before which no key without a timer expires. It is 0 if that is unknown.
+	// earliest is a time before which no key of the span expires, except keys that have their own
+	// timer. It is 0 if nothing is known, so that the span is read at once.
 	earliest uint64
-	// size is at least the number of keys, because it counts each write as a new key.
+	// size estimates the number of keys. It may be too high, because it counts each write as a new
+	// key.
 	size int32
-	// deletionsLeft is how many keys may be deleted before the span is read again, so that it can be merged.
+	// deletionsLeft is how many more of the span's keys may be deleted before it is read again.
+	// That read finds out whether the span has become small enough to be merged with a neighbor.
 	deletionsLeft int32
 	// overdue is set while the span is in [spans.overdue] or is being read.
 	overdue bool
@@ -31,7 +38,8 @@ type span struct {
 // lower records that a key of the span may expire at this time.
 func (s *span) lower(expires uint64) { s.earliest = min(s.earliest, expires) }
 
-// written counts a write that was stored at this time.
+// written updates the span for a write of one of its keys, which has reached the storage at the
+// time now.
 func (s *span) written(kind effect.Kind, now uint64) {
 	switch {
 	case kind == effect.Set:
@@ -39,28 +47,34 @@ func (s *span) written(kind effect.Kind, now uint64) {
 	case s.deletionsLeft > 0:
 		s.deletionsLeft--
 	default:
-		s.lower(now + horizon) // not at once, because more deletions are likely to runReplica
+		// Many keys are gone, so the span should be read again. That can wait, because more
+		// deletions are likely to follow.
+		s.lower(now + horizon)
 	}
 }
 
-// spans divides all keys of a partition.
+// spans is the list of the spans of one replica. Together they cover all possible keys, without
+// overlap.
 type spans struct {
 	// all are sorted by key. The first one begins with the empty key.
 	all []*span
-	// Each span with an expiry is in waiting, or in overdue with the newest last, or is being read.
+	// Each span with an expiry is in one of three places: in waiting until its time comes, then in
+	// overdue, with the newest last, and then in reading while its keys are read from the storage.
 	waiting queue[*span]
 	overdue []*span
 	reading *span
 }
 
-// newSpans returns the spans of unknown data.
+// newSpans returns the spans for a replica of which nothing is known: one span that covers all
+// keys, and is due at once.
 func newSpans() *spans {
 	s := &spans{all: []*span{{}}}
 	s.enqueue(s.all[0])
 	return s
 }
 
-// find returns the index of the span of a key, which is at least start.
+// find returns the index in s.all of the span that covers a key. It searches from the index start
+// on, so the key must not be in an earlier span.
 func (s *spans) find(key []byte, start int) int {
 	later := s.all[start+1:]
 	if len(later) == 0 || string(key) < later[0].from {
@@ -69,7 +83,8 @@ func (s *spans) find(key []byte, start int) int {
 	return start + sort.Search(len(later), func(i int) bool { return string(key) < later[i].from })
 }
 
-// enqueue updates the time at which a span is read.
+// enqueue plans the next read of a span after the span has changed. It is read at its earliest
+// expiry, or at once if it has grown too large. A span without an expiry is not read.
 func (s *spans) enqueue(sp *span) {
 	sp.size = min(sp.size, maxSpanKeys)
 	at := sp.earliest
@@ -89,7 +104,9 @@ func (s *spans) next() uint64 {
 	return s.waiting.next()
 }
 
-// begin begins to read the span that has become due last. It returns nil if none is due.
+// begin chooses the next span to read from the storage, and returns an empty [reading] for it, or
+// nil if no span is due. It chooses the span that has become due last, so that a new expiry need
+// not wait for a backlog of old ones.
 func (s *spans) begin(now uint64) *reading {
 	for s.waiting.next() <= now {
 		sp := s.waiting.take()
@@ -105,14 +122,16 @@ func (s *spans) begin(now uint64) *reading {
 		r.to = s.all[i+1].from
 	}
 	s.reading = sp
-	// From now on, the span collects the writes during the reading.
+	// The reading will replace what the span knew. Meanwhile the span records only the writes that
+	// reach the storage during the reading, which [spans.end] adds to the result.
 	sp.earliest = never
 	sp.size = 0
 	sp.deletionsLeft = 0
 	return r
 }
 
-// end replaces the span that was read by its parts.
+// end replaces the span that was being read by the spans that the reading has produced. Each of
+// them inherits the writes that arrived meanwhile, because it is not known which keys those had.
 func (s *spans) end(parts []*span) {
 	old := s.reading
 	s.reading = nil
