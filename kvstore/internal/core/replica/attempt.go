@@ -23,31 +23,41 @@ const (
 	ManyKeys = 32
 )
 
-// Job is a request for the primary of a partition.
+// Job is a request for the primary of a partition, with all that [Attempt.Start] needs to execute
+// it.
 type Job struct {
-	// Context and Deadline end the waiting, which Task does.
+	// The request gives up waiting when Context ends or Deadline passes. Task is the coroutine or
+	// goroutine that runs the request, and sleeps while it waits.
 	Context  context.Context
 	Deadline time.Time
 	Task     *task.Task
 
 	Plan *command.Plan
-	// Step is set if the request is a step of a transaction.
+	// Step is set if the request is this partition's part of a transaction across partitions, such
+	// as locking its keys. It is nil for an ordinary request.
 	Step *txn.Step
-	// Pipelined lets the entry wait for [Node.FlushPipelines], so that it shares a write to the disks.
+	// Pipelined is set if more commands of the same client follow at once. The request's log entry
+	// is then held back until [Node.FlushPipelines], so that all of them share one write to the
+	// disks.
 	Pipelined bool
-	// Replies is optional memory for the replies.
+	// Replies is a buffer for the replies, which saves an allocation. It may be nil.
 	Replies []message.Reply
 }
 
-// Attempt runs the write procedure of package primary on a replica of this node. After a successful
-// [Attempt.Start], the caller must call Finish, and must not copy the attempt.
+// Attempt is a [primary.Attempt] that runs on a real replica of this node. After a successful
+// [Attempt.Start], the caller must call Finish. It must not copy the attempt in between, because
+// the attempt has pointers to its own fields.
 type Attempt struct {
 	primary.Attempt
 	env env
 }
 
-// Start gives a request its place in the log. The error is engine.ErrNotServing if the caller
-// should try again, or of package api. Nothing was executed then.
+// Start evaluates a request, and appends its writes to the log in memory. It also arranges for them
+// to be written to the disk and sent to the other replicas: see [outbox]. Finish then waits for the
+// commit.
+//
+// After an error, nothing was executed. The error is [engine.ErrNotServing] if the caller should
+// try again, here or on another node, and otherwise of package api.
 func (a *Attempt) Start(r *Replica, job Job) error {
 	if r.Serving() == 0 {
 		return engine.ErrNotServing
@@ -84,8 +94,10 @@ func (a *Attempt) Start(r *Replica, job Job) error {
 // Deadline returns the time at which the attempt gives up.
 func (a *Attempt) Deadline() time.Time { return a.env.deadline }
 
-// Received reports whether a write has ended, or survives a crash of this node because other
-// replicas have it in memory. If not, the task is woken when that changes.
+// Received reports whether the request's entry would survive a crash of this node, because the
+// other in-sync replicas have it in memory. That is so earlier than the commit, which also needs
+// their disks. It returns true as well if the wait for the commit is over. After false, the
+// request's task is woken when the answer changes.
 func (a *Attempt) Received() bool {
 	if a.CommitDecided() {
 		return true
@@ -93,7 +105,13 @@ func (a *Attempt) Received() bool {
 	return a.env.Received(a.Epoch(), a.Result().After, a.env.task.Wake)
 }
 
-// Admit returns an error if the request writes and the partition accepts no such write now.
+// Admit returns an error if a request with these needs writes, and the partition cannot take that
+// write now. There are two reasons:
+//
+//   - A disk of the partition is nearly full. Writes that add data are refused first, then those
+//     that replace data, and deletions last.
+//   - Too many committed writes wait for this node's storage. The error is then
+//     [engine.ErrNotServing], so that the router tries again shortly.
 func (r *Replica) Admit(needs command.Needs) error {
 	need := engine.ForDeletions
 	switch {
@@ -113,7 +131,9 @@ func (r *Replica) Admit(needs command.Needs) error {
 	return nil
 }
 
-// Transactions returns the table of the epoch in which the replica serves.
+// Transactions returns the table of the transactions across partitions that this partition takes
+// part in. Only the primary has one. The first call after it has become the primary reads the table
+// from the committed keys.
 func (r *Replica) Transactions(t *task.Task) (*txn.Table, error) {
 	epoch := r.Serving()
 	if table := r.requests.Loaded(epoch); table != nil {

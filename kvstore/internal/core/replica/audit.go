@@ -11,11 +11,18 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// A SET replaces a collection without reading it, and a new primary does not know what the last one
-// has left undone. So each primary compares all its markers with their heads from time to time.
+// The audit finds pages that no collection uses any more, but that nothing has queued for the purge
+// (purge.go). That happens in two ways. A SET replaces a large list without reading it, so it does
+// not know of the list's pages. And a new primary does not know what the previous one had queued.
+//
+// All pages of a collection have one marker, a key that says that they exist: see package pagekey.
+// So from time to time, each primary reads all its markers. For each, it checks whether the
+// collection's key still has a value that refers to these pages. If not, it marks the marker as
+// abandoned, and the purge deletes the pages.
 
 const (
-	// firstAuditAfter lets a new primary serve its clients first.
+	// firstAuditAfter is how long a new primary waits before its first audit, so that it first
+	// serves the clients that have waited for it.
 	firstAuditAfter = 5 * time.Second
 	// An audit is followed by a rest of auditRest, or of restFactor times its own duration.
 	auditRest  = time.Minute
@@ -24,21 +31,26 @@ const (
 	auditedPerInterval = 2048
 )
 
-// audit is the state of that comparison in one epoch.
+// audit is the progress of a primary's search for pages that no collection uses any more. The
+// search reads all markers of the partition, a few each second. epoch is the period of the primary
+// that the progress belongs to: it starts afresh when this node becomes the primary again.
 type audit struct {
 	epoch uint64
-	// due is when the next one may begin. needed is set if it must, even without a write.
+	// due is the earliest time for the next audit. That is skipped while the partition has no
+	// markers or no new writes, unless needed is set.
 	due    time.Time
 	needed bool
 
 	// next is the first key that the running audit has not read, or nil if none is running.
 	next  []byte
 	began time.Time
-	// orphans are the markers whose heads it has not found.
+	// orphans are the markers that the running audit has found whose pages no collection uses. They
+	// are marked as abandoned when it ends.
 	orphans [][]byte
 }
 
-// continueAudit reads up to budget markers if an audit is due, and returns their number.
+// continueAudit begins an [audit] if one is due, or continues the running one. It reads up to
+// budget markers, and returns how many it has read.
 func (r *Replica) continueAudit(ctx context.Context, budget int) (read int) {
 	m := &r.markers
 	a := &m.audit
@@ -72,7 +84,8 @@ func (r *Replica) continueAudit(ctx context.Context, budget int) (read int) {
 	return read
 }
 
-// auditMarkers reads the next markers.
+// auditMarkers checks up to budget markers, from where the running [audit] has stopped, and notes
+// where to continue.
 func (r *Replica) auditMarkers(ctx context.Context, budget int) (read int, err error) {
 	a := &r.markers.audit
 	view, err := r.Settle(ctx, nil)
@@ -99,7 +112,8 @@ func (r *Replica) auditMarkers(ctx context.Context, budget int) (read int, err e
 	return read, nil
 }
 
-// auditMarker notes the current marker if it is abandoned, or should be.
+// auditMarker checks the marker at which the iterator is. If it is abandoned already, it is queued
+// for the purge. If no collection uses its pages, it is added to the audit's orphans.
 func (r *Replica) auditMarker(keys *Iterator, clock uint64) error {
 	m := &r.markers
 	m.exist.Store(true)
@@ -113,7 +127,9 @@ func (r *Replica) auditMarker(keys *Iterator, clock uint64) error {
 		return nil
 	}
 	if len(value) > 0 {
-		m.audit.needed = true // its protection ends without a write
+		// A restore is still writing these pages, and the marker protects them until a deadline.
+		// That can pass without any write, so the next audit must run in any case.
+		m.audit.needed = true
 	}
 
 	key, id, _ := pagekey.Split(marker)
@@ -127,8 +143,13 @@ func (r *Replica) auditMarker(keys *Iterator, clock uint64) error {
 	return nil
 }
 
-// abandon marks orphans as abandoned. A damaged table can hide a head, and all copies would then lose its
-// pages. So the partition's keys must first match their digest.
+// abandon writes "abandoned" to markers whose pages no collection seems to use, so that the purge
+// deletes the pages.
+//
+// A damaged file of the storage can make a collection's key look absent on this node alone. The
+// purge goes through the log, so the healthy copies would lose that collection's pages too. To
+// prevent that, abandon first checks the partition's keys against their digest, which shows any
+// lost key.
 func (r *Replica) abandon(ctx context.Context, orphans [][]byte) error {
 	if len(orphans) == 0 {
 		return nil

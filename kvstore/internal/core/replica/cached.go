@@ -7,9 +7,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 )
 
-// cached returns the cached state of a key that the overlay lacks. Without withValue, it leaves the
-// value unread. The caller may then read the storage and pass the result, with before, to
-// [overlay.keep].
+// cached returns the state of a key from the node's cache of stored values. The caller has not
+// found the key in the overlay. If withValue is false, the item may lack its data.
+//
+// After a miss, the caller may read the storage, and cache the result with [overlay.keep]. It
+// passes before along, by which keep notices that the storage has changed meanwhile.
 func (o *overlay) cached(key []byte, withValue bool) (item command.Item, ok bool, before uint64) {
 	o.mu.RLock()
 	defer o.mu.RUnlock()
@@ -17,8 +19,9 @@ func (o *overlay) cached(key []byte, withValue bool) (item command.Item, ok bool
 	return fromCache(kept), ok, o.prunes
 }
 
-// keep caches the state that a key has in the storage. It does nothing if the
-// overlay was pruned since before, because the state may then be outdated.
+// keep caches the state of a key that the caller has read from the storage. before is the result of
+// [overlay.cached] from before that read. If writes have moved from the overlay to the storage
+// since then, keep does nothing, because the state may be outdated.
 func (o *overlay) keep(key []byte, item command.Item, before uint64) {
 	o.mu.RLock()
 	known := o.caches
@@ -33,8 +36,10 @@ func (o *overlay) keep(key []byte, item command.Item, before uint64) {
 	}
 }
 
-// cacheTable passes the writes of a stored table to the cache. Only a primary adds keys, because
-// only a primary is read. It needs no lock, because nothing changes the table any more.
+// cacheTable updates the cache with the writes of a [table] that has just moved from the overlay to
+// the storage. On the primary it also offers keys that the cache does not have. Other replicas
+// serve no reads, so they only update what is cached already. It needs no lock, because nothing
+// changes the table any more.
 func (o *overlay) cacheTable(owner cache.Owner, t *table, primary bool) {
 	var key []byte
 	for name, c := range t.keys {

@@ -14,19 +14,24 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// maxRecentBytes limits the memory that a snapshot uses for writes that are not yet stored.
+// maxRecentBytes limits how much a [Snapshot] copies from the overlay. If the overlay has more for
+// its prefix, the snapshot waits until those writes are in the storage.
 const maxRecentBytes = 4 << 20
 
-// Snapshot has the committed keys of a partition with some prefix, at one instant. It can be read in
-// pieces, from any key on. It keeps overwritten data on the disk until it is closed. Its methods may
-// be called concurrently, except Close, which must be called last.
+// Snapshot has the committed keys of a partition with some prefix, at one instant. It consists of a
+// snapshot of the storage, and a copy of the writes that were then only in the [overlay]. It can be
+// read in pieces, from any key on. The storage cannot free the space of overwritten values until
+// the snapshot is closed. Its methods may be called concurrently, except Close, which must be
+// called last.
 //
 // Invariant: recent has the last write of each key whose state in stored is older than the instant.
 type Snapshot struct {
 	stored *storage.ReadSnapshot
 	// recent is sorted, and has each key once.
 	recent []storage.Write
-	// acceptsLoss is set if a partition that is known to lack keys gives the others without an error.
+	// acceptsLoss decides what Items does if the storage is known to have lost keys of this
+	// partition. If it is set, Items yields the remaining keys. Otherwise it also yields an error
+	// after them.
 	acceptsLoss bool
 }
 
@@ -39,8 +44,10 @@ func NewSnapshot(stored *storage.ReadSnapshot, recent []storage.Write) *Snapshot
 // snapshot returns the committed keys with a prefix, whatever the role of the replica.
 func (r *Replica) snapshot(ctx context.Context, prefix []byte) (*Snapshot, error) {
 	for {
-		// The overlay must not be pruned between the two reads. Then it holds every committed
-		// write that the storage's snapshot lacks. It may also hold newer ones.
+		// A write that moves from the overlay to the storage between the two reads would be in
+		// neither. So the loop starts again if the overlay has dropped ("pruned") any writes
+		// meanwhile. Otherwise the overlay has every committed write that the storage's snapshot
+		// lacks.
 		before := r.overlay.pruned()
 		stored, err := r.node.storage.ReadSnapshot(r.ID())
 		if err != nil {
@@ -63,18 +70,22 @@ func (r *Replica) snapshot(ctx context.Context, prefix []byte) (*Snapshot, error
 // Items yields the items whose keys have the prefix and are not below from, in order. Expired values
 // are among them. With keysOnly, they have no data. The caller may keep them.
 //
-// An error is that of the context, or one of [storage.ReadSnapshot.Items]. It ends the sequence, unless
-// it is a [storage.ItemError]. That comes with the key of the damaged value, and the caller may go on.
+// An error is that of the context, or one of [storage.ReadSnapshot.Items]. It ends the sequence,
+// unless it is a [storage.ItemError]. That error stands for one damaged value and comes with its
+// key, and the caller may go on to the next item.
 func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, keysOnly bool) iter.Seq2[storage.Item, error] {
 	return func(yield func(storage.Item, error) bool) {
-		// The storage pushes its items, and the iterator pulls them. So they meet in a slot. That is
-		// faster than iter.Pull.
+		// An [Iterator] merges the stored keys with the recent writes. It asks for one stored item
+		// at a time, but the storage calls a function for each. So that function puts the item into
+		// a slot, and advances the iterator until it has taken the item. That is faster than
+		// iter.Pull.
 		var slot itemSlot
 		keys := newIterator(&slot, s.recentWrites(prefix, from), false)
 		ended := false
 
-		// yieldThrough yields the keys up to and including a stored one, whose value may have damage.
-		// It reports whether to go on.
+		// yieldThrough yields the recent writes that sort before a stored item, and then that item
+		// or the write that replaces it. damage is the error to yield with the item, if its value
+		// is damaged. yieldThrough reports whether to go on.
 		yieldThrough := func(stored storage.Item, damage error) bool {
 			slot.item = stored
 			for {
@@ -124,7 +135,9 @@ func (s *Snapshot) Items(ctx context.Context, prefix, from []byte, keysOnly bool
 	}
 }
 
-// CheckKeys lets a reader of the whole partition notice lost keys. See [storage.ReadSnapshot.CheckKeys].
+// CheckKeys lets a reader of the whole partition, such as a backup, notice that the storage has
+// lost keys. It counts the stored keys up to below. The last call passes nil, and gets an error if
+// the keys are not those that the storage should have. See [storage.ReadSnapshot.CheckKeys].
 func (s *Snapshot) CheckKeys(ctx context.Context, below []byte) error {
 	return s.stored.CheckKeys(ctx, below)
 }
@@ -132,7 +145,9 @@ func (s *Snapshot) CheckKeys(ctx context.Context, below []byte) error {
 // Close releases the snapshot. It must be called exactly once.
 func (s *Snapshot) Close() { s.stored.Close() }
 
-// recentWrites returns the recent side of an [Iterator].
+// recentWrites returns a function that gives the snapshot's writes from the overlay one by one, in
+// order: those with the prefix, beginning at the key from. After the last, it gives an entry
+// without a key. An [Iterator] merges them with the stored keys.
 func (s *Snapshot) recentWrites(prefix, from []byte) func() storage.Entry {
 	if bytes.Compare(from, prefix) < 0 {
 		from = prefix
@@ -167,8 +182,9 @@ func recentEntry(key []byte, c change) storage.Entry {
 	}
 }
 
-// itemSlot is the stored side of an [Iterator] over a snapshot. Its owner puts in the next item
-// whenever the iterator has reached the last one. The items have their data, and none is deleted.
+// itemSlot passes stored items to an [Iterator] one at a time, for [Snapshot.Items]. That method
+// puts the next item in whenever the iterator has reached the previous one. The items have their
+// data, and none is a deletion.
 type itemSlot struct{ item storage.Item }
 
 func (s *itemSlot) Next() (storage.Entry, error) {
@@ -179,8 +195,12 @@ func (s *itemSlot) Data(e storage.Entry) ([]byte, error) { return e.Data, nil }
 
 func (s *itemSlot) Close() {}
 
-// Each calls f for the committed values of a small key space. A last copy that has lost keys gives
-// the others. It needs no [View], because a new primary loads its transactions with it.
+// Each calls f for each committed key whose first byte is space. It implements [primary.Keys], and
+// a new primary loads the records of its transactions with it. So it cannot use a [View], which
+// would wait for those very transactions.
+//
+// If a damaged disk has lost keys of the partition, Each passes the remaining ones and reports no
+// error. The last copy of a partition can then still serve.
 func (r *Replica) Each(space byte, f func(key, value []byte, version partition.Position) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), CommitTimeout)
 	defer cancel()

@@ -8,12 +8,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 )
 
-// maxExactCount is the number of keys up to which a partition deletes its expired values
-// before it is counted. In larger partitions, they count until the expirer has deleted them.
+// maxExactCount is the number of keys up to which [Replica.Count] first deletes the expired values,
+// and so is exact. With more keys that would take too long, and expired values count until the
+// background deletion has reached them.
 const maxExactCount = 4096
 
-// Count returns the number of keys in a space. It includes every write that was acknowledged before
-// the call. It fails if the storage cannot give the number, for example on a full disk.
+// Count returns the number of keys in a key space, such as that of one database: see
+// [command.SpaceOf]. It includes every write that was acknowledged before the call. It fails if the
+// storage cannot give the number, for example on a full disk.
 func (r *Replica) Count(ctx context.Context, space byte) (int64, error) {
 	view, err := r.Settle(ctx, nil)
 	if err != nil {
@@ -40,10 +42,13 @@ func (r *Replica) countCommitted(ctx context.Context, space byte) (int64, error)
 	return r.node.storage.Count(ctx, r.ID(), space)
 }
 
-// countUnexpired deletes the expired ones among the stored keys, and counts the rest.
+// countUnexpired deletes the expired values of a key space, and counts the rest. stored is the
+// number of keys before that.
 func (r *Replica) countUnexpired(ctx context.Context, view View, space byte, stored int64) (int64, error) {
 	var expired [][]byte
-	limit := 2 * stored // it leaves room for keys that were stored since
+	// The search must end even if clients keep adding keys. Twice the count leaves room for those
+	// that were stored since.
+	limit := 2 * stored
 	err := r.node.storage.Expiries(r.ID(), []byte{space}, []byte{space + 1}, func(key []byte, expires uint64) bool {
 		if view.Expired(storage.Value{Expires: expires}) {
 			expired = append(expired, bytes.Clone(key))

@@ -13,16 +13,18 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// Checksums and digests show that a copy has what the log has written. They cannot show that a
-// collection has all the pages that its head names, because all copies may lack the same ones.
-// This file checks that.
+// A large collection is stored under many keys: its head, which is the value of the client's key,
+// refers to pages with keys of their own. This file checks that all these pages exist and are
+// valid. Checksums and digests cannot show that. They show that a copy has what the log has
+// written, but after a bug all copies may lack the same pages.
 
 // DamagedCollection is a collection of which some pages are missing or invalid.
 type DamagedCollection struct {
-	// Key is the stored key, and Head its value.
+	// Key is the collection's stored key. Head is the value of that key, which refers to the pages.
 	Key, Head []byte
 	Type      valuetype.Type
-	// Length is the number of elements that the head counts, and Readable that of those which are left.
+	// Length is the number of elements that the collection should have, and Readable the number
+	// that can still be read.
 	Length, Readable int
 }
 
@@ -48,15 +50,17 @@ func databasesFrom(first int) (prefixes [][]byte) {
 	return prefixes
 }
 
-// collectionCheck reads collections from a snapshot, so that heads and pages fit together.
+// collectionCheck looks for damaged collections in one snapshot. Without a snapshot, a write
+// between the reads of two pages could make a whole collection look damaged.
 type collectionCheck struct {
 	snapshot *Snapshot
 	// clock is the time of the snapshot. Collections that had expired by then do not count.
 	clock uint64
 }
 
-// beginCollectionCheck takes the snapshot, which the caller must close. It waits for no other replica,
-// because damage shows in any committed state.
+// beginCollectionCheck takes the snapshot for a check, which the caller must close. It does not
+// make sure that this node is the primary, or that the snapshot has the latest writes. A collection
+// must be whole in every committed state, so an older one serves as well.
 func (r *Replica) beginCollectionCheck(ctx context.Context) (collectionCheck, error) {
 	snapshot, err := r.snapshot(ctx, nil)
 	return collectionCheck{snapshot: snapshot, clock: r.node.clock.Now()}, err
@@ -84,7 +88,8 @@ func (c collectionCheck) damaged(ctx context.Context, prefixes [][]byte) iter.Se
 	}
 }
 
-// check returns nil if a collection is whole.
+// check reads all pages of one collection. It describes the damage, or returns nil if there is
+// none.
 func (c collectionCheck) check(ctx context.Context, key []byte, kind valuetype.Type) (*DamagedCollection, error) {
 	head, err := c.snapshot.data(key)
 	if err != nil {
@@ -104,7 +109,8 @@ func (c collectionCheck) check(ctx context.Context, key []byte, kind valuetype.T
 	return found, nil
 }
 
-// pagesBelow returns the pages that the snapshot has below a stored key.
+// pagesBelow returns a function that reads, from the snapshot, the pages of the collection with a
+// stored key.
 func (c collectionCheck) pagesBelow(ctx context.Context, key []byte) pageReader {
 	return func(id collection.PageID) ([]byte, error) {
 		if err := ctx.Err(); err != nil {

@@ -5,8 +5,12 @@
 //
 //	log --Commit--> overlay (memory) --applier--> storage (disk)
 //
-// A read looks at the overlay first, then at the cache, and then at the storage. The write is
-// durable in the log, so the applier may take its time.
+// The [overlay] has the committed writes that are not in the storage yet, and the [applier] moves
+// them there in the background. It may take its time, because a committed write is durable in the
+// log. A read looks at the overlay first, then at the cache, and then at the storage.
+//
+// The keys in this package are stored keys: the first byte names a database, or a key space of the
+// store's own, and the client's key follows. See [command.StoredKey].
 //
 // Read replica.go first, then attempt.go and env.go. Reads of many keys begin in view.go.
 package replica

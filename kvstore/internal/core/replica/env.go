@@ -13,16 +13,20 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// env is the real world of one request. It implements the log, the keys and the task of a
-// [primary.Env]; the replica and the engine bring the methods that need nothing of the request.
+// env connects one request to this node's log, keys and scheduler. It implements [primary.Log],
+// [primary.Keys] and [primary.Task]. Methods that need the request's deadline or task are declared
+// in this file, and the others come from the embedded [Replica].
 type env struct {
 	*Replica
 	ctx      context.Context
 	deadline time.Time
 	task     *task.Task
-	// plan is what the request executes. It is nil for a reader that appends nothing.
+	// plan is what the request executes. [env.Append] checks its permits. It is nil if the env only
+	// serves a reader, such as [Replica.Settle].
 	plan *command.Plan
-	// appended is what the engine has to write and send for this request.
+	// appended notes that the request has appended entries in memory, which the engine still has to
+	// write to the disk and send to the other replicas. [Attempt.Start] passes it to the node's
+	// [outbox].
 	appended engine.Outbox
 	// reads counts the keys that the request has read.
 	reads int
@@ -32,7 +36,7 @@ func (e *env) interfaces() primary.Env {
 	return primary.Env{Log: e, Keys: e, Clock: e.node.clock, Task: e}
 }
 
-// limit brings the deadline forward to a time from now.
+// limit makes the request give up after timeout from now, unless its deadline is earlier anyway.
 func (e *env) limit(timeout time.Duration) {
 	if limit := time.Now().Add(timeout); limit.Before(e.deadline) {
 		e.deadline = limit
@@ -65,8 +69,9 @@ func (e *env) Confirm(epoch uint64) error {
 	return e.confirmPrimary(ctx, epoch)
 }
 
-// readsPerRound is the number of keys after which a request lets the others run. One command may
-// read many pages of a collection.
+// readsPerRound is the number of keys after which a request lets the other requests on its
+// goroutine run. Even one command can read that many, because a large collection is stored under
+// many keys.
 const readsPerRound = 256
 
 func (e *env) Item(key []byte, want command.Want) (command.Item, error) {

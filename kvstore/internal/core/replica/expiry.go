@@ -11,16 +11,19 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// A value that has expired counts as absent, but the log shows that only when it is deleted.
-// Reading it deletes it. This file connects package expiry, which finds the others.
+// A value that has expired counts as absent at once, but it stays in the storage until a log entry
+// deletes it. A request that reads such a value deletes it. Package expiry finds those that no
+// request reads, and this file connects that package to the replicas.
 
 const (
 	// expireBatch is the maximum number of deletions in one log entry.
 	expireBatch = 256
-	// timerMemory is the memory for the timers of stored keys that expire soon.
+	// timerMemory is the node's memory for remembering exactly which keys in the storage expire
+	// within the next minute. Package expiry finds the keys that do not fit by reading the storage.
 	timerMemory = 16 << 20
-	// busyTables is the multiple of the limits for tables from which a wave of expiries slows
-	// down, before the writes of clients are held back.
+	// busyTables says when deletions in the background slow down because the storage is behind.
+	// Writes of clients are held back when the overlays reach [maxTables] times their normal size.
+	// The background work yields earlier, at three quarters of that.
 	busyTables = 0.75 * maxTables
 )
 
@@ -83,7 +86,8 @@ func (r *Replica) beginSweep(ctx context.Context, keys [][]byte) (wait func() er
 	return r.beginPlan(ctx, command.Sweep(keys).Plan())
 }
 
-// beginPlan does the same for any plan of the store itself.
+// beginPlan starts a request that comes from the store itself and not from a client, and appends
+// its entry. The caller must call wait, which waits for the commit and returns any error.
 func (r *Replica) beginPlan(ctx context.Context, plan command.Plan) (wait func() error) {
 	t := task.New()
 	var attempt Attempt

@@ -11,14 +11,18 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// Item returns the committed state of a stored key. It does not prove that this node is the primary.
-// The task leaves its round if the disk is slow.
+// Item returns the committed state of a stored key, from the [overlay], the cache or the storage.
+// It does not prove that this node is the primary, so the state may be stale. If reads from the
+// disk have been slow, the task moves to a goroutine of its own for the read, so that it does not
+// stall other requests.
 func (r *Replica) Item(t *task.Task, key []byte, want command.Want) (command.Item, error) {
-	// The overlay comes first, because writes move from there to the storage.
+	// The overlay must be read first. A write moves from there to the storage, so a reader that
+	// looked in the other order could miss it in both places.
 	if item, ok := r.overlay.item(key); ok {
 		return item, nil
 	}
-	// Before lost keys were noticed, the storage may have given the cache an outdated state.
+	// The cache is not trusted once the storage has found that a damaged file has lost keys. A read
+	// before that discovery may have cached an old value, or a wrong "not found".
 	item, ok, before := r.overlay.cached(key, want.Value)
 	if ok && !r.node.storage.MayLackKeys(r.ID()) {
 		return item, nil
@@ -33,8 +37,8 @@ func (r *Replica) Item(t *task.Task, key []byte, want command.Want) (command.Ite
 		return item, err
 	}
 
-	// A write that finds no value is about to create one. Caching those would let new keys displace
-	// the ones that are read.
+	// "Not found" is cached only for a plain read. Any other request is probably about to create
+	// the key, and a load of new keys would push the keys that clients read out of the cache.
 	complete := item.Unread == 0
 	if complete && (item.Found || !want.Latest) {
 		r.overlay.keep(key, item, before)
@@ -42,7 +46,8 @@ func (r *Replica) Item(t *task.Task, key []byte, want command.Want) (command.Ite
 	return item, nil
 }
 
-// uncachedItem is like [Replica.Item] for background work, which must not displace the keys of clients.
+// uncachedItem is like [Replica.Item], but does not use the cache. It is for background work, whose
+// keys would push those of clients out of the cache.
 func (r *Replica) uncachedItem(key []byte) (command.Item, error) {
 	if item, ok := r.overlay.item(key); ok {
 		return item, nil
@@ -50,7 +55,8 @@ func (r *Replica) uncachedItem(key []byte) (command.Item, error) {
 	return r.storedItem(key, true)
 }
 
-// storedItem reads a key from the storage. Without withValue, it may leave a large value unread.
+// storedItem reads a key from the storage. If withValue is false, it may skip the data of a large
+// value, which would cost another read from the disk. The item's field Unread then has their size.
 func (r *Replica) storedItem(key []byte, withValue bool) (command.Item, error) {
 	var value storage.Value
 	var size int
@@ -75,7 +81,8 @@ func (r *Replica) storedItem(key []byte, withValue bool) (command.Item, error) {
 	}, nil
 }
 
-// errUnreadable returns the error for a client whose stored key the storage cannot read.
+// errUnreadable returns the error for a client whose key the storage has failed to read. If only
+// this key's value is damaged, the error says how to get rid of it.
 func (r *Replica) errUnreadable(key []byte, err error) error {
 	name := command.NameOf(key)
 	if name == nil || !errors.Is(err, storage.ErrCorrupt) || storage.Incomplete(err) {

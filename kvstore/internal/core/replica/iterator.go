@@ -10,11 +10,12 @@ import (
 // keys in the storage, and the recent writes that the storage may lack. A recent write replaces a
 // stored key.
 //
-// It also stops at deleted keys and expired values. So each step is short, and the caller decides
-// how many of them to pass. Only one goroutine may use it at a time.
+// It does not skip deleted keys and expired values, but returns them like the others. So each call
+// of Next is quick even among a million deleted keys, and the caller decides how many to pass
+// before it takes a break. Only one goroutine may use it at a time.
 //
-// Invariant: nextStored and nextRecent are the first entries of their sequences that the iterator has
-// not passed. The current entry is the one whose key comes first.
+// Invariant: nextStored and nextRecent are the first entries of their sequences that the iterator
+// has not passed. The current entry is the one whose key comes first.
 type Iterator struct {
 	stored storedEntries
 	// recent returns the next recent write, with its data.
@@ -23,7 +24,8 @@ type Iterator struct {
 
 	// nextStored or nextRecent has no key if its sequence has ended.
 	nextStored, nextRecent storage.Entry
-	// atStored and atRecent say which of the two have the current key. At least one is set.
+	// atStored is set if nextStored has the current key, and atRecent if nextRecent has it. Both
+	// are set if a recent write replaces a stored key.
 	atStored, atRecent bool
 }
 
@@ -34,7 +36,7 @@ type storedEntries interface {
 	Close()
 }
 
-// newIterator returns an iterator that is before its first key. It closes stored.
+// newIterator returns an iterator that is before its first key. Closing the iterator closes stored.
 func newIterator(stored storedEntries, recent func() storage.Entry, reverse bool) *Iterator {
 	return &Iterator{
 		stored:   stored,
@@ -87,8 +89,8 @@ func (it *Iterator) Entry() *storage.Entry {
 	return &it.nextStored
 }
 
-// Data returns the data of the current key, which must not be deleted. A large value is read from the
-// disk only now.
+// Data returns the value of the current key. The caller must not call it for an entry that is a
+// deletion. A large value is read from the disk only now.
 func (it *Iterator) Data() ([]byte, error) {
 	if it.atRecent {
 		return it.nextRecent.Data, nil

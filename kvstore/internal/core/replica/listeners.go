@@ -9,15 +9,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// Listener receives the effects of a committed entry, as soon as reads see them. It runs under the
-// lock of the log. So it must not block, and must not keep the effects.
+// Listener receives the effects of a committed log entry, which are its writes, as soon as reads
+// see them. It runs under the lock of the log, so it must not block. It must not keep the effects,
+// because their memory is reused.
 //
-// The keys are stored keys, which begin with the byte of their space. [command.SplitKey] returns the
-// database and the client's key, or false for the store's own keys.
+// The keys are stored keys, whose first byte names a database or a key space of the store's own.
+// [command.SplitKey] returns the database and the client's key, or false for the store's own keys.
 type Listener func(partition int, effects []effect.Effect)
 
-// listeners are the functions that code above the core has registered. Commits read them without a
-// lock.
+// listeners are the functions that features have registered with the node. They are behind atomic
+// pointers, so that commits and requests read them without a lock.
 type listeners struct {
 	adding      sync.Mutex
 	onCommit    atomic.Pointer[[]Listener]
@@ -47,8 +48,10 @@ func (l *listeners) current() []Listener {
 	return nil
 }
 
-// OnRequest sets the function that sees each plan before this node executes it as a primary. That
-// includes the steps of transactions and the store's own plans. It must not block or keep the plan.
+// OnRequest sets the function that sees the plan of each request before this node executes it as a
+// primary, for example to find busy keys. That includes the steps of transactions, and requests of
+// the store itself, such as the deletion of expired values. The function must not block or keep the
+// plan.
 func (n *Node) OnRequest(observe func(*command.Plan)) { n.listeners.onRequest.Store(&observe) }
 
 func (l *listeners) announceRequest(plan *command.Plan) {
@@ -60,6 +63,8 @@ func (l *listeners) announceRequest(plan *command.Plan) {
 // NextCommit returns a channel that is closed after the next commit in any partition.
 func (n *Node) NextCommit() <-chan struct{} { return n.committed.Next() }
 
-// ClassifyExpiries sets the function that names the class of a stored key. When many keys expire at
-// once, the classes take turns, so that a large one does not delay a small one.
+// ClassifyExpiries sets the function that sorts stored keys into classes, by returning the same
+// name for related keys. When more keys expire than can be deleted at once, each class gets an
+// equal share of the deletions. For example, each watched prefix is a class, so a million expired
+// cache entries do not delay its events. Without a function, all keys are in one class.
 func (n *Node) ClassifyExpiries(class func(key string) string) { n.listeners.expiryClass.Store(&class) }

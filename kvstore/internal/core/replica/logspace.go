@@ -5,22 +5,27 @@ import (
 	"time"
 )
 
-// The log keeps old entries for readers of changes and for replicas that return. After most data were deleted,
-// these entries would take more space than the data, and a replica is faster with a snapshot.
+// The log keeps entries after they have reached the storage: watches read them, and a replica that
+// was away catches up from them. But after most keys were deleted, the old entries can take more
+// space than the data, and a replica catches up faster by copying the data. This file notices such
+// a fall in the size of the data, and has the engine drop old entries.
 
 const (
 	sizeEvery = 5 * time.Second
-	// The log is shortened when the data have lost half of their size and at least lostBytes, and
-	// have then lost little for lossPause. So a reader has time to read the deletions.
+	// The log is shortened when the data have shrunk to half of their size, and by at least
+	// lostBytes, and have then hardly shrunk for lossPause. The pause gives watches time to read
+	// the deletions from the log.
 	lostBytes = 16 << 20
 	lossPause = 20 * time.Second
 )
 
-// dataLoss follows the size of the data.
+// dataLoss tracks the size of the data in the storage, to notice when deletions have removed much
+// of it.
 type dataLoss struct {
 	// peak is the greatest size since the log was shortened.
 	peak int64
-	// low is the size at the last large fall, and fell is its time.
+	// low is the size after the data last shrank by more than 1/64 of peak, and fell is when that
+	// was.
 	low  int64
 	fell time.Time
 }

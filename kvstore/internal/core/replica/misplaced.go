@@ -19,22 +19,27 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// A script of release 0.3.0 misplaces pages: for the list q in database 1, it writes them below the
-// key q of database 0. No head names them there, so the purge deletes them about a second later.
-// The log still has their writes for as long as it keeps old entries.
+// This file repairs the damage from a bug in release 0.3.0. A large collection is stored under many
+// keys: its head is the value of the client's key, and the keys of its pages are derived from that
+// key. A script of 0.3.0 derives them from the wrong key. For the list q in database 1, it writes
+// the pages as if they belonged to q in database 0. Such pages are called misplaced. No collection
+// uses them there, so the purge (purge.go) deletes them about a second later.
 //
-// This file brings such pages back, from the partition or from its log. A primary does that when it
-// begins to serve, and before it purges pages that a head in another database names.
+// The log still has their writes for as long as it keeps old entries. So a primary can bring the
+// pages back, from the partition or from its log. It tries that when it begins to serve, and before
+// it purges pages that a collection in another database needs.
 
 const (
 	// recoveryRetry is the pause after a recovery has failed.
 	recoveryRetry = 5 * time.Second
-	// repairBytes ends the pages of one log entry, and repairsInFlight limits the entries that wait for their commit.
+	// One log entry of a repair takes pages until they have repairBytes. Up to repairsInFlight such
+	// entries may wait for their commit at once.
 	repairBytes     = 256 << 10
 	repairsInFlight = 32
 )
 
-// recoverPages recovers each partition once in each epoch in which this node leads it, until the context ends.
+// recoverPages is the goroutine that looks for misplaced pages in a partition each time that this
+// node becomes its primary. It runs until the context ends.
 func (n *Node) recoverPages(ctx context.Context) {
 	recoveredIn := map[uint32]uint64{}
 	for {
@@ -62,7 +67,9 @@ func (n *Node) recoverPages(ctx context.Context) {
 	}
 }
 
-// recoverPartition recovers all collections outside database 0, unless an earlier primary has found them whole.
+// recoverPartition checks all collections outside database 0, and brings back their misplaced
+// pages. If all are whole, and no node of release 0.3.0 can misplace more, it records that under
+// [command.NoneMisplacedKey]. Later primaries then skip the check.
 func (r *Replica) recoverPartition(ctx context.Context) error {
 	if !r.mayUseOtherDatabases() {
 		return nil
@@ -79,14 +86,17 @@ func (r *Replica) recoverPartition(ctx context.Context) error {
 	return r.beginPlan(ctx, command.Repair{}.Plan())()
 }
 
-// mayUseOtherDatabases returns false if the partition has no collection outside database 0. It reads no key.
+// mayUseOtherDatabases returns false if the partition certainly has no collection outside database
+// 0, and so no misplaced pages. It is cheap, because it uses only statistics and reads no key.
 func (r *Replica) mayUseOtherDatabases() bool {
 	usage, _, known := r.node.storage.Usage(r.ID())
 	hasKeys := func(prefix []byte) bool { return usage.Of(prefix[0]).Keys > 0 }
 	return !known || r.markers.otherDatabases.Load() || slices.ContainsFunc(databasesFrom(1), hasKeys)
 }
 
-// recoverBeforePurge recovers the collections whose misplaced pages the abandoned markers stand for.
+// recoverBeforePurge keeps the purge from deleting misplaced pages. For each abandoned marker in
+// database 0, it looks for a collection with the same name in another database that refers to the
+// marker's pages. It repairs those collections first.
 func (r *Replica) recoverBeforePurge(ctx context.Context, abandoned [][]byte) error {
 	if !r.mayUseOtherDatabases() {
 		return nil
@@ -147,8 +157,9 @@ func (r *Replica) recoverCollections(ctx context.Context, prefixes [][]byte) (al
 	return work.lost == 0, nil
 }
 
-// loggedPages returns the last data that the log has for each misplaced page of some collections, by its
-// misplaced key. It ignores deletions, since the purge has written them.
+// loggedPages reads the whole log, and returns the last data that it has for each page of some
+// collections. The result is indexed by the key under which the page was written, which may be the
+// wrong one. It ignores deletions, because those of the purge are what the repair has to undo.
 func (r *Replica) loggedPages(ctx context.Context, damaged []DamagedCollection) (map[string][]byte, error) {
 	wanted := map[uint64]bool{}
 	for _, d := range damaged {
@@ -181,15 +192,16 @@ type recovery struct {
 	check   collectionCheck
 	// logged returns the result of [Replica.loggedPages]. Only its first call reads the log.
 	logged func() (map[string][]byte, error)
-	// commits wait for the repairs that are in the log.
+	// commits has a function for each appended repair, which waits for its commit.
 	commits []func() error
 	// lost counts the collections that stay damaged, and firstLost is the stored key of one.
 	lost      int
 	firstLost []byte
 }
 
-// repair appends the entries that give a collection its misplaced pages. To find them, it reads the
-// collection as if they were in their place.
+// repair appends the log entries that move a collection's misplaced pages to their right keys. To
+// find them, it reads the whole collection. For each page that is missing, it looks under the wrong
+// key, and goes on with what it finds there.
 func (w *recovery) repair(ctx context.Context, d DamagedCollection) error {
 	next := command.Repair{Head: d.Key, Generation: collection.Generation(d.Head)}
 	size := 0
@@ -233,7 +245,9 @@ func (w *recovery) repair(ctx context.Context, d DamagedCollection) error {
 	return nil
 }
 
-// misplacedPage returns a page from the partition or else from its log, or nil if it is gone.
+// misplacedPage returns a page that release 0.3.0 has written under the wrong key, from the
+// partition or else from its log. It returns nil if neither has the page. head is the collection's
+// stored key.
 func (w *recovery) misplacedPage(head []byte, id collection.PageID) ([]byte, error) {
 	key := pagekey.Page(command.Misplaced(head), id)
 	data, err := w.check.snapshot.data(key)
@@ -244,7 +258,9 @@ func (w *recovery) misplacedPage(head []byte, id collection.PageID) ([]byte, err
 	return logged[string(key)], err
 }
 
-// rebuild deals with a collection whose pages are gone. A sorted set may still have all its elements.
+// rebuild handles a collection that still lacks pages after the repair. A sorted set has each
+// element in two trees, by score and by member. If all elements are still readable, it is written
+// again from them. Any other collection is counted as lost.
 func (w *recovery) rebuild(ctx context.Context, d DamagedCollection, health collection.Health) error {
 	if d.Type != valuetype.SortedSet || health.Readable < d.Length {
 		w.noteLost(d.Key)

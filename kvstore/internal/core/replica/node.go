@@ -38,7 +38,8 @@ type Options struct {
 	// to the storage. Later writes of the same key replace it in this time. Default 30
 	// seconds.
 	StoreAfter time.Duration
-	// LazyExpiry keeps expired values until a request meets them.
+	// LazyExpiry turns off the deletion of expired values in the background. Such a value still
+	// counts as absent, but is deleted only when a request reads it.
 	LazyExpiry bool
 }
 
@@ -66,9 +67,9 @@ type Node struct {
 	listeners   listeners
 	revocations revocations
 
-	// stored is announced when entries have reached the storage.
+	// stored wakes its waiters whenever writes have moved from an overlay to the storage.
 	stored engine.Changes
-	// committed is announced after each commit of a replica.
+	// committed wakes its waiters whenever a replica of this node has committed entries.
 	committed engine.Changes
 
 	cancel context.CancelFunc
@@ -125,7 +126,8 @@ func Open(opts Options) (*Node, error) {
 	return n, nil
 }
 
-// DataDir returns the directory of the storage, for the directory in [engine.Options].
+// DataDir returns the directory of the storage. dir is the directory of the whole store on this
+// node, [engine.Options.Dir].
 func DataDir(dir string) string { return filepath.Join(dir, "data") }
 
 func openStorage(opts Options) (*storage.Store, error) {
@@ -146,8 +148,9 @@ func openStorage(opts Options) (*storage.Store, error) {
 // Engine returns the engine that replicates the partitions.
 func (n *Node) Engine() *engine.Node { return n.engine }
 
-// Storage returns the storage, for its figures and settings. It lacks the recent writes, so keys
-// are read through a [Replica].
+// Storage returns the storage, for its statistics and settings. Callers must not read keys from it,
+// because it lacks the recent writes, which are only in memory and in the log. A [Replica] has
+// those too.
 func (n *Node) Storage() *storage.Store { return n.storage }
 
 // Clock returns the clock by which values expire.

@@ -8,22 +8,28 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
 )
 
-// This file reads the overlay in the order of its keys, for [View.Range]. The cost of a read does
-// not depend on the size of the overlay.
+// The [overlay] keeps its writes in Go maps, which have no order. This file reads them in the order
+// of their keys, for [View.Range]. The sorted keys are kept between reads, so a read does not have
+// to sort the whole overlay again.
 
-// maxLateKeys is the number of late keys from which a [keyOrder] merges them with the others.
+// maxLateKeys is the length above which the short list of a [keyOrder] is merged into the long one.
 const maxLateKeys = 256
 
-// keyOrder has the keys of a table in order. The first sorted scan builds it, so writes pay
-// nothing in a table that no such scan reads.
+// keyOrder has the keys of one [table] of the overlay in sorted order. The first [View.Range] that
+// reads the table builds it, so writes pay nothing for it in a table that no range reads.
+//
+// Keys that are written later are collected in added. The next range sorts them into the short list
+// late, which is cheap. Only when late has grown is it merged into the long list early.
 //
 // Invariant: once used is set, each key of the table is in added, early or late.
 type keyOrder struct {
-	// The lock of the overlay guards used, and the keys that were added since the last scan.
+	// used is set once a range has read the table. added has the table's new keys since the last
+	// range, unsorted. The lock of the overlay guards both.
 	used  bool
 	added []string
 
-	// early and late are sorted, and are replaced instead of changed.
+	// mu guards early and late. Both are sorted. They are replaced and never changed, so a reader
+	// may keep using them without the lock.
 	mu          sync.Mutex
 	early, late []string
 }
@@ -35,8 +41,8 @@ func (k *keyOrder) add(key []byte) {
 	}
 }
 
-// sortedKeys returns all keys of a table, in two sorted lists. Commits do not wait for the
-// sorting.
+// sortedKeys returns all keys of a table, in two sorted lists. It sorts without the lock of the
+// overlay, so commits do not wait for that.
 func (o *overlay) sortedKeys(t *table) [2][]string {
 	k := &t.order
 	k.mu.Lock()
@@ -73,17 +79,19 @@ func mergeKeys(a, b []string) []string {
 	return append(all, a...)
 }
 
-// recentWrites yields the writes in some tables in the order of their keys. The tables may have
-// left the overlay since.
+// recentWrites iterates over the writes in the overlay, in the order of their keys. It keeps the
+// tables that the overlay had when it was created, so it misses no write that moves to the storage
+// meanwhile.
 type recentWrites struct {
 	overlay *overlay
 	tables  []*table
-	// lists are the remaining keys, sorted and not empty. A key may be in several.
+	// lists have the keys that are still to be read, up to two lists for each table. Each list is
+	// sorted and not empty. A key that several tables have is in several lists.
 	lists   [][]string
 	reverse bool
 }
 
-// ordered returns the writes from one key to below another.
+// ordered returns an iterator over the overlay's writes of the keys k with from <= k < below.
 func (o *overlay) ordered(from, below string, reverse bool) *recentWrites {
 	o.mu.RLock()
 	w := &recentWrites{overlay: o, tables: slices.Clone(o.tables), reverse: reverse}
@@ -117,7 +125,7 @@ func (w *recentWrites) next() storage.Entry {
 	return recentEntry([]byte(key), c)
 }
 
-// nextKey removes the next key from the lists.
+// nextKey returns the lowest key of all lists, or the highest in reverse, and removes it from them.
 func (w *recentWrites) nextKey() string {
 	key := w.first(w.lists[0])
 	for _, keys := range w.lists[1:] {

@@ -9,23 +9,32 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// pipelineDelay is the longest time that an entry of a pipeline waits for the rest of the pipeline.
+// pipelineDelay is the longest time that a write in a client's pipeline is held back from the disk,
+// while it waits for the remaining commands of that pipeline.
 const pipelineDelay = 3 * time.Millisecond
 
-// outbox collects what requests have appended, so that all of a round shares one write of the log
-// and one frame to each peer.
+// outbox is the step between appending an entry in memory and writing it to the disks. Each request
+// notes here that it has appended, and [outbox.Flush] then calls [engine.Node.Flush] once for all
+// of them.
+//
+// Requests run in rounds (see package task), and the flush comes at the end of a round. So if 50
+// clients each send a SET in one round, their entries share one write of the log, and one message
+// to each other node.
 type outbox struct {
 	node *Node
 
 	mu sync.Mutex
-	// due is sent at the end of the round. pipelined is sent with it, or by the timer.
+	// due is the work of ordinary requests, which is flushed at the end of the round. pipelined is
+	// that of requests whose client has more commands to come. It goes with the next flush, which
+	// timer brings about after [pipelineDelay] at the latest.
 	due, pipelined engine.Outbox
 	timer          *time.Timer
-	// lastTransaction is that of the last step in due.
+	// lastTransaction is the transaction whose step was last added to due. See [outbox.addDue].
 	lastTransaction txn.ID
 }
 
-// add takes over what a job has appended.
+// add takes over the entries that a job has appended, which o records, and plans their flush: at
+// the end of the job's round or, for a pipelined job, after [pipelineDelay] at the latest.
 func (b *outbox) add(job *Job, o *engine.Outbox) {
 	b.mu.Lock()
 	if !job.Pipelined {
@@ -43,8 +52,10 @@ func (b *outbox) add(job *Job, o *engine.Outbox) {
 	b.pipelined.JoinSame(o)
 }
 
-// addDue counts the steps of a transaction as one client. The log would otherwise take them for a
-// crowd, and wait for more.
+// addDue adds o to the work for the end of the round. The engine counts the clients that are
+// writing. If they are many, it delays the write to the disk, to gather a larger batch. A
+// transaction appends in several partitions, and would look like many clients and be delayed for
+// nothing. So its steps count as one client.
 func (b *outbox) addDue(step *txn.Step, o *engine.Outbox) {
 	if step != nil && step.Transaction() == b.lastTransaction {
 		b.due.JoinSame(o)
@@ -56,10 +67,13 @@ func (b *outbox) addDue(step *txn.Step, o *engine.Outbox) {
 	}
 }
 
-// FlushPipelines writes and sends the entries of pipelined requests at the end of the round.
+// FlushPipelines ends the holding back of pipelined writes, see [Job.Pipelined]. The caller calls
+// it after the last command of a pipeline. The entries are written and sent when the task's round
+// ends.
 func (n *Node) FlushPipelines(t *task.Task) { t.Defer(&n.outbox) }
 
-// Flush implements [task.Flusher].
+// Flush has the engine write all appended entries to this node's log, and send them to the other
+// replicas. It does not wait for the commit. It implements [task.Flusher].
 func (b *outbox) Flush() {
 	var all engine.Outbox
 	b.mu.Lock()

@@ -18,6 +18,11 @@ import (
 // overlay holds the newest state of the keys whose last write is committed and not
 // yet in the storage. Readers look here first and then in the storage. So a write that
 // leaves the overlay in between is still found.
+//
+// For example, SET k v is answered when it is committed in the log and added here. GET k then finds
+// v here, while the storage still has the old value. Up to half a minute later, the [applier]
+// writes v to the storage and removes it from here. After a crash, the overlay is rebuilt from the
+// log.
 type overlay struct {
 	mu sync.RWMutex
 	// tables are sorted by age. The last one may be active: it takes new writes. The

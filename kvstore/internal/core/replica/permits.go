@@ -11,18 +11,26 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// A primary checks the [message.Permit] of a request under the lock of the log, just before the append. So
-// after [Node.Revoke], a request with a revoked permit is before the next [Replica.LogEnd], or in no log.
+// A node that forwards a request may have work to do after the commit, such as publishing a
+// message. If it gets no answer, it must find out whether the request was executed, although the
+// request may still be on its way. So such a request carries a [message.Permit], which its sender
+// can revoke.
+//
+// A primary checks the permit under the lock of the log, just before the append. So once
+// [Node.Revoke] has returned, a request with a revoked permit is either in the log already, before
+// the next [Replica.LogEnd], or will never be.
 
 var errRevoked = api.Errorf(api.CodeUnavailable, "the request was not executed, because a node has just failed or timed out: retry")
 
-// IsRevoked reports whether a primary on this node has refused a request because of its permit.
+// IsRevoked reports whether err says that a primary on this node has refused a request because its
+// [message.Permit] was revoked. Such a request was not executed.
 func IsRevoked(err error) bool {
 	e, ok := errors.AsType[*api.Error](err)
 	return ok && e == errRevoked
 }
 
-// session names a node in one of its incarnations.
+// session names one period in which the cluster regards a node as alive. It ends when the node
+// restarts, or is declared dead. The node's next session has a higher incarnation.
 type session struct {
 	node        string
 	incarnation uint64
@@ -37,14 +45,20 @@ func (s session) hasEnded(m *clusterkit.Map) bool {
 	return n.Incarnation == s.incarnation && !n.Alive
 }
 
-// revocations has the first valid round of each session that has revoked permits. It is only in memory,
-// because a restart ends the session of this node, and with it all permits for this node.
+// revocations records which permits other nodes have revoked. A node numbers its revocations, and
+// each [message.Permit] has the count so far as its Round. firstRound has, for each sender, the
+// lowest Round that is still valid. For example, after a revocation with Round 3, that sender's
+// permits with the rounds 0 to 2 are refused.
+//
+// It is only in memory. A permit also names the session of the primary that it goes to, so a
+// restart of this node makes all earlier permits invalid anyway.
 type revocations struct {
 	mu         sync.Mutex
 	firstRound map[session]uint64
 }
 
-// Revoke makes all replicas of this node refuse some permits from now on. The node must have a map.
+// Revoke makes all replicas of this node refuse, from now on, the requests whose permits the
+// revocation covers. The caller must have checked that this node has a cluster map.
 func (n *Node) Revoke(r message.Revocation) {
 	m := n.cluster.Map()
 	revoked := &n.revocations
@@ -58,7 +72,8 @@ func (n *Node) Revoke(r message.Revocation) {
 	maps.DeleteFunc(revoked.firstRound, func(s session, _ uint64) bool { return s.hasEnded(m) })
 }
 
-// checkPermits returns an error if the entry of a plan would commit a request whose permit is revoked.
+// checkPermits returns an error if any request of a client in the plan has a [message.Permit] that
+// is revoked. The plan's entry must then not be appended.
 func (n *Node) checkPermits(plan *command.Plan) error {
 	for request := range plan.Requests {
 		if n.isRevoked(request.Permit) {
@@ -75,7 +90,9 @@ func (n *Node) isRevoked(p *message.Permit) bool {
 	sender := session{p.Node, p.Session}
 	primary := session{n.cluster.Self().ID, p.PrimarySession}
 
-	// The lock comes before the map, because Revoke forgets the sessions whose end a map shows.
+	// The map must be read under the lock. Revoke forgets a session's revocations once a map shows
+	// that the session has ended. With an older map, such a session would look alive and without
+	// revocations.
 	n.revocations.mu.Lock()
 	defer n.revocations.mu.Unlock()
 	m := n.cluster.Map()
@@ -90,8 +107,9 @@ type LogEnd struct {
 	Committed uint64 `json:"committed"`
 }
 
-// LogEnd returns the end of the log. It returns false unless the replica serves in the epoch that the
-// map of this node shows. A primary serves only after it has committed the entries of earlier epochs.
+// LogEnd returns the end of the log. It returns false unless the replica is the primary, in the
+// epoch that this node's map shows. A primary serves only after it has committed all entries of
+// earlier primaries, so the entries between Committed and Last are its own.
 func (r *Replica) LogEnd() (LogEnd, bool) {
 	epoch := r.node.cluster.Map().Partitions[r.ID()].Epoch
 	r.Lock()

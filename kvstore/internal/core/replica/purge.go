@@ -14,34 +14,51 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// A deleted collection leaves its pages behind. The primary deletes them through the log, so that all
-// copies stay equal: first the pages of an abandoned marker, and then the marker. This file does that,
-// and audit.go finds the markers that no write has abandoned.
+// A large collection is stored under many keys: its head is the value of the client's key, and its
+// pages have keys of their own. DEL deletes only the head, so that it is quick at any size. The
+// pages stay behind, and so does their marker, a key that says that they exist: see package
+// pagekey. The DEL gives the marker the value "abandoned".
+//
+// This file is the purge, which deletes the pages of each abandoned marker, and then the marker.
+// The primary does that through the log, so that all copies stay equal. audit.go finds the unused
+// pages whose markers no request has abandoned.
 
 const (
 	purgeInterval = time.Second
 	// purgeKeys and purgeBytes limit the deletions in one log entry.
 	purgeKeys  = 2048
 	purgeBytes = 256 << 10
-	// maxAbandoned limits the markers that a replica remembers. An audit finds the others.
+	// maxAbandoned limits how many abandoned markers a replica queues for the purge. It drops any
+	// more, and the next [audit] finds them again in the storage.
 	maxAbandoned = 8192
 )
 
-// markers is what the commits of a replica have shown of its markers.
+// markers is what a replica remembers about the markers in its partition, so that it need not
+// search the storage for unused pages all the time. A marker is a key that says that a collection
+// has pages, see [pagekey.Marker]. It becomes abandoned when no collection uses these pages any
+// more.
+//
+// For example, DEL of a large list commits the deletion of the list's key, and the value
+// "abandoned" for its marker. The commit adds the marker to the queue here. About a second later,
+// [Node.purgePages] takes it from the queue, and deletes the list's pages.
 type markers struct {
-	// exist is set if the partition may have any. written is set by each commit.
+	// exist is set if the partition may have markers. written is set if it has committed anything
+	// since the last [audit] began. An audit is skipped unless both are set, or it is needed for
+	// another reason.
 	exist, written atomic.Bool
-	// otherDatabases is set once a commit has written a collection outside database 0.
+	// otherDatabases is set once a commit has written a collection outside database 0. Only those
+	// can have misplaced pages: see misplaced.go.
 	otherDatabases atomic.Bool
 
-	mu        sync.Mutex
+	mu sync.Mutex
+	// abandoned are the keys of the markers whose pages wait for the purge.
 	abandoned [][]byte
 
-	// audit belongs to [Node.purgePages].
+	// audit is used only by the goroutine of [Node.purgePages], and needs no lock.
 	audit audit
 }
 
-// committed notes the effects of an entry.
+// committed looks at the writes of a committed entry, and queues the markers that it has abandoned.
 func (m *markers) committed(effects []effect.Effect) {
 	if !m.written.Load() {
 		m.written.Store(true)
@@ -76,7 +93,9 @@ func (m *markers) take() [][]byte {
 	return abandoned
 }
 
-// purgePages deletes the pages without a head in the partitions that this node leads, until the context ends.
+// purgePages is the goroutine that deletes the pages that no collection uses any more, in the
+// partitions whose primary this node is. Once a second, it purges the abandoned markers of each,
+// and continues its [audit]. It runs until the context ends.
 func (n *Node) purgePages(ctx context.Context) {
 	ticker := time.NewTicker(purgeInterval)
 	defer ticker.Stop()
@@ -101,7 +120,8 @@ func (n *Node) purgePages(ctx context.Context) {
 	}
 }
 
-// purge deletes abandoned markers with their pages.
+// purge deletes the pages for which some abandoned markers stand, and the markers. Each marker goes
+// after its pages, so the next primary finds it and can finish the work if this one fails.
 func (r *Replica) purge(ctx context.Context, abandoned [][]byte) error {
 	if len(abandoned) == 0 {
 		return nil
@@ -132,7 +152,8 @@ type purgeBatch struct {
 	bytes   int
 }
 
-// addPages adds all pages for which a marker stands.
+// addPages adds the deletion of all pages for which an abandoned marker stands. These are either
+// all pages of a former collection, or one subtree that a command such as LTRIM has cut off.
 func (b *purgeBatch) addPages(ctx context.Context, view View, marker []byte) error {
 	head, id, _ := pagekey.Split(marker)
 	if id.Number != 0 {
@@ -166,7 +187,8 @@ func (b *purgeBatch) addSubtree(ctx context.Context, head []byte, root collectio
 	return collection.WalkSubtree(root.Number, read, func(number uint64) error { return b.add(ctx, keyOf(number)) })
 }
 
-// aboveNumbers sorts after the number of any page.
+// aboveNumbers sorts after the number with which the key of any page ends. Appended to the common
+// prefix of a collection's pages, it gives the end of their range.
 var aboveNumbers = bytes.Repeat([]byte{0xff}, 10)
 
 func (b *purgeBatch) add(ctx context.Context, key []byte) error {
@@ -178,7 +200,9 @@ func (b *purgeBatch) add(ctx context.Context, key []byte) error {
 	return b.flush(ctx)
 }
 
-// flush commits the deletions. It waits while the storage is behind, before the writes of clients would have to.
+// flush commits the collected deletions as one log entry. If the storage is behind with committed
+// writes, it first waits for it. Otherwise the purge could fill the overlays until writes of
+// clients are held back.
 func (b *purgeBatch) flush(ctx context.Context) error {
 	if len(b.keys) == 0 {
 		return nil

@@ -16,8 +16,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// Replica is this node's copy of one partition: the engine's replica, and the
-// state of the keys that is not in the storage yet.
+// Replica is this node's copy of one partition. It embeds the engine's replica, which has the log,
+// and adds the state of the keys that is not in the storage yet.
+//
+// A write is in three places, one after the other. It is pending while it is in the log but not
+// committed. After the commit it is in the [overlay], in memory. At last it is in the storage.
 //
 // Invariant: the storage with the overlay on top is the state after the last committed entry. So a
 // write enters the overlay before it leaves the pending writes, and reaches the storage before it
@@ -27,13 +30,16 @@ type Replica struct {
 	node    *Node
 	overlay overlay
 	digests digests
-	// gathered is set while the applier knows that the replica has committed entries.
+	// gathered is set while the replica is in the [applier]'s list of replicas with new commits. It
+	// keeps each further commit from adding the replica again.
 	gathered atomic.Bool
 	expiries *expiry.Schedule
 	markers  markers
-	// requests has the latches, the pending writes and the transactions.
+	// requests is what the requests share while this replica is the primary: the latches on keys,
+	// the writes that are not committed yet, and the table of transactions.
 	requests *primary.Partition
-	// decoded is the memory for the effects of a small entry in Commit.
+	// decoded is the buffer into which Commit decodes the effects of an entry. It saves an
+	// allocation for entries with few effects.
 	decoded [4]effect.Effect
 }
 
@@ -51,14 +57,16 @@ func newReplica(n *Node, r *engine.Replica) *Replica {
 	}
 }
 
-// Of returns the replica that has the keys of a replica of the engine.
+// Of returns the store's replica that belongs to a replica of the engine. The engine's has only the
+// log, and the store's has the keys too.
 func Of(r *engine.Replica) *Replica {
 	state, _ := r.State().(*Replica)
 	return state
 }
 
-// Commit implements [engine.State]. It makes committed entries visible to reads
-// and queues them for the storage.
+// Commit implements [engine.State]. The engine calls it on every replica, primary or not, with the
+// entries that have just been committed, in order. It adds their writes to the [overlay], where
+// reads find them, and from where the [applier] later moves them to the storage.
 func (r *Replica) Commit(entries []partition.Entry) {
 	applier := r.node.applier
 	defer clear(r.decoded[:])
@@ -75,12 +83,17 @@ func (r *Replica) Commit(entries []partition.Entry) {
 			applier.freeze(r)
 		}
 		logged := int64(len(e.Data))
-		r.expiries.Committed(e.LSN, decoded.Effects) // first, because the applier may store the entry at once
+		// The schedule of expiries must learn of the writes before the overlay does. Once they are
+		// in the overlay, the applier may store them, and report that to the schedule.
+		r.expiries.Committed(e.LSN, decoded.Effects)
 		grown, begun := r.overlay.add(e.Position(), logged, decoded.Effects)
 		applier.added(r, logged, grown, begun)
 		r.markers.committed(decoded.Effects)
 		if logged == 0 {
-			applier.freeze(r) // the digest at a mark is needed
+			// An entry without data is a mark, at which the engine compares the digests of the
+			// copies. The digest is computed in the storage, so the writes up to exactly here must
+			// go there now.
+			applier.freeze(r)
 		}
 		for _, listener := range r.node.listeners.current() {
 			listener(int(r.ID()), decoded.Effects)
@@ -90,21 +103,25 @@ func (r *Replica) Commit(entries []partition.Entry) {
 	r.node.committed.Announce()
 }
 
-// Deposed implements [engine.State].
+// Deposed implements [engine.State]. The engine calls it when this replica stops being the primary.
 func (r *Replica) Deposed() { r.requests.Deposed() }
 
-// AfterApplied implements [engine.State].
+// AfterApplied implements [engine.State]. It runs f when the storage has all entries that are
+// committed now, and no later one.
 func (r *Replica) AfterApplied(f func()) { r.node.applier.between(r, f) }
 
-// Replaced implements [engine.State].
+// Replaced implements [engine.State]. The engine calls it when a copy from another node has
+// replaced the partition's data in the storage, so that what this replica has in memory is
+// outdated.
 func (r *Replica) Replaced() {
 	r.node.applier.clear(r)
 	r.expiries.Reset()
 	r.node.stored.Announce()
 }
 
-// confirmPrimary returns nil if the replica was the only primary, in the given epoch, at
-// some instant after the call.
+// confirmPrimary returns nil if the replica was the only primary, in the given epoch, at some
+// instant after the call. A valid lease proves that at once. Without one, it asks the other in-sync
+// replicas.
 func (r *Replica) confirmPrimary(ctx context.Context, epoch uint64) error {
 	if r.Leased(epoch) {
 		return nil

@@ -9,29 +9,38 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// View reads many keys of one partition on its primary, as strictly as a GET reads one. A reader
-// takes three steps:
+// View reads many keys of one partition on its primary, for example for a scan. Like a GET, it
+// never returns a stale value. A reader takes three steps:
 //
 //  1. [Replica.Settle] waits for the writes that are under way, and returns the view.
-//  2. [View.Snapshot] or [View.Range] opens the keys, and then confirms the primary.
+//  2. [View.Snapshot] or [View.Range] opens the keys, and then checks that this node is still the
+//     primary.
 //  3. The reader leaves out the values that are [View.Expired], and passes their keys to
 //     [View.DeleteExpired] before it answers.
 //
-// Keys are encoded as in the storage. An error that wraps [engine.ErrNotServing] asks for another
-// attempt, perhaps on another primary. A view holds no resources, and never changes.
+// The keys are stored keys, see [command.StoredKey]. An error that wraps [engine.ErrNotServing]
+// asks for another attempt, perhaps on another primary. A view holds no resources, and never
+// changes.
 //
-// Invariant: while the epoch lasts, every write that is not committed when Settle returns is
-// evaluated at the view's clock or later. So no such write revives a value that the view calls expired.
+// Invariant: while this node stays the primary, no write revives a value that the view calls
+// expired. Every write that is not committed when Settle returns judges expiry by the view's clock
+// or a later one, and so finds that value expired too.
 type View struct {
 	replica *Replica
-	// epoch is the one in which the replica served, and clock is the node's clock from before the wait.
+	// epoch is the period of this replica as the primary in which Settle ran. clock is the time by
+	// which the view judges expiry: the cluster's clock from before Settle began to wait.
 	epoch, clock uint64
 }
 
-// Settle reads the clock, and waits until all entries that were appended before are committed. One
-// of them may extend the life of a value that has expired since. Settle also waits for the
-// transactions that have locked keys with the prefix, as clients write it, in any database. It
-// returns [engine.ErrNotServing] unless the replica serves.
+// Settle returns a [View] for reading many keys. It reads the clock, and then waits until all
+// entries that are in the log are committed. Without that wait, the reader could report a value as
+// expired although an EXPIRE in one of these entries has extended its life in time.
+//
+// Settle also waits for the transactions that have locked keys with the prefix, so that the reader
+// does not see half of one. The prefix is that of clients' keys, without the byte for the database,
+// and applies to all databases.
+//
+// It returns [engine.ErrNotServing] unless the replica is the primary.
 func (r *Replica) Settle(ctx context.Context, prefix []byte) (View, error) {
 	t := task.New()
 	defer t.Close()
@@ -50,7 +59,8 @@ func (r *Replica) Settle(ctx context.Context, prefix []byte) (View, error) {
 func (v View) Partition() uint32 { return v.replica.ID() }
 
 // Snapshot returns the keys with a prefix as they were at one instant during the call. The caller
-// closes the snapshot. It needs no further confirmation, because it never changes.
+// closes the snapshot. This node was still the primary after that instant, so the caller may read
+// the snapshot for as long as it likes, without calling [View.Confirm].
 func (v View) Snapshot(ctx context.Context, prefix []byte) (*Snapshot, error) {
 	snapshot, err := v.UnconfirmedSnapshot(ctx, prefix)
 	if err != nil {
@@ -63,17 +73,20 @@ func (v View) Snapshot(ctx context.Context, prefix []byte) (*Snapshot, error) {
 	return snapshot, nil
 }
 
-// UnconfirmedSnapshot is [View.Snapshot] for a reader that accepts stale keys. A newer primary may
-// have later writes.
+// UnconfirmedSnapshot is like [View.Snapshot], but does not check that this node is still the
+// primary. It is for a reader that accepts stale keys: another node may have taken over, and have
+// later writes.
 func (v View) UnconfirmedSnapshot(ctx context.Context, prefix []byte) (*Snapshot, error) {
 	return v.replica.snapshot(ctx, prefix)
 }
 
-// Range returns an iterator that is at the first key from one key to below another, in either
-// direction. Each key has a state that was current at some instant after the call. A range is
-// cheaper to open than a snapshot, because it copies nothing. The caller closes the iterator.
+// Range returns an iterator over the keys k with from <= k < below, in rising order or in reverse.
+// The iterator is already at its first key. Each key has a state that was current at some instant
+// after the call, but unlike in a snapshot, these instants may differ. A range is cheaper to open
+// than a snapshot, because it copies nothing. The caller closes the iterator.
 func (v View) Range(ctx context.Context, from, below []byte, reverse bool) (*Iterator, error) {
-	// The overlay comes first, because writes move from there to the storage.
+	// The overlay must be opened first. A write moves from there to the storage, so a reader that
+	// opened them in the other order could miss it in both.
 	recent := v.replica.overlay.ordered(string(from), string(below), reverse)
 	stored, err := v.replica.node.storage.Iterate(v.replica.ID(), from, below, reverse)
 	if err != nil {
@@ -96,20 +109,21 @@ func (v View) Range(ctx context.Context, from, below []byte, reverse bool) (*Ite
 // [View.Range] call it themselves.
 func (v View) Confirm(ctx context.Context) error { return v.replica.confirmPrimary(ctx, v.epoch) }
 
-// Expired reports whether a value had expired at the view's clock.
+// Expired reports whether a value had expired at the time when [Replica.Settle] was called.
 func (v View) Expired(value storage.Value) bool {
 	return value.Expires != 0 && value.Expires <= v.clock
 }
 
-// TTL returns the milliseconds that were left to a value at the view's clock. It is 0 for a value
-// that has expired, or never expires.
+// TTL returns the milliseconds that a value had left to live when [Replica.Settle] was called. It
+// is 0 for a value that has expired, or never expires.
 func (v View) TTL(value storage.Value) int64 {
 	return int64(value.Expires - min(value.Expires, v.clock))
 }
 
-// DeleteExpired deletes values that are [View.Expired], unless they were overwritten since. Only then
-// may the reader report them as absent: a later primary with a slower clock could still return them.
-// It returns [engine.ErrNotServing] if the view's epoch has ended. Without keys, it does nothing.
+// DeleteExpired deletes values that are [View.Expired], unless they were overwritten since. Only
+// then may the reader report them as absent. Otherwise they could reappear after a failover, if the
+// next primary's clock is behind. It returns [engine.ErrNotServing] if this node has stopped being
+// the primary since Settle. Without keys, it does nothing.
 func (v View) DeleteExpired(ctx context.Context, keys [][]byte) error {
 	if len(keys) == 0 {
 		return nil
