@@ -17,8 +17,9 @@ func Double(text []byte) (float64, error) {
 	return f, nil
 }
 
-// Bound parses an end of a range of scores. Like Redis, it accepts more than [Double]: leading
-// spaces, no text for 0, and any magnitude.
+// Bound parses the min or the max of a range of scores, as in ZRANGEBYSCORE. Like Redis, it accepts
+// more than [Double]: leading spaces, an empty text, which means 0, and numbers too large or too
+// small for a float64.
 func Bound(text []byte) (f float64, ok bool) {
 	text = BeforeNUL(text)
 	if len(text) == 0 {
@@ -31,13 +32,15 @@ func Bound(text []byte) (f float64, ok bool) {
 // Spaces are the bytes that C skips before a number.
 const Spaces = " \t\n\v\f\r"
 
-// BeforeNUL returns the part of an argument that Redis sees where it uses a string of C.
+// BeforeNUL returns an argument up to its first zero byte. Redis passes some arguments to functions
+// of C, which stop there. So it reads "5\x00abc" as "5", and this store must do the same.
 func BeforeNUL(text []byte) []byte {
 	text, _, _ = bytes.Cut(text, []byte{0})
 	return text
 }
 
-// strtod accepts what the function of C does, except NaN and leading spaces.
+// strtod parses a float like the C function of that name, but refuses NaN and leading spaces.
+// inRange is false if the number is too large for a float64, or so small that it becomes 0.
 func strtod(text []byte) (f float64, inRange, ok bool) {
 	number := strings.ToLower(string(text))
 	digits, isHex := strings.CutPrefix(strings.TrimLeft(number, "+-"), "0x")
@@ -47,10 +50,13 @@ func strtod(text []byte) (f float64, inRange, ok bool) {
 	}
 	mantissa, _, hasExponent := strings.Cut(digits, exponentMark)
 	if isHex && !hasExponent {
-		number += "p0" // Go demands one
+		// C accepts a hexadecimal float without an exponent, but Go does not.
+		number += "p0"
 	}
 	f, err := strconv.ParseFloat(number, 64)
-	isASCII := len(number) >= len(text) // some other letters become shorter ASCII ones in lower case
+	// ToLower turns a few other letters into ASCII ones, such as İ into i, which could then spell
+	// "inf". That makes the text shorter.
+	isASCII := len(number) >= len(text)
 	if errors.Is(err, strconv.ErrSyntax) || math.IsNaN(f) || strings.Contains(number, "_") || !isASCII {
 		return 0, false, false
 	}

@@ -8,7 +8,7 @@ import (
 	"strconv"
 )
 
-// Errors in the words of Redis.
+// Errors for invalid numbers, with the same texts as in Redis.
 var (
 	ErrNotInteger = Refuse("value is not an integer or out of range")
 	ErrNotFloat   = Refuse("value is not a valid float")
@@ -32,7 +32,9 @@ func Integer(text []byte) (int64, error) {
 	return n, nil
 }
 
-// Redis adds floats as the long double of x86, and prints 17 decimals. So 0.1 and 0.2 make 0.3.
+// For INCRBYFLOAT, Redis computes with the C type long double, which has a mantissa of 64 bits on
+// x86, and prints 17 decimals. These constants imitate that. So 0.1 plus 0.2 gives 0.3 as in Redis,
+// where a float64 would give 0.30000000000000004.
 const (
 	floatBits                = 64
 	minExponent, maxExponent = -16444, 16384
@@ -40,7 +42,9 @@ const (
 	maxFloatText             = 5 << 10
 )
 
-// LongDouble accepts what strtold of C does, except NaN and leading spaces.
+// LongDouble parses a number for commands such as INCRBYFLOAT, with the precision of a long double
+// in C. It accepts what C's strtold does, such as "1e3", "0x1p4" and "inf", except NaN and leading
+// spaces.
 func LongDouble(text []byte) (*big.Float, error) {
 	if len(text) == 0 || len(text) >= maxFloatText {
 		return nil, ErrNotFloat
@@ -60,7 +64,9 @@ func LongDouble(text []byte) (*big.Float, error) {
 		return nil, ErrNotFloat
 	}
 	f, _, err := big.ParseFloat(string(text), base, floatBits, big.ToNearestEven)
-	if errors.Is(err, strconv.ErrRange) { // zero may have any exponent
+	// The exponent is too large for package big. That is valid only if the number is zero, as in
+	// 0e99999999999. With a smaller exponent, the check below refuses any other number.
+	if errors.Is(err, strconv.ErrRange) {
 		f, _, err = big.ParseFloat(string(bytes.TrimRight(text, "0123456789"))+"99999", base, floatBits, big.ToNearestEven)
 	}
 	if err != nil || f.IsInf() || f.MantExp(nil) > maxExponent || f.MantExp(nil) < minExponent {
@@ -98,7 +104,8 @@ func Int(text []byte) (int, error) {
 	return int(n), err
 }
 
-// AtLeast parses an integer with a minimum. The complaint is the error for any other text.
+// AtLeast parses an integer that must not be below minimum. For a lower number, or a text that is
+// no integer, it returns an error with the text complaint.
 func AtLeast(text []byte, minimum int, complaint string) (int, error) {
 	n, err := Int(text)
 	if err != nil || n < minimum {
@@ -107,12 +114,13 @@ func AtLeast(text []byte, minimum int, complaint string) (int, error) {
 	return n, nil
 }
 
-// Count parses a number of elements.
+// Count parses a number of elements, such as the count of LPOP. It may be 0, but not negative.
 func Count(text []byte) (int, error) {
 	return AtLeast(text, 0, "value is out of range, must be positive")
 }
 
-// Negatable parses an integer whose opposite is one too.
+// Negatable parses an integer that the caller may negate, such as the count of SRANDMEMBER. It
+// refuses the lowest int, whose negation would overflow.
 func Negatable(text []byte) (int, error) {
 	n, err := Int(text)
 	if n == math.MinInt {

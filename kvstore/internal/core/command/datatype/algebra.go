@@ -25,7 +25,8 @@ const (
 	Difference
 )
 
-// operand is a set or a sorted set. The members of a set have the score 1.
+// operand is one input of a union, an intersection or a difference, with its factor from the option
+// WEIGHTS. It is a set or a sorted set. The members of a set count as having the score 1.
 type operand struct {
 	*collection.Collection
 	weight float64
@@ -51,10 +52,13 @@ func (o operand) score(member []byte) (score float64, found bool) {
 	return 1, collection.Set{Collection: o.Collection}.Has(member)
 }
 
-// weigh multiplies a score by the weight. The conversion keeps the compiler from fusing it with a later sum.
+// weigh multiplies a score by the operand's weight. The conversion to float64 forces the product to
+// be rounded. Without it, the compiler may fuse it with a later addition, and the last digit could
+// differ from that in Redis.
 func (o operand) weigh(score float64) float64 { return float64(o.weight * score) }
 
-// openOperands opens keys of a type. A set can stand for a sorted set.
+// openOperands opens the keys as sets or as sorted sets, according to kind. Where sorted sets are
+// wanted, a key may also hold a plain set, as Redis allows in ZUNION.
 func openOperands(tx Tx, keys args, kind valuetype.Type) ([]operand, error) {
 	operands := make([]operand, len(keys))
 	for i, key := range keys {
@@ -76,7 +80,8 @@ type aggregate func(total, score float64) float64
 
 func sumOfScores(total, score float64) float64 { return zeroIfNaN(total + score) }
 
-// Unlike min and max, these two ignore a score that is NaN.
+// lowerScore and higherScore implement AGGREGATE MIN and MAX. A score can be NaN, as the product of
+// an infinite score and the weight 0. Redis ignores it, whereas Go's min and max would return it.
 
 func lowerScore(total, score float64) float64 {
 	if score < total {
@@ -106,7 +111,8 @@ type combination struct {
 	aggregate aggregate
 }
 
-// result returns the elements in any order. It stops with an error as soon as they exceed the limit.
+// result computes the union, the intersection or the difference, and returns its elements in any
+// order. It stops with an error as soon as they exceed the limit.
 func (c combination) result(limit resultLimit) ([]scored, error) {
 	if c.operation == Union {
 		return c.union(limit)
@@ -171,8 +177,9 @@ func (c combination) intersection(yield func(scored) bool) {
 	}
 }
 
-// difference reads the first operand, and looks its members up in the others. It merges the small ones
-// first, so that many of them do not multiply the work.
+// difference yields the members of the first operand that no other one has. It first collects the
+// members of all small operands in one map. Each member then costs one lookup there and one in each
+// large operand, however many small ones there are.
 func (c combination) difference(yield func(scored) bool) {
 	first := c.operands[0]
 	excluded := map[string]bool{}
@@ -200,7 +207,8 @@ func (c combination) difference(yield func(scored) bool) {
 	}
 }
 
-// cardinality returns the length of the intersection, up to a limit that is not 0.
+// cardinality replies with the number of members in the intersection. It stops counting at limit,
+// unless that is 0.
 func (c combination) cardinality(limit int) reply {
 	count := 0
 	for range c.intersection {
@@ -212,7 +220,9 @@ func (c combination) cardinality(limit int) reply {
 	return message.Number(count)
 }
 
-// resultLimit limits a result, which goes into the reply or into a key.
+// resultLimit counts the elements of a result while it is computed, so that a command stops early
+// if the result gets too large. A result for the client must fit into one reply, and one that is
+// stored in a key, as by SUNIONSTORE, into one log entry.
 type resultLimit struct {
 	// itemsEach is the number of items that an element has in the reply, or 0 if the result is stored.
 	itemsEach int
@@ -221,7 +231,9 @@ type resultLimit struct {
 }
 
 const (
-	// maxStoredBytes is more than one log entry can hold, and storedOverhead less than a member needs beyond its bytes.
+	// A result is refused early if its members, each with storedOverhead more bytes, exceed
+	// maxStoredBytes. Both numbers are generous, so that this never refuses a result that would fit
+	// into a log entry. The exact check comes when the entry is built.
 	maxStoredBytes = 2 << 20
 	storedOverhead = 8
 )
@@ -318,7 +330,8 @@ func parseLimit(options args) (limit int, err error) {
 	return limit, nil
 }
 
-// combineSortedSets opens numkeys key [key ...], which begins at a position. It returns the arguments after them.
+// combineSortedSets parses the arguments "numkeys key [key ...]", which begin at the index countAt,
+// and opens these keys. It also returns the arguments after them.
 func combineSortedSets(tx Tx, operation Operation, a args, countAt int) (c combination, options args, err error) {
 	numKeys, err := arg.Int(a[countAt])
 	rest := a[countAt+1:]

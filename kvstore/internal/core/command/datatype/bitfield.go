@@ -22,7 +22,8 @@ var (
 	errBitOffset = arg.Refuse("bit offset is not an integer or out of range")
 )
 
-// parseBitField parses a type such as u8, and an offset, which counts in fields after a #.
+// parseBitField parses the type and the offset of BITFIELD, such as "u8" and "16". The offset is in
+// bits. After a #, it is in multiples of the field's width, so "u8 #2" is the same field.
 func parseBitField(kind, offset []byte) (f bitField, err error) {
 	maxWidth := 63
 	f.signed = bytes.HasPrefix(kind, []byte("i"))
@@ -47,7 +48,8 @@ func parseBitField(kind, offset []byte) (f bitField, err error) {
 	return f, nil
 }
 
-// wrap returns the number that the lowest bits stand for.
+// wrap returns the number that the field would hold with the lowest bits of its argument, as many
+// as it is wide. For example, 255 gives 255 for u8, and -1 for i8.
 func (f bitField) wrap(bits uint64) int64 {
 	unused := 64 - f.width
 	if f.signed {
@@ -79,7 +81,8 @@ func (f bitField) set(value []byte, n int64) {
 	}
 }
 
-// nearest returns the value of the field that is closest to a number, and whether both are equal.
+// nearest returns n if the field can hold it, and otherwise the field's lowest or highest value, as
+// OVERFLOW SAT does.
 func (f bitField) nearest(n *big.Int) (_ int64, fits bool) {
 	lowest := int64(0)
 	highest := f.wrap(math.MaxUint64)
@@ -119,7 +122,8 @@ func parseOverflow(word []byte) (overflow, error) {
 	}
 }
 
-// bitOperation is GET, SET or INCRBY.
+// bitOperation is one subcommand of BITFIELD. GET has neither flag, SET has writes, and INCRBY has
+// writes and adds.
 type bitOperation struct {
 	field        bitField
 	writes, adds bool
@@ -127,7 +131,8 @@ type bitOperation struct {
 	overflow     overflow
 }
 
-// apply runs the operation on a string, which has room for the field if the operation writes.
+// apply runs the operation on a string, and changes that in place. If the operation writes, the
+// caller has made the string long enough for the field.
 func (o bitOperation) apply(value []byte) (_ reply, changed bool) {
 	before := o.field.get(value)
 	if !o.writes {
@@ -155,7 +160,8 @@ func (o bitOperation) apply(value []byte) (_ reply, changed bool) {
 	return message.Number(before), after != before
 }
 
-// parseBitOperations also returns the length that the writes need, or 0 if there are none.
+// parseBitOperations parses the subcommands of BITFIELD. length is the number of bytes that the
+// string needs for all their writes, or 0 if they only read.
 func parseBitOperations(a args) (operations []bitOperation, length int, err error) {
 	mode := wraps
 	for len(a) > 0 {

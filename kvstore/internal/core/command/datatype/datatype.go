@@ -1,8 +1,10 @@
-// Package datatype has the commands of the types beyond plain strings, one file for each type. Each
-// is a function over a [Tx], and has a row in the table of package command.
+// Package datatype has the commands of the Redis types beyond plain strings: hashes, lists, sets,
+// sorted sets, streams, bit fields and HyperLogLogs. Each command is a function over a [Tx], and
+// has a row in the table of package command.
 //
-// A command checks its arguments and opens all its keys before it saves the first. A script goes on
-// after an error of a command, so that error must leave no write behind.
+// A command checks its arguments and opens all its keys before it saves the first. The reason is
+// that a script can catch a command's error and go on, so a command that fails must not have
+// written anything.
 package datatype
 
 import (
@@ -17,24 +19,33 @@ type (
 	reply = message.Reply
 )
 
-// Command is the function of a command. It gets the name too, and a number of arguments that fits its row.
+// Command is the function that executes a command. Its arguments begin with the command's name, so
+// the key of HGET is at index 1. The caller has checked their number against the command's row in
+// the table of package command.
 type Command = func(Tx, message.Args) (message.Reply, error)
 
-// Tx is the view that a command has of its keys. If a key cannot be read, or an operation passes a
-// limit, the key appears empty, and the request ends with that failure in place of the reply.
+// Tx is how a command reads and writes its keys. It shows the writes of earlier commands in the
+// same request.
+//
+// A command need not handle failures of the store, such as a key that the disk cannot read or an
+// operation that exceeds a limit. The key then appears empty, and the Tx remembers the failure. The
+// client gets that in place of whatever the command returns.
 type Tx interface {
-	// Open returns the collection of a key, or an empty one. The error is for a key of another type. Each
-	// call returns a copy of its own, which does not see the changes of another.
+	// Open returns the collection of a key, or an empty one if the key is absent. It returns an
+	// error if the key has another type. Changes stay in the returned value until Save. So two
+	// calls for the same key return independent copies.
 	Open(key []byte, kind valuetype.Type) (*collection.Collection, error)
 	// Save stores a collection from Open, if it has changed, and keeps the expiry. It deletes the key of
 	// an empty one, except for a stream. The collection cannot be used afterwards.
 	Save(key []byte, c *collection.Collection)
-	// Replace is like Save for a new collection. It replaces any value, and removes the expiry.
+	// Replace stores a new collection, as SUNIONSTORE does with its result. Unlike Save, it
+	// replaces a value of any type, and removes the expiry.
 	Replace(key []byte, c *collection.Collection)
 	// Type returns the type of a key.
 	Type(key []byte) (kind valuetype.Type, found bool)
 
-	// String returns the string of a key, which the caller must not change. The error is for a collection.
+	// String returns the string of a key, which the caller must not change. It returns an error if
+	// the key holds a collection.
 	String(key []byte) (value []byte, found bool, err error)
 	// SaveString stores a string for a key that String has read, and keeps the expiry.
 	SaveString(key, value []byte)

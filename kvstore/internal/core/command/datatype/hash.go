@@ -37,7 +37,7 @@ func HSet(tx Tx, a args) (reply, error) {
 	return message.Number(added), nil
 }
 
-// nameOf returns the name of a command as errors have it.
+// nameOf returns the name of a command in lower case, as the error messages of Redis have it.
 func nameOf(a args) string { return strings.ToLower(string(a[0])) }
 
 // HMSet implements HMSET, which is HSET with another reply.
@@ -71,7 +71,7 @@ func HDel(tx Tx, a args) (reply, error) {
 	return deleted, nil
 }
 
-// getField returns the value for key field.
+// getField returns the value of the field that a command of the form "HGET key field" names.
 func getField(tx Tx, a args) (value []byte, found bool, err error) {
 	h, err := openHash(tx, a[1])
 	if err != nil {

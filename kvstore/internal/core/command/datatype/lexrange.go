@@ -9,15 +9,21 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
 )
 
-// lexRange is a range of members by their bytes, such as "[c +".
+// lexRange is a range of members by their bytes, as ZRANGEBYLEX takes it. For example, "[c +" is
+// all members from c on.
 //
-// A sorted set is in the order of its scores. If all are equal, that is also the order of the members,
-// and two lookups find the range. Otherwise the range walks through the set as Redis does: from the
-// first member in the range to the first one past it. In "1 c 2 a 3 d", the walk for "[c +" passes a,
-// which is outside the range. Redis returns or removes such a stray member, and this walk skips it.
+// A sorted set is in the order of its scores. If all are equal, as Redis asks for such ranges, that
+// is also the order of the members, and two lookups find the range.
+//
+// If the scores differ, a [lexWalk] goes through the set as Redis does: from the first member in
+// the range to the first one past it. It may pass members that are before the range, which are
+// called strays. In a set with c, a and d at the scores 1, 2 and 3, the walk for "[c +" passes a.
+// Redis returns or removes such a stray, and this store skips it.
 type lexRange struct{ low, high lexEnd }
 
-// lexEnd is an end of a [lexRange]. It lies between members, and never on one.
+// lexEnd is the min or the max of a [lexRange]. It lies between members, and never on one, so
+// inclusive and exclusive ends need no separate code. For example, the min "[c" lies just before c,
+// and the min "(c" just after it.
 type lexEnd struct {
 	// lowest is set for "-", and highest for "+". Any other end has a member.
 	lowest, highest bool
@@ -71,7 +77,8 @@ func (e lexEnd) rank(z collection.SortedSet) int {
 	}
 }
 
-// selectIn is the [selector] of the range.
+// selectIn returns the elements of a set that are in the range, and in a window of it. It is a
+// [selector].
 func (r lexRange) selectIn(z collection.SortedSet, w window) selection {
 	everything := r.low.lowest && r.high.highest
 	if everything || z.Len() == 0 || z.At(0).Score == z.At(z.Len()-1).Score {
@@ -80,8 +87,9 @@ func (r lexRange) selectIn(z collection.SortedSet, w window) selection {
 	return lexWalk{lexRange: r, window: w, set: z}.run()
 }
 
-// lexWalk finds a window of a range in a set with several scores. Its positions count from the start of
-// the window, so position 0 is the highest rank in a walk with REV.
+// lexWalk finds the members of a [lexRange] in a set whose scores differ, by looking at one member
+// after the other. Its positions count in the direction of the walk: position 0 is the lowest rank,
+// or with REV the highest.
 type lexWalk struct {
 	lexRange
 	window
@@ -117,8 +125,8 @@ func (w lexWalk) run() selection {
 	return selected
 }
 
-// maxScannedMembers is the size up to which Redis looks at each member to find the beginning of a range.
-// In a larger set it skips members, and so does a walk.
+// maxScannedMembers is the size up to which Redis looks at each member to find the beginning of a
+// range. In a larger set, its skip list jumps over members. A [lexWalk] uses a binary search there.
 const maxScannedMembers = 128
 
 // firstReached returns the position at which the walk reaches the range, or the length of the set.

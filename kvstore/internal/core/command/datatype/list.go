@@ -45,7 +45,8 @@ func push(end End, creates bool) Command {
 	}
 }
 
-// elementsOf returns the elements of a range.
+// elementsOf returns the elements at the positions from to below to, as replies. It returns an
+// error if they are too many for one reply.
 func elementsOf(l collection.List, from, to int, reverse bool) ([]reply, error) {
 	if err := checkItems(to-from, 1); err != nil {
 		return nil, err
@@ -221,10 +222,12 @@ func LSet(tx Tx, a args) (reply, error) {
 	return message.OK, nil
 }
 
-// search looks for an element in a list.
+// search has the options for finding an element in a list by its value, as LPOS, LREM and LINSERT
+// do.
 type search struct {
 	element []byte
-	// start is the end at which it begins, and skip the number of matches that it ignores.
+	// start is the end of the list at which the search begins, and skip the number of matches that
+	// it ignores at first.
 	start End
 	skip  int
 	// count limits the matches, and maxLen the elements that are compared. 0 stands for no limit.
@@ -291,7 +294,8 @@ func LRem(tx Tx, a args) (reply, error) {
 	}
 	positions := s.positions(l)
 	slices.Sort(positions)
-	// It removes neighbors together, and the last first, so that the other positions stay valid.
+	// Neighboring matches are removed in one call. The last ones go first, so that the positions of
+	// the others stay valid.
 	for last := len(positions) - 1; last >= 0; {
 		first := last
 		for first > 0 && positions[first-1] == positions[first]-1 {

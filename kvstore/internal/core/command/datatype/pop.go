@@ -11,8 +11,9 @@ import (
 
 // This file has the commands that pop from the first of several lists or sorted sets.
 //
-// No command of this package waits. A blocking one checks its timeout, and replies with nil if it finds
-// nothing, as it does in a transaction of Redis. The caller may wait for its keys, and run it again.
+// No command of this package waits. A blocking one such as BLPOP only checks that its timeout is
+// valid, and replies with nil if it finds nothing, as it does inside MULTI in Redis. The waiting
+// happens in package blocking, which runs the command again when one of its keys has got elements.
 
 // End is an end of a list or a sorted set.
 type End int
@@ -24,7 +25,9 @@ const (
 	Back
 )
 
-// span returns the positions of up to count elements at the end of a collection.
+// span returns the positions of the count elements at this end of a collection, or of all if it is
+// shorter: from is the first, and to the one after the last. For example, Back.span(2, 5) returns 3
+// and 5.
 func (e End) span(count, length int) (from, to int) {
 	count = min(count, length)
 	if e == Front {
@@ -33,7 +36,7 @@ func (e End) span(count, length int) (from, to int) {
 	return length - count, length
 }
 
-// endNames are the words for [Front] and [Back].
+// endNames are the keywords by which a command names [Front] and [Back], such as LEFT and RIGHT.
 type endNames [2]string
 
 var (
@@ -52,7 +55,7 @@ func (names endNames) parse(word []byte) (End, error) {
 	}
 }
 
-// optionalCount returns the count of key [count], which is 1 by default.
+// optionalCount returns the count of a command of the form "LPOP key [count]". It is 1 by default.
 func optionalCount(a args) (int, error) {
 	switch len(a) {
 	case 2:
@@ -64,7 +67,8 @@ func optionalCount(a args) (int, error) {
 	}
 }
 
-// popper describes the pops of a type.
+// popper has what differs between popping from a list and from a sorted set, so that pairs such as
+// BLPOP and BZPOPMIN share their code.
 type popper struct {
 	kind valuetype.Type
 	ends endNames
@@ -77,7 +81,8 @@ var (
 	sortedSetPopper = popper{kind: valuetype.SortedSet, ends: scoreEnds, pop: popScoredPairs}
 )
 
-// The commands with the arguments [timeout] numkeys key [key ...] end [COUNT count].
+// LMPOP, BLMPOP, ZMPOP and BZMPOP have the arguments [timeout] numkeys key [key ...] end [COUNT
+// count]. Only the blocking ones have the timeout, which moves numkeys from index 1 to 2.
 var (
 	LMPop  = listPopper.multiPop(1)
 	BLMPop = listPopper.multiPop(2)
@@ -125,7 +130,7 @@ func (p popper) blockingPop(end End) Command {
 
 const fewKeys = "numkeys should be greater than 0"
 
-// multiPop returns a command whose number of keys is at a position.
+// multiPop returns a command like LMPOP. countAt is the index of its argument numkeys.
 func (p popper) multiPop(countAt int) Command {
 	return func(tx Tx, a args) (reply, error) {
 		numKeys, err := arg.AtLeast(a[countAt], 1, fewKeys)

@@ -8,15 +8,17 @@ import (
 
 // This file chooses the elements of HRANDFIELD, SRANDMEMBER, SPOP and ZRANDMEMBER.
 
-// sample says which random elements a command wants.
+// sample holds the options of a command that returns random elements, such as HRANDFIELD key -5
+// WITHVALUES.
 type sample struct {
-	// count is negative if elements may repeat.
+	// count is the number of elements. As in Redis, 5 asks for up to five different ones, and -5
+	// for exactly five, which may repeat.
 	count int
 	// withValues is set if each element comes with its value or score.
 	withValues bool
 }
 
-// parseSample parses count [option].
+// parseSample parses the arguments "count [option]", where option is WITHVALUES or WITHSCORES.
 func parseSample(a args, option string) (s sample, err error) {
 	s.count, err = arg.Negatable(a[0])
 	s.withValues = len(a) == 2
@@ -32,7 +34,8 @@ func parseSample(a args, option string) (s sample, err error) {
 	}
 }
 
-// draw returns the sample of a collection, given its length and the element at each position.
+// draw returns random elements of a collection, as s asks for them. length is the number of its
+// elements, and at returns the one at a position.
 func draw[T any](tx Tx, s sample, length int, at func(position int) T) ([]T, error) {
 	count := min(s.count, length)
 	if s.count < 0 && length > 0 {
@@ -42,7 +45,9 @@ func draw[T any](tx Tx, s sample, length int, at func(position int) T) ([]T, err
 		return nil, err
 	}
 	var elements []T
-	// moved has the positions that a shuffle has changed, of which only the first steps are made.
+	// To draw different elements, this makes the first count steps of a Fisher-Yates shuffle of all
+	// positions. The collection may be huge, so the shuffled array is not built. moved has only the
+	// places that a swap has changed, each as the difference between its content and its index.
 	moved := map[int]int{}
 	positionAt := func(i int) int { return i + moved[i] }
 	for i := range count {

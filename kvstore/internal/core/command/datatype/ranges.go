@@ -10,10 +10,12 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// This file has the commands on ranges of sorted sets. Each turns its range into a [selection] of ranks,
-// so it reads only the elements that it returns or removes. lexrange.go has the exception.
+// This file has the commands on ranges of sorted sets. Each first turns its range of scores or
+// members into a [selection] of ranks, which takes two lookups. It then reads only the elements
+// that it returns or removes. The exception is a range of members in a set whose scores differ: see
+// [lexRange].
 
-// Order says what the ends of a range are.
+// Order says whether the min and max of a range in a sorted set are ranks, scores or members.
 type Order int
 
 // The orders. ByLex compares the bytes of members.
@@ -23,7 +25,8 @@ const (
 	ByLex
 )
 
-// selector returns the elements of a set that are in a range, and in a window of that range.
+// selector is a parsed range, such as the scores from 1 to 5. It returns the elements of a set that
+// are in that range, narrowed by the options REV and LIMIT in w.
 type selector func(z collection.SortedSet, w window) selection
 
 func (o Order) parse(low, high []byte) (selector, error) {
@@ -37,7 +40,8 @@ func (o Order) parse(low, high []byte) (selector, error) {
 	}
 }
 
-// parseRankRange parses two ranks, which count from the start of the window.
+// parseRankRange parses the start and stop of ZRANGE. They count from the lowest score, or with REV
+// from the highest.
 func parseRankRange(low, high []byte) (selector, error) {
 	r, err := parseIndexes(low, high)
 	return func(z collection.SortedSet, w window) selection {
@@ -55,10 +59,14 @@ func parseScoreRange(low, high []byte) (selector, error) {
 	return func(z collection.SortedSet, w window) selection { return w.of(z, from(z), to(z)) }, err
 }
 
-// boundary returns the number of elements before an end of a range.
+// boundary is the parsed min or max of a range of scores. It returns the number of elements in a
+// set that come before that point.
 type boundary func(z collection.SortedSet) int
 
-// passesEqual reports whether the elements that equal an end of a range are before its boundary.
+// passesEqual reports whether the elements that equal the min or max of a range come before its
+// [boundary]. end is [Front] for the min, and [Back] for the max. That is so for an exclusive min,
+// such as "(5", because the range begins after the elements with the score 5. It is also so for an
+// inclusive max, because the range ends after them.
 func passesEqual(end End, exclusive bool) bool { return exclusive == (end == Front) }
 
 func parseScoreEnd(text []byte, end End) (boundary, error) {
@@ -75,7 +83,8 @@ func parseScoreEnd(text []byte, end End) (boundary, error) {
 
 func beforeAll(collection.SortedSet) int { return 0 }
 
-// openRange opens key min max.
+// openRange opens the sorted set of a key, and selects its elements from low to high, which are the
+// command's arguments min and max.
 func openRange(tx Tx, order Order, w window, key, low, high []byte) (selection, error) {
 	selectIn, err := order.parse(low, high)
 	if err != nil {
@@ -113,7 +122,9 @@ func ZRemRange(order Order) Command {
 type rangeQuery struct {
 	order Order
 	window
-	// fixed is set if the name of the command decides order and start, and stored if the result goes into a key.
+	// fixed is set if the name of the command decides the order and the direction, as in
+	// ZREVRANGEBYSCORE. The options BYSCORE, BYLEX and REV are then invalid. stored is set for
+	// ZRANGESTORE, which has no WITHSCORES.
 	fixed, stored bool
 	withScores    bool
 }
@@ -152,7 +163,8 @@ func (q *rangeQuery) parseOptions(options args) (err error) {
 	}
 }
 
-// open opens key start stop [option ...].
+// open parses the arguments "key start stop [option ...]", and selects these elements of the key's
+// sorted set.
 func (q *rangeQuery) open(tx Tx, a args) (selection, error) {
 	if err := q.parseOptions(a[3:]); err != nil {
 		return selection{}, err

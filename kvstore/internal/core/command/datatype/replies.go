@@ -8,7 +8,9 @@ import (
 
 // This file has what the replies of several types share.
 
-// checkItems returns an error if a list with this many elements, of some items each, is too long for a reply.
+// checkItems returns [ErrManyItems] if a reply with this many elements would exceed
+// [message.MaxItems]. itemsEach is the number of items that one element takes: for HGETALL it is 2,
+// a field and its value.
 func checkItems(elements, itemsEach int) error {
 	const envelope = 4 // the list itself, and a key or a cursor around it
 	if elements > (message.MaxItems-envelope)/itemsEach {
@@ -45,7 +47,8 @@ func Length(kind valuetype.Type) Command {
 	}
 }
 
-// countIf returns for how many arguments a function returns true. It calls it for all of them.
+// countIf calls f for each argument, and replies with the number of calls that have returned true.
+// For example, SADD passes the function that adds a member and reports whether it was new.
 func countIf(arguments args, f func([]byte) bool) reply {
 	count := 0
 	for _, argument := range arguments {
@@ -56,7 +59,8 @@ func countIf(arguments args, f func([]byte) bool) reply {
 	return message.Number(count)
 }
 
-// indexes is a range with inclusive ends, in which negative numbers count from the end.
+// indexes is a range as LRANGE takes it. Both ends are included, and negative numbers count from
+// the end, so 0 to -1 is everything.
 type indexes struct{ first, last int }
 
 func parseIndexes(first, last []byte) (r indexes, err error) {
@@ -68,7 +72,8 @@ func parseIndexes(first, last []byte) (r indexes, err error) {
 	return r, err
 }
 
-// within returns the positions of the range in a collection, without the end.
+// within returns the positions that the range covers in a collection of this length: from is the
+// first, and to the one after the last. For example, 1 to -1 in a list of five gives 1 and 5.
 func (r indexes) within(length int) (from, to int) {
 	if r.first < 0 {
 		r.first = max(0, r.first+length)

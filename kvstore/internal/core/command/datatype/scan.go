@@ -15,27 +15,35 @@ import (
 
 const (
 	defaultScanCount = 10
-	// maxScanCount leaves room for values, and for the elements that share the hash of the last one.
+	// maxScanCount caps the option COUNT, so that the reply stays below [message.MaxItems]. An
+	// element can take two items, and a call can return more elements than COUNT: the cursor is a
+	// hash, so elements with the same hash must come in the same call.
 	maxScanCount = message.MaxItems / 4
-	// smallLength is the most elements that Redis keeps in their order, and scans in one call.
+	// smallLength is the size up to which a collection counts as small. Redis keeps small
+	// collections in a compact form, which a scan returns in one call and in a predictable order.
+	// Programs rely on that, so this store does the same.
 	smallLength = 512
-	// maxMatchSteps limits the work of a pattern on one batch.
+	// maxMatchSteps limits the work of matching the option MATCH in one call. Each element counts
+	// as the length of its name times the length of the pattern, which is the worst case.
 	maxMatchSteps = 1 << 29
 )
 
 var errLongPattern = api.Errorf(api.CodeTooLarge, "pattern: it is too long for elements of this size: use a shorter one")
 
-// scanner describes the scan of a type with elements of the type T.
+// scanner has what differs between HSCAN, SSCAN and ZSCAN. T is the type of one element.
 type scanner[T any] struct {
-	kind  valuetype.Type
+	kind valuetype.Type
+	// batch returns about count elements from a cursor on, and the next cursor, which is 0 at the
+	// end.
 	batch func(c *collection.Collection, cursor uint64, count int) ([]T, uint64)
 	// sort gives all elements of a small collection the order that they have in Redis.
 	sort func([]T)
-	// items returns the items of an element in the reply. The first is its name.
+	// items returns what the reply has for one element, such as a field and its value. MATCH
+	// applies to the first of them.
 	items func(T) []reply
 }
 
-// scan implements key cursor [MATCH pattern] [COUNT count].
+// scan executes HSCAN, SSCAN or ZSCAN key cursor [MATCH pattern] [COUNT count].
 func (s scanner[T]) scan(tx Tx, a args) (reply, error) {
 	text := arg.BeforeNUL(a[2])
 	cursor, ok := arg.Unsigned(text)
@@ -68,11 +76,13 @@ func (s scanner[T]) scan(tx Tx, a args) (reply, error) {
 	return scanReply(next, matches), nil
 }
 
-// read returns a batch, which has all elements of a small collection.
+// read returns the elements for one call of a scan, and the next cursor. Like Redis, it returns a
+// small collection whole, whatever the cursor and the count.
 func (s scanner[T]) read(c *collection.Collection, cursor uint64, count int) (batch []T, next uint64) {
 	if c.Len() <= smallLength {
 		batch, next = s.batch(c, 0, smallLength)
-		if next == 0 { // else the elements are large
+		// Even a few elements can be too large for one call. They are then scanned in parts.
+		if next == 0 {
 			s.sort(batch)
 			return batch, 0
 		}

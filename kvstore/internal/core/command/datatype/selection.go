@@ -12,11 +12,13 @@ type selection struct {
 	set collection.SortedSet
 	// from is the first rank, and to the one after the last. Invariant: from <= to.
 	from, to int
-	// strays are ranks between the two that are not selected, in rising order. Only a [lexRange] has any.
+	// strays are ranks between from and to that are not selected, in rising order. There are some
+	// only for a range of members, as in ZRANGEBYLEX, in a set whose scores differ: see [lexRange].
 	strays []int
 }
 
-// selectFrom selects positions that count from an end of the set.
+// selectFrom selects the elements at the positions from to below to. The positions count from the
+// end start, so with [Back], position 0 is the element with the highest rank.
 func selectFrom(z collection.SortedSet, start End, from, to int) selection {
 	if start == Back {
 		return selection{set: z, from: z.Len() - to, to: z.Len() - from}
@@ -26,7 +28,8 @@ func selectFrom(z collection.SortedSet, start End, from, to int) selection {
 
 func (s selection) len() int { return s.to - s.from - len(s.strays) }
 
-// elements yields the selected elements, beginning at an end.
+// elements yields the selected elements, in rising order if start is [Front], and in falling order
+// if it is [Back].
 func (s selection) elements(start End) iter.Seq[scored] {
 	rank, step := s.from, 1
 	if start == Back {
@@ -53,8 +56,9 @@ func (s selection) remove() {
 	s.set.RemoveRanks(s.from, to)
 }
 
-// window is the part of a range that the options REV and LIMIT ask for: count elements, after offset
-// others from the end start. A negative count stands for all elements.
+// window is the part of a range that the options REV and LIMIT ask for. Beginning at the end start,
+// it skips offset elements and then takes count. A negative count takes all the rest. For example,
+// REV LIMIT 10 5 is window{start: Back, offset: 10, count: 5}.
 type window struct {
 	start         End
 	offset, count int
@@ -62,7 +66,8 @@ type window struct {
 
 var wholeRange = window{start: Front, count: -1}
 
-// of selects the window of the ranks between from and to. from may be above to.
+// of applies the window to the range of the ranks from to below to, and returns the elements that
+// are left. If from is above to, the range is empty.
 func (w window) of(z collection.SortedSet, from, to int) selection {
 	if w.offset < 0 || w.offset >= to-from {
 		return selection{set: z}

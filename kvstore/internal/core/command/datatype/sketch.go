@@ -15,7 +15,8 @@ var (
 	errDamagedSketch = arg.RefuseWithCode("INVALIDOBJ Corrupted HLL object detected")
 )
 
-// mergeKeys returns the union of the sketches of keys, and whether any exists.
+// mergeKeys reads the HyperLogLogs of some keys, and returns their union. exists is false if all
+// keys are absent.
 func mergeKeys(tx Tx, keys args) (_ *hyperloglog.Sketch, exists bool, err error) {
 	sketch := new(hyperloglog.Sketch)
 	merged := map[string]bool{}

@@ -13,7 +13,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// This file has the commands of sorted sets, except those on ranges and the algebra.
+// This file has the commands of sorted sets, except those on ranges (ranges.go), and unions,
+// intersections and differences (algebra.go).
 
 type scored = collection.Scored
 
@@ -54,7 +55,7 @@ func sortByScore(elements []scored) {
 	})
 }
 
-// putScore gives a member a score. A zero loses its sign, as in a small sorted set of Redis.
+// putScore gives a member a score. It stores -0 as 0, as Redis does in a small sorted set.
 func putScore(z collection.SortedSet, member []byte, score float64) {
 	if score == 0 {
 		score = 0
@@ -64,7 +65,8 @@ func putScore(z collection.SortedSet, member []byte, score float64) {
 
 // storeScored replaces the value of a key with a sorted set, and replies with its length.
 func storeScored(tx Tx, key []byte, elements []scored) reply {
-	sortByScore(elements) // pages that are filled in order stay full
+	// Adding the elements in order leaves the nodes of the tree full, so the set takes less space.
+	sortByScore(elements)
 	z := collection.SortedSet{Collection: collection.New(valuetype.SortedSet)}
 	for _, element := range elements {
 		putScore(z, element.Member, element.Score)
@@ -123,7 +125,8 @@ func (o *addOptions) parse(a args) ([]scored, error) {
 	return elements, nil
 }
 
-// allow reports whether a member may get a score, given its old one if it is found.
+// allow reports whether the options NX, XX, GT and LT let ZADD give a member a score. found says
+// whether the set has the member, and old is its score then.
 func (o *addOptions) allow(score, old float64, found bool) bool {
 	switch {
 	case !found:
@@ -230,7 +233,9 @@ func ZRank(start End) Command {
 	}
 }
 
-// popScored removes up to count elements from the sorted set of a key. Each has some items in the reply.
+// popScored removes up to count elements from one end of a key's sorted set, and returns them.
+// itemsEach is the number of items that each will take in the reply. If the reply would be too
+// long, popScored removes nothing and returns an error.
 func popScored(tx Tx, key []byte, z collection.SortedSet, end End, count, itemsEach int) ([]scored, error) {
 	from, to := end.span(count, z.Len())
 	if err := checkItems(to-from, itemsEach); err != nil {
@@ -266,7 +271,8 @@ func ZPop(end End) Command {
 		elements, err := popScored(tx, a[1], z, end, count, 2)
 		r := scoredReply(elements, true)
 		if len(a) == 2 {
-			r.Kind = message.Array // flat in both versions of the protocol
+			// Without a count, the reply is a flat list of the member and its score, also in RESP3.
+			r.Kind = message.Array
 		}
 		return r, err
 	}
@@ -293,7 +299,8 @@ func ZRandMember(tx Tx, a args) (reply, error) {
 	return scoredReply(elements, wanted.withValues), err
 }
 
-// scannedScore returns the text that a score has in a small sorted set of Redis: more integers have no exponent.
+// scannedScore returns the text of a score in the reply of ZSCAN. It follows what Redis does for a
+// small sorted set: whole numbers up to 2^62 are written in full, where ZSCORE would print 1e+18.
 func scannedScore(score float64) []byte {
 	if score == math.Trunc(score) && math.Abs(score) <= 1<<62 {
 		return strconv.AppendInt(nil, int64(score), 10)
@@ -301,7 +308,7 @@ func scannedScore(score float64) []byte {
 	return arg.FormatDouble(score)
 }
 
-// ZScan implements ZSCAN. Its scores are strings in both versions of the protocol.
+// ZScan implements ZSCAN. Its scores are strings, also in RESP3.
 var ZScan = scanner[scored]{
 	kind: valuetype.SortedSet,
 	batch: func(c *collection.Collection, cursor uint64, count int) ([]scored, uint64) {

@@ -24,25 +24,30 @@ func openExistingStream(tx Tx, key []byte) (collection.Stream, error) {
 	return openStream(tx, key)
 }
 
-// With the option ~, Redis removes only whole blocks of records, up to a limit. The default limit of
-// XADD is low enough for any log entry, so that a long stream never keeps it from adding.
+// A record is what Redis calls an entry of a stream. With the option ~, Redis trims only whole
+// blocks of 100 records, and at most LIMIT records in one command. This store imitates that. The
+// default limit of XADD is lower than that of XTRIM, so that its trimming always fits into one log
+// entry. Otherwise XADD could fail on a stream that is far above its MAXLEN.
 const (
 	blockRecords     = 100
 	defaultTrimLimit = 100 * blockRecords
 	defaultAddLimit  = 5 * blockRecords
 )
 
-// trimming has the options MAXLEN|MINID [=|~] threshold [LIMIT count].
+// trimming has the options with which XADD and XTRIM remove old records of a stream: MAXLEN|MINID
+// [=|~] threshold [LIMIT count].
 type trimming struct {
-	// excess returns the number of records beyond the threshold. It is nil without one.
+	// excess returns how many of a stream's oldest records MAXLEN or MINID asks to remove. It is
+	// nil if the command has neither option.
 	excess      func(collection.Stream) int
 	approximate bool
-	// limit is 0 for none.
+	// limit is the option LIMIT, the most records to remove. 0 stands for no limit.
 	limit    int
 	hasLimit bool
 }
 
-// parseOption parses the first option, and returns the other arguments. It returns all if there is no such option.
+// parseOption parses MAXLEN, MINID or LIMIT at the beginning of a, and returns the arguments after
+// it. If a begins with none of these, it returns a unchanged.
 func (t *trimming) parseOption(a args) (rest args, err error) {
 	switch {
 	case len(a) < 2:
@@ -107,7 +112,8 @@ func (t *trimming) apply(s collection.Stream, defaultLimit int) int {
 			limit = cmp.Or(t.limit, count)
 		}
 		count = min(count, limit)
-		if count < s.Len() { // the last block may be shorter
+		// Only whole blocks go, unless all records do: the last block may be shorter.
+		if count < s.Len() {
 			count -= count % blockRecords
 		}
 	}

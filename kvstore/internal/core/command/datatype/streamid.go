@@ -18,7 +18,8 @@ var (
 	errStreamID = arg.Refuse("Invalid stream ID specified as stream command argument")
 )
 
-// parseID parses millis[-seq]. seq is the default of the second part.
+// parseID parses the ID of a record in a stream, such as "1700000000000-3". If the text has no
+// second part, the ID gets the sequence number seq.
 func parseID(text []byte, seq uint64) (streamID, error) {
 	const maxIDBytes = 127
 	first, second, hasSeq := bytes.Cut(arg.BeforeNUL(text), []byte("-"))
@@ -72,7 +73,8 @@ func parseIDBound(text []byte, end End) (b idBound, err error) {
 
 func idReply(id streamID) reply { return message.Value(fmt.Appendf(nil, "%d-%d", id.Millis, id.Seq)) }
 
-// newID is the ID that XADD asks for. The stream chooses the parts that are a star.
+// newID is the ID argument of XADD. The store chooses the parts that are a star: both for "*", and
+// only the sequence number for "5-*".
 type newID struct {
 	streamID
 	anyMillis, anySeq bool
@@ -90,7 +92,9 @@ func parseNewID(text []byte) (id newID, err error) {
 	return id, err
 }
 
-// after returns the ID of the record that follows the last one. now has the milliseconds since 1970.
+// after returns the ID that XADD gives its record, in a stream whose last ID is last. It fills in
+// the parts that were a star, and returns an error unless the result is above last. now has the
+// milliseconds since 1970.
 func (id newID) after(last streamID, now int64) (streamID, error) {
 	if last == highestID {
 		return last, arg.Refuse("The stream has exhausted the last possible ID, unable to add more items")

@@ -14,10 +14,12 @@ import (
 
 // This file has the commands that read a stream.
 
-// recordReader turns records into replies, and counts their items.
+// recordReader turns the records of streams into replies. It counts the items in all of them, so
+// that a command that reads several streams stays below [message.MaxItems] in total.
 type recordReader struct{ items int }
 
-// read returns up to count records of a range, from one of its ends on. 0 stands for all.
+// read returns up to count of the records at the positions from to below to. It begins with the
+// oldest if start is [Front], and with the newest if it is [Back]. A count of 0 stands for all.
 func (r *recordReader) read(s collection.Stream, from, to int, start End, count int) ([]reply, error) {
 	const overhead = 3 // the record, its ID and its list of fields
 	length := max(0, to-from)
@@ -196,14 +198,15 @@ func XInfo(tx Tx, a args) (reply, error) {
 
 const defaultInfoRecords = 10
 
-// streamInfo has the names and values of XINFO STREAM in turn.
+// streamInfo is the reply of XINFO STREAM: a name, its value, the next name, and so on.
 type streamInfo []reply
 
 func (info *streamInfo) add(name string, value reply) {
 	*info = append(*info, message.Value(name), value)
 }
 
-// commonInfo returns the fields of both forms. Clients expect the two about Redis's radix tree.
+// commonInfo returns the fields that XINFO STREAM has with and without FULL. This store has no
+// radix tree, but client libraries expect the two fields about it, so they are 0.
 func commonInfo(s collection.Stream) (info streamInfo) {
 	var firstID streamID
 	for record := range s.Range(0, 1, false) {

@@ -23,7 +23,9 @@ func Timeout(seconds []byte, now int64) (time.Duration, error) {
 	millis, accuracy := f.Mul(f, big.NewFloat(1000)).Int64()
 	switch {
 	case accuracy == big.Below && millis == math.MaxInt64:
-		return 0, errNegativeTimeout // the conversion overflows in Redis
+		// In Redis, so large a number overflows and becomes negative. This is the error that it
+		// gives.
+		return 0, errNegativeTimeout
 	case accuracy == big.Below:
 		millis++
 	}
@@ -39,7 +41,8 @@ func TimeoutMillis(text []byte, now int64) (time.Duration, error) {
 	return duration(millis, now)
 }
 
-// longestTimeout is about 100 years. It can be added to any present time.
+// longestTimeout is about 100 years. Longer timeouts are cut to it, so that adding one to the
+// present time cannot overflow.
 const longestTimeout = 100 * 365 * 24 * time.Hour
 
 func duration(millis, now int64) (time.Duration, error) {
@@ -53,7 +56,9 @@ func duration(millis, now int64) (time.Duration, error) {
 	}
 }
 
-// checkTimeout checks the timeout of a blocking command. The form that does not block passes no argument.
+// checkTimeout returns an error if the timeout of a blocking command is invalid. timeout has that
+// one argument, or none: BLMOVE and LMOVE, for example, share their code, and only the first has a
+// timeout.
 func checkTimeout(tx Tx, timeout args) error {
 	if len(timeout) == 0 {
 		return nil

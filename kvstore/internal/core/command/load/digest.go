@@ -10,13 +10,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
 )
 
-// One digest ends after this many elements or bytes, so that it delays other requests only briefly.
+// One call of [Digest] reads at most about this many elements or bytes, so that it delays other
+// requests only briefly. The client asks again for the rest.
 const (
 	maxDigestElements = 4096
 	maxDigestBytes    = 256 << 10
 )
 
-// Digest answers an [api.DigestQuery] with an [api.Digest]. Both are in JSON.
+// Digest returns a checksum of a part of the key's collection. With it, an import finds out whether
+// the key already has the same elements as its source, without reading them. argument is an
+// [api.DigestQuery] in JSON, and the result an [api.Digest] in JSON.
 func Digest(key Key, argument []byte) ([]byte, error) {
 	var query api.DigestQuery
 	if err := json.Unmarshal(argument, &query); err != nil {
@@ -40,7 +43,9 @@ func Digest(key Key, argument []byte) ([]byte, error) {
 		answer.Sum, answer.Next, err = sumFrom(c, query.From)
 	}
 	if errors.Is(err, collection.ErrDamaged) {
-		return json.Marshal(api.Digest{Head: result}) // it equals nothing, so an import can replace it
+		// This answer matches no source, so an import treats the damaged collection as different,
+		// and can replace it.
+		return json.Marshal(api.Digest{Head: result})
 	}
 	if err != nil {
 		return nil, err
@@ -48,7 +53,8 @@ func Digest(key Key, argument []byte) ([]byte, error) {
 	return json.Marshal(answer)
 }
 
-// sumFrom returns [api.Digest.Sum] and [api.Digest.Next].
+// sumFrom returns the checksum of the elements from a position on, as many as one call may read.
+// next is the position at which to continue, or 0 at the end of the collection.
 func sumFrom(c *collection.Collection, from int) (sum uint64, next int, err error) {
 	digest := collection.Digest{Type: c.Type(), Length: from}
 	size := 0

@@ -1,8 +1,16 @@
 // Package load has the commands with which a restore or an import writes and compares collections.
 //
-// A collection that does not fit into one log entry is staged: its pages are written first, in a
-// generation that no head names. Its head waits meanwhile as page 0, which no tree uses. The last step
-// moves it to the key. So clients see the collection wholly or not at all.
+// A large collection is stored under many keys: its head is the value of the client's key, and
+// refers to pages with keys of their own (see package collection). It may not fit into one log
+// entry, but clients must see it wholly or not at all. So it is staged: the importer sends it in
+// several steps, each of which writes pages that nothing refers to yet. They are named by a
+// generation, a random number that the importer has chosen. The head waits meanwhile as page 0 of
+// that generation, a number that no real page has. The last step moves the head to the key, which
+// makes the whole collection visible.
+//
+// The store deletes pages that no collection uses. To keep it from deleting staged ones, each step
+// writes a deadline into their marker (see package pagekey). If the importer dies, the deadline
+// passes, and the pages are deleted.
 package load
 
 import (
@@ -18,32 +26,39 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// protectedFor is how long staged pages wait for the next step, in milliseconds.
+// protectedFor is how many milliseconds an import may take between two steps of one collection.
+// After that, the pages that it has written so far count as unused, and are deleted.
 const protectedFor = 10 * 60 * 1000
 
-// Key is the key of a command in its transaction, which records the failures of these methods.
+// Key gives a command of this package access to the one key that it works on, and to that key's
+// pages and markers. Package command implements it. If a read fails, the implementation records
+// that and fails the whole request, so most methods return no error.
 type Key interface {
 	collection.Pages
 	// Clock returns the cluster's clock.
 	Clock() uint64
-	// Head describes the key. data is the head of its collection, or nil if it has none.
+	// Head returns whether the key exists, with its type, version and expiry. If the key holds a
+	// collection, data is its value, the collection's head. Otherwise data is nil.
 	Head() (head api.Result, data []byte)
-	// Marker returns the value of the marker of a generation. It fails unless the request has
-	// only this command.
+	// Marker returns the value of the marker for the pages of a generation, or nil if there is
+	// none. Only staging needs it, and each step of that must be a request of its own. So it fails
+	// if the request has other commands too.
 	Marker(generation uint64) ([]byte, error)
-	// SetMarker and SetPage delete if they get nil.
+	// SetMarker writes the marker of a generation, or deletes it if value is nil. SetPage writes a
+	// page, or deletes it if its data are nil.
 	SetMarker(generation uint64, value []byte)
 	SetPage(page collection.Page)
-	// SetHead replaces the value of the key.
+	// SetHead makes a collection the value of the key. ttl is in milliseconds, and 0 for no expiry.
 	SetHead(kind valuetype.Type, head []byte, ttl int64)
-	// NewGeneration returns a random number.
+	// NewGeneration returns a random number to name the pages of a new collection.
 	NewGeneration() uint64
 }
 
 var errNotStaged = api.Errorf(api.CodeConflict,
 	"generation: nothing is staged in it, or it has waited more than %d minutes: write the collection again from its beginning", protectedFor/60/1000)
 
-// Write executes an [api.LoadPart] in JSON.
+// Write adds one part of an imported collection to the key. argument is an [api.LoadPart] in JSON.
+// The part is either the whole collection, or one step of staging it: see the package comment.
 func Write(key Key, argument []byte) error {
 	part, kind, err := parsePart(argument)
 	if err != nil {
@@ -130,7 +145,8 @@ func openStaged(key Key, generation uint64, marker []byte, kind valuetype.Type) 
 	return collection.Open(kind, head, key)
 }
 
-// stagedHead names the page that has the type and the head of a staged collection.
+// stagedHead returns the ID of the page in which an import keeps the type and the head of its
+// unfinished collection between steps. That is page 0, because real pages are numbered from 1.
 func stagedHead(generation uint64) collection.PageID {
 	return collection.PageID{Generation: generation}
 }

@@ -35,11 +35,12 @@ func (s *Sketch) appendDense(dst []byte) []byte {
 	return dst
 }
 
-// The sparse encoding has runs of registers with the same rank. It stores each length and rank less one.
+// The sparse encoding has runs of neighboring registers with the same rank. The bits l are the
+// length of a run minus one, and the bits r its rank minus one:
 //
-//	00llllll            empty registers
-//	01llllll llllllll   more empty registers
-//	1rrrrrll            registers with a rank
+//	00llllll            up to 64 empty registers
+//	01llllll llllllll   up to 16,384 empty registers
+//	1rrrrrll            up to 4 registers with a rank of up to 32
 const (
 	longRunFlag = 0x40
 	rankFlag    = 0x80

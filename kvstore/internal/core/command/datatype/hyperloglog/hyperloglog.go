@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// indexBits of a hash choose the register, and the other rankBits decide its value.
+	// The lowest indexBits of an element's hash choose its register. The other rankBits decide its
+	// rank: see [Sketch].
 	indexBits = 14
 	rankBits  = 64 - indexBits
 	registers = 1 << indexBits
@@ -41,15 +42,20 @@ var (
 	ErrDamaged = errors.New("the HyperLogLog is damaged")
 )
 
-// Sketch stands for a set of elements. The zero value is empty.
+// Sketch is a decoded HyperLogLog. It estimates how many different elements were added, without
+// keeping them. Each element's hash chooses one of 16,384 registers, and the rest of the hash gives
+// it a rank: one more than the number of zero bits at its end. High ranks are rare, so the highest
+// one that a register has seen shows about how many elements it has had. The zero value is empty.
 type Sketch struct {
-	// ranks has for each register one more than the most zero bits at the end of its hashes.
+	// ranks has the highest rank that each register has seen, or 0 if it has seen no element.
 	ranks [registers]uint8
-	// dense is set once the sketch includes a string in that encoding.
+	// dense is set once a string in the dense encoding was merged in. Like Redis, Encode then never
+	// goes back to the sparse one.
 	dense bool
 }
 
-// Cached returns the count that Redis has left in a string, if it is up to date.
+// Cached returns the count that Redis has cached in the header of a HyperLogLog string, if it is up
+// to date. This store never caches one, but an imported string may have it.
 func Cached(data []byte) (count int64, ok bool) {
 	if !hasHeader(data) {
 		return 0, false
@@ -65,7 +71,8 @@ func hasHeader(data []byte) bool {
 	return data[encodingAt] == sparse || data[encodingAt] == dense && len(data) == headerBytes+denseBytes
 }
 
-// Merge adds the elements of a string.
+// Merge decodes a HyperLogLog string, and adds it to the sketch. The sketch then counts the union
+// of both.
 func (s *Sketch) Merge(data []byte) error {
 	switch {
 	case !hasHeader(data):
@@ -129,8 +136,10 @@ func murmur(data []byte) uint64 {
 	return hash ^ hash>>shift
 }
 
-// Count returns the estimate of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog
-// sketches" (2017). Conversions keep the compiler from fusing operations, which would round differently.
+// Count estimates the number of different elements, by the method of Otmar Ertl, "New cardinality
+// estimation algorithms for HyperLogLog sketches" (2017). The conversions to float64 in [sigma] and
+// [tau] keep the compiler from fusing a product with a sum, which would round differently from
+// Redis.
 func (s *Sketch) Count() int64 {
 	var histogram [1 << registerBits]float64
 	for _, rank := range s.ranks {
