@@ -46,9 +46,9 @@ type Service struct {
 	stop         context.CancelFunc
 	waitsAllowed context.Context
 	endWaits     context.CancelFunc
-	// requests counts the commands and the calls of other nodes, and leaving what they leave behind.
-	requests gate.Gate
-	leaving  sync.WaitGroup
+	// requests counts the commands and the calls of other nodes, and waitCalls what they leave behind.
+	requests  gate.Gate
+	waitCalls sync.WaitGroup
 }
 
 // ErrStopping is returned when the node stops. The command has taken no element.
@@ -77,5 +77,5 @@ func (s *Service) EndWaits() { s.endWaits() }
 func (s *Service) Close() {
 	s.stop()
 	s.requests.Close()
-	s.leaving.Wait()
+	s.waitCalls.Wait()
 }

@@ -41,15 +41,15 @@ func (e *emptyKeys) missing(keys [][]byte) [][]byte {
 // them whatever the lines say. It returns an error if it cannot.
 func (w *waiter) giveUp(waiting context.Context) (message.Reply, error) {
 	timedOut := errors.Is(waiting.Err(), context.DeadlineExceeded) && w.connected.Err() == nil
-	doubtful := w.empty.missing(w.command.keys)
-	if !timedOut || len(doubtful) == 0 {
+	unchecked := w.empty.missing(w.command.keys)
+	if !timedOut || len(unchecked) == 0 {
 		return message.Reply{}, nil
 	}
-	return w.takeFromFirst(doubtful, w.takeOutOfTurn)
+	return w.takeFromFirst(unchecked, w.takeIgnoringLine)
 }
 
-// takeOutOfTurn pops from a key like a command that does not wait.
-func (w *waiter) takeOutOfTurn(key []byte) (message.Reply, error) {
+// takeIgnoringLine pops from a key like a command that does not wait.
+func (w *waiter) takeIgnoringLine(key []byte) (message.Reply, error) {
 	reply, err := w.popOnce(key, w.execute)
 	if w.untried {
 		return reply, err

@@ -72,7 +72,7 @@ func lineOf(primary string, q waitQuestion, key []byte) lineID {
 // remoteLines knows in which lines on other nodes this node has a waiter.
 type remoteLines struct {
 	mu sync.Mutex
-	// latest has the context of the last round that has joined each line. It ends when the waiter leaves.
+	// latest has the context of the last cycle that has joined each line. It ends when the waiter leaves.
 	latest map[lineID]context.Context
 }
 
@@ -81,27 +81,27 @@ func (r *remoteLines) hasWaiter(primary string, q waitQuestion) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, key := range q.Keys {
-		if round := r.latest[lineOf(primary, q, key)]; round == nil || round.Err() != nil {
+		if cycle := r.latest[lineOf(primary, q, key)]; cycle == nil || cycle.Err() != nil {
 			return false
 		}
 	}
 	return true
 }
 
-// join records that a round joins the lines of a question. The caller calls forget when its call has ended.
-func (r *remoteLines) join(round context.Context, primary string, q waitQuestion) {
+// join records that a cycle joins the lines of a question. The caller calls forget when its call has ended.
+func (r *remoteLines) join(cycle context.Context, primary string, q waitQuestion) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, key := range q.Keys {
-		r.latest[lineOf(primary, q, key)] = round //nolint:fatcontext // it stores one context, and derives none
+		r.latest[lineOf(primary, q, key)] = cycle //nolint:fatcontext // it stores one context, and derives none
 	}
 }
 
-func (r *remoteLines) forget(round context.Context, primary string, q waitQuestion) {
+func (r *remoteLines) forget(cycle context.Context, primary string, q waitQuestion) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, key := range q.Keys {
-		if id := lineOf(primary, q, key); r.latest[id] == round {
+		if id := lineOf(primary, q, key); r.latest[id] == cycle {
 			delete(r.latest, id)
 		}
 	}

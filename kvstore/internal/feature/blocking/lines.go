@@ -15,8 +15,8 @@ import (
 const (
 	// turnTime is how long a turn waits for its pop. After that, the waiter's node counts as dead.
 	turnTime = time.Second
-	// regatherTime is how long a waiter from another primary gets no turn. Earlier ones may still be on their way.
-	regatherTime = 200 * time.Millisecond
+	// rejoinTime is how long a waiter from another primary gets no turn. Earlier ones may still be on their way.
+	rejoinTime = 200 * time.Millisecond
 )
 
 // ticket says since when a client has waited. It restores the order when a waiter joins a line again.
@@ -34,7 +34,7 @@ func (t ticket) after(other ticket) bool {
 // placeID names the place of a waiter on one node. A waiter that joins again has a new one.
 type placeID struct {
 	Ticket ticket `json:"ticket"`
-	Round  int    `json:"round"`
+	Cycle  int    `json:"round"`
 }
 
 // place is a waiter in the lines of its keys. The mutex of the lines guards it.
@@ -51,8 +51,8 @@ type place struct {
 	hasTurn bool
 	// timer ends held, or the turn.
 	timer *time.Timer
-	// called is closed when it gets a turn or is removed, and gone when it is removed.
-	called, gone chan struct{}
+	// woken is closed when it gets a turn or is removed, and gone when it is removed.
+	woken, gone chan struct{}
 }
 
 // lines are the waiters for the keys that one node leads. They are only in memory.
@@ -78,25 +78,25 @@ func newLines() *lines { return &lines{byKey: map[string]*line{}, places: map[pl
 type arrival int
 
 const (
-	// fresh is at the end.
-	fresh arrival = iota
-	// again is by its ticket.
-	again
-	// moved is like again, after a change of the primary.
-	moved
+	// arrivalNew is at the end.
+	arrivalNew arrival = iota
+	// arrivalRejoined is by its ticket.
+	arrivalRejoined
+	// arrivalMoved is like arrivalRejoined, after a change of the primary.
+	arrivalMoved
 )
 
-// join adds a place. The caller then reads the keys, and passes the result to [lines.report] with commits.
+// join adds a place. The caller then reads the keys, and passes the result to [lines.recordSizes] with commits.
 func (l *lines) join(id placeID, kind valuetype.Type, keys []string, how arrival) (p *place, commits []uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.remove(l.places[id])
-	p = &place{id: id, kind: kind, order: id.Ticket, keys: keys, held: how == moved, called: make(chan struct{}), gone: make(chan struct{})}
+	p = &place{id: id, kind: kind, order: id.Ticket, keys: keys, held: how == arrivalMoved, woken: make(chan struct{}), gone: make(chan struct{})}
 	l.places[id] = p
 	if id.Ticket.after(l.latest) {
 		l.latest = id.Ticket
 	}
-	if how == fresh {
+	if how == arrivalNew {
 		p.order = l.latest
 	}
 	for _, key := range keys {
@@ -110,7 +110,7 @@ func (l *lines) join(id placeID, kind valuetype.Type, keys []string, how arrival
 	}
 	l.any.Store(true)
 	if p.held {
-		p.timer = time.AfterFunc(regatherTime, func() { l.release(p) })
+		p.timer = time.AfterFunc(rejoinTime, func() { l.release(p) })
 	}
 	return p, commits
 }
@@ -125,8 +125,8 @@ func (l *lines) release(p *place) {
 	}
 }
 
-// report records the sizes of some keys, unless a commit has brought newer ones.
-func (l *lines) report(keys []string, commits []uint64, sizes []size) {
+// recordSizes records the sizes of some keys, unless a commit has brought newer ones.
+func (l *lines) recordSizes(keys []string, commits []uint64, sizes []size) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i, key := range keys {
@@ -192,8 +192,8 @@ func (l *lines) advance(key string) {
 	others := p.keys
 	p.keys = []string{key}
 	p.hasTurn = true
-	p.timer = time.AfterFunc(turnTime, func() { l.lapse(p) })
-	close(p.called)
+	p.timer = time.AfterFunc(turnTime, func() { l.expireTurn(p) })
+	close(p.woken)
 	l.leaveLines(p, slices.DeleteFunc(slices.Clone(others), func(other string) bool { return other == key }))
 }
 
@@ -207,7 +207,7 @@ func (l *lines) remove(p *place) {
 		p.timer.Stop()
 	}
 	if !p.hasTurn {
-		close(p.called)
+		close(p.woken)
 	}
 	close(p.gone)
 	keys := p.keys
@@ -233,9 +233,9 @@ func (l *lines) leaveLines(p *place, keys []string) {
 
 // The following methods take the mutex.
 
-// lapse ends a turn that was not used. It removes all places of that node, or each would delay the
+// expireTurn ends a turn that was not used. It removes all places of that node, or each would delay the
 // line in the same way. A node that is alive joins again.
-func (l *lines) lapse(late *place) {
+func (l *lines) expireTurn(late *place) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.places[late.id] != late {
@@ -279,9 +279,9 @@ func (l *lines) useTurn(id placeID) bool {
 	return true
 }
 
-// others returns the number of waiters for the elements of a key, without the place with an ID. It also
+// otherWaiters returns the number of waiters for the elements of a key, without the place with an ID. It also
 // returns a channel that is closed when the last has left.
-func (l *lines) others(id placeID, key string, kind valuetype.Type) (waiters int, served <-chan struct{}) {
+func (l *lines) otherWaiters(id placeID, key string, kind valuetype.Type) (waiters int, served <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	ln := l.byKey[key]

@@ -20,9 +20,9 @@ import (
 // This file carries the three calls of a waiter to a primary: take, wait and leave.
 
 const (
-	// maxRound limits one wait. It is long, so that thousands of waiters cause little work. The places of
+	// maxWaitCall limits one wait. It is long, so that thousands of waiters cause little work. The places of
 	// a node that hangs end with its connection.
-	maxRound = 5 * time.Minute
+	maxWaitCall = 5 * time.Minute
 	// takeTime covers the two requests of a take, and its wait for others.
 	takeTime = 2*requestTime + turnTime + time.Second
 	// maxMessage is more than the keys of a command or a popped element take in JSON.
@@ -35,7 +35,7 @@ type takeQuestion struct {
 	Type  valuetype.Type `json:"type"`
 	// Request is the pop with its ID, as package message encodes it.
 	Request []byte `json:"request"`
-	// Begins is set if the pop has not waited yet. Release 0.3.0 says that with the round 0.
+	// Begins is set if the pop has not waited yet. Release 0.3.0 says that with the cycle 0.
 	Begins bool `json:"begins,omitempty"`
 }
 
@@ -89,7 +89,7 @@ var (
 		Answer:           peer.JSON[waitAnswer](),
 		MaxQuestionBytes: maxMessage,
 		MaxAnswerBytes:   maxMessage,
-		Timeout:          maxRound + takeTime,
+		Timeout:          maxWaitCall + takeTime,
 		Lane:             peer.Shared,
 		ReadOnly:         true,
 	}
@@ -162,27 +162,27 @@ func (s *Service) sendTake(target *engine.Route, q takeQuestion) (message.Reply,
 	}
 }
 
-// sendWait waits once at a primary. The end of the round removes the place, unless the answer is a turn.
+// sendWait waits once at a primary. The end of the cycle removes the place, unless the answer is a turn.
 // onEmpty is as for [Service.awaitTurn].
-func (s *Service) sendWait(round context.Context, primary *clusterkit.Node, q waitQuestion, onEmpty func()) (waitAnswer, error) {
+func (s *Service) sendWait(cycle context.Context, primary *clusterkit.Node, q waitQuestion, onEmpty func()) (waitAnswer, error) {
 	if primary.ID == s.core.ID {
-		return s.awaitTurn(round, q, onEmpty)
+		return s.awaitTurn(cycle, q, onEmpty)
 	}
 	if primary.Protocol < protocol.SharedCalls {
-		return s.waitOnOldPrimary(round, primary, q)
+		return s.waitOnOldPrimary(cycle, primary, q)
 	}
 	hasOtherWaiter := func() bool { return s.remoteLines.hasWaiter(primary.ID, q) }
 	options := multiplex.Options{
-		Deferred:         q.Untried && q.Arrival == fresh && hasOtherWaiter(),
-		Withdrawn:        round.Done(),
+		Deferred:         q.Untried && q.Arrival == arrivalNew && hasOtherWaiter(),
+		Withdrawn:        cycle.Done(),
 		DefersWithdrawal: hasOtherWaiter,
 		OnAcknowledged:   onEmpty,
 	}
 	if options.Deferred {
-		q.Arrival = again // later waiters of other nodes may arrive before it
+		q.Arrival = arrivalRejoined // later waiters of other nodes may arrive before it
 	}
-	s.remoteLines.join(round, primary.ID, q)
-	defer s.remoteLines.forget(round, primary.ID, q)
+	s.remoteLines.join(cycle, primary.ID, q)
+	defer s.remoteLines.forget(cycle, primary.ID, q)
 	return waitEndpoint.CallWith(s.running, s.core.Engine.Peers(), primary.IP, q, options)
 }
 

@@ -18,7 +18,7 @@ func (w *waiter) pop(waiting context.Context) (reply message.Reply, err error) {
 	if !w.untried {
 		reply, err = w.takeFirst(waiting)
 	}
-	for isNothing(reply) && (err == nil || isPassing(err)) {
+	for isNothing(reply) && (err == nil || isTemporary(err)) {
 		if err != nil {
 			_ = sleep.For(waiting, retryPause) // await notices the end
 		}
@@ -41,7 +41,7 @@ func (w *waiter) takeFirst(waiting context.Context) (message.Reply, error) {
 	keys := w.command.keys
 	take := func(key []byte) (message.Reply, error) { return w.takeWithoutTurn(waiting, key) }
 	reply, failure := take(keys[0])
-	if !isNothing(reply) || len(keys) == 1 || failure != nil && !isPassing(failure) {
+	if !isNothing(reply) || len(keys) == 1 || failure != nil && !isTemporary(failure) {
 		return reply, failure
 	}
 	reply, err := w.takeFromFirst(keys[1:], take)
@@ -163,7 +163,7 @@ func (w *waiter) resolve(request message.Request) (message.Reply, error) {
 	defer stop()
 	for ctx.Err() == nil {
 		reply, err := s.execute(ctx, request)
-		if !isPassing(err) && !errors.Is(err, api.ErrOutcomeUnknown) {
+		if !isTemporary(err) && !errors.Is(err, api.ErrOutcomeUnknown) {
 			return reply, err
 		}
 		_ = sleep.For(ctx, retryPause) // the loop ends with the context

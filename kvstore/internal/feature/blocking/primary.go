@@ -42,13 +42,13 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Repl
 	}
 	found := sizes[0]
 	if !found.has(q.Type) {
-		return foundEmpty, found.check(q.Type, q.Place.Round == 0 || q.Begins)
+		return foundEmpty, found.check(q.Type, q.Place.Cycle == 0 || q.Begins)
 	}
 	if hasTurn {
 		return s.execute(ctx, request)
 	}
 
-	waiters, served := s.lines.others(q.Place, string(command.StoredKey(request.Database, q.Key)), q.Type)
+	waiters, served := s.lines.otherWaiters(q.Place, string(command.StoredKey(request.Database, q.Key)), q.Type)
 	if found.elements <= waiters {
 		return leftToOthers, nil
 	}
@@ -102,12 +102,12 @@ func (s *Service) awaitTurn(ctx context.Context, q waitQuestion, onEmpty func())
 	if !slices.ContainsFunc(sizes, func(found size) bool { return found.has(q.Type) }) {
 		onEmpty()
 	}
-	s.lines.report(stored, commits, sizes)
+	s.lines.recordSizes(stored, commits, sizes)
 
-	limit := time.NewTimer(cmp.Or(q.Lasts, oldRound))
+	limit := time.NewTimer(cmp.Or(q.Lasts, oldWaitCall))
 	defer limit.Stop()
 	select {
-	case <-p.called:
+	case <-p.woken:
 	case <-limit.C:
 	case <-ctx.Done():
 	case <-s.waitsAllowed.Done():
@@ -132,7 +132,7 @@ func (s *Service) awaitTurn(ctx context.Context, q waitQuestion, onEmpty func())
 // all. That is so if a key exists, unless other waiters want its elements too: then the pop keeps its place.
 func (s *Service) needsTake(q waitQuestion, stored []string, sizes []size) bool {
 	for i, found := range sizes {
-		waiters, _ := s.lines.others(q.Place, stored[i], q.Type)
+		waiters, _ := s.lines.otherWaiters(q.Place, stored[i], q.Type)
 		isContested := found.has(q.Type) && waiters > 0
 		if found.exists && !isContested {
 			return true
@@ -167,5 +167,5 @@ func newCaller(ctx context.Context, database int) *route.Caller {
 // isNothing reports whether a reply says that there was no element.
 func isNothing(r message.Reply) bool { return r.Kind == message.Nil || r.Kind == message.NilArray }
 
-// isPassing reports whether a request that has failed was not executed, and may succeed later.
-func isPassing(err error) bool { return errors.Is(err, api.ErrUnavailable) }
+// isTemporary reports whether a request that has failed was not executed, and may succeed later.
+func isTemporary(err error) bool { return errors.Is(err, api.ErrUnavailable) }

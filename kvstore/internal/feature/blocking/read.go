@@ -17,7 +17,7 @@ func (w *waiter) read(waiting context.Context) (message.Reply, error) {
 	readOnce := w.readFirst
 	for {
 		reply, err := readOnce(args)
-		if !isNothing(reply) || err != nil && !isPassing(err) {
+		if !isNothing(reply) || err != nil && !isTemporary(err) {
 			return reply, err
 		}
 		if err != nil {

@@ -101,7 +101,7 @@ func (w *waiter) runWithoutWaiting(limit int) (reply message.Reply, err error) {
 	if w.command.kind == valuetype.Stream {
 		reply, err = w.readFirst(slices.Clone(w.command.args))
 	} else {
-		reply, err = w.takeFromFirst(w.command.keys, w.takeOutOfTurn)
+		reply, err = w.takeFromFirst(w.command.keys, w.takeIgnoringLine)
 	}
 	if err == nil && isNothing(reply) {
 		return message.Reply{}, errCrowded(limit)

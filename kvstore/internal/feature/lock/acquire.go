@@ -47,9 +47,9 @@ func (l *Locks) Acquire(ctx context.Context, claim Claim) (api.Lock, error) {
 	if claim.ID == nil {
 		claim.ID = newID()
 	}
-	contest := newContest(l, claim)
-	lock, err := contest.run(ctx)
-	w := contest.bid.Question.Waiter
+	waiting := newWaitingClaim(l, claim)
+	lock, err := waiting.run(ctx)
+	w := waiting.bid.Question.Waiter
 	if err == nil {
 		l.queues.leave(claim.Name, w) // for a queue that hears of no writes
 		return lock, nil

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// maxRound limits the wait of one question. A node that hangs loses its places after that.
-	maxRound = 20 * time.Second
+	// maxQuestionWait limits the wait of one question. A node that hangs loses its places after that.
+	maxQuestionWait = 20 * time.Second
 	// answerTimeout is how long another node may take beyond the wait.
 	answerTimeout = engine.RouteTimeout
 	// maxMessage is more than the size of a question, a bid, or their answers.
@@ -96,7 +96,7 @@ func (l *Locks) send(ctx context.Context, addr string, q question) (answer, erro
 
 // answerPeer answers the question of another node. It returns any error as part of the answer.
 func (l *Locks) answerPeer(ctx context.Context, q question) (answer, error) {
-	q.Wait = min(q.Wait, maxRound)
+	q.Wait = min(q.Wait, maxQuestionWait)
 	var a answer
 	err := l.asPrimary(ctx, string(q.Name), func(target *engine.Route) (err error) {
 		a, err = l.askOnce(ctx, target, q)

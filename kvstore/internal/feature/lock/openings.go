@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// regroupTime is how long a new primary gives no turns, so that the waiters of its predecessor
+// rejoinTime is how long a new primary gives no turns, so that the waiters of its predecessor
 // can present their tickets first.
-const regroupTime = 500 * time.Millisecond
+const rejoinTime = 500 * time.Millisecond
 
 // openings are the times from which this node gives turns, by partition.
 //
@@ -53,7 +53,7 @@ func (o *openings) of(partition uint32, epoch uint64) time.Time {
 			began = time.Now()
 		default:
 		}
-		o.byPartition[partition] = opening{epoch: epoch, at: began.Add(regroupTime)}
+		o.byPartition[partition] = opening{epoch: epoch, at: began.Add(rejoinTime)}
 	}
 	return o.byPartition[partition].at
 }

@@ -35,9 +35,9 @@ type request struct {
 type place struct {
 	ticket Ticket
 	id     api.RequestID
-	// questions is the number of questions that wait on the place. lapse runs while it is 0.
+	// questions is the number of questions that wait on the place. expiry runs while it is 0.
 	questions int
-	lapse     *time.Timer
+	expiry    *time.Timer
 	// gone is set when the place has been removed.
 	gone bool
 	// changed is announced when the place is removed or becomes the first. The first place also
@@ -45,12 +45,12 @@ type place struct {
 	changed engine.Changes
 }
 
-// abandon marks the place as gone, and wakes its questions.
-func (p *place) abandon() {
+// markGone marks the place as gone, and wakes its questions.
+func (p *place) markGone() {
 	p.gone = true
 	p.changed.Announce()
-	if p.lapse != nil {
-		p.lapse.Stop()
+	if p.expiry != nil {
+		p.expiry.Stop()
 	}
 }
 
@@ -221,11 +221,11 @@ func (q *queues) detach(name string, p *place) {
 	if p.questions > 0 || p.gone {
 		return
 	}
-	if p.lapse != nil {
-		p.lapse.Reset(keepPlace)
+	if p.expiry != nil {
+		p.expiry.Reset(keepPlace)
 		return
 	}
-	p.lapse = time.AfterFunc(keepPlace, func() {
+	p.expiry = time.AfterFunc(keepPlace, func() {
 		q.mu.Lock()
 		defer q.mu.Unlock()
 		if p.questions == 0 {
@@ -263,7 +263,7 @@ func (q *queues) remove(name string, p *place) {
 	if p == nil || p.gone {
 		return
 	}
-	p.abandon()
+	p.markGone()
 	q.places--
 	q.setID(name, p, api.RequestID{})
 	q.endTurn(name, p)

@@ -160,7 +160,7 @@ func TestOnlyANewPrimaryDelaysTurns(t *testing.T) {
 	before := time.Now()
 	old := o.of(0, 1)
 	close(next)
-	if same, later := o.of(0, 1), o.of(0, 2); old.After(before) || !same.Equal(old) || later.Before(before.Add(regroupTime)) {
+	if same, later := o.of(0, 1), o.of(0, 2); old.After(before) || !same.Equal(old) || later.Before(before.Add(rejoinTime)) {
 		t.Errorf("at %v, the epoch opens at %v and %v, and the next at %v", before, old, same, later)
 	}
 }

@@ -25,11 +25,11 @@ const (
 	maxLinkBytes = 64 << 20
 )
 
-var deliverEndpoint = peer.Endpoint[batch, receipt]{
+var deliverEndpoint = peer.Endpoint[batch, batchAnswer]{
 	Method:           http.MethodPost,
 	Path:             engine.Path + "pubsub/deliver",
 	Question:         peer.Encoding[batch]{Encode: encodeBatch, Decode: decodeBatch},
-	Answer:           peer.JSON[receipt](),
+	Answer:           peer.JSON[batchAnswer](),
 	MaxQuestionBytes: 4 * maxBatchBytes,
 	MaxAnswerBytes:   16 * maxBatchMessages,
 	Timeout:          deliverTimeout,
@@ -220,14 +220,14 @@ func (l *link) takeBatch() []*Publication {
 }
 
 // call sends a batch to a node, which is nil if it has left the cluster.
-func (ls *links) call(ctx context.Context, to *clusterkit.Node, b batch) (receipt, error) {
+func (ls *links) call(ctx context.Context, to *clusterkit.Node, b batch) (batchAnswer, error) {
 	if to == nil || !to.Alive {
-		return receipt{}, peer.ErrDown
+		return batchAnswer{}, peer.ErrDown
 	}
 	ls.broker.metrics.batches.Inc()
 	answer, err := deliverEndpoint.Call(ctx, ls.broker.core.Engine.Peers(), to.IP, b)
 	if err == nil && len(answer.Receivers) != len(b.messages) {
-		return receipt{}, peer.ErrMalformed
+		return batchAnswer{}, peer.ErrMalformed
 	}
 	return answer, err
 }

@@ -249,11 +249,11 @@ func (b *Broker) noteLosses(node string, losses lossCount) (current bool) {
 }
 
 // receive passes a batch of another node to the subscribers.
-func (b *Broker) receive(_ context.Context, in batch) (receipt, error) {
+func (b *Broker) receive(_ context.Context, in batch) (batchAnswer, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m := b.followMap()
-	answer := receipt{
+	answer := batchAnswer{
 		Receivers: make([]int, len(in.messages)),
 		// Before its next subscription, this node calls only the nodes that its map shows as alive.
 		Quiet: !b.listener.active && isAlive(m, in.from),

@@ -100,8 +100,8 @@ func decodeBatch(in []byte) (batch, error) {
 	return b, d.End()
 }
 
-// receipt is the answer to a batch.
-type receipt struct {
+// batchAnswer is the answer to a batch.
+type batchAnswer struct {
 	// Receivers has a number for each message.
 	Receivers []int `json:"receivers"`
 	// Quiet says that the node has no subscribers, and calls [listenEndpoint] before it accepts one.

@@ -10,7 +10,7 @@ import (
 // A message is stored once, however many subscribers wait for it. Each topic has one list of entries, and
 // each subscription is a cursor in that list:
 //
-//	head                             tail
+//	oldest                           tail
 //	[message] -> [message] -> [message] -> [empty]
 //	    ^                         ^           ^
 //	    slow cursor               cursor      cursors that have caught up
@@ -76,8 +76,8 @@ type cursor struct {
 	topic      *topic
 	// at is the next entry to read. end is set when the subscription has ended, to the first entry after that.
 	at, end *entry
-	// place is its index among the caught-up cursors.
-	place int
+	// caughtUpIndex is its index among the caught-up cursors.
+	caughtUpIndex int
 }
 
 // newCursor returns a cursor for the messages that come from now on.
@@ -89,14 +89,14 @@ func (t *topic) newCursor(s *Subscriber) *cursor {
 }
 
 func (t *topic) addCaughtUp(c *cursor) {
-	c.place = len(t.caughtUp)
+	c.caughtUpIndex = len(t.caughtUp)
 	t.caughtUp = append(t.caughtUp, c)
 }
 
 func (t *topic) removeCaughtUp(c *cursor) {
 	last := len(t.caughtUp) - 1
-	t.caughtUp[c.place] = t.caughtUp[last]
-	t.caughtUp[c.place].place = c.place
+	t.caughtUp[c.caughtUpIndex] = t.caughtUp[last]
+	t.caughtUp[c.caughtUpIndex].caughtUpIndex = c.caughtUpIndex
 	t.caughtUp = slices.Delete(t.caughtUp, last, last+1)
 }
 
@@ -127,10 +127,10 @@ func (q *queues) append(t *topic, m *Message) {
 // leave takes a cursor off its entry, and drops the entries that no cursor will read.
 func (q *queues) leave(t *topic, e *entry) {
 	e.cursors--
-	for t.head != t.tail && t.head.cursors == 0 {
-		q.release(t.head.message)
+	for t.oldest != t.tail && t.oldest.cursors == 0 {
+		q.release(t.oldest.message)
 		q.bytes -= entryBytes
-		t.head = t.head.next
+		t.oldest = t.oldest.next
 	}
 }
 

@@ -26,9 +26,9 @@ type topic struct {
 	kind        Kind
 	name        []byte
 	subscribers map[*Subscriber]struct{}
-	// head and tail are the ends of the list of its messages. caughtUp has the cursors at the tail.
-	head, tail *entry
-	caughtUp   []*cursor
+	// oldest and tail are the ends of the list of its messages. caughtUp has the cursors at the tail.
+	oldest, tail *entry
+	caughtUp     []*cursor
 }
 
 func newSubscriptions() subscriptions {
@@ -44,7 +44,7 @@ func (all *subscriptions) add(s *Subscriber, kind Kind, name string) *topic {
 	t := all.byName[kind][name]
 	if t == nil {
 		t = &topic{kind: kind, name: []byte(name), subscribers: map[*Subscriber]struct{}{}, tail: new(entry)}
-		t.head = t.tail
+		t.oldest = t.tail
 		all.byName[kind][name] = t
 		if mayReceiveEvents(kind, t.name) {
 			all.toEvents++

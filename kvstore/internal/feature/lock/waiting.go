@@ -13,11 +13,11 @@ import (
 // turnSuffixBytes is the room that a request ID leaves for the number of a turn.
 const turnSuffixBytes = 12
 
-// contest is a claim that waits in the queue. It bids for the lock when it arrives, and at each turn.
+// waitingClaim is a claim that waits in the queue. It bids for the lock when it arrives, and at each turn.
 //
 // Invariant: the writes of each turn have a request ID of their own, because the partition remembers
 // that an ID has failed. The IDs follow from that of the claim, so its repetition meets them again.
-type contest struct {
+type waitingClaim struct {
 	locks *Locks
 	claim Claim
 	// bid is the next bid. Its waiter has the ticket, and the ID for the next turn.
@@ -34,13 +34,13 @@ type contest struct {
 	hadLock bool
 }
 
-// newContest returns the contest for a claim that has an ID.
-func newContest(l *Locks, claim Claim) *contest {
-	return &contest{locks: l, claim: claim, bid: newBid(actionJoin, claim), replaying: true}
+// newWaitingClaim returns the waitingClaim for a claim that has an ID.
+func newWaitingClaim(l *Locks, claim Claim) *waitingClaim {
+	return &waitingClaim{locks: l, claim: claim, bid: newBid(actionJoin, claim), replaying: true}
 }
 
 // run waits for turns until one gives it the lock.
-func (c *contest) run(ctx context.Context) (api.Lock, error) {
+func (c *waitingClaim) run(ctx context.Context) (api.Lock, error) {
 	node := c.locks.core
 	if endWait, hasRoom := node.Waiters.Begin(connlimit.Counted(ctx), node.MaxWaiters()); hasRoom {
 		defer endWait()
@@ -51,11 +51,11 @@ func (c *contest) run(ctx context.Context) (api.Lock, error) {
 		end = deadline.Add(-time.Until(deadline) / 8) // the queue has to answer in time
 	}
 	for {
-		lock, err := c.round(ctx, end)
+		lock, err := c.bidOnce(ctx, end)
 		if err == nil {
 			return lock, nil
 		}
-		if c.outlasts(err) {
+		if c.waitsOut(err) {
 			_ = sleep(ctx, retryPause) // the context is checked below
 		} else if c.hadLock || !errors.Is(err, api.ErrConditionFailed) {
 			return api.Lock{}, err
@@ -66,18 +66,18 @@ func (c *contest) run(ctx context.Context) (api.Lock, error) {
 	}
 }
 
-// outlasts reports whether an error comes from a failover that the claim waits out. A client that
+// waitsOut reports whether an error comes from a failover that the claim waits out. A client that
 // returns is better served by another node.
-func (c *contest) outlasts(err error) bool {
+func (c *waitingClaim) waitsOut(err error) bool {
 	if c.claim.Returns || c.locks.waitsAllowed.Err() != nil {
 		return false
 	}
 	return errors.Is(err, api.ErrOutcomeUnknown) || errors.Is(err, api.ErrUnavailable) && !isFinal(err)
 }
 
-// round waits for a turn if necessary, and bids once. The error is [api.ErrConditionFailed] if the
+// bidOnce waits for a turn if necessary, and bids once. The error is [api.ErrConditionFailed] if the
 // claim has no turn, or has lost it.
-func (c *contest) round(ctx context.Context, end time.Time) (api.Lock, error) {
+func (c *waitingClaim) bidOnce(ctx context.Context, end time.Time) (api.Lock, error) {
 	if c.waits {
 		if err := c.awaitTurn(ctx, end); err != nil {
 			return api.Lock{}, err
@@ -102,9 +102,9 @@ func (c *contest) round(ctx context.Context, end time.Time) (api.Lock, error) {
 }
 
 // awaitTurn asks the queue once, and returns nil if the claim should bid.
-func (c *contest) awaitTurn(ctx context.Context, end time.Time) error {
+func (c *waitingClaim) awaitTurn(ctx context.Context, end time.Time) error {
 	q := c.bid.Question
-	q.Wait = max(0, min(time.Until(end), maxRound))
+	q.Wait = max(0, min(time.Until(end), maxQuestionWait))
 	if q.Wait > 0 && !c.mayWait {
 		return errCrowded(c.locks.core.MaxWaiters())
 	}
@@ -123,7 +123,7 @@ func (c *contest) awaitTurn(ctx context.Context, end time.Time) error {
 }
 
 // replaceID gives the next bid a new ID, after the partition has remembered the answer to the last.
-func (c *contest) replaceID() {
+func (c *waitingClaim) replaceID() {
 	c.lostTurns++
 	client := c.claim.ID.Client
 	client = client[:min(len(client), api.MaxClientBytes-turnSuffixBytes)]

@@ -9,7 +9,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
-// A round is one wait of a client: a call to each primary of its keys. It ends with the first turn, or
+// A cycle is one wait of a client: a call to each primary of its keys. It ends with the first turn, or
 // when one of the keys gets another primary.
 
 const (
@@ -19,16 +19,16 @@ const (
 	maxRetryPause = time.Second
 )
 
-// await makes rounds until a primary has an answer. It returns false if the context ends first.
+// await makes cycles until a primary has an answer. It returns false if the context ends first.
 func (w *waiter) await(ctx context.Context) (waitAnswer, bool) {
 	for ctx.Err() == nil {
-		w.place.Round++
-		a, answered := w.round(ctx)
+		w.place.Cycle++
+		a, answered := w.cycle(ctx)
 		if answered {
-			w.arrival = again
+			w.arrival = arrivalRejoined
 			return a, true
 		}
-		w.arrival = moved
+		w.arrival = arrivalMoved
 		if ctx.Err() == nil {
 			_ = sleep.For(ctx, w.service.core.Waiters.Jitter()) // the loop ends with the context
 		}
@@ -36,7 +36,7 @@ func (w *waiter) await(ctx context.Context) (waitAnswer, bool) {
 	return waitAnswer{}, false
 }
 
-func (w *waiter) round(ctx context.Context) (a waitAnswer, answered bool) {
+func (w *waiter) cycle(ctx context.Context) (a waitAnswer, answered bool) {
 	s := w.service
 	ctx, end := context.WithCancel(ctx)
 	defer end()
@@ -44,7 +44,7 @@ func (w *waiter) round(ctx context.Context) (a waitAnswer, answered bool) {
 	m := s.core.Cluster.Map()
 	answers := make(chan waitAnswer)
 	for primary, q := range w.questions(m) {
-		s.leaving.Go(func() { w.keepPlace(ctx, primary, q, answers) })
+		s.waitCalls.Go(func() { w.keepPlace(ctx, primary, q, answers) })
 	}
 	for {
 		select {
@@ -78,7 +78,7 @@ func (w *waiter) questions(m *clusterkit.Map) map[*clusterkit.Node]waitQuestion 
 				Arrival:  w.arrival,
 				Database: w.client.Database,
 				Type:     w.command.kind,
-				Lasts:    maxRound,
+				Lasts:    maxWaitCall,
 				Untried:  w.untried,
 			}
 		}
@@ -106,24 +106,24 @@ func addressOf(node *clusterkit.Node) string {
 	return node.IP
 }
 
-// keepPlace waits at one primary until that has an answer, or the round ends.
-func (w *waiter) keepPlace(round context.Context, primary *clusterkit.Node, q waitQuestion, answers chan<- waitAnswer) {
+// keepPlace waits at one primary until that has an answer, or the cycle ends.
+func (w *waiter) keepPlace(cycle context.Context, primary *clusterkit.Node, q waitQuestion, answers chan<- waitAnswer) {
 	keys := q.Keys
 	onEmpty := func() { w.empty.add(keys...) }
 	pause := retryPause
-	for round.Err() == nil {
+	for cycle.Err() == nil {
 		q.Untried = q.Untried && len(w.empty.missing(keys)) > 0
 		began := time.Now()
-		a, err := w.service.sendWait(round, primary, q, onEmpty)
+		a, err := w.service.sendWait(cycle, primary, q, onEmpty)
 		if !a.isEmpty() {
-			w.passOn(round, primary, q.Place, a, answers)
+			w.passOn(cycle, primary, q.Place, a, answers)
 			return
 		}
-		if round.Err() != nil {
+		if cycle.Err() != nil {
 			return
 		}
 
-		q.Arrival = again
+		q.Arrival = arrivalRejoined
 		lasted := time.Since(began)
 		if lasted > maxRetryPause {
 			pause = retryPause
@@ -131,19 +131,19 @@ func (w *waiter) keepPlace(round context.Context, primary *clusterkit.Node, q wa
 		jitter := w.service.core.Waiters.Jitter()
 		switch {
 		case err != nil:
-			_ = sleep.For(round, pause+jitter) // the loop ends with the round
+			_ = sleep.For(cycle, pause+jitter) // the loop ends with the cycle
 			pause = min(2*pause, maxRetryPause)
-		case lasted < maxRound: // a turn has lapsed, and the primary has removed all places of this node
-			_ = sleep.For(round, jitter)
+		case lasted < maxWaitCall: // a turn has lapsed, and the primary has removed all places of this node
+			_ = sleep.For(cycle, jitter)
 		}
 	}
 }
 
-// passOn gives an answer to the round. It gives up a turn that the round does not accept.
-func (w *waiter) passOn(round context.Context, primary *clusterkit.Node, place placeID, a waitAnswer, answers chan<- waitAnswer) {
+// passOn gives an answer to the cycle. It gives up a turn that the cycle does not accept.
+func (w *waiter) passOn(cycle context.Context, primary *clusterkit.Node, place placeID, a waitAnswer, answers chan<- waitAnswer) {
 	select {
 	case answers <- a:
-	case <-round.Done():
+	case <-cycle.Done():
 		w.service.sendLeave(primary, place)
 	}
 }
