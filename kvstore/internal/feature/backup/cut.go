@@ -72,12 +72,12 @@ func (s *Service) Cut(ctx context.Context) (c api.Cut, err error) {
 // localCut takes a cut, or shares one with other callers.
 func (s *Service) localCut(ctx context.Context) (api.Cut, error) {
 	// Transactions must not wait for a primary that is already known to be missing.
-	if _, _, err := s.heads(ctx, bulkLogs); err != nil {
+	if _, _, err := s.logEnds(ctx, bulkLogs); err != nil {
 		return api.Cut{}, err
 	}
 	return s.pacer.do(ctx, func() (c api.Cut, err error) {
 		c.Mark, err = s.core.Router.BetweenTransactions(ctx, func(ctx context.Context) (err error) {
-			c.Positions, _, err = s.heads(ctx, urgentLogs)
+			c.Positions, _, err = s.logEnds(ctx, urgentLogs)
 			return err
 		})
 		return c, err
@@ -89,7 +89,7 @@ func (s *Service) localCut(ctx context.Context) (api.Cut, error) {
 func (s *Service) confirmOldProtocol(ctx context.Context) error {
 	retries := s.core.Engine.Retries(ctx)
 	for retries.Next() {
-		_, newest, err := s.heads(ctx, bulkLogs)
+		_, newest, err := s.logEnds(ctx, bulkLogs)
 		switch {
 		case errors.Is(err, errOldProgram), err == nil && newest < protocol.Transactions:
 			return nil
@@ -101,9 +101,9 @@ func (s *Service) confirmOldProtocol(ctx context.Context) error {
 	return api.Errorf(api.CodeUnavailable, "%v", retries.Err())
 }
 
-// heads returns the last committed position of each partition, and the newest protocol in the
+// logEnds returns the last committed position of each partition, and the newest protocol in the
 // maps of their primaries.
-func (s *Service) heads(ctx context.Context, endpoint *logsEndpoint) (positions []api.LogPosition, newest int, err error) {
+func (s *Service) logEnds(ctx context.Context, endpoint *logsEndpoint) (positions []api.LogPosition, newest int, err error) {
 	m := s.core.Cluster.Map()
 	ranges := make([]api.LogRange, len(m.Partitions))
 	for i := range ranges {

@@ -36,7 +36,7 @@ type reading struct {
 func (s *Service) readLocal(ctx context.Context, ranges []api.LogRange) (reading, error) {
 	logs := make([]api.LogChanges, len(ranges))
 	failures := make([]error, len(ranges))
-	var heads sync.WaitGroup
+	var readingEnds sync.WaitGroup
 	room := maxReadBytes
 	for i, want := range ranges {
 		r := s.core.Replicas.Replica(want.Partition)
@@ -45,12 +45,12 @@ func (s *Service) readLocal(ctx context.Context, ranges []api.LogRange) (reading
 		}
 		switch {
 		case want.After == api.LogPosition{}:
-			heads.Go(func() { logs[i] = api.LogChanges{Partition: want.Partition, Reached: head(ctx, r)} })
+			readingEnds.Go(func() { logs[i] = api.LogChanges{Partition: want.Partition, Reached: logEnd(ctx, r)} })
 		case room > 0:
 			logs[i], failures[i] = readLog(r, want, s.core.Replicas.Clock().Now(), &room)
 		}
 	}
-	heads.Wait()
+	readingEnds.Wait()
 	logs = slices.DeleteFunc(logs, func(l api.LogChanges) bool { return !l.Gone && l.Reached == api.LogPosition{} })
 	if err := errors.Join(failures...); err != nil && len(logs) == 0 {
 		return reading{}, err
@@ -58,8 +58,8 @@ func (s *Service) readLocal(ctx context.Context, ranges []api.LogRange) (reading
 	return reading{Logs: logs, Protocol: s.core.Cluster.Map().Protocol}, nil
 }
 
-// head returns the position that a snapshot would have, or zero if the replica is not the primary.
-func head(ctx context.Context, r *replica.Replica) api.LogPosition {
+// logEnd returns the position that a snapshot would have, or zero if the replica is not the primary.
+func logEnd(ctx context.Context, r *replica.Replica) api.LogPosition {
 	view, err := r.Settle(ctx, nil)
 	if err != nil {
 		return api.LogPosition{}

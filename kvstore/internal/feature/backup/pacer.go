@@ -19,8 +19,8 @@ const (
 //
 // Invariant: no cut begins before next, and a caller gets only a cut that began after it asked.
 type pacer struct {
-	// turn has one slot, and guards the other fields.
-	turn chan struct{}
+	// mutex guards the other fields. It is a channel with one slot, so that a caller can stop waiting.
+	mutex chan struct{}
 	// last is the last cut that has succeeded, and begun is when it began.
 	last  api.Cut
 	begun time.Time
@@ -28,14 +28,14 @@ type pacer struct {
 	next time.Time
 }
 
-func newPacer() *pacer { return &pacer{turn: make(chan struct{}, 1)} }
+func newPacer() *pacer { return &pacer{mutex: make(chan struct{}, 1)} }
 
 // do returns the result of a call of take, or of another caller's, that began after do.
 func (p *pacer) do(ctx context.Context, take func() (api.Cut, error)) (api.Cut, error) {
 	asked := time.Now()
 	select {
-	case p.turn <- struct{}{}:
-		defer func() { <-p.turn }()
+	case p.mutex <- struct{}{}:
+		defer func() { <-p.mutex }()
 	case <-ctx.Done():
 		return api.Cut{}, ctx.Err()
 	}

@@ -99,7 +99,7 @@ func values(items []message.Reply) []api.Element {
 	return elements
 }
 
-// fields converts names and values in turn.
+// fields converts a list of alternating names and values.
 func fields(items []message.Reply) []api.Element {
 	elements := make([]api.Element, 0, len(items)/2)
 	for pair := range slices.Chunk(items, 2) {
@@ -108,7 +108,7 @@ func fields(items []message.Reply) []api.Element {
 	return elements
 }
 
-// scored converts members and scores in turn.
+// scored converts a list of alternating members and scores.
 func scored(items []message.Reply) []api.Element {
 	elements := make([]api.Element, 0, len(items)/2)
 	for pair := range slices.Chunk(items, 2) {

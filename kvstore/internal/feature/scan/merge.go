@@ -8,7 +8,7 @@ type source interface {
 	nextKey() []byte
 }
 
-// merge is a heap of the sources that have not ended. The one with the first next key is on top.
+// merge is a heap of the sources that have not ended. The one whose next key comes first is on top.
 //
 // Invariant: the next key of sources[i] does not come after those of sources[2i+1] and sources[2i+2].
 // The caller advances only the top source, and then calls moved.
@@ -45,7 +45,7 @@ func (m *merge[S]) moved() {
 	}
 }
 
-// firstOfFamily returns the index of the source with the first next key, among a parent and its children.
+// firstOfFamily returns the index of the source whose next key comes first, among a parent and its children.
 func (m *merge[S]) firstOfFamily(parent int) int {
 	first := parent
 	for child := 2*parent + 1; child <= 2*parent+2 && child < len(m.sources); child++ {

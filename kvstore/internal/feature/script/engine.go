@@ -2,7 +2,7 @@
 // [Engine] limits how many run at once. So the memory of all scripts together is bounded.
 //
 // A script first runs as a short one, on the task of its request. If it passes those limits, the run
-// is dropped, and the script waits for its turn as a long one. So endless loops delay only other
+// is dropped, and the script waits for a slot for long ones. So endless loops delay only other
 // long scripts.
 package script
 

@@ -49,14 +49,14 @@ func newCompiler() compiler {
 func (c compiler) compile(t *task.Task, deadline time.Time, source []byte) (*program, error) {
 	t.Leave()
 	defer t.Return()
-	turn := c.small
+	slot := c.small
 	if len(source) > smallSource {
-		turn = c.large
+		slot = c.large
 	}
-	if _, ok := receive(t, deadline, turn); !ok {
+	if _, ok := receive(t, deadline, slot); !ok {
 		return nil, errBusy
 	}
-	defer func() { turn <- struct{}{} }()
+	defer func() { slot <- struct{}{} }()
 	return newProgram(source)
 }
 

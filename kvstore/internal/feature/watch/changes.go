@@ -164,10 +164,10 @@ func canAnswer(r *engine.Replica, asked progress) bool {
 func (lr *logReader) read(i int, r *engine.Replica) (changesAnswer, error) {
 	asked := lr.question.After[i]
 	answer := changesAnswer{Partition: asked.Partition, From: asked.At, To: lr.reached[i]}
-	var head partition.Position
+	var logEnd partition.Position
 	if asked.Tail {
 		answer.Tail = &tailAnswer{}
-		head = r.Head()
+		logEnd = r.Head()
 	}
 
 	if isUnknown(asked.At) {
@@ -181,7 +181,7 @@ func (lr *logReader) read(i int, r *engine.Replica) (changesAnswer, error) {
 
 	if asked.Tail {
 		epoch := r.Serving()
-		answer.Tail.Current = answer.To.LSN >= head.LSN && epoch != 0 && r.Leased(epoch)
+		answer.Tail.Current = answer.To.LSN >= logEnd.LSN && epoch != 0 && r.Leased(epoch)
 	}
 	return answer, nil
 }

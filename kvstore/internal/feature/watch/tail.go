@@ -72,8 +72,8 @@ func (t *Tail) Committed() partition.Position {
 	if r == nil {
 		return t.start
 	}
-	if head := r.Head(); head.LSN > t.start.LSN {
-		return head
+	if logEnd := r.Head(); logEnd.LSN > t.start.LSN {
+		return logEnd
 	}
 	return t.start
 }

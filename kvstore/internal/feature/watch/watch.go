@@ -200,12 +200,12 @@ func (w *watch) indexOf(id int) (int, bool) {
 // byPrimary groups indexes of w.positions by the primary of their partitions.
 func (w *watch) byPrimary(indexes []int) map[string][]int {
 	m := w.core.Cluster.Map()
-	groups := map[string][]int{}
+	ofPrimary := map[string][]int{}
 	for _, i := range indexes {
 		primary := m.Partitions[w.positions[i].Partition].Primary
-		groups[primary] = append(groups[primary], i)
+		ofPrimary[primary] = append(ofPrimary[primary], i)
 	}
-	return groups
+	return ofPrimary
 }
 
 // readLog returns what a primary has now for this watch alone.

@@ -37,8 +37,8 @@ type Partition interface {
 // Meter finds the usage of partitions. It limits the work that frequent requests cause: under
 // heavy writes, some figures are a few seconds old. Its methods may be called concurrently.
 type Meter struct {
-	// turn has one slot. Its holder may use the other fields.
-	turn     chan struct{}
+	// mutex guards the other fields. It is a channel with one slot, so that a caller can stop waiting.
+	mutex    chan struct{}
 	measured map[int]measurement
 	// paidUntil is the time at which the past lookups are within the limit.
 	paidUntil time.Time
@@ -51,7 +51,7 @@ type measurement struct {
 
 // NewMeter returns a meter that has measured nothing.
 func NewMeter() *Meter {
-	return &Meter{turn: make(chan struct{}, 1), measured: map[int]measurement{}}
+	return &Meter{mutex: make(chan struct{}, 1), measured: map[int]measurement{}}
 }
 
 // Usage returns the usage of those partitions for which it is known.
@@ -81,8 +81,8 @@ func (m *Meter) Usage(ctx context.Context, partitions map[int]Partition) map[int
 // returns all measurements.
 func (m *Meter) measure(ctx context.Context, partitions map[int]Partition) map[int]measurement {
 	select {
-	case m.turn <- struct{}{}:
-		defer func() { <-m.turn }()
+	case m.mutex <- struct{}{}:
+		defer func() { <-m.mutex }()
 	case <-ctx.Done():
 		return nil
 	}
