@@ -11,7 +11,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 )
 
-// Nodes of release 1001d72 answer both routes with the status 404.
+// Nodes of release 0.1.0 answer both routes with the status 404.
 const (
 	countsPath = engine.Path + "keyspace/counts/"
 	cursorPath = engine.Path + "keyspace/cursors/"

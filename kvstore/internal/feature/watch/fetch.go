@@ -27,7 +27,7 @@ func (wr *Watcher) fetch(ctx context.Context, primary string, q changesQuestion)
 	return changesEndpoint.Call(ctx, wr.core.Engine.Peers(), node.IP, q)
 }
 
-// fetchFromOld asks a node of release 1001d72.
+// fetchFromOld asks a node of release 0.1.0.
 func (wr *Watcher) fetchFromOld(ctx context.Context, addr string, q changesQuestion) ([]changesAnswer, error) {
 	old := changesQuestion{Prefix: q.Prefix, After: q.After}
 	if q.Now {

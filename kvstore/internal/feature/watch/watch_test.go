@@ -65,7 +65,7 @@ func follow(p *storetest.Node, ctx context.Context, wg *sync.WaitGroup, req watc
 const followedKeys = 4
 
 // Watches share feeds while others begin, fall behind, and continue from old cursors. Node b
-// answers like release 1001d72, and the primaries change.
+// answers like release 0.1.0, and the primaries change.
 func TestWatchesThatShareFeedsReportEveryChangeOnce(t *testing.T) {
 	short.Skip(t)
 	synctest.Test(t, func(t *testing.T) {
