@@ -1,14 +1,18 @@
 // Package blocking lets commands such as BLPOP wait for an element, on keys of any partitions.
 //
-// The client's node waits, and holds no latch meanwhile. The primary of each key keeps a line of the
-// waiters in memory, and gives the first one a turn when a commit has left an element. With a turn,
-// the client's node has the primary execute the ordinary command for that one key. So a lost or wrong
-// line changes only the order.
+// A command that waits is a [waiter]. It waits on the node that its client is connected to, and holds
+// no latch meanwhile. The primary of each key keeps the key's waiters in memory, in the order of their
+// arrival: see [line]. When a commit leaves an element in the key, the primary gives the first waiter
+// a turn, which is the permission to pop now. The client's node then has the primary execute the
+// ordinary pop for that one key. Only that pop changes data. So a lost or wrong line changes only the
+// order in which the waiters get elements.
 //
-// That command has a request ID. If its answer is lost, the client's node repeats it until it knows
-// the outcome. So a failover neither loses an element nor hands it out twice.
+// The pop has a request ID. If its answer is lost, the client's node repeats it until it knows the
+// outcome. So a failover neither loses an element nor hands it out twice.
 //
 // A pop answers nil only if a primary has found each of its keys empty during the call.
+//
+// DESIGN.md in this folder has the rules and their reasons.
 package blocking
 
 import (
@@ -24,8 +28,9 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 )
 
-// Service serves the blocking commands of one node's clients, and keeps the lines of the keys that
-// the node leads. Its methods may be called concurrently.
+// Service serves the blocking commands of one node's clients. For the keys whose primary is this node,
+// it also keeps the waiters of all nodes in order (see [line]). Its methods may be called
+// concurrently.
 type Service struct {
 	feature.Base
 	core  *core.Core
@@ -34,19 +39,24 @@ type Service struct {
 	blocked     atomic.Int64
 	remoteLines remoteLines
 	sizeReads   sizeReads
-	// commandSlots are for pops and XREAD. Reads of sizes have their own, because a pop includes one.
+	// commandSlots limit the pops and XREADs that are in flight, and readSlots the calls of
+	// [Service.sizes]. They are separate because a pop reads the size of its key while it holds a
+	// slot. With one set, the pops could take all slots, and each would then wait for another.
 	commandSlots slots
 	readSlots    slots
-	// tickets is the number of the last ticket.
+	// tickets counts the waiters that this node has started. Each gets the next number for its
+	// [ticket].
 	tickets atomic.Uint64
 	ids     requestIDs
 
-	// running ends with Close, and waitsAllowed also with EndWaits.
+	// running is cancelled by Close. waitsAllowed is cancelled by Close too, or earlier by EndWaits.
 	running      context.Context
 	stop         context.CancelFunc
 	waitsAllowed context.Context
 	endWaits     context.CancelFunc
-	// requests counts the commands and the calls of other nodes, and waitCalls what they leave behind.
+	// requests counts the running commands of clients and calls of other nodes. waitCalls counts the
+	// goroutines that wait at a primary for a command, which can outlive that command for a moment.
+	// Close waits for both.
 	requests  gate.Gate
 	waitCalls sync.WaitGroup
 }

@@ -11,21 +11,26 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Command is a valid command that may wait. Its row in the table of package command never waits.
+// Command is a parsed and valid command that may wait, such as BLPOP. Package command has a function
+// for each of these commands too, but that one answers at once, as inside MULTI. This package adds the
+// waiting.
 type Command struct {
 	args message.Args
-	// keys are those that it waits for, in the order of their priority. kind is their type.
+	// keys are the keys that the command waits for. If several have an element, it pops from the
+	// first. kind is the type of value that it expects in them, such as a list.
 	keys [][]byte
 	kind valuetype.Type
-	// moves is set if it has a destination.
+	// moves is set for BLMOVE and BRPOPLPUSH, which push the popped element to a second key.
 	moves bool
-	// timeout is 0 if it waits without a limit.
+	// timeout is how long the command waits, or 0 for no limit.
 	timeout time.Duration
-	// forKey returns the command that pops from one of the keys.
+	// forKey returns the same command for only one of its keys. For "BLPOP a b 5" and the key b, that
+	// is "BLPOP b 5". It is nil for XREAD.
 	forKey func(key []byte) message.Args
 }
 
-// form is how a command has its keys and its timeout.
+// form describes the syntax of one blocking command. kind is the type of its keys, and parse finds its
+// keys and its timeout among its arguments.
 type form struct {
 	kind  valuetype.Type
 	parse func(c *Command) error
@@ -43,14 +48,17 @@ var forms = map[string]form{
 	"xread":      {valuetype.Stream, parseRead},
 }
 
-// MayWait reports whether a command can be one that waits. Its name is in lower case.
+// MayWait reports whether the command with this lower-case name can block, such as "blpop" or "xread".
+// Whether it does depends on its arguments: see [Parse].
 func MayWait(name string) bool {
 	_, found := forms[name]
 	return found
 }
 
-// Parse returns a command of which MayWait is true, and keeps its arguments. It returns nil if they do not
-// ask it to wait, or are invalid. The row of the command then gives the answer.
+// Parse parses a command for whose name [MayWait] is true. The result refers to args, so the caller
+// must not change them. Parse returns nil if the arguments are invalid or do not ask to wait, as in an
+// XREAD without BLOCK. The caller then executes the command like any other, which gives its reply or
+// its error.
 func Parse(args message.Args) *Command {
 	if !isValid(args) {
 		return nil

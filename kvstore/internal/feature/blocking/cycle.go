@@ -9,17 +9,20 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
-// A cycle is one wait of a client: a call to each primary of its keys. It ends with the first turn, or
-// when one of the keys gets another primary.
+// This file has the waiting on the client's node. A waiter waits at all primaries of its keys at once,
+// and starts again when one of them changes: see [waiter.cycle].
 
 const (
-	// retryPause follows a call or a request that has failed. While calls to a primary fail, it doubles up
-	// to maxRetryPause, so that thousands of waiters do not slow the failover down.
+	// retryPause is the pause before a failed call or request is repeated. While the calls that wait
+	// at a primary keep failing, the pause doubles up to maxRetryPause, so that thousands of waiters
+	// do not slow the failover down.
 	retryPause    = 50 * time.Millisecond
 	maxRetryPause = time.Second
 )
 
-// await makes cycles until a primary has an answer. It returns false if the context ends first.
+// await waits until a primary says that the waiter may pop, or should look at its keys again. When a
+// key gets another primary, it starts a new [waiter.cycle] after a short random pause. It returns
+// false if the context ends first.
 func (w *waiter) await(ctx context.Context) (waitAnswer, bool) {
 	for ctx.Err() == nil {
 		w.place.Cycle++
@@ -36,6 +39,12 @@ func (w *waiter) await(ctx context.Context) (waitAnswer, bool) {
 	return waitAnswer{}, false
 }
 
+// cycle waits at the current primaries of all keys at once, with one goroutine for each primary. It
+// returns the first answer that is not empty, and withdraws the other calls. It returns false if a key
+// gets another primary, or the context ends.
+//
+// For example, "BLPOP a b 0" waits at node 1 for a, and at node 2 for b. If node 2 fails, this cycle
+// ends. The next one waits at node 1 and at the new primary of b.
 func (w *waiter) cycle(ctx context.Context) (a waitAnswer, answered bool) {
 	s := w.service
 	ctx, end := context.WithCancel(ctx)
@@ -61,7 +70,8 @@ func (w *waiter) cycle(ctx context.Context) (a waitAnswer, answered bool) {
 	}
 }
 
-// questions returns the question for each primary of the keys.
+// questions divides the waiter's keys by their primaries in a map, and returns the call for each
+// primary. It leaves out a key that is repeated, or that has no primary now.
 func (w *waiter) questions(m *clusterkit.Map) map[*clusterkit.Node]waitQuestion {
 	all := map[*clusterkit.Node]waitQuestion{}
 	asked := map[string]bool{}
@@ -106,7 +116,9 @@ func addressOf(node *clusterkit.Node) string {
 	return node.IP
 }
 
-// keepPlace waits at one primary until that has an answer, or the cycle ends.
+// keepPlace keeps the waiter in the lines of one primary, until that primary has an answer for it or
+// the context is cancelled. It repeats the call after an error or an empty answer. The answer goes to
+// the channel.
 func (w *waiter) keepPlace(cycle context.Context, primary *clusterkit.Node, q waitQuestion, answers chan<- waitAnswer) {
 	keys := q.Keys
 	onEmpty := func() { w.empty.add(keys...) }
@@ -131,15 +143,19 @@ func (w *waiter) keepPlace(cycle context.Context, primary *clusterkit.Node, q wa
 		jitter := w.service.core.Waiters.Jitter()
 		switch {
 		case err != nil:
-			_ = sleep.For(cycle, pause+jitter) // the loop ends with the cycle
+			_ = sleep.For(cycle, pause+jitter) // the loop ends with the context
 			pause = min(2*pause, maxRetryPause)
-		case lasted < maxWaitCall: // a turn has lapsed, and the primary has removed all places of this node
+		case lasted < maxWaitCall:
+			// An early empty answer means that the primary has removed all waiters of this node, because
+			// one has not popped in time. The pause keeps them from all joining again at once.
 			_ = sleep.For(cycle, jitter)
 		}
 	}
 }
 
-// passOn gives an answer to the cycle. It gives up a turn that the cycle does not accept.
+// passOn passes a primary's answer to [waiter.cycle]. That may have ended already, for example because
+// another primary has answered first. passOn then tells this primary that the waiter will not pop, so
+// that the next waiter need not wait for [turnTime].
 func (w *waiter) passOn(cycle context.Context, primary *clusterkit.Node, place placeID, a waitAnswer, answers chan<- waitAnswer) {
 	select {
 	case answers <- a:

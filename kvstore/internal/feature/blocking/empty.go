@@ -10,7 +10,8 @@ import (
 )
 
 // This file keeps the promise that a pop answers nil only if each of its keys was empty at some moment
-// of the call. To get no turn does not prove that: the turn may be with a waiter whose node is cut off.
+// of the call. A timeout alone does not prove that. The key may have elements, while the primary waits
+// for an earlier waiter to pop whose node is cut off.
 
 // emptyKeys are the keys of a pop that a primary has found without an element since the pop began.
 // Its methods may be called concurrently.
@@ -37,8 +38,11 @@ func (e *emptyKeys) missing(keys [][]byte) [][]byte {
 	return slices.DeleteFunc(slices.Clone(keys), func(key []byte) bool { return e.keys[string(key)] })
 }
 
-// giveUp ends a wait. After a timeout, it reads the keys that no primary has found empty, and pops from
-// them whatever the lines say. It returns an error if it cannot.
+// giveUp returns the reply of a pop whose wait has ended without an element. That is nil if the client
+// is gone, the node stops, or a primary has found each key empty during the call. Otherwise the pop
+// has timed out without that proof. It then reads the remaining keys itself, and pops from the first
+// that has an element, even ahead of earlier waiters. If that fails, it returns the error, because nil
+// might be wrong.
 func (w *waiter) giveUp(waiting context.Context) (message.Reply, error) {
 	timedOut := errors.Is(waiting.Err(), context.DeadlineExceeded) && w.connected.Err() == nil
 	unchecked := w.empty.missing(w.command.keys)
@@ -48,7 +52,8 @@ func (w *waiter) giveUp(waiting context.Context) (message.Reply, error) {
 	return w.takeFromFirst(unchecked, w.takeIgnoringLine)
 }
 
-// takeIgnoringLine pops from a key like a command that does not wait.
+// takeIgnoringLine pops from a key like a command that does not wait, even if other clients have
+// waited longer. A key of another type is an error only if the pop has not tried its keys before.
 func (w *waiter) takeIgnoringLine(key []byte) (message.Reply, error) {
 	reply, err := w.popOnce(key, w.execute)
 	if w.untried {

@@ -9,28 +9,37 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 )
 
-// This file makes idle workers cheap. Such a worker repeats one pop with a short timeout, and its keys
-// are nearly always empty. Each message between nodes would wake a thread on both, so it sends few:
+// This file makes idle workers cheap. An idle worker is a client that repeats one pop with a short
+// timeout, such as "BRPOP jobs 1", on keys that are nearly always empty. Each message between nodes
+// would wake a thread on both. So a pop sends fewer if the last blocking command of its connection has
+// timed out on the same keys:
 //
-//   - A pop that repeats an empty one joins the lines at once, without a take. A primary that finds one of
-//     the keys answers at once, and the pop then begins in the usual way.
-//   - Its call is deferred if another waiter of its node is in the same lines. That waiter is ahead of it,
-//     and gets a turn before it would. The answer with that turn then sends the deferred call.
-//   - The end of its wait is deferred on the same condition. If its place gets a turn meanwhile, the node
-//     gives that back. Without the condition, the place could make a later pop pass over a key for which
-//     no client waits.
+//   - It skips the usual first attempt to pop, and joins the [line] of each key at once. If the
+//     primary finds that one of the keys exists, it says so at once, and the pop then begins in the
+//     usual way.
+//   - Its call to join is deferred, which means that it waits for the next message to that primary.
+//     That happens only if another waiter of this node is in the same lines. That waiter is ahead, so
+//     it gets the next element first. The primary's answer to it causes the deferred call to be sent.
+//   - The message that it has stopped waiting is deferred on the same condition. If the primary offers
+//     it an element meanwhile, its node declines. Without the condition, the primary could count a
+//     waiter for a key that no client waits for. A later pop would then leave the element to that
+//     waiter, and pass over the key.
 //
-// With many workers, their calls and the ends of their waits travel with the heartbeats of the connection.
-// Their timeouts end together too, so the node wakes up once for several of them.
+// With many workers, these messages travel with the heartbeats of the connection between the nodes.
+// The workers' timeouts end together too, so the node wakes up once for several of them.
 
 const (
-	// idleTick is the interval at which the timeouts of idle workers end. An idle Redis is as late.
+	// idleTick is the interval to which the deadlines of idle workers are rounded up, so that several
+	// expire together. An idle Redis also checks its timeouts only every 100 ms.
 	idleTick = 100 * time.Millisecond
-	// minRoundedTimeout is the shortest timeout that waits for such a tick.
+	// minRoundedTimeout is the shortest timeout whose deadline is rounded up to a multiple of
+	// idleTick.
 	minRoundedTimeout = time.Second
 )
 
-// deadlineOf returns the end of a wait that begins now. It is never early.
+// deadlineOf returns the deadline of a wait that begins now. If the client repeats a pop that has just
+// timed out, a long timeout is rounded up to the next [idleTick]. The wait is never shorter than the
+// timeout.
 func deadlineOf(timeout time.Duration, repeatsEmptyPop bool) time.Time {
 	deadline := time.Now().Add(timeout)
 	if !repeatsEmptyPop || timeout < minRoundedTimeout {
@@ -40,9 +49,12 @@ func deadlineOf(timeout time.Duration, repeatsEmptyPop bool) time.Time {
 	return deadline.Add(idleTick - sinceTick) // unlike Truncate, Add keeps the monotonic clock
 }
 
-// History is what a connection remembers of its last blocking command. The zero value is ready to use.
+// History is what a connection remembers of its last blocking command. With it, [Service.Run]
+// recognizes an idle worker, which repeats a pop that has just timed out. The zero value is ready to
+// use.
 type History struct {
-	// emptyKeys is a hash of the keys if the command has timed out, and else 0.
+	// emptyKeys is a hash of the keys of the connection's last blocking command, if that has timed
+	// out. Otherwise it is 0.
 	emptyKeys uint64
 }
 
@@ -57,7 +69,7 @@ func hashOf(keys [][]byte) uint64 {
 	return h.Sum64()
 }
 
-// lineID names the line for a key on another node.
+// lineID identifies the [line] of waiters that another node keeps for one key and type.
 type lineID struct {
 	primary  string
 	database int
@@ -69,14 +81,18 @@ func lineOf(primary string, q waitQuestion, key []byte) lineID {
 	return lineID{primary: primary, database: q.Database, key: string(key), kind: q.Type}
 }
 
-// remoteLines knows in which lines on other nodes this node has a waiter.
+// remoteLines records for which keys this node already has a waiter at a primary on another node. A
+// further waiter for the same keys need not tell that primary at once, because the earlier one gets
+// the next element.
 type remoteLines struct {
 	mu sync.Mutex
-	// latest has the context of the last cycle that has joined each line. It ends when the waiter leaves.
+	// latest has, for each key, the context of the waiter that has joined its [line] last. The context
+	// is that of a [waiter.cycle], and is cancelled when the waiter stops waiting there.
 	latest map[lineID]context.Context
 }
 
-// hasWaiter reports whether this node certainly has a waiter in each line of a question.
+// hasWaiter reports whether a client of this node already waits at the primary for each key of q. It
+// knows only the latest waiter for a key, so it may return false although an earlier one still waits.
 func (r *remoteLines) hasWaiter(primary string, q waitQuestion) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -88,7 +104,8 @@ func (r *remoteLines) hasWaiter(primary string, q waitQuestion) bool {
 	return true
 }
 
-// join records that a cycle joins the lines of a question. The caller calls forget when its call has ended.
+// join records that a waiter of this node waits at the primary for the keys of q, until the context is
+// cancelled. The caller calls forget when its call to the primary has ended.
 func (r *remoteLines) join(cycle context.Context, primary string, q waitQuestion) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -13,15 +13,22 @@ import (
 )
 
 const (
-	// turnTime is how long a turn waits for its pop. After that, the waiter's node counts as dead.
+	// turnTime is how long a primary waits for the pop of a waiter that it has allowed to pop (see
+	// [line]). After that, it takes the waiter's node for dead, and serves the next waiter.
 	turnTime = time.Second
-	// rejoinTime is how long a waiter from another primary gets no turn. Earlier ones may still be on their way.
+	// rejoinTime is how long a waiter may not pop after it has come over from a key's previous
+	// primary. Waiters that began earlier may still be on their way to the new primary, and should be
+	// served first.
 	rejoinTime = 200 * time.Millisecond
 )
 
-// ticket says since when a client has waited. It restores the order when a waiter joins a line again.
+// ticket says when a client began to wait. The client's node makes it once for each command. Lines of
+// waiters are sorted by it, so a waiter that has to join a [line] again keeps its position. For
+// example, A begins to wait before B, and the primary fails. Even if B reaches the new primary first,
+// A's earlier ticket puts A ahead.
 type ticket struct {
-	// Clock is the cluster's clock.
+	// Clock is the cluster's clock at the start of the command. Node, the client's node, and Number,
+	// which counts that node's waiters, make the ticket unique.
 	Clock  uint64 `json:"clock"`
 	Node   string `json:"node"`
 	Number uint64 `json:"number"`
@@ -31,62 +38,80 @@ func (t ticket) after(other ticket) bool {
 	return cmp.Or(cmp.Compare(t.Clock, other.Clock), cmp.Compare(t.Node, other.Node), cmp.Compare(t.Number, other.Number)) > 0
 }
 
-// placeID names the place of a waiter on one node. A waiter that joins again has a new one.
+// placeID identifies a [place] in the calls between nodes. Ticket identifies the waiter, and Cycle is
+// the number of its current [waiter.cycle], or 0 before the first. So a late message about an earlier
+// cycle cannot remove the waiter's current place.
 type placeID struct {
 	Ticket ticket `json:"ticket"`
 	Cycle  int    `json:"round"`
 }
 
-// place is a waiter in the lines of its keys. The mutex of the lines guards it.
+// place is a primary's record of one waiter. It is in the [line] of each of the waiter's keys that
+// this node leads. For example, "BLPOP a b 0" has one place in two lines if a and b have the same
+// primary. Otherwise it has a place on each of the two primaries. [lines.mu] guards it.
 type place struct {
 	id   placeID
 	kind valuetype.Type
-	// order is what the lines are sorted by. It is the ticket, unless that would put a fresh place
-	// ahead of one that has arrived earlier.
+	// order is the value by which the lines are sorted. It is the waiter's [ticket], with one
+	// exception: a new waiter gets the latest ticket that this node has seen. The nodes' readings of
+	// the clock differ slightly, so its own ticket could put it ahead of a waiter that has arrived
+	// earlier.
 	order ticket
-	// keys are the stored keys in whose lines it is. With a turn, that is only one.
+	// keys are the keys in whose lines the waiter is, each with the first byte that names its
+	// database. When it is allowed to pop from one of them, it leaves the other lines, and only that
+	// key remains.
 	keys []string
-	// held is set while it may not get a turn.
+	// held is set for [rejoinTime] after the waiter has come over from another primary. It may not pop
+	// meanwhile. hasTurn is set while it is the waiter that may pop (see [line]).
 	held    bool
 	hasTurn bool
-	// timer ends held, or the turn.
+	// timer clears held after [rejoinTime], or ends an unused turn after [turnTime].
 	timer *time.Timer
-	// woken is closed when it gets a turn or is removed, and gone when it is removed.
+	// woken is closed when the waiter may pop or is removed, and wakes the call that waits for it.
+	// gone is closed only when it is removed.
 	woken, gone chan struct{}
 }
 
-// lines are the waiters for the keys that one node leads. They are only in memory.
+// lines has the [line] of waiters for each key whose primary is this node. The lines are only in
+// memory. After a failover, the waiters join those of the new primary.
 //
 // Invariants:
-//   - No line is empty, and a place is in the line of each of its keys until it is gone.
-//   - A line has at most one turn. So waiters get elements in their order.
-//   - A reader of a stream takes nothing, so it gets no turn. Each write of a key removes its readers.
+//   - No line is empty. A [place] is in the line of each key in its field keys, until it is removed.
+//   - In each line, at most one waiter has the turn to pop. So waiters get elements in their order.
+//   - XREAD removes nothing, so it needs no turn. Each write of a key wakes and removes all XREADs
+//     that wait for it.
 type lines struct {
-	// any is set if there is a line, so that commits need not take mu otherwise.
+	// any is set while any key has waiters. Without waiters, a commit then need not lock mu.
 	any atomic.Bool
 
 	mu     sync.Mutex
 	byKey  map[string]*line
 	places map[placeID]*place
-	// latest is the latest order that a place has had.
+	// latest is the latest ticket of all waiters that have joined. New waiters are sorted in at this
+	// value, which puts them at the end.
 	latest ticket
 }
 
 func newLines() *lines { return &lines{byKey: map[string]*line{}, places: map[placeID]*place{}} }
 
-// arrival says where a place enters a line.
+// arrival says why a waiter joins a [line], and so where it enters. The numbers travel between nodes.
 type arrival int
 
 const (
-	// arrivalNew is at the end.
+	// arrivalNew is for a waiter that joins for the first time. It enters at the end.
 	arrivalNew arrival = iota
-	// arrivalRejoined is by its ticket.
+	// arrivalRejoined is for a waiter that has waited before. It enters at the position of its
+	// [ticket].
 	arrivalRejoined
-	// arrivalMoved is like arrivalRejoined, after a change of the primary.
+	// arrivalMoved is for a waiter one of whose keys has got another primary. It enters at the
+	// position of its [ticket], but may not pop for [rejoinTime].
 	arrivalMoved
 )
 
-// join adds a place. The caller then reads the keys, and passes the result to [lines.recordSizes] with commits.
+// join adds a waiter to the [line] of each of its keys, and replaces an earlier place with the same ID.
+// It also returns the number of writes that each line has seen. The caller then reads the keys, and
+// passes their sizes and these numbers to [lines.recordSizes]. It joins before it reads, so that it
+// cannot miss a push between the two.
 func (l *lines) join(id placeID, kind valuetype.Type, keys []string, how arrival) (p *place, commits []uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -115,7 +140,8 @@ func (l *lines) join(id placeID, kind valuetype.Type, keys []string, how arrival
 	return p, commits
 }
 
-// release lets a held place get a turn.
+// release ends the [rejoinTime] of a waiter that has come over from another primary. It may pop from
+// now on.
 func (l *lines) release(p *place) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -125,7 +151,9 @@ func (l *lines) release(p *place) {
 	}
 }
 
-// recordSizes records the sizes of some keys, unless a commit has brought newer ones.
+// recordSizes records the sizes that a read has found for some keys, and lets the first waiter of each
+// key pop if there is an element. commits is the result of [lines.join] from before the read. If a key
+// was written since, the read may be outdated, and the [line] keeps the size from that write.
 func (l *lines) recordSizes(keys []string, commits []uint64, sizes []size) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -137,7 +165,9 @@ func (l *lines) recordSizes(keys []string, commits []uint64, sizes []size) {
 	}
 }
 
-// committed is the listener for commits.
+// committed is called with the effects of each log entry that this node commits. For each written key
+// that has waiters, it records the new size, wakes the XREADs, and lets the first waiter pop if there
+// is an element.
 func (l *lines) committed(_ int, effects []effect.Effect) {
 	if !l.any.Load() {
 		return
@@ -166,7 +196,7 @@ func sizeAfter(e *effect.Effect) size {
 	return size{exists: true, kind: e.Type, elements: c.Len()}
 }
 
-// The following methods need the mutex.
+// The caller of the following methods holds l.mu.
 
 func (l *lines) removeReaders(key string) {
 	ln := l.byKey[key]
@@ -178,7 +208,8 @@ func (l *lines) removeReaders(key string) {
 	}
 }
 
-// advance gives the first waiter for a key a turn, if there is an element for it.
+// advance gives the first waiter for a key the turn to pop, if the key has an element and no other
+// waiter has the turn. That waiter needs only one element, so it leaves the lines of its other keys.
 func (l *lines) advance(key string) {
 	ln := l.byKey[key]
 	if ln == nil {
@@ -197,7 +228,8 @@ func (l *lines) advance(key string) {
 	l.leaveLines(p, slices.DeleteFunc(slices.Clone(others), func(other string) bool { return other == key }))
 }
 
-// remove removes a place, unless it is nil or gone.
+// remove removes a waiter from all its lines, and wakes the call that waits for it. It does nothing if
+// p is nil or already removed.
 func (l *lines) remove(p *place) {
 	if p == nil || l.places[p.id] != p {
 		return
@@ -216,7 +248,8 @@ func (l *lines) remove(p *place) {
 	l.leaveLines(p, keys)
 }
 
-// leaveLines takes a place out of some lines, and then lets these advance.
+// leaveLines removes a waiter from the lines of some keys. In each of them, the next waiter may then
+// get the turn to pop.
 func (l *lines) leaveLines(p *place, keys []string) {
 	for _, key := range keys {
 		ln := l.byKey[key]
@@ -231,10 +264,12 @@ func (l *lines) leaveLines(p *place, keys []string) {
 	}
 }
 
-// The following methods take the mutex.
+// The following methods lock l.mu themselves.
 
-// expireTurn ends a turn that was not used. It removes all places of that node, or each would delay the
-// line in the same way. A node that is alive joins again.
+// expireTurn removes a waiter that was allowed to pop, and has not done so within [turnTime]. Its node
+// may be dead or cut off. So expireTurn also removes that node's other waiters, except those that may
+// pop now: each of them would delay its [line] for as long again. If the node is alive, its waiters join
+// again.
 func (l *lines) expireTurn(late *place) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -249,7 +284,9 @@ func (l *lines) expireTurn(late *place) {
 	l.remove(late)
 }
 
-// endWait ends the call that has waited on a place. It returns the key of its turn, or else removes it.
+// endWait is called when [Service.awaitTurn] stops waiting. If the waiter has got the turn to pop,
+// endWait returns the key, and the waiter stays first in that line until it pops. Otherwise it removes
+// the waiter.
 func (l *lines) endWait(p *place) (key string, hasTurn bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -260,14 +297,16 @@ func (l *lines) endWait(p *place) (key string, hasTurn bool) {
 	return "", false
 }
 
-// leave removes a place, also one with a turn.
+// leave removes a waiter from its lines, if it is in any. If it had the turn to pop, the next waiter
+// gets it.
 func (l *lines) leave(id placeID) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.remove(l.places[id])
 }
 
-// useTurn reports whether a place has a turn, which then lasts until it leaves.
+// useTurn reports whether it is a waiter's turn to pop. If so, the turn no longer expires, because the
+// pop has arrived and may take a while to commit. The caller must end the turn with [lines.leave].
 func (l *lines) useTurn(id placeID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -279,8 +318,9 @@ func (l *lines) useTurn(id placeID) bool {
 	return true
 }
 
-// otherWaiters returns the number of waiters for the elements of a key, without the place with an ID. It also
-// returns a channel that is closed when the last has left.
+// otherWaiters returns how many waiters expect an element of this type from a key, apart from the one
+// with the ID. The channel is closed when the waiter that is now the last in that line has been served
+// or has left.
 func (l *lines) otherWaiters(id placeID, key string, kind valuetype.Type) (waiters int, served <-chan struct{}) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -8,17 +8,23 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/sleep"
 )
 
-// A primary of release 0.3.0 gets each call on a connection of its own.
+// This file waits at a primary of release 0.3.0. That release does not accept the calls of many
+// waiters on one connection, so each call takes a connection of its own.
 
 const (
-	// oldWaitCall is how long a call of release 0.3.0 waits, on either side.
+	// oldWaitCall is how long one call waits for an element, if the caller or the primary is of
+	// release 0.3.0. That release has this fixed limit, and neither sends nor reads
+	// [waitQuestion.Lasts].
 	oldWaitCall = 30 * time.Second
-	// leaveTime is how long a call may take to end after its place was removed. Cancelling it earlier
-	// would cost its connection.
+	// leaveTime is how long a node waits for an old primary to answer a call, after it has told that
+	// primary that the waiter has left. The node then cancels the call. Cancelling at once would close
+	// the connection, which the next call could otherwise reuse.
 	leaveTime = 200 * time.Millisecond
 )
 
-// waitOnOldPrimary makes one call. When the cycle ends, it removes the place, which ends the call.
+// waitOnOldPrimary is [Service.sendWait] for a primary of release 0.3.0. When the context is
+// cancelled, it tells the primary in a second call that the waiter has left. The primary then answers
+// the first call, and its connection stays open.
 func (s *Service) waitOnOldPrimary(cycle context.Context, primary *clusterkit.Node, q waitQuestion) (waitAnswer, error) {
 	call, cancel := context.WithTimeout(s.running, oldWaitCall+takeTime)
 	defer cancel()

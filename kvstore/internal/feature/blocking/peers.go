@@ -17,25 +17,35 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// This file carries the three calls of a waiter to a primary: take, wait and leave.
+// This file has the three calls that a waiter's node makes to the primary of a key:
+//
+//   - take: pop an element now, if no earlier waiter needs it.
+//   - wait: join the key's [line] of waiters, and answer when this waiter may pop.
+//   - leave: remove the waiter from the line.
 
 const (
-	// maxWaitCall limits one wait. It is long, so that thousands of waiters cause little work. The places of
-	// a node that hangs end with its connection.
+	// maxWaitCall is how long one call waits at a primary, before the waiter's node has to repeat it.
+	// It is long, so that thousands of waiters cause little work. The primary does not need it to
+	// notice a node that hangs: it removes that node's waiters when their connection falls silent.
 	maxWaitCall = 5 * time.Minute
-	// takeTime covers the two requests of a take, and its wait for others.
+	// takeTime is the timeout of a call that pops. The primary reads the key's size, may wait up to
+	// [turnTime] for earlier waiters, and then pops. One second is added for the network.
 	takeTime = 2*requestTime + turnTime + time.Second
-	// maxMessage is more than the keys of a command or a popped element take in JSON.
+	// maxMessage limits the size of a call and of its answer, in bytes. It is more than the keys of a
+	// command or a popped element take in JSON.
 	maxMessage = 2 * command.MaxRequestBytes
 )
 
+// takeQuestion asks the primary of a key to pop from it for a waiter. See [Service.takeElement].
 type takeQuestion struct {
 	Place placeID        `json:"place"`
 	Key   []byte         `json:"key"`
 	Type  valuetype.Type `json:"type"`
 	// Request is the pop with its ID, as package message encodes it.
 	Request []byte `json:"request"`
-	// Begins is set if the pop has not waited yet. Release 0.3.0 says that with the cycle 0.
+	// Begins is set for a pop's first attempts, which it makes without having been told that it may
+	// pop. Only these get an error for a key of another type. Release 0.3.0 leaves Begins out, and
+	// marks these attempts with a [placeID.Cycle] of 0.
 	Begins bool `json:"begins,omitempty"`
 }
 
@@ -44,27 +54,35 @@ type takeAnswer struct {
 	Answer []byte `json:"answer"`
 }
 
+// waitQuestion asks a primary to add a waiter to the [line] of each of some keys, and to answer when
+// the waiter may pop. See [Service.awaitTurn].
 type waitQuestion struct {
 	Place    placeID        `json:"place"`
 	Arrival  arrival        `json:"arrival"`
 	Database int            `json:"db"`
 	Keys     [][]byte       `json:"keys"`
 	Type     valuetype.Type `json:"type"`
-	// Versions are those that a reader of streams has seen.
+	// Versions is set for XREAD. It has the version of each key from before the last read. The primary
+	// answers at once if a key has another version by now.
 	Versions []string `json:"versions,omitempty"`
-	// Lasts limits the wait. Release 0.3.0 leaves it out.
+	// Lasts is how long the primary waits before it gives an empty answer. Release 0.3.0 leaves it
+	// out, which stands for [oldWaitCall].
 	Lasts time.Duration `json:"lasts,omitempty"`
-	// Untried is set if the pop has not looked at these keys yet.
+	// Untried is set if the pop has skipped its first attempt, because the same pop has just timed out
+	// (see idle.go). The primary then checks whether that attempt is needed after all, and says so
+	// with [waitAnswer.Exists].
 	Untried bool `json:"untried,omitempty"`
 }
 
-// waitAnswer is empty if the waiter should ask again.
+// waitAnswer is the answer to a [waitQuestion]. It is empty if the call has reached its time limit, or
+// the primary has removed the waiter. The waiter's node then repeats the call.
 type waitAnswer struct {
 	// Turn is the key from which the waiter may pop now.
 	Turn []byte `json:"turn,omitempty"`
-	// Written is set if a stream may have another version.
+	// Written tells an XREAD that one of its streams may have changed, so that it reads them again.
 	Written bool `json:"written,omitempty"`
-	// Exists is set if a pop that is untried has a key that exists.
+	// Exists answers a question with [waitQuestion.Untried]. One of the keys exists, so the pop must
+	// make the first attempt that it has skipped.
 	Exists bool `json:"exists,omitempty"`
 }
 
@@ -81,7 +99,8 @@ var (
 		Timeout:          takeTime,
 		Lane:             peer.Shared,
 	}
-	// The acknowledgement of a wait says that its keys had no element.
+	// The primary acknowledges a call of waitEndpoint, long before it answers, if it finds all keys
+	// without an element. The waiter needs that proof to answer nil at its timeout.
 	waitEndpoint = peer.Endpoint[waitQuestion, waitAnswer]{
 		Method:           http.MethodPost,
 		Path:             engine.Path + "blocking/wait",
@@ -134,7 +153,8 @@ func (s *Service) answerLeave(_ context.Context, id placeID) (struct{}, error) {
 
 var errNoAnswer = api.Errorf(api.CodeOutcomeUnknown, "the primary did not answer; an element may have been taken")
 
-// sendTake brings a take to the primary of a route. The error is of package api, or [peer.NotExecuted].
+// sendTake asks the primary that target has found to pop for a waiter. That may be this node. The
+// error is of package api, or [peer.NotExecuted].
 func (s *Service) sendTake(target *engine.Route, q takeQuestion) (message.Reply, error) {
 	if target.Replica != nil {
 		return s.takeElement(s.running, q)
@@ -162,8 +182,10 @@ func (s *Service) sendTake(target *engine.Route, q takeQuestion) (message.Reply,
 	}
 }
 
-// sendWait waits once at a primary. The end of the cycle removes the place, unless the answer is a turn.
-// onEmpty is as for [Service.awaitTurn].
+// sendWait makes one call that waits at a primary, which may be this node, until the waiter may pop.
+// Cancelling the context removes the waiter there. The primary may already have allowed it to pop,
+// though. sendWait then still returns that answer, and the caller must pop or call
+// [Service.sendLeave]. onEmpty is called if the primary finds all keys without an element.
 func (s *Service) sendWait(cycle context.Context, primary *clusterkit.Node, q waitQuestion, onEmpty func()) (waitAnswer, error) {
 	if primary.ID == s.core.ID {
 		return s.awaitTurn(cycle, q, onEmpty)
@@ -179,14 +201,17 @@ func (s *Service) sendWait(cycle context.Context, primary *clusterkit.Node, q wa
 		OnAcknowledged:   onEmpty,
 	}
 	if options.Deferred {
-		q.Arrival = arrivalRejoined // later waiters of other nodes may arrive before it
+		// The call is sent late, so waiters that begin later on other nodes may reach the primary first.
+		// Entering by its [ticket] keeps this one ahead of them.
+		q.Arrival = arrivalRejoined
 	}
 	s.remoteLines.join(cycle, primary.ID, q)
 	defer s.remoteLines.forget(cycle, primary.ID, q)
 	return waitEndpoint.CallWith(s.running, s.core.Engine.Peers(), primary.IP, q, options)
 }
 
-// sendLeave removes a place. If it fails, the place lapses.
+// sendLeave tells a primary that a waiter will not pop, so that the next one can. It ignores errors,
+// because the primary also removes a waiter that does not pop within [turnTime].
 func (s *Service) sendLeave(node *clusterkit.Node, id placeID) {
 	if node.ID == s.core.ID {
 		s.lines.leave(id)

@@ -13,14 +13,16 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// pop takes an element, and waits for one until the context ends. It then returns a nil reply.
+// pop returns the reply of a blocking pop. It tries the keys once, and then waits until a primary
+// allows it to pop. If another client has taken the element by then, it waits again. When the context
+// ends, it returns the result of [waiter.giveUp], which is usually a nil reply.
 func (w *waiter) pop(waiting context.Context) (reply message.Reply, err error) {
 	if !w.untried {
 		reply, err = w.takeFirst(waiting)
 	}
 	for isNothing(reply) && (err == nil || isTemporary(err)) {
 		if err != nil {
-			_ = sleep.For(waiting, retryPause) // await notices the end
+			_ = sleep.For(waiting, retryPause) // if the context has ended, await returns at once
 		}
 		answer, answered := w.await(waiting)
 		if !answered {
@@ -36,7 +38,9 @@ func (w *waiter) pop(waiting context.Context) (reply message.Reply, err error) {
 	return reply, err
 }
 
-// takeFirst takes from the first key that has an element for a waiter without a turn.
+// takeFirst makes the first attempt of a pop. It pops from the first key that has an element which no
+// earlier waiter needs, and returns a nil reply if there is none. If the first key is unavailable, it
+// still tries the others, and returns that error only if they give nothing.
 func (w *waiter) takeFirst(waiting context.Context) (message.Reply, error) {
 	keys := w.command.keys
 	take := func(key []byte) (message.Reply, error) { return w.takeWithoutTurn(waiting, key) }
@@ -51,7 +55,8 @@ func (w *waiter) takeFirst(waiting context.Context) (message.Reply, error) {
 	return message.Reply{}, failure
 }
 
-// takeFromFirst calls take for each of the keys that exists, until it has an element or an error.
+// takeFromFirst reads which of the keys exist, and calls take for each of these in order, until take
+// returns an element or an error. It records the absent keys as found empty.
 func (w *waiter) takeFromFirst(keys [][]byte, take func(key []byte) (message.Reply, error)) (message.Reply, error) {
 	sizes, err := w.service.sizes(w.client.Database, keys)
 	if err != nil {
@@ -69,7 +74,9 @@ func (w *waiter) takeFromFirst(keys [][]byte, take func(key []byte) (message.Rep
 	return message.Reply{}, nil
 }
 
-// takeWithoutTurn takes an element if the waiters in the line leave one.
+// takeWithoutTurn pops from a key for a client that has not waited for it. The primary pops only if
+// the key has more elements than waiters. For example, with two waiters and three elements the pop
+// succeeds, and with two elements it returns a nil reply.
 func (w *waiter) takeWithoutTurn(waiting context.Context, key []byte) (message.Reply, error) {
 	return w.popOnce(key, func(key []byte, request message.Request) (message.Reply, error) {
 		release, err := w.service.takeSlot(&w.service.commandSlots, key)
@@ -81,8 +88,8 @@ func (w *waiter) takeWithoutTurn(waiting context.Context, key []byte) (message.R
 	})
 }
 
-// takeInTurn takes the element for which the waiter has a turn. It needs no slot, because a line has only
-// one turn.
+// takeInTurn pops from a key after its primary has said that it is this waiter's turn. It bypasses the
+// limit of [slots], because a key has only one turn at a time, so these pops cannot pile up.
 func (w *waiter) takeInTurn(waiting context.Context, key []byte) (message.Reply, error) {
 	reply, err := w.popOnce(key, func(key []byte, request message.Request) (message.Reply, error) {
 		return w.takeOnPrimary(waiting, takeQuestion{Key: key}, request)
@@ -90,8 +97,10 @@ func (w *waiter) takeInTurn(waiting context.Context, key []byte) (message.Reply,
 	return reply, w.unlessOtherType(key, err)
 }
 
-// unlessOtherType returns the error of a pop after a wait, or nil if it says that the key has got another
-// type. As in Redis, such a key counts as empty.
+// unlessOtherType filters the error of a pop that has waited. It returns nil if the error says that
+// the key now has another type: as in Redis, the key then counts as empty, and the wait goes on. For
+// BLMOVE, the same error may be about the destination, and must then reach the client. So it reads the
+// source to tell the two apart.
 func (w *waiter) unlessOtherType(key []byte, err error) error {
 	if !api.IsWrongType(err) {
 		return err
@@ -103,10 +112,12 @@ func (w *waiter) unlessOtherType(key []byte, err error) error {
 	if errSource != nil || !source[0].has(w.command.kind) {
 		return errSource
 	}
-	return err // it is about the destination
+	return err // the source has an element, so the destination has the wrong type
 }
 
-// popOnce has send make the first attempt of the pop from a key, and finds out its outcome.
+// popOnce pops from a key at most once. It builds the request with a new ID, and passes it to send. If
+// the outcome of that is unknown, it repeats the request with the same ID to learn it. It records the
+// key as found empty if the reply says so.
 func (w *waiter) popOnce(key []byte, send func(key []byte, request message.Request) (message.Reply, error)) (message.Reply, error) {
 	s := w.service
 	if err := w.checkRights(); err != nil {
@@ -129,8 +140,9 @@ func (w *waiter) popOnce(key []byte, send func(key []byte, request message.Reque
 	return reply, err
 }
 
-// takeOnPrimary completes a question, and sends it. It makes one attempt even if the context has ended, and
-// more while none was executed.
+// takeOnPrimary sends a pop to the primary of its key. The caller has set q.Key and q.Begins, and
+// takeOnPrimary sets the other fields. It makes one attempt even if the context has ended. It makes
+// further ones only after errors which prove that the pop was not executed.
 func (w *waiter) takeOnPrimary(waiting context.Context, q takeQuestion, request message.Request) (message.Reply, error) {
 	s := w.service
 	partition, err := s.core.Router.Partition(q.Key)
@@ -150,11 +162,14 @@ func (w *waiter) takeOnPrimary(waiting context.Context, q takeQuestion, request 
 	return message.Reply{}, api.Errorf(api.CodeUnavailable, "%v", target.Err())
 }
 
-// resolveTime is well within the time for which a partition remembers an answer.
+// resolveTime is how long [waiter.resolve] repeats a pop. It is half of the time for which a partition
+// remembers the answer to a request ID. A repetition after that time could pop a second element.
 const resolveTime = api.RememberedFor * time.Millisecond / 2
 
-// resolve repeats a pop until it has an answer. The partition remembers that answer even if the key was
-// empty, so the first attempt cannot take an element afterwards.
+// resolve repeats a pop whose outcome is unknown, with the same request ID, until it gets an answer.
+// If the first attempt has popped, the partition returns its remembered answer. Otherwise the
+// repetition is executed. The partition remembers that answer even if the key was empty, so a delayed
+// first attempt cannot take an element afterwards.
 func (w *waiter) resolve(request message.Request) (message.Reply, error) {
 	s := w.service
 	ctx, cancel := context.WithTimeout(w.connected, resolveTime)
@@ -171,11 +186,13 @@ func (w *waiter) resolve(request message.Request) (message.Reply, error) {
 	return message.Reply{}, errNoAnswer
 }
 
-// requestIDs has the IDs for [command.Serial]. A partition keeps one answer for each of their clients, so
-// pops store no more the more there are.
+// requestIDs is a pool of request IDs for pops. An ID consists of a client name and a sequence number.
+// With [command.Serial], a partition keeps only the last answer for each name. The pool reuses a name,
+// with the next number, when its last pop has a known outcome. So the stored answers grow with the
+// number of concurrent pops, and not with the number of all pops.
 type requestIDs struct {
 	mu sync.Mutex
-	// settled are the last IDs of the clients that have no request under way.
+	// settled has the last ID of each client name that is free for another pop.
 	settled []api.RequestID
 }
 
@@ -192,7 +209,8 @@ func (r *requestIDs) next() api.RequestID {
 	return id
 }
 
-// reuse returns an ID whose request can no longer be executed.
+// reuse puts an ID back into the pool. The outcome of its request must be known, because the next use
+// of its client name overwrites the remembered answer.
 func (r *requestIDs) reuse(id api.RequestID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

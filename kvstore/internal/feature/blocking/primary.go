@@ -15,20 +15,25 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// This file has what the primary of a key does for a waiter. It reads and writes through the router,
-// so a node that is no longer the primary does no harm.
+// This file has what the primary of a key does for a waiting command. It reads and writes the key
+// through the router, like any client. So if this node is no longer the primary, the requests go to
+// the new one, and only the order of the waiters can be wrong.
 
-// requestTime limits each request of this package to the store. All are repeated.
+// requestTime is the timeout of each request that this package passes to the router. It can be short,
+// because a command that waits repeats a request that has timed out.
 const requestTime = 2 * time.Second
 
-// The replies of a take without an element. A primary of release 0.3.0 also sends leftToOthers for an
-// empty key.
+// The two replies of [Service.takeElement] that have no element. foundEmpty says that the key had
+// none. leftToOthers says that earlier waiters need all its elements. A primary of release 0.3.0 also
+// sends leftToOthers for an empty key.
 var (
 	foundEmpty   = message.Reply{Kind: message.NilArray}
 	leftToOthers = message.Reply{Kind: message.Nil}
 )
 
-// takeElement pops from a key if the waiter has a turn, or if there is an element for each waiter ahead too.
+// takeElement runs on the primary of a key, and pops from it for a waiter. It pops if it is that
+// waiter's turn (see [line]), or if the key has more elements than other waiters. Otherwise it returns
+// [foundEmpty] or [leftToOthers]. In each case, the waiter is no longer in the line afterwards.
 func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Reply, error) {
 	request, err := message.DecodeRequest(q.Request)
 	if err != nil || len(request.Commands) == 0 {
@@ -52,7 +57,9 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Repl
 	if found.elements <= waiters {
 		return leftToOthers, nil
 	}
-	// Pops without a turn run side by side, so a long queue drains faster than one commit after the other.
+	// There is an element for each waiter and for this pop. The pop lets the present waiters go first,
+	// so that they get the earlier elements, but does not join their line. A [line] allows one pop per
+	// commit, while pops outside of it share their commits, and so drain a long list much faster.
 	if waiters > 0 {
 		select {
 		case <-served:
@@ -63,7 +70,8 @@ func (s *Service) takeElement(ctx context.Context, q takeQuestion) (message.Repl
 	return s.execute(ctx, request)
 }
 
-// check returns the error for a key of another type. As in Redis, only a command that has not begun to wait gets it.
+// check returns WRONGTYPE if the key exists with another type than kind, and the command has not
+// waited yet, which begins says. As in Redis, a command that already waits ignores such a key.
 func (s size) check(kind valuetype.Type, begins bool) error {
 	if begins && s.exists && s.kind != kind {
 		return command.ErrWrongType(s.kind, kind)
@@ -71,8 +79,10 @@ func (s size) check(kind valuetype.Type, begins bool) error {
 	return nil
 }
 
-// awaitTurn keeps a place until it has a turn, is removed, or the time is up. For a reader of streams,
-// it waits until one of them is written. It calls onEmpty if it finds all keys without an element.
+// awaitTurn runs on a primary, and adds a waiter to the [line] of each of its keys. It returns when
+// the waiter may pop, when the waiter is removed, or when the time of the call is up. For XREAD, it
+// returns when one of the streams is written. It calls onEmpty before it waits, if it finds all keys
+// without an element.
 func (s *Service) awaitTurn(ctx context.Context, q waitQuestion, onEmpty func()) (waitAnswer, error) {
 	stored := make([]string, len(q.Keys))
 	for i, key := range q.Keys {
@@ -128,8 +138,10 @@ func (s *Service) awaitTurn(ctx context.Context, q waitQuestion, onEmpty func())
 	return waitAnswer{Written: q.Type == valuetype.Stream}, nil
 }
 
-// needsTake reports whether a pop that has joined the lines of its keys untried must begin with a take after
-// all. That is so if a key exists, unless other waiters want its elements too: then the pop keeps its place.
+// needsTake reports whether a pop that has skipped its first attempt (see [waitQuestion.Untried]) must
+// make it after all. That is so if one of its keys exists, because the pop may then get an element or
+// WRONGTYPE. A key whose elements other waiters want too does not count. The pop would only lose its
+// position in that line by leaving it for the attempt.
 func (s *Service) needsTake(q waitQuestion, stored []string, sizes []size) bool {
 	for i, found := range sizes {
 		waiters, _ := s.lines.otherWaiters(q.Place, stored[i], q.Type)
@@ -167,5 +179,6 @@ func newCaller(ctx context.Context, database int) *route.Caller {
 // isNothing reports whether a reply says that there was no element.
 func isNothing(r message.Reply) bool { return r.Kind == message.Nil || r.Kind == message.NilArray }
 
-// isTemporary reports whether a request that has failed was not executed, and may succeed later.
+// isTemporary reports whether an error proves that the request was not executed, and that it may
+// succeed later, for example after a failover.
 func isTemporary(err error) bool { return errors.Is(err, api.ErrUnavailable) }

@@ -33,7 +33,8 @@ func (w *waiter) read(waiting context.Context) (message.Reply, error) {
 	}
 }
 
-// readFirst replaces each "$" in the arguments with an ID, and reads the streams.
+// readFirst makes the first read of an XREAD. It first replaces each "$" in args with the stream's
+// last ID. Later reads use the same args, and so return the records that were added during the wait.
 func (w *waiter) readFirst(args message.Args) (message.Reply, error) {
 	sizes, err := w.noteVersions()
 	if err != nil {
@@ -74,13 +75,17 @@ func (w *waiter) readAgain(args message.Args) (message.Reply, error) {
 		return message.Reply{}, nil
 	}
 	reply, err := w.executeRead(keys[0], slices.Concat(options, keys, ids))
-	if api.IsWrongType(err) { // the key has a newer version than the noted one, so another read follows at once
+	if api.IsWrongType(err) {
+		// A key has changed its type since noteVersions. The next wait finds its new version and
+		// returns at once, and the read after that leaves the key out.
 		return message.Reply{}, nil
 	}
 	return reply, err
 }
 
-// noteVersions precedes each read of the streams, so that no later write goes unnoticed.
+// noteVersions checks the client's rights, and records the current version of each stream. XREAD calls
+// it before each read. If the read finds nothing, the wait ends as soon as a version differs from the
+// recorded one. So a write between the read and the wait is not missed.
 func (w *waiter) noteVersions() ([]size, error) {
 	if err := w.checkRights(); err != nil {
 		return nil, err
@@ -98,7 +103,7 @@ func (w *waiter) lastID(key []byte, found size) ([]byte, error) {
 		return none, nil
 	}
 	info, err := w.executeRead(key, message.Args{[]byte("xinfo"), []byte("STREAM"), key})
-	if errors.Is(err, api.ErrBadRequest) { // it is deleted, or has another type, which XREAD reports
+	if errors.Is(err, api.ErrBadRequest) { // the key is gone or has another type; the XREAD that follows handles both
 		return none, nil
 	}
 	for nameAndValue := range slices.Chunk(info.Items, 2) {
@@ -109,7 +114,8 @@ func (w *waiter) lastID(key []byte, found size) ([]byte, error) {
 	return none, err
 }
 
-// executeRead executes a command that has the key.
+// executeRead executes one command in the client's database. key is one of its keys, and selects the
+// partition in whose [slots] it counts.
 func (w *waiter) executeRead(key []byte, args message.Args) (message.Reply, error) {
 	return w.execute(key, message.Request{Database: w.client.Database, Commands: []message.Args{args}})
 }

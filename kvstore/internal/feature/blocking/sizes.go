@@ -9,26 +9,31 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Each waiter has the sizes of its keys read before it waits. Thousands may ask for the same keys at
-// once, for example after a failover, so they share reads. A caller joins only a read that has not
-// begun yet: an earlier one could miss a write that the caller must see.
+// Before a waiter pops or waits, it needs the type and the length of its keys. Thousands of waiters
+// may ask for the same keys at once, for example after a failover, so they share reads. A caller
+// shares only a read that has not begun yet. One that is already running could miss a write that the
+// caller must see.
 
-// sizeRead is one read of some keys. Its result is set before done is closed.
+// sizeRead is one read of the types and lengths of some keys, which several callers may share. Its
+// result is set before done is closed.
 type sizeRead struct {
 	done  chan struct{}
 	sizes []size
 	err   error
 }
 
-// sizeReads has the reads of a node, by their database and keys.
+// sizeReads lets concurrent callers share one read of the same keys. Its maps are indexed by the
+// encoded request, which contains the database and the keys.
 type sizeReads struct {
 	mu sync.Mutex
-	// running has the reads under way, and next those that begin after them.
+	// running has the read that is in flight for each request. next has the one that begins when that
+	// has ended, and which new callers share.
 	running map[string]*sizeRead
 	next    map[string]*sizeRead
 }
 
-// do returns the result of a call of read that begins after do was called. name says what it reads.
+// do returns the result of a call of read that begins after do was called. Concurrent callers with the
+// same name may share that call, so the name must identify what read reads.
 func (r *sizeReads) do(name string, read func() ([]size, error)) ([]size, error) {
 	shared, isFirst, previous := r.join(name)
 	if !isFirst {
@@ -44,7 +49,9 @@ func (r *sizeReads) do(name string, read func() ([]size, error)) ([]size, error)
 	return shared.sizes, shared.err
 }
 
-// join returns the next read. The first caller that joins it makes it, after the previous one.
+// join returns the read with this name that has not begun yet, and creates it if there is none.
+// isFirst is set for the caller that has created it. That caller must execute it, after previous has
+// ended. previous is nil if no read is in flight.
 func (r *sizeReads) join(name string) (shared *sizeRead, isFirst bool, previous *sizeRead) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -73,7 +80,8 @@ func (r *sizeReads) end(name string, shared *sizeRead) {
 // errReadFailed is what the other callers get if a read panics.
 var errReadFailed = api.Errorf(api.CodeUnavailable, "the keys could not be read: retry")
 
-// sizes reads the sizes of keys, each at an instant of its own. The caller must not change the result.
+// sizes returns the type, length and version of each key. The keys are not read atomically. Concurrent
+// callers may share the result, so the caller must not change it.
 func (s *Service) sizes(database int, keys [][]byte) ([]size, error) {
 	args := append(message.Args{[]byte(command.Sizes)}, keys...)
 	name := message.AppendRequest(nil, message.Request{Database: database, Commands: []message.Args{args}})

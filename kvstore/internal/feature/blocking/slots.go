@@ -8,27 +8,28 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// slotsPerPartition is how many requests the waiters of a node have under way for one partition.
+// slotsPerPartition is how many requests for one partition [slots] allows in flight at a time.
 const slotsPerPartition = 256
 
 var errNoSlot = api.Errorf(api.CodeUnavailable, "too many blocking commands wait for this partition, and this one was not executed: retry")
 
-// slots limits the requests of waiters. One XADD or one failover can wake thousands of them. Their
-// requests would then use up the memory that the primary has for the requests of all clients. The zero
-// value has all slots free.
+// slots is a semaphore for each partition, which limits the requests that this node's waiters have in
+// flight. One XADD or one failover can wake thousands of waiters. Without a limit, their requests
+// would use up the memory that the primary has for the requests of all clients. The zero value has all
+// slots free.
 type slots struct {
 	mu sync.Mutex
 	// byPartition has a channel with one element for each request under way.
 	byPartition map[int]chan struct{}
 }
 
-// take waits for a free slot, at most for the time of a request. The caller calls release when its
-// request has ended.
+// take waits for a free slot of a partition, for at most [requestTime]. The caller calls release when
+// its request has ended.
 func (s *slots) take(partition int) (release func(), err error) {
 	taken := s.of(partition)
 	release = func() { <-taken }
 	select {
-	case taken <- struct{}{}: // usually there is one, and no timer is needed
+	case taken <- struct{}{}: // usually a slot is free, and no timer is needed
 		return release, nil
 	default:
 	}
@@ -61,7 +62,8 @@ func (s *Service) takeSlot(from *slots, key []byte) (release func(), err error) 
 	return from.take(partition)
 }
 
-// execute is like [Service.execute], in a slot. key is one of the request's keys.
+// execute is like [Service.execute], but first waits until the limit of [slots] allows another request
+// for the partition of key, which is one of the request's keys.
 func (w *waiter) execute(key []byte, request message.Request) (message.Reply, error) {
 	s := w.service
 	release, err := s.takeSlot(&s.commandSlots, key)

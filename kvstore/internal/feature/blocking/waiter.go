@@ -20,33 +20,42 @@ var timedOut = message.Reply{Kind: message.NilArray}
 // Client is the sender of a command.
 type Client struct {
 	route.Client
-	// Conn is its connection, which does not count towards the limit of its port during the wait.
+	// Conn is the client's connection. While the command waits, it does not count towards its port's
+	// limit of connections, so waiters cannot lock out the clients that would push.
 	Conn *connlimit.Conn
-	// History is that of the connection. [Service.Run] updates it.
+	// History is what the connection remembers of its last blocking command. [Service.Run] updates it.
 	History *History
 }
 
-// waiter is a command in progress, on its client's node.
+// waiter is one blocking command in progress, such as one call of "BLPOP jobs 5". It lives on the node
+// that its client is connected to. The primaries of its keys know it as a [place].
 type waiter struct {
 	service *Service
 	command *Command
 	client  route.Client
 	// connected ends when the client is gone.
 	connected context.Context
-	// partitions has that of each key, and versions what a reader of streams has seen of it.
+	// partitions has the partition of each key of the command. For XREAD, versions has the version
+	// that each key had before the last read.
 	partitions []int
 	versions   []string
 
+	// place identifies the waiter at the primaries, and arrival says where it enters their lines next.
 	place   placeID
 	arrival arrival
-	// empty is what a pop knows about its keys. untried is set while it has made no take, see idle.go.
+	// empty has the keys that a primary has found empty during this command. untried is set while the
+	// pop has not made its usual first attempt, which an idle worker skips (see idle.go).
 	empty   emptyKeys
 	untried bool
 }
 
-// Run executes a command, and waits as it asks. The context ends when the client is gone; the command
-// then takes an element only if that is there at once. Errors are of package api. It waits through
-// failovers, and reports an unknown outcome only if the node stops, or a partition stays away for minutes.
+// Run executes a blocking command, and waits for an element or the command's timeout. The caller
+// cancels the context when the client is gone. The command then no longer waits, but may still take an
+// element that is already there.
+//
+// Errors are of package api. Run waits through failovers. It reports an unknown outcome only if the
+// answer to a pop is lost, and the node stops, the client leaves, or the partition is unavailable for
+// minutes.
 func (s *Service) Run(ctx context.Context, client Client, c *Command) (message.Reply, error) {
 	if !s.requests.Enter() {
 		return message.Reply{}, ErrStopping
@@ -94,8 +103,9 @@ func (s *Service) Run(ctx context.Context, client Client, c *Command) (message.R
 	}
 }
 
-// runWithoutWaiting executes the command on a node that has its limit of waiters. Idle workers of
-// other queues must not keep it from an element that is there.
+// runWithoutWaiting executes a command on a node that already has as many waiters as it allows. It
+// returns an element that is there, and otherwise an error that names the limit. Refusing at once
+// would let the idle workers of other queues keep a client from a queue that has jobs.
 func (w *waiter) runWithoutWaiting(limit int) (reply message.Reply, err error) {
 	w.untried = true
 	if w.command.kind == valuetype.Stream {
@@ -131,7 +141,9 @@ func (s *Service) newWaiter(ctx context.Context, client route.Client, c *Command
 	return w, w.checkRights()
 }
 
-// checkRights returns an error unless the client may still use all keys. The primaries act as the node.
+// checkRights returns an error unless the client may still use all keys of the command. Its rights can
+// change during a wait. Only this node can check them, because the primaries execute the pop with all
+// rights.
 func (w *waiter) checkRights() error {
 	if w.client.Rights == nil {
 		return nil
