@@ -11,28 +11,33 @@ import (
 )
 
 const (
-	// cleanUpTimeout limits the work for a client that has given up.
+	// cleanUpTimeout limits the call that removes a waiter from its queue, after its client has given
+	// up.
 	cleanUpTimeout = time.Second
-	// retryPause is the delay before a request follows one that has failed.
+	// retryPause is the pause before a failed request is repeated.
 	retryPause = 20 * time.Millisecond
 )
 
-// Claim asks for a lock.
+// Claim is a client's request to acquire a lock.
 type Claim struct {
 	Name string
-	// TTL is the time to live from the grant on, in milliseconds.
+	// TTL is how long the lock lasts once the client has it, in milliseconds.
 	TTL int64
-	// ID is optional. A repetition returns the same lock while that is held.
-	ID   *api.RequestID
+	// ID is optional. If the client repeats a claim with the same ID, it gets the same lock and token,
+	// as long as that lock is held.
+	ID *api.RequestID
+	// Wait is how long this request waits if the lock is held, or if other clients wait for it.
 	Wait time.Duration
-	// Returns is set if the client asks again after the wait, so that its place stays for a moment.
-	// Ticket is zero in the first of these requests.
+	// Returns is set if the client divides a long wait into several requests. When this one ends
+	// without the lock, the queue then keeps the waiter's position for [keepPlace]. Ticket is the
+	// position that the previous request has reported, and is zero in the first one.
 	Returns bool
 	Ticket  Ticket
 }
 
-// Acquire takes a lock after all earlier waiters. The error is [api.ErrConditionFailed] if the wait
-// ends first. The errors of a waiter have its ticket in the details.
+// Acquire takes a lock, after all clients that have waited longer. The error is
+// [api.ErrConditionFailed] if the wait ends first. If the client has got a position in the queue, the
+// details of the error have its [Ticket], with which the client can continue to wait.
 func (l *Locks) Acquire(ctx context.Context, claim Claim) (api.Lock, error) {
 	if err := command.CheckKey(key(claim.Name)); err != nil {
 		return api.Lock{}, err
@@ -51,7 +56,9 @@ func (l *Locks) Acquire(ctx context.Context, claim Claim) (api.Lock, error) {
 	lock, err := waiting.run(ctx)
 	w := waiting.bid.Question.Waiter
 	if err == nil {
-		l.queues.leave(claim.Name, w) // for a queue that hears of no writes
+		// A queue on the primary drops the winner when it sees the lock's commit. If the primary is too
+		// old to keep queues, this node keeps one, which may see no commit.
+		l.queues.leave(claim.Name, w)
 		return lock, nil
 	}
 	if !claim.Returns || errors.Is(ctx.Err(), context.Canceled) {
@@ -63,7 +70,8 @@ func (l *Locks) Acquire(ctx context.Context, claim Claim) (api.Lock, error) {
 	return api.Lock{}, err
 }
 
-// try takes a lock that is free and has no waiters.
+// try takes a lock for a client that does not wait. It fails unless the lock is free and has no
+// waiters.
 func (l *Locks) try(ctx context.Context, claim Claim) (api.Lock, error) {
 	clientMayRepeat := claim.ID != nil
 	if !clientMayRepeat {
@@ -76,13 +84,14 @@ func (l *Locks) try(ctx context.Context, claim Claim) (api.Lock, error) {
 }
 
 // Withdraw removes a waiter from the queue. If the request with this ID has got the lock, it also
-// releases that. The ticket may be zero, and the ID nil.
+// releases that. The [Ticket] may be zero, and the ID nil.
 func (l *Locks) Withdraw(name string, ticket Ticket, id *api.RequestID) error {
 	if !l.requests.Enter() {
 		return errStopping
 	}
 	defer l.requests.Leave()
-	ctx, cancel := context.WithTimeout(l.running, bidTimeout) // the client does not wait long
+	// A client that gives up may disconnect at once, so the work does not use its context.
+	ctx, cancel := context.WithTimeout(l.running, bidTimeout)
 	defer cancel()
 	w := waiter{Ticket: ticket}
 	if id != nil {
@@ -97,7 +106,8 @@ func (l *Locks) Withdraw(name string, ticket Ticket, id *api.RequestID) error {
 	return l.undo(ctx, name, id)
 }
 
-// leave removes a place. If that fails, the place lapses.
+// leave removes a waiter from the queue on the lock's primary. It ignores errors, because the primary
+// removes the waiter anyway when it has had no call about it for [keepPlace].
 func (l *Locks) leave(name string, w waiter) {
 	ctx, cancel := context.WithTimeout(l.running, cleanUpTimeout)
 	defer cancel()

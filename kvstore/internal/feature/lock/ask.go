@@ -12,7 +12,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// This file brings a question to the node that keeps the queue.
+// This file sends a [question] about a lock's waiters to the node that keeps their queue, which is the
+// primary of the lock's key.
 
 // unreachablePause is how long a waiter pauses after it has not reached the primary, unless another
 // primary takes over. Without it, the attempts of thousands of waiters would slow the failover down.
@@ -23,23 +24,26 @@ var (
 	errDeposed  = errors.New("it is no longer the primary")
 )
 
-// ask returns the answer of the queue, and waits for a failover if necessary. The error is of
-// package api.
+// ask sends a [question] to the queue of a lock, and returns the answer. If the primary fails, it waits
+// for the next one and asks again. The error is of package api.
 func (l *Locks) ask(ctx context.Context, q question) (answer, error) {
 	var a answer
 	err := l.withPrimary(ctx, string(q.Name), func(target *engine.Route) (err error) {
 		a, err = l.askOnce(ctx, target, q)
 		if err != nil && q.Wait > 0 && !isFinal(err) {
-			_ = sleep(ctx, l.core.Waiters.Jitter()) // the route notices the end of the context
+			_ = sleep(ctx, l.core.Waiters.Jitter()) // if the context has ended, withPrimary stops
 		}
-		q.Wait = 0 // the time of a route is for finding the primary
+		// withPrimary has only a few seconds for its further attempts, so these do not wait for the
+		// lock. A caller that has time left asks again.
+		q.Wait = 0
 		return err
 	})
 	return a, err
 }
 
-// withPrimary calls attempt with the primary of a lock, until it succeeds or its error is final. The
-// error is of package api.
+// withPrimary calls attempt with the current primary of a lock. After an error, it looks the primary
+// up and tries again for a few seconds, unless [isFinal] says that this is of no use. The error is of
+// package api.
 func (l *Locks) withPrimary(ctx context.Context, name string, attempt func(*engine.Route) error) error {
 	partition, err := l.core.Router.Partition(key(name))
 	if err != nil {
@@ -56,7 +60,9 @@ func (l *Locks) withPrimary(ctx context.Context, name string, attempt func(*engi
 	return api.Errorf(api.CodeUnavailable, "%v", target.Err())
 }
 
-// isFinal reports whether asking again would be of no use to the client.
+// isFinal reports whether an error should go to the client, and not cause another attempt. That is so
+// if this node stops, if there are too many waiters, and for each error of package api other than
+// "unavailable".
 func isFinal(err error) bool {
 	e, ok := errors.AsType[*api.Error](err)
 	if !ok {
@@ -66,7 +72,9 @@ func isFinal(err error) bool {
 	return e == errStopping || crowded || e.Code != api.CodeUnavailable
 }
 
-// askOnce asks the primary that a route has found.
+// askOnce sends a [question] to the primary that target has found, and gives up if the partition gets
+// another one. This node answers itself if it is that primary, or if the primary is too old to keep
+// queues.
 func (l *Locks) askOnce(ctx context.Context, target *engine.Route, q question) (answer, error) {
 	var stopping <-chan struct{}
 	if q.Wait > 0 {
@@ -92,7 +100,9 @@ func (l *Locks) askOnce(ctx context.Context, target *engine.Route, q question) (
 	return a, err
 }
 
-// awaitEnd returns the reason to stop waiting for the primary of a route.
+// awaitEnd blocks until a call to the primary in target should be cancelled, and returns the reason.
+// That is [errDeposed] if the partition has got another primary, or [errStopping] if stopping is
+// closed. It returns nil when the context ends.
 func (l *Locks) awaitEnd(ctx context.Context, target *engine.Route, stopping <-chan struct{}) error {
 	for {
 		rolesChanged := l.core.Engine.Changed()
@@ -110,7 +120,8 @@ func (l *Locks) awaitEnd(ctx context.Context, target *engine.Route, stopping <-c
 	}
 }
 
-// asPrimary calls attempt once, if this node is the primary of a lock.
+// asPrimary serves the call of another node. It calls attempt once if this node is the primary of the
+// lock, and otherwise returns [errDeposed].
 func (l *Locks) asPrimary(ctx context.Context, name string, attempt func(*engine.Route) error) error {
 	if !l.requests.Enter() {
 		return errStopping

@@ -11,30 +11,42 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// This file brings a bid to the primary of the lock, and repeats it until its outcome is known.
+// This file sends an attempt to take a lock, a [bid], to the lock's primary, and repeats it until its
+// outcome is known.
 
-// bidTimeout limits a bid with its repetitions.
+// bidTimeout is how long a node tries to learn the outcome of one [bid], with all its repetitions.
 const bidTimeout = 10 * time.Second
 
-// bid asks the queue for a turn, and takes the lock if it gets one. The primary does both in one call.
+// bid is one attempt to take a lock. In one call, the primary asks the lock's queue whether it is this
+// client's turn (see [queues]), and if so makes the writes that take the lock. For example, the first
+// bid for a free lock without waiters returns the lock. The first bid for a held lock returns only a
+// [Ticket], and the client's node bids again when its turn has come.
 //
-// Invariant: a bid does not wait for the holder. So the client's node can always await the outcome
-// and release a lock that its client no longer wants, and a node that hangs gets no later grant.
+// Invariant: a bid does not wait for the holder to release the lock. So it ends soon, and the client's
+// node can always await its outcome and release a lock that its client no longer wants. And a node
+// that hangs cannot be given a lock later, when it would not use it.
 type bid struct {
-	// Question is a join or a try without a wait. The ID of its waiter is that of the first write.
+	// Question asks the queue whether the client may try now. Its action is [actionJoin] or
+	// [actionTry], and its Wait is 0. The request ID in its waiter is also the ID of the first write
+	// (see [Locks.take]).
 	Question question `json:"question"`
 	// TTL is the time to live, in milliseconds.
 	TTL int64 `json:"ttl_ms"`
-	// Nonce is the client in the request ID of the second write. Unlike the ID of the first, it
-	// differs when the client repeats its request.
+	// Nonce is a random client name for the request ID of the second write, which stores the token. It
+	// stays the same when this node repeats the bid, so that write is executed once. It differs when
+	// the client repeats its request, so that request writes a version of its own (see
+	// [grant.Version]).
 	Nonce string `json:"nonce"`
-	// Remember makes the partition remember a refusal too, so that the ID can no longer take the lock.
+	// Remember makes the primary execute the first write even if it is not the client's turn, with a
+	// condition that fails. The partition remembers that refusal under the request ID. So a delayed
+	// copy of the request cannot take the lock after the client was told that it has failed.
 	Remember bool `json:"remember"`
-	// InDoubt is set if this bid was sent before, with an unknown outcome. It implies Remember.
+	// InDoubt is set if this bid was sent before and its answer was lost, so that it may already have
+	// taken the lock. It has the effect of Remember too.
 	InDoubt bool `json:"in_doubt"`
 }
 
-// newBid returns the first bid for a claim that has an ID.
+// newBid returns the first [bid] for a [Claim]. claim.ID must not be nil.
 func newBid(a action, claim Claim) bid {
 	w := waiter{Ticket: claim.Ticket, ID: *claim.ID}
 	return bid{
@@ -46,22 +58,27 @@ func newBid(a action, claim Claim) bid {
 
 func (b *bid) name() string { return string(b.Question.Name) }
 
-// outcome is the answer to a bid.
+// outcome is the primary's answer to a [bid].
 type outcome struct {
-	// Queue is the answer to its question.
+	// Queue is what the lock's queue has answered to [bid.Question].
 	Queue answer `json:"queue"`
-	// Tried is set if the first write was attempted, and Wrote if it has succeeded, now or earlier.
+	// Tried is set if the primary has attempted the first of the two writes that take the lock. Wrote
+	// is set if that write has succeeded, now or in an earlier attempt with the same request ID.
 	Tried bool  `json:"tried"`
 	Wrote bool  `json:"wrote"`
 	Grant grant `json:"grant"`
-	// Error says why there is no grant, although the queue has answered.
+	// Error says why the [bid] has not got the lock, for example because it is held. An error in asking
+	// the queue is in Queue.Error instead.
 	Error *api.Error `json:"error,omitempty"`
 }
 
-// submit returns the lock that a bid has got. It records in the bid its ticket, and whether it was in
-// doubt. The error is [api.ErrOutcomeUnknown] if it still is.
+// submit executes a [bid] for a client, and returns the lock if the bid has got it. If the client has
+// disconnected meanwhile, submit releases the lock again. It updates b for the next attempt: it stores
+// the waiter's ticket, and sets InDoubt if an answer was lost. The error is [api.ErrOutcomeUnknown] if
+// it has not learned the outcome in time.
 func (l *Locks) submit(client context.Context, b *bid) (api.Lock, outcome, error) {
-	// The bid goes on if the client disconnects, so that this node knows what to release.
+	// The attempt keeps the client's deadline, but goes on if the client disconnects. This node must
+	// learn whether it has taken the lock, so that it can release it.
 	deadline := time.Now().Add(bidTimeout)
 	if d, ok := client.Deadline(); ok && d.Before(deadline) {
 		deadline = d
@@ -84,14 +101,15 @@ func (l *Locks) submit(client context.Context, b *bid) (api.Lock, outcome, error
 	return api.Lock{Name: b.name(), Token: o.Grant.Token, TTL: ttl}, o, nil
 }
 
-// settle repeats a bid until its outcome is known, or the context ends.
+// settle sends a [bid], and repeats it until its outcome is known or the context ends.
 func (l *Locks) settle(ctx context.Context, b *bid) (outcome, error) {
 	for {
 		o, err := l.deliver(ctx, *b)
 		if !o.Queue.Ticket.isZero() {
 			b.Question.Waiter.Ticket = o.Queue.Ticket
 		}
-		// An attempt that was not executed says nothing about the earlier ones.
+		// "Unavailable" proves only that this attempt was not executed. If the answer to an earlier
+		// one was lost, that one may still have taken the lock.
 		stillInDoubt := b.InDoubt && errors.Is(err, api.ErrUnavailable)
 		if !stillInDoubt && !errors.Is(err, api.ErrOutcomeUnknown) {
 			return o, err
@@ -107,8 +125,9 @@ func errInDoubt(name string) error {
 	return api.Errorf(api.CodeOutcomeUnknown, "the primary did not confirm in time; the lock %q may or may not have been taken", name)
 }
 
-// deliver executes a bid at most once, and waits for a failover if necessary. The time that the grant
-// lasts counts from the return. The error is of package api.
+// deliver executes a [bid] at most once, and waits for a failover if necessary. It subtracts the
+// duration of the call from [grant.Lasts], so that the caller can count that time from now. The error
+// is of package api.
 func (l *Locks) deliver(ctx context.Context, b bid) (outcome, error) {
 	var o outcome
 	err := l.withPrimary(ctx, b.name(), func(target *engine.Route) (err error) {
@@ -127,8 +146,9 @@ func (l *Locks) deliver(ctx context.Context, b bid) (outcome, error) {
 	return o, err
 }
 
-// serveBid executes a bid: on the primary, or on the client's node if the primary accepts no bids.
-// After an error, it has written nothing.
+// serveBid executes a [bid]: it asks the queue, and makes the writes if the client may try. It runs on
+// the primary, or on the client's node if the primary is of release 0.2.0 or earlier and accepts no
+// bids. If it returns an error, it has written nothing. An error of the writes is in the outcome.
 func (l *Locks) serveBid(ctx context.Context, target *engine.Route, b bid) (outcome, error) {
 	arrived := time.Now()
 	a, err := l.askOnce(ctx, target, b.Question)

@@ -12,28 +12,37 @@ import (
 )
 
 const (
-	// maxQuestionWait limits the wait of one question. A node that hangs loses its places after that.
+	// maxQuestionWait is how long one call may wait in a lock's queue. A client that waits longer
+	// needs several calls. A node that hangs makes no further call, so its waiters leave the queue
+	// soon after this time.
 	maxQuestionWait = 20 * time.Second
-	// answerTimeout is how long another node may take beyond the wait.
+	// answerTimeout is how long a node waits for the answer of a queue, in addition to
+	// [question.Wait].
 	answerTimeout = engine.RouteTimeout
-	// maxMessage is more than the size of a question, a bid, or their answers.
+	// maxMessage limits the size of a [question], a [bid] and their answers, in bytes. All valid ones
+	// are smaller.
 	maxMessage = 16 << 10
 )
 
-// action is the subject of a question.
+// action says what a [question] asks a lock's queue to do.
 type action string
 
 const (
-	// actionJoin takes or keeps a place, and waits for the turn.
+	// actionJoin adds the waiter to the queue, or keeps it there, and waits until it may try to take
+	// the lock.
 	actionJoin action = "join"
-	// actionTry asks for a turn without a place. It gets one only if the lock is free, and the
-	// queue is empty.
-	actionTry   action = "try"
+	// actionTry asks whether the client may try to take the lock now, without joining the queue. It
+	// may only if the lock is free and the queue is empty.
+	actionTry action = "try"
+	// actionLeave removes the waiter from the queue.
 	actionLeave action = "leave"
+	// actionCount asks for the number of waiters.
 	actionCount action = "count"
 )
 
-// question is a request to a queue. It changes no stored data, so it can always be repeated.
+// question is a call to the queue of a lock's waiters, such as "add this waiter to the queue of the
+// lock Name, and answer when it is its turn, or after Wait". It changes no stored data, so it can
+// always be repeated.
 type question struct {
 	Action action        `json:"action"`
 	Name   []byte        `json:"name"`
@@ -41,12 +50,15 @@ type question struct {
 	Wait   time.Duration `json:"wait"`
 }
 
-// answer is the answer of a queue.
+// answer is what a lock's queue replies to a [question].
 type answer struct {
 	Ticket Ticket `json:"ticket"`
-	// Turn allows the caller to try to take the lock.
+	// Turn is set if the lock is free and no other client is ahead, so that the caller may try to take
+	// it.
 	Turn bool `json:"turn"`
-	// Repeated is set if the request ID was executed before. The caller then needs no turn.
+	// Repeated is set if the partition remembers an answer for the waiter's request ID. The caller
+	// then need not wait for its turn: repeating the write returns that answer. If it waited, it might
+	// wait for a lock that it holds itself.
 	Repeated bool       `json:"repeated"`
 	Waiters  int        `json:"waiters"`
 	Error    *api.Error `json:"error,omitempty"`
@@ -65,8 +77,8 @@ var queueEndpoint = peer.Endpoint[question, answer]{
 	ReadOnly:         true,
 }
 
-// bidEndpoint is where nodes send bids to the primary. It is like queueEndpoint, but a call without an
-// answer may have taken the lock.
+// bidEndpoint is where a node sends an attempt to take a lock, a [bid], to the lock's primary. Unlike
+// a call of [queueEndpoint], a call whose answer is lost may have taken the lock.
 var bidEndpoint = peer.Endpoint[bid, outcome]{
 	Method:           http.MethodPost,
 	Path:             engine.Path + "lock-bids",
@@ -83,7 +95,7 @@ func (l *Locks) PeerRoutes(mux *http.ServeMux) {
 	mux.Handle(bidEndpoint.Pattern(), bidEndpoint.Serve(l.answerBid))
 }
 
-// send asks another node.
+// send sends a [question] to the lock's queue on the node with this address.
 func (l *Locks) send(ctx context.Context, addr string, q question) (answer, error) {
 	ctx, cancel := context.WithTimeout(ctx, q.Wait+answerTimeout)
 	defer cancel()
@@ -94,7 +106,7 @@ func (l *Locks) send(ctx context.Context, addr string, q question) (answer, erro
 	return a, err
 }
 
-// answerPeer answers the question of another node. It returns any error as part of the answer.
+// answerPeer answers the [question] of another node. It returns any error as part of the answer.
 func (l *Locks) answerPeer(ctx context.Context, q question) (answer, error) {
 	q.Wait = min(q.Wait, maxQuestionWait)
 	var a answer
@@ -106,8 +118,8 @@ func (l *Locks) answerPeer(ctx context.Context, q question) (answer, error) {
 	return a, nil
 }
 
-// sendBid sends a bid to the primary of a route. The error is [api.ErrOutcomeUnknown] if the bid may
-// have written.
+// sendBid sends a [bid] to the primary that target has found. The error is [api.ErrOutcomeUnknown] if
+// the bid may have taken the lock, but its answer is lost.
 func (l *Locks) sendBid(ctx context.Context, target *engine.Route, b bid) (outcome, error) {
 	ctx, done, err := l.core.Engine.Forwarding(ctx, target.Partition)
 	if err != nil {
@@ -125,7 +137,7 @@ func (l *Locks) sendBid(ctx context.Context, target *engine.Route, b bid) (outco
 	}
 }
 
-// answerBid executes the bid of another node. It returns any error as part of the outcome.
+// answerBid executes a [bid] that another node has sent. It returns any error as part of the outcome.
 func (l *Locks) answerBid(ctx context.Context, b bid) (outcome, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -141,8 +153,9 @@ func (l *Locks) answerBid(ctx context.Context, b bid) (outcome, error) {
 	return o, nil
 }
 
-// asAPIError returns an error in the form in which it travels, or nil for nil. Errors of other packages
-// mean that nothing was executed.
+// asAPIError converts an error so that it can be sent to another node, and returns nil for nil. An
+// error that is not of package api becomes "unavailable", because such errors occur here only before
+// anything is written.
 func asAPIError(err error) *api.Error {
 	if err == nil {
 		return nil

@@ -32,7 +32,8 @@ func (l *Locks) Routes() []rest.Route {
 	}}
 }
 
-// mayKeepWaiting returns an error if the user may no longer acquire the lock that it waits for.
+// mayKeepWaiting checks the rights of a request again while it runs. It returns an error if the user
+// may no longer acquire the lock that it waits for.
 func mayKeepWaiting(r *http.Request, rights rest.Rights) error {
 	if r.Method != http.MethodPost {
 		return rights.Check(api.RoleReadOnly)
@@ -40,7 +41,8 @@ func mayKeepWaiting(r *http.Request, rights rest.Rights) error {
 	return rights.CheckLock(api.RoleReadWrite, strings.TrimPrefix(r.URL.Path, api.PathLocks))
 }
 
-// withName passes the name in the path to handle, and responds with the lock that it returns.
+// withName returns a handler that passes the lock's name from the URL's path to handle. It responds
+// with the lock that handle returns, or without a body if that is nil.
 func withName(handle func(w http.ResponseWriter, r *http.Request, name string) (*api.Lock, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		name, err := url.PathUnescape(strings.TrimPrefix(r.URL.EscapedPath(), api.PathLocks))
@@ -57,7 +59,7 @@ func withName(handle func(w http.ResponseWriter, r *http.Request, name string) (
 	}
 }
 
-// handlers translates the requests for locks.
+// handlers translates the HTTP requests for locks into calls of [Locks].
 type handlers struct{ locks *Locks }
 
 // authorize returns an error unless the user of the request may change the lock. It returns the
@@ -90,7 +92,8 @@ func (h handlers) acquire(w http.ResponseWriter, r *http.Request, name string) (
 		return nil, err
 	}
 	if claim.Wait > 0 {
-		// The server notices a disconnect only after the end of the body.
+		// net/http cancels the request's context at a disconnect only after the body was read to its
+		// end. Without that, a client that has gone would stay in the queue.
 		if _, err := io.Copy(io.Discard, http.MaxBytesReader(w, r.Body, rest.MaxDrained)); err != nil {
 			return nil, rest.CutShort("body", err)
 		}
@@ -163,7 +166,8 @@ func (h handlers) get(_ http.ResponseWriter, r *http.Request, name string) (*api
 	return &held, err
 }
 
-// holderOf returns the token and the ID of a request of the holder.
+// holderOf returns the fencing token and the optional request ID of a request that renews or releases
+// a lock.
 func holderOf(r *http.Request) (token uint64, id *api.RequestID, err error) {
 	text := r.URL.Query().Get(api.QueryToken)
 	token, err = strconv.ParseUint(text, 10, 64)
@@ -174,7 +178,8 @@ func holderOf(r *http.Request) (token uint64, id *api.RequestID, err error) {
 	return token, id, err
 }
 
-// lockRequestID is like [rest.RequestID], but also checks the size, because a queue keeps the ID.
+// lockRequestID is like [rest.RequestID], but also limits the size of the ID, because the lock's queue
+// keeps it in memory while the client waits.
 func lockRequestID(r *http.Request) (*api.RequestID, error) {
 	id, err := rest.RequestID(r.Header)
 	if id != nil && len(id.Client) > api.MaxClientBytes {

@@ -1,10 +1,14 @@
 // Package lock implements locks with fencing tokens, and the queues of their waiters.
 //
-// A lock is a key that expires. Conditional writes of this key alone exclude other holders, and
-// their versions are the tokens. The primary of the key also keeps a queue in memory, which only
-// says when a waiter may try these writes. So a lost or wrong queue changes only the order.
+// A lock is a key that expires. A client takes it with two conditional writes of that key (see
+// [Locks.take]). These writes alone exclude other holders, and the version of the first one is the
+// token. The primary of the key also keeps the waiters in memory, in the order of their arrival (see
+// [queues]). When the lock is free, it gives the first waiter a turn, which is the permission to try
+// these writes now. So a lost or wrong queue changes only the order.
 //
 // A [bid] asks the queue and makes the writes in one call to the primary.
+//
+// DESIGN.md in this folder has the rules and their reasons.
 package lock
 
 import (
@@ -26,9 +30,10 @@ import (
 // errors are of package api.
 //
 // Invariants:
-//   - Only the writes of [Locks.take] grant a lock. A turn in the queue grants nothing.
-//   - Waiters take no connection of a port from other clients, and Renew and Release ask no queue. So
-//     a holder can always release its lock.
+//   - Only the writes of [Locks.take] grant a lock. To be first in the queue of waiters grants
+//     nothing.
+//   - A holder can always renew and release its lock, however many clients wait. Their connections do
+//     not count towards the port's limit, and Renew and Release do not use the queue.
 type Locks struct {
 	core     *core.Core
 	queues   *queues
@@ -40,7 +45,8 @@ type Locks struct {
 	// waitsAllowed ends with EndWaits or Close.
 	waitsAllowed context.Context
 	endWaits     context.CancelFunc
-	// requests counts those that can outlast their connection.
+	// requests counts the running requests that may go on after their client has disconnected.
+	// following counts the goroutine of [openings.follow]. Close waits for both.
 	requests  gate.Gate
 	following sync.WaitGroup
 }
@@ -56,7 +62,8 @@ func New(c *core.Core) *Locks {
 	return l
 }
 
-// committed tells the queues of the locks that an entry has written.
+// committed is called with the effects of each log entry that this node commits. If the entry has
+// written or deleted a lock, it tells that lock's queue of waiters.
 func (l *Locks) committed(_ int, effects []effect.Effect) {
 	for i := range effects {
 		key, _ := command.ClientKey(effects[i].Key)

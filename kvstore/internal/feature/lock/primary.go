@@ -12,13 +12,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// This file answers questions about a queue, on the node that keeps it.
+// This file answers each [question] about a lock's waiters, on the node that keeps their queue.
 
-// pollOldPrimary is how often the first waiter reads a lock whose primary reports no writes.
+// pollOldPrimary is how often the first waiter reads a lock whose primary is too old to keep queues.
+// The queue is then on the client's node, which may see no commit when the lock is released.
 const pollOldPrimary = 100 * time.Millisecond
 
-// serve answers a question. target.Replica is nil if the primary keeps no queues, and this node
-// orders its own clients instead.
+// serve answers a [question] from this node's queues. Usually this node is the lock's primary. If
+// target.Replica is nil, the primary is too old to keep queues, and this node orders only its own
+// clients.
 func (l *Locks) serve(ctx context.Context, target *engine.Route, q question) (answer, error) {
 	switch q.Action {
 	case actionLeave:
@@ -33,16 +35,19 @@ func (l *Locks) serve(ctx context.Context, target *engine.Route, q question) (an
 	}
 }
 
-// term is the time in which one primary keeps the queues of a partition.
+// term describes the primary of a lock's partition in its current epoch, at the moment when a [question]
+// arrives.
 type term struct {
-	// replica is nil if this node is not that primary.
+	// replica is this node's replica if this node is the primary, and otherwise nil.
 	replica *engine.Replica
 	epoch   uint64
-	// opens is the time of the first turn.
+	// opens is the time from which clients may take locks in this epoch: see [openings].
 	opens time.Time
 }
 
-// serveTurn answers a question that asks for a turn.
+// serveTurn answers whether a client may try to take a lock now, for [actionJoin] and [actionTry]. If
+// the partition remembers the client's request ID, it says so at once, and does not add the client to
+// the queue.
 func (l *Locks) serveTurn(ctx context.Context, target *engine.Route, q question) (answer, error) {
 	t := term{replica: target.Replica, epoch: target.Partition.Epoch}
 	if t.replica != nil {
@@ -62,7 +67,8 @@ func (l *Locks) serveTurn(ctx context.Context, target *engine.Route, q question)
 	return l.awaitTurn(ctx, t, q)
 }
 
-// tryTurn gives a turn if the lock is free and has no waiters.
+// tryTurn allows a client that does not wait to try to take a lock, if the lock is free and has no
+// waiters.
 func (l *Locks) tryTurn(ctx context.Context, t term, name string) (answer, error) {
 	if err := sleep(ctx, time.Until(t.opens)); err != nil {
 		return answer{}, err
@@ -74,7 +80,8 @@ func (l *Locks) tryTurn(ctx context.Context, t term, name string) (answer, error
 	return answer{Turn: remaining == 0 && l.queues.length(name) == 0}, nil
 }
 
-// awaitTurn gives the waiter a place, and waits until it has the turn or its time is up.
+// awaitTurn adds a waiter to the lock's queue, or finds it there. It returns when the waiter is the
+// first and the lock is free, or after q.Wait. The answer has the waiter's ticket in both cases.
 func (l *Locks) awaitTurn(ctx context.Context, t term, q question) (answer, error) {
 	name := string(q.Name)
 	p, err := l.queues.join(name, q.Waiter, t.epoch)
@@ -95,7 +102,9 @@ func (l *Locks) awaitTurn(ctx context.Context, t term, q question) (answer, erro
 
 	timedOut := err == nil && !turn
 	if timedOut && t.replica != nil && !t.replica.Leased(t.epoch) {
-		_, err = l.remaining(ctx, name) // it fails if this node is cut off, and the waiter goes elsewhere
+		// Without a lease, this node may be cut off and no longer the primary. A read then fails, and
+		// its error sends the waiter to the new primary.
+		_, err = l.remaining(ctx, name)
 	}
 	return answer{Ticket: p.ticket, Turn: turn}, err
 }
@@ -108,14 +117,15 @@ func (l *Locks) remaining(ctx context.Context, name string) (time.Duration, erro
 		return 0, nil
 	case err != nil:
 		return 0, err
-	case stored.TTL == 0: // a client has set the key itself
+	case stored.TTL == 0: // the key never expires, so a client has written it directly
 		return api.MaxLockTTL * time.Millisecond, nil
 	default:
 		return time.Duration(stored.TTL) * time.Millisecond, nil
 	}
 }
 
-// remembers reports whether a replica has committed the answer to a request. The zero ID has none.
+// remembers reports whether the partition has a stored answer for a request ID, which means that a
+// write with this ID was executed before. It returns false for the zero ID.
 func (l *Locks) remembers(r *replica.Replica, id api.RequestID) (bool, error) {
 	if id.Client == "" {
 		return false, nil

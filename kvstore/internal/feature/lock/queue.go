@@ -13,39 +13,47 @@ import (
 )
 
 const (
-	// keepPlace is how long a place stays in its queue while no question waits on it.
+	// keepPlace is how long a waiter stays in a lock's queue between two of its calls. If no call
+	// follows in that time, its client or its node counts as gone.
 	keepPlace = api.LockPlaceKept * time.Millisecond
-	// maxPlaces limits the memory of the queues on one node. They have the waiters of all nodes.
+	// maxPlaces limits the waiters in all queues of one node, and so their memory. A primary's queues
+	// have the waiters of all nodes.
 	maxPlaces = 100_000
 )
 
-// waiter identifies a place: by its ticket, or by the request ID if the ticket has not arrived.
+// waiter identifies a client in the queue of a lock. The queue looks for its [Ticket], and then for its
+// request ID. The ID finds a client whose first answer, which has the ticket, was lost.
 type waiter struct {
 	Ticket Ticket        `json:"ticket"`
 	ID     api.RequestID `json:"id"`
 }
 
-// request is a request ID in the queue of one lock.
+// request is the key of [queues.byRequest]: the name of a lock, and the request ID of one of its
+// waiters.
 type request struct {
 	name string
 	id   api.RequestID
 }
 
-// place is the position of a waiter in a queue. The mutex of the queues guards it.
+// place is the entry of one waiter in the queue of a lock. It outlives a single call: a client that
+// waits for a minute makes several calls, and each finds the same place by its [Ticket]. [queues.mu]
+// guards it.
 type place struct {
 	ticket Ticket
 	id     api.RequestID
-	// questions is the number of questions that wait on the place. expiry runs while it is 0.
+	// questions is the number of calls (see [question]) that wait for this waiter now. When it drops
+	// to 0, expiry starts, and removes the waiter after [keepPlace] unless another call waits by then.
 	questions int
 	expiry    *time.Timer
-	// gone is set when the place has been removed.
+	// gone is set when the waiter has been removed from its queue.
 	gone bool
-	// changed is announced when the place is removed or becomes the first. The first place also
-	// hears of each write of the lock.
+	// changed wakes the calls that wait for this waiter. That happens when it is removed or becomes
+	// the first in its queue. While it is the first, it also happens at each write of the lock.
 	changed engine.Changes
 }
 
-// markGone marks the place as gone, and wakes its questions.
+// markGone records that the waiter has been removed from its queue, and wakes the calls that wait for
+// it.
 func (p *place) markGone() {
 	p.gone = true
 	p.changed.Announce()
@@ -54,24 +62,31 @@ func (p *place) markGone() {
 	}
 }
 
-// queues are the waiters of the locks that one node leads. They are only in memory.
+// queues has a queue of waiters for each lock whose primary is this node. The queues are only in
+// memory. Each waiter has a [place] in its queue.
+//
+// When a lock is free, its first waiter gets the turn: the permission to try the writes that take the
+// lock. A turn grants nothing, and those writes can still fail. For example, A holds a lock, and B and
+// then C wait. A releases it, so B gets the turn. The commit of B's write removes B from the queue,
+// and C is the first. If B's node hangs instead, B is removed after [keepPlace], and C gets the turn.
 //
 // Invariants:
-//   - Each queue is sorted by ticket, has each ticket once, and is never empty.
+//   - Each queue is sorted by [Ticket], has each ticket once, and is never empty.
 //   - places is the sum of their lengths, and places <= limit.
-//   - A place is in a queue until it is gone, and never returns.
-//   - A place on which no question waits is gone after keepPlace.
+//   - A place is in a queue until its field gone is set, and is never added again.
+//   - A place for which no call waits is removed after keepPlace.
 type queues struct {
 	limit int
 
 	mu     sync.Mutex
 	byName map[string][]*place
-	// byRequest has the places that have a request ID. turns has those whose waiters try to take a lock,
-	// by its name. With them, no operation has to look at each place of a long queue.
+	// byRequest finds a waiter by its request ID. turns has, for each lock, the waiters that were told
+	// to try to take it. With these two indexes, no operation has to look at each waiter of a long
+	// queue.
 	byRequest map[request]*place
 	turns     map[string][]*place
 	places    int
-	// issued is the number of the last ticket.
+	// issued is the number of the last [Ticket].
 	issued uint64
 }
 
@@ -79,12 +94,12 @@ func newQueues(limit int) *queues {
 	return &queues{limit: limit, byName: map[string][]*place{}, byRequest: map[request]*place{}, turns: map[string][]*place{}}
 }
 
-// search returns the index of a ticket in a queue, or where it belongs.
+// search returns the index of a [Ticket] in a queue, or where it belongs.
 func search(queue []*place, t Ticket) (index int, found bool) {
 	return slices.BinarySearchFunc(queue, t, func(p *place, t Ticket) int { return p.ticket.compare(t) })
 }
 
-// withTicket returns the place with a ticket, or nil. The caller holds q.mu.
+// withTicket returns the waiter for a lock that has this [Ticket], or nil. The caller holds q.mu.
 func (q *queues) withTicket(name string, t Ticket) *place {
 	if i, found := search(q.byName[name], t); found {
 		return q.byName[name][i]
@@ -92,7 +107,8 @@ func (q *queues) withTicket(name string, t Ticket) *place {
 	return nil
 }
 
-// setID gives a place another request ID. The zero ID is none. The caller holds q.mu.
+// setID changes the request ID by which [queues.byRequest] finds a waiter. The zero ID removes it from
+// that index. The caller holds q.mu.
 func (q *queues) setID(name string, p *place, id api.RequestID) {
 	if old := (request{name, p.id}); q.byRequest[old] == p {
 		delete(q.byRequest, old)
@@ -103,7 +119,8 @@ func (q *queues) setID(name string, p *place, id api.RequestID) {
 	}
 }
 
-// endTurn ends the turn of a place, if it has one. The caller holds q.mu.
+// endTurn records that a waiter is not trying to take the lock any more, so that the lock's next write
+// does not remove it. It stays in the queue. The caller holds q.mu.
 func (q *queues) endTurn(name string, p *place) {
 	q.turns[name] = slices.DeleteFunc(q.turns[name], func(other *place) bool { return other == p })
 	if len(q.turns[name]) == 0 {
@@ -111,7 +128,9 @@ func (q *queues) endTurn(name string, p *place) {
 	}
 }
 
-// join returns the place of a waiter, and adds one if necessary. The caller then calls await.
+// join returns the entry of a waiter in a lock's queue, and adds one if there is none. A waiter with a
+// ticket enters at the position of that ticket. One without gets a new ticket of this epoch. After a
+// success, the caller must call [queues.await].
 func (q *queues) join(name string, w waiter, epoch uint64) (*place, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -135,14 +154,15 @@ func (q *queues) join(name string, w waiter, epoch uint64) (*place, error) {
 	return p, nil
 }
 
-// issue returns a ticket that no place of a queue has. The caller holds q.mu.
+// issue returns a new ticket, which no waiter for this lock has. The caller holds q.mu.
 func (q *queues) issue(name string, epoch uint64) Ticket {
-	// The time keeps the numbers of one epoch rising if several processes issue them.
+	// The numbers follow the time. So they keep rising even if several processes issue them in one
+	// epoch, as the clients' nodes do when the primary is too old to keep queues.
 	now := uint64(max(0, time.Now().UnixMicro()))
 	for {
 		q.issued = max(q.issued+1, now)
 		t := Ticket{Epoch: epoch, Number: q.issued}
-		if q.withTicket(name, t) == nil { // a client can present any ticket
+		if q.withTicket(name, t) == nil { // a client may have made this very ticket up
 			return t
 		}
 	}
@@ -155,11 +175,13 @@ func errCrowded(limit int) error {
 	return err.With("limit", strconv.Itoa(limit))
 }
 
-// busyFunc returns 0 if a lock is free, or else when to look again without a write.
+// busyFunc reads a lock. It returns 0 if the lock is free. Otherwise it returns how long to wait
+// before the next read if no write is reported, which is usually the time until the lock expires.
 type busyFunc func() (time.Duration, error)
 
-// await reports whether the waiter gets its turn within the time. Only the first waiter of a queue
-// calls busy.
+// await waits until a waiter is the first in its queue and the lock is free, and then returns true. It
+// returns false after the time wait, or if the waiter is removed. Only the first waiter calls busy, so
+// a long queue causes no more reads than a short one.
 func (q *queues) await(ctx context.Context, name string, p *place, wait time.Duration, busy busyFunc) (bool, error) {
 	defer q.detach(name, p)
 	end := time.After(wait)
@@ -198,22 +220,24 @@ func (q *queues) position(name string, p *place) (first, gone bool) {
 	return q.isFirst(name, p), p.gone
 }
 
-// isFirst reports whether a place is the first of its queue. The caller holds q.mu.
+// isFirst reports whether a waiter is the first in the queue of a lock. The caller holds q.mu.
 func (q *queues) isFirst(name string, p *place) bool { return !p.gone && q.byName[name][0] == p }
 
-// giveTurn returns false if the place is no longer the first.
+// giveTurn records that the first waiter is about to try to take the lock. It returns false if p is no
+// longer the first, because it was removed or a waiter with an earlier ticket has joined.
 func (q *queues) giveTurn(name string, p *place) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if !q.isFirst(name, p) {
 		return false
 	}
-	q.endTurn(name, p) // several questions can wait on one place
+	q.endTurn(name, p) // two calls can wait for the same waiter, which must be listed only once
 	q.turns[name] = append(q.turns[name], p)
 	return true
 }
 
-// detach ends a question. The place lapses unless another question follows in time.
+// detach records that one call has stopped waiting for a waiter. If it was the last, the waiter is
+// removed after [keepPlace], unless another call waits for it by then.
 func (q *queues) detach(name string, p *place) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -234,7 +258,7 @@ func (q *queues) detach(name string, p *place) {
 	})
 }
 
-// leave removes the place of a waiter, if it has one.
+// leave removes a waiter from the queue of a lock, if it is in it.
 func (q *queues) leave(name string, w waiter) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -242,8 +266,9 @@ func (q *queues) leave(name string, w waiter) {
 	q.remove(name, q.byRequest[request{name, w.ID}])
 }
 
-// written reports a committed write of a lock. A new value ends the turn: either the waiter has the
-// lock, or it presents its ticket again.
+// written is called after a write of a lock's key is committed, and wakes the first waiter to read the
+// lock. If the write has set the key, it first removes the waiters that were told to try to take the
+// lock. Such a waiter either has the lock now, or it has lost and joins again with its [Ticket].
 func (q *queues) written(name string, deleted bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -257,8 +282,8 @@ func (q *queues) written(name string, deleted bool) {
 	}
 }
 
-// remove removes a place, unless it is nil or gone. It wakes the waiter that becomes the first. The
-// caller holds q.mu.
+// remove removes a waiter from the queue of a lock, unless p is nil or already removed. If it was the
+// first, remove wakes the next one. The caller holds q.mu.
 func (q *queues) remove(name string, p *place) {
 	if p == nil || p.gone {
 		return

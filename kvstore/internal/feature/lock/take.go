@@ -13,23 +13,31 @@ import (
 
 // This file has the writes that take a lock. They exclude other holders, whatever the queue says.
 
-// firstTTL is how long the first write holds the lock, in milliseconds. If the second write is lost,
-// the lock is free again soon.
+// firstTTL is the longest time to live of the first of the two writes that take a lock, in
+// milliseconds. The second write sets the time that the client has asked for. If that write is lost,
+// no client has the lock, and it should be free again soon.
 const firstTTL = 5000
 
-// grant is a lock that a bid has got.
+// grant describes the lock that a successful [bid] has taken.
 type grant struct {
 	Token uint64 `json:"token"`
-	// Lasts is the least time for which the lock is held, counted from the arrival of the bid.
+	// Lasts is how long the lock is held at least, counted from the moment when the [bid] reached the
+	// node that has executed it.
 	Lasts time.Duration `json:"lasts"`
-	// Version is that of the second write. It is empty if another request of the client has made that
-	// write, and may have returned the lock.
+	// Version is the version of the key after the write that has stored the token. The client's node
+	// needs it to release the lock if its client has disconnected. It is empty if another request of
+	// the same client has stored the token. That request may have returned the lock to the client, so
+	// this one must not release it.
 	Version string `json:"version"`
 }
 
-// take takes a free lock. Its first write determines the token, and the second one stores it. On the
-// primary, both share one commit. Without the turn, take succeeds only as the repetition of a request
-// that had it. wrote reports whether the first write has succeeded, now or earlier.
+// take takes a free lock with two writes. The first sets the key if it is absent, and the version that
+// it gets becomes the token. The second stores that token as the value, if the version is unchanged.
+// On the primary, both share one commit.
+//
+// turn says whether the queue has allowed the client to try. If not, take succeeds only if an earlier
+// attempt with the same request ID has made the first write. wrote reports whether the first write has
+// succeeded, now or in such an attempt.
 func (l *Locks) take(ctx context.Context, b bid, turn bool, arrived time.Time) (g grant, wrote bool, err error) {
 	first := api.Batch{ID: &b.Question.Waiter.ID, Commands: []api.Command{firstWrite(b.name(), b.TTL, turn)}}
 	var errSecond error
@@ -38,7 +46,7 @@ func (l *Locks) take(ctx context.Context, b bid, turn bool, arrived time.Time) (
 	})
 
 	switch {
-	case g.Token != 0: // the second write proves the first
+	case g.Token != 0: // the second write needed the first one's version, so both are committed
 		return g, true, nil
 	case errFirst == nil, errors.Is(errSecond, api.ErrOutcomeUnknown):
 		return grant{}, errFirst == nil, errSecond
@@ -49,15 +57,18 @@ func (l *Locks) take(ctx context.Context, b bid, turn bool, arrived time.Time) (
 	}
 }
 
-// storeToken makes the second write, after a first one with the version. With an error, the grant is
-// the zero value.
+// storeToken makes the second of the two writes that take a lock. It stores the token and the full
+// time to live, if the key still has the version that the first write gave it. With an error, the
+// grant is the zero value.
 func (l *Locks) storeToken(ctx context.Context, b bid, version string, arrived time.Time) (grant, error) {
 	token, err := tokenOf(version)
 	if err != nil {
 		return grant{}, err
 	}
 	held := check(b.name(), token)
-	// A first write that was lost has another token in its repetition, and so another second write.
+	// The token is part of this write's request ID. If a failover has dropped the first write, its
+	// repetition gets another token. The second write then needs a new ID too, or it could get the
+	// remembered failure of the earlier one.
 	id := &api.RequestID{Client: b.Nonce, Seq: token}
 
 	began := time.Now()
@@ -72,13 +83,16 @@ func (l *Locks) storeToken(ctx context.Context, b bid, version string, arrived t
 	stored := api.Result{TTL: b.TTL}
 	switch {
 	case errors.Is(err, api.ErrConditionFailed):
-		// An earlier attempt of the client may have stored the token. A new version keeps that
-		// attempt from releasing the lock that this one returns.
+		// The version has changed, perhaps because an earlier request of the same client has stored
+		// the token. If the key has this token, the client holds the lock. The node of the earlier
+		// request may be about to release it, because the client has disconnected there. That release
+		// names a version, so writing the same value again makes it fail.
 		began = time.Now()
 		rewrite := api.Command{Op: api.OpSet, Key: held.Key, Value: held.Value, KeepTTL: true}
 		stored, err = l.execute(ctx, nil, held, rewrite)
 	case err == nil && b.InDoubt:
-		// The answer may be a remembered one, so part of the time to live may have passed.
+		// This [bid] was sent before, so the write may have happened then, and part of the time to live
+		// may have passed. Read how much is left.
 		began = time.Now()
 		stored, err = l.execute(ctx, nil, held)
 	}
@@ -97,7 +111,8 @@ func errExpired(name string) error {
 	return api.Errorf(api.CodeConditionFailed, "the lock %q has expired before the answer", name)
 }
 
-// revoke releases a lock if it still has the version. If that fails, the lock expires.
+// revoke releases a lock that was taken for a client that has disconnected, if its key still has the
+// version. It retries until the context ends. If it fails, the lock expires by its time to live.
 func (l *Locks) revoke(ctx context.Context, name, version string) {
 	for {
 		_, err := l.execute(ctx, nil, deletion(name, version))
@@ -113,8 +128,11 @@ func deletion(name, version string) api.Command {
 	return api.Command{Op: api.OpDelete, Key: key(name), If: api.IfVersion, Version: version}
 }
 
-// firstWrite returns the write that carries the ID of a request. Without the turn, its condition
-// always fails. It then returns the result of an earlier attempt, or makes all later ones fail.
+// firstWrite returns the first of the two writes that take a lock, which is executed with the client's
+// request ID. If it is the client's turn, it sets the key if that is absent. Otherwise it has a
+// condition that always fails, and only settles the ID. If an earlier attempt with that ID was
+// executed, the partition returns its result. If not, the partition remembers the failure, and a
+// delayed attempt fails too.
 func firstWrite(name string, ttl int64, turn bool) api.Command {
 	c := api.Command{Op: api.OpSet, Key: key(name), TTL: min(ttl, firstTTL), If: api.IfAbsent}
 	if !turn {
@@ -124,7 +142,8 @@ func firstWrite(name string, ttl int64, turn bool) api.Command {
 	return c
 }
 
-// undo releases the lock that the request with this ID has taken, or keeps it from taking one.
+// undo releases the lock that the request with this ID has taken. If that request has not been
+// executed yet, undo makes sure that it fails when it arrives.
 func (l *Locks) undo(ctx context.Context, name string, id *api.RequestID) error {
 	first, err := l.execute(ctx, id, firstWrite(name, firstTTL, false))
 	if err != nil {
@@ -135,7 +154,7 @@ func (l *Locks) undo(ctx context.Context, name string, id *api.RequestID) error 
 		return err
 	}
 	_, err = l.execute(ctx, nil, deletion(name, first.Version))
-	if errors.Is(err, api.ErrConditionFailed) { // the second write has followed
+	if errors.Is(err, api.ErrConditionFailed) { // the version has changed, probably by the write of the token
 		err = l.Release(ctx, name, token, nil)
 	}
 	return unlessConditionFailed(err)
@@ -148,7 +167,9 @@ func unlessConditionFailed(err error) error {
 	return err
 }
 
-// tokenOf converts a version to a token. Both rise with each write to the partition.
+// tokenOf converts a version, which is "epoch.LSN", to a fencing token. The epoch becomes the high
+// bits, and the LSN, which is the position in the log, the low bits. So a later write to the partition
+// gives a higher token.
 func tokenOf(version string) (uint64, error) {
 	before, after, _ := strings.Cut(version, ".")
 	epoch, errEpoch := strconv.ParseUint(before, 10, 64-api.LockTokenLSNBits)

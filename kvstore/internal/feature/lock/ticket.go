@@ -7,8 +7,11 @@ import (
 	"strings"
 )
 
-// Ticket orders the waiters of a lock. A later primary has a higher epoch, so a waiter that
-// presents its ticket there is ahead of all new ones. The zero value is no ticket.
+// Ticket is a waiter's position in the queue of a lock. The primary issues it when the waiter first
+// arrives, from its epoch and a rising number. Queues are sorted by ticket, and are lost in a
+// failover. The waiter then presents its ticket to the new primary, whose own tickets have a higher
+// epoch. For example, the ticket 7-900 from the old primary is ahead of 8-100 from the new one. The
+// zero value is no ticket.
 type Ticket struct{ Epoch, Number uint64 }
 
 // ParseTicket is the inverse of [Ticket.String].

@@ -10,36 +10,47 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// turnSuffixBytes is the room that a request ID leaves for the number of a turn.
+// turnSuffixBytes is the room at the end of a request ID's client name for a suffix such as "/turn3".
+// See [waitingClaim.replaceID].
 const turnSuffixBytes = 12
 
-// waitingClaim is a claim that waits in the queue. It bids for the lock when it arrives, and at each turn.
+// waitingClaim is a client's request for a lock while it waits, on the client's node. It makes a [bid]
+// for the lock when it arrives, and another one each time the queue says that it is its turn.
 //
-// Invariant: the writes of each turn have a request ID of their own, because the partition remembers
-// that an ID has failed. The IDs follow from that of the claim, so its repetition meets them again.
+// Invariant: after a bid's write has failed, the next bid has another request ID. The partition
+// remembers the failure under the old ID, and would only repeat it. The new IDs are derived from that
+// of the [Claim]: "abc", then "abc/turn1", then "abc/turn2". So if the client repeats its request, even
+// on another node, that goes through the same IDs, and finds a lock that one of them has taken.
 type waitingClaim struct {
 	locks *Locks
 	claim Claim
-	// bid is the next bid. Its waiter has the ticket, and the ID for the next turn.
+	// bid is the next attempt to take the lock. It carries the waiter's ticket and the request ID for
+	// that attempt.
 	bid bid
-	// mayWait is set if the node has room for one more waiter. Without it, the claim gets only a free lock.
+	// mayWait is set if the node was below its limit of waiters when the [Claim] arrived. Otherwise the
+	// claim can take a free lock, but fails if it would have to wait.
 	mayWait bool
-	// waits is set while the claim needs a turn before it bids again.
+	// waits is set if the [Claim] must wait for its turn in the queue before it bids again.
 	waits bool
-	// lostTurns counts the IDs that have failed.
+	// lostTurns counts the bids whose writes have failed. It is the number in the suffix of the
+	// current request ID.
 	lostTurns int
-	// replaying is set while the queue has known every ID, so that the claim only repeats an earlier one.
+	// replaying is set as long as the partition has had a remembered answer for each request ID of
+	// this [Claim]. The claim is then the repetition of an earlier request, and only collects that
+	// request's answers.
 	replaying bool
-	// hadLock is set if that earlier claim has had its lock, and has lost it.
+	// hadLock is set if this [Claim] repeats a request that did get the lock, which has since expired or
+	// been released. The claim then fails, because one request must not acquire a lock twice.
 	hadLock bool
 }
 
-// newWaitingClaim returns the waitingClaim for a claim that has an ID.
+// newWaitingClaim returns the state for a [Claim] that is about to wait. claim.ID must not be nil.
 func newWaitingClaim(l *Locks, claim Claim) *waitingClaim {
 	return &waitingClaim{locks: l, claim: claim, bid: newBid(actionJoin, claim), replaying: true}
 }
 
-// run waits for turns until one gives it the lock.
+// run bids for the lock, and waits in its queue between the bids. It returns when it has the lock,
+// when the claim's time is up, or after an error that more waiting cannot cure.
 func (c *waitingClaim) run(ctx context.Context) (api.Lock, error) {
 	node := c.locks.core
 	if endWait, hasRoom := node.Waiters.Begin(connlimit.Counted(ctx), node.MaxWaiters()); hasRoom {
@@ -48,7 +59,8 @@ func (c *waitingClaim) run(ctx context.Context) (api.Lock, error) {
 	}
 	end := time.Now().Add(c.claim.Wait)
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(end) {
-		end = deadline.Add(-time.Until(deadline) / 8) // the queue has to answer in time
+		// Stop waiting a little early, so that the queue's answer arrives before the deadline.
+		end = deadline.Add(-time.Until(deadline) / 8)
 	}
 	for {
 		lock, err := c.bidOnce(ctx, end)
@@ -66,8 +78,9 @@ func (c *waitingClaim) run(ctx context.Context) (api.Lock, error) {
 	}
 }
 
-// waitsOut reports whether an error comes from a failover that the claim waits out. A client that
-// returns is better served by another node.
+// waitsOut reports whether the claim should go on waiting after an error that a failover can cause. It
+// does not if this node stops. Nor does it if the client will ask again with its [Ticket] (see
+// [Claim.Returns]): this node may be the one that is cut off, and the client can continue on another.
 func (c *waitingClaim) waitsOut(err error) bool {
 	if c.claim.Returns || c.locks.waitsAllowed.Err() != nil {
 		return false
@@ -75,8 +88,9 @@ func (c *waitingClaim) waitsOut(err error) bool {
 	return errors.Is(err, api.ErrOutcomeUnknown) || errors.Is(err, api.ErrUnavailable) && !isFinal(err)
 }
 
-// bidOnce waits for a turn if necessary, and bids once. The error is [api.ErrConditionFailed] if the
-// claim has no turn, or has lost it.
+// bidOnce makes one [bid] for the lock. If the [Claim] is in the queue, it first waits for its turn, at
+// most until end. The error is [api.ErrConditionFailed] if the turn has not come yet, or if another
+// client has taken the lock first.
 func (c *waitingClaim) bidOnce(ctx context.Context, end time.Time) (api.Lock, error) {
 	if c.waits {
 		if err := c.awaitTurn(ctx, end); err != nil {
@@ -96,12 +110,15 @@ func (c *waitingClaim) bidOnce(ctx context.Context, end time.Time) (api.Lock, er
 	if o.Tried && !c.hadLock {
 		c.replaceID()
 	}
-	// A waiter first needs its ticket, so that a failover cannot lose its place.
+	// The [Claim] waits only once it has a [Ticket], and otherwise bids again to get one. If the primary
+	// failed during a wait without a ticket, the claim would have to start at the end of the new
+	// queue.
 	c.waits = !c.bid.Question.Waiter.Ticket.isZero()
 	return api.Lock{}, err
 }
 
-// awaitTurn asks the queue once, and returns nil if the claim should bid.
+// awaitTurn waits in the lock's queue with one call, for at most [maxQuestionWait]. It returns nil if
+// the [Claim] should bid now: it is its turn, or the partition remembers an answer for its request ID.
 func (c *waitingClaim) awaitTurn(ctx context.Context, end time.Time) error {
 	q := c.bid.Question
 	q.Wait = max(0, min(time.Until(end), maxQuestionWait))
@@ -122,7 +139,8 @@ func (c *waitingClaim) awaitTurn(ctx context.Context, end time.Time) error {
 	return nil
 }
 
-// replaceID gives the next bid a new ID, after the partition has remembered the answer to the last.
+// replaceID gives the next [bid] a new request ID, such as "abc/turn1" after "abc". The partition
+// remembers that the last bid has failed, and would give the same answer to the same ID.
 func (c *waitingClaim) replaceID() {
 	c.lostTurns++
 	client := c.claim.ID.Client
