@@ -11,25 +11,34 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// A node can die between the commit of a request and its messages. So it announces the channels first.
+// A transaction or a script publishes its messages only after its commit, and its node can die between
+// the two. So before such a request starts, the node tells the other nodes on which channels it may
+// publish: see [announcement].
 
 const (
-	// prefixBytes is how much of a channel is announced. Programs end the names of their channels with IDs, and
-	// only the first request with a prefix waits for the other nodes.
+	// prefixBytes is how many bytes of a channel's name a node announces (see [announcement]). A
+	// request has to wait for the other nodes only if its prefix is not announced yet. Programs often
+	// end their channels with IDs, as in "results:4711", so with whole names nearly every request
+	// would wait.
 	prefixBytes = 8
-	// maxPrefixes is the number of prefixes from which a node announces all channels.
+	// maxPrefixes limits the length of a list of channel prefixes. Further channels are replaced by
+	// the empty prefix, which stands for all channels.
 	maxPrefixes = 256
-	// announcedFor is how long a prefix stays announced after its last request. It only saves round trips.
+	// announcedFor is how long a node keeps announcing a prefix after the last request that could
+	// publish on it. The next such request then need not wait for the other nodes. Safety does not
+	// depend on this time.
 	announcedFor = time.Minute
 )
 
-// prefixes stands for the channels that begin with one of them.
+// prefixes is a set of channels: all whose names begin with one of these prefixes.
 type prefixes [][]byte
 
-// anyChannel has all channels.
+// anyChannel is the set of all channels, because each name begins with the empty prefix.
 var anyChannel = prefixes{{}}
 
-// concern reports whether a subscription may match one of the channels.
+// concern reports whether a subscription to this channel or pattern may receive messages on a channel
+// of the set. For example, the prefix "results:" concerns the channel "results:1" and the pattern
+// "res*", but not "jobs*".
 func (ps prefixes) concern(kind Kind, name []byte) bool {
 	if kind == Pattern {
 		name = []byte(keyspace.LiteralPrefix(name))
@@ -44,7 +53,8 @@ func (ps prefixes) areAll() bool {
 	return slices.ContainsFunc(ps, func(prefix []byte) bool { return len(prefix) == 0 })
 }
 
-// with returns the prefixes of both lists.
+// with returns the union of two sets of channels. If that has more than [maxPrefixes] prefixes, it
+// returns the set of all channels.
 func (ps prefixes) with(others prefixes) prefixes {
 	both := slices.Concat(ps, others)
 	slices.SortFunc(both, bytes.Compare)
@@ -55,38 +65,52 @@ func (ps prefixes) with(others prefixes) prefixes {
 	return both
 }
 
-// announcement has the channels on which the requests of a node may still publish.
+// announcement tells other nodes on which channels this node's transactions and scripts may publish
+// after their commits. It is part of each [report]. If this node dies, the others disconnect only the
+// subscribers of these channels. For example, before it runs MULTI, SET, "PUBLISH results:4711 done",
+// EXEC, a node announces the prefix "results:". If it then dies, the subscribers of "chat" stay
+// connected.
 type announcement struct {
-	// Number rises with each change in one process.
+	// Number rises whenever the announcement changes, so that a receiver can ignore an older one. It
+	// starts again when the node restarts.
 	Number   uint64   `json:"number"`
 	Channels prefixes `json:"channels"`
-	// LostAt is the last Number at which such a request has had an unknown outcome, or 0.
+	// LostAt marks the last request that may have published and has an unknown outcome. It is the
+	// value that Number got at that moment, or 0 if there was none. A receiver that has only seen a
+	// lower Number knows that its subscribers may miss that request's messages.
 	LostAt uint64 `json:"lost_at"`
-	// Revoked ends the permits of those requests.
+	// Revoked is the revocation from that unknown outcome. A primary that has received it no longer
+	// lets the request into its log (see [message.Permit]).
 	Revoked message.Revocation `json:"revoked,omitzero"`
 }
 
-// announced is the state behind the announcements of this node. The lock of the links guards it.
+// announced is the state from which this node builds its [announcement]. [links.mu] guards it.
 //
-// Invariant: a prefix is announced while a request that may publish on it is under way or in doubt.
+// Invariant: a prefix is announced while a request that may publish on it is running. If that request
+// ends with an unknown outcome, the prefix stays announced until the request can no longer commit.
 type announced struct {
 	number uint64
-	// lostAt is the number of the last unknown outcome, and fencedAt that of the last progress of its fence.
+	// lostAt is the value that number got at the last unknown outcome. fencedAt is the value that it
+	// got when the [fence] for that outcome last finished with some partitions.
 	lostAt, fencedAt uint64
 	revoked          message.Revocation
 
 	byPrefix map[string]*announcedPrefix
-	// ofCaller has the prefixes of each caller between [Broker.Announce] and [Broker.EndRequests].
+	// ofCaller has the prefixes that each connection has announced with [Broker.Announce], until it
+	// calls [Broker.EndRequests].
 	ofCaller map[*route.Caller][]*announcedPrefix
 }
 
-// announcedPrefix says why a prefix is announced.
+// announcedPrefix has the reasons for which a prefix of channels is still in this node's
+// [announcement].
 type announcedPrefix struct {
-	// callers is the number of callers with requests that may publish on the prefix.
+	// callers is the number of connections with a running request that may publish on a channel with
+	// this prefix.
 	callers int
-	// inDoubt is set from an unknown outcome until its fence is complete.
+	// inDoubt is set when a request that may publish has an unknown outcome. It is cleared when a
+	// [fence] has proved that the request can no longer commit.
 	inDoubt bool
-	// until is the time at which the prefix expires without these reasons.
+	// until is when the prefix is dropped, provided that callers is 0 and inDoubt is not set.
 	until time.Time
 }
 
@@ -94,7 +118,7 @@ func newAnnounced() announced {
 	return announced{byPrefix: map[string]*announcedPrefix{}, ofCaller: map[*route.Caller][]*announcedPrefix{}}
 }
 
-// current drops the expired prefixes, and returns the others.
+// current drops the expired prefixes, and returns the [announcement] with the remaining ones.
 func (a *announced) current(now time.Time) announcement {
 	before := len(a.byPrefix)
 	maps.DeleteFunc(a.byPrefix, func(_ string, p *announcedPrefix) bool {
@@ -110,7 +134,8 @@ func (a *announced) current(now time.Time) announcement {
 	return all
 }
 
-// add announces a channel for a caller, and reports whether the announcement has changed.
+// add records that a caller's request may publish on a channel. It reports whether that has added a
+// prefix, which the other nodes do not know yet.
 func (a *announced) add(caller *route.Caller, channel []byte) (changed bool) {
 	prefix := string(channel[:min(len(channel), prefixBytes)])
 	if a.byPrefix[prefix] == nil && len(a.byPrefix) >= maxPrefixes {
@@ -130,9 +155,13 @@ func (a *announced) add(caller *route.Caller, channel []byte) (changed bool) {
 	return changed
 }
 
-// Announce must return nil before a request starts that may publish on some channels after its commit. An
-// empty name stands for all channels. The error is that of [Broker.AwaitAvailable], or of the caller's context.
-// Even then, the caller must call [Broker.EndRequests] later.
+// Announce tells all nodes with subscribers that the caller's next request may publish on some
+// channels after its commit. An empty name stands for all channels. If this node dies before it has
+// sent the messages, those nodes then know which subscribers to disconnect.
+//
+// The caller may start the request only if Announce returns nil. The error is that of
+// [Broker.AwaitAvailable], or of the caller's context. In either case, the caller must call
+// [Broker.EndRequests] later.
 func (b *Broker) Announce(caller *route.Caller, channels ...[]byte) error {
 	caller.NeedsPermit = true
 	b.links.announce(caller, channels)
@@ -152,8 +181,9 @@ func (ls *links) announce(caller *route.Caller, channels [][]byte) {
 	}
 }
 
-// EndRequests says that all requests of a caller have ended, and have published their messages or reported
-// their loss. It does nothing unless the caller has announced channels.
+// EndRequests records that the caller has no request left that may publish. Each has ended, and has
+// either published its messages or called [Broker.ReportLoss]. The channels that the caller has passed
+// to [Broker.Announce] can then expire. EndRequests does nothing if there are none.
 func (b *Broker) EndRequests(caller *route.Caller) {
 	if !caller.NeedsPermit {
 		return
@@ -169,16 +199,19 @@ func (b *Broker) EndRequests(caller *route.Caller) {
 	delete(b.links.announced.ofCaller, caller)
 }
 
-// changeReports records that the reports for all nodes have changed. The caller holds the lock.
+// changeReports records that the [report] which each other node last got from this one is outdated.
+// The caller holds ls.mu.
 func (ls *links) changeReports() {
-	for _, l := range ls.byNode { // a node with subscribers has made its link by calling
+	// Asking for a [report] creates the [link], so each node that has a report is in byNode.
+	for _, l := range ls.byNode {
 		l.promise.change()
 	}
 }
 
-// ReportLoss puts the announced channels in [doubt] on all nodes. The caller has a request that may have
-// committed or may still commit, and whose messages it therefore can neither send nor drop. ReportLoss does
-// nothing unless the caller has announced channels.
+// ReportLoss handles a request that may publish, and whose outcome is unknown. The request may have
+// committed, or may still commit, so its messages can be neither sent nor dropped. Instead, all nodes
+// disconnect the subscribers of the channels that this node has announced, and begin a [doubt] for
+// later ones. ReportLoss does nothing unless the caller has called [Broker.Announce].
 func (b *Broker) ReportLoss(caller *route.Caller) {
 	if !caller.NeedsPermit || b.core.Cluster.Map() == nil {
 		return
@@ -188,16 +221,20 @@ func (b *Broker) ReportLoss(caller *route.Caller) {
 	lost := b.links.markLost(revoked)
 	b.beginDoubt(&doubt{node: b.core.ID, why: reasonLoss, channels: lost, revoked: revoked})
 	b.mu.Unlock()
-	_ = b.links.inform(caller) // the other nodes also ask for reports
+	_ = b.links.inform(caller) // if this fails, the other nodes learn it from the next report that they ask for
 }
 
-// markLost records a loss on the announced channels, and returns them.
+// markLost adds an unknown outcome to this node's [announcement], with the revocation that keeps the
+// request out of the logs. It returns the channels on which messages may be lost, which are all the
+// announced ones.
 func (ls *links) markLost(revoked message.Revocation) prefixes {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
 	a := &ls.announced
 	lost := a.current(time.Now()).Channels
-	for _, p := range a.byPrefix { // a node that begins to listen later must learn of them too
+	// The prefixes must not expire while the request can still commit, because a node that gets its
+	// first subscriber later must learn of them too.
+	for _, p := range a.byPrefix {
 		p.inDoubt = true
 	}
 	a.number++
@@ -207,7 +244,9 @@ func (ls *links) markLost(revoked message.Revocation) prefixes {
 	return lost
 }
 
-// markFenced records that more partitions have passed the fence for the last loss.
+// markFenced records that the [fence] for this node's last unknown outcome has finished with more
+// partitions. complete says that it has finished with all. The request can then no longer commit, so
+// its channels may expire from the [announcement].
 func (ls *links) markFenced(complete bool) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()

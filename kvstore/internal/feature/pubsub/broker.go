@@ -2,25 +2,32 @@
 // uses no log.
 //
 // Each node knows only its own subscribers. The node of a publisher sends each message over a [link]
-// to every other node, which answers with the number of receivers. A node without subscribers says
-// so, and gets no more messages until it has one again.
+// to every other node, which answers with the number of receivers. A node without subscribers says so,
+// and gets no more messages until it has one again.
 //
 // A message is sent once, and can get lost. The package promises that no subscriber stays connected
-// after it has missed one. A node with subscribers asks all others for a [report] twice a second. It
-// disconnects all its subscribers in these cases:
+// after it has missed one. To learn of losses, a node with subscribers asks all others for a [report]
+// twice a second. It disconnects all its subscribers in these cases:
 //
-//   - Another node reports a loss. Each link counts its losses, and also sends that count with each batch.
-//   - Another node is silent.
-//   - The node itself has no lease, so that the others may take it for dead.
+//   - Another node has failed to send it a message. Each link counts its losses, and sends that count
+//     with each report and each batch of messages.
+//   - Another node does not answer for some seconds.
+//   - The node itself has no lease for some seconds, so that the others may take it for dead.
 //
-// It disconnects only those of the channels that another node has announced (see [Broker.Announce]):
+// Transactions and scripts publish after their commit, so their node first tells the others which
+// channels they may use (see [announcement]). Only the subscribers of those channels are disconnected
+// in these cases:
 //
-//   - A request of that node has an unknown outcome.
-//   - The session of that node has ended.
+//   - Such a request has an unknown outcome.
+//   - The session of its node has ended, which means that the map shows the node as dead or restarted.
 //
-// In both cases the requests may commit even later. A [doubt] covers the subscribers that come meanwhile.
+// In both cases the request may commit even later. A [doubt] protects the clients that subscribe
+// meanwhile.
 //
-// Only a node with a lease accepts messages and subscriptions. So the others know of it from the map.
+// Only a node with a lease accepts messages and subscriptions. The map shows such a node as alive, so
+// the other nodes know that they must send to it, and ask it for reports.
+//
+// DESIGN.md in this folder has the rules and their reasons.
 package pubsub
 
 import (
@@ -53,12 +60,13 @@ type Broker struct {
 	running    context.Context
 	stop       context.CancelFunc
 	background sync.WaitGroup
-	// wakeMonitor tells [Broker.monitor] that the node has begun to listen, or has a new doubt.
+	// wakeMonitor makes [Broker.monitor] run its checks now. It is signalled when the node gets its
+	// first subscriber, or begins a [doubt].
 	wakeMonitor chan struct{}
 
 	// mu guards the following fields, and those of all subscribers.
 	mu sync.Mutex
-	// subscribers are all that are open, also those without a subscription.
+	// subscribers has each [Subscriber] that is not closed, including those without a subscription.
 	subscribers   map[*Subscriber]struct{}
 	subscriptions subscriptions
 	queues        queues
@@ -78,7 +86,8 @@ func New(c *core.Core, watcher *watch.Watcher, events Events) (*Broker, error) {
 		subscribers:   map[*Subscriber]struct{}{},
 		subscriptions: newSubscriptions(),
 		listener:      listener{sources: map[string]*source{}},
-		// The node does not know which requests were abandoned before its start.
+		// Before this node started, another may have died with a request that can still commit without
+		// its messages. This node has no report of that, so it begins with a [doubt] about all channels.
 		doubts:   doubts{{why: reasonNodeDown}: {why: reasonNodeDown, channels: anyChannel}},
 		notifier: notifier{watcher: watcher, defaults: events, events: events},
 		waiting:  map[*task.Task]struct{}{},
@@ -105,7 +114,9 @@ func (b *Broker) PeerRoutes(mux *http.ServeMux) {
 
 // Close ends the background work, and waits for it.
 func (b *Broker) Close() {
-	// Goroutines start only under one of the two locks, and only while running lasts.
+	// Other code starts a goroutine only while it holds one of these two locks, and only if b.running
+	// is not cancelled. So once b.running is cancelled under both locks, none can start during the
+	// Wait.
 	b.mu.Lock()
 	b.links.mu.Lock()
 	b.stop()
@@ -142,8 +153,9 @@ func (b *Broker) AwaitAvailable(caller *route.Caller) error {
 	return b.await(caller, b.Available)
 }
 
-// await calls try under the lock, until it returns anything but [api.ErrUnavailable], or the caller's
-// time is up. It returns the last result.
+// await calls try with b.mu held. While try returns [api.ErrUnavailable], await sleeps until
+// [Broker.wakeWaiting] reports a change, and calls it again. It returns the last result, at the latest
+// after the caller's timeout.
 func (b *Broker) await(caller *route.Caller, try func() error) error {
 	deadline := time.Now().Add(caller.Timeout)
 	for {
@@ -161,7 +173,8 @@ func (b *Broker) await(caller *route.Caller, try func() error) error {
 	}
 }
 
-// tryLocked is one attempt of [Broker.await]. If another one should follow, the task is among the waiting.
+// tryLocked is one attempt of [Broker.await]. If another one should follow, it adds the task to
+// b.waiting before it releases the lock, so that the task misses no wake-up.
 func (b *Broker) tryLocked(t *task.Task, try func() error) (again bool, err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -180,7 +193,8 @@ func (b *Broker) wakeWaiting() {
 	}
 }
 
-// monitor follows the map until the context ends. It also watches the time, while that matters.
+// monitor calls [Broker.check] until the context ends: after each change of the cluster map, when it
+// is woken, and periodically while the node has subscribers.
 func (b *Broker) monitor(ctx context.Context) {
 	maps := b.core.Cluster.Watch(ctx)
 	for {
@@ -203,8 +217,9 @@ func (b *Broker) monitor(ctx context.Context) {
 	}
 }
 
-// check disconnects the subscribers that may miss messages. It returns the time until the next check, or
-// 0 if only a change needs one.
+// check applies the newest map, and disconnects the subscribers that may miss messages. It also starts
+// and stops the background work that subscribers need. It returns the time until the next check, or 0
+// if none is needed until something changes.
 func (b *Broker) check() (again time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -223,7 +238,9 @@ func (b *Broker) check() (again time.Duration) {
 	}
 }
 
-// followMap applies the newest map, and returns it. It may be nil. The caller holds the lock.
+// followMap handles what has changed in the cluster map since its last call: nodes that have died or
+// started, the setting for keyspace notifications, and the rights of users. It returns the map, which
+// is nil if the node has none yet. The caller holds b.mu.
 func (b *Broker) followMap() *clusterkit.Map {
 	m := b.core.Cluster.Map()
 	if m == nil || m.Version == b.listener.mapVersion {
@@ -233,12 +250,13 @@ func (b *Broker) followMap() *clusterkit.Map {
 	b.followSessions(m)
 	b.notifier.events = b.notifier.eventsIn(m)
 	for s := range b.subscribers {
-		s.checkRights() // the users are in the map
+		s.checkRights() // the map has the users, so a new one may have changed their rights
 	}
 	return m
 }
 
-// signal wakes the goroutine that waits for a channel with room for one value.
+// signal wakes the goroutine that receives from wake, and never blocks. The channel must have a buffer
+// of one, which keeps the signal if that goroutine is busy.
 func signal(wake chan<- struct{}) {
 	select {
 	case wake <- struct{}{}:

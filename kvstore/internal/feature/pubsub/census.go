@@ -12,19 +12,22 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 )
 
-// Query selects the channels or patterns whose subscribers are counted.
+// Query selects the channels or patterns whose subscribers [Broker.Census] counts.
 type Query struct {
 	Kind Kind
 	// Names, if there are any, are the only names that count.
 	Names [][]byte
-	// Otherwise all names count, or with Filtered those that match Pattern.
+	// Filtered restricts the count to the names that match the glob Pattern. Without Names and
+	// Filtered, all names count.
 	Filtered bool
 	Pattern  []byte
-	// Prefixes are those of the calling user. [Broker.Census] sets them.
+	// Prefixes are the prefixes of the channels that the asking user may use. Other names are left
+	// out, unless the list is empty. [Broker.Census] sets it.
 	Prefixes []string
 }
 
-// maxCensusBytes limits the names in a census. Each counts censusOverhead bytes more than its length.
+// maxCensusBytes limits the total size of the channel names in the answer to a command such as PUBSUB
+// CHANNELS. Each name counts as its length plus censusOverhead bytes.
 const (
 	maxCensusBytes = 16 << 20
 	censusOverhead = 64
@@ -32,10 +35,12 @@ const (
 
 var errCensusSize = api.Errorf(api.CodeTooLarge, "the names of the channels take more than %d MiB: ask with a narrower pattern", maxCensusBytes>>20)
 
-// census has the number of subscribers for each name that has any.
+// census is a count of subscribers, of one node or of all, for commands such as PUBSUB NUMSUB. It has
+// the number for each channel or pattern that has any, for example {"news": 3, "chat": 1}.
 type census struct {
 	Subscribers map[string]int
-	// Bytes is the size of the names. Above maxCensusBytes, some are missing.
+	// Bytes is the size of the names in Subscribers. Once it is above [maxCensusBytes], nothing more
+	// is added, so the count may be incomplete.
 	Bytes int
 }
 
@@ -49,7 +54,8 @@ func (c *census) add(name string, subscribers int) {
 	c.Subscribers[name] += subscribers
 }
 
-// censusEndpoint uses gob, because names are any bytes.
+// censusEndpoint asks a node to count its subscribers. It uses gob, because the name of a channel can
+// have any bytes, which JSON strings cannot carry.
 var censusEndpoint = peer.Endpoint[Query, census]{
 	Method:           http.MethodPost,
 	Path:             engine.Path + "pubsub/census",
@@ -62,8 +68,9 @@ var censusEndpoint = peer.Endpoint[Query, census]{
 	ReadOnly:         true,
 }
 
-// Census returns the number of subscribers for each selected name that has any, on all nodes. It
-// leaves out the names that the rights do not cover. It blocks.
+// Census counts the subscribers on all living nodes, for commands such as PUBSUB CHANNELS and PUBSUB
+// NUMSUB. It returns the number for each channel or pattern that the query selects and that has any.
+// It leaves out the names that the rights do not cover. It blocks until all these nodes have answered.
 func (b *Broker) Census(ctx context.Context, rights Rights, q Query) (map[string]int, error) {
 	if err := checkRole(rights, api.RoleReadOnly); err != nil {
 		return nil, err
@@ -114,8 +121,9 @@ type topicCount struct {
 	subscribers int
 }
 
-// countTopics returns the topics with the names of a query, or all. The caller filters them, because
-// a pattern may take too long for the lock.
+// countTopics returns the number of this node's subscribers for each name in q.Names, or for all names
+// if there are none. It does not apply q.Pattern. The caller does that afterwards, because matching
+// can be too slow to do with b.mu held.
 func (b *Broker) countTopics(q Query) (counts []topicCount) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

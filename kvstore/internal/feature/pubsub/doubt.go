@@ -11,35 +11,53 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// A request is abandoned if its node has died, or has answered UNKNOWN. No node sends its messages, but
-// it may still commit. A client that subscribes and reads before that commit misses both the message and
-// the write. So the channels are in doubt until a [fence] has proved that no such commit can follow.
+// This file protects new subscribers from a request that commits late, when no node will send its
+// messages any more: see [doubt].
 
-// These times only decide whether a subscriber waits for the end of a doubt, or is accepted and closed later.
+// A SUBSCRIBE to a channel in [doubt] waits briefly for the doubt to end. If the doubt lasts longer,
+// the subscription is accepted, and its client is disconnected later. These times only choose between
+// the two, so safety does not depend on them.
 const (
-	// maxHoldBack is how long subscribers wait for a fence that has just begun. Most fences take less.
+	// maxHoldBack is how long a SUBSCRIBE waits at most for a [fence] that has just begun. Most fences
+	// take less.
 	maxHoldBack = time.Second
-	// minHoldBack is how long they wait for an older one. That lets it notice a partition that has just returned.
+	// minHoldBack is how long a SUBSCRIBE waits for a [fence] that is older than maxHoldBack, and so
+	// is probably stuck on an unavailable partition. That is enough for the fence to ask again, in
+	// case the partition has just returned.
 	minHoldBack = 2 * maxFencePause
-	// holdBackInterval is how often a subscriber that waits looks at the time.
+	// holdBackInterval is how often a waiting SUBSCRIBE is woken to check whether it has waited long
+	// enough.
 	holdBackInterval = 100 * time.Millisecond
 )
 
-// doubt lasts while abandoned requests may still commit. The lock of the broker guards it.
+// doubt records that an abandoned request may still commit, and on which channels it would have
+// published. A request is abandoned if its node has died, or has told the client that the outcome is
+// unknown. No node sends its messages then.
+//
+// For example, a node dies while its transaction "SET result 1, PUBLISH done 1" is on its way to the
+// primary. A client subscribes to "done", reads no result, and waits. Then the transaction commits.
+// The client would wait in vain, because it has missed both the write and the message.
+//
+// So a doubt lasts until a [fence] has proved that no such commit can follow. Clients that subscribe
+// to its channels meanwhile wait for that, or are disconnected when the fence advances. [Broker.mu]
+// guards it.
 type doubt struct {
-	// node has abandoned the requests. It is empty if they may be of any node.
+	// node is the ID of the node whose requests may still commit. It is empty if they may be of any
+	// node.
 	node string
 	why  reason
-	// channels are those on which the requests may publish.
+	// channels are those on which the requests that may still commit would have published.
 	channels prefixes
-	// revoked ends the permits of the requests. Those of an ended session need no revocation.
+	// revoked makes the primaries refuse the requests (see [message.Permit]). It is zero if their
+	// node's session has ended, because the primaries then refuse them anyway.
 	revoked message.Revocation
-	// stopFence is set while a goroutine runs the fence, which has begun at the time fenceBegan.
+	// stopFence cancels the goroutine that runs the [fence] for this doubt, and is nil while none
+	// does. fenceBegan is when that goroutine started.
 	stopFence  context.CancelFunc
 	fenceBegan time.Time
 }
 
-// doubts has the current doubt for each node and reason.
+// doubts has the [doubt] values that have not ended, at most one for each node and reason.
 type doubts map[doubtKey]*doubt
 
 type doubtKey struct {
@@ -49,11 +67,13 @@ type doubtKey struct {
 
 func (d *doubt) key() doubtKey { return doubtKey{d.node, d.why} }
 
-// isOwn reports whether a doubt is about the unknown outcomes of this node.
+// isOwn reports whether a [doubt] was caused by a request of this node that has ended with an unknown
+// outcome.
 func (b *Broker) isOwn(d *doubt) bool { return d.node == b.core.ID && d.why == reasonLoss }
 
-// beginDoubt disconnects the subscribers of some channels, and holds new ones back. It replaces an
-// earlier doubt of the same kind, and takes its channels over. The caller holds the lock.
+// beginDoubt starts a [doubt]. It disconnects the present subscribers of its channels, and makes new
+// ones wait. An earlier doubt with the same node and reason is merged into d, and its [fence] starts
+// again, because that does not cover the new request. The caller holds b.mu.
 func (b *Broker) beginDoubt(d *doubt) {
 	if len(d.channels) == 0 {
 		return
@@ -70,8 +90,10 @@ func (b *Broker) beginDoubt(d *doubt) {
 	signal(b.wakeMonitor)
 }
 
-// adjustFences runs the fences while the node has subscribers. The fence for its own unknown outcomes always
-// runs, because the node announces their channels until it has ended. The caller holds the lock.
+// adjustFences starts or stops the [fence] of each [doubt]. A fence protects subscribers, so it runs
+// only while this node has or recently had some. The exception is the fence for this node's own
+// unknown outcomes, which always runs: the node must announce their channels until that fence is
+// complete. The caller holds b.mu.
 func (b *Broker) adjustFences(m *clusterkit.Map) {
 	available := m != nil && m.Protocol >= protocol.PubSub && b.running.Err() == nil
 	for _, d := range b.doubts {
@@ -98,12 +120,14 @@ func (d *doubt) endFence() {
 	}
 }
 
-// reduceDoubt is called when more partitions have passed the fence. They may have committed an abandoned
-// request meanwhile, so it disconnects the subscribers that were accepted during the doubt.
+// reduceDoubt is called when the [fence] of a [doubt] has finished with more partitions. One of them
+// may have just committed a request whose messages no node sends. So reduceDoubt disconnects the
+// clients that have subscribed to the doubt's channels since it began. complete says that no partition
+// is left, which ends the doubt.
 func (b *Broker) reduceDoubt(ctx context.Context, d *doubt, complete bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if ctx.Err() != nil { // another fence has taken over
+	if ctx.Err() != nil { // this fence was stopped, or replaced by that of a newer doubt
 		return
 	}
 	b.disconnectFrom(d.channels, d.why, d.node)
@@ -119,8 +143,10 @@ func (b *Broker) reduceDoubt(ctx context.Context, d *doubt, complete bool) {
 
 var errInDoubt = api.Errorf(api.CodeUnavailable, "a node has just failed or timed out, and its last messages would be lost: retry")
 
-// holdBack returns an error while new subscriptions should wait for the end of a doubt. A subscriber waits
-// only once for a long doubt, however many commands it sends. The caller holds the lock.
+// holdBack returns an error if a SUBSCRIBE should wait, because one of its channels is in [doubt].
+// Accepting it now would be safe, but its client would be disconnected when the doubt ends. The wait
+// is short, and counts from the connection's first delayed command. So during a long doubt, a client
+// that sends many SUBSCRIBEs waits only once. The caller holds the broker's lock.
 func (s *Subscriber) holdBack(kind Kind, names [][]byte) error {
 	if len(s.broker.doubts) == 0 {
 		s.heldSince = time.Time{}

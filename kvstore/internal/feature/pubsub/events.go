@@ -14,19 +14,22 @@ import (
 type Events struct{ letters string }
 
 const (
-	// allClasses are the letters for which A stands.
+	// allClasses are the letters of notify-keyspace-events for which the letter A stands.
 	allClasses = "g$lshzxetd"
-	// channelLetters select the channels by key, and by event.
+	// channelLetters select the two kinds of channels: K those named after the key (__keyspace@), and
+	// E those named after the event (__keyevent@).
 	channelLetters = "KE"
 )
 
-// The log knows only that a key was written, was deleted or has expired. So there are three events, and
-// the finer ones of Redis arrive as these.
+// These letters of notify-keyspace-events select the events "set", "del" and "expired". There are no
+// others, because the log records only that a key was written, was deleted or has expired. For
+// example, an LPUSH is reported as "set".
 const (
 	setClass    = "$"
 	deleteClass = "g"
 	expiryClass = "x"
-	// The events of writeClasses arrive as "set".
+	// writeClasses are the letters with which Redis selects the writes of lists, sets, hashes and its
+	// other types. Here all these writes are reported as "set".
 	writeClasses = "lshztd"
 )
 

@@ -17,34 +17,46 @@ import (
 )
 
 const (
-	// A fence pauses between its calls, at first briefly.
+	// A [fence] repeats its calls until they succeed. The pause between them begins at minFencePause,
+	// and doubles up to maxFencePause.
 	minFencePause = 2 * time.Millisecond
 	maxFencePause = 100 * time.Millisecond
-	// maxFenceBytes is more than a question or an answer about all partitions takes.
+	// maxFenceBytes limits the size of a [fenceQuestion] and of its answer. It is enough for all
+	// partitions.
 	maxFenceBytes = 4 << 20
 )
 
-// fence proves, partition by partition, that abandoned requests have committed or never will. It takes two steps:
+// fence proves that each abandoned request has either committed already or never will. A request is
+// abandoned if its node has died, or has reported an unknown outcome (see [doubt]). The proof takes
+// two steps:
 //
-//  1. Each living node confirms that it refuses their permits. From then on, none of them enters a log.
-//  2. Each primary says where its log ends. The partition has passed when it has committed that entry, or
-//     when the primary of a later epoch serves.
+//  1. Each living node confirms that it refuses the [message.Permit] of such a request. From then on,
+//     none of them can enter a log.
+//  2. Each primary says where its log ends. The fence has finished with a partition, which has then
+//     "passed", when that entry is committed or when the primary of a later epoch serves.
+//
+// For example, a log ends at entry 120 after step 1, and is committed up to 117. An abandoned request
+// can only be at or before 120. Once 120 is committed, every read sees what it has written.
 //
 // A transaction across partitions commits with one entry in its home, so it needs nothing more.
 type fence struct {
 	core     *core.Core
 	question fenceQuestion
-	// pending has the partitions that have not passed. Each has the first end of its log that the fence has
-	// learned in step 2, or the zero value.
+	// pending has the partitions in which a request may still commit after its node has died or given
+	// up. The value is the end of the log from the primary's first answer, and the fence waits until
+	// that entry is committed. It is zero until that answer.
 	pending map[int]replica.LogEnd
 }
 
-// fenceQuestion asks a node to refuse some permits, and for the ends of some logs.
+// fenceQuestion is the call of a [fence] to a node. It tells the node to refuse the requests that
+// Revoked covers, and asks where the logs of some partitions end.
 type fenceQuestion struct {
-	// MapVersion is the oldest map with which the node may answer. That map shows the ended sessions.
+	// MapVersion is the version of the cluster map that the node must have, at least, to answer. That
+	// map shows which nodes have died, so a node that has it refuses their requests.
 	MapVersion uint64             `json:"map_version"`
 	Revoked    message.Revocation `json:"revoked,omitzero"`
-	// Partitions is empty in step 1.
+	// Partitions are those whose log ends the caller wants. It is empty in the first step of the
+	// fence, which only revokes.
 	Partitions []int `json:"partitions,omitempty"`
 }
 
@@ -63,7 +75,8 @@ var fenceEndpoint = peer.Endpoint[fenceQuestion, logEnds]{
 	ReadOnly:         true,
 }
 
-// newFence returns a fence for the sessions that have ended in a map, and for a revocation, which may be zero.
+// newFence returns a [fence] against two kinds of requests: those of the nodes that m shows as dead or
+// restarted, and those that revoked covers. revoked may be zero.
 func newFence(c *core.Core, m *clusterkit.Map, revoked message.Revocation) *fence {
 	f := &fence{core: c, pending: map[int]replica.LogEnd{}}
 	f.question = fenceQuestion{MapVersion: max(m.Version, revoked.MapVersion), Revoked: revoked}
@@ -73,8 +86,9 @@ func newFence(c *core.Core, m *clusterkit.Map, revoked message.Revocation) *fenc
 	return f
 }
 
-// run returns when all partitions have passed, or the context has ended. It calls passed whenever more
-// partitions have passed, the last time with true.
+// run takes both steps of the [fence]. It returns when it has proved for all partitions that no
+// request can still commit whose node has died or given up, or when the context ends. It calls passed
+// whenever it has proved that for more partitions, with true if none is left.
 func (f *fence) run(ctx context.Context, passed func(complete bool)) {
 	repeat(ctx, func() bool { return f.revoke(ctx) })
 	repeat(ctx, func() bool {
@@ -97,13 +111,17 @@ func repeat(ctx context.Context, try func() bool) {
 	}
 }
 
-// revoke makes one attempt at step 1, and reports whether all living nodes have confirmed.
+// revoke makes one attempt at the first step of a [fence]: it tells all living nodes to refuse the
+// requests whose node has died or given up. It reports whether all have confirmed. It skips nodes of
+// release 0.3.0, which cannot do that.
 func (f *fence) revoke(ctx context.Context) bool {
 	m := f.core.Cluster.Map()
 	if m.Version < f.question.MapVersion {
 		return false
 	}
-	f.question.MapVersion = m.Version // so each node also sees the end of the sessions that are not asked
+	// The nodes that m shows as dead are not asked. Each node that is asked must have this map too, so
+	// that it knows of their death.
+	f.question.MapVersion = m.Version
 	results := peer.AskAll(ctx, m.Nodes, func(ctx context.Context, n *clusterkit.Node) (logEnds, error) {
 		if !n.Alive || isOld(n) {
 			return nil, nil
@@ -113,7 +131,9 @@ func (f *fence) revoke(ctx context.Context) bool {
 	return !slices.ContainsFunc(results, func(r peer.Result[logEnds]) bool { return r.Err != nil })
 }
 
-// readLogEnds asks the primaries once, and removes the partitions that have passed.
+// readLogEnds makes one attempt at the second step of a [fence]. It asks the primaries of the pending
+// partitions how far their logs are written and committed, and passes each answer to
+// [fence.noteLogEnd].
 func (f *fence) readLogEnds(ctx context.Context) {
 	partitions := slices.Sorted(maps.Keys(f.pending))
 	shares, _ := peer.ByPrimary(f.core.Cluster.Map(), partitions, func(partition int) int { return partition })
@@ -134,8 +154,9 @@ func (f *fence) readLogEnds(ctx context.Context) {
 	}
 }
 
-// noteLogEnd removes a partition if it has passed. A log under load always has uncommitted entries, so
-// the fence waits only for the first end that it has learned.
+// noteLogEnd handles a primary's answer about its log. It removes the partition from f.pending if the
+// last entry of the first answer is committed by now, or if a later epoch has begun. It compares with
+// the first answer because a log under load always has newer entries that are not committed yet.
 func (f *fence) noteLogEnd(partition int, end replica.LogEnd) {
 	first, pending := f.pending[partition]
 	if !pending {
@@ -150,7 +171,8 @@ func (f *fence) noteLogEnd(partition int, end replica.LogEnd) {
 	}
 }
 
-// ask calls a node, which may be this one.
+// ask sends the fence's question to a node, which may be this one, and returns the log ends of those
+// of the partitions that it leads.
 func (f *fence) ask(ctx context.Context, n *clusterkit.Node, partitions []int) (logEnds, error) {
 	q := f.question
 	q.Partitions = partitions
@@ -162,8 +184,9 @@ func (f *fence) ask(ctx context.Context, n *clusterkit.Node, partitions []int) (
 	return fenceEndpoint.Call(ctx, f.core.Engine.Peers(), n.IP, q)
 }
 
-// whileAlive returns a context that ends with the session of a node. A call to a node that has lost its
-// power would otherwise delay the fence for its whole timeout.
+// whileAlive returns a context that is cancelled when the map shows a node as dead or restarted. A
+// call to a node that has lost its power would otherwise block for its whole timeout. The caller must
+// call the returned function.
 func whileAlive(ctx context.Context, c *core.Core, n *clusterkit.Node) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
@@ -186,7 +209,9 @@ func (b *Broker) serveFence(_ context.Context, q fenceQuestion) (logEnds, error)
 	return answerFence(b.core, q)
 }
 
-// answerFence is the part of both steps that runs on the node that is asked.
+// answerFence runs on a node that a [fence] calls. It makes this node refuse the revoked requests from
+// now on, and returns the log ends of those requested partitions that it leads. It fails if this
+// node's map is too old to show which nodes have died.
 func answerFence(c *core.Core, q fenceQuestion) (logEnds, error) {
 	m := c.Cluster.Map()
 	if m == nil || m.Version < q.MapVersion {
@@ -194,7 +219,9 @@ func answerFence(c *core.Core, q fenceQuestion) (logEnds, error) {
 	}
 	c.Replicas.Revoke(q.Revoked)
 	if len(q.Partitions) == 0 && m.Protocol < protocol.Permits {
-		c.Replicas.Revoke(c.Router.NewRound()) // the requests of old nodes have the permits of this one
+		// A node of release 0.3.0 sends its requests without permits, so this node has given them its
+		// own. Revoking those stops the requests of such a node too.
+		c.Replicas.Revoke(c.Router.NewRound())
 	}
 
 	ends := logEnds{}

@@ -13,15 +13,18 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 )
 
-// This file is the side of the node that publishes. listen.go is that of the node that receives.
+// This file sends published messages to the other nodes. listen.go has the side that receives them.
 
 const (
-	// deliverTimeout is how long a link waits for a silent node. Its messages then count as lost.
+	// deliverTimeout is how long a node waits for the answer to a batch of messages. The messages then
+	// count as lost. Most other calls of this package use the same timeout.
 	deliverTimeout = 2 * time.Second
-	// A batch ends with the message that reaches one of these limits.
+	// A batch is the messages that a node sends to another in one call. It ends with the message that
+	// reaches one of these limits.
 	maxBatchMessages = 4096
 	maxBatchBytes    = 1 << 20
-	// maxLinkBytes limits the messages that wait for one node. The links share their memory.
+	// maxLinkBytes limits the size of the messages that wait to be sent to one node. A message for
+	// several nodes is in memory only once, so the limits do not add up.
 	maxLinkBytes = 64 << 20
 )
 
@@ -36,7 +39,7 @@ var deliverEndpoint = peer.Endpoint[batch, batchAnswer]{
 	Lane:             peer.Long, // each link makes one call at a time
 }
 
-// links are the links of this node to all others.
+// links has this node's [link] to each other node, and the channels that it announces to all of them.
 type links struct {
 	broker *Broker
 
@@ -46,42 +49,50 @@ type links struct {
 	announced announced
 }
 
-// link carries the messages of this node to one other node. It has one batch in flight, and collects
-// the next one meanwhile.
+// link carries the published messages of this node to one other node. It is a queue with a goroutine,
+// which has one batch of messages in flight and collects the next one meanwhile.
 //
-// Invariant: each message is delivered in order, or the other node has no subscribers, or losses rises
-// before a later message is sent.
+// Invariant: the other node gets each message in order, unless it has said that it has no subscribers.
+// If a message is dropped for another reason, losses rises before a later one is sent. For example, if
+// the batch with message 5 times out, message 6 arrives with a higher count. The receiver then
+// disconnects its subscribers, so none sees 6 without 5.
 type link struct {
 	node string
 	wake chan struct{}
-	// stop ends the goroutine of the link. abort, if set, ends its current call.
+	// stop ends the goroutine that sends the messages. abort, if set, cancels the batch that is in
+	// flight.
 	stop, abort context.CancelFunc
 
 	queue       []*Publication
 	queuedBytes int
 	losses      lossCount
 	promise     promise
-	// state is valid only in the session stateIn of this node. The other node does not call a node
-	// that it takes for dead, so each session begins with all links open.
+	// state says what happens to new messages. stateIn is the session of this node, as
+	// [sender.Incarnation], in which state was set. A new session resets state to open. While this
+	// node counted as dead, the other one may have got subscribers without telling it.
 	state   linkState
 	stateIn uint64
-	// listens counts the calls of [listenEndpoint].
+	// listens counts the other node's calls of [listenEndpoint]. If it rises while a batch is in
+	// flight, an answer of "no subscribers" may be outdated.
 	listens uint64
 }
 
-// linkState says what happens to new messages. A call of [listenEndpoint] opens the link.
+// linkState says what a [link] does with new messages. Each call of [listenEndpoint] by the other node
+// sets it to open.
 type linkState int
 
 const (
-	// open sends them.
+	// open sends new messages to the other node.
 	open linkState = iota
-	// quiet skips them, because the other node has no subscribers.
+	// quiet skips new messages, because the other node has said that it has no subscribers.
 	quiet
-	// broken counts them as lost, so that publishers wait only once for a silent node.
+	// broken drops new messages and counts them as lost, after a batch has failed or the queue has
+	// overflowed. So publishers wait only once for a node that does not answer.
 	broken
 )
 
-// to returns the link to a node, and starts it if necessary. The caller holds the lock.
+// to returns the [link] to a node. If there is none, it creates one and starts its goroutine. The caller
+// holds ls.mu.
 func (ls *links) to(node string) *link {
 	if l := ls.byNode[node]; l != nil {
 		return l
@@ -95,7 +106,7 @@ func (ls *links) to(node string) *link {
 	return l
 }
 
-// self returns this node in its session, according to a map.
+// self returns this node's ID, with the number of its current session in a map.
 func (b *Broker) self(m *clusterkit.Map) sender {
 	self := sender{Node: b.core.ID}
 	if n := m.Node(b.core.ID); n != nil {
@@ -107,7 +118,9 @@ func (b *Broker) self(m *clusterkit.Map) sender {
 // add queues a message for all nodes that may have subscribers, and reports whether there are any.
 func (ls *links) add(p *Publication) (queued bool) {
 	cluster := ls.broker.core.Cluster
-	// A request may commit after the lease has ended. The other nodes may then have stopped to call.
+	// A request can commit, and then publish, after this node's lease has expired. The other nodes may
+	// take this one for dead by then, and no longer tell it when they get subscribers. So without a
+	// lease, the message also goes to nodes that have said that they have none.
 	leased := cluster.HoldsLease()
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -153,7 +166,7 @@ func (ls *links) Flush() {
 	}
 }
 
-// run sends the messages of a link until the context ends.
+// run sends the messages of a [link] until the context ends.
 func (ls *links) run(ctx context.Context, l *link) {
 	for {
 		if sent := ls.sendBatch(ctx, l); sent {
@@ -195,7 +208,9 @@ func (ls *links) sendBatch(ctx context.Context, l *link) bool {
 		ls.fail(l, err.Error())
 		return true
 	}
-	// After a call of listenEndpoint or in a new session, the answer may be outdated.
+	// Stop sending to a node that has no subscribers, unless that answer may be outdated. It may be if
+	// the node has asked for messages since the batch was sent, or if this node has begun a new
+	// session.
 	if answer.Quiet && l.listens == listens && l.stateIn == b.from.Incarnation {
 		l.state = quiet
 	}
@@ -232,7 +247,8 @@ func (ls *links) call(ctx context.Context, to *clusterkit.Node, b batch) (batchA
 	return answer, err
 }
 
-// fail breaks a link, and drops the messages that wait. The caller holds the lock.
+// fail drops the messages that wait for a node, and counts them as lost. The [link] then drops new ones
+// too, until that node asks for messages again. The caller holds ls.mu.
 func (ls *links) fail(l *link, cause string) {
 	if l.state != broken {
 		ls.broker.metrics.brokenLinks.Inc()
@@ -247,14 +263,16 @@ func (ls *links) fail(l *link, cause string) {
 	l.queuedBytes = 0
 }
 
-// lose records that the other node does not get a message. The caller holds the lock.
+// lose records that the other node does not get a message. That node learns it from the higher count
+// in the next batch or [report], and disconnects its subscribers. The caller holds [links.mu].
 func (l *link) lose(p *Publication) {
 	p.lost.Store(true)
 	l.losses.Count++
 	l.promise.change()
 }
 
-// follow ends the calls to dead nodes, so that no publisher waits for them. It forgets removed nodes.
+// follow applies a new cluster map. It cancels the batches in flight to dead nodes, so that no
+// publisher waits for them, and deletes the links to nodes that have left the cluster.
 func (ls *links) follow(m *clusterkit.Map) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -270,7 +288,8 @@ func (ls *links) follow(m *clusterkit.Map) {
 	}
 }
 
-// isAlive reports whether a map, which may be nil, shows a session as open.
+// isAlive reports whether a map, which may be nil, shows a node as alive and still in the same
+// session.
 func isAlive(m *clusterkit.Map, s sender) bool {
 	if m == nil {
 		return false

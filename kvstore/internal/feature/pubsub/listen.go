@@ -11,18 +11,23 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// This file is the side of the node that receives. link.go is that of the node that publishes.
+// This file receives the messages of other nodes, and checks that none is missing. link.go has the
+// side that sends them.
 
 const (
-	// listenInterval is how often a node with subscribers calls each other node.
+	// listenInterval is how often a node with subscribers asks each other node for its messages and a
+	// [report].
 	listenInterval = 500 * time.Millisecond
-	// listenRetry is the pause after such a call has failed.
+	// listenRetry is the pause before a node repeats a failed call that asks for a [report] or sends
+	// one.
 	listenRetry = 50 * time.Millisecond
-	// maxSilence is how long subscribers stay connected without an answer of a node, or without a lease.
-	// It outlasts the failover of the Raft leader.
+	// maxSilence is how long a node keeps its subscribers while another node does not answer it, or
+	// while it has no lease. It is longer than the election of a new Raft leader takes, so an election
+	// disconnects no subscriber. It is also the time for which a [report] is valid.
 	maxSilence = 4 * time.Second
-	// linger is how long a node goes on listening after its last subscriber. Many programs subscribe
-	// briefly for each job, and then need not wait for the other nodes.
+	// linger is how long a node keeps asking the others for their messages after its last subscriber
+	// has left. Many programs subscribe briefly for each job. Their next SUBSCRIBE then need not wait
+	// until all nodes have answered.
 	linger = 10 * time.Second
 )
 
@@ -37,29 +42,35 @@ var listenEndpoint = peer.Endpoint[sender, report]{
 	Lane:           peer.Control,
 }
 
-// listener knows from which nodes all messages arrive. The lock of the broker guards it.
+// listener is the state with which a node makes sure that the messages of all nodes reach its
+// subscribers. While it is active, the node calls [listenEndpoint] on each other living node twice a
+// second. [Broker.mu] guards it.
 type listener struct {
 	// active is set while the node has subscribers, and for the time linger after that.
 	active bool
 	// needed is when the node last had subscribers, and leased when it last had a lease.
 	needed, leased time.Time
-	// sources are all nodes of the map with mapVersion, also this one.
+	// sources has an entry for each node of the cluster, including this one. mapVersion is the version
+	// of the last map that was applied to them.
 	sources    map[string]*source
 	mapVersion uint64
 }
 
-// source is what this node knows about a node that may publish.
+// source is what this node knows about another node whose clients may publish: its session, how many
+// of its messages were lost, and its last [report].
 type source struct {
 	incarnation uint64
 	alive       bool
 	losses      lossCount
-	// stopCalls is set while a goroutine calls the node.
+	// stopCalls cancels the goroutine that asks the node for reports. It is nil while none runs.
 	stopCalls context.CancelFunc
-	// confirmed is set if the node has answered the last of these calls. heard is when the last
-	// answered one began, or when the calls began.
+	// confirmed is set if the node has answered the last call of [listenEndpoint], and so sends its
+	// messages here. heard is when the last answered call was sent. Before the first answer, it is
+	// when the calls started.
 	confirmed bool
 	heard     time.Time
-	// promised is how long its last report holds. It is zero if the node has sent none in this session.
+	// promised is the time until which the node's last [report] is valid, and announced has the
+	// channels from that report. Both are zero if the node has not answered in its current session.
 	promised  time.Time
 	announced announcement
 }
@@ -81,7 +92,8 @@ func (s *source) endCalls() {
 	s.announced = announcement{}
 }
 
-// atRisk returns the channels whose subscribers may miss messages if the node dies now.
+// atRisk returns the channels whose subscribers may miss messages if the node dies now. These are the
+// channels in its last [report], or all channels if that report has expired.
 func (s *source) atRisk() prefixes {
 	if time.Now().Before(s.promised) {
 		return s.announced.Channels
@@ -89,7 +101,9 @@ func (s *source) atRisk() prefixes {
 	return anyChannel
 }
 
-// followSessions handles the sessions that have begun or ended. The caller holds the lock.
+// followSessions compares a new map with what this node knew of each node. If a node has died,
+// restarted or left the cluster, its last messages may be lost, so followSessions calls
+// [Broker.sessionEnded]. The caller holds b.mu.
 func (b *Broker) followSessions(m *clusterkit.Map) {
 	for i := range m.Nodes {
 		n := &m.Nodes[i]
@@ -104,7 +118,9 @@ func (b *Broker) followSessions(m *clusterkit.Map) {
 		s.endCalls()
 		s.incarnation = n.Incarnation
 		s.alive = n.Alive
-		if n.ID == b.core.ID { // the others have confirmed an earlier session
+		if n.ID == b.core.ID {
+			// The other nodes have agreed to send their messages to this node's previous session.
+			// Each must be asked again.
 			b.endAllCalls()
 		}
 	}
@@ -120,13 +136,14 @@ func (b *Broker) followSessions(m *clusterkit.Map) {
 	}
 }
 
-// sessionEnded begins a doubt about the channels on which a session may have had requests under way. The
-// caller holds the lock.
+// sessionEnded handles the death or restart of a node, whose requests may have been about to publish
+// on some channels. It disconnects the subscribers of these channels, and begins a [doubt], because
+// those requests may still commit. The caller holds b.mu.
 func (b *Broker) sessionEnded(node string, channels prefixes) {
 	d := &doubt{node: node, why: reasonNodeDown, channels: channels}
 	if channels.areAll() {
 		b.disconnectFrom(channels, d.why, node)
-		d.node = "" // one fence serves all such sessions
+		d.node = "" // this merges the doubts about all channels into one, which needs only one fence
 	}
 	b.beginDoubt(d)
 }
@@ -137,8 +154,10 @@ func (b *Broker) endAllCalls() {
 	}
 }
 
-// checkSources starts and ends the calls to other nodes, and disconnects the subscribers if one is
-// silent. The caller holds the lock.
+// checkSources keeps a goroutine asking each living node for its messages while this node has
+// subscribers, and stops these after [linger] without any. It disconnects all subscribers if a node
+// has not answered for [maxSilence], or if this node has had no lease for that long. The caller holds
+// b.mu.
 func (b *Broker) checkSources() {
 	l := &b.listener
 	now := time.Now()
@@ -170,8 +189,9 @@ func (b *Broker) checkSources() {
 	}
 }
 
-// hearsAll returns an error unless all later messages of the cluster reach this node, or its subscribers
-// are disconnected. The caller holds the lock, and has a subscriber.
+// hearsAll returns nil if every living node has agreed to send its messages to this one. From then on,
+// a new subscriber either gets each message or is disconnected. Otherwise hearsAll starts to ask the
+// nodes, and returns an error. The caller holds b.mu, and has registered a subscriber.
 func (b *Broker) hearsAll() error {
 	if err := b.Available(); err != nil {
 		return err
@@ -190,7 +210,8 @@ func (b *Broker) hearsAll() error {
 	return nil
 }
 
-// startCalls begins to call a node. The caller holds the lock.
+// startCalls starts a goroutine that asks a node for its messages and a [report], every
+// [listenInterval]. The caller holds b.mu.
 func (b *Broker) startCalls(node string, s *source) {
 	ctx, stop := context.WithCancel(b.running)
 	s.stopCalls = stop
@@ -209,7 +230,8 @@ func (b *Broker) startCalls(node string, s *source) {
 	})
 }
 
-// listenTo calls a node once, and reports whether it has answered.
+// listenTo asks a node once for its messages and a [report], and records the report in s. It returns
+// whether the node has given a valid answer.
 func (b *Broker) listenTo(ctx context.Context, node string, s *source) bool {
 	m := b.core.Cluster.Map()
 	n := m.Node(node)
@@ -222,7 +244,7 @@ func (b *Broker) listenTo(ctx context.Context, node string, s *source) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	m = b.followMap()
-	if ctx.Err() != nil { // the answer is about an earlier session
+	if ctx.Err() != nil { // the calls were stopped meanwhile, for example because one of the nodes has a new session
 		return false
 	}
 	s.confirmed = err == nil && b.noteReport(m, answer)
@@ -234,11 +256,14 @@ func (b *Broker) listenTo(ctx context.Context, node string, s *source) bool {
 	return s.confirmed
 }
 
-// noteLosses disconnects the subscribers if the link from a node has new losses. It returns false for
-// a count that a later one has overtaken. The caller holds the lock.
+// noteLosses compares a node's count of the messages that it has failed to send here with the last
+// known count. If it has risen, noteLosses disconnects all subscribers. It returns false if the count
+// is lower, which means that the batch or report with it is outdated. The caller holds b.mu.
 func (b *Broker) noteLosses(node string, losses lossCount) (current bool) {
 	s := b.listener.source(node)
-	if s.losses.Link != losses.Link { // the map shows the restart of the node
+	if s.losses.Link != losses.Link {
+		// The node has restarted, and counts from zero again. What its previous process has lost is
+		// handled by followSessions, when the map shows the restart.
 		s.losses = lossCount{Link: losses.Link}
 	}
 	if losses.Count > s.losses.Count {
@@ -255,10 +280,14 @@ func (b *Broker) receive(_ context.Context, in batch) (batchAnswer, error) {
 	m := b.followMap()
 	answer := batchAnswer{
 		Receivers: make([]int, len(in.messages)),
-		// Before its next subscription, this node calls only the nodes that its map shows as alive.
+		// Quiet stops the sender's messages until this node asks for them again. Before it accepts a
+		// subscriber, this node asks only the nodes that its map shows as alive. So it must not stop
+		// any other sender.
 		Quiet: !b.listener.active && isAlive(m, in.from),
 	}
-	// All subscribers are younger than a batch from before a known loss, and must not see the gap after it.
+	// Drop a delayed batch that was sent before a loss that this node already knows. That loss has
+	// disconnected all subscribers of the time. A newer one would get these messages, and then miss
+	// the lost ones that followed them.
 	if current := b.noteLosses(in.from.Node, in.losses); !current {
 		return answer, nil
 	}

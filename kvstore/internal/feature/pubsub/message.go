@@ -14,7 +14,7 @@ type Kind uint8
 const (
 	// Channel receives the messages of PUBLISH for one name.
 	Channel Kind = iota
-	// Pattern receives them for all names that match a glob pattern.
+	// Pattern receives the messages of PUBLISH for all names that match a glob pattern.
 	Pattern
 	// Shard receives the messages of SPUBLISH for one name.
 	Shard
@@ -29,9 +29,11 @@ type Message struct {
 	Channel []byte
 	Payload []byte
 
-	// about is set in a keyspace notification.
+	// about is the key that a keyspace notification is about, and nil in other messages. A subscriber
+	// gets the notification only if it may read that key.
 	about *changedKey
-	// holders is the number of topics that have the message in their lists, and of connections that are sending it.
+	// holders is a reference count, for the node's account of its memory. It counts each [topic] that
+	// has the message queued, and each connection that is sending it.
 	holders int
 }
 
@@ -47,7 +49,8 @@ const messageOverhead = 128
 // Size returns about the memory of the message.
 func (m *Message) Size() int { return messageOverhead + len(m.Channel) + len(m.Payload) }
 
-// batch is what a link sends in one call. Numbers are varints, and bytes begin with their length:
+// batch is the messages that a node sends to another in one call, with the sender's count of lost
+// messages. In its encoding, numbers are varints, and bytes begin with their length:
 //
 //	batch   = node | incarnation | link | losses | message ...
 //	message = kind | channel | payload
@@ -57,13 +60,16 @@ type batch struct {
 	messages []*Message
 }
 
-// sender names a node in one of its sessions.
+// sender identifies a node in one of its sessions with the Raft leader. Incarnation is the number of
+// the session. It rises when the node restarts, or returns after it was taken for dead.
 type sender struct {
 	Node        string `json:"node"`
 	Incarnation uint64 `json:"incarnation"`
 }
 
-// lossCount says how often a link has lost messages. Link is random, and new in each process.
+// lossCount says how many messages one node has failed to send to another. Link is a random ID of the
+// sender's [link]. It changes when the sender restarts, which tells the receiver that Count has begun
+// at zero again.
 type lossCount struct {
 	Link  uint64 `json:"link"`
 	Count uint64 `json:"count"`
@@ -82,7 +88,8 @@ func encodeBatch(b batch) ([]byte, error) {
 	return out, nil
 }
 
-// decodeBatch copies each message, so that one that waits for a slow subscriber does not keep the others.
+// decodeBatch decodes a batch, and copies each message out of the input. Otherwise one message that
+// waits for a slow subscriber would keep the whole batch in memory.
 func decodeBatch(in []byte) (batch, error) {
 	d := message.NewDecoder(in)
 	var b batch
@@ -102,8 +109,10 @@ func decodeBatch(in []byte) (batch, error) {
 
 // batchAnswer is the answer to a batch.
 type batchAnswer struct {
-	// Receivers has a number for each message.
+	// Receivers has, for each message of the batch, the number of subscriptions on this node that have
+	// received it.
 	Receivers []int `json:"receivers"`
-	// Quiet says that the node has no subscribers, and calls [listenEndpoint] before it accepts one.
+	// Quiet says that the node has no subscribers, so the sender can stop sending. The node calls
+	// [listenEndpoint] before it accepts a subscriber again.
 	Quiet bool `json:"quiet,omitempty"`
 }

@@ -10,15 +10,15 @@ import (
 type reason string
 
 const (
-	// reasonSlow: its messages do not fit into the memory.
+	// reasonSlow: the subscriber reads so slowly that its queued messages exceed a limit on memory.
 	reasonSlow reason = "slow"
 	// reasonLoss: a message was lost, or may have been.
 	reasonLoss reason = "loss"
-	// reasonNodeDown: the session of a node has ended.
+	// reasonNodeDown: a node has died or restarted, and may not have sent all its messages.
 	reasonNodeDown reason = "node_down"
 	// reasonSilence: a node does not answer, or this one has no lease.
 	reasonSilence reason = "silence"
-	// reasonRights: its user has lost a right.
+	// reasonRights: the subscriber's user has lost the right to one of its subscriptions.
 	reasonRights reason = "rights"
 )
 

@@ -16,18 +16,22 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// eventsKey is the metadata key of the cluster's [Events]. They replace those of the nodes.
+// eventsKey is the key in the cluster's metadata under which [Broker.SetEvents] stores
+// notify-keyspace-events. If it is set, it overrides each node's own setting.
 const eventsKey = "kvstore/notify-keyspace-events"
 
-// notifier makes the keyspace notifications for the subscribers of this node, from a watch of all keys.
-// They never travel over a link. The lock of the broker guards it.
+// notifier makes the keyspace notifications for the subscribers of this node, from a watch of all keys
+// of the cluster. Each node makes its own, so notifications are never sent between nodes. [Broker.mu]
+// guards it.
 type notifier struct {
 	watcher *watch.Watcher
 	// defaults are the node's own setting, and events those that are in force.
 	defaults, events Events
-	// needed is when a subscription last waited for the watch, or used it.
+	// needed is the last time at which a subscription to notifications existed, or was being made. The
+	// watch stops [linger] after that.
 	needed time.Time
-	// stop is set while a goroutine runs the watch, and watching while that reports all changes.
+	// stop cancels the goroutine that runs the watch, and is nil while none does. watching is set from
+	// the watch's first event, after which it misses no change, until it fails or is stopped.
 	stop     context.CancelFunc
 	watching bool
 	// failure is why the last watch has ended, or nil.
@@ -51,7 +55,9 @@ func (b *Broker) Events() Events {
 	return b.notifier.events
 }
 
-// adjustNotifier starts or ends the watch. The caller holds the lock.
+// adjustNotifier starts the watch of all keys if notifications are enabled and have subscribers. It
+// stops the watch when they are disabled, or have had no subscriber for [linger]. The caller holds
+// b.mu.
 func (b *Broker) adjustNotifier() {
 	n := &b.notifier
 	if b.subscriptions.toEvents > 0 {
@@ -72,7 +78,9 @@ func (b *Broker) adjustNotifier() {
 
 var errStarting = errors.New("it needs a primary for each partition: retry")
 
-// hearsEvents returns an error unless all later changes are notified. The caller holds the lock.
+// hearsEvents starts the watch for keyspace notifications if necessary. It returns an error until that
+// watch reports all changes, because a subscriber would miss some before. It returns nil if
+// notifications are disabled. The caller holds b.mu.
 func (b *Broker) hearsEvents() error {
 	n := &b.notifier
 	n.needed = time.Now()
@@ -83,7 +91,9 @@ func (b *Broker) hearsEvents() error {
 	return nil
 }
 
-// watchKeys runs the watch until the context ends. It starts a new one if the log no longer has the changes.
+// watchKeys watches all keys for keyspace notifications, until the context ends. If the watch fails,
+// for example because a log no longer has the changes, it disconnects the subscribers of notifications
+// and starts a new watch.
 func (b *Broker) watchKeys(ctx context.Context) {
 	all := watch.Subscription{Database: api.AllDatabases}
 	for ctx.Err() == nil {
@@ -93,11 +103,12 @@ func (b *Broker) watchKeys(ctx context.Context) {
 	}
 }
 
-// notify passes changes to the subscribers.
+// notify turns changes of keys into keyspace notifications, and queues these for the subscribers of
+// this node.
 func (b *Broker) notify(ctx context.Context, changes []api.Change) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if ctx.Err() != nil { // another watch may have begun
+	if ctx.Err() != nil { // this watch was stopped, and a newer one may report the same changes
 		return ctx.Err()
 	}
 	if !b.notifier.watching {
@@ -135,7 +146,8 @@ func (b *Broker) endWatch(ctx context.Context, cause error) {
 	}
 }
 
-// eventsEndpoint waits until a node notifies its subscribers of the events with some letters.
+// eventsEndpoint asks a node to confirm a new value of notify-keyspace-events. The node answers when
+// it has that setting, and its subscribers get the notifications that it selects.
 var eventsEndpoint = peer.Endpoint[string, peer.None]{
 	Method:   http.MethodPost,
 	Path:     engine.Path + "pubsub/events",

@@ -13,13 +13,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 )
 
-// A node of release 0.3.0 knows neither permits nor fences. This file has what the other nodes do for it
-// during an upgrade.
+// A node of release 0.3.0 cannot refuse a request whose sender has died or given up (see
+// [message.Permit]). It neither runs nor answers a [fence]. This file has what newer nodes do in its
+// place during an upgrade.
 
-// isOld reports whether a node runs such a release.
+// isOld reports whether a node runs release 0.3.0 or an earlier one, which cannot take part in a
+// [fence].
 func isOld(n *clusterkit.Node) bool { return n.Protocol < protocol.Permits }
 
-// oldLogs is the part of the answer to [oldLogsEndpoint] that a fence needs.
+// oldLogs is the part of the answer to [oldLogsEndpoint] that a [fence] needs.
 type oldLogs struct{ Logs []api.LogChanges }
 
 // oldLogsEndpoint is the route on which release 0.3.0 reads logs for a backup. Asked for no position, the
@@ -31,13 +33,16 @@ var oldLogsEndpoint = peer.Endpoint[[]api.LogRange, oldLogs]{
 	Answer:           peer.Gob[oldLogs](),
 	MaxQuestionBytes: maxFenceBytes,
 	MaxAnswerBytes:   maxFenceBytes,
-	// The primary gives up after 1.5 s, and then answers for the other partitions.
+	// An old primary waits at most 1.5 s for a log to commit, and then answers without it. The timeout
+	// must be longer, or one stuck partition would hide the answers for the others.
 	Timeout:  deliverTimeout,
 	Lane:     peer.Bulk,
 	ReadOnly: true,
 }
 
-// askOldPrimary takes step 2 of a [fence] on an old node. It returns only logs that are committed.
+// askOldPrimary asks a primary of release 0.3.0 where some logs end, for the second step of a [fence].
+// That release answers for a log only when all of it is committed, so the fence has finished with each
+// partition in the result.
 func askOldPrimary(ctx context.Context, c *core.Core, share peer.Share[int]) (logEnds, error) {
 	var ranges []api.LogRange
 	for _, partition := range share.Items {
@@ -53,8 +58,10 @@ func askOldPrimary(ctx context.Context, c *core.Core, share peer.Share[int]) (lo
 	return ends, err
 }
 
-// forOldNode returns the announcement for an old node. That node runs no fence for the unknown outcomes
-// of this one. So each progress of this node's fence reaches it as another loss, which closes its subscribers.
+// forOldNode adapts this node's announcement for a node of release 0.3.0. After an unknown outcome,
+// that node disconnects its subscribers once, but runs no [fence] to protect later ones. So each time
+// this node's own fence advances, the [announcement] shows a new loss. The old node then disconnects the
+// clients that have subscribed since.
 func (a *announced) forOldNode(current announcement) announcement {
 	return announcement{Number: current.Number, Channels: current.Channels, LostAt: max(a.lostAt, a.fencedAt)}
 }

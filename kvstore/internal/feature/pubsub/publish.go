@@ -15,16 +15,17 @@ type Publication struct {
 	message  *Message
 	task     *task.Task
 	deadline time.Time
-	// pending is the number of links that have not finished with the message.
+	// pending is the number of other nodes for which the message is still queued or in flight.
 	pending   atomic.Int32
 	receivers atomic.Int64
-	// lost is set if a link to a living node has dropped the message.
+	// lost is set if the message could not be sent to a living node.
 	lost atomic.Bool
 }
 
-// Publish passes a message to the subscribers of this node, and sends it to the other nodes when the
-// caller's round ends. Messages keep the order of the calls. The caller has checked [Broker.Available]
-// and its rights.
+// Publish queues a message for the subscribers of this node, and for the other nodes. It does not
+// wait: [Publication.Wait] does. Sending begins at the end of the current round of tasks (see package
+// task), so that the messages of many clients share a batch. Messages keep the order of the calls. The
+// caller has checked [Broker.Available] and the client's rights.
 func (b *Broker) Publish(caller *route.Caller, m *Message) *Publication {
 	b.metrics.published.Inc()
 	p := &Publication{broker: b, message: m, task: caller.Task}
@@ -44,8 +45,9 @@ func (b *Broker) deliverLocally(m *Message) (receivers int) {
 
 var errUnconfirmed = api.Errorf(api.CodeOutcomeUnknown, "another node has not confirmed the message: some subscribers may have it, and others not")
 
-// Wait returns the number of receivers on all nodes. Without an error, each subscriber gets the message or is
-// disconnected, also if this node dies. The number leaves out those that are disconnected.
+// Wait waits until the other nodes have the message, and returns the number of receivers on all nodes.
+// If it returns no error, each subscriber either gets the message or is disconnected, even if this
+// node dies now. The number leaves out the subscribers on nodes that the message did not reach.
 func (p *Publication) Wait(caller *route.Caller) (receivers int, err error) {
 	for p.pending.Load() > 0 {
 		if !caller.Task.Await(caller.Context, p.deadline) {
@@ -66,7 +68,8 @@ func (p *Publication) Wait(caller *route.Caller) (receivers int, err error) {
 	return receivers, nil
 }
 
-// finish records the result of one link.
+// finish records that one other node has passed the message to its receivers, or that sending to it
+// has failed. After the last node, it wakes the publisher.
 func (p *Publication) finish(receivers int) {
 	p.receivers.Add(int64(receivers))
 	if p.pending.Add(-1) == 0 {

@@ -7,10 +7,10 @@ import (
 	"slices"
 )
 
-// A message is stored once, however many subscribers wait for it. Each topic has one list of entries, and
-// each subscription is a cursor in that list:
+// A message is stored once, however many subscribers wait for it. Each channel or pattern (a [topic])
+// has one linked list of its messages, and each subscription is a [cursor] in that list:
 //
-//	oldest                           tail
+//	oldest                                 tail
 //	[message] -> [message] -> [message] -> [empty]
 //	    ^                         ^           ^
 //	    slow cursor               cursor      cursors that have caught up
@@ -18,29 +18,36 @@ import (
 // So neither the memory nor the work of a publisher grows with the subscribers that are behind.
 
 const (
-	// maxUnreadBytes is by how much the queue of a subscriber may grow while it reads nothing.
+	// maxUnreadBytes is by how much the queued messages of a subscriber may grow while it reads
+	// nothing. Beyond that, it is disconnected.
 	maxUnreadBytes = 32 << 20
-	// maxNodeQueueBytes limits the messages that wait on a node. A message counts once, and entryBytes
-	// more for each topic that it matches.
+	// maxNodeQueueBytes limits the memory of the messages that wait for a node's subscribers. A
+	// message counts once with its size, and with entryBytes more for each subscribed channel or
+	// pattern that it matches.
 	maxNodeQueueBytes = 128 << 20
 	entryBytes        = 64
-	// checkEveryBytes is the size of the messages after which the node looks at the queues of all subscribers.
+	// checkEveryBytes is how many bytes of messages a node queues between two searches for subscribers
+	// that do not read.
 	checkEveryBytes = 1 << 20
-	// takeBytes is the size at which Take stops.
+	// takeBytes limits one result of [Subscriber.Take]. It ends with the message that reaches this
+	// size.
 	takeBytes = 16 << 10
 )
 
-// queues is what the queues of a node have in common. The lock of the broker guards it.
+// queues accounts for the messages that wait for all subscribers of a node, and numbers them.
+// [Broker.mu] guards it.
 type queues struct {
 	// bytes is the memory of the messages that wait, or that a connection is sending.
 	bytes int
-	// unchecked is the size of the messages that were queued since the last check.
+	// unchecked is the size of the messages that were queued since [Broker.limitQueues] last looked at
+	// the subscribers.
 	unchecked int
-	// entries counts the entries so far.
+	// entries counts all list entries that have got a message. It gives each its [entry.order].
 	entries uint64
 }
 
-// hold keeps a message in the count of the memory, until a call of release.
+// hold adds a reference to a message. The message's size counts in q.bytes, once, until release has
+// removed all references.
 func (q *queues) hold(m *Message) {
 	if m.holders == 0 {
 		q.bytes += m.Size()
@@ -55,32 +62,37 @@ func (q *queues) release(m *Message) {
 	}
 }
 
-// entry is a place in the list of a topic. The last entry has no message yet.
+// entry is an element of a [topic]'s linked list of messages. The last entry is empty, and gets the
+// next message that is published.
 type entry struct {
 	message *Message
 	next    *entry
-	// order is the place of the message among those of all topics.
+	// order numbers the messages of all channels and patterns on this node, in the order of their
+	// arrival. A subscriber with several subscriptions gets its messages in this order.
 	order uint64
-	// countBefore and bytesBefore are the number and the size of the earlier messages of the topic.
+	// countBefore and bytesBefore are the number and the size of the earlier messages of the [topic].
 	countBefore, bytesBefore int
 	// cursors is the number of cursors that are at this entry.
 	cursors int
 }
 
-// cursor is the position of one subscription in the list of its topic.
+// cursor marks the next message that one subscription will read, in the list of its channel or
+// pattern.
 //
-// Invariant: it is among the caught-up cursors of the topic if it is at the tail, and otherwise in the
-// heap of the subscriber. After the end of the subscription, it stays in that heap until it has reached end.
+// Invariant: a cursor with nothing to read is in [topic.caughtUp], and any other is in
+// [Subscriber.behind]. After an UNSUBSCRIBE, it stays in the latter until it has read the messages
+// from before that, and is then in neither.
 type cursor struct {
 	subscriber *Subscriber
 	topic      *topic
-	// at is the next entry to read. end is set when the subscription has ended, to the first entry after that.
+	// at is the next entry to read. end is nil while the subscription lasts. Afterwards it is the
+	// first entry that the subscriber must not get.
 	at, end *entry
-	// caughtUpIndex is its index among the caught-up cursors.
+	// caughtUpIndex is the cursor's index in [topic.caughtUp], while it has nothing to read.
 	caughtUpIndex int
 }
 
-// newCursor returns a cursor for the messages that come from now on.
+// newCursor returns a [cursor] for the messages that come from now on.
 func (t *topic) newCursor(s *Subscriber) *cursor {
 	c := &cursor{subscriber: s, topic: t, at: t.tail}
 	c.at.cursors++
@@ -100,7 +112,7 @@ func (t *topic) removeCaughtUp(c *cursor) {
 	t.caughtUp = slices.Delete(t.caughtUp, last, last+1)
 }
 
-// append adds a message to the list of a topic, and wakes the subscribers that had nothing to read.
+// append adds a message to the list of a [topic], and wakes the subscribers that had nothing to read.
 func (q *queues) append(t *topic, m *Message) {
 	q.hold(m)
 	q.bytes += entryBytes
@@ -124,7 +136,8 @@ func (q *queues) append(t *topic, m *Message) {
 	t.caughtUp = t.caughtUp[:0]
 }
 
-// leave takes a cursor off its entry, and drops the entries that no cursor will read.
+// leave records that a [cursor] no longer points at e. It then frees the oldest messages of the [topic],
+// up to the first one that a cursor still has to read.
 func (q *queues) leave(t *topic, e *entry) {
 	e.cursors--
 	for t.oldest != t.tail && t.oldest.cursors == 0 {
@@ -134,7 +147,8 @@ func (q *queues) leave(t *topic, e *entry) {
 	}
 }
 
-// stop ends the subscription of a cursor. The messages that wait for it stay.
+// stop ends the subscription of a [cursor]. The subscriber still gets the messages that are already
+// queued for it.
 func (q *queues) stop(c *cursor) {
 	c.end = c.topic.tail
 	if c.at == c.end {
@@ -162,7 +176,8 @@ func (h *cursorHeap) Pop() any {
 	return c
 }
 
-// Queued returns the number of messages that wait. It includes those that the rights do not cover.
+// Queued returns the number of messages that wait for the subscriber. [Subscriber.Take] may return
+// fewer, because it skips those that the subscriber's rights do not cover.
 func (s *Subscriber) Queued() (count int) {
 	if !s.waiting.Load() {
 		return 0
@@ -175,8 +190,9 @@ func (s *Subscriber) Queued() (count int) {
 	return count
 }
 
-// Take removes and returns the first messages that wait, at most limit. If some remain, the connection is
-// woken again. The result is valid, and counts against the limits, until the next Take or [Subscriber.Release].
+// Take removes and returns the oldest messages that wait for the subscriber, at most limit. If some
+// remain, it wakes the connection again. The result is valid until the next Take or
+// [Subscriber.Release]. Until then, its messages count towards the limits on memory.
 func (s *Subscriber) Take(limit int) []Delivery {
 	s.broker.mu.Lock()
 	defer s.broker.mu.Unlock()
@@ -212,9 +228,10 @@ func (s *Subscriber) Release() {
 // NoteProgress records that the client has read something, for example a part of a large message.
 func (s *Subscriber) NoteProgress() { s.progressed.Store(true) }
 
-// The caller of the following methods holds the lock.
+// The caller of the following methods holds [Broker.mu].
 
-// advance moves the first cursor of the heap to its next entry.
+// advance moves a [cursor] past the message that it has just read. c must be the first cursor of
+// s.behind, and leaves that heap if it has nothing more to read.
 func (s *Subscriber) advance(c *cursor) {
 	q := &s.broker.queues
 	read := c.at
@@ -233,8 +250,9 @@ func (s *Subscriber) advance(c *cursor) {
 	}
 }
 
-// releaseTaken does not change the deliveries, because the task may be sending them while another
-// goroutine disconnects the subscriber.
+// releaseTaken stops counting the result of the last [Subscriber.Take] towards the limits on memory.
+// It does not zero the elements of s.taken, because the connection may still be sending them while
+// another goroutine disconnects the subscriber.
 func (s *Subscriber) releaseTaken() {
 	for _, d := range s.taken {
 		s.broker.queues.release(d.Message)
@@ -243,7 +261,8 @@ func (s *Subscriber) releaseTaken() {
 	s.takenBytes = 0
 }
 
-// dropQueue drops all messages. The subscriptions have ended.
+// dropQueue drops all messages that wait for the subscriber. The caller has already ended its
+// subscriptions.
 func (s *Subscriber) dropQueue() {
 	for _, c := range s.behind {
 		s.broker.queues.leave(c.topic, c.at)
@@ -262,8 +281,9 @@ func (s *Subscriber) queuedBytes() int {
 	return bytes
 }
 
-// limitQueues disconnects the subscribers that do not read. While all queues together are still too
-// large, it then disconnects those with the longest ones.
+// limitQueues disconnects each subscriber whose queued messages have grown by [maxUnreadBytes] since
+// it last read something. If the node is still above [maxNodeQueueBytes], it disconnects those with
+// the most queued bytes until it is not. Below that limit, it looks only once per [checkEveryBytes].
 func (b *Broker) limitQueues() {
 	if b.queues.unchecked < checkEveryBytes && b.queues.bytes <= maxNodeQueueBytes {
 		return

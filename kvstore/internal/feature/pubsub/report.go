@@ -11,29 +11,38 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
-// Programs pay for a closed subscription: a Celery worker drops all its connections, with the job that
-// is on its way. So the death of a node should close only the subscribers that it can have failed. A
-// dead node cannot say which those are, so it says that in advance, in its reports.
+// Closing a subscriber's connection is costly for some programs: a Celery worker then drops all its
+// connections, with the job that is on its way. So the death of a node should disconnect only the
+// subscribers that may have missed one of its messages. A dead node cannot say which those are, so
+// each node says it in advance, in its [report].
 
-// report says what the subscribers of a node may miss if another node dies. A report is a promise for
-// the time maxSilence: until the receiver has a newer one, the sender confirms no PUBLISH that the receiver
-// lacks, and starts no request that may publish on other channels than the announced ones.
+// report is what a node tells each node with subscribers about its messages: how many it has failed to
+// send there, and on which channels its running requests may still publish. For example, "no losses,
+// and the prefix results:" means that the sender's death can only cost messages on channels that begin
+// with "results:".
+//
+// A report is a promise for the time [maxSilence]. Until the receiver has a newer one, the sender
+// confirms no PUBLISH that the receiver lacks. Nor does it start a request that may publish on a
+// channel that it has not announced.
 type report struct {
 	Node    string    `json:"node"`
 	Process string    `json:"process"`
 	Losses  lossCount `json:"losses"`
-	// Announced are the channels of transactions and scripts.
+	// Announced has the channels on which the sender's transactions and scripts may publish after
+	// their commits.
 	Announced announcement `json:"announced"`
 }
 
 const (
-	// reportTimeout is short, so that a publisher soon notices the death of the node that it calls.
+	// reportTimeout limits one attempt to send a [report]. It is short, because a publisher waits for
+	// it, and checks only between attempts whether the other node has died.
 	reportTimeout = 500 * time.Millisecond
-	// maxReportBytes is more than a report with [maxPrefixes] takes.
+	// maxReportBytes limits the size of a [report] in JSON. It is enough for [maxPrefixes] prefixes.
 	maxReportBytes = 16 << 10
 )
 
-// reportEndpoint passes a report to a node that relies on an earlier one.
+// reportEndpoint sends a changed [report] to a node at once, without waiting until that node asks for
+// the next one.
 var reportEndpoint = peer.Endpoint[report, peer.None]{
 	Method:           http.MethodPost,
 	Path:             engine.Path + "pubsub/report",
@@ -43,30 +52,38 @@ var reportEndpoint = peer.Endpoint[report, peer.None]{
 	Lane:             peer.Control,
 }
 
-// promise is what a link remembers of its reports.
+// promise records until when another node relies on the last [report] that it has got from this one,
+// and whether that report is still true. For example, a node asks at 12:00:00, and so relies on the
+// answer until 12:00:04. If a message for it is lost at 12:00:01, the publisher waits until that node
+// has a new report or is dead, or until 12:00:04.
 type promise struct {
-	// to is the session that has last asked for a report, and until is how long it relies on that.
+	// to is the node, with its session, that has last asked for a [report]. until is the time at which
+	// it stops relying on that report.
 	to    sender
 	until time.Time
-	// changes counts the changes of the report. Until the time outdated, the other node may rely
-	// on a report that lacks one.
+	// changes counts how often the content of the [report] has changed. outdated is the time until which
+	// the other node may rely on a report from before the last change. It is zero once
+	// [links.sendReport] has delivered a current one.
 	changes  uint64
 	outdated time.Time
 }
 
-// change records that the report has changed.
+// change records that the [report] has changed, so that the one which the other node has is no longer
+// true.
 func (p *promise) change() {
 	p.changes++
 	p.outdated = p.until
 }
 
-// isOutdated reports whether the other node may rely on a report that is no longer true. A node closes its
-// subscribers when its own session ends.
+// isOutdated reports whether the other node may still rely on a [report] that is no longer true. It does
+// not if its session has ended since it asked, because a node disconnects its subscribers when its own
+// session ends.
 func (p *promise) isOutdated(m *clusterkit.Map) bool {
 	return !p.outdated.IsZero() && time.Now().Before(p.outdated) && isAlive(m, p.to)
 }
 
-// reportFor returns the current report for a link. The caller holds the lock.
+// reportFor returns the current [report] for the node at the other end of a [link]. The caller holds
+// ls.mu.
 func (ls *links) reportFor(l *link) report {
 	cluster := ls.broker.core.Cluster
 	current := ls.announced.current(time.Now())
@@ -77,10 +94,13 @@ func (ls *links) reportFor(l *link) report {
 	return report{Node: self.ID, Process: self.Process, Losses: l.losses, Announced: current}
 }
 
-// inform returns when no node relies on a report that lacks an earlier change. That takes at most maxSilence.
+// inform sends a new [report] to each node whose last one is no longer true. It returns when each of
+// them has the new one, is dead, or has stopped relying on the old one. That takes at most
+// [maxSilence].
 //
-// Another node may have believed an outdated report at the end of this node's session. So the caller
-// must check afterwards that it holds a lease.
+// The caller must check afterwards that this node holds a lease. Without one, its session may have
+// ended before the new report arrived. The other nodes would then have used the old report to choose
+// the subscribers to disconnect.
 func (ls *links) inform(caller *route.Caller) error {
 	outdated := ls.outdatedNodes()
 	if len(outdated) == 0 {
@@ -97,7 +117,7 @@ func (ls *links) inform(caller *route.Caller) error {
 	return caller.Context.Err()
 }
 
-// outdatedNodes returns the nodes that may rely on an outdated report.
+// outdatedNodes returns the nodes that may rely on an outdated [report].
 func (ls *links) outdatedNodes() (outdated []clusterkit.Node) {
 	m := ls.broker.core.Cluster.Map()
 	ls.mu.Lock()
@@ -110,7 +130,8 @@ func (ls *links) outdatedNodes() (outdated []clusterkit.Node) {
 	return outdated
 }
 
-// sendReport makes one attempt. It returns true if the node has the report, or does not need it.
+// sendReport makes one attempt to send the current [report] to a node. It returns true if the node has
+// got it, or no longer relies on an outdated one.
 func (ls *links) sendReport(ctx context.Context, to *clusterkit.Node) (done bool) {
 	ls.mu.Lock()
 	l := ls.byNode[to.ID]
@@ -136,7 +157,8 @@ func (ls *links) sendReport(ctx context.Context, to *clusterkit.Node) (done bool
 
 var errUnknownSession = peer.Refuse(http.StatusServiceUnavailable, "the map of this node does not show the caller's session")
 
-// serveListen opens the link to a node that has subscribers, and returns a report.
+// serveListen answers a node that has subscribers. It makes this node send its messages there from now
+// on, and returns a [report].
 func (ls *links) serveListen(_ context.Context, caller sender) (report, error) {
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
@@ -151,7 +173,8 @@ func (ls *links) serveListen(_ context.Context, caller sender) (report, error) {
 	return ls.reportFor(l), nil
 }
 
-// serveReport takes the report of another node.
+// serveReport handles a [report] that another node has sent without being asked, because its last one
+// is no longer true.
 func (b *Broker) serveReport(_ context.Context, r report) (peer.None, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -159,8 +182,10 @@ func (b *Broker) serveReport(_ context.Context, r report) (peer.None, error) {
 	return peer.None{}, nil
 }
 
-// noteReport disconnects the subscribers that a report concerns, and keeps its announcement. It returns false
-// if the map, which may be nil, shows another process. The caller holds the lock.
+// noteReport handles another node's [report]. If that shows new lost messages, it disconnects all
+// subscribers. If it shows a new unknown outcome, it begins a [doubt] about the announced channels. It
+// keeps these channels in case the node dies. It returns false if the map, which may be nil, does not
+// show the process that has made the report, for example after a restart. The caller holds b.mu.
 func (b *Broker) noteReport(m *clusterkit.Map, r report) (current bool) {
 	b.noteLosses(r.Node, r.Losses)
 	if m == nil || m.Node(r.Node) == nil || m.Node(r.Node).Process != r.Process {

@@ -9,9 +9,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/keyspace"
 )
 
-// The prefixes of a user cover the names of channels as they cover those of keys. Channels belong to no
-// database. The channels of the store itself are open to all users, and the rights decide about each
-// of their messages.
+// A user can be restricted to keys with certain prefixes. The same prefixes restrict the names of its
+// channels. Channels belong to no database. All users may subscribe to the store's own channels, which
+// carry keyspace notifications and the invalidations of CLIENT TRACKING. There, the rights are checked
+// for each message.
 
 // Rights say what a client may do. The errors are of package api.
 type Rights interface {
@@ -20,7 +21,8 @@ type Rights interface {
 	User() api.User
 }
 
-// userOf returns the user of a client. nil stands for all rights.
+// userOf returns the user to whom the rights belong. For nil, which stands for all rights, it returns
+// an admin.
 func userOf(rights Rights) api.User {
 	if rights == nil {
 		return api.User{Role: api.RoleAdmin}
@@ -32,7 +34,8 @@ func userOf(rights Rights) api.User {
 // redirects to it.
 const Invalidations = "__redis__:invalidate"
 
-// covers reports whether the prefixes of a user cover a name.
+// covers reports whether a user may use the channel or key with this name: it begins with one of the
+// user's prefixes, or the user is not restricted to any.
 func covers(user api.User, name []byte) bool {
 	isPrefix := func(prefix string) bool { return bytes.HasPrefix(name, []byte(prefix)) }
 	return len(user.Prefixes) == 0 || slices.ContainsFunc(user.Prefixes, isPrefix)
@@ -60,7 +63,7 @@ func CheckMessage(rights Rights, channel, payload []byte) error {
 	return command.CheckMessage(channel, payload)
 }
 
-// allChannels is the prefix of all channels.
+// allChannels is the list of prefixes for a user who may publish on any channel.
 var allChannels = []string{""}
 
 // ChannelsOf returns the prefixes of the channels on which the scripts of a client may publish. The
@@ -86,7 +89,9 @@ func checkSubscription(rights Rights, kind Kind, name []byte) error {
 	return command.CheckMessage(name, nil)
 }
 
-// maySubscribe reports whether the prefixes of a user cover a channel, or all matches of a pattern.
+// maySubscribe reports whether a user may subscribe to a channel or a pattern. The user's prefixes
+// must cover the channel, or each name that the pattern can match. The store's own channels, such as
+// those of keyspace notifications, are open to all users.
 func maySubscribe(user api.User, kind Kind, name []byte) bool {
 	if kind == Pattern {
 		name = []byte(keyspace.LiteralPrefix(name))
@@ -95,12 +100,16 @@ func maySubscribe(user api.User, kind Kind, name []byte) bool {
 	return ofStore || covers(user, name)
 }
 
-// mayBeOfStore reports whether a channel may have subscribers whose prefixes do not cover it.
+// mayBeOfStore reports whether a channel's name begins like one of the store's own, such as
+// "__keyspace@0__:k". Any user may subscribe to those, so some of its subscribers may lack the right
+// to a message.
 func mayBeOfStore(channel []byte) bool {
 	return bytes.HasPrefix(channel, []byte(eventPrefix)) || bytes.HasPrefix(channel, []byte(Invalidations))
 }
 
-// mayReceive reports whether the rights cover a message. The caller holds the lock.
+// mayReceive reports whether the subscriber's user may get a message. It needs the right to the
+// channel, or for a keyspace notification to the key and its database. The caller holds the broker's
+// lock.
 func (s *Subscriber) mayReceive(m *Message) bool {
 	if m.about == nil {
 		return covers(s.user, m.Channel)
@@ -116,8 +125,9 @@ func (s *Subscriber) SetRights(rights Rights) {
 	s.checkRights()
 }
 
-// checkRights disconnects the subscriber if it has lost the right to a subscription. The rights to a
-// message are checked when it is taken. The caller holds the lock.
+// checkRights reads the subscriber's user again, and disconnects the subscriber if it has lost the
+// right to one of its subscriptions. The right to each single message is checked later, by
+// [Subscriber.Take]. The caller holds the broker's lock.
 func (s *Subscriber) checkRights() {
 	user := userOf(s.rights)
 	if user.Role == s.user.Role && slices.Equal(user.Prefixes, s.user.Prefixes) && slices.Equal(user.Databases, s.user.Databases) {

@@ -26,31 +26,36 @@ type Delivery struct {
 }
 
 // Subscriber has the subscriptions of one connection. Only the task of that connection calls its
-// methods. The lock of the broker guards its fields.
+// methods. [Broker.mu] guards its fields.
 //
-// Invariant: it has queued every message of its subscriptions so far, or it is disconnected. It then
-// has no subscriptions and no queue, and gets none again.
+// Invariant: each message that was published for one of its subscriptions is queued for it or was
+// taken, or else the subscriber is disconnected. A disconnected subscriber has no subscriptions and no
+// queued messages, and gets none again.
 type Subscriber struct {
 	broker *Broker
 	conn   Conn
-	// rights is nil for all rights. user is what they were at the last look.
+	// rights is nil for a client that may do everything. user is the user behind them, as
+	// [Subscriber.checkRights] last read it.
 	rights Rights
 	user   api.User
 
 	names     [kindCount]map[string]*cursor
 	nameBytes int
-	// heldSince is when the subscriber began to wait for the end of a [doubt], or zero.
+	// heldSince is when a SUBSCRIBE of this connection first had to wait for a [doubt] to end. It is
+	// zero before that, and is reset by a SUBSCRIBE that finds no doubt.
 	heldSince time.Time
 
-	// behind has the cursors for which messages wait. The task reads waiting, which says whether there are
-	// any, without the lock.
+	// behind has the [cursor] of each subscription with unread messages. waiting says whether there
+	// are any. It is atomic, so that the connection can check it without the lock.
 	behind  cursorHeap
 	waiting atomic.Bool
 	// taken are the messages that the connection is sending, and takenBytes is their size.
 	taken      []Delivery
 	takenBytes int
-	// progressed is set if the client has read something since the last check of the queues. checkedBytes
-	// was the size of its queue at that check, and bytesAtProgress at the last one that found progress.
+	// These fields let [Broker.limitQueues] find a client that has stopped reading. progressed is set
+	// if the client has read something since the last check. checkedBytes is the size of its queued
+	// messages at that check. bytesAtProgress is their size at the last check that found progressed
+	// set.
 	progressed                    atomic.Bool
 	checkedBytes, bytesAtProgress int
 
@@ -86,10 +91,11 @@ func (s *Subscriber) counts() (counts Counts) {
 
 func (s *Subscriber) subscribed() bool { return s.nameBytes > 0 }
 
-// Change is the result of a command for one name.
+// Change is the result of subscribing to one channel or pattern, or of unsubscribing from it. Redis
+// sends one reply for each.
 type Change struct {
 	Name string
-	// Counts are those after the change.
+	// Counts are the connection's numbers of subscriptions after this change.
 	Counts Counts
 }
 
@@ -99,9 +105,10 @@ var (
 	errNodeFull       = api.Errorf(api.CodeTooLarge, "the subscriptions on this node would take more than %d MiB: use patterns, or another node", maxNodeNameBytes>>20)
 )
 
-// Subscribe adds all subscriptions or none. After it has returned, each message that is published on
-// any node reaches the subscriber, unless that is disconnected. It waits for the other nodes until the
-// caller's timeout, and then returns [api.ErrUnavailable].
+// Subscribe subscribes to all the names, or to none if it returns an error. After it has returned, the
+// subscriber gets each message that is published for them on any node, or is disconnected. For that,
+// it may have to wait until the other nodes have agreed to send their messages. After the caller's
+// timeout, it returns [api.ErrUnavailable].
 func (s *Subscriber) Subscribe(caller *route.Caller, kind Kind, names [][]byte) (changes []Change, err error) {
 	b := s.broker
 	err = b.await(caller, func() error {
@@ -162,8 +169,8 @@ func (s *Subscriber) add(kind Kind, name string) Change {
 	return Change{Name: name, Counts: s.counts()}
 }
 
-// Unsubscribe removes subscriptions. Without names, it removes all of the kind. Their messages that
-// wait stay in the queue.
+// Unsubscribe removes the subscriptions to some names. Without names, it removes all of this kind. The
+// subscriber still gets the messages that are already queued for them.
 func (s *Subscriber) Unsubscribe(kind Kind, names [][]byte) (changes []Change) {
 	s.broker.mu.Lock()
 	defer s.broker.mu.Unlock()

@@ -5,28 +5,34 @@ import (
 )
 
 const (
-	// The limits for the memory of the subscriptions of one subscriber, and of a node. Each counts
-	// subscriptionOverhead bytes more than its name.
+	// These limit the memory of the subscriptions of one subscriber, and of a whole node. A
+	// subscription counts as the length of its name plus subscriptionOverhead bytes.
 	maxSubscriberNameBytes = 32 << 20
 	maxNodeNameBytes       = 128 << 20
 	subscriptionOverhead   = 256
 )
 
-// subscriptions finds the subscribers of a message. The lock of the broker guards it.
+// subscriptions is the index of all subscriptions on this node, by their kind and their channel or
+// pattern. [Broker.mu] guards it.
 type subscriptions struct {
 	byName [kindCount]map[string]*topic
 	// count and bytes are the number and the memory of all subscriptions.
 	count, bytes int
-	// toEvents is the number of topics that may receive keyspace notifications.
+	// toEvents is the number of subscribed channels and patterns that may match a keyspace
+	// notification.
 	toEvents int
 }
 
-// topic is a channel or a pattern that has subscribers.
+// topic is a channel or a pattern that has subscribers on this node, with the messages that these have
+// yet to read. For example, a message on "news.de" is queued in the topic of that channel, and in the
+// topic of the pattern "news.*".
 type topic struct {
 	kind        Kind
 	name        []byte
 	subscribers map[*Subscriber]struct{}
-	// oldest and tail are the ends of the list of its messages. caughtUp has the cursors at the tail.
+	// oldest and tail are the ends of the linked list of unread messages. tail is an empty entry,
+	// which gets the next message. caughtUp has the [cursor] of each subscription that has read all
+	// messages.
 	oldest, tail *entry
 	caughtUp     []*cursor
 }
@@ -39,7 +45,7 @@ func newSubscriptions() subscriptions {
 	return all
 }
 
-// add adds a subscription that does not exist, and returns its topic.
+// add adds a subscription that does not exist, and returns its [topic].
 func (all *subscriptions) add(s *Subscriber, kind Kind, name string) *topic {
 	t := all.byName[kind][name]
 	if t == nil {
@@ -90,8 +96,10 @@ func (b *Broker) deliver(m *Message) (receivers int) {
 	return receivers
 }
 
-// countReceivers returns how many subscribers may receive a message. On most channels all may, because
-// the rights were checked for the subscription. No client sees the count for a keyspace notification.
+// countReceivers returns how many subscribers of the topic may receive a message, for the reply to
+// PUBLISH. On most channels all may, because their rights were checked when they subscribed. Only on
+// the store's own channels does it check each. It skips that for a keyspace notification, whose count
+// no client sees.
 func (t *topic) countReceivers(m *Message) (receivers int) {
 	if m.about != nil || !mayBeOfStore(m.Channel) {
 		return len(t.subscribers)
