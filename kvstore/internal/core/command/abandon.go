@@ -86,3 +86,8 @@ func IsOrphan(marker []byte, generation uint64, head Item, clock uint64) bool {
 func (i Item) names(generation uint64) bool {
 	return i.Type.IsCollection() && collection.Generation(i.Data) == generation
 }
+
+// isSmallHead reports whether an item is a collection whose head is no larger than most that have pages.
+func isSmallHead(item Item) bool {
+	return item.Type.IsCollection() && len(item.Data)+item.Unread <= 2<<10
+}

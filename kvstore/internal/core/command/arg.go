@@ -3,6 +3,12 @@ package command
 import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/arg"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+type (
+	args  = message.Args
+	reply = message.Reply
 )
 
 // These parts of package arg are used by most commands.

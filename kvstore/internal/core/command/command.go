@@ -14,7 +14,6 @@ import (
 	"strings"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/datatype"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -45,49 +44,6 @@ type Spec struct {
 // Internal reports whether only the store itself sends the command. Its name then has a dot, and the
 // Redis port and scripts refuse it.
 func (s *Spec) Internal() bool { return strings.Contains(s.Name, ".") }
-
-// Keys are the positions of the keys among the arguments. A negative Last counts from the end.
-type Keys struct {
-	First, Last, Step int
-	// Apart is set if the command does the same for each key, and replies with a list or a sum.
-	// It can then be divided among partitions.
-	Apart bool
-	// Counted is set for a script. Its keys follow their number instead, which is the second argument.
-	Counted bool
-	// CountAt is the position of the number of further keys, which follow it, in another command. It may be 0.
-	CountAt int
-	// Streams is set if the keys are the first half of the arguments after the word STREAMS.
-	Streams bool
-}
-
-// Movable reports whether the positions of some keys depend on the arguments.
-func (k Keys) Movable() bool { return k.Counted || k.CountAt > 0 || k.Streams }
-
-// movable returns the keys of CountAt and Streams. It returns none for arguments that the command refuses.
-func (k Keys) movable(a args) args {
-	if k.Streams {
-		read, _ := datatype.ParseRead(a, 0)
-		return read.Keys
-	}
-	if k.CountAt == 0 {
-		return nil
-	}
-	rest := a[k.CountAt+1:]
-	count, err := Integer(a[k.CountAt])
-	if err != nil || count < 0 || count > int64(len(rest)) {
-		return nil
-	}
-	return rest[:count]
-}
-
-// The arguments of most commands.
-var (
-	oneKey   = Keys{First: 1, Last: 1, Step: 1}
-	twoKeys  = Keys{First: 1, Last: 2, Step: 1}
-	eachKey  = Keys{First: 1, Last: -1, Step: 1, Apart: true}
-	keyPairs = Keys{First: 1, Last: -1, Step: 2}
-	counted  = Keys{Counted: true}
-)
 
 // table has all commands. The columns are name, arity, operation, keys, reads, proof and function.
 //
@@ -184,6 +140,11 @@ func All() iter.Seq[*Spec] { return maps.Values(table) }
 // Lookup returns the command with this name in any case, or nil.
 func Lookup(name []byte) *Spec { return Find(table, name) }
 
+// lookup is [Lookup]. The functions in the table cannot name that, because it refers to the table.
+var lookup func(name []byte) *Spec
+
+func init() { lookup = Lookup }
+
 // Find looks a name up in a table whose names are in lower case.
 func Find[T any](table map[string]*T, name []byte) *T {
 	var lower [24]byte
@@ -204,27 +165,3 @@ func (s *Spec) Takes(args int) bool { return args == s.Arity || s.Arity < 0 && a
 
 // Writes reports whether the command may change a key.
 func (s *Spec) Writes() bool { return s.Op != api.OpGet && s.Op != "" }
-
-// KeysOf returns the keys among the arguments, whose number the command must take.
-func (s *Spec) KeysOf(args message.Args) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		if s.Keys.Counted {
-			eachCounted(args, yield)
-			return
-		}
-		last := min(s.Keys.Last, len(args)-1) // a subcommand may lack its key
-		if last < 0 {
-			last += len(args)
-		}
-		for i := s.Keys.First; i > 0 && i <= last; i += s.Keys.Step {
-			if !yield(args[i]) {
-				return
-			}
-		}
-		for _, key := range s.Keys.movable(args) {
-			if !yield(key) {
-				return
-			}
-		}
-	}
-}

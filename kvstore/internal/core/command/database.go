@@ -61,31 +61,6 @@ func (s *Spec) Target(args message.Args) (database int, key []byte, ok bool) {
 	return database, key, err == nil && database >= 0
 }
 
-// storedKeys yields the keys of each command as [StoredKey] encodes them, and how much it may read.
-func (r *Request) storedKeys(yield func(stored []byte, depth Depth) bool) {
-	database := r.Database
-	for _, args := range r.Commands {
-		spec := Lookup(args[0])
-		depth := spec.Reads(args)
-		for key := range spec.KeysOf(args) {
-			if !yield(StoredKey(database, key), depth) {
-				return
-			}
-		}
-		target, key, ok := spec.Target(args)
-		if !ok {
-			continue
-		}
-		if spec.Name == Select {
-			database = target
-			continue
-		}
-		if !yield(StoredKey(target, key), Head) {
-			return
-		}
-	}
-}
-
 // addDatabase records the databases of a command. It checks the rights to the request's own database
 // only if the first command uses it. [Spec.Allow] covers those that commands name.
 func (r *Request) addDatabase(spec *Spec, args message.Args, first bool, rights Rights) error {

@@ -39,19 +39,6 @@ func (tx *Tx) dayOffsetOf(key []byte) int64 {
 	return tx.now.DayOffset
 }
 
-// runCommand runs a command, with the dates of its first key.
-func (tx *Tx) runCommand(spec *Spec, a args) (reply, error) {
-	tx.dayOffset = tx.now.DayOffset
-	if tx.outer != nil || tx.remote != nil {
-		tx.dayOffset = tx.dayOffsetOf(spec.FirstKey(a))
-	}
-	r, err := spec.Run(tx, a)
-	if len(tx.pages.opened) > 0 {
-		tx.closeCollections()
-	}
-	return r, err
-}
-
 // expiryFor returns the expiry at which one key has the same date as another with this expiry.
 func (tx *Tx) expiryFor(to, from []byte, expires uint64) uint64 {
 	if expires == 0 {

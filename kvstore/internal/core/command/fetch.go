@@ -13,6 +13,21 @@ type Fetch struct {
 	KeepsExpired bool
 }
 
+// State is what a request wants to know of a key, and the result of fetching that.
+type State struct {
+	// Key is encoded for the log.
+	Key   []byte
+	Depth Depth
+	// Writers is the number of members of a [Group] that may write the key, or report the version of
+	// such a write. With more than one, the key needs a lock and [Group.SpareVersions].
+	Writers int
+	// Skipped is set if the value was not fetched, because the request has too many bytes already.
+	Skipped bool
+	Item
+	// Absence is the result of [Source.Absence] if the key is absent.
+	Absence string
+}
+
 // Plan returns the plan that executes the fetch.
 func (f *Fetch) Plan() Plan {
 	keys := make([][]byte, len(f.States))

@@ -26,16 +26,6 @@ type lack struct {
 
 func (*Incomplete) Error() string { return "the scripts keep using keys that they have not declared" }
 
-// FirstScript returns the source of the first script of a request, or nil.
-func (r *Request) FirstScript() []byte {
-	for _, a := range r.Commands {
-		if Lookup(a[0]).Keys.Counted {
-			return a[1]
-		}
-	}
-	return nil
-}
-
 // Extend returns the group with the keys that it has lacked.
 func (g *Group) Extend(incomplete *Incomplete) *Group {
 	members := slices.Clone(g.Members)

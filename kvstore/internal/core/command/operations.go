@@ -170,6 +170,17 @@ func (tx *Tx) store(r *api.Result, key, value []byte, expires uint64) {
 	tx.version(r, key)
 }
 
+// version gives a result the version that the request writes to a key, now or when it is known.
+func (tx *Tx) version(r *api.Result, key []byte) {
+	if tx.group != nil {
+		tx.group.describe(r, key)
+	} else if remote := tx.remote[string(key)]; remote != nil {
+		r.Version = Version(remote.Version)
+	} else {
+		tx.unversioned = append(tx.unversioned, r)
+	}
+}
+
 // describe adds the version and the remaining lifetime of a value to a result.
 func (tx *Tx) describe(r *api.Result, key []byte, item Item) {
 	r.Version = Version(item.Version)

@@ -7,6 +7,19 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
+// Depth is how much of a key a request may read.
+type Depth uint8
+
+// The depths. Their numbers are sent to other nodes.
+const (
+	// Blind is for a key that is only written.
+	Blind Depth = iota
+	// Head is everything but the value.
+	Head
+	// Whole includes the value.
+	Whole
+)
+
 // These functions are the values of [Spec.Reads].
 
 // readsValue is for a command that calls [Tx.Get]. It is right for any command, but costs the most.

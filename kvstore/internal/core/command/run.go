@@ -57,12 +57,33 @@ func (tx *Tx) run(replies []message.Reply) Outcome {
 	return tx.outcome(replies)
 }
 
+// runCommand runs a command, with the dates of its first key.
+func (tx *Tx) runCommand(spec *Spec, a args) (reply, error) {
+	tx.dayOffset = tx.now.DayOffset
+	if tx.outer != nil || tx.remote != nil {
+		tx.dayOffset = tx.dayOffsetOf(spec.FirstKey(a))
+	}
+	r, err := spec.Run(tx, a)
+	if len(tx.pages.opened) > 0 {
+		tx.closeCollections()
+	}
+	return r, err
+}
+
 // replyBytes returns the size with which a reply counts against the limit of the answer.
 func replyBytes(r *message.Reply) int {
 	if r.Result != nil {
 		return len(r.Result.Value)
 	}
 	return message.Size(*r)
+}
+
+func countItems(r reply) int {
+	n := len(r.Items)
+	for _, item := range r.Items {
+		n += countItems(item)
+	}
+	return n
 }
 
 // checkLimits returns an error if the log entry or the answer has become too large.

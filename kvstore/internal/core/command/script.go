@@ -83,35 +83,12 @@ const ReadOnlyText = "ERR Write commands are not allowed from read-only scripts.
 // noScript runs EVALSHA. The client's node replaces that with EVAL if it knows the script.
 func noScript(*Tx, args) (reply, error) { return reply{}, ErrNoScript }
 
-// countedKeys returns the keys of a script, which follow their number.
-func countedKeys(a args) (args, error) {
-	n, err := Integer(a[2])
-	switch {
-	case err != nil:
-		return nil, err
-	case n < 0:
-		return nil, refuse("Number of keys can't be negative")
-	case n > int64(len(a)-3):
-		return nil, refuse("Number of keys can't be greater than number of args")
-	default:
-		return a[3 : 3+n], nil
-	}
-}
-
-// eachCounted yields the keys of a script. Clients pass empty ones for those that it does not use.
-func eachCounted(a args, yield func([]byte) bool) {
-	keys, _ := countedKeys(a) // the command reports the error
-	for _, key := range keys {
-		if len(key) > 0 && !yield(key) {
-			return
+// FirstScript returns the source of the first script of a request, or nil.
+func (r *Request) FirstScript() []byte {
+	for _, a := range r.Commands {
+		if Lookup(a[0]).Keys.Counted {
+			return a[1]
 		}
-	}
-}
-
-// FirstKey returns the first key of a command, or nil if it has none, as a script may.
-func (s *Spec) FirstKey(a args) []byte {
-	for key := range s.KeysOf(a) {
-		return key
 	}
 	return nil
 }
@@ -166,19 +143,6 @@ func eval(tx *Tx, a args) (reply, error) {
 	tx.scripts.replyItems += countItems(r)
 	s.keep()
 	return r, nil
-}
-
-// lookup is [Lookup]. The functions in the table cannot name that, because it refers to the table.
-var lookup func(name []byte) *Spec
-
-func init() { lookup = Lookup }
-
-func countItems(r reply) int {
-	n := len(r.Items)
-	for _, item := range r.Items {
-		n += countItems(item)
-	}
-	return n
 }
 
 // Begin begins a run of the script, and drops the effects of an earlier one.

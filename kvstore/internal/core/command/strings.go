@@ -9,11 +9,6 @@ import (
 
 // These commands read and write whole values.
 
-type (
-	args  = message.Args
-	reply = message.Reply
-)
-
 // valueOf returns the string of a key, or nil if it has none.
 func valueOf(item Item) reply {
 	if !item.Found || item.Type != valuetype.String {

@@ -9,17 +9,6 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command/datatype"
 )
 
-// The keys of the commands that take several.
-var (
-	allKeys          = Keys{First: 1, Last: -1, Step: 1}
-	keysThenTimeout  = Keys{First: 1, Last: -2, Step: 1}
-	countFirst       = Keys{CountAt: 1}
-	timeoutThenCount = Keys{CountAt: 2}
-	keyThenCount     = Keys{First: 1, Last: 1, Step: 1, CountAt: 2}
-	afterStreams     = Keys{Streams: true}
-	afterSubcommand  = Keys{First: 2, Last: 2, Step: 1}
-)
-
 const (
 	front = datatype.Front
 	back  = datatype.Back
