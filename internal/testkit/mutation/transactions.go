@@ -134,7 +134,7 @@ func (t *Table) enqueue(`}
 		rule("group-refused", "a group keeps the writes of a refused member",
 			Edit{groupCommands, "g.keep(outcome.Effects)", "g.keep(g.inner.effects)"}),
 		rule("group-one-version", "the members that write one key get the same version",
-			Edit{groupVersions, "p.intent.LSN - depths[p]}", "p.intent.LSN - 0*depths[p]}"}),
+			Edit{groupVersions, "set.intent.LSN - distances[set]}", "set.intent.LSN - 0*distances[set]}"}),
 		rule("group-no-spares", "a lock appends no entries for the versions of a group",
 			Edit{"kvstore/internal/core/txn/step.go", "if len(s.slots) == 0 || s.spare == 0 {", "if true {"}),
 		rule("group-asleep", "the end of a group does not start the members that wait",

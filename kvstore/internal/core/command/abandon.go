@@ -10,15 +10,15 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// generation is one that has pages, and the key whose head has named it.
-type generation struct {
+// usedGeneration is one that has pages, and the key whose head has named it.
+type usedGeneration struct {
 	number uint64
 	head   *entry
 }
 
 func (tx *Tx) noteGeneration(head *entry, number uint64) {
 	if number != 0 && tx.outer == nil {
-		tx.pages.generations = append(tx.pages.generations, generation{number: number, head: head})
+		tx.pages.generations = append(tx.pages.generations, usedGeneration{number: number, head: head})
 	}
 }
 
@@ -26,7 +26,7 @@ func (tx *Tx) noteGeneration(head *entry, number uint64) {
 // pages are deleted soon. That is optional, because the primary also compares all markers with their heads.
 func (tx *Tx) markAbandoned() {
 	for _, g := range tx.pages.generations {
-		if g.head.names(g.number) || tx.written > maxEntry/2 {
+		if g.head.isHeadOf(g.number) || tx.written > maxEntry/2 {
 			continue
 		}
 		marker := pagekey.Marker(g.head.key, g.number)
@@ -79,11 +79,11 @@ func IsOrphan(marker []byte, generation uint64, head Item, clock uint64) bool {
 			return false
 		}
 	}
-	return !head.names(generation)
+	return !head.isHeadOf(generation)
 }
 
-// names reports whether the item is a head whose pages have a generation.
-func (i Item) names(generation uint64) bool {
+// isHeadOf reports whether the item is a head whose pages have a generation.
+func (i Item) isHeadOf(generation uint64) bool {
 	return i.Type.IsCollection() && collection.Generation(i.Data) == generation
 }
 

@@ -130,6 +130,6 @@ func (tx *Tx) storeCollection(e *entry, c *collection.Collection, expires uint64
 // Type implements [datatype.Tx].
 func (tx *Tx) Type(key []byte) (kind valuetype.Type, found bool) {
 	tx.latest = true // Open may follow
-	item := tx.Head(key)
+	item := tx.Metadata(key)
 	return item.Type, item.Found
 }

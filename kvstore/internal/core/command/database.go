@@ -88,7 +88,7 @@ func selectDatabase(tx *Tx, a args) (reply, error) {
 
 // duplicate gives a key in some space the value and expiry of another key, and reports whether it did.
 func (tx *Tx) duplicate(from []byte, space byte, to []byte, replace bool) bool {
-	if !tx.Head(from).Found {
+	if !tx.Metadata(from).Found {
 		return false
 	}
 	if space == tx.space && bytes.Equal(from, to) {

@@ -56,16 +56,16 @@ func (tx *Tx) origin(u unit) int64 {
 	return tx.dateOf(tx.now.Clock)
 }
 
-// after returns the expiry for a time to live, where 0 means none.
-func (tx *Tx) after(ttl int64) uint64 {
+// expiryAfter returns the expiry for a time to live, where 0 means none.
+func (tx *Tx) expiryAfter(ttl int64) uint64 {
 	if ttl == 0 {
 		return 0
 	}
 	return tx.now.Clock + uint64(min(ttl, api.MaxTTL))
 }
 
-// left returns the milliseconds until a date, or 0 if it has passed.
-func (tx *Tx) left(date int64) int64 {
+// millisUntil returns the milliseconds until a date, or 0 if it has passed.
+func (tx *Tx) millisUntil(date int64) int64 {
 	now := tx.dateOf(tx.now.Clock)
 	return max(date, now) - now
 }
@@ -94,8 +94,8 @@ func (tx *Tx) positiveDate(name, arg []byte, u unit) (int64, error) {
 
 // putUntil gives a key a value until a date, or deletes the key if that has passed.
 func (tx *Tx) putUntil(key, value []byte, date int64) {
-	if ttl := tx.left(date); ttl > 0 {
-		tx.Put(key, value, tx.after(ttl))
+	if ttl := tx.millisUntil(date); ttl > 0 {
+		tx.Put(key, value, tx.expiryAfter(ttl))
 	} else {
 		tx.Delete(key)
 	}
@@ -112,12 +112,12 @@ func expire(u unit) func(*Tx, args) (reply, error) {
 		if err != nil {
 			return reply{}, err
 		}
-		item := tx.Head(a[1])
+		item := tx.Metadata(a[1])
 		if !item.Found || !condition.allows(item.Expires != 0, tx.dateOf(item.Expires), date) {
 			return message.Flag(false), nil
 		}
-		if ttl := tx.left(date); ttl > 0 {
-			tx.Edit(a[1], tx.Get(a[1]).Data, tx.after(ttl))
+		if ttl := tx.millisUntil(date); ttl > 0 {
+			tx.Edit(a[1], tx.Get(a[1]).Data, tx.expiryAfter(ttl))
 		} else {
 			tx.Delete(a[1])
 		}
@@ -167,7 +167,7 @@ func (c expireCondition) allows(expires bool, current, next int64) bool {
 }
 
 func persist(tx *Tx, a args) (reply, error) {
-	expires := tx.Head(a[1]).Expires != 0
+	expires := tx.Metadata(a[1]).Expires != 0
 	if expires {
 		tx.Edit(a[1], tx.Get(a[1]).Data, 0)
 	}
@@ -177,7 +177,7 @@ func persist(tx *Tx, a args) (reply, error) {
 // tellExpiry implements TTL and its variants: -2 if the key is absent, and -1 if it never expires.
 func tellExpiry(u unit) func(*Tx, args) (reply, error) {
 	return func(tx *Tx, a args) (reply, error) {
-		item := tx.Head(a[1])
+		item := tx.Metadata(a[1])
 		switch {
 		case !item.Found:
 			return message.Number(-2), nil

@@ -65,11 +65,11 @@ func (tx *Tx) fetchAll(states []State, budget int) {
 			budget -= len(s.Data)
 		}
 		s.Skipped = s.Depth == Whole && s.Found && budget < 0
-		if s.Depth == Head && isSmallHead(s.Item) && headBytes < maxFetchedHeads {
+		if s.Depth == Metadata && isSmallHead(s.Item) && headBytes < maxFetchedHeads {
 			headBytes += len(s.Data)
 			continue
 		}
-		if s.Skipped || s.Depth == Head {
+		if s.Skipped || s.Depth == Metadata {
 			s.Unread += len(s.Data)
 			s.Data = nil
 		}

@@ -28,13 +28,13 @@ type groupRun struct {
 	// lastWriter has the last member that has written a key. overwrites is set if two have written one.
 	lastWriter map[*entry]int
 	overwrites bool
-	// written has an item for each effect of a member, and described for each result of such a write.
-	written   []writtenEffect
-	described []describedWrite
+	// written has an item for each effect of a member, and reported for each result of such a write.
+	written  []writtenEffect
+	reported []reportedWrite
 	// executed are the members whose answers must be remembered.
 	executed []executed
-	// lacking are the scripts that need more keys.
-	lacking []lack
+	// incomplete are the scripts that need more keys.
+	incomplete []incompleteScript
 }
 
 // executed is a member with a request ID.
@@ -66,8 +66,8 @@ func (tx *Tx) runMembers(members []*Request) (Outcome, error) {
 			return Outcome{}, errGroupSize
 		}
 	}
-	if len(g.lacking) > 0 {
-		return Outcome{}, &Incomplete{lacking: g.lacking, clock: tx.now.Clock}
+	if len(g.incomplete) > 0 {
+		return Outcome{}, &Incomplete{scripts: g.incomplete, clock: tx.now.Clock}
 	}
 
 	tx.markAbandoned()
@@ -107,13 +107,13 @@ func (g *groupRun) run(member *Request, dst []message.Reply) Answer {
 	}
 	if undeclared := g.inner.scripts.undeclared; len(undeclared) > 0 {
 		for _, err := range undeclared {
-			g.lacking = append(g.lacking, lack{member: g.current, err: err})
+			g.incomplete = append(g.incomplete, incompleteScript{member: g.current, err: err})
 		}
 		g.keep(g.inner.effects) // as a guess, by which the later members find their keys in this run too
 		return Answer{Err: undeclared[0]}
 	}
 	if outcome.Refused != nil {
-		g.describeRefusal(member, outcome.Refused)
+		g.reportVersionInRefusal(member, outcome.Refused)
 	}
 	g.keep(outcome.Effects)
 	if member.runsOnce() {

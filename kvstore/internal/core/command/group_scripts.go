@@ -8,18 +8,18 @@ import (
 
 // This file changes the keys of a [Group] whose scripts use keys that they have not declared.
 
-// maxGuesses limits the scripts of one member that get further keys from one run. The member is
+// maxIncompleteScripts limits the scripts of one member that get further keys from one run. The member is
 // parsed again for each.
-const maxGuesses = 256
+const maxIncompleteScripts = 256
 
 // Incomplete is the error of a [Group] whose scripts have used keys that it lacks.
 type Incomplete struct {
-	lacking []lack
+	scripts []incompleteScript
 	clock   uint64
 }
 
-// lack is the error of one such script.
-type lack struct {
+// incompleteScript is the error of one such script.
+type incompleteScript struct {
 	member int
 	err    error
 }
@@ -29,14 +29,14 @@ func (*Incomplete) Error() string { return "the scripts keep using keys that the
 // Extend returns the group with the keys that it has lacked.
 func (g *Group) Extend(incomplete *Incomplete) *Group {
 	members := slices.Clone(g.Members)
-	for i, l := range incomplete.lacking {
-		member := members[l.member]
-		repeated, err := member.repeated(l.err)
+	for i, script := range incomplete.scripts {
+		member := members[script.member]
+		repeated, err := member.repeated(script.err)
 		switch {
 		case err == nil:
-			members[l.member] = repeated
+			members[script.member] = repeated
 		case i == 0: // the later ones have run on guesses, and may not need these keys
-			members[l.member] = Refused(member.Label, err)
+			members[script.member] = Refused(member.Label, err)
 		}
 	}
 	extended := NewGroup(members...)

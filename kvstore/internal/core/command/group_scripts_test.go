@@ -11,7 +11,7 @@ import (
 func finding(t *testing.T, group *Group, keys string) *Group {
 	t.Helper()
 	s := Script{Keys: args{[]byte("declared")}, Seed: 7, keys: keyUse{missing: bytes.Fields([]byte(keys))}}
-	return group.Extend(&Incomplete{lacking: []lack{{member: 0, err: s.errUndeclared(0)}}, clock: 42})
+	return group.Extend(&Incomplete{scripts: []incompleteScript{{member: 0, err: s.errUndeclared(0)}}, clock: 42})
 }
 
 func TestARestartKeepsOnlyTheKeysThatWereFoundTwice(t *testing.T) {

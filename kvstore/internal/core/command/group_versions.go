@@ -12,10 +12,10 @@ import (
 // write the same key need different positions. Such a key is always [Remote], and its lock has appended
 // spare entries before its intent: see [Group.SpareVersions].
 //
-// The depth of a write says how many positions before the intent its version is. It is greater
+// The distance of a write says how many positions before the intent its version is. It is greater
 // than that of every later write of the key, and the same for all keys of the member in that intent.
 
-// SpareVersions returns the greatest depth that a write of some keys may have in the group.
+// SpareVersions returns the greatest distance that a write of some keys may have in the group.
 func (g *Group) SpareVersions(keys []State) int {
 	spare := 0
 	for i := range keys {
@@ -36,8 +36,8 @@ type writtenEffect struct {
 	effect int
 }
 
-// describedWrite is a write whose version a result or a refusal reports.
-type describedWrite struct {
+// reportedWrite is a write whose version a result or a refusal reports.
+type reportedWrite struct {
 	write
 	result  *api.Result
 	refusal *api.Error
@@ -52,72 +52,72 @@ func (g *groupRun) noteWrite(e *entry) {
 	g.written = append(g.written, writtenEffect{write: write{key: e, member: g.current}, effect: len(g.outer.effects)})
 }
 
-// describe records that a result of the current member needs the version of a write of the group.
-func (g *groupRun) describe(r *api.Result, key []byte) {
+// reportVersion records that a result of the current member needs the version of a write of the group.
+func (g *groupRun) reportVersion(r *api.Result, key []byte) {
 	w := write{key: g.outer.entry(g.inner.space, key), member: g.current}
 	isOwn := g.inner.entry(g.inner.space, key).set > 0
 	if !isOwn {
 		w.member = g.lastWriter[w.key]
 	}
-	g.described = append(g.described, describedWrite{write: w, result: r})
+	g.reported = append(g.reported, reportedWrite{write: w, result: r})
 }
 
-// describeRefusal does the same for a condition that has failed on the write of an earlier member.
-func (g *groupRun) describeRefusal(member *Request, refusal *api.Error) {
+// reportVersionInRefusal does the same for a condition that has failed on the write of an earlier member.
+func (g *groupRun) reportVersionInRefusal(member *Request, refusal *api.Error) {
 	if version, named := refusal.Details["version"]; !named || version != "" {
 		return
 	}
 	index, _ := strconv.Atoi(refusal.Details["command"]) // an only command is not named
 	e := g.outer.entry(g.inner.space, member.Commands[index][1])
 	if last, written := g.lastWriter[e]; written {
-		g.described = append(g.described, describedWrite{write: write{key: e, member: last}, refusal: refusal})
+		g.reported = append(g.reported, reportedWrite{write: write{key: e, member: last}, refusal: refusal})
 	}
 }
 
-// portion stands for the writes of one member to the keys of one intent.
-type portion struct {
+// writeSet stands for the writes of one member to the keys of one intent.
+type writeSet struct {
 	member    int
 	partition uint32
 	intent    partition.Position
 }
 
-// portionOf returns the portion of a write. Its intent is zero for a key without a lock.
-func (g *groupRun) portionOf(w write) portion {
+// writeSetOf returns the writeSet of a write. Its intent is zero for a key without a lock.
+func (g *groupRun) writeSetOf(w write) writeSet {
 	remote := g.outer.remoteOf(w.key)
 	if remote == nil {
-		return portion{member: w.member}
+		return writeSet{member: w.member}
 	}
-	return portion{member: w.member, partition: remote.Partition, intent: remote.Version}
+	return writeSet{member: w.member, partition: remote.Partition, intent: remote.Version}
 }
 
-// depths returns the depths other than 0, and the first write of each key if there are any.
-func (g *groupRun) depths() (depths map[portion]uint64, first map[*entry]write) {
+// distances returns the distances other than 0, and the first write of each key if there are any.
+func (g *groupRun) distances() (distances map[writeSet]uint64, first map[*entry]write) {
 	if !g.overwrites {
 		return nil, nil
 	}
-	depths = map[portion]uint64{}
+	distances = map[writeSet]uint64{}
 	first = map[*entry]write{}
 	for _, w := range slices.Backward(g.written) {
 		if later, found := first[w.key]; found && later.member != w.member {
-			own := g.portionOf(w.write)
-			depths[own] = max(depths[own], depths[g.portionOf(later)]+1)
+			own := g.writeSetOf(w.write)
+			distances[own] = max(distances[own], distances[g.writeSetOf(later)]+1)
 		}
 		first[w.key] = w.write
 	}
-	return depths, first
+	return distances, first
 }
 
 // assignVersions gives versions to the effects and the results, after the last member.
 func (g *groupRun) assignVersions() {
 	tx := g.outer
-	depths, first := g.depths()
+	distances, first := g.distances()
 	// A zero version stands for the position of the group's own entry.
 	versionOf := func(w write) partition.Position {
-		p := g.portionOf(w)
-		if p.intent == (partition.Position{}) {
-			return p.intent
+		set := g.writeSetOf(w)
+		if set.intent == (partition.Position{}) {
+			return set.intent
 		}
-		return partition.Position{Epoch: p.intent.Epoch, LSN: p.intent.LSN - depths[p]}
+		return partition.Position{Epoch: set.intent.Epoch, LSN: set.intent.LSN - distances[set]}
 	}
 
 	if g.overwrites {
@@ -130,15 +130,15 @@ func (g *groupRun) assignVersions() {
 			tx.effects[w.effect].Version = versionOf(w.write)
 		}
 	}
-	for _, d := range g.described {
-		version := Version(versionOf(d.write))
+	for _, r := range g.reported {
+		version := Version(versionOf(r.write))
 		switch {
-		case d.refusal != nil:
-			d.refusal.Details["version"] = version
+		case r.refusal != nil:
+			r.refusal.Details["version"] = version
 		case version == "":
-			tx.unversioned = append(tx.unversioned, d.result)
+			tx.unversioned = append(tx.unversioned, r.result)
 		default:
-			d.result.Version = version
+			r.result.Version = version
 		}
 	}
 }

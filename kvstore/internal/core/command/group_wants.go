@@ -56,7 +56,7 @@ func (r *Request) storedKeys(yield func(stored []byte, depth Depth) bool) {
 			database = target
 			continue
 		}
-		if !yield(StoredKey(target, key), Head) {
+		if !yield(StoredKey(target, key), Metadata) {
 			return
 		}
 	}

@@ -10,7 +10,7 @@ import (
 func exists(tx *Tx, a args) (reply, error) {
 	found := 0
 	for _, key := range a[1:] {
-		if tx.Head(key).Found {
+		if tx.Metadata(key).Found {
 			found++
 		}
 	}
@@ -18,7 +18,7 @@ func exists(tx *Tx, a args) (reply, error) {
 }
 
 func typeOf(tx *Tx, a args) (reply, error) {
-	item := tx.Head(a[1])
+	item := tx.Metadata(a[1])
 	if !item.Found {
 		return message.Word("none"), nil
 	}
@@ -28,7 +28,7 @@ func typeOf(tx *Tx, a args) (reply, error) {
 func del(tx *Tx, a args) (reply, error) {
 	deleted := 0
 	for _, key := range a[1:] {
-		if tx.Head(key).Found {
+		if tx.Metadata(key).Found {
 			tx.Delete(key)
 			deleted++
 		}
@@ -37,7 +37,7 @@ func del(tx *Tx, a args) (reply, error) {
 }
 
 func (tx *Tx) move(from, to []byte, replace bool) (moved bool, err error) {
-	if !tx.Head(from).Found {
+	if !tx.Metadata(from).Found {
 		return false, refuse("no such key")
 	}
 	moved = tx.duplicate(from, tx.space, to, replace)
@@ -63,7 +63,7 @@ const Sizes = "key.sizes"
 func sizes(tx *Tx, a args) (reply, error) {
 	all := make([]reply, len(a)-1)
 	for i, key := range a[1:] {
-		item := tx.Head(key)
+		item := tx.Metadata(key)
 		if item.Type.IsCollection() {
 			item = tx.Get(key)
 		}

@@ -77,5 +77,5 @@ func (k loadKey) set(key, value []byte) {
 }
 
 func (k loadKey) SetHead(kind valuetype.Type, head []byte, ttl int64) {
-	k.tx.put(k.entry, kind, head, k.tx.after(ttl))
+	k.tx.put(k.entry, kind, head, k.tx.expiryAfter(ttl))
 }

@@ -67,7 +67,7 @@ func depthOf(op api.Op, c *api.Command) Depth {
 	case c.Report || op != api.OpSet && op != api.OpDelete:
 		return Whole
 	case c.If != api.IfAny || c.KeepTTL:
-		return Head
+		return Metadata
 	default:
 		return Blind
 	}
@@ -115,9 +115,9 @@ func opCheck(tx *Tx, c api.Command, r *api.Result) error {
 }
 
 func opSet(tx *Tx, c api.Command, r *api.Result) error {
-	expires := tx.after(c.TTL)
+	expires := tx.expiryAfter(c.TTL)
 	if c.KeepTTL {
-		expires = tx.Head(c.Key).Expires
+		expires = tx.Metadata(c.Key).Expires
 	}
 	tx.store(r, c.Key, c.Value, expires)
 	return nil
@@ -158,8 +158,8 @@ func opAppend(tx *Tx, c api.Command, r *api.Result) error {
 func opExpire(tx *Tx, c api.Command, r *api.Result) error {
 	if r.Found {
 		item := tx.Get(c.Key)
-		tx.put(tx.entry(tx.space, c.Key), item.Type, item.Data, tx.after(c.TTL))
-		tx.version(r, c.Key)
+		tx.put(tx.entry(tx.space, c.Key), item.Type, item.Data, tx.expiryAfter(c.TTL))
+		tx.reportVersion(r, c.Key)
 	}
 	return nil
 }
@@ -167,13 +167,13 @@ func opExpire(tx *Tx, c api.Command, r *api.Result) error {
 // store is [Tx.Put] for an operation, whose result gets the new version.
 func (tx *Tx) store(r *api.Result, key, value []byte, expires uint64) {
 	tx.Put(key, value, expires)
-	tx.version(r, key)
+	tx.reportVersion(r, key)
 }
 
-// version gives a result the version that the request writes to a key, now or when it is known.
-func (tx *Tx) version(r *api.Result, key []byte) {
+// reportVersion gives a result the version that the request writes to a key, now or when it is known.
+func (tx *Tx) reportVersion(r *api.Result, key []byte) {
 	if tx.group != nil {
-		tx.group.describe(r, key)
+		tx.group.reportVersion(r, key)
 	} else if remote := tx.remote[string(key)]; remote != nil {
 		r.Version = Version(remote.Version)
 	} else {
@@ -185,7 +185,7 @@ func (tx *Tx) version(r *api.Result, key []byte) {
 func (tx *Tx) describe(r *api.Result, key []byte, item Item) {
 	r.Version = Version(item.Version)
 	if item.Found && r.Version == "" { // this request has written the value
-		tx.version(r, key)
+		tx.reportVersion(r, key)
 	}
 	if item.Expires != 0 {
 		r.TTL = int64(item.Expires - tx.now.Clock)
@@ -235,7 +235,7 @@ func opHead(tx *Tx, args message.Args) (message.Reply, error) {
 	if err != nil {
 		return message.Reply{}, err
 	}
-	item := tx.Head(c.Key)
+	item := tx.Metadata(c.Key)
 	if err := checkCondition(c, item); err != nil {
 		return message.Reply{}, err
 	}

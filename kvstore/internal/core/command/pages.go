@@ -22,7 +22,7 @@ type usedPages struct {
 	// opened are the collections that the current command has opened.
 	opened []*collection.Collection
 	// generations has an item for each collection with pages whose head was read or written.
-	generations []generation
+	generations []usedGeneration
 }
 
 // pagesOf implements [collection.Pages]. head is the stored key of the collection.

@@ -13,7 +13,7 @@ import (
 var errBitOffset = refuse("bit offset is not an integer or out of range")
 
 func strlen(tx *Tx, a args) (reply, error) {
-	item := tx.Head(a[1])
+	item := tx.Metadata(a[1])
 	return message.Number(len(item.Data) + item.Unread), item.need(valuetype.String)
 }
 
@@ -63,9 +63,9 @@ func setRange(tx *Tx, a args) (reply, error) {
 	return tx.overwrite(a[1], item, offset, a[3])
 }
 
-// span parses a range with inclusive ends, in which negative numbers count from the end. It
+// parseRange parses a range with inclusive ends, in which negative numbers count from the end. It
 // returns indexes. to is -1 after an error, or if both ends are negative and in the wrong order.
-func span(start, end []byte, length int) (from, to int64, err error) {
+func parseRange(start, end []byte, length int) (from, to int64, err error) {
 	first, err := Integer(start)
 	if err != nil {
 		return 0, -1, err
@@ -87,7 +87,7 @@ func span(start, end []byte, length int) (from, to int64, err error) {
 
 func getRange(tx *Tx, a args) (reply, error) {
 	item := tx.Get(a[1])
-	from, to, err := span(a[2], a[3], len(item.Data))
+	from, to, err := parseRange(a[2], a[3], len(item.Data))
 	if err != nil {
 		return reply{}, err
 	}
@@ -147,7 +147,7 @@ func bitCount(tx *Tx, a args) (reply, error) {
 	if !item.Found {
 		return message.Number(0), nil
 	}
-	from, to, err := bitSpan(a[2:], len(item.Data))
+	from, to, err := parseBitRange(a[2:], len(item.Data))
 	if err != nil {
 		return reply{}, err
 	}
@@ -161,17 +161,17 @@ func bitCount(tx *Tx, a args) (reply, error) {
 	return message.Number(count), nil
 }
 
-// bitSpan is like [span] for the options of BITCOUNT, and returns indexes of bits.
-func bitSpan(options args, length int) (from, to int64, err error) {
+// parseBitRange is like [parseRange] for the options of BITCOUNT, and returns indexes of bits.
+func parseBitRange(options args, length int) (from, to int64, err error) {
 	switch {
 	case len(options) == 0:
 		return 0, 8 * int64(length), nil
 	case len(options) == 1, len(options) > 3:
 		return 0, 0, ErrSyntax
 	case len(options) == 3 && Is(options[2], "BIT"):
-		return span(options[0], options[1], 8*length)
+		return parseRange(options[0], options[1], 8*length)
 	}
-	from, to, err = span(options[0], options[1], length)
+	from, to, err = parseRange(options[0], options[1], length)
 	// Like Redis, it does not look at the unit if the ends are negative and in the wrong order.
 	if to >= 0 && len(options) == 3 && !Is(options[2], "BYTE") {
 		return 0, 0, ErrSyntax

@@ -14,8 +14,8 @@ type Depth uint8
 const (
 	// Blind is for a key that is only written.
 	Blind Depth = iota
-	// Head is everything but the value.
-	Head
+	// Metadata is everything but the value.
+	Metadata
 	// Whole includes the value.
 	Whole
 )
@@ -25,8 +25,8 @@ const (
 // readsValue is for a command that calls [Tx.Get]. It is right for any command, but costs the most.
 func readsValue(args) Depth { return Whole }
 
-// readsHead is for a command that calls only [Tx.Head].
-func readsHead(args) Depth { return Head }
+// readsMetadata is for a command that calls only [Tx.Metadata].
+func readsMetadata(args) Depth { return Metadata }
 
 // readsNothing is for a command that only writes.
 func readsNothing(args) Depth { return Blind }
@@ -40,7 +40,7 @@ func setReads(a args) Depth {
 	case hasOption(options, "GET"):
 		return Whole
 	default:
-		return Head
+		return Metadata
 	}
 }
 

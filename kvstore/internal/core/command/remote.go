@@ -58,7 +58,7 @@ func (tx *Tx) load(e *entry, withValue bool) (Item, error) {
 	switch {
 	case s == nil:
 		return tx.loadLocal(e, withValue)
-	case s.Depth == Blind, s.Depth == Head && withValue:
+	case s.Depth == Blind, s.Depth == Metadata && withValue:
 		return Item{}, fmt.Errorf("the command reads more of %q than was fetched", e.key[1:])
 	case s.Skipped && withValue:
 		tx.refusal = errLoaded()

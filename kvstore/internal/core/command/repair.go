@@ -51,7 +51,7 @@ func (tx *Tx) repair(r *Repair) {
 		return
 	}
 	head := tx.storedEntry(r.Head)
-	if !tx.read(head, true).names(r.Generation) {
+	if !tx.read(head, true).isHeadOf(r.Generation) {
 		return
 	}
 	for _, page := range r.Pages {

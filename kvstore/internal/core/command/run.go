@@ -38,7 +38,7 @@ func (tx *Tx) run(replies []message.Reply) Outcome {
 	answerBytes, items := 0, 0
 	for i, args := range commands {
 		reply, err := tx.runCommand(Lookup(args[0]), args)
-		if tx.failure != nil || len(tx.scripts.undeclared) == maxGuesses {
+		if tx.failure != nil || len(tx.scripts.undeclared) == maxIncompleteScripts {
 			return Outcome{}
 		}
 		if tx.refusal != nil {

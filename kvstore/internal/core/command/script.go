@@ -182,12 +182,12 @@ type outerView Script
 func (s *outerView) Item(stored []byte, want Want) (item Item, err error) {
 	key := stored[1:]
 	switch {
-	case s.keys.lacks(key):
+	case s.keys.isMissing(key):
 		item = Item{} // it appears absent, and the request is repeated with it
 	case want.Value:
 		item = s.outer.Get(key)
 	default:
-		item = s.outer.Head(key)
+		item = s.outer.Metadata(key)
 	}
 	if s.outer.refusal != nil {
 		return Item{}, s.outer.refusal

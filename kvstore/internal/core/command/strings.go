@@ -100,7 +100,7 @@ func set(tx *Tx, a args) (reply, error) {
 			return reply{}, err
 		}
 	} else if o.nx || o.xx || o.untimed {
-		before = tx.Head(key)
+		before = tx.Metadata(key)
 	}
 	if o.nx && before.Found || o.xx && !before.Found {
 		if o.get {
@@ -194,7 +194,7 @@ func msetNX(tx *Tx, a args) (reply, error) {
 		return reply{}, err
 	}
 	for i := 1; i < len(a); i += 2 {
-		if tx.Head(a[i]).Found {
+		if tx.Metadata(a[i]).Found {
 			return message.Flag(false), nil
 		}
 	}
@@ -209,4 +209,4 @@ func (tx *Tx) String(key []byte) (value []byte, found bool, err error) {
 }
 
 // SaveString implements [datatype.Tx].
-func (tx *Tx) SaveString(key, value []byte) { tx.Edit(key, value, tx.Head(key).Expires) }
+func (tx *Tx) SaveString(key, value []byte) { tx.Edit(key, value, tx.Metadata(key).Expires) }

@@ -56,9 +56,9 @@ type recorder struct {
 }
 
 func (r recorder) Item(key []byte, want Want) (Item, error) {
-	depth := Head
+	depth := Metadata
 	// A transaction follows the read of a small collection's size with that of its head.
-	follows := r.read[string(key)] == Head && isSmallHead(r.keyspace[string(key)])
+	follows := r.read[string(key)] == Metadata && isSmallHead(r.keyspace[string(key)])
 	if want.Value && !follows {
 		depth = Whole
 	}

@@ -247,8 +247,8 @@ func (tx *Tx) checkExpiry(e *entry) {
 // Get returns the state of a key of any type.
 func (tx *Tx) Get(key []byte) Item { return tx.read(tx.entry(tx.space, key), true) }
 
-// Head is like Get, but need not read the value.
-func (tx *Tx) Head(key []byte) Item { return tx.read(tx.entry(tx.space, key), false) }
+// Metadata is like Get, but need not read the value.
+func (tx *Tx) Metadata(key []byte) Item { return tx.read(tx.entry(tx.space, key), false) }
 
 // getString is like Get, and returns an error for a collection.
 func (tx *Tx) getString(key []byte) (Item, error) {

@@ -80,8 +80,8 @@ func (u *keyUse) use(key []byte) error {
 	return nil
 }
 
-// lacks reports whether a key in use is not among those of the command.
-func (u *keyUse) lacks(key []byte) bool { return len(u.missing) > 0 && !u.known[string(key)] }
+// isMissing reports whether a key in use is not among those of the command.
+func (u *keyUse) isMissing(key []byte) bool { return len(u.missing) > 0 && !u.known[string(key)] }
 
 // errUndeclared returns the error for the missing keys of a command of the request.
 func (s *Script) errUndeclared(command int) error {
@@ -145,8 +145,8 @@ func repetition(a, keys args, declared, seed uint64) args {
 	if !spec.Writes() {
 		name = repeatReadOnly
 	}
-	head := args{[]byte(name), a[1], strconv.AppendInt(nil, int64(len(keys)), 10)}
+	first := args{[]byte(name), a[1], strconv.AppendInt(nil, int64(len(keys)), 10)}
 	last := binary.AppendUvarint(nil, declared)
 	last = binary.AppendUvarint(last, seed)
-	return slices.Concat(head, keys, rest, args{last})
+	return slices.Concat(first, keys, rest, args{last})
 }

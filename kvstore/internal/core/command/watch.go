@@ -43,5 +43,5 @@ func unchanged(tx *Tx, a args) (reply, error) {
 	return message.OK, nil
 }
 
-// owner implements [Owner] and [Serial], which have had their effect before the evaluation.
-func owner(*Tx, args) (reply, error) { return message.OK, nil }
+// replyOK implements [Owner] and [Serial], which have had their effect before the evaluation.
+func replyOK(*Tx, args) (reply, error) { return message.OK, nil }

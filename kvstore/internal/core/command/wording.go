@@ -22,9 +22,9 @@ const (
 // compiler. They arrive with the code ERR, also from primaries of earlier releases.
 var scriptLimit = regexp.MustCompile(`^ERR (the script |the reply of the script |Error compiling script.*( at most | has more than )\d)`)
 
-// scriptLack matches the errors of a script that has used a part of Redis's Lua libraries that this
+// scriptUnsupported matches the errors of a script that has used a part of Redis's Lua libraries that this
 // server lacks. These parts stay nil, so that a script can test for them.
-var scriptLack = regexp.MustCompile(`^ERR .*(` +
+var scriptUnsupported = regexp.MustCompile(`^ERR .*(` +
 	`nonexistent global variable '(coroutine|load|getfenv|setfenv|gcinfo)'|` +
 	`attempt to call field '(foreachi?|unpack_(one|limit)|acl_check_cmd|(en|de)code_[a-z_]+)' \(a nil value\))`)
 
@@ -50,7 +50,7 @@ func Wording(err error) string {
 		if scriptLimit.MatchString(e.Message) {
 			return Limit + strings.TrimPrefix(e.Message, "ERR ")
 		}
-		if scriptLack.MatchString(e.Message) {
+		if scriptUnsupported.MatchString(e.Message) {
 			return Unsupported + strings.TrimPrefix(e.Message, "ERR ")
 		}
 		return e.Message

@@ -64,11 +64,11 @@ func fetchForRead(cluster Cluster, parts []part, requests *command.Group) ([]*St
 func changedKeys(cluster Cluster, before []*Step) (map[string]bool, error) {
 	after := make([]*Step, len(before))
 	for i, s := range before {
-		heads := make([]command.State, len(s.fetch.States))
-		for k := range heads {
-			heads[k] = command.State{Key: s.fetch.States[k].Key, Depth: command.Head}
+		states := make([]command.State, len(s.fetch.States))
+		for k := range states {
+			states[k] = command.State{Key: s.fetch.States[k].Key, Depth: command.Metadata}
 		}
-		after[i] = newStep(Read, s.Partition, ID{}, heads, 0, nil)
+		after[i] = newStep(Read, s.Partition, ID{}, states, 0, nil)
 	}
 	cluster.Do(after...)
 
