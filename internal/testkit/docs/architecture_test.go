@@ -6,6 +6,7 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 const (
 	guide         = "ARCHITECTURE.md"
+	glossary      = "docs/internals/glossary.md"
 	maxGuideWords = 4000
 )
 
@@ -25,7 +27,13 @@ func TestGuideLinksToNamesThatExist(t *testing.T) {
 	if len(codeLink.FindAllString(prose(t, repository, guide), -1)) == 0 {
 		t.Fatal("the guide has no links to code")
 	}
-	for _, gone := range namesThatAreGone(t, repository) {
+	for _, gone := range namesThatAreGone(t, repository, guide) {
+		t.Error(gone)
+	}
+}
+
+func TestGlossaryLinksToNamesThatExist(t *testing.T) {
+	for _, gone := range namesThatAreGone(t, repository, glossary) {
 		t.Error(gone)
 	}
 }
@@ -44,18 +52,18 @@ func TestNamesThatAreGoneAreFound(t *testing.T) {
 	got := namesThatAreGone(t, fstest.MapFS{
 		guide:  {Data: []byte("[`T`](a.go) [`p.T`](a.go) [`T.Do`](a.go) [`table`](a.go) [`Do`](a.go) [`T.Gone`](a.go) [`T`](b.go)")},
 		"a.go": {Data: []byte("package p\ntype T[K any] int\nfunc (*T[K]) Do() {}\nvar table = 1\n// Gone")},
-	})
+	}, guide)
 	want := []string{"a.go does not declare Do", "a.go does not declare T.Gone", "b.go does not declare T"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
-// namesThatAreGone describes the links of the guide whose file does not declare the name in their text.
-func namesThatAreGone(t *testing.T, files fs.FS) (gone []string) {
+// namesThatAreGone describes the links of a page whose file does not declare the name in their text.
+func namesThatAreGone(t *testing.T, files fs.FS, page string) (gone []string) {
 	t.Helper()
-	for _, found := range codeLink.FindAllStringSubmatch(prose(t, files, guide), -1) {
-		name, file := found[1], found[2]
+	for _, found := range codeLink.FindAllStringSubmatch(prose(t, files, page), -1) {
+		name, file := found[1], path.Join(path.Dir(page), found[2])
 		if !slices.Contains(namesDeclaredIn(t, files, file), name) {
 			gone = append(gone, fmt.Sprintf("%s does not declare %s", file, name))
 		}
