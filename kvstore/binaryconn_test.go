@@ -22,8 +22,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// streamAs opens a stream, or returns why the node refuses it.
-func streamAs(w *testworld.World, login identity.Login) (conn *binaryconn.Conn, err error) {
+// connectAs opens a binary connection, or returns why the node refuses it.
+func connectAs(w *testworld.World, login identity.Login) (conn *binaryconn.Conn, err error) {
 	transport := &http.Transport{DialContext: w.Dial}
 	_, err = login.Prepare(transport)
 	must(w.T, err)
@@ -56,18 +56,18 @@ func words(line string) message.Request {
 	return message.Request{Commands: []message.Args{bytes.Fields([]byte(line))}}
 }
 
-func TestStreamHasTheRightsOfItsUser(t *testing.T) {
+func TestBinaryConnHasTheRightsOfItsUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w, ctx := testworld.Start(t, testworld.WithToken(identity.NewToken())), t.Context()
 		open := func(u api.User) *binaryconn.Conn {
 			token, err := w.Users().Put(ctx, u)
 			must(t, err)
-			conn, err := streamAs(w, identity.Login{Token: token})
+			conn, err := connectAs(w, identity.Login{Token: token})
 			must(t, err)
 			return conn
 		}
-		if _, err := streamAs(w, identity.Login{}); err == nil {
-			t.Error("a stream opens without a login")
+		if _, err := connectAs(w, identity.Login{}); err == nil {
+			t.Error("a binary connection opens without a login")
 		}
 		writer := open(api.User{Name: "writer", Role: api.RoleReadWrite, Prefixes: []string{"app/"}})
 		reader := open(api.User{Name: "reader", Role: api.RoleReadOnly})
@@ -104,15 +104,15 @@ func TestStreamHasTheRightsOfItsUser(t *testing.T) {
 		if _, err := ask(reader, words("get app/{a}")); err == nil {
 			t.Error("a deleted user still reads")
 		}
-		await.True(t, "the end of its stream", func() bool { return !reader.Usable() })
+		await.True(t, "the end of its connection", func() bool { return !reader.Usable() })
 	})
 }
 
-func TestStreamEndsWithTheTokenOfTheCluster(t *testing.T) {
+func TestBinaryConnEndsWithTheTokenOfTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		old := identity.NewToken()
 		w := testworld.Start(t, testworld.WithToken(old))
-		conn, err := streamAs(w, identity.Login{JoinToken: old})
+		conn, err := connectAs(w, identity.Login{JoinToken: old})
 		must(t, err)
 		_, err = ask(conn, words("set k v"))
 		must(t, err)
@@ -125,13 +125,13 @@ func TestStreamEndsWithTheTokenOfTheCluster(t *testing.T) {
 
 // proxied returns a client that reaches the node through a proxy, and a function that makes a round of
 // operations and reports whether none of them was an HTTP request.
-func proxied(w *testworld.World, passesStreams bool) (cl *client.Client, round func() (streamed bool)) {
+func proxied(w *testworld.World, passesUpgrades bool) (cl *client.Client, round func() (usedBinary bool)) {
 	var requests atomic.Int64
 	proxy := w.Proxy()
 	cl = w.ClientBehind(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != binaryconn.Path {
 			requests.Add(1)
-		} else if !passesStreams {
+		} else if !passesUpgrades {
 			r.Header.Del("Upgrade")
 		}
 		proxy.ServeHTTP(rw, r)
@@ -155,7 +155,7 @@ func proxied(w *testworld.World, passesStreams bool) (cl *client.Client, round f
 	}
 }
 
-func TestClientUsesAStreamWhereItCan(t *testing.T) {
+func TestClientUsesABinaryConnWhereItCan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
 		cl, round := proxied(w, true)
@@ -178,15 +178,15 @@ func TestClientUsesAStreamWhereItCan(t *testing.T) {
 // relayed is a connection through a relay that drops all bytes while it hangs.
 type relayed struct {
 	net.Conn
-	// streamed is set when a read has passed on a stream.
-	hangs, streamed *atomic.Bool
+	// usedBinary is set when a read has passed on a binary connection.
+	hangs, usedBinary *atomic.Bool
 }
 
 func (r relayed) Write(b []byte) (int, error) {
 	if r.hangs.Load() {
 		return len(b), nil
 	}
-	r.streamed.CompareAndSwap(false, bytes.Contains(b, []byte("op.get")))
+	r.usedBinary.CompareAndSwap(false, bytes.Contains(b, []byte("op.get")))
 	return r.Conn.Write(b)
 }
 
@@ -204,7 +204,7 @@ func TestClientLeavesAnEndpointThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := testworld.Start(t)
 		const relayAddr = "relay:80"
-		var hangs, streamed atomic.Bool
+		var hangs, usedBinary atomic.Bool
 		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 			if address != relayAddr {
 				return w.Dial(ctx, network, address)
@@ -213,12 +213,12 @@ func TestClientLeavesAnEndpointThatHangs(t *testing.T) {
 			if err != nil {
 				return nil, err
 			}
-			return relayed{conn, &hangs, &streamed}, nil
+			return relayed{conn, &hangs, &usedBinary}, nil
 		}
 		cl := w.Client(client.Config{Endpoints: []string{relayAddr, w.HTTPAddr}, Dial: dial, Timeout: time.Minute, ReadTimeout: time.Hour})
-		await.True(t, "a stream", func() bool {
+		await.True(t, "a binary connection", func() bool {
 			_, err := cl.Get(t.Context(), "n")
-			return errors.Is(err, api.ErrNotFound) && streamed.Load()
+			return errors.Is(err, api.ErrNotFound) && usedBinary.Load()
 		})
 		hangs.Store(true)
 		errs := make(chan error, 3)
