@@ -1,13 +1,20 @@
 package partition
 
-// A follower that has an entry only in memory sends a receipt for it, if the primary asks. An entry
-// with the receipts of all other in-sync members is not committed, but it survives a crash of the
-// primary. Each possible successor has it, and the survey prefers their logs to that of the
-// restarted primary. A receipt costs no write to a disk, because the followers do not hurry to write
-// such entries. They do so with the primary's next ordinary message.
+// A receipt is a follower's message that it has an entry in memory, though not yet on its disk. A
+// follower sends one only if the primary asks. An entry with the receipts of all other in-sync
+// members is not committed, but it survives a crash of the primary. Each possible successor has it,
+// and the survey prefers their logs to that of the restarted primary.
+//
+// For example, a client sends SET data and SET ready in one pipeline. Its node is the primary for
+// data, and forwards ready to another node. If it did so at once and then crashed, ready could
+// survive without data. So it first waits for the receipts for data, which takes a round trip but
+// no fsync.
+//
+// A receipt costs no write to a disk, because the followers do not hurry to write such entries.
+// They do so with the primary's next ordinary message.
 
 // AsksReceipt reports whether the message is an Append whose entries need not be written yet.
-// Release 1001d72 treats it like any other.
+// Release 0.1.0 treats it like any other.
 func (m *Message) AsksReceipt() bool { return m.Kind == Append && m.Round != 0 }
 
 // WantReceipts asks for receipts for the entries through lsn that were not sent yet.
