@@ -8,7 +8,7 @@ import (
 // never is later than every expiry.
 const never = math.MaxUint64
 
-// slot is embedded in each item of a [queue], which is a timer or a span. It has the item's time
+// slot is embedded in each item of a [queue], which is a timer or a [span]. It has the item's time
 // and its index in the heap, so that the item can be moved or removed without a search.
 type slot struct {
 	// at is when the item is due, on the cluster's clock.

@@ -12,7 +12,7 @@ const (
 	// Without these timers, the whole span would be read again for each single expiry.
 	spanTimers = 32
 	// followerDelay is how many milliseconds a replica that is not the primary waits before it
-	// reads a span that is due. The primary has deleted the expired keys by then. So the replica
+	// reads a [span] that is due. The primary has deleted the expired keys by then. So the replica
 	// only learns the next expiry of the span, which it needs if it becomes the primary.
 	followerDelay = 30_000
 	// readRetry is the delay in milliseconds before a failed reading is repeated.
@@ -22,10 +22,10 @@ const (
 // reading is the result of reading the keys of one [span] from the storage. It is filled without
 // the schedule's lock, and [Schedule.end] then turns it into timers and new spans.
 type reading struct {
-	// of is the list that the span belongs to. If [Schedule.Reset] replaces that list during the
+	// of is the list that the [span] belongs to. If [Schedule.Reset] replaces that list during the
 	// reading, the result is dropped.
 	of *spans
-	// before is a copy of the span from before the reading. to is the first key of the next span,
+	// before is a copy of the [span] from before the reading. to is the first key of the next span,
 	// or empty if there is none.
 	before span
 	to     string
@@ -86,7 +86,7 @@ func (r *reading) add(p Partition, key []byte, expires, now uint64) {
 	}
 	if p.Unstored(key) {
 		// A newer write of the key is still in memory. It has its own timer if it needs one, and
-		// the span learns of it when it reaches the storage.
+		// the [span] learns of it when it reaches the storage.
 		return
 	}
 	if expires > now {
@@ -114,14 +114,14 @@ func (s *Schedule) readSpans(p Partition, now uint64, primary bool) {
 		}
 		err := r.read(p, now)
 		s.end(r, err, now, primary)
-		// Even an empty span costs a search in the storage, so it counts as some keys.
+		// Even an empty [span] costs a search in the storage, so it counts as some keys.
 		keys += max(r.keys, spanKeys/4)
 		expired += r.expired
 	}
 }
 
-// end replaces the span that was read by new spans, and sets timers for the keys that expire first.
-// If the reading has failed with err, the span stays, and is read again after [readRetry].
+// end replaces the [span] that was read by new spans, and sets timers for the keys that expire
+// first. If the reading has failed with err, the span stays, and is read again after [readRetry].
 func (s *Schedule) end(r *reading, err error, now uint64, primary bool) {
 	for _, p := range r.pieces {
 		slices.SortFunc(p.expiring, func(a, b expiring) int { return cmp.Compare(a.at, b.at) })
@@ -158,7 +158,7 @@ func (s *Schedule) spanOf(p piece, now uint64, primary bool) *span {
 		}
 		switch {
 		// The timer and the storage disagree, and either may be outdated. So both times are
-		// checked: the earlier one by the timer, and the later one by the span.
+		// checked: the earlier one by the timer, and the later one by the [span].
 		case t != nil:
 			sp.lower(max(t.at, e.at, now+1))
 			s.arm(t, min(t.at, e.at))

@@ -63,8 +63,8 @@ type Schedule struct {
 	fired   map[string][]*timer
 	spans   *spans
 	// timerAlarm and spanAlarm are the times for which the replica's goroutine has planned to
-	// handle the next timer and the next span. It must be woken if one becomes due earlier. 0 means
-	// that it need not be woken.
+	// handle the next timer and the next [span]. It must be woken if one becomes due earlier. 0
+	// means that it need not be woken.
 	timerAlarm, spanAlarm uint64
 }
 
@@ -104,7 +104,7 @@ func (s *Schedule) Committed(lsn uint64, effects []effect.Effect) {
 }
 
 // Stored records that writes have moved from memory to the storage. Their keys lose their timers
-// unless they expire soon, and their spans take over. The writes must be sorted by key, and
+// unless they expire soon, and their [spans] take over. The writes must be sorted by key, and
 // [Partition.Unstored] must no longer report them.
 func (s *Schedule) Stored(writes []storage.Write) {
 	k := keeper{owner: s.owner, now: s.owner.node.Now()}
@@ -145,9 +145,9 @@ func (k *keeper) keep(t *timer) bool {
 }
 
 // storedTimer updates the timer of a key whose write has moved to the storage. If it removes the
-// timer, the key's span sp takes over the expiry.
+// timer, the key's [span] sp takes over the expiry.
 func (s *Schedule) storedTimer(t *timer, expires uint64, sp *span, k *keeper) {
-	// The timer does not come from this write, but from a read of the span that ran at the same
+	// The timer does not come from this write, but from a read of the [span] that ran at the same
 	// time. It may have the expiry of an older value.
 	if t.lsn == 0 {
 		s.remove(t)
@@ -316,7 +316,7 @@ func (s *Schedule) takeBack(timers []*timer, now uint64, failed bool) {
 			continue
 		}
 		// The primary has found that the key has not expired: the timer was outdated, or the clock
-		// has moved back. Reading the key's span will show its real expiry.
+		// has moved back. Reading the key's [span] will show its real expiry.
 		s.remove(t)
 		sp := s.spans.all[s.spans.find([]byte(t.key), 0)]
 		sp.lower(now + retryAfter)
@@ -325,7 +325,7 @@ func (s *Schedule) takeBack(timers []*timer, now uint64, failed bool) {
 }
 
 // next returns the time until which the replica's goroutine may sleep. It also notes that time, so
-// that the goroutine is woken if a timer or a span becomes due earlier. A replica that is not the
+// that the goroutine is woken if a timer or a [span] becomes due earlier. A replica that is not the
 // primary deletes nothing, and only reads spans.
 func (s *Schedule) next(primary bool) uint64 {
 	s.mu.Lock()

@@ -10,8 +10,8 @@ import (
 const (
 	// spanKeys is the most keys that a [span] has just after it was read from the storage.
 	spanKeys = 256
-	// maxSpanKeys is the size at which a span that has grown is read and divided at once, if it has
-	// a key with an expiry. Otherwise that key's deletion would have to wait for a long read.
+	// maxSpanKeys is the size at which a [span] that has grown is read and divided at once, if it
+	// has a key with an expiry. Otherwise that key's deletion would have to wait for a long read.
 	maxSpanKeys = 4 * spanKeys
 )
 
@@ -22,23 +22,23 @@ const (
 type span struct {
 	slot
 	from string
-	// earliest is a time before which no key of the span expires, except keys that have their own
+	// earliest is a time before which no key of the [span] expires, except keys that have their own
 	// timer. It is 0 if nothing is known, so that the span is read at once.
 	earliest uint64
 	// size estimates the number of keys. It may be too high, because it counts each write as a new
 	// key.
 	size int32
-	// deletionsLeft is how many more of the span's keys may be deleted before it is read again.
+	// deletionsLeft is how many more of the [span]'s keys may be deleted before it is read again.
 	// That read finds out whether the span has become small enough to be merged with a neighbor.
 	deletionsLeft int32
 	// overdue is set while the span is in [spans.overdue] or is being read.
 	overdue bool
 }
 
-// lower records that a key of the span may expire at this time.
+// lower records that a key of the [span] may expire at this time.
 func (s *span) lower(expires uint64) { s.earliest = min(s.earliest, expires) }
 
-// written updates the span for a write of one of its keys, which has reached the storage at the
+// written updates the [span] for a write of one of its keys, which has reached the storage at the
 // time now.
 func (s *span) written(kind effect.Kind, now uint64) {
 	switch {
@@ -47,7 +47,7 @@ func (s *span) written(kind effect.Kind, now uint64) {
 	case s.deletionsLeft > 0:
 		s.deletionsLeft--
 	default:
-		// Many keys are gone, so the span should be read again. That can wait, because more
+		// Many keys are gone, so the [span] should be read again. That can wait, because more
 		// deletions are likely to follow.
 		s.lower(now + horizon)
 	}
@@ -58,14 +58,15 @@ func (s *span) written(kind effect.Kind, now uint64) {
 type spans struct {
 	// all are sorted by key. The first one begins with the empty key.
 	all []*span
-	// Each span with an expiry is in one of three places: in waiting until its time comes, then in
-	// overdue, with the newest last, and then in reading while its keys are read from the storage.
+	// Each [span] with an expiry is in one of three places: in waiting until its time comes, then
+	// in overdue, with the newest last, and then in reading while its keys are read from the
+	// storage.
 	waiting queue[*span]
 	overdue []*span
 	reading *span
 }
 
-// newSpans returns the spans for a replica of which nothing is known: one span that covers all
+// newSpans returns the spans for a replica of which nothing is known: one [span] that covers all
 // keys, and is due at once.
 func newSpans() *spans {
 	s := &spans{all: []*span{{}}}
@@ -73,7 +74,7 @@ func newSpans() *spans {
 	return s
 }
 
-// find returns the index in s.all of the span that covers a key. It searches from the index start
+// find returns the index in s.all of the [span] that covers a key. It searches from the index start
 // on, so the key must not be in an earlier span.
 func (s *spans) find(key []byte, start int) int {
 	later := s.all[start+1:]
@@ -83,7 +84,7 @@ func (s *spans) find(key []byte, start int) int {
 	return start + sort.Search(len(later), func(i int) bool { return string(key) < later[i].from })
 }
 
-// enqueue plans the next read of a span after the span has changed. It is read at its earliest
+// enqueue plans the next read of a [span] after the span has changed. It is read at its earliest
 // expiry, or at once if it has grown too large. A span without an expiry is not read.
 func (s *spans) enqueue(sp *span) {
 	sp.size = min(sp.size, maxSpanKeys)
@@ -96,7 +97,7 @@ func (s *spans) enqueue(sp *span) {
 	}
 }
 
-// next returns when the next span is due.
+// next returns when the next [span] is due.
 func (s *spans) next() uint64 {
 	if len(s.overdue) > 0 {
 		return 0
@@ -104,7 +105,7 @@ func (s *spans) next() uint64 {
 	return s.waiting.next()
 }
 
-// begin chooses the next span to read from the storage, and returns an empty [reading] for it, or
+// begin chooses the next [span] to read from the storage, and returns an empty [reading] for it, or
 // nil if no span is due. It chooses the span that has become due last, so that a new expiry need
 // not wait for a backlog of old ones.
 func (s *spans) begin(now uint64) *reading {
@@ -130,7 +131,7 @@ func (s *spans) begin(now uint64) *reading {
 	return r
 }
 
-// end replaces the span that was being read by the spans that the reading has produced. Each of
+// end replaces the [span] that was being read by the spans that the reading has produced. Each of
 // them inherits the writes that arrived meanwhile, because it is not known which keys those had.
 func (s *spans) end(parts []*span) {
 	old := s.reading
@@ -148,8 +149,8 @@ func (s *spans) end(parts []*span) {
 	s.merge(i)
 }
 
-// merge joins the span at an index to the one before it, if both are small. Spans would
-// otherwise remain when their keys are gone.
+// merge joins the [span] at an index to the one before it, if both are small. Spans would otherwise
+// remain when their keys are gone.
 func (s *spans) merge(i int) {
 	if i == 0 || i >= len(s.all) {
 		return

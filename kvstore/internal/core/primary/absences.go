@@ -25,8 +25,8 @@ var absenceSeed = maphash.MakeSeed()
 // Forgetting a key is safe: it then gets a new number, as if it had been written. The zero value is
 // ready to use.
 type Absences struct {
-	// last is the last number that was given out. While it is 0, no number has been asked for, and
-	// writes need not look at the maps.
+	// last is the highest number that an absent key has got. While it is 0, no client has watched
+	// an absent key, and writes need not look at the maps.
 	last atomic.Uint64
 
 	mu sync.Mutex

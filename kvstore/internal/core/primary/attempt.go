@@ -39,7 +39,7 @@ type Attempt struct {
 	// leased is set if the request only read, and this node's lease was valid after the reading.
 	// Then no other primary can have had a newer value, and Finish need not ask the other replicas.
 	leased bool
-	// fewLatches is the memory for the latches of a request with one or two keys, so that most
+	// fewLatches is the memory for the [latches] of a request with one or two keys, so that most
 	// requests need no allocation for them.
 	fewLatches [2]latch
 }
@@ -121,7 +121,7 @@ func (a *Attempt) Finish() ([]message.Reply, error) {
 }
 
 // awaitIntents returns when no transaction across partitions holds a lock, called an intent, that
-// conflicts with this request. The caller holds the latches of the keys, and holds them again if
+// conflicts with this request. The caller holds the [latches] of the keys, and holds them again if
 // there is no error. They are released while the request waits, because the transaction needs them
 // to finish.
 func (a *Attempt) awaitIntents(table *txn.Table, latches *latchSet) error {

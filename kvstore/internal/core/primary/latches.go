@@ -24,19 +24,19 @@ type latches struct {
 	hash func(key []byte) uint64
 
 	mu sync.Mutex
-	// held has an entry for each latch that is taken, with the tasks that wait for it.
+	// held has an entry for each [latch] that is taken, with the tasks that wait for it.
 	held map[latch][]Waker
 }
 
-// latchSet has the latches of one request. The request holds all of them or none.
+// latchSet has the [latches] of one request. The request holds all of them or none.
 type latchSet struct {
 	all *latches
-	// wanted is sorted, because taking latches in one order prevents deadlocks.
+	// wanted is sorted, because taking [latches] in one order prevents deadlocks.
 	wanted []latch
 	taken  bool
 }
 
-// of returns the latches of some keys, without taking them. It stores them in buffer if they fit,
+// of returns the [latches] of some keys, without taking them. It stores them in buffer if they fit,
 // which saves an allocation.
 func (l *latches) of(keys [][]byte, buffer []latch) latchSet {
 	wanted := buffer[:0]
@@ -47,7 +47,7 @@ func (l *latches) of(keys [][]byte, buffer []latch) latchSet {
 	return latchSet{all: l, wanted: slices.Compact(wanted)}
 }
 
-// acquire takes all latches of the set, and waits for those that other requests hold. If the
+// acquire takes all [latches] of the set, and waits for those that other requests hold. If the
 // request times out first, acquire releases what it has taken and returns false.
 func (s *latchSet) acquire(task Task) bool {
 	for i, next := range s.wanted {
@@ -62,7 +62,7 @@ func (s *latchSet) acquire(task Task) bool {
 	return true
 }
 
-// release frees the latches if the request holds them.
+// release frees the [latches] if the request holds them.
 func (s *latchSet) release() {
 	if s.taken {
 		s.all.release(s.wanted)
@@ -70,7 +70,7 @@ func (s *latchSet) release() {
 	}
 }
 
-// try takes a latch if it is free, and reports whether it has. Otherwise it arranges for the task
+// try takes a [latch] if it is free, and reports whether it has. Otherwise it arranges for the task
 // to be woken when the latch is released.
 func (l *latches) try(wanted latch, task Waker) bool {
 	l.mu.Lock()
@@ -83,7 +83,7 @@ func (l *latches) try(wanted latch, task Waker) bool {
 	return !taken
 }
 
-// release frees some latches, and wakes all tasks that wait for them. The first of these to run
+// release frees some [latches], and wakes all tasks that wait for them. The first of these to run
 // takes the latch. Handing it to the longest waiter would be fairer, but slower: that task may not
 // run for a while, and the latch would be unused while the others queue up behind it.
 func (l *latches) release(held []latch) {

@@ -21,36 +21,36 @@ import (
 // abandoned, and the purge deletes the pages.
 
 const (
-	// firstAuditAfter is how long a new primary waits before its first audit, so that it first
+	// firstAuditAfter is how long a new primary waits before its first [audit], so that it first
 	// serves the clients that have waited for it.
 	firstAuditAfter = 5 * time.Second
-	// An audit is followed by a rest of auditRest, or of restFactor times its own duration.
+	// An [audit] is followed by a rest of auditRest, or of restFactor times its own duration.
 	auditRest  = time.Minute
 	restFactor = 4
-	// auditedPerInterval limits the markers that a node reads in one purgeInterval.
+	// auditedPerInterval limits the [markers] that a node reads in one purgeInterval.
 	auditedPerInterval = 2048
 )
 
 // audit is the progress of a primary's search for pages that no collection uses any more. The
-// search reads all markers of the partition, a few each second. epoch is the period of the primary
-// that the progress belongs to: it starts afresh when this node becomes the primary again.
+// search reads all [markers] of the partition, a few each second. epoch is the period of the
+// primary that the progress belongs to: it starts afresh when this node becomes the primary again.
 type audit struct {
 	epoch uint64
-	// due is the earliest time for the next audit. That is skipped while the partition has no
-	// markers or no new writes, unless needed is set.
+	// due is the earliest time for the next [audit]. That is skipped while the partition has no
+	// [markers] or no new writes, unless needed is set.
 	due    time.Time
 	needed bool
 
-	// next is the first key that the running audit has not read, or nil if none is running.
+	// next is the first key that the running [audit] has not read, or nil if none is running.
 	next  []byte
 	began time.Time
-	// orphans are the markers that the running audit has found whose pages no collection uses. They
-	// are marked as abandoned when it ends.
+	// orphans are the [markers] that the running [audit] has found whose pages no collection uses.
+	// They are marked as abandoned when it ends.
 	orphans [][]byte
 }
 
 // continueAudit begins an [audit] if one is due, or continues the running one. It reads up to
-// budget markers, and returns how many it has read.
+// budget [markers], and returns how many it has read.
 func (r *Replica) continueAudit(ctx context.Context, budget int) (read int) {
 	m := &r.markers
 	a := &m.audit
@@ -84,7 +84,7 @@ func (r *Replica) continueAudit(ctx context.Context, budget int) (read int) {
 	return read
 }
 
-// auditMarkers checks up to budget markers, from where the running [audit] has stopped, and notes
+// auditMarkers checks up to budget [markers], from where the running [audit] has stopped, and notes
 // where to continue.
 func (r *Replica) auditMarkers(ctx context.Context, budget int) (read int, err error) {
 	a := &r.markers.audit
@@ -113,7 +113,7 @@ func (r *Replica) auditMarkers(ctx context.Context, budget int) (read int, err e
 }
 
 // auditMarker checks the marker at which the iterator is. If it is abandoned already, it is queued
-// for the purge. If no collection uses its pages, it is added to the audit's orphans.
+// for the purge. If no collection uses its pages, it is added to the [audit]'s orphans.
 func (r *Replica) auditMarker(keys *Iterator, clock uint64) error {
 	m := &r.markers
 	m.exist.Store(true)
@@ -128,7 +128,7 @@ func (r *Replica) auditMarker(keys *Iterator, clock uint64) error {
 	}
 	if len(value) > 0 {
 		// A restore is still writing these pages, and the marker protects them until a deadline.
-		// That can pass without any write, so the next audit must run in any case.
+		// That can pass without any write, so the next [audit] must run in any case.
 		m.audit.needed = true
 	}
 
@@ -143,8 +143,8 @@ func (r *Replica) auditMarker(keys *Iterator, clock uint64) error {
 	return nil
 }
 
-// abandon writes "abandoned" to markers whose pages no collection seems to use, so that the purge
-// deletes the pages.
+// abandon writes "abandoned" to [markers] whose pages no collection seems to use, so that
+// [Replica.purge] deletes the pages.
 //
 // A damaged file of the storage can make a collection's key look absent on this node alone. The
 // purge goes through the log, so the healthy copies would lose that collection's pages too. To

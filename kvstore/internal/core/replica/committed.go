@@ -14,8 +14,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
 )
 
-// maxRecentBytes limits how much a [Snapshot] copies from the overlay. If the overlay has more for
-// its prefix, the snapshot waits until those writes are in the storage.
+// maxRecentBytes limits how much a [Snapshot] copies from the [overlay]. If the overlay has more
+// for its prefix, the snapshot waits until those writes are in the storage.
 const maxRecentBytes = 4 << 20
 
 // Snapshot has the committed keys of a partition with some prefix, at one instant. It consists of a
@@ -44,7 +44,7 @@ func NewSnapshot(stored *storage.ReadSnapshot, recent []storage.Write) *Snapshot
 // snapshot returns the committed keys with a prefix, whatever the role of the replica.
 func (r *Replica) snapshot(ctx context.Context, prefix []byte) (*Snapshot, error) {
 	for {
-		// A write that moves from the overlay to the storage between the two reads would be in
+		// A write that moves from the [overlay] to the storage between the two reads would be in
 		// neither. So the loop starts again if the overlay has dropped ("pruned") any writes
 		// meanwhile. Otherwise the overlay has every committed write that the storage's snapshot
 		// lacks.
@@ -145,8 +145,8 @@ func (s *Snapshot) CheckKeys(ctx context.Context, below []byte) error {
 // Close releases the snapshot. It must be called exactly once.
 func (s *Snapshot) Close() { s.stored.Close() }
 
-// recentWrites returns a function that gives the snapshot's writes from the overlay one by one, in
-// order: those with the prefix, beginning at the key from. After the last, it gives an entry
+// recentWrites returns a function that gives the snapshot's writes from the [overlay] one by one,
+// in order: those with the prefix, beginning at the key from. After the last, it gives an entry
 // without a key. An [Iterator] merges them with the stored keys.
 func (s *Snapshot) recentWrites(prefix, from []byte) func() storage.Entry {
 	if bytes.Compare(from, prefix) < 0 {

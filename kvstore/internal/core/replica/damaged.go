@@ -18,9 +18,10 @@ import (
 // valid. Checksums and digests cannot show that. They show that a copy has what the log has
 // written, but after a bug all copies may lack the same pages.
 
-// DamagedCollection is a collection of which some pages are missing or invalid.
+// DamagedCollection is a hash, list, set, sorted set or stream that cannot be read completely. Some
+// of the parts in which it is stored, its pages, are missing or invalid: see [collection.Page].
 type DamagedCollection struct {
-	// Key is the collection's stored key. Head is the value of that key, which refers to the pages.
+	// Key is the collection's stored key, and Head the value of that key: see [collection.Head].
 	Key, Head []byte
 	Type      valuetype.Type
 	// Length is the number of elements that the collection should have, and Readable the number
@@ -50,8 +51,9 @@ func databasesFrom(first int) (prefixes [][]byte) {
 	return prefixes
 }
 
-// collectionCheck looks for damaged collections in one snapshot. Without a snapshot, a write
-// between the reads of two pages could make a whole collection look damaged.
+// collectionCheck looks for each [DamagedCollection] in one snapshot. A large collection is stored
+// under many keys. Without a snapshot, a write between the reads of two of them could make an
+// intact collection look damaged.
 type collectionCheck struct {
 	snapshot *Snapshot
 	// clock is the time of the snapshot. Collections that had expired by then do not count.
@@ -88,8 +90,7 @@ func (c collectionCheck) damaged(ctx context.Context, prefixes [][]byte) iter.Se
 	}
 }
 
-// check reads all pages of one collection. It describes the damage, or returns nil if there is
-// none.
+// check reads one collection completely. It describes the damage, or returns nil if there is none.
 func (c collectionCheck) check(ctx context.Context, key []byte, kind valuetype.Type) (*DamagedCollection, error) {
 	head, err := c.snapshot.data(key)
 	if err != nil {
@@ -109,8 +110,8 @@ func (c collectionCheck) check(ctx context.Context, key []byte, kind valuetype.T
 	return found, nil
 }
 
-// pagesBelow returns a function that reads, from the snapshot, the pages of the collection with a
-// stored key.
+// pagesBelow returns a function that reads any [collection.Page] of the collection with a stored
+// key, from the snapshot.
 func (c collectionCheck) pagesBelow(ctx context.Context, key []byte) pageReader {
 	return func(id collection.PageID) ([]byte, error) {
 		if err := ctx.Err(); err != nil {

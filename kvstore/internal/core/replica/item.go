@@ -16,7 +16,7 @@ import (
 // disk have been slow, the task moves to a goroutine of its own for the read, so that it does not
 // stall other requests.
 func (r *Replica) Item(t *task.Task, key []byte, want command.Want) (command.Item, error) {
-	// The overlay must be read first. A write moves from there to the storage, so a reader that
+	// The [overlay] must be read first. A write moves from there to the storage, so a reader that
 	// looked in the other order could miss it in both places.
 	if item, ok := r.overlay.item(key); ok {
 		return item, nil

@@ -6,8 +6,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// registerMetrics registers the metrics of the overlay, the cache and the storage. They read their
-// values when they are collected.
+// registerMetrics registers the metrics of the [overlay], the cache and the storage. They read
+// their values when they are collected.
 func (n *Node) registerMetrics(to prometheus.Registerer) error {
 	backlog := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "apply_backlog_bytes",

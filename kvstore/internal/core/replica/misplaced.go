@@ -32,14 +32,15 @@ import (
 const (
 	// recoveryRetry is the pause after a recovery has failed.
 	recoveryRetry = 5 * time.Second
-	// One log entry of a repair takes pages until they have repairBytes. Up to repairsInFlight such
-	// entries may wait for their commit at once.
+	// A [command.Repair] is ended and appended to the log when it has repairBytes of data. Up to
+	// repairsInFlight of them may wait for their commit at once.
 	repairBytes     = 256 << 10
 	repairsInFlight = 32
 )
 
-// recoverPages is the goroutine that looks for misplaced pages in a partition each time that this
-// node becomes its primary. It runs until the context ends.
+// recoverPages is the goroutine that repairs collections whose pages release 0.3.0 has written
+// under a wrong key: see the top of this file. It checks a partition each time that this node
+// becomes its primary, and runs until the context ends.
 func (n *Node) recoverPages(ctx context.Context) {
 	recoveredIn := map[uint32]uint64{}
 	for {
@@ -67,9 +68,9 @@ func (n *Node) recoverPages(ctx context.Context) {
 	}
 }
 
-// recoverPartition checks all collections outside database 0, and brings back their misplaced
-// pages. If all are whole, and no node of release 0.3.0 can misplace more, it records that under
-// [command.NoneMisplacedKey]. Later primaries then skip the check.
+// recoverPartition checks all collections outside database 0, and brings back the pages that
+// release 0.3.0 has written under a wrong key. If all are whole, and no node of that release is
+// left, it records that under [command.NoneMisplacedKey]. Later primaries then skip the check.
 func (r *Replica) recoverPartition(ctx context.Context) error {
 	if !r.mayUseOtherDatabases() {
 		return nil
@@ -87,16 +88,18 @@ func (r *Replica) recoverPartition(ctx context.Context) error {
 }
 
 // mayUseOtherDatabases returns false if the partition certainly has no collection outside database
-// 0, and so no misplaced pages. It is cheap, because it uses only statistics and reads no key.
+// 0. The bug of release 0.3.0 that this file repairs cannot have affected it then. The check is
+// cheap, because it uses only statistics and reads no key.
 func (r *Replica) mayUseOtherDatabases() bool {
 	usage, _, known := r.node.storage.Usage(r.ID())
 	hasKeys := func(prefix []byte) bool { return usage.Of(prefix[0]).Keys > 0 }
 	return !known || r.markers.otherDatabases.Load() || slices.ContainsFunc(databasesFrom(1), hasKeys)
 }
 
-// recoverBeforePurge keeps the purge from deleting misplaced pages. For each abandoned marker in
-// database 0, it looks for a collection with the same name in another database that refers to the
-// marker's pages. It repairs those collections first.
+// recoverBeforePurge keeps [Replica.purge] from deleting pages that only look unused, because
+// release 0.3.0 has written them into database 0. abandoned are the [markers] of the pages to
+// purge. For each in database 0, it looks for a collection with the same name in another database
+// that refers to these pages, and repairs that first.
 func (r *Replica) recoverBeforePurge(ctx context.Context, abandoned [][]byte) error {
 	if !r.mayUseOtherDatabases() {
 		return nil
@@ -157,9 +160,9 @@ func (r *Replica) recoverCollections(ctx context.Context, prefixes [][]byte) (al
 	return work.lost == 0, nil
 }
 
-// loggedPages reads the whole log, and returns the last data that it has for each page of some
-// collections. The result is indexed by the key under which the page was written, which may be the
-// wrong one. It ignores deletions, because those of the purge are what the repair has to undo.
+// loggedPages reads the whole log, and returns the last data that it has for each [collection.Page]
+// of some collections. The result is indexed by the key under which the page was written, which may
+// be a wrong one. It ignores deletions, because the repair has to undo those of [Replica.purge].
 func (r *Replica) loggedPages(ctx context.Context, damaged []DamagedCollection) (map[string][]byte, error) {
 	wanted := map[uint64]bool{}
 	for _, d := range damaged {
@@ -199,9 +202,9 @@ type recovery struct {
 	firstLost []byte
 }
 
-// repair appends the log entries that move a collection's misplaced pages to their right keys. To
-// find them, it reads the whole collection. For each page that is missing, it looks under the wrong
-// key, and goes on with what it finds there.
+// repair appends the log entries that move a collection's pages from the wrong keys of release
+// 0.3.0 to the right ones. To find them, it reads the whole collection. For each [collection.Page]
+// that is missing, it looks under the wrong key, and goes on with what it finds there.
 func (w *recovery) repair(ctx context.Context, d DamagedCollection) error {
 	next := command.Repair{Head: d.Key, Generation: collection.Generation(d.Head)}
 	size := 0
@@ -258,7 +261,7 @@ func (w *recovery) misplacedPage(head []byte, id collection.PageID) ([]byte, err
 	return logged[string(key)], err
 }
 
-// rebuild handles a collection that still lacks pages after the repair. A sorted set has each
+// rebuild handles a collection that is still damaged after [recovery.repair]. A sorted set has each
 // element in two trees, by score and by member. If all elements are still readable, it is written
 // again from them. Any other collection is counted as lost.
 func (w *recovery) rebuild(ctx context.Context, d DamagedCollection, health collection.Health) error {

@@ -67,7 +67,7 @@ type Node struct {
 	listeners   listeners
 	revocations revocations
 
-	// stored wakes its waiters whenever writes have moved from an overlay to the storage.
+	// stored wakes its waiters whenever writes have moved from an [overlay] to the storage.
 	stored engine.Changes
 	// committed wakes its waiters whenever a replica of this node has committed entries.
 	committed engine.Changes

@@ -24,7 +24,7 @@ const maxLateKeys = 256
 // Invariant: once used is set, each key of the table is in added, early or late.
 type keyOrder struct {
 	// used is set once a range has read the table. added has the table's new keys since the last
-	// range, unsorted. The lock of the overlay guards both.
+	// range, unsorted. The lock of the [overlay] guards both.
 	used  bool
 	added []string
 
@@ -34,7 +34,7 @@ type keyOrder struct {
 	early, late []string
 }
 
-// add records a new key of the table. The caller holds the lock of the overlay.
+// add records a new key of the table. The caller holds the lock of the [overlay].
 func (k *keyOrder) add(key []byte) {
 	if k.used {
 		k.added = append(k.added, string(key))
@@ -42,7 +42,7 @@ func (k *keyOrder) add(key []byte) {
 }
 
 // sortedKeys returns all keys of a table, in two sorted lists. It sorts without the lock of the
-// overlay, so commits do not wait for that.
+// [overlay], so commits do not wait for that.
 func (o *overlay) sortedKeys(t *table) [2][]string {
 	k := &t.order
 	k.mu.Lock()
@@ -79,7 +79,7 @@ func mergeKeys(a, b []string) []string {
 	return append(all, a...)
 }
 
-// recentWrites iterates over the writes in the overlay, in the order of their keys. It keeps the
+// recentWrites iterates over the writes in the [overlay], in the order of their keys. It keeps the
 // tables that the overlay had when it was created, so it misses no write that moves to the storage
 // meanwhile.
 type recentWrites struct {
@@ -91,7 +91,7 @@ type recentWrites struct {
 	reverse bool
 }
 
-// ordered returns an iterator over the overlay's writes of the keys k with from <= k < below.
+// ordered returns an iterator over the [overlay]'s writes of the keys k with from <= k < below.
 func (o *overlay) ordered(from, below string, reverse bool) *recentWrites {
 	o.mu.RLock()
 	w := &recentWrites{overlay: o, tables: slices.Clone(o.tables), reverse: reverse}

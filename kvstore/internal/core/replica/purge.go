@@ -28,7 +28,7 @@ const (
 	// purgeKeys and purgeBytes limit the deletions in one log entry.
 	purgeKeys  = 2048
 	purgeBytes = 256 << 10
-	// maxAbandoned limits how many abandoned markers a replica queues for the purge. It drops any
+	// maxAbandoned limits how many abandoned [markers] a replica queues for the purge. It drops any
 	// more, and the next [audit] finds them again in the storage.
 	maxAbandoned = 8192
 )
@@ -42,7 +42,7 @@ const (
 // "abandoned" for its marker. The commit adds the marker to the queue here. About a second later,
 // [Node.purgePages] takes it from the queue, and deletes the list's pages.
 type markers struct {
-	// exist is set if the partition may have markers. written is set if it has committed anything
+	// exist is set if the partition may have [markers]. written is set if it has committed anything
 	// since the last [audit] began. An audit is skipped unless both are set, or it is needed for
 	// another reason.
 	exist, written atomic.Bool
@@ -51,14 +51,15 @@ type markers struct {
 	otherDatabases atomic.Bool
 
 	mu sync.Mutex
-	// abandoned are the keys of the markers whose pages wait for the purge.
+	// abandoned are the keys of the [markers] whose pages wait for the purge.
 	abandoned [][]byte
 
 	// audit is used only by the goroutine of [Node.purgePages], and needs no lock.
 	audit audit
 }
 
-// committed looks at the writes of a committed entry, and queues the markers that it has abandoned.
+// committed looks at the writes of a committed entry for [markers] with the value "abandoned". It
+// queues these, so that the pages of the deleted collections are deleted too.
 func (m *markers) committed(effects []effect.Effect) {
 	if !m.written.Load() {
 		m.written.Store(true)
@@ -94,7 +95,7 @@ func (m *markers) take() [][]byte {
 }
 
 // purgePages is the goroutine that deletes the pages that no collection uses any more, in the
-// partitions whose primary this node is. Once a second, it purges the abandoned markers of each,
+// partitions whose primary this node is. Once a second, it purges the abandoned [markers] of each,
 // and continues its [audit]. It runs until the context ends.
 func (n *Node) purgePages(ctx context.Context) {
 	ticker := time.NewTicker(purgeInterval)
@@ -120,8 +121,8 @@ func (n *Node) purgePages(ctx context.Context) {
 	}
 }
 
-// purge deletes the pages for which some abandoned markers stand, and the markers. Each marker goes
-// after its pages, so the next primary finds it and can finish the work if this one fails.
+// purge deletes the pages for which some abandoned [markers] stand, and the markers. Each marker
+// goes after its pages, so the next primary finds it and can finish the work if this one fails.
 func (r *Replica) purge(ctx context.Context, abandoned [][]byte) error {
 	if len(abandoned) == 0 {
 		return nil
@@ -152,8 +153,9 @@ type purgeBatch struct {
 	bytes   int
 }
 
-// addPages adds the deletion of all pages for which an abandoned marker stands. These are either
-// all pages of a former collection, or one subtree that a command such as LTRIM has cut off.
+// addPages adds the deletion of all pages for which an abandoned marker stands, see
+// [pagekey.Marker]. These are either all pages of a former collection, or one subtree that a
+// command such as LTRIM has cut off.
 func (b *purgeBatch) addPages(ctx context.Context, view View, marker []byte) error {
 	head, id, _ := pagekey.Split(marker)
 	if id.Number != 0 {
@@ -187,8 +189,8 @@ func (b *purgeBatch) addSubtree(ctx context.Context, head []byte, root collectio
 	return collection.WalkSubtree(root.Number, read, func(number uint64) error { return b.add(ctx, keyOf(number)) })
 }
 
-// aboveNumbers sorts after the number with which the key of any page ends. Appended to the common
-// prefix of a collection's pages, it gives the end of their range.
+// aboveNumbers sorts after any number with which a key from [pagekey.Page] ends. Appended to
+// [pagekey.Prefix], it gives the end of the range that has all pages of one collection.
 var aboveNumbers = bytes.Repeat([]byte{0xff}, 10)
 
 func (b *purgeBatch) add(ctx context.Context, key []byte) error {

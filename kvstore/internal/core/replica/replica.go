@@ -83,8 +83,8 @@ func (r *Replica) Commit(entries []partition.Entry) {
 			applier.freeze(r)
 		}
 		logged := int64(len(e.Data))
-		// The schedule of expiries must learn of the writes before the overlay does. Once they are
-		// in the overlay, the applier may store them, and report that to the schedule.
+		// The schedule of expiries must learn of the writes before the [overlay] does. Once they
+		// are in the overlay, the [applier] may store them, and report that to the schedule.
 		r.expiries.Committed(e.LSN, decoded.Effects)
 		grown, begun := r.overlay.add(e.Position(), logged, decoded.Effects)
 		applier.added(r, logged, grown, begun)

@@ -34,7 +34,7 @@ func (r *Replica) Usage(ctx context.Context) (usage storage.Usages, lsn uint64, 
 	return usage, lsn, err
 }
 
-// shapes describes the newest write of each key in the overlay without its data: whether the key
+// shapes describes the newest write of each key in the [overlay] without its data: whether the key
 // exists, its size, and whether it expires. lsn is the number of the overlay's last log entry.
 func (o *overlay) shapes() (shapes []storage.Shape, lsn uint64) {
 	o.mu.RLock()

@@ -85,7 +85,7 @@ func (v View) UnconfirmedSnapshot(ctx context.Context, prefix []byte) (*Snapshot
 // after the call, but unlike in a snapshot, these instants may differ. A range is cheaper to open
 // than a snapshot, because it copies nothing. The caller closes the iterator.
 func (v View) Range(ctx context.Context, from, below []byte, reverse bool) (*Iterator, error) {
-	// The overlay must be opened first. A write moves from there to the storage, so a reader that
+	// The [overlay] must be opened first. A write moves from there to the storage, so a reader that
 	// opened them in the other order could miss it in both.
 	recent := v.replica.overlay.ordered(string(from), string(below), reverse)
 	stored, err := v.replica.node.storage.Iterate(v.replica.ID(), from, below, reverse)

@@ -26,31 +26,33 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/pagekey"
 )
 
-// protectedFor is how many milliseconds an import may take between two steps of one collection.
-// After that, the pages that it has written so far count as unused, and are deleted.
+// protectedFor is how many milliseconds an import may take between two steps of one large
+// collection. After that, the parts that it has written so far count as unused, and are deleted.
 const protectedFor = 10 * 60 * 1000
 
-// Key gives a command of this package access to the one key that it works on, and to that key's
-// pages and markers. Package command implements it. If a read fails, the implementation records
-// that and fails the whole request, so most methods return no error.
+// Key gives a command of this package access to the one key that it works on, and to the hidden
+// keys that a large collection has: see [collection.Page] and [pagekey.Marker]. Package command
+// implements it. If a read fails, the implementation records that and fails the whole request, so
+// most methods return no error.
 type Key interface {
 	collection.Pages
 	// Clock returns the cluster's clock.
 	Clock() uint64
 	// Head returns whether the key exists, with its type, version and expiry. If the key holds a
 	// collection, data is its value, the collection's head. Otherwise data is nil.
-	Head() (head api.Result, data []byte)
-	// Marker returns the value of the marker for the pages of a generation, or nil if there is
-	// none. Only staging needs it, and each step of that must be a request of its own. So it fails
-	// if the request has other commands too.
+	Head() (result api.Result, data collection.Head)
+	// Marker returns the value of the key's [pagekey.Marker] for a generation, or nil if there is
+	// none. Only an import in several steps needs it, and each step must be a request of its own.
+	// So it fails if the request has other commands too.
 	Marker(generation uint64) ([]byte, error)
-	// SetMarker writes the marker of a generation, or deletes it if value is nil. SetPage writes a
-	// page, or deletes it if its data are nil.
+	// SetMarker writes the key's [pagekey.Marker] for a generation, or deletes it if value is nil.
+	// SetPage writes a page, or deletes it if its data are nil.
 	SetMarker(generation uint64, value []byte)
 	SetPage(page collection.Page)
 	// SetHead makes a collection the value of the key. ttl is in milliseconds, and 0 for no expiry.
 	SetHead(kind valuetype.Type, head []byte, ttl int64)
-	// NewGeneration returns a random number to name the pages of a new collection.
+	// NewGeneration returns a random number to name the pages of a new collection: see
+	// [collection.PageID].
 	NewGeneration() uint64
 }
 
@@ -151,7 +153,8 @@ func stagedHead(generation uint64) collection.PageID {
 	return collection.PageID{Generation: generation}
 }
 
-// writePages writes the changed pages of a collection, and returns its head.
+// writePages writes each changed [collection.Page] of a collection. It returns the
+// [collection.Head], which the caller must store.
 func writePages(key Key, generation uint64, c *collection.Collection) (head []byte) {
 	changes := c.Flush(func() uint64 { return generation })
 	for _, page := range changes.Pages {
