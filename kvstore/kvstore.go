@@ -327,6 +327,7 @@ func (n *Node) prepareRedis(o Options) {
 		Logger:      n.log,
 		Recovered:   n.core.Router.Recovered,
 		Store:       n.core.Router,
+		Parts:       n.core.Router,
 		Keyspace:    n.features.keys,
 		Broker:      n.features.broker,
 		Blocking:    n.features.blocking,

@@ -69,7 +69,7 @@ func (rt *Router) MGet(ctx context.Context, client Client, keys [][]byte) ([]api
 		}
 		return nil
 	}
-	if err := rt.doParts(caller, caller.Elsewhere, parts, request, collect); err != nil {
+	if err := rt.doParts(caller, parts, request, collect); err != nil {
 		return nil, err
 	}
 	return results, nil

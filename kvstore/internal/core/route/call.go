@@ -3,16 +3,12 @@ package route
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/clusterkit"
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/internal/peer"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -24,140 +20,80 @@ import (
 func (rt *Router) Do(caller *Caller, request message.Request) ([]message.Reply, error) {
 	c := &caller.call
 	defer c.release()
-	c.open(rt, caller, request, caller.Elsewhere)
+	c.open(rt, caller, caller.Timeout)
+	c.setRequest(request)
 	c.begin()
 	return c.finish()
 }
 
-// state says where the current attempt of a call is.
+// state says where the current attempt of a call runs.
 type state int
 
 const (
 	// idle: no attempt is under way. The last one has ended with the call's replies or error.
 	idle state = iota
+	// runningLocally: the request is in the log of a replica of this node, and may wait for its commit.
 	runningLocally
+	// runningRemotely: the request was sent to another node, which has not answered yet.
 	runningRemotely
 )
 
-// call is a request on its way to a primary. It makes one attempt after the other.
+// call takes something to a primary: the request of a client, a group of such requests, or a step of
+// a transaction. It makes one attempt after the other, until one has an answer or the time is up.
 //
 // Invariant: another attempt begins only if the error of the last one proves that nothing was
 // executed. So a request takes effect at most once.
 type call struct {
 	router *Router
 	caller *Caller
-	// request is what a client has sent. It is empty for a step.
+
+	// Only one of these three is in use. group has several requests of a [Pipeline].
 	request command.Request
-	// step is set for a step of a transaction.
-	step *txn.Step
-	// plan is what the primary evaluates: the request or the step.
+	group   *command.Group
+	step    *txn.Step
+	// plan is what the primary evaluates for it.
 	plan command.Plan
-	// coordinated is set for a request that needs such steps.
+
+	// partition is the one whose primary executes the call, or -1 if the request is invalid.
+	partition int
+	// coordinated is set if that primary needs other partitions for it, and so sends them steps. That
+	// is so for keys in several partitions, for a group, and for a reservation.
 	coordinated bool
 	// pipelined is set if the caller goes on when the request has its place in the log.
-	pipelined       bool
+	pipelined bool
+	// repeats is set if [call.Wait] may make further attempts. In a pipeline with an order it may not,
+	// because a repetition would overtake later requests.
+	repeats         bool
 	elsewhere       Elsewhere
 	start, deadline time.Time
-	// partition is the one whose primary executes the request, or -1 if the request is invalid.
-	partition int
-	route     engine.Route
+	// route is the search for the primary.
+	route engine.Route
 
-	state   state
-	local   replica.Attempt
-	remote  forwarded
-	replies []message.Reply
+	state  state
+	local  replica.Attempt
+	remote forwarded
+	// The result is an error, or replies, or for a group the answers of its members.
 	err     error
+	replies []message.Reply
+	answers []command.Answer
 
-	// Most requests have one key and one reply.
+	// Most requests have one key and one reply. This memory spares them two allocations.
 	oneKey   [1][]byte
 	oneReply [1]message.Reply
 }
 
-// open checks a request and finds its partition. It leaves any error in c.err.
-func (c *call) open(rt *Router, caller *Caller, request message.Request, elsewhere Elsewhere) {
-	*c = call{router: rt, caller: caller, elsewhere: elsewhere, start: time.Now(), partition: -1}
-	c.deadline = caller.deadline(c.start)
-	request.Database = cmp.Or(request.Database, caller.Database)
+// open makes c a new call, whose time begins now. A timeout of 0 stands for the default.
+func (c *call) open(rt *Router, caller *Caller, timeout time.Duration) {
+	*c = call{router: rt, caller: caller, elsewhere: caller.Elsewhere, start: time.Now(), partition: -1}
+	c.deadline = caller.deadline(c.start, timeout)
+}
+
+// setRequest checks a request and finds its partition. It leaves any error in c.err.
+func (c *call) setRequest(request message.Request) {
+	request.Database = cmp.Or(request.Database, c.caller.Database)
 	c.err = c.parse(request)
 	c.plan.Host.Scripts = (*scripts)(c)
 	c.setRoute(c.deadline)
-}
-
-func (c *call) parse(request message.Request) error {
-	var err error
-	if c.caller.Forwarded && txn.IsStep(request) {
-		err = c.parseStep(request)
-	} else {
-		err = c.parseCommands(request)
-	}
-	switch {
-	case err != nil:
-		return err
-	case c.request.OtherDatabases && c.router.cluster.Map().Protocol < protocol.Databases:
-		return command.ErrOnlyDatabase0
-	case c.caller.Context.Err() != nil:
-		return primary.ErrLate(c.partition)
-	default:
-		return nil
-	}
-}
-
-// parseCommands checks the commands and the caller's rights. It chooses the partition, which is the
-// home if the request is a transaction.
-func (c *call) parseCommands(request message.Request) error {
-	c.request.Keys = c.oneKey[:0]
-	if err := c.request.Parse(request, c.caller.Rights); err != nil {
-		return err
-	}
-	c.plan = c.request.Plan()
-	m := c.router.cluster.Map()
-	if m == nil { // a request may have no key that would report this
-		return ErrNoMap(c.router.cluster)
-	}
-
-	highest := 0
-	several := false
-	for i, key := range c.plan.Keys {
-		partition, err := c.router.Partition(key)
-		if err != nil {
-			return err
-		}
-		if i > 0 && partition != highest {
-			several = true
-		}
-		highest = max(highest, partition)
-	}
-	if several && c.request.Calls {
-		return api.Errorf(api.CodeBadRequest, "commands: the keys of a call must have the same {tag}")
-	}
-	if several && m.Protocol < protocol.Transactions {
-		return errOnePartition
-	}
-
-	c.plan.Host.BeforeCollections = m.Protocol < protocol.Collections
-	// The node that has forwarded the request may have a newer map.
-	if c.plan.Host.BeforeCollections && !c.caller.Forwarded && c.request.NeedsCollections() {
-		return command.ErrBeforeCollections
-	}
-
-	c.partition = highest
-	c.coordinated = several || c.request.Reserves
-	if c.elsewhere == Redirect && !inOneSlot(c.plan.Keys) { // a redirection names only one
-		c.elsewhere = Forward
-	}
-	if several {
-		c.partition = c.chooseHome(m, highest)
-	}
-	return nil
-}
-
-func inOneSlot(keys [][]byte) bool {
-	for i := 1; i < len(keys); i++ {
-		if clusterkit.Slot(string(keys[i])) != clusterkit.Slot(string(keys[0])) {
-			return false
-		}
-	}
-	return len(keys) > 0
 }
 
 // setRoute prepares the search for the primary, which gives up at the deadline.
@@ -179,61 +115,6 @@ func (c *call) begin() {
 			return
 		}
 	}
-}
-
-// attempt takes the request to the primary that the route has found.
-func (c *call) attempt() error {
-	isLocal := c.route.Replica != nil
-	target := c.route.Primary
-	if isLocal && c.elsewhere == Redirect {
-		if likely := c.router.engine.LikelyPrimary(c.router.cluster.Map(), c.route.Partition); likely != nil && likely.ID != target.ID {
-			return ErrNotPrimary(likely)
-		}
-	}
-	c.setPermit(target.ID)
-	switch {
-	case isLocal && c.coordinated:
-		return c.coordinate(replica.Of(c.route.Replica))
-	case isLocal:
-		return c.startLocally(replica.Of(c.route.Replica))
-	case c.elsewhere == Redirect && !target.Alive:
-		return &peer.NotExecuted{Cause: fmt.Errorf("%s is down, and no other node has taken over", target.ID)}
-	case c.elsewhere != Forward:
-		return ErrNotPrimary(target)
-	case target.Protocol < protocol.BinaryConns:
-		return c.forwardToOld()
-	default:
-		return c.forward()
-	}
-}
-
-// startLocally begins the write procedure on a replica of this node.
-func (c *call) startLocally(r *replica.Replica) error {
-	if c.request.Calls {
-		c.plan.Host.Methods = c.methods()
-		defer func() { c.plan.Host.Methods = nil }() // the next attempt may go to another node
-	}
-	job := replica.Job{
-		Context:   c.caller.Context,
-		Deadline:  c.deadline,
-		Task:      c.caller.Task,
-		Plan:      &c.plan,
-		Step:      c.step,
-		Pipelined: c.pipelined,
-		Replies:   c.oneReply[:0],
-	}
-	if c.step != nil {
-		job.Plan = &c.step.Plan
-		if len(job.Plan.Keys) > 0 && c.router.cluster.Map().Protocol >= protocol.Groups {
-			c.step.DayOffset = new(c.router.replicas.Clock().DayOffset())
-		}
-		job.Replies = nil // the replies of a transaction outlive the calls for its steps
-	}
-	if err := c.local.Start(r, job); err != nil {
-		return err
-	}
-	c.state = runningLocally
-	return nil
 }
 
 // retry reports whether the attempt has failed so that another one can follow. It then forgets the error.
@@ -271,7 +152,7 @@ func (c *call) finish() ([]message.Reply, error) {
 	}
 }
 
-// answer counts a request that has ended, and returns its result.
+// answer returns the result of a request that has ended, and counts it in the metrics.
 func (c *call) answer() ([]message.Reply, error) {
 	if c.err != nil && notExecuted(c.err) {
 		c.err = api.Errorf(api.CodeUnavailable, "the primary changed or did not answer, and the request was not executed: %v", c.err)
@@ -288,7 +169,8 @@ func notExecuted(err error) bool {
 	return errors.Is(err, engine.ErrNotServing) || errors.As(err, new(*peer.NotExecuted))
 }
 
-// outcome returns the error under which the request is counted. That includes a get without a value.
+// outcome returns the error under which the metrics count the request, or nil for a success. They
+// count a get of the HTTP API that finds no value as [api.ErrNotFound].
 func (c *call) outcome() error {
 	if c.err != nil {
 		return c.err

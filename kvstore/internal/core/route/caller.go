@@ -3,7 +3,6 @@ package route
 import (
 	"cmp"
 	"context"
-	"sync"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
@@ -52,9 +51,10 @@ type Caller struct {
 	outage      outage
 }
 
-// deadline returns the time at which a request that begins at start gives up.
-func (c *Caller) deadline(start time.Time) time.Time {
-	deadline := start.Add(cmp.Or(c.Timeout, forwardTimeout))
+// deadline returns the time at which a request that begins at start gives up: after the timeout, or
+// when the caller's context ends. A timeout of 0 stands for [forwardTimeout].
+func (c *Caller) deadline(start time.Time, timeout time.Duration) time.Time {
+	deadline := start.Add(cmp.Or(timeout, forwardTimeout))
 	if limit, ok := c.Context.Deadline(); ok && limit.Before(deadline) {
 		return limit
 	}
@@ -63,33 +63,3 @@ func (c *Caller) deadline(start time.Time) time.Time {
 
 // sleep waits for the next event. It returns false at once if the time is up.
 func (c *Caller) sleep(deadline time.Time) bool { return c.Task.Await(c.Context, deadline) }
-
-// Client describes a sender that has a goroutine for each request, and so needs no [Caller]. The
-// zero value is the node itself: it has all rights, and uses database 0.
-type Client struct {
-	Database int
-	// NoForward returns an error instead of forwarding the request to another node.
-	NoForward bool
-	// Rights are nil if the client may do everything.
-	Rights command.Rights
-}
-
-// callers has unused callers. A caller is large, because it contains the memory for its call.
-var callers = sync.Pool{New: func() any { return new(Caller) }}
-
-// caller returns the caller for one request. Its task must be closed.
-func (c Client) caller(ctx context.Context) *Caller {
-	caller, _ := callers.Get().(*Caller)
-	*caller = Caller{Context: ctx, Task: task.New(), Rights: c.Rights, Database: c.Database}
-	if c.NoForward {
-		caller.Elsewhere = Refuse
-		caller.Forwarded = true
-	}
-	return caller
-}
-
-// recycle lets another [Client] use the caller. Its replies are then invalid.
-func (c *Caller) recycle() {
-	*c = Caller{}
-	callers.Put(c)
-}

@@ -1,7 +1,14 @@
 // Package route takes a request to the primary of its keys, on this node or on another one. It
 // repeats the request for as long as that is safe, which carries it through a failover.
 //
-// Read call.go first: [Router.Do] is the way of every request. forward.go sends it to another node,
-// and transactions.go coordinates one whose keys are in several partitions. The other files are
-// variants of Do, and a first reading can skip them.
+// The router has two entries:
+//
+//	[Router.Do]     executes one request, and waits for its answer (call.go)
+//	[Router.Place]  starts the next requests of a [Pipeline] (pipeline.go)
+//
+// Both make a [call], which finds the primary and makes attempts. For each attempt, [call.chooseWay]
+// decides how the request runs. Read call.go and way.go first. Each way then has a file.
+//
+// Package batch has helpers above these entries, for example for commands that are too large for one
+// request.
 package route

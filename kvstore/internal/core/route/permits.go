@@ -35,16 +35,22 @@ func sessionOf(m *clusterkit.Map, node string) uint64 {
 	return 0
 }
 
-// setPermit gives the next attempt a permit, if it needs one.
+// setPermit gives the requests of the next attempt a permit, if they need one.
 //
-// A node of release 0.3.0 sends none. So during an upgrade, this node gives its own permit to each forwarded
-// write, once. A new round on this node then ends such a write while it waits here, for example for locks.
+// A node of release 0.3.0 sends none. So during an upgrade, this node gives its own permit to each write
+// that such a node has forwarded, once. When this node later revokes its permits, that also ends such a
+// write while it waits here, for example for locks.
 func (c *call) setPermit(primary string) {
 	if c.step != nil || !c.plan.Writes {
 		return
 	}
 	lacksPermit := c.caller.Forwarded && c.request.Permit == nil
-	if c.caller.NeedsPermit || lacksPermit && c.router.cluster.Map().Protocol < protocol.Permits {
-		c.request.Permit = c.router.newPermit(primary)
+	needsOurs := lacksPermit && c.router.cluster.Map().Protocol < protocol.Permits
+	if !c.caller.NeedsPermit && !needsOurs {
+		return
+	}
+	permit := c.router.newPermit(primary)
+	for request := range c.plan.Requests {
+		request.Permit = permit
 	}
 }

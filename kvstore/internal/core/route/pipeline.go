@@ -1,34 +1,89 @@
 package route
 
 import (
-	"errors"
-	"slices"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// A pipeline is a sequence of requests that take effect in order. Each one starts when the one
-// before has its place in a log, so they share the writes to the disks. From then on, all reads of
-// that request's keys wait for it.
+// Pipeline is requests of one caller that take effect in order, such as the commands that a Redis
+// client has sent without waiting for answers. The caller sets the exported fields, calls
+// [Router.Place] until no request is left, then [Router.EndPipeline], and then waits for the answers.
+//
+// The requests start in one of two ways:
+//
+//   - One by one. Each starts when the one before has its place in a log, without waiting for its commit.
+//     So they share the writes to the disks. But each request for another node takes a round trip.
+//   - As a group, which is one transaction and so is in order too. That takes two or three round trips
+//     for any number of requests. See together.go.
+type Pipeline struct {
+	// Requests have not started yet. Their arguments must not change until they have their answers, but
+	// the lists of arguments may once they have started. Only a pipeline of one request may have an ID.
+	Requests []message.Request
+	// Unordered lets the requests take effect in any order. Each then starts at once, and is repeated
+	// after a failover as with [Router.Do].
+	Unordered bool
+	// Grouped makes the requests start as a group or not at all, even if a group is not faster. A script
+	// whose keys keep changing needs that, because a group keeps its locks while it adds further keys.
+	Grouped bool
 
-// Placed is a request of a pipeline.
-type Placed interface {
-	// Done reports whether Wait would return at once.
-	Done() bool
-	// Size returns the memory of the answer.
-	Size() int
-	// Wait returns the answer. It is called once. Until [Router.EndPipeline], that can take longer.
-	Wait() ([]message.Reply, error)
+	pace pace
+	// failure is the error of the last group.
+	failure error
 }
 
-// Place is like [Router.Do], but returns as soon as the request has its place in the log, or has
-// ended. It is never repeated after that, because it would overtake later requests. The arguments
-// must not change before Wait has returned, but their lists may.
-func (rt *Router) Place(caller *Caller, request message.Request) Placed {
+// OneByOne reports whether the next [Router.Place] starts exactly the first request.
+func (p *Pipeline) OneByOne() bool {
+	if p.Grouped {
+		return false
+	}
+	return p.Unordered || p.pace.alone > 0 || len(p.Requests) <= fewForwarded
+}
+
+// Take removes the first request and returns it. It is for a caller that starts or drops a request itself.
+func (p *Pipeline) Take() message.Request {
+	first := p.Requests[0]
+	p.Requests = p.Requests[1:]
+	p.pace.alone = max(0, p.pace.alone-1)
+	return first
+}
+
+// Timeout returns the timeout for the caller's next request. It is [Caller.Timeout] without the time
+// that failed groups have taken, because the request has waited for them too. At least half remains.
+func (p *Pipeline) Timeout(caller *Caller) time.Duration {
+	return max(caller.Timeout-p.pace.lostTime, caller.Timeout/2)
+}
+
+// Failure returns why the last group has left requests unexecuted, or nil.
+func (p *Pipeline) Failure() error { return p.failure }
+
+// Place starts the next requests of a pipeline, and removes them from it. It appends one [Placed] for
+// each of them to dst.
+//
+// If [Pipeline.OneByOne] is true, that is the first request. Otherwise Place tries a group, and starts
+// any number of requests, perhaps none. The pipeline then goes on one by one, or with smaller groups.
+//
+// After a panic, the requests that are no longer in the pipeline may have been executed.
+func (rt *Router) Place(caller *Caller, p *Pipeline, dst []Placed) []Placed {
 	c := new(call)
-	c.open(rt, caller, request, caller.Elsewhere)
+	c.open(rt, caller, p.Timeout(caller))
+	if !p.OneByOne() {
+		return c.runTogether(p, dst)
+	}
+
+	c.setRequest(p.Take())
+	if p.Unordered {
+		c.repeats = true
+		c.begin()
+	} else {
+		c.beginInOrder()
+	}
+	return append(dst, c)
+}
+
+// beginInOrder makes attempts until the request has its place in a log, or has ended. From then on, all
+// reads of its keys wait for it, so later requests cannot overtake it.
+func (c *call) beginInOrder() {
 	c.pipelined = !c.coordinated
 	waits := !c.followsOutage()
 	if !waits {
@@ -37,7 +92,7 @@ func (rt *Router) Place(caller *Caller, request message.Request) Placed {
 	for {
 		c.begin()
 		if c.place() {
-			return c
+			return
 		}
 		c.await()
 		if !c.retry() {
@@ -47,35 +102,9 @@ func (rt *Router) Place(caller *Caller, request message.Request) Placed {
 	if waits && c.err != nil {
 		c.noteOutage()
 	}
-	return c
 }
 
-// outageMemory is how long a pipeline does not wait again for a primary that it has given up on.
-// Each of its requests would otherwise delay those for the other nodes by a whole timeout.
-const outageMemory = time.Second
-
-// outage is such a primary. Its ID is empty for the partitions without one.
-type outage struct {
-	primary string
-	until   time.Time
-}
-
-// followsOutage reports whether the request goes to a primary that its caller has just given up on.
-func (c *call) followsOutage() bool {
-	last := c.caller.outage
-	return c.err == nil && c.start.Before(last.until) && c.router.cluster.Map().Partitions[c.partition].Primary == last.primary
-}
-
-// noteOutage records the primary of a request that has failed, if it has waited in vain.
-func (c *call) noteOutage() {
-	now := time.Now()
-	waited := now.Sub(c.start) >= c.deadline.Sub(c.start)/2
-	if waited && c.route.Partition != nil && errors.Is(c.err, api.ErrUnavailable) {
-		c.caller.outage = outage{primary: c.route.Partition.Primary, until: now.Add(outageMemory)}
-	}
-}
-
-// place waits until the current attempt has its place. It returns false if the attempt has ended,
+// place waits until the current attempt has its place in a log. It returns false if the attempt has ended,
 // or may still fail so that it should be repeated.
 func (c *call) place() bool {
 	switch c.state {
@@ -91,59 +120,8 @@ func (c *call) place() bool {
 	}
 }
 
-func (c *call) Done() bool {
-	return c.state == idle || c.state == runningLocally && !c.local.AwaitsCommit()
-}
-
-func (c *call) Size() int {
-	switch c.state {
-	case runningLocally:
-		replies, _ := c.local.Result().Answer()
-		return message.Size(replies...)
-	case runningRemotely:
-		return c.remote.size
-	default:
-		return message.Size(c.replies...)
-	}
-}
-
-func (c *call) Wait() ([]message.Reply, error) {
-	c.await()
-	return c.answer()
-}
-
-// awaitLocalWrites waits until the caller's pipelined writes on this node survive its crash, before a
-// later write leaves the node. The node could otherwise lose the earlier writes and not the later one,
-// and the client would get no error for them.
-func (c *call) awaitLocalWrites() {
-	if c.plan.Writes {
-		c.router.awaitLocalWrites(c.caller)
-	}
-}
-
-func (rt *Router) awaitLocalWrites(caller *Caller) {
-	for {
-		caller.localWrites = slices.DeleteFunc(caller.localWrites, (*call).survivesCrash)
-		if len(caller.localWrites) == 0 {
-			return
-		}
-		oldest := caller.localWrites[0]
-		rt.engine.SendEntries()
-		if len(oldest.route.Partition.InSync) < 2 { // no other replica can receive it, so it needs the disk
-			rt.replicas.FlushPipelines(caller.Task)
-		}
-		if !caller.sleep(oldest.local.Deadline()) {
-			for _, earlier := range caller.localWrites {
-				earlier.await()
-			}
-		}
-	}
-}
-
-// survivesCrash reports whether a write on this node has ended, or survives a crash of the node.
-func (c *call) survivesCrash() bool { return c.state == idle || c.local.Received() }
-
-// EndPipeline tells the primaries that no more requests follow for now, so that they write their logs.
+// EndPipeline tells the primaries that no more requests follow for now. They have held the entries of
+// the pipeline back, so that all share one write to the disks, and now write and replicate them.
 func (rt *Router) EndPipeline(caller *Caller) {
 	rt.replicas.FlushPipelines(caller.Task)
 	for _, conn := range caller.streams {
@@ -151,17 +129,4 @@ func (rt *Router) EndPipeline(caller *Caller) {
 		caller.Task.Defer(conn)
 	}
 	caller.streams = nil
-	caller.localWrites = nil
 }
-
-// Ended is a request of a pipeline that has its answer. It implements [Placed].
-type Ended Answer
-
-// Done is always true.
-func (Ended) Done() bool { return true }
-
-// Size returns the memory of the replies.
-func (e Ended) Size() int { return message.Size(e.Replies...) }
-
-// Wait returns the answer.
-func (e Ended) Wait() ([]message.Reply, error) { return e.Replies, e.Err }

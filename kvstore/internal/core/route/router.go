@@ -131,12 +131,10 @@ func (rt *Router) PartitionOfPrefix(prefix []byte) (int, error) {
 	return part, nil
 }
 
-// Executor has the methods by which a connection executes its requests. [Router] implements it.
+// Executor has the entries of the router. [Router] implements it, and so does code that prepares
+// requests on their way to the router.
 type Executor interface {
 	Do(caller *Caller, r message.Request) ([]message.Reply, error)
-	Place(caller *Caller, r message.Request) Placed
+	Place(caller *Caller, p *Pipeline, dst []Placed) []Placed
 	EndPipeline(caller *Caller)
-	GainsTogether(requests []message.Request) bool
-	DoTogether(caller *Caller, requests []message.Request) ([]Answer, error)
-	Spread(caller *Caller, args message.Args, hold func(bytes int) error) (message.Reply, error)
 }

@@ -1,18 +1,13 @@
 package route
 
 import (
-	"context"
-	"crypto/rand"
 	"sync"
 	"time"
 
-	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
-	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // This file sends the steps of package txn.
@@ -151,40 +146,4 @@ func (s *stepSender) beginLocally(c *call) {
 func isLone(plan *command.Plan) bool {
 	group, ok := plan.Work.(*command.Group)
 	return ok && group.Lone()
-}
-
-// parseStep checks a step that another node has sent.
-func (c *call) parseStep(request message.Request) error {
-	m := c.router.cluster.Map()
-	if m == nil {
-		return ErrNoMap(c.router.cluster)
-	}
-	step, err := txn.ParseStep(request)
-	if err != nil {
-		return err
-	}
-	c.step = step
-	if !step.Within(len(m.Partitions)) {
-		return api.Errorf(api.CodeBadRequest, "commands: the step names a partition that does not exist")
-	}
-	c.plan = step.Plan
-	c.partition = int(step.Partition)
-	return nil
-}
-
-// BetweenTransactions calls f while no transaction across partitions is partly applied. They wait
-// meanwhile, so f must be quick. See [txn.Between] for the result. Without an error from f, the
-// error is of package api.
-func (rt *Router) BetweenTransactions(ctx context.Context, f func(context.Context) error) (mark string, err error) {
-	m := rt.cluster.Map()
-	if m == nil {
-		return "", ErrNoMap(rt.cluster)
-	}
-	if m.Protocol < protocol.Transactions {
-		return "", api.Errorf(api.CodeBadRequest, "the cluster does not use protocol %d yet, so it has no transactions to pause", protocol.Transactions)
-	}
-	caller := Client{}.caller(ctx)
-	defer caller.Task.Close()
-	sender := rt.newSender(caller, nil, time.Now().Add(engine.RouteTimeout))
-	return txn.Between(sender, len(m.Partitions), rand.Text(), func() error { return f(ctx) })
 }

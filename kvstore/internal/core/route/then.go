@@ -17,8 +17,9 @@ func (rt *Router) ExecuteThen(ctx context.Context, client Client, b api.Batch, n
 	caller := client.caller(ctx)
 	defer caller.Task.Close()
 
-	placed := rt.Place(caller, message.FromBatch(b))
-	replies, early := uncommittedReplies(placed)
+	pipeline := Pipeline{Requests: []message.Request{message.FromBatch(b)}}
+	placed := rt.Place(caller, &pipeline, nil)[0]
+	replies, early := Uncommitted(placed)
 	if early {
 		next(message.Results(replies))
 	}
@@ -28,14 +29,4 @@ func (rt *Router) ExecuteThen(ctx context.Context, client Client, b api.Batch, n
 		next(message.Results(replies))
 	}
 	return err
-}
-
-// uncommittedReplies returns the replies of a request that this node has evaluated and not refused.
-func uncommittedReplies(placed Placed) ([]message.Reply, bool) {
-	c, ok := placed.(*call)
-	if !ok || c.state != runningLocally {
-		return nil, false
-	}
-	replies, err := c.local.Result().Answer()
-	return replies, err == nil
 }

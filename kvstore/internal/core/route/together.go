@@ -15,24 +15,85 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Each request of a pipeline that goes to another node takes a round trip. Together they take two or
-// three, as one transaction whose home is on this node. That is atomic, and so it is in order.
+// This file runs the requests of a pipeline as one group, whose home is a partition that this node leads.
 
-// fewForwarded is the number of requests for other nodes that are as fast one by one, and need no locks then.
+// fewForwarded is the number of requests for other nodes up to which a group gains nothing. Each of them
+// takes one round trip, and a group takes two or three and needs locks.
 const fewForwarded = 3
-
-// Answer is the result of one request.
-type Answer = command.Answer
-
-// ErrChanged is the error of [Router.DoTogether] if a key was written while it was read.
-var ErrChanged = txn.ErrChanged
 
 var errNoHome = errors.New("this node cannot coordinate the requests")
 
-// GainsTogether reports whether [Router.DoTogether] is faster for a pipeline than [Router.Place].
-func (rt *Router) GainsTogether(requests []message.Request) bool {
+// runTogether executes the first requests of a pipeline as a group, if that is possible and worth it.
+// It appends their answers to dst. The other requests were not executed, and stay in the pipeline.
+func (c *call) runTogether(p *Pipeline, dst []Placed) []Placed {
+	waiting := p.Requests
+	candidates := p.pace.candidates(waiting)
+	gains := c.elsewhere == Forward && c.router.gainsTogether(candidates)
+	if !gains && !p.Grouped {
+		p.pace.alone = len(candidates)
+		return dst
+	}
+	members := parseMembers(c.caller, candidates)
+	if len(members) == 1 && !p.Grouped { // it is so large that the next request does not fit beside it
+		p.pace.alone = 1
+		return dst
+	}
+
+	p.Requests = waiting[len(members):] // they count as executed if the next lines panic
+	c.setGroup(command.NewGroup(members...))
+	c.begin()
+	if errors.Is(c.err, api.ErrOutcomeUnknown) {
+		c.answers = slices.Repeat([]command.Answer{{Err: c.err}}, len(members))
+		c.err = nil
+	}
+	p.Requests = waiting[len(c.answers):]
+
+	c.caller.Answered = time.Now()
+	took := c.caller.Answered.Sub(c.start)
+	p.failure = c.err
+	if c.err != nil {
+		p.pace.failed(len(candidates), took, c.err)
+	}
+	for i, answer := range c.answers {
+		c.router.observe(members[i].Label, c.partition, c.caller.Forwarded, took, answer.Err)
+		dst = append(dst, Ended(answer))
+	}
+	return dst
+}
+
+// setGroup prepares the call for a group, and chooses its home. It leaves any error in c.err.
+//
+// The call makes only one attempt. After an error, the pipeline does better to go on one by one.
+func (c *call) setGroup(group *command.Group) {
+	c.err = errNoHome
+	m := c.router.cluster.Map()
+	if m == nil || m.Protocol < protocol.Groups {
+		return
+	}
+	home := c.router.homeFor(m, group.Keys)
+	if home == nil {
+		return
+	}
+	// While the home has no primary, the keys that the group has locked on other nodes stay locked. With
+	// only one copy of the home, that would last for as long as this node is down.
+	hasOneCopy := len(m.Partitions[home.ID()].InSync) < 2
+	if hasOneCopy && group.Writes && len(group.Members) > 1 {
+		return
+	}
+
+	c.err = nil
+	c.group = group
+	c.plan = group.Plan(group.Keys, nil)
+	c.partition = int(home.ID())
+	c.coordinated = true
+	c.elsewhere = Refuse
+	c.setRoute(c.start)
+}
+
+// gainsTogether reports whether requests are faster as a group than one by one.
+func (rt *Router) gainsTogether(requests []message.Request) bool {
 	m := rt.cluster.Map()
-	if len(requests) <= fewForwarded || m == nil || m.Protocol < protocol.Groups {
+	if m == nil || m.Protocol < protocol.Groups {
 		return false
 	}
 	forwarded := 0
@@ -63,89 +124,36 @@ func (rt *Router) leavesNode(m *clusterkit.Map, request message.Request) bool {
 	return false
 }
 
-// DoTogether executes the first requests of a pipeline as one transaction, and returns the answer to
-// each of them. Scripts get the keys that they have not declared. The requests must have no IDs.
-//
-// The requests without an answer were not executed. The error is nil if they have only not fit into
-// the transaction. Otherwise it may concern just one of them, so the caller executes them one by one.
-func (rt *Router) DoTogether(caller *Caller, requests []message.Request) ([]Answer, error) {
-	start := time.Now()
-	m := rt.cluster.Map()
-	if m == nil || m.Protocol < protocol.Groups {
-		return nil, errNoHome
-	}
-	plans := planAll(caller, requests)
-	group := command.NewGroup(plans...)
-	home := rt.homeFor(m, group.Keys)
-	if home == nil {
-		return nil, errNoHome
-	}
-	// Without a copy that takes over, the loss of this node would leave keys of other nodes locked.
-	if len(plans) > 1 && group.Writes && len(m.Partitions[home.ID()].InSync) < 2 {
-		return nil, errNoHome
-	}
+// parseMembers checks the first requests: as many as fit into a group, and at least one. An invalid
+// request becomes a member that only answers with its error.
+func parseMembers(caller *Caller, requests []message.Request) []*command.Request {
+	// All members share these two allocations. Most requests have one key.
+	parsed := make([]command.Request, len(requests))
+	firstKeys := make([][]byte, len(requests))
 
-	answers, err := rt.doGroup(caller, home, group, caller.deadline(start))
-	caller.Answered = time.Now()
-	took := caller.Answered.Sub(start)
-	for i, answer := range answers {
-		rt.observe(plans[i].Label, int(home.ID()), caller.Forwarded, took, answer.Err)
-	}
-	return answers, err
-}
-
-func (rt *Router) doGroup(caller *Caller, home *replica.Replica, group *command.Group, deadline time.Time) ([]Answer, error) {
-	if !group.Writes {
-		answers, err := rt.read(caller, home, group, deadline)
-		needsLocks := errors.As(err, new(*command.Incomplete))
-		if !needsLocks {
-			return answers, err
-		}
-	}
-
-	rt.awaitLocalWrites(caller)
-	member := &txn.Submission{Home: home.ID()}
-	var permit *message.Permit
-	if caller.NeedsPermit {
-		permit = rt.newPermit(rt.id)
-	}
-	for _, plan := range group.Members {
-		plan.Permit = permit
-		member.Requests = append(member.Requests, plan.Clone())
-	}
-	answers, err := rt.transact(caller, member, false, deadline)
-	if errors.Is(err, api.ErrOutcomeUnknown) {
-		return slices.Repeat([]Answer{{Err: err}}, len(member.Requests)), nil
-	}
-	return answers, err
-}
-
-// planAll checks as many requests as fit into a group, and at least one.
-func planAll(caller *Caller, requests []message.Request) []*command.Request {
-	memory := make([]command.Request, len(requests))
-	firstKeys := make([][]byte, len(requests)) // most requests have one key
-	plans := make([]*command.Request, 0, len(requests))
+	members := make([]*command.Request, 0, len(requests))
 	keys, bytes := 0, 0
 	for i, request := range requests {
 		request.Database = cmp.Or(request.Database, caller.Database)
-		plan := &memory[i]
-		plan.Keys = firstKeys[i : i : i+1]
-		if err := plan.Parse(request, caller.Rights); err != nil {
-			plan = command.Refused(plan.Label, err)
+		member := &parsed[i]
+		member.Keys = firstKeys[i : i : i+1]
+		if err := member.Parse(request, caller.Rights); err != nil {
+			member = command.Refused(member.Label, err)
 		}
-		plan.Extends = plan.HasScripts
+		member.Extends = member.HasScripts
 
-		keys += len(plan.Keys)
-		bytes += message.RequestBytes(plan.Request)
+		keys += len(member.Keys)
+		bytes += message.RequestBytes(member.Request)
 		if i > 0 && (keys > txn.MaxGroupKeys || bytes > txn.MaxGroupBytes) {
 			break
 		}
-		plans = append(plans, plan)
+		members = append(members, member)
 	}
-	return plans
+	return members
 }
 
-// homeFor returns a replica that serves on this node, or nil. It prefers one that has some of the keys.
+// homeFor returns a replica of which this node is the serving primary, or nil if there is none. It
+// prefers one that has some of the keys, because the keys of the home usually need no locks.
 func (rt *Router) homeFor(m *clusterkit.Map, keys [][]byte) *replica.Replica {
 	for _, key := range keys {
 		partition := rt.partitionOf(key)

@@ -5,152 +5,147 @@ import (
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
-	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// This file starts the coordinators of package txn. One that takes locks has a task of its own,
-// because it may work for many callers, and goes on after their answers.
+// This file has the ways on which this node coordinates. It is then the primary of the home, the
+// partition in which a transaction commits, and sends steps to the primaries of the other keys.
 
 const (
-	// reportTime is how much earlier than its caller a coordinator gives up, so that the caller
-	// learns the reason.
+	// reportTime is how much earlier than its caller a coordinator gives up. The caller then gets the
+	// coordinator's error, which names the cause, and not only a timeout.
 	reportTime = 5 * time.Millisecond
-	// manyReadKeys is the number of keys above which a read leaves its round. Its steps then no longer
-	// share system calls.
+	// manyReadKeys is the number of keys above which a read runs on a goroutine of its own, so that it
+	// does not delay the other clients of its event loop. See [task.Task.Leave].
 	manyReadKeys = 512
 )
 
 var (
 	errOnePartition = api.Errorf(api.CodeBadRequest, "commands: the keys are in different partitions, and the cluster does not use protocol %d yet: "+
 		"finish the upgrade of all nodes, or use the same {tag} in all keys", protocol.Transactions)
-	errNoTurn = api.Errorf(api.CodeUnavailable, "the transaction has waited too long for its keys, and was not executed: "+
+	errKeysBusy = api.Errorf(api.CodeUnavailable, "the transaction has waited too long for its keys, and was not executed: "+
 		"retry, and check that all partitions have a primary")
 	errUncommitted = api.Errorf(api.CodeOutcomeUnknown, "the transaction was not acknowledged by every in-sync replica in time; it may still be executed")
 )
 
-// coordinate executes a request on the primary of its home, and waits for the result.
-func (c *call) coordinate(home *replica.Replica) error {
+// reserve makes other writers of the request's keys wait for a moment, on the primary of each key.
+func (c *call) reserve() error {
+	home := c.replica()
+	if _, err := home.Transactions(c.caller.Task); err != nil {
+		return err // this node does not serve the partition now
+	}
+	sender := c.router.newSender(c.caller, home, c.deadline)
+	replies, err := txn.ReserveKeys(sender, &c.request)
+	sender.close()
+	c.replies = replies
+	return err
+}
+
+// read executes requests that do not write, on the task of the caller and without locks: see
+// [txn.Table.Read]. If that cannot succeed, it goes on with a transaction.
+func (c *call) read() error {
+	requests := c.requests()
+	answers, err := c.readOnce(requests)
+
+	// A script has used keys that it has not declared. Only locks keep the others unchanged meanwhile.
+	lacksKeys := errors.As(err, new(*command.Incomplete))
+	// Another try could fail again. Of several requests, the pipeline runs the rest one by one instead.
+	hasChanged := errors.Is(err, txn.ErrChanged) && len(requests.Members) == 1
+	if lacksKeys || hasChanged {
+		return c.transact()
+	}
+	return c.setAnswers(answers, err)
+}
+
+func (c *call) readOnce(requests *command.Group) ([]command.Answer, error) {
+	home := c.replica()
+	table, err := home.Transactions(c.caller.Task)
+	if err != nil {
+		return nil, err
+	}
+	if len(requests.Keys) > manyReadKeys {
+		c.caller.Task.Leave()
+		defer c.caller.Task.Return()
+	}
+	sender := c.router.newSender(c.caller, home, c.deadline)
+	if !requests.Lone() {
+		sender.limitPatience()
+	}
+	answers, err := table.Read(sender, requests)
+	sender.close()
+	return answers, err
+}
+
+// transact hands the requests to the waitlist, and waits for their answers. The waitlist starts them
+// when no other transaction of this node has their keys, together with all that have waited for the
+// same keys. [Router.startGroup] goes on from there.
+func (c *call) transact() error {
 	c.awaitLocalWrites()
+	home := c.replica()
 	table, err := home.Transactions(c.caller.Task)
 	if err != nil {
 		return err
 	}
-	if c.request.Reserves {
-		sender := c.router.newSender(c.caller, home, c.deadline)
-		c.replies, err = txn.ReserveKeys(sender, &c.request)
-		sender.close()
-		return err
+
+	requests := c.requests()
+	submission := &txn.Submission{
+		Home:     home.ID(),
+		Deadline: c.deadline.Add(-min(reportTime, time.Until(c.deadline)/8)),
+		Wake:     c.caller.Task.Wake,
+	}
+	for _, request := range requests.Members {
+		submission.Requests = append(submission.Requests, request.Clone())
 	}
 
-	group := command.NewGroup(&c.request)
-	var answers []command.Answer
-	if !c.plan.Writes {
-		answers, err = c.router.read(c.caller, home, group, c.deadline)
+	// A request that has reserved its keys runs alone. With others it would deadlock: their group would
+	// wait for the reservation to end, which happens only when this request has run. And during an
+	// upgrade, nodes of release 0.2.0 cannot take part in a group of several.
+	if table.HasReserved(requests) || c.router.cluster.Map().Protocol < protocol.Groups {
+		c.router.waitlist.StartAlone(submission)
+	} else {
+		c.router.waitlist.Join(submission)
 	}
-	if c.plan.Writes || errors.Is(err, txn.ErrChanged) {
-		member := &txn.Submission{Requests: []*command.Request{c.request.Clone()}, Home: home.ID()}
-		// A group would wait for a reservation, and its owner for the group.
-		alone := table.HasReserved(group) || c.router.cluster.Map().Protocol < protocol.Groups
-		answers, err = c.router.transact(c.caller, member, alone, c.deadline)
+	return c.setAnswers(c.awaitSubmission(submission))
+}
+
+// awaitSubmission waits for the answers to a submission. At the deadline it takes it off the waitlist.
+func (c *call) awaitSubmission(submission *txn.Submission) ([]command.Answer, error) {
+	waitlist := c.router.waitlist
+	for {
+		answers, done, err := waitlist.Result(submission)
+		if done {
+			return answers, err
+		}
+		if !c.caller.sleep(c.deadline) {
+			break
+		}
+	}
+	mayExecute := waitlist.Leave(submission)
+	if mayExecute && submission.Writes() {
+		return nil, errUncommitted
+	}
+	return nil, errKeysBusy
+}
+
+// requests returns what the call executes as a group. A single request is a group of one.
+func (c *call) requests() *command.Group {
+	if c.group != nil {
+		return c.group
+	}
+	return command.NewGroup(&c.request)
+}
+
+// setAnswers records the result for [call.requests], and returns the error of the attempt.
+func (c *call) setAnswers(answers []command.Answer, err error) error {
+	if c.group != nil {
+		c.answers = answers
+		return err
 	}
 	if err != nil {
 		return err
 	}
 	c.replies = answers[0].Replies
 	return answers[0].Err
-}
-
-// read executes a plan that does not write, on the task of the caller. See [txn.Table.Read].
-func (rt *Router) read(caller *Caller, home *replica.Replica, plan *command.Group, deadline time.Time) ([]command.Answer, error) {
-	table, err := home.Transactions(caller.Task)
-	if err != nil {
-		return nil, err
-	}
-	if len(plan.Keys) > manyReadKeys {
-		caller.Task.Leave()
-		defer caller.Task.Return()
-	}
-	sender := rt.newSender(caller, home, deadline)
-	if !plan.Lone() {
-		sender.limitPatience()
-	}
-	answers, err := table.Read(sender, plan)
-	sender.close()
-	return answers, err
-}
-
-// transact has a coordinator execute a member, and waits for its answers.
-func (rt *Router) transact(caller *Caller, member *txn.Submission, alone bool, deadline time.Time) ([]command.Answer, error) {
-	member.Deadline = deadline.Add(-min(reportTime, time.Until(deadline)/8))
-	member.Wake = caller.Task.Wake
-	if alone {
-		rt.waitlist.StartAlone(member)
-	} else {
-		rt.waitlist.Join(member)
-	}
-
-	for {
-		answers, done, err := rt.waitlist.Result(member)
-		if done {
-			return answers, err
-		}
-		if !caller.sleep(deadline) {
-			return nil, rt.giveUp(member)
-		}
-	}
-}
-
-// giveUp removes a member whose time is up, and returns its error.
-func (rt *Router) giveUp(member *txn.Submission) error {
-	mayExecute := rt.waitlist.Leave(member)
-	if mayExecute && member.Writes() {
-		return errUncommitted
-	}
-	return errNoTurn
-}
-
-// startGroup starts the coordinator of a group.
-func (rt *Router) startGroup(group *txn.Group) {
-	rt.coordinators.Go(func(t *task.Task) {
-		defer rt.Recover(group.Fail)
-		if err := rt.coordinateGroup(t, group); err != nil {
-			group.Fail(err)
-		}
-	})
-}
-
-// coordinateGroup executes a group. It returns an error only if the group cannot begin.
-func (rt *Router) coordinateGroup(t *task.Task, group *txn.Group) error {
-	local := rt.engine.Replica(group.Home)
-	if local == nil || rt.running.Err() != nil {
-		return engine.ErrNotServing
-	}
-	home := replica.Of(local)
-	table, err := home.Transactions(t)
-	if err != nil {
-		return err
-	}
-	plan := group.Requests()
-	if err := home.Admit(plan.Needs); err != nil {
-		return err
-	}
-	if len(plan.Keys) > txn.MaxGroupKeys {
-		t.Leave()
-		defer t.Return()
-	}
-
-	sender := rt.newSender(nil, home, group.Deadline())
-	sender.uncancelled.Task = t
-	sender.caller = &sender.uncancelled
-	if !group.Patient() {
-		sender.limitPatience()
-	}
-	table.Coordinate(sender, group)
-	sender.close()
-	return nil
 }

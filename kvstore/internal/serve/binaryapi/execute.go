@@ -88,7 +88,8 @@ func (c *client) run(caller *route.Caller, r *binaryconn.Incoming) (_ []message.
 	if !r.Pipelined {
 		return s.core.Router.Do(caller, r.Request)
 	}
-	placed := s.core.Router.Place(caller, r.Request)
+	pipeline := route.Pipeline{Requests: []message.Request{r.Request}}
+	placed := s.core.Router.Place(caller, &pipeline, nil)[0]
 	if !placed.Done() {
 		r.Placed(caller.Task, placed.Size())
 	}

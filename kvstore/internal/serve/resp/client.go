@@ -99,8 +99,8 @@ type answer struct {
 	err      error
 	commands []args
 	placed   route.Placed
-	// divisible is set for a command that runs in parts if it is too large as a whole.
-	divisible bool
+	// divisible is the command if it runs in parts when it is too large as a whole, as MGET does.
+	divisible args
 	// publishes is set for a request that may publish, until it has ended. outgoing is set for a PUBLISH.
 	publishes bool
 	outgoing  *outgoing
@@ -112,6 +112,9 @@ type answer struct {
 	// start is for the slow log.
 	start commandStart
 }
+
+// waitsForStore reports whether the request of the answer has started, and has not ended yet.
+func (a *answer) waitsForStore() bool { return a.placed != nil && !a.placed.Done() }
 
 // serve serves the connection until it ends.
 func (c *client) serve() {
@@ -203,7 +206,7 @@ func (c *client) queue(a answer) {
 
 // send waits for an answer, and encodes it.
 func (c *client) send(a answer) {
-	waits := a.placed != nil && !a.placed.Done()
+	waits := a.waitsForStore()
 	c.resolve(&a)
 	if len(c.publications) > 0 {
 		c.countReceivers()

@@ -134,7 +134,7 @@ func (c *client) deletePage(page []api.ScanItem) error {
 			return err
 		}
 		c.caller.Database = database
-		if _, err := c.server.opts.Store.Spread(&c.caller, del, c.hold); err != nil {
+		if _, err := c.spread(del); err != nil {
 			return err
 		}
 	}

@@ -60,7 +60,8 @@ func (c *client) dispatch(cmd *row, a args) (reply, error) {
 		return c.block(cmd, a)
 	case cmd.Keys.Apart && (route.IsLarge(a) || !inSlot(cmd, a, a[1])):
 		if c.inPipeline() && !route.IsLarge(a) && !c.needsOneSlot() {
-			return reply{}, c.submit(c.gathered.keep(a), answer{divisible: true})
+			commands := c.gathered.keep(a)
+			return reply{}, c.submit(commands, answer{divisible: commands[0]})
 		}
 		c.settle()
 		return c.eachKey(a)
@@ -74,15 +75,19 @@ func (c *client) dispatch(cmd *row, a args) (reply, error) {
 // eachKey executes a command whose keys are [command.Keys.Apart]: atomically if it can, and
 // otherwise in parts.
 func (c *client) eachKey(a args) (reply, error) {
-	store := c.server.opts.Store
 	if !route.IsLarge(a) && !c.needsOneSlot() {
-		replies, err := store.Do(&c.caller, message.Request{Commands: []args{a}})
+		replies, err := c.server.opts.Store.Do(&c.caller, message.Request{Commands: []args{a}})
 		if !errors.Is(err, api.ErrTooLarge) {
 			done := c.complete(answer{}, replies, err)
 			return done.reply, done.err
 		}
 	}
-	return store.Spread(&c.caller, a, c.hold)
+	return c.spread(a)
+}
+
+// spread executes such a command in parts, each of which has keys of one partition.
+func (c *client) spread(a args) (reply, error) {
+	return c.server.opts.Parts.Spread(&c.caller, a, c.hold)
 }
 
 // needsOneSlot reports whether the cluster is in an upgrade, and has no transactions yet.

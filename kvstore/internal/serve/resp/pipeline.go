@@ -2,22 +2,26 @@ package resp
 
 import (
 	"errors"
-	"math"
+	"slices"
 	"time"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // The requests that have arrived together wait among the answers until [client.settle] starts them.
-// It has the store execute them together if that saves round trips, and otherwise one by one.
+// They form a [route.Pipeline], so the router decides whether they run one by one or as a group.
 
 // gathered is the memory for the requests that wait. The input keeps only the bytes of their arguments.
 type gathered struct {
 	args     args
 	commands []args
 	requests []message.Request
+	// pipeline has the requests that have not started, and placed is the memory for those that start next.
+	pipeline route.Pipeline
+	placed   []route.Placed
 	// until is the end of the wait for more of them, or zero before it has begun.
 	until time.Time
 }
@@ -39,10 +43,12 @@ func (g *gathered) reset() {
 	}
 	clear(g.args)
 	clear(g.commands)
-	clear(g.requests[:cap(g.requests)])
+	clear(g.requests)
+	g.pipeline = route.Pipeline{}
 	g.until = time.Time{}
 	g.args = g.args[:0]
 	g.commands = g.commands[:0]
+	g.requests = g.requests[:0]
 }
 
 const (
@@ -68,52 +74,84 @@ func (c *client) awaitRest() bool {
 	return true
 }
 
-// pace says how the next requests of a pipeline start.
-type pace struct {
-	// alone is the number of requests that start one by one, before others are tried together again.
-	alone int
-	// pause is the value of alone after the next conflict.
-	pause int
-	// most limits the requests that are tried together.
-	most int
-	// leastTimeout is what remains of the timeout, however long failed tries have taken.
-	leastTimeout time.Duration
-}
-
-// backoff is the factor by which a pace changes after a failure.
-const backoff = 4
-
-// failed adapts the pace to an error of tried requests together.
-func (p *pace) failed(tried int, err error) {
-	switch {
-	case errors.Is(err, route.ErrChanged):
-		p.alone = p.pause
-		p.pause *= backoff
-	case errors.Is(err, api.ErrTooLarge) && tried > backoff:
-		p.most = tried / backoff
-	default:
-		p.alone = math.MaxInt
-	}
-}
-
 // settle executes the requests that wait, and sends all answers.
 func (c *client) settle() {
 	if len(c.answers) == 0 {
 		return
 	}
-	timeout := c.caller.Timeout
-	defer func() { c.caller.Timeout = timeout }()
-	p := pace{pause: 1, most: maxAnswers, leastTimeout: timeout / 2}
+	c.fillPipeline()
 	rest := c.answers
 	for len(rest) > 0 {
-		if p.alone == 0 && !c.broken {
-			rest = c.runTogether(rest, &p)
-		} else {
-			rest = c.runAlone(rest, &p)
-		}
+		rest = c.runSome(rest)
 	}
 	c.answers = c.answers[:0]
 	c.gathered.reset()
+}
+
+// fillPipeline puts the request of each answer that waits into the pipeline.
+func (c *client) fillPipeline() {
+	g := &c.gathered
+	for i := range c.answers {
+		a := &c.answers[i]
+		if a.commands == nil {
+			continue
+		}
+		request, err := c.prepare(message.Request{Commands: a.commands})
+		if err != nil {
+			a.commands = nil
+			a.placed = route.Ended{Err: err}
+			continue
+		}
+		g.requests = append(g.requests, request)
+	}
+	g.pipeline = route.Pipeline{Requests: g.requests}
+}
+
+// prepare makes the scripts of a request ready for the store. A panic fails only this request.
+func (c *client) prepare(request message.Request) (_ message.Request, err error) {
+	if !scripting.HasScripts(request.Commands) {
+		return request, nil
+	}
+	defer func() {
+		if value := recover(); value != nil {
+			err = c.server.opts.Recovered(value)
+		}
+	}()
+	return c.server.scripts.Prepare(&c.caller, request)
+}
+
+// runSome starts the requests of the first answers, and sends these answers. It returns the others.
+// It stops when the answers hold too much memory, and before a group if earlier requests are under way.
+func (c *client) runSome(answers []answer) (rest []answer) {
+	started := 0      // the answers before this index have started, and are not sent
+	underWay := false // one of them waits for the store
+	for n := 1; started < len(answers); n++ {
+		count := 1
+		if answers[started].commands != nil {
+			isFull := started > 0 && c.held >= maxHeld
+			if isFull || underWay && !c.gathered.pipeline.OneByOne() {
+				break
+			}
+			count = c.start(answers[started:])
+			underWay = underWay || answers[started].waitsForStore()
+		}
+
+		sendsNow := started == 0 && count > 0 && !underWay && answers[0].outgoing == nil
+		if sendsNow {
+			c.sendAll(answers[:count])
+			answers = answers[count:]
+		} else {
+			started += count
+		}
+		if n%visit == 0 {
+			c.caller.Task.Yield()
+		}
+	}
+	if started > 0 {
+		c.server.opts.Store.EndPipeline(&c.caller)
+		c.sendAll(answers[:started])
+	}
+	return answers[started:]
 }
 
 // sendAll sends answers whose requests have started.
@@ -131,109 +169,70 @@ func (c *client) sendAll(answers []answer) {
 	c.held = 0
 }
 
-// runTogether executes the first requests as one, and sends their answers. It returns the others.
-func (c *client) runTogether(answers []answer, p *pace) (rest []answer) {
-	store := c.server.opts.Store
-	requests := c.gathered.requests[:0]
-	for i := 0; i < len(answers) && len(requests) < p.most; i++ {
-		if answers[i].commands != nil {
-			requests = append(requests, message.Request{Commands: answers[i].commands})
-		}
-	}
-	c.gathered.requests = requests
-	if c.caller.Elsewhere != route.Forward || !store.GainsTogether(requests) {
-		p.alone = max(1, len(requests))
-		return answers
-	}
-
-	began := time.Now()
-	results, err := c.doTogether(requests)
-	if err != nil {
-		c.caller.Timeout = max(c.caller.Timeout-time.Since(began), p.leastTimeout)
-		p.failed(len(requests), err)
-	}
+// start starts the request of the first answer, and those of further answers if they run as a group with
+// it. It returns the number of answers up to the last one that has started. That may be 0: see
+// [route.Router.Place].
+func (c *client) start(answers []answer) (count int) {
+	startedAt := c.activity.now
 	c.activity.outdated = true
-	known := 0
-	for _, result := range results {
-		for answers[known].commands == nil {
-			known++
+	placed := c.place()
+	for _, request := range placed {
+		for answers[count].commands == nil {
+			count++
 		}
-		c.held += message.Size(result.Replies...)
-		answers[known].commands = nil
-		answers[known].start.at = c.activity.now
-		answers[known].placed = route.Ended(result)
-		known++
+		a := &answers[count]
+		a.commands = nil
+		a.placed = request
+		a.start.at = startedAt
+		c.held += request.Size()
+		if a.divisible != nil {
+			c.divideIfTooLarge(a)
+		}
+		count++
 	}
-	c.sendAll(answers[:known])
-	return answers[known:]
-}
-
-// doTogether calls the store. After a panic, any of the requests may have been executed.
-func (c *client) doTogether(requests []message.Request) (results []route.Answer, err error) {
-	defer func() {
-		if value := recover(); value != nil {
-			failure := c.server.opts.Recovered(value)
-			for range requests {
-				results = append(results, route.Answer{Err: failure})
-			}
-		}
-	}()
-	return c.server.opts.Store.DoTogether(&c.caller, requests)
-}
-
-// runAlone starts requests one by one, while the pace and the memory allow it, and sends their answers.
-// It returns the others.
-func (c *client) runAlone(answers []answer, p *pace) (rest []answer) {
-	started := 0
-	for n := 1; started < len(answers); n++ {
-		a := &answers[started]
-		if a.commands != nil {
-			if p.alone == 0 && !c.broken || started > 0 && c.held >= maxHeld {
-				break
-			}
-			p.alone = max(0, p.alone-1)
-			c.start(a)
-		}
-		if started == 0 && a.outgoing == nil && (a.placed == nil || a.placed.Done()) {
-			c.sendAll(answers[:1])
-			answers = answers[1:]
-		} else {
-			started++
-		}
-		if n%visit == 0 {
-			c.caller.Task.Yield()
-		}
-	}
-	if started > 0 {
-		c.server.opts.Store.EndPipeline(&c.caller)
-		c.sendAll(answers[:started])
-	}
-	return answers[started:]
+	clear(placed)
+	return count
 }
 
 const errBroken = refusal("ERR not executed: the connection is broken")
 
-// start returns when the request of an answer has its place, so that the next one may start. A panic
-// fails only this answer.
-func (c *client) start(a *answer) {
+// place starts the next requests of the pipeline. A panic fails only those that may have been executed.
+func (c *client) place() (placed []route.Placed) {
+	g := &c.gathered
+	if c.broken {
+		g.pipeline.Take()
+		return []route.Placed{route.Ended{Err: errBroken}}
+	}
+
+	waiting := len(g.pipeline.Requests)
+	defer func() {
+		value := recover()
+		if value == nil {
+			return
+		}
+		if len(g.pipeline.Requests) == waiting {
+			g.pipeline.Take() // or the same request would panic again and again
+		}
+		failed := route.Ended{Err: c.server.opts.Recovered(value)}
+		placed = slices.Repeat([]route.Placed{failed}, waiting-len(g.pipeline.Requests))
+	}()
+	g.placed = c.server.opts.Store.Place(&c.caller, &g.pipeline, g.placed[:0])
+	return g.placed
+}
+
+// divideIfTooLarge waits for the answer to a command such as MGET, and executes it in parts if it was too
+// large as a whole. That must happen before the next request starts. A panic fails only this answer.
+func (c *client) divideIfTooLarge(a *answer) {
 	defer func() {
 		if value := recover(); value != nil {
 			a.err = c.server.opts.Recovered(value)
 		}
 	}()
-	request := message.Request{Commands: a.commands}
-	a.commands = nil
-	if c.broken {
-		a.err = errBroken
-		return
+	if a.waitsForStore() {
+		c.server.opts.Store.EndPipeline(&c.caller)
 	}
-	a.start.at = c.activity.now
-	c.activity.outdated = true
-	if a.divisible {
-		a.reply, a.err = c.eachKey(request.Commands[0])
-		c.held += message.Size(a.reply)
-		return
+	*a = c.wait(*a)
+	if errors.Is(a.err, api.ErrTooLarge) {
+		a.reply, a.err = c.spread(a.divisible)
 	}
-	a.placed = c.server.opts.Store.Place(&c.caller, request)
-	c.held += a.placed.Size()
 }

@@ -17,18 +17,23 @@ type faultyAnswer struct{ route.Placed }
 
 func (faultyAnswer) Wait() ([]reply, error) { panic("bug") }
 
-func (s faultyStore) Place(by *route.Caller, m message.Request) route.Placed {
+func (s faultyStore) Place(by *route.Caller, p *route.Pipeline, dst []route.Placed) []route.Placed {
+	p.Unordered = true // so that the server expects no group
+	return append(dst, s.place(by, p.Take()))
+}
+
+func (s faultyStore) place(by *route.Caller, m message.Request) route.Placed {
 	switch string(m.Commands[0][1]) {
 	case "start":
 		panic("bug")
 	case "wait":
-		return faultyAnswer{s.store.Place(by, m)}
+		return faultyAnswer{s.store.place(by, m)}
 	}
-	return s.store.Place(by, m)
+	return s.store.place(by, m)
 }
 
 func (s faultyStore) Do(by *route.Caller, m message.Request) ([]reply, error) {
-	return s.Place(by, m).Wait()
+	return s.place(by, m).Wait()
 }
 
 func TestPanicFailsOnlyItsCommand(t *testing.T) {

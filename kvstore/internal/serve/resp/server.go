@@ -37,6 +37,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/layout"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/scripting"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/serve/resp/slowlog"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
@@ -49,6 +50,12 @@ const (
 
 // Store executes commands.
 type Store = route.Executor
+
+// Parts executes a command such as MGET in parts, each of which has keys of one partition. It calls hold
+// with the size of each part of the reply, and stops if that returns an error.
+type Parts interface {
+	Spread(caller *route.Caller, args message.Args, hold func(bytes int) error) (message.Reply, error)
+}
 
 // Session has the rights of a client.
 type Session interface {
@@ -83,6 +90,7 @@ type Options struct {
 	// Starting, if set, reports that the map may still be an old one from the replay of the Raft log.
 	Starting func() bool
 	Store    Store
+	Parts    Parts
 	Keyspace Keyspace
 	// Writes reports the writes of the cluster to clients that cache.
 	Writes tracking.Source

@@ -65,7 +65,7 @@ func each(t *testing.T, test func(t *testing.T, listen listener)) {
 func serve(t *testing.T, listen listener, s *store, edit func(*Options)) (*Server, string) {
 	t.Helper()
 	m := testMap()
-	o := Options{Node: "a", Map: func() *clusterkit.Map { return m }, Store: s, Keyspace: s, Logger: slog.New(slog.DiscardHandler)}
+	o := Options{Node: "a", Map: func() *clusterkit.Map { return m }, Store: s, Parts: s, Keyspace: s, Logger: slog.New(slog.DiscardHandler)}
 	o.Recovered = func(value any) error { panic(value) }
 	if edit != nil {
 		edit(&o)

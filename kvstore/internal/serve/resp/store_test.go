@@ -123,7 +123,13 @@ type placed struct {
 	committed atomic.Bool
 }
 
-func (s *store) Place(by *route.Caller, m message.Request) route.Placed {
+// Place starts one request after the other, because the store has no other nodes.
+func (s *store) Place(by *route.Caller, p *route.Pipeline, dst []route.Placed) []route.Placed {
+	p.Unordered = true // so that the server expects no group
+	return append(dst, s.place(by, p.Take()))
+}
+
+func (s *store) place(by *route.Caller, m message.Request) route.Placed {
 	p := &placed{store: s, by: by}
 	p.replies, p.err = s.execute(by, m)
 	s.most.Store(max(s.most.Load(), s.inFlight.Add(1)))
@@ -151,17 +157,10 @@ func (p *placed) Wait() ([]reply, error) {
 }
 
 func (s *store) Do(by *route.Caller, m message.Request) ([]reply, error) {
-	return s.Place(by, m).Wait()
+	return s.place(by, m).Wait()
 }
 
 func (*store) EndPipeline(*route.Caller) {}
-
-// GainsTogether is false, because the store has no other nodes.
-func (*store) GainsTogether([]message.Request) bool { return false }
-
-func (*store) DoTogether(*route.Caller, []message.Request) ([]route.Answer, error) {
-	return nil, api.ErrUnavailable
-}
 
 // Spread makes a request for each key.
 func (s *store) Spread(by *route.Caller, a args, hold func(int) error) (all reply, err error) {

@@ -27,7 +27,7 @@ func (c *client) watch(a args) (reply, error) {
 	if c.conflicts >= reserveAfter || c.reservation != "" {
 		c.reserve(a[1:])
 	}
-	stamps, err := c.server.opts.Store.Spread(&c.caller, a, c.hold)
+	stamps, err := c.spread(a)
 	if err != nil {
 		return reply{}, err
 	}

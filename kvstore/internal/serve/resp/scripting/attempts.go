@@ -21,27 +21,28 @@ const (
 type attempts struct {
 	store  *Store
 	caller *route.Caller
-	// send makes one attempt.
-	send func(message.Request) ([]message.Reply, error)
+	send   sender
 	// request has the keys that the scripts have used so far.
 	request  message.Request
 	deadline time.Time
 }
 
-// execute executes a request with scripts. If their keys keep changing, one attempt locks the declared
-// keys, and adds the others to its locks.
-func (s *Store) execute(caller *route.Caller, r message.Request, send func(message.Request) ([]message.Reply, error)) ([]message.Reply, error) {
+// sender makes one attempt of a request.
+type sender func(message.Request) ([]message.Reply, error)
+
+// execute executes a prepared request with scripts, and repeats it while they use keys that it lacks.
+// All attempts share the timeout. If the keys keep changing, the request runs as a group, which locks the
+// declared keys and adds the others to its locks.
+func (s *Store) execute(caller *route.Caller, r message.Request, timeout time.Duration, send sender) ([]message.Reply, error) {
 	// The attempts change these fields of the caller.
-	elsewhere := caller.Elsewhere
-	timeout := caller.Timeout
+	usualElsewhere := caller.Elsewhere
+	usualTimeout := caller.Timeout
 	defer func() {
-		caller.Elsewhere = elsewhere
-		caller.Timeout = timeout
+		caller.Elsewhere = usualElsewhere
+		caller.Timeout = usualTimeout
 	}()
-	r, err := s.prepare(caller, r)
-	if err != nil {
-		return nil, err
-	}
+	caller.Timeout = timeout
+
 	commands := r.Commands
 	if !slices.ContainsFunc(commands, hasKey) {
 		caller.Elsewhere = route.Forward // MOVED needs a key
@@ -59,9 +60,10 @@ func (s *Store) execute(caller *route.Caller, r message.Request, send func(messa
 		s.unstable.add(hash)
 	}
 
-	answers, err := s.Executor.DoTogether(caller, []message.Request{r})
-	if len(answers) > 0 {
-		return answers[0].Replies, s.explain(caller, answers[0].Err)
+	group := route.Pipeline{Requests: []message.Request{r}, Grouped: true}
+	if placed := s.Executor.Place(caller, &group, nil); len(placed) > 0 {
+		replies, err := placed[0].Wait()
+		return replies, s.explain(caller, err)
 	}
 
 	// This node may be no primary, or the cluster may have no groups yet.
@@ -69,7 +71,7 @@ func (s *Store) execute(caller *route.Caller, r message.Request, send func(messa
 	defer release()
 	caller.Timeout = time.Until(a.deadline)
 	if caller.Timeout < timeout/8 { // the outcome of a write with so little time would be unknown
-		return nil, api.Errorf(api.CodeUnavailable, "the script was not executed: %v", err)
+		return nil, api.Errorf(api.CodeUnavailable, "the script was not executed: %v", group.Failure())
 	}
 	answer, _ := a.try(maxAttempts - freeAttempts)
 	return answer.Replies, answer.Err
@@ -79,7 +81,7 @@ var errNoTime = api.Errorf(api.CodeUnavailable,
 	"the script was not executed, because no time was left to run it again with the keys that it has not declared: retry, or pass them in KEYS")
 
 // try makes some attempts. final is false if the last one has still lacked keys, and time is left.
-func (a *attempts) try(count int) (answer route.Answer, final bool) {
+func (a *attempts) try(count int) (answer command.Answer, final bool) {
 	for range count {
 		answer.Replies, answer.Err = a.send(a.request)
 		if answer.Err == nil {
@@ -87,13 +89,13 @@ func (a *attempts) try(count int) (answer route.Answer, final bool) {
 		}
 		next, err := command.Repeat(a.request.Commands, answer.Err, a.caller.Rights)
 		if err != nil {
-			return route.Answer{Err: a.store.explain(a.caller, err)}, true
+			return command.Answer{Err: a.store.explain(a.caller, err)}, true
 		}
 		a.request.Commands = next
 		a.caller.Elsewhere = route.Forward // a cluster client would return to the primary of the declared keys
 		a.caller.Timeout = time.Until(a.deadline)
 		if a.caller.Timeout <= 0 {
-			return route.Answer{Err: errNoTime}, true
+			return command.Answer{Err: errNoTime}, true
 		}
 	}
 	return answer, false

@@ -39,60 +39,63 @@ func isScript(a message.Args) bool {
 	return len(a) > 2 && len(a[0]) >= len("eval") && command.Is(a[0][:len("eval")], "eval")
 }
 
+// HasScripts reports whether one of the commands is EVAL, EVALSHA or a variant of them.
+func HasScripts(commands []message.Args) bool { return slices.ContainsFunc(commands, isScript) }
+
 // Do implements [route.Executor].
 func (s *Store) Do(caller *route.Caller, r message.Request) ([]message.Reply, error) {
-	if !slices.ContainsFunc(r.Commands, isScript) {
+	if !HasScripts(r.Commands) {
 		return s.Executor.Do(caller, r)
 	}
-	return s.execute(caller, r, func(r message.Request) ([]message.Reply, error) { return s.Executor.Do(caller, r) })
+	r, err := s.Prepare(caller, r)
+	if err != nil {
+		return nil, err
+	}
+	send := func(r message.Request) ([]message.Reply, error) { return s.Executor.Do(caller, r) }
+	return s.execute(caller, r, caller.Timeout, send)
 }
 
-// Place relies on the store to report undeclared keys before it places a request.
-func (s *Store) Place(caller *route.Caller, r message.Request) route.Placed {
-	if !slices.ContainsFunc(r.Commands, isScript) {
-		return s.Executor.Place(caller, r)
+// Place implements [route.Executor]. The requests with scripts must have passed [Store.Prepare].
+func (s *Store) Place(caller *route.Caller, p *route.Pipeline, dst []route.Placed) []route.Placed {
+	if p.OneByOne() && HasScripts(p.Requests[0].Commands) {
+		return append(dst, s.placeScripts(caller, p))
 	}
+
+	// A group adds the undeclared keys of its scripts itself.
+	requests := p.Requests
+	first := len(dst)
+	dst = s.Executor.Place(caller, p, dst)
+	for i, placed := range dst[first:] {
+		if HasScripts(requests[i].Commands) {
+			dst[first+i] = placedScript{Placed: placed, store: s, caller: caller}
+		}
+	}
+	return dst
+}
+
+// placeScripts starts the first request of a pipeline, which has scripts. A run that lacks keys ends
+// without a place in the log. So all repetitions are over before the next request starts.
+func (s *Store) placeScripts(caller *route.Caller, p *route.Pipeline) route.Placed {
 	var pending route.Placed
-	replies, err := s.execute(caller, r, func(r message.Request) ([]message.Reply, error) {
-		placed := s.Executor.Place(caller, r)
+	send := func(r message.Request) ([]message.Reply, error) {
+		attempt := route.Pipeline{Requests: []message.Request{r}}
+		placed := s.Executor.Place(caller, &attempt, nil)[0]
 		if placed.Done() {
 			return placed.Wait()
 		}
 		pending = placed
 		return nil, nil
-	})
+	}
+	replies, err := s.execute(caller, p.Take(), p.Timeout(caller), send)
 	if pending != nil {
 		return placedScript{Placed: pending, store: s, caller: caller}
 	}
 	return route.Ended{Replies: replies, Err: err}
 }
 
-// DoTogether ends before a request whose script is unknown.
-func (s *Store) DoTogether(caller *route.Caller, requests []message.Request) ([]route.Answer, error) {
-	for i := range requests {
-		if !slices.ContainsFunc(requests[i].Commands, isScript) {
-			continue
-		}
-		prepared, err := s.prepare(caller, requests[i])
-		if err != nil && i == 0 {
-			return []route.Answer{{Err: err}}, nil
-		}
-		if err != nil {
-			requests = requests[:i]
-			break
-		}
-		requests[i] = prepared
-	}
-	answers, err := s.Executor.DoTogether(caller, requests)
-	for i := range answers {
-		answers[i].Err = s.explain(caller, answers[i].Err)
-	}
-	return answers, err
-}
-
-// prepare returns a request in which each script has its source. The scripts of a client that may
-// not write become read-only.
-func (s *Store) prepare(caller *route.Caller, r message.Request) (message.Request, error) {
+// Prepare returns a request in which each script has its source, so that a primary never answers
+// NOSCRIPT. The scripts of a client that may not write become read-only.
+func (s *Store) Prepare(caller *route.Caller, r message.Request) (message.Request, error) {
 	commands := slices.Clone(r.Commands)
 	publishes := false
 	for i, a := range commands {
@@ -162,7 +165,7 @@ func (s *Store) explain(caller *route.Caller, err error) error {
 	return err
 }
 
-// placedScript is a request with scripts that has its place.
+// placedScript is a request with scripts that has started. It adds [Store.explain] to its error.
 type placedScript struct {
 	route.Placed
 	store  *Store

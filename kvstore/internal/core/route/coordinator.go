@@ -1,0 +1,50 @@
+package route
+
+import (
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
+)
+
+// startGroup starts the coordinator of a group that the waitlist has formed. The coordinator has a task
+// of its own, because it works for many callers, and goes on after they have their answers.
+func (rt *Router) startGroup(group *txn.Group) {
+	rt.coordinators.Go(func(t *task.Task) {
+		defer rt.Recover(group.Fail)
+		if err := rt.coordinateGroup(t, group); err != nil {
+			group.Fail(err)
+		}
+	})
+}
+
+// coordinateGroup executes a group. It returns an error only if the group cannot begin.
+func (rt *Router) coordinateGroup(t *task.Task, group *txn.Group) error {
+	local := rt.engine.Replica(group.Home)
+	if local == nil || rt.running.Err() != nil {
+		return engine.ErrNotServing
+	}
+	home := replica.Of(local)
+	table, err := home.Transactions(t)
+	if err != nil {
+		return err
+	}
+	requests := group.Requests()
+	if err := home.Admit(requests.Needs); err != nil {
+		return err
+	}
+	if len(requests.Keys) > txn.MaxGroupKeys {
+		t.Leave()
+		defer t.Return()
+	}
+
+	sender := rt.newSender(nil, home, group.Deadline())
+	sender.uncancelled.Task = t
+	sender.caller = &sender.uncancelled
+	if !group.Patient() {
+		sender.limitPatience()
+	}
+	table.Coordinate(sender, group)
+	sender.close()
+	return nil
+}

@@ -1,0 +1,51 @@
+package route
+
+import (
+	"errors"
+	"math"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+// pace says how the next requests of a [Pipeline] start. It learns from the groups that have failed, so
+// that a long pipeline does not make the same mistake again and again. The zero value tries one group
+// for all requests.
+type pace struct {
+	// alone is the number of requests that start one by one, before the next group is tried.
+	alone int
+	// aloneAfterChange is what alone becomes when a key changes while a group reads it. It grows with
+	// each such conflict: 1, 4, 16 and so on. It is 0 before the first.
+	aloneAfterChange int
+	// maxMembers limits the requests of the next groups, after one was too large. 0 is no limit.
+	maxMembers int
+	// lostTime is how long the failed groups have taken.
+	lostTime time.Duration
+}
+
+// backoff is the factor by which a pace changes after a failure.
+const backoff = 4
+
+// candidates returns those of the waiting requests that the next group may have.
+func (p *pace) candidates(waiting []message.Request) []message.Request {
+	if p.maxMembers == 0 {
+		return waiting
+	}
+	return waiting[:min(len(waiting), p.maxMembers)]
+}
+
+// failed adapts the pace to the error of a group that was tried for some requests, and took some time.
+func (p *pace) failed(tried int, took time.Duration, err error) {
+	p.lostTime += took
+	switch {
+	case errors.Is(err, txn.ErrChanged):
+		p.alone = max(1, p.aloneAfterChange)
+		p.aloneAfterChange = p.alone * backoff
+	case errors.Is(err, api.ErrTooLarge) && tried > backoff:
+		p.maxMembers = tried / backoff
+	default: // the error may concern just one request, for example because its partition has no primary
+		p.alone = math.MaxInt
+	}
+}

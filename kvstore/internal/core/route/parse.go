@@ -1,0 +1,107 @@
+package route
+
+import (
+	"github.com/skshohagmiah/clusterkit/clusterkit"
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/primary"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
+)
+
+func (c *call) parse(request message.Request) error {
+	var err error
+	if c.caller.Forwarded && txn.IsStep(request) {
+		err = c.parseStep(request)
+	} else {
+		err = c.parseCommands(request)
+	}
+	switch {
+	case err != nil:
+		return err
+	case c.request.OtherDatabases && c.router.cluster.Map().Protocol < protocol.Databases:
+		return command.ErrOnlyDatabase0
+	case c.caller.Context.Err() != nil:
+		return primary.ErrLate(c.partition)
+	default:
+		return nil
+	}
+}
+
+// parseCommands checks the commands and the caller's rights. It chooses the partition, which is the
+// home if the request is a transaction.
+func (c *call) parseCommands(request message.Request) error {
+	c.request.Keys = c.oneKey[:0]
+	if err := c.request.Parse(request, c.caller.Rights); err != nil {
+		return err
+	}
+	c.plan = c.request.Plan()
+	m := c.router.cluster.Map()
+	if m == nil { // a request may have no key that would report this
+		return ErrNoMap(c.router.cluster)
+	}
+
+	highest := 0
+	several := false
+	for i, key := range c.plan.Keys {
+		partition, err := c.router.Partition(key)
+		if err != nil {
+			return err
+		}
+		if i > 0 && partition != highest {
+			several = true
+		}
+		highest = max(highest, partition)
+	}
+	if several && c.request.Calls {
+		return api.Errorf(api.CodeBadRequest, "commands: the keys of a call must have the same {tag}")
+	}
+	if several && m.Protocol < protocol.Transactions {
+		return errOnePartition
+	}
+
+	c.plan.Host.BeforeCollections = m.Protocol < protocol.Collections
+	// The node that has forwarded the request may have a newer map.
+	if c.plan.Host.BeforeCollections && !c.caller.Forwarded && c.request.NeedsCollections() {
+		return command.ErrBeforeCollections
+	}
+
+	c.partition = highest
+	c.coordinated = several || c.request.Reserves
+	if c.elsewhere == Redirect && !inOneSlot(c.plan.Keys) { // a redirection names only one
+		c.elsewhere = Forward
+	}
+	if several {
+		c.partition = c.chooseHome(m, highest)
+	}
+	return nil
+}
+
+func inOneSlot(keys [][]byte) bool {
+	for i := 1; i < len(keys); i++ {
+		if clusterkit.Slot(string(keys[i])) != clusterkit.Slot(string(keys[0])) {
+			return false
+		}
+	}
+	return len(keys) > 0
+}
+
+// parseStep checks a step that another node has sent.
+func (c *call) parseStep(request message.Request) error {
+	m := c.router.cluster.Map()
+	if m == nil {
+		return ErrNoMap(c.router.cluster)
+	}
+	step, err := txn.ParseStep(request)
+	if err != nil {
+		return err
+	}
+	c.step = step
+	if !step.Within(len(m.Partitions)) {
+		return api.Errorf(api.CodeBadRequest, "commands: the step names a partition that does not exist")
+	}
+	c.plan = step.Plan
+	c.partition = int(step.Partition)
+	return nil
+}

@@ -1,0 +1,29 @@
+package route
+
+import (
+	"context"
+	"crypto/rand"
+	"time"
+
+	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
+	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
+)
+
+// BetweenTransactions calls f while no transaction across partitions is partly applied. They wait
+// meanwhile, so f must be quick. See [txn.Between] for the result. Without an error from f, the
+// error is of package api.
+func (rt *Router) BetweenTransactions(ctx context.Context, f func(context.Context) error) (mark string, err error) {
+	m := rt.cluster.Map()
+	if m == nil {
+		return "", ErrNoMap(rt.cluster)
+	}
+	if m.Protocol < protocol.Transactions {
+		return "", api.Errorf(api.CodeBadRequest, "the cluster does not use protocol %d yet, so it has no transactions to pause", protocol.Transactions)
+	}
+	caller := Client{}.caller(ctx)
+	defer caller.Task.Close()
+	sender := rt.newSender(caller, nil, time.Now().Add(engine.RouteTimeout))
+	return txn.Between(sender, len(m.Partitions), rand.Text(), func() error { return f(ctx) })
+}
