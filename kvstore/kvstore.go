@@ -288,7 +288,7 @@ func (n *Node) openFeatures(o Options) error {
 	if err != nil {
 		return err
 	}
-	routes := slices.Concat(httpapi.KeyRoutes(n.core.Router), httpapi.CommandRoutes(n.core.Router), httpapi.UserRoutes(n.users))
+	routes := slices.Concat(httpapi.KeyRoutes(n.core.Batches), httpapi.CommandRoutes(n.core.Router), httpapi.UserRoutes(n.users))
 	for _, f := range n.features.all {
 		routes = append(routes, f.Routes()...)
 	}
@@ -327,7 +327,7 @@ func (n *Node) prepareRedis(o Options) {
 		Logger:      n.log,
 		Recovered:   n.core.Router.Recovered,
 		Store:       n.core.Router,
-		Parts:       n.core.Router,
+		Parts:       n.core.Batches,
 		Keyspace:    n.features.keys,
 		Broker:      n.features.broker,
 		Blocking:    n.features.blocking,

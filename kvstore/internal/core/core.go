@@ -5,7 +5,7 @@
 //
 // The core names no feature. A feature gets a [Core], and builds on these parts of it:
 //
-//	to run commands on any keys       [route.Router.Do], [route.Router.Place], [route.Router.Execute]
+//	to run commands on any keys       [route.Router.Do], [route.Router.Place], [batch.Runner.Execute]
 //	to read many keys of a partition  [replica.View], which [replica.Replica.Settle] returns
 //	to wake up after a write          [replica.Node.OnCommit]
 //	to read the log from a position   [engine.Replica.After]
@@ -23,6 +23,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/connlimit"
 	"github.com/skshohagmiah/clusterkit/internal/engine"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
@@ -46,6 +47,7 @@ type Core struct {
 	Cluster Cluster
 
 	Router   *route.Router
+	Batches  *batch.Runner
 	Replicas *replica.Node
 	Engine   *engine.Node
 
@@ -96,6 +98,7 @@ func Open(cluster Cluster, opts replica.Options) (*Core, error) {
 	if err != nil {
 		return nil, errors.Join(err, c.Replicas.Close())
 	}
+	c.Batches = batch.New(c.Router, cluster)
 	return c, nil
 }
 

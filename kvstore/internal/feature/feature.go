@@ -30,7 +30,7 @@
 //		}
 //		s.visits.Inc()
 //		count := api.Command{Op: api.OpIncrement, Key: []byte("visits"), Delta: 1}
-//		results, err := s.core.Router.Execute(r.Context(), client, api.Batch{Commands: []api.Command{count}})
+//		results, err := s.core.Batches.Execute(r.Context(), client, api.Batch{Commands: []api.Command{count}})
 //		rest.Respond(w, results, err)
 //	}
 //

@@ -26,6 +26,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/testkit/memnet"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/testdisk"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/disk/storage"
@@ -79,6 +80,7 @@ type Node struct {
 	Addr       string
 	Core       *core.Core
 	Router     *route.Router
+	Batches    *batch.Runner
 	Feature    feature.Feature
 	Keyspace   *keyspace.Keyspace
 	Scanner    *scan.Scanner
@@ -179,6 +181,7 @@ func (p *Node) open(network clusterkit.Network, computer machine.Machine) error 
 		return err
 	}
 	p.Router = p.Core.Router
+	p.Batches = p.Core.Batches
 	if err := p.openFeatures(); err != nil {
 		err = errors.Join(err, p.Core.Close())
 		p.Core = nil
@@ -220,7 +223,7 @@ func (p *Node) serve(l net.Listener) {
 }
 
 func (p *Node) routes() http.Handler {
-	routes := httpapi.KeyRoutes(p.Router)
+	routes := httpapi.KeyRoutes(p.Batches)
 	peers := http.NewServeMux()
 	for _, f := range p.features {
 		if p.Released && f == p.Keyspace {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature/scan"
 )
@@ -126,7 +127,7 @@ func (p *Node) Repeat(b api.Batch, errs ...error) (api.Result, error) {
 	var results []api.Result
 	var err error
 	repeat(func() bool {
-		results, err = p.Router.Execute(p.T.Context(), route.Client{}, b)
+		results, err = p.Batches.Execute(p.T.Context(), route.Client{}, b)
 		return slices.ContainsFunc(errs, func(again error) bool { return errors.Is(err, again) })
 	})
 	if err != nil {
@@ -183,8 +184,8 @@ func (p *Node) WantScan(req scan.Query, want map[string]string) (pages int) {
 }
 
 // Set writes the value of a key through a router, once, and returns its version.
-func Set(ctx context.Context, router *route.Router, key, value []byte) (string, error) {
-	results, err := router.Execute(ctx, route.Client{}, api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: key, Value: value}}})
+func Set(ctx context.Context, batches *batch.Runner, key, value []byte) (string, error) {
+	results, err := batches.Execute(ctx, route.Client{}, api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: key, Value: value}}})
 	if err != nil {
 		return "", err
 	}
@@ -192,8 +193,8 @@ func Set(ctx context.Context, router *route.Router, key, value []byte) (string, 
 }
 
 // Delete removes a key through a router, once.
-func Delete(ctx context.Context, router *route.Router, key []byte) error {
-	_, err := router.Execute(ctx, route.Client{}, api.Batch{Commands: []api.Command{{Op: api.OpDelete, Key: key}}})
+func Delete(ctx context.Context, batches *batch.Runner, key []byte) error {
+	_, err := batches.Execute(ctx, route.Client{}, api.Batch{Commands: []api.Command{{Op: api.OpDelete, Key: key}}})
 	return err
 }
 

@@ -32,7 +32,7 @@ func TestFailedDiskStopsTheNode(t *testing.T) {
 					a.Disk.FailSyncs(cause)
 				}
 
-				_, err := storetest.Set(t.Context(), a.Router, []byte("key"), []byte("new"))
+				_, err := storetest.Set(t.Context(), a.Batches, []byte("key"), []byte("new"))
 				if !errors.Is(err, api.ErrOutcomeUnknown) || !strings.Contains(err.Error(), "the primary of partition-0 changed") {
 					t.Errorf("the write was answered with %v, want that its outcome is unknown because the role has ended", err)
 				}
@@ -45,7 +45,7 @@ func TestFailedDiskStopsTheNode(t *testing.T) {
 				if !errors.Is(why, wal.ErrFailed) || !errors.Is(why, cause) || !strings.Contains(why.Error(), ".wal") {
 					t.Errorf("the last word is %v, want the file and the cause", why)
 				}
-				_, err = storetest.Set(t.Context(), a.Router, []byte("key"), []byte("newer"))
+				_, err = storetest.Set(t.Context(), a.Batches, []byte("key"), []byte("newer"))
 				if e := (*api.Error)(nil); !errors.As(err, &e) || e.Code != api.CodeUnavailable {
 					t.Errorf("a write after the failure: %v, want unavailable", err)
 				}
@@ -67,7 +67,7 @@ const almostNothing = 1 << 20
 func leavesWhenFull(t *testing.T, c *storetest.Control, primary *storetest.Node) {
 	t.Helper()
 	await.True(t, "the replica has left the in-sync set", func() bool {
-		_, err := storetest.Set(storetest.Context(t), primary.Router, []byte("filler"), []byte("value"))
+		_, err := storetest.Set(storetest.Context(t), primary.Batches, []byte("filler"), []byte("value"))
 		if err != nil && !errors.Is(err, api.ErrUnavailable) {
 			t.Errorf("a write while a replica's disk is full: %v", err)
 		}
@@ -88,7 +88,7 @@ func TestPrimaryWithAFullDisk(t *testing.T) {
 		await.True(t, "writes are refused", func() bool {
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			defer cancel()
-			_, err := storetest.Set(ctx, a.Router, []byte("key"), []byte("value"))
+			_, err := storetest.Set(ctx, a.Batches, []byte("key"), []byte("value"))
 			if err != nil && !errors.Is(err, api.ErrUnavailable) {
 				t.Errorf("a write while the disk is full: %v", err)
 			}

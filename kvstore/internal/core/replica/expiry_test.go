@@ -28,7 +28,7 @@ func TestExpiredValuesAreDeleted(t *testing.T) {
 					b.Commands = append(b.Commands, api.Command{Op: api.OpSet, Key: fmt.Appendf(nil, "key%d", i), TTL: 200})
 				}
 				b.Commands = append(b.Commands, api.Command{Op: api.OpSet, Key: []byte("lasting")})
-				_, err := nodes["a"].Router.Execute(storetest.Context(t), route.Client{}, b)
+				_, err := nodes["a"].Batches.Execute(storetest.Context(t), route.Client{}, b)
 				return err
 			}
 			for _, change := range e.Changes {
@@ -51,7 +51,7 @@ func TestExpiredValuesAreDeleted(t *testing.T) {
 func setWithTTL(p *storetest.Node, key string, ttl time.Duration) {
 	p.T.Helper()
 	b := api.Batch{Commands: []api.Command{{Op: api.OpSet, Key: []byte(key), TTL: ttl.Milliseconds()}}}
-	if _, err := p.Router.Execute(storetest.Context(p.T), route.Client{}, b); err != nil {
+	if _, err := p.Batches.Execute(storetest.Context(p.T), route.Client{}, b); err != nil {
 		p.T.Fatal(err)
 	}
 	p.WaitApplied()

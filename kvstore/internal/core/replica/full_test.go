@@ -45,7 +45,7 @@ func TestFullDisksTakeDeletions(t *testing.T) {
 					}
 					return err == nil && strings.Contains(s.Partitions[0].Blocked, "disk")
 				})
-				if _, err := storetest.Set(storetest.Context(t), a.Router, []byte("new"), []byte("value")); !errors.Is(err, api.ErrUnavailable) {
+				if _, err := storetest.Set(storetest.Context(t), a.Batches, []byte("new"), []byte("value")); !errors.Is(err, api.ErrUnavailable) {
 					t.Fatalf("a write on full disks: %v", err)
 				}
 				a.Delete("deleted")

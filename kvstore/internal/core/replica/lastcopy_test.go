@@ -115,7 +115,7 @@ func readAll(p *storetest.Node, want map[string]string) (refused int) {
 		return len(want)
 	}
 	for _, name := range slices.Sorted(maps.Keys(want)) {
-		got, err := p.Router.Get(storetest.Context(p.T), route.Client{}, []byte(name))
+		got, err := p.Batches.Get(storetest.Context(p.T), route.Client{}, []byte(name))
 		switch {
 		case err != nil && !errors.Is(err, api.ErrNotFound):
 			refused++

@@ -62,7 +62,7 @@ func TestBackupOfALastCopyThatLostAKeyFails(t *testing.T) {
 		await.True(t, "the first scrub is over", a.Scrubbed)
 		loseKey(a)
 		for range 2 { // the cache learns that the key is absent
-			if _, err := a.Router.Get(storetest.Context(t), route.Client{}, []byte("old 250")); !errors.Is(err, api.ErrNotFound) {
+			if _, err := a.Batches.Get(storetest.Context(t), route.Client{}, []byte("old 250")); !errors.Is(err, api.ErrNotFound) {
 				t.Fatalf("before the loss is noticed: %v", err)
 			}
 		}
@@ -70,7 +70,7 @@ func TestBackupOfALastCopyThatLostAKeyFails(t *testing.T) {
 			t.Errorf("the scan ends with %v", err)
 		}
 		for _, op := range []api.Op{api.OpGet, api.OpIncrement} {
-			if _, err := a.Router.Execute(storetest.Context(t), route.Client{}, one(api.Command{Op: op, Key: []byte("old 250")})); !errors.Is(err, api.ErrUnavailable) {
+			if _, err := a.Batches.Execute(storetest.Context(t), route.Client{}, one(api.Command{Op: op, Key: []byte("old 250")})); !errors.Is(err, api.ErrUnavailable) {
 				t.Errorf("%s of the lost key: %v", op, err)
 			}
 		}

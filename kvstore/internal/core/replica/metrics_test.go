@@ -17,7 +17,7 @@ func TestMetrics(t *testing.T) {
 		a.Start()
 		a.Set("key", "value")
 		a.Want("key", "value")
-		if _, err := a.Router.Get(t.Context(), route.Client{}, []byte("absent")); !errors.Is(err, api.ErrNotFound) {
+		if _, err := a.Batches.Get(t.Context(), route.Client{}, []byte("absent")); !errors.Is(err, api.ErrNotFound) {
 			t.Fatal(err)
 		}
 		for _, want := range []struct {

@@ -139,7 +139,7 @@ func TestWritesWithoutEnoughReplicas(t *testing.T) {
 		nodes["b"].Kill()
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
-		if _, err := storetest.Set(ctx, nodes["a"].Router, []byte("key"), []byte("new")); !errors.Is(err, api.ErrOutcomeUnknown) {
+		if _, err := storetest.Set(ctx, nodes["a"].Batches, []byte("key"), []byte("new")); !errors.Is(err, api.ErrOutcomeUnknown) {
 			t.Fatalf("a write that was begun: %v, want that its outcome is unknown", err)
 		}
 		nodes["a"].Want("key", "old") // the write is not committed yet
@@ -189,7 +189,7 @@ func TestWritesWhileMapsCome(t *testing.T) {
 			for i := range 4 {
 				writers.Go(func() {
 					for ctx := storetest.Context(t); ; {
-						if _, err := storetest.Set(ctx, p.Router, []byte(fmt.Sprintf("%s/%d", id, i)), []byte("value")); err != nil {
+						if _, err := storetest.Set(ctx, p.Batches, []byte(fmt.Sprintf("%s/%d", id, i)), []byte("value")); err != nil {
 							t.Errorf("a write while maps come: %v", err)
 						}
 						select {

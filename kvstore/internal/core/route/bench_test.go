@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/skshohagmiah/clusterkit/internal/testkit/measure"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
@@ -36,7 +37,7 @@ func BenchmarkSet(b *testing.B) {
 func BenchmarkGet(b *testing.B) {
 	nodes, routers := benchCluster(b)
 	const keys = 10_000
-	key := func(i int) ([]byte, *route.Router) {
+	key := func(i int) ([]byte, *batch.Runner) {
 		key := fmt.Appendf(nil, "key-%d", i%keys)
 		part, err := nodes[0].Cluster.PartitionIndex(key)
 		if err != nil {
@@ -69,14 +70,14 @@ func BenchmarkGet(b *testing.B) {
 
 // benchCluster returns three nodes, and their routers in the order in which the
 // nodes are primaries.
-func benchCluster(b *testing.B) (nodes []*storetest.Node, routers []*route.Router) {
+func benchCluster(b *testing.B) (nodes []*storetest.Node, routers []*batch.Runner) {
 	b.Helper()
 	ids := []string{"a", "b", "c"}
 	c := storetest.NewControl(b, 15, ids...)
 	all := storetest.StartEach(b, c, ids, (*storetest.Node).UseRealMachine)
 	for _, id := range ids {
 		nodes = append(nodes, all[id])
-		routers = append(routers, all[id].Router)
+		routers = append(routers, all[id].Batches)
 	}
 	for i := range 100 {
 		if _, err := storetest.Set(b.Context(), routers[0], fmt.Append(nil, i), nil); err != nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// Client describes a sender that has a goroutine for each request, and so needs no [Caller]. The
-// zero value is the node itself: it has all rights, and uses database 0.
+// Client describes a sender that has a goroutine for each request, as a handler of HTTP does. It gets
+// a [Caller] for each request. The zero value is the node itself: it has all rights, and uses database 0.
 type Client struct {
 	Database int
 	// NoForward returns an error instead of forwarding the request to another node.
@@ -21,28 +21,28 @@ type Client struct {
 // callers has unused callers. A caller is large, because it contains the memory for its call.
 var callers = sync.Pool{New: func() any { return new(Caller) }}
 
-// caller returns the caller for one request. Its task must be closed.
-func (c Client) caller(ctx context.Context) *Caller {
+// NewCaller returns a caller for the client's Redis commands. Its task must be closed.
+func (c Client) NewCaller(ctx context.Context) *Caller {
 	caller, _ := callers.Get().(*Caller)
 	*caller = Caller{Context: ctx, Task: task.New(), Rights: c.Rights, Database: c.Database}
 	if c.NoForward {
 		caller.Elsewhere = Refuse
-		caller.Forwarded = true
 	}
 	return caller
 }
 
-// recycle lets another [Client] use the caller. Its replies are then invalid.
-func (c *Caller) recycle() {
-	*c = Caller{}
-	callers.Put(c)
+// NewBatchCaller returns a caller for the client's operations of package api. Its task must be closed.
+//
+// A node of release 0.1.0 forwards such operations over HTTP, with NoForward. So with that set, the
+// caller counts as another node.
+func (c Client) NewBatchCaller(ctx context.Context) *Caller {
+	caller := c.NewCaller(ctx)
+	caller.Forwarded = c.NoForward
+	return caller
 }
 
-// NewCaller returns a caller for a client that sends Redis commands. Its task must be closed.
-func (c Client) NewCaller(ctx context.Context) *Caller {
-	caller := c.caller(ctx)
-	// Nodes forward such commands only on streams. So this is no node, even with NoForward, and the
-	// router must check that the cluster has the commands.
-	caller.Forwarded = false
-	return caller
+// Recycle lets another [Client] use the memory of the caller. Its replies are then invalid.
+func (c *Caller) Recycle() {
+	*c = Caller{}
+	callers.Put(c)
 }

@@ -91,7 +91,7 @@ func TestALateRequestIsRefused(t *testing.T) {
 		a.Set("k", "v")
 		late, cancel := context.WithCancel(t.Context())
 		cancel()
-		_, err := a.Router.Execute(late, route.Client{}, api.Batch{Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("never read"), Delta: 1}}})
+		_, err := a.Batches.Execute(late, route.Client{}, api.Batch{Commands: []api.Command{{Op: api.OpIncrement, Key: []byte("never read"), Delta: 1}}})
 		if !errors.Is(err, api.ErrUnavailable) {
 			t.Errorf("got %v", err)
 		}
@@ -125,7 +125,7 @@ func TestBatchesOfOnePartition(t *testing.T) {
 		nodes := storetest.Start(t, c, "a", "b", "c")
 		absent := api.Command{Op: api.OpSet, Key: []byte("one"), Value: []byte("x"), If: api.IfAbsent}
 		twice := api.Batch{Commands: []api.Command{absent, absent}}
-		if _, err := nodes["a"].Router.Execute(storetest.Context(t), route.Client{}, twice); !errors.Is(err, api.ErrConditionFailed) {
+		if _, err := nodes["a"].Batches.Execute(storetest.Context(t), route.Client{}, twice); !errors.Is(err, api.ErrConditionFailed) {
 			t.Errorf("a batch that contradicts itself: %v", err)
 		}
 		nodes["b"].WantAbsent("one")
@@ -149,7 +149,7 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 		}
 		refusedEarly := func(b api.Batch) {
 			t.Helper()
-			_, err := nodes["a"].Router.Execute(storetest.Context(t), route.Client{}, b)
+			_, err := nodes["a"].Batches.Execute(storetest.Context(t), route.Client{}, b)
 			if !errors.Is(err, api.ErrTooLarge) || !strings.Contains(err.Error(), fmt.Sprint("at least ", 5*len(big))) {
 				t.Errorf("%d large values, ID %v: %v", len(gets), b.ID, err)
 			}
@@ -161,7 +161,7 @@ func TestTooManyLargeValuesAreNotRead(t *testing.T) {
 		for i := range gets {
 			b.Commands[i].Op, b.Commands[i].If = api.OpDelete, api.IfPresent
 		}
-		if _, err := nodes["a"].Router.Execute(storetest.Context(t), route.Client{}, b); err != nil {
+		if _, err := nodes["a"].Batches.Execute(storetest.Context(t), route.Client{}, b); err != nil {
 			t.Errorf("conditions need no values: %v", err)
 		}
 	})
@@ -182,14 +182,14 @@ func TestBatchesWhoseEffectsAreTooLarge(t *testing.T) {
 			}
 			expiries = append(expiries, api.Command{Op: api.OpExpire, Key: key, TTL: 1e6})
 		}
-		if _, err := nodes["a"].Router.Execute(storetest.Context(t), route.Client{}, api.Batch{Commands: expiries}); !errors.Is(err, api.ErrTooLarge) {
+		if _, err := nodes["a"].Batches.Execute(storetest.Context(t), route.Client{}, api.Batch{Commands: expiries}); !errors.Is(err, api.ErrTooLarge) {
 			t.Errorf("expiries of large values: %v, want too large", err)
 		}
 		var deletes []api.Command
 		for i := range 250 {
 			deletes = append(deletes, api.Command{Op: api.OpDelete, Key: fmt.Append(bytes.Repeat([]byte("k"), api.MaxKeyBytes-3), 100+i)})
 		}
-		if _, err := nodes["a"].Router.Execute(storetest.Context(t), route.Client{}, api.Batch{Commands: deletes}); err != nil {
+		if _, err := nodes["a"].Batches.Execute(storetest.Context(t), route.Client{}, api.Batch{Commands: deletes}); err != nil {
 			t.Errorf("as many long keys as a batch may have: %v", err)
 		}
 		nodes["c"].Set("after", "all")

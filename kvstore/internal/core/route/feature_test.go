@@ -7,6 +7,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
@@ -17,15 +18,15 @@ const probePath = engine.Path + "probe/"
 // probe is a feature with one route, which reports whether a key exists.
 type probe struct {
 	feature.Base
-	router *route.Router
-	closed bool
+	batches *batch.Runner
+	closed  bool
 }
 
-func newProbe(c *core.Core) (*probe, error) { return &probe{router: c.Router}, nil }
+func newProbe(c *core.Core) (*probe, error) { return &probe{batches: c.Batches}, nil }
 
 func (p *probe) PeerRoutes(mux *http.ServeMux) {
 	mux.HandleFunc("POST "+probePath+"{key}", func(w http.ResponseWriter, r *http.Request) {
-		if _, err := p.router.Get(r.Context(), route.Client{}, []byte(r.PathValue("key"))); err != nil {
+		if _, err := p.batches.Get(r.Context(), route.Client{}, []byte(r.PathValue("key"))); err != nil {
 			w.WriteHeader(http.StatusGone)
 		}
 	})

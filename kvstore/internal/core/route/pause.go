@@ -22,7 +22,7 @@ func (rt *Router) BetweenTransactions(ctx context.Context, f func(context.Contex
 	if m.Protocol < protocol.Transactions {
 		return "", api.Errorf(api.CodeBadRequest, "the cluster does not use protocol %d yet, so it has no transactions to pause", protocol.Transactions)
 	}
-	caller := Client{}.caller(ctx)
+	caller := Client{}.NewCaller(ctx)
 	defer caller.Task.Close()
 	sender := rt.newSender(caller, nil, time.Now().Add(engine.RouteTimeout))
 	return txn.Between(sender, len(m.Partitions), rand.Text(), func() error { return f(ctx) })

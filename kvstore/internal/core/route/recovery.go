@@ -56,7 +56,7 @@ func tick(r *replica.Replica) (due bool) {
 }
 
 func (rt *Router) recoverPartition(ctx context.Context, r *replica.Replica) {
-	caller := Client{}.caller(ctx)
+	caller := Client{}.NewCaller(ctx)
 	defer caller.Task.Close()
 	table, err := r.Transactions(caller.Task)
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/testkit/await"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/storetest"
 )
@@ -82,7 +83,7 @@ func refuse(w http.ResponseWriter, code api.Code) {
 
 // routerTo returns a router on a node whose map has p as the only primary. If p is nil, the address
 // of the primary refuses connections.
-func routerTo(t *testing.T, p *primary) (*route.Router, *storetest.Node) {
+func routerTo(t *testing.T, p *primary) (*batch.Runner, *storetest.Node) {
 	t.Helper()
 	c := storetest.NewControl(t, 1, "b", "a")
 	if p == nil {
@@ -93,7 +94,7 @@ func routerTo(t *testing.T, p *primary) (*route.Router, *storetest.Node) {
 	a := storetest.NewNode(t, c, "a")
 	a.Start()
 	c.OpenSession("b", primaryAddr, 1)
-	return a.Router, a
+	return a.Batches, a
 }
 
 func TestForwardedRequest(t *testing.T) {
@@ -139,21 +140,21 @@ func TestForwardedRequest(t *testing.T) {
 // The primary received the write, but its answer was lost. The outcome is
 // unknown, so the router must not send the write again.
 func TestWriteThatLosesItsAnswer(t *testing.T) {
-	for name, write := range map[string]func(context.Context, *route.Router) error{
-		"set": func(ctx context.Context, r *route.Router) error {
+	for name, write := range map[string]func(context.Context, *batch.Runner) error{
+		"set": func(ctx context.Context, r *batch.Runner) error {
 			_, err := storetest.Set(ctx, r, []byte("k"), []byte("v"))
 			return err
 		},
-		"empty set": func(ctx context.Context, r *route.Router) error {
+		"empty set": func(ctx context.Context, r *batch.Runner) error {
 			_, err := storetest.Set(ctx, r, []byte("k"), nil)
 			return err
 		},
-		"delete": func(ctx context.Context, r *route.Router) error { return storetest.Delete(ctx, r, []byte("k")) },
-		"large set": func(ctx context.Context, r *route.Router) error {
+		"delete": func(ctx context.Context, r *batch.Runner) error { return storetest.Delete(ctx, r, []byte("k")) },
+		"large set": func(ctx context.Context, r *batch.Runner) error {
 			_, err := storetest.Set(ctx, r, []byte("k"), make([]byte, 1<<19))
 			return err
 		},
-		"set, again": func(ctx context.Context, r *route.Router) error {
+		"set, again": func(ctx context.Context, r *batch.Runner) error {
 			_, err := storetest.Set(ctx, r, []byte("warm"), nil)
 			return errors.Join(err, storetest.Delete(ctx, r, []byte("k")))
 		},

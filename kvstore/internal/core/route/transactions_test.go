@@ -33,7 +33,7 @@ func keysApart(p *storetest.Node, name string) []string {
 }
 
 func batch(p *storetest.Node, id *api.RequestID, commands ...api.Command) ([]api.Result, error) {
-	return p.Router.Execute(storetest.Context(p.T), route.Client{}, api.Batch{ID: id, Commands: commands})
+	return p.Batches.Execute(storetest.Context(p.T), route.Client{}, api.Batch{ID: id, Commands: commands})
 }
 
 func TestTransactionSeesAllKeys(t *testing.T) {
@@ -70,7 +70,7 @@ func TestRepeatedTransactionGetsTheFirstAnswerWithTheStoredVersions(t *testing.T
 			}
 			p.WaitApplied()
 			for i, r := range results {
-				if now, err := p.Router.Get(storetest.Context(t), route.Client{}, commands[i].Key); err != nil || r.Number != 1 || now.Version != r.Version {
+				if now, err := p.Batches.Get(storetest.Context(t), route.Client{}, commands[i].Key); err != nil || r.Number != 1 || now.Version != r.Version {
 					t.Errorf("%s answers %+v, and has %+v, %v", p.ID, r, now, err)
 				}
 			}

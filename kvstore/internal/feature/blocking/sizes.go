@@ -99,7 +99,7 @@ func (s *Service) sizes(database int, keys [][]byte) ([]size, error) {
 func (s *Service) readSizes(database int, args message.Args) ([]size, error) {
 	caller := newCaller(s.running, database)
 	defer caller.Task.Close()
-	all, err := s.core.Router.Spread(caller, args, func(int) error { return nil })
+	all, err := s.core.Batches.Spread(caller, args, func(int) error { return nil })
 	if err != nil {
 		return nil, err
 	}

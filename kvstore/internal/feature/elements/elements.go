@@ -9,6 +9,7 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/feature"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
@@ -20,11 +21,12 @@ const shrink = 4
 // Service reads pages of collections.
 type Service struct {
 	feature.Base
-	router *route.Router
+	router  *route.Router
+	batches *batch.Runner
 }
 
 // New returns the service of a node.
-func New(c *core.Core) *Service { return &Service{router: c.Router} }
+func New(c *core.Core) *Service { return &Service{router: c.Router, batches: c.Batches} }
 
 // cursor says where a page begins. The form of the position depends on the type.
 type cursor struct{ kind, position string }
@@ -44,7 +46,7 @@ func parseCursor(text string) (cursor, error) {
 
 // firstPage returns the first page of a collection, or [api.ErrNotFound].
 func (s *Service) firstPage(ctx context.Context, client route.Client, key []byte, limit int) (api.ElementPage, error) {
-	results, err := s.router.Execute(ctx, client, headOf(key))
+	results, err := s.batches.Execute(ctx, client, headOf(key))
 	if err != nil {
 		return api.ElementPage{}, err
 	}

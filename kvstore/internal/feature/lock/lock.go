@@ -102,7 +102,7 @@ func (l *Locks) Get(ctx context.Context, name string) (api.Lock, error) {
 
 // read returns the value of the key of a lock.
 func (l *Locks) read(ctx context.Context, name string) (api.Result, error) {
-	stored, err := l.core.Router.Get(ctx, route.Client{}, key(name))
+	stored, err := l.core.Batches.Get(ctx, route.Client{}, key(name))
 	if api.IsWrongType(err) {
 		err = api.Errorf(api.CodeConflict, "the key %q of the lock holds a collection: delete that key, or use another name", key(name))
 	}
@@ -133,7 +133,7 @@ func (l *Locks) ifHeld(ctx context.Context, name string, token uint64, id *api.R
 
 // execute executes commands as a batch, and returns the result of the first one.
 func (l *Locks) execute(ctx context.Context, id *api.RequestID, commands ...api.Command) (api.Result, error) {
-	results, err := l.core.Router.Execute(ctx, route.Client{}, api.Batch{ID: id, Commands: commands})
+	results, err := l.core.Batches.Execute(ctx, route.Client{}, api.Batch{ID: id, Commands: commands})
 	if err != nil {
 		return api.Result{}, err
 	}

@@ -41,7 +41,7 @@ type grant struct {
 func (l *Locks) take(ctx context.Context, b bid, turn bool, arrived time.Time) (g grant, wrote bool, err error) {
 	first := api.Batch{ID: &b.Question.Waiter.ID, Commands: []api.Command{firstWrite(b.name(), b.TTL, turn)}}
 	var errSecond error
-	errFirst := l.core.Router.ExecuteThen(ctx, route.Client{}, first, func(results []api.Result) {
+	errFirst := l.core.Batches.ExecuteThen(ctx, route.Client{}, first, func(results []api.Result) {
 		g, errSecond = l.storeToken(ctx, b, results[0].Version, arrived)
 	})
 

@@ -188,7 +188,7 @@ func TestNewNodeJoinsUnderManyWriters(t *testing.T) {
 						return
 					default:
 					}
-					if _, err := storetest.Set(t.Context(), a.Router, key, key); err != nil {
+					if _, err := storetest.Set(t.Context(), a.Batches, key, key); err != nil {
 						t.Errorf("a write while a node joins: %v", err)
 						return
 					}

@@ -25,7 +25,7 @@ type Range struct {
 	Rights *access.Session
 }
 
-// keyDeleter deletes keys. [route.Router] implements it.
+// keyDeleter deletes keys. [batch.Runner] implements it.
 type keyDeleter interface {
 	DeleteKeys(ctx context.Context, client route.Client, keys [][]byte) (int64, error)
 }
@@ -56,7 +56,7 @@ func (sc *Scanner) CountRange(ctx context.Context, keyRange Range) (api.CountAns
 // that has neither a prefix nor both bounds. If it fails after a deletion, the error is
 // [api.ErrOutcomeUnknown], because every other error says that nothing was executed.
 func (sc *Scanner) DeleteRange(ctx context.Context, keyRange Range, dryRun bool) (api.DeleteAnswer, error) {
-	return deleteRange(ctx, sc, sc.core.Router, keyRange, dryRun)
+	return deleteRange(ctx, sc, sc.core.Batches, keyRange, dryRun)
 }
 
 func deleteRange(ctx context.Context, pages pager, store keyDeleter, keyRange Range, dryRun bool) (answer api.DeleteAnswer, err error) {

@@ -176,7 +176,7 @@ func TestScanOfWhatChanges(t *testing.T) {
 					b.Commands[0].Op, b.Commands[1].Op = api.OpDelete, api.OpDelete
 					b.Commands[0].Value, b.Commands[1].Value = nil, nil
 				}
-				if _, err := nodes["b"].Router.Execute(storetest.Context(t), route.Client{}, b); err != nil {
+				if _, err := nodes["b"].Batches.Execute(storetest.Context(t), route.Client{}, b); err != nil {
 					t.Error(err)
 					return
 				}

@@ -20,7 +20,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/rest"
 )
 
-// Store executes requests. [route.Router] implements it.
+// Store executes requests. [batch.Runner] implements it.
 type Store interface {
 	Get(ctx context.Context, req route.Client, key []byte) (api.Result, error)
 	MGet(ctx context.Context, req route.Client, keys [][]byte) ([]api.Result, error)

@@ -6,8 +6,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/clusterkit"
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/batch"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
@@ -58,8 +58,8 @@ func (c *client) dispatch(cmd *row, a args) (reply, error) {
 		return cmd.run(c, a)
 	case cmd.traits&blocks != 0 && c.server.opts.Blocking != nil:
 		return c.block(cmd, a)
-	case cmd.Keys.Apart && (route.IsLarge(a) || !inSlot(cmd, a, a[1])):
-		if c.inPipeline() && !route.IsLarge(a) && !c.needsOneSlot() {
+	case cmd.Keys.Apart && (batch.IsLarge(a) || !inSlot(cmd, a, a[1])):
+		if c.inPipeline() && !batch.IsLarge(a) && !c.needsOneSlot() {
 			commands := c.gathered.keep(a)
 			return reply{}, c.submit(commands, answer{divisible: commands[0]})
 		}
@@ -75,7 +75,7 @@ func (c *client) dispatch(cmd *row, a args) (reply, error) {
 // eachKey executes a command whose keys are [command.Keys.Apart]: atomically if it can, and
 // otherwise in parts.
 func (c *client) eachKey(a args) (reply, error) {
-	if !route.IsLarge(a) && !c.needsOneSlot() {
+	if !batch.IsLarge(a) && !c.needsOneSlot() {
 		replies, err := c.server.opts.Store.Do(&c.caller, message.Request{Commands: []args{a}})
 		if !errors.Is(err, api.ErrTooLarge) {
 			done := c.complete(answer{}, replies, err)

@@ -1,13 +1,14 @@
-package route
+package batch
 
 import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// IsLarge reports whether a command has too many keys for one request.
+// IsLarge reports whether a command has too many keys for one request, so that it needs [Runner.Spread].
 func IsLarge(args message.Args) bool {
 	if len(args) > api.MaxBatchCommands {
 		return true
@@ -15,9 +16,10 @@ func IsLarge(args message.Args) bool {
 	return message.RequestBytes(message.Request{Commands: []message.Args{args}}) > partBytes
 }
 
-// Spread executes a command whose keys are [command.Keys.Apart], on any nodes. It calls hold with
-// the size of each part of the reply, and stops if that returns an error.
-func (rt *Router) Spread(caller *Caller, args message.Args, hold func(bytes int) error) (message.Reply, error) {
+// Spread executes a command that does the same for each of its keys, such as MGET or DEL, in parts: see
+// [command.Keys.Apart]. It joins the replies. It calls hold with the size of the reply to each part, so
+// that the caller can limit its memory, and stops if that returns an error.
+func (r *Runner) Spread(caller *route.Caller, args message.Args, hold func(bytes int) error) (message.Reply, error) {
 	name := args[0]
 	keys := args[1:]
 	spec := command.Lookup(name)
@@ -28,7 +30,7 @@ func (rt *Router) Spread(caller *Caller, args message.Args, hold func(bytes int)
 		caller.Task.Leave()
 		defer caller.Task.Return()
 	}
-	parts, err := rt.divide(keys)
+	parts, err := r.divide(keys)
 	if err != nil {
 		return message.Reply{}, err
 	}
@@ -50,8 +52,8 @@ func (rt *Router) Spread(caller *Caller, args message.Args, hold func(bytes int)
 	request := func(p *part) message.Request { return p.command(name) }
 	elsewhere := caller.Elsewhere
 	defer func() { caller.Elsewhere = elsewhere }()
-	caller.Elsewhere = Forward // a redirection could name only one of the primaries
-	err = rt.doParts(caller, parts, request, collect)
+	caller.Elsewhere = route.Forward // a redirection could name only one of the primaries
+	err = r.doParts(caller, parts, request, collect)
 	if err != nil && spec.Writes() && len(parts) > 1 {
 		err = api.Errorf(api.CodeOutcomeUnknown, "the command may have been executed for some of the keys: %v", err)
 	}

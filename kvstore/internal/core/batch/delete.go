@@ -1,4 +1,4 @@
-package route
+package batch
 
 import (
 	"context"
@@ -10,22 +10,23 @@ import (
 
 	"github.com/skshohagmiah/clusterkit/internal/engine"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 )
 
 const (
-	// deletionsAtOnce is how many partitions [Router.DeleteKeys] writes to at a time. They share
+	// deletionsAtOnce is how many partitions [Runner.DeleteKeys] writes to at a time. They share
 	// the writes to the disks.
 	deletionsAtOnce = 64
-	// deleteAttempts is how often it waits for a primary. Deletions can outrun the storage, and
-	// the primary then holds them back.
+	// deleteAttempts is how often a part is sent while it is refused as unavailable. Deletions can arrive
+	// faster than the storage applies them, and the primary then refuses writes for a while.
 	deleteAttempts = 10
 )
 
 // DeleteKeys deletes keys of any partitions, and returns how many of them had a value. It is not
 // atomic. After an error, the number is that of the keys that are known to be deleted. The error
 // is [api.ErrOutcomeUnknown] if there may be more.
-func (rt *Router) DeleteKeys(ctx context.Context, client Client, keys [][]byte) (deleted int64, failure error) {
-	parts, err := rt.divide(keys)
+func (r *Runner) DeleteKeys(ctx context.Context, client route.Client, keys [][]byte) (deleted int64, failure error) {
+	parts, err := r.divide(keys)
 	if err != nil {
 		return 0, err
 	}
@@ -41,7 +42,7 @@ func (rt *Router) DeleteKeys(ctx context.Context, client Client, keys [][]byte) 
 				return nil
 			}
 
-			n, err := rt.deletePart(ctx, client, p)
+			n, err := r.deletePart(ctx, client, p)
 			mu.Lock()
 			defer mu.Unlock()
 			deleted += n
@@ -55,12 +56,12 @@ func (rt *Router) DeleteKeys(ctx context.Context, client Client, keys [][]byte) 
 	return deleted, failure
 }
 
-func (rt *Router) deletePart(ctx context.Context, client Client, p *part) (deleted int64, err error) {
-	defer rt.Recover(func(panicked error) { err = panicked })
-	caller := client.caller(ctx)
+func (r *Runner) deletePart(ctx context.Context, client route.Client, p *part) (deleted int64, err error) {
+	defer r.router.Recover(func(panicked error) { err = panicked })
+	caller := client.NewBatchCaller(ctx)
 	defer caller.Task.Close()
 	for attempt := 1; ; attempt++ {
-		replies, err := rt.Do(caller, p.command([]byte("del")))
+		replies, err := r.router.Do(caller, p.command([]byte("del")))
 		if err == nil {
 			return replies[0].Int, nil
 		}
@@ -70,7 +71,8 @@ func (rt *Router) deletePart(ctx context.Context, client Client, p *part) (delet
 	}
 }
 
-// endsSoon reports whether the context may cut off another attempt, which would leave its outcome unknown.
+// endsSoon reports whether the context may end during another attempt. The outcome of that attempt would
+// be unknown, so it is better not to begin it.
 func endsSoon(ctx context.Context) bool {
 	if ctx.Err() != nil {
 		return true

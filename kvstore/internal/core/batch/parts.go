@@ -1,4 +1,4 @@
-package route
+package batch
 
 import (
 	"cmp"
@@ -7,10 +7,10 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Requests for keys of several partitions are divided into parts, each of which is atomic.
 const (
 	// partKeys and partBytes limit the keys of a part, so that a log entry can delete them all.
 	partKeys  = 8192
@@ -19,7 +19,11 @@ const (
 	partsAtOnce = 8
 )
 
-// part is some keys of one partition, and their indexes among all keys.
+// part is those keys of a command that one request handles. They are all in one partition. indexes has
+// their positions among all keys, by which the replies are put back into order.
+//
+// For example, "MGET a b c" has two parts if a and c share a partition: one with the indexes 0 and 2,
+// and one with the index 1.
 type part struct {
 	keys    [][]byte
 	indexes []int
@@ -32,13 +36,14 @@ func (p *part) command(name []byte) message.Request {
 	return message.Request{Commands: []message.Args{args}}
 }
 
-// divide returns the parts for keys.
-func (rt *Router) divide(keys [][]byte) ([]*part, error) {
+// divide sorts keys into parts. A partition has several parts only if its keys are too many for one.
+func (r *Runner) divide(keys [][]byte) ([]*part, error) {
 	maxKeys := partKeys
-	if m := rt.cluster.Map(); m != nil && m.Protocol < protocol.BinaryConns {
+	if m := r.cluster.Map(); m != nil && m.Protocol < protocol.BinaryConns {
 		maxKeys = api.MaxBatchCommands
 	}
-	// The keys of one batch stay together in each partition, however long they are.
+	// [Runner.MGet] promises to read the keys of one partition at one instant. So as many keys as it
+	// accepts stay together, however long they are.
 	limitBytes := len(keys) > api.MaxBatchCommands
 
 	var parts []*part
@@ -47,7 +52,7 @@ func (rt *Router) divide(keys [][]byte) ([]*part, error) {
 		if err := command.CheckKey(key); err != nil {
 			return nil, err
 		}
-		partition, err := rt.Partition(key)
+		partition, err := r.router.Partition(key)
 		if err != nil {
 			return nil, err
 		}
@@ -66,15 +71,15 @@ func (rt *Router) divide(keys [][]byte) ([]*part, error) {
 
 // doParts executes a request for each part, and passes the replies to collect. After an error, it
 // begins no more parts.
-func (rt *Router) doParts(caller *Caller, parts []*part, request func(*part) message.Request, collect func(*part, []message.Reply) error) error {
+func (r *Runner) doParts(caller *route.Caller, parts []*part, request func(*part) message.Request, collect func(*part, []message.Reply) error) error {
 	for some := range slices.Chunk(parts, partsAtOnce) {
-		pipeline := Pipeline{Unordered: true}
+		pipeline := route.Pipeline{Unordered: true}
 		for _, p := range some {
 			pipeline.Requests = append(pipeline.Requests, request(p))
 		}
-		var placed []Placed
+		var placed []route.Placed
 		for len(pipeline.Requests) > 0 {
-			placed = rt.Place(caller, &pipeline, placed)
+			placed = r.router.Place(caller, &pipeline, placed)
 		}
 
 		var failure error

@@ -1,29 +1,30 @@
-package route
+package batch
 
 import (
 	"context"
 
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
+	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/route"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// ExecuteThen executes a batch like [Router.Execute], and passes its results to next, unless the
+// ExecuteThen executes a batch like [Runner.Execute], and passes its results to next, unless the
 // batch fails first. If this node is the primary, next runs before the commit, and a write that it
 // makes to the same partition shares that commit.
 //
 // The batch may still be lost then. So next must make its write conditional on a version in the
 // results, which must not reach a client before that write or ExecuteThen has succeeded.
-func (rt *Router) ExecuteThen(ctx context.Context, client Client, b api.Batch, next func([]api.Result)) error {
-	caller := client.caller(ctx)
+func (r *Runner) ExecuteThen(ctx context.Context, client route.Client, b api.Batch, next func([]api.Result)) error {
+	caller := client.NewBatchCaller(ctx)
 	defer caller.Task.Close()
 
-	pipeline := Pipeline{Requests: []message.Request{message.FromBatch(b)}}
-	placed := rt.Place(caller, &pipeline, nil)[0]
-	replies, early := Uncommitted(placed)
+	pipeline := route.Pipeline{Requests: []message.Request{message.FromBatch(b)}}
+	placed := r.router.Place(caller, &pipeline, nil)[0]
+	replies, early := route.Uncommitted(placed)
 	if early {
 		next(message.Results(replies))
 	}
-	rt.EndPipeline(caller)
+	r.router.EndPipeline(caller)
 	replies, err := placed.Wait()
 	if err == nil && !early {
 		next(message.Results(replies))

@@ -1,4 +1,4 @@
-package route_test
+package batch_test
 
 import (
 	"bytes"
@@ -25,7 +25,7 @@ func TestMGet(t *testing.T) {
 		}
 		keys = append(keys, keys[1])
 		for id, p := range nodes {
-			results, err := p.Router.MGet(storetest.Context(t), route.Client{}, keys)
+			results, err := p.Batches.MGet(storetest.Context(t), route.Client{}, keys)
 			if err != nil || len(results) != len(keys) {
 				t.Fatalf("%s: %d results, %v", id, len(results), err)
 			}
@@ -48,20 +48,20 @@ func TestMGet(t *testing.T) {
 			"an empty key": {[][]byte{nil}, api.ErrBadRequest},
 			"a long key":   {[][]byte{make([]byte, api.MaxKeyBytes+1)}, api.ErrTooLarge},
 		} {
-			if _, err := nodes["a"].Router.MGet(storetest.Context(t), route.Client{}, tt.keys); !errors.Is(err, tt.err) {
+			if _, err := nodes["a"].Batches.MGet(storetest.Context(t), route.Client{}, tt.keys); !errors.Is(err, tt.err) {
 				t.Errorf("%s: %v", name, err)
 			}
 		}
-		if _, err := nodes["a"].Router.MGet(storetest.Context(t), route.Client{NoForward: true}, keys); !errors.Is(err, api.ErrNotPrimary) {
+		if _, err := nodes["a"].Batches.MGet(storetest.Context(t), route.Client{NoForward: true}, keys); !errors.Is(err, api.ErrNotPrimary) {
 			t.Errorf("without forwarding: %v", err)
 		}
 		large := bytes.Repeat([]byte("x"), api.MaxValueBytes)
 		for i := range 6 {
-			if _, err := storetest.Set(storetest.Context(t), nodes["a"].Router, keys[i], large); err != nil {
+			if _, err := storetest.Set(storetest.Context(t), nodes["a"].Batches, keys[i], large); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if _, err := nodes["a"].Router.MGet(storetest.Context(t), route.Client{}, keys); !errors.Is(err, api.ErrTooLarge) {
+		if _, err := nodes["a"].Batches.MGet(storetest.Context(t), route.Client{}, keys); !errors.Is(err, api.ErrTooLarge) {
 			t.Errorf("more than an answer holds: %v", err)
 		}
 	})
