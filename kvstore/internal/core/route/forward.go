@@ -43,7 +43,7 @@ func (c *call) forward() error {
 		remote.deadline = limit
 	}
 
-	conn, err := c.router.streams.Get(c.route.Primary.IP)
+	conn, err := c.router.conns.Get(c.route.Primary.IP)
 	if err != nil {
 		return &peer.NotExecuted{Cause: err}
 	}
@@ -54,8 +54,8 @@ func (c *call) forward() error {
 
 	c.state = runningRemotely
 	c.remote = remote
-	if c.pipelined && !slices.Contains(c.caller.streams, conn) {
-		c.caller.streams = append(c.caller.streams, conn)
+	if c.pipelined && !slices.Contains(c.caller.conns, conn) {
+		c.caller.conns = append(c.caller.conns, conn)
 	}
 	c.caller.Task.Defer(conn)
 	return nil

@@ -124,9 +124,9 @@ func (c *call) place() bool {
 // the pipeline back, so that all share one write to the disks, and now write and replicate them.
 func (rt *Router) EndPipeline(caller *Caller) {
 	rt.replicas.FlushPipelines(caller.Task)
-	for _, conn := range caller.streams {
+	for _, conn := range caller.conns {
 		conn.EndPipeline()
 		caller.Task.Defer(conn)
 	}
-	caller.streams = nil
+	caller.conns = nil
 }

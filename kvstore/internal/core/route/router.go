@@ -79,10 +79,10 @@ func New(opts Options) (*Router, error) {
 	if err := rt.registerMetrics(opts.Registerer); err != nil {
 		return nil, err
 	}
-	rt.streams.Dial = rt.engine.Peers().Dial
-	rt.streams.Header = http.Header{api.HeaderNoForward: {"1"}}
-	rt.streams.MinPause = 10 * time.Millisecond
-	rt.streams.MaxPause = 50 * time.Millisecond
+	rt.conns.Dial = rt.engine.Peers().Dial
+	rt.conns.Header = http.Header{api.HeaderNoForward: {"1"}}
+	rt.conns.MinPause = 10 * time.Millisecond
+	rt.conns.MaxPause = 50 * time.Millisecond
 
 	rt.busyKeys.seed = maphash.MakeSeed()
 	rt.waitlist = txn.NewWaitlist(rt.startGroup, rt.partitionOf)
@@ -98,7 +98,7 @@ func (rt *Router) Close() {
 	rt.stop()
 	rt.background.Wait()
 	rt.coordinators.Close()
-	rt.streams.Close()
+	rt.conns.Close()
 }
 
 // Partition returns the partition of a key.

@@ -32,7 +32,7 @@ func keysApart(p *storetest.Node, name string) []string {
 	return keys
 }
 
-func batch(p *storetest.Node, id *api.RequestID, commands ...api.Command) ([]api.Result, error) {
+func executeBatch(p *storetest.Node, id *api.RequestID, commands ...api.Command) ([]api.Result, error) {
 	return p.Batches.Execute(storetest.Context(p.T), route.Client{}, api.Batch{ID: id, Commands: commands})
 }
 
@@ -64,7 +64,7 @@ func TestRepeatedTransactionGetsTheFirstAnswerWithTheStoredVersions(t *testing.T
 			commands = append(commands, api.Command{Op: api.OpIncrement, Key: []byte(key), Delta: 1})
 		}
 		for _, p := range nodes {
-			results, err := batch(p, &api.RequestID{Client: "once", Seq: 1}, commands...)
+			results, err := executeBatch(p, &api.RequestID{Client: "once", Seq: 1}, commands...)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -84,11 +84,11 @@ func TestRequestIDThatIsUsedForOtherKeysIsRefused(t *testing.T) {
 		a := storetest.Start(t, c, "a", "b", "c")["a"]
 		id, one, other := &api.RequestID{Client: "reused"}, keysApart(a, "one"), keysApart(a, "other")
 		set := func(key string) api.Command { return api.Command{Op: api.OpSet, Key: []byte(key), Value: []byte("v")} }
-		if _, err := batch(a, id, set(one[0]), set(one[2])); err != nil {
+		if _, err := executeBatch(a, id, set(one[0]), set(one[2])); err != nil {
 			t.Fatal(err)
 		}
 		for _, commands := range [][]api.Command{{set(other[0]), set(other[2])}, {set(one[2])}} {
-			if _, err := batch(a, id, commands...); !errors.Is(err, api.ErrBadRequest) {
+			if _, err := executeBatch(a, id, commands...); !errors.Is(err, api.ErrBadRequest) {
 				t.Errorf("%d commands: %v", len(commands), err)
 			}
 		}
@@ -185,7 +185,7 @@ func TestTransactionsAreRefusedBeforeProtocol2(t *testing.T) {
 		a := storetest.Start(t, c, "a", "b", "c")["a"]
 		c.Update(func(m *clusterkit.Map) { m.Protocol = protocol.OldestPeer })
 		k := keysApart(a, "old")
-		_, err := batch(a, nil, api.Command{Op: api.OpDelete, Key: []byte(k[0])}, api.Command{Op: api.OpDelete, Key: []byte(k[1])})
+		_, err := executeBatch(a, nil, api.Command{Op: api.OpDelete, Key: []byte(k[0])}, api.Command{Op: api.OpDelete, Key: []byte(k[1])})
 		if !errors.Is(err, api.ErrBadRequest) || !strings.Contains(err.Error(), "upgrade") {
 			t.Errorf("got %v", err)
 		}
