@@ -96,14 +96,15 @@ func (c *call) setRequest(request message.Request) {
 	c.setRoute(c.deadline)
 }
 
-// setRoute prepares the search for the primary, which gives up at the deadline.
+// setRoute prepares the search for the primary of the call's partition. It makes at least one attempt, and
+// no further one after the deadline.
 func (c *call) setRoute(deadline time.Time) {
 	c.route = c.router.engine.Route(c.caller.Context, c.partition)
 	c.route.Deadline = deadline
 	c.route.Task = c.caller.Task
 }
 
-// begin makes attempts until one is under way, or the request has ended.
+// begin makes attempts until one is under way, or until the request has its answer or a final error.
 func (c *call) begin() {
 	for c.err == nil {
 		if !c.route.Next() {
@@ -117,7 +118,8 @@ func (c *call) begin() {
 	}
 }
 
-// retry reports whether the attempt has failed so that another one can follow. It then forgets the error.
+// retry reports whether the error of the last attempt proves that nothing was executed, so that another
+// attempt may follow. It then clears the error.
 func (c *call) retry() bool {
 	if c.caller.NeedsPermit && replica.IsRevoked(c.err) { // the next attempt gets a new permit
 		c.err = &peer.NotExecuted{Cause: c.err}

@@ -13,42 +13,49 @@ import (
 // Elsewhere says what happens to a request whose primary is another node.
 type Elsewhere int
 
-// The choices. The last two return [api.ErrNotPrimary].
 const (
 	// Forward sends the request to the primary.
 	Forward Elsewhere = iota
-	// Refuse names the primary.
+	// Refuse returns [api.ErrNotPrimary], which names the primary. It is for a request that another node
+	// has forwarded, so that no request travels in a circle.
 	Refuse
-	// Redirect is like Refuse, but waits until that primary is alive.
+	// Redirect is for a Redis Cluster client, which gets MOVED. It is like Refuse, but if the primary is
+	// down, it waits for a failover and names the new one.
 	Redirect
 )
 
-// Caller is the sender of requests. Only its task uses it, and may change the exported fields
-// between requests.
+// Caller is a sender of requests, such as the connection of a Redis client. It says how to treat them,
+// and has the memory for them. Only the code that runs on its Task uses it, and may change the exported
+// fields between requests.
 type Caller struct {
 	Context context.Context
 	Task    *task.Task
 	// Timeout limits each request. 0 leaves that to the context and to the limits of the node.
 	Timeout   time.Duration
 	Elsewhere Elsewhere
-	// Forwarded is set if the caller is another node, which counts the request for its client.
+	// Forwarded is set if the caller is another node, which sends steps of transactions or the requests of
+	// its own clients. That node reports their latency, so this one does not.
 	Forwarded bool
-	// NeedsPermit is set if the caller's writes must not commit after a revocation: see [message.Permit].
+	// NeedsPermit is set if the caller has work to do after the commit of its writes, such as publishing
+	// a message. They then carry a [message.Permit], so that they cannot commit after it has given up.
 	NeedsPermit bool
 	// Rights are nil if the caller may do everything.
 	Rights command.Rights
 	// Database is the database of the requests that name none.
 	Database int
-	// Answered is when the last request ended. It spares the caller a reading of the clock.
+	// Answered is when the last request ended. The router sets it, so that a caller that measures its
+	// requests need not read the clock again.
 	Answered time.Time
 
 	// call is the memory for [Router.Do].
 	call call
-	// streams have carried pipelined requests since the last [Router.EndPipeline].
-	streams []*binaryconn.Conn
+	// conns are the connections to other nodes that have carried requests of a [Pipeline] since the last
+	// [Router.EndPipeline].
+	conns []*binaryconn.Conn
 	// localWrites are the pipelined writes on this node that may not be committed, oldest first.
 	localWrites []*call
-	outage      outage
+	// outage is the primary for which a pipeline has last waited in vain.
+	outage outage
 }
 
 // deadline returns the time at which a request that begins at start gives up: after the timeout, or
@@ -61,5 +68,6 @@ func (c *Caller) deadline(start time.Time, timeout time.Duration) time.Time {
 	return deadline
 }
 
-// sleep waits for the next event. It returns false at once if the time is up.
+// sleep waits until something wakes the caller's task, such as an answer or a commit, or until the
+// deadline. It returns false at once if the deadline has passed or the context has ended.
 func (c *Caller) sleep(deadline time.Time) bool { return c.Task.Await(c.Context, deadline) }

@@ -15,12 +15,13 @@ func ErrNoMap(c interface{ CheckMajority() error }) error {
 	return api.Errorf(api.CodeUnavailable, "this node has no cluster map yet: retry, or use another node")
 }
 
-// ErrNotPrimary returns the error of a request that must not be forwarded.
+// ErrNotPrimary returns the error for a request that has reached another node than its primary, and must
+// not be forwarded. It names the primary.
 func ErrNotPrimary(primary *clusterkit.Node) error {
 	return api.ErrNotPrimary.With("primary", primary.ID).With("address", primary.IP)
 }
 
-// unavailable converts the error of a request that found no node in time.
+// unavailable returns [api.ErrUnavailable] with the text of err. It tells the client that nothing was executed.
 func unavailable(err error) error { return api.Errorf(api.CodeUnavailable, "%v", err) }
 
 // MetadataError returns an error from a change of the cluster's metadata as one of

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// forwardTimeout covers all timeouts on the other node, with a margin.
+	// forwardTimeout is the default for the timeout of a request. It is longer than a primary waits for a
+	// failover and then for a commit, so the primary's own error arrives before the time is up.
 	forwardTimeout = engine.RouteTimeout + replica.CommitTimeout + 2*time.Second
 	// readTimeout is how long a read waits for one node. After that it is
 	// retried, perhaps with another primary.
@@ -26,11 +27,13 @@ const (
 type forwarded struct {
 	call     *binaryconn.Call
 	deadline time.Time
-	// commands is the number of replies, and size their memory once the request is placed.
+	// commands is the number of replies to expect. size is their memory, which the primary reports when a
+	// request of a pipeline has its place in the log.
 	commands, size int
 }
 
-// forward sends the request to the primary at the end of the round.
+// forward passes the request to the connection to its primary, and does not wait for the answer. The
+// connection writes when all tasks that are ready have run, so that many requests share a system call.
 func (c *call) forward() error {
 	c.awaitLocalWrites()
 	request := c.request.Request
@@ -61,7 +64,8 @@ func (c *call) forward() error {
 	return nil
 }
 
-// isQuick reports whether the request should be repeated if it takes longer than readTimeout.
+// isQuick reports whether a healthy primary answers the request at once, as it does a small read. Such a
+// request is repeated if it takes longer than [readTimeout], because the node has probably stalled.
 func (c *call) isQuick() bool {
 	if len(c.plan.Keys) > replica.ManyKeys {
 		return false
@@ -72,8 +76,9 @@ func (c *call) isQuick() bool {
 	return !c.plan.Writes && !c.coordinated
 }
 
-// sleep waits for news of a forwarded request. It returns false if the time is up. A deposed primary
-// may never answer, so the time ends soon after the next epoch has begun.
+// sleep waits until the primary sends something about a forwarded request. It returns false if the time
+// is up. A primary that has been replaced may never answer. So once the map shows a new epoch, the
+// request waits only a moment longer.
 func (c *call) sleep() bool {
 	deposed := c.router.cluster.Map().Partitions[c.partition].Epoch > c.route.Partition.Epoch
 	if deposed && time.Until(c.remote.deadline) > engine.DeposedGrace {
@@ -82,7 +87,8 @@ func (c *call) sleep() bool {
 	return c.caller.sleep(c.remote.deadline)
 }
 
-// awaitPlace reports whether the primary has placed the request without answering it yet.
+// awaitPlace waits until the primary reports that a request of a pipeline has its place in the log. It
+// returns false if the answer comes first, or if the time is up.
 func (c *call) awaitPlace() bool {
 	for !c.remote.call.Done() {
 		if size, placed := c.remote.call.Placed(); placed {
@@ -129,7 +135,8 @@ func errNoAnswer(addr string, writes bool) error {
 	return &peer.NotExecuted{Cause: fmt.Errorf("the primary at %s did not answer", addr)}
 }
 
-// refusal marks the errors of another node after which a request should be repeated.
+// refusal converts the error in the answer of another node. If that node was not the primary or was
+// unavailable, it has executed nothing. The result is then [peer.NotExecuted], so the call tries again.
 func refusal(err error) error {
 	if errors.Is(err, api.ErrNotPrimary) || errors.Is(err, api.ErrUnavailable) {
 		return &peer.NotExecuted{Cause: err}

@@ -9,17 +9,21 @@ import (
 	"github.com/skshohagmiah/clusterkit/internal/base/protocol"
 )
 
-// The keys in the home of a transaction need no locks. So a busy key is best there, and all
-// transactions on it then meet on one node. The choice changes only the speed.
+// The home of a transaction is the partition that evaluates and commits it. Its keys there need no locks.
+// So if many transactions use one key, such as the account of a shop, its partition is the best home:
+// they then share commits, and do not wait for each other's locks. The choice changes only the speed.
 
-// chooseHome returns the home for a request whose keys are in several partitions.
+// chooseHome returns the home for a request whose keys are in several partitions. highest is the largest
+// number among these partitions, and the home if nothing speaks for another one.
 func (c *call) chooseHome(m *clusterkit.Map, highest int) int {
 	rt := c.router
-	// The highest partition remembers the answer to an ID, and older nodes know no other home.
+	// The home remembers the answer to a request with an ID, so a repetition must choose the same one. And
+	// during an upgrade, release 0.2.0 always expects the highest.
 	if c.plan.Writes && (c.request.ID != nil || m.Protocol < protocol.Groups) {
 		return highest
 	}
-	// A read stores nothing in its home, so it need not travel. Other nodes have chosen this one.
+	// A read stores nothing in its home, so a partition of this node saves it a round trip. A request that
+	// another node has forwarded must stay too, because it may not be forwarded again.
 	staysHere := !c.plan.Writes || c.elsewhere == Refuse
 	counts := c.plan.Writes && len(c.plan.Keys) <= maxCountedKeys
 
@@ -41,7 +45,8 @@ func (c *call) chooseHome(m *clusterkit.Map, highest int) int {
 	return best.partition
 }
 
-// homeChoice is a possible home. Its fields are in the order of their weight.
+// homeChoice is a partition that could be the home. One that this node leads is best, then one with a busy
+// key, and then the highest.
 type homeChoice struct {
 	local, busy bool
 	partition   int
@@ -59,7 +64,7 @@ func (a homeChoice) beats(b homeChoice) bool {
 }
 
 const (
-	// maxCountedKeys is the size of the largest transaction whose keys are counted.
+	// maxCountedKeys is the most keys that a transaction may have for [busyKeys] to count them.
 	maxCountedKeys = 16
 	// A key is busy if busyUses transactions have followed each other within busyGap.
 	busyUses = 3
@@ -71,7 +76,8 @@ type busyKeys struct {
 	seed maphash.Seed
 
 	mu sync.Mutex
-	// slots are by the hashes of the keys. A key replaces another one unless that is busy.
+	// slots is a small hash table of recent keys. If two keys have the same slot, the new one replaces the
+	// old one, unless that is busy.
 	slots [512]keyUses
 }
 

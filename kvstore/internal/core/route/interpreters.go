@@ -19,7 +19,8 @@ import (
 // ScriptRunner runs a script until the deadline, and returns its reply.
 type ScriptRunner func(t *task.Task, deadline time.Time, script *command.Script) (message.Reply, error)
 
-// MethodRunner returns the methods for one request, which waits on t until the deadline.
+// MethodRunner returns the function that runs the methods of an application's objects for one request.
+// That function waits for each method on the request's task t, at most until the deadline.
 type MethodRunner func(ctx context.Context, t *task.Task, deadline time.Time) command.Methods
 
 type interpreters struct {
@@ -42,7 +43,8 @@ func (c *call) methods() command.Methods {
 	return (*run)(c.caller.Context, c.caller.Task, c.deadline)
 }
 
-// scripts is a call as the [command.Scripts] of its request.
+// scripts implements [command.Scripts] for a call. It passes each script to the [ScriptRunner], with the
+// call's task and deadline.
 type scripts call
 
 func (c *scripts) Run(script *command.Script) (message.Reply, error) {
@@ -51,18 +53,19 @@ func (c *scripts) Run(script *command.Script) (message.Reply, error) {
 		return message.Reply{}, api.Errorf(api.CodeBadRequest, "this node runs no scripts")
 	}
 	if !script.Alone {
-		c.caller.Task.Yield() // many short scripts make a long request
+		c.caller.Task.Yield() // a MULTI with many short scripts must not delay other clients
 	}
 	return (*run)(c.caller.Task, c.deadline, script)
 }
 
-// Admit is asked for each write of a script. So on a full disk, scripts can still read and delete.
+// Admit implements [command.Scripts]. A script asks for disk space at each write, and not once before it
+// runs. So on a full disk, scripts can still read and delete.
 func (c *scripts) Admit(op api.Op, key []byte) error {
 	need := engine.ForData
 	switch op {
 	case api.OpExpire:
 		need = engine.ForRewrites
-	case api.OpDelete: // it has removed elements of a collection
+	case api.OpDelete: // for example LPOP, which stores what is left of its list
 		need = engine.ForDeletions
 	}
 	partition, err := c.router.Partition(key)

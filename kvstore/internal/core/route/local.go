@@ -5,7 +5,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/replica"
 )
 
-// startLocally begins the write procedure on a replica of this node.
+// startLocally gives the request its place in the log of a replica whose primary is this node: see
+// [primary.Attempt.Begin]. [call.await] then waits for the commit.
 func (c *call) startLocally(r *replica.Replica) error {
 	if c.request.Calls {
 		c.plan.Host.Methods = c.methods()
@@ -22,10 +23,12 @@ func (c *call) startLocally(r *replica.Replica) error {
 	}
 	if c.step != nil {
 		job.Plan = &c.step.Plan
+		// The coordinator converts dates such as that of EXPIREAT with the time of day of the key's primary.
+		// Release 0.2.0 cannot read it in the answer.
 		if len(job.Plan.Keys) > 0 && c.router.cluster.Map().Protocol >= protocol.Groups {
 			c.step.DayOffset = new(c.router.replicas.Clock().DayOffset())
 		}
-		job.Replies = nil // the replies of a transaction outlive the calls for its steps
+		job.Replies = nil // clients read the replies after the memory of this call was used again
 	}
 	if err := c.local.Start(r, job); err != nil {
 		return err

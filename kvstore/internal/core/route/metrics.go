@@ -77,8 +77,8 @@ func (rt *Router) SetSlowRequest(d time.Duration) { rt.metrics.slowRequest.Store
 // must not block.
 func (rt *Router) OnAnswer(f func(took time.Duration, err error)) { rt.metrics.onAnswer.Store(&f) }
 
-// Declare creates the time series of an operation that a feature passes to [Router.Observe], so that
-// they begin at 0.
+// Declare creates the metrics for an operation that a feature will pass to [Router.Observe], such as
+// "scan". They then show 0 before its first request, instead of being absent.
 func (rt *Router) Declare(op string) {
 	rt.metrics.requests.WithLabelValues(op, "ok")
 	rt.metrics.duration.WithLabelValues(op)

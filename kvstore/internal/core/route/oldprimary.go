@@ -16,7 +16,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// During an upgrade, the primary may run release 1001d72. It only knows the batches of the HTTP API.
+// During an upgrade, a primary may still run release 0.1.0. It has no binary connections, and executes only
+// the batches of the HTTP API. This file translates requests for it.
 
 var batchEndpoint = Forwarding(peer.Endpoint[[]byte, api.BatchAnswer]{
 	Method:           http.MethodPost,
@@ -27,7 +28,7 @@ var batchEndpoint = Forwarding(peer.Endpoint[[]byte, api.BatchAnswer]{
 	Timeout:          forwardTimeout,
 })
 
-// forwardToOld executes the request on such a primary, and waits for the result.
+// forwardToOld executes the request on a primary of release 0.1.0, and waits for the result.
 func (c *call) forwardToOld() (err error) {
 	c.awaitLocalWrites()
 	c.replies, err = c.executeOnOld()
@@ -58,12 +59,13 @@ func (c *call) executeOnOld() ([]message.Reply, error) {
 	return old.evaluate(&c.plan, command.Time{Clock: clock.Now(), DayOffset: clock.DayOffset()})
 }
 
-// oldPrimary is one attempt. It implements [command.Source].
+// oldPrimary is one attempt to execute a request on a primary of release 0.1.0. It implements
+// [command.Source], so that this node can run Redis commands on the keys of that primary.
 type oldPrimary struct {
 	ctx   context.Context
 	peers *peer.Client
 	addr  string
-	// keys are those of the request, and read their state when the first was needed.
+	// keys are those of the request. read has their states, which [oldPrimary.Item] fetches all at once.
 	keys  [][]byte
 	read  map[string]api.Result
 	clock uint64
@@ -101,8 +103,9 @@ func (o *oldPrimary) batch(b api.Batch) ([]api.Result, error) {
 	return answer.Results, err
 }
 
-// contended sends a counter or an append as an operation, because on a key that many clients write,
-// evaluate would rarely succeed. ok is false for all other requests.
+// contended sends INCR, DECR or APPEND as the operation of the HTTP API that does the same. Many clients
+// often write such a key, so the condition of [oldPrimary.evaluate] would rarely hold. ok is false for all
+// other requests.
 func (o *oldPrimary) contended(commands []message.Args) (_ []message.Reply, ok bool, err error) {
 	if len(commands) > 1 {
 		return nil, false, nil
@@ -180,7 +183,7 @@ func (o *oldPrimary) evaluate(plan *command.Plan, now command.Time) ([]message.R
 	return outcome.Replies, err
 }
 
-// Item reads all keys of the request at once.
+// Item implements [command.Source]. Its first call reads all keys of the request from the primary.
 func (o *oldPrimary) Item(key []byte, _ command.Want) (item command.Item, err error) {
 	if o.read == nil {
 		var b api.Batch
@@ -208,5 +211,6 @@ func (o *oldPrimary) Item(key []byte, _ command.Want) (item command.Item, err er
 	return item, nil
 }
 
-// Absence cannot tell one absence from the next.
+// Absence implements [command.Source]. Release 0.1.0 keeps nothing about absent keys. So WATCH does not
+// notice there if an absent key is set and deleted again.
 func (*oldPrimary) Absence([]byte) string { return "absent" }

@@ -7,11 +7,14 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 )
 
-// outageMemory is how long a pipeline does not wait again for a primary that it has given up on.
-// Each of its requests would otherwise delay those for the other nodes by a whole timeout.
+// outageMemory is how long a caller remembers an [outage].
 const outageMemory = time.Second
 
-// outage is such a primary. Its ID is empty for the partitions without one.
+// outage is a primary for which a request of a pipeline has waited in vain. The caller's next requests
+// for that node make one attempt, and do not wait. A pipeline runs in order, so a hundred requests for a
+// dead node would otherwise delay those for the other nodes by a hundred timeouts.
+//
+// The ID of the primary is empty if the partition had none.
 type outage struct {
 	primary string
 	until   time.Time
@@ -23,7 +26,8 @@ func (c *call) followsOutage() bool {
 	return c.err == nil && c.start.Before(last.until) && c.router.cluster.Map().Partitions[c.partition].Primary == last.primary
 }
 
-// noteOutage records the primary of a request that has failed, if it has waited in vain.
+// noteOutage records an [outage] if the request has waited for half its time or more, and has failed
+// because its primary was unavailable.
 func (c *call) noteOutage() {
 	now := time.Now()
 	waited := now.Sub(c.start) >= c.deadline.Sub(c.start)/2

@@ -10,6 +10,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
+// parse checks a request, which is a client's or carries a step from another node. It sets the call's plan
+// and partition.
 func (c *call) parse(request message.Request) error {
 	var err error
 	if c.caller.Forwarded && txn.IsStep(request) {
@@ -29,8 +31,8 @@ func (c *call) parse(request message.Request) error {
 	}
 }
 
-// parseCommands checks the commands and the caller's rights. It chooses the partition, which is the
-// home if the request is a transaction.
+// parseCommands checks the commands and the caller's rights, and chooses the partition whose primary
+// executes the request. If the keys are in several, that is the home: the one in which it will commit.
 func (c *call) parseCommands(request message.Request) error {
 	c.request.Keys = c.oneKey[:0]
 	if err := c.request.Parse(request, c.caller.Rights); err != nil {
@@ -38,7 +40,7 @@ func (c *call) parseCommands(request message.Request) error {
 	}
 	c.plan = c.request.Plan()
 	m := c.router.cluster.Map()
-	if m == nil { // a request may have no key that would report this
+	if m == nil { // the loop below would not notice that for a script without keys
 		return ErrNoMap(c.router.cluster)
 	}
 
@@ -62,14 +64,15 @@ func (c *call) parseCommands(request message.Request) error {
 	}
 
 	c.plan.Host.BeforeCollections = m.Protocol < protocol.Collections
-	// The node that has forwarded the request may have a newer map.
+	// A node that forwards a request has made this check itself. Its map may already show the end of the
+	// upgrade, while this node's does not.
 	if c.plan.Host.BeforeCollections && !c.caller.Forwarded && c.request.NeedsCollections() {
 		return command.ErrBeforeCollections
 	}
 
 	c.partition = highest
 	c.coordinated = several || c.request.Reserves
-	if c.elsewhere == Redirect && !inOneSlot(c.plan.Keys) { // a redirection names only one
+	if c.elsewhere == Redirect && !inOneSlot(c.plan.Keys) { // MOVED can name only one slot
 		c.elsewhere = Forward
 	}
 	if several {
@@ -78,6 +81,7 @@ func (c *call) parseCommands(request message.Request) error {
 	return nil
 }
 
+// inOneSlot reports whether there are keys, and all are in the same slot of Redis Cluster.
 func inOneSlot(keys [][]byte) bool {
 	for i := 1; i < len(keys); i++ {
 		if clusterkit.Slot(string(keys[i])) != clusterkit.Slot(string(keys[0])) {

@@ -11,9 +11,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
-// BetweenTransactions calls f while no transaction across partitions is partly applied. They wait
-// meanwhile, so f must be quick. See [txn.Between] for the result. Without an error from f, the
-// error is of package api.
+// BetweenTransactions calls f at a time when no transaction across partitions is applied only in part. A
+// backup notes the ends of all logs in f, and so gets each transaction wholly or not at all. New
+// transactions wait meanwhile, so f must be quick.
+//
+// See [txn.Between] for the mark. The error is that of f, or of package api.
 func (rt *Router) BetweenTransactions(ctx context.Context, f func(context.Context) error) (mark string, err error) {
 	m := rt.cluster.Map()
 	if m == nil {

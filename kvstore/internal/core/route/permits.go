@@ -6,10 +6,11 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
-// Each attempt of a caller with [Caller.NeedsPermit] gets a new [message.Permit]. So a revocation ends only
-// the requests that their callers have given up. The others are refused once, and the router repeats them.
+// A [message.Permit] lets a node make sure that a write which it has given up on can no longer commit. The
+// node revokes all its earlier permits at once. That also hits writes whose callers still wait, but does
+// them no harm: they are refused, and the router repeats them with a new permit.
 
-// NewRound begins the next round of permits, and returns the revocation of all earlier ones. That takes
+// NewRound gives later permits a new number, and returns the revocation of all earlier ones. That takes
 // effect on each node that passes it to [replica.Node.Revoke]. The node must have a map.
 func (rt *Router) NewRound() message.Revocation {
 	round := rt.round.Add(1)
@@ -17,8 +18,8 @@ func (rt *Router) NewRound() message.Revocation {
 	return message.Revocation{Node: rt.id, Session: sessionOf(m, rt.id), Round: round, MapVersion: m.Version}
 }
 
-// newPermit returns the permit for an attempt that goes to a node now. It is nil if the program of that
-// node knows no permits.
+// newPermit returns the permit for an attempt that goes to a primary now. It is nil if that node runs
+// release 0.3.0 or an earlier one, which cannot read permits.
 func (rt *Router) newPermit(primary string) *message.Permit {
 	m := rt.cluster.Map()
 	if n := m.Node(primary); n != nil && n.Protocol < protocol.Permits {

@@ -10,8 +10,8 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
-// recoverTransactions ticks the tables of this node's primaries, and completes the transactions
-// that their coordinators have left undone, until the context ends.
+// recoverTransactions completes the transactions whose coordinators have stopped, for example in a crash.
+// Ten times a second, it checks each partition that this node leads, until the context ends.
 func (rt *Router) recoverTransactions(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -43,7 +43,8 @@ func (rt *Router) recoverTransactions(ctx context.Context) {
 	}
 }
 
-// tick advances the time of a primary's table, and reports whether its recovery may have work to do.
+// tick calls [txn.Table.Tick] if this node leads the replica's partition. It reports whether the partition
+// may have transactions to complete.
 func tick(r *replica.Replica) (due bool) {
 	if r.Serving() == 0 {
 		return false
@@ -60,7 +61,7 @@ func (rt *Router) recoverPartition(ctx context.Context, r *replica.Replica) {
 	defer caller.Task.Close()
 	table, err := r.Transactions(caller.Task)
 	if err != nil {
-		return // requests report that
+		return // the partition's requests get the same error, and report it
 	}
 	r.Lock()
 	_, _, err = r.Last(table.Epoch())

@@ -22,7 +22,7 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/task"
 )
 
-// Cluster is the part of the control plane that a router uses.
+// Cluster is what a router needs of clusterkit: the map, the lease, and the partition of a key.
 type Cluster interface {
 	engine.Cluster
 	PartitionIndex(key []byte) (int, error)
@@ -47,19 +47,21 @@ type Router struct {
 	engine   *engine.Node
 	log      *slog.Logger
 	metrics  *metrics
-	// streams carry requests to other primaries.
-	streams      binaryconn.Pool
+	// conns has one binary connection to each node to which this one forwards requests.
+	conns        binaryconn.Pool
 	interpreters interpreters
-	// waitlist makes groups of this node's transactions, and coordinators executes them.
+	// waitlist makes groups of the transactions that this node coordinates, and that want the same keys.
+	// coordinators has a task for each group that runs.
 	waitlist     *txn.Waitlist
 	coordinators *task.Runner
 	busyKeys     busyKeys
-	// round is that of the permits which this node gives now.
+	// round counts how often this node has revoked its permits. Each new permit carries the count: see
+	// [Router.NewRound].
 	round atomic.Uint64
 
 	// started is closed when requests no longer wait for the node's first map.
 	started chan struct{}
-	// running ends with Close.
+	// running is the context of the work in the background. [Router.Close] ends it, and waits for that work.
 	running    context.Context
 	stop       context.CancelFunc
 	background sync.WaitGroup
@@ -93,7 +95,7 @@ func New(opts Options) (*Router, error) {
 	return rt, nil
 }
 
-// Close stops the background work, and closes the streams. All requests must have ended.
+// Close stops the background work, and closes the connections to other nodes. All requests must have ended.
 func (rt *Router) Close() {
 	rt.stop()
 	rt.background.Wait()

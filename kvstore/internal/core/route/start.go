@@ -10,8 +10,8 @@ import (
 // so they may lack users, databases and the current primaries. Requests wait for a current map
 // as they wait for a primary.
 
-// followStart ends the start when the node holds its lease, which proves that its map is current.
-// A node that has a map and gets no lease goes on with that map.
+// followStart ends the wait of [Router.AwaitStart] when the node holds its lease, which proves that its map
+// is current. If the node has a map and gets no lease within a few seconds, requests go on with that map.
 func (rt *Router) followStart(ctx context.Context) {
 	defer close(rt.started)
 	maps, stop := context.WithCancel(ctx)

@@ -10,27 +10,30 @@ import (
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/txn"
 )
 
-// This file sends the steps of package txn.
+// A coordinator asks other partitions for locks, keys and writes in steps: see [txn.Step]. This file takes
+// each step to its primary.
 
 const (
-	// groupPatience is how long a group waits for its keys at first. Then it is divided, so that a
-	// partition without a primary fails only its own requests.
+	// groupPatience is how long a group of requests waits for its keys at first. After that, it is divided.
+	// A partition without a primary then fails only the requests that have keys in it.
 	groupPatience = time.Second
-	// routePatience is how long it looks for a primary meanwhile. That covers a hand-over, and the
-	// opening of a stream.
+	// routePatience is how long each step of such a group looks for a primary. That is enough for a
+	// planned change of the primary, and to open a connection, but not for a failover.
 	routePatience = 250 * time.Millisecond
 )
 
-// stepSender implements [txn.Cluster]. Each step is a call, like the request of a client.
+// stepSender sends the steps of one coordinator, and implements [txn.Cluster]. Each step becomes a [call],
+// so it finds its primary in the same way as the request of a client.
 type stepSender struct {
 	router   *Router
 	caller   *Caller
 	deadline time.Time
-	// home executes the local steps.
+	// home is the replica that coordinates. It executes the steps that are [txn.Kind.Local].
 	home *replica.Replica
-	// keysDeadline, if set, replaces the deadline for the steps that fetch keys.
+	// keysDeadline, if set, is an earlier deadline for the steps that lock or read keys: see [groupPatience].
 	keysDeadline time.Time
-	// uncancelled sends the steps that must go on if the client disconnects.
+	// uncancelled is the caller of the steps that must go on if the client disconnects, such as those that
+	// release locks. Its context ends only when the router is closed.
 	uncancelled Caller
 	// calls is the memory for the steps that are under way.
 	calls []call
@@ -38,10 +41,10 @@ type stepSender struct {
 
 var stepSenders = sync.Pool{New: func() any { return new(stepSender) }}
 
-// keptCalls is how many calls an unused sender keeps room for.
+// keptCalls limits the memory of a sender in the pool: it keeps room for at most this many calls.
 const keptCalls = 256
 
-// newSender returns a sender for the transactions of a home. The caller closes it.
+// newSender returns a sender for a coordinator on the replica home. The caller closes it.
 func (rt *Router) newSender(caller *Caller, home *replica.Replica, deadline time.Time) *stepSender {
 	s, _ := stepSenders.Get().(*stepSender)
 	s.router = rt
@@ -63,10 +66,11 @@ func (s *stepSender) close() {
 	stepSenders.Put(s)
 }
 
-// limitPatience makes the steps that fetch keys give up early.
+// limitPatience makes the steps that lock or read keys give up after [groupPatience].
 func (s *stepSender) limitPatience() { s.keysDeadline = s.patienceFrom(time.Now()) }
 
-// patienceFrom returns the time at which such a step gives up.
+// patienceFrom returns the time at which a step with limited patience gives up. It leaves at least half of
+// the remaining time for the next try.
 func (s *stepSender) patienceFrom(now time.Time) time.Time {
 	return now.Add(min(groupPatience, s.deadline.Sub(now)/2))
 }
@@ -75,7 +79,7 @@ func (s *stepSender) PartitionOf(key []byte) uint32 { return s.router.partitionO
 
 func (s *stepSender) Do(steps ...*txn.Step) {
 	memory := s.calls
-	s.calls = nil // a step may send others
+	s.calls = nil // the evaluation of a step may call Do again, to fetch pages
 	if len(steps) > len(memory) {
 		memory = make([]call, len(steps))
 	}
@@ -97,6 +101,7 @@ func (s *stepSender) Do(steps ...*txn.Step) {
 	s.calls = memory
 }
 
+// begin starts the call for one step. The kind of the step decides how long it looks for a primary.
 func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 	c.router = s.router
 	c.caller = s.caller
@@ -117,7 +122,7 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 		c.caller = &s.uncancelled
 		c.deadline = now.Add(readTimeout)
 		patience = 0 // one attempt
-	case !s.keysDeadline.IsZero() && step.Kind == txn.Pages: // an evaluation may need many
+	case !s.keysDeadline.IsZero() && step.Kind == txn.Pages: // there may be many, so each gets its own time
 		c.deadline = s.patienceFrom(now)
 		patience = routePatience
 	case !s.keysDeadline.IsZero():
@@ -130,11 +135,13 @@ func (s *stepSender) begin(c *call, step *txn.Step, now time.Time) {
 	c.begin()
 }
 
-// beginLocally begins a step that never leaves the home.
+// beginLocally begins a step that is [txn.Kind.Local]. It runs on the replica that coordinates or not at
+// all, so it needs no search for a primary.
 func (s *stepSender) beginLocally(c *call) {
 	plan := &c.step.Plan
 	plan.Host.Scripts = (*scripts)(c)
-	// A reader with limited patience also waits no longer for the keys of the home.
+	// A group that only reads may find keys of this partition locked. It waits for them no longer than for
+	// those of other partitions.
 	readsGroup := c.step.Kind == txn.Decide && !plan.Writes && !isLone(plan)
 	if readsGroup && !s.keysDeadline.IsZero() {
 		c.deadline = s.keysDeadline
