@@ -30,7 +30,7 @@ type coordinator struct {
 	parts []part
 
 	// awaited are the partitions in which a lock waits for its turn. In the others it is only tried.
-	awaited map[uint32]bool
+	waitsIn map[uint32]bool
 	// probes are reads without keys, which the next attempt sends first.
 	probes []*Step
 	// locksHome is set if the keys of the home get an intent too.
@@ -42,7 +42,7 @@ type coordinator struct {
 // Coordinate executes a group whose home is the partition of the table. The members get their
 // answers at the commit. Coordinate returns later, when the other partitions have their effects.
 func (t *Table) Coordinate(cluster Cluster, group *Group) {
-	c := coordinator{table: t, cluster: cluster, group: group, awaited: map[uint32]bool{}}
+	c := coordinator{table: t, cluster: cluster, group: group, waitsIn: map[uint32]bool{}}
 	err := c.setRequests(group.Requests())
 	if err != nil {
 		group.Fail(err)
@@ -105,8 +105,8 @@ func (c *coordinator) transact() error {
 		case decide.withdrawn:
 			err = errWithdrawn
 		case decide.answered:
-			awaited := c.group.answer(decide.answers)
-			c.finish(id, locks, decide.shares, !awaited)
+			wanted := c.group.answer(decide.answers)
+			c.finish(id, locks, decide.writeSets, !wanted)
 			return nil
 		case decide.appended: // only the log of the home knows the outcome, so recovery takes over
 			return decide.Err
@@ -124,7 +124,7 @@ func (c *coordinator) decide(id ID, locks []*Step) *Step {
 	pages := &remotePages{cluster: c.cluster, errChanged: errUnlocked}
 	s := decideStep(pages, id, c.requests, local, locks)
 	s.group = c.group
-	s.impatient = !c.waitsAtHome()
+	s.failsIfBusy = !c.waitsAtHome()
 	c.evaluations++
 	c.cluster.Do(s)
 	if pages.failure != nil && s.Err != nil && !s.appended {
@@ -141,7 +141,7 @@ func (c *coordinator) afterRefusal(id ID, locks []*Step, refusal error) ([]*Step
 	}
 	if errors.Is(refusal, ErrBusy) {
 		c.locksHome = true
-		c.awaited[c.table.partition] = true
+		c.waitsIn[c.table.partition] = true
 		return locks, errRetry
 	}
 	incomplete, ok := errors.AsType[*command.Incomplete](refusal)
@@ -155,15 +155,15 @@ func (c *coordinator) afterRefusal(id ID, locks []*Step, refusal error) ([]*Step
 }
 
 // finish applies the shares, and releases all locks. Recovery repeats what fails.
-func (c *coordinator) finish(id ID, locks []*Step, shares []share, lazy bool) {
+func (c *coordinator) finish(id ID, locks []*Step, writeSets []writeSet, lazy bool) {
 	var steps []*Step
 	for _, lock := range locks {
 		if lock.Err != nil {
 			continue
 		}
-		s := share{partition: lock.Partition, intent: lock.at}
-		if i := indexOfShare(shares, lock.Partition, lock.at); i >= 0 {
-			s = shares[i]
+		s := writeSet{partition: lock.Partition, intent: lock.position}
+		if i := indexOfWriteSet(writeSets, lock.Partition, lock.position); i >= 0 {
+			s = writeSets[i]
 		}
 		step := s.finish(id)
 		step.Lazy = lazy

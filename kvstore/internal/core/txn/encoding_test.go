@@ -34,7 +34,7 @@ func same(a, b any) bool { return fmt.Sprint(a) == fmt.Sprint(b) }
 // sent returns the fields of a step that its receiver needs.
 func sent(s *Step) []any {
 	r := s.Plan
-	return []any{s.Kind, s.Partition, s.id, s.owner, s.fetch.States, s.fetch.Budget, s.spare, s.at, s.effects, r.Keys, r.Writes, r.Adds, r.Rewrites}
+	return []any{s.Kind, s.Partition, s.id, s.owner, s.fetch.States, s.fetch.Budget, s.spareVersions, s.position, s.effects, r.Keys, r.Writes, r.Adds, r.Rewrites}
 }
 
 func TestStepArrivesWholeOrIsRefused(t *testing.T) {
@@ -49,7 +49,7 @@ func TestStepArrivesWholeOrIsRefused(t *testing.T) {
 		}
 		needs := &command.Needs{Adds: rapid.Bool().Draw(t, "adds"), Rewrites: rapid.Bool().Draw(t, "rewrites")}
 		s := newStep(kind, rapid.Uint32().Draw(t, "partition"), anyID.Draw(t, "id"), states, budget, needs)
-		s.at, s.owner, s.effects = anyPosition.Draw(t, "at"), rapid.String().Draw(t, "owner"), anyEffects.Draw(t, "effects")
+		s.position, s.owner, s.effects = anyPosition.Draw(t, "at"), rapid.String().Draw(t, "owner"), anyEffects.Draw(t, "effects")
 
 		m := s.Message()
 		switch got, err := ParseStep(m); {
@@ -61,7 +61,7 @@ func TestStepArrivesWholeOrIsRefused(t *testing.T) {
 			t.Fatalf("%v arrives as %v", sent(s), sent(got))
 		}
 		if kind == Lock || kind == TryLock {
-			s.spare = rapid.IntRange(1, maxKeys).Draw(t, "spare")
+			s.spareVersions = rapid.IntRange(1, maxKeys).Draw(t, "spare")
 			if got, err := ParseStep(s.Message()); err != nil || !same(sent(got), sent(s)) {
 				t.Fatalf("%v does not arrive: %v", sent(s), err)
 			}
@@ -95,7 +95,7 @@ func TestAQuestionForPagesArrivesWholeOrIsRefused(t *testing.T) {
 func TestStepReachesOnlyTheKeysOfClients(t *testing.T) {
 	for _, key := range [][]byte{recordKey(IntentSpace, 0), recordKey(DecisionSpace, 1), command.RememberedKey(api.RequestID{Client: "c"})} {
 		read := newStep(Read, 0, ID{}, []command.State{{Key: key, Depth: command.Whole}}, 1, nil)
-		write := share{effects: []effect.Effect{{Kind: effect.Delete, Key: key}}}.finish(ID{})
+		write := writeSet{effects: []effect.Effect{{Kind: effect.Delete, Key: key}}}.finish(ID{})
 		for _, s := range []*Step{read, write, pagesStep(0, &command.PageFetch{Head: key})} {
 			if _, err := ParseStep(s.Message()); !errors.Is(err, api.ErrBadRequest) {
 				t.Errorf("a step of kind %d for the key %x gets %v", s.Kind, key, err)
@@ -108,12 +108,12 @@ func TestRecordIsLoadedWholeOrRefused(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		id, at := anyID.Draw(t, "id"), anyPosition.Draw(t, "at")
 		locked := Intent{id, rapid.SliceOfN(anyName, 1, 3).Draw(t, "keys")}
-		shares := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) share {
-			return share{rapid.Uint32().Draw(t, "partition"), anyPosition.Draw(t, "intent"), anyEffects.Draw(t, "effects")}
-		}), 1, 3).Draw(t, "shares")
+		writeSets := rapid.SliceOfN(rapid.Custom(func(t *rapid.T) writeSet {
+			return writeSet{rapid.Uint32().Draw(t, "partition"), anyPosition.Draw(t, "intent"), anyEffects.Draw(t, "effects")}
+		}), 1, 3).Draw(t, "writeSets")
 
 		table := NewTable(0, 1)
-		for i, value := range [][]byte{locked.encode(), encodeDecision(id, shares)} {
+		for i, value := range [][]byte{locked.encode(), encodeDecision(id, writeSets)} {
 			key := recordKey([]byte{IntentSpace, DecisionSpace}[i], 2)
 			if NewTable(0, 1).Load(key, value[:rapid.IntRange(0, len(value)-1).Draw(t, "cut")], at) == nil {
 				t.Fatalf("a part of the record %x is loaded", key)
@@ -122,10 +122,10 @@ func TestRecordIsLoadedWholeOrRefused(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if got := table.intents[2]; !same(got.Intent, locked) || got.at != at {
+		if got := table.intents[2]; !same(got.Intent, locked) || got.position != at {
 			t.Fatalf("the intent %v at %v is loaded as %v", locked, at, got)
 		}
-		if got, want := *table.decisions[2], (decision{id, at, shares}); !same(got, want) {
+		if got, want := *table.decisions[2], (decision{id, at, writeSets}); !same(got, want) {
 			t.Fatalf("the decision %v is loaded as %v", want, got)
 		}
 	})
@@ -134,11 +134,11 @@ func TestRecordIsLoadedWholeOrRefused(t *testing.T) {
 // FuzzDecode reads any bytes as a step and as records. What is accepted must survive another encoding.
 func FuzzDecode(f *testing.F) {
 	id, key := ID{1, 2, 3}, command.UserKey([]byte("k"))
-	s := share{1, partition.Position{Epoch: 4, LSN: 5}, []effect.Effect{{Kind: effect.Set, Key: key, Value: []byte("v")}}}
+	s := writeSet{1, partition.Position{Epoch: 4, LSN: 5}, []effect.Effect{{Kind: effect.Set, Key: key, Value: []byte("v")}}}
 	f.Add(s.finish(id).Message().Commands[0][1])
 	f.Add(newStep(Lock, 1, id, []command.State{{Key: key, Depth: command.Whole}}, 9, nil).Message().Commands[0][1])
 	f.Add((&Intent{id, [][]byte{key[1:]}}).encode())
-	f.Add(encodeDecision(id, []share{s}))
+	f.Add(encodeDecision(id, []writeSet{s}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if s, err := ParseStep(stepRequest(b)); err == nil {
 			if again, err := ParseStep(s.Message()); err != nil || !same(sent(again), sent(s)) {
@@ -150,9 +150,9 @@ func FuzzDecode(f *testing.F) {
 				t.Errorf("the intent %v becomes %v, %v", i, again, err)
 			}
 		}
-		if id, shares, err := decodeDecision(b); err == nil {
-			if other, again, err := decodeDecision(encodeDecision(id, shares)); err != nil || other != id || !same(again, shares) {
-				t.Errorf("the decision %v becomes %v, %v", shares, again, err)
+		if id, writeSets, err := decodeDecision(b); err == nil {
+			if other, again, err := decodeDecision(encodeDecision(id, writeSets)); err != nil || other != id || !same(again, writeSets) {
+				t.Errorf("the decision %v becomes %v, %v", writeSets, again, err)
 			}
 		}
 	})

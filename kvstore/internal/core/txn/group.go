@@ -27,11 +27,11 @@ type Group struct {
 
 	// These fields need the lock of the waitlist. claims is set while later submissions wait for the
 	// group. sealed is set when the submissions can no longer leave unexecuted.
-	claims, sealed, ended bool
+	hasClaims, sealed, ended bool
 }
 
 // takes reports whether a submission fits into the group.
-func (g *Group) takes(s *Submission) bool {
+func (g *Group) accepts(s *Submission) bool {
 	if g.keys+len(s.keys) > MaxGroupKeys || g.bytes+s.bytes > MaxGroupBytes {
 		return false
 	}
@@ -101,7 +101,7 @@ func (g *Group) seal() bool {
 
 // answer ends the group with one answer for each request. If submissions wait for its keys, it keeps them
 // until [Group.release]. Its own callers can then join those submissions with their next requests.
-func (g *Group) answer(answers []command.Answer) (awaited bool) {
+func (g *Group) answer(answers []command.Answer) (wanted bool) {
 	w := g.waitlist
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -109,12 +109,12 @@ func (g *Group) answer(answers []command.Answer) (awaited bool) {
 	for _, s := range g.Submissions {
 		s.finish(answers[:len(s.Requests)], nil)
 		answers = answers[len(s.Requests):]
-		awaited = awaited || w.isWanted(s.keys)
+		wanted = wanted || w.isWanted(s.keys)
 	}
-	if !awaited {
+	if !wanted {
 		w.release(g)
 	}
-	return awaited
+	return wanted
 }
 
 // release starts the submissions that wait for the keys of a group that has ended.
@@ -150,22 +150,22 @@ func (g *Group) failIn(partition uint32, err error) {
 		return
 	}
 	g.end(func() {
-		var needs []string // in the order of the submissions, so that a simulation can be repeated
-		byNeed := map[string][]*Submission{}
+		var keySets []string // in the order of the submissions, so that a simulation can be repeated
+		byKeySet := map[string][]*Submission{}
 		for _, s := range g.Submissions {
-			need := g.waitlist.keysIn(partition, s)
-			if need != "" && len(s.Requests) > 1 { // the caller of a pipeline has a way without locks
+			keySet := g.waitlist.keysIn(partition, s)
+			if keySet != "" && len(s.Requests) > 1 { // the caller of a pipeline has a way without locks
 				s.finish(nil, err)
 				continue
 			}
-			if byNeed[need] == nil {
-				needs = append(needs, need)
+			if byKeySet[keySet] == nil {
+				keySets = append(keySets, keySet)
 			}
-			byNeed[need] = append(byNeed[need], s)
+			byKeySet[keySet] = append(byKeySet[keySet], s)
 		}
-		for _, need := range needs {
+		for _, keySet := range keySets {
 			// If no submission has declared a key there, a script has found it.
-			g.restart(byNeed[need], need != "" || len(byNeed[need]) == len(g.Submissions))
+			g.restart(byKeySet[keySet], keySet != "" || len(byKeySet[keySet]) == len(g.Submissions))
 		}
 	})
 }
@@ -187,7 +187,7 @@ func (g *Group) restart(submissions []*Submission, patient bool) {
 }
 
 // mayRequeue reports whether the group is one request that has not claimed the keys in its home.
-func (g *Group) mayRequeue() bool { return g.claims && g.isLone() && !g.Submissions[0].requeued }
+func (g *Group) mayRequeue() bool { return g.hasClaims && g.isLone() && !g.Submissions[0].requeued }
 
 // requeue ends such a group, and lets its submission wait for all its keys. Each of many requests would
 // otherwise lock the home for itself, and make the next ones do the same.

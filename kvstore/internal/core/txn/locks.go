@@ -31,7 +31,7 @@ func (c *coordinator) chooseLocks() {
 	// One lock is as fast in order, and a failed try would use up the reservations.
 	if parts, _ := c.lockedParts(); len(parts) <= 1 || c.table.HasReserved(c.requests) {
 		for _, p := range parts {
-			c.awaited[p.partition] = true
+			c.waitsIn[p.partition] = true
 		}
 	}
 }
@@ -59,7 +59,7 @@ func (c *coordinator) lock(id ID) (locks []*Step, err error) {
 	parts, _ := c.lockedParts()
 	var tried []part
 	for _, p := range parts {
-		if !c.awaited[p.partition] {
+		if !c.waitsIn[p.partition] {
 			tried = append(tried, p)
 			continue
 		}
@@ -100,12 +100,12 @@ func (c *coordinator) tryLocks(id ID, locks []*Step, parts []part) ([]*Step, err
 		case errors.Is(s.Err, ErrBusy):
 			busy++
 			if busy <= maxNewWaits {
-				c.awaited[s.Partition] = true
+				c.waitsIn[s.Partition] = true
 			}
 		case s.Err == nil:
-			c.awaited[s.Partition] = true
+			c.waitsIn[s.Partition] = true
 		case c.group.patient:
-			c.awaited[s.Partition] = true
+			c.waitsIn[s.Partition] = true
 			c.probes = append(c.probes, newStep(Read, s.Partition, ID{}, nil, 0, nil))
 		default:
 			return locks, &lockError{partition: s.Partition, err: s.Err}
@@ -159,5 +159,5 @@ func (c *coordinator) suffices(lock *Step, wants []command.State) bool {
 			return false
 		}
 	}
-	return c.requests.SpareVersions(wants) <= lock.spare
+	return c.requests.SpareVersions(wants) <= lock.spareVersions
 }

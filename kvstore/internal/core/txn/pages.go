@@ -30,8 +30,8 @@ type remotePages struct {
 // After manySteps, an evaluation probably looks many members up, as SINTER does. It then fetches the
 // siblings of each leaf too, until it has maxSpareBytes.
 const (
-	manySteps     = 32
-	maxSpareBytes = 16 << 20
+	manySteps         = 32
+	maxReadAheadBytes = 16 << 20
 )
 
 type remotePage struct {
@@ -39,19 +39,19 @@ type remotePage struct {
 	id   collection.PageID
 }
 
-func (r *remotePages) Page(part uint32, head *command.State, id collection.PageID, hint *collection.Hint) ([]byte, error) {
+func (r *remotePages) Page(partitionID uint32, head *command.State, id collection.PageID, hint *collection.Hint) ([]byte, error) {
 	wanted := remotePage{head: head, id: id}
 	if data, found := r.fetched[wanted]; found {
 		return data, nil
 	}
 	r.steps++
-	if r.steps > manySteps && r.bytes < maxSpareBytes {
+	if r.steps > manySteps && r.bytes < maxReadAheadBytes {
 		hint = new(hint.WithSiblings())
 	}
-	s := pagesStep(part, &command.PageFetch{Head: head.Key, Version: head.Version, ID: id, Hint: hint.Append(nil)})
+	s := pagesStep(partitionID, &command.PageFetch{Head: head.Key, Version: head.Version, ID: id, Hint: hint.Append(nil)})
 	r.cluster.Do(s)
 	if s.Err != nil {
-		r.failure = &lockError{partition: part, err: s.Err}
+		r.failure = &lockError{partition: partitionID, err: s.Err}
 		return nil, s.Err
 	}
 	if s.pages.Changed {
@@ -67,8 +67,8 @@ func (r *remotePages) Page(part uint32, head *command.State, id collection.PageI
 	return r.fetched[wanted], nil
 }
 
-func pagesStep(part uint32, fetch *command.PageFetch) *Step {
-	return &Step{Kind: Pages, Partition: part, Plan: fetch.Plan(), pages: fetch}
+func pagesStep(partitionID uint32, fetch *command.PageFetch) *Step {
+	return &Step{Kind: Pages, Partition: partitionID, Plan: fetch.Plan(), pages: fetch}
 }
 
 func (s *Step) appendPagesQuestion(b []byte) []byte {
@@ -83,7 +83,7 @@ func (s *Step) appendPagesQuestion(b []byte) []byte {
 
 // parsePagesQuestion reads what follows the kind.
 func parsePagesQuestion(d *message.Decoder) (*Step, error) {
-	part := uint32(d.Unsigned())
+	partitionID := uint32(d.Unsigned())
 	fetch := &command.PageFetch{
 		Head:    d.Bytes(),
 		Version: readPosition(d),
@@ -94,7 +94,7 @@ func parsePagesQuestion(d *message.Decoder) (*Step, error) {
 	if d.End() != nil || !ofClient || command.CheckKey(name) != nil {
 		return nil, errInvalidStep
 	}
-	return pagesStep(part, fetch), nil
+	return pagesStep(partitionID, fetch), nil
 }
 
 func (s *Step) appendPagesAnswer(b []byte) []byte {

@@ -89,7 +89,7 @@ func fetchStep(kind Kind, id ID, p part, budget int, requests *command.Group) *S
 	}
 	s := newStep(kind, p.partition, id, slices.Clone(p.wants), budget, needs)
 	s.owner = requests.Owner() // a read ends a reservation too
-	s.spare = requests.SpareVersions(p.wants)
+	s.spareVersions = requests.SpareVersions(p.wants)
 	return s
 }
 
@@ -130,7 +130,7 @@ func remoteKeys(fetches []*Step, home uint32, pages *remotePages) map[string]*co
 			if remote == nil {
 				n := len(byName)
 				remote = &remotes[n]
-				*remote = command.Remote{Partition: s.Partition, Version: s.at, DayOffset: s.DayOffset, States: states[n : n : n+1]}
+				*remote = command.Remote{Partition: s.Partition, Version: s.position, DayOffset: s.DayOffset, States: states[n : n : n+1]}
 				if s.Partition != home {
 					remote.Pages = pages
 				}

@@ -15,7 +15,7 @@ import (
 // written outside its home between them. After an error, what f has read may contain parts of
 // transactions.
 func Between(cluster Cluster, partitions int, name string, f func() error) (mark string, err error) {
-	all := pauser{cluster: cluster, name: name, serials: make([]partition.Position, partitions)}
+	all := pauser{cluster: cluster, name: name, positions: make([]partition.Position, partitions)}
 	err = all.pauseAndDrain()
 	if err == nil {
 		err = f()
@@ -26,10 +26,10 @@ func Between(cluster Cluster, partitions int, name string, f func() error) (mark
 	}
 	var decided []byte
 	for _, s := range resumed {
-		if !s.yes {
+		if !s.confirmed {
 			return "", api.Errorf(api.CodeUnavailable, "partition-%d: its transactions did not stay paused: retry", s.Partition)
 		}
-		decided = appendPosition(decided, s.at)
+		decided = appendPosition(decided, s.position)
 	}
 	sum := sha256.Sum256(decided)
 	return hex.EncodeToString(sum[:16]), nil
@@ -40,7 +40,7 @@ type pauser struct {
 	cluster Cluster
 	name    string
 	// serials has the position in each partition's last answer, which the next step carries back.
-	serials []partition.Position
+	positions []partition.Position
 }
 
 func (p *pauser) pauseAndDrain() error {
@@ -53,15 +53,15 @@ func (p *pauser) pauseAndDrain() error {
 
 // send executes a step in each partition, and returns the first error.
 func (p *pauser) send(kind Kind) (steps []*Step, err error) {
-	for part, serial := range p.serials {
-		s := newStep(kind, uint32(part), ID{}, nil, 0, nil)
+	for i, position := range p.positions {
+		s := newStep(kind, uint32(i), ID{}, nil, 0, nil)
 		s.owner = p.name
-		s.at = serial
+		s.position = position
 		steps = append(steps, s)
 	}
 	p.cluster.Do(steps...)
-	for part, s := range steps {
-		p.serials[part] = s.at
+	for i, s := range steps {
+		p.positions[i] = s.position
 		err = cmp.Or(err, s.Err)
 	}
 	return steps, err
@@ -83,9 +83,9 @@ func (t *Table) pause(name string) {
 	if t.pauses[name] != nil {
 		return
 	}
-	t.paused++
+	t.pauseCount++
 	t.pauses[name] = &pause{
-		serial: partition.Position{Epoch: t.epoch, LSN: t.paused},
+		serial: partition.Position{Epoch: t.epoch, LSN: t.pauseCount},
 		until:  t.ticks + pauseTicks,
 	}
 }

@@ -43,11 +43,11 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 		return false, err
 	}
 	if t.waitsForPause(kind, owner) {
-		t.watch(w)
+		t.addEventWaiter(w)
 		return false, nil
 	}
 	if t.blocked(w, kind, owner) {
-		if kind == TryLock || kind == Decide && w.Step.impatient {
+		if kind == TryLock || kind == Decide && w.Step.failsIfBusy {
 			return false, ErrBusy
 		}
 		t.enqueue(w)
@@ -98,7 +98,7 @@ func (t *Table) check(kind Kind, s *Step) error {
 	switch {
 	case kind.Local() && s.id.Epoch != t.epoch,
 		kind == Inquire && s.id.Epoch > t.epoch,
-		kind == Finish && s.at.Epoch > t.epoch:
+		kind == Finish && s.position.Epoch > t.epoch:
 		return ErrOtherEpoch
 	default:
 		return nil
@@ -108,8 +108,8 @@ func (t *Table) check(kind Kind, s *Step) error {
 // blocked reports whether a waiter has to wait for one of its keys. Waiters that will hold their
 // keys take turns. The others cannot delay them, and pass whenever the keys are free.
 func (t *Table) blocked(w *Waiter, kind Kind, owner string) bool {
-	holds := kind == Lock || kind == TryLock || kind == Reserve
-	if holds && t.intentOf(w.Step) != nil {
+	willHold := kind == Lock || kind == TryLock || kind == Reserve
+	if willHold && t.intentOf(w.Step) != nil {
 		return false
 	}
 	for _, key := range w.Plan.Keys {
@@ -120,11 +120,11 @@ func (t *Table) blocked(w *Waiter, kind Kind, owner string) bool {
 		if reserved && r.owner == owner {
 			continue // the queue waits for the owner
 		}
-		if reserved && (holds || w.Plan.Writes) {
+		if reserved && (willHold || w.Plan.Writes) {
 			return true
 		}
 		queue := t.queues[string(key)]
-		if holds && len(queue) > 0 && queue[0] != w {
+		if willHold && len(queue) > 0 && queue[0] != w {
 			return true
 		}
 	}
@@ -143,9 +143,9 @@ func (t *Table) enqueue(w *Waiter) {
 	}
 }
 
-func (t *Table) watch(w *Waiter) {
-	if !slices.Contains(t.watchers, w) {
-		t.watchers = append(t.watchers, w)
+func (t *Table) addEventWaiter(w *Waiter) {
+	if !slices.Contains(t.eventWaiters, w) {
+		t.eventWaiters = append(t.eventWaiters, w)
 	}
 }
 
@@ -158,7 +158,7 @@ func (t *Table) Leave(w *Waiter) {
 
 func (t *Table) leave(w *Waiter) {
 	isLeaving := func(other *Waiter) bool { return other == w }
-	t.watchers = slices.DeleteFunc(t.watchers, isLeaving)
+	t.eventWaiters = slices.DeleteFunc(t.eventWaiters, isLeaving)
 	if !w.queued {
 		return
 	}
@@ -192,7 +192,7 @@ func (t *Table) wake(key []byte) {
 // changed is called when an intent, a reservation, a transaction or a pause has ended.
 func (t *Table) changed() {
 	t.contended.Store(len(t.locked)+len(t.reserved) > 0)
-	for _, w := range t.watchers {
+	for _, w := range t.eventWaiters {
 		w.Wake()
 	}
 }
@@ -257,7 +257,7 @@ func (t *Table) Barrier(matches func(key []byte) bool, wake func()) *Barrier {
 	if b.intents == nil {
 		return nil
 	}
-	t.watch(&b.waiter)
+	t.addEventWaiter(&b.waiter)
 	return b
 }
 

@@ -35,7 +35,7 @@ func (t *Table) Read(cluster Cluster, requests *command.Group) ([]command.Answer
 	if err != nil {
 		return nil, err
 	}
-	if len(decide.shares) > 0 { // a value has expired meanwhile, and must be deleted first
+	if len(decide.writeSets) > 0 { // a value has expired meanwhile, and must be deleted first
 		return nil, ErrChanged
 	}
 	if len(changed) > 0 {

@@ -71,27 +71,27 @@ func DecodeIntent(b []byte) (Intent, error) {
 }
 
 // share is what a committed transaction writes to the keys of one intent.
-type share struct {
+type writeSet struct {
 	partition uint32
 	intent    partition.Position
 	effects   []effect.Effect
 }
 
 // isFor reports whether the share belongs to an intent in a partition.
-func (s share) isFor(part uint32, intent partition.Position) bool {
-	return s.partition == part && s.intent == intent
+func (s writeSet) isFor(partitionID uint32, intent partition.Position) bool {
+	return s.partition == partitionID && s.intent == intent
 }
 
 // indexOfShare returns the index of the share for an intent, or -1.
-func indexOfShare(shares []share, part uint32, intent partition.Position) int {
-	return slices.IndexFunc(shares, func(s share) bool { return s.isFor(part, intent) })
+func indexOfWriteSet(writeSets []writeSet, partitionID uint32, intent partition.Position) int {
+	return slices.IndexFunc(writeSets, func(s writeSet) bool { return s.isFor(partitionID, intent) })
 }
 
-func encodeDecision(id ID, shares []share) []byte {
+func encodeDecision(id ID, writeSets []writeSet) []byte {
 	b := make([]byte, 0, 64)
 	b = appendID(b, id)
-	b = binary.AppendUvarint(b, uint64(len(shares)))
-	for _, s := range shares {
+	b = binary.AppendUvarint(b, uint64(len(writeSets)))
+	for _, s := range writeSets {
 		b = binary.AppendUvarint(b, uint64(s.partition))
 		b = appendPosition(b, s.intent)
 		b = appendEffects(b, s.effects)
@@ -99,17 +99,17 @@ func encodeDecision(id ID, shares []share) []byte {
 	return b
 }
 
-func decodeDecision(b []byte) (id ID, shares []share, err error) {
+func decodeDecision(b []byte) (id ID, writeSets []writeSet, err error) {
 	d := message.NewDecoder(b)
 	id = readID(&d)
 	for range d.Count() {
-		part := uint32(d.Unsigned())
+		partitionID := uint32(d.Unsigned())
 		intent := readPosition(&d)
 		entry, entryErr := effect.Decode(d.Bytes())
 		err = errors.Join(err, entryErr)
-		shares = append(shares, share{partition: part, intent: intent, effects: entry.Effects})
+		writeSets = append(writeSets, writeSet{partition: partitionID, intent: intent, effects: entry.Effects})
 	}
-	return id, shares, errors.Join(err, d.End())
+	return id, writeSets, errors.Join(err, d.End())
 }
 
 func appendEffects(b []byte, effects []effect.Effect) []byte {

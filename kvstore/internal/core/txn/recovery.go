@@ -36,13 +36,13 @@ func (t *Table) Tick() (due bool) {
 		t.shouldForget()
 }
 
-func (t *Table) isOld(i *intent) bool { return i != nil && i.tick+inquireTicks <= t.ticks }
+func (t *Table) isOld(i *intent) bool { return i != nil && i.knownSince+inquireTicks <= t.ticks }
 
 // isAbandoned reports whether a decision has shares that no coordinator will send.
 func (t *Table) isAbandoned(d *decision) bool { return d.unfinished() && !t.isRunning(d.id) }
 
 func (t *Table) shouldForget() bool {
-	return t.decidedTick+forgetTicks <= t.ticks && slices.ContainsFunc(t.decisions, (*decision).spent)
+	return t.lastDecisionTick+forgetTicks <= t.ticks && slices.ContainsFunc(t.decisions, (*decision).finished)
 }
 
 // Recover completes what coordinators have left undone. As a home, the primary sends the effects of
@@ -54,8 +54,8 @@ func (t *Table) Recover(cluster Cluster, committed uint64) {
 
 	var releases []*Step
 	for _, s := range steps {
-		if s.Kind == Inquire && s.Err == nil && s.yes {
-			nothing := share{partition: t.partition, intent: s.at}
+		if s.Kind == Inquire && s.Err == nil && s.confirmed {
+			nothing := writeSet{partition: t.partition, intent: s.position}
 			releases = append(releases, nothing.finish(s.id))
 		}
 	}
@@ -69,8 +69,8 @@ func (t *Table) recoverySteps(committed uint64) []*Step {
 	defer t.mu.Unlock()
 	var steps []*Step
 	for _, d := range t.decisions {
-		if t.isAbandoned(d) && d.at.LSN <= committed {
-			for _, s := range d.shares {
+		if t.isAbandoned(d) && d.position.LSN <= committed {
+			for _, s := range d.writeSets {
 				steps = append(steps, s.finish(d.id))
 			}
 		}
@@ -78,7 +78,7 @@ func (t *Table) recoverySteps(committed uint64) []*Step {
 	for _, i := range t.intents {
 		if t.isOld(i) {
 			inquire := newStep(Inquire, i.ID.Home, i.ID, nil, 0, nil)
-			inquire.at = i.at
+			inquire.position = i.position
 			steps = append(steps, inquire)
 		}
 	}
@@ -90,9 +90,9 @@ func (t *Table) recoverySteps(committed uint64) []*Step {
 }
 
 // finish returns the step that applies the share. It needs no disk space, because it cannot be refused.
-func (s share) finish(id ID) *Step {
+func (s writeSet) finish(id ID) *Step {
 	step := newStep(Finish, s.partition, id, nil, 0, nil)
-	step.at = s.intent
+	step.position = s.intent
 	step.effects = s.effects
 	return step
 }
@@ -107,7 +107,7 @@ func (t *Table) finish(cluster Cluster, steps []*Step) {
 			continue
 		}
 		if d := t.decisionOf(step.id); d != nil {
-			d.shares = slices.DeleteFunc(d.shares, func(s share) bool { return s.isFor(step.Partition, step.at) })
+			d.writeSets = slices.DeleteFunc(d.writeSets, func(s writeSet) bool { return s.isFor(step.Partition, step.position) })
 		}
 	}
 	t.changed()
@@ -128,7 +128,7 @@ func (t *Table) Stuck() (intents int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, i := range t.intents {
-		if i != nil && i.tick+uint64(time.Second/TickEvery) < t.ticks {
+		if i != nil && i.knownSince+uint64(time.Second/TickEvery) < t.ticks {
 			intents++
 		}
 	}

@@ -94,15 +94,15 @@ type Step struct {
 	// fetch has the keys that the step reads, and receives their states. It is the work of Plan.
 	fetch command.Fetch
 	// spare is the number of entries that change nothing before the intent. Their positions become versions.
-	spare int
+	spareVersions int
 	// at is the position of the intent. In the answer to Drain and in Resume, it is the serial of the
 	// pause. In the answer to Resume, it is the position of the last decision.
-	at      partition.Position
-	effects []effect.Effect
+	position partition.Position
+	effects  []effect.Effect
 	// pages is the question and the answer of Pages.
 	pages *command.PageFetch
 	// yes is the answer to Inquire and Resume.
-	yes bool
+	confirmed bool
 
 	// slots are those of the records that the step writes or deletes.
 	slots []uint32
@@ -111,21 +111,21 @@ type Step struct {
 	// remote has the keys that earlier steps have fetched for a Decide, by name.
 	remote map[string]*command.Remote
 	// impatient makes a Decide fail with [ErrBusy] instead of waiting.
-	impatient bool
+	failsIfBusy bool
 	// These fields are the outcome of Decide. shares are the effects for the intents. appended is set
 	// if the home has logged anything, and answered if that is committed. withdrawn is set if it has
 	// dropped the effects, because a member had left.
-	shares                        []share
+	writeSets                     []writeSet
 	appended, answered, withdrawn bool
 	answers                       []command.Answer
 }
 
 // newStep returns a step that fetches some keys within a budget of bytes. needs is the disk space
 // for which the partition must have room, or nil if the step is accepted on a full disk.
-func newStep(kind Kind, part uint32, id ID, states []command.State, budget int, needs *command.Needs) *Step {
+func newStep(kind Kind, partitionID uint32, id ID, states []command.State, budget int, needs *command.Needs) *Step {
 	s := &Step{
 		Kind:      kind,
-		Partition: part,
+		Partition: partitionID,
 		id:        id,
 		fetch:     command.Fetch{States: states, Budget: budget},
 	}
@@ -155,7 +155,7 @@ func (s *Step) Message() message.Request {
 	b = append(b, byte(s.Kind), flag(s.Plan.Writes), flag(s.Plan.Adds), flag(s.Plan.Rewrites))
 	b = appendID(b, s.id)
 	b = binary.AppendUvarint(b, uint64(s.Partition))
-	b = appendPosition(b, s.at)
+	b = appendPosition(b, s.position)
 	b = binary.AppendUvarint(b, uint64(max(0, s.fetch.Budget)))
 	b = message.AppendBytes(b, s.owner)
 	b = appendEffects(b, s.effects)
@@ -164,8 +164,8 @@ func (s *Step) Message() message.Request {
 		b = append(b, byte(s.fetch.States[i].Depth))
 		b = message.AppendBytes(b, s.fetch.States[i].Key)
 	}
-	if s.spare > 0 { // only groups need them, which begin with protocol 3
-		b = binary.AppendUvarint(b, uint64(s.spare))
+	if s.spareVersions > 0 { // only groups need them, which begin with protocol 3
+		b = binary.AppendUvarint(b, uint64(s.spareVersions))
 	}
 	return stepRequest(b)
 }
@@ -187,7 +187,7 @@ func ParseStep(r message.Request) (*Step, error) {
 	adds := d.Byte() != 0
 	rewrites := d.Byte() != 0
 	id := readID(&d)
-	part := uint32(d.Unsigned())
+	partitionID := uint32(d.Unsigned())
 	at := readPosition(&d)
 	budget := int(min(d.Unsigned(), command.MaxAnswerBytes))
 	owner := d.Bytes()
@@ -206,12 +206,12 @@ func ParseStep(r message.Request) (*Step, error) {
 	if errors.Join(err, d.End()) != nil || invalid {
 		return nil, errInvalidStep
 	}
-	s := newStep(kind, part, id, states, budget, nil)
+	s := newStep(kind, partitionID, id, states, budget, nil)
 	s.Plan.Writes = writes
 	s.Plan.Adds = adds
 	s.Plan.Rewrites = rewrites
-	s.spare = int(spare)
-	s.at = at
+	s.spareVersions = int(spare)
+	s.position = at
 	s.owner = string(owner)
 	s.effects = entry.Effects
 	return s, nil
@@ -221,10 +221,10 @@ func ParseStep(r message.Request) (*Step, error) {
 // effects. It is valid after [Table.Effects]. The entries delete the free slot of the intent, because
 // one without effects would be a mark of the engine.
 func (s *Step) SpareEntries() (count int, effects []effect.Effect) {
-	if len(s.slots) == 0 || s.spare == 0 {
+	if len(s.slots) == 0 || s.spareVersions == 0 {
 		return 0, nil
 	}
-	return s.spare, []effect.Effect{{Kind: effect.Delete, Key: recordKey(IntentSpace, s.slots[0])}}
+	return s.spareVersions, []effect.Effect{{Kind: effect.Delete, Key: recordKey(IntentSpace, s.slots[0])}}
 }
 
 // Transaction returns the attempt to which the step belongs.
@@ -260,8 +260,8 @@ func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
 		return []message.Reply{message.Value(s.appendPagesAnswer(nil))}, nil
 	}
 	b := make([]byte, 0, 32+32*len(s.fetch.States)+s.fetched())
-	b = append(b, flag(s.yes))
-	b = appendPosition(b, s.at)
+	b = append(b, flag(s.confirmed))
+	b = appendPosition(b, s.position)
 	for i := range s.fetch.States {
 		if s.fetch.States[i].Depth != command.Blind {
 			b = appendState(b, &s.fetch.States[i])
@@ -291,8 +291,8 @@ func (s *Step) Answered(replies []message.Reply, err error) {
 }
 
 func (s *Step) readAnswer(d *message.Decoder) {
-	s.yes = d.Byte() != 0
-	s.at = readPosition(d)
+	s.confirmed = d.Byte() != 0
+	s.position = readPosition(d)
 	for i := range s.fetch.States {
 		if s.fetch.States[i].Depth != command.Blind {
 			readState(d, &s.fetch.States[i])

@@ -33,7 +33,7 @@ type Table struct {
 	// ticks counts the calls of Tick.
 	ticks uint64
 	// last is the LSN of the last entry of a step.
-	last uint64
+	lastStepLSN uint64
 
 	// The partition as a participant. intents are by slot, and locked and reserved by key.
 	intents  []*intent
@@ -41,7 +41,7 @@ type Table struct {
 	reserved map[string]reservation
 	queues   map[string][]*Waiter
 	// watchers wait for something else than keys.
-	watchers []*Waiter
+	eventWaiters []*Waiter
 
 	// The partition as a home. running has the Seq of each transaction whose coordinator is at work.
 	seq     uint64
@@ -49,38 +49,38 @@ type Table struct {
 	// decisions are by slot.
 	decisions []*decision
 	// decided is the position of the last decision, and decidedTick the tick at which it was made.
-	decided     partition.Position
-	decidedTick uint64
+	lastDecision     partition.Position
+	lastDecisionTick uint64
 	// pauses are by name. paused counts them all.
-	pauses map[string]*pause
-	paused uint64
+	pauses     map[string]*pause
+	pauseCount uint64
 }
 
 // intent is an [Intent] in the log.
 type intent struct {
 	Intent
-	at partition.Position
+	position partition.Position
 	// tick is when this primary has learned of the intent.
-	tick uint64
+	knownSince uint64
 }
 
 // decision is the record of a committed transaction. It is spent when no shares are left. The next
 // decision then takes its slot.
 type decision struct {
-	id     ID
-	at     partition.Position
-	shares []share
+	id        ID
+	position  partition.Position
+	writeSets []writeSet
 }
 
 // spent and unfinished are both false for a free slot.
-func (d *decision) spent() bool      { return d != nil && len(d.shares) == 0 }
-func (d *decision) unfinished() bool { return d != nil && len(d.shares) > 0 }
+func (d *decision) finished() bool   { return d != nil && len(d.writeSets) == 0 }
+func (d *decision) unfinished() bool { return d != nil && len(d.writeSets) > 0 }
 
 // NewTable returns the table of a primary that has begun to serve. The caller passes all committed
 // records to [Table.Load] before it uses the table.
-func NewTable(part uint32, epoch uint64) *Table {
+func NewTable(partitionID uint32, epoch uint64) *Table {
 	return &Table{
-		partition: part,
+		partition: partitionID,
 		epoch:     epoch,
 		locked:    map[string]*intent{},
 		reserved:  map[string]reservation{},
@@ -117,11 +117,11 @@ func (t *Table) load(key, value []byte, at partition.Position) error {
 	case slot == 0:
 		t.noteDecision(at)
 	default:
-		id, shares, err := decodeDecision(bytes.Clone(value))
+		id, writeSets, err := decodeDecision(bytes.Clone(value))
 		if err != nil {
 			return err
 		}
-		d := &decision{id: id, at: at, shares: shares}
+		d := &decision{id: id, position: at, writeSets: writeSets}
 		t.decide(slot, d)
 	}
 	return nil
@@ -140,13 +140,13 @@ func (t *Table) Effects(s *Step, x *execute.Execution, logEnd uint64) {
 	case Finish:
 		t.removeIntent(s, x)
 	case Inquire:
-		s.yes = !t.isRunning(s.id) && !t.owes(s.id, s.at)
-		x.After = t.last // the keys that a transaction has only read stay locked until its commit
+		s.confirmed = !t.isRunning(s.id) && !t.hasWritesFor(s.id, s.position)
+		x.After = t.lastStepLSN // the keys that a transaction has only read stay locked until its commit
 	case Drain:
-		s.at = t.drainedPause(s.owner)
+		s.position = t.drainedPause(s.owner)
 	case Resume:
-		s.yes = t.resume(s.owner, s.at)
-		s.at = t.decided
+		s.confirmed = t.resume(s.owner, s.position)
+		s.position = t.lastDecision
 	case Decide:
 		s.withdrawn = s.group != nil && !s.group.seal()
 		if s.withdrawn {
@@ -162,13 +162,13 @@ func (t *Table) Effects(s *Step, x *execute.Execution, logEnd uint64) {
 // addIntent makes a Lock write its intent, unless an earlier attempt of the step has done so.
 func (t *Table) addIntent(s *Step, x *execute.Execution, logEnd uint64) {
 	if stored := t.intentOf(s); stored != nil {
-		s.at = stored.at
-		x.After = max(x.After, t.last)
+		s.position = stored.position
+		x.After = max(x.After, t.lastStepLSN)
 		return
 	}
-	slot := free(t.intents, 0, func(i *intent) bool { return i == nil })
+	slot := lowestFreeSlot(t.intents, 0, func(i *intent) bool { return i == nil })
 	s.slots = []uint32{slot}
-	if s.spare > 0 { // the deletions of expired values come before the first spare version
+	if s.spareVersions > 0 { // the deletions of expired values come before the first spare version
 		for i := range x.Effects() {
 			x.Effects()[i].Version = partition.Position{Epoch: t.epoch, LSN: logEnd + 1}
 		}
@@ -180,9 +180,9 @@ func (t *Table) addIntent(s *Step, x *execute.Execution, logEnd uint64) {
 
 // removeIntent makes a Finish write its effects and delete its intent, unless the intent is gone.
 func (t *Table) removeIntent(s *Step, x *execute.Execution) {
-	slot := slices.IndexFunc(t.intents, func(i *intent) bool { return i != nil && i.at == s.at })
+	slot := slices.IndexFunc(t.intents, func(i *intent) bool { return i != nil && i.position == s.position })
 	if slot < 0 {
-		x.After = t.last // an earlier Finish may not be committed yet
+		x.After = t.lastStepLSN // an earlier Finish may not be committed yet
 		return
 	}
 	s.slots = []uint32{uint32(slot)}
@@ -192,36 +192,36 @@ func (t *Table) removeIntent(s *Step, x *execute.Execution) {
 
 // decisionEffects replaces the effects for locked keys by the decision that has them.
 func (t *Table) decisionEffects(s *Step, all []effect.Effect) (local []effect.Effect) {
-	s.shares = nil
+	s.writeSets = nil
 	for _, e := range all {
 		remote := s.remote[string(command.NameOf(e.Key))]
 		if remote == nil {
 			local = append(local, e)
 			continue
 		}
-		i := indexOfShare(s.shares, remote.Partition, remote.Version)
+		i := indexOfWriteSet(s.writeSets, remote.Partition, remote.Version)
 		if i < 0 {
-			i = len(s.shares)
-			s.shares = append(s.shares, share{partition: remote.Partition, intent: remote.Version})
+			i = len(s.writeSets)
+			s.writeSets = append(s.writeSets, writeSet{partition: remote.Partition, intent: remote.Version})
 		}
 		e.Version = e.VersionIn(remote.Version)
-		s.shares[i].effects = append(s.shares[i].effects, e)
+		s.writeSets[i].effects = append(s.writeSets[i].effects, e)
 	}
-	if len(s.shares) == 0 || !t.isRunning(s.id) { // a reader has no locks, and starts again with them
+	if len(s.writeSets) == 0 || !t.isRunning(s.id) { // a reader has no locks, and starts again with them
 		return local
 	}
-	slot := free(t.decisions, 1, func(d *decision) bool { return !d.unfinished() })
+	slot := lowestFreeSlot(t.decisions, 1, func(d *decision) bool { return !d.unfinished() })
 	s.slots = []uint32{slot}
-	record := encodeDecision(s.id, s.shares)
+	record := encodeDecision(s.id, s.writeSets)
 	// The decision may outlive the memory of the request.
-	_, s.shares, _ = decodeDecision(record)
+	_, s.writeSets, _ = decodeDecision(record)
 	return append(local, effect.Effect{Kind: effect.Set, Key: recordKey(DecisionSpace, slot), Value: record})
 }
 
 // forgetEffects deletes spent decisions, and keeps the position of the last one in slot 0.
 func (t *Table) forgetEffects(s *Step) (effects []effect.Effect) {
 	for slot, d := range t.decisions {
-		if d.spent() && len(effects) < maxForgotten {
+		if d.finished() && len(effects) < maxForgotten {
 			s.slots = append(s.slots, uint32(slot))
 			effects = append(effects, effect.Effect{Kind: effect.Delete, Key: recordKey(DecisionSpace, uint32(slot))})
 		}
@@ -229,7 +229,7 @@ func (t *Table) forgetEffects(s *Step) (effects []effect.Effect) {
 	if len(effects) == 0 {
 		return nil
 	}
-	return append(effects, effect.Effect{Kind: effect.Set, Key: recordKey(DecisionSpace, 0), Version: t.decided})
+	return append(effects, effect.Effect{Kind: effect.Set, Key: recordKey(DecisionSpace, 0), Version: t.lastDecision})
 }
 
 // maxForgotten limits the deletions in one entry.
@@ -239,7 +239,7 @@ const maxForgotten = 1024
 func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.last = at.LSN
+	t.lastStepLSN = at.LSN
 	s.appended = true
 	for _, slot := range s.slots {
 		switch s.Kind {
@@ -248,7 +248,7 @@ func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
 			for i, key := range s.Plan.Keys {
 				keys[i] = bytes.Clone(key)
 			}
-			s.at = at
+			s.position = at
 			t.lock(slot, Intent{ID: s.id, Keys: keys}, at)
 		case Finish:
 			if len(s.effects) > 0 {
@@ -256,7 +256,7 @@ func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
 			}
 			t.unlock(slot)
 		case Decide:
-			t.decide(slot, &decision{id: s.id, at: at, shares: slices.Clone(s.shares)})
+			t.decide(slot, &decision{id: s.id, position: at, writeSets: slices.Clone(s.writeSets)})
 		case Forget:
 			t.decisions[slot] = nil
 		default:
@@ -265,8 +265,8 @@ func (t *Table) Appended(s *Step, at partition.Position, p *execute.Pending) {
 }
 
 func (t *Table) lock(slot uint32, i Intent, at partition.Position) {
-	held := &intent{Intent: i, at: at, tick: t.ticks}
-	t.intents = put(t.intents, slot, held)
+	held := &intent{Intent: i, position: at, knownSince: t.ticks}
+	t.intents = putInSlot(t.intents, slot, held)
 	for _, key := range i.Keys {
 		t.locked[string(key)] = held
 	}
@@ -283,14 +283,14 @@ func (t *Table) unlock(slot uint32) {
 }
 
 func (t *Table) decide(slot uint32, d *decision) {
-	t.decisions = put(t.decisions, slot, d)
-	t.noteDecision(d.at)
+	t.decisions = putInSlot(t.decisions, slot, d)
+	t.noteDecision(d.position)
 }
 
 func (t *Table) noteDecision(at partition.Position) {
-	t.decidedTick = t.ticks
-	if at.LSN > t.decided.LSN {
-		t.decided = at
+	t.lastDecisionTick = t.ticks
+	if at.LSN > t.lastDecision.LSN {
+		t.lastDecision = at
 	}
 }
 
@@ -309,13 +309,13 @@ func (t *Table) intentOf(s *Step) *intent {
 func (t *Table) isRunning(id ID) bool { return id.Epoch == t.epoch && t.running[id.Seq] }
 
 // owes reports whether a decision has effects for an intent.
-func (t *Table) owes(id ID, intent partition.Position) bool {
+func (t *Table) hasWritesFor(id ID, intent partition.Position) bool {
 	d := t.decisionOf(id)
-	return d != nil && slices.ContainsFunc(d.shares, func(s share) bool { return s.intent == intent })
+	return d != nil && slices.ContainsFunc(d.writeSets, func(s writeSet) bool { return s.intent == intent })
 }
 
 // free returns the lowest slot from first on that is unused.
-func free[T any](slots []T, first int, unused func(T) bool) uint32 {
+func lowestFreeSlot[T any](slots []T, first int, unused func(T) bool) uint32 {
 	if i := slices.IndexFunc(slots[first:], unused); i >= 0 {
 		return uint32(first + i)
 	}
@@ -323,7 +323,7 @@ func free[T any](slots []T, first int, unused func(T) bool) uint32 {
 }
 
 // put stores a record in a slot, and adds free slots before it if necessary.
-func put[T any](slots []*T, slot uint32, record *T) []*T {
+func putInSlot[T any](slots []*T, slot uint32, record *T) []*T {
 	for len(slots) <= int(slot) {
 		slots = append(slots, nil)
 	}

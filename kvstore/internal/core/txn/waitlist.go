@@ -29,8 +29,8 @@ type Submission struct {
 	Wake func()
 
 	// keys are the hashes of the keys, and locked of those outside the home. bytes is the size of the requests.
-	keys, locked []uint64
-	bytes        int
+	keys, keysOutsideHome []uint64
+	bytes                 int
 
 	// The other fields need the lock of the waitlist. group is nil while the submission waits.
 	group *Group
@@ -88,7 +88,7 @@ func (w *Waitlist) Join(s *Submission) {
 			hash := maphash.Bytes(w.seed, key)
 			s.keys = append(s.keys, hash)
 			if w.partitionOf(key) != s.Home {
-				s.locked = append(s.locked, hash)
+				s.keysOutsideHome = append(s.keysOutsideHome, hash)
 			}
 		}
 	}
@@ -150,9 +150,9 @@ func (w *Waitlist) place(s *Submission, forming []*Group) []*Group {
 	g, several := w.claimant(s)
 	switch {
 	case g == nil && !w.isWanted(s.keys):
-		g = &Group{Home: s.Home, waitlist: w, claims: true}
+		g = &Group{Home: s.Home, waitlist: w, hasClaims: true}
 		forming = append(forming, g)
-	case g == nil, several, !slices.Contains(forming, g), !g.takes(s):
+	case g == nil, several, !slices.Contains(forming, g), !g.accepts(s):
 		w.wait(s, len(w.waiting))
 		return forming
 	}
@@ -164,7 +164,7 @@ func (w *Waitlist) place(s *Submission, forming []*Group) []*Group {
 	case !g.isLone() || s.requeued:
 		w.claim(g, s.keys)
 	default:
-		w.claim(g, s.locked)
+		w.claim(g, s.keysOutsideHome)
 	}
 	return forming
 }
@@ -222,20 +222,20 @@ func (w *Waitlist) begin(groups []*Group) {
 
 // release frees the keys that a group has claimed, and starts the submissions that wait for them.
 func (w *Waitlist) release(g *Group) {
-	if !g.claims {
+	if !g.hasClaims {
 		return
 	}
-	g.claims = false
-	awaited := false
+	g.hasClaims = false
+	wanted := false
 	for _, s := range g.Submissions {
 		for _, key := range s.keys {
 			if w.claimed[key] == g {
 				delete(w.claimed, key)
 			}
 		}
-		awaited = awaited || w.isWanted(s.keys)
+		wanted = wanted || w.isWanted(s.keys)
 	}
-	if awaited {
+	if wanted {
 		w.regroup()
 	}
 }
