@@ -1,6 +1,7 @@
 package mutation
 
 const (
+	txnBarrier     = "kvstore/internal/core/txn/barrier.go"
 	txnCoordinator = "kvstore/internal/core/txn/coordinator.go"
 	txnGroup       = "kvstore/internal/core/txn/group.go"
 	txnLocks       = "kvstore/internal/core/txn/locks.go"
@@ -11,6 +12,7 @@ const (
 	txnPause       = "kvstore/internal/core/txn/pause.go"
 	txnQueue       = "kvstore/internal/core/txn/queue.go"
 	txnRecovery    = "kvstore/internal/core/txn/recovery.go"
+	txnStep        = "kvstore/internal/core/txn/step.go"
 	txnTable       = "kvstore/internal/core/txn/table.go"
 )
 
@@ -42,7 +44,7 @@ func (t *Table) enqueue(`}
 		rule("relock-expires", "a repeated Lock deletes a locked value that has expired",
 			Edit{txnQueue, "KeepsExpired = t.intentOf(w.Step) != nil", "KeepsExpired = false"}),
 		rule("scan-locked", "a scan does not wait for intents",
-			Edit{txnQueue, "if b.intents == nil {", "if true {"}),
+			Edit{txnBarrier, "if b.intents == nil {", "if true {"}),
 		rule("decide-late", "a transaction is decided in a later epoch",
 			Edit{txnQueue, "kind.Local() && s.id.Epoch != t.epoch,", "kind.Local() && s.id.Epoch != t.epoch && kind != Decide,"}),
 		rule("finish-uncommitted", "a coordinator sends the effects of a decision that may not be committed",
@@ -136,7 +138,7 @@ func (t *Table) enqueue(`}
 		rule("group-one-version", "the members that write one key get the same version",
 			Edit{groupVersions, "set.intent.LSN - distances[set]}", "set.intent.LSN - 0*distances[set]}"}),
 		rule("group-no-spares", "a lock appends no entries for the versions of a group",
-			Edit{"kvstore/internal/core/txn/step.go", "if len(s.slots) == 0 || s.spareVersions == 0 {", "if true {"}),
+			Edit{txnStep, "if len(s.slots) == 0 || s.spareVersions == 0 {", "if true {"}),
 		rule("group-asleep", "the end of a group does not start the members that wait",
 			Edit{txnWaitlist, "if wanted {", "if wanted && false {"}),
 

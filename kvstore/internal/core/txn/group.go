@@ -212,13 +212,3 @@ func (g *Group) end(conclude func()) {
 	}
 	w.release(g)
 }
-
-// finish gives the submission its result, unless it has left.
-func (s *Submission) finish(answers []command.Answer, err error) {
-	if !s.ended {
-		s.ended = true
-		s.answers = answers
-		s.err = err
-		s.Wake()
-	}
-}

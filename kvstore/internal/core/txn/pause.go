@@ -115,3 +115,15 @@ func (t *Table) resume(name string, drained partition.Position) (lasted bool) {
 	t.changed()
 	return p != nil && p.serial == drained
 }
+
+// waitsForPause reports whether a step waits for the pauses to end, or for its own to drain.
+func (t *Table) waitsForPause(kind Kind, name string) bool {
+	switch kind {
+	case Await:
+		return len(t.pauses) > 0
+	case Drain:
+		return !t.drain(name)
+	default:
+		return false
+	}
+}

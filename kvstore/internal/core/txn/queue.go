@@ -22,12 +22,6 @@ type Waiter struct {
 	queued bool
 }
 
-// reservation gives the request with one ID priority on a key, until a tick.
-type reservation struct {
-	owner string
-	until uint64
-}
-
 // Free reports whether no key is locked or reserved. A request without a step then needs no
 // [Table.Enter]. The caller holds the latches of its keys.
 func (t *Table) Free() bool { return !t.contended.Load() }
@@ -67,18 +61,6 @@ func (t *Table) Enter(w *Waiter) (bool, error) {
 		t.unreserve(func(r reservation) bool { return r.owner == owner })
 	}
 	return true, nil
-}
-
-// waitsForPause reports whether a step waits for the pauses to end, or for its own to drain.
-func (t *Table) waitsForPause(kind Kind, name string) bool {
-	switch kind {
-	case Await:
-		return len(t.pauses) > 0
-	case Drain:
-		return !t.drain(name)
-	default:
-		return false
-	}
 }
 
 // describe returns the kind of the step, and the owner of the reservations that the waiter may use.
@@ -196,78 +178,3 @@ func (t *Table) changed() {
 		w.Wake()
 	}
 }
-
-func (t *Table) reserve(keys [][]byte, owner string) {
-	for _, key := range keys {
-		t.reserved[string(key)] = reservation{owner: owner, until: t.ticks + reserveTicks}
-	}
-	t.contended.Store(true)
-}
-
-// HasReserved reports whether the only request of a group has reserved one of its keys in this partition.
-func (t *Table) HasReserved(requests *command.Group) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if len(t.reserved) == 0 {
-		return false
-	}
-	owner := requests.Owner()
-	if owner == "" {
-		return false
-	}
-	return slices.ContainsFunc(requests.Keys, func(key []byte) bool { return t.reserved[string(key)].owner == owner })
-}
-
-// unreserve ends some reservations. It wakes the waiters in the order of the keys, so that a
-// simulation can be repeated.
-func (t *Table) unreserve(ends func(reservation) bool) {
-	var keys []string
-	for key, r := range t.reserved {
-		if ends(r) {
-			keys = append(keys, key)
-		}
-	}
-	slices.Sort(keys)
-	for _, key := range keys {
-		delete(t.reserved, key)
-		t.wake([]byte(key))
-	}
-	t.changed()
-}
-
-// Barrier lets a scan wait for the transactions that have keys locked. One of them may be committed
-// already, and the scan must not miss its writes.
-type Barrier struct {
-	table   *Table
-	intents []*intent
-	waiter  Waiter
-}
-
-// Barrier returns a barrier for the present intents on keys that match, or nil if there are none.
-// wake is called when [Barrier.Passed] may have changed. The caller closes the barrier.
-func (t *Table) Barrier(matches func(key []byte) bool, wake func()) *Barrier {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	b := &Barrier{table: t, waiter: Waiter{Wake: wake}}
-	for _, i := range t.intents {
-		if i != nil && slices.ContainsFunc(i.Keys, matches) {
-			b.intents = append(b.intents, i)
-		}
-	}
-	if b.intents == nil {
-		return nil
-	}
-	t.addEventWaiter(&b.waiter)
-	return b
-}
-
-// Passed reports whether the log has a Finish for each of the intents. The scan must still wait
-// until the log is committed.
-func (b *Barrier) Passed() bool {
-	b.table.mu.Lock()
-	defer b.table.mu.Unlock()
-	return !slices.ContainsFunc(b.intents, func(i *intent) bool { return slices.Contains(b.table.intents, i) })
-}
-
-// Close ends the calls of wake.
-func (b *Barrier) Close() { b.table.Leave(&b.waiter) }

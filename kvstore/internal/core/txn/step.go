@@ -1,16 +1,10 @@
 package txn
 
 import (
-	"encoding/binary"
-	"errors"
-
-	"github.com/skshohagmiah/clusterkit/internal/base/valuetype"
 	"github.com/skshohagmiah/clusterkit/internal/engine/partition"
 	"github.com/skshohagmiah/clusterkit/kvstore/api"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/command"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/core/execute"
 	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/effect"
-	"github.com/skshohagmiah/clusterkit/kvstore/internal/wire/message"
 )
 
 // Kind is what a [Step] does.
@@ -138,85 +132,6 @@ func newStep(kind Kind, partitionID uint32, id ID, states []command.State, budge
 	return s
 }
 
-// Name is the name of the command that carries a step to another node.
-const Name = "txn.step"
-
-// IsStep reports whether a request is the result of [Step.Message].
-func IsStep(r message.Request) bool {
-	return len(r.Commands) == 1 && len(r.Commands[0]) == 2 && string(r.Commands[0][0]) == Name
-}
-
-// Message encodes the step for another node.
-func (s *Step) Message() message.Request {
-	if s.Kind == Pages {
-		return stepRequest(s.appendPagesQuestion(nil))
-	}
-	b := make([]byte, 0, 64+32*len(s.fetch.States)+effect.Size(effect.Entry{Effects: s.effects}))
-	b = append(b, byte(s.Kind), flag(s.Plan.Writes), flag(s.Plan.Adds), flag(s.Plan.Rewrites))
-	b = appendID(b, s.id)
-	b = binary.AppendUvarint(b, uint64(s.Partition))
-	b = appendPosition(b, s.position)
-	b = binary.AppendUvarint(b, uint64(max(0, s.fetch.Budget)))
-	b = message.AppendBytes(b, s.owner)
-	b = appendEffects(b, s.effects)
-	b = binary.AppendUvarint(b, uint64(len(s.fetch.States)))
-	for i := range s.fetch.States {
-		b = append(b, byte(s.fetch.States[i].Depth))
-		b = message.AppendBytes(b, s.fetch.States[i].Key)
-	}
-	if s.spareVersions > 0 { // only groups need them, which begin with protocol 3
-		b = binary.AppendUvarint(b, uint64(s.spareVersions))
-	}
-	return stepRequest(b)
-}
-
-func stepRequest(step []byte) message.Request {
-	return message.Request{Commands: []message.Args{{[]byte(Name), step}}}
-}
-
-var errInvalidStep = api.Errorf(api.CodeBadRequest, "commands: %s: %v", Name, message.ErrInvalid)
-
-// ParseStep is the inverse of [Step.Message]. The step shares the memory of the request.
-func ParseStep(r message.Request) (*Step, error) {
-	d := message.NewDecoder(r.Commands[0][1])
-	kind := Kind(d.Byte())
-	if kind == Pages {
-		return parsePagesQuestion(&d)
-	}
-	writes := d.Byte() != 0
-	adds := d.Byte() != 0
-	rewrites := d.Byte() != 0
-	id := readID(&d)
-	partitionID := uint32(d.Unsigned())
-	at := readPosition(&d)
-	budget := int(min(d.Unsigned(), command.MaxAnswerBytes))
-	owner := d.Bytes()
-	entry, err := effect.Decode(d.Bytes())
-	states := make([]command.State, d.Count())
-	for i := range states {
-		states[i].Depth = command.Depth(d.Byte())
-		states[i].Key = d.Bytes()
-	}
-	var spare uint64
-	if d.More() {
-		spare = d.Unsigned()
-	}
-	locks := kind == Lock || kind == TryLock
-	invalid := kind == noStep || kind.Local() || spare > maxKeys || spare > 0 && !locks || !onlyClientKeys(states, entry.Effects)
-	if errors.Join(err, d.End()) != nil || invalid {
-		return nil, errInvalidStep
-	}
-	s := newStep(kind, partitionID, id, states, budget, nil)
-	s.Plan.Writes = writes
-	s.Plan.Adds = adds
-	s.Plan.Rewrites = rewrites
-	s.spareVersions = int(spare)
-	s.position = at
-	s.owner = string(owner)
-	s.effects = entry.Effects
-	return s, nil
-}
-
 // SpareEntries returns how many entries the primary appends before that of the step, and their
 // effects. It is valid after [Table.Effects]. The entries delete the free slot of the intent, because
 // one without effects would be a mark of the engine.
@@ -229,107 +144,3 @@ func (s *Step) SpareEntries() (count int, effects []effect.Effect) {
 
 // Transaction returns the attempt to which the step belongs.
 func (s *Step) Transaction() ID { return s.id }
-
-// Within reports whether the step names only partitions of a cluster with this many.
-func (s *Step) Within(partitions int) bool { return int(max(s.Partition, s.id.Home)) < partitions }
-
-// onlyClientKeys reports whether a step reads and writes only the keys of clients, and no records.
-func onlyClientKeys(states []command.State, effects []effect.Effect) bool {
-	for i := range states {
-		if _, _, ok := command.SplitKey(states[i].Key); !ok {
-			return false
-		}
-	}
-	for i := range effects {
-		if command.NameOf(effects[i].Key) == nil {
-			return false
-		}
-	}
-	return true
-}
-
-// Answer returns the answer to the step. The primary calls it when the execution may be answered:
-// its entry is committed, or the lease has covered it.
-func (s *Step) Answer(x *execute.Execution) ([]message.Reply, error) {
-	if s.Kind == Decide {
-		s.answered = true
-		s.answers = x.Answers()
-		return nil, nil
-	}
-	if s.Kind == Pages {
-		return []message.Reply{message.Value(s.appendPagesAnswer(nil))}, nil
-	}
-	b := make([]byte, 0, 32+32*len(s.fetch.States)+s.fetched())
-	b = append(b, flag(s.confirmed))
-	b = appendPosition(b, s.position)
-	for i := range s.fetch.States {
-		if s.fetch.States[i].Depth != command.Blind {
-			b = appendState(b, &s.fetch.States[i])
-		}
-	}
-	if s.DayOffset != nil {
-		b = binary.AppendVarint(b, *s.DayOffset)
-	}
-	return []message.Reply{message.Value(b)}, nil
-}
-
-// Answered records the result of [Step.Answer], or the error that took its place.
-func (s *Step) Answered(replies []message.Reply, err error) {
-	s.Err = err
-	if err != nil || s.Kind == Decide {
-		return
-	}
-	d := message.NewDecoder(replies[0].Bytes)
-	if s.Kind == Pages {
-		s.readPagesAnswer(&d)
-	} else {
-		s.readAnswer(&d)
-	}
-	if err := d.End(); err != nil {
-		s.Err = api.Errorf(api.CodeUnavailable, "the answer of partition-%d: %v", s.Partition, err)
-	}
-}
-
-func (s *Step) readAnswer(d *message.Decoder) {
-	s.confirmed = d.Byte() != 0
-	s.position = readPosition(d)
-	for i := range s.fetch.States {
-		if s.fetch.States[i].Depth != command.Blind {
-			readState(d, &s.fetch.States[i])
-		}
-	}
-	s.DayOffset = nil
-	if d.More() {
-		s.DayOffset = new(d.Signed())
-	}
-}
-
-// appendState appends what a step has fetched of one key.
-func appendState(b []byte, state *command.State) []byte {
-	found := flag(state.Found) + byte(state.Type) // an absent key has the type 0
-	b = append(b, found, flag(state.Skipped))
-	b = binary.AppendUvarint(b, uint64(state.Unread))
-	b = binary.AppendUvarint(b, state.Expires)
-	b = appendPosition(b, state.Version)
-	b = message.AppendBytes(b, state.Absence)
-	return message.AppendBytes(b, state.Data)
-}
-
-func readState(d *message.Decoder, state *command.State) {
-	found := d.Byte()
-	state.Found = found != 0
-	state.Type = valuetype.Type(found - flag(state.Found))
-	state.Skipped = d.Byte() != 0
-	state.Unread = int(d.Unsigned())
-	state.Expires = d.Unsigned()
-	state.Version = readPosition(d)
-	state.Absence = string(d.Bytes())
-	state.Data = d.Bytes()
-}
-
-func flag(set bool) byte {
-	if set {
-		return 1
-	}
-	return 0
-}
